@@ -125,7 +125,7 @@ func (o Observation) withoutOthers(p Policy) *Plan {
 	}
 	plan.Hint = "start the other members, then run elastic-etcd repair again"
 	if v, lives := o.startedView(); lives && (Cluster{Members: v.Members}).voters() == 2 {
-		plan.Hint = fmt.Sprintf("restore this host's data from a backup; or recover the cluster from the other member (%s): stop etcd there, and run: elastic-etcd recover collect; when it serves again, run elastic-etcd repair here", v.From)
+		plan.Hint = fmt.Sprintf("recover the cluster from the other member (%s): stop etcd there, and run: elastic-etcd recover collect; when it serves again, run elastic-etcd repair here", v.From)
 	}
 	return kept(p, "a repair needs a quorum of the other members: ", plan)
 }
