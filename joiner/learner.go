@@ -145,7 +145,7 @@ func (j joining) promotion(m Member, r Reason, why string) *Plan {
 // must refuse connections: otherwise a joining etcd would wait long for its answer.
 func (j joining) addBeside() *Plan {
 	m, found := j.longest(j.c.Members, dead)
-	gone := found && !m.Learner && m.Started() && m.Health.unresponsive() && !j.beyondReach(m)
+	gone := found && !m.Learner && m.Started() && m.Health.failsFast() && !j.beyondReach(m)
 	if !gone || !j.c.safeToRemove(m) || !j.c.safeToAdd() || len(j.c.Members) != j.size() || !j.admitsBeside() {
 		return nil
 	}

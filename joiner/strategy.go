@@ -367,12 +367,12 @@ var firstBoundedJoinWait = Version{3, 6}
 // answers. A member that refuses connections does not block others.
 func (c Cluster) hangs(m Member) bool {
 	h := m.Health
-	return m.Started() && h.Reached == "" && !h.unresponsive() && h.Unclear == "" && !(c.ProgressUnknown == "" && h.Following)
+	return m.Started() && h.Reached == "" && !h.failsFast() && h.Unclear == "" && !(c.ProgressUnknown == "" && h.Following)
 }
 
-// unresponsive reports whether a connection to the member fails at once or reaches
+// failsFast reports whether a connection to the member fails at once or reaches
 // another member. Then a joining etcd does not wait for it.
-func (h Health) unresponsive() bool { return h.Refused || h.Other != "" }
+func (h Health) failsFast() bool { return h.Refused || h.Other != "" }
 
 // unresponsiveMember handles members that hang, before an add and before the start of
 // an etcd that joins. If the strategy permits it, they are removed once they are dead.
