@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
@@ -60,7 +61,7 @@ func (s *site) wiped(hosts []*cluster.Host, strategy string) {
 	before, _ := h.Membership().Of(h)
 	h.Kill()
 	h.Wipe()
-	if h.Version == "3.6.16" { // the rule does not depend on the version, and each run takes -dead-after
+	if strings.HasPrefix(h.Version, "3.6.") { // the rule does not depend on the version, and each run takes -dead-after
 		s.unchanged(hosts[0], func() {
 			s.want(s.elastic(h, "-join-strategy=add"), 78, "former-self-kept")
 			s.want(s.elastic(h, "-join-strategy=prepare"), 78, "former-self-kept")
