@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"time"
+
+	"github.com/sttts/elastic-etcd/joiner/simulator"
 )
 
 // actor is a host, an operator or a client.
@@ -13,7 +15,7 @@ type actor struct {
 	stop context.Context
 }
 
-var errTimeout = errors.New("etcdserver: request timed out")
+var errTimeout = simulator.ErrTimeout
 
 // pause lets others act for d.
 func (a *actor) pause(d time.Duration) { a.c.await(d, nil) }

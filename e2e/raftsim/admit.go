@@ -2,23 +2,18 @@ package raftsim
 
 import (
 	"errors"
-	"time"
 
+	"github.com/sttts/elastic-etcd/joiner/simulator"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 )
 
-// These are the checks that etcd 3.6 makes before it proposes a change (server.go and
-// util.go), which it does not export.
+// These are the checks that etcd 3.5 to 3.7 make before they propose a change (server.go and
+// util.go), and do not export. TestVerdicts compares them with the answers of real servers.
 
-var (
-	errFewStarted = errors.New("re-configuration failed due to not enough started members")
-	errUnhealthy  = errors.New("unhealthy cluster")
-	errNotReady   = errors.New("can only promote a learner member which is in sync with leader")
-	errNotLeader  = errors.New("not the leader")
-)
+var errNotLeader = errors.New("not the leader")
 
-const healthInterval = 5 * time.Second
+const healthInterval = simulator.HealthInterval
 
 func quorum(n int) int { return n/2 + 1 }
 
@@ -38,9 +33,9 @@ func (s *server) mayAdd(m membership.Member) error {
 	case s.c.lax:
 		return nil
 	case !m.IsLearner && !s.members.IsReadyToAddVotingMember():
-		return errFewStarted
+		return simulator.ErrFewStarted
 	case voters > 1 && s.connected() < quorum(voters+1):
-		return errUnhealthy
+		return simulator.ErrUnhealthy
 	}
 	return nil
 }
@@ -50,13 +45,13 @@ func (s *server) mayRemove(id types.ID) error {
 		return nil
 	}
 	if !s.members.IsReadyToRemoveVotingMember(uint64(id)) {
-		return errFewStarted
+		return simulator.ErrFewStarted
 	}
 	if id != types.ID(s.id) && s.activeSince(id).IsZero() {
 		return nil
 	}
 	if s.connected()-1 < quorum(len(s.members.VotingMembers())-1) {
-		return errUnhealthy
+		return simulator.ErrUnhealthy
 	}
 	return nil
 }
@@ -71,9 +66,9 @@ func (s *server) mayPromote(id types.ID) error {
 	case !found:
 		return membership.ErrIDNotFound
 	case float64(learner.Match) < 0.9*float64(progress[s.id].Match):
-		return errNotReady
+		return simulator.ErrNotReady
 	case !s.c.lax && !s.members.IsReadyToPromoteMember(uint64(id)):
-		return errFewStarted
+		return simulator.ErrFewStarted
 	}
 	return nil
 }

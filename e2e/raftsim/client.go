@@ -18,7 +18,7 @@ const clientTimeout = 2 * time.Second
 func (w *client) run() {
 	for ; w.stop.Err() == nil; w.pause(time.Duration(w.c.random.IntN(2000)) * time.Millisecond) {
 		s := w.c.any()
-		if s != nil && s.answers() && !w.c.cut[s.url] && !s.isLearner() {
+		if s != nil && s.answers() && !w.c.isCut(s.url) && !s.isLearner() {
 			w.write(s)
 			w.check(s)
 		}

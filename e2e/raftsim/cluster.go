@@ -24,7 +24,7 @@ type Cluster struct {
 	servers   []*server // at most one for each URL
 	lastID    uint64
 	mail      []etcd.Message           // under way
-	cut       map[string]bool          // URLs without any network
+	cut       map[string]time.Time     // URLs without any network, and since when
 	far       map[string]bool          // URLs on the smaller side of a split network
 	unseen    map[link]bool            // members that only one host cannot reach
 	broken    map[link]bool            // pairs of hosts that do not reach each other
@@ -34,6 +34,7 @@ type Cluster struct {
 	liar      *liar                     // nil for none
 	tls       bool                      // only the members have certificates
 	lax       bool                      // etcd runs with --strict-reconfig-check=false
+	reliable  bool                      // no message is lost or late
 	reads     uint64                    // to number them
 	registry  *registry                 // nil if the hosts get the addresses of the members
 	first     int                       // the administrator still names the first hosts, so many; 0 for the present ones
@@ -76,7 +77,7 @@ func clientURL(peer string) string { return strings.TrimSuffix(peer, ":2380") + 
 func newCluster(random *rand.Rand, size int) *Cluster {
 	k := &clock{now: time.Now()}
 	return &Cluster{
-		clock: k, random: random, cut: map[string]bool{}, far: map[string]bool{}, unseen: map[link]bool{}, broken: map[link]bool{}, records: map[string]*joiner.Record{}, clientWrites: map[uint64]int{}, founding: map[joiner.ID][]etcd.Entry{}, changes: map[string]changeRead{}, troubles: map[string]trouble{}, upgraded: map[string]bool{}, judge: newJudge(k, size),
+		clock: k, random: random, cut: map[string]time.Time{}, far: map[string]bool{}, unseen: map[link]bool{}, broken: map[link]bool{}, records: map[string]*joiner.Record{}, clientWrites: map[uint64]int{}, founding: map[joiner.ID][]etcd.Entry{}, changes: map[string]changeRead{}, troubles: map[string]trouble{}, upgraded: map[string]bool{}, judge: newJudge(k, size),
 	}
 }
 

@@ -226,11 +226,16 @@ func (h *host) change(at *server, plan joiner.Plan) error {
 		return errUnreachable
 	}
 	change.ID = h.c.propose(nil) // a number of its own
-	result := at.expect(change.ID)
 	h.c.changers[change.ID] = changer{h.policy.PeerURLs[0], time.Duration(h.policy.DeadAfter), h.began, h.looked, h.c.now, h.removed}
 	if plan.Step == joiner.StepRemove {
 		h.removed = h.c.now
 	}
+	return h.submit(at, change)
+}
+
+// submit lets a server propose a change that it has admitted, and waits for the result.
+func (h *host) submit(at *server, change etcd.ConfChange) error {
+	result := at.expect(change.ID)
 	if !h.led(at, changeTimeout) {
 		return errTimeout
 	}

@@ -14,7 +14,7 @@ var events = map[string]func(h *history, s *server){
 	"kill":   func(h *history, s *server) { h.end(s.url) },
 	"freeze": func(_ *history, s *server) { s.frozen = true },
 	"thaw":   func(_ *history, s *server) { s.frozen = false },
-	"cut":    func(h *history, s *server) { h.c.cut[s.url] = true },
+	"cut":    func(h *history, s *server) { h.c.cutOff(s.url) },
 	"split":  (*history).split,
 	"unlink": (*history).unlink,
 	"mend":   func(h *history, _ *server) { h.wholeNetwork() },

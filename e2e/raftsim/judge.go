@@ -217,7 +217,7 @@ func (c *Cluster) healthy(ids []uint64) (n int) {
 // leader.
 func (s *server) healthy() bool {
 	leader := s.c.leader()
-	return s.answers() && !s.c.cut[s.url] && !s.c.far[s.url] && (leader == nil || s.c.linked(s.url, leader.url))
+	return s.answers() && !s.c.isCut(s.url) && !s.c.far[s.url] && (leader == nil || s.c.linked(s.url, leader.url))
 }
 
 // allHealthy counts the healthy servers.

@@ -27,6 +27,8 @@ func (c *Cluster) deliver() {
 		switch chance := c.random.IntN(100); {
 		case m.Type == etcd.MsgSnap && c.hangs(m.From): // it goes on with that later
 			later = append(later, m)
+		case c.reliable:
+			c.arrived(m, c.handOver(m))
 		case chance < lossPercent:
 			c.arrived(m, false)
 		case chance < lossPercent+delayPercent, m.Type == etcd.MsgSnap && chance < slowPercent:
@@ -98,16 +100,28 @@ func (s *server) finds(other *server) bool {
 	return m == nil || slices.Contains(m.PeerURLs, other.url)
 }
 
-func (c *Cluster) linked(one, other string) bool {
-	return !c.cut[one] && !c.cut[other] && c.far[one] == c.far[other] && !c.broken[link{one, other}] && !c.broken[link{other, one}]
+// cutOff takes the whole network from a host.
+func (c *Cluster) cutOff(url string) {
+	if !c.isCut(url) {
+		c.cut[url] = c.now
+	}
 }
 
+func (c *Cluster) isCut(url string) bool { return !c.cut[url].IsZero() }
+
+func (c *Cluster) linked(one, other string) bool {
+	return !c.isCut(one) && !c.isCut(other) && c.far[one] == c.far[other] && !c.broken[link{one, other}] && !c.broken[link{other, one}]
+}
+
+// cutNoticed is how long the leader takes to notice that a member gets no packets.
+const cutNoticed = 75 * time.Second
+
 // activeSince returns since when a server has a connection to another one, zero for none
-// (rafthttp, Transporter). A frozen or unreachable one still counts: etcd 3.6 notices that
-// after 75 s.
+// (rafthttp, Transporter). A frozen or unreachable one still counts. Only the leader sends
+// enough to notice a cut.
 func (s *server) activeSince(id types.ID) time.Time {
 	to := s.c.byID(uint64(id))
-	if to == nil || !to.runs() {
+	if to == nil || !to.runs() || s.leads() && s.c.isCut(to.url) && s.c.now.Sub(s.c.cut[to.url]) >= cutNoticed {
 		return time.Time{}
 	}
 	if to.since.After(s.since) {

@@ -1,0 +1,114 @@
+package raftsim
+
+import (
+	"cmp"
+	"errors"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/e2e/raftsim/etcd"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/joiner/simulator"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
+)
+
+// TestVerdicts plays each row of joiner/simulator/testdata/verdicts.txt. The simulated servers
+// must answer as the real ones of this release do, and keep or lose their quorum like them.
+func TestVerdicts(t *testing.T) {
+	_, rows, err := simulator.Rows()
+	if err != nil {
+		t.Fatal(err)
+	}
+	version, err := simulator.ParseVersion(release)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, r := range rows {
+		if got, want := playRow(t, r), r.Verdicts[version]; got != want {
+			t.Errorf("%s: etcd %s: %s, want %s", r, release, got, want)
+		}
+	}
+	t.Logf("%d rows on etcd %s", len(rows), release)
+}
+
+// etcdctl changes a cluster without any rule of elastic-etcd. Member n has the ID n and URL(n).
+type etcdctl struct{ host }
+
+func playRow(t *testing.T, r simulator.Row) (verdict string) {
+	etcd.Seed(1)
+	c := newCluster(rand.New(rand.NewPCG(1, 1)), 0)
+	c.reliable = true
+	e := etcdctl{host{actor: actor{c: c, stop: t.Context()}}}
+	c.Go(func() {
+		for _, s := range r.Situation {
+			if e.play(s); !s.Just {
+				e.pause(healthInterval + time.Second)
+			}
+		}
+		verdict = e.verdict(e.request(r.Operation))
+	})
+	c.run(c.step)
+	return verdict
+}
+
+func (e *etcdctl) play(step simulator.Step) {
+	s := e.c.byID(uint64(step.N))
+	switch step.Verb {
+	case "found":
+		e.c.found(step.N)
+		must(e.c.servers[0].node.Campaign())
+		e.until(time.Second, e.c.settled)
+	case "start":
+		e.startMember(step.N)
+	case "kill":
+		s.node = nil
+	case "freeze", "thaw":
+		s.frozen = step.Verb == "freeze"
+	case "cut":
+		e.c.cutOff(s.url)
+	case "wait":
+		e.pause(time.Duration(step.N) * time.Second)
+	default:
+		_ = e.request(step) // it may time out on purpose
+	}
+}
+
+func (e *etcdctl) startMember(n int) {
+	if e.c.byID(uint64(n)) == nil {
+		e.c.servers = append(e.c.servers, &server{c: e.c, cluster: clusterID, id: uint64(n), name: e.c.nameOf(URL(n)), url: URL(n), disk: newDisk()})
+	}
+	e.c.byID(uint64(n)).boot()
+}
+
+// request asks the member that the step names, or else the leader, or else the first one.
+func (e *etcdctl) request(s simulator.Step) error {
+	at := cmp.Or(e.c.byID(uint64(s.Via)), e.c.leader(), e.c.servers[0])
+	plan := joiner.Plan{Step: joiner.Step(s.Verb), Learner: s.What == "learner", Member: &joiner.Member{ID: joiner.ID(s.N)}}
+	if plan.Step == joiner.StepAdd {
+		s.URL = s.N
+	}
+	e.policy.PeerURLs = []string{URL(cmp.Or(s.URL, int(e.c.lastID)+1))}
+	change, err := e.admitted(at, plan)
+	if err != nil {
+		return err
+	}
+	change.ID = e.c.propose(nil)
+	return e.submit(at, change)
+}
+
+// verdict returns the word that the table has for the result of a request.
+func (e *etcdctl) verdict(err error) string {
+	if e.pause(2 * healthInterval); err == nil && e.c.leader() == nil {
+		return "ok lost"
+	}
+	for known, word := range map[error]string{
+		membership.ErrPeerURLexists: "exists", membership.ErrIDNotFound: "notfound", membership.ErrIDRemoved: "notfound",
+		membership.ErrMemberNotLearner: "voter", membership.ErrTooManyLearners: "many", errNotLeader: "timeout",
+	} {
+		if errors.Is(err, known) {
+			return word
+		}
+	}
+	return simulator.Verdict(err)
+}
