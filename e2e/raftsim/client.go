@@ -10,6 +10,7 @@ type client struct {
 	actor
 	written      int
 	acknowledged []int
+	lastRead     []int
 	operations   int
 }
 
@@ -39,17 +40,32 @@ func (w *client) write(s *server) {
 	w.operations++
 }
 
-// check reads linearizably: what was acknowledged before the read must be there.
+// check reads all numbers linearizably, and reports whether the server answered. The client does
+// one operation at a time. So a read must begin with the previous one, and have all acknowledged
+// writes in their order.
 func (w *client) check(s *server) bool {
 	if !s.answers() || !w.until(clientTimeout, w.read(s)) || s.disk.keys.alarm {
 		return false
 	}
 	w.operations++
-	for _, n := range w.acknowledged {
-		if !slices.Contains(s.disk.keys.writes, n) {
-			w.c.fault("the acknowledged write %d is missing on member %x", n, s.id)
-			return true
-		}
+	got := s.disk.keys.writes
+	if n, missing := firstMissing(w.acknowledged, got); missing {
+		w.c.fault("the acknowledged write %d is missing on member %x", n, s.id)
+	} else if len(got) < len(w.lastRead) || !slices.Equal(got[:len(w.lastRead)], w.lastRead) {
+		w.c.fault("a read goes back: member %x has %v after %v", s.id, got, w.lastRead)
 	}
+	w.lastRead = got
 	return true
+}
+
+// firstMissing returns the first wanted number that a list does not have after the previous one.
+func firstMissing(wanted, list []int) (n int, missing bool) {
+	for _, n := range wanted {
+		i := slices.Index(list, n)
+		if i < 0 {
+			return n, true
+		}
+		list = list[i+1:]
+	}
+	return 0, false
 }

@@ -283,6 +283,7 @@ func (h *history) forgive(s *server) {
 	h.forgiven = true
 	clear(h.c.applied) // old members that were not kept off may have written until now (docs/disaster.md)
 	kept := h.c.writes(s.disk)
+	h.client.lastRead = nil
 	h.client.acknowledged = slices.DeleteFunc(h.client.acknowledged, func(n int) bool { return !slices.Contains(kept, n) })
 }
 
