@@ -169,7 +169,7 @@ func (c *Cluster) beat() {
 		if !s.answers() {
 			continue
 		}
-		s.node.Tick()
+		s.tick()
 		if s.node.BasicStatus().Lead != 0 {
 			s.publishes()
 		}

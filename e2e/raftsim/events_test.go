@@ -15,6 +15,7 @@ var events = map[string]func(h *history, s *server){
 	"freeze": func(_ *history, s *server) { s.frozen = true },
 	"thaw":   func(_ *history, s *server) { s.frozen = false },
 	"cut":    func(h *history, s *server) { h.c.cutOff(s.url) },
+	"drift":  func(h *history, s *server) { s.drift = h.event.at%151 - 50 }, // from half to twice the speed
 	"split":  (*history).split,
 	"unlink": (*history).unlink,
 	"mend":   func(h *history, _ *server) { h.wholeNetwork() },
@@ -55,6 +56,17 @@ var events = map[string]func(h *history, s *server){
 	},
 	"trouble":  (*history).restartTroubled,
 	"stranger": (*history).stranger,
+	"unnamed": func(h *history, s *server) {
+		if h.mayLose() {
+			h.c.troubles[URL(h.hosts+1)] = unnamed
+			h.replace(s)
+		}
+	},
+	"twice": func(h *history, s *server) {
+		if s.runs() {
+			h.run(s.url, "starts a second etcd", (*host).bootTwice)
+		}
+	},
 	"reboot": func(h *history, s *server) {
 		if s.runs() {
 			h.asks(s.url, "reboots", (*host).reboot)
@@ -78,7 +90,7 @@ var events = map[string]func(h *history, s *server){
 }
 
 // often are the events of random scripts, some more than once.
-var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move"}
+var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "twice"}
 
 // mayLose reports whether one more disk may be lost for good. A quorum of the voters must keep
 // theirs: without it, the cluster can be lost, whatever anyone does. A host that is about to take

@@ -89,6 +89,15 @@ func (h *host) boot() {
 	}
 }
 
+// bootTwice starts another unit of etcd on the data dir of a server that runs.
+func (h *host) bootTwice() {
+	h.policy.StartsEtcd = true
+	if h.command(time.Second, joiner.Run).Reason != joiner.DataInUse { // the server has ended meanwhile
+		h.policy.StartsEtcd = false
+		h.boot()
+	}
+}
+
 // command runs a command of elastic-etcd, at most for a time.
 func (h *host) command(limit time.Duration, run func(context.Context, joiner.Policy, joiner.World) (joiner.Plan, error)) joiner.Plan {
 	h.ledger, h.started = joiner.Ledger{}, h.c.now

@@ -29,6 +29,8 @@ type server struct {
 	members *membership.RaftCluster
 	listed  []joiner.Member // those, nil after a change
 	frozen  bool
+	drift   int       // percent by which its clock is too fast
+	due     int       // percent of a tick that have passed on its clock
 	since   time.Time // when it started
 	version joiner.Version
 	release string
@@ -59,6 +61,13 @@ func (s *server) runs() bool { return s.node != nil }
 
 // answers reports whether the server answers requests.
 func (s *server) answers() bool { return s.runs() && !s.frozen }
+
+// tick lets one tick of the history pass, which may be none or two by the clock of the server.
+func (s *server) tick() {
+	for s.due += 100 + s.drift; s.due >= 100; s.due -= 100 {
+		s.node.Tick()
+	}
+}
 
 // work does everything that raft has for the server to do.
 func (s *server) work() {

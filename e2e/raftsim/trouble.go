@@ -108,6 +108,9 @@ var unread = trouble{name: "no right to read keys", sees: func(o *joiner.Observa
 	}
 }}
 
+// unnamed is the trouble of a new host that waits for its name.
+var unnamed = trouble{name: "no name yet", fatal: true, policy: func(p *joiner.Policy) { p.Name = "localhost" }}
+
 // forgotten is the trouble of a founder whose registration the discovery service has lost.
 var forgotten = trouble{name: "its registration is lost", sees: func(o *joiner.Observation) {
 	if r := o.Disk.Record; r != nil && r.Registered {
