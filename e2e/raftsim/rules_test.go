@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestHistories plays histories with all rules: those of testdata/corpus.txt, and random ones.
+// TestHistories plays histories with all rules: those of testdata/corpus.txt, and those of a guide.
 // ELASTIC_ETCD_HISTORIES is their number, ELASTIC_ETCD_SEED the first seed.
 // ELASTIC_ETCD_HISTORY is a script, and plays only that.
 func TestHistories(t *testing.T) {
@@ -24,25 +24,26 @@ func TestHistories(t *testing.T) {
 		}
 		return
 	}
-	scripts := corpus(t)
-	count, first := setting(t, "ELASTIC_ETCD_HISTORIES", 600), setting(t, "ELASTIC_ETCD_SEED", 0)
-	counts := newSurvey()
-	defer counts.print(t)
-	broken := 0
-	for i := range uint64(len(scripts)) + count {
-		s := randomScript(first + i - uint64(len(scripts)))
-		if i < uint64(len(scripts)) {
-			s = scripts[i]
+	g := guide{survey: newSurvey(), seed: setting(t, "ELASTIC_ETCD_SEED", 0)}
+	defer g.print(t)
+	for _, text := range linesOf(t, "testdata/corpus.txt") {
+		g.judge(t, play(t, parsed(t, text), nil, g.survey))
+	}
+	for i := range setting(t, "ELASTIC_ETCD_HISTORIES", 600) {
+		if g.judge(t, g.play(t)); i%100_000 == 99_999 {
+			g.print(t)
 		}
-		if i%100_000 == 99_999 {
-			counts.print(t)
-		}
-		if h := play(t, s, nil, counts); len(h.faults()) > 0 {
-			h.report(t)
-			if broken++; broken == maxReports {
-				return
-			}
-		}
+	}
+}
+
+// judge reports a history that broke a rule.
+func (s *survey) judge(t *testing.T, h *history) {
+	if len(h.faults()) == 0 {
+		return
+	}
+	h.report(t)
+	if s.broken++; s.broken == maxReports {
+		t.FailNow()
 	}
 }
 
@@ -58,15 +59,15 @@ func parsed(t *testing.T, text string) script {
 	return s
 }
 
-// corpus returns the scripts that showed a defect before.
-func corpus(t *testing.T) (all []script) {
-	text, err := os.ReadFile("testdata/corpus.txt")
+// linesOf returns the lines of a file, without comments.
+func linesOf(t *testing.T, file string) (all []string) {
+	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(text)) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
-			all = append(all, parsed(t, line))
+			all = append(all, line)
 		}
 	}
 	return all

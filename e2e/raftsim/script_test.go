@@ -109,12 +109,16 @@ func randomScript(seed uint64) script {
 	r := rand.New(rand.NewPCG(seed, 2))
 	s := script{seed: seed, size: []int{1, 3, 3, 5}[r.IntN(4)], token: r.IntN(3) == 0}
 	for range 2 + r.IntN(5) {
-		s.events = append(s.events, event{after: time.Duration(r.IntN(6000)) * time.Millisecond, what: often[r.IntN(len(often))], at: r.IntN(60 * 60)})
+		s.events = append(s.events, randomEvent(r))
 	}
 	s.tls = r.IntN(4) == 0
 	s.list = !s.token && r.IntN(6) == 0
 	s.stale = !s.token && !s.list && r.IntN(4) == 0
 	return s
+}
+
+func randomEvent(r *rand.Rand) event {
+	return event{after: time.Duration(r.IntN(6000)) * time.Millisecond, what: often[r.IntN(len(often))], at: r.IntN(60 * 60)}
 }
 
 // with returns the script with one more event.

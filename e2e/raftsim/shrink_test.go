@@ -12,31 +12,27 @@ import (
 // report shrinks the script of a history that broke a rule, and says how to repeat it.
 func (h *history) report(t *testing.T) {
 	t.Helper()
-	small := shrink(t, h)
+	short := h.shrunk(func(s script) bool { return play(t, s, h.distort, nil).breaksLike(h) })
+	small := play(t, short, h.distort, nil)
 	t.Errorf("%s\n%s\nThe script was: %s\nAt commit %s, this repeats it:\n  make histories ETCD=%d.%d HISTORY='%s'",
 		small.faults()[0], strings.Join(small.log, "\n"), h.script, commit(), etcd.Release.Major, etcd.Release.Minor, small.script)
 }
 
-// shrink drops one event after the other while the same rule stays broken, and then hosts.
-func shrink(t *testing.T, h *history) *history {
-	h = play(t, h.script, h.distort, nil) // with a log
-	for i := 0; i < len(h.events); {
-		if smaller := play(t, h.without(i), h.distort, nil); smaller.breaksLike(h) {
-			h = smaller
+// shrunk drops one event after the other, and then hosts, while a condition holds.
+func (s script) shrunk(holds func(script) bool) script {
+	for i := 0; i < len(s.events); {
+		if smaller := s.without(i); holds(smaller) {
+			s = smaller
 		} else {
 			i++
 		}
 	}
-	for h.script.size > 1 {
-		s := h.script
-		s.size--
-		smaller := play(t, s, h.distort, nil)
-		if !smaller.breaksLike(h) {
+	for smaller := s; s.size > 1; s = smaller {
+		if smaller.size--; !holds(smaller) {
 			break
 		}
-		h = smaller
 	}
-	return h
+	return s
 }
 
 // breaksLike reports whether two histories break the same rule. The texts differ in numbers.

@@ -14,6 +14,7 @@ import (
 // survey counts what histories have reached.
 type survey struct {
 	histories, operations int
+	broken                int // histories that broke a rule
 	states                map[string]bool
 	reasons               map[joiner.Reason]bool
 	longest               time.Duration // in virtual time
@@ -26,11 +27,11 @@ func newSurvey() *survey {
 }
 
 // note notes a decision. Its state is what the host sees of each member, in any order, with its
-// own disk, the intent and the rules.
+// own disk, the intent, the rules and the reason.
 func (s *survey) note(d joiner.Decision) {
 	s.reasons[d.Plan.Reason] = true
 	o := d.Observation
-	state := append([]byte(d.Rules), o.Disk.State...)
+	state := []byte(string(d.Rules) + string(d.Plan.Reason) + string(o.Disk.State))
 	state = append(state, bits(o.Disk.Running, o.Disk.Removed, o.Disk.Record != nil), byte(len(o.Discovery.Entries)), byte(len(o.Views)), byte(len(o.Disputes)), byte(len(o.Recoveries)))
 	for _, c := range o.Clusters {
 		state = append(state, bits(c.Intent != nil, c.PendingJoin != nil, c.ProgressUnknown != ""), byte(len(c.Word)))
@@ -68,7 +69,7 @@ func (s *survey) add(h *history) {
 func (s *survey) print(t *testing.T) {
 	all := allReasons(t)
 	missing := slices.DeleteFunc(slices.Clone(all), func(r joiner.Reason) bool { return s.reasons[r] })
-	t.Logf("%d histories, %.0f a second, with %d operations of clients and %d distinct states", s.histories, float64(s.histories)/time.Since(s.start).Seconds(), s.operations, len(s.states))
+	t.Logf("%d histories, %.0f a second, with %d operations of clients and %d distinct states; %d broke a rule", s.histories, float64(s.histories)/time.Since(s.start).Seconds(), s.operations, len(s.states), s.broken)
 	t.Logf("the longest took %s of virtual time: %s", s.longest.Round(time.Second), s.longestOf)
 	t.Logf("%d of %d reasons were reached, and not these: %v", len(all)-len(missing), len(all), missing)
 }
