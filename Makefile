@@ -112,8 +112,8 @@ histories: ## play COUNT histories of clusters of real raft nodes, from SEED on,
 	@cd e2e/raftsim && seq 0 $$(($(JOBS) - 1)) | xargs -P $(JOBS) -I N sh -c 'GOGC=400 ELASTIC_ETCD_HISTORY="$(HISTORY)" ELASTIC_ETCD_HISTORIES=$$(($(COUNT) / $(JOBS))) \
 		ELASTIC_ETCD_SEED=$$(($(SEED) + N * ($(COUNT) / $(JOBS)))) ../../bin/histories.test -test.timeout 24h -test.v -test.run TestHistories'
 
-breaks: ## break the decision on purpose, one line at a time: a test must find each (long). LAYER=histories runs only these tests
-	@cd e2e/raftsim && go run ./cmd/breaks -only=$(LAYER)
+breaks: ## break the decision on purpose, one line at a time: a test must find each (long). LAYER=histories runs only these tests, BREAK=words only these breaks
+	@cd e2e/raftsim && go run ./cmd/breaks -only=$(LAYER) -named='$(BREAK)'
 
 liars: build etcd ## tell real clusters every lie that the tests know, where "make test" tells a third
 	@cd e2e && ELASTIC_ETCD_LIES=all go test -count=1 -v -parallel 6 -timeout 2h -run '^Test(Liar|Forged)' .

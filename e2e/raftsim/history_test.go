@@ -59,7 +59,7 @@ func play(t *testing.T, s script, distort func(*joiner.Cluster), counts *survey)
 		ctx, stop := context.WithCancel(context.Background())
 		h = &history{script: s, size: s.size, kinds: events, counts: counts, busy: map[string]*host{}, tried: map[string]time.Time{}, distort: distort}
 		c := newCluster(rand.New(rand.NewPCG(s.seed, 1)), h.size)
-		c.tls, c.lax = h.tls, h.seed%4 == 3
+		c.tls, c.lax = h.tls, h.lax
 		if h.stale {
 			c.first = h.size
 		}

@@ -14,14 +14,10 @@ import (
 
 // TestHistories plays histories with all rules: those of testdata/corpus.txt, and those of a guide.
 // ELASTIC_ETCD_HISTORIES is their number, ELASTIC_ETCD_SEED the first seed.
-// ELASTIC_ETCD_HISTORY is a script, and plays only that.
+// ELASTIC_ETCD_HISTORY is a script, and plays only that, with ELASTIC_ETCD_TRIES seeds.
 func TestHistories(t *testing.T) {
 	if text := os.Getenv("ELASTIC_ETCD_HISTORY"); text != "" {
-		h := play(t, parsed(t, text), nil, nil)
-		t.Log(strings.Join(h.log, "\n"))
-		if len(h.faults()) > 0 {
-			t.Errorf("%q", h.faults())
-		}
+		replay(t, parsed(t, text), setting(t, "ELASTIC_ETCD_TRIES", 1))
 		return
 	}
 	g := guide{survey: newSurvey(), seed: setting(t, "ELASTIC_ETCD_SEED", 0)}
@@ -32,6 +28,17 @@ func TestHistories(t *testing.T) {
 	for i := range setting(t, "ELASTIC_ETCD_HISTORIES", 600) {
 		if g.judge(t, g.play(t)); i%100_000 == 99_999 {
 			g.print(t)
+		}
+	}
+}
+
+// replay plays a script with one seed after the other, and prints each history.
+func replay(t *testing.T, s script, tries uint64) {
+	for end := s.seed + tries; s.seed < end; s.seed++ {
+		h := play(t, s, nil, nil)
+		t.Log(strings.Join(h.log, "\n"))
+		if len(h.faults()) > 0 {
+			t.Errorf("%s:\n%s", s, strings.Join(h.faults(), "\n"))
 		}
 	}
 }

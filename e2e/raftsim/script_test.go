@@ -17,6 +17,7 @@ type script struct {
 	list   bool // the hosts found the cluster, with a list of the founders
 	stale  bool // the administrator names the first hosts, whichever there are now
 	tls    bool // the members have certificates, and the liar has none
+	lax    bool // etcd admits every change
 	events []event
 }
 
@@ -50,6 +51,9 @@ func (s script) String() string {
 	if s.tls {
 		words = append(words, "tls")
 	}
+	if s.lax {
+		words = append(words, "lax")
+	}
 	for _, e := range s.events {
 		words = append(words, e.String())
 	}
@@ -72,6 +76,8 @@ func parseScript(text string) (s script, err error) {
 			s.stale = true
 		case word == "tls":
 			s.tls = true
+		case word == "lax":
+			s.lax = true
 		default:
 			var e event
 			e, err = parseEvent(word)
@@ -111,7 +117,7 @@ func randomScript(seed uint64) script {
 	for range 2 + r.IntN(5) {
 		s.events = append(s.events, randomEvent(r))
 	}
-	s.tls = r.IntN(4) == 0
+	s.tls, s.lax = r.IntN(4) == 0, seed%4 == 3
 	s.list = !s.token && r.IntN(6) == 0
 	s.stale = !s.token && !s.list && r.IntN(4) == 0
 	return s

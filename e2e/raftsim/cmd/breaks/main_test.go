@@ -1,25 +1,17 @@
 package main
 
-import (
-	"os"
-	"strings"
-	"testing"
-)
+import "testing"
 
 // TestBreaksFit: each break still changes a line of the source.
 func TestBreaksFit(t *testing.T) {
 	t.Chdir("../..")
-	text, err := os.ReadFile("testdata/breaks.txt")
+	changes, err := readChanges()
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, block := range strings.Split(string(text), "\n\n")[1:] {
-		b, err := parse(block)
-		if err == nil {
-			_, err = b.overlay(t.TempDir())
-		}
-		if err != nil {
-			t.Errorf("%s: %v", b.name, err)
+	for _, c := range changes {
+		if _, err := c.overlay(t.TempDir()); err != nil {
+			t.Errorf("%s: %v", c.name, err)
 		}
 	}
 }
