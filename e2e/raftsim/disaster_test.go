@@ -23,7 +23,7 @@ func (h *history) rivals(s *server) {
 // or all if none is named.
 func (h *history) strike(s *server, then func(*host), calm ...string) {
 	all := slices.Clone(h.c.servers)
-	if _, next := s.disk.lists(); h.founding() || h.kept != nil || s == h.givenUp || !s.finds(s) || len(all) < 2 || s.removed() || !has(next, s.id) {
+	if _, next := s.disk.lists(); h.founding() || h.operates || s == h.givenUp || !s.finds(s) || len(all) < 2 || s.removed() || !has(next, s.id) {
 		return
 	}
 	first, left := slices.Index(all, s), max((len(all)-1)/2, 1)
@@ -37,12 +37,12 @@ func (h *history) strike(s *server, then func(*host), calm ...string) {
 		h.attic = append(h.attic, other)
 		h.c.lose(other.url)
 	}
-	h.kept, h.forgiven, h.calm = []string{"none"}, false, calm
+	h.operates, h.kept, h.forgiven, h.calm = true, []string{"none"}, false, calm
 	h.c.Go(func() {
 		operator := h.host(URL(90))
 		h.stopAll(operator)
 		then(operator)
-		h.kept, h.calm = nil, nil
+		h.operates, h.kept, h.calm = false, nil, nil
 	})
 }
 

@@ -34,6 +34,7 @@ type history struct {
 	event    event                // the last one
 	current  *host                // whose step is under way, nil for none
 	kept     []string             // the hosts whose etcd may run, while an operator recovers the cluster; nil for all
+	operates bool                 // an operator has not finished with the last disaster
 	forgiven bool                 // the writes that only lost disks had
 	givenUp  *server              // whose recovery the operator gave up for another one
 	attic    []*server            // with disks that count as lost
