@@ -3,6 +3,7 @@ package joiner
 import (
 	"encoding/json"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -86,5 +87,80 @@ func TestRemovalsOffered(t *testing.T) {
 	}
 	if offered == 0 {
 		t.Error("no case offers a removal")
+	}
+}
+
+// TestNameArchives: a plan that needs an operator names the archived data, and its text
+// is otherwise unchanged.
+func TestNameArchives(t *testing.T) {
+	met := map[Reason]bool{}
+	for _, c := range startCases(t) {
+		before := Decide(c.policy, c.obs)
+		c.obs.Disk.Archives = []string{"/data/member.removed-20260101T000000Z"}
+		one := Decide(c.policy, c.obs)
+		c.obs.Disk.Archives = append(c.obs.Disk.Archives, "/wal.removed-20260101T000000Z")
+		two := Decide(c.policy, c.obs)
+		met[before.Reason] = true
+		wantOne, wantTwo := before.Text, before.Text
+		if slices.Contains(needArchive, before.Reason) {
+			wantOne += `; an archive of this host's data is in "/data/member.removed-20260101T000000Z"`
+			wantTwo += `; archives of this host's data are in "/data/member.removed-20260101T000000Z", "/wal.removed-20260101T000000Z"`
+		}
+		if one.Text != wantOne || two.Text != wantTwo {
+			t.Errorf("%s: got\n%s\n%s\nwant\n%s\n%s", c.name, one.Text, two.Text, wantOne, wantTwo)
+		}
+	}
+	for _, r := range needArchive {
+		if !met[r] {
+			t.Errorf("no case reaches %s", r)
+		}
+	}
+}
+
+// TestArchivesQuoted: a path cannot break a line of the log.
+func TestArchivesQuoted(t *testing.T) {
+	d := Disk{Archives: []string{"/a\nb"}}
+	if got := d.archived(); strings.Contains(got, "\n") {
+		t.Errorf("got %q", got)
+	}
+}
+
+// other makes it a cluster that is not the token's.
+func other(c *Cluster) { c.ID = 7 }
+
+func named(c *Cluster) { c.Named = true }
+
+// Without a target size, the size of the cluster to join counts. It is not fixed while the
+// service may still report one.
+func TestSettle(t *testing.T) {
+	saying := func(d Discovery, cs ...Cluster) Observation {
+		return with(observed(cs...), func(o *Observation) { o.Discovery = d })
+	}
+	gone := Discovery{Kind: "v2", Token: token, Missing: true}
+	for name, c := range map[string]struct {
+		o    Observation
+		size int
+	}{
+		"endpoints only":          {saying(Discovery{}, cluster("healthy healthy", named)), 2},
+		"two clusters":            {saying(Discovery{}, cluster("healthy healthy", named), cluster("healthy", other, named)), SizeOfDiscovery},
+		"the service is down":     {saying(Discovery{Kind: "v2", Error: "refused"}, cluster("healthy healthy", named)), SizeOfDiscovery},
+		"there is no such token":  {saying(gone, cluster("healthy healthy", named)), 2},
+		"another cluster alone":   {saying(gone, cluster("healthy healthy", other)), SizeOfDiscovery},
+		"another cluster besides": {saying(gone, cluster("healthy healthy healthy", other), cluster("healthy healthy", named)), 2},
+	} {
+		if got := host(4).Settle(c.o).Size; got != c.size {
+			t.Errorf("%s: size %d, want %d", name, got, c.size)
+		}
+	}
+}
+
+// TestPackagedWithoutURL replays a file whose policy has no peer URL. A host always has one.
+func TestPackagedWithoutURL(t *testing.T) {
+	o := Observation{
+		Disk:      Disk{State: DiskData, MemberID: 1, ClusterID: 2, Members: []Member{{ID: 1, Name: "default", PeerURLs: []string{"http://localhost:2380"}}}},
+		Discovery: Discovery{Kind: KindV2, Token: "t", Size: 3},
+	}
+	if plan := Decide(Policy{Name: "n1", Defaulted: true}, o); plan.Reason != DataPackaged {
+		t.Errorf("got %+v", plan)
 	}
 }

@@ -348,3 +348,13 @@ func (c Cluster) exceeds(size int) bool { return c.voters() <= size && size < le
 func (c Cluster) untouched() bool {
 	return c.PendingJoin != nil && slices.Equal(slices.Sorted(slices.Values(c.PendingJoin.Of)), slices.Sorted(slices.Values(c.ids())))
 }
+
+// unrecorded adds the reason to a change that is made without an intent. The log
+// already shows the attempt to claim one.
+func (o Observation) unrecorded(plan Plan) Plan {
+	c, found := o.cluster(plan.Cluster)
+	if found && c.NoIntent != "" && plan.Step.Lasting() && plan.Step != StepArchive {
+		plan.Text += "; no intent is recorded for this: " + c.NoIntent
+	}
+	return plan
+}

@@ -158,3 +158,18 @@ func evidence(c Cluster, m Member) string {
 	return fmt.Sprintf("no answer to this host for %s, no progress in the leader's log for %s (match %d)",
 		m.Health.Silent.Round(), m.Health.Stalled.Round(), m.Health.Match)
 }
+
+// untilVerdict returns how long the evidence on a silent member must still last until the
+// member is dead. It returns the shortest of these times, or zero if no member is watched.
+func (o Observation) untilVerdict(p Policy) Duration {
+	var next Duration
+	for _, c := range o.Clusters {
+		for _, m := range c.Members {
+			left := p.DeadAfter - min(m.Health.Silent, m.Health.Stalled)
+			if verdictOn(p, c, m) == undecided && left > 0 && (next == 0 || left < next) {
+				next = left
+			}
+		}
+	}
+	return next
+}

@@ -411,3 +411,54 @@ func (j joining) clear(some []Member, r Reason, why string) *Plan {
 	}
 	return j.takeOut(some, r)
 }
+
+// blocking handles an etcd with the defect adds-refused, which admits no member while a
+// voter is down. All dead voters must be removed before the add.
+func (j joining) blocking() *Plan {
+	some := j.blockers(0)
+	switch {
+	case len(some) == 0:
+		return nil
+	case j.p.removes():
+		return j.clear(some, BlockingDead, "etcd admits no new member while it is down")
+	}
+	d := addsRefused()
+	by, _ := d.confirmedMember(j.c)
+	return wait(AddBlocked, fmt.Sprintf("voter %s is down, and etcd %s of member %s admits no new member until it is back (%s, %s)", describe(some[0]), by.release(), describe(by), d.Name, d.Numbers()),
+		"start that voter; or, if it is dead, let this host remove it: -join-strategy=prune")
+}
+
+// blockers returns the voters that are down and so block an add, except the member but.
+// If the leader's progress is unknown, it returns none.
+func (j joining) blockers(but ID) []Member {
+	if _, refused := addsRefused().confirmedMember(j.c); !refused || j.c.ProgressUnknown != "" {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
+		return m.Learner || m.ID == but || presumedAlive(verdictOn(j.p, j.c, m)) || sameURLs(m.PeerURLs, j.p.PeerURLs)
+	})
+}
+
+// removal removes a member that is dead.
+func (j joining) removal(m Member, r Reason, why string) *Plan {
+	if plan := j.snapshotFirst(m); plan != nil {
+		return plan
+	}
+	return &Plan{Step: StepRemove, Reason: r, Cluster: j.c.ID, Seen: j.c.ids(), Intent: j.c.heldIntent(j.p), Member: &m,
+		Text: fmt.Sprintf("%s: removing %s (%s)", why, m.short(), evidence(j.c, m))}
+}
+
+// snapshotFirst returns the step that saves the data before the removal of m, or nil. It
+// does so if the next failure would end the quorum: the data of m may be missing then.
+//
+// It is a step of its own, so that m is observed again before it is removed.
+func (j joining) snapshotFirst(m Member) *Plan {
+	if !j.p.Snapshots || j.o.Saved || j.c.API == "v2" || m.Learner || !m.Started() {
+		return nil
+	}
+	if keepsQuorum(j.c.healthyWithout(m)-1, j.c.voters()-1) { // one more may fail
+		return nil
+	}
+	return &Plan{Step: StepSnapshot, Reason: SnapshotFirst, Cluster: j.c.ID, Member: &m,
+		Text: fmt.Sprintf("without %s, cluster %s loses its quorum with the next voter that fails: saving a snapshot before the removal", m.short(), j.c.ID)}
+}
