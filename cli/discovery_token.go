@@ -111,7 +111,7 @@ func (r *registered) see(s etcdapi.Snapshot) {
 	}
 	r.untold = &failure{joiner.ExitNotNow, errors.New("no quorum of the cluster of " + sourceName(r.d) + " answers")}
 	o := joiner.Observation{Discovery: r.d, Clusters: s.Clusters, Views: s.Views, Failures: s.Failures}
-	if f, hint, barred := o.Barring(); barred {
+	if f, hint, denied := o.AccessDenied(); denied {
 		r.untold = &failure{joiner.ExitNeedsHuman, fmt.Errorf("%w: %s: %s (%s)", r.untold.err, f.URL, f.Error, hint)}
 	} else if len(s.Failures) > 0 {
 		f := s.Failures[max(0, slices.IndexFunc(s.Failures, func(f joiner.Failure) bool { return f.Denied != "" }))]

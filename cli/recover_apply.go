@@ -161,7 +161,7 @@ func (r *recovering) look(ctx context.Context) (h recovery.Host, err error) {
 		h.Begun, h.Open = d.Recovery.Plan, d.Recovery.Open()
 	}
 	// Before the plan is carried out, one stranger must not be able to end it.
-	believed := func(c joiner.Cluster) bool { return c.ID == r.plan.Cluster && (!h.Open || d.Running || d.MayStop(c)) }
+	believed := func(c joiner.Cluster) bool { return c.ID == r.plan.Cluster && (!h.Open || d.Running || d.Trusts(c)) }
 	if i := slices.IndexFunc(o.Clusters, believed); i >= 0 {
 		if err := r.lookAt(ctx, o.Clusters[i], &h); err != nil {
 			return h, err

@@ -49,7 +49,7 @@ func withData(p Policy, o Observation) *Plan {
 // the rule for a removed member follows.
 func leftBehind(p Policy, o Observation, c Cluster, listed bool) *Plan {
 	r, found := o.barredBy(listed && c.certain())
-	if other, twice := o.Disk.contradicts(c); twice && !listed && (found || o.Disk.wasRemoved(c) || o.Disk.MayStop(c)) {
+	if other, twice := o.Disk.contradicts(c); twice && !listed && (found || o.Disk.wasRemoved(c) || o.Disk.Trusts(c)) {
 		return recoveredTwice(p, o, c, other)
 	}
 	if !found || !listed && o.archives(p, c) && c.Word.has(r.From) {
@@ -139,7 +139,7 @@ func (o Observation) startable(p Policy, plan *Plan) *Plan {
 
 // skewed returns a refusal if this host's etcd must not run beside the members.
 func (o Observation) skewed(p Policy, c Cluster) *Plan {
-	if o.Disk.MayStop(c) {
+	if o.Disk.Trusts(c) {
 		return (joining{p, o, c}).mayResume()
 	}
 	return o.olderAmong(c.ID, c.Members)

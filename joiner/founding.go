@@ -549,9 +549,9 @@ func (f Failure) like(kind Failure) bool {
 	return f.Denied == kind.Denied && f.Dated == kind.Dated && f.Rotates == kind.Rotates
 }
 
-// Barring returns the failure by which a running server of this host's cluster denies
+// AccessDenied returns the failure by which a running server of this host's cluster denies
 // access, and a hint. Failures that can disappear by themselves are not reported.
-func (o Observation) Barring() (f Failure, hint string, found bool) {
+func (o Observation) AccessDenied() (f Failure, hint string, found bool) {
 	f, found = o.denied()
 	return f, deniedHint(f.Denied), found && !f.Dated
 }
@@ -561,10 +561,10 @@ func (o Observation) Barring() (f Failure, hint string, found bool) {
 // addresses count only if a quorum of the founders' addresses deny access.
 func (o Observation) isDenied(f Failure) bool {
 	ours := func(id ID) bool { return id == o.Disk.ClusterID || o.Discovery.Founded(id) }
-	return f.Named || !o.Discovery.registers() || slices.ContainsFunc(f.Of, ours) || o.foundersBar()
+	return f.Named || !o.Discovery.registers() || slices.ContainsFunc(f.Of, ours) || o.foundersDeny()
 }
 
-func (o Observation) foundersBar() bool {
+func (o Observation) foundersDeny() bool {
 	n := 0
 	for _, e := range o.Discovery.Entries[:min(len(o.Discovery.Entries), max(o.Discovery.Size, 0))] {
 		p, err := e.Peer()

@@ -21,7 +21,7 @@ func decideLeave(p Policy, o Observation) *Plan {
 		p = p.as(m)
 	}
 	switch {
-	case !listed && o.Disk.State == DiskData && !o.Disk.MayStop(c):
+	case !listed && o.Disk.State == DiskData && !o.Disk.Trusts(c):
 		return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members that the data dir %q knows confirm this", c.ID, o.Disk.MemberID, c.Word, p.DataDir), "start the other members, or pass the CA of the cluster (-cacert)")
 	case !listed:
 		return left(p, c)

@@ -24,7 +24,7 @@ func decidePromotion(p Policy, o Observation) *Plan {
 	}
 	m, listed := c.member(o.Disk.MemberID)
 	switch {
-	case !listed && !o.Disk.MayStop(c):
+	case !listed && !o.Disk.Trusts(c):
 		return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members that the data dir %q knows confirm this", c.ID, o.Disk.MemberID, c.Word, p.DataDir), "check the log of this host's etcd: it reports if its member was removed")
 	case !listed:
 		return refuse(PromoteNotMember, fmt.Sprintf("cluster %s does not list member %s, whose data is in %q", c.ID, o.Disk.MemberID, p.DataDir),

@@ -63,7 +63,7 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	s.Data, s.Unread = o.dataIn(c, s.Quorum), o.Disk.Unread
 	s.Self, s.Identified = o.selfIn(p, c, s.Data), o.identifies(p)
 	s.CertificateEnds = o.Preflight.CertificateEnds
-	s.Backed = len(o.Disk.Members) == 0 || o.Disk.MayStop(c)
+	s.Backed = len(o.Disk.Members) == 0 || o.Disk.Trusts(c)
 	s.Voters, s.Healthy, s.Newest = c.voters(), s.taking(), c.newest()
 	s.Tolerance = s.Healthy - quorum(s.Voters)
 	if !s.Quorum {

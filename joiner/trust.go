@@ -451,9 +451,9 @@ func (o Observation) archives(p Policy, c Cluster) bool {
 	return o.Disk.wasRemoved(c) || o.Disk.Unused && o.Disk.NoArchive == "" && !p.keepsData()
 }
 
-// MayStop reports whether the answers about a cluster suffice to keep this host's etcd
+// Trusts reports whether the answers about a cluster suffice to keep this host's etcd
 // down.
-func (d Disk) MayStop(c Cluster) bool {
+func (d Disk) Trusts(c Cluster) bool {
 	return c.verified() || d.vouchers(c) >= d.enough()
 }
 

@@ -61,7 +61,7 @@ func (r *recovering) look() (h recovery.Host, err error) {
 		h.Begun, h.Open = o.Disk.Recovery.Plan, o.Disk.Recovery.Open()
 	}
 	believed := func(c joiner.Cluster) bool {
-		return c.ID == r.plan.Cluster && (!h.Open || h.Running || o.Disk.MayStop(c))
+		return c.ID == r.plan.Cluster && (!h.Open || h.Running || o.Disk.Trusts(c))
 	}
 	if i := slices.IndexFunc(o.Clusters, believed); i >= 0 {
 		if err := r.lookAt(o.Clusters[i], &h); err != nil {
