@@ -31,6 +31,9 @@ const (
 	windowOfRemoval = 7 * time.Second
 )
 
+// This does not compile if joiner.ChangeTime leaves less than the window of a removal.
+const _ = uint64(windowOfChange - windowOfRemoval)
+
 // Config says which servers to ask and how.
 type Config struct {
 	// Endpoints are client URLs that the operator gave. The default scheme is https if
