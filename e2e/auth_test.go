@@ -116,7 +116,7 @@ func (s *site) replaceWithAuth(hosts []*cluster.Host, fresh *cluster.Host, versi
 // promoted, only one other host can say who is a member.
 func TestAuthPromote(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", "3.7") { // etcd 2.3 has no learners
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) { // etcd 2.3 has no learners
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 1)
 			hosts := s.lab.Hosts(2, version)
@@ -207,7 +207,7 @@ func TestUserWithoutAuth(t *testing.T) {
 // TestTokenEnds invalidates the auth token during a run. elastic-etcd logs in again.
 func TestTokenEnds(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			lab := cluster.New(t)

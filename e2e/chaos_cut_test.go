@@ -18,7 +18,7 @@ func newNetSite(t *testing.T, size int) (*site, *cluster.Net) {
 	return newSiteIn(t, n.Lab, size), n
 }
 
-var allVersions = []string{"2.3", "3.4", "3.5", "3.6", "3.7"}
+var allVersions = etcds.Since("2.3")
 
 // TestCutOffJoiner cuts a new host off from a member that the others reach. The member
 // must not count as dead.

@@ -13,7 +13,7 @@ import (
 // a short -dead-after.
 func TestSlow(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "2.3", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), "2.3", "3.5", "3.6", etcds.Newest()) {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 3)
 			hosts := s.lab.Hosts(3, version)

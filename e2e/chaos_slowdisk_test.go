@@ -4,13 +4,14 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
 )
 
 // TestSlowDisk slows the disk of a member down to half a second per log entry. The
 // member lags but is not dead.
 func TestSlowDisk(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"2.3", "3.5", "3.7"} {
+	for _, version := range []string{"2.3", "3.5", etcds.Newest()} {
 		t.Run(version, func(t *testing.T) {
 			s, n := newNetSite(t, 3)
 			needDisks(t)

@@ -17,7 +17,7 @@ const elsewhere = "-initial-advertise-peer-urls=http://192.0.2.7:2380"
 // machine joins.
 func TestMemberUndialable(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "2.3", "3.4", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), "2.3", "3.4", "3.6", etcds.Newest()) {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 1)
 			first, far, near := s.lab.Host(version), s.lab.Host(version), s.lab.Host(version)

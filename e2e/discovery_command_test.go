@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
 )
 
 // TestSourcesCommand checks that a command leads to a cluster but founds none. Its
 // failure is logged, and does not prevent a restart.
 func TestSourcesCommand(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"2.3", "3.5", "3.7"} {
+	for _, version := range []string{"2.3", "3.5", etcds.Newest()} {
 		t.Run(version, func(t *testing.T) {
 			s := newSourced(t)
 			hosts := s.lab.Hosts(4, version)

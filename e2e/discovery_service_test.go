@@ -87,7 +87,7 @@ func TestDiscoveryServiceOneNameElastic(t *testing.T) {
 // cluster.
 func TestDiscoveryServiceStore(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			lab := cluster.New(t)
@@ -470,7 +470,7 @@ func TestDiscoveryVerbs(t *testing.T) {
 			v.byURL(v.made("--v2", "--server", at.ClientURL()))
 		},
 		"v3": func(v *verbs) {
-			at := v.lab.Host("3.7")
+			at := v.lab.Host(etcds.Newest())
 			v.lab.Found(at)
 			v.byWord(v.made("--endpoints", at.ClientURL()), at)
 			if r := v.discovery("new", "--v2", "--server", at.ClientURL()); r.Code != 78 || !strings.Contains(r.Stderr, "serves no v2 keys") {

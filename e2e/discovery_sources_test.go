@@ -62,7 +62,7 @@ func static(hosts []*cluster.Host) []string {
 // hosts and a late one. No host founds a second cluster.
 func TestSourcesStatic(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "2.3", "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("2.3")...) {
 		t.Run(version, func(t *testing.T) {
 			s := newSourced(t)
 			hosts := s.lab.Hosts(4, version)
@@ -166,7 +166,7 @@ func TestSourcesStaticHints(t *testing.T) {
 // it.
 func TestSourcesStaticTogether(t *testing.T) {
 	s := newSourced(t)
-	hosts := s.lab.Hosts(4, "3.7")
+	hosts := s.lab.Hosts(4, etcds.Newest())
 	s.source = static(hosts[:3])
 	surplus := s.ask(hosts[3])
 	s.all(founding, hosts[:3]...)

@@ -111,7 +111,7 @@ func newZoned(t *testing.T) (*sourced, *zone) {
 // founders. The hosts wait until the records are complete.
 func TestSourcesSRV(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "2.3", "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("2.3")...) {
 		t.Run(version, func(t *testing.T) {
 			s, z := newZoned(t)
 			hosts := s.lab.Hosts(4, version)
@@ -176,7 +176,7 @@ func TestSourcesSRVBroken(t *testing.T) {
 func TestSourcesSRVClients(t *testing.T) {
 	s, z := newZoned(t)
 	s.source = []string{"-discovery-srv=" + domain, "-discovery-srv-name=prod"}
-	hosts := s.lab.Hosts(4, "3.7")
+	hosts := s.lab.Hosts(4, etcds.Newest())
 	s.wantWait(s.ask(hosts[3]), "unreachable")
 	s.lab.Found(hosts[:3]...)
 	z.add("a.%s. 1 IN A %s", domain, hosts[1].Addr)

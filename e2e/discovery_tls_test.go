@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
 )
 
 // TestDiscoveryTLS founds a cluster with a service that requires client certificates,
@@ -20,7 +21,7 @@ func TestDiscoveryTLS(t *testing.T) {
 	if err := os.WriteFile(secret, []byte("open sesame, or so\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	at := lab.Host("3.7")
+	at := lab.Host(etcds.Newest())
 	addr := at.Addr + ":8087"
 	service := lab.ElasticStart(cluster.Command{Args: []string{"discovery", "serve", "--listen", addr, "--data", filepath.Join(lab.Dir(), "d.db"),
 		"--cert-file", at.Certs().Cert, "--key-file", at.Certs().Key, "--trusted-ca-file", certs.CA, "--new-token-file", secret}})
@@ -41,14 +42,14 @@ func TestDiscoveryTLS(t *testing.T) {
 	}
 	// A host does not wait for a service that denies access.
 	for says, flags := range map[string][]string{"unknown authority": nil, "certificate required": {"-cacert=" + certs.CA}} {
-		r := lab.Host("3.7").Elastic(append(flags, "-timeout=20s", "-dead-after=3s", "-discovery=https://"+addr+"/token")...)
+		r := lab.Host(etcds.Newest()).Elastic(append(flags, "-timeout=20s", "-dead-after=3s", "-discovery=https://"+addr+"/token")...)
 		if r.Code != 78 || !strings.Contains(r.Stderr, "discovery-refused") || !strings.Contains(r.Stderr, says) {
 			t.Errorf("want %q: %s", says, r)
 		}
 	}
 	made := newToken(append(client, "--token-file="+secret)...)
 	s := &site{T: t, lab: lab, token: strings.TrimSpace(made.Stdout), told: map[*cluster.Host]string{}}
-	hosts := []*cluster.Host{at, lab.Host("3.7")}
+	hosts := []*cluster.Host{at, lab.Host(etcds.Newest())}
 	var runs []*cluster.Running
 	for _, h := range hosts {
 		runs = append(runs, s.start(h, client...))

@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
 )
 
 // registry is a v3 etcd with one discovery token.
@@ -131,7 +132,7 @@ func (r *registry) oneCluster(hosts []*cluster.Host) {
 // cluster, and join when it may grow.
 func TestSourcesV3Surplus(t *testing.T) {
 	r := newRegistry(t, "3.6", 3)
-	hosts := r.lab.Hosts(6, "3.7")
+	hosts := r.lab.Hosts(6, etcds.Newest())
 	var runs []*cluster.Running
 	for _, h := range hosts {
 		runs = append(runs, r.ask(h))
@@ -187,7 +188,7 @@ func TestSourcesV3Registrants(t *testing.T) {
 // without it, and a surplus host takes its place.
 func TestSourcesV3Never(t *testing.T) {
 	r := newRegistry(t, "3.6", 3)
-	hosts := r.lab.Hosts(4, "3.7")
+	hosts := r.lab.Hosts(4, etcds.Newest())
 	gone := r.ask(hosts[0])
 	r.waitRegistered(1)
 	if err := gone.TryKill(); err != nil {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
 )
 
 // TestSourcesV3Secure uses a registry that requires certificates and a user.
@@ -20,7 +21,7 @@ func TestSourcesV3Secure(t *testing.T) {
 	s.source = []string{"-cacert=" + certs.CA, "-cert=" + certs.Cert, "-key=" + certs.Key}
 	token := []string{"--discovery-token=secret", "--discovery-endpoints=" + registry.ClientURL()}
 	files := append(token, "--discovery-cacert="+certs.CA, "--discovery-cert="+certs.Cert, "--discovery-key="+certs.Key)
-	hosts := s.lab.Hosts(2, "3.7")
+	hosts := s.lab.Hosts(2, etcds.Newest())
 	for says, flags := range map[string][]string{
 		"unknown authority":     append(token, "-discovery-user=root", "-discovery-password="+cluster.Root.Password),
 		"certificate required":  append(token, "-discovery-cacert="+certs.CA),

@@ -15,7 +15,7 @@ import (
 // variables and a configuration file.
 func TestFormats(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 2)
 			hosts := s.lab.Hosts(2, version)

@@ -100,7 +100,7 @@ func TestFoundersOneByOne(t *testing.T) {
 // second cluster, because acknowledged writes would be lost.
 func TestWipedFounder(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"3.5", "3.6", "3.7"} {
+	for _, version := range etcds.Since("3.5") {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 3)
 			hosts := s.lab.Hosts(3, version)
@@ -126,7 +126,7 @@ func TestWipedFounder(t *testing.T) {
 // them. The logs are lost, so no host may found a cluster.
 func TestPartlyWiped(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 3)
 			hosts := s.lab.Hosts(3, version)
@@ -156,7 +156,7 @@ func TestPartlyWiped(t *testing.T) {
 // WAL, so the founder counts as never started.
 func TestFailedFirstStart(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"3.5", "3.6", "3.7"} {
+	for _, version := range etcds.Since("3.5") {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 3)
 			hosts := s.lab.Hosts(3, version)

@@ -14,7 +14,7 @@ type growth struct{ version, strategy string }
 
 // growing returns one version per strategy. "make versions" tests all combinations.
 func growing() (list []growth) {
-	versions := []string{"3.5", "3.6", "3.7"}
+	versions := etcds.Since("3.5")
 	for i, strategy := range []string{"add", "replace", "prune"} {
 		for j, version := range versions {
 			if i == j || etcds.All() {
@@ -53,10 +53,10 @@ func TestGrow(t *testing.T) {
 // put the quorum at risk, so it takes the place of the dead one.
 func TestReplaceWhileGrowing(t *testing.T) {
 	s := newSite(t, 3)
-	hosts := s.lab.Hosts(3, "3.7")
+	hosts := s.lab.Hosts(3, etcds.Newest())
 	s.found(hosts...)
 	hosts[2].Kill()
-	fresh := s.lab.Host("3.7")
+	fresh := s.lab.Host(etcds.Newest())
 	s.boot("join-listed", fresh, "-cluster-size=5")
 	s.lab.WaitHealthy(3, hosts[0], hosts[1], fresh)
 }
@@ -88,7 +88,7 @@ func TestFoundersGone(t *testing.T) {
 // TestPrepare joins only with an entry that the administrator added.
 func TestPrepare(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"3.5", "3.6", "3.7"} {
+	for _, version := range etcds.Since("3.5") {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 3)
 			hosts := s.lab.Hosts(3, version)
@@ -166,7 +166,7 @@ func TestWrongDataDir(t *testing.T) {
 // earlier.
 func TestFrozen(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"3.5", "3.6", "3.7"} {
+	for _, version := range etcds.Since("3.5") {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 3)
 			hosts := s.lab.Hosts(3, version)
@@ -201,7 +201,7 @@ func (s *site) thawsInTime(hosts []*cluster.Host, frozen, fresh *cluster.Host) {
 // must not come back as that member: a first member that has restarted may list it as unused.
 func TestSecondVoter(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"3.4", "3.5", "3.6", "3.7"} {
+	for _, version := range etcds.Since("3.4") {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 1)
 			first, second := s.lab.Host(version), s.lab.Host(version)

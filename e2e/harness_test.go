@@ -106,7 +106,7 @@ func TestHarnessTLS(t *testing.T) {
 func TestHarnessExit(t *testing.T) {
 	t.Parallel()
 	lab := cluster.New(t)
-	host := lab.Host("3.7")
+	host := lab.Host(etcds.Newest())
 	host.StartWith("--name=a  --initial-cluster=b=" + host.PeerURL() + "\n")
 	if code := host.WaitExit(); code != 1 {
 		t.Fatalf("exit code %d", code)

@@ -11,7 +11,7 @@ import (
 )
 
 // withLearners are the versions that support learners.
-var withLearners = []string{"3.4", "3.5", "3.6", "3.7"}
+var withLearners = etcds.Since("3.4")
 
 // promote runs the promotion on a host whose etcd is running.
 func (s *site) promote(h *cluster.Host, more ...string) cluster.Result {
@@ -104,7 +104,7 @@ func TestLearnerReplaces(t *testing.T) {
 // expired.
 func TestLearnerBeside(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"3.5", "3.6", "3.7"} {
+	for _, version := range etcds.Since("3.5") {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 5)
 			hosts := s.lab.Hosts(5, version)
@@ -144,7 +144,7 @@ func (s *site) planned(h *cluster.Host, step string, more ...string) {
 // started.
 func TestJoinInFlight(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "2.3", "3.4", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), "2.3", "3.4", "3.6", etcds.Newest()) {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 3)
 			hosts := s.lab.Hosts(3, version)

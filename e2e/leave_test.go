@@ -104,7 +104,7 @@ func (s *site) intends(h *cluster.Host, i joiner.Intent) {
 // that member has left.
 func TestCorrupt(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 3)
 			hosts := s.lab.Hosts(3, version)

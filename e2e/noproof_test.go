@@ -13,7 +13,7 @@ import (
 // host. It must not count as healthy, or an add or leave could lose the quorum.
 func TestNoProof(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
 			s, n := newNetSite(t, 3)
 			hosts := s.lab.Hosts(3, version)

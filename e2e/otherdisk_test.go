@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
 )
 
 // TestForeignDisk gives a host the disk of another cluster while its own cluster has no
@@ -13,7 +14,7 @@ import (
 // the mistake.
 func TestForeignDisk(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"3.4", "3.7"} {
+	for _, version := range []string{"3.4", etcds.Newest()} {
 		for _, secure := range []bool{false, true} {
 			name := version + " over http"
 			if secure {

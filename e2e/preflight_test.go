@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
 )
 
 // TestAdvertiseLoopback checks that a loopback address is accepted while all members are
@@ -64,7 +65,7 @@ func TestAdvertiseScheme(t *testing.T) {
 // membership changes.
 func TestPeerCertificate(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"2.3", "3.7"} {
+	for _, version := range []string{"2.3", etcds.Newest()} {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			lab := cluster.New(t)

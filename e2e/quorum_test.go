@@ -62,7 +62,7 @@ var refusals = [][]string{
 // the quorum. It replaces the member when it counts as dead.
 func TestQuorum(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "2.3", "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("2.3")...) {
 		for _, last := range [][]string{{"-join-strategy=replace"}, {"-join-strategy=prune", "-cluster-size=5"}} {
 			t.Run(version+"/"+last[0], func(t *testing.T) {
 				s, healthy, frozen := newFrozen(t, version)
@@ -124,7 +124,7 @@ func (s *site) replaceFrozen(healthy []*cluster.Host, frozen *cluster.Host, how 
 // and loses the quorum. Only 3.4 rejects them.
 func TestQuorumLost(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "2.3", "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("2.3")...) {
 		for name, change := range changes {
 			t.Run(version+"/"+name, func(t *testing.T) {
 				s, healthy, frozen := newFrozen(t, version)

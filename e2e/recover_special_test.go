@@ -13,7 +13,7 @@ import (
 // --force-new-cluster panics there.
 func TestRecoverLearner(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 1)
 			hosts := s.lab.Hosts(2, version)
@@ -37,7 +37,7 @@ func TestRecoverLearner(t *testing.T) {
 // new address, and then a host of the old list does without its data.
 func TestRecoverByList(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
 			lab := cluster.New(t)
 			hosts := lab.Hosts(3, version)
@@ -78,7 +78,7 @@ func TestRecover23(t *testing.T) {
 // there before recover apply has asked etcd for anything.
 func TestRecoverAuth(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
 			s := siteOfRound(t, 3)
 			hosts := s.lab.Hosts(3, version)
@@ -106,7 +106,7 @@ func TestRecoverAuth(t *testing.T) {
 // a write that the survivor lacks, and with the survivor it is a quorum.
 func TestRecoverOldMemberRuns(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
 			s := siteOfRound(t, 3)
 			hosts := s.lab.Hosts(3, version)

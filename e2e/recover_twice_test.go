@@ -20,7 +20,7 @@ func TestRecoverTwice(t *testing.T) {
 	for name, play := range map[string]func(one, other *loss){"at once": atOnce, "one is late": oneIsLate} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			one, other := twoOperators(t, etcds.Some(t.Name(), "3.4", "3.5", "3.6", "3.7")[0])
+			one, other := twoOperators(t, etcds.Some(t.Name(), etcds.Since("3.4")...)[0])
 			play(one, other)
 			one.takesWrites()
 			other.takesNone()
@@ -159,7 +159,7 @@ func (l *loss) givesUp(to *loss) {
 // all the same: the recovered data has the mark from its first moment.
 func TestRecoverUnmarked(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
 			s := siteOfRound(t, 3)
 			l := s.loseQuorum(false, s.lab.Hosts(3, version))

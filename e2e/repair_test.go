@@ -77,7 +77,7 @@ func (s *site) archived(h *cluster.Host) []string {
 // steps, and "repair --yes" archives the data. The next boot joins as a new member.
 func TestRepair(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "2.3", "3.4", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), "2.3", "3.4", "3.6", etcds.Newest()) {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 3)
 			hosts := s.lab.Hosts(3, version)

@@ -15,7 +15,7 @@ import (
 // replaced.
 func TestRepointed(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "2.3", "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("2.3")...) {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 3)
 			hosts, fresh := s.lab.Hosts(3, version), s.lab.Host(version)

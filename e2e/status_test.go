@@ -347,7 +347,7 @@ func TestStatusElsewhere(t *testing.T) {
 // without a quorum, and that no members are shown.
 func TestStatusBarred(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"3.5", "3.6", "3.7"} { // older versions show their status without a user
+	for _, version := range etcds.Since("3.5") { // older versions show their status without a user
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 1)
 			h := s.lab.Host(version)

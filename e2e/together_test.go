@@ -13,7 +13,7 @@ import (
 // others wait or are refused.
 func TestJoinTogether(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Some(t.Name(), "2.3", "3.4", "3.5", "3.6", "3.7") {
+	for _, version := range etcds.Some(t.Name(), etcds.Since("2.3")...) {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 4)
 			hosts := s.lab.Hosts(4, version)
@@ -61,7 +61,7 @@ func (s *site) joinTogether(hosts []*cluster.Host, version string) {
 // others.
 func TestTwins(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"2.3", "3.7"} {
+	for _, version := range []string{"2.3", etcds.Newest()} {
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 3)
 			hosts := s.lab.Hosts(3, version)

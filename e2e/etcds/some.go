@@ -18,6 +18,20 @@ const VersionsEnv = "ELASTIC_ETCD_VERSIONS"
 // All reports whether tests must run on all versions.
 func All() bool { return os.Getenv(AllEnv) == "1" }
 
+// Since returns the minors of Versions from a minor on, the oldest first. So a test that needs a
+// feature of etcd also runs on each minor that is added later.
+func Since(first string) (minors []string) {
+	for _, v := range slices.SortedFunc(slices.Values(Versions()), byAge) {
+		if byAge(Minor(v), first) >= 0 {
+			minors = append(minors, Minor(v))
+		}
+	}
+	return minors
+}
+
+// Newest returns the newest minor of Versions.
+func Newest() string { return Minor(slices.MaxFunc(Versions(), byAge)) }
+
 // Some returns one of the given versions. The name of the test selects it, so that the
 // tests together cover all versions. A test that depends on the version names them itself.
 // With AllEnv Some returns all versions, with VersionsEnv the named ones. The default for

@@ -39,3 +39,10 @@ func TestSomeNamed(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+func TestSince(t *testing.T) {
+	got := Since("3.5")
+	if !slices.Equal(got[:2], []string{"3.5", "3.6"}) || got[len(got)-1] != Newest() || len(Since("2.3")) != len(Versions()) {
+		t.Errorf("since 3.5: %v, the newest is %s, all are %v", got, Newest(), Since("2.3"))
+	}
+}
