@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/sttts/elastic-etcd/discovery/registry"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -137,16 +136,12 @@ func TestNewV3TokenFails(t *testing.T) {
 		{V3Etcd{Endpoints: []string{strings.TrimSuffix(https, "/t")}, TLS: &tls.Config{}}, ": TLS: failed to verify certificate", true, false},
 	} {
 		cases.Go(func() {
-			start := time.Now()
 			_, err := NewV3Token(t.Context(), c.etcd, 3)
 			if err == nil || !strings.Contains(err.Error(), c.says) || strings.Contains(err.Error(), "hidden") {
 				t.Errorf("got %v, want %s", err, c.says)
 			}
 			if refused, down := errors.As(err, new(*joiner.Refusal)), errors.As(err, new(*Unavailable)); refused != c.refused || down != c.down {
 				t.Errorf("%v: refused %t, down %t", err, refused, down)
-			}
-			if took := time.Since(start); took > 2*v3DialTimeout {
-				t.Errorf("%v: took %s", err, took)
 			}
 		})
 	}

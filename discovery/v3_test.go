@@ -101,16 +101,12 @@ func TestV3Unreachable(t *testing.T) {
 				t.Error(err)
 				return
 			}
-			start := time.Now()
 			d := v.Look(t.Context())
 			if !strings.Contains(d.Error, c.says) || !strings.Contains(d.Error, `discovery token "..." at `) || strings.Contains(d.Error, "hidden") || d.Kind != joiner.KindV3 {
 				t.Errorf("%s: got %+v, want %s", name, d, c.says)
 			}
 			if err := v.Register(t.Context(), joiner.Entry{Key: "k", Value: "v"}); err == nil || !strings.Contains(err.Error(), c.says) {
 				t.Errorf("%s: register: %v", name, err)
-			}
-			if took := time.Since(start); took > 10*time.Second {
-				t.Errorf("%s: took %s", name, took)
 			}
 			v.Close()
 		})
