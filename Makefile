@@ -13,10 +13,11 @@ export ELASTIC_ETCD_BINARY     := $(BINARY)
 export CGO_ENABLED := 0
 export GOFLAGS     := $(shell go env GOFLAGS) -trimpath -tags=grpcnotrace
 
-# Versions of the tools that "make check" runs, each by "go run".
+# Versions of the tools that check the code, each run by "go run".
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+GOLANGCI    := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 
 # Runs the end-to-end tests. One that fails is run once more, by itself: on a busy
 # machine a real cluster can be too slow for one try. Both results are printed. The order is
@@ -25,7 +26,7 @@ GOTESTSUM := gotest.tools/gotestsum@v1.13.0
 E2E = go run $(GOTESTSUM) --format=standard-quiet --hide-summary=output --rerun-fails=1 --rerun-fails-max-failures=5 --packages=. -- -count=1 -shuffle=on
 
 .DEFAULT_GOAL := help
-.PHONY: help build etcd rootfs demo test units provisioning endtoend check lint race histories breaks liars versions bench enumerate chaos recover defects fuzz tour clean
+.PHONY: help build etcd rootfs demo test units provisioning endtoend check lint golangci race histories breaks liars versions bench enumerate chaos recover defects fuzz tour clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -75,6 +76,9 @@ lint:
 	@for m in . e2e e2e/raftsim contrib/check; do (cd $$m && go vet -tags=grpcnotrace,defects,tour ./... && go run $(STATICCHECK) ./... && go mod tidy -diff) || exit 1; done
 	@go run $(ACTIONLINT)
 	@.ci/vulncheck $(GOVULNCHECK)
+
+golangci: ## run the linters of .golangci.yml (the first time builds them, which takes minutes)
+	@go run $(GOLANGCI) run
 
 race:
 	@CGO_ENABLED=1 go test -short -race $(CONCURRENT)

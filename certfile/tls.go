@@ -1,3 +1,5 @@
+// Package certfile reads certificates and keys from files, reloads them after a renewal, and
+// checks their dates.
 package certfile
 
 import (

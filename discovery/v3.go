@@ -343,7 +343,7 @@ func v3Down(err error) bool {
 // v3Refuses reports whether an etcd denies this user access.
 func v3Refuses(err error) bool {
 	switch rpctypes.Error(err) {
-	case rpctypes.ErrPermissionDenied, rpctypes.ErrAuthFailed, rpctypes.ErrUserEmpty, rpctypes.ErrUserNotFound:
+	case rpctypes.ErrPermissionDenied, rpctypes.ErrAuthFailed, rpctypes.ErrUserEmpty, rpctypes.ErrUserNotFound: //nolint:errorlint // these are not wrapped
 		return true
 	}
 	return untrusted(err)

@@ -52,9 +52,9 @@ func TestEveryCluster(t *testing.T) {
 					if self > 1 && self <= n && states[self-1] == states[self-2] {
 						continue // the same former self under another name
 					}
-					for _, strat := range Strategies() {
+					for _, chosen := range Strategies() {
 						for _, size := range []int{SizeOfDiscovery, 0, 5} {
-							p := host(self, strategy(strat), func(p *Policy) { p.Size = size })
+							p := host(self, strategy(chosen), func(p *Policy) { p.Size = size })
 							checkForeseen(t, RulesJoin, p, states, observed(c), reasons)
 							seen++
 						}

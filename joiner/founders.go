@@ -82,6 +82,59 @@ func (f founderList) servedBy(v View) bool {
 	return v.ClusterID == f.clusterID() && slices.Equal(ids, slices.Sorted(slices.Values(f.ids)))
 }
 
+func (f founderList) has(e Entry) bool {
+	for _, p := range f.peers {
+		if Registration(p.Name, p.URLs, f.token) == e {
+			return true
+		}
+	}
+	return false
+}
+
+func (f founderList) are() string {
+	if f.listed {
+		return "are listed"
+	}
+	return "registered"
+}
+
+func (f founderList) is() string {
+	if f.listed {
+		return "is listed"
+	}
+	return "is registered"
+}
+
+// conflict returns an error if another host uses this host's name or one of its URLs.
+func (f founderList) conflict(mine Entry) error {
+	me, err := mine.Peer()
+	if err != nil {
+		return err
+	}
+	for _, p := range f.peers {
+		if Registration(p.Name, p.URLs, f.token) == mine {
+			continue
+		}
+		if p.Name == me.Name || overlap(p.URLs, me.URLs) {
+			return fmt.Errorf("%s: %q at %q %s already, and conflicts with this host, %q at %q", f.source, p.Name, p.URLs, f.is(), me.Name, me.URLs)
+		}
+	}
+	return nil
+}
+
+// place says which founders a list has.
+func (f founderList) place() string {
+	if f.size == 1 {
+		return "this host is the only founder"
+	}
+	return fmt.Sprintf("this host is one of %d founders (%s)", f.size, f.names())
+}
+
+func (f founderList) recording(mine Entry) *Plan {
+	return &Plan{Step: StepRecord, Reason: FounderRecord, Entry: &mine,
+		Text: fmt.Sprintf("%s: %s: recording that its etcd never ran", f.source, f.place())}
+}
+
 // Peer parses a registration as etcd does: name=url[,name=url], with one name.
 func (e Entry) Peer() (Peer, error) {
 	var p Peer

@@ -261,15 +261,6 @@ func (f founding) complete() *Plan {
 	return f.found()
 }
 
-func (l founderList) has(e Entry) bool {
-	for _, p := range l.peers {
-		if Registration(p.Name, p.URLs, l.token) == e {
-			return true
-		}
-	}
-	return false
-}
-
 // tooPlain refuses if all registered URLs use http and this host uses https. Such a
 // host never contacts http addresses (docs/trust.md), so it would wait forever.
 func (f founding) tooPlain() *Plan {
@@ -351,37 +342,6 @@ func (f founding) marked(path string) *Plan {
 		fmt.Sprintf("start the other founders: once they have a quorum, this host joins as a new member; if the cluster never ran, or the data of all founders is lost: rm %q", path))
 }
 
-func (l founderList) are() string {
-	if l.listed {
-		return "are listed"
-	}
-	return "registered"
-}
-
-func (l founderList) is() string {
-	if l.listed {
-		return "is listed"
-	}
-	return "is registered"
-}
-
-// conflict returns an error if another host uses this host's name or one of its URLs.
-func (l founderList) conflict(mine Entry) error {
-	me, err := mine.Peer()
-	if err != nil {
-		return err
-	}
-	for _, p := range l.peers {
-		if Registration(p.Name, p.URLs, l.token) == mine {
-			continue
-		}
-		if p.Name == me.Name || overlap(p.URLs, me.URLs) {
-			return fmt.Errorf("%s: %q at %q %s already, and conflicts with this host, %q at %q", l.source, p.Name, p.URLs, l.is(), me.Name, me.URLs)
-		}
-	}
-	return nil
-}
-
 // The kinds of sources that can found a cluster.
 const (
 	KindV2     = "v2"     // a discovery URL
@@ -440,14 +400,6 @@ func (f founding) listed() *Plan {
 	return f.list.recording(f.mine)
 }
 
-// place says which founders a list has.
-func (l founderList) place() string {
-	if l.size == 1 {
-		return "this host is the only founder"
-	}
-	return fmt.Sprintf("this host is one of %d founders (%s)", l.size, l.names())
-}
-
 // silent watches for the whole of -dead-after before a founder without a record founds.
 // This host may have lost its disk, and the others may be about to start with writes
 // that it acknowledged. An answer that cannot be understood does not count as silence.
@@ -474,11 +426,6 @@ func (o Observation) listGiven(p Policy) (text string, warn bool) {
 		return "", false
 	}
 	return fmt.Sprintf("%s can found a cluster, as -initial-cluster-state=new is set: set it to existing once the cluster is running. Otherwise a founder that loses its disk, and reaches no other member during -dead-after, founds a second cluster without the acknowledged writes", o.Discovery.Name()), true
-}
-
-func (l founderList) recording(mine Entry) *Plan {
-	return &Plan{Step: StepRecord, Reason: FounderRecord, Entry: &mine,
-		Text: fmt.Sprintf("%s: %s: recording that its etcd never ran", l.source, l.place())}
 }
 
 // notListed handles a host that is missing in a static list.

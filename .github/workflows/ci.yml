@@ -23,3 +23,12 @@ jobs:
           path: .cache
           key: etcds-${{ hashFiles('e2e/etcds/**', 'e2e/machine/mkroot.sh') }}
       - run: sudo -E env "PATH=$PATH" .ci/run ${{ github.event_name == 'schedule' && 'versions' || 'test' }}
+  golangci:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: make golangci

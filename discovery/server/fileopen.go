@@ -32,7 +32,7 @@ func Open(path string) (*FileStore, error) {
 	case errors.Is(err, bolterrors.ErrTimeout):
 		return nil, fmt.Errorf("open discovery store %s: another process uses it", path)
 	case isDamage(err):
-		return nil, fmt.Errorf("open discovery store: the file %s is %w: restore it from a copy (%v)", path, ErrDamaged, err)
+		return nil, fmt.Errorf("open discovery store: the file %s is %w: restore it from a copy (%w)", path, ErrDamaged, err)
 	case err != nil:
 		return nil, fmt.Errorf("open discovery store %s: %w", path, err)
 	}

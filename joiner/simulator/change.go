@@ -1,6 +1,10 @@
 package simulator
 
-import "github.com/sttts/elastic-etcd/joiner"
+import (
+	"errors"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
 
 // These methods change the membership. The parameter at is the member that gets the
 // request. 0 means the leader, or the first running member if there is no leader.
@@ -56,7 +60,7 @@ func (c *Cluster) Promote(at, id joiner.ID) error {
 	if err == nil {
 		_, err = c.propose(change{what: promotes, id: id})
 	}
-	if err == ErrFewStarted && server.ID != c.proposes() {
+	if errors.Is(err, ErrFewStarted) && server.ID != c.proposes() {
 		return ErrTimeout
 	}
 	return err
