@@ -33,6 +33,7 @@ var events = map[string]func(h *history, s *server){
 	},
 	"replace": (*history).replace,
 	"grow":    (*history).grow,
+	"spare":   (*history).spare,
 	"hide":    (*history).hide,
 	"crash":   (*history).crash,
 	"mute": func(h *history, _ *server) {
@@ -90,7 +91,7 @@ var events = map[string]func(h *history, s *server){
 }
 
 // often are the events of random scripts, some more than once.
-var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "twice"}
+var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "twice", "spare", "spare"}
 
 // mayLose reports whether one more disk may be lost for good. A quorum of the voters must keep
 // theirs: without it, the cluster can be lost, whatever anyone does. A host that is about to take
@@ -119,16 +120,19 @@ func (c *Cluster) shrinks() bool {
 
 // replace takes a host away for good, and lets a new one boot.
 func (h *history) replace(s *server) {
-	if !h.mayLose() {
-		return
+	if h.mayLose() {
+		h.dismiss(s.url)
+		h.boot(h.newHome(), "is new")
 	}
-	h.end(s.url)
-	if host := h.busy[s.url]; host != nil {
+}
+
+// dismiss takes a host away for good.
+func (h *history) dismiss(url string) {
+	if host := h.busy[url]; host != nil {
 		host.cancel()
 	}
-	h.c.lose(s.url)
-	h.homes = slices.DeleteFunc(h.homes, func(url string) bool { return url == s.url })
-	h.boot(h.newHome(), "is new")
+	h.c.lose(url)
+	h.homes = slices.DeleteFunc(h.homes, func(home string) bool { return home == url })
 }
 
 // grow lets one more host boot, and gives all of them the new size.
@@ -141,6 +145,23 @@ func (h *history) grow(*server) {
 		host.policy.Size = h.size
 	}
 	h.asks(h.newHome(), "is new", (*host).boot)
+}
+
+// spare lets a host boot for which the cluster has no place. It replaces a member that is down,
+// which may come back with its data.
+func (h *history) spare(*server) { h.asks(h.newHome(), "is a spare", (*host).boot) }
+
+// dismissSpares takes the hosts without a place away, once the cluster has all its voters.
+func (h *history) dismissSpares() {
+	leader := h.c.leader()
+	if len(h.homes) <= h.size || h.operates || leader == nil || h.c.healthy(voters(leader)) < h.size {
+		return
+	}
+	for _, url := range slices.Clone(h.homes) {
+		if s := h.c.at(url); s == nil || !slices.Contains(voters(leader), s.id) {
+			h.dismiss(url)
+		}
+	}
 }
 
 // move gives a host another address. It boots with its data. If two hosts do that before the cluster

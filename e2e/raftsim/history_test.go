@@ -160,6 +160,7 @@ func (h *history) live() {
 			c.fault("the cluster did not become whole again: %s", h.state())
 			return
 		}
+		h.dismissSpares()
 		for _, url := range h.homes {
 			if s := c.at(url); s != nil && s.runs() {
 				s.frozen = false
