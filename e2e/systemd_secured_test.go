@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/machine"
 )
@@ -152,7 +153,7 @@ func (s *secured) example(name, file string) string {
 // typed returns the commands of docs/tls-and-auth.md after some words.
 func (s *secured) typed(after string) string {
 	s.Helper()
-	return strings.ReplaceAll("\n"+block(s.T, "docs/tls-and-auth.md", after), "\n$ ", "\n")
+	return strings.ReplaceAll("\n"+page.After(s.T, "docs/tls-and-auth.md", after).Text, "\n$ ", "\n")
 }
 
 // enableAuth does what etcdctl does by the commands of docs/tls-and-auth.md.

@@ -3,11 +3,11 @@
 package e2e
 
 import (
-	"os"
 	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/machine"
 )
 
@@ -183,38 +183,17 @@ func download(suffix string) string {
 	return "curl -fsSO http://packages.example.org/releases/elastic-etcd-" + siteVersion + "-" + suffix + "\n"
 }
 
-// commands returns the commands of root in a block of a page. The site has no certificate.
-func commands(t *testing.T, page, after string) string {
+// commands returns the commands in a block of a page. The site has no certificate.
+func commands(t *testing.T, file, after string) string {
 	t.Helper()
-	var lines []string
-	for line := range strings.Lines(block(t, page, after)) {
-		if command, ok := strings.CutPrefix(line, "# "); ok {
-			lines = append(lines, strings.ReplaceAll(command, "https://", "http://"))
-		}
-	}
-	return strings.Join(lines, "")
-}
-
-// block returns the first code block of a page after some words.
-func block(t *testing.T, page, after string) string {
-	t.Helper()
-	text, err := os.ReadFile("../" + page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, rest, found := strings.Cut(string(text), after)
-	fenced := regexp.MustCompile("(?s)\n```[a-z]+\n(.*?)```\n").FindStringSubmatch(rest)
-	if !found || fenced == nil {
-		t.Fatalf("%s has no code block after %q", page, after)
-	}
-	return fenced[1]
+	return strings.ReplaceAll(strings.Join(page.After(t, file, after).Commands, "\n"), "https://", "http://") + "\n"
 }
 
 // configured writes the file of docs/systemd.md.
 func (f *fleet) configured(m *machine.Machine, token string) string {
 	f.Helper()
 	conf := strings.NewReplacer("=n1\n", "="+m.Name+"\n", "10.0.0.1", m.Addr, "http://discovery.example.org:8087/94335f89031375125337a4cfa662e4e5", token).
-		Replace(block(f.T, "docs/systemd.md", "2. Write `/etc/elastic-etcd/elastic-etcd.conf`"))
+		Replace(page.After(f.T, "docs/systemd.md", "2. Write `/etc/elastic-etcd/elastic-etcd.conf`").Text)
 	return "mkdir -p /etc/elastic-etcd; cat >/etc/elastic-etcd/elastic-etcd.conf <<'EOF'\n" + conf +
 		"ELASTIC_ETCD_DEAD_AFTER=3s\nEOF\n" // the test is in a hurry
 }

@@ -1,0 +1,84 @@
+// Package page gives tests the code blocks of README and docs. A test runs the commands
+// of a block, or compares its pasted output with a real one.
+package page
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Block is a code block of a page.
+type Block struct {
+	Place    string // file:line
+	Language string
+	Text     string   // without the indentation of the fence
+	Commands []string // what follows the prompts of a console block
+	Output   string   // the rest of the text
+
+	before string // the page up to the block
+}
+
+var (
+	fenced = regexp.MustCompile("(?ms)^( *)```(\\w*)\n(.*?)^ *```$")
+
+	// typed is a command with its here-document or its continuation lines.
+	typed = regexp.MustCompile(`(?m)^[$#] (.*<<END\n(?s:.*?)\nEND|(?:.*\\\n)*.*)\n`)
+)
+
+// Blocks returns the blocks of a page. Its path starts at the root of the repository.
+func Blocks(t testing.TB, file string) []Block {
+	t.Helper()
+	root := ""
+	if _, err := os.Stat("docs/page"); err != nil {
+		root = "../" // tests run in the directory of their package
+	}
+	text, err := os.ReadFile(root + file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return parse(file, string(text))
+}
+
+func parse(file, text string) []Block {
+	var blocks []Block
+	for _, at := range fenced.FindAllStringSubmatchIndex(text, -1) {
+		before, indent, language, body := text[:at[0]], text[at[2]:at[3]], text[at[4]:at[5]], text[at[6]:at[7]]
+		body = strings.ReplaceAll("\n"+body, "\n"+indent, "\n")[1:]
+		place := fmt.Sprintf("%s:%d", file, strings.Count(before, "\n")+1)
+		b := Block{Place: place, Language: language, Text: body, Output: body, before: before}
+		if language == "console" {
+			b.Output = typed.ReplaceAllString(body, "")
+			for _, m := range typed.FindAllStringSubmatch(body, -1) {
+				b.Commands = append(b.Commands, m[1])
+			}
+		}
+		blocks = append(blocks, b)
+	}
+	return blocks
+}
+
+// After returns the first block of a page after some words.
+func After(t testing.TB, file, words string) Block {
+	t.Helper()
+	blocks := Blocks(t, file)
+	i := slices.IndexFunc(blocks, func(b Block) bool { return strings.Contains(b.before, words) })
+	if i < 0 {
+		t.Fatalf("%s has no code block after %q", file, words)
+	}
+	return blocks[i]
+}
+
+// Pasted returns the only block of a page that has an output and contains some words.
+// Pass literal strings: TestOutputsAreCompared in docs searches the tests for the calls.
+func Pasted(t testing.TB, file, words string) Block {
+	t.Helper()
+	blocks := slices.DeleteFunc(Blocks(t, file), func(b Block) bool { return b.Output == "" || !strings.Contains(b.Text, words) })
+	if len(blocks) != 1 {
+		t.Fatalf("%s has %d outputs with %q, want one", file, len(blocks), words)
+	}
+	return blocks[0]
+}
