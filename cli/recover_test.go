@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -101,6 +103,35 @@ func TestRecoverPlan(t *testing.T) {
 	}
 	if _, printed, _ := elastic(t, nil, "recover", "plan", "--lost=n2,n1", "-o=json", n3); printed != string(file) {
 		t.Errorf("-o json printed %s, the file has %s", printed, file)
+	}
+}
+
+// TestRecoverAsOnPage: docs/disaster.md shows what collect and plan print.
+func TestRecoverAsOnPage(t *testing.T) {
+	collect, plan := page.Pasted(t, "docs/disaster.md", "recover collect"), page.Pasted(t, "docs/disaster.md", "recover plan --lost")
+	dir := realData(t)
+	root := configuredHost(t, map[string]string{"proc/cmdline": "ro", confFile: "ELASTIC_ETCD_NAME=n3\nELASTIC_ETCD_ETCD_VERSION=3.6.16\nETCD_DATA_DIR=" + dir + "\n"})
+	t.Chdir(t.TempDir())
+	asN3 := strings.NewReplacer("elastic-etcd ", "", "n1", "n3", "n3", "n1")
+	_, stdout, stderr := onHost(t, root, nil, asN3.Replace(collect.Commands[0]))
+	collect.Check(t, stdout+strings.ReplaceAll(stderr, dir, "/var/lib/etcd"))
+	setHost(t, "n3.json", "db-1")
+	_, stdout, stderr = onHost(t, root, nil, asN3.Replace(plan.Commands[0]))
+	plan.Check(t, stdout+stderr)
+}
+
+// setHost changes the host name in a collected file. Its length decides where lines wrap.
+func setHost(t *testing.T, file, host string) {
+	t.Helper()
+	var s recovery.Survivor
+	text, err := os.ReadFile(file)
+	if err := errors.Join(err, json.Unmarshal(text, &s)); err != nil {
+		t.Fatal(err)
+	}
+	s.Host = host
+	text, err = json.Marshal(s.Sealed())
+	if err := errors.Join(err, os.WriteFile(file, text, 0o600)); err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -2,11 +2,11 @@ package cli
 
 import (
 	"encoding/json"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -124,9 +124,9 @@ func TestStatusLines(t *testing.T) {
 			"\n1 of 2 voters answer this host for a quorum (the leader's progress is unknown: refused): fewer than the quorum of 2"},
 		{"an unfinished recovery", func(c *joiner.Cluster, _ *joiner.Observation) { c.Alarms = []string{joiner.AlarmRecovery} }, "RECOVERY (no writes yet: run the same elastic-etcd recover apply again)\n"},
 		{"an upgrade", func(c *joiner.Cluster, _ *joiner.Observation) {
-			c.Members[1].Version = joiner.Version{Major: 3, Minor: 7}
-		},
-			"\nupgrade to 3.7: 1 of 3 members run it, and the cluster stays at 3.6 until all do\n"},
+			c.Version = joiner.Version{Major: 3, Minor: 5}
+			c.Members[1].Version = c.Version
+		}, "\n" + page.Pasted(t, "docs/operations.md", "upgrade to").Output},
 		{"a downgrade that goes on", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.Members[1].Version, c.Downgrading = joiner.Version{Major: 3, Minor: 7}, true
 		}, "\ndowngrade to 3.6: 1 of 3 members run it\n"},
@@ -238,11 +238,7 @@ func TestStatusJSON(t *testing.T) {
 	if err := statusJSON(&b, s, noon); err != nil {
 		t.Fatal(err)
 	}
-	doc, err := os.ReadFile("../docs/status.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !strings.Contains(string(doc), "```json\n"+b.String()+"```\n") {
+	if page.Pasted(t, "docs/status.md", "peer_urls").Output != b.String() {
 		t.Errorf("docs/status.md does not have this: %s", b.String())
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -26,18 +27,6 @@ func replaced() (joiner.Policy, joiner.Status) {
 	return p, s
 }
 
-const replacedFrame = `12:00:00  cluster c1, version 3.6, leader 1, term 7
-
-  NAME  ROLE     VERDICT                          LOG
-  "n1"  leader   alive                            follows the log
-  "n2"  voter    alive                            follows the log
-  "n3"  voter    silent [######----] 36s of 1m0s  log stands still, 40 entries behind
-  "n4"  learner  alive                            [##--------] 25%, 75 entries behind
-
-"n4" is changing the membership (join, replaces 3), for 1m30s at most
-2 of 3 voters healthy: no fault tolerance left: the next voter that fails takes the quorum
-`
-
 // TestWatchPlain: without a terminal, frames follow each other.
 func TestWatchPlain(t *testing.T) {
 	var b strings.Builder
@@ -48,7 +37,7 @@ func TestWatchPlain(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if want := strings.Repeat(replacedFrame+"\n", 2); b.String() != want {
+	if want := strings.Repeat(page.Pasted(t, "docs/status.md", "status --watch").Output+"\n", 2); b.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", b.String(), want)
 	}
 }

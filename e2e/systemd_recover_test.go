@@ -2,10 +2,10 @@ package e2e
 
 import (
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/machine"
 )
 
@@ -26,7 +26,8 @@ func TestSystemdRecover(t *testing.T) {
 	plan := survivor.Shell("cd /root && elastic-etcd recover plan --lost=" + lost[0].Name + "," + lost[1].Name + " n1.json")
 	command := regexp.MustCompile(`elastic-etcd recover apply .*`).FindString(plan)
 	start := time.Now()
-	t.Logf("# %s\n%s", command, survivor.Shell("cd /root && "+command+" --timeout=5m 2>&1")) // the host has a shorter one, for its boot
+	said := survivor.Shell("cd /root && " + command + " --timeout=5m 2>&1") // the host has a shorter one, for its boot
+	page.Pasted(t, "docs/disaster.md", "# elastic-etcd recover apply").Check(t, said)
 	f.wantKey(survivor)
 	members := []*machine.Machine{survivor}
 	for range lost {
@@ -39,9 +40,5 @@ func TestSystemdRecover(t *testing.T) {
 	t.Logf("%s from recover apply to three healthy voters", time.Since(start).Round(time.Second))
 	f.wantKey(members[2])
 	command = regexp.MustCompile(`elastic-etcd recover verify .*`).FindString(plan)
-	said := survivor.Shell("cd /root && " + command)
-	t.Logf("# %s\n%s", command, said)
-	if !strings.Contains(said, "3 members have the same data") {
-		t.Error("the cluster is not complete")
-	}
+	page.Pasted(t, "docs/disaster.md", "# elastic-etcd recover verify").Check(t, survivor.Shell("cd /root && "+command))
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"strings"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/cluster"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 )
@@ -29,6 +31,7 @@ func TestRollingUpgrade(t *testing.T) {
 		s.Fatalf("the status is of another upgrade: %+v", seen.Upgrade)
 	}
 	s.roll("3.5", hosts[1:]...)
+	s.upgradeAsOnPage(hosts[0])
 	s.roll("3.6", hosts...)
 	s.roll("3.7", hosts...)
 	l.Stop()
@@ -70,6 +73,16 @@ func (s *site) roll(minor string, hosts ...*cluster.Host) {
 		h.Version = minor
 		s.boot(resume, h)
 	}
+}
+
+// upgradeAsOnPage waits until upgrade-check prints what docs/operations.md shows.
+func (s *site) upgradeAsOnPage(h *cluster.Host) {
+	s.Helper()
+	b := page.Pasted(s, "docs/operations.md", "upgrade-check")
+	args := strings.Fields(b.Commands[0])
+	s.lab.WaitFor("the output of "+b.Place, func(context.Context) error {
+		return b.Compare(s.command(args[1], h, args[2:]...).Wait().Stdout)
+	})
 }
 
 // upgradeCheck asks whether a host may run a minor.

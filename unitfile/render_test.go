@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -55,6 +56,24 @@ func TestGolden(t *testing.T) {
 		t.Fatal(err)
 	}
 	golden(t, "resuming.alone", alone)
+}
+
+// TestPage: docs/outputs.md shows the real formats.
+func TestPage(t *testing.T) {
+	urls := func(n string) []string { return []string{"http://10.0.0." + n + ":2380"} }
+	n4 := joiner.EtcdConfig{
+		Name: "n4", DataDir: "/var/lib/etcd", InitialAdvertisePeerURLs: urls("4"), InitialClusterState: joiner.StateExisting,
+		InitialCluster: []joiner.Peer{{Name: "n1", URLs: urls("1")}, {Name: "n2", URLs: urls("2")}, {Name: "n4", URLs: urls("4")}},
+	}
+	for f, b := range map[Format]page.Block{
+		Flags:  page.Pasted(t, "docs/outputs.md", "-initial-cluster-state="),
+		DropIn: page.Pasted(t, "docs/outputs.md", "[Service]"),
+		JSON:   page.Pasted(t, "docs/outputs.md", "{"),
+	} {
+		if got, err := Render(f, n4, Options{Requires: true}); err != nil || string(got) != b.Output {
+			t.Errorf("%s does not show this (%v):\n%s", b.Place, err, got)
+		}
+	}
 }
 
 func golden(t *testing.T, name string, got []byte) {

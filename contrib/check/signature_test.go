@@ -25,6 +25,15 @@ func documented(t *testing.T, page, start string, replace ...string) string {
 	return strings.NewReplacer(replace...).Replace(lines[0][1])
 }
 
+// pasted returns the output that a page shows below a command. This module does not import
+// docs/page: that would mix the product's dependencies with its own.
+func pasted(t *testing.T, page, start string) string {
+	t.Helper()
+	_, rest, _ := strings.Cut(read(t, "../"+page), documented(t, page, start)+"\n")
+	output, _, _ := strings.Cut(rest, "```")
+	return output
+}
+
 // signed makes keys in a directory, as packaging/README.md says, and returns the
 // variables for a release that is signed with them.
 func signed(t *testing.T, dir string) []string {
@@ -49,11 +58,12 @@ func TestVerify(t *testing.T) {
 	from := released(t)
 	binary := "elastic-etcd-" + version + "-linux-amd64"
 	command := documented(t, "docs/install.md", "minisign -V")
+	shown := strings.NewReplacer("v1.0.0", version, "elastic-etcd_1.0.0_amd64.deb", binary).Replace(pasted(t, "docs/install.md", "minisign -V"))
 	for name, tt := range map[string]struct {
 		change string // in the shell, in a directory with the downloads
 		want   string
 	}{
-		"as released":       {":", "Trusted comment: elastic-etcd " + version + "\n" + binary + ": OK\n"},
+		"as released":       {":", shown},
 		"another binary":    {"echo >>" + binary, "FAILED"},
 		"another checksum":  {"echo >>" + binary + "; sha256sum " + binary + " >SHA256SUMS", "verification failed"},
 		"another version":   {"mv " + binary + " elastic-etcd-v1.2.4-linux-amd64", "no file was verified"},
