@@ -39,7 +39,7 @@ type change struct {
 	cluster joiner.ID
 	avoid   []joiner.ID // members that should not process the change
 	under   Under
-	within  time.Duration // how long after the last Look it may be made; 0 means windowOfChange
+	within  time.Duration // how old the evidence may be; 0 means windowOfChange
 	// open reports from a fresh list whether the change is still needed. It returns an
 	// error if the change must not be made.
 	open func([]joiner.Member) (bool, error)
@@ -50,7 +50,7 @@ type change struct {
 // exactly these URLs exists, Add does nothing.
 //
 // It takes at most a ProbeTimeout and 15 s (windowOfChange), much less than the
-// lifetime of an intent. So a change never outlives its intent. Add does not retry.
+// lifetime of an intent. So no request is sent after the intent has run out. Add does not retry.
 func (a *API) Add(ctx context.Context, cluster joiner.ID, peerURLs []string, learner bool, under Under) error {
 	return a.carryOut(ctx, change{
 		under:   under,
@@ -172,7 +172,7 @@ func (a *API) carryOut(ctx context.Context, c change) error {
 // read while the intent is renewed: an intent that is still ours was ours all the time
 // since its claim.
 //
-// All of this takes at most windowOfChange. So does the time since the last Look, which the
+// All of this takes at most windowOfChange. So does the time since the evidence, which the
 // decision rests on. The wall clock counts: the timers do not run while the machine is
 // suspended.
 func (a *API) changeAlone(ctx context.Context, c change) error {
@@ -213,7 +213,7 @@ func (a *API) changeAt(ctx context.Context, c change, at answer, seen time.Time)
 	}
 }
 
-// lastSeen returns when the last Look found a cluster, by the wall clock.
+// lastSeen returns when the last Look asked for the evidence on a cluster, by the wall clock.
 func (a *API) lastSeen(cluster joiner.ID) time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -145,3 +145,33 @@ func TestNoEndpoint(t *testing.T) {
 		t.Errorf("error is %v", err)
 	}
 }
+
+// TestSuspendedWhileLooking suspends the machine right after the leader was asked for the logs.
+// The member may have come back since, although the Look has only just ended.
+func TestSuspendedWhileLooking(t *testing.T) {
+	dead := joiner.Member{ID: 2, PeerURLs: []string{"http://127.9.9.2:1"}}
+	for name, body := range map[string]string{
+		"the leader reports the logs": vars(1, 10, map[joiner.ID]uint64{1: 10, 2: 1}),
+		"the logs are unknown":        "{}",
+	} {
+		f := pair(t, dead.PeerURLs, nil)
+		f.vars = []string{body}
+		a := newTestAPI(t, patient, f.url)
+		a.wall = f.minuteLaterOncePolled
+		if c, _ := lookAt(t, a); (c.ProgressUnknown != "") != (body == "{}") {
+			t.Fatalf("%s: the progress is unknown: %q", name, c.ProgressUnknown)
+		}
+		if err := a.Remove(t.Context(), 0xc1, dead, Under{}); err == nil || len(f.requested()) > 0 {
+			t.Errorf("%s: changes %q: %v", name, f.requested(), err)
+		}
+	}
+}
+
+func (f *fake) minuteLaterOncePolled() time.Time {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.polled {
+		return time.Now().Add(time.Minute)
+	}
+	return time.Now()
+}

@@ -31,6 +31,7 @@ type fake struct {
 	vars    []string // bodies of /debug/vars, the last one repeats
 	changes []string
 	asked   int  // the number of requests
+	polled  bool // a request was for /debug/vars
 	locked  bool // reading keys needs a user
 	told    bool // a request had a password
 	// deaf refuses changes, sly makes them and then reports an error.
@@ -115,6 +116,7 @@ func (f *fake) list(w http.ResponseWriter) {
 }
 
 func (f *fake) nextVars() string {
+	f.polled = true
 	if len(f.vars) == 0 {
 		return "{}"
 	}
