@@ -16,7 +16,7 @@ type guide struct {
 
 const (
 	variedEvery = 4 // one of so many scripts is a variation, the others are random
-	mostEvents  = 8 // in a variation
+	mostEvents  = 9 // in a variation
 )
 
 // play plays the next history.
@@ -45,8 +45,8 @@ func (s script) varied(r *rand.Rand) script {
 	i, e := r.IntN(len(s.events)), randomEvent(r)
 	switch choice := r.IntN(4); {
 	case choice < 2 && len(s.events) < mostEvents:
-		s.events = slices.Insert(s.events, i+1, e)
-	case choice < 3:
+		s.events = slices.Insert(s.events, i, e)
+	case choice < 3 && i < len(s.events)-1: // the last one ends the faults
 		s.events[i] = e
 	default:
 		s.events[i].after = e.after

@@ -117,6 +117,7 @@ func randomScript(seed uint64) script {
 	for range 2 + r.IntN(5) {
 		s.events = append(s.events, randomEvent(r))
 	}
+	s.events = append(s.events, event{after: randomPause(r), what: "mend"}) // or the last fault would end at once
 	s.tls, s.lax = r.IntN(4) == 0, seed%4 == 3
 	s.list = !s.token && r.IntN(6) == 0
 	s.stale = !s.token && !s.list && r.IntN(4) == 0
@@ -124,7 +125,15 @@ func randomScript(seed uint64) script {
 }
 
 func randomEvent(r *rand.Rand) event {
-	return event{after: time.Duration(r.IntN(6000)) * time.Millisecond, what: often[r.IntN(len(often))], at: r.IntN(60 * 60)}
+	return event{after: randomPause(r), what: often[r.IntN(len(often))], at: r.IntN(60 * 60)}
+}
+
+// randomPause returns some seconds, or now and then enough for an intent to run out.
+func randomPause(r *rand.Rand) time.Duration {
+	if r.IntN(50) == 0 {
+		return time.Duration(r.IntN(200)) * time.Second
+	}
+	return time.Duration(r.IntN(6000)) * time.Millisecond
 }
 
 // with returns the script with one more event.
