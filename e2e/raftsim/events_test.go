@@ -44,6 +44,7 @@ var events = map[string]func(h *history, s *server){
 	"lie":      (*history).lie,
 	"forge":    (*history).forge,
 	"leave":    (*history).leave,
+	"ruin":     (*history).ruin,
 	"disaster": (*history).disaster,
 	"rivals":   (*history).rivals,
 	"undo":     (*history).undo,
@@ -91,7 +92,7 @@ var events = map[string]func(h *history, s *server){
 }
 
 // often are the events of random scripts, some more than once.
-var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "twice", "spare", "spare"}
+var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "twice", "spare", "spare", "ruin"}
 
 // mayLose reports whether one more disk may be lost for good. A quorum of the voters must keep
 // theirs: without it, the cluster can be lost, whatever anyone does. A host that is about to take
@@ -109,6 +110,21 @@ func (h *history) mayLose() bool {
 		}
 	}
 	return h.kept == nil
+}
+
+// ruin takes any number of disks, from that of a server on, and no operator helps. The cluster may
+// be lost then. Its hosts boot, and must not found it again. A list cannot prevent that
+// (docs/discovery.md).
+func (h *history) ruin(s *server) {
+	if !h.token || h.operates {
+		return
+	}
+	h.ruined, h.calm = true, []string{"kill", "boot", "freeze", "thaw", "cut", "mend", "crash", "mute", "lie", "forge", "spare"}
+	for _, s := range h.c.servers[slices.Index(h.c.servers, s):] {
+		h.end(s.url)
+		h.c.lose(s.url)
+		h.boot(s.url, "comes back without data")
+	}
 }
 
 // shrinks reports whether a host may be taking a member out. One that was killed goes on under its

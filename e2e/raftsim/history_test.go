@@ -35,6 +35,7 @@ type history struct {
 	current  *host                // whose step is under way, nil for none
 	kept     []string             // the hosts whose etcd may run, while an operator recovers the cluster; nil for all
 	operates bool                 // an operator has not finished with the last disaster
+	ruined   bool                 // so many disks are lost that the cluster need not become whole
 	forgiven bool                 // the writes that only lost disks had
 	givenUp  *server              // whose recovery the operator gave up for another one
 	attic    []*server            // with disks that count as lost
@@ -136,9 +137,7 @@ func (h *history) newHome() string {
 	return URL(h.hosts)
 }
 
-// live lets the events happen, ends all faults, and waits until the cluster is whole again. A
-// host whose data knows too few of the present members needs a human for that
-// (docs/trust.md), and so does a cluster with room whose quorum rests on a dead member.
+// live lets the events happen, ends all faults, and lets the cluster heal.
 func (h *history) live() {
 	c := h.c
 	for _, e := range h.events {
@@ -155,6 +154,18 @@ func (h *history) live() {
 	h.note("all faults end")
 	h.ended, c.first = true, 0
 	c.disturbed = h.c.now
+	if h.ruined {
+		h.pause(3 * deadAfter)
+		return
+	}
+	h.heal()
+}
+
+// heal waits until the cluster is whole again, and has all acknowledged writes. A host whose data
+// knows too few of the present members needs a human for that (docs/trust.md), and so does a
+// cluster with room whose quorum rests on a dead member.
+func (h *history) heal() {
+	c := h.c
 	for end := c.now.Add(20 * time.Minute); !h.whole(); h.pause(5 * tick) {
 		if c.now.After(end) {
 			c.fault("the cluster did not become whole again: %s", h.state())
