@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/raftsim/etcd"
 	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/joiner/simulator"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 )
@@ -67,11 +68,7 @@ func (h *host) do(plan joiner.Plan) error {
 	case joiner.StepRegister:
 		return h.register(*plan.Entry)
 	}
-	avoid := joiner.ID(0)
-	if plan.Member != nil && (plan.Step == joiner.StepRemove || plan.Step == joiner.StepPromote) {
-		avoid = plan.Member.ID
-	}
-	at, lies := h.linear(plan.Cluster, avoid)
+	at, lies := h.linear(plan.Cluster, avoided(plan))
 	switch {
 	case lies:
 		defer h.pause(10 * time.Millisecond)
@@ -87,9 +84,9 @@ func (h *host) do(plan joiner.Plan) error {
 	case joiner.StepMoveLeader:
 		return h.moveLeader(uint64(plan.Member.ID))
 	case joiner.StepAdd, joiner.StepPromote, joiner.StepUpdate:
-		return h.change(at, plan)
+		return h.insist(at, plan)
 	case joiner.StepRemove:
-		err := h.change(at, plan)
+		err := h.insist(at, plan)
 		if err == nil {
 			h.c.registry.forget(*plan.Member)
 		}
@@ -122,11 +119,24 @@ func (h *host) linear(cluster, avoid joiner.ID) (at *server, lies bool) {
 		switch s := a.from; {
 		case s == nil && h.c.liar != nil:
 			return nil, true
-		case s != nil && s.answers() && h.reaches(s) && !s.isLearner() && h.until(time.Second, h.read(s)):
+		case h.hasQuorum(s):
 			return s, false
 		}
 	}
 	return nil, false
+}
+
+// hasQuorum reports whether a server answers a linearizable read of this host.
+func (h *host) hasQuorum(s *server) bool {
+	return s != nil && s.answers() && h.reaches(s) && !s.isLearner() && h.until(time.Second, h.read(s))
+}
+
+// avoided returns the member that should not get the request of a plan, or zero.
+func avoided(plan joiner.Plan) joiner.ID {
+	if plan.Step == joiner.StepRemove || plan.Step == joiner.StepPromote {
+		return plan.Member.ID
+	}
+	return 0
 }
 
 // compare sorts what is not so first.
@@ -201,12 +211,23 @@ func (h *host) moveLeader(to uint64) error {
 	return nil
 }
 
-func (h *host) change(at *server, plan joiner.Plan) error {
+// insist asks the other members for a change if one calls the cluster unhealthy (etcdapi, changeAt).
+func (h *host) insist(first *server, plan joiner.Plan) error {
 	if plan.Intent != nil {
-		if err := h.renew(at, plan.Intent); err != nil {
+		if err := h.renew(first, plan.Intent); err != nil {
 			return err
 		}
 	}
+	err := h.change(first, plan)
+	for _, a := range h.reporters[plan.Cluster] {
+		if errors.Is(err, simulator.ErrUnhealthy) && a.from != first && a.Member != avoided(plan) && h.hasQuorum(a.from) {
+			err = h.change(a.from, plan)
+		}
+	}
+	return err
+}
+
+func (h *host) change(at *server, plan joiner.Plan) error {
 	switch {
 	case !at.answers():
 		return errUnreachable
@@ -226,7 +247,7 @@ func (h *host) change(at *server, plan joiner.Plan) error {
 		return errUnreachable
 	}
 	change.ID = h.c.propose(nil) // a number of its own
-	h.c.changers[change.ID] = changer{h.policy.PeerURLs[0], time.Duration(h.policy.DeadAfter), h.began, h.looked, h.c.now, h.removed}
+	h.c.changers[change.ID] = changer{h.leaves, time.Duration(h.policy.DeadAfter), h.began, h.looked, h.removed}
 	if plan.Step == joiner.StepRemove {
 		h.removed = h.c.now
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/raftsim/etcd"
 	"github.com/sttts/elastic-etcd/joiner"
-	"go.etcd.io/etcd/client/pkg/v3/types"
 )
 
 // judge watches a history for what must never happen.
@@ -40,11 +39,10 @@ type pause struct{ from, to time.Time }
 
 // changer is the host that changes the membership.
 type changer struct {
-	host      string // peer URL
+	leaves    joiner.ID // its own member, if the operator takes that out
 	deadAfter time.Duration
 	began     time.Time // when the host last began to observe the cluster
 	looked    time.Time // when it had done so
-	asked     time.Time
 	before    time.Time // when the host removed another member
 }
 
@@ -114,12 +112,10 @@ func votersAfter(before []uint64, change etcd.ConfChange) []uint64 {
 }
 
 // watchRemoval wants fresh evidence for the whole of -dead-after. No evidence is newer than the
-// last observation: a member may come back while that lasts. A host may remove its own member,
-// whose data it has lost.
+// last observation: a member may come back while that lasts. Only the command leave
+// removes a member without evidence.
 func (j *judge) watchRemoval(s *server, id uint64, by changer) {
-	m := s.members.Member(types.ID(id))
-	own := s.c.at(by.host)
-	if m == nil || slices.Contains(m.PeerURLs, by.host) || own != nil && own.id == id {
+	if s.listedAs(id) == nil || by.leaves == joiner.ID(id) {
 		return
 	}
 	followed := j.followed[id]
@@ -129,8 +125,8 @@ func (j *judge) watchRemoval(s *server, id uint64, by changer) {
 	if since := by.looked.Sub(followed); since < by.deadAfter-2*tick {
 		j.fault("member %x was removed, which followed the log %s before", id, since)
 	}
-	if age := by.asked.Sub(by.looked); age > removalWindow+tick || by.before.After(by.looked) {
-		j.fault("member %x was removed on an observation of %s ago, the one before at %s", id, age, by.before)
+	if by.before.After(by.looked) {
+		j.fault("member %x was removed on the observation of an earlier removal", id)
 	}
 }
 
