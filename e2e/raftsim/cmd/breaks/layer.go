@@ -23,6 +23,7 @@ func layers() []*layer {
 	test := regexp.MustCompile(`--- FAIL: (\w+)`) // a timeout is no proof
 	return []*layer{
 		{name: "cases", dir: "../..", fails: test, args: []string{"-short", "./joiner", "./recovery"}},
+		{name: "adapter", dir: "../..", fails: test, args: []string{"-short", "./etcdapi"}},
 		{name: "histories", dir: ".", fails: test, args: []string{"-run=TestHistories|TestEveryFault", "."}},
 		{name: "simulator", dir: "../..", fails: test, args: []string{"-short", "./joiner/simulator"}},
 		{name: "enumeration", dir: "../..", fails: test, args: []string{"./joiner", "./joiner/simulator"}, env: []string{"ELASTIC_ETCD_ENUMERATE=usual"}},

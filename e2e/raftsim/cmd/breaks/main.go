@@ -13,7 +13,7 @@ import (
 )
 
 func main() {
-	only := flag.String("only", "", "cases, histories, simulator or enumeration: run only these tests")
+	only := flag.String("only", "", "cases, adapter, histories, simulator or enumeration: run only these tests")
 	named := flag.String("named", "", "apply only the breaks with these words in their name")
 	flag.Parse()
 	if err := run(*only, *named); err != nil {
