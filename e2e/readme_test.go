@@ -94,7 +94,7 @@ func (e *example) replace() {
 	e.shows(e.n[1], page.Pasted(e, "docs/status.md", "status -endpoints"))
 	e.shows(e.n[4], page.Pasted(e, "docs/operations.md", "plan -dead-after"), source)
 	e.showsOnce(e.n[4], page.Pasted(e, "docs/outputs.md", "-o env"), source)
-	e.boot(e.n[4])
+	e.n[4].BootScript(e.local(e.n[4], "export "+source+"\n"+page.After(e, "docs/outputs.md", "Export them").Script()))
 	e.lab.WaitHealthy(3, e.n[1], e.n[2], e.n[4])
 	e.showsOnce(e.n[4], page.Pasted(e, "docs/operations.md", "elastic-etcd promote"), source)
 	e.shows(e.server, page.Pasted(e, "docs/discovery-service.md", "discovery show"))

@@ -81,7 +81,7 @@ func (f *fleet) flagsBecomeVariables(m *machine.Machine) {
 func (f *fleet) givesUp(m *machine.Machine) {
 	f.Helper()
 	m.Copy("../packaging/scripts/preremove.sh", "/root/preremove")
-	m.Shell("rm /etc/elastic-etcd/elastic-etcd.conf && systemctl daemon-reload")
+	f.follow(m, "docs/operations.md", "2. Delete the configuration")
 	f.typed(m, "/root/preremove remove", "0", "")
 	m.Shell("rm /usr/bin/elastic-etcd /etc/systemd/system-generators/elastic-etcd-generator")
 	m.Reboot()

@@ -55,14 +55,7 @@ func (f *fleet) startsAlone(m *machine.Machine) {
 	f.writeKey(m)
 	m.Shell("systemctl stop etcd && mv /usr/bin/elastic-etcd /root")
 	f.typed(m, "systemctl start etcd; systemctl is-active etcd", "3", "")
-	f.typed(m, `mkdir -p /run/systemd/system/etcd.service.d
-cat >/run/systemd/system/etcd.service.d/zz-alone.conf <<END
-[Service]
-ExecCondition=
-EnvironmentFile=-/etc/elastic-etcd/elastic-etcd.conf
-Environment=ETCD_INITIAL_CLUSTER_STATE=existing
-END
-systemctl daemon-reload && systemctl start etcd`, "0", "")
+	f.follow(m, "docs/operations.md", "### Start etcd without elastic-etcd")
 	f.wantKey(m)
 	m.Shell("mv /root/elastic-etcd /usr/bin && rm /run/systemd/system/etcd.service.d/zz-alone.conf && systemctl daemon-reload && systemctl restart etcd")
 	waitActive(m)
@@ -96,7 +89,7 @@ func (f *fleet) restoresSnapshot(m *machine.Machine) {
 	f.typed(m, "systemctl daemon-reload && systemctl start elastic-etcd-snapshot.service", "0", "")
 	f.typed(m, "elastic-etcd snapshot check /var/backups/etcd", "0", "is complete")
 	f.typed(m, "elastic-etcd restore --yes /var/backups/etcd", "78", "restore-running")
-	f.typed(m, "systemctl stop etcd && elastic-etcd restore --yes /var/backups/etcd && systemctl start etcd", "0", "restore-done")
+	f.wantIn(f.follow(m, "docs/snapshots.md", "2. On the host with the file"), "restore-done")
 	waitActive(m)
 	f.wantKey(m)
 }
@@ -117,14 +110,6 @@ func (f *fleet) mistakesAreFound(m *machine.Machine) {
 	m.Shell("mv /root/good " + configFile + " && rm /etc/systemd/system/other.service && systemctl daemon-reload")
 }
 
-// keepAsDocumented is what docs/operations.md says to keep the member without
-// elastic-etcd.
-const keepAsDocumented = `systemctl restart etcd.service
-install -D -t /etc/systemd/system/etcd.service.d -m 644 /run/systemd/system/etcd.service.d/99-elastic-etcd.conf
-mv /etc/elastic-etcd/elastic-etcd.conf /etc/etcd.env
-printf '[Service]\nEnvironmentFile=/etc/etcd.env\n' >/etc/systemd/system/etcd.service.d/10-etcd.conf
-systemctl daemon-reload`
-
 // packageIsRemoved checks that the removal is refused while etcd needs elastic-etcd.
 // Afterwards the member starts without it, also after a reboot.
 func (f *fleet) packageIsRemoved(m *machine.Machine) {
@@ -133,7 +118,7 @@ func (f *fleet) packageIsRemoved(m *machine.Machine) {
 	m.Copy("../contrib/systemd/usr/lib/systemd/system/elastic-etcd-discovery.service", "/etc/systemd/system/elastic-etcd-discovery.service")
 	m.Copy("../packaging/scripts/preremove.sh", "/root/preremove")
 	f.typed(m, "/root/preremove remove", "1", "/run/systemd/generator/etcd.service.d/10-elastic-etcd.conf")
-	m.Shell(keepAsDocumented)
+	f.follow(m, "docs/operations.md", "**To keep a member that was not adopted,**")
 	f.typed(m, "/root/preremove remove", "0", "")
 	m.Shell("rm /usr/bin/elastic-etcd /etc/systemd/system-generators/elastic-etcd-generator")
 	m.Reboot()

@@ -60,7 +60,7 @@ func (f *fleet) secure() *secured {
 	if err != nil {
 		f.Fatal(err)
 	}
-	s.sh("printf secret >password; ln -s " + contrib + " .\n" + s.typed("make one with OpenSSL"))
+	s.sh("printf secret >password; ln -s " + contrib + " .\n" + page.After(s, "docs/tls-and-auth.md", "make one with OpenSSL").Script())
 	return s
 }
 
@@ -74,7 +74,7 @@ func (s *secured) sh(script string) {
 // disk.
 func (s *secured) disk(m *machine.Machine, script string) {
 	s.Helper()
-	script = s.typed("certificate for each host") + "mkdir -p disk/root\n" + script
+	script = page.After(s, "docs/tls-and-auth.md", "certificate for each host").Script() + "\nmkdir -p disk/root\n" + script
 	s.sh(strings.ReplaceAll(regexp.MustCompile(`\bn1\b`).ReplaceAllString(script, m.Name), "10.0.0.1", m.Addr))
 	m.CopyTree(s.dir + "/disk")
 	s.sh("rm -r disk")
@@ -148,12 +148,6 @@ func (s *secured) example(name, file string) string {
 		script += line[1]
 	}
 	return script
-}
-
-// typed returns the commands of docs/tls-and-auth.md after some words.
-func (s *secured) typed(after string) string {
-	s.Helper()
-	return strings.ReplaceAll("\n"+page.After(s.T, "docs/tls-and-auth.md", after).Text, "\n$ ", "\n")
 }
 
 // enableAuth does what etcdctl does by the commands of docs/tls-and-auth.md.

@@ -62,6 +62,7 @@ func parse(file, text string) []Block {
 }
 
 // After returns the first block of a page after some words.
+// Pass literal strings: TestCommandsAreRun in docs searches the tests for the calls.
 func After(t testing.TB, file, words string) Block {
 	t.Helper()
 	blocks := Blocks(t, file)
@@ -81,4 +82,12 @@ func Pasted(t testing.TB, file, words string) Block {
 		t.Fatalf("%s has %d outputs with %q, want one", file, len(blocks), words)
 	}
 	return blocks[0]
+}
+
+// Script returns what a reader types: the commands of a console block, or else the whole text.
+func (b Block) Script() string {
+	if b.Language == "console" {
+		return strings.Join(b.Commands, "\n")
+	}
+	return strings.TrimSpace(b.Text)
 }
