@@ -125,8 +125,8 @@ liars: build etcd ## tell real clusters every lie that the tests know, where "ma
 versions: build etcd ## run every end-to-end test on all etcds and all roots, where "make test" spreads most tests over them (long)
 	@cd e2e && ELASTIC_ETCD_ALL_VERSIONS=1 go test -tags=grpcnotrace,tour -count=1 -parallel 8 -timeout 2h ./...
 
-tour: build etcd ## install hosts from a web site with packages and images, in every way that the pages describe (root, long)
-	@cd e2e && go test -tags=grpcnotrace,tour -count=1 -v -parallel 2 -timeout 1h -run '^Test(Tour|Secured|FedoraCoreOS)$$' .
+tour: build etcd ## install hosts from a web site in every way that the pages describe, and type their other commands (root, long)
+	@cd e2e && go test -tags=grpcnotrace,tour -count=1 -v -parallel 2 -timeout 1h -run '^Test(Tour|Secured|FedoraCoreOS|Operations.*)$$' .
 
 ROUNDS ?= 20
 chaos: build etcd ## let hosts found, grow and be replaced while everything breaks (root, long; ROUNDS=n, SEED=n repeats a round)
