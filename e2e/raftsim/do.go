@@ -247,7 +247,7 @@ func (h *host) change(at *server, plan joiner.Plan) error {
 		return errUnreachable
 	}
 	change.ID = h.c.propose(nil) // a number of its own
-	h.c.changers[change.ID] = changer{h.leaves, time.Duration(h.policy.DeadAfter), h.began, h.looked, h.removed}
+	h.c.changers[change.ID] = changer{h.policy.PeerURLs[0], h.leaves, time.Duration(h.policy.DeadAfter), h.began, h.looked, h.removed}
 	if plan.Step == joiner.StepRemove {
 		h.removed = h.c.now
 	}

@@ -56,8 +56,7 @@ const part = 499
 // rules hold.
 func (all *search) from(s script, depth int) bool {
 	h := play(all.T, s, nil, all.counts)
-	if len(h.faults()) > 0 {
-		h.report(all.T)
+	if all.counts.judge(all.T, h); all.Failed() {
 		return false
 	}
 	for step := s.lastStep() + 1; depth > 0 && step <= h.steps; step++ {

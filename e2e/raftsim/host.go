@@ -27,7 +27,7 @@ type host struct {
 	looked    time.Time              // when it had done so
 	discovery joiner.Discovery       // what the discovery service last answered
 	removed   time.Time              // when it last removed a member
-	leaves    joiner.ID              // its own member, while it runs the command leave
+	leaves    bool                   // it runs the command leave
 	said      joiner.Reason
 	log       func(string)
 	distort   func(*joiner.Cluster) // how a test breaks what the host observes; nil for nothing
@@ -238,9 +238,7 @@ func (h *host) founds(config *joiner.EtcdConfig, other *server) bool {
 
 // Decided implements joiner.World.
 func (h *host) Decided(d joiner.Decision) {
-	if h.leaves = 0; d.Rules == joiner.RulesLeave {
-		h.leaves = d.Observation.Disk.MemberID
-	}
+	h.leaves = d.Rules == joiner.RulesLeave
 	if d.Policy.StartsEtcd && d.Observation.Disk.Running && d.Plan.Step == joiner.StepEmit {
 		h.c.fault("a second etcd starts on the data of %s", d.Policy.Name)
 	}

@@ -39,7 +39,8 @@ type pause struct{ from, to time.Time }
 
 // changer is the host that changes the membership.
 type changer struct {
-	leaves    joiner.ID // its own member, if the operator takes that out
+	host      string // peer URL
+	leaves    bool   // its operator takes it out of the cluster
 	deadAfter time.Duration
 	began     time.Time // when the host last began to observe the cluster
 	looked    time.Time // when it had done so
@@ -115,7 +116,8 @@ func votersAfter(before []uint64, change etcd.ConfChange) []uint64 {
 // last observation: a member may come back while that lasts. Only the command leave
 // removes a member without evidence.
 func (j *judge) watchRemoval(s *server, id uint64, by changer) {
-	if s.listedAs(id) == nil || by.leaves == joiner.ID(id) {
+	m, own := s.listedAs(id), s.c.at(by.host)
+	if m == nil || by.leaves && (slices.Contains(m.PeerURLs, by.host) || own != nil && own.id == id) {
 		return
 	}
 	followed := j.followed[id]
