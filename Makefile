@@ -23,7 +23,11 @@ GOLANGCI    := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 # machine a real cluster can be too slow for one try. Both results are printed. The order is
 # random: else the tests on hosts, which mostly wait, would all be last.
 GOTESTSUM := gotest.tools/gotestsum@v1.13.0
-E2E = go run $(GOTESTSUM) --format=standard-quiet --hide-summary=output --rerun-fails=1 --rerun-fails-max-failures=5 --packages=. -- -count=1 -shuffle=on
+E2E = go run $(GOTESTSUM) --jsonfile=../bin/e2e.json --format=standard-quiet --hide-summary=output --rerun-fails=1 --rerun-fails-max-failures=5 --packages=. -- -count=1 -shuffle=on
+
+# The runtime of each Go program sleeps for microseconds at a time. With a timer slack of a
+# millisecond, the kernel wakes the many servers of the tests less often.
+SLACK = echo 1000000 2>/dev/null >/proc/self/timerslack_ns;
 
 .DEFAULT_GOAL := help
 .PHONY: help build etcd rootfs demo test units provisioning endtoend check lint golangci race histories breaks liars versions bench enumerate chaos recover defects fuzz tour clean
@@ -64,7 +68,9 @@ provisioning: build
 	@cd e2e && go test -count=1 ./browser
 
 endtoend: build etcd units
-	@cd e2e && $(E2E) -parallel 10 -timeout 45m
+	@$(SLACK) cd e2e && $(E2E) -parallel 12 -timeout 45m
+	@echo "the slowest end-to-end tests (bin/e2e.json has their logs, with the processor time of each program):"
+	@go run $(GOTESTSUM) tool slowest --jsonfile=bin/e2e.json --num=10
 
 # The packages that start goroutines. For the others the race detector has nothing to do.
 CONCURRENT := ./boundedfile ./certfile ./cli ./datadir ./discovery/... ./etcdapi ./preflight
@@ -123,14 +129,14 @@ liars: build etcd ## tell real clusters every lie that the tests know, where "ma
 	@cd e2e && ELASTIC_ETCD_LIES=all go test -count=1 -v -parallel 6 -timeout 2h -run '^Test(Liar|Forged)' .
 
 versions: build etcd ## run every end-to-end test on all etcds and all roots, where "make test" spreads most tests over them (long)
-	@cd e2e && ELASTIC_ETCD_ALL_VERSIONS=1 go test -tags=grpcnotrace,tour -count=1 -parallel 8 -timeout 2h ./...
+	@$(SLACK) cd e2e && ELASTIC_ETCD_ALL_VERSIONS=1 go test -tags=grpcnotrace,tour -count=1 -parallel 8 -timeout 2h ./...
 
 tour: build etcd ## install hosts from a web site in every way that the pages describe, and type their other commands (root, long)
 	@cd e2e && go test -tags=grpcnotrace,tour -count=1 -v -parallel 2 -timeout 1h -run '^Test(Tour|Secured|FedoraCoreOS|Operations.*)$$' .
 
 ROUNDS ?= 20
 chaos: build etcd ## let hosts found, grow and be replaced while everything breaks (root, long; ROUNDS=n, SEED=n repeats a round)
-	@cd e2e && ELASTIC_ETCD_CHAOS_ROUNDS=$(ROUNDS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -count=1 -v -parallel 5 -timeout 12h -run '^Test(Chaos$(if $(filter-out 0,$(SEED)),,|Faults|Crash))$$' .
+	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_ROUNDS=$(ROUNDS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -count=1 -v -parallel 8 -timeout 12h -run '^Test(Chaos$(if $(filter-out 0,$(SEED)),,|Faults|Crash))$$' .
 
 recover: build etcd ## lose most members under load and recover, beside etcd's --force-new-cluster (long; ROUNDS=n)
 	@cd e2e && ELASTIC_ETCD_RECOVER_ROUNDS=$(ROUNDS) go test -count=1 -v -parallel 4 -timeout 12h -run '^TestRecover$$' .
