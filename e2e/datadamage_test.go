@@ -143,8 +143,8 @@ func TestDataRolledBack(t *testing.T) {
 			k.founding()
 			k.load(k.hosts[0], 70).stop()
 			k.lab.WaitHealthy(3, k.hosts...)
-			h := k.hosts[2]
-			h.Kill()
+			h := without(k.hosts, k.lab.WaitLeader(k.hosts...))[0] // a new leader would not know its log
+			h.Stop()                                               // after a kill, the database may lack the last entries too
 			k.read(h)
 			d := &damaging{t: t, lab: k.lab, h: h}
 			d.truncate(d.files(walSegments), d.end()/2)
