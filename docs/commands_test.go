@@ -1,7 +1,6 @@
 package docs
 
 import (
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -63,15 +62,8 @@ var blockCall = regexp.MustCompile(`\b(After|follow|commands|Pasted|documented)\
 // namedCommands returns the scripts that tests name. So equal blocks need one test.
 func namedCommands(t *testing.T) map[string]bool {
 	t.Helper()
-	enterModule(t)
-	files, _ := filepath.Glob("*/*_test.go")
-	contrib, _ := filepath.Glob("contrib/check/*_test.go")
 	named := map[string]bool{}
-	for _, file := range append(files, contrib...) {
-		source := read(t, file)
-		if !strings.Contains(source, `.md"`) {
-			continue
-		}
+	for _, source := range testsOfPages(t) {
 		for _, m := range blockCall.FindAllStringSubmatch(source, -1) {
 			named[namedScript(t, m[1], m[2], m[3])] = true
 		}

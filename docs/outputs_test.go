@@ -49,13 +49,9 @@ var pastedCall = regexp.MustCompile(`\b[Pp]asted\([\w.]+, "([^"]+)", "([^"]+)"\)
 // not count: make test does not run them.
 func namedOutputs(t *testing.T) map[string]bool {
 	t.Helper()
-	enterModule(t)
-	files, _ := filepath.Glob("*/*_test.go")
-	contrib, _ := filepath.Glob("contrib/check/*_test.go")
 	named := map[string]bool{}
-	for _, file := range append(files, contrib...) {
-		source := read(t, file)
-		if strings.HasPrefix(source, "//go:build") || !strings.Contains(source, `.md"`) {
+	for _, source := range testsOfPages(t) {
+		if strings.HasPrefix(source, "//go:build") {
 			continue
 		}
 		for _, m := range pastedCall.FindAllStringSubmatch(source, -1) {
@@ -63,4 +59,18 @@ func namedOutputs(t *testing.T) map[string]bool {
 		}
 	}
 	return named
+}
+
+// testsOfPages returns the source of each test file that names a page.
+func testsOfPages(t *testing.T) (sources []string) {
+	t.Helper()
+	enterModule(t)
+	files, _ := filepath.Glob("*/*_test.go")
+	contrib, _ := filepath.Glob("contrib/check/*_test.go")
+	for _, file := range append(files, contrib...) {
+		if source := read(t, file); strings.Contains(source, `.md"`) {
+			sources = append(sources, source)
+		}
+	}
+	return sources
 }
