@@ -119,7 +119,7 @@ SEED ?= 0
 histories: JOBS = $(if $(HISTORY),1,$(shell nproc))
 histories: ## play COUNT histories of clusters of real raft nodes, from SEED on, or one HISTORY (ETCD=3.5, 3.6 or 3.7; long)
 	@cd e2e/raftsim && go test -c $(ETCD_$(ETCD)) -o ../../bin/histories.test .
-	@cd e2e/raftsim && seq 0 $$(($(JOBS) - 1)) | xargs -P $(JOBS) -I N sh -c 'GOGC=400 ELASTIC_ETCD_HISTORY="$(HISTORY)" ELASTIC_ETCD_HISTORIES=$$(($(COUNT) / $(JOBS))) \
+	@cd e2e/raftsim && seq 0 $$(($(JOBS) - 1)) | xargs -P $(JOBS) -I N sh -c 'ELASTIC_ETCD_HISTORY="$(HISTORY)" ELASTIC_ETCD_HISTORIES=$$(($(COUNT) / $(JOBS))) \
 		ELASTIC_ETCD_SEED=$$(($(SEED) + N * ($(COUNT) / $(JOBS)))) ../../bin/histories.test -test.timeout 24h -test.v -test.run TestHistories'
 
 breaks: ## break the decision on purpose, one line at a time: a test must find each (long). LAYER=histories runs only these tests, BREAK=words only these breaks

@@ -23,6 +23,7 @@ type host struct {
 	ledger    joiner.Ledger
 	started   time.Time              // of its run
 	reporters map[joiner.ID][]answer // the witnesses of the last believed lists, each leader first
+	asked     []*server              // those whose addresses it knew when it last observed the cluster
 	began     time.Time              // when it last began to observe the cluster
 	looked    time.Time              // when it had done so
 	discovery joiner.Discovery       // what the discovery service last answered
@@ -193,7 +194,7 @@ func (h *host) watchStart(s *server) {
 	if h.looked.Sub(h.c.disturbed) < recently || h.c.troubles[s.url].name == unread.name {
 		return
 	}
-	for _, o := range h.c.servers {
+	for _, o := range h.asked {
 		there := o.answers() && h.reaches(o) && h.looked.Sub(o.since) > recently
 		if there && o.leavesBehind(joiner.ID(s.id), s.cluster) && !o.disk.keys.alarm && !s.sharesRecovery(o) {
 			h.c.fault("etcd starts on the data of member %x, which member %x left behind", s.id, o.id)

@@ -31,7 +31,8 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 	o := joiner.Observation{Disk: h.disk(), Discovery: h.discovery, Elapsed: joiner.Duration(h.c.now.Sub(h.started))}
 	o.EtcdVersion, _ = h.c.etcdOf(h.policy.PeerURLs[0])
 	o.Contacts, o.Named = len(h.c.servers), h.named()
-	all := h.ask(h.known(o))
+	h.asked = h.known(o)
+	all := h.ask(h.asked)
 	newest := h.follow(all)
 	h.pause(time.Duration(h.c.random.IntN(200)) * time.Millisecond) // keys and progress are read later
 	h.looked = h.c.now
