@@ -15,7 +15,7 @@ type belief struct {
 	joiner.Belief
 	word  []answer  // of its witnesses
 	leads []answer  // of the leader at its own hosts, empty if it does not answer there
-	seen  time.Time // when the evidence was asked for, by the wall clock
+	seen  time.Time // the date of the evidence, by the wall clock
 }
 
 // reporters returns the answers to use for facts that one member reports for the whole

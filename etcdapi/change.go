@@ -213,7 +213,7 @@ func (a *API) changeAt(ctx context.Context, c change, at answer, seen time.Time)
 	}
 }
 
-// lastSeen returns when the last Look asked for the evidence on a cluster, by the wall clock.
+// lastSeen returns the date of the last evidence on a cluster, by the wall clock.
 func (a *API) lastSeen(cluster joiner.ID) time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()

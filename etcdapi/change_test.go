@@ -150,20 +150,13 @@ func TestNoEndpoint(t *testing.T) {
 // The member may have come back since, although the Look has only just ended.
 func TestSuspendedWhileLooking(t *testing.T) {
 	dead := joiner.Member{ID: 2, PeerURLs: []string{"http://127.9.9.2:1"}}
-	for name, body := range map[string]string{
-		"the leader reports the logs": vars(1, 10, map[joiner.ID]uint64{1: 10, 2: 1}),
-		"the logs are unknown":        "{}",
-	} {
-		f := pair(t, dead.PeerURLs, nil)
-		f.vars = []string{body}
-		a := newTestAPI(t, patient, f.url)
-		a.wall = f.minuteLaterOncePolled
-		if c, _ := lookAt(t, a); (c.ProgressUnknown != "") != (body == "{}") {
-			t.Fatalf("%s: the progress is unknown: %q", name, c.ProgressUnknown)
-		}
-		if err := a.Remove(t.Context(), 0xc1, dead, Under{}); err == nil || len(f.requested()) > 0 {
-			t.Errorf("%s: changes %q: %v", name, f.requested(), err)
-		}
+	f := pair(t, dead.PeerURLs, nil)
+	a := newTestAPI(t, patient, f.url)
+	a.wall = f.minuteLaterOncePolled
+	lookAt(t, a)
+	err := a.Remove(t.Context(), 0xc1, dead, Under{})
+	if err == nil || !strings.Contains(err.Error(), "since the members were seen") || len(f.requested()) > 0 {
+		t.Errorf("changes %q: %v", f.requested(), err)
 	}
 }
 

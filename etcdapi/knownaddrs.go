@@ -19,7 +19,7 @@ const (
 
 // remember stores the addresses of each cluster for the next Look and for changes. A
 // believed list replaces the stored addresses, so that removed members are forgotten.
-func (a *API) remember(l *probe) {
+func (a *API) remember(l *probe, seen time.Time) {
 	a.forgetUnasked(l)
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -27,7 +27,7 @@ func (a *API) remember(l *probe) {
 	a.recordSlow(l)
 	a.recordSilent(l)
 	for id, b := range l.beliefs {
-		b.seen = l.dated(id)
+		b.seen = seen
 		a.known[id], a.believed[id] = l.endpointsOf(b), b
 	}
 	for _, ans := range l.answers {
@@ -40,15 +40,6 @@ func (a *API) remember(l *probe) {
 		}
 	}
 	a.forgetOthers(l)
-}
-
-// dated returns the time that the evidence on a cluster is not older than. The end of the Look would
-// be too late: the host may be suspended or frozen after it has read the evidence.
-func (l *probe) dated(cluster joiner.ID) time.Time {
-	if e, known := l.evidenceOn(cluster); known && e.err == nil {
-		return e.asked
-	}
-	return l.began
 }
 
 // forgetUnasked drops what is kept for addresses that this Look did not ask. A standby host looks

@@ -25,7 +25,6 @@ type probe struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup
-	began  time.Time // by the wall clock
 
 	results  chan answer
 	verdicts chan verdict
@@ -61,7 +60,7 @@ type verdict struct {
 func newProbe(ctx context.Context, a *API, where Where) *probe {
 	ctx, cancel := context.WithCancel(ctx)
 	return &probe{
-		api: a, ctx: ctx, cancel: cancel, began: a.wall(),
+		api: a, ctx: ctx, cancel: cancel,
 		results:  make(chan answer, maxEndpoints),
 		verdicts: make(chan verdict, maxEndpoints),
 		where:    where,

@@ -71,7 +71,6 @@ type evidence struct {
 	progress
 	matched map[joiner.ID]time.Time // when the leader first reported the present match
 	read    time.Time               // when the leader last reported the progress
-	asked   time.Time               // when the leader was first asked for it, by the wall clock
 	newest  uint64                  // the entry to follow
 	err     error
 	linear
@@ -123,12 +122,11 @@ func (e *evidence) update(p progress, now time.Time) {
 func (a *API) follow(ctx context.Context, b belief, more []string) evidence {
 	ctx, cancel := a.bounded(ctx)
 	defer cancel()
-	asked := a.wall()
 	from, p, err := a.findLeader(ctx, b, more)
 	if err != nil {
 		return evidence{err: err}
 	}
-	e := evidence{newest: p.commit, asked: asked}
+	e := evidence{newest: p.commit}
 	e.update(p, time.Now())
 	// A member without an overdue entry does not follow, however long the probe waits.
 	overdue := a.overdue(b.Cluster, p, e.read)

@@ -63,9 +63,11 @@ type Where struct {
 func (a *API) Look(ctx context.Context, where Where) Snapshot {
 	a.recordOwn(where)
 	l := newProbe(ctx, a, where)
-	l.seed(where)
-	l.run()
-	a.remember(l)
+	seen := a.dated(func() {
+		l.seed(where)
+		l.run()
+	})
+	a.remember(l, seen)
 	a.listen(l)
 	s := Snapshot{Clusters: l.clusters(), Disputes: l.disputes, Views: l.views(), Recoveries: l.recoveries(ctx), Contacts: len(l.depths), Named: len(l.named)}
 	s.Failures = l.failures(s.Clusters)
