@@ -840,6 +840,7 @@ func TestDiscoveryServiceFullEtcd(t *testing.T) {
 			}
 			fill(t.Context(), at, 300)
 			lab.WaitFor("the service to report that the etcd is full", func(ctx context.Context) error {
+				fill(ctx, at, 1) // etcd raises its alarm at the first write after the database has grown
 				_, _ = ask(ctx, http.MethodGet, "http://"+addr+"/new", nil)
 				return isAnswered(ctx, http.MethodGet, "http://"+addr+"/health", "", "503")
 			})
