@@ -147,8 +147,11 @@ func (s *scene) readEtcd(arg datadriven.CmdArg) {
 }
 
 func (s *scene) readAfter(a args) {
-	for _, time := range a {
-		s.set(&s.obs, datadriven.CmdArg{Key: "elapsed", Vals: []string{time.Key}})
+	for _, arg := range a {
+		if len(arg.Vals) == 0 {
+			arg = datadriven.CmdArg{Key: "elapsed", Vals: []string{arg.Key}}
+		}
+		s.set(&s.obs, arg)
 	}
 }
 

@@ -77,6 +77,9 @@ func (j joining) adopt(m Member) *Plan {
 	if plan := j.mayAdopt(m); plan != nil {
 		return plan
 	}
+	if plan := j.mayHaveRun(m); plan != nil {
+		return plan
+	}
 	if plan := j.unresponsiveMember(); plan != nil && !j.o.EtcdVersion.atLeast(firstBoundedJoinWait) {
 		return plan
 	}
@@ -86,12 +89,35 @@ func (j joining) adopt(m Member) *Plan {
 	if plan := j.c.forget(j.p); plan != nil && !m.Learner {
 		return plan // the member count is back at its target
 	}
-	return j.start(m, fmt.Sprintf("cluster %s lists this host as %s, which has never run: joining as this member", j.c.ID, m.label()))
+	state := "has never run"
+	if j.unproven(m) {
+		state = "has no name yet (the leader does not tell whether it has run)"
+	}
+	return j.start(m, fmt.Sprintf("cluster %s lists this host as %s, which %s: joining as this member", j.c.ID, m.label(), state))
 }
 
 // mayAdopt returns a refusal if this host's etcd could not or must not start as this entry.
 func (j joining) mayAdopt(m Member) *Plan {
 	return first(j.o.deliverable, j.listable, j.anyDialable, func() *Plan { return j.mayStart(m) })
+}
+
+// unproven reports whether an entry only seems unused. It may have got the log, and lost it before
+// it published its name. etcd panics if it starts as such a member under the same leader.
+func (j joining) unproven(m Member) bool {
+	return j.c.ProgressUnknown != "" && !j.o.Added && !j.o.recordFor(m.ID)
+}
+
+// neverTells is the Untold of a leader that does not serve its progress to this host, as at a port
+// for gRPC only. So many looks take about two seconds.
+const neverTells = 8
+
+// mayHaveRun waits until the leader tells whether an entry has run. If it never tells, this host
+// starts: an entry that never starts is a burden on the quorum.
+func (j joining) mayHaveRun(m Member) *Plan {
+	if !j.unproven(m) || j.o.Untold >= neverTells {
+		return nil
+	}
+	return wait(NoEvidence, fmt.Sprintf("cluster %s lists this host as %s, and only the leader knows whether that member has run: %s", j.c.ID, m.label(), j.c.ProgressUnknown), leaderHint)
 }
 
 // start emits the configuration of a member that has never run.

@@ -46,6 +46,13 @@ type Observation struct {
 	// Confirmed is Elapsed of the last look whose answers sufficed to move this host's data.
 	Confirmed Duration `json:"confirmed,omitempty"`
 
+	// Added reports that this run has asked the cluster to add this host, which it did not list.
+	Added bool `json:"added,omitempty"`
+
+	// Untold counts the looks in a row in which the leader answered, but not with its progress.
+	// It stays zero once this run has read a progress.
+	Untold int `json:"untold,omitempty"`
+
 	// Saved reports that this run has saved a snapshot, or failed to: it does not try again.
 	Saved bool `json:"saved,omitempty"`
 

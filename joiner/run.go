@@ -160,7 +160,7 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 	var cause *Cause
 	var last Step          // a repeated step without any effect must not spin
 	var known *Observation // after a step whose whole effect is known
-	var confirmed Duration
+	var past memory
 	start := time.Now()
 	looked := start
 	for steps := 0; ; {
@@ -179,10 +179,7 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 		}
 		o, *p = seen, r.settle(*p, seen)
 		o.Elapsed = Duration(time.Since(start))
-		if c, found := o.cluster(o.Disk.ClusterID); found && o.Disk.mayMove(c) {
-			confirmed = o.Elapsed
-		}
-		o.Confirmed = confirmed
+		past.note(&o)
 		plan = r.Decide(*p, o)
 		if known != nil && last == StepRemove && plan.Step == StepRemove {
 			known = nil // the next member may have come back meanwhile
@@ -198,7 +195,7 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 			if err = w.Do(ctx, plan); isRefusal(err) {
 				return orRefuse(string(plan.Step), err), o, nil
 			}
-			cause = causeOf(plan, err)
+			cause, past.added = causeOf(plan, err), past.added || plan.Step == StepAdd
 			again := plan.Step == last
 			steps++
 			if last = plan.Step; cause == nil && !again && steps < mostSteps {
@@ -209,6 +206,36 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 		known = nil
 		if !w.Wait(ctx, pace.next(plan, o.untilVerdict(*p))) {
 			return timeUp(plan, cause), o, nil
+		}
+	}
+}
+
+// memory is what a run knows from its earlier looks and steps.
+type memory struct {
+	confirmed Duration
+	added     bool // also if the answer was lost
+	told      bool // the progress, by a leader
+	untold    int
+}
+
+// note learns from an observation, and completes it.
+func (m *memory) note(o *Observation) {
+	if c, found := o.cluster(o.Disk.ClusterID); found && o.Disk.mayMove(c) {
+		m.confirmed = o.Elapsed
+	}
+	if !m.told {
+		m.noteLeader(*o)
+	}
+	o.Confirmed, o.Added, o.Untold = m.confirmed, m.added, m.untold
+}
+
+func (m *memory) noteLeader(o Observation) {
+	before := m.untold
+	m.untold = 0
+	if c, _ := o.ours(); c != nil {
+		m.told = c.ProgressUnknown == ""
+		if leader, _ := c.member(c.Leader); !m.told && leader.Health.Reached != "" {
+			m.untold = before + 1
 		}
 	}
 }
@@ -391,6 +418,7 @@ func (o Observation) after(p Policy, plan Plan) Observation {
 	case StepSnapshot:
 		o.Saved = true
 	default:
+		o.Added = o.Added || plan.Step == StepAdd
 		o.Clusters = slices.Clone(o.Clusters)
 		for i, c := range o.Clusters {
 			if c.ID == plan.Cluster {

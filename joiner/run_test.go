@@ -387,3 +387,32 @@ func TestRunMovesDespiteASlowAnswer(t *testing.T) {
 		}
 	})
 }
+
+// TestRunKnowsItsEntry: without the leader's progress, a run starts an entry only if it has added
+// it, or if the leader answers and never tells.
+func TestRunKnowsItsEntry(t *testing.T) {
+	entry, ran := member(4, "added"), member(4, "added")
+	ran.Health.Match = 50
+	hidden := observed(cluster("unreached healthy healthy", intent(4), alsoMember(entry), noProof))
+	untold := observed(cluster("healthy healthy healthy", intent(4), alsoMember(entry), noProof))
+	told := observed(cluster("healthy healthy healthy", intent(4), alsoMember(ran)))
+	for name, c := range map[string]struct {
+		world script
+		want  Reason
+	}{
+		"added now":               {script{world: []Observation{roomy, hidden}}, JoinListed},
+		"added without an answer": {script{world: []Observation{roomy, hidden}, fail: 1}, JoinListed},
+		"added before":            {script{world: []Observation{hidden}}, NoEvidence},
+		"never told":              {script{world: []Observation{untold}}, JoinListed},
+		"answers now and then":    {script{world: slices.Repeat([]Observation{untold, hidden}, 2*neverTells)}, NoEvidence},
+		"told once that it ran":   {script{world: []Observation{told, untold}}, NoEvidence},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			if plan, err := Run(ctx, host(4), &c.world); err != nil || plan.Reason != c.want {
+				t.Errorf("%s: %s (%v), want %s", name, plan.Reason, err, c.want)
+			}
+		})
+	}
+}
