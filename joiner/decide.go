@@ -72,7 +72,7 @@ func (o Observation) ours() (c *Cluster, several bool) {
 // count beside a certain cluster that the administrator names.
 func (o Observation) joinable() []Cluster {
 	some := slices.DeleteFunc(slices.Clone(o.Clusters), func(c Cluster) bool { return !o.mayJoin(c) })
-	if !slices.ContainsFunc(some, func(c Cluster) bool { return c.Named && c.certain() }) {
+	if len(some) < 2 || !slices.ContainsFunc(some, func(c Cluster) bool { return c.Named && c.certain() }) {
 		return some
 	}
 	return slices.DeleteFunc(some, func(c Cluster) bool { return !c.Named && !c.certain() })

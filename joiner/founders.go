@@ -44,7 +44,8 @@ func (f *founderList) append(e Entry) error {
 	if err != nil {
 		return err
 	}
-	if id := FounderID(p.URLs, f.token); e.Key != id.String() {
+	id := FounderID(p.URLs, f.token)
+	if e.Key != id.String() {
 		return fmt.Errorf("%q has the ID %s under this token: that host spells the discovery URL or token differently", p.Name, id)
 	}
 	for _, other := range f.peers {
@@ -56,7 +57,7 @@ func (f *founderList) append(e Entry) error {
 		}
 	}
 	f.peers = append(f.peers, p)
-	f.ids = append(f.ids, FounderID(p.URLs, f.token))
+	f.ids = append(f.ids, id)
 	return nil
 }
 
@@ -79,7 +80,7 @@ func (f founderList) servedBy(v View) bool {
 		ids[i] = m.ID
 	}
 	slices.Sort(ids)
-	return v.ClusterID == f.clusterID() && slices.Equal(ids, slices.Sorted(slices.Values(f.ids)))
+	return v.ClusterID == f.clusterID() && slices.Equal(ids, sorted(f.ids))
 }
 
 func (f founderList) has(e Entry) bool {
@@ -112,10 +113,7 @@ func (f founderList) conflict(mine Entry) error {
 		return err
 	}
 	for _, p := range f.peers {
-		if Registration(p.Name, p.URLs, f.token) == mine {
-			continue
-		}
-		if p.Name == me.Name || overlap(p.URLs, me.URLs) {
+		if (p.Name == me.Name || overlap(p.URLs, me.URLs)) && Registration(p.Name, p.URLs, f.token) != mine {
 			return fmt.Errorf("%s: %q at %q %s already, and conflicts with this host, %q at %q", f.source, p.Name, p.URLs, f.is(), me.Name, me.URLs)
 		}
 	}
@@ -157,7 +155,7 @@ func (e Entry) Peer() (Peer, error) {
 func Registration(name string, peerURLs []string, token string) Entry {
 	return Entry{
 		Key:   FounderID(peerURLs, token).String(),
-		Value: Peer{Name: name, URLs: slices.Sorted(slices.Values(peerURLs))}.String(),
+		Value: Peer{Name: name, URLs: sorted(peerURLs)}.String(),
 	}
 }
 

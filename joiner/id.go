@@ -1,6 +1,7 @@
 package joiner
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"encoding/binary"
 	"fmt"
@@ -37,7 +38,7 @@ func (id *ID) UnmarshalText(text []byte) (err error) {
 // of the SHA-1 of its sorted peer URLs and the cluster token
 // (server/etcdserver/api/membership/member.go, computeMemberID).
 func FounderID(peerURLs []string, token string) ID {
-	sum := sha1.Sum([]byte(strings.Join(slices.Sorted(slices.Values(peerURLs)), "") + token))
+	sum := sha1.Sum([]byte(strings.Join(sorted(peerURLs), "") + token))
 	return ID(binary.BigEndian.Uint64(sum[:8]))
 }
 
@@ -45,9 +46,16 @@ func FounderID(peerURLs []string, token string) ID {
 // founders (membership/cluster.go, genID).
 func FoundingID(members []ID) ID {
 	var b []byte
-	for _, id := range slices.Sorted(slices.Values(members)) {
+	for _, id := range sorted(members) {
 		b = binary.BigEndian.AppendUint64(b, uint64(id))
 	}
 	sum := sha1.Sum(b)
 	return ID(binary.BigEndian.Uint64(sum[:8]))
+}
+
+// sorted returns a sorted copy.
+func sorted[T cmp.Ordered](list []T) []T {
+	list = slices.Clone(list)
+	slices.Sort(list)
+	return list
 }

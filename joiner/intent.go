@@ -346,7 +346,7 @@ func (c Cluster) exceeds(size int) bool { return c.voters() <= size && size < le
 
 // untouched reports whether the members are the same as when the recorded join began.
 func (c Cluster) untouched() bool {
-	return c.PendingJoin != nil && slices.Equal(slices.Sorted(slices.Values(c.PendingJoin.Of)), slices.Sorted(slices.Values(c.ids())))
+	return c.PendingJoin != nil && slices.Equal(sorted(c.PendingJoin.Of), sorted(c.ids()))
 }
 
 // unrecorded adds the reason to a change that is made without an intent. The log

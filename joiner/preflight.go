@@ -96,8 +96,11 @@ func reachable(p Policy, others []string) *Plan {
 			"pass the address at which the other members reach this host: -initial-advertise-peer-urls=http://ADDRESS:2380 (a link-local address needs its zone, http://[fe80::1%25eth0]:2380)")
 	}
 	own, bad := find(p.PeerURLs, local)
+	if !bad {
+		return nil
+	}
 	far, spread := find(others, func(u *url.URL) bool { return !local(u) })
-	if !bad || !spread {
+	if !spread {
 		return nil
 	}
 	return refuse(AdvertiseLoopback, fmt.Sprintf("this host would advertise %s, which only this host can reach, but %s is on another host", own, far),
@@ -114,8 +117,10 @@ func sameScheme(p Policy, others []string, schemes ...string) *Plan {
 	}
 	for _, scheme := range schemes {
 		own, mine := find(p.PeerURLs, func(u *url.URL) bool { return u.Scheme != scheme })
-		_, mixed := find(others, func(u *url.URL) bool { return u.Scheme != scheme })
-		if mine && !mixed {
+		if !mine {
+			continue
+		}
+		if _, mixed := find(others, func(u *url.URL) bool { return u.Scheme != scheme }); !mixed {
 			return refuse(AdvertiseScheme, fmt.Sprintf("this host would advertise %s, but every other member uses %s", own, scheme),
 				fmt.Sprintf("pass -initial-advertise-peer-urls with %s, and configure the listen URL and certificates of etcd accordingly", scheme))
 		}
@@ -323,8 +328,7 @@ func (j joining) beyondReach(m Member) bool {
 }
 
 func beyondReach(urls, own []string) bool {
-	_, sameMachine := find(own, local)
-	_, reachable := find(urls, func(u *url.URL) bool { return !undialableURL(u) && (sameMachine || !local(u)) })
+	_, reachable := find(urls, func(u *url.URL) bool { return !undialableURL(u) && (!local(u) || slices.ContainsFunc(own, Loopback)) })
 	return len(urls) > 0 && !reachable
 }
 

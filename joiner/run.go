@@ -345,6 +345,9 @@ func timeUp(plan Plan, cause *Cause) Plan {
 // Settle sets an unknown size to the member count at the first observation. Otherwise
 // the cluster would look full after a removal.
 func (p Policy) Settle(o Observation) Policy {
+	if p.Size >= 0 || o.Discovery.Size > 0 {
+		return p
+	}
 	c, several := o.ours()
 	if c == nil || several {
 		return p

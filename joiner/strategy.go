@@ -191,7 +191,12 @@ func (j joining) suspect(members []Member) (Member, verdict) {
 // longest returns the first member to remove among those with a verdict: an unstarted
 // entry, or else the member that has stalled longest.
 func (j joining) longest(members []Member, v verdict) (Member, bool) {
-	some := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return verdictOn(j.p, j.c, m) != v })
+	var some []Member
+	for _, m := range members {
+		if verdictOn(j.p, j.c, m) == v {
+			some = append(some, m)
+		}
+	}
 	if len(some) == 0 {
 		return Member{}, false
 	}

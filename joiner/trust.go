@@ -2,6 +2,7 @@ package joiner
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strconv"
@@ -138,33 +139,33 @@ func Believe(said []Testimony, known []Member, d Discovery) ([]Belief, []Dispute
 // withoutBarred drops the answers of members that a recovery left behind, if a verified
 // answer says so. They only know the list from before the recovery.
 func withoutBarred(said []Testimony) []Testimony {
-	return slices.DeleteFunc(slices.Clone(said), func(t Testimony) bool {
-		return slices.ContainsFunc(said, func(by Testimony) bool {
-			return by.Verified && by.Cluster == t.Cluster && slices.Contains(by.Bars, t.Member)
-		})
-	})
+	left := said
+	for _, by := range said {
+		if by.Verified && len(by.Bars) > 0 {
+			left = slices.DeleteFunc(slices.Clone(left), func(t Testimony) bool { return by.Cluster == t.Cluster && slices.Contains(by.Bars, t.Member) })
+		}
+	}
+	return left
 }
 
 // witnessed returns the lists that have witnesses, sorted by cluster ID and first
 // witness.
 func witnessed(said []Testimony) []Belief {
-	lists := map[string]*Belief{}
+	var all []Belief
+	index, key := map[string]int{}, make([]byte, 0, 1024)
 	for _, t := range said {
 		if t.Peer {
 			continue
 		}
-		key := t.claim()
-		if lists[key] == nil {
-			lists[key] = &Belief{Cluster: t.Cluster, Leader: t.Leader, Term: t.Term, Members: t.Members, claim: key}
+		key = t.appendClaim(key[:0])
+		i, known := index[string(key)]
+		if !known {
+			i, all = len(all), append(all, Belief{Cluster: t.Cluster, Leader: t.Leader, Term: t.Term, Members: t.Members, claim: string(key)})
+			index[all[i].claim] = i
 		}
-		lists[key].hear(t)
+		all[i].hear(t)
 	}
-	var all []Belief
-	for _, b := range lists {
-		if len(b.all()) > 0 {
-			all = append(all, *b)
-		}
-	}
+	all = slices.DeleteFunc(all, func(b Belief) bool { return len(b.Word)+len(b.alone) == 0 })
 	slices.SortFunc(all, func(a, b Belief) int {
 		return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.all()[0].URL, b.all()[0].URL))
 	})
@@ -209,35 +210,37 @@ func (t Testimony) gives(b Belief) bool {
 // claim returns a key of everything that the witnesses of a list must agree on. It
 // omits the names of unstarted members: with SRV records, founders know each other by
 // different names.
-func (t Testimony) claim() string {
+func (t Testimony) claim() string { return string(t.appendClaim(nil)) }
+
+func (t Testimony) appendClaim(b []byte) []byte {
 	byID := func(a, b Member) int { return cmp.Compare(a.ID, b.ID) }
 	if !slices.IsSortedFunc(t.Members, byID) {
 		t.Members = slices.SortedFunc(slices.Values(t.Members), byID)
 	}
-	b := appendNumbers(make([]byte, 0, 64+96*len(t.Members)), uint64(t.Cluster), uint64(t.Leader), t.Term)
+	b = appendNumbers(b, uint64(t.Cluster), uint64(t.Leader), t.Term)
 	for i := range t.Members {
 		m := &t.Members[i]
 		b = strconv.AppendBool(appendNumbers(b, uint64(m.ID)), m.Learner)
+		b = appendSorted(appendSorted(b, m.PeerURLs), m.ClientURLs)
 		if m.Started() {
 			b = appendText(b, m.Name)
 		}
-		b = appendSorted(appendSorted(b, m.PeerURLs), m.ClientURLs)
 	}
-	return string(b)
+	return b
 }
 
 func appendNumbers(b []byte, list ...uint64) []byte {
 	for _, n := range list {
-		b = strconv.AppendUint(append(b, ' '), n, 16)
+		b = binary.BigEndian.AppendUint64(b, n)
 	}
 	return b
 }
 
 func appendSorted(b []byte, list []string) []byte {
 	if len(list) > 1 {
-		list = slices.Sorted(slices.Values(list))
+		list = sorted(list)
 	}
-	b = append(b, ' ')
+	b = appendNumbers(b, uint64(len(list)))
 	for _, s := range list {
 		b = appendText(b, s)
 	}
@@ -246,7 +249,7 @@ func appendSorted(b []byte, list []string) []byte {
 
 // appendText adds a text with its length, so that no text can look like two.
 func appendText(b []byte, s string) []byte {
-	return append(append(strconv.AppendInt(b, int64(len(s)), 10), ':'), s...)
+	return append(appendNumbers(b, uint64(len(s))), s...)
 }
 
 // hear adds the source of an answer as a witness, if the address belongs to the member
