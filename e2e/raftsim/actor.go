@@ -2,7 +2,6 @@ package raftsim
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"time"
 
@@ -76,17 +75,49 @@ func (s *server) expect(n uint64) *result {
 	return r
 }
 
-// read starts a linearizable read of a server, and returns whether it has ended.
-func (a *actor) read(s *server) func() bool {
-	started := s.since
-	a.c.reads++
-	n := a.c.reads
-	if !a.c.settled() {
-		s.node.ReadIndex(binary.BigEndian.AppendUint64(nil, n))
-		s.work()
-	}
-	return func() bool {
-		index, confirmed := s.reads[n]
-		return s.answers() && s.since.Equal(started) && (confirmed && s.disk.applied >= index || a.c.settled())
-	}
+// read is a linearizable read of a server.
+type read struct {
+	of      *server
+	started time.Time // the server
+	number  uint64    // zero until raft is asked
 }
+
+// read starts a read. In a brisk history it arrives a tick later, when it may need no message.
+func (s *server) read() read {
+	r := read{of: s, started: s.since}
+	if !s.c.brisk && !s.upToDate() {
+		r.ask()
+	}
+	return r
+}
+
+func (r *read) ask() {
+	r.of.c.reads++
+	r.number = r.of.c.reads
+	r.of.node.ReadIndex(number(r.number))
+	r.of.work()
+}
+
+// ended reports whether the server has answered.
+func (r *read) ended() bool {
+	s := r.of
+	switch {
+	case !s.answers() || !s.since.Equal(r.started):
+		return false
+	case s.upToDate():
+		return true
+	case r.number == 0 && s.c.brisk && !s.c.awaitsMail():
+		r.ask()
+	}
+	index, confirmed := s.reads[r.number]
+	return confirmed && s.disk.applied >= index
+}
+
+// reads reports whether a server answers a read in time.
+func (a *actor) reads(s *server, limit time.Duration) bool {
+	r := s.read()
+	return a.until(limit, r.ended)
+}
+
+// upToDate reports whether a read of a server needs no message.
+func (s *server) upToDate() bool { return s.c.settled() && s.c.hears(s) }

@@ -58,14 +58,14 @@ func (s *server) mayRemove(id types.ID) error {
 
 // mayPromote is asked of the leader.
 func (s *server) mayPromote(id types.ID) error {
-	progress := s.progress()
+	progress := s.progress(map[uint64]progress{})
 	learner, found := progress[uint64(id)]
 	switch {
 	case len(progress) == 0:
 		return errNotLeader
 	case !found:
 		return membership.ErrIDNotFound
-	case float64(learner.Match) < 0.9*float64(progress[s.id].Match):
+	case float64(learner.match) < 0.9*float64(progress[s.id].match):
 		return simulator.ErrNotReady
 	case !s.c.lax && !s.members.IsReadyToPromoteMember(uint64(id)):
 		return simulator.ErrFewStarted

@@ -17,13 +17,21 @@ type client struct {
 const clientTimeout = 2 * time.Second
 
 func (w *client) run() {
-	for ; w.stop.Err() == nil; w.pause(time.Duration(w.c.random.IntN(2000)) * time.Millisecond) {
+	for ; w.stop.Err() == nil; w.rests() {
 		s := w.c.any()
 		if s != nil && s.answers() && !w.c.isCut(s.url) && !s.isLearner() {
 			w.write(s)
 			w.check(s)
 		}
 	}
+}
+
+// rests pauses between two writes. In a brisk history, the next one comes soon after news.
+func (w *client) rests() {
+	if w.c.brisk {
+		w.awaitNews(time.Minute, w.c.news())
+	}
+	w.pause(time.Duration(w.c.random.IntN(2000)) * time.Millisecond)
 }
 
 func (w *client) write(s *server) {
@@ -44,7 +52,7 @@ func (w *client) write(s *server) {
 // one operation at a time. So a read must begin with the previous one, and have all acknowledged
 // writes in their order.
 func (w *client) check(s *server) bool {
-	if !s.answers() || !w.until(clientTimeout, w.read(s)) || s.disk.keys.alarm {
+	if !s.answers() || !w.reads(s, clientTimeout) || s.disk.keys.alarm {
 		return false
 	}
 	w.operations++

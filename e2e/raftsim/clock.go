@@ -22,7 +22,6 @@ type task struct {
 	wait   func(struct{}) bool
 	wakes  time.Time
 	holds  func() bool // what it waits for until then, nil for nothing
-	timed  bool        // it reads the clock of package time
 }
 
 // tick is the time between two heartbeats of etcd. Servers work, and tasks look whether a
@@ -45,7 +44,10 @@ func (c *clock) Go(do func()) {
 //
 //go:noinline
 func growStack(i int) byte {
-	var room [24 << 10]byte
+	if i == 0 {
+		return 0 // the frame is there, and need not be cleared
+	}
+	var room [48 << 10]byte
 	return room[i]
 }
 
@@ -106,21 +108,12 @@ func (c *clock) first() *task {
 // act lets a task act until it waits or ends.
 func (c *clock) act(t *task) {
 	c.acts++
-	if t.timed {
-		c.follow()
-	}
 	c.current, t.holds = t, nil
 	if _, more := t.resume(); !more {
 		c.tasks = slices.DeleteFunc(c.tasks, func(o *task) bool { return o == t })
 	}
 }
 
-// readsTime says that the present task reads the clock of package time, as joiner.Run does.
-func (c *clock) readsTime() {
-	c.current.timed = true
-	c.follow()
-}
-
-// follow sets the clock of package time. No two acts have the same time there, so that the end of
-// a context never coincides with one.
+// follow sets the clock of package time, which joiner.Run and contexts read. No two acts have the
+// same time there, so that the end of a context never coincides with one.
 func (c *clock) follow() { time.Sleep(time.Until(c.now.Add(c.acts))) }

@@ -24,6 +24,7 @@ type Cluster struct {
 	servers   []*server // at most one for each URL
 	lastID    uint64
 	mail      []etcd.Message           // under way
+	late      []etcd.Message           // room for those of deliver
 	cut       map[string]time.Time     // URLs without any network, and since when
 	far       map[string]bool          // URLs on the smaller side of a split network
 	unseen    map[link]bool            // members that only one host cannot reach
@@ -34,6 +35,8 @@ type Cluster struct {
 	liar      *liar                     // nil for none
 	tls       bool                      // only the members have certificates
 	lax       bool                      // etcd runs with --strict-reconfig-check=false
+	brisk     bool                      // see brisk.go
+	unread    bool                      // nothing is logged: most of many histories are never read
 	reliable  bool                      // no message is lost or late
 	reads     uint64                    // to number them
 	registry  *registry                 // nil if the hosts get the addresses of the members
@@ -47,15 +50,23 @@ type Cluster struct {
 	changing     int    // steps of hosts that are under way
 	works        uint64 // how often a server has worked
 	known        facts
-	changes      map[string]changeRead // by the data of their entries
+	changes      map[string]*changeRead // by the data of their entries
 	judge
 }
 
 // link leads from a host that runs elastic-etcd to a member.
 type link struct{ from, to string }
 
+// addresses has the peer URL and the client URL of each host.
+var addresses = func() (all [100]struct{ peer, client string }) {
+	for n := range all {
+		all[n].peer, all[n].client = fmt.Sprintf("http://10.0.0.%d:2380", n), fmt.Sprintf("http://10.0.0.%d:2379", n)
+	}
+	return all
+}()
+
 // URL returns the peer URL of host n.
-func URL(n int) string { return "http://10.0.0." + strconv.Itoa(n) + ":2380" }
+func URL(n int) string { return addresses[n].peer }
 
 // numberOf returns the number of the host with a peer URL or a client URL.
 func numberOf(url string) int {
@@ -77,7 +88,7 @@ func clientURL(peer string) string { return strings.TrimSuffix(peer, ":2380") + 
 func newCluster(random *rand.Rand, size int) *Cluster {
 	k := &clock{now: time.Now()}
 	return &Cluster{
-		clock: k, random: random, cut: map[string]time.Time{}, far: map[string]bool{}, unseen: map[link]bool{}, broken: map[link]bool{}, records: map[string]*joiner.Record{}, clientWrites: map[uint64]int{}, founding: map[joiner.ID][]etcd.Entry{}, changes: map[string]changeRead{}, troubles: map[string]trouble{}, upgraded: map[string]bool{}, judge: newJudge(k, size),
+		clock: k, random: random, cut: map[string]time.Time{}, far: map[string]bool{}, unseen: map[link]bool{}, broken: map[link]bool{}, records: map[string]*joiner.Record{}, clientWrites: map[uint64]int{}, founding: map[joiner.ID][]etcd.Entry{}, changes: map[string]*changeRead{}, troubles: map[string]trouble{}, upgraded: map[string]bool{}, judge: newJudge(k, size),
 	}
 }
 
@@ -87,10 +98,18 @@ func (c *Cluster) found(n int) {
 	for i := range n {
 		m := membership.Member{ID: types.ID(c.nextID()), Attributes: membership.Attributes{Name: fmt.Sprint("n", i+1)}}
 		m.PeerURLs = []string{URL(i + 1)}
+		if c.brisk {
+			m.ClientURLs = []string{clientURL(URL(i + 1))}
+		}
 		founders = append(founders, m)
 	}
 	for _, m := range founders {
 		c.bootstrap(clusterID, m, founders)
+	}
+	if c.brisk {
+		s := c.any()
+		must(s.node.Campaign())
+		s.work()
 	}
 }
 
@@ -151,37 +170,47 @@ func (c *Cluster) propose(do func(at *server) error) uint64 {
 func (c *Cluster) step() (idle bool) {
 	c.expire()
 	c.deliver()
-	if idle = c.settled() || c.stuck(); !idle {
-		c.beat()
-		c.deliver()
+	if c.brisk {
+		idle = c.beatBriskly()
+	} else {
+		idle = c.settled() || c.beatAll()
 	}
 	c.noteFollowers(c)
 	return idle
 }
 
-// beat lets all servers work for one tick.
-func (c *Cluster) beat() {
-	for _, i := range c.random.Perm(len(c.servers)) {
-		s := c.servers[i]
-		if s.answers() && s.told() {
-			s.node = nil
-		}
-		if !s.answers() {
-			continue
-		}
-		s.tick()
-		if s.node.BasicStatus().Lead != 0 {
-			s.publishes()
-		}
-		s.work()
+// beatAll lets all servers work for one tick, unless none can become the leader, which it reports.
+func (c *Cluster) beatAll() (stuck bool) {
+	if c.stuck() {
+		return true
 	}
+	for _, i := range c.random.Perm(len(c.servers)) {
+		c.servers[i].beat()
+	}
+	c.deliver()
+	return false
+}
+
+// beat lets a server work for one tick.
+func (s *server) beat() {
+	if s.answers() && s.told() {
+		s.node = nil
+	}
+	if !s.answers() {
+		return
+	}
+	s.tick()
+	if s.node.BasicStatus().Lead != 0 {
+		s.publishes()
+	}
+	s.work()
 }
 
 // expire ends an intent whose lease has run out. Only a leader does that.
 func (c *Cluster) expire() {
 	for _, s := range c.servers {
 		i := s.disk.keys.intent
-		if !s.leads() || i == nil || c.now.Before(s.disk.keys.expires) {
+		if i == nil || c.now.Before(s.disk.keys.expires) || !s.leads() {
 			continue
 		}
 		_ = s.node.Propose(number(c.propose(func(at *server) error {
@@ -266,11 +295,18 @@ func (c *Cluster) newestLeader() (leader *server) {
 
 func (s *server) leads() bool { return s.answers() && s.node.BasicStatus().Lead == s.id }
 
-// progress returns the logs of all members as the leader knows them. Others know none.
-func (s *server) progress() map[uint64]etcd.Progress {
-	all := map[uint64]etcd.Progress{}
+// progress is the log of a member as the leader knows it.
+type progress struct {
+	match     uint64
+	receiving bool // a snapshot
+}
+
+// progress adds that of all members to a map. Only the leader knows any.
+func (s *server) progress(all map[uint64]progress) map[uint64]progress {
 	if s.leads() {
-		s.node.WithProgress(func(id uint64, _ etcd.ProgressType, p etcd.Progress) { all[id] = p })
+		s.node.WithProgress(func(id uint64, _ etcd.ProgressType, p etcd.Progress) {
+			all[id] = progress{p.Match, p.State == etcd.StateSnapshot}
+		})
 	}
 	return all
 }
@@ -279,13 +315,13 @@ func (s *server) term() uint64 { return s.node.BasicStatus().Term }
 
 // list returns the members as the server lists them, by ID. It is read-only.
 func (s *server) list() []joiner.Member {
-	if s.listed != nil {
-		return s.listed
+	l := s.disk.listed
+	if l.members == nil {
+		all := s.members.Members() // sorted
+		l.members = make([]joiner.Member, len(all))
+		for i, m := range all {
+			l.members[i] = joiner.Member{ID: joiner.ID(m.ID), Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs, Learner: m.IsLearner}
+		}
 	}
-	all := s.members.Members() // sorted
-	s.listed = make([]joiner.Member, 0, len(all))
-	for _, m := range all {
-		s.listed = append(s.listed, joiner.Member{ID: joiner.ID(m.ID), Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs, Learner: m.IsLearner})
-	}
-	return s.listed
+	return l.members
 }

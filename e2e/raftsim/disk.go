@@ -14,6 +14,7 @@ type disk struct {
 	conf    etcd.ConfState
 	applied uint64
 	members *etcd.Backend
+	listed  *listing
 	keys    keys
 	// recovery is the record of a recovery that an operator has begun.
 	recovery *joiner.RecoveryRecord
@@ -21,7 +22,13 @@ type disk struct {
 	restore *joiner.Recovered
 }
 
-func newDisk() *disk { return &disk{Log: etcd.NewLog(), members: etcd.NewBackend()} }
+func newDisk() *disk {
+	return &disk{Log: etcd.NewLog(), members: etcd.NewBackend(), listed: new(listing)}
+}
+
+// listing is the list of the members after an entry that changed it. It is made once, for all
+// servers that apply this entry: their logs are the same up to there.
+type listing struct{ members []joiner.Member }
 
 // keys is the content of the cluster: the writes of the client, and what elastic-etcd
 // stores.
@@ -61,5 +68,6 @@ func (s *server) leavesBehind(member, cluster joiner.ID) bool {
 // image is the content of a snapshot.
 type image struct {
 	members *etcd.Backend
+	listed  *listing
 	keys    keys
 }

@@ -34,6 +34,7 @@ const requestTimeout = 7 * time.Second
 // asks a server for the change.
 func (h *host) Do(_ context.Context, plan joiner.Plan) error {
 	err := h.do(plan)
+	h.c.follow()
 	h.take()
 	return err
 }
@@ -112,9 +113,8 @@ func (h *host) register(e joiner.Entry) error {
 // linear returns a witness of a cluster that answers a linearizable read, if possible the
 // leader, or nil. The member to avoid comes last. It reports whether the liar answers first.
 func (h *host) linear(cluster, avoid joiner.ID) (at *server, lies bool) {
-	order := slices.SortedStableFunc(slices.Values(h.reporters[cluster]), func(a, b answer) int {
-		return compare(a.Member == avoid, b.Member == avoid)
-	})
+	order := slices.Clone(h.reporters[cluster])
+	slices.SortStableFunc(order, func(a, b *answer) int { return compare(a.Member == avoid, b.Member == avoid) })
 	for _, a := range order {
 		switch s := a.from; {
 		case s == nil && h.c.liar != nil:
@@ -128,7 +128,7 @@ func (h *host) linear(cluster, avoid joiner.ID) (at *server, lies bool) {
 
 // hasQuorum reports whether a server answers a linearizable read of this host.
 func (h *host) hasQuorum(s *server) bool {
-	return s != nil && s.answers() && h.reaches(s) && !s.isLearner() && h.until(time.Second, h.read(s))
+	return s != nil && s.answers() && h.reaches(s) && !s.isLearner() && h.reads(s, time.Second)
 }
 
 // avoided returns the member that should not get the request of a plan, or zero.

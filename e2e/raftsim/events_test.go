@@ -193,6 +193,7 @@ func (h *history) move(s *server) {
 	i, to := slices.Index(h.homes, s.url), h.newHome()
 	h.note("%s moves to %s", s.name, to)
 	h.c.records[to], h.c.upgraded[to], s.url = h.c.records[s.url], h.c.upgraded[s.url], to
+	s.moved = true
 	if i >= 0 {
 		h.homes = slices.Delete(h.homes, i, i+1)
 	}

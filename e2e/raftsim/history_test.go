@@ -58,10 +58,11 @@ func play(t *testing.T, s script, distort func(*joiner.Cluster), counts *survey)
 				panic(fmt.Sprintf("%v, in history %s", p, s))
 			}
 		}()
+		growStack(0)
 		ctx, stop := context.WithCancel(context.Background())
 		h = &history{script: s, size: s.size, kinds: events, counts: counts, busy: map[string]*host{}, tried: map[string]time.Time{}, distort: distort}
 		c := newCluster(rand.New(rand.NewPCG(s.seed, 1)), h.size)
-		c.tls, c.lax = h.tls, h.lax
+		c.tls, c.lax, c.brisk, c.unread = h.tls, h.lax, h.brisk, counts != nil
 		if h.stale {
 			c.first = h.size
 		}
@@ -89,8 +90,8 @@ func play(t *testing.T, s script, distort func(*joiner.Cluster), counts *survey)
 }
 
 func (h *history) note(format string, args ...any) {
-	if h.counts != nil {
-		return // most of many histories are never read
+	if h.c.unread {
+		return
 	}
 	h.log = append(h.log, fmt.Sprintf("%8.3f ", h.c.seconds())+fmt.Sprintf(format, args...))
 }
@@ -166,7 +167,7 @@ func (h *history) live() {
 // cluster with room whose quorum rests on a dead member.
 func (h *history) heal() {
 	c := h.c
-	for end := c.now.Add(20 * time.Minute); !h.whole(); h.pause(5 * tick) {
+	for end := c.now.Add(20 * time.Minute); !h.whole(); h.waitsToHeal() {
 		if c.now.After(end) {
 			c.fault("the cluster did not become whole again: %s", h.state())
 			return
@@ -190,6 +191,15 @@ func (h *history) heal() {
 			c.fault("no leader answers")
 			return
 		}
+	}
+}
+
+// waitsToHeal pauses between two rounds of the operator.
+func (h *history) waitsToHeal() {
+	if h.brisk {
+		h.until(5*time.Second, h.whole)
+	} else {
+		h.pause(5 * tick)
 	}
 }
 
@@ -246,7 +256,7 @@ func (h *history) end(url string) {
 // whole reports whether the cluster has its size, and all members run and vote.
 func (h *history) whole() bool {
 	leader := h.c.leader()
-	if leader == nil || len(h.busy) > 0 {
+	if leader == nil || len(h.busy) > 0 || h.operates {
 		return false
 	}
 	all := voters(leader)
@@ -297,7 +307,7 @@ func (h *history) step(by *host) {
 
 func (h *history) decided(d joiner.Decision) {
 	if h.counts != nil {
-		h.counts.note(d)
+		h.counts.note(&d)
 	}
 }
 
@@ -334,7 +344,6 @@ func (h *history) run(url, why string, command func(*host)) {
 	h.note("%s %s", host.policy.Name, why)
 	h.busy[url] = host
 	h.c.Go(func() {
-		h.c.readsTime()
 		defer func() {
 			if h.busy[url] == host {
 				delete(h.busy, url)

@@ -21,14 +21,15 @@ type host struct {
 	up        bool // its etcd has started
 	policy    joiner.Policy
 	ledger    joiner.Ledger
-	started   time.Time              // of its run
-	reporters map[joiner.ID][]answer // the witnesses of the last believed lists, each leader first
-	asked     []*server              // those whose addresses it knew when it last observed the cluster
-	began     time.Time              // when it last began to observe the cluster
-	looked    time.Time              // when it had done so
-	discovery joiner.Discovery       // what the discovery service last answered
-	removed   time.Time              // when it last removed a member
-	leaves    bool                   // it runs the command leave
+	started   time.Time               // of its run
+	reporters map[joiner.ID][]*answer // the witnesses of the last believed lists, each leader first
+	asked     []*server               // those whose addresses it knew when it last observed the cluster
+	began     time.Time               // when it last began to observe the cluster
+	news      news                    // at that time
+	looked    time.Time               // when it had done so
+	discovery joiner.Discovery        // what the discovery service last answered
+	removed   time.Time               // when it last removed a member
+	leaves    bool                    // it runs the command leave
 	said      joiner.Reason
 	log       func(string)
 	distort   func(*joiner.Cluster) // how a test breaks what the host observes; nil for nothing
@@ -63,7 +64,7 @@ func (h *host) take() {
 // as a learner becomes a voter. A host that needs a human stays down.
 func (h *host) boot() {
 	for h.stop.Err() == nil {
-		h.ledger, h.started = joiner.Ledger{}, h.c.now
+		h.begin()
 		plan, err := joiner.Run(h.stop, h.policy, h)
 		h.say(plan, err)
 		if plan.Exit == joiner.ExitNeedsHuman {
@@ -76,11 +77,13 @@ func (h *host) boot() {
 			h.up = true
 			break
 		}
-		h.pause(time.Second) // Restart=
+		h.rest(time.Second, longestRest) // Restart=
 	}
 	if !h.policy.Promotes {
 		return
 	}
+	h.awaitsEtcd()
+	h.c.follow()
 	ctx, cancel := context.WithTimeout(h.stop, 5*time.Minute)
 	defer cancel()
 	plan, err := joiner.RunPromotion(ctx, h.policy, h)
@@ -89,6 +92,12 @@ func (h *host) boot() {
 	for plan.Entry != nil && h.c.registry.register(*plan.Entry) == errDown && h.stop.Err() == nil {
 		h.pause(time.Second)
 	}
+}
+
+// begin starts a run of elastic-etcd.
+func (h *host) begin() {
+	h.c.follow()
+	h.ledger, h.started = joiner.Ledger{}, h.c.now
 }
 
 // bootTwice starts another unit of etcd on the data dir of a server that runs.
@@ -102,7 +111,7 @@ func (h *host) bootTwice() {
 
 // command runs a command of elastic-etcd, at most for a time.
 func (h *host) command(limit time.Duration, run func(context.Context, joiner.Policy, joiner.World) (joiner.Plan, error)) joiner.Plan {
-	h.ledger, h.started = joiner.Ledger{}, h.c.now
+	h.begin()
 	ctx, cancel := context.WithTimeout(h.stop, limit)
 	defer cancel()
 	plan, err := run(ctx, h.policy, h)
@@ -140,6 +149,12 @@ func (h *host) reboot() {
 }
 
 func (h *host) say(plan joiner.Plan, err error) {
+	if plan.Reason == joiner.StepFailed { // what ends a run without a decision
+		h.decided(joiner.Decision{Plan: plan})
+	}
+	if h.c.unread {
+		return
+	}
 	text := h.policy.Name + ": " + string(plan.Step) + " " + string(plan.Reason) + ": " + plan.Text
 	if err != nil {
 		text += ": " + err.Error()
@@ -148,9 +163,6 @@ func (h *host) say(plan joiner.Plan, err error) {
 		text += " (before: " + plan.Cause.Error + ")"
 	}
 	h.log(text)
-	if plan.Reason == joiner.StepFailed { // what ends a run without a decision
-		h.decided(joiner.Decision{Plan: plan})
-	}
 }
 
 // start starts etcd like etcd itself: with its data, as a founder, or as the member that the
@@ -259,7 +271,8 @@ func (h *host) Report(plan joiner.Plan) {
 
 // Wait implements joiner.World.
 func (h *host) Wait(ctx context.Context, d time.Duration) bool {
-	h.pause(max(d, time.Millisecond))
+	h.rests(max(d, time.Millisecond))
+	h.c.follow()
 	return ctx.Err() == nil
 }
 

@@ -74,13 +74,13 @@ func (c *Cluster) followers() []uint64 {
 
 func (c *Cluster) serves() bool {
 	leader := c.leader()
-	if leader == nil || len(c.mail) > 0 || len(c.cut)+len(c.far)+len(c.broken) > 0 {
+	if leader == nil || len(c.mail) > 0 || !c.brisk && c.parted() {
 		return false
 	}
 	with := 0 // voters
 	for _, s := range c.servers {
 		switch {
-		case !s.answers():
+		case !c.hears(s):
 		case !s.follows(leader):
 			return false
 		case !s.isLearner():
@@ -93,11 +93,16 @@ func (c *Cluster) serves() bool {
 		if kind == etcd.ProgressTypePeer {
 			all++
 		}
-		if s := c.byID(id); s != nil && s.answers() && (p.Match != last || p.State != etcd.StateReplicate) {
+		if s := c.byID(id); s != nil && c.hears(s) && (p.Match != last || p.State != etcd.StateReplicate) {
 			behind = true
 		}
 	})
 	return !behind && with >= quorum(all)
+}
+
+// hears reports whether a server has a link to the leader, or is that. There must be one.
+func (c *Cluster) hears(s *server) bool {
+	return s.answers() && (!c.parted() || s == c.leader() || c.linked(s.url, c.leader().url))
 }
 
 // follows reports whether a server has the whole log of the leader and knows it, and whether all
@@ -119,12 +124,16 @@ func (c *Cluster) stuck() bool {
 		return false
 	}
 	for _, s := range c.servers {
-		if s.answers() && (s.node.BasicStatus().Lead != 0 && !s.isLearner() || s.electable() || s.told()) {
+		if s.answers() && (s.restless() || s.electable()) {
 			return false
 		}
 	}
 	return true
 }
+
+// restless reports whether a server that gets no message will change all the same: it gives up its
+// leader, or ends.
+func (s *server) restless() bool { return s.node.BasicStatus().Lead != 0 && !s.isLearner() || s.told() }
 
 func (s *server) electable() bool {
 	all, with := 0, 0

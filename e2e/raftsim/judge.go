@@ -1,6 +1,7 @@
 package raftsim
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"time"
@@ -31,7 +32,7 @@ type judge struct {
 type entry struct {
 	cluster joiner.ID
 	term    uint64
-	data    string
+	data    []byte
 }
 
 // pause is a time in which a member did not follow the log.
@@ -59,8 +60,8 @@ func (j *judge) noteFollowers(c *Cluster) {
 	before := j.noted
 	j.noted = j.now
 	for _, id := range c.followers() {
-		if j.followed[id].Before(before) && j.now.Sub(j.followed[id]) > time.Second {
-			j.resumed[id] = pause{j.followed[id], j.now}
+		if last := j.followed[id]; last.Before(before) && j.now.Sub(last) > time.Second {
+			j.resumed[id] = pause{last, j.now}
 		}
 		j.followed[id] = j.now
 	}
@@ -152,11 +153,12 @@ func (j *judge) compare(s *server, e etcd.Entry) {
 	if s.disk.recovery != nil {
 		return
 	}
-	now := entry{s.cluster, e.Term, string(e.Data)}
-	if was, known := j.applied[e.Index]; known && was != now {
+	switch was, known := j.applied[e.Index]; {
+	case !known:
+		j.applied[e.Index] = entry{s.cluster, e.Term, e.Data}
+	case was.cluster != s.cluster || was.term != e.Term || !bytes.Equal(was.data, e.Data):
 		j.fault("two clusters take writes: member %x of cluster %s applied another entry %d (term %d) than cluster %s (term %d)", s.id, s.cluster, e.Index, e.Term, was.cluster, was.term)
 	}
-	j.applied[e.Index] = now
 }
 
 // founds wants one cluster for a token, whichever hosts found it, and when.

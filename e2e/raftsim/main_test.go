@@ -11,6 +11,7 @@ import (
 // one thread of control, so another processor would only be woken in vain.
 func TestMain(m *testing.M) {
 	runtime.GOMAXPROCS(1)
+	runtime.MemProfileRate = 0
 	debug.SetGCPercent(800)
 	os.Exit(m.Run())
 }

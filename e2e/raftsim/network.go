@@ -18,7 +18,7 @@ func (c *Cluster) send(mail []etcd.Message) { c.mail = append(c.mail, mail...) }
 
 // deliver delivers the messages in a random order, and those that follow from them.
 func (c *Cluster) deliver() {
-	var later []etcd.Message
+	later := c.late[:0]
 	for budget := 2000; len(c.mail) > 0 && budget > 0; budget-- {
 		i := c.random.IntN(len(c.mail))
 		m := c.mail[i]
@@ -28,16 +28,16 @@ func (c *Cluster) deliver() {
 		case m.Type == etcd.MsgSnap && c.hangs(m.From): // it goes on with that later
 			later = append(later, m)
 		case c.reliable:
-			c.arrived(m, c.handOver(m))
+			c.arrived(&m, c.handOver(&m))
 		case chance < lossPercent:
-			c.arrived(m, false)
+			c.arrived(&m, false)
 		case chance < lossPercent+delayPercent, m.Type == etcd.MsgSnap && chance < slowPercent:
 			later = append(later, m)
 		default:
-			c.arrived(m, c.handOver(m))
+			c.arrived(&m, c.handOver(&m))
 		}
 	}
-	c.mail = append(c.mail, later...)
+	c.mail, c.late = append(c.mail, later...), later
 }
 
 // hangs reports whether a member is frozen.
@@ -48,13 +48,13 @@ func (c *Cluster) hangs(id uint64) bool {
 
 // handOver gives a message to its server, if it can be reached. A server takes none of a member
 // whose removal it knows.
-func (c *Cluster) handOver(m etcd.Message) bool {
+func (c *Cluster) handOver(m *etcd.Message) bool {
 	from, to := c.byID(m.From), c.byID(m.To)
-	if to == nil || !to.answers() || from == nil || from.cluster != to.cluster || !c.linked(from.url, to.url) || !from.finds(to) && !to.finds(from) || to.members.IsIDRemoved(types.ID(m.From)) {
+	if to == nil || !to.answers() || from == nil || from.cluster != to.cluster || !c.linked(from.url, to.url) || !from.finds(to) && !to.finds(from) || c.gone[m.From] && to.members.IsIDRemoved(types.ID(m.From)) {
 		return false
 	}
 	defer to.crash()
-	_ = to.node.Step(m)
+	_ = to.node.Step(*m)
 	to.work()
 	return true
 }
@@ -74,7 +74,7 @@ func (s *server) removedBy(some func(*server) bool) bool {
 }
 
 // arrived tells the sender what became of a message, as rafthttp does.
-func (c *Cluster) arrived(m etcd.Message, there bool) {
+func (c *Cluster) arrived(m *etcd.Message, there bool) {
 	if there && m.Type != etcd.MsgSnap {
 		return
 	}
@@ -96,6 +96,9 @@ func (c *Cluster) arrived(m etcd.Message, there bool) {
 // finds reports whether a server lists another one where it is. One of the two must: it connects,
 // and both use the connection.
 func (s *server) finds(other *server) bool {
+	if !other.moved {
+		return true
+	}
 	m := s.listedAs(other.id)
 	return m == nil || slices.Contains(m.PeerURLs, other.url)
 }
@@ -109,8 +112,11 @@ func (c *Cluster) cutOff(url string) {
 
 func (c *Cluster) isCut(url string) bool { return !c.cut[url].IsZero() }
 
+// parted reports whether any two hosts do not reach each other.
+func (c *Cluster) parted() bool { return len(c.cut)+len(c.far)+len(c.broken) > 0 }
+
 func (c *Cluster) linked(one, other string) bool {
-	return !c.isCut(one) && !c.isCut(other) && c.far[one] == c.far[other] && !c.broken[link{one, other}] && !c.broken[link{other, one}]
+	return !c.parted() || !c.isCut(one) && !c.isCut(other) && c.far[one] == c.far[other] && !c.broken[link{one, other}] && !c.broken[link{other, one}]
 }
 
 // cutNoticed is how long the leader takes to notice that a member gets no packets.

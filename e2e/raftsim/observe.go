@@ -26,7 +26,8 @@ var (
 // Observe implements joiner.World. It asks all servers that it knows at once, as etcdapi does,
 // and waits a second at most.
 func (h *host) Observe(context.Context) (joiner.Observation, error) {
-	h.began = h.c.now
+	defer h.c.follow()
+	h.began, h.news = h.c.now, h.c.news()
 	h.discovery = h.c.registry.discovery().After(h.discovery)
 	o := joiner.Observation{Disk: h.disk(), Discovery: h.discovery, Elapsed: joiner.Duration(h.c.now.Sub(h.started))}
 	o.EtcdVersion, _ = h.c.etcdOf(h.policy.PeerURLs[0])
@@ -39,7 +40,7 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 	all = append(all, h.lies(all, o)...)
 	beliefs, disputes := joiner.Believe(testimonies(all), o.Disk.Members, o.Discovery)
 	o.Disputes = disputes
-	h.reporters = map[joiner.ID][]answer{}
+	h.reporters = map[joiner.ID][]*answer{}
 	for _, b := range beliefs {
 		h.reporters[b.Cluster] = reporters(b, all)
 		o.Clusters = append(o.Clusters, h.cluster(b, all, newest, h.began))
@@ -54,27 +55,38 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 // ask asks servers, and returns the answers. One that ends or freezes before it has confirmed its
 // list with a quorum has answered all the same.
 func (h *host) ask(some []*server) (all []answer) {
-	type question struct {
-		to     *server
-		url    string // it may move
-		node   *etcd.Node
-		proven func() bool
-	}
-	var asked []question
+	asked := make([]question, 0, len(some))
 	for _, s := range some {
 		if s.answers() && h.reaches(s) {
-			asked = append(asked, question{s, s.url, s.node, h.read(s)})
+			asked = append(asked, question{s.read(), s.url, s.node})
 		}
 	}
-	h.until(time.Second, func() bool { return !slices.ContainsFunc(asked, func(q question) bool { return !q.proven() }) })
+	h.until(time.Second, func() bool { return answered(asked) == len(asked) })
+	all = make([]answer, 0, len(asked))
 	for _, q := range asked {
-		s, status := q.to, q.node.BasicStatus()
+		s, status := q.of, q.node.BasicStatus()
 		all = append(all, answer{from: s, learner: s.isLearner(), Testimony: joiner.Testimony{
-			URL: clientURL(q.url), Cluster: s.cluster, Member: joiner.ID(s.id), Leader: joiner.ID(status.Lead), Term: status.Term,
-			Members: s.list(), Alone: !q.proven(), Verified: h.c.tls, Bars: s.disk.keys.bars(), Named: h.names(q.url), For: []string{q.url},
+			URL: addresses[numberOf(q.url)].client, Cluster: s.cluster, Member: joiner.ID(s.id), Leader: joiner.ID(status.Lead), Term: status.Term,
+			Members: s.list(), Alone: !q.ended(), Verified: h.c.tls, Bars: s.disk.keys.bars(), Named: h.names(q.url), For: []string{q.url},
 		}})
 	}
 	return all
+}
+
+// question is a read of the list of a server, which may move or end meanwhile.
+type question struct {
+	read
+	url  string
+	node *etcd.Node
+}
+
+func answered(asked []question) (n int) {
+	for i := range asked {
+		if asked[i].ended() {
+			n++
+		}
+	}
+	return n
 }
 
 // followTime is how long the logs of healthy members may take to follow (etcdapi).
@@ -106,13 +118,14 @@ func (h *host) follow(all []answer) (newest uint64) {
 }
 
 // reporters returns the answers of the witnesses of a list, that of the leader first.
-func reporters(b joiner.Belief, all []answer) (word []answer) {
-	for _, a := range all {
-		if !a.Peer && slices.ContainsFunc(b.Word, func(w joiner.Witness) bool { return w.URL == a.URL && w.Member == a.Member }) {
+func reporters(b joiner.Belief, all []answer) []*answer {
+	word := make([]*answer, 0, len(b.Word))
+	for i := range all {
+		if a := &all[i]; !a.Peer && slices.ContainsFunc(b.Word, func(w joiner.Witness) bool { return w.Member == a.Member && w.URL == a.URL }) {
 			word = append(word, a)
 		}
 	}
-	slices.SortStableFunc(word, func(x, y answer) int { return compare(x.Member != b.Leader, y.Member != b.Leader) })
+	slices.SortStableFunc(word, func(x, y *answer) int { return compare(x.Member != b.Leader, y.Member != b.Leader) })
 	return word
 }
 
@@ -123,7 +136,8 @@ func (h *host) known(o joiner.Observation) []*server {
 	if h.c.registry == nil && h.c.first == 0 {
 		return h.c.servers
 	}
-	hosts := map[int]bool{numberOf(h.policy.PeerURLs[0]): true}
+	var hosts [len(addresses)]bool
+	hosts[numberOf(h.policy.PeerURLs[0])] = true
 	for i := range h.c.first {
 		hosts[i+1] = true
 	}
@@ -131,6 +145,10 @@ func (h *host) known(o joiner.Observation) []*server {
 		_, url, _ := strings.Cut(e.Value, "=")
 		url, _, _ = strings.Cut(url, ",")
 		hosts[numberOf(url)] = true
+	}
+	unknown := func(s *server) bool { return !hosts[numberOf(s.url)] }
+	if !slices.ContainsFunc(h.c.servers, unknown) {
+		return h.c.servers
 	}
 	add := func(list []joiner.Member) {
 		for i := range list {
@@ -150,15 +168,15 @@ func (h *host) known(o joiner.Observation) []*server {
 			}
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(h.c.servers), func(s *server) bool { return !hosts[numberOf(s.url)] })
+	return slices.DeleteFunc(slices.Clone(h.c.servers), unknown)
 }
 
 // named returns how many addresses the administrator names.
 func (h *host) named() int {
-	if h.c.first > 0 {
+	if h.c.first > 0 || h.c.registry != nil {
 		return h.c.first
 	}
-	return len(slices.DeleteFunc(slices.Clone(h.c.servers), func(s *server) bool { return !h.names(s.url) }))
+	return len(h.c.servers)
 }
 
 // names reports whether the administrator names the host with this peer URL.
@@ -167,7 +185,8 @@ func (h *host) names(url string) bool {
 }
 
 // testimonies leaves out the learners, which do not answer such questions.
-func testimonies(all []answer) (said []joiner.Testimony) {
+func testimonies(all []answer) []joiner.Testimony {
+	said := make([]joiner.Testimony, 0, len(all))
 	for _, a := range all {
 		if !a.learner {
 			said = append(said, a.Testimony)
@@ -206,7 +225,12 @@ func views(all []answer, beliefs []joiner.Belief) (list []joiner.View) {
 
 // cluster adds the evidence to a believed list.
 func (h *host) cluster(b joiner.Belief, all []answer, newest uint64, asked time.Time) joiner.Cluster {
-	named := len(slices.DeleteFunc(slices.Clone(b.Word), func(w joiner.Witness) bool { return !w.Named }))
+	named := 0
+	for _, w := range b.Word {
+		if w.Named {
+			named++
+		}
+	}
 	c := joiner.Cluster{
 		ID: b.Cluster, Word: b.Word, From: b.Word[0].URL, Named: named > 0, NamedAt: named, API: "v3", Version: h.c.version(),
 		Leader: b.Leader, Term: b.Term, Members: slices.Clone(b.Members),
@@ -294,26 +318,29 @@ func (h *host) addProgress(c *joiner.Cluster, newest uint64) string {
 	case !leader.from.leads():
 		return "the leader does not answer"
 	}
-	progress := leader.from.progress()
+	progress := leader.from.progress(map[uint64]progress{})
 	for i := range c.Members {
 		m := &c.Members[i]
 		p, known := progress[uint64(m.ID)]
 		if !known {
 			return "the leader reports other members"
 		}
-		m.Health.Match, m.Health.Following, m.Health.Receiving = p.Match, p.Match >= newest, p.State == etcd.StateSnapshot
+		m.Health.Match, m.Health.Following, m.Health.Receiving = p.match, p.match >= newest, p.receiving
 	}
 	return ""
 }
 
 // recoveries returns the marks of those that do not list the member of this host's data.
 func (h *host) recoveries(all []answer, d joiner.Disk) (list []joiner.Recovery) {
+	if d.State != joiner.DiskData {
+		return nil
+	}
 	for _, a := range all {
 		mark := h.markOf(a)
 		listed := slices.ContainsFunc(a.Members, func(m joiner.Member) bool { return m.ID == d.MemberID })
 		r := joiner.Recovery{From: joiner.Witness{URL: a.URL, Member: a.Member, Verified: a.Verified, Named: a.Named, For: a.For}}
 		switch same := a.Cluster == d.ClusterID; {
-		case d.State != joiner.DiskData || listed:
+		case listed:
 			continue
 		case same && mark != nil:
 			r.Recovered = *mark
@@ -347,14 +374,7 @@ func (h *host) disk() joiner.Disk {
 	if s == nil {
 		return joiner.Disk{State: joiner.DiskFresh, Record: record}
 	}
-	now, next := s.disk.lists()
-	in := func(list []recovery.Member, id joiner.ID) bool {
-		return slices.ContainsFunc(list, func(m recovery.Member) bool { return m.ID == id })
-	}
 	d := joiner.Disk{State: joiner.DiskData, MemberID: joiner.ID(s.id), ClusterID: s.cluster, Members: s.list(), Running: s.runs(), Record: record}
-	if gone := func(m joiner.Member) bool { return !in(now, m.ID) }; slices.ContainsFunc(d.Members, gone) {
-		d.Members = slices.DeleteFunc(slices.Clone(d.Members), gone)
-	}
 	last, err := s.disk.LastIndex()
 	must(err)
 	state, _, err := s.disk.InitialState()
@@ -366,12 +386,21 @@ func (h *host) disk() joiner.Disk {
 	}
 	slices.Sort(d.Gone)
 	d.Removed = slices.Contains(d.Gone, d.MemberID)
-	d.RemovalLogged = !d.Removed && in(now, d.MemberID) && !in(next, d.MemberID)
-	d.Recovery = s.recoveryRecord(now, next)
+	if last > s.disk.applied || s.disk.recovery != nil {
+		s.addUnapplied(&d)
+	}
 	if s.disk.restore != nil {
 		d.Restored, d.Restore = true, *s.disk.restore
 	}
 	return d
+}
+
+// addUnapplied adds what the end of the log says.
+func (s *server) addUnapplied(d *joiner.Disk) {
+	now, next := s.disk.lists()
+	d.Members = slices.DeleteFunc(slices.Clone(d.Members), func(m joiner.Member) bool { return !has(now, uint64(m.ID)) })
+	d.RemovalLogged = !d.Removed && has(now, s.id) && !has(next, s.id)
+	d.Recovery = s.recoveryRecord(now, next)
 }
 
 // recoveryRecord returns the record of a recovery with the other members that the data lists, which

@@ -55,7 +55,7 @@ func (s *survey) judge(t *testing.T, h *history) {
 }
 
 // maxReports is how many histories that break a rule are shrunk and reported.
-const maxReports = 10
+const maxReports = 25
 
 func parsed(t *testing.T, text string) script {
 	t.Helper()

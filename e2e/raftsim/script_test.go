@@ -2,6 +2,7 @@ package raftsim
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -18,6 +19,7 @@ type script struct {
 	stale  bool // the administrator names the first hosts, whichever there are now
 	tls    bool // the members have certificates, and the liar has none
 	lax    bool // etcd admits every change
+	brisk  bool // most of the waiting is left out (brisk.go)
 	events []event
 }
 
@@ -37,22 +39,18 @@ func (e event) String() string {
 	return fmt.Sprintf("%s:%s:%d", when, e.what, e.at)
 }
 
+// switches returns those of a script by their words.
+func (s *script) switches() map[string]*bool {
+	return map[string]*bool{"token": &s.token, "list": &s.list, "stale": &s.stale, "tls": &s.tls, "lax": &s.lax, "brisk": &s.brisk}
+}
+
 func (s script) String() string {
 	words := []string{fmt.Sprintf("seed=%d", s.seed), fmt.Sprintf("size=%d", s.size)}
-	if s.token {
-		words = append(words, "token")
-	}
-	if s.list {
-		words = append(words, "list")
-	}
-	if s.stale {
-		words = append(words, "stale")
-	}
-	if s.tls {
-		words = append(words, "tls")
-	}
-	if s.lax {
-		words = append(words, "lax")
+	switches := s.switches()
+	for _, word := range slices.Sorted(maps.Keys(switches)) {
+		if *switches[word] {
+			words = append(words, word)
+		}
 	}
 	for _, e := range s.events {
 		words = append(words, e.String())
@@ -68,16 +66,8 @@ func parseScript(text string) (s script, err error) {
 			s.seed, err = strconv.ParseUint(word[5:], 10, 64)
 		case strings.HasPrefix(word, "size="):
 			s.size, err = strconv.Atoi(word[5:])
-		case word == "token":
-			s.token = true
-		case word == "list":
-			s.list = true
-		case word == "stale":
-			s.stale = true
-		case word == "tls":
-			s.tls = true
-		case word == "lax":
-			s.lax = true
+		case s.switches()[word] != nil:
+			*s.switches()[word] = true
 		default:
 			var e event
 			e, err = parseEvent(word)
@@ -110,6 +100,9 @@ func parseEvent(word string) (e event, err error) {
 	return e, err
 }
 
+// unabridgedEvery says that one of so many random histories is not brisk.
+const unabridgedEvery = 32
+
 // randomScript returns the script of a seed.
 func randomScript(seed uint64) script {
 	r := rand.New(rand.NewPCG(seed, 2))
@@ -121,6 +114,7 @@ func randomScript(seed uint64) script {
 	s.tls, s.lax = r.IntN(4) == 0, seed%4 == 3
 	s.list = !s.token && r.IntN(6) == 0
 	s.stale = !s.token && !s.list && r.IntN(4) == 0
+	s.brisk = r.IntN(unabridgedEvery) > 0
 	return s
 }
 

@@ -27,8 +27,8 @@ type server struct {
 	disk    *disk
 	node    *etcd.Node
 	members *membership.RaftCluster
-	listed  []joiner.Member // those, nil after a change
 	frozen  bool
+	moved   bool      // to another peer URL
 	drift   int       // percent by which its clock is too fast
 	due     int       // percent of a tick that have passed on its clock
 	since   time.Time // when it started
@@ -54,7 +54,7 @@ func (s *server) boot() {
 
 // load reads the members from the disk.
 func (s *server) load() {
-	s.members, s.listed = s.disk.members.Open(types.ID(s.id), types.ID(s.cluster)), nil
+	s.members = s.disk.members.Open(types.ID(s.id), types.ID(s.cluster))
 }
 
 func (s *server) runs() bool { return s.node != nil }
@@ -75,7 +75,7 @@ func (s *server) work() {
 	s.c.works++
 	for s.runs() && s.node.HasReady() {
 		ready := s.node.Ready()
-		s.save(ready)
+		s.save(&ready)
 		for i := range ready.Messages {
 			if m := &ready.Messages[i]; m.Type == etcd.MsgSnap {
 				etcd.SetSnapshot(m, s.current())
@@ -103,11 +103,11 @@ func (s *server) crash() {
 	}
 }
 
-func (s *server) save(ready etcd.Ready) {
+func (s *server) save(ready *etcd.Ready) {
 	if !etcd.IsEmptySnap(ready.Snapshot) {
 		must(s.disk.ApplySnapshot(ready.Snapshot))
 		from := s.c.images[binary.BigEndian.Uint64(ready.Snapshot.Data)]
-		s.disk.members, s.disk.keys = from.members.Clone(), from.keys.clone()
+		s.disk.members, s.disk.listed, s.disk.keys = from.members.Clone(), from.listed, from.keys.clone()
 		s.disk.conf, s.disk.applied = ready.Snapshot.Metadata.ConfState, ready.Snapshot.Metadata.Index
 		s.load()
 	}
@@ -125,8 +125,8 @@ func (s *server) apply(e etcd.Entry) {
 	s.c.compare(s, e)
 	switch e.Type {
 	case etcd.EntryConfChange:
-		read := s.c.change(e)
-		s.reply(read.change.ID, s.reconfigure(read.change, read.with))
+		read := s.change(e)
+		s.reply(read.change.ID, s.reconfigure(read))
 	case etcd.EntryNormal:
 		if len(e.Data) > 0 {
 			n := binary.BigEndian.Uint64(e.Data)
@@ -155,7 +155,7 @@ func (s *server) current() etcd.Snapshot {
 
 // image keeps the content of a snapshot, and returns its number.
 func (s *server) image() []byte {
-	s.c.images = append(s.c.images, image{s.disk.members.Clone(), s.disk.keys.clone()})
+	s.c.images = append(s.c.images, image{s.disk.members.Clone(), s.disk.listed, s.disk.keys.clone()})
 	return number(uint64(len(s.c.images) - 1))
 }
 
@@ -168,16 +168,20 @@ func (s *server) snapshot(index, keeps uint64) {
 
 // changeRead is a change of the membership from a log.
 type changeRead struct {
-	change etcd.ConfChange
-	with   membership.ConfigChangeContext
+	change  etcd.ConfChange
+	with    membership.ConfigChangeContext
+	invalid error
+	after   listing
 }
 
-// change reads a change once for all members.
-func (c *Cluster) change(e etcd.Entry) changeRead {
-	read, known := c.changes[string(e.Data)]
-	if !known {
+// change reads and validates a change once for all members.
+func (s *server) change(e etcd.Entry) *changeRead {
+	read := s.c.changes[string(e.Data)]
+	if read == nil {
+		read = new(changeRead)
 		read.change, read.with = readChange(e)
-		c.changes[string(e.Data)] = read
+		read.invalid = etcd.Validate(s.members, read.change)
+		s.c.changes[string(e.Data)] = read
 	}
 	return read
 }
@@ -191,16 +195,17 @@ func readChange(e etcd.Entry) (change etcd.ConfChange, with membership.ConfigCha
 }
 
 // reconfigure applies a change of the membership like etcd (server.go, applyConfChange).
-func (s *server) reconfigure(change etcd.ConfChange, with membership.ConfigChangeContext) error {
-	if err := etcd.Validate(s.members, change); err != nil {
+func (s *server) reconfigure(read *changeRead) error {
+	change, with := read.change, read.with
+	if read.invalid != nil {
 		change.NodeID = etcd.None
 		s.node.ApplyConfChange(change)
-		return err
+		return read.invalid
 	}
 	s.c.watch(s, change)
 	s.disk.conf = *s.node.ApplyConfChange(change)
 	id := types.ID(change.NodeID)
-	s.listed = nil
+	s.disk.listed = &read.after
 	switch {
 	case change.Type == etcd.ConfChangeRemoveNode:
 		s.members.RemoveMember(id, membership.ApplyBoth)
@@ -224,9 +229,10 @@ func (s *server) publishes() {
 	}
 	s.publish = s.c.now.Add(time.Second)
 	id, as := types.ID(s.id), membership.Attributes{Name: s.name, ClientURLs: []string{clientURL(s.url)}}
+	after := new(listing)
 	_ = s.node.Propose(number(s.c.propose(func(at *server) error {
 		at.members.UpdateAttributes(id, as, membership.ApplyBoth)
-		at.listed = nil
+		at.disk.listed = after
 		return nil
 	})))
 }
@@ -234,7 +240,7 @@ func (s *server) publishes() {
 // published reports whether the cluster lists the server with its client URL.
 func (s *server) published() bool {
 	self := s.self()
-	return self != nil && slices.Contains(self.ClientURLs, clientURL(s.url))
+	return self != nil && len(self.ClientURLs) > 0 && (!s.moved || slices.Contains(self.ClientURLs, clientURL(s.url)))
 }
 
 func number(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }

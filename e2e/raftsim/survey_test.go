@@ -2,6 +2,7 @@ package raftsim
 
 import (
 	"cmp"
+	"hash/maphash"
 	"os"
 	"regexp"
 	"slices"
@@ -14,8 +15,9 @@ import (
 // survey counts what histories have reached.
 type survey struct {
 	histories, operations int
-	broken                int // histories that broke a rule
-	states                map[string]bool
+	broken                int             // histories that broke a rule
+	states                map[uint64]bool // by their hashes, which the garbage collector need not read
+	hash                  maphash.Seed
 	reasons               map[joiner.Reason]bool
 	longest               time.Duration // in virtual time
 	longestOf             script
@@ -23,29 +25,30 @@ type survey struct {
 }
 
 func newSurvey() *survey {
-	return &survey{states: map[string]bool{}, reasons: map[joiner.Reason]bool{}, start: time.Now()}
+	return &survey{states: map[uint64]bool{}, hash: maphash.MakeSeed(), reasons: map[joiner.Reason]bool{}, start: time.Now()}
 }
 
 // note notes a decision. Its state is what the host sees of each member, in any order, with its
 // own disk, the intent, the rules and the reason.
-func (s *survey) note(d joiner.Decision) {
+func (s *survey) note(d *joiner.Decision) {
 	s.reasons[d.Plan.Reason] = true
-	o := d.Observation
-	state := []byte(string(d.Rules) + string(d.Plan.Reason) + string(o.Disk.State))
+	o := &d.Observation
+	state := append(append(append(make([]byte, 0, 128), d.Rules...), d.Plan.Reason...), o.Disk.State...)
 	state = append(state, bits(o.Disk.Running, o.Disk.Removed, o.Disk.Record != nil), byte(len(o.Discovery.Entries)), byte(len(o.Views)), byte(len(o.Disputes)), byte(len(o.Recoveries)))
 	for _, c := range o.Clusters {
 		state = append(state, bits(c.Intent != nil, c.PendingJoin != nil, c.ProgressUnknown != ""), byte(len(c.Word)))
-		state = append(state, seenMembers(c, d.Policy)...)
+		state = appendMembers(state, &c, &d.Policy)
 	}
-	s.states[string(state)] = true
+	s.states[maphash.Bytes(s.hash, state)] = true
 }
 
-func seenMembers(c joiner.Cluster, p joiner.Policy) (all []byte) {
-	for _, m := range c.Members {
-		all = append(all, bits(m.Learner, m.Started(), m.Health.Reached != "", m.Health.Following, m.Health.Silent >= p.DeadAfter, m.Health.Stalled >= p.DeadAfter, m.ID == c.Leader, slices.Equal(m.PeerURLs, p.PeerURLs)))
+func appendMembers(state []byte, c *joiner.Cluster, p *joiner.Policy) []byte {
+	for i := range c.Members {
+		m := &c.Members[i]
+		state = append(state, bits(m.Learner, m.Started(), m.Health.Reached != "", m.Health.Following, m.Health.Silent >= p.DeadAfter, m.Health.Stalled >= p.DeadAfter, m.ID == c.Leader, slices.Equal(m.PeerURLs, p.PeerURLs)))
 	}
-	slices.Sort(all)
-	return all
+	slices.Sort(state[len(state)-len(c.Members):])
+	return state
 }
 
 func bits(all ...bool) (b byte) {
