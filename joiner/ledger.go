@@ -26,6 +26,7 @@ type track struct {
 	stalledSince time.Time // zero: progress unknown
 	absentSince  time.Time // for an entry that has not started
 	match        uint64
+	followed     bool // at the last look, and maybe until the next one
 }
 
 // Times says when the facts of an observation were learned. A missing time means Now.
@@ -90,14 +91,14 @@ func (t track) note(at Times, m Member, counts, starting bool) track {
 	switch {
 	case m.Health.Following || m.Health.Receiving:
 		t.stalledSince = at.read()
-	case !counts || t.match != m.Health.Match:
+	case !counts || t.followed || t.match != m.Health.Match:
 		t.stalledSince = of(at.Matched, m.ID, at.read())
 	}
 	h := m.Health
 	if m.Started() || h.Reached != "" || h.Unclear != "" || h.Receiving || t.match != h.Match || t.absentSince.IsZero() {
 		t.absentSince = now
 	}
-	t.match = h.Match
+	t.match, t.followed = h.Match, h.Following || h.Receiving
 	return t
 }
 
