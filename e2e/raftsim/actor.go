@@ -77,9 +77,10 @@ func (s *server) expect(n uint64) *result {
 
 // read is a linearizable read of a server.
 type read struct {
-	of      *server
-	started time.Time // the server
-	number  uint64    // zero until raft is asked
+	of       *server
+	started  time.Time // the server
+	number   uint64    // zero until raft is asked
+	answered bool      // without a message
 }
 
 // read starts a read. In a brisk history it arrives a tick later, when it may need no message.
@@ -104,7 +105,8 @@ func (r *read) ended() bool {
 	switch {
 	case !s.answers() || !s.since.Equal(r.started):
 		return false
-	case s.upToDate():
+	case r.answered, s.upToDate():
+		r.answered = true
 		return true
 	case r.number == 0 && s.c.brisk && !s.c.awaitsMail():
 		r.ask()

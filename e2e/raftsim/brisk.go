@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/raftsim/etcd"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Most of a history is waiting: hosts look again and again at a cluster that does not change, the
@@ -47,16 +48,29 @@ func (h *host) rest(d, limit time.Duration) {
 
 // rests pauses between two looks. A run that is older waits longer for news.
 func (h *host) rests(d time.Duration) {
-	var limit time.Duration
-	if h.c.brisk {
-		limit = time.Duration(h.c.random.Int64N(int64(2*h.policy.DeadAfter))) + h.c.now.Sub(h.started)
+	if !h.c.brisk || h.said == joiner.WatchMembers && h.c.sometimes() {
+		h.pause(d)
+		return
 	}
+	limit := time.Duration(h.c.random.Int64N(int64(2*h.policy.DeadAfter) + int64(2*h.c.now.Sub(h.started))))
 	h.rest(d, min(limit, longestRest-d))
+}
+
+// sometimes is true in one of four cases. So often a brisk history does not leave out what may hide
+// a race.
+func (c *Cluster) sometimes() bool { return c.random.IntN(4) == 0 }
+
+// snapshotEvery returns after how many entries a server makes a snapshot. etcd: 10,000.
+func (c *Cluster) snapshotEvery() uint64 {
+	if c.brisk {
+		return 20 // it has half the entries
+	}
+	return 40
 }
 
 // awaitsEtcd waits a while until the etcd of this host is ready, as systemd does before ExecStartPost=.
 func (h *host) awaitsEtcd() {
-	if s := h.c.at(h.policy.PeerURLs[0]); h.c.brisk && s != nil {
+	if s := h.c.at(h.policy.PeerURLs[0]); h.c.brisk && s != nil && !h.c.sometimes() {
 		h.until(longestRest, func() bool { return !s.runs() || s.published() && s.node.BasicStatus().Lead != 0 })
 	}
 }
@@ -65,11 +79,11 @@ func (h *host) awaitsEtcd() {
 // there was none.
 func (c *Cluster) beatBriskly() (idle bool) {
 	if !c.settled() {
-		return !c.awaitsMail() && c.beatAll()
+		return (!c.awaitsMail() || c.sometimes()) && c.beatAll()
 	}
 	idle = true
 	for _, s := range c.servers {
-		if s.answers() && !c.hears(s) && s.restless() {
+		if s.answers() && !c.hears(s) && (s.restless() || s.electable()) {
 			s.beat()
 			idle = false
 		}

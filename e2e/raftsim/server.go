@@ -12,11 +12,6 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 )
 
-const (
-	snapshotEvery = 40 // entries. etcd: 10,000
-	keepEntries   = 10 // before a snapshot
-)
-
 // server is the etcd of a host. Its node is nil while it does not run.
 type server struct {
 	c       *Cluster
@@ -133,8 +128,8 @@ func (s *server) apply(e etcd.Entry) {
 			s.reply(n, s.c.proposals[n](s))
 		}
 	}
-	if first, _ := s.disk.FirstIndex(); s.runs() && e.Index >= first+snapshotEvery {
-		s.snapshot(e.Index, keepEntries)
+	if first, _ := s.disk.FirstIndex(); s.runs() && e.Index >= first+s.c.snapshotEvery() {
+		s.snapshot(e.Index, s.c.snapshotEvery()/4)
 	}
 }
 
