@@ -288,7 +288,7 @@ func (h *history) happen(e event) {
 	h.event, h.c.disturbed = e, h.c.now
 	healthy := h.c.allHealthy()
 	h.kinds[e.what](h, s)
-	if h.c.allHealthy() < healthy {
+	if slices.ContainsFunc(healthy, func(s *server) bool { return !s.healthy() }) {
 		h.c.harmed = h.c.now
 	}
 }

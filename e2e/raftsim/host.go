@@ -206,12 +206,19 @@ func (h *host) watchStart(s *server) {
 	if h.looked.Sub(h.c.disturbed) < recently || h.c.troubles[s.url].name == unread.name {
 		return
 	}
-	for _, o := range h.asked {
+	tell := slices.DeleteFunc(slices.Clone(h.asked), func(o *server) bool {
 		there := o.answers() && h.reaches(o) && h.looked.Sub(o.since) > recently
-		if there && o.leavesBehind(joiner.ID(s.id), s.cluster) && !o.disk.keys.alarm && !s.sharesRecovery(o) {
-			h.c.fault("etcd starts on the data of member %x, which member %x left behind", s.id, o.id)
-		}
+		return !there || !o.leavesBehind(joiner.ID(s.id), s.cluster) || o.disk.keys.alarm || s.sharesRecovery(o)
+	})
+	if len(tell) > 1 || len(tell) == 1 && h.vouchesFor(tell[0].url, s) {
+		h.c.fault("etcd starts on the data of member %x, which member %x left behind", s.id, tell[0].id)
 	}
+}
+
+// vouchesFor reports whether TLS, the administrator or the data of this host speaks for a peer URL. One
+// host at another address may be a stranger (docs/trust.md).
+func (h *host) vouchesFor(url string, own *server) bool {
+	return h.c.tls || h.names(url) || slices.ContainsFunc(own.list(), func(m joiner.Member) bool { return slices.Contains(m.PeerURLs, url) })
 }
 
 // sharesRecovery reports whether two servers have the mark of the same recovery.

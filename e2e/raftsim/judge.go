@@ -220,12 +220,7 @@ func (s *server) healthy() bool {
 	return s.answers() && !s.c.isCut(s.url) && !s.c.far[s.url] && (leader == nil || s.c.linked(s.url, leader.url))
 }
 
-// allHealthy counts the healthy servers.
-func (c *Cluster) allHealthy() (n int) {
-	for _, s := range c.servers {
-		if s.healthy() {
-			n++
-		}
-	}
-	return n
+// allHealthy returns the healthy servers.
+func (c *Cluster) allHealthy() []*server {
+	return slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool { return !s.healthy() })
 }
