@@ -86,7 +86,7 @@ func (c *Cluster) nameOf(url string) string {
 func clientURL(peer string) string { return strings.TrimSuffix(peer, ":2380") + ":2379" }
 
 func newCluster(random *rand.Rand, size int) *Cluster {
-	k := &clock{now: time.Now()}
+	k := newClock()
 	return &Cluster{
 		clock: k, random: random, cut: map[string]time.Time{}, far: map[string]bool{}, unseen: map[link]bool{}, broken: map[link]bool{}, records: map[string]*joiner.Record{}, clientWrites: map[uint64]int{}, founding: map[joiner.ID][]etcd.Entry{}, changes: map[string]*changeRead{}, troubles: map[string]trouble{}, upgraded: map[string]bool{}, judge: newJudge(k, size),
 	}

@@ -77,7 +77,7 @@ func play(t *testing.T, s script, distort func(*joiner.Cluster), counts *survey)
 		c.Go(func() {
 			h.found()
 			h.live()
-			h.lasted = c.now.Sub(c.start)
+			h.lasted = c.elapsed
 			stop()
 		})
 		c.Go(h.client.run)

@@ -13,7 +13,6 @@ import (
 // judge watches a history for what must never happen.
 type judge struct {
 	*clock
-	start     time.Time
 	size      int                  // the limit of the hosts
 	followed  map[uint64]time.Time // when a running member last had the whole log
 	noted     time.Time            // when that was last noted
@@ -52,7 +51,7 @@ type changer struct {
 const recently = 2 * time.Second
 
 func newJudge(k *clock, size int) judge {
-	return judge{clock: k, start: k.now, size: size, resumed: map[uint64]pause{}, followed: map[uint64]time.Time{}, judged: map[uint64]bool{}, gone: map[uint64]bool{}, changers: map[uint64]changer{}, applied: map[uint64]entry{}, disturbed: k.now, harmed: k.now}
+	return judge{clock: k, size: size, resumed: map[uint64]pause{}, followed: map[uint64]time.Time{}, judged: map[uint64]bool{}, gone: map[uint64]bool{}, changers: map[uint64]changer{}, applied: map[uint64]entry{}, disturbed: k.now, harmed: k.now}
 }
 
 // noteFollowers notes which members have the whole log of the leader.
@@ -189,7 +188,7 @@ func (j *judge) forgive(d *disk) {
 }
 
 // seconds returns the time since the start of the history.
-func (j *judge) seconds() float64 { return j.now.Sub(j.start).Seconds() }
+func (j *judge) seconds() float64 { return j.elapsed.Seconds() }
 
 func (j *judge) fault(format string, args ...any) {
 	j.faults = append(j.faults, fmt.Sprintf(format, args...)+fmt.Sprintf(", at %.3f", j.seconds()))
