@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -162,87 +161,6 @@ func (h *history) live() {
 	h.heal()
 }
 
-// heal waits until the cluster is whole again, and has all acknowledged writes. A host whose data
-// knows too few of the present members needs a human for that (docs/trust.md), and so does a
-// cluster with room whose quorum rests on a dead member.
-func (h *history) heal() {
-	c := h.c
-	for end := c.now.Add(20 * time.Minute); !h.whole(); h.waitsToHeal() {
-		if c.now.After(end) {
-			c.fault("the cluster did not become whole again: %s", h.state())
-			return
-		}
-		h.dismissSpares()
-		for _, url := range h.homes {
-			if s := c.at(url); s != nil && s.runs() {
-				s.frozen = false
-			} else if h.c.now.Sub(h.tried[url]) > 30*time.Second {
-				h.tried[url] = h.c.now
-				h.restart(url)
-			}
-		}
-		if c.now.Sub(c.disturbed) > 6*time.Minute && c.now.Sub(h.advised) > time.Minute && !h.whole() {
-			h.advised = h.c.now
-			h.advise()
-		}
-	}
-	for end := c.now.Add(time.Minute); c.leader() == nil || !h.client.check(c.leader()); h.pause(tick) {
-		if c.now.After(end) {
-			c.fault("no leader answers")
-			return
-		}
-	}
-}
-
-// waitsToHeal pauses between two rounds of the operator.
-func (h *history) waitsToHeal() {
-	if h.brisk {
-		h.until(5*time.Second, h.whole)
-	} else {
-		h.pause(5 * tick)
-	}
-}
-
-// restart boots a host, with an etcd that is new enough, and without the data from before a restore.
-// Once it has stayed down for a minute with the data of a removed member, an operator repairs it.
-func (h *history) restart(url string) {
-	h.c.upgraded[url] = h.c.upgraded[url] || h.c.raised
-	if s := h.c.at(url); s != nil && s.cluster != h.c.cluster {
-		h.c.lose(url)
-	}
-	s := h.c.at(url)
-	if s == nil || !s.removed() || h.c.now.Sub(h.c.disturbed) < time.Minute {
-		h.boot(url, "boots")
-		return
-	}
-	h.run(url, "is repaired by the operator", (*host).repair)
-}
-
-// advise lets an operator do what the hints say, on one host.
-func (h *history) advise() {
-	for _, s := range h.c.servers {
-		if s.runs() && s.removed() {
-			h.end(s.url)
-			return
-		}
-	}
-	if i := slices.IndexFunc(h.c.servers, func(s *server) bool { return s.answers() && s.isLearner() }); h.lied && i >= 0 {
-		h.boot(h.c.servers[i].url, "is still a learner, and its operator promotes it") // a liar may have told it that it is a voter
-		return
-	}
-	s := h.c.leader()
-	switch {
-	case s == nil:
-	case h.lied && !s.finds(s): // a liar may have told it that its address is up to date
-		h.boot(s.url, "starts again, and updates its address")
-	case h.token && h.again != s && !h.c.registry.has(s.url): // it moved while the service was down
-		h.again = s
-		h.boot(s.url, "starts again, and registers its address")
-	default:
-		h.run(s.url, "takes out the dead, as the hint says", (*host).evict)
-	}
-}
-
 // end stops the etcd of a host, and with it the rest of its unit.
 func (h *history) end(url string) {
 	if s := h.c.at(url); s != nil {
@@ -251,25 +169,6 @@ func (h *history) end(url string) {
 	if host := h.busy[url]; host != nil && host.up {
 		host.cancel()
 	}
-}
-
-// whole reports whether the cluster has its size, and all members run and vote.
-func (h *history) whole() bool {
-	leader := h.c.leader()
-	if leader == nil || len(h.busy) > 0 || h.operates {
-		return false
-	}
-	all := voters(leader)
-	return len(all) == h.size && len(leader.list()) == h.size && h.c.healthy(all) == h.size
-}
-
-// state describes what whole misses.
-func (h *history) state() string {
-	var all []string
-	for _, s := range h.c.servers {
-		all = append(all, fmt.Sprintf("%s (member %x of %s, leads %v, answers %v, lists %d, %d of them voters)", s.name, s.id, s.cluster, s.leads(), s.answers(), len(s.list()), len(voters(s))))
-	}
-	return fmt.Sprintf("want %d members, have %s; elastic-etcd runs for %v", h.size, strings.Join(all, ", "), slices.Sorted(maps.Keys(h.busy)))
 }
 
 // happen lets an event happen to one of the servers.
