@@ -48,13 +48,18 @@ func (w *client) write(s *server) {
 	w.operations++
 }
 
-// check reads all numbers linearizably, and reports whether the server answered. The client does
-// one operation at a time. So a read must begin with the previous one, and have all acknowledged
-// writes in their order.
+// check reads all numbers linearizably, and reports whether the server answered.
 func (w *client) check(s *server) bool {
 	if !s.answers() || !w.reads(s, clientTimeout) || s.disk.keys.alarm {
 		return false
 	}
+	w.judge(s)
+	return true
+}
+
+// judge judges a read of a server that is up to date. The client does one operation at a time. So
+// a read must begin with the previous one, and have all acknowledged writes in their order.
+func (w *client) judge(s *server) {
 	w.operations++
 	got := s.disk.keys.writes
 	if n, missing := firstMissing(w.acknowledged, got); missing {
@@ -63,7 +68,6 @@ func (w *client) check(s *server) bool {
 		w.c.fault("a read goes back: member %x has %v after %v", s.id, got, w.lastRead)
 	}
 	w.lastRead = got
-	return true
 }
 
 // firstMissing returns the first wanted number that a list does not have after the previous one.

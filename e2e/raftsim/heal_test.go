@@ -18,20 +18,37 @@ func (h *history) heal() {
 			c.fault("the cluster did not become whole again: %s", h.state())
 			return
 		}
-		h.dismissSpares()
-		for _, url := range h.homes {
-			if s := c.at(url); s != nil && s.runs() {
-				s.frozen = false
-			} else if h.c.now.Sub(h.tried[url]) > 30*time.Second {
-				h.tried[url] = h.c.now
-				h.restart(url)
-			}
+		if h.noteAftermath(); h.mayEndEarly() {
+			h.client.judge(c.leader())
+			h.abridged = true
+			return
 		}
-		if c.now.Sub(c.disturbed) > 6*time.Minute && c.now.Sub(h.advised) > time.Minute && !h.whole() {
-			h.advised = h.c.now
-			h.advise()
+		h.tend()
+	}
+	h.readAll()
+}
+
+// tend is one round of the operator.
+func (h *history) tend() {
+	c := h.c
+	h.dismissSpares()
+	for _, url := range h.homes {
+		if s := c.at(url); s != nil && s.runs() {
+			s.frozen = false
+		} else if c.now.Sub(h.tried[url]) > 30*time.Second {
+			h.tried[url] = c.now
+			h.restart(url)
 		}
 	}
+	if c.now.Sub(c.disturbed) > 6*time.Minute && c.now.Sub(h.advised) > time.Minute && !h.whole() {
+		h.advised = c.now
+		h.advise()
+	}
+}
+
+// readAll lets the client read from the leader.
+func (h *history) readAll() {
+	c := h.c
 	for end := c.now.Add(time.Minute); c.leader() == nil || !h.client.check(c.leader()); h.pause(tick) {
 		if c.now.After(end) {
 			c.fault("no leader answers")
@@ -43,7 +60,7 @@ func (h *history) heal() {
 // waitsToHeal pauses between two rounds of the operator.
 func (h *history) waitsToHeal() {
 	if h.brisk {
-		h.until(5*time.Second, h.whole)
+		h.until(5*time.Second, func() bool { return h.whole() || h.mayEndEarly() })
 	} else {
 		h.pause(5 * tick)
 	}

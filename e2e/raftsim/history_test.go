@@ -44,6 +44,9 @@ type history struct {
 	advised  time.Time            // when the operator last did what a hint says
 	again    *server              // the one that started again to register
 	counts   *survey              // nil for none
+	passed   []uint64             // the new states after the faults (aftermath_test.go)
+	familiar bool                 // it has reached a known one
+	abridged bool                 // it has ended there
 	lasted   time.Duration
 	distort  func(*joiner.Cluster)
 }

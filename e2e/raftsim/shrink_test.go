@@ -14,6 +14,10 @@ func (h *history) report(t *testing.T) {
 	t.Helper()
 	short := h.shrunk(func(s script) bool { return play(t, s, h.distort, nil).breaksLike(h) })
 	small := play(t, short, h.distort, nil)
+	if len(small.faults()) == 0 {
+		t.Errorf("%s\nThe script was: %s\nIt ended early, and breaks no rule if it goes on", h.faults()[0], h.script)
+		return
+	}
 	t.Errorf("%s\n%s\nThe script was: %s\nAt commit %s, this repeats it:\n  make histories ETCD=%d.%d HISTORY='%s'",
 		small.faults()[0], strings.Join(small.log, "\n"), h.script, commit(), etcd.Release.Major, etcd.Release.Minor, small.script)
 }

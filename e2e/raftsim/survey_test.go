@@ -17,6 +17,8 @@ type survey struct {
 	histories, operations int
 	broken                int             // histories that broke a rule
 	states                map[uint64]bool // by their hashes, which the garbage collector need not read
+	healed                map[uint64]int  // how often the cluster became whole from a state after the faults
+	abridged              int             // histories that ended in such a state
 	hash                  maphash.Seed
 	reasons               map[joiner.Reason]bool
 	longest               time.Duration // in virtual time
@@ -25,7 +27,7 @@ type survey struct {
 }
 
 func newSurvey() *survey {
-	return &survey{states: map[uint64]bool{}, hash: maphash.MakeSeed(), reasons: map[joiner.Reason]bool{}, start: time.Now()}
+	return &survey{states: map[uint64]bool{}, healed: map[uint64]int{}, hash: maphash.MakeSeed(), reasons: map[joiner.Reason]bool{}, start: time.Now()}
 }
 
 // note notes a decision. Its state is what the host sees of each member, in any order, with its
@@ -64,6 +66,14 @@ func bits(all ...bool) (b byte) {
 func (s *survey) add(h *history) {
 	s.histories++
 	s.operations += h.client.operations
+	if h.abridged {
+		s.abridged++
+	}
+	for _, state := range h.passed {
+		if len(h.faults()) == 0 {
+			s.healed[state]++
+		}
+	}
 	if h.lasted > s.longest {
 		s.longest, s.longestOf = h.lasted, h.script
 	}
@@ -73,6 +83,7 @@ func (s *survey) print(t *testing.T) {
 	all := allReasons(t)
 	missing := slices.DeleteFunc(slices.Clone(all), func(r joiner.Reason) bool { return s.reasons[r] })
 	t.Logf("%d histories, %.0f a second, with %d operations of clients and %d distinct states; %d broke a rule", s.histories, float64(s.histories)/time.Since(s.start).Seconds(), s.operations, len(s.states), s.broken)
+	t.Logf("%d ended after their faults in one of %d known states", s.abridged, len(s.healed))
 	t.Logf("the longest took %s of virtual time: %s", s.longest.Round(time.Second), s.longestOf)
 	t.Logf("%d of %d reasons were reached, and not these: %v", len(all)-len(missing), len(all), missing)
 }

@@ -1,0 +1,75 @@
+package raftsim
+
+import (
+	"hash/maphash"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Half of a whole history comes after its faults, and most of that repeats what others have played:
+// a member boots, or one host joins after the other. So a search remembers the states from which
+// the cluster became whole, as a model checker does. A brisk history ends in such a state.
+
+// oftenEnough is how many histories go on from one state. Each has other times and messages.
+const oftenEnough = 4
+
+// noteAftermath notes the present state, after the faults.
+func (h *history) noteAftermath() {
+	if h.counts == nil {
+		return
+	}
+	state := maphash.Bytes(h.counts.hash, h.aftermath())
+	if h.counts.healed[state] >= oftenEnough {
+		h.familiar = h.brisk
+	} else if !slices.Contains(h.passed, state) {
+		h.passed = append(h.passed, state)
+	}
+}
+
+// mayEndEarly reports whether the rest of the history is known, no step is under way, and the
+// leader can show that no write is lost.
+func (h *history) mayEndEarly() bool {
+	return h.familiar && !h.operates && h.c.changing == 0 && h.c.settled() && !h.c.leader().disk.keys.alarm
+}
+
+// aftermath describes each host, each listed member that has none, and the keys. It leaves out
+// names, times and the lengths of logs.
+func (h *history) aftermath() []byte {
+	c := h.c
+	state := []byte{byte(h.size), bits(h.token, h.founding(), h.operates, h.lied, c.raised, c.leader() == nil, h.givenUp != nil)}
+	var list []joiner.Member
+	if len(c.servers) > 0 {
+		s := c.newest()
+		list = s.list()
+		state = append(state, bits(s.disk.keys.intent != nil, s.disk.keys.begun != nil, s.disk.keys.alarm))
+	}
+	hosts := make([]uint64, 0, 16)
+	for _, url := range h.homes {
+		hosts = append(hosts, h.hostState(url, list))
+	}
+	for _, m := range list {
+		if !slices.Contains(h.homes, m.PeerURLs[0]) {
+			hosts = append(hosts, uint64(bits(m.Learner, m.Started())))
+		}
+	}
+	slices.Sort(hosts)
+	for _, one := range hosts {
+		state = append(state, number(one)...)
+	}
+	return state
+}
+
+// hostState describes a host by its entry in a list, its record, its etcd and its last decision.
+func (h *history) hostState(url string, list []joiner.Member) uint64 {
+	i := slices.IndexFunc(list, func(m joiner.Member) bool { return m.PeerURLs[0] == url })
+	r, s, run := h.c.records[url], h.c.at(url), h.busy[url]
+	state := append(make([]byte, 0, 64), bits(i >= 0, i >= 0 && list[i].Learner, i >= 0 && list[i].Started(), r != nil && !r.Spent, s != nil, run != nil))
+	if s != nil {
+		state = append(state, bits(s.runs(), s.runs() && s.frozen, h.c.gone[s.id], i >= 0 && list[i].ID == joiner.ID(s.id), s.cluster == h.c.cluster, s.disk.recovery != nil))
+	}
+	if run != nil {
+		state = append(state, run.said...)
+	}
+	return maphash.Bytes(h.counts.hash, state)
+}
