@@ -94,23 +94,30 @@ func newCluster(random *rand.Rand, size int) *Cluster {
 
 // found starts a cluster of hosts 1 to n.
 func (c *Cluster) found(n int) {
-	var founders []membership.Member
-	for i := range n {
-		m := membership.Member{ID: types.ID(c.nextID()), Attributes: membership.Attributes{Name: fmt.Sprint("n", i+1)}}
-		m.PeerURLs = []string{URL(i + 1)}
-		if c.brisk {
-			m.ClientURLs = []string{clientURL(URL(i + 1))}
-		}
-		founders = append(founders, m)
+	founders, id := make([]membership.Member, n), joiner.ID(clusterID)
+	for i := range founders {
+		founders[i] = c.founder(URL(i + 1))
+	}
+	if c.registry != nil {
+		id = c.registerAll(founders)
 	}
 	for _, m := range founders {
-		c.bootstrap(clusterID, m, founders)
+		c.bootstrap(id, m, founders)
 	}
 	if c.brisk {
 		s := c.any()
 		must(s.node.Campaign())
 		s.work()
 	}
+}
+
+func (c *Cluster) founder(url string) membership.Member {
+	m := membership.Member{ID: types.ID(c.nextID()), Attributes: membership.Attributes{Name: c.nameOf(url)}}
+	m.PeerURLs = []string{url}
+	if c.brisk {
+		m.ClientURLs = []string{clientURL(url)}
+	}
+	return m
 }
 
 // bootstrap starts the etcd of a founder.

@@ -103,7 +103,7 @@ func (h *history) found() {
 	if h.list {
 		h.listFounders()
 	}
-	if !h.token && !h.list {
+	if h.founded || !h.token && !h.list {
 		h.c.found(h.size)
 		h.pause(healthInterval + time.Second)
 		return

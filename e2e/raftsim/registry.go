@@ -6,6 +6,8 @@ import (
 	"strconv"
 
 	"github.com/sttts/elastic-etcd/joiner"
+	"go.etcd.io/etcd/client/pkg/v3/types"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 )
 
 // token is the discovery token of all hosts.
@@ -27,6 +29,19 @@ func founderList(urls []string) *registry {
 		r.entries = append(r.entries, joiner.Registration("n"+strconv.Itoa(numberOf(url)), []string{url}, token))
 	}
 	return r
+}
+
+// registerAll gives founders the registrations, the records and the IDs of those that have run. It
+// returns the ID of their cluster.
+func (c *Cluster) registerAll(founders []membership.Member) joiner.ID {
+	ids := make([]joiner.ID, len(founders))
+	for i, m := range founders {
+		ids[i] = joiner.FounderID(m.PeerURLs, token)
+		founders[i].ID = types.ID(ids[i])
+		must(c.registry.register(joiner.Registration(m.Name, m.PeerURLs, token)))
+		c.records[m.PeerURLs[0]] = &joiner.Record{Token: token, MemberID: ids[i], Registered: true, Spent: true}
+	}
+	return joiner.FoundingID(ids)
 }
 
 var errDown = errors.New("the discovery service does not answer")

@@ -12,15 +12,16 @@ import (
 
 // script says what happens in a history. The same script gives the same history.
 type script struct {
-	seed   uint64 // of the network and of the election timeouts
-	size   int
-	token  bool // the hosts found the cluster, with a discovery token
-	list   bool // the hosts found the cluster, with a list of the founders
-	stale  bool // the administrator names the first hosts, whichever there are now
-	tls    bool // the members have certificates, and the liar has none
-	lax    bool // etcd admits every change
-	brisk  bool // most of the waiting is left out (brisk.go)
-	events []event
+	seed    uint64 // of the network and of the election timeouts
+	size    int
+	token   bool // the hosts found the cluster, with a discovery token
+	founded bool // they have done that before the history begins
+	list    bool // the hosts found the cluster, with a list of the founders
+	stale   bool // the administrator names the first hosts, whichever there are now
+	tls     bool // the members have certificates, and the liar has none
+	lax     bool // etcd admits every change
+	brisk   bool // most of the waiting is left out (brisk.go)
+	events  []event
 }
 
 // event is a fault, or what an operator does.
@@ -41,7 +42,7 @@ func (e event) String() string {
 
 // switches returns those of a script by their words.
 func (s *script) switches() map[string]*bool {
-	return map[string]*bool{"token": &s.token, "list": &s.list, "stale": &s.stale, "tls": &s.tls, "lax": &s.lax, "brisk": &s.brisk}
+	return map[string]*bool{"token": &s.token, "founded": &s.founded, "list": &s.list, "stale": &s.stale, "tls": &s.tls, "lax": &s.lax, "brisk": &s.brisk}
 }
 
 func (s script) String() string {
@@ -103,6 +104,9 @@ func parseEvent(word string) (e event, err error) {
 // unabridgedEvery says that one of so many random histories is not brisk.
 const unabridgedEvery = 32
 
+// foundingTime is about how long hosts take to found a cluster. A fault should meet them at it.
+const foundingTime = 4 * time.Second
+
 // randomScript returns the script of a seed.
 func randomScript(seed uint64) script {
 	r := rand.New(rand.NewPCG(seed, 2))
@@ -115,6 +119,10 @@ func randomScript(seed uint64) script {
 	s.list = !s.token && r.IntN(6) == 0
 	s.stale = !s.token && !s.list && r.IntN(4) == 0
 	s.brisk = r.IntN(unabridgedEvery) > 0
+	s.founded = s.token && r.IntN(2) == 0
+	if s.token && !s.founded || s.list {
+		s.events[0].after %= foundingTime
+	}
 	return s
 }
 
