@@ -107,10 +107,13 @@ const unabridgedEvery = 32
 // foundingTime is about how long hosts take to found a cluster. A fault should meet them at it.
 const foundingTime = 4 * time.Second
 
+// sizes are those of random scripts. Most clusters have three members.
+var sizes = []int{1, 1, 2, 2, 3, 3, 3, 4, 5, 5}
+
 // randomScript returns the script of a seed.
 func randomScript(seed uint64) script {
 	r := rand.New(rand.NewPCG(seed, 2))
-	s := script{seed: seed, size: []int{1, 3, 3, 5}[r.IntN(4)], token: r.IntN(3) == 0}
+	s := script{seed: seed, size: sizes[r.IntN(len(sizes))], token: r.IntN(3) == 0}
 	for range 2 + r.IntN(5) {
 		s.events = append(s.events, randomEvent(r))
 	}
