@@ -151,16 +151,22 @@ func (h *history) dismiss(url string) {
 	h.homes = slices.DeleteFunc(h.homes, func(home string) bool { return home == url })
 }
 
-// grow lets one more host boot, and gives all of them the new size.
+// grow lets one more host boot.
 func (h *history) grow(*server) {
-	if h.token || h.size > 4 {
-		return
+	if h.mayGrow() {
+		h.resize(h.size + 1)
+		h.asks(h.newHome(), "is new", (*host).boot)
 	}
-	h.size, h.c.size = h.size+1, h.c.size+1
+}
+
+func (h *history) mayGrow() bool { return !h.token && h.size < 5 }
+
+// resize gives all hosts a size.
+func (h *history) resize(size int) {
+	h.size, h.c.size, h.sized = size, size, true
 	for _, host := range h.busy {
-		host.policy.Size = h.size
+		host.policy.Size = size
 	}
-	h.asks(h.newHome(), "is new", (*host).boot)
 }
 
 // spare lets a host boot for which the cluster has no place. It replaces a member that is down,

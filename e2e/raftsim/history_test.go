@@ -20,7 +20,8 @@ const deadAfter = 4 * time.Second
 type history struct {
 	actor
 	script
-	size     int // of the cluster now. The script has that of the start
+	size     int  // of the cluster now. The script has that of the start
+	sized    bool // an operator has given the hosts the size
 	kinds    map[string]func(*history, *server)
 	client   *client
 	log      []string             // empty if there is a survey
@@ -156,6 +157,9 @@ func (h *history) live() {
 	h.wholeNetwork()
 	h.note("all faults end")
 	h.ended, c.first = true, 0
+	if h.unsized {
+		h.resize(h.size)
+	}
 	c.disturbed = h.c.now
 	if h.ruined {
 		h.pause(3 * deadAfter)
@@ -271,6 +275,9 @@ func (h *history) host(url string) *host {
 	}
 	if h.token {
 		p.Size, p.Endpoints = joiner.SizeOfDiscovery, false
+	}
+	if h.unsized && !h.sized {
+		p.Size = joiner.SizeOfDiscovery
 	}
 	if t := h.c.troubles[url]; t.policy != nil {
 		t.policy(&p)

@@ -18,6 +18,7 @@ type script struct {
 	founded bool // they have done that before the history begins
 	list    bool // the hosts found the cluster, with a list of the founders
 	stale   bool // the administrator names the first hosts, whichever there are now
+	unsized bool // the hosts have no -cluster-size, until an operator gives them one
 	tls     bool // the members have certificates, and the liar has none
 	lax     bool // etcd admits every change
 	brisk   bool // most of the waiting is left out (brisk.go)
@@ -42,7 +43,7 @@ func (e event) String() string {
 
 // switches returns those of a script by their words.
 func (s *script) switches() map[string]*bool {
-	return map[string]*bool{"token": &s.token, "founded": &s.founded, "list": &s.list, "stale": &s.stale, "tls": &s.tls, "lax": &s.lax, "brisk": &s.brisk}
+	return map[string]*bool{"token": &s.token, "founded": &s.founded, "list": &s.list, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax, "brisk": &s.brisk}
 }
 
 func (s script) String() string {
@@ -122,6 +123,7 @@ func randomScript(seed uint64) script {
 	s.list = !s.token && r.IntN(6) == 0
 	s.stale = !s.token && !s.list && r.IntN(4) == 0
 	s.brisk = r.IntN(unabridgedEvery) > 0
+	s.unsized = !s.token && r.IntN(4) == 0
 	s.founded = s.token && r.IntN(2) == 0
 	if s.token && !s.founded || s.list {
 		s.events[0].after %= foundingTime
