@@ -57,12 +57,12 @@ var events = map[string]func(h *history, s *server){
 		}
 	},
 	"trouble":  (*history).restartTroubled,
-	"stranger": (*history).stranger,
-	"unnamed": func(h *history, s *server) {
-		if h.mayLose() {
-			h.c.troubles[URL(h.hosts+1)] = unnamed
-			h.replace(s)
-		}
+	"stranger": func(h *history, s *server) { h.replaceBy(s, troubleOf(h.event.at)) },
+	"unnamed":  func(h *history, s *server) { h.replaceBy(s, unnamed) },
+	"namesake": func(h *history, s *server) { h.replaceBy(s, called(h.c.any().name)) },
+	"unpromoted": func(h *history, s *server) {
+		h.replaceBy(s, unpromoted)
+		h.spare(s)
 	},
 	"twice": func(h *history, s *server) {
 		if s.runs() {
@@ -92,7 +92,7 @@ var events = map[string]func(h *history, s *server){
 }
 
 // often are the events of random scripts, some more than once.
-var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "twice", "spare", "spare", "ruin"}
+var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "namesake", "unpromoted", "twice", "spare", "spare", "ruin"}
 
 // mayLose reports whether one more disk may be lost for good. A quorum of the voters must keep
 // theirs: without it, the cluster can be lost, whatever anyone does. A host that is about to take
@@ -218,14 +218,14 @@ func (h *history) restartTroubled(s *server) {
 	if h.event.at/7%2 == 0 && h.mayLose() {
 		h.c.lose(s.url)
 	}
-	h.give(s.url)
+	h.give(s.url, troubleOf(h.event.at))
 	h.boot(s.url, "boots")
 }
 
-// stranger replaces a host by one that has a trouble.
-func (h *history) stranger(s *server) {
+// replaceBy replaces a host by one that has a trouble.
+func (h *history) replaceBy(s *server, t trouble) {
 	if h.mayLose() {
-		h.give(URL(h.hosts + 1))
+		h.give(URL(h.hosts+1), t)
 		h.replace(s)
 	}
 }
@@ -233,13 +233,12 @@ func (h *history) stranger(s *server) {
 // asks runs a command that an operator asks for. One in four hosts has a trouble from then on.
 func (h *history) asks(url, why string, command func(*host)) {
 	if h.event.at/7%4 == 1 && h.busy[url] == nil {
-		h.give(url)
+		h.give(url, troubleOf(h.event.at))
 	}
 	h.run(url, why, command)
 }
 
-func (h *history) give(url string) {
-	t := troubleOf(h.event.at)
+func (h *history) give(url string, t trouble) {
 	h.note("the trouble of n%d: %s", numberOf(url), t.name)
 	h.c.troubles[url] = t
 }

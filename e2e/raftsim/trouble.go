@@ -111,6 +111,14 @@ var unread = trouble{name: "no right to read keys", sees: func(o *joiner.Observa
 // unnamed is the trouble of a new host that waits for its name.
 var unnamed = trouble{name: "no name yet", fatal: true, policy: func(p *joiner.Policy) { p.Name = "localhost" }}
 
+// unpromoted is the trouble of a new host that stays a learner, unless another host promotes it.
+var unpromoted = trouble{name: "a learner that is never promoted", policy: func(p *joiner.Policy) { p.Learner, p.Promotes = joiner.LearnerAlways, false }}
+
+// called returns the trouble of a new host that has the name of a member, dead or alive.
+func called(name string) trouble {
+	return trouble{name: "it is called " + name, policy: func(p *joiner.Policy) { p.Name = name }}
+}
+
 // forgotten is the trouble of a founder whose registration the discovery service has lost.
 var forgotten = trouble{name: "its registration is lost", sees: func(o *joiner.Observation) {
 	if r := o.Disk.Record; r != nil && r.Registered {
