@@ -33,6 +33,7 @@ var events = map[string]func(h *history, s *server){
 	},
 	"replace": (*history).replace,
 	"grow":    (*history).grow,
+	"prepare": (*history).prepare,
 	"spare":   (*history).spare,
 	"hide":    (*history).hide,
 	"crash":   (*history).crash,
@@ -92,7 +93,7 @@ var events = map[string]func(h *history, s *server){
 }
 
 // often are the events of random scripts, some more than once.
-var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "namesake", "unpromoted", "twice", "spare", "spare", "ruin"}
+var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "prepare", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "namesake", "unpromoted", "twice", "spare", "spare", "ruin"}
 
 // mayLose reports whether one more disk may be lost for good. A quorum of the voters must keep
 // theirs: without it, the cluster can be lost, whatever anyone does. A host that is about to take

@@ -95,6 +95,8 @@ func (h *history) advise() {
 	}
 	s := h.c.leader()
 	switch {
+	case s == nil && h.size == 2 && h.prepared != "" && h.c.at(h.prepared) == nil:
+		h.startByHand(h.prepared)
 	case s == nil:
 	case h.lied && !s.finds(s): // a liar may have told it that its address is up to date
 		h.boot(s.url, "starts again, and updates its address")

@@ -43,6 +43,7 @@ type history struct {
 	tried    map[string]time.Time // when a host was booted, after the faults
 	lied     bool                 // there was a liar
 	advised  time.Time            // when the operator last did what a hint says
+	prepared string               // the peer URL of the last host that was added by hand
 	again    *server              // the one that started again to register
 	counts   *survey              // nil for none
 	passed   []uint64             // the new states after the faults (aftermath_test.go)

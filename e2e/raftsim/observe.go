@@ -45,7 +45,7 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 		h.reporters[b.Cluster] = reporters(b, all)
 		o.Clusters = append(o.Clusters, h.cluster(b, all, newest, h.began))
 	}
-	o.Views, o.Recoveries = views(all, beliefs), h.recoveries(all, o.Disk)
+	o.Views, o.Recoveries = h.views(all, beliefs), h.recoveries(all, o.Disk)
 	if t := h.c.troubles[h.policy.PeerURLs[0]]; t.sees != nil {
 		t.sees(&o)
 	}
@@ -211,16 +211,25 @@ func (s *server) listedAs(id uint64) *joiner.Member {
 }
 
 // views returns the lists that support no believed one.
-func views(all []answer, beliefs []joiner.Belief) (list []joiner.View) {
+func (h *host) views(all []answer, beliefs []joiner.Belief) (list []joiner.View) {
 	for _, a := range all {
 		witness := slices.ContainsFunc(beliefs, func(b joiner.Belief) bool {
 			return slices.ContainsFunc(b.Word, func(w joiner.Witness) bool { return w.URL == a.URL })
 		})
 		if !witness && (len(beliefs) == 0 || !a.learner) {
-			list = append(list, joiner.View{From: a.URL, ClusterID: a.Cluster, Named: a.Named, Members: a.Members, Claims: !a.Alone, Verified: a.Verified})
+			list = append(list, joiner.View{From: a.URL, ClusterID: a.Cluster, Named: a.Named, Members: h.met(a, all), Claims: !a.Alone, Verified: a.Verified})
 		}
 	}
 	return list
+}
+
+// met returns the members of an answer, with what each of them has answered.
+func (h *host) met(a answer, all []answer) []joiner.Member {
+	members := slices.Clone(a.Members)
+	for i := range members {
+		h.meet(&members[i], all)
+	}
+	return members
 }
 
 // cluster adds the evidence to a believed list.
@@ -299,8 +308,17 @@ func (h *host) meet(m *joiner.Member, all []answer) {
 	m.Health.Reached, m.Health.QuorumConfirmed = all[i].URL, !all[i].Alone
 	m.AddsWhileDown = true
 	if m.Version, m.Details.Version = h.c.etcdOf(m.PeerURLs[0]); all[i].from != nil {
-		m.Version, m.Details.Version = all[i].from.version, all[i].from.release
+		m.Version, m.Details = all[i].from.version, all[i].from.details()
 	}
+}
+
+// details returns what the client port tells. That opens once the server has had a quorum.
+func (s *server) details() joiner.Details {
+	d := joiner.Details{Version: s.release}
+	if s.runs() && s.disk.applied > s.replayed {
+		d.Committed, d.Applied = s.node.BasicStatus().Commit, s.disk.applied
+	}
+	return d
 }
 
 func isAt(m joiner.Member, url string) bool {

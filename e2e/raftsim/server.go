@@ -14,21 +14,22 @@ import (
 
 // server is the etcd of a host. Its node is nil while it does not run.
 type server struct {
-	c       *Cluster
-	cluster joiner.ID
-	id      uint64
-	name    string
-	url     string // its peer URL
-	disk    *disk
-	node    *etcd.Node
-	members *membership.RaftCluster
-	frozen  bool
-	moved   bool      // to another peer URL
-	drift   int       // percent by which its clock is too fast
-	due     int       // percent of a tick that have passed on its clock
-	since   time.Time // when it started
-	version joiner.Version
-	release string
+	c        *Cluster
+	cluster  joiner.ID
+	id       uint64
+	name     string
+	url      string // its peer URL
+	disk     *disk
+	node     *etcd.Node
+	members  *membership.RaftCluster
+	frozen   bool
+	moved    bool      // to another peer URL
+	drift    int       // percent by which its clock is too fast
+	due      int       // percent of a tick that have passed on its clock
+	since    time.Time // when it started
+	replayed uint64    // the last entry that it applied then
+	version  joiner.Version
+	release  string
 
 	results map[uint64]*result // of the proposals that are waited for
 	reads   map[uint64]uint64  // the index that a linearizable read must wait for
@@ -45,6 +46,7 @@ func (s *server) boot() {
 	s.version, s.release = s.c.etcdOf(s.url)
 	s.results, s.reads = map[uint64]*result{}, map[uint64]uint64{}
 	s.work()
+	s.replayed = s.disk.applied
 }
 
 // load reads the members from the disk.

@@ -1,0 +1,46 @@
+package raftsim
+
+import (
+	"github.com/sttts/elastic-etcd/joiner"
+	"go.etcd.io/etcd/client/pkg/v3/types"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
+)
+
+// prepare is grow with an operator who adds the new host by etcdctl member add, as a voter. Until
+// that runs, a cluster of one has no quorum, and its operator does nothing else.
+func (h *history) prepare(*server) {
+	if !h.mayGrow() || !h.whole() || h.calm != nil || !h.c.settled() {
+		return
+	}
+	if h.size == 1 {
+		h.calm = []string{"kill", "boot", "freeze", "thaw", "cut", "unlink", "hide", "mend", "crash", "lie", "drift"}
+	}
+	h.resize(h.size + 1)
+	h.prepared = h.newHome()
+	h.c.addByHand(h.prepared)
+	h.asks(h.prepared, "was added by hand", (*host).boot)
+}
+
+func (c *Cluster) addByHand(url string) {
+	change := addition(membership.Member{ID: types.ID(c.nextID()), RaftAttributes: membership.RaftAttributes{PeerURLs: []string{url}}}, false)
+	change.ID = c.propose(nil)
+	leader := c.leader()
+	_ = leader.node.ProposeConfChange(change) // or the host adds itself
+	leader.work()
+	c.deliver()
+}
+
+// startByHand starts the etcd of a second voter without elastic-etcd, as the hint says if the
+// first one has restarted.
+func (h *history) startByHand(url string) {
+	if host := h.busy[url]; host != nil {
+		host.cancel()
+	}
+	h.run(url, "starts its etcd by hand", func(host *host) {
+		config := joiner.EtcdConfig{InitialClusterState: joiner.StateExisting}
+		for _, m := range h.c.newest().list() {
+			config.InitialCluster = append(config.InitialCluster, joiner.Peer{URLs: m.PeerURLs})
+		}
+		host.start(&config)
+	})
+}
