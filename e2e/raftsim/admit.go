@@ -58,7 +58,7 @@ func (s *server) mayRemove(id types.ID) error {
 
 // mayPromote is asked of the leader.
 func (s *server) mayPromote(id types.ID) error {
-	progress := s.progress(map[uint64]progress{})
+	progress := s.progress()
 	learner, found := progress[uint64(id)]
 	switch {
 	case len(progress) == 0:

@@ -31,7 +31,7 @@ type Cluster struct {
 	broken    map[link]bool            // pairs of hosts that do not reach each other
 	proposals []func(at *server) error // by their number in the log
 	images    []image                  // by the number in a snapshot
-	founding  map[joiner.ID][]etcd.Entry
+	founding  map[joiner.ID]*origin
 	liar      *liar                     // nil for none
 	tls       bool                      // only the members have certificates
 	lax       bool                      // etcd runs with --strict-reconfig-check=false
@@ -50,6 +50,7 @@ type Cluster struct {
 	changing     int    // steps of hosts that are under way
 	works        uint64 // how often a server has worked
 	known        facts
+	progress     map[uint64]progress    // room for that of a leader
 	changes      map[string]*changeRead // by the data of their entries
 	judge
 }
@@ -58,12 +59,18 @@ type Cluster struct {
 type link struct{ from, to string }
 
 // addresses has the peer URL and the client URL of each host.
-var addresses = func() (all [100]struct{ peer, client string }) {
+var addresses = func() (all [100]address) {
 	for n := range all {
-		all[n].peer, all[n].client = fmt.Sprintf("http://10.0.0.%d:2380", n), fmt.Sprintf("http://10.0.0.%d:2379", n)
+		peer := fmt.Sprintf("http://10.0.0.%d:2380", n)
+		all[n] = address{peer, fmt.Sprintf("http://10.0.0.%d:2379", n), []string{peer}}
 	}
 	return all
 }()
+
+type address struct {
+	peer, client string
+	peers        []string // read-only
+}
 
 // URL returns the peer URL of host n.
 func URL(n int) string { return addresses[n].peer }
@@ -88,7 +95,7 @@ func clientURL(peer string) string { return strings.TrimSuffix(peer, ":2380") + 
 func newCluster(random *rand.Rand, size int) *Cluster {
 	k := newClock()
 	return &Cluster{
-		clock: k, random: random, cut: map[string]time.Time{}, far: map[string]bool{}, unseen: map[link]bool{}, broken: map[link]bool{}, records: map[string]*joiner.Record{}, clientWrites: map[uint64]int{}, founding: map[joiner.ID][]etcd.Entry{}, changes: map[string]*changeRead{}, troubles: map[string]trouble{}, upgraded: map[string]bool{}, judge: newJudge(k, size),
+		clock: k, random: random, progress: map[uint64]progress{}, cut: map[string]time.Time{}, far: map[string]bool{}, unseen: map[link]bool{}, broken: map[link]bool{}, records: map[string]*joiner.Record{}, clientWrites: map[uint64]int{}, founding: map[joiner.ID]*origin{}, changes: map[string]*changeRead{}, troubles: map[string]trouble{}, upgraded: map[string]bool{}, judge: newJudge(k, size),
 	}
 }
 
@@ -105,10 +112,17 @@ func (c *Cluster) found(n int) {
 		c.bootstrap(id, m, founders)
 	}
 	if c.brisk {
-		s := c.any()
-		must(s.node.Campaign())
-		s.work()
+		c.elect(c.any())
 	}
+}
+
+// elect makes a server the leader at once.
+func (c *Cluster) elect(s *server) {
+	must(s.node.Campaign())
+	s.work()
+	c.reliable = true
+	c.deliver()
+	c.reliable = false
 }
 
 func (c *Cluster) founder(url string) membership.Member {
@@ -125,31 +139,38 @@ func (c *Cluster) bootstrap(cluster joiner.ID, m membership.Member, founders []m
 	c.founds(cluster)
 	s := &server{c: c, cluster: cluster, id: uint64(m.ID), name: m.Name, url: m.PeerURLs[0], disk: newDisk()}
 	if c.founding[cluster] == nil {
-		c.founding[cluster] = firstEntries(founders)
+		c.founding[cluster] = newOrigin(founders)
 	}
-	s.disk.found(founders, c.founding[cluster])
+	s.disk.found(c.founding[cluster])
 	s.boot()
 	c.servers = append(c.servers, s)
 }
 
-// firstEntries returns the first entries of a log, which every founder writes by itself.
-func firstEntries(founders []membership.Member) (entries []etcd.Entry) {
+// origin is what every founder of a cluster writes by itself. It is worked out once.
+type origin struct {
+	entries []etcd.Entry
+	voters  []uint64
+	members *etcd.Backend
+	listed  listing
+}
+
+func newOrigin(founders []membership.Member) *origin {
+	o := &origin{members: etcd.NewBackend()}
+	o.members.Found(founders)
 	for i, m := range founders {
 		change := addition(m, false)
 		data, err := change.Marshal()
 		must(err)
-		entries = append(entries, etcd.Entry{Type: etcd.EntryConfChange, Term: 1, Index: uint64(i + 1), Data: data})
+		o.entries = append(o.entries, etcd.Entry{Type: etcd.EntryConfChange, Term: 1, Index: uint64(i + 1), Data: data})
+		o.voters = append(o.voters, uint64(m.ID))
 	}
-	return entries
+	return o
 }
 
-func (d *disk) found(founders []membership.Member, entries []etcd.Entry) {
-	for _, m := range founders {
-		d.conf.Voters = append(d.conf.Voters, uint64(m.ID))
-	}
-	d.members.Found(founders)
-	must(d.Append(entries))
-	d.applied = uint64(len(entries))
+func (d *disk) found(o *origin) {
+	d.conf.Voters, d.members, d.listed = slices.Clone(o.voters), o.members.Clone(), &o.listed
+	must(d.Append(o.entries))
+	d.applied = uint64(len(o.entries))
 	must(d.SetHardState(etcd.HardState{Term: 1, Commit: d.applied}))
 }
 
@@ -308,8 +329,10 @@ type progress struct {
 	receiving bool // a snapshot
 }
 
-// progress adds that of all members to a map. Only the leader knows any.
-func (s *server) progress(all map[uint64]progress) map[uint64]progress {
+// progress returns that of all members, until the next call. Only the leader knows any.
+func (s *server) progress() map[uint64]progress {
+	all := s.c.progress
+	clear(all)
 	if s.leads() {
 		s.node.WithProgress(func(id uint64, _ etcd.ProgressType, p etcd.Progress) {
 			all[id] = progress{p.Match, p.State == etcd.StateSnapshot}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
@@ -290,7 +291,7 @@ func (h *history) forgive(s *server) {
 // apply runs recover apply on a host, again after it was killed.
 func (h *history) apply(o *host, plan recovery.Plan, url string) (done bool) {
 	on := *o
-	on.policy = h.host(url).policy
+	on.policy, on.reporters = h.host(url).policy, map[joiner.ID][]*answer{}
 	r := recovering{host: &on, plan: plan, starts: func() { h.boot(url, "starts its etcd") }, serves: h.forgive}
 	for !on.survives(func(*host) { done = r.run() == nil }) {
 		on.pause(time.Second)

@@ -285,7 +285,7 @@ func (h *history) host(url string) *host {
 	}
 	return &host{
 		actor: actor{c: h.c, stop: stop}, cancel: cancel,
-		policy: p, log: func(text string) { h.note("%s", text) }, distort: h.distort, step: h.step, decided: h.decided,
+		policy: p, reporters: map[joiner.ID][]*answer{}, log: func(text string) { h.note("%s", text) }, distort: h.distort, step: h.step, decided: h.decided,
 	}
 }
 

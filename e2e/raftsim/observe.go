@@ -40,16 +40,22 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 	all = append(all, h.lies(all, o)...)
 	beliefs, disputes := joiner.Believe(testimonies(all), o.Disk.Members, o.Discovery)
 	o.Disputes = disputes
-	h.reporters = map[joiner.ID][]*answer{}
+	clear(h.reporters)
 	for _, b := range beliefs {
 		h.reporters[b.Cluster] = reporters(b, all)
 		o.Clusters = append(o.Clusters, h.cluster(b, all, newest, h.began))
 	}
 	o.Views, o.Recoveries = h.views(all, beliefs), h.recoveries(all, o.Disk)
 	if t := h.c.troubles[h.policy.PeerURLs[0]]; t.sees != nil {
-		t.sees(&o)
+		return changedBy(t.sees, o), nil
 	}
 	return o, nil
+}
+
+// changedBy returns a changed copy. Only that is allocated, and not each value that may be changed.
+func changedBy[T any](change func(*T), v T) T {
+	change(&v)
+	return v
 }
 
 // ask asks servers, and returns the answers. One that ends or freezes before it has confirmed its
@@ -67,7 +73,7 @@ func (h *host) ask(some []*server) (all []answer) {
 		s, status := q.of, q.node.BasicStatus()
 		all = append(all, answer{from: s, learner: s.isLearner(), Testimony: joiner.Testimony{
 			URL: addresses[numberOf(q.url)].client, Cluster: s.cluster, Member: joiner.ID(s.id), Leader: joiner.ID(status.Lead), Term: status.Term,
-			Members: s.list(), Alone: !q.ended(), Verified: h.c.tls, Bars: s.disk.keys.bars(), Named: h.names(q.url), For: []string{q.url},
+			Members: s.list(), Alone: !q.ended(), Verified: h.c.tls, Bars: s.disk.keys.bars(), Named: h.names(q.url), For: addresses[numberOf(q.url)].peers,
 		}})
 	}
 	return all
@@ -187,9 +193,9 @@ func (h *host) names(url string) bool {
 // testimonies leaves out the learners, which do not answer such questions.
 func testimonies(all []answer) []joiner.Testimony {
 	said := make([]joiner.Testimony, 0, len(all))
-	for _, a := range all {
-		if !a.learner {
-			said = append(said, a.Testimony)
+	for i := range all {
+		if !all[i].learner {
+			said = append(said, all[i].Testimony)
 		}
 	}
 	return said
@@ -200,10 +206,11 @@ func (s *server) isLearner() bool { self := s.self(); return self != nil && self
 // self returns the member of the server as it lists it, or nil.
 func (s *server) self() *joiner.Member { return s.listedAs(s.id) }
 
-func (s *server) listedAs(id uint64) *joiner.Member {
-	list := s.list()
+func (s *server) listedAs(id uint64) *joiner.Member { return memberIn(s.list(), joiner.ID(id)) }
+
+func memberIn(list []joiner.Member, id joiner.ID) *joiner.Member {
 	for i := range list {
-		if list[i].ID == joiner.ID(id) {
+		if list[i].ID == id {
 			return &list[i]
 		}
 	}
@@ -212,20 +219,30 @@ func (s *server) listedAs(id uint64) *joiner.Member {
 
 // views returns the lists that support no believed one.
 func (h *host) views(all []answer, beliefs []joiner.Belief) (list []joiner.View) {
-	for _, a := range all {
-		witness := slices.ContainsFunc(beliefs, func(b joiner.Belief) bool {
-			return slices.ContainsFunc(b.Word, func(w joiner.Witness) bool { return w.URL == a.URL })
-		})
-		if !witness && (len(beliefs) == 0 || !a.learner) {
-			list = append(list, joiner.View{From: a.URL, ClusterID: a.Cluster, Named: a.Named, Members: h.met(a, all), Claims: !a.Alone, Verified: a.Verified})
+	var said, met []joiner.Member // most servers share one list
+	for i := range all {
+		a := &all[i]
+		if a.supports(beliefs) || len(beliefs) > 0 && a.learner {
+			continue
 		}
+		if len(said) == 0 || len(said) != len(a.Members) || &said[0] != &a.Members[0] {
+			said, met = a.Members, h.met(a.Members, all)
+		}
+		list = append(list, joiner.View{From: a.URL, ClusterID: a.Cluster, Named: a.Named, Members: met, Claims: !a.Alone, Verified: a.Verified})
 	}
 	return list
 }
 
-// met returns the members of an answer, with what each of them has answered.
-func (h *host) met(a answer, all []answer) []joiner.Member {
-	members := slices.Clone(a.Members)
+// supports reports whether an answer is that of a witness.
+func (a *answer) supports(beliefs []joiner.Belief) bool {
+	return slices.ContainsFunc(beliefs, func(b joiner.Belief) bool {
+		return slices.ContainsFunc(b.Word, func(w joiner.Witness) bool { return w.URL == a.URL })
+	})
+}
+
+// met returns members with what each of them has answered.
+func (h *host) met(members []joiner.Member, all []answer) []joiner.Member {
+	members = slices.Clone(members)
 	for i := range members {
 		h.meet(&members[i], all)
 	}
@@ -253,7 +270,7 @@ func (h *host) cluster(b joiner.Belief, all []answer, newest uint64, asked time.
 	c.ProgressUnknown = h.addProgress(&c, newest)
 	h.ledger.Note(times, &c)
 	if h.distort != nil {
-		h.distort(&c)
+		return changedBy(h.distort, c)
 	}
 	return c
 }
@@ -295,21 +312,32 @@ func (s *server) intent() *joiner.Intent {
 
 // meet adds what the member itself answered, or another host at its address.
 func (h *host) meet(m *joiner.Member, all []answer) {
-	i := slices.IndexFunc(all, func(a answer) bool { return !a.Peer && a.Member == m.ID && isAt(*m, a.URL) })
-	if url := m.PeerURLs[0]; i < 0 && h.c.tls && h.c.liesAt(url) {
+	a := answerOf(m, all)
+	if url := m.PeerURLs[0]; a == nil && h.c.tls && h.c.liesAt(url) {
 		m.Health.Unclear = "x509: certificate signed by unknown authority"
 		return
 	}
-	if i < 0 {
+	if a == nil {
 		s := h.c.at(m.PeerURLs[0])
 		m.Health.Refused = s == nil || !s.runs() && h.reaches(s)
 		return
 	}
-	m.Health.Reached, m.Health.QuorumConfirmed = all[i].URL, !all[i].Alone
-	m.AddsWhileDown = true
-	if m.Version, m.Details.Version = h.c.etcdOf(m.PeerURLs[0]); all[i].from != nil {
-		m.Version, m.Details = all[i].from.version, all[i].from.details()
+	m.Health.Reached, m.Health.QuorumConfirmed, m.AddsWhileDown = a.URL, !a.Alone, true
+	if a.from == nil {
+		m.Version, m.Details.Version = h.c.etcdOf(m.PeerURLs[0])
+	} else {
+		m.Version, m.Details = a.from.version, a.from.details()
 	}
+}
+
+// answerOf returns the answer at a client URL of a member, or nil.
+func answerOf(m *joiner.Member, all []answer) *answer {
+	for i := range all {
+		if a := &all[i]; a.Member == m.ID && !a.Peer && isAt(m, a.URL) {
+			return a
+		}
+	}
+	return nil
 }
 
 // details returns what the client port tells. That opens once the server has had a quorum.
@@ -321,7 +349,7 @@ func (s *server) details() joiner.Details {
 	return d
 }
 
-func isAt(m joiner.Member, url string) bool {
+func isAt(m *joiner.Member, url string) bool {
 	return slices.Contains(m.ClientURLs, url) || slices.ContainsFunc(m.PeerURLs, func(u string) bool { return clientURL(u) == url })
 }
 
@@ -336,7 +364,7 @@ func (h *host) addProgress(c *joiner.Cluster, newest uint64) string {
 	case !leader.from.leads():
 		return "the leader does not answer"
 	}
-	progress := leader.from.progress(map[uint64]progress{})
+	progress := leader.from.progress()
 	for i := range c.Members {
 		m := &c.Members[i]
 		p, known := progress[uint64(m.ID)]
@@ -353,13 +381,14 @@ func (h *host) recoveries(all []answer, d joiner.Disk) (list []joiner.Recovery) 
 	if d.State != joiner.DiskData {
 		return nil
 	}
-	for _, a := range all {
+	for i := range all {
+		a := &all[i]
+		if memberIn(a.Members, d.MemberID) != nil {
+			continue
+		}
 		mark := h.markOf(a)
-		listed := slices.ContainsFunc(a.Members, func(m joiner.Member) bool { return m.ID == d.MemberID })
 		r := joiner.Recovery{From: joiner.Witness{URL: a.URL, Member: a.Member, Verified: a.Verified, Named: a.Named, For: a.For}}
 		switch same := a.Cluster == d.ClusterID; {
-		case listed:
-			continue
 		case same && mark != nil:
 			r.Recovered = *mark
 		case !same && a.from != nil && a.from.leavesBehind(d.MemberID, d.ClusterID):
@@ -375,7 +404,7 @@ func (h *host) recoveries(all []answer, d joiner.Disk) (list []joiner.Recovery) 
 	return list
 }
 
-func (h *host) markOf(a answer) *joiner.Recovered {
+func (h *host) markOf(a *answer) *joiner.Recovered {
 	switch {
 	case a.from != nil:
 		return a.from.disk.keys.mark
