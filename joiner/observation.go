@@ -53,6 +53,10 @@ type Observation struct {
 	// It stays zero once this run has read a progress.
 	Untold int `json:"untold,omitempty"`
 
+	// LeaderUnwatched is set if the members name a leader that shows no other sign of life. It is
+	// the part of Elapsed in which this run did not see them do that.
+	LeaderUnwatched Duration `json:"leader_unwatched,omitempty"`
+
 	// Saved reports that this run has saved a snapshot, or failed to: it does not try again.
 	Saved bool `json:"saved,omitempty"`
 

@@ -179,7 +179,7 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 		}
 		o, *p = seen, r.settle(*p, seen)
 		o.Elapsed = Duration(time.Since(start))
-		past.note(&o)
+		past.note(&o, Duration(looked.Sub(start)))
 		plan = r.Decide(*p, o)
 		if known != nil && last == StepRemove && plan.Step == StepRemove {
 			known = nil // the next member may have come back meanwhile
@@ -216,10 +216,12 @@ type memory struct {
 	added     bool // also if the answer was lost
 	told      bool // the progress, by a leader
 	untold    int
+	silent    teller   // the leader that the members name, and that shows no other sign of life
+	since     Duration // the end of the first look that showed this
 }
 
-// note learns from an observation, and completes it.
-func (m *memory) note(o *Observation) {
+// note learns from an observation whose look began at a time of the run, and completes it.
+func (m *memory) note(o *Observation, began Duration) {
 	if c, found := o.cluster(o.Disk.ClusterID); found && o.Disk.mayMove(c) {
 		m.confirmed = o.Elapsed
 	}
@@ -227,6 +229,25 @@ func (m *memory) note(o *Observation) {
 		m.noteLeader(*o)
 	}
 	o.Confirmed, o.Added, o.Untold = m.confirmed, m.added, m.untold
+	o.LeaderUnwatched = m.noteSilentLeader(o, began)
+}
+
+// noteSilentLeader returns Observation.LeaderUnwatched. The members may have named their leader at
+// any time of a look, and a look can be slow. So the watch lasts from the end of the first look to
+// the start of this one.
+func (m *memory) noteSilentLeader(o *Observation, began Duration) Duration {
+	c, found := o.leaving()
+	if !found {
+		return 0
+	}
+	if leader, listed := c.member(c.Leader); !listed || !c.onlyNamed(leader) {
+		m.silent = teller{}
+		return 0
+	}
+	if now := (teller{c.ID, c.Leader, c.Term}); now != m.silent {
+		m.silent, m.since = now, o.Elapsed
+	}
+	return o.Elapsed - max(began-m.since, 0)
 }
 
 func (m *memory) noteLeader(o Observation) {
