@@ -1,9 +1,6 @@
 package joiner
 
-import (
-	"fmt"
-	"slices"
-)
+import "fmt"
 
 // DecidePromotion returns the next plan of a host whose etcd has started, until its
 // member is a voter. It is a pure function, like Decide.
@@ -213,13 +210,13 @@ func (j promoting) replaced() (Member, bool) {
 	case j.hasRoom():
 		return Member{}, false
 	}
-	voters := slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool { return m.Learner })
-	for _, v := range []verdict{dead, undecided, unknowable, starting, alive} {
+	voters := j.c.onlyVoters()
+	for _, v := range []verdict{dead, undecided, unknowable, starting} {
 		if m, found := j.longest(voters, v); found {
 			return m, true
 		}
 	}
-	return Member{}, false
+	return j.longest(voters, alive)
 }
 
 func (j promoting) hasRoom() bool {

@@ -231,7 +231,7 @@ func (j joining) remove(m Member, r Reason, why string) *Plan {
 		return j.isFull(fmt.Sprintf("the removal of member %s would not make room", describe(m)))
 	}
 	// A dead learner has no vote. The quorum rule applies when this host is added.
-	if !j.c.safeToRemove(m) || !m.Learner && !keepsQuorum(j.c.healthy(), j.c.votersWithout(m)+j.stillToAdd(m)) {
+	if !j.c.safeToRemove(m) || !m.Learner && !keepsQuorum(j.c.healthy(), j.c.voters()-1+j.stillToAdd(m)) {
 		return j.c.atRisk(fmt.Sprintf("the removal of %s (%s)", m.short(), why), "start the other members first")
 	}
 	// After the removal, nothing may block the add.
@@ -300,13 +300,6 @@ func (c Cluster) ids() []ID {
 		ids[i] = m.ID
 	}
 	return ids
-}
-
-func (c Cluster) votersWithout(m Member) int {
-	if m.Learner {
-		return c.voters()
-	}
-	return c.voters() - 1
 }
 
 // add adds this host as a voter, or first as a learner.
