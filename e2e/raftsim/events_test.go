@@ -272,10 +272,10 @@ func (h *history) lie(s *server) {
 const forged = 66
 
 // forge registers a host that is none, and lets it answer. It takes the place of a founder if
-// one is free.
+// one is free, and the others are a quorum without it.
 func (h *history) forge(*server) {
 	url := URL(forged)
-	if h.token && (h.size > 1 || len(h.c.registry.entries) > 0) {
+	if h.token && (h.size > 2 || len(h.c.registry.entries) >= h.size) {
 		_ = h.c.registry.register(joiner.Registration("n66", []string{url}, token))
 		h.lieAt(url, simulator.StrangeID)
 	}
