@@ -231,8 +231,12 @@ func (h *history) replaceBy(s *server, t trouble) {
 	}
 }
 
-// asks runs a command that an operator asks for. One in four hosts has a trouble from then on.
+// asks runs a command that an operator asks for. One in four hosts has a trouble from then on. A
+// host whose recovery was given up is only repaired.
 func (h *history) asks(url, why string, command func(*host)) {
+	if h.isGivenUp(url) {
+		return
+	}
 	if h.event.at/7%4 == 1 && h.busy[url] == nil {
 		h.give(url, troubleOf(h.event.at))
 	}

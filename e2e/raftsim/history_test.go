@@ -234,12 +234,14 @@ func (h *history) wholeNetwork() {
 // boot runs elastic-etcd and then etcd on a host, if it does not do that already. An operator
 // who gave up the recovery of this host repairs it first.
 func (h *history) boot(url, why string) {
-	if s := h.c.at(url); s != nil && s == h.givenUp {
+	if h.isGivenUp(url) {
 		h.run(url, "is repaired by the operator", (*host).repair)
 		return
 	}
 	h.run(url, why, (*host).boot)
 }
+
+func (h *history) isGivenUp(url string) bool { return h.givenUp != nil && h.c.at(url) == h.givenUp }
 
 // run runs elastic-etcd on a host, if it does not run there already.
 func (h *history) run(url, why string, command func(*host)) {
