@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 )
 
 // TestQuorumProofs lets a solver check the claims about the quorum for clusters of any
 // size. The solver compares each answer with the expected one in the file. The definitions
-// there must agree with the functions here.
+// there must agree with the decision.
 func TestQuorumProofs(t *testing.T) {
 	if _, err := exec.LookPath("z3"); err != nil {
 		t.Skip("NOT TESTED: needs z3, a package of Debian and Fedora (.ci/run installs it)")
@@ -27,14 +28,54 @@ func TestQuorumProofs(t *testing.T) {
 	}
 }
 
-// differences asks for a cluster in which a definition differs from its function in Go.
+// differences asks for a cluster of up to nine voters in which a definition differs from the
+// decision.
 func differences() string {
-	var any strings.Builder
-	for voters := range 10 {
-		fmt.Fprintf(&any, "(not (= (quorum %d) %d))\n", voters, quorum(voters))
-		for healthy := range 10 {
-			fmt.Fprintf(&any, "(not (= (keeps-quorum %d %d) %t))\n", healthy, voters, keepsQuorum(healthy, voters))
+	var some strings.Builder
+	for voters := 1; voters <= 9; voters++ {
+		fmt.Fprintf(&some, "(not (= (quorum %d) %d))\n", voters, quorum(voters))
+		for healthy := 1; healthy <= voters; healthy++ {
+			for name, takes := range stepsIn(healthy, voters) {
+				fmt.Fprintf(&some, "(not (= (%s %d %d) %t))\n", name, healthy, voters, takes)
+			}
 		}
 	}
-	return "(assert (or " + any.String() + "))\n(set-info :status unsat)\n(check-sat)\n"
+	return "(assert (or " + some.String() + "))\n(set-info :status unsat)\n(check-sat)\n"
+}
+
+// stepsIn returns whether hosts take each step of quorum.smt2. The voters that are not healthy are
+// dead. The new host is n0.
+func stepsIn(healthy, voters int) map[string]bool {
+	states := strings.Repeat("healthy ", healthy) + strings.Repeat("dead ", voters-healthy)
+	c := cluster(states, addsWhileDown, refusing)
+	beside := cluster(states, alsoMember(asLearner(member(0, "healthy"))))
+	asVoter := func(p *Policy) { p.Learner = LearnerNever }
+	status, _ := StatusOf(host(1), serving(1, c))
+	stops, _ := status.MayStop()
+	return map[string]bool{
+		"adds":          firstChange(RulesJoin, host(0, size(0), strategy(Add), asVoter), observed(c)) == StepAdd,
+		"promotes":      firstChange(RulesPromote, host(0, size(0)), serving(0, beside)) == StepPromote,
+		"evicts":        firstChange(RulesEvict, host(1), serving(1, c)) == StepRemove,
+		"leaves":        slices.Contains([]Step{StepRemove, StepMoveLeader}, firstChange(RulesLeave, host(1), serving(1, c))),
+		"stops":         stops,
+		"removes-first": firstChange(RulesJoin, host(0, size(voters), asVoter), observed(c)) == StepRemove,
+		"adds-first":    firstChange(RulesJoin, host(0, size(voters), promotes), observed(c)) == StepAdd,
+	}
+}
+
+// firstChange returns the first step that changes the members or their leader, or "".
+func firstChange(r Rules, p Policy, o Observation) Step {
+	for _, plan := range r.foresee(p, o) {
+		if plan.Step.Lasting() {
+			return plan.Step
+		}
+	}
+	return ""
+}
+
+// refusing lets the dead members refuse connections.
+func refusing(c *Cluster) {
+	for i := range c.Members {
+		c.Members[i].Health.Refused = c.Members[i].Health.Reached == ""
+	}
 }

@@ -1,17 +1,35 @@
 ; The arithmetic of quorum.go, for clusters of any size. Each claim is followed by its
 ; negation: "unsat" means that there is no counterexample. "sat" marks an example that
-; exists. TestQuorumProofs runs this file with z3, and compares the definitions with the
-; functions in Go.
+; exists. TestQuorumProofs runs this file with z3, and compares the definitions with what
+; the hosts decide in Go.
 
 (define-fun quorum ((voters Int)) Int (+ (div voters 2) 1))
 (define-fun keeps-quorum ((healthy Int) (voters-after Int)) Bool
   (and (> voters-after 0) (>= healthy (quorum voters-after))))
 
-(declare-const n Int) ; voters
-(declare-const h Int) ; healthy voters
-(declare-const k Int)
-(declare-const s Int)
-(assert (and (>= n 1) (<= 0 h n) (>= k 0) (>= s 0)))
+; When a host takes a step, in a cluster of n voters. Of these, h are healthy, and the others dead.
+(define-fun adds ((h Int) (n Int)) Bool (keeps-quorum h (+ n 1)))
+(define-fun promotes ((h Int) (n Int)) Bool (keeps-quorum (+ h 1) (+ n 1)))
+(define-fun evicts ((h Int) (n Int)) Bool (and (< h n) (keeps-quorum h (- n 1))))
+(define-fun leaves ((h Int) (n Int)) Bool (keeps-quorum (- h 1) (- n 1)))
+(define-fun stops ((h Int) (n Int)) Bool (>= (- h 1) (quorum n)))
+; A replacement removes the dead voter first, or first adds a learner beside it.
+(define-fun removes-first ((h Int) (n Int)) Bool (and (evicts h n) (keeps-quorum h n)))
+(define-fun adds-first ((h Int) (n Int)) Bool (and (evicts h n) (adds h n) (> n 3)))
+
+(define-fun serves ((healthy Int) (voters Int)) Bool (> (* 2 healthy) voters))
+(define-fun tolerance ((healthy Int) (voters Int)) Int (- healthy (quorum voters)))
+
+(declare-const n Int)
+(declare-const h Int)
+(assert (and (>= n 1) (<= 0 h n)))
+
+; A quorum is the smallest majority.
+(push)
+(assert (not (= (serves h n) (>= h (quorum n)))))
+(set-info :status unsat)
+(check-sat)
+(pop)
 
 ; After one change, each quorum of the new list shares a member with each quorum of the old
 ; one. So there are never two leaders, and never two histories.
@@ -29,73 +47,89 @@
 (check-sat)
 (pop)
 
-; safeToAdd: the cluster has a quorum before, and after also if the new member never starts.
+; An add: the cluster serves before, and after also if the new member never starts.
 (push)
-(assert (keeps-quorum h (+ n 1)))
-(assert (not (and (>= h (quorum n)) (>= h (quorum (+ n 1))))))
+(assert (adds h n))
+(assert (not (and (serves h n) (serves h (+ n 1)))))
 (set-info :status unsat)
 (check-sat)
 (pop)
 
-; One voter cannot get a second one in this way. It gets a learner first.
+; One to two: one voter cannot get a second one in this way. It can promote a learner.
 (push)
-(assert (and (= n 1) (keeps-quorum h (+ n 1))))
+(assert (not (and (not (adds 1 1)) (promotes 1 1))))
 (set-info :status unsat)
 (check-sat)
 (pop)
 
-; safeToPromote: where there is a quorum, a healthy learner can always become a voter.
+; A promotion: the cluster serves after it. One that serves can always promote a healthy learner.
 (push)
-(assert (>= h (quorum n)))
-(assert (not (keeps-quorum (+ h 1) (+ n 1))))
+(assert (not (and (=> (promotes h n) (serves (+ h 1) (+ n 1)))
+                  (=> (serves h n) (promotes h n)))))
 (set-info :status unsat)
 (check-sat)
 (pop)
 
-; safeToRemove: where there is a quorum, and another voter, a dead voter can always be removed.
+; evict: the cluster serves after it, and tolerates as many failures as before. One that serves
+; can always evict a dead voter.
 (push)
-(assert (and (>= h (quorum n)) (< h n)))
-(assert (not (keeps-quorum h (- n 1))))
+(assert (not (and (=> (evicts h n) (and (serves h (- n 1)) (>= (tolerance h (- n 1)) (tolerance h n))))
+                  (=> (and (serves h n) (< h n)) (evicts h n)))))
 (set-info :status unsat)
 (check-sat)
 (pop)
 
-; A dead voter is removed only if the s voters that are still to be added find a quorum, too.
-; So a replacement that has begun does not stop half way: each of the k next adds is safe.
+; leave: the others serve. It costs the tolerance of one failure at most.
 (push)
-(assert (and (< h n) (keeps-quorum h (+ (- n 1) s)) (<= 1 k s)))
-(assert (not (keeps-quorum h (+ (- n 1) k))))
+(assert (leaves h n))
+(assert (not (and (serves (- h 1) (- n 1)) (>= (tolerance (- h 1) (- n 1)) (- (tolerance h n) 1)))))
 (set-info :status unsat)
 (check-sat)
 (pop)
 
-; The removal of a dead voter costs no tolerance: as many healthy voters as before can fail.
-; A healthy voter that leaves costs one at most.
+; Remove first: the cluster serves after the removal, and the add is permitted then. So the
+; replacement does not stop half way. The cluster still serves if the new member never starts.
 (push)
-(assert (not (and (>= (- h (quorum (- n 1))) (- h (quorum n)))
-                  (>= (- (- h 1) (quorum (- n 1))) (- h (quorum n) 1)))))
+(assert (removes-first h n))
+(assert (not (and (serves h (- n 1)) (adds h (- n 1)) (serves h n))))
 (set-info :status unsat)
 (check-sat)
 (pop)
 
-; MayStop is no lock: two hosts that ask at the same time may both hear yes, and then there
-; is no quorum.
+; A cluster that serves can always replace a dead voter in this way.
 (push)
-(assert (and (>= (- h 1) (quorum n)) (< (- h 2) (quorum n))))
+(assert (and (serves h n) (< h n) (not (removes-first h n))))
+(set-info :status unsat)
+(check-sat)
+(pop)
+
+; Add first: the cluster serves beside the learner, after the removal and after the promotion, and
+; both are permitted. It still serves if the promoted member fails at once.
+(push)
+(assert (adds-first h n))
+(assert (not (and (serves h n) (evicts h n) (serves h (- n 1)) (promotes h (- n 1)) (serves (+ h 1) n))))
+(set-info :status unsat)
+(check-sat)
+(pop)
+
+; To add a voter beside a dead one could cost a cluster of three its quorum.
+(push)
+(assert (and (= n 3) (serves h n) (not (serves h (+ n 1)))))
 (set-info :status sat)
 (check-sat)
 (pop)
 
-; Recovery: a committed entry is on a quorum of the disks. If fewer than a quorum are lost,
-; one of the s survivors has it. Otherwise it may be lost.
+; A stop: the others serve.
 (push)
-(assert (and (<= s n) (< (- n s) (quorum n))))
-(assert (not (> (+ s (quorum n)) n)))
+(assert (and (stops h n) (not (serves (- h 1) n))))
 (set-info :status unsat)
 (check-sat)
 (pop)
+
+; That answer is no lock: two hosts that ask at the same time may both hear yes, and then there
+; is no quorum.
 (push)
-(assert (and (<= 1 s n) (>= (- n s) (quorum n)) (<= (+ s (quorum n)) n)))
+(assert (and (stops h n) (not (serves (- h 2) n))))
 (set-info :status sat)
 (check-sat)
 (pop)
