@@ -164,3 +164,11 @@ func TestPackagedWithoutURL(t *testing.T) {
 		t.Errorf("got %+v", plan)
 	}
 }
+
+// A run keeps the ID of the member to evict. One decision by itself finds it by the name.
+func TestEvictByName(t *testing.T) {
+	p := host(4, func(p *Policy) { p.Evicts = "n3" })
+	if plan := DecideEvict(p, observed(cluster("healthy healthy healthy"))); plan.Reason != EvictAlive {
+		t.Errorf("got %s, want %s", plan.Reason, EvictAlive)
+	}
+}

@@ -253,6 +253,7 @@ func TestTimeUpAtFirstLook(t *testing.T) {
 	for says, o := range map[string]Observation{
 		"complete: http://h: no complete answer in time; -discovery-command: it did not end in time": {Discovery: down, Hints: hangs, Failures: []Failure{{URL: "u", Error: "e"}}},
 		"complete: -discovery-command: it did not end in time":                                       {Hints: hangs},
+		"complete: etcd --version hangs":                                                             {EtcdLate: "etcd --version hangs"},
 		"complete (http://h:2380: no complete answer)":                                               {Failures: []Failure{{URL: "http://h:2380", Error: "no complete answer"}}},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -1,6 +1,9 @@
 package joiner
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // An address at which etcd can never be reached is not a valid peer URL.
 func TestPeerURLs(t *testing.T) {
@@ -21,6 +24,28 @@ func TestPeerURLs(t *testing.T) {
 		if (err == nil) != (want != "") || err == nil && got[0] != want {
 			t.Errorf("%s: got %q, %v, want %q", raw, got, err, want)
 		}
+	}
+}
+
+func TestPeerURLsOfAHost(t *testing.T) {
+	for _, urls := range [][]string{nil, {"http://10.0.0.1:2380", " http://10.0.0.1:2380"}} {
+		if got, err := PeerURLs(urls); err == nil {
+			t.Errorf("%q: got %q, want an error", urls, got)
+		}
+	}
+}
+
+// Members and registrations may have any text as a URL.
+func TestUnparsedURLs(t *testing.T) {
+	const one, other = "http://[::1:2380", "http://[::2:2380"
+	if !sameURL(one, one) || sameURL(one, other) || onHosts(one, []string{other}) {
+		t.Errorf("%s and %s are not told apart", one, other)
+	}
+}
+
+func TestQuoteCuts(t *testing.T) {
+	if got, want := quote(strings.Repeat("x", 1000)), `"`+strings.Repeat("x", 200)+`"...`; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
