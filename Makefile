@@ -30,7 +30,7 @@ E2E = go run $(GOTESTSUM) --jsonfile=../bin/e2e.json --format=standard-quiet --h
 SLACK = echo 1000000 2>/dev/null >/proc/self/timerslack_ns;
 
 .DEFAULT_GOAL := help
-.PHONY: help build etcd rootfs demo test units provisioning endtoend check lint golangci race histories breaks liars versions bench enumerate chaos recover defects fuzz tour clean
+.PHONY: help build etcd rootfs demo test units provisioning endtoend check lint golangci race histories branches breaks liars versions bench enumerate chaos recover defects fuzz tour clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -60,6 +60,7 @@ test: build etcd ## run all tests: units, then end to end on real etcd servers
 # Each mostly waits for one processor, so "make test" runs two at once.
 units:
 	@ELASTIC_ETCD_ENUMERATE=usual go test ./...
+	@$(MAKE) -s branches RUNS=cases
 	@cd e2e/raftsim && go test -count=1 ./...
 	@cd e2e/raftsim && go test -count=1 $(ETCD_3.5) -run 'TestHistories|TestVerdicts' . && go test -count=1 $(ETCD_3.7) -run 'TestHistories|TestVerdicts' .
 
@@ -121,6 +122,16 @@ histories: ## play COUNT histories of clusters of real raft nodes, from SEED on,
 	@cd e2e/raftsim && go test -c $(ETCD_$(ETCD)) -o ../../bin/histories.test .
 	@cd e2e/raftsim && seq 0 $$(($(JOBS) - 1)) | xargs -P $(JOBS) -I N sh -c 'ELASTIC_ETCD_HISTORY="$(HISTORY)" ELASTIC_ETCD_HISTORIES=$$(($(COUNT) / $(JOBS))) \
 		ELASTIC_ETCD_SEED=$$(($(SEED) + N * ($(COUNT) / $(JOBS)))) ../../bin/histories.test -test.timeout 24h -test.v -test.run TestHistories'
+
+RUNS ?= cases histories
+branches: $(RUNS:%=bin/%.cover) ## count the branches of the decision that the cases and 50,000 histories run. Together they must run all
+	@cd e2e/raftsim && go run ./cmd/branches $(foreach run,$(RUNS),$(run)=../../bin/$(run).cover)
+
+.PHONY: bin/cases.cover bin/histories.cover
+bin/cases.cover:
+	@mkdir -p bin && go test -short -coverprofile=$@ ./joiner
+bin/histories.cover:
+	@mkdir -p bin && cd e2e/raftsim && ELASTIC_ETCD_HISTORIES=50000 go test -coverpkg=github.com/sttts/elastic-etcd/joiner -coverprofile=../../$@ -timeout 1h -run 'TestHistories|TestEveryReason' .
 
 breaks: ## break the decision on purpose, one line at a time: a test must find each (long). LAYER=histories runs only these tests, BREAK=words only these breaks
 	@cd e2e/raftsim && go run ./cmd/breaks -only=$(LAYER) -named='$(BREAK)'
