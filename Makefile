@@ -115,13 +115,11 @@ ETCD_3.5 := -modfile=go.35.mod -tags=grpcnotrace,etcd35
 ETCD_3.7 := -modfile=go.37.mod -tags=grpcnotrace,etcd37
 
 ETCD ?= 3.6
-COUNT ?= 100000
+COUNT ?= 10000000
 SEED ?= 0
-histories: JOBS = $(if $(HISTORY),1,$(shell nproc))
-histories: ## play COUNT histories of clusters of real raft nodes, from SEED on, or one HISTORY (ETCD=3.5, 3.6 or 3.7; long)
-	@cd e2e/raftsim && go test -c $(ETCD_$(ETCD)) -o ../../bin/histories.test .
-	@cd e2e/raftsim && seq 0 $$(($(JOBS) - 1)) | xargs -P $(JOBS) -I N sh -c 'ELASTIC_ETCD_HISTORY="$(HISTORY)" ELASTIC_ETCD_HISTORIES=$$(($(COUNT) / $(JOBS))) \
-		ELASTIC_ETCD_SEED=$$(($(SEED) + N * ($(COUNT) / $(JOBS)))) ../../bin/histories.test -test.timeout 24h -test.v -test.run TestHistories'
+histories: ## play COUNT histories of clusters of real raft nodes, from SEED on, or one HISTORY (ETCD=3.5, 3.6 or 3.7; hours)
+	@cd e2e/raftsim && go test -c $(ETCD_$(ETCD)) -o ../../bin/histories-$(ETCD).test .
+	@cd e2e/raftsim && $(if $(HISTORY),ELASTIC_ETCD_HISTORY='$(HISTORY)' ../../bin/histories-$(ETCD).test -test.v -test.run TestHistories,./search.sh ../../bin/histories-$(ETCD).test $(SEED) $(COUNT))
 
 RUNS ?= cases histories
 branches: $(RUNS:%=bin/%.cover) ## count the branches of the decision that the cases and 50,000 histories run. Together they must run all

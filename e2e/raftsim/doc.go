@@ -7,5 +7,5 @@
 // A script says what happens in a history. The same script gives the same history. Each host,
 // operator and client is a coroutine, and only one of them acts at a time. Time passes only when
 // all of them wait, and jumps over ticks in which nothing happens (clock.run). So nothing here
-// has a lock.
+// has a lock. docs/verification.md says what a history checks, and what it leaves out.
 package raftsim

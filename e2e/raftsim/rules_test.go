@@ -20,15 +20,18 @@ func TestHistories(t *testing.T) {
 		replay(t, parsed(t, text), setting(t, "ELASTIC_ETCD_TRIES", 1))
 		return
 	}
-	g := guide{survey: newSurvey(), seed: setting(t, "ELASTIC_ETCD_SEED", 0)}
-	defer g.print(t)
+	corpus := newSurvey()
 	for _, text := range linesOf(t, "testdata/corpus.txt") {
-		g.judge(t, play(t, parsed(t, text), nil, g.survey))
+		corpus.judge(t, play(t, parsed(t, text), nil, nil))
 	}
-	for i := range setting(t, "ELASTIC_ETCD_HISTORIES", 600) {
-		if g.judge(t, g.play(t)); i%100_000 == 99_999 {
-			g.print(t)
-		}
+	first := setting(t, "ELASTIC_ETCD_SEED", 0)
+	g := guide{survey: newSurvey(), seed: first}
+	defer func() {
+		t.Logf("etcd %s, seeds %d to %d:", release, first, g.seed-1)
+		g.print(t)
+	}()
+	for range setting(t, "ELASTIC_ETCD_HISTORIES", 600) {
+		g.judge(t, g.play(t))
 	}
 }
 

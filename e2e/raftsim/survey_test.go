@@ -15,6 +15,7 @@ import (
 // survey counts what histories have reached.
 type survey struct {
 	histories, operations int
+	events, decisions     int
 	broken                int             // histories that broke a rule
 	states                map[uint64]bool // by their hashes, which the garbage collector need not read
 	healed                map[uint64]int  // how often the cluster became whole from a state after the faults
@@ -33,6 +34,7 @@ func newSurvey() *survey {
 // note notes a decision. Its state is what the host sees of each member, in any order, with its
 // own disk, the intent, the rules and the reason.
 func (s *survey) note(d *joiner.Decision) {
+	s.decisions++
 	s.reasons[d.Plan.Reason] = true
 	o := &d.Observation
 	state := append(append(append(make([]byte, 0, 128), d.Rules...), d.Plan.Reason...), o.Disk.State...)
@@ -65,6 +67,7 @@ func bits(all ...bool) (b byte) {
 // add adds a history that has ended.
 func (s *survey) add(h *history) {
 	s.histories++
+	s.events += len(h.events)
 	s.operations += h.client.operations
 	if h.abridged {
 		s.abridged++
@@ -83,10 +86,12 @@ func (s *survey) print(t *testing.T) {
 	all := allReasons(t)
 	missing := slices.DeleteFunc(slices.Clone(all), func(r joiner.Reason) bool { return s.reasons[r] })
 	t.Logf("%d histories, %.0f a second, with %d operations of clients and %d distinct states; %d broke a rule", s.histories, float64(s.histories)/time.Since(s.start).Seconds(), s.operations, len(s.states), s.broken)
-	t.Logf("%d ended after their faults in one of %d known states", s.abridged, len(s.healed))
+	t.Logf("they had %.1f events and %.1f decisions on average, and %d ended early, in a state that is known to heal", s.each(s.events), s.each(s.decisions), s.abridged)
 	t.Logf("the longest took %s of virtual time: %s", s.longest.Round(time.Second), s.longestOf)
 	t.Logf("%d of %d reasons were reached, and not these: %v", len(all)-len(missing), len(all), missing)
 }
+
+func (s *survey) each(sum int) float64 { return float64(sum) / float64(s.histories) }
 
 // allReasons returns the reasons of package joiner.
 func allReasons(t *testing.T) (all []joiner.Reason) {
