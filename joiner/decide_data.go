@@ -176,7 +176,7 @@ func (o Observation) mayConfirm(c Cluster) bool {
 
 // electing waits for a quorum of the members that answer.
 func (o Observation) electing() *Plan {
-	if !o.companions() || o.Elapsed >= resumeGrace || o.locked() {
+	if !o.companions() || o.watched() >= resumeGrace || o.locked() {
 		return nil
 	}
 	return watch(fmt.Sprintf("members of cluster %s answer without a quorum: an election may be in progress", o.Disk.ClusterID))

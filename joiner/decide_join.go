@@ -200,7 +200,7 @@ func (j joining) held(m Member, h held) *Plan {
 // mayHaveDied reports whether a silent leader may have died so recently that the
 // members still name it.
 func (j joining) mayHaveDied(m Member) bool {
-	return j.c.onlyNamed(m) && j.o.Elapsed-j.o.LeaderUnwatched < Duration(electionGrace)
+	return j.c.onlyNamed(m) && j.o.watched() < Duration(electionGrace)
 }
 
 func (j joining) namesake(m Member) *Plan {

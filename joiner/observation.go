@@ -53,9 +53,9 @@ type Observation struct {
 	// It stays zero once this run has read a progress.
 	Untold int `json:"untold,omitempty"`
 
-	// LeaderUnwatched is set if the members name a leader that shows no other sign of life. It is
-	// the part of Elapsed in which this run did not see them do that.
-	LeaderUnwatched Duration `json:"leader_unwatched,omitempty"`
+	// Unwatched is the part of Elapsed that does not count for a rule that waits out what this
+	// observation shows, such as an election or a silent leader.
+	Unwatched Duration `json:"unwatched,omitempty"`
 
 	// Saved reports that this run has saved a snapshot, or failed to: it does not try again.
 	Saved bool `json:"saved,omitempty"`

@@ -24,7 +24,7 @@ func (o Observation) ofAnother(p Policy) *Plan {
 		return nil
 	case v.Verified:
 		return refuse(DataForeign, text, wrongDisk(p))
-	case o.Elapsed < resumeGrace && !o.locked():
+	case o.watched() < resumeGrace && !o.locked():
 		return watch(text + ": waiting for a quorum of that cluster to confirm it")
 	}
 	return nil

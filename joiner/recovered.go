@@ -178,7 +178,7 @@ func (o Observation) recovering(p Policy) *Plan {
 			"to give up the recovery, archive this host's data and join as a new member, run: elastic-etcd repair --yes")
 	}
 	switch {
-	case o.companions() && o.Elapsed < resumeGrace:
+	case o.companions() && o.watched() < resumeGrace:
 		return watch(fmt.Sprintf("members of cluster %s answer without a quorum: an election may be in progress, so recovery plan %s waits", r.Cluster, r.Plan))
 	case o.companions():
 		return notNow(RecoveryNotLost,

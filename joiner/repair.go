@@ -89,7 +89,7 @@ func (o Observation) condition(p Policy) string {
 	if o.Disk.ClusterID != 0 {
 		text += fmt.Sprintf(" holds member %s of cluster %s", o.Disk.MemberID, o.Disk.ClusterID)
 	}
-	o.Elapsed, o.Confirmed = max(o.Elapsed, resumeGrace), 0
+	o.Elapsed, o.Unwatched, o.Confirmed = max(o.Elapsed, resumeGrace), 0, 0
 	switch without := Decide(p, o); {
 	case o.Disk.State != DiskDamaged:
 		return fmt.Sprintf("%s; with this data, a start of etcd ends in %s", text, without.Reason)

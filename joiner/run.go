@@ -210,57 +210,6 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 	}
 }
 
-// memory is what a run knows from its earlier looks and steps.
-type memory struct {
-	confirmed Duration
-	added     bool // also if the answer was lost
-	told      bool // the progress, by a leader
-	untold    int
-	silent    teller   // the leader that the members name, and that shows no other sign of life
-	since     Duration // the end of the first look that showed this
-}
-
-// note learns from an observation whose look began at a time of the run, and completes it.
-func (m *memory) note(o *Observation, began Duration) {
-	if c, found := o.cluster(o.Disk.ClusterID); found && o.Disk.mayMove(c) {
-		m.confirmed = o.Elapsed
-	}
-	if !m.told {
-		m.noteLeader(*o)
-	}
-	o.Confirmed, o.Added, o.Untold = m.confirmed, m.added, m.untold
-	o.LeaderUnwatched = m.noteSilentLeader(o, began)
-}
-
-// noteSilentLeader returns Observation.LeaderUnwatched. The members may have named their leader at
-// any time of a look, and a look can be slow. So the watch lasts from the end of the first look to
-// the start of this one.
-func (m *memory) noteSilentLeader(o *Observation, began Duration) Duration {
-	c, found := o.leaving()
-	if !found {
-		return 0
-	}
-	if leader, listed := c.member(c.Leader); !listed || !c.onlyNamed(leader) {
-		m.silent = teller{}
-		return 0
-	}
-	if now := (teller{c.ID, c.Leader, c.Term}); now != m.silent {
-		m.silent, m.since = now, o.Elapsed
-	}
-	return o.Elapsed - max(began-m.since, 0)
-}
-
-func (m *memory) noteLeader(o Observation) {
-	before := m.untold
-	m.untold = 0
-	if c, _ := o.ours(); c != nil {
-		m.told = c.ProgressUnknown == ""
-		if leader, _ := c.member(c.Leader); !m.told && leader.Health.Reached != "" {
-			m.untold = before + 1
-		}
-	}
-}
-
 func observe(ctx context.Context, w World, known *Observation) (Observation, error) {
 	if known != nil {
 		return *known, nil

@@ -417,30 +417,3 @@ func TestRunKnowsItsEntry(t *testing.T) {
 		})
 	}
 }
-
-// TestRunWatchesASilentLeader: the members name a dead leader until their election. Its host has
-// lost its disk, and must not be refused for good, however long it has run before.
-func TestRunWatchesASilentLeader(t *testing.T) {
-	dead := observed(cluster("dead healthy healthy", noProof, func(c *Cluster) { c.Leader = c.Members[0].ID }))
-	again := observed(cluster("dead healthy healthy", noProof, func(c *Cluster) { c.Leader, c.Term = c.Members[0].ID, c.Term+1 }))
-	elected := observed(cluster("dead healthy healthy", noProof, func(c *Cluster) { c.Leader = c.Members[1].ID }))
-	waiting := slices.Repeat([]Observation{foundingBy(1, "none", founder(1), founder(2), founder(3))}, 30)
-	for name, c := range map[string]struct {
-		world script
-		want  Reason
-	}{
-		"after a long wait": {script{world: append(waiting, dead, dead, elected)}, NoEvidence},
-		"in slow looks":     {script{world: []Observation{dead, dead, elected}, slow: electionGrace + time.Second}, NoEvidence},
-		"in two terms":      {script{world: append(slices.Repeat([]Observation{dead, again}, 20), elected)}, NoEvidence},
-		"for good":          {script{world: []Observation{dead}}, OwnURLsInUse},
-		"for good, slowly":  {script{world: []Observation{dead}, slow: electionGrace + time.Second}, OwnURLsInUse},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-			defer cancel()
-			if plan, err := Run(ctx, host(1), &c.world); err != nil || plan.Reason != c.want {
-				t.Errorf("%s: %s (%v), want %s", name, plan.Reason, err, c.want)
-			}
-		})
-	}
-}

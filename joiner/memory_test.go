@@ -1,0 +1,62 @@
+package joiner
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// ending is how a run of two minutes must end in a world.
+type ending struct {
+	world script
+	want  Reason
+}
+
+func wantEndings(t *testing.T, p Policy, all map[string]ending) {
+	for name, c := range all {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+				defer cancel()
+				if plan, err := Run(ctx, p, &c.world); err != nil || plan.Reason != c.want {
+					t.Errorf("%s (%v), want %s: %s", plan.Reason, err, c.want, plan.Text)
+				}
+			})
+		})
+	}
+}
+
+// times repeats an observation. After the first ten looks, each takes a second.
+func times(n int, o ...Observation) []Observation { return slices.Repeat(o, n) }
+
+func ledBy(i int) func(*Cluster) { return func(c *Cluster) { c.Leader = c.Members[i].ID } }
+
+// TestRunWatchesASilentLeader: the members name a dead leader until their election. Its host has
+// lost its disk, and must not be refused for good, however long it has run before.
+func TestRunWatchesASilentLeader(t *testing.T) {
+	dead := observed(cluster("dead healthy healthy", noProof, ledBy(0)))
+	again := observed(cluster("dead healthy healthy", noProof, ledBy(0), func(c *Cluster) { c.Term++ }))
+	elected := observed(cluster("dead healthy healthy", noProof, ledBy(1)))
+	alone := foundingBy(1, "none", founder(1), founder(2), founder(3))
+	wantEndings(t, host(1), map[string]ending{
+		"after a long wait":  {script{world: append(times(30, alone), dead, dead, elected)}, NoEvidence},
+		"around a long wait": {script{world: slices.Concat(times(1, dead), times(30, alone), times(1, dead, elected))}, NoEvidence},
+		"in slow looks":      {script{world: times(1, dead, dead, elected), slow: electionGrace + time.Second}, NoEvidence},
+		"in two terms":       {script{world: append(times(20, dead, again), elected)}, NoEvidence},
+		"for good":           {script{world: times(1, dead)}, OwnURLsInUse},
+		"for good, slowly":   {script{world: times(1, dead), slow: electionGrace + time.Second}, OwnURLsInUse},
+	})
+}
+
+// TestRunWaitsOutALateElection: a host with the data of another address watches that member. An
+// election in that time must not start its etcd.
+func TestRunWaitsOutALateElection(t *testing.T) {
+	watching, back := hasData(1, cluster("silent healthy healthy")), hasData(1, cluster("healthy healthy healthy"))
+	electing := with(hasData(1), func(o *Observation) { o.Views = []View{served(2, "silent healthy healthy")} })
+	wantEndings(t, host(4), map[string]ending{
+		"it ends":     {script{world: append(times(20, watching), electing, electing, back)}, DataElsewhere},
+		"it does not": {script{world: append(times(20, watching), electing)}, ResumeUnconfirmed},
+	})
+}
