@@ -394,10 +394,20 @@ func (f founding) listed() *Plan {
 	case f.spent():
 		return f.lostDisk()
 	}
-	if plan := first(f.registrable, f.silent); plan != nil {
+	if plan := first(f.heard, f.registrable, f.silent); plan != nil {
 		return plan
 	}
 	return f.list.recording(f.mine)
+}
+
+// heard keeps a founder without a record from founding if members have answered in this run. They
+// may have writes that this host acknowledged, however long they are silent now.
+func (f founding) heard() *Plan {
+	if !f.o.Heard {
+		return nil
+	}
+	return wait(ClusterUnreachable, fmt.Sprintf("%s: %s, but members of a cluster answered earlier in this run: this host waits for them%s", f.list.source, f.list.place(), f.o.failure()),
+		"start the other members, and pass -initial-cluster-state=existing")
 }
 
 // silent watches for the whole of -dead-after before a founder without a record founds.
@@ -405,7 +415,7 @@ func (f founding) listed() *Plan {
 // that it acknowledged. An answer that cannot be understood does not count as silence.
 func (f founding) silent() *Plan {
 	_, barred := f.o.denied()
-	if !f.o.mayHaveOthers(f.p) || f.o.Elapsed >= f.p.DeadAfter && !barred {
+	if !f.o.mayHaveOthers(f.p) || f.o.watched() >= f.p.DeadAfter && !barred {
 		return nil
 	}
 	return &Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,

@@ -6,6 +6,7 @@ type memory struct {
 	added     bool // also if the answer was lost
 	told      bool // the progress, by a leader
 	untold    int
+	heard     bool
 	doubt     doubt // of the last look
 	first     look  // the first one in a row with this doubt
 }
@@ -21,7 +22,8 @@ func (m *memory) note(o *Observation, began Duration) {
 	if !m.told {
 		m.noteLeader(*o)
 	}
-	o.Confirmed, o.Added, o.Untold = m.confirmed, m.added, m.untold
+	m.heard = m.heard || o.Discovery.Listed() && (len(o.Clusters) > 0 || o.hasStarted())
+	o.Confirmed, o.Added, o.Untold, o.Heard = m.confirmed, m.added, m.untold, m.heard
 	o.Unwatched = m.unwatched(o.doubt(), look{began, o.Elapsed})
 }
 
@@ -39,6 +41,7 @@ func (m *memory) noteLeader(o Observation) {
 // doubt is what a look shows that counts only once it has lasted for a while. The zero value is none.
 type doubt struct {
 	election bool   // no quorum answers for the data of this host
+	founders ID     // no member answers this host, which has no data and the list of this cluster
 	leader   teller // the members name this leader, which shows no other sign of life
 }
 
@@ -49,7 +52,14 @@ func (o Observation) doubt() doubt {
 		}
 		return doubt{}
 	}
-	return doubt{election: o.Disk.State == DiskData}
+	if o.Disk.State == DiskData {
+		return doubt{election: true}
+	}
+	if _, denied := o.denied(); denied || !o.Discovery.Listed() {
+		return doubt{}
+	}
+	id, _ := o.Discovery.founded()
+	return doubt{founders: id}
 }
 
 // unwatched returns Observation.Unwatched. A look can be slow, and its answers may be of any time

@@ -60,3 +60,20 @@ func TestRunWaitsOutALateElection(t *testing.T) {
 		"it does not": {script{world: append(times(20, watching), electing)}, ResumeUnconfirmed},
 	})
 }
+
+// TestRunFoundsAfterSilenceOnly: a founder of a list may have lost its disk. Only a whole
+// -dead-after in which it could have heard the others lets it found.
+func TestRunFoundsAfterSilenceOnly(t *testing.T) {
+	silent := with(foundingBy(1, "none", founder(1), founder(2), founder(3)), func(o *Observation) { o.Discovery.Kind = KindSRV })
+	member := with(silent, func(o *Observation) { o.Views = []View{served(2, "dead healthy dead")} })
+	quorate := with(silent, func(o *Observation) { o.Clusters = []Cluster{cluster("silent healthy healthy")} })
+	noList := with(silent, func(o *Observation) { o.Discovery = Discovery{Kind: KindSRV, Error: "no answer"} })
+	denied := with(silent, func(o *Observation) { o.Failures = []Failure{{Denied: TLSFailed, Dated: true}} })
+	wantEndings(t, host(1), map[string]ending{
+		"silence":                 {script{world: times(1, silent), refusal: true}, StepFailed}, // of the record
+		"a member, and silence":   {script{world: times(1, member, silent)}, ClusterUnreachable},
+		"a quorum, and silence":   {script{world: times(1, quorate, silent)}, ClusterUnreachable},
+		"no list for a long time": {script{world: append(times(80, noList), silent)}, FounderWatch},
+		"denied for a long time":  {script{world: append(times(80, denied), silent)}, FounderWatch},
+	})
+}
