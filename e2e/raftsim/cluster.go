@@ -42,6 +42,7 @@ type Cluster struct {
 	registry  *registry                 // nil if the hosts get the addresses of the members
 	first     int                       // the administrator still names the first hosts, so many; 0 for the present ones
 	records   map[string]*joiner.Record // of the founders, by peer URL
+	ran       map[string]bool           // the peer URLs at which an etcd has run
 	troubles  map[string]trouble        // of the hosts, by peer URL
 	upgraded  map[string]bool           // the peer URLs of the hosts with the next minor of etcd
 	raised    bool                      // the cluster has its version
@@ -95,7 +96,7 @@ func clientURL(peer string) string { return strings.TrimSuffix(peer, ":2380") + 
 func newCluster(random *rand.Rand, size int) *Cluster {
 	k := newClock()
 	return &Cluster{
-		clock: k, random: random, progress: map[uint64]progress{}, cut: map[string]time.Time{}, far: map[string]bool{}, unseen: map[link]bool{}, broken: map[link]bool{}, records: map[string]*joiner.Record{}, clientWrites: map[uint64]int{}, founding: map[joiner.ID]*origin{}, changes: map[string]*changeRead{}, troubles: map[string]trouble{}, upgraded: map[string]bool{}, judge: newJudge(k, size),
+		clock: k, random: random, ran: map[string]bool{}, progress: map[uint64]progress{}, cut: map[string]time.Time{}, far: map[string]bool{}, unseen: map[link]bool{}, broken: map[link]bool{}, records: map[string]*joiner.Record{}, clientWrites: map[uint64]int{}, founding: map[joiner.ID]*origin{}, changes: map[string]*changeRead{}, troubles: map[string]trouble{}, upgraded: map[string]bool{}, judge: newJudge(k, size),
 	}
 }
 

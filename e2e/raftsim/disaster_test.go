@@ -24,7 +24,7 @@ func (h *history) rivals(s *server) {
 // or all if none is named.
 func (h *history) strike(s *server, then func(*host), calm ...string) {
 	all := slices.Clone(h.c.servers)
-	if _, next := s.disk.lists(); h.founding() || h.operates || s == h.givenUp || !s.finds(s) || len(all) < 2 || s.removed() || !has(next, s.id) {
+	if _, next := s.disk.lists(); h.listed() || h.operates || s == h.givenUp || !s.finds(s) || len(all) < 2 || s.removed() || !has(next, s.id) {
 		return
 	}
 	first, left := slices.Index(all, s), max((len(all)-1)/2, 1)

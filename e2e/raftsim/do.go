@@ -63,9 +63,7 @@ func (h *host) do(plan joiner.Plan) error {
 		s.disk.recovery = &done
 		return nil
 	case joiner.StepRecord:
-		id, err := joiner.ParseID(plan.Entry.Key)
-		h.c.records[url] = &joiner.Record{Token: token, MemberID: id}
-		return err
+		return h.record(plan)
 	case joiner.StepRegister:
 		return h.register(*plan.Entry)
 	}
@@ -94,6 +92,19 @@ func (h *host) do(plan joiner.Plan) error {
 		return err
 	}
 	return fmt.Errorf("not simulated: %s", plan.Step)
+}
+
+// record writes the founder record. A founder that has lost its disk and hears no member founds
+// again: that is the limit of a list (docs/discovery.md). Here its operator is just in time.
+func (h *host) record(plan joiner.Plan) error {
+	url := h.policy.PeerURLs[0]
+	if r := h.c.registry; r == nil || r.list && h.c.ran[url] && !h.heard {
+		h.c.registry = nil // -initial-cluster-state=existing
+		return errChanged
+	}
+	id, err := joiner.ParseID(plan.Entry.Key)
+	h.c.records[url] = &joiner.Record{Token: token, MemberID: id}
+	return err
 }
 
 // register registers this host, and records that the service acknowledged it.

@@ -128,12 +128,19 @@ func (h *history) listFounders() {
 	}
 	h.c.Go(func() {
 		h.until(time.Hour, func() bool { return h.c.leader() != nil })
+		h.c.registry.used = true
+		if h.unchanged {
+			h.until(time.Hour, func() bool { return h.ended || h.c.registry == nil })
+		}
 		h.c.registry = nil // -initial-cluster-state=existing
 	})
 }
 
-// founding reports whether a list can still found the cluster.
-func (h *history) founding() bool { return h.c.registry != nil && h.c.registry.list }
+// listed reports whether a list can still found the cluster.
+func (h *history) listed() bool { return h.c.registry != nil && h.c.registry.list }
+
+// founding reports whether it has not done that yet.
+func (h *history) founding() bool { return h.listed() && !h.c.registry.used }
 
 // newHome returns the peer URL of a new host.
 func (h *history) newHome() string {

@@ -29,6 +29,7 @@ type host struct {
 	looked    time.Time               // when it had done so
 	discovery joiner.Discovery        // what the discovery service last answered
 	removed   time.Time               // when it last removed a member
+	heard     bool                    // a member has answered in this run
 	leaves    bool                    // it runs the command leave
 	said      joiner.Reason
 	log       func(string)
@@ -97,7 +98,7 @@ func (h *host) boot() {
 // begin starts a run of elastic-etcd.
 func (h *host) begin() {
 	h.c.follow()
-	h.ledger, h.started = joiner.Ledger{}, h.c.now
+	h.ledger, h.started, h.heard = joiner.Ledger{}, h.c.now, false
 }
 
 // bootTwice starts another unit of etcd on the data dir of a server that runs.
@@ -259,6 +260,7 @@ func (h *host) founds(config *joiner.EtcdConfig, other *server) bool {
 // Decided implements joiner.World.
 func (h *host) Decided(d joiner.Decision) {
 	h.leaves = d.Rules == joiner.RulesLeave
+	h.heard = h.heard || len(d.Observation.Clusters) > 0 || slices.ContainsFunc(d.Observation.Views, hasRun)
 	if d.Policy.StartsEtcd && d.Observation.Disk.Running && d.Plan.Step == joiner.StepEmit {
 		h.c.fault("a second etcd starts on the data of %s", d.Policy.Name)
 	}
@@ -267,6 +269,8 @@ func (h *host) Decided(d joiner.Decision) {
 		h.take()
 	}
 }
+
+func hasRun(v joiner.View) bool { return slices.ContainsFunc(v.Members, joiner.Member.Started) }
 
 // Report implements joiner.World.
 func (h *host) Report(plan joiner.Plan) {

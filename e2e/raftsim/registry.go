@@ -20,6 +20,7 @@ type registry struct {
 	entries []joiner.Entry
 	down    bool
 	list    bool // it is no service, but -initial-cluster
+	used    bool // the cluster of that list has had a leader
 }
 
 // founderList returns what -initial-cluster says.

@@ -12,17 +12,18 @@ import (
 
 // script says what happens in a history. The same script gives the same history.
 type script struct {
-	seed    uint64 // of the network and of the election timeouts
-	size    int
-	token   bool // the hosts found the cluster, with a discovery token
-	founded bool // they have done that before the history begins
-	list    bool // the hosts found the cluster, with a list of the founders
-	stale   bool // the administrator names the first hosts, whichever there are now
-	unsized bool // the hosts have no -cluster-size, until an operator gives them one
-	tls     bool // the members have certificates, and the liar has none
-	lax     bool // etcd admits every change
-	brisk   bool // most of the waiting is left out (brisk.go)
-	events  []event
+	seed      uint64 // of the network and of the election timeouts
+	size      int
+	token     bool // the hosts found the cluster, with a discovery token
+	founded   bool // they have done that before the history begins
+	list      bool // the hosts found the cluster, with a list of the founders
+	unchanged bool // their settings still have that list, until the faults end
+	stale     bool // the administrator names the first hosts, whichever there are now
+	unsized   bool // the hosts have no -cluster-size, until an operator gives them one
+	tls       bool // the members have certificates, and the liar has none
+	lax       bool // etcd admits every change
+	brisk     bool // most of the waiting is left out (brisk.go)
+	events    []event
 }
 
 // event is a fault, or what an operator does.
@@ -43,7 +44,7 @@ func (e event) String() string {
 
 // switches returns those of a script by their words.
 func (s *script) switches() map[string]*bool {
-	return map[string]*bool{"token": &s.token, "founded": &s.founded, "list": &s.list, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax, "brisk": &s.brisk}
+	return map[string]*bool{"token": &s.token, "founded": &s.founded, "list": &s.list, "unchanged": &s.unchanged, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax, "brisk": &s.brisk}
 }
 
 func (s script) String() string {
@@ -125,7 +126,8 @@ func randomScript(seed uint64) script {
 	s.brisk = r.IntN(unabridgedEvery) > 0
 	s.unsized = !s.token && r.IntN(4) == 0
 	s.founded = s.token && r.IntN(2) == 0
-	if s.token && !s.founded || s.list {
+	s.unchanged = s.list && r.IntN(2) == 0
+	if s.token && !s.founded || s.list && !s.unchanged {
 		s.events[0].after %= foundingTime
 	}
 	return s

@@ -40,6 +40,7 @@ type server struct {
 // reach it.
 func (s *server) boot() {
 	s.load()
+	s.c.ran[s.url] = true
 	node, err := etcd.NewNode(s.id, s.disk.Log, s.disk.conf, s.disk.applied)
 	must(err)
 	s.node, s.frozen, s.since, s.publish = node, false, s.c.now, s.c.now
