@@ -37,7 +37,7 @@ func (h *history) mayEndEarly() bool {
 // names, times and the lengths of logs.
 func (h *history) aftermath() []byte {
 	c := h.c
-	state := []byte{byte(h.size), bits(h.token, h.listed(), h.operates, h.lied, c.raised, c.leader() == nil, h.givenUp != nil)}
+	state := []byte{byte(h.size), bits(h.token, h.listed(), h.operates, h.c.lied, c.raised, c.leader() == nil, h.givenUp != nil)}
 	var list []joiner.Member
 	if len(c.servers) > 0 {
 		s := c.newest()

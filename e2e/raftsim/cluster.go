@@ -33,6 +33,7 @@ type Cluster struct {
 	images    []image                  // by the number in a snapshot
 	founding  map[joiner.ID]*origin
 	liar      *liar                     // nil for none
+	lied      bool                      // there was one
 	tls       bool                      // only the members have certificates
 	lax       bool                      // etcd runs with --strict-reconfig-check=false
 	brisk     bool                      // see brisk.go

@@ -294,7 +294,7 @@ var everyLie = sync.OnceValue(func() (lies []simulator.Lie) {
 })
 
 func (h *history) lieAt(url string, as joiner.ID) {
-	h.lied = true
+	h.c.lied = true
 	lies := everyLie()
 	lie := lies[h.event.at%len(lies)]
 	h.c.liar = &liar{Liar: simulator.Liar{Lie: lie, Host: numberOf(url), As: as}, url: url}

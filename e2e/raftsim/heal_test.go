@@ -89,7 +89,7 @@ func (h *history) advise() {
 			return
 		}
 	}
-	if i := slices.IndexFunc(h.c.servers, func(s *server) bool { return s.answers() && s.isLearner() }); h.lied && i >= 0 {
+	if i := slices.IndexFunc(h.c.servers, func(s *server) bool { return s.answers() && s.isLearner() }); h.c.lied && i >= 0 {
 		h.boot(h.c.servers[i].url, "is still a learner, and its operator promotes it") // a liar may have told it that it is a voter
 		return
 	}
@@ -98,7 +98,7 @@ func (h *history) advise() {
 	case s == nil && h.size == 2 && h.prepared != "" && h.c.at(h.prepared) == nil:
 		h.startByHand(h.prepared)
 	case s == nil:
-	case h.lied && !s.finds(s): // a liar may have told it that its address is up to date
+	case h.c.lied && !s.finds(s): // a liar may have told it that its address is up to date
 		h.boot(s.url, "starts again, and updates its address")
 	case h.token && h.again != s && !h.c.registry.has(s.url): // it moved while the service was down
 		h.again = s

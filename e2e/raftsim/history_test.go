@@ -41,7 +41,6 @@ type history struct {
 	attic    []*server            // with disks that count as lost
 	justLost []*server            // those of the last disaster
 	tried    map[string]time.Time // when a host was booted, after the faults
-	lied     bool                 // there was a liar
 	advised  time.Time            // when the operator last did what a hint says
 	prepared string               // the peer URL of the last host that was added by hand
 	again    *server              // the one that started again to register
@@ -294,7 +293,7 @@ func (h *history) host(url string) *host {
 	}
 	return &host{
 		actor: actor{c: h.c, stop: stop}, cancel: cancel,
-		policy: p, reporters: map[joiner.ID][]*answer{}, log: func(text string) { h.note("%s", text) }, distort: h.distort, step: h.step, decided: h.decided,
+		policy: p, troubled: h.c.troubles[url].name != "", reporters: map[joiner.ID][]*answer{}, log: func(text string) { h.note("%s", text) }, distort: h.distort, step: h.step, decided: h.decided,
 	}
 }
 

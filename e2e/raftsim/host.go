@@ -30,6 +30,7 @@ type host struct {
 	discovery joiner.Discovery        // what the discovery service last answered
 	removed   time.Time               // when it last removed a member
 	heard     bool                    // a member has answered in this run
+	troubled  bool                    // it had a trouble at its start
 	leaves    bool                    // it runs the command leave
 	said      joiner.Reason
 	log       func(string)
@@ -69,6 +70,7 @@ func (h *host) boot() {
 		plan, err := joiner.Run(h.stop, h.policy, h)
 		h.say(plan, err)
 		if plan.Exit == joiner.ExitNeedsHuman {
+			h.watchRefusal(plan)
 			return
 		}
 		if plan.Step == joiner.StepEmit && plan.Entry != nil {

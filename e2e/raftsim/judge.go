@@ -145,6 +145,14 @@ func (h *host) watchArchive(s *server) {
 	}
 }
 
+// watchRefusal wants that a host is refused for good for a member that runs elsewhere only if one
+// does, or a liar says so. No history has two servers of one member, or two at one address.
+func (h *host) watchRefusal(plan joiner.Plan) {
+	if (plan.Reason == joiner.OwnURLsInUse || plan.Reason == joiner.DataElsewhere) && !h.c.lied && !h.troubled {
+		h.c.fault("a host is refused for good: %s", plan.Text)
+	}
+}
+
 // compare wants one history: all members apply the same entries. Two clusters that take
 // writes apply different ones, also if they have the same ID. One that is being recovered takes
 // none yet.
