@@ -9,7 +9,8 @@ import (
 
 // Half of a whole history comes after its faults, and most of that repeats what others have played:
 // a member boots, or one host joins after the other. So a search remembers the states from which
-// the cluster became whole, as a model checker does. A brisk history ends in such a state.
+// histories have gone on, as a model checker does: until the cluster was whole, or until another such
+// state. A brisk history that reaches one ends at the next quiet moment.
 
 // oftenEnough is how many histories go on from one state. Each has other times and messages.
 const oftenEnough = 4
@@ -37,7 +38,7 @@ func (h *history) mayEndEarly() bool {
 // names, times and the lengths of logs.
 func (h *history) aftermath() []byte {
 	c := h.c
-	state := []byte{byte(h.size), bits(h.token, h.listed(), h.operates, h.c.lied, c.raised, c.leader() == nil, h.givenUp != nil)}
+	state := []byte{byte(h.size), bits(h.token, h.listed(), h.operates, h.c.lied, c.raised, c.leader() == nil, h.givenUp != nil), bits(h.tls, h.lax)}
 	var list []joiner.Member
 	if len(c.servers) > 0 {
 		s := c.newest()

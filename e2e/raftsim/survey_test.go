@@ -18,7 +18,7 @@ type survey struct {
 	events, decisions     int
 	broken                int             // histories that broke a rule
 	states                map[uint64]bool // by their hashes, which the garbage collector need not read
-	healed                map[uint64]int  // how often the cluster became whole from a state after the faults
+	healed                map[uint64]int  // how many histories have gone on from a state after the faults
 	abridged              int             // histories that ended in such a state
 	hash                  maphash.Seed
 	reasons               map[joiner.Reason]bool
@@ -86,7 +86,7 @@ func (s *survey) print(t *testing.T) {
 	all := allReasons(t)
 	missing := slices.DeleteFunc(slices.Clone(all), func(r joiner.Reason) bool { return s.reasons[r] })
 	t.Logf("%d histories, %.0f a second, with %d operations of clients and %d distinct states; %d broke a rule", s.histories, float64(s.histories)/time.Since(s.start).Seconds(), s.operations, len(s.states), s.broken)
-	t.Logf("they had %.1f events and %.1f decisions on average, and %d ended early, in a state that is known to heal", s.each(s.events), s.each(s.decisions), s.abridged)
+	t.Logf("they had %.1f events and %.1f decisions on average, and %d ended early, after a known state", s.each(s.events), s.each(s.decisions), s.abridged)
 	t.Logf("the longest took %s of virtual time: %s", s.longest.Round(time.Second), s.longestOf)
 	t.Logf("%d of %d reasons were reached, and not these: %v", len(all)-len(missing), len(all), missing)
 }
