@@ -2,6 +2,7 @@ package raftsim
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -48,7 +49,11 @@ func (h *history) breaksLike(other *history) bool {
 	return len(h.faults()) > 0 && rule(h) == rule(other)
 }
 
+// commit returns that of the sources. A long search notes it at its start.
 func commit() string {
+	if noted := os.Getenv("ELASTIC_ETCD_COMMIT"); noted != "" {
+		return noted
+	}
 	out, err := exec.Command("git", "describe", "--always", "--dirty").Output()
 	if err != nil {
 		return "unknown"
