@@ -62,13 +62,14 @@ func (h *host) take() {
 	}
 }
 
+// runTime is -timeout.
+const runTime = 5 * time.Minute
+
 // boot runs elastic-etcd until it allows etcd to start, and starts it. A host that joined
 // as a learner becomes a voter. A host that needs a human stays down.
 func (h *host) boot() {
 	for h.stop.Err() == nil {
-		h.begin()
-		plan, err := joiner.Run(h.stop, h.policy, h)
-		h.say(plan, err)
+		plan := h.command(runTime, joiner.Run)
 		if plan.Exit == joiner.ExitNeedsHuman {
 			h.watchRefusal(plan)
 			return
@@ -87,7 +88,7 @@ func (h *host) boot() {
 	}
 	h.awaitsEtcd()
 	h.c.follow()
-	ctx, cancel := context.WithTimeout(h.stop, 5*time.Minute)
+	ctx, cancel := context.WithTimeout(h.stop, runTime)
 	defer cancel()
 	plan, err := joiner.RunPromotion(ctx, h.policy, h)
 	h.say(plan, err)
