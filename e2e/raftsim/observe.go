@@ -100,17 +100,20 @@ const followTime = 700 * time.Millisecond
 
 // follow does what each observation does on a real cluster: it lists the alarms, which adds an
 // entry to the log, and waits until the members that answer have it. So the logs of the living
-// grow, and that of a dead member stands still. It returns the entry that a healthy member has. All
-// this is left out while every member answers, when nothing depends on it.
+// grow, and that of a dead member stands still. It returns the entry that a healthy member has, or
+// zero if the alarms cannot be listed. All this is left out while every member answers, when nothing
+// depends on it.
 func (h *host) follow(all []answer) (newest uint64) {
 	i := slices.IndexFunc(all, func(a answer) bool { return a.Leader == a.Member && a.from.leads() })
 	if i < 0 {
 		return 0
 	}
 	leader := all[i].from
-	newest = leader.node.BasicStatus().Commit
-	if len(h.c.broken) == 0 && len(all) >= len(all[i].Members) || leader.node.Propose(number(h.c.propose(func(*server) error { return nil }))) != nil {
-		return newest
+	if len(h.c.broken) == 0 && len(all) >= len(all[i].Members) {
+		return leader.node.BasicStatus().Commit
+	}
+	if leader.node.Propose(number(h.c.propose(func(*server) error { return nil }))) != nil {
+		return 0
 	}
 	leader.work()
 	last, err := leader.disk.LastIndex()
@@ -120,7 +123,7 @@ func (h *host) follow(all []answer) (newest uint64) {
 	if leader.answers() && leader.node.BasicStatus().Commit >= last {
 		return last
 	}
-	return newest
+	return 0
 }
 
 // reporters returns the answers of the witnesses of a list, that of the leader first.
@@ -363,6 +366,8 @@ func (h *host) addProgress(c *joiner.Cluster, newest uint64) string {
 		return h.c.liar.addProgress(c, newest, h.c.now)
 	case !leader.from.leads():
 		return "the leader does not answer"
+	case newest == 0:
+		return "the alarms cannot be listed"
 	}
 	progress := leader.from.progress()
 	for i := range c.Members {
