@@ -294,7 +294,9 @@ var everyLie = sync.OnceValue(func() (lies []simulator.Lie) {
 })
 
 func (h *history) lieAt(url string, as joiner.ID) {
-	h.c.lied = true
+	if h.c.lied = true; h.unsized && !h.tls {
+		h.resize(h.size) // or a host may take the size of the liar's list (docs/trust.md)
+	}
 	lies := everyLie()
 	lie := lies[h.event.at%len(lies)]
 	h.c.liar = &liar{Liar: simulator.Liar{Lie: lie, Host: numberOf(url), As: as}, url: url}

@@ -89,8 +89,8 @@ func (h *history) advise() {
 			return
 		}
 	}
-	if i := slices.IndexFunc(h.c.servers, func(s *server) bool { return s.answers() && s.isLearner() }); h.c.lied && i >= 0 {
-		h.boot(h.c.servers[i].url, "is still a learner, and its operator promotes it") // a liar may have told it that it is a voter
+	if i := slices.IndexFunc(h.c.servers, func(s *server) bool { return s.answers() && s.isLearner() }); (h.c.lied || h.unsized) && i >= 0 {
+		h.boot(h.c.servers[i].url, "is still a learner, and its operator promotes it") // it had no size, or a liar called it a voter
 		return
 	}
 	s := h.c.leader()
