@@ -71,7 +71,7 @@ func compareBools(a, b bool) int {
 func (g given) others() []Member {
 	var lists [][]Member
 	for _, s := range g.survivors {
-		lists = append(lists, s.all(), []Member{{ID: s.Member, Name: s.Name}})
+		lists = append(lists, s.all(), []Member{s.member()})
 	}
 	return without(union(lists...), func(m Member) bool { return m.ID == g.survivors[0].Member })
 }

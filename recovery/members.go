@@ -66,7 +66,9 @@ func (m Member) called() string {
 	return m.ID.String()
 }
 
-func (s Survivor) called() string { return Member{ID: s.Member, Name: s.Name}.called() }
+func (s Survivor) member() Member { return Member{ID: s.Member, Name: s.Name} }
+
+func (s Survivor) called() string { return s.member().called() }
 
 // at is the host of a survivor, as far as it can be named.
 func (s Survivor) at() string {
@@ -97,13 +99,4 @@ func enumerated(all []string) string {
 		return strings.Join(all, "")
 	}
 	return strings.Join(all[:len(all)-1], ", ") + " and " + all[len(all)-1]
-}
-
-// joined lists members for a flag: "n1,n2".
-func joined(list []Member) string {
-	all := make([]string, len(list))
-	for i, m := range list {
-		all[i] = m.called()
-	}
-	return strings.Join(all, ",")
 }

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -55,4 +56,20 @@ func readFile(t *testing.T, path string) string {
 		t.Fatal(err)
 	}
 	return string(b)
+}
+
+// TestLostNamesakes: a new host was added beside a dead one of the same name. The option in the hint
+// must be accepted.
+func TestLostNamesakes(t *testing.T) {
+	s := readSurvivor(t, "n1", nil)
+	s.Members = append(s.Members, Member{ID: 0xabc, Name: "n3", Learner: true})
+	files := []Survivor{s.Sealed()}
+	var refused *Refusal
+	if _, err := Choose(files, Options{}); !errors.As(err, &refused) {
+		t.Fatalf("got %v, want a refusal", err)
+	}
+	_, lost, _ := strings.Cut(refused.Hint, "--lost=")
+	if _, err := Choose(files, Options{Lost: strings.Split(lost, ",")}); err != nil || !strings.HasPrefix(lost, "n2,") {
+		t.Errorf("--lost=%s: %v", lost, err)
+	}
 }

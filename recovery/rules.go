@@ -83,7 +83,7 @@ func needOneHistory(g given) *Refusal {
 	newest := g.survivors[0]
 	for _, s := range g.survivors {
 		if s.Commit > newest.LastIndex {
-			return refusef(TwoHistories, fmt.Sprintf("find out which of the two served last; then leave out the other file, and name its member with --lost=%s or --lost=%s", newest.called(), s.called()),
+			return refusef(TwoHistories, fmt.Sprintf("find out which of the two served last; then leave out the other file, and name its member with --lost=%s or --lost=%s", g.lostAs(newest.member()), g.lostAs(s.member())),
 				"%s and %s have two histories of the cluster: %s knows that entry %d was committed, but the log of %s goes on in a later term without it; one of them was probably started alone before",
 				newest.called(), s.called(), s.called(), s.Commit, newest.called())
 		}
@@ -98,7 +98,7 @@ func needMember(g given) *Refusal {
 	}
 	for _, s := range g.survivors {
 		if !s.isRemoved() {
-			return refusef(MemberRemoved, fmt.Sprintf("leave out its file, and add --lost=%s: %s has the newest data then", newest.called(), s.called()),
+			return refusef(MemberRemoved, fmt.Sprintf("leave out its file, and add --lost=%s: %s has the newest data then", g.lostAs(newest.member()), s.called()),
 				"the newest data is that of %s, which was removed from the cluster: etcd does not start on it", newest.called())
 		}
 	}
@@ -142,7 +142,7 @@ func needKnownNames(g given) *Refusal {
 		case len(found) > 1:
 			return refusef(UnknownMember, "give one of the IDs "+enumerated(each(found, func(m Member) string { return m.ID.String() })), "--lost names %q, and several members have that name", name)
 		case g.isHere(found[0].ID):
-			return refusef(NotLost, fmt.Sprintf("leave out --lost=%s; or leave out its file, if its data must not be used", found[0].called()),
+			return refusef(NotLost, fmt.Sprintf("leave out --lost=%s; or leave out its file, if its data must not be used", g.lostAs(found[0])),
 				"--lost names %s, but there is a file of its data", found[0].called())
 		}
 	}
@@ -154,6 +154,15 @@ func (g given) listed() []Member { return g.survivors[0].all() }
 
 func (m Member) is(name string) bool { return name != "" && (m.Name == name || m.ID.String() == name) }
 
+// lostAs returns the word for a member in --lost. A new host may have the name of a dead one, and
+// then only the ID will do.
+func (g given) lostAs(m Member) string {
+	if slices.ContainsFunc(g.listed(), func(other Member) bool { return other.ID != m.ID && other.is(m.Name) }) {
+		return m.ID.String()
+	}
+	return m.called()
+}
+
 func needEveryMember(g given) *Refusal {
 	missing := without(g.listed(), func(m Member) bool {
 		return g.isHere(m.ID) || slices.ContainsFunc(g.Lost, m.is)
@@ -162,7 +171,7 @@ func needEveryMember(g given) *Refusal {
 		return nil
 	}
 	return refusef(MemberMissing, fmt.Sprintf("if a disk can be read, run there: elastic-etcd recover collect. If all are lost for good, add --lost=%s",
-		strings.Join(append(slices.Clone(g.Lost), joined(missing)), ",")),
+		strings.Join(slices.Concat(g.Lost, each(missing, g.lostAs)), ",")),
 		"there is no file of %s: the newest data may be there", enumerated(each(missing, Member.address)))
 }
 
@@ -193,7 +202,7 @@ func needVoter(g given) *Refusal {
 	}
 	for _, s := range g.survivors {
 		if !s.isLearner() && !s.isRemoved() {
-			return refusef(OnlyLearner, fmt.Sprintf("add --from-learner to go on with %s. To go on with %s and lose these entries, leave out the file of %s, and add --lost=%s", newest.called(), s.called(), newest.called(), newest.called()),
+			return refusef(OnlyLearner, fmt.Sprintf("add --from-learner to go on with %s. To go on with %s and lose these entries, leave out the file of %s, and add --lost=%s", newest.called(), s.called(), newest.called(), g.lostAs(newest.member())),
 				"the newest data is that of %s, which is a learner: it ends with %s, and %s, a voter, ends with %s", newest.called(), newest.end(), s.called(), s.end())
 		}
 	}
