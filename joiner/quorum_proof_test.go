@@ -49,28 +49,29 @@ func stepsIn(healthy, voters int) map[string]bool {
 	states := strings.Repeat("healthy ", healthy) + strings.Repeat("dead ", voters-healthy)
 	c := cluster(states, addsWhileDown, refusing)
 	beside := cluster(states, alsoMember(asLearner(member(0, "healthy"))))
+	replacing := firstChange(RulesJoin, host(0, size(voters), promotes), observed(c))
 	asVoter := func(p *Policy) { p.Learner = LearnerNever }
 	status, _ := StatusOf(host(1), serving(1, c))
 	stops, _ := status.MayStop()
 	return map[string]bool{
-		"adds":          firstChange(RulesJoin, host(0, size(0), strategy(Add), asVoter), observed(c)) == StepAdd,
-		"promotes":      firstChange(RulesPromote, host(0, size(0)), serving(0, beside)) == StepPromote,
-		"evicts":        firstChange(RulesEvict, host(1), serving(1, c)) == StepRemove,
-		"leaves":        slices.Contains([]Step{StepRemove, StepMoveLeader}, firstChange(RulesLeave, host(1), serving(1, c))),
+		"adds":          firstChange(RulesJoin, host(0, size(0), strategy(Add), asVoter), observed(c)).Step == StepAdd,
+		"promotes":      firstChange(RulesPromote, host(0, size(0)), serving(0, beside)).Step == StepPromote,
+		"evicts":        firstChange(RulesEvict, host(1), serving(1, c)).Step == StepRemove,
+		"leaves":        slices.Contains([]Step{StepRemove, StepMoveLeader}, firstChange(RulesLeave, host(1), serving(1, c)).Step),
 		"stops":         stops,
-		"removes-first": firstChange(RulesJoin, host(0, size(voters), asVoter), observed(c)) == StepRemove,
-		"adds-first":    firstChange(RulesJoin, host(0, size(voters), promotes), observed(c)) == StepAdd,
+		"removes-first": firstChange(RulesJoin, host(0, size(voters), asVoter), observed(c)).Step == StepRemove,
+		"adds-first":    replacing.Step == StepAdd && replacing.Learner,
 	}
 }
 
-// firstChange returns the first step that changes the members or their leader, or "".
-func firstChange(r Rules, p Policy, o Observation) Step {
+// firstChange returns the first plan that changes the members or their leader, if there is one.
+func firstChange(r Rules, p Policy, o Observation) Plan {
 	for _, plan := range r.foresee(p, o) {
 		if plan.Step.Lasting() {
-			return plan.Step
+			return plan
 		}
 	}
-	return ""
+	return Plan{}
 }
 
 // refusing lets the dead members refuse connections.
