@@ -407,7 +407,7 @@ func (f founding) heard() *Plan {
 		return nil
 	}
 	return wait(ClusterUnreachable, fmt.Sprintf("%s: %s, but members of a cluster answered earlier in this run: this host waits for them%s", f.list.source, f.list.place(), f.o.failure()),
-		"start the other members, and pass -initial-cluster-state=existing")
+		"start the other members, and pass -initial-cluster-state=existing; if that was another etcd, and this cluster is new, try again")
 }
 
 // silent watches for the whole of -dead-after before a founder without a record founds.

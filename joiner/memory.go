@@ -22,9 +22,16 @@ func (m *memory) note(o *Observation, began Duration) {
 	if !m.told {
 		m.noteLeader(*o)
 	}
-	m.heard = m.heard || o.Discovery.Listed() && (len(o.Clusters) > 0 || o.hasStarted())
+	m.heard = m.heard || o.Discovery.Listed() && o.hearsCluster()
 	o.Confirmed, o.Added, o.Untold, o.Heard = m.confirmed, m.added, m.untold, m.heard
 	o.Unwatched = m.unwatched(o.doubt(), look{began, o.Elapsed})
+}
+
+// hearsCluster reports whether a member that has run answers, or a server that may be one. Its
+// cluster may have another ID than the list, as after a restore.
+func (o Observation) hearsCluster() bool {
+	_, denied := o.denied()
+	return len(o.Clusters)+len(o.Disputes) > 0 || o.hasStarted() || denied
 }
 
 func (m *memory) noteLeader(o Observation) {
@@ -55,7 +62,7 @@ func (o Observation) doubt() doubt {
 	if o.Disk.State == DiskData {
 		return doubt{election: true}
 	}
-	if _, denied := o.denied(); denied || !o.Discovery.Listed() {
+	if !o.Discovery.Listed() {
 		return doubt{}
 	}
 	id, _ := o.Discovery.founded()

@@ -74,6 +74,6 @@ func TestRunFoundsAfterSilenceOnly(t *testing.T) {
 		"a member, and silence":   {script{world: times(1, member, silent)}, ClusterUnreachable},
 		"a quorum, and silence":   {script{world: times(1, quorate, silent)}, ClusterUnreachable},
 		"no list for a long time": {script{world: append(times(80, noList), silent)}, FounderWatch},
-		"denied for a long time":  {script{world: append(times(80, denied), silent)}, FounderWatch},
+		"a denial, and silence":   {script{world: times(1, denied, silent)}, ClusterUnreachable},
 	})
 }

@@ -57,8 +57,8 @@ type Observation struct {
 	// observation shows, such as an election or a silent leader.
 	Unwatched Duration `json:"unwatched,omitempty"`
 
-	// Heard reports that a member that has run answered in this run, while a list could found a
-	// cluster.
+	// Heard reports that a member of any cluster that has run answered in this run, or denied
+	// access, while a list could found a cluster.
 	Heard bool `json:"heard,omitempty"`
 
 	// Saved reports that this run has saved a snapshot, or failed to: it does not try again.
