@@ -157,8 +157,10 @@ func (m Member) is(name string) bool { return name != "" && (m.Name == name || m
 // lostAs returns the word for a member in --lost. A new host may have the name of a dead one, and
 // then only the ID will do.
 func (g given) lostAs(m Member) string {
-	if slices.ContainsFunc(g.listed(), func(other Member) bool { return other.ID != m.ID && other.is(m.Name) }) {
-		return m.ID.String()
+	for _, s := range g.survivors { // a hint may say to leave out the newest
+		if slices.ContainsFunc(s.all(), func(other Member) bool { return other.ID != m.ID && other.is(m.Name) }) {
+			return m.ID.String()
+		}
 	}
 	return m.called()
 }
