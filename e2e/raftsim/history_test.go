@@ -279,7 +279,7 @@ func (h *history) run(url, why string, command func(*host)) {
 func (h *history) host(url string) *host {
 	stop, cancel := context.WithCancel(h.stop)
 	p := joiner.Policy{
-		Name: h.c.nameOf(url), PeerURLs: []string{url}, DataDir: "data", Strategy: joiner.Replace, Size: h.size, DeadAfter: joiner.Duration(deadAfter),
+		Name: h.nameOf(url), PeerURLs: []string{url}, DataDir: "data", Strategy: joiner.Replace, Size: h.size, DeadAfter: joiner.Duration(deadAfter),
 		Promotes: true, Endpoints: true, Announces: true,
 	}
 	if h.token {
@@ -295,6 +295,16 @@ func (h *history) host(url string) *host {
 		actor: actor{c: h.c, stop: stop}, cancel: cancel,
 		policy: p, troubled: h.c.troubles[url].name != "", reporters: map[joiner.ID][]*answer{}, log: func(text string) { h.note("%s", text) }, distort: h.distort, step: h.step, decided: h.decided,
 	}
+}
+
+// nameOf returns the name of a host. After the faults, an operator renames one that has no data,
+// if a server has its name.
+func (h *history) nameOf(url string) string {
+	name := h.c.nameOf(url)
+	if h.ended && h.c.at(url) == nil && slices.ContainsFunc(h.c.servers, func(s *server) bool { return s.name == name }) {
+		return name + "b"
+	}
+	return name
 }
 
 // crash kills the run of elastic-etcd whose step is under way, or that of the server, or the
