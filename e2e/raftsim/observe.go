@@ -109,7 +109,7 @@ func (h *host) follow(all []answer) (newest uint64) {
 		return 0
 	}
 	leader := all[i].from
-	if len(h.c.broken) == 0 && len(all) >= len(all[i].Members) {
+	if len(h.c.broken) == 0 && allAnswer(all[i].Members, all) {
 		return leader.node.BasicStatus().Commit
 	}
 	if leader.node.Propose(number(h.c.propose(func(*server) error { return nil }))) != nil {
@@ -124,6 +124,15 @@ func (h *host) follow(all []answer) (newest uint64) {
 		return last
 	}
 	return 0
+}
+
+func allAnswer(members []joiner.Member, all []answer) bool {
+	for i := range members {
+		if answerOf(&members[i], all) == nil {
+			return false
+		}
+	}
+	return true
 }
 
 // reporters returns the answers of the witnesses of a list, that of the leader first.
