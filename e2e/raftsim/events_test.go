@@ -99,7 +99,7 @@ var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend",
 // theirs: without it, the cluster can be lost, whatever anyone does. A host that is about to take
 // a member out has counted on the disk.
 func (h *history) mayLose() bool {
-	if h.founding() || h.c.changing > 0 || h.c.shrinks() || slices.ContainsFunc(h.c.servers, func(s *server) bool { return s.self() != nil && !s.finds(s) }) {
+	if h.founding() || h.c.changing > 0 || h.c.shrinks() || h.mayAddVoter() || slices.ContainsFunc(h.c.servers, func(s *server) bool { return s.self() != nil && !s.finds(s) }) {
 		return false
 	}
 	now, next := h.c.newest().disk.lists()
@@ -133,6 +133,17 @@ func (h *history) ruin(s *server) {
 func (c *Cluster) shrinks() bool {
 	i := c.newest().disk.keys.intent
 	return i != nil && (c.lax || i.Purpose == joiner.ToLeave || i.Purpose == joiner.ToEvict)
+}
+
+// mayAddVoter reports whether a host may add itself as a voter on a look from before now. Only a
+// trouble keeps it from being a learner first. etcd itself refuses, unless it admits every change.
+func (h *history) mayAddVoter() bool {
+	for url, host := range h.busy {
+		if h.lax && host.troubled && h.c.at(url) == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // replace takes a host away for good, and lets a new one boot.
