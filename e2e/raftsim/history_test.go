@@ -285,15 +285,16 @@ func (h *history) host(url string) *host {
 	if h.token {
 		p.Size, p.Endpoints = joiner.SizeOfDiscovery, false
 	}
-	if h.unsized && !h.sized {
+	t := h.c.troubles[url]
+	if h.unsized && !h.sized && t.sees == nil { // or it may count members that are not as it sees them
 		p.Size = joiner.SizeOfDiscovery
 	}
-	if t := h.c.troubles[url]; t.policy != nil {
+	if t.policy != nil {
 		t.policy(&p)
 	}
 	return &host{
 		actor: actor{c: h.c, stop: stop}, cancel: cancel,
-		policy: p, troubled: h.c.troubles[url].name != "", reporters: map[joiner.ID][]*answer{}, log: func(text string) { h.note("%s", text) }, distort: h.distort, step: h.step, decided: h.decided,
+		policy: p, troubled: t.name != "", reporters: map[joiner.ID][]*answer{}, log: func(text string) { h.note("%s", text) }, distort: h.distort, step: h.step, decided: h.decided,
 	}
 }
 
