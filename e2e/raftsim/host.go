@@ -83,19 +83,27 @@ func (h *host) boot() {
 		}
 		h.rest(time.Second, longestRest) // Restart=
 	}
-	if !h.policy.Promotes {
-		return
+	if h.policy.Promotes {
+		h.promote()
 	}
+}
+
+// promote runs beside etcd. Its unit starts again after its timeout, while etcd runs.
+func (h *host) promote() {
 	h.awaitsEtcd()
-	h.c.follow()
-	ctx, cancel := context.WithTimeout(h.stop, runTime)
-	defer cancel()
-	plan, err := joiner.RunPromotion(ctx, h.policy, h)
-	h.say(plan, err)
+	plan := h.command(runTime, joiner.RunPromotion)
+	for plan.Exit == joiner.ExitNotNow && h.stop.Err() == nil && h.runsEtcd() {
+		plan = h.command(runTime, joiner.RunPromotion)
+	}
 	// It may have moved. After a warning, the operator tries again once the service is up.
 	for plan.Entry != nil && h.c.registry.register(*plan.Entry) == errDown && h.stop.Err() == nil {
 		h.pause(time.Second)
 	}
+}
+
+func (h *host) runsEtcd() bool {
+	s := h.c.at(h.policy.PeerURLs[0])
+	return s != nil && s.runs()
 }
 
 // begin starts a run of elastic-etcd.
