@@ -8,7 +8,7 @@ import (
 )
 
 // Trace is a record of what hosts did to the members of a real cluster. Check compares it
-// with the simulator. testdata/traces has examples.
+// with the simulator. trace_test.go has an example.
 //
 // Times count from the start of the record. Members are numbered in the order in which
 // they were added. Founder n is on host n.

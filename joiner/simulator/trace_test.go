@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -39,6 +40,7 @@ func TestTrace(t *testing.T) {
 		removal  = "call | 4 | 24-24.1 | remove 3 | 1 2 3 | 17 | ok\n"
 		addition = "call | 4 | 24.2-24.3 | add voter at 4 | 1 2 | 17 | ok\n"
 	)
+	publishesLate := []string{"list | 4 | 21-24 | 1 2 3", "list | 4 | 21-24 | 1 2* 3", "log | publish 2\nlog | publish 3\n", "log | publish 3\nlog | publish 2\n"}
 	for _, c := range []struct {
 		name, want string
 		change     []string // old and new texts
@@ -47,6 +49,8 @@ func TestTrace(t *testing.T) {
 		{"the host is killed before the answer", "", []string{addition, "call | 4 | 24.2- | add voter at 4 | 1 2 | 17 | unknown\n"}},
 		{"the host asks twice", "", []string{removal, "call | 4 | 23.9-23.95 | remove 3 | 1 2 3 | 17 | unknown\n" + removal}},
 		{"the second new host comes too early", "", []string{addition, addition + "call | 5 | 24.3-24.4 | add voter at 5 | 1 2 4 | 19 | few\n"}},
+		{"a list that the host foresaw after its removal", "", slices.Concat(publishesLate, []string{addition, "list | 4 | 21-24.2 | 1 2*\n" + addition})},
+		{"the same list in another run", "host 4 got the members 1 2*: the log has no such state at that time", slices.Concat(publishesLate, []string{addition, "list | 4 | 24.15-24.2 | 1 2*\n" + addition})},
 		{"no host asks for a removal", "entry 4 of the log, remove 3: no host asked for it", []string{removal, ""}},
 		{"an answer without an effect", "add voter at 4, asked for by host 4 at 24.2-24.3 s succeeded: the log has no such state at that time", []string{
 			"log | add voter at 4\nlog | publish 4\n", "", "list | 4 | 24-24.4 | 1 2 4*\nlist | 0 | 60- | 1 2 4\n", ""}},
