@@ -255,6 +255,7 @@ func (h *history) run(url, why string, command func(*host)) {
 	if before != nil && before.stop.Err() == nil || h.kept != nil && !slices.Contains(h.kept, url) {
 		return
 	}
+	boot := (*host).boot
 	host := h.host(url)
 	h.note("%s %s", host.policy.Name, why)
 	h.busy[url] = host
@@ -270,7 +271,9 @@ func (h *history) run(url, why string, command func(*host)) {
 		}
 		for !host.survives(command) {
 			h.note("%s was killed, and starts again", host.policy.Name)
-			host.pause(time.Second)
+			if host.pause(time.Second); host.up {
+				command = boot // what its operator had asked for is done
+			}
 		}
 	})
 }
