@@ -84,12 +84,12 @@ func (s *server) survivor() recovery.Survivor {
 }
 
 // newest returns the server whose log goes furthest.
-func (c *Cluster) newest() *server {
-	return slices.MaxFunc(c.servers, func(a, b *server) int {
-		term, last := a.disk.end()
-		otherTerm, otherLast := b.disk.end()
-		return cmp.Or(cmp.Compare(term, otherTerm), cmp.Compare(last, otherLast))
-	})
+func (c *Cluster) newest() *server { return slices.MaxFunc(c.servers, compareLogs) }
+
+func compareLogs(a, b *server) int {
+	term, last := a.disk.end()
+	otherTerm, otherLast := b.disk.end()
+	return cmp.Or(cmp.Compare(term, otherTerm), cmp.Compare(last, otherLast))
 }
 
 // end returns the term and the index of the last entry.

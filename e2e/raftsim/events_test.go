@@ -102,15 +102,27 @@ func (h *history) mayLose() bool {
 	if h.founding() || h.c.changing > 0 || h.c.shrinks() || h.mayAddVoter() || slices.ContainsFunc(h.c.servers, func(s *server) bool { return s.self() != nil && !s.finds(s) }) {
 		return false
 	}
-	now, next := h.c.newest().disk.lists()
+	return h.kept == nil && h.c.newest().maySpareOne() && (len(h.c.servers) == 1 || h.c.secondNewest().maySpareOne())
+}
+
+// maySpareOne reports whether a quorum keeps its disks without one more, by the lists of a server.
+func (s *server) maySpareOne() bool {
+	now, next := s.disk.lists()
 	for _, list := range [][]recovery.Member{now, next} {
 		list = slices.DeleteFunc(list, func(m recovery.Member) bool { return m.Learner })
-		left := slices.DeleteFunc(slices.Clone(list), func(m recovery.Member) bool { return h.c.byID(uint64(m.ID)) == nil })
+		left := slices.DeleteFunc(slices.Clone(list), func(m recovery.Member) bool { return s.c.byID(uint64(m.ID)) == nil })
 		if len(list) < 3 || len(left)-1 < quorum(len(list)) {
 			return false
 		}
 	}
-	return h.kept == nil
+	return true
+}
+
+// secondNewest returns the server that counts if the newest one is lost. It may not know yet that a
+// third voter was promoted, and then votes as one of two.
+func (c *Cluster) secondNewest() *server {
+	first := c.newest()
+	return slices.MaxFunc(slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool { return s == first }), compareLogs)
 }
 
 // ruin takes any number of disks, from that of a server on, and no operator helps. The cluster may
