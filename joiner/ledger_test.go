@@ -46,6 +46,7 @@ func TestLedger(t *testing.T) {
 		{"no evidence for a moment", []Cluster{moment(10, 5, ""), change(moment(11, 5, ""), noProof), moment(12, 5, "")}, 2 * time.Second, time.Second},
 		{"another cluster", []Cluster{change(moment(10, 5, ""), func(c *Cluster) { c.ID = 7 }), moment(11, 5, ""), moment(12, 5, "")}, time.Second, time.Second},
 		{"it gets a snapshot", []Cluster{moment(10, 0, ""), change(moment(11, 0, ""), func(c *Cluster) { c.Members[2].Health.Receiving = true }), moment(12, 0, ""), moment(13, 0, "")}, 3 * time.Second, time.Second},
+		{"it gets a snapshot at last", []Cluster{moment(10, 0, ""), moment(11, 0, ""), change(moment(12, 0, ""), func(c *Cluster) { c.Members[2].Health.Receiving = true })}, 2 * time.Second, 0},
 		{"it may have followed until the second look", []Cluster{moment(10, 10, ""), moment(11, 10, ""), moment(12, 10, "")}, 2 * time.Second, time.Second},
 		{"it follows", []Cluster{moment(10, 10, ""), moment(10, 10, ""), moment(10, 10, "")}, 2 * time.Second, 0},
 	} {
