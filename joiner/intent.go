@@ -277,10 +277,11 @@ func (c Cluster) ActivePendingJoin() *Intent {
 	return c.PendingJoin
 }
 
-// overtaken reports whether other hosts have joined since the recorded join began.
+// overtaken reports whether other hosts have joined since the recorded join began. A learner
+// has not: it may be that of the record, at another address.
 func (c Cluster) overtaken() bool {
 	return c.PendingJoin != nil && slices.ContainsFunc(c.Members, func(m Member) bool {
-		return !slices.Contains(c.PendingJoin.Of, m.ID) && !sameURLs(m.PeerURLs, c.PendingJoin.PeerURLs)
+		return !m.Learner && !slices.Contains(c.PendingJoin.Of, m.ID) && !sameURLs(m.PeerURLs, c.PendingJoin.PeerURLs)
 	})
 }
 
