@@ -28,7 +28,7 @@ func wantEndings(t *testing.T, p Policy, all map[string]ending) {
 	}
 }
 
-// times repeats an observation. After the first ten looks, each takes a second.
+// times repeats observations. The pauses between them grow to a second, unless a verdict is due.
 func times(n int, o ...Observation) []Observation { return slices.Repeat(o, n) }
 
 func ledBy(i int) func(*Cluster) { return func(c *Cluster) { c.Leader = c.Members[i].ID } }
@@ -56,8 +56,8 @@ func TestRunWaitsOutALateElection(t *testing.T) {
 	watching, back := hasData(1, cluster("silent healthy healthy")), hasData(1, cluster("healthy healthy healthy"))
 	electing := with(hasData(1), func(o *Observation) { o.Views = []View{served(2, "silent healthy healthy")} })
 	wantEndings(t, host(4), map[string]ending{
-		"it ends":     {script{world: append(times(20, watching), electing, electing, back)}, DataElsewhere},
-		"it does not": {script{world: append(times(20, watching), electing)}, ResumeUnconfirmed},
+		"it ends":     {script{world: append(times(20, watching), electing, electing, back), slow: time.Second / 2}, DataElsewhere},
+		"it does not": {script{world: append(times(20, watching), electing), slow: time.Second / 2}, ResumeUnconfirmed},
 	})
 }
 
