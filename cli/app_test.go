@@ -38,10 +38,11 @@ func elasticOnce(t *testing.T, environ []string, args ...string) (code int, stdo
 	return code, out.String(), log.String()
 }
 
-// deadDiscovery returns a discovery URL that refuses connections.
+// deadDiscovery returns a discovery URL that refuses connections. At 127.0.0.1, the server of
+// another test could get its port.
 func deadDiscovery(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", "127.9.9.2:0")
 	if err != nil {
 		t.Fatal(err)
 	}
