@@ -21,8 +21,8 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/server"
 )
 
-// patience bounds the whole test, because a browser starts slowly on a busy machine.
-const patience = 2 * time.Minute
+// patience bounds the whole test. It takes seconds, and many times as long beside the other tests.
+const patience = 8 * time.Minute
 
 // hostile are registrations that must be displayed as plain text. The service refuses
 // most of them today, but its store may contain them.
@@ -52,6 +52,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
+// start starts the browser. Without that, each page would start one of its own.
 func start(t *testing.T) context.Context {
 	t.Helper()
 	if _, err := exec.LookPath("chromium"); err != nil {
@@ -64,6 +65,9 @@ func start(t *testing.T) context.Context {
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewContext(ctx)
 	t.Cleanup(cancel)
+	if err := chromedp.Do(ctx); err != nil {
+		t.Fatal(err)
+	}
 	return ctx
 }
 
