@@ -62,6 +62,9 @@ hash -r # mount is elsewhere on a root without merged /usr
 mount --make-rshared / # as nspawn does: what systemd mounts for one service is seen by it
 echo ok >&3
 exec 3>&-
+
+# No unit starts before the machine has its address. The default route comes last (net.go).
+until grep -q '^eth0.00000000' /proc/net/route; do sleep 0.02; done
 exec env -i container=elastic-etcd-test PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     setpriv --bounding-set=-sys_time,-sys_module,-sys_rawio,-syslog \
     "$init" --show-status=no --unit=multi-user.target </dev/null
