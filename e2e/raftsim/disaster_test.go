@@ -165,7 +165,10 @@ func (h *history) settle(o *host, keep, leave recovery.Plan) {
 	}
 	for !h.took(keep) || h.begun(keep) {
 		if !h.apply(o, keep, kept) {
-			h.stopAll(o)
+			if h.stopAll(o); !h.took(keep) && !h.begun(keep) && !h.begun(leave) {
+				h.recover(o) // the two may have been a quorum, and their data has changed
+				return
+			}
 			h.kept = []string{kept}
 		}
 		if o.stop.Err() != nil {
