@@ -30,6 +30,8 @@ func decidePromotion(p Policy, o Observation) *Plan {
 		return wait(PromoteNotStarted, fmt.Sprintf("the only voter of cluster %s is listed at %q, and no etcd runs on the data dir %q yet", c.ID, m.PeerURLs, p.DataDir), "start etcd here, or stop it there")
 	case movedHere(p, o, c, m) && !(m.Learner && m.Health.Following): // one that gets the log is promoted first
 		return updateMoved(p, c, m)
+	case !m.Learner && m.Health.Reached == "" && mayGetAddress(p, o, c, m):
+		return awaitMoved(p, c, m)
 	case !m.Learner:
 		return promoted(p.as(m), o, c, m)
 	}
@@ -48,8 +50,25 @@ func movedHere(p Policy, o Observation, c Cluster, m Member) bool {
 // cannot tell its new address, so it must be dead at the old one.
 func mayMoveHere(p Policy, o Observation, c Cluster, m Member) bool {
 	here := onHosts(m.Health.Reached, p.PeerURLs) || m.Learner && verdictOn(p.as(m), c, m) == dead
-	return o.Disk.Running && here && p.Strategy != Prepare &&
+	return here && mayGetAddress(p, o, c, m)
+}
+
+// mayGetAddress reports whether a member whose etcd runs here is listed elsewhere, and may get the
+// peer URLs of this host.
+func mayGetAddress(p Policy, o Observation, c Cluster, m Member) bool {
+	return p.Announces && !sameURLs(m.PeerURLs, p.PeerURLs) && o.Disk.Running && p.Strategy != Prepare &&
 		movedOnto(p, c, m, "") == nil && joining{p, o, c}.mayMove() == nil
+}
+
+// awaitMoved waits, without the intent, for a moved voter that answers nowhere. Its etcd may not have
+// published its new client URLs yet. If the run ended here, nothing would update its entry.
+func awaitMoved(p Policy, c Cluster, m Member) *Plan {
+	if i := c.heldIntent(p); i != nil && i.Purpose != ToStop {
+		return c.release(*i)
+	}
+	return wait(PromoteNotStarted,
+		fmt.Sprintf("cluster %s lists member %s at %q, not at %q, and this host's etcd does not answer yet", c.ID, describe(m), m.PeerURLs, p.PeerURLs),
+		"check the log of this host's etcd, and that it advertises client URLs of this host")
 }
 
 // updateMoved does not wait for the join of another host: the new etcd asks the voters at their
