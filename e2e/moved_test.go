@@ -64,6 +64,36 @@ func TestMovedAloneFound(t *testing.T) {
 	s.lab.WaitHealthy(2, at, fresh)
 }
 
+// TestMovedWithoutQuorum starts a voter at another address while the others are down. When they are
+// back, its etcd does not answer at first. promote waits for it, and updates its address.
+func TestMovedWithoutQuorum(t *testing.T) {
+	t.Parallel()
+	for _, version := range etcds.Some(t.Name(), "3.5", "3.6", "3.7") {
+		t.Run(version, func(t *testing.T) {
+			s := newSite(t, 3)
+			hosts, moved := s.lab.Hosts(3, version), s.lab.Host(version)
+			s.found(hosts...)
+			for _, h := range hosts {
+				h.Stop()
+			}
+			moved.TakeDisk(hosts[0])
+			s.boot("resume-unconfirmed", moved)
+			waitLogged(s.lab, moved, "serving peer traffic")
+			moved.Freeze()
+			s.boot(resume, hosts[1])
+			s.boot(resume, hosts[2])
+			promote := s.command("promote", moved)
+			s.lab.WaitFor("promote to wait", logged(promote, "this host's etcd does not answer yet"))
+			moved.Thaw()
+			s.wantPromoted(promote.Wait())
+			s.lab.WaitHealthy(3, moved, hosts[1], hosts[2])
+			if _, listed := hosts[1].Membership().Of(moved); !listed {
+				t.Errorf("no member has the peer URL %s", moved.PeerURL())
+			}
+		})
+	}
+}
+
 // TestMovedOnto moves the disk of a dead member to the host of another dead member.
 // etcd rejects peer URLs that another member has, so a retry would not help.
 func TestMovedOnto(t *testing.T) {
