@@ -35,8 +35,21 @@ func TestLeftBehind(t *testing.T) {
 	st.want(st.elastic(left[1], append(as(t, cluster.Root), named)...), 78, "recovered-without-us")
 }
 
-// TestLeftBehindTLS does the same with TLS. One of the hosts was recovered too: a human must
-// give up its data. The other one archives its data by itself. Both join.
+// TestLeftBehindUnnamed has a mark that names neither of the two, as if they had joined after the last
+// entry of the survivor. They stay down all the same.
+func TestLeftBehindUnnamed(t *testing.T) {
+	t.Parallel()
+	st := emptyStage(t, cluster.New(t), false, 3, "3.5")
+	mark := st.forceFirst()
+	mark.Barred = []joiner.ID{7, 8}
+	st.mark(st.hosts[0], mark)
+	for _, run := range st.runs(st.hosts[1:]) {
+		st.want(run.Wait(), 78, "recovered-without-us")
+	}
+}
+
+// TestLeftBehindTLS is TestLeftBehind with TLS. One of the hosts was recovered too: a human
+// must give up its data. The other one archives its data by itself. Both join.
 func TestLeftBehindTLS(t *testing.T) {
 	t.Parallel()
 	st := emptyStage(t, cluster.New(t), true, 3, "3.4")
@@ -76,9 +89,15 @@ func (st *stage) runs(hosts []*cluster.Host) (runs []*cluster.Running) {
 	return runs
 }
 
-// recoverFirst founds a cluster, stops it, and starts only its first member again, as a
-// cluster of its own with the mark of a recovery.
+// recoverFirst is forceFirst with the mark of a recovery.
 func (st *stage) recoverFirst() {
+	st.Helper()
+	st.mark(st.hosts[0], st.forceFirst())
+}
+
+// forceFirst founds a cluster, stops it, and starts only its first member again, as a cluster
+// of its own. It returns the mark that a recovery would write.
+func (st *stage) forceFirst() joiner.Recovered {
 	st.Helper()
 	st.foundWith(st.access, st.hosts...)
 	st.see(st.hosts...)
@@ -93,7 +112,7 @@ func (st *stage) recoverFirst() {
 	for _, h := range st.hosts[1:] {
 		mark.Barred = append(mark.Barred, joiner.ID(st.id(h)))
 	}
-	st.mark(first, mark)
+	return mark
 }
 
 // mark writes the mark of a recovery into the cluster of a host.

@@ -123,12 +123,24 @@ type Recovery struct {
 	Recovered
 }
 
-// unclear reports whether a member may hide a recovery that left this host behind. That
-// matters only if its list lacks so many members of the data that they are a quorum.
-func (r Recovery) unclear(d Disk) bool {
+// leaves reports whether a recovery may have left this data behind. c is the cluster of the data, if
+// a quorum of it answers.
+//
+// The mark does not name the members that joined after the last entry of the survivor. So data that
+// could form a second cluster counts, too, if the list without it has a quorum. Without one, the
+// list may just be older than the data.
+func (r Recovery) leaves(d Disk, c Cluster) bool {
+	if r.Unread != "" {
+		return r.lacksQuorumOf(d)
+	}
+	return r.Bars(d.MemberID) || c.Word.has(r.From) && r.lacksQuorumOf(d)
+}
+
+// lacksQuorumOf reports whether the list lacks so many voters of the data that they are a quorum.
+func (r Recovery) lacksQuorumOf(d Disk) bool {
 	voters := slices.DeleteFunc(slices.Clone(d.Members), func(m Member) bool { return m.Learner })
 	without := slices.DeleteFunc(slices.Clone(voters), func(m Member) bool { return slices.Contains(r.Lists, m.ID) })
-	return r.Unread != "" && len(without) > 0 && len(without) >= quorum(len(voters))
+	return len(without) >= quorum(len(voters))
 }
 
 // RecoveryRecord is the record of a recovery that an operator has confirmed on this host: its

@@ -195,7 +195,7 @@ func (h *history) joinOthers(o *host, plan recovery.Plan) {
 		}
 	}
 	for _, url := range h.homes {
-		if s := h.c.at(url); s != nil && has(plan.Barred, s.id) {
+		if s := h.c.at(url); s != nil && (has(plan.Barred, s.id) || s.former()) {
 			h.run(url, "is repaired by the operator", (*host).repair)
 			continue
 		}

@@ -67,24 +67,33 @@ func (h *history) waitsToHeal() {
 }
 
 // restart boots a host, with an etcd that is new enough, and without the data from before a restore.
-// Once it has stayed down for a minute with the data of a removed member, an operator repairs it.
+// Once it has stayed down for a minute with the data of a former member, an operator repairs it.
 func (h *history) restart(url string) {
 	h.c.upgraded[url] = h.c.upgraded[url] || h.c.raised
 	if s := h.c.at(url); s != nil && s.cluster != h.c.cluster {
 		h.c.lose(url)
 	}
 	s := h.c.at(url)
-	if s == nil || !s.removed() || h.c.now.Sub(h.c.disturbed) < time.Minute {
+	if s == nil || !s.former() || h.c.now.Sub(h.c.disturbed) < time.Minute {
 		h.boot(url, "boots")
 		return
 	}
 	h.run(url, "is repaired by the operator", (*host).repair)
 }
 
+// former reports whether the member of a server is removed, or left behind by a recovery. The data of
+// those that are left behind may have removed the recovered member, which does not count.
+func (s *server) former() bool {
+	if leader := s.c.leader(); leader != nil && leader.disk.keys.mark != nil {
+		return leader.listedAs(s.id) == nil
+	}
+	return s.removed()
+}
+
 // advise lets an operator do what the hints say, on one host.
 func (h *history) advise() {
 	for _, s := range h.c.servers {
-		if s.runs() && s.removed() {
+		if s.runs() && s.former() {
 			h.end(s.url)
 			return
 		}
