@@ -301,11 +301,12 @@ func (h *history) host(url string) *host {
 	}
 }
 
-// nameOf returns the name of a host. After the faults, an operator renames one that has no data,
-// if a server has its name.
+// nameOf returns the name of a host. After the faults, an operator renames one that has no data of
+// a member, if another server has its name.
 func (h *history) nameOf(url string) string {
-	name := h.c.nameOf(url)
-	if h.ended && h.c.at(url) == nil && slices.ContainsFunc(h.c.servers, func(s *server) bool { return s.name == name }) {
+	name, own := h.c.nameOf(url), h.c.at(url)
+	taken := func(s *server) bool { return s != own && s.name == name }
+	if h.ended && slices.ContainsFunc(h.c.servers, taken) && (own == nil || own.former()) {
 		return name + "b"
 	}
 	return name
