@@ -1,6 +1,10 @@
 package joiner
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+	"strings"
+)
 
 // DecidePromotion returns the next plan of a host whose etcd has started, until its
 // member is a voter. It is a pure function, like Decide.
@@ -63,12 +67,12 @@ func mayGetAddress(p Policy, o Observation, c Cluster, m Member) bool {
 // awaitMoved waits, without the intent, for a moved voter that answers nowhere. Its etcd may not have
 // published its new client URLs yet. If the run ended here, nothing would update its entry.
 func awaitMoved(p Policy, c Cluster, m Member) *Plan {
-	if i := c.heldIntent(p); i != nil && i.Purpose != ToStop {
-		return c.release(*i)
+	if plan := cmp.Or(c.tidy(p.as(m)), c.tidy(p)); plan != nil {
+		return plan
 	}
 	return wait(PromoteNotStarted,
 		fmt.Sprintf("cluster %s lists member %s at %q, not at %q, and this host's etcd does not answer yet", c.ID, describe(m), m.PeerURLs, p.PeerURLs),
-		"check the log of this host's etcd, and that it advertises client URLs of this host")
+		fmt.Sprintf("check the log of this host's etcd; if it serves, but this host cannot reach its client URLs, run: etcdctl member update %s --peer-urls=%s", m.ID, strings.Join(p.PeerURLs, ",")))
 }
 
 // updateMoved does not wait for the join of another host: the new etcd asks the voters at their
@@ -92,17 +96,25 @@ func updateMoved(p Policy, c Cluster, m Member) *Plan {
 // the discovery service. A single voter that has moved could not do this before its
 // start.
 func promoted(p Policy, o Observation, c Cluster, m Member) *Plan {
-	if plan := c.forget(p); plan != nil {
+	if plan := c.tidy(p); plan != nil {
 		return plan
-	}
-	if i := c.heldIntent(p); i != nil && i.Purpose != ToStop {
-		return c.release(*i)
 	}
 	plan := &Plan{Step: StepDone, Reason: PromoteDone, Exit: ExitDone, Text: fmt.Sprintf("member %s of cluster %s is a voter", describe(m), c.ID)}
 	if p.Announces && sameURLs(m.PeerURLs, p.PeerURLs) && o.Discovery.Founded(c.ID) {
 		plan.Entry = announcement(p, o)
 	}
 	return plan
+}
+
+// tidy returns the step that removes the join record or the intent of a voter's host, or nil.
+func (c Cluster) tidy(p Policy) *Plan {
+	if plan := c.forget(p); plan != nil {
+		return plan
+	}
+	if i := c.heldIntent(p); i != nil && i.Purpose != ToStop {
+		return c.release(*i)
+	}
+	return nil
 }
 
 // promoting holds the input of a host whose member m is a learner.
