@@ -122,7 +122,7 @@ func (l *probe) recoveries(ctx context.Context) (list []joiner.Recovery) {
 		answers = slices.AppendSeq(answers, askAll(ctx, l.onlyKnown(), ask))
 	}
 	for _, ans := range answers {
-		r := joiner.Recovery{Lists: idsOf(ans.list), From: joiner.Witness{
+		r := joiner.Recovery{Lists: idsOf(ans.list), Claims: ans.proven, From: joiner.Witness{
 			URL: ans.url, Member: ans.member, Verified: l.api.verifies(ans.endpoint), Named: l.namedFor(ans.endpoint), For: l.guessedPeers(ans.endpoint), IP: l.api.resolved.ip(ans.url),
 		}}
 		switch {

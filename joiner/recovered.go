@@ -114,6 +114,8 @@ func (r Recovered) Bars(id ID) bool { return len(r.Barred) == 0 || slices.Contai
 type Recovery struct {
 	From  Witness `json:"from"`
 	Lists []ID    `json:"lists,omitempty"` // the members in its list
+	// Claims is true if the member says that a quorum confirms its list.
+	Claims bool `json:"claims,omitempty"`
 	// Unread explains why the mark could not be read. Then it is not known whether there is
 	// one.
 	Unread string `json:"unread,omitempty"`
@@ -123,17 +125,17 @@ type Recovery struct {
 	Recovered
 }
 
-// leaves reports whether a recovery may have left this data behind. c is the cluster of the data, if
-// a quorum of it answers.
+// leaves reports whether a recovery may have left this data behind.
 //
 // The mark does not name the members that joined after the last entry of the survivor. So data that
 // could form a second cluster counts, too, if the list without it has a quorum. Without one, the
-// list may just be older than the data.
-func (r Recovery) leaves(d Disk, c Cluster) bool {
+// list may just be older than the data. If another quorum certainly lists the member, the mark may be
+// that of an earlier recovery, and the witness the one that was left behind.
+func (r Recovery) leaves(d Disk, listed bool) bool {
 	if r.Unread != "" {
 		return r.lacksQuorumOf(d)
 	}
-	return r.Bars(d.MemberID) || c.Word.has(r.From) && r.lacksQuorumOf(d)
+	return r.Bars(d.MemberID) || r.Claims && !listed && r.lacksQuorumOf(d)
 }
 
 // lacksQuorumOf reports whether the list lacks so many voters of the data that they are a quorum.

@@ -495,7 +495,7 @@ func (o Observation) barredBy(listed bool) (Recovery, bool) {
 	former, found := o.cluster(o.Disk.ClusterID)
 	quorate := found && former.certain()
 	for _, r := range o.Recoveries {
-		if !r.leaves(o.Disk, former) || listed && !r.From.Verified || r.Restored != 0 && quorate {
+		if !r.leaves(o.Disk, listed) || listed && !r.From.Verified || r.Restored != 0 && quorate {
 			continue
 		}
 		if host := r.From.host(); host != SeveralIPs {

@@ -401,7 +401,7 @@ func (h *host) recoveries(all []answer, d joiner.Disk) (list []joiner.Recovery) 
 			continue
 		}
 		mark := h.markOf(a)
-		r := joiner.Recovery{From: joiner.Witness{URL: a.URL, Member: a.Member, Verified: a.Verified, Named: a.Named, For: a.For}}
+		r := joiner.Recovery{Claims: !a.Alone, From: joiner.Witness{URL: a.URL, Member: a.Member, Verified: a.Verified, Named: a.Named, For: a.For}}
 		switch same := a.Cluster == d.ClusterID; {
 		case same && mark != nil:
 			r.Recovered = *mark
