@@ -9,7 +9,7 @@ import (
 // prepare is grow with an operator who adds the new host by etcdctl member add, as a voter. Until
 // that runs, a cluster of one has no quorum, and its operator does nothing else.
 func (h *history) prepare(*server) {
-	if !h.mayGrow() || !h.whole() || h.calm != nil || !h.c.settled() {
+	if !h.mayGrow() || !h.whole() || h.calm != nil || !h.c.settled() || !h.allFound() {
 		return
 	}
 	if h.size == 1 {
