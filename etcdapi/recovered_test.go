@@ -38,6 +38,20 @@ func (f *fake) keepMark(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, `{"action":"x","node":{"key":"/x","value":%s,"modifiedIndex":5}}`, value)
 }
 
+// TestMarkSaysWhetherQuorumConfirms: a list without a quorum may be old. It must not keep down a
+// member that joined later.
+func TestMarkSaysWhetherQuorumConfirms(t *testing.T) {
+	for leader, want := range map[joiner.ID]bool{1: true, 0: false} {
+		f := newFake(t, 1)
+		one := joiner.Member{ID: 1, Name: "one", PeerURLs: []string{f.url}, ClientURLs: []string{f.url}}
+		f.members, f.mark, f.leader = []joiner.Member{one}, "by-hand", leader
+		s := newTestAPI(t, patient, f.url).Look(t.Context(), Where{Data: f.cluster, Self: 7})
+		if len(s.Recoveries) != 1 || s.Recoveries[0].Claims != want {
+			t.Errorf("with leader %s: got %+v, want one mark with Claims %v", leader, s.Recoveries, want)
+		}
+	}
+}
+
 // TestOnlyDataLeadsToMark: the sources lead elsewhere, and only the data to a member that
 // does not list this host. Its list counts only without any other source.
 func TestOnlyDataLeadsToMark(t *testing.T) {
