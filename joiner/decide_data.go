@@ -334,7 +334,7 @@ func moved(p Policy, o Observation, c Cluster, m Member) *Plan {
 		}
 		if p.Strategy == Prepare {
 			return refuse(NotPrepared, fmt.Sprintf("%s, and strategy %q changes nothing", text, Prepare),
-				fmt.Sprintf("run: etcdctl member update %s --peer-urls=%s", m.ID, strings.Join(p.PeerURLs, ",")))
+				"run: "+p.updateByHand(m))
 		}
 		if plan := (joining{p, o, c}).mayMove(); plan != nil {
 			return plan

@@ -117,6 +117,16 @@ func (p Policy) as(m Member) Policy {
 	return p
 }
 
+// announcesOther reports whether this host was given other peer URLs than a member is listed with.
+func (p Policy) announcesOther(m Member) bool {
+	return p.Announces && !sameURLs(m.PeerURLs, p.PeerURLs)
+}
+
+// updateByHand returns the command that gives a member the peer URLs of this host.
+func (p Policy) updateByHand(m Member) string {
+	return fmt.Sprintf("etcdctl member update %s --peer-urls=%s", m.ID, strings.Join(p.PeerURLs, ","))
+}
+
 // moveAway returns the command that moves this host's data away. A WAL elsewhere is data, too. The
 // data dir itself stays: it may be a mount point, and the etcd user may not make a new one.
 func (p Policy) moveAway(suffix string) string {

@@ -3,7 +3,6 @@ package joiner
 import (
 	"cmp"
 	"fmt"
-	"strings"
 )
 
 // DecidePromotion returns the next plan of a host whose etcd has started, until its
@@ -46,7 +45,7 @@ func decidePromotion(p Policy, o Observation) *Plan {
 // updated, as no quorum answered. It must be updated now, or new members and restarted ones
 // would contact the old address. A learner gets no log before.
 func movedHere(p Policy, o Observation, c Cluster, m Member) bool {
-	return p.Announces && !sameURLs(m.PeerURLs, p.PeerURLs) && (!m.Learner && c.voters() == 1 || mayMoveHere(p, o, c, m))
+	return p.announcesOther(m) && (!m.Learner && c.voters() == 1 || mayMoveHere(p, o, c, m))
 }
 
 // mayMoveHere applies the rules for data that has moved (moved). The member must answer on this
@@ -60,7 +59,7 @@ func mayMoveHere(p Policy, o Observation, c Cluster, m Member) bool {
 // mayGetAddress reports whether a member whose etcd runs here is listed elsewhere, and may get the
 // peer URLs of this host.
 func mayGetAddress(p Policy, o Observation, c Cluster, m Member) bool {
-	return p.Announces && !sameURLs(m.PeerURLs, p.PeerURLs) && o.Disk.Running && p.Strategy != Prepare &&
+	return p.announcesOther(m) && o.Disk.Running && p.Strategy != Prepare &&
 		movedOnto(p, c, m, "") == nil && joining{p, o, c}.mayMove() == nil
 }
 
@@ -72,7 +71,7 @@ func awaitMoved(p Policy, c Cluster, m Member) *Plan {
 	}
 	return wait(PromoteNotStarted,
 		fmt.Sprintf("cluster %s lists member %s at %q, not at %q, and this host's etcd does not answer yet", c.ID, describe(m), m.PeerURLs, p.PeerURLs),
-		fmt.Sprintf("check the log of this host's etcd; if it serves, but this host cannot reach its client URLs, run: etcdctl member update %s --peer-urls=%s", m.ID, strings.Join(p.PeerURLs, ",")))
+		"check the log of this host's etcd; if it serves, but this host cannot reach its client URLs, run: "+p.updateByHand(m))
 }
 
 // updateMoved does not wait for the join of another host: the new etcd asks the voters at their
