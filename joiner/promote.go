@@ -71,7 +71,7 @@ func awaitMoved(p Policy, c Cluster, m Member) *Plan {
 	}
 	return wait(PromoteNotStarted,
 		fmt.Sprintf("cluster %s lists member %s at %q, not at %q, and this host's etcd does not answer yet", c.ID, describe(m), m.PeerURLs, p.PeerURLs),
-		"check the log of this host's etcd; if it serves, but this host cannot reach its client URLs, run: "+p.updateByHand(m))
+		"check the log of this host's etcd; if it serves, and no etcd of this member runs at the old address, run: "+p.updateByHand(m))
 }
 
 // updateMoved does not wait for the join of another host: the new etcd asks the voters at their
