@@ -69,6 +69,8 @@ type Policy struct {
 	// Settled reports that Size is the member count at the first observation, as no
 	// size is configured.
 	Settled bool `json:"settled,omitempty"`
+	// SettledIn is the cluster whose members were counted.
+	SettledIn ID `json:"settled_in,omitempty"`
 	// DeadAfter is how long a member must be silent and stalled until it counts as
 	// dead.
 	DeadAfter Duration `json:"dead_after"`

@@ -315,6 +315,7 @@ func timeUp(plan Plan, cause *Cause) Plan {
 // Settle sets an unknown size to the member count at the first observation. Otherwise
 // the cluster would look full after a removal.
 func (p Policy) Settle(o Observation) Policy {
+	p = p.unsettle(o)
 	if p.Size >= 0 || o.Discovery.Size > 0 {
 		return p
 	}
@@ -326,7 +327,18 @@ func (p Policy) Settle(o Observation) Policy {
 		return p
 	}
 	if _, known := knownSize(p, o, *c); !known {
-		p.Size, p.Settled = len(c.Members), true
+		p.Size, p.Settled, p.SettledIn = len(c.Members), true, c.ID
+	}
+	return p
+}
+
+// unsettle forgets a count of the members of another cluster than the one that answers now.
+func (p Policy) unsettle(o Observation) Policy {
+	if !p.Settled || p.SettledIn == 0 {
+		return p
+	}
+	if c, several := o.ours(); c != nil && !several && c.ID != p.SettledIn {
+		p.Size, p.Settled, p.SettledIn = SizeOfDiscovery, false, 0
 	}
 	return p
 }

@@ -193,6 +193,14 @@ func (h *history) resize(size int) {
 	}
 }
 
+// sizeAtOnce gives all hosts the size, and starts the runs again that began without one.
+func (h *history) sizeAtOnce() {
+	for _, host := range h.busy {
+		host.killed = host.killed || host.policy.Size == joiner.SizeOfDiscovery
+	}
+	h.resize(h.size)
+}
+
 // spare lets a host boot for which the cluster has no place. It replaces a member that is down,
 // which may come back with its data.
 func (h *history) spare(*server) { h.asks(h.newHome(), "is a spare", (*host).boot) }
@@ -317,11 +325,11 @@ var everyLie = sync.OnceValue(func() (lies []simulator.Lie) {
 })
 
 func (h *history) lieAt(url string, as joiner.ID) {
-	if h.c.lied = true; h.unsized && !h.tls {
-		h.resize(h.size) // or a host may take the size of the liar's list (docs/trust.md)
-	}
 	lies := everyLie()
 	lie := lies[h.event.at%len(lies)]
+	if h.c.lied = true; h.unsized && !h.tls && !lie.Foreign {
+		h.sizeAtOnce() // or a host may take the size of the liar's list (docs/trust.md)
+	}
 	h.c.liar = &liar{Liar: simulator.Liar{Lie: lie, Host: numberOf(url), As: as}, url: url}
 	h.note("%s", h.c.liar)
 }
