@@ -24,6 +24,7 @@ type host struct {
 	started   time.Time               // of its run
 	reporters map[joiner.ID][]*answer // the witnesses of the last believed lists, each leader first
 	asked     []*server               // those whose addresses it knew when it last observed the cluster
+	answers   []answer                // those of these servers
 	began     time.Time               // when it last began to observe the cluster
 	news      news                    // at that time
 	looked    time.Time               // when it had done so
@@ -220,11 +221,24 @@ func (h *host) watchStart(s *server) {
 	}
 	tell := slices.DeleteFunc(slices.Clone(h.asked), func(o *server) bool {
 		there := o.answers() && h.reaches(o) && h.looked.Sub(o.since) > recently
-		return !there || !o.leavesBehind(joiner.ID(s.id), s.cluster) || o.disk.keys.alarm || s.sharesRecovery(o)
+		return !there || !o.leavesBehind(joiner.ID(s.id), s.cluster) && !h.heardSplit(o, s) || o.disk.keys.alarm || s.sharesRecovery(o)
 	})
 	if len(tell) > 1 || len(tell) == 1 && h.vouchesFor(tell[0].url, s) {
 		h.c.fault("etcd starts on the data of member %x, which member %x left behind", s.id, tell[0].id)
 	}
+}
+
+// heardSplit reports whether a quorum of a recovered cluster has shown this host that its data and
+// that of others can form the old cluster again. It reads no mark, so it does not share a mistake of
+// the rule.
+func (h *host) heardSplit(o, own *server) bool {
+	i := slices.IndexFunc(h.answers, func(a answer) bool { return a.from == o && !a.Alone })
+	if i < 0 || o.cluster != own.cluster || o.disk.keys.mark == nil {
+		return false
+	}
+	listed := func(id uint64) bool { return memberIn(h.answers[i].Members, joiner.ID(id)) != nil }
+	all := voters(own)
+	return !listed(own.id) && len(slices.DeleteFunc(slices.Clone(all), listed)) >= quorum(len(all))
 }
 
 // vouchesFor reports whether TLS, the administrator or the data of this host speaks for a peer URL. One

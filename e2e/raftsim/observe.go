@@ -34,6 +34,7 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 	o.Contacts, o.Named = len(h.c.servers), h.named()
 	h.asked = h.known(o)
 	all := h.ask(h.asked)
+	h.answers = all
 	newest := h.follow(all)
 	h.pause(time.Duration(h.c.random.IntN(200)) * time.Millisecond) // keys and progress are read later
 	h.looked = h.c.now
