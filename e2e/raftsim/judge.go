@@ -16,7 +16,7 @@ type judge struct {
 	size      int                  // the limit of the hosts
 	followed  map[uint64]time.Time // when a running member last had the whole log
 	noted     time.Time            // when that was last noted
-	resumed   map[uint64]pause     // when it had been without it
+	resumed   map[uint64][]pause   // when it had been without it
 	disturbed time.Time            // the last event
 	harmed    time.Time            // the last event that took a healthy server away
 	judged    map[uint64]bool      // the changes that were watched already
@@ -51,7 +51,7 @@ type changer struct {
 const recently = 2 * time.Second
 
 func newJudge(k *clock, size int) judge {
-	return judge{clock: k, size: size, resumed: map[uint64]pause{}, followed: map[uint64]time.Time{}, judged: map[uint64]bool{}, gone: map[uint64]bool{}, changers: map[uint64]changer{}, applied: map[uint64]entry{}, disturbed: k.now, harmed: k.now}
+	return judge{clock: k, size: size, resumed: map[uint64][]pause{}, followed: map[uint64]time.Time{}, judged: map[uint64]bool{}, gone: map[uint64]bool{}, changers: map[uint64]changer{}, applied: map[uint64]entry{}, disturbed: k.now, harmed: k.now}
 }
 
 // noteFollowers notes which members have the whole log of the leader.
@@ -60,7 +60,7 @@ func (j *judge) noteFollowers(c *Cluster) {
 	j.noted = j.now
 	for _, id := range c.followers() {
 		if last := j.followed[id]; last.Before(before) && j.now.Sub(last) > time.Second {
-			j.resumed[id] = pause{last, j.now}
+			j.resumed[id] = append(j.resumed[id], pause{last, j.now})
 		}
 		j.followed[id] = j.now
 	}
@@ -120,16 +120,23 @@ func (j *judge) watchRemoval(s *server, id uint64, by changer) {
 	if m == nil || by.leaves && (slices.Contains(m.PeerURLs, by.host) || own != nil && own.id == id) {
 		return
 	}
-	followed := j.followed[id]
-	if gap := j.resumed[id]; gap.to.After(by.began) {
-		followed = gap.from
-	}
-	if since := by.looked.Sub(followed); since < by.deadAfter-2*tick {
+	if since := by.looked.Sub(j.followedAt(id, by.began)); since < by.deadAfter-2*tick {
 		j.fault("member %x was removed, which followed the log %s before", id, since)
 	}
 	if by.before.After(by.looked) {
 		j.fault("member %x was removed on the observation of an earlier removal", id)
 	}
+}
+
+// followedAt returns when a member last had the whole log, before the first pause that was not over
+// at a time.
+func (j *judge) followedAt(id uint64, at time.Time) time.Time {
+	for _, gap := range j.resumed[id] {
+		if gap.to.After(at) {
+			return gap.from
+		}
+	}
+	return j.followed[id]
 }
 
 // watchArchive wants that a host keeps the data of a member of the cluster, unless its operator
