@@ -75,7 +75,11 @@ func searchReasons(t *testing.T, scripts map[joiner.Reason]script, wanted int) {
 
 func readReasons(t *testing.T) map[joiner.Reason]script {
 	scripts := map[joiner.Reason]script{}
-	for _, line := range linesOf(t, reasonsFile) {
+	file, err := os.ReadFile(reasonsFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, line := range scriptsOf(string(file)) {
 		reason, text, _ := strings.Cut(line, " ")
 		scripts[joiner.Reason(reason)] = parsed(t, text)
 	}

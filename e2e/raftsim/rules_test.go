@@ -1,6 +1,7 @@
 package raftsim
 
 import (
+	_ "embed"
 	"fmt"
 	"os"
 	"slices"
@@ -12,6 +13,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// corpus is built in: the file may get a script that fails with this build while a long search runs.
+//
+//go:embed testdata/corpus.txt
+var corpus string
+
 // TestHistories plays histories with all rules: those of testdata/corpus.txt, and those of a guide.
 // ELASTIC_ETCD_HISTORIES is their number, ELASTIC_ETCD_SEED the first seed.
 // ELASTIC_ETCD_HISTORY is a script, and plays only that, with ELASTIC_ETCD_TRIES seeds.
@@ -20,9 +26,9 @@ func TestHistories(t *testing.T) {
 		replay(t, parsed(t, text), setting(t, "ELASTIC_ETCD_TRIES", 1))
 		return
 	}
-	corpus := newSurvey()
-	for _, text := range linesOf(t, "testdata/corpus.txt") {
-		corpus.judge(t, play(t, parsed(t, text), nil, nil))
+	past := newSurvey()
+	for _, text := range scriptsOf(corpus) {
+		past.judge(t, play(t, parsed(t, text), nil, nil))
 	}
 	first := setting(t, "ELASTIC_ETCD_SEED", 0)
 	g := guide{survey: newSurvey(), seed: first}
@@ -69,13 +75,9 @@ func parsed(t *testing.T, text string) script {
 	return s
 }
 
-// linesOf returns the lines of a file, without comments.
-func linesOf(t *testing.T, file string) (all []string) {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(text)) {
+// scriptsOf returns the lines of a text, without comments.
+func scriptsOf(text string) (all []string) {
+	for line := range strings.Lines(text) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
 			all = append(all, line)
 		}
