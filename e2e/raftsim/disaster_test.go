@@ -105,6 +105,12 @@ func (h *history) begun(plan recovery.Plan) bool {
 	return s != nil && s.disk.recovery != nil && s.disk.recovery.Plan == plan.ID
 }
 
+// outdated reports whether the data of the chosen host has changed before a plan was begun.
+func (h *history) outdated(plan recovery.Plan) bool {
+	s := h.c.byID(uint64(plan.Chosen.Member))
+	return s != nil && !h.took(plan) && !h.begun(plan) && !plan.Chosen.SameData(s.survivor())
+}
+
 // recoverTwice is what two operators do at once. If both are refused in the end, one gives up.
 func (h *history) recoverTwice(o *host) {
 	files := slices.DeleteFunc(h.files(), func(s recovery.Survivor) bool { return isRemoved(s) || s.LastTerm == 1 })
@@ -167,6 +173,10 @@ func (h *history) settle(o *host, keep, leave recovery.Plan) {
 		if !h.apply(o, keep, kept) {
 			if h.stopAll(o); !h.took(keep) && !h.begun(keep) && !h.begun(leave) {
 				h.recover(o) // the two may have been a quorum, and their data has changed
+				return
+			}
+			if h.outdated(keep) { // a new plan would be told to go on with the other one
+				h.settle(o, leave, keep)
 				return
 			}
 			h.kept = []string{kept}
