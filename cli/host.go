@@ -38,6 +38,7 @@ type host struct {
 	resumes     bool          // see start
 	taken       []joiner.Plan // completed steps
 	saved       time.Time     // when a snapshot was saved before a removal, or failed
+	savedOf     joiner.ID     // the cluster of that snapshot
 	// deliverable checks that the result can be written; nil = there is none to write.
 	deliverable func() error
 }
@@ -164,7 +165,7 @@ func (w *host) Observe(ctx context.Context) (joiner.Observation, error) {
 	o.EtcdRelease = w.etcdVersion(ctx)
 	o.EtcdVersion = o.EtcdRelease.Version
 	o.EtcdMissing, o.EtcdLate = w.etcd.missing(o.EtcdRelease), w.etcd.late()
-	o.Forgotten, o.Saved = w.forgotten(o), time.Since(w.saved) < recentSnapshot
+	o.Forgotten, o.Saved = w.forgotten(o), w.hasSaved(o.Clusters)
 	w.last = o
 	return o, nil
 }

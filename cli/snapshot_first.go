@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -51,10 +52,15 @@ func (a *app) setting(flag string) string {
 	return value
 }
 
+// hasSaved reports whether this run has recently tried to save a snapshot of one of the clusters.
+func (w *host) hasSaved(clusters []joiner.Cluster) bool {
+	return time.Since(w.saved) < recentSnapshot && slices.ContainsFunc(clusters, func(c joiner.Cluster) bool { return c.ID == w.savedOf })
+}
+
 // snapshotFirst saves a snapshot before a removal. If that fails, the removal goes on, also
 // while a disk or a network file system hangs, which no context ends.
 func (w *host) snapshotFirst(ctx context.Context, cluster joiner.ID) {
-	w.saved = time.Now()
+	w.saved, w.savedOf = time.Now(), cluster
 	limit := firstTime
 	if end, limited := ctx.Deadline(); limited {
 		limit = min(limit, time.Until(end)/2) // the removal needs time, too

@@ -49,8 +49,11 @@ func TestSnapshotFirst(t *testing.T) {
 			t.Fatal(err)
 		}
 		ctx, stop := context.WithTimeout(t.Context(), 8*time.Second)
-		if err := w.Do(ctx, decided(joiner.StepSnapshot)); err != nil || w.saved.IsZero() {
+		if err := w.Do(ctx, decided(joiner.StepSnapshot)); err != nil || !w.hasSaved(w.last.Clusters) {
 			t.Errorf("%s: %v, saved %v", c.name, err, w.saved)
+		}
+		if w.hasSaved([]joiner.Cluster{{ID: 0xc2}}) {
+			t.Errorf("%s: the snapshot counts for another cluster", c.name)
 		}
 		stop()
 		if asked := len(told.list) == 1; asked != c.asks || m.left > 4*time.Second {
