@@ -154,27 +154,6 @@ func TestSettle(t *testing.T) {
 	}
 }
 
-// The count stays while its cluster answers, or none. It says nothing about another cluster.
-func TestSettleAgain(t *testing.T) {
-	seeing := func(cs ...Cluster) Observation {
-		return with(observed(cs...), func(o *Observation) { o.Discovery = Discovery{} })
-	}
-	counted := host(4).Settle(seeing(cluster("healthy healthy healthy", named)))
-	for name, c := range map[string]struct {
-		o    Observation
-		size int
-	}{
-		"after a removal": {seeing(cluster("healthy healthy", named)), 3},
-		"nobody answers":  {seeing(), 3},
-		"both answer":     {seeing(cluster("healthy", other, named), cluster("healthy healthy", named)), 3},
-		"another cluster": {seeing(cluster("healthy", other, named)), 1},
-	} {
-		if got := counted.Settle(c.o).Size; got != c.size {
-			t.Errorf("%s: size %d, want %d", name, got, c.size)
-		}
-	}
-}
-
 // TestPackagedWithoutURL replays a file whose policy has no peer URL. A host always has one.
 func TestPackagedWithoutURL(t *testing.T) {
 	o := Observation{

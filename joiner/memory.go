@@ -3,12 +3,54 @@ package joiner
 // memory is what a run knows from its earlier looks and steps.
 type memory struct {
 	confirmed Duration
-	added     bool // also if the answer was lost
-	told      bool // the progress, by a leader
-	untold    int
+	clusters  map[ID]*learned
+	last      *learned // of the cluster of the last look
 	heard     bool
 	doubt     doubt // of the last look
 	first     look  // the first one in a row with this doubt
+}
+
+// learned is what a run knows of one cluster. It says nothing about another: a stranger may have made
+// either up.
+type learned struct {
+	size   int  // its members at the first look, if no size is configured
+	added  bool // also if the answer was lost
+	told   bool // the progress, by a leader
+	untold int
+}
+
+func (m *memory) of(cluster ID) *learned {
+	if m.clusters == nil {
+		m.clusters = map[ID]*learned{}
+	}
+	if m.clusters[cluster] == nil {
+		m.clusters[cluster] = new(learned)
+	}
+	return m.clusters[cluster]
+}
+
+// settle is Rules.settle, with the first count of the cluster that answers now.
+func (m *memory) settle(r Rules, p Policy, o Observation) Policy {
+	c, several := o.ours()
+	if c == nil || several {
+		return r.settle(p, o)
+	}
+	known := m.of(c.ID)
+	if p = r.settle(known.sized(p), o); p.Settled {
+		known.size = p.Size
+	}
+	return p
+}
+
+// sized returns a policy with the count of this cluster, or with none.
+func (l *learned) sized(p Policy) Policy {
+	switch {
+	case l.size > 0:
+		p.Size, p.Settled = l.size, true
+	case p.Settled:
+		p.Size, p.Settled = SizeOfDiscovery, false
+	}
+	return p
 }
 
 // look has the times of an observation, since the start of the run.
@@ -19,11 +61,9 @@ func (m *memory) note(o *Observation, began Duration) {
 	if c, found := o.cluster(o.Disk.ClusterID); found && o.Disk.mayMove(c) {
 		m.confirmed = o.Elapsed
 	}
-	if !m.told {
-		m.noteLeader(*o)
-	}
+	m.noteCluster(*o)
 	m.heard = m.heard || o.Discovery.Listed() && o.hearsCluster()
-	o.Confirmed, o.Added, o.Untold, o.Heard = m.confirmed, m.added, m.untold, m.heard
+	o.Confirmed, o.Added, o.Untold, o.Heard = m.confirmed, m.last.added, m.last.untold, m.heard
 	o.Unwatched = m.unwatched(o.doubt(), look{began, o.Elapsed})
 }
 
@@ -34,14 +74,27 @@ func (o Observation) hearsCluster() bool {
 	return len(o.Clusters)+len(o.Disputes) > 0 || o.hasStarted() || denied
 }
 
-func (m *memory) noteLeader(o Observation) {
-	before := m.untold
-	m.untold = 0
-	if c, _ := o.ours(); c != nil {
-		m.told = c.ProgressUnknown == ""
-		if leader, _ := c.member(c.Leader); !m.told && leader.Health.Reached != "" {
-			m.untold = before + 1
-		}
+// noteCluster makes the cluster of an observation that of the last look.
+func (m *memory) noteCluster(o Observation) {
+	c, _ := o.ours()
+	if c == nil {
+		m.last = new(learned)
+		return
+	}
+	known := m.of(c.ID)
+	if known != m.last {
+		m.last, known.untold = known, 0
+	}
+	if !known.told {
+		known.noteLeader(*c)
+	}
+}
+
+func (l *learned) noteLeader(c Cluster) {
+	before := l.untold
+	l.told, l.untold = c.ProgressUnknown == "", 0
+	if leader, _ := c.member(c.Leader); !l.told && leader.Health.Reached != "" {
+		l.untold = before + 1
 	}
 }
 

@@ -77,3 +77,27 @@ func TestRunFoundsAfterSilenceOnly(t *testing.T) {
 		"a denial, and silence":   {script{world: times(1, denied, silent)}, ClusterUnreachable},
 	})
 }
+
+// Without a size, each cluster keeps the count of its first look, whoever answers in between.
+func TestCountIsOfOneCluster(t *testing.T) {
+	one, two, three := "healthy", "healthy healthy", "healthy healthy healthy"
+	for name, c := range map[string]struct {
+		looks [][]Cluster
+		size  int
+	}{
+		"after a removal":       {[][]Cluster{{cluster(three, named)}, {cluster(two, named)}}, 3},
+		"nobody answers":        {[][]Cluster{{cluster(three, named)}, {}}, 3},
+		"two answer":            {[][]Cluster{{cluster(three, named)}, {cluster(one, other, named), cluster(two, named)}}, 3},
+		"a stranger before":     {[][]Cluster{{cluster(three, other, named)}, {cluster(one, named)}}, 1},
+		"a stranger in between": {[][]Cluster{{cluster(two, named)}, {cluster(one, other, named)}, {cluster(three, named)}}, 2},
+	} {
+		var m memory
+		p := host(4)
+		for _, clusters := range c.looks {
+			p = m.settle(RulesJoin, p, with(observed(clusters...), func(o *Observation) { o.Discovery = Discovery{} }))
+		}
+		if p.Size != c.size || !p.Settled {
+			t.Errorf("%s: size %d, want the count %d", name, p.Size, c.size)
+		}
+	}
+}

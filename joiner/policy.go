@@ -66,11 +66,9 @@ type Policy struct {
 	// Size is the maximum number of members. Zero means no limit. SizeOfDiscovery means
 	// the size of the discovery source, or the current member count if that is unknown.
 	Size int `json:"size"`
-	// Settled reports that Size is the member count at the first observation, as no
-	// size is configured.
+	// Settled reports that Size is the member count at the first observation of the
+	// cluster, as no size is configured.
 	Settled bool `json:"settled,omitempty"`
-	// SettledIn is the cluster whose members were counted.
-	SettledIn ID `json:"settled_in,omitempty"`
 	// DeadAfter is how long a member must be silent and stalled until it counts as
 	// dead.
 	DeadAfter Duration `json:"dead_after"`

@@ -177,7 +177,7 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 		if err != nil {
 			return orRefuse("cannot observe this host", err), o, unlessRefusal(err)
 		}
-		o, *p = seen, r.settle(*p, seen)
+		o, *p = seen, past.settle(r, *p, seen)
 		o.Elapsed = Duration(time.Since(start))
 		past.note(&o, Duration(looked.Sub(start)))
 		plan = r.Decide(*p, o)
@@ -195,7 +195,9 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 			if err = w.Do(ctx, plan); isRefusal(err) {
 				return orRefuse(string(plan.Step), err), o, nil
 			}
-			cause, past.added = causeOf(plan, err), past.added || plan.Step == StepAdd
+			if cause = causeOf(plan, err); plan.Step == StepAdd {
+				past.of(plan.Cluster).added = true
+			}
 			again := plan.Step == last
 			steps++
 			if last = plan.Step; cause == nil && !again && steps < mostSteps {
@@ -315,7 +317,6 @@ func timeUp(plan Plan, cause *Cause) Plan {
 // Settle sets an unknown size to the member count at the first observation. Otherwise
 // the cluster would look full after a removal.
 func (p Policy) Settle(o Observation) Policy {
-	p = p.unsettle(o)
 	if p.Size >= 0 || o.Discovery.Size > 0 {
 		return p
 	}
@@ -327,18 +328,7 @@ func (p Policy) Settle(o Observation) Policy {
 		return p
 	}
 	if _, known := knownSize(p, o, *c); !known {
-		p.Size, p.Settled, p.SettledIn = len(c.Members), true, c.ID
-	}
-	return p
-}
-
-// unsettle forgets a count of the members of another cluster than the one that answers now.
-func (p Policy) unsettle(o Observation) Policy {
-	if !p.Settled || p.SettledIn == 0 {
-		return p
-	}
-	if c, several := o.ours(); c != nil && !several && c.ID != p.SettledIn {
-		p.Size, p.Settled, p.SettledIn = SizeOfDiscovery, false, 0
+		p.Size, p.Settled = len(c.Members), true
 	}
 	return p
 }

@@ -397,6 +397,8 @@ func TestRunKnowsItsEntry(t *testing.T) {
 	hidden := observed(cluster("unreached healthy healthy", intent(4), alsoMember(entry), noProof))
 	untold := observed(cluster("healthy healthy healthy", intent(4), alsoMember(entry), noProof))
 	told := observed(cluster("healthy healthy healthy", intent(4), alsoMember(ran)))
+	stranger := observed(cluster("healthy healthy", other, named, intent(4)))
+	busy := observed(cluster("healthy healthy", other, named, intent(5)))
 	for name, c := range map[string]struct {
 		world script
 		want  Reason
@@ -407,6 +409,8 @@ func TestRunKnowsItsEntry(t *testing.T) {
 		"never told":              {script{world: []Observation{untold}}, JoinListed},
 		"answers now and then":    {script{world: slices.Repeat([]Observation{untold, hidden}, 2*neverTells)}, NoEvidence},
 		"told once that it ran":   {script{world: []Observation{told, untold}}, NoEvidence},
+		"added elsewhere":         {script{world: []Observation{stranger, hidden}}, NoEvidence},
+		"told elsewhere":          {script{world: []Observation{busy, untold}}, JoinListed},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

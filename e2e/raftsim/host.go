@@ -229,8 +229,8 @@ func (h *host) watchStart(s *server) {
 }
 
 // heardSplit reports whether a quorum of a recovered cluster has shown this host that its data and
-// that of others can form the old cluster again. It reads no mark, so it does not share a mistake of
-// the rule.
+// that of others can form the old cluster again. It does not ask whom the mark bars, so it does not
+// share a mistake in that.
 func (h *host) heardSplit(o, own *server) bool {
 	i := slices.IndexFunc(h.answers, func(a answer) bool { return a.from == o && !a.Alone })
 	if i < 0 || o.cluster != own.cluster || o.disk.keys.mark == nil {
