@@ -18,6 +18,9 @@ import (
 //go:embed testdata/corpus.txt
 var corpus string
 
+// seedsPerScript keeps a script of the corpus useful after a change that shifts the times in its history.
+const seedsPerScript = 10
+
 // TestHistories plays histories with all rules: those of testdata/corpus.txt, and those of a guide.
 // ELASTIC_ETCD_HISTORIES is their number, ELASTIC_ETCD_SEED the first seed.
 // ELASTIC_ETCD_HISTORY is a script, and plays only that, with ELASTIC_ETCD_TRIES seeds.
@@ -28,7 +31,10 @@ func TestHistories(t *testing.T) {
 	}
 	past := newSurvey()
 	for _, text := range scriptsOf(corpus) {
-		past.judge(t, play(t, parsed(t, text), nil, nil))
+		s := parsed(t, text)
+		for end := s.seed + seedsPerScript; s.seed < end; s.seed++ {
+			past.judge(t, play(t, s, nil, nil))
+		}
 	}
 	first := setting(t, "ELASTIC_ETCD_SEED", 0)
 	g := guide{survey: newSurvey(), seed: first}
