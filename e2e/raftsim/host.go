@@ -191,6 +191,7 @@ func (h *host) start(config *joiner.EtcdConfig) bool {
 	}
 	if s := h.c.at(url); s != nil {
 		h.watchStart(s)
+		h.watchSplit(s)
 		s.boot()
 		return true
 	}
@@ -221,24 +222,31 @@ func (h *host) watchStart(s *server) {
 	}
 	tell := slices.DeleteFunc(slices.Clone(h.asked), func(o *server) bool {
 		there := o.answers() && h.reaches(o) && h.looked.Sub(o.since) > recently
-		return !there || !o.leavesBehind(joiner.ID(s.id), s.cluster) && !h.heardSplit(o, s) || o.disk.keys.alarm || s.sharesRecovery(o)
+		return !there || !o.leavesBehind(joiner.ID(s.id), s.cluster) || o.disk.keys.alarm || s.sharesRecovery(o)
 	})
 	if len(tell) > 1 || len(tell) == 1 && h.vouchesFor(tell[0].url, s) {
 		h.c.fault("etcd starts on the data of member %x, which member %x left behind", s.id, tell[0].id)
 	}
 }
 
-// heardSplit reports whether a quorum of a recovered cluster has shown this host that its data and
-// that of others can form the old cluster again. It does not ask whom the mark bars, so it does not
-// share a mistake in that.
-func (h *host) heardSplit(o, own *server) bool {
-	i := slices.IndexFunc(h.answers, func(a answer) bool { return a.from == o && !a.Alone })
-	if i < 0 || o.cluster != own.cluster || o.disk.keys.mark == nil {
-		return false
+// watchSplit wants that a host does not start data that can form the old cluster again, if a
+// recovered cluster with a quorum has answered it. Unlike watchStart, it does not ask whom the mark
+// bars, so it does not share a mistake in that.
+func (h *host) watchSplit(s *server) {
+	for _, a := range h.answers {
+		recovered := a.Cluster == s.cluster && a.from.disk.keys.mark != nil && !s.sharesRecovery(a.from)
+		heard := !a.Alone && !a.learner && h.vouchesFor(a.from.url, s) && h.c.troubles[s.url].name != unread.name
+		if recovered && heard && s.splitsFrom(a.Members) {
+			h.c.fault("etcd starts on the data of member %x, which can form a cluster beside that of member %x", s.id, a.Member)
+		}
 	}
-	listed := func(id uint64) bool { return memberIn(h.answers[i].Members, joiner.ID(id)) != nil }
-	all := voters(own)
-	return !listed(own.id) && len(slices.DeleteFunc(slices.Clone(all), listed)) >= quorum(len(all))
+}
+
+// splitsFrom reports whether a list lacks the server, and a quorum of the voters that it knows.
+func (s *server) splitsFrom(list []joiner.Member) bool {
+	listed := func(id uint64) bool { return memberIn(list, joiner.ID(id)) != nil }
+	all := voters(s)
+	return !listed(s.id) && len(slices.DeleteFunc(slices.Clone(all), listed)) >= quorum(len(all))
 }
 
 // vouchesFor reports whether TLS, the administrator or the data of this host speaks for a peer URL. One
