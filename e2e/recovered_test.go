@@ -48,6 +48,30 @@ func TestLeftBehindUnnamed(t *testing.T) {
 	}
 }
 
+// TestLeftBehindLocked: the recovered cluster has auth on, and the two old hosts cannot log in. They
+// wait.
+func TestLeftBehindLocked(t *testing.T) {
+	t.Parallel()
+	for _, version := range []string{"3.5", "3.7"} {
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			st := emptyStage(t, cluster.New(t), false, 3, version)
+			st.recoverFirst()
+			st.hosts[0].EnableAuth()
+			named := "-endpoints=" + st.hosts[0].ClientURL()
+			for _, flags := range [][]string{
+				nil,
+				{"-discovery="},
+				{"-discovery=", named},
+				{named, "-user=root:wrong"},
+				as(t, cluster.Root), // the password is not sent to a single registered address
+			} {
+				st.wantWait(st.start(st.hosts[1], flags...), "recovery-unclear")
+			}
+		})
+	}
+}
+
 // TestLeftBehindTLS is TestLeftBehind with TLS. One of the hosts was recovered too: a human
 // must give up its data. The other one archives its data by itself. Both join.
 func TestLeftBehindTLS(t *testing.T) {

@@ -137,9 +137,14 @@ func (l *probe) recoveries(ctx context.Context) (list []joiner.Recovery) {
 		}
 		list = append(list, r)
 	}
-	slices.SortFunc(list, func(a, b joiner.Recovery) int { return cmp.Compare(a.From.URL, b.From.URL) })
+	slices.SortFunc(list, byWitness)
+	if l.where.Self != 0 && !own.Certain() { // after the others, as a mark that was read says more
+		list = append(list, slices.SortedFunc(slices.Values(l.lockedOut(ctx, answers)), byWitness)...)
+	}
 	return list
 }
+
+func byWitness(a, b joiner.Recovery) int { return cmp.Compare(a.From.URL, b.From.URL) }
 
 // onlyKnown returns the client URLs of the other members in this host's data that were not
 // asked yet.

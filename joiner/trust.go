@@ -62,7 +62,12 @@ type Witness struct {
 	IP string `json:"ip,omitempty"`
 }
 
-func (w Witness) String() string { return fmt.Sprintf("member %s at %s", w.Member, w.URL) }
+func (w Witness) String() string {
+	if w.Member == 0 { // a peer port does not say who it is
+		return "the server at " + w.URL
+	}
+	return fmt.Sprintf("member %s at %s", w.Member, w.URL)
+}
 
 // Word lists the witnesses of a member list, sorted by URL.
 type Word []Witness

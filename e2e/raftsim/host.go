@@ -235,7 +235,7 @@ func (h *host) watchStart(s *server) {
 func (h *host) watchSplit(s *server) {
 	for _, a := range h.answers {
 		recovered := a.Cluster == s.cluster && a.from.disk.keys.mark != nil && !s.sharesRecovery(a.from)
-		heard := !a.Alone && !a.learner && h.vouchesFor(a.from.url, s) && h.c.troubles[s.url].name != unread.name
+		heard := !a.Alone && !a.learner && h.vouchesFor(a.from.url, s) && h.c.troubles[s.url].name != otherCA.name
 		if recovered && heard && s.splitsFrom(a.Members) {
 			h.c.fault("etcd starts on the data of member %x, which can form a cluster beside that of member %x", s.id, a.Member)
 		}

@@ -76,7 +76,7 @@ var troubles = []trouble{
 
 	{name: "another password", sees: denied(joiner.AuthFailed)},
 	{name: "no password", sees: denied(joiner.AuthRequired)},
-	{name: "another CA", sees: denied(joiner.TLSFailed)},
+	otherCA,
 	{name: "the discovery service rejects it", sees: func(o *joiner.Observation) {
 		if o.Discovery.Kind != "" {
 			o.Discovery.Error, o.Discovery.Refuses = "401 Unauthorized", true
@@ -107,6 +107,9 @@ var unread = trouble{name: "no right to read keys", sees: func(o *joiner.Observa
 		}
 	}
 }}
+
+// otherCA is the trouble of a host that can verify no member.
+var otherCA = trouble{name: "another CA", sees: denied(joiner.TLSFailed)}
 
 // unnamed is the trouble of a new host that waits for its name.
 var unnamed = trouble{name: "no name yet", fatal: true, policy: func(p *joiner.Policy) { p.Name = "localhost" }}
@@ -195,7 +198,9 @@ func denied(why joiner.Reason) func(*joiner.Observation) {
 				o.Failures = append(o.Failures, joiner.Failure{URL: w.URL, Error: string(why), Denied: why, Named: w.Named, Of: []joiner.ID{c.ID}})
 			}
 		}
-		o.Clusters, o.Views, o.Recoveries = nil, nil, nil
+		o.Clusters, o.Views = nil, nil
+		o.Recoveries = slices.DeleteFunc(o.Recoveries, func(r joiner.Recovery) bool { return why == joiner.TLSFailed || r.Restored != 0 })
+		unread.sees(o) // the peer ports list the members
 	}
 }
 
