@@ -58,7 +58,7 @@ func leftBehind(p Policy, o Observation, c Cluster, listed bool) *Plan {
 	if r.Unread != "" {
 		return wait(RecoveryUnclear,
 			fmt.Sprintf("%s lists too few members that the data in %q knows, so cluster %s may have been recovered without this host, but its key %s cannot be read: %s", r.From, p.DataDir, o.Disk.ClusterID, RecoveredKey, r.Unread),
-			"pass a user that can read this key (-user), and the CA of the cluster (-cacert); or, to archive the old data and join as a new member, run: elastic-etcd repair --yes")
+			"pass a user that can read this key (-user), and the CA of the cluster (-cacert) or the client URL of that member (-endpoints); to archive the old data and join as a new member, run with these options: elastic-etcd repair --yes")
 	}
 	if r.Restored != 0 {
 		return restoredElsewhere(p, o, r)

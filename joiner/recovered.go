@@ -133,9 +133,19 @@ type Recovery struct {
 // that of an earlier recovery, and the witness the one that was left behind.
 func (r Recovery) leaves(d Disk, listed bool) bool {
 	if r.Unread != "" {
-		return r.lacksQuorumOf(d)
+		return r.lacksQuorumOf(d) && !r.sharesPast(d)
 	}
 	return r.Bars(d.MemberID) || r.Claims && !listed && r.lacksQuorumOf(d)
+}
+
+// sharesPast reports whether the list has two members that the data knows or has removed. A recovery
+// keeps only one. So it is an older list, as of a member that was cut off.
+func (r Recovery) sharesPast(d Disk) bool {
+	unknown := func(id ID) bool {
+		_, member := memberIn(d.Members, id)
+		return !member && !slices.Contains(d.Gone, id)
+	}
+	return len(slices.DeleteFunc(slices.Clone(r.Lists), unknown)) > 1
 }
 
 // lacksQuorumOf reports whether the list lacks so many voters of the data that they are a quorum.
