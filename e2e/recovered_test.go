@@ -1,6 +1,9 @@
 package e2e
 
 import (
+	"context"
+	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,8 +71,30 @@ func TestLeftBehindLocked(t *testing.T) {
 			} {
 				st.wantWait(st.start(st.hosts[1], flags...), "recovery-unclear")
 			}
+			st.hosts[0].Add(st.lab.Host(version).PeerURL()) // without a quorum, nobody can log in
+			st.wantWait(st.start(st.hosts[1], append(as(t, cluster.Root), named)...), "recovery-unclear")
 		})
 	}
+}
+
+// TestLeftBehindClientTLS is TestLeftBehindLocked with TLS for clients, and none for peers.
+func TestLeftBehindClientTLS(t *testing.T) {
+	t.Parallel()
+	st := emptyStage(t, cluster.New(t), false, 3, "3.6")
+	st.recoverFirst()
+	first := st.hosts[0]
+	first.EnableAuth()
+	first.Stop()
+	st.lab.Secure()
+	certs, url := st.lab.Certs("server", first.Addr), "https://"+first.Addr+":2379"
+	first.Start(append(first.IdentityFlags(), "--listen-client-urls="+url, "--advertise-client-urls="+url, "--cert-file="+certs.Cert, "--key-file="+certs.Key)...)
+	st.lab.WaitFor("the client port", func(context.Context) error {
+		if !strings.Contains(first.Log(), "serving client traffic securely") {
+			return errors.New("it is not open yet")
+		}
+		return nil
+	})
+	st.wantWait(st.start(st.hosts[1], "-cacert="+certs.CA, "-endpoints="+url), "recovery-unclear")
 }
 
 // TestLeftBehindTLS is TestLeftBehind with TLS. One of the hosts was recovered too: a human

@@ -11,30 +11,52 @@ import (
 // With auth on, the client port of a current etcd 3.5 or later tells a host without a valid user
 // nothing, not even its cluster. But the peer port lists the members to all that connect.
 
-// lockedOut returns a mark that cannot be read for each server of this host's cluster that denies
-// access, and whose peer port does not list this host's member.
-//
-// The list of a peer port alone does not count: it may be the old one of a server that has just
-// started. One that denies access has opened its client port, so it has had a quorum.
+// lockedOut returns a mark that cannot be read for each server of this host's cluster that keeps this
+// host out, and whose peer port does not list this host's member. Beside a quorum that lists it,
+// only a verified one counts: that quorum serves with or without this host.
 func (l *probe) lockedOut(ctx context.Context, answers []answer) (list []joiner.Recovery) {
 	locked := l.lockedPeers(answers)
-	for _, ans := range l.answersOf(ctx, locked) {
-		if _, listed := memberOf(ans.list, l.where.Self); ans.cluster == l.where.Data && !listed {
+	peers := l.answersOf(ctx, locked)
+	listed := l.quorumLists(peers)
+	for _, ans := range peers {
+		if ans.cluster == l.where.Data && !l.listsSelf(ans) && (!listed || l.api.verifies(ans.endpoint)) {
 			list = append(list, l.unreadAt(ans, locked[ans.endpoint]))
 		}
 	}
 	return list
 }
 
-// lockedPeers returns the answers that deny access, by the peer ports that their servers may have.
+func (l *probe) listsSelf(ans answer) bool {
+	_, listed := memberOf(ans.list, l.where.Self)
+	return listed && ans.cluster == l.where.Data
+}
+
+// quorumLists reports whether more than half of the voters of this host's data list its member at their
+// peer ports.
+func (l *probe) quorumLists(peers []answer) bool {
+	voters, with := 0, 0
+	for _, m := range l.where.Known {
+		if m.Learner {
+			continue
+		}
+		voters++
+		if slices.ContainsFunc(peers, func(ans answer) bool { return l.leadsTo(ans.endpoint, m) && l.listsSelf(ans) }) {
+			with++
+		}
+	}
+	return 2*with > voters
+}
+
+// lockedPeers returns the answers that keep this host out, by the peer ports that their servers may
+// have. Plain http is asked only beside a client port that TLS has verified.
 func (l *probe) lockedPeers(answers []answer) map[endpoint]answer {
 	locked := map[endpoint]answer{}
 	for _, ans := range answers {
-		if !errors.As(ans.err, new(authError)) && !errors.Is(ans.err, errUntrusted) {
+		if !ans.locked() {
 			continue
 		}
 		for _, peer := range l.peersBeside(ans.endpoint) {
-			if !l.tooPlain(peer) {
+			if !l.tooPlain(peer) || l.api.verifies(ans.endpoint) {
 				locked[peer] = ans
 			}
 		}
@@ -42,16 +64,28 @@ func (l *probe) lockedPeers(answers []answer) map[endpoint]answer {
 	return locked
 }
 
-// peersBeside returns the peer ports that belong to a client port. It guesses one if none is known.
+// locked reports whether a client port is open, and tells nothing. Without a quorum, even the right
+// password fails. That of an etcd that has just started is not open, and its list may be any old one.
+func (a answer) locked() bool {
+	return a.port == clientPort && a.err != nil && (a.server.Known() || errors.As(a.err, new(authError)) || a.wantedPassword())
+}
+
+// peersBeside returns the peer ports that belong to a client port, or else those that the data knows on
+// its host, and the usual one.
 func (l *probe) peersBeside(client endpoint) []endpoint {
-	peers := slices.Clone(l.guesses[client])
+	own := l.knownPeers(func(m joiner.Member) bool { return l.leadsTo(client, m) })
+	if own = append(own, l.guesses[client]...); len(own) > 0 {
+		return own
+	}
+	near := l.knownPeers(func(m joiner.Member) bool { return client.sameHost(endpointsOf(m)) })
+	return append(near, l.api.guessPeer(client))
+}
+
+func (l *probe) knownPeers(of func(joiner.Member) bool) (peers []endpoint) {
 	for _, m := range l.where.Known {
-		if l.leadsTo(client, m) {
+		if of(m) {
 			peers = append(peers, parseEndpoints(peerPort, m.PeerURLs)...)
 		}
-	}
-	if len(peers) == 0 {
-		return []endpoint{l.api.guessPeer(client)}
 	}
 	return peers
 }

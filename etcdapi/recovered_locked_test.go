@@ -13,13 +13,9 @@ import (
 // TestLockedOut has a peer port of cluster c1 that lists member 1 alone. TestLeftBehindLocked of e2e
 // has real servers.
 func TestLockedOut(t *testing.T) {
-	peer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set(clusterHeader, "c1")
-		fmt.Fprintf(w, `[{"id":1,"peerURLs":["http://%s"]}]`, r.Host)
-	}))
-	defer peer.Close()
+	peer := peerListing(t, 1)
 	client := endpoint{clientPort, "http://127.0.0.1:1"}
-	known := []joiner.Member{{ID: 1, PeerURLs: []string{peer.URL}, ClientURLs: []string{client.url}}}
+	known := []joiner.Member{{ID: 1, PeerURLs: []string{peer}, ClientURLs: []string{client.url}}}
 	for name, c := range map[string]struct {
 		data, self joiner.ID
 		err        error
@@ -33,8 +29,42 @@ func TestLockedOut(t *testing.T) {
 	} {
 		l := newProbe(t.Context(), newTestAPI(t, patient), Where{Data: c.data, Self: c.self, Known: known})
 		got := l.lockedOut(t.Context(), []answer{{endpoint: client, err: c.err}})
-		if len(got) > 0 != c.unread || c.unread && (got[0].From.URL != peer.URL || got[0].From.Member != 1 || got[0].Unread != c.err.Error()) {
+		if len(got) > 0 != c.unread || c.unread && (got[0].From.URL != peer || got[0].From.Member != 1 || got[0].Unread != c.err.Error()) {
 			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+// peerListing returns the URL of a peer port of cluster c1 that lists one member.
+func peerListing(t *testing.T, id int) string {
+	peer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(clusterHeader, "c1")
+		fmt.Fprintf(w, `[{"id":%d,"peerURLs":["http://%s"]}]`, id, r.Host)
+	}))
+	t.Cleanup(peer.Close)
+	return peer.URL
+}
+
+// TestLockedOutBesideQuorum: one server does not list member 7, which is this host. It counts unless a
+// quorum of the others lists it.
+func TestLockedOutBesideQuorum(t *testing.T) {
+	for _, c := range []struct {
+		lists  []int // what the other voters list
+		unread int
+	}{
+		{[]int{1, 7}, 1},
+		{[]int{1, 7, 7}, 1},
+		{[]int{1, 7, 7, 7}, 0},
+	} {
+		known, answers := []joiner.Member{{ID: 7}}, []answer{}
+		for i, id := range c.lists {
+			client := endpoint{clientPort, fmt.Sprintf("http://127.0.0.1:%d", i+1)}
+			known = append(known, joiner.Member{ID: joiner.ID(i + 1), PeerURLs: []string{peerListing(t, id)}, ClientURLs: []string{client.url}})
+			answers = append(answers, answer{endpoint: client, err: errWantsUser})
+		}
+		l := newProbe(t.Context(), newTestAPI(t, patient), Where{Data: 0xc1, Self: 7, Known: known})
+		if got := l.lockedOut(t.Context(), answers); len(got) != c.unread {
+			t.Errorf("%v: %+v", c.lists, got)
 		}
 	}
 }
