@@ -71,7 +71,7 @@ func TestLeftBehindLocked(t *testing.T) {
 			} {
 				st.wantWait(st.start(st.hosts[1], flags...), "recovery-unclear")
 			}
-			st.hosts[0].Add(st.lab.Host(version).PeerURL()) // without a quorum, nobody can log in
+			st.hosts[0].Add(st.lab.Host(version).PeerURL()) // without a quorum, each login fails
 			st.wantWait(st.start(st.hosts[1], append(as(t, cluster.Root), named)...), "recovery-unclear")
 		})
 	}

@@ -48,7 +48,7 @@ func (l *probe) quorumLists(peers []answer) bool {
 }
 
 // lockedPeers returns the answers that keep this host out, by the peer ports that their servers may
-// have. Plain http is asked only beside a client port that TLS has verified.
+// have. A host with TLS asks a plain one only beside a client port that it has verified.
 func (l *probe) lockedPeers(answers []answer) map[endpoint]answer {
 	locked := map[endpoint]answer{}
 	for _, ans := range answers {

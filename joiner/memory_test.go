@@ -78,7 +78,7 @@ func TestRunFoundsAfterSilenceOnly(t *testing.T) {
 	})
 }
 
-// Without a size, each cluster keeps the count of its first look, whoever answers in between.
+// Without a size, each cluster keeps the count of its first look, also if another one answers in between.
 func TestCountIsOfOneCluster(t *testing.T) {
 	one, two, three := "healthy", "healthy healthy", "healthy healthy healthy"
 	for name, c := range map[string]struct {
@@ -86,7 +86,7 @@ func TestCountIsOfOneCluster(t *testing.T) {
 		size  int
 	}{
 		"after a removal":       {[][]Cluster{{cluster(three, named)}, {cluster(two, named)}}, 3},
-		"nobody answers":        {[][]Cluster{{cluster(three, named)}, {}}, 3},
+		"no answer":             {[][]Cluster{{cluster(three, named)}, {}}, 3},
 		"two answer":            {[][]Cluster{{cluster(three, named)}, {cluster(one, other, named), cluster(two, named)}}, 3},
 		"a stranger before":     {[][]Cluster{{cluster(three, other, named)}, {cluster(one, named)}}, 1},
 		"a stranger in between": {[][]Cluster{{cluster(two, named)}, {cluster(one, other, named)}, {cluster(three, named)}}, 2},
