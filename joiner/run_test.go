@@ -397,7 +397,7 @@ func TestRunKnowsItsEntry(t *testing.T) {
 	hidden := observed(cluster("unreached healthy healthy", intent(4), alsoMember(entry), noProof))
 	untold := observed(cluster("healthy healthy healthy", intent(4), alsoMember(entry), noProof))
 	told := observed(cluster("healthy healthy healthy", intent(4), alsoMember(ran)))
-	stranger := observed(cluster("healthy healthy", other, named, intent(4)))
+	stranger := observed(cluster("healthy healthy", other, named, intent(4), begun(4, 1, 2, 3)))
 	busy := observed(cluster("healthy healthy", other, named, intent(5)))
 	for name, c := range map[string]struct {
 		world script
