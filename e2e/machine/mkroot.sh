@@ -13,7 +13,9 @@ if [ "$suite" = trixie ]; then # tests run systemd-sysupdate and podman, and ins
     more=(--include=systemd-container,gpg,curl,podman
         --customize-hook='chroot "$1" apt-get clean'
         --customize-hook='chroot "$1" apt-get install -qq --no-install-recommends --download-only etcd-server >/dev/null'
-        --customize-hook='mkdir "$1/var/cache/packages" && mv "$1"/var/cache/apt/archives/*.deb "$1/var/cache/packages"')
+        --customize-hook='mkdir "$1/var/cache/packages" && mv "$1"/var/cache/apt/archives/*.deb "$1/var/cache/packages"'
+        # Patroni 4 is plain Python, which the tests run with the interpreter of their own machine.
+        --customize-hook='chroot "$1" sh -c "cd /tmp && apt-get download -qq patroni && dpkg -x patroni_*.deb /opt/patroni && rm patroni_*.deb"')
 fi
 keyrings=(/usr/share/keyrings/debian-archive-keyring.gpg)
 # A keyring of this machine may be too old for a newer suite: the one of an
