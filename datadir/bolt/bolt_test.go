@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -185,16 +186,46 @@ func TestCycle(t *testing.T) {
 // findBranch returns the root page of all buckets and the branch page of bucket "key".
 func findBranch(t *testing.T, f *File) (root, branch uint64) {
 	t.Helper()
-	err := f.walker(1<<30).each(f.root, 0, func(e element) error {
-		if string(e.key) == "key" {
-			branch = order.Uint64(e.value)
-		}
-		return nil
-	})
-	if p, perr := f.readPage(branch); err != nil || perr != nil || !p.isBranch() {
-		t.Fatalf("no branch: %v, %v", err, perr)
+	p, _, err := f.walker(1 << 30).find("key")
+	if err != nil || !p.isBranch() {
+		t.Fatalf("no branch: %v", err)
 	}
-	return f.root, branch
+	return f.root, p.id
+}
+
+// counting counts the bytes that are read.
+type counting struct {
+	io.ReaderAt
+	n int
+}
+
+func (c *counting) ReadAt(b []byte, at int64) (int, error) {
+	c.n += len(b)
+	return c.ReaderAt.ReadAt(b, at)
+}
+
+// TestLargeValues: bbolt puts four values of etcd's largest requests into one leaf. They are
+// checked without being read.
+func TestLargeValues(t *testing.T) {
+	b := made(t, filled("key", 4, 10<<20))
+	r := &counting{ReaderAt: bytes.NewReader(b)}
+	f, err := Open(r, int64(len(b)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := f.CheckAll(int64(len(b))); err != nil {
+		t.Error(err)
+	}
+	if last, err := f.LastKey("key"); err != nil || string(last) != "key000003" {
+		t.Errorf("the last key is %q, %v", last, err)
+	}
+	if r.n > 1<<20 {
+		t.Errorf("read %d bytes", r.n)
+	}
+	copy(b[bytes.LastIndex(b, []byte("key000003")):], "key000000")
+	if err := f.CheckAll(int64(len(b))); err == nil || !strings.Contains(err.Error(), "out of order") {
+		t.Errorf("a wrong key behind 30 MB of values: %v", err)
+	}
 }
 
 // TestDepth uses a tree that is far deeper than any real one.

@@ -2,14 +2,13 @@ package bolt
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 )
 
 // maxNested bounds nested buckets. etcd has none.
 const maxNested = 2
 
-// Check reads all pages, up to budget bytes. It returns an error where bbolt would
+// Check reads the keys of all pages, up to budget bytes of pages. It returns an error where bbolt would
 // panic when it opens the file for writing: invalid pages, pages with two parents, and
 // keys out of order. If the file contains the freelist, bbolt checks nothing, and
 // neither does Check.
@@ -41,35 +40,37 @@ func (w *walker) ordered(id uint64, depth, nested int, min, max []byte) ([]byte,
 	}
 	last := min
 	for i := range p.count() {
-		e, _ := p.element(i)
-		if c := bytes.Compare(last, e.key); last != nil && (c > 0 || c == 0 && i > 0) || max != nil && bytes.Compare(e.key, max) >= 0 {
+		key, err := p.key(i)
+		if err != nil {
+			return nil, err
+		}
+		if c := bytes.Compare(last, key); last != nil && (c > 0 || c == 0 && i > 0) || max != nil && bytes.Compare(key, max) >= 0 {
 			return nil, fmt.Errorf("the keys of page %d are out of order", id)
 		}
-		if last, err = w.below(p, i, depth, nested, max); err != nil {
+		if last, err = w.below(p, i, depth, nested, key, max); err != nil {
 			return nil, err
 		}
 	}
 	return last, nil
 }
 
-// below checks the child of an entry. It returns the last key there.
-func (w *walker) below(p page, i, depth, nested int, max []byte) ([]byte, error) {
-	e, _ := p.element(i)
+// below checks the child of an entry with this key. It returns the last key there.
+func (w *walker) below(p page, i, depth, nested int, key, max []byte) (last []byte, err error) {
+	e := p.element(i)
 	if p.isBranch() {
 		if i+1 < p.count() {
-			next, _ := p.element(i + 1)
-			max = next.key
+			if max, err = p.key(i + 1); err != nil {
+				return nil, err
+			}
 		}
-		return w.ordered(e.child, depth+1, nested, e.key, max)
+		return w.ordered(e.child, depth+1, nested, key, max)
 	}
 	if !e.bucket {
-		return e.key, nil
+		return key, nil
 	}
-	if len(e.value) < bucketSize {
-		return nil, errors.New("a bucket is truncated")
+	root, err := p.root(e)
+	if root == 0 || err != nil {
+		return key, err // bbolt does not check inline buckets
 	}
-	if root := order.Uint64(e.value); root != 0 {
-		return e.key, w.check(root, nested+1)
-	}
-	return e.key, nil // bbolt does not check inline buckets
+	return key, w.check(root, nested+1)
 }

@@ -33,13 +33,6 @@ const (
 	maxPage = 1 << 24
 )
 
-// maxLeaf and maxBranch bound a page including its overflow, in bytes. A leaf can hold
-// etcd's largest value, a branch only keys.
-const (
-	maxLeaf   = 16 << 20
-	maxBranch = 1 << 20
-)
-
 var (
 	order = binary.NativeEndian
 

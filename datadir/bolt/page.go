@@ -3,63 +3,99 @@ package bolt
 import (
 	"errors"
 	"fmt"
+	"io"
 )
 
-// page is a branch or leaf page, including its overflow pages.
+// page is a branch or leaf page, including its overflow pages. bbolt keeps up to four values
+// in a leaf, however large they are. So only the table of the entries is in memory, and keys
+// and values behind it are read when they are needed.
 type page struct {
-	id  uint64
-	run uint64 // number of pages including overflow
-	b   []byte
+	id   uint64
+	run  uint64 // number of pages including overflow
+	size uint64 // bytes of all these
+	b    []byte // the first bytes
+	rest io.ReaderAt
 }
+
+// span is a part of a page.
+type span struct{ at, size uint64 }
 
 // element is an entry of a page. In a branch page, child is the page that it refers to.
 type element struct {
-	key, value []byte
+	key, value span
 	child      uint64
 	bucket     bool
 }
 
-var errOutside = errors.New("has an entry that ends outside the page")
+// maxKey is the size of the longest key that bbolt accepts.
+const maxKey = 32 << 10
+
+var (
+	errOutside     = errors.New("has an entry that ends outside the page")
+	errShortBucket = errors.New("a bucket is truncated")
+)
 
 // readPage reads a page and checks what can be checked without other pages.
-func (f *File) readPage(id uint64) (page, error) {
+func (f *File) readPage(id uint64) (p page, err error) {
 	if id < 2 || id >= f.limit {
 		return page{}, errors.New("a page refers to a page that does not exist")
 	}
-	p := page{id: id, run: 1}
-	if err := f.fill(&p); err != nil {
+	p = page{id: id, rest: io.NewSectionReader(f.r, int64(id*f.pageSize), f.size)}
+	if p.b, err = p.read(span{0, f.pageSize}); err != nil {
 		return page{}, err
 	}
-	p.run += uint64(order.Uint32(p.b[12:]))
+	p.run = 1 + uint64(order.Uint32(p.b[12:]))
+	p.size = p.run * f.pageSize
 	switch {
 	case order.Uint64(p.b) != id:
 		return page{}, fmt.Errorf("page %d contains another page number", id)
 	case p.run > f.limit-id:
 		return page{}, fmt.Errorf("page %d extends beyond the end of the file", id)
-	case p.run*f.pageSize > maxLeaf, p.isBranch() && p.run*f.pageSize > maxBranch:
-		return page{}, fmt.Errorf("page %d: %w", id, ErrTooMuch)
 	}
-	if err := f.fill(&p); err != nil {
-		return page{}, err
+	if table := min(p.table(), p.size); table > f.pageSize {
+		if p.b, err = p.read(span{0, table}); err != nil {
+			return page{}, err
+		}
 	}
 	return p, p.check()
 }
 
-// fill reads the page again if its overflow is not read yet.
-func (f *File) fill(p *page) error {
-	if uint64(len(p.b)) == p.run*f.pageSize {
-		return nil
+// read returns a part of the page.
+func (p page) read(s span) ([]byte, error) {
+	if s.at+s.size <= uint64(len(p.b)) {
+		return p.b[s.at:][:s.size], nil
 	}
-	p.b = make([]byte, p.run*f.pageSize)
-	if _, err := f.r.ReadAt(p.b, int64(p.id*f.pageSize)); err != nil {
-		return fmt.Errorf("page %d: %w", p.id, err)
+	b := make([]byte, s.size)
+	if _, err := p.rest.ReadAt(b, int64(s.at)); err != nil {
+		return nil, fmt.Errorf("page %d: %w", p.id, err)
 	}
-	return nil
+	return b, nil
+}
+
+// key returns the key of an entry.
+func (p page) key(i int) ([]byte, error) {
+	s := p.element(i).key
+	return p.read(span{s.at, min(s.size, maxKey)})
+}
+
+// root returns the root page of the bucket that an entry is, or 0 if the bucket is inline.
+func (p page) root(e element) (uint64, error) {
+	if e.value.size < bucketSize {
+		return 0, errShortBucket
+	}
+	b, err := p.read(span{e.value.at, bucketSize})
+	if err != nil {
+		return 0, err
+	}
+	return order.Uint64(b), nil
 }
 
 func (p page) flags() uint16  { return order.Uint16(p.b[8:]) }
 func (p page) isBranch() bool { return p.flags() == branchPage }
 func (p page) count() int     { return int(order.Uint16(p.b[10:])) }
+
+// table returns the size of the header and the table of the entries.
+func (p page) table() uint64 { return uint64(headerSize + p.count()*elementSize) }
 
 // check returns an error if the page type is unknown or an element ends outside the
 // page.
@@ -67,41 +103,33 @@ func (p page) check() error {
 	if p.flags() != branchPage && p.flags() != leafPage {
 		return fmt.Errorf("page %d is neither a branch nor a leaf", p.id)
 	}
-	if headerSize+p.count()*elementSize > len(p.b) {
+	if p.table() > p.size {
 		return fmt.Errorf("page %d has more entries than fit into it", p.id)
 	}
 	for i := range p.count() {
-		if _, ok := p.element(i); !ok {
+		if e := p.element(i); e.key.at+e.key.size+e.value.size > p.size {
 			return fmt.Errorf("page %d %w", p.id, errOutside)
 		}
 	}
 	return nil
 }
 
-// element returns an entry. Its key and value point into the page.
-func (p page) element(i int) (e element, ok bool) {
+func (p page) element(i int) element {
 	at := uint64(headerSize + i*elementSize)
-	b := p.b[at:]
+	word := func(n uint64) uint64 { return uint64(order.Uint32(p.b[at+4*n:])) }
 	if p.isBranch() {
-		pos, ksize := uint64(order.Uint32(b)), uint64(order.Uint32(b[4:]))
-		if at+pos+ksize > uint64(len(p.b)) {
-			return element{}, false
-		}
-		return element{key: b[pos:][:ksize], child: order.Uint64(b[8:])}, true
+		return element{key: span{at + word(0), word(1)}, child: order.Uint64(p.b[at+8:])}
 	}
-	pos, ksize, vsize := uint64(order.Uint32(b[4:])), uint64(order.Uint32(b[8:])), uint64(order.Uint32(b[12:]))
-	if at+pos+ksize+vsize > uint64(len(p.b)) {
-		return element{}, false
-	}
-	return element{key: b[pos:][:ksize], value: b[pos+ksize:][:vsize], bucket: order.Uint32(b)&bucketFlag != 0}, true
+	key := span{at + word(1), word(2)}
+	return element{key: key, value: span{key.at + key.size, word(3)}, bucket: word(0)&bucketFlag != 0}
 }
 
 // inline returns the page inside the value of a small bucket.
 func inline(value []byte) (page, error) {
 	if len(value) < bucketSize+headerSize {
-		return page{}, errors.New("a bucket is truncated")
+		return page{}, errShortBucket
 	}
-	p := page{b: value[bucketSize:]}
+	p := page{b: value[bucketSize:], size: uint64(len(value) - bucketSize)}
 	if p.isBranch() {
 		return page{}, errors.New("an inline bucket has child pages")
 	}

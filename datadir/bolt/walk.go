@@ -7,7 +7,7 @@ import (
 
 // ErrTooMuch is the error for a database that is too large to check completely. It may
 // be intact.
-var ErrTooMuch = errors.New("too large to read")
+var ErrTooMuch = errors.New("too large to read: that is a bound of elastic-etcd, and no damage")
 
 // maxDepth bounds the depth of a tree. With two entries per page, the largest disk
 // holds a tree of about forty levels.
@@ -15,12 +15,12 @@ const maxDepth = 64
 
 type walker struct {
 	f    *File
-	left int64               // bytes that may still be read
-	seen map[uint64]struct{} // pages visited, including overflow pages
+	left int64             // bytes of pages that may still be visited
+	seen map[uint64]uint64 // a bit for each visited page, including overflow pages, 64 to a key
 }
 
 func (f *File) walker(budget int64) *walker {
-	return &walker{f: f, left: budget, seen: map[uint64]struct{}{}}
+	return &walker{f: f, left: budget, seen: map[uint64]uint64{}}
 }
 
 // page reads a page. It fails if the page was visited before.
@@ -28,35 +28,51 @@ func (w *walker) page(id uint64, depth int) (page, error) {
 	if depth > maxDepth {
 		return page{}, fmt.Errorf("its tree has more than %d levels", maxDepth)
 	}
-	if w.left <= 0 {
-		return page{}, ErrTooMuch
-	}
 	p, err := w.f.readPage(id)
 	if err != nil {
 		return page{}, err
 	}
-	w.left -= int64(len(p.b))
-	for i := range p.run {
-		if _, again := w.seen[id+i]; again {
-			return page{}, fmt.Errorf("two pages refer to page %d", id+i)
+	for n := id; n < id+min(p.run, uint64(max(w.left, 0))/w.f.pageSize); n++ {
+		word, bit := w.seen[n/64], uint64(1)<<(n%64)
+		if word&bit != 0 {
+			return page{}, fmt.Errorf("two pages refer to page %d", n)
 		}
-		w.seen[id+i] = struct{}{}
+		w.seen[n/64] = word | bit
 	}
-	return p, nil
+	return p, w.spend(p.size)
 }
 
-// each calls do for all leaf entries below a page, in order.
-func (w *walker) each(id uint64, depth int, do func(element) error) error {
-	p, err := w.page(id, depth)
-	if err != nil {
-		return err
+// spend takes bytes from the budget.
+func (w *walker) spend(n uint64) error {
+	if w.left -= int64(n); w.left < 0 {
+		return ErrTooMuch
 	}
+	return nil
+}
+
+// value reads the value of an entry. The entries of a forged page may overlap, so each value
+// counts against the budget again.
+func (w *walker) value(p page, e element) ([]byte, error) {
+	if e.value.size > maxBucket || w.spend(e.value.size) != nil {
+		return nil, ErrTooMuch
+	}
+	return p.read(e.value)
+}
+
+// each calls do for all leaf entries of a page and below it, in order.
+func (w *walker) each(p page, depth int, do func(p page, key []byte, e element) error) error {
 	for i := range p.count() {
-		e, _ := p.element(i)
-		if p.isBranch() {
-			err = w.each(e.child, depth+1, do)
+		var err error
+		if e := p.element(i); p.isBranch() {
+			var child page
+			if child, err = w.page(e.child, depth+1); err == nil {
+				err = w.each(child, depth+1, do)
+			}
 		} else {
-			err = do(e)
+			var key []byte
+			if key, err = p.key(i); err == nil {
+				err = do(p, key, e)
+			}
 		}
 		if err != nil {
 			return err
