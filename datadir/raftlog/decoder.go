@@ -23,21 +23,24 @@ const (
 	frameSize  = 8
 	sectorSize = 512
 
-	// maxRecord bounds the memory for a record. Longer records may be intact.
-	maxRecord = 32 << 20
-	// maxRecord34 is the limit of etcd 3.4, which crashes on longer records.
+	// maxRecord bounds the memory for a record. Longer records may be intact. etcd warns of
+	// requests above 10 MB.
+	maxRecord = 64 << 20
+	// maxRecord34 is the limit of etcd 3.4, which repairs no longer record. An intact one is
+	// no damage: etcd 3.5 starts on it.
 	maxRecord34 = 10 << 20
 	// maxAlloc is about the size at which the runtime of etcd 2.3 panics.
 	maxAlloc = 1 << 46
 )
 
 var (
-	errEnd  = errors.New("the segment ends")
-	errTorn = errors.New("it is truncated")
+	errEnd    = errors.New("the segment ends")
+	errTorn   = errors.New("it is truncated")
+	errLength = errors.New("its length is invalid")
 
 	// ErrTooMuch is the error for a log that is too large to read completely. It may be
 	// intact.
-	ErrTooMuch = errors.New("too large to read")
+	ErrTooMuch = errors.New("too large to read: that is a bound of elastic-etcd, and no damage")
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -78,10 +81,19 @@ func (d *decoder) open(r io.Reader, size int64, last bool) {
 //   - errors of the reader
 //   - damage that would crash etcd
 func (d *decoder) next() (record, error) {
+	var r record
 	size, padding, err := d.frame()
-	if err != nil {
-		return record{}, err
+	if err == nil {
+		r, err = d.record(size, padding)
 	}
+	if errors.Is(err, errTorn) && d.etcd == Etcd34 && size+padding >= maxRecord34 {
+		err = errLength
+	}
+	return r, err
+}
+
+// record reads and checks what follows a length.
+func (d *decoder) record(size, padding int64) (record, error) {
 	data, err := d.read(size + padding)
 	if err != nil {
 		return record{}, err
@@ -128,8 +140,8 @@ func (d *decoder) bounded(word uint64, size, padding int64) error {
 	switch {
 	case word == 0:
 		return errEnd
-	case d.etcd == Etcd23 && (int64(word) < 0 || size > maxAlloc), d.etcd == Etcd34 && size >= maxRecord34-padding:
-		return errors.New("its length is invalid")
+	case d.etcd == Etcd23 && (int64(word) < 0 || size > maxAlloc):
+		return errLength
 	case size > d.size-d.at-padding:
 		return errTorn
 	case size > maxRecord:
@@ -140,7 +152,7 @@ func (d *decoder) bounded(word uint64, size, padding int64) error {
 
 func (d *decoder) read(n int64) ([]byte, error) {
 	if int64(cap(d.buf)) < n {
-		d.buf = make([]byte, n)
+		d.buf = make([]byte, n+n/8) // room for the next ones, which often differ by a few bytes
 	}
 	b := d.buf[:n]
 	_, err := io.ReadFull(d.r, b)

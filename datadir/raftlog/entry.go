@@ -62,56 +62,10 @@ type Change struct {
 	ClientURLs []string
 }
 
-// These bounds limit the changes kept in memory. Membership changes are rare.
-const (
-	maxChanges  = 1 << 12
-	maxChange   = 64 << 10 // bytes of one change
-	maxKept     = 8 << 20  // bytes of all changes
-	maxPathSeen = 512      // the path of a request lies within these first bytes
-)
-
-// changes are the membership changes of a log in order. Entries of a new leader replace
-// older ones with the same index.
-type changes struct {
-	list []Change
-	kept int // bytes
-	many bool
-}
-
-func (c *changes) add(e entry) {
-	for n := len(c.list); n > 0 && c.list[n-1].Index >= e.index; n-- {
-		c.list = c.list[:n-1]
-	}
-	change, is := parseChange(e)
-	if !is || c.many {
-		return
-	}
-	if c.kept += len(e.data); len(c.list) >= maxChanges || c.kept > maxKept {
-		c.list, c.many = nil, true
-		return
-	}
-	c.list = append(c.list, change)
-}
-
-// Changes returns the membership changes after an entry. Pending changes are not
-// committed and may be discarded. ok is false if not all changes are known.
-func (l *Log) Changes(after uint64) (committed, pending []Change, ok bool) {
-	for _, c := range l.changes.list {
-		switch {
-		case c.Index <= after:
-		case c.Index <= l.Commit:
-			committed = append(committed, c)
-		default:
-			pending = append(pending, c)
-		}
-	}
-	return committed, pending, !l.changes.many && l.Whole()
-}
+// maxPathSeen is the number of bytes of a request within which its path lies.
+const maxPathSeen = 512
 
 func parseChange(e entry) (Change, bool) {
-	if len(e.data) > maxChange {
-		return Change{}, false
-	}
 	c, is := Change{}, false
 	switch e.kind {
 	case entryConfChange:

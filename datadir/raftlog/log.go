@@ -132,7 +132,7 @@ func (l *Log) add(s *segment, r record, d *decoder) error {
 		if err != nil {
 			return err
 		}
-		l.changes.add(e)
+		l.changes.add(e, l.Commit)
 		l.tail = Mark{e.index, e.term}
 		return l.entry(s, e.index)
 	case kindState:
@@ -196,13 +196,13 @@ func (l *Log) metadata(s *segment, b []byte) error {
 	})
 }
 
-// maxMarks bounds the snapshots recorded in a log.
+// maxMarks bounds the snapshots that are remembered. etcd loads one of the newest.
 const maxMarks = 1 << 16
 
 func (l *Log) snapshot(b []byte) error {
 	var m Mark
 	if len(l.marks) >= maxMarks {
-		return ErrTooMuch
+		l.marks = slices.Delete(l.marks, 0, maxMarks/2)
 	}
 	err := fields(b, func(f field) {
 		switch f.number {

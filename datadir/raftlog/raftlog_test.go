@@ -2,9 +2,11 @@ package raftlog
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -160,11 +162,32 @@ func TestUnread(t *testing.T) {
 	if _, _, ok := l.Changes(0); ok {
 		t.Error("its changes are not all known")
 	}
-	huge := make([]byte, 40<<20)
-	copy(huge, forge.NewWAL(1, 2).Bytes)
-	copy(huge[len(forge.NewWAL(1, 2).Bytes):], "\x00\x00\x20\x02\x00\x00\x00\x00")
+	huge := make([]byte, maxRecord+1<<20)
+	copy(huge, binary.LittleEndian.AppendUint64(forge.NewWAL(1, 2).Bytes, maxRecord+8))
 	if l := readAll(t, Etcd35, segments(firsts, huge)); !l.Unread() {
-		t.Error("a record of 34 MB was read")
+		t.Error("a record above the bound was read")
+	}
+}
+
+// TestLargestRequest: etcd 3.4 accepts a request that it cannot read from its WAL. etcd 3.5
+// starts on that data.
+func TestLargestRequest(t *testing.T) {
+	w := forge.NewWAL(1, 2).Snapshot(0, 0).Entry(0, 1, bytes.Repeat([]byte("x"), 10<<20)).Commit(1)
+	if last, err := readAll(t, Etcd34, segments(firsts, w.Bytes)).OpenAt(Mark{}); err != nil || last != 1 {
+		t.Errorf("got %d, %v", last, err)
+	}
+}
+
+// TestManySnapshots: with a small --snapshot-count, a log records any number of snapshots.
+func TestManySnapshots(t *testing.T) {
+	const n = maxMarks + 10
+	w := forge.NewWAL(1, 2)
+	for i := uint64(1); i <= n; i++ {
+		w.Entry(0, i, nil).Snapshot(i, 1)
+	}
+	l := readAll(t, Etcd35, segments(firsts, w.Commit(n).Bytes))
+	if valid := l.Valid(); !l.Whole() || valid[len(valid)-1] != (Mark{n, 1}) {
+		t.Errorf("whole: %v, the last snapshot is %v", l.Whole(), valid[len(valid)-1])
 	}
 }
 
@@ -202,13 +225,32 @@ func same(a, b Change) bool {
 	return a.Index == b.Index && a.Kind == b.Kind && a.Member == b.Member && bytes.Equal(a.JSON, b.JSON) && a.Name == b.Name && slices.Equal(a.ClientURLs, b.ClientURLs)
 }
 
+// TestTooManyChanges: only the oldest changes are forgotten.
 func TestTooManyChanges(t *testing.T) {
+	const n = maxChanges + 1
 	w := forge.NewWAL(1, 2)
-	for i := range uint64(maxChanges + 1) {
-		w.Change(i+1, 0, i+1, "{}")
+	for i := uint64(1); i <= n; i++ {
+		w.Change(i, 0, i, "{}")
 	}
-	if _, _, ok := readAll(t, Etcd35, segments(firsts, w.Commit(1).Bytes)).Changes(0); ok {
+	l := readAll(t, Etcd35, segments(firsts, w.Commit(n).Bytes))
+	if _, _, ok := l.Changes(0); ok {
 		t.Error("all kept")
+	}
+	if committed, _, ok := l.Changes(n - 50_000); !ok || len(committed) != 50_000 {
+		t.Errorf("the last ones: %d, %v", len(committed), ok)
+	}
+}
+
+// TestCrashLoop: a member publishes its attributes at each start. That displaces no other change.
+func TestCrashLoop(t *testing.T) {
+	const n = 2 * maxChanges
+	w := forge.NewWAL(1, 2).Change(1, 0, 11, "{}")
+	for i := uint64(2); i <= n; i++ {
+		w.Entry(0, i, slices.Concat(forge.Bytes(2, []byte("PUT")), forge.Bytes(3, []byte("/0/members/b/attributes")), forge.Bytes(4, []byte("{}")))).Commit(i)
+	}
+	committed, _, ok := readAll(t, Etcd35, segments(firsts, w.Bytes)).Changes(0)
+	if !ok || len(committed) > maxChanges || committed[0].Kind != AddMember || committed[len(committed)-1].Index != n {
+		t.Errorf("%d changes, %v", len(committed), ok)
 	}
 }
 
@@ -264,6 +306,18 @@ func TestStore(t *testing.T) {
 		if s, err := readSnapshot(forge.SnapFile(7, 3, text)); err != nil || s.Mark != (Mark{7, 3}) || s.Store.Version != "" || s.Store.Members != nil {
 			t.Errorf("a store of %.20q: %+v, %v", text, s, err)
 		}
+	}
+}
+
+// TestManyRemoved: a store lists each member that was ever removed.
+func TestManyRemoved(t *testing.T) {
+	removed := make([]string, 20_000)
+	for i := range removed {
+		removed[i] = strconv.Itoa(i + 1)
+	}
+	s, err := readSnapshot(forge.SnapFile(1, 1, forge.Store("3.5.0", map[string][2]string{"b": {"{}", "{}"}}, removed...)))
+	if err != nil || len(s.Store.Members) != 1 || len(s.Store.Removed) != len(removed) {
+		t.Errorf("%d members, %d removed, %v", len(s.Store.Members), len(s.Store.Removed), err)
 	}
 }
 

@@ -21,7 +21,7 @@ type StoredMember struct {
 }
 
 // maxStore bounds the bytes read from a store. The cluster information comes before the
-// keys.
+// keys. A removed member takes about 180 bytes of it.
 const maxStore = 16 << 20
 
 var errStore = errors.New("it is not a v2 store")
@@ -34,78 +34,99 @@ func readStore(r io.Reader) (Store, error) {
 			return Store{}, err
 		}
 	}
-	var cluster node
-	if err := d.Decode(&cluster); err != nil {
+	var s Store
+	if children(d, func(name string) error { return s.read(d, name) }) != nil {
 		return Store{}, errStore
 	}
-	var s Store
-	err := s.read(cluster)
-	return s, err
+	return s, nil
 }
+
+// errFound ends a walk early.
+var errFound = errors.New("found")
 
 // into moves the decoder to the value of key in the next object.
 func into(d *json.Decoder, key string) error {
-	if token, err := d.Token(); err != nil || token != json.Delim('{') {
-		return errStore
-	}
-	for d.More() {
-		token, err := d.Token()
-		if err != nil {
-			return errStore
+	err := object(d, func(name string) error {
+		if name == key {
+			return errFound
 		}
-		if token == key {
-			return nil
-		}
-		var other json.RawMessage
-		if d.Decode(&other) != nil {
-			return errStore
-		}
+		return skip(d)
+	})
+	if errors.Is(err, errFound) {
+		return nil
 	}
 	return errStore
 }
 
-// node is a key or a directory of a v2 store.
-type node struct {
-	Value    string
-	Children map[string]json.RawMessage
-}
-
-func parseNode(b []byte) (n node, err error) {
-	if b != nil {
-		err = json.Unmarshal(b, &n)
+// object calls read for each key of the next object, or of none if that is null. read
+// consumes the value.
+func object(d *json.Decoder, read func(key string) error) error {
+	token, err := d.Token()
+	if err != nil || token == nil {
+		return err
 	}
-	return n, err
-}
-
-// maxMembers bounds the members of a store, including removed ones.
-const maxMembers = 1 << 12
-
-func (s *Store) read(cluster node) error {
-	version, err1 := parseNode(cluster.Children["version"])
-	members, err2 := parseNode(cluster.Children["members"])
-	removed, err3 := parseNode(cluster.Children["removed_members"])
-	if errors.Join(err1, err2, err3) != nil || len(members.Children)+len(removed.Children) > maxMembers {
+	if token != json.Delim('{') {
 		return errStore
 	}
-	s.Version = version.Value
-	for name := range removed.Children {
-		s.Removed = append(s.Removed, parseID(name))
-	}
-	for name, b := range members.Children {
-		m, err := storedMember(name, b)
-		if err != nil {
-			return errStore
+	for d.More() {
+		if token, err = d.Token(); err != nil {
+			return err
 		}
-		s.Members = append(s.Members, m)
+		key, _ := token.(string)
+		if err := read(key); err != nil {
+			return err
+		}
 	}
-	return nil
+	_, err = d.Token()
+	return err
 }
 
-func storedMember(name string, b []byte) (StoredMember, error) {
-	n, err := parseNode(b)
-	raft, err1 := parseNode(n.Children["raftAttributes"])
-	other, err2 := parseNode(n.Children["attributes"])
-	return StoredMember{parseID(name), raft.Value, other.Value}, errors.Join(err, err1, err2)
+// children calls read for each child of the next node, which is a directory of the store.
+func children(d *json.Decoder, read func(name string) error) error {
+	return object(d, func(key string) error {
+		if key == "Children" {
+			return object(d, read)
+		}
+		return skip(d)
+	})
+}
+
+func skip(d *json.Decoder) error { return d.Decode(new(json.RawMessage)) }
+
+// leaf is a key of a store.
+type leaf struct{ Value string }
+
+// maxMembers bounds the members of a store, without the removed ones.
+const maxMembers = 1 << 12
+
+// read reads a child of /0.
+func (s *Store) read(d *json.Decoder, name string) error {
+	switch name {
+	case "version":
+		var version leaf
+		err := d.Decode(&version)
+		s.Version = version.Value
+		return err
+	case "members":
+		return children(d, func(id string) error { return s.readMember(d, id) })
+	case "removed_members":
+		return children(d, func(id string) error {
+			s.Removed = append(s.Removed, parseID(id))
+			return skip(d)
+		})
+	}
+	return skip(d)
+}
+
+func (s *Store) readMember(d *json.Decoder, id string) error {
+	var m struct {
+		Children struct{ RaftAttributes, Attributes leaf }
+	}
+	if d.Decode(&m) != nil || len(s.Members) >= maxMembers {
+		return errStore
+	}
+	s.Members = append(s.Members, StoredMember{parseID(id), m.Children.RaftAttributes.Value, m.Children.Attributes.Value})
+	return nil
 }
 
 // parseID parses a member ID. It returns 0 if the text is invalid.

@@ -1,0 +1,92 @@
+package raftlog
+
+import "slices"
+
+// These bounds limit the changes kept in memory. Past them, the oldest are forgotten, which a
+// snapshot or the database usually has.
+const (
+	maxChanges = 1 << 16
+	maxChange  = 64 << 10 // bytes of one change
+	maxKept    = 8 << 20  // bytes of all changes
+)
+
+// changes are the membership changes of a log in order. Entries of a new leader replace
+// older ones with the same index.
+type changes struct {
+	list      []Change
+	kept      int    // bytes
+	forgotten uint64 // the last entry that is a change and not in the list
+}
+
+// add takes the next entry of a log that is committed up to commit.
+func (c *changes) add(e entry, commit uint64) {
+	for n := len(c.list); n > 0 && c.list[n-1].Index >= e.index; n-- {
+		c.list, c.kept = c.list[:n-1], c.kept-c.list[n-1].size()
+	}
+	if len(e.data) > maxChange {
+		if e.kind == entryConfChange {
+			c.forgotten = max(c.forgotten, e.index)
+		}
+		return
+	}
+	change, is := parseChange(e)
+	if !is {
+		return
+	}
+	if len(c.list) >= maxChanges || c.kept > maxKept {
+		c.dropRepeated(commit)
+		c.forget()
+	}
+	c.list, c.kept = append(c.list, change), c.kept+change.size()
+}
+
+// dropRepeated keeps only the last committed attributes of each member. A member publishes
+// them at each start, so one in a crash loop fills the log with them.
+func (c *changes) dropRepeated(commit uint64) {
+	last := map[uint64]uint64{}
+	for _, change := range c.list {
+		if change.Kind == SetAttributes && change.Index <= commit {
+			last[change.Member] = change.Index
+		}
+	}
+	c.list = slices.DeleteFunc(c.list, func(change Change) bool {
+		repeated := change.Kind == SetAttributes && change.Index < last[change.Member]
+		if repeated {
+			c.kept -= change.size()
+		}
+		return repeated
+	})
+}
+
+// forget drops the oldest changes until an eighth of the room is free.
+func (c *changes) forget() {
+	n := 0
+	for ; len(c.list)-n > maxChanges/8*7 || c.kept > maxKept/8*7; n++ {
+		c.kept, c.forgotten = c.kept-c.list[n].size(), max(c.forgotten, c.list[n].Index)
+	}
+	c.list = slices.Delete(c.list, 0, n)
+}
+
+// size returns about how many bytes a change refers to.
+func (c Change) size() int {
+	const stringHeader = 16
+	n := len(c.JSON) + len(c.Name)
+	for _, url := range c.ClientURLs {
+		n += stringHeader + len(url)
+	}
+	return n
+}
+
+// Changes returns the membership changes after an entry. Pending changes are not
+// committed and may be discarded. ok is false if not all changes are known.
+func (l *Log) Changes(after uint64) (committed, pending []Change, ok bool) {
+	list := l.changes.list
+	upTo := func(index uint64) int {
+		if i := slices.IndexFunc(list, func(c Change) bool { return c.Index > index }); i >= 0 {
+			return i
+		}
+		return len(list)
+	}
+	from, to := upTo(after), upTo(max(after, l.Commit))
+	return slices.Clip(list[from:to]), slices.Clip(list[to:]), after >= l.changes.forgotten && l.Whole()
+}
