@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -24,9 +25,10 @@ type backend struct {
 	path    string
 	there   bool
 	size    int64
-	hidden  bool           // a link, which etcd may follow but this package does not
+	unread  string         // why this package cannot read it, although etcd may
 	damage  string         // why etcd would crash on it
 	applied uint64         // the last entry that it contains (its consistent index)
+	term    uint64         // of that entry. etcd 3.4 does not store it
 	version joiner.Version // of the oldest etcd that may have written it
 	format  joiner.Version // as etcd 3.6 and later store it
 	members []joiner.Member
@@ -40,21 +42,25 @@ func (p *place) readBackend(name string) (backend, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return db, nil
+	case errors.Is(err, ErrLink):
+		db.there, db.unread = true, err.Error()
+		return db, nil
 	case errors.Is(err, errNotRegular):
-		db.there = true
-		if db.hidden = isLink(p.snap, name); !db.hidden {
-			db.damage = fmt.Sprintf("%q is not a regular file", db.path)
-		}
+		db.there, db.damage = true, fmt.Sprintf("%q is not a regular file", db.path)
 		return db, nil
 	case err != nil:
 		return db, wrap("data dir", err)
 	}
 	defer f.Close()
 	db.there, db.size = true, info.Size()
-	if db.size > 0 { // etcd treats an empty file as a new database
-		if err := db.read(f); err != nil {
-			db.damage = fmt.Sprintf("%q: %v", db.path, err)
-		}
+	if db.size == 0 { // etcd treats an empty file as a new database
+		return db, nil
+	}
+	switch err := db.read(f); {
+	case errors.Is(err, bolt.ErrTooMuch):
+		db.unread = fmt.Sprintf("%q is beyond a bound of elastic-etcd: %v", db.path, err)
+	case err != nil:
+		db.damage = fmt.Sprintf("%q: %v", db.path, err)
 	}
 	return db, nil
 }
@@ -63,12 +69,7 @@ func (p *place) openSnap(name string) (*os.File, fs.FileInfo, error) {
 	if p.snap == nil {
 		return nil, nil, fs.ErrNotExist
 	}
-	return openFile(p.snap, name)
-}
-
-func isLink(root *os.Root, name string) bool {
-	info, err := root.Lstat(name)
-	return err == nil && info.Mode().Type() == fs.ModeSymlink
+	return openLinked(p.snap, name)
 }
 
 func (d *backend) read(f *os.File) error {
@@ -76,13 +77,8 @@ func (d *backend) read(f *os.File) error {
 	if err != nil {
 		return err
 	}
-	if err := d.check(f, file); err != nil {
-		return err
-	}
-	if err := d.readMeta(file); err != nil {
-		return err
-	}
-	return d.readMembers(file)
+	// The members of a damaged database still say whom to ask for the cluster.
+	return cmp.Or(d.check(f, file), d.readMeta(file), d.readMembers(file))
 }
 
 // check verifies all pages. It first reads the used part of the file in order to fill the
@@ -91,9 +87,7 @@ func (d *backend) check(f *os.File, file *bolt.File) error {
 	if d.size > maxBackend {
 		return nil
 	}
-	if _, err := io.Copy(io.Discard, io.NewSectionReader(f, 0, file.Used())); err != nil {
-		return err
-	}
+	_, _ = io.Copy(io.Discard, io.NewSectionReader(f, 0, file.Used())) // a bad sector matters only in a page that is in use
 	err := file.Check(maxBackend)
 	if errors.Is(err, bolt.ErrTooMuch) {
 		return nil
@@ -110,15 +104,15 @@ func (d *backend) readMeta(file *bolt.File) error {
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return err
 	}
-	if index != nil && len(index) != 8 {
+	if index != nil && len(index) < 8 {
 		return errors.New("its consistent index is not a number")
 	}
 	if index != nil {
 		d.applied = binary.BigEndian.Uint64(index)
 	}
 	d.version = joiner.Version{Major: 3, Minor: 4}
-	if term != nil {
-		d.version.Minor = 5
+	if len(term) >= 8 {
+		d.version.Minor, d.term = 5, binary.BigEndian.Uint64(term)
 	}
 	if v, ok := parseVersion(string(version)); ok {
 		d.version, d.format = v, v

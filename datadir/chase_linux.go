@@ -29,7 +29,7 @@ type link struct {
 	owner        uint32
 }
 
-// chase resolves a path to a directory. It returns the path without links.
+// chase resolves a path. It returns the path without links.
 func chase(path string) (string, fs.FileInfo, error) {
 	if path == "" {
 		return "", nil, unix.ENOENT
@@ -112,14 +112,11 @@ func (w *walk) follow(at int, name string, owner uint32) error {
 	return nil
 }
 
-// arrive checks the directory at the end of the path, and the links that led there.
+// arrive checks the file or directory at the end of the path, and the links that led there.
 func (w *walk) arrive() (string, fs.FileInfo, error) {
 	var s unix.Stat_t
 	if err := unix.Fstat(w.dir, &s); err != nil {
 		return "", nil, err
-	}
-	if s.Mode&unix.S_IFMT != unix.S_IFDIR {
-		return "", nil, syscall.ENOTDIR
 	}
 	path := "/" + strings.Join(w.path, "/")
 	for _, l := range w.planted {

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 )
 
 // chase follows every link. The owner of a link is checked only on Linux.
@@ -16,8 +15,5 @@ func chase(path string) (string, fs.FileInfo, error) {
 		return "", nil, err
 	}
 	info, err := os.Stat(real)
-	if err == nil && !info.IsDir() {
-		err = syscall.ENOTDIR
-	}
 	return real, info, err
 }

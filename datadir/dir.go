@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
+
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // ErrLink is the error for a link that etcd follows and elastic-etcd does not. The etcd
@@ -23,6 +25,9 @@ var errMoved = errors.New("the path changed during the check")
 // to this user, or to the owner of its target. Such an owner gains nothing by the link.
 func openDir(path string) (*os.Root, error) {
 	real, info, err := chase(path)
+	if err == nil && !info.IsDir() {
+		err = syscall.ENOTDIR
+	}
 	if err != nil {
 		return nil, &fs.PathError{Op: "open", Path: path, Err: err}
 	}
@@ -113,10 +118,38 @@ func openFile(root *os.Root, name string) (*os.File, fs.FileInfo, error) {
 	return f, info, nil
 }
 
+// openLinked is openFile for a file of etcd, which an operator may have moved to another
+// disk. It follows a link by the rule of openDir.
+func openLinked(root *os.Root, name string) (*os.File, fs.FileInfo, error) {
+	if !isLink(root, name) {
+		return openFile(root, name)
+	}
+	real, info, err := chase(filepath.Join(root.Name(), name))
+	if err != nil {
+		return nil, nil, err
+	}
+	dir, err := openDir(filepath.Dir(real))
+	if err != nil {
+		return nil, nil, err
+	}
+	defer dir.Close()
+	f, at, err := openFile(dir, filepath.Base(real))
+	if err == nil && !os.SameFile(at, info) {
+		return nil, nil, errors.Join(errMoved, f.Close())
+	}
+	return f, at, err
+}
+
+func isLink(root *os.Root, name string) bool {
+	info, err := root.Lstat(name)
+	return err == nil && info.Mode().Type() == fs.ModeSymlink
+}
+
 // place is the opened directories of one member. A missing directory is nil.
 type place struct {
 	dataDir, walDir string
 	data, snap, wal *os.Root
+	etcd            joiner.Version // of the etcd that will open them, zero if it is not known
 }
 
 // openPlace opens the directories of a member. walDir "" means etcd's default.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"math"
 	"path/filepath"
 	"slices"
@@ -37,33 +36,6 @@ type inspection struct {
 	skipped joiner.Version // the cluster version in the newest skipped snapshot file
 }
 
-// errUnknown means that the data was not read completely. It may be intact.
-var errUnknown = errors.New("not checked")
-
-// finding is what the data contains, or the damage that would crash etcd. It is empty if
-// the data was not read completely.
-type finding struct {
-	who    roster
-	last   uint64         // the last entry of the WAL, 0 if not known
-	format joiner.Version // see joiner.Disk
-	lost   int            // see lostPromotions
-	unused bool           // see joiner.Disk
-	damage string
-}
-
-func (p *place) inspect(segments []string) (finding, error) {
-	i, err := p.examine(segments)
-	switch {
-	case errors.Is(err, errUnknown), errors.Is(err, fs.ErrNotExist): // an etcd started and purges old files
-		return finding{}, nil
-	case isDamage(err):
-		return finding{damage: err.Error()}, nil
-	case err != nil:
-		return finding{}, err
-	}
-	return finding{who: i.roster(), last: i.lastKnown(), format: i.db.format, lost: i.lostPromotions(), unused: i.unused()}, nil
-}
-
 // unused reports whether neither the log nor any other file shows that the member took part.
 // A disk may have lost a part of the files.
 func (i *inspection) unused() bool {
@@ -87,22 +59,23 @@ func (p *place) otherLog() bool {
 }
 
 // examine follows the steps of etcd. It returns an error of type damaged if etcd would
-// crash, and errUnknown if not everything was read.
+// crash, and of type unchecked if not everything was read. The inspection then has what was
+// read until that step.
 func (p *place) examine(segments []string) (*inspection, error) {
 	i := &inspection{p: p}
-	var err error
-	if i.db, err = p.readBackend("db"); err != nil {
-		return nil, err
-	}
-	if i.db.damage != "" {
-		return nil, damaged(i.db.damage)
-	}
-	for _, check := range []func() error{func() error { return i.read(segments) }, i.choose, i.fit, i.open, i.behind} {
-		if err := check(); err != nil {
-			return nil, err
+	for _, step := range []func() error{i.database, func() error { return i.read(segments) }, i.choose, i.fit, i.open} {
+		if err := step(); err != nil {
+			return i, err
 		}
 	}
 	return i, nil
+}
+
+func (i *inspection) database() (err error) {
+	if i.db, err = i.p.readBackend("db"); err == nil && i.db.damage != "" {
+		return damaged(i.db.damage)
+	}
+	return err
 }
 
 // lastKnown returns the last entry of the WAL, or 0 if the WAL was not read completely.
@@ -123,18 +96,6 @@ func (i *inspection) lostPromotions() int {
 	}))
 }
 
-// damaged is damage that would crash etcd.
-type damaged string
-
-func (d damaged) Error() string { return string(d) }
-
-func isDamage(err error) bool {
-	_, is := errors.AsType[damaged](err)
-	return is
-}
-
-func damagef(format string, args ...any) error { return damaged(fmt.Sprintf(format, args...)) }
-
 func (i *inspection) read(segments []string) error {
 	var list []raftlog.Segment
 	for _, name := range segments {
@@ -153,15 +114,17 @@ func (i *inspection) read(segments []string) error {
 	switch {
 	case errors.Is(err, errNotRegular):
 		return damagef("a segment in %q is not a regular file", i.p.walDir)
+	case errors.Is(err, ErrLink):
+		return unchecked(err.Error())
 	case err == nil && i.log.Unread():
-		return errUnknown
+		return uncheckedf("the WAL in %q is beyond a bound of elastic-etcd", i.p.walDir)
 	}
 	return wrap("wal dir", err)
 }
 
 func (p *place) opener(name string) func() (io.ReadCloser, int64, error) {
 	return func() (io.ReadCloser, int64, error) {
-		f, info, err := openFile(p.wal, name)
+		f, info, err := openLinked(p.wal, name)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -181,13 +144,22 @@ func (i *inspection) etcd() (raftlog.Etcd, error) {
 			i.db.version = i.skipped
 		}
 	}
-	switch v := i.db.version; {
+	switch v := i.rules(); {
 	case v.Major == 2:
 		return raftlog.Etcd23, nil
 	case v.Major == 3 && v.Minor <= 4:
 		return raftlog.Etcd34, nil
 	}
 	return raftlog.Etcd35, nil
+}
+
+// rules returns the version of the etcd that opens the data. That is the installed one, which
+// is newer than the data during an upgrade. If it is not known, the data has to say.
+func (i *inspection) rules() joiner.Version {
+	if i.p.etcd.Major == 3 && i.db.version.Major != 2 {
+		return i.p.etcd
+	}
+	return i.db.version
 }
 
 // newest finds the newest readable snapshot file that matches.
@@ -202,8 +174,8 @@ func (i *inspection) newest(matches func(snapFile) bool) error {
 		switch {
 		case err != nil:
 			return err
-		case s.unread:
-			return errUnknown
+		case s.unread != "":
+			return unchecked(s.unread)
 		case s.broken != nil && i.from == "":
 			i.from, i.skipped = fmt.Sprintf(" (%q: %v)", s.path, s.broken), s.version
 		case s.broken == nil && matches(s):
@@ -219,7 +191,7 @@ func (i *inspection) newest(matches func(snapFile) bool) error {
 // counts.
 func (i *inspection) choose() error {
 	valid := i.log.Valid()
-	switch v := i.db.version; {
+	switch v := i.rules(); {
 	case v.Major == 2 || !v.Known():
 		i.mark = i.snap.Mark // set by etcd()
 		return nil
@@ -236,10 +208,10 @@ func (i *inspection) choose() error {
 // fit checks that the database contains the entries before the snapshot. A database
 // that the leader sent has its own name until etcd renames it.
 func (i *inspection) fit() error {
-	if i.db.hidden {
-		return errUnknown
+	if i.db.unread != "" {
+		return unchecked(i.db.unread)
 	}
-	if i.mark.Index <= i.db.applied || i.db.version.Major != 3 {
+	if i.mark.Index <= i.db.applied || i.rules().Major != 3 {
 		return nil
 	}
 	if !i.db.there {
@@ -249,8 +221,8 @@ func (i *inspection) fit() error {
 	switch {
 	case err != nil:
 		return err
-	case sent.hidden:
-		return errUnknown
+	case sent.unread != "":
+		return unchecked(sent.unread)
 	case sent.damage != "":
 		return damaged(sent.damage)
 	case sent.there && sent.applied >= i.mark.Index:
@@ -259,7 +231,7 @@ func (i *inspection) fit() error {
 	case i.db.size == 0:
 		return damagef("%q is empty, but etcd loads the snapshot of entry %d, which needs it", i.db.path, i.mark.Index)
 	case i.db.applied == 0 && i.upgraded():
-		return errUnknown
+		return unchecked("it is of etcd 2.3, and etcd 3 has not converted it yet")
 	}
 	return damagef("%q is older than the newest snapshot: it has the data up to entry %d, but etcd loads the snapshot of entry %d", i.db.path, i.db.applied, i.mark.Index)
 }
@@ -273,18 +245,6 @@ func (i *inspection) open() (err error) {
 		return damagef("%v%s", err, i.from)
 	}
 	return nil
-}
-
-// behind detects a WAL that lost its end: the database contains entries that the WAL
-// does not. etcd writes each entry to the WAL first. The member no longer has entries
-// that it acknowledged to its leader, and etcd panics over that. The only member of a
-// cluster acknowledged nothing to others, and starts. From 3.6 on, it serves only when its
-// log has as many entries as before.
-func (i *inspection) behind() error {
-	if i.db.version.Major != 3 || i.db.applied <= i.last || len(i.roster().members) < 2 {
-		return nil
-	}
-	return damagef("the WAL in %q has lost its end: it ends with entry %d, but %q has the data up to entry %d", i.p.walDir, i.last, i.db.path, i.db.applied)
 }
 
 // roster returns the members in the database or the snapshot, updated by later changes
@@ -308,6 +268,9 @@ func (i *inspection) settled() (r roster, pending []raftlog.Change, ok bool) {
 	committed, pending, ok := i.log.Changes(after)
 	for _, c := range committed {
 		r.apply(c)
+	}
+	if i.ahead() { // the leader has replaced these entries
+		pending = nil
 	}
 	return r, pending, ok
 }

@@ -223,8 +223,8 @@ func TestInspect(t *testing.T) {
 		"a mark that is not committed":      {sound(t, without(wal0, wal1), with(wal2, string(forge.NewWAL(1, 2).Commit(5).Snapshot(9, 1).Bytes))), "the WAL begins with entry 10"},
 		"committed is more than there is":   {map[string]string{wal0: string(forge.NewWAL(1, 2).Entries(1, 3).Commit(4).Bytes)}, "entry 4 is committed, but the WAL ends with entry 3"},
 		"stopped before its first snapshot": {map[string]string{wal0: string(forge.NewWAL(1, 2).Snapshot(0, 0).Entries(1, 3).Commit(3).Bytes), db: etcdDB(t, 2, "", twoMembers)}, ""},
-		"the WAL has lost its end":          {sound(t, with(db, etcdDB(t, 13, "", twoMembers))), "has lost its end: it ends with entry 12"},
-		"its last write was cut off":        {sound(t, with(db, etcdDB(t, 12, "", twoMembers)), cutAt(wal2, "entry 12")), "has lost its end: it ends with entry 11"},
+		"the database is ahead":             {sound(t, with(db, etcdDB(t, 13, "", twoMembers))), ""},
+		"its last write was cut off":        {sound(t, with(db, etcdDB(t, 12, "", twoMembers)), cutAt(wal2, "entry 12")), ""},
 		"the same, not applied":             {sound(t, with(db, etcdDB(t, 11, "", twoMembers)), cutAt(wal2, "entry 12")), ""},
 		"of a member that is alone":         {sound(t, with(db, etcdDB(t, 99, "", map[string]string{"1": twoMembers["1"]}))), ""},
 		"killed before anything is written": {map[string]string{wal0: string(forge.NewWAL(1, 2).Snapshot(0, 0).Bytes), db: ""}, ""},
@@ -276,10 +276,9 @@ func TestInspectWALDir(t *testing.T) {
 	}
 }
 
-// TestInspectLinks: a database or snapshot that is a link is not checked, because etcd
-// follows the link.
+// TestInspectLinks: a file that was moved to another disk is read through its link, as etcd does.
 func TestInspectLinks(t *testing.T) {
-	for _, name := range []string{db, snap} {
+	for _, name := range []string{db, snap, wal0, wal2} {
 		elsewhere := filepath.Join(t.TempDir(), "elsewhere")
 		data := tree(t, sound(t))
 		if err := os.Rename(filepath.Join(data, name), elsewhere); err != nil {
@@ -288,7 +287,7 @@ func TestInspectLinks(t *testing.T) {
 		if err := os.Symlink(elsewhere, filepath.Join(data, name)); err != nil {
 			t.Fatal(err)
 		}
-		if d := read(t, data, ""); d.State != joiner.DiskData || d.Members != nil {
+		if d := read(t, data, ""); d.State != joiner.DiskData || len(d.Members) != 2 || d.Last != 12 {
 			t.Errorf("%s: %+v", name, d)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 
@@ -50,7 +51,7 @@ func (p *place) runningRoster() roster {
 func (p *place) fingerprint(segments []string) string {
 	sum := sha256.New()
 	add := func(root *os.Root, name string) {
-		info, err := root.Lstat(name)
+		info, err := os.Stat(filepath.Join(root.Name(), name)) // of the target, for a link
 		if err != nil {
 			return
 		}

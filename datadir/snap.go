@@ -6,7 +6,6 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
-	"strings"
 
 	"github.com/sttts/elastic-etcd/datadir/bolt"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -21,7 +20,7 @@ func (p *place) readSnap(d *joiner.Disk) error {
 		return wrap("data dir", err)
 	}
 	for _, name := range list {
-		if strings.HasSuffix(name, ".snap") {
+		if snapName.MatchString(name) {
 			d.State, d.Detail = joiner.DiskDamaged, fmt.Sprintf("the WAL is missing, but %q is a snapshot of a member that ran", filepath.Join(p.snapDir(), name))
 		}
 	}
@@ -35,7 +34,7 @@ func (p *place) readSnap(d *joiner.Disk) error {
 // readDB checks the database of etcd 3.
 func (p *place) readDB(d *joiner.Disk) error {
 	path := filepath.Join(p.snapDir(), "db")
-	f, info, err := openFile(p.snap, "db")
+	f, info, err := p.openSnap("db")
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil

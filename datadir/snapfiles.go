@@ -2,7 +2,10 @@ package datadir
 
 import (
 	"errors"
+	"fmt"
+	"io/fs"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -10,22 +13,23 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// These bounds apply to snapshot files. etcd keeps five. Those of etcd 3 have some
-// kilobytes, those of etcd 2.3 some hundred megabytes.
-const (
-	maxSnapshot  = 512 << 20 // bytes
-	maxSnapshots = 16
-)
+// maxSnapshot bounds a snapshot file, in bytes. Those of etcd 3 have some kilobytes, those
+// of etcd 2.3 some hundred megabytes.
+const maxSnapshot = 512 << 20
 
 type snapFile struct {
 	path string
 	raftlog.Snapshot
 	version joiner.Version // of the cluster at the time of the snapshot
 	broken  error          // why etcd skips it
-	unread  bool           // too large to read, or a link, which etcd may follow
+	unread  string         // why this package cannot read it, although etcd may
 }
 
-// snapshots lists the snapshot files, newest first.
+// snapName is how etcd names a snapshot file: by its term and index.
+var snapName = regexp.MustCompile(`^[0-9a-f]{16}-[0-9a-f]{16}\.snap$`)
+
+// snapshots lists the snapshot files, newest first. etcd tries every *.snap. Those with
+// other names come last here: they are an operator's copies, or backups of the database.
 func (p *place) snapshots() ([]string, error) {
 	list, err := names(p.snap)
 	if err != nil {
@@ -33,25 +37,30 @@ func (p *place) snapshots() ([]string, error) {
 	}
 	list = slices.DeleteFunc(list, func(name string) bool { return !strings.HasSuffix(name, ".snap") })
 	slices.Reverse(list)
-	return list[:min(len(list), maxSnapshots)], nil
+	others := slices.DeleteFunc(slices.Clone(list), snapName.MatchString)
+	return append(slices.DeleteFunc(list, func(name string) bool { return !snapName.MatchString(name) }), others...), nil
 }
 
 func (p *place) readSnapshot(name string) (snapFile, error) {
 	s := snapFile{path: filepath.Join(p.snapDir(), name)}
 	f, info, err := p.openSnap(name)
-	if errors.Is(err, errNotRegular) {
-		s.broken, s.unread = err, isLink(p.snap, name)
+	switch {
+	case errors.Is(err, ErrLink):
+		s.unread = err.Error()
 		return s, nil
-	}
-	if err != nil {
+	case errors.Is(err, errNotRegular), errors.Is(err, fs.ErrNotExist):
+		s.broken = err
+		return s, nil
+	case err != nil:
 		return s, wrap("data dir", err)
 	}
 	defer f.Close()
-	if s.unread = info.Size() > maxSnapshot; s.unread {
-		return s, nil
+	if s.broken = raftlog.ErrTooMuch; info.Size() <= maxSnapshot {
+		s.Snapshot, s.broken = raftlog.ReadSnapshot(f, info.Size())
 	}
-	s.Snapshot, s.broken = raftlog.ReadSnapshot(f, info.Size())
-	s.unread = errors.Is(s.broken, raftlog.ErrTooMuch)
+	if errors.Is(s.broken, raftlog.ErrTooMuch) {
+		s.unread = fmt.Sprintf("%q is beyond a bound of elastic-etcd", s.path)
+	}
 	s.version, _ = parseVersion(s.Store.Version)
 	return s, nil
 }

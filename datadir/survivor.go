@@ -58,9 +58,6 @@ func (p *place) survivor() (s recovery.Survivor, err error) {
 	if p.dbLocked() || p.fingerprint(segments) != before { // an etcd started meanwhile
 		return s, ErrRunning
 	}
-	if errors.Is(err, errUnknown) {
-		return s, errors.New("it is too large to be read completely, or has links")
-	}
 	if err != nil {
 		return s, err
 	}
@@ -93,7 +90,7 @@ func (p *place) written(segments []string) time.Time {
 
 // describe sets the members and the end of the log.
 func (i *inspection) describe(s *recovery.Survivor) error {
-	end, err := i.log.End(i.mark)
+	end, err := i.end()
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"io/fs"
 	"os"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -33,8 +34,8 @@ type segment struct {
 // readSegment reads the first records. It returns an error if the file cannot be read.
 // Invalid content is returned as damage.
 func readSegment(dir *os.Root, name string) (segment, error) {
-	f, info, err := openFile(dir, name)
-	if errors.Is(err, errNotRegular) {
+	f, info, err := openLinked(dir, name)
+	if errors.Is(err, errNotRegular) || errors.Is(err, ErrLink) || errors.Is(err, fs.ErrNotExist) { // or etcd has just purged it
 		return segment{damage: err.Error()}, nil
 	}
 	if err != nil {

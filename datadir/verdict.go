@@ -1,0 +1,68 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// finding is the verdict on the data, and what it contains. docs/datadir.md lists the verdicts.
+type finding struct {
+	who     roster
+	last    uint64         // the last entry of the WAL, 0 if not known
+	format  joiner.Version // see joiner.Disk
+	lost    int            // see lostPromotions
+	unused  bool           // see joiner.Disk
+	damage  string         // why etcd would end
+	warning string         // what is odd or not known, and left to etcd
+}
+
+func (p *place) inspect(segments []string) (finding, error) {
+	i, err := p.examine(segments)
+	switch {
+	case errors.Is(err, fs.ErrNotExist): // an etcd started and purges old files
+		return finding{}, nil
+	case isUnchecked(err):
+		return finding{who: i.roughRoster(), format: i.db.format, warning: err.Error()}, nil
+	case isDamage(err):
+		return finding{who: i.roughRoster(), format: i.db.format, damage: err.Error()}, nil
+	case err != nil:
+		return finding{}, err
+	}
+	return finding{who: i.roster(), last: i.lastKnown(), format: i.db.format, lost: i.lostPromotions(), unused: i.unused(), warning: i.aheadWarning()}, nil
+}
+
+// roughRoster returns the members of data whose WAL may be unread: those of the database, or
+// else of the newest snapshot. If etcd starts, they are asked whether a recovery has left it behind.
+func (i *inspection) roughRoster() roster {
+	if len(i.db.members) == 0 && i.newest(func(snapFile) bool { return true }) == nil {
+		return storeRoster(i.snap.Store)
+	}
+	return newRoster(i.db.members, i.db.removed)
+}
+
+// damaged is damage that would crash etcd.
+type damaged string
+
+func (d damaged) Error() string { return string(d) }
+
+func isDamage(err error) bool {
+	_, is := errors.AsType[damaged](err)
+	return is
+}
+
+func damagef(format string, args ...any) error { return damaged(fmt.Sprintf(format, args...)) }
+
+// unchecked is why the data was not read completely. That says nothing about the data.
+type unchecked string
+
+func (u unchecked) Error() string { return "the data is not checked: " + string(u) }
+
+func isUnchecked(err error) bool {
+	_, is := errors.AsType[unchecked](err)
+	return is
+}
+
+func uncheckedf(format string, args ...any) error { return unchecked(fmt.Sprintf(format, args...)) }
