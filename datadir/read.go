@@ -77,6 +77,7 @@ func (r *Reader) read(p *place) (joiner.Disk, error) {
 func (r *Reader) lookInto(p *place, segments []string, d joiner.Disk) (joiner.Disk, error) {
 	if d.Running = d.Running || p.dbLocked(); d.Running {
 		p.runningRoster().describe(&d)
+		d.Incoming = p.incoming()
 		return d, nil
 	}
 	if files := p.fingerprint(segments); files != r.files {

@@ -119,6 +119,8 @@ type Disk struct {
 	RemovalLogged bool   `json:"removal_logged,omitempty"`
 	Running       bool   `json:"running,omitempty"` // a running etcd holds the lock
 	Detail        string `json:"detail,omitempty"`  // what is damaged
+	// Incoming counts the bytes that the running etcd has received of a raft snapshot.
+	Incoming int64 `json:"incoming,omitempty"`
 	// ReadOnly is an etcd directory on a read-only file system, or "".
 	ReadOnly string `json:"read_only,omitempty"`
 	// Short explains where a new etcd would run out of disk space, or is "".

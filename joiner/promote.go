@@ -156,8 +156,17 @@ func (j promoting) behind() *Plan {
 			return plan
 		}
 	}
-	return wait(PromoteBehind, fmt.Sprintf("learner %s has not caught up yet: it has entry %d of %d", describe(j.m), j.m.Health.Match, j.c.newest()),
-		"check the log of this host's etcd")
+	return wait(PromoteBehind, fmt.Sprintf("learner %s has not caught up yet: %s", describe(j.m), j.progress()), "check the log of this host's etcd")
+}
+
+// progress says how far the learner is. Its log stands still while it receives a snapshot.
+func (j promoting) progress() string {
+	if !j.m.Health.Receiving {
+		return fmt.Sprintf("it has entry %d of %d", j.m.Health.Match, j.c.newest())
+	}
+	const megabyte = 1_000_000
+	leader, _ := j.c.member(j.c.Leader)
+	return fmt.Sprintf("it receives a snapshot, and has %d of %d MB", j.o.Disk.Incoming/megabyte, max(leader.Details.DBSize, j.o.Disk.Incoming)/megabyte)
 }
 
 // caughtUp is stricter than etcd, which accepts a learner with nine tenths of the
