@@ -66,7 +66,11 @@ func (a *app) restore(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	f, found, err := openSnapshot(path)
+	log, err := newLogger(c, a.stderr)
+	if err != nil {
+		return err
+	}
+	f, found, err := openSnapshot(path, a.meter(log))
 	if err != nil {
 		return err
 	}

@@ -85,7 +85,11 @@ func (a *app) checkSnapshot(_ context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	f, s, err := openSnapshot(path)
+	log, err := newLogger(c, a.stderr)
+	if err != nil {
+		return err
+	}
+	f, s, err := openSnapshot(path, a.meter(log))
 	if err != nil {
 		return err
 	}

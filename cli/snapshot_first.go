@@ -35,7 +35,7 @@ const snapshotTimer = "/etc/systemd/system/timers.target.wants/elastic-etcd-snap
 // snapshots returns where this host keeps snapshots. dir is "" if no directory is
 // configured and the timer is off.
 func (a *app) snapshots() saving {
-	to := saving{keep: keptSnapshots, most: firstSize, beside: joinSize, progress: func(int64, int64) {}}
+	to := saving{keep: keptSnapshots, most: firstSize, beside: joinSize}
 	if keep, err := strconv.Atoi(a.setting("snapshot-keep")); err == nil && keep > 0 {
 		to.keep = keep
 	}

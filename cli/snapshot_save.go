@@ -5,23 +5,28 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/progress"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // saving says where to save a snapshot.
 type saving struct {
-	dir      string
-	keep     int
-	most     int64 // bytes; 0 = any size
-	beside   int64 // how many times the size of the snapshot stays free
-	progress func(done, size int64)
+	dir    string
+	keep   int
+	most   int64 // bytes; 0 = any size
+	beside int64 // how many times the size of the snapshot stays free
+	meter  *progress.Meter
 }
 
 const (
@@ -37,7 +42,7 @@ func (a *app) saveSnapshot(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	to := saving{dir: c.String("dir"), keep: c.Int("keep"), progress: a.progress()}
+	to := saving{dir: c.String("dir"), keep: c.Int("keep")}
 	if to.keep < 1 {
 		return usagef("--keep=%d is not a number from 1", to.keep)
 	}
@@ -55,6 +60,7 @@ func (a *app) saveSnapshot(ctx context.Context, c *cli.Command) error {
 			return err
 		}
 	}
+	to.meter = a.meter(w.reporter.log)
 	saved, err := w.saveSnapshot(ctx, to)
 	if err != nil {
 		return err
@@ -130,18 +136,46 @@ func (w *host) saveFrom(ctx context.Context, dir *snapshot.Dir, cluster joiner.I
 		return saved, 0, unsaved(err)
 	}
 	defer f.Drop()
-	if _, err = stream.WriteTo(&metered{w: f, size: stream.Size, tell: to.progress}); err != nil {
+	if err = receive(stream, f, to.meter); err != nil {
 		if passes(err) {
 			return saved, 0, unsaved(err)
 		}
 		return saved, 0, &failure{joiner.ExitNotNow, err}
 	}
-	found, err := datadir.ReadSnapshot(f.File)
+	found, err := checkSnapshot(f.File, to.meter)
 	if err != nil {
 		return saved, stream.Member, &failure{joiner.ExitNotNow, fmt.Errorf("%w: member %s at %s: %w", errDamaged, stream.Member, stream.From, err)}
 	}
 	saved, err = keepSnapshot(dir, f, cluster, found, to.keep)
 	return saved, stream.Member, err
+}
+
+func receive(stream *etcdapi.Stream, f *snapshot.File, meter *progress.Meter) error {
+	var received atomic.Int64
+	defer meter.Start(progress.Task{What: "saving the snapshot", Size: stream.Size, Done: received.Load})()
+	_, err := stream.WriteTo(counting{f, &received})
+	return err
+}
+
+// counting adds up the bytes that are written.
+type counting struct {
+	io.Writer
+	total *atomic.Int64
+}
+
+func (c counting) Write(b []byte) (int, error) {
+	n, err := c.Writer.Write(b)
+	c.total.Add(int64(n))
+	return n, err
+}
+
+func checkSnapshot(f *os.File, meter *progress.Meter) (datadir.Snapshot, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return datadir.Snapshot{}, err
+	}
+	defer meter.Start(progress.Task{What: "checking the snapshot", Size: info.Size()})()
+	return datadir.ReadSnapshot(f)
 }
 
 // keepSnapshot gives a checked snapshot its name. Only then are older ones deleted.
@@ -158,33 +192,10 @@ func keepSnapshot(dir *snapshot.Dir, f *snapshot.File, cluster joiner.ID, found 
 	return saved, nil
 }
 
-// metered tells how much was written.
-type metered struct {
-	w          io.Writer
-	done, size int64
-	tell       func(done, size int64)
-}
-
-func (m *metered) Write(b []byte) (int, error) {
-	n, err := m.w.Write(b)
-	m.done += int64(n)
-	m.tell(m.done, m.size)
-	return n, err
-}
-
-// progress returns a function that shows the progress on a terminal.
-func (a *app) progress() func(done, size int64) {
-	if _, terminal := terminalOf(a.stderr); !terminal {
-		return func(int64, int64) {}
+// meter shows the progress of long transfers: on a terminal in one line, otherwise in the log.
+func (a *app) meter(log *logrus.Logger) *progress.Meter {
+	if _, terminal := terminalOf(a.stderr); terminal {
+		return progress.OnTerminal(a.stderr)
 	}
-	var shown time.Time
-	return func(done, all int64) {
-		switch {
-		case done >= all:
-			fmt.Fprint(a.stderr, "\r\x1b[K")
-		case time.Since(shown) > 200*time.Millisecond:
-			shown = time.Now()
-			fmt.Fprintf(a.stderr, "\rsnapshot: %d %% of %s\x1b[K", done*100/all, size(all))
-		}
-	}
+	return progress.InLog(func(line string) { log.Info(line) })
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/progress"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
@@ -34,7 +35,7 @@ type shownPeer struct {
 }
 
 // openSnapshot opens and checks a snapshot, or the newest one of a directory.
-func openSnapshot(path string) (*os.File, shownSnapshot, error) {
+func openSnapshot(path string, meter *progress.Meter) (*os.File, shownSnapshot, error) {
 	path, err := snapshot.Newest(path)
 	if err != nil {
 		return nil, shownSnapshot{}, &failure{joiner.ExitNeedsHuman, err}
@@ -43,7 +44,7 @@ func openSnapshot(path string) (*os.File, shownSnapshot, error) {
 	if err != nil {
 		return nil, shownSnapshot{}, &failure{joiner.ExitNeedsHuman, err}
 	}
-	found, err := datadir.ReadSnapshot(f)
+	found, err := checkSnapshot(f, meter)
 	if err != nil {
 		f.Close()
 		return nil, shownSnapshot{}, &failure{joiner.ExitNeedsHuman, fmt.Errorf("%s is not a complete snapshot: %w", path, err)}
