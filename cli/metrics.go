@@ -65,8 +65,10 @@ func (a *app) metrics(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return &failure{joiner.ExitNeedsHuman, err}
 	}
-	now := time.Now()
-	text, err := metricsText(statusMetrics(s, exitOf(statusEnd(w.s.policy, o, s, fragile)), now))
+	if denial, denied := joiner.ShutOut(w.s.policy, o); denied {
+		w.reporter.log.Warnf("the metrics of the cluster are left out: %v", deniedEnd(denial))
+	}
+	text, err := metricsText(statusMetrics(knownStatus(w.s.policy, o, s), exitOf(statusEnd(w.s.policy, o, s, fragile)), time.Now()))
 	if err != nil {
 		return unexpected(err)
 	}

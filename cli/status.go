@@ -144,7 +144,7 @@ func (a *app) showStatus(ctx context.Context, w *host, show statusFormat, ends f
 	if err != nil {
 		return &failure{joiner.ExitNeedsHuman, err}
 	}
-	if s.Voters > 0 && !hopeless(w.s.policy, o, s) { // a cluster was found
+	if knownStatus(w.s.policy, o, s).Voters > 0 && !hopeless(w.s.policy, o, s) { // a cluster was found
 		if err := a.printStatus(s, show); err != nil {
 			return unexpected(err)
 		}
@@ -170,7 +170,9 @@ func (a *app) printStatus(s joiner.Status, show statusFormat) error {
 // statusEnd returns the exit of the command. ends decides if the cluster of this host
 // has a quorum.
 func statusEnd(p joiner.Policy, o joiner.Observation, s joiner.Status, ends func(joiner.Status) error) error {
-	switch {
+	switch denial, denied := joiner.ShutOut(p, o); {
+	case denied:
+		return deniedEnd(denial)
 	case !s.Quorum:
 		why := joiner.WhyNot(p, o)
 		return &failure{why.Exit, errors.New(withHint(why.Text, why.Hint))}
@@ -178,6 +180,20 @@ func statusEnd(p joiner.Policy, o joiner.Observation, s joiner.Status, ends func
 		return &failure{joiner.ExitNeedsHuman, fmt.Errorf("the data dir belongs to cluster %s, of which no member was found, not to cluster %s", o.Disk.ClusterID, s.Cluster.ID)}
 	}
 	return ends(s)
+}
+
+// deniedEnd returns the exit of a command that its cluster denies access.
+func deniedEnd(denial joiner.Plan) error {
+	return &failure{denial.Exit, errors.New(withHint(fmt.Sprintf("%s (%s)", denial.Text, denial.Reason), denial.Hint))}
+}
+
+// knownStatus returns no status if this host is shut out: the members that it cannot ask would
+// count as down.
+func knownStatus(p joiner.Policy, o joiner.Observation, s joiner.Status) joiner.Status {
+	if _, denied := joiner.ShutOut(p, o); denied {
+		return joiner.Status{CertificateEnds: s.CertificateEnds}
+	}
+	return s
 }
 
 // fragile returns the exit of status: an error if no voter may fail.
@@ -221,5 +237,6 @@ func watchStatus(ctx context.Context, p joiner.Policy, observe func(context.Cont
 // hopeless reports whether waiting cannot help, as when the cluster denies this host
 // access.
 func hopeless(p joiner.Policy, o joiner.Observation, s joiner.Status) bool {
-	return !s.Quorum && joiner.WhyNot(p, o).Exit != joiner.ExitNotNow
+	denial, denied := joiner.ShutOut(p, o)
+	return denied && denial.Final() || !s.Quorum && joiner.WhyNot(p, o).Exit != joiner.ExitNotNow
 }

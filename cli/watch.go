@@ -31,7 +31,7 @@ func pauseAfter(s joiner.Status) time.Duration {
 // have ended with the last complete look.
 func watch(ctx context.Context, p joiner.Policy, observe func(context.Context) (joiner.Observation, error), ends func(joiner.Status) error, show func(joiner.Status, error) error) error {
 	var last error = &failure{joiner.ExitNotNow, errors.New("interrupted before the first look was complete")}
-	for {
+	for first := true; ; first = false {
 		o, err := observe(ctx)
 		if ctx.Err() != nil {
 			return last // an interrupted look would show no quorum
@@ -41,7 +41,10 @@ func watch(ctx context.Context, p joiner.Policy, observe func(context.Context) (
 		}
 		s, _ := joiner.StatusOf(p, o)
 		last = statusEnd(p, o, s, ends)
-		if err := show(s, last); err != nil {
+		if denial, denied := joiner.ShutOut(p, o); denied && first && denial.Final() {
+			return last // later, the file of a changed password may follow
+		}
+		if err := show(knownStatus(p, o, s), last); err != nil {
 			return unexpected(fmt.Errorf("write the status: %w", err))
 		}
 		if exitOf(last) == joiner.ExitNotConfigured || !pause(ctx, pauseAfter(s)) {

@@ -148,7 +148,7 @@ func New(cfg Config) (*API, error) {
 		leases:       map[joiner.ID]int64{},
 	}
 	a.life, a.end = context.WithCancel(context.Background())
-	a.conns = conns{tls: clientTLS, as: cfg.As, checkPasswordAllowed: a.checkPasswordAllowed, resolved: resolved, open: map[string]connection{}}
+	a.conns = conns{tls: clientTLS, as: cfg.As, certified: commonNameOf(clientTLS), checkPasswordAllowed: a.checkPasswordAllowed, resolved: resolved, open: map[string]connection{}}
 	a.defaults(cfg)
 	if err := a.addEndpoints(cfg.Endpoints); err != nil {
 		return nil, err

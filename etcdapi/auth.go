@@ -51,6 +51,7 @@ type authError struct {
 	reason   joiner.Reason // AuthRequired or AuthFailed
 	err      error
 	password bool // another password may help
+	role     bool // the server knows who asks, and a role would help
 }
 
 func (e authError) Error() string { return e.err.Error() }
@@ -61,13 +62,19 @@ var (
 )
 
 func errWrongPassword(user, what string) error {
-	return authError{joiner.AuthFailed, fmt.Errorf("user %q %s", user, what), true}
+	return authError{reason: joiner.AuthFailed, err: fmt.Errorf("user %q %s", user, what), password: true}
 }
 
 // wrongPassword reports whether another password may help.
 func wrongPassword(err error) bool {
 	var refused authError
 	return errors.As(err, &refused) && refused.password
+}
+
+// lacksRole reports whether another role may help.
+func lacksRole(err error) bool {
+	var refused authError
+	return errors.As(err, &refused) && refused.role
 }
 
 // rotates reports whether a password was rejected that was valid before and comes from
@@ -78,12 +85,13 @@ func (a *API) rotates(err error) bool {
 	return wrongPassword(err) && a.as.File != "" && len(a.admitted) > 0
 }
 
-// notRoot is the error for a user that may read, but not change the membership.
-func (c Credentials) notRoot() error {
-	if !c.given() {
-		return authError{reason: joiner.AuthRequired, err: errors.New("the cluster has auth on, no user is given, and no client certificate names a user with the role root")}
+// barred returns a denial in the words of a decision, or nil for other errors.
+func (a *API) barred(err error) *joiner.Barred {
+	var refused authError
+	if !errors.As(err, &refused) {
+		return nil
 	}
-	return authError{reason: joiner.AuthFailed, err: fmt.Errorf("user %q does not have the role root", c.User)}
+	return &joiner.Barred{Reason: refused.reason, Text: refused.Error(), Rotates: a.rotates(err)}
 }
 
 // deniedBy returns the reason why access was denied, or "" for other errors.
@@ -110,15 +118,12 @@ func (a *API) admits(ctx context.Context, reporters []answer) *joiner.Barred {
 	defer cancel()
 	var denial *joiner.Barred
 	for err := range askAll(ctx, reporters, a.askAdmission) {
-		var refused authError
-		switch {
-		case err == nil:
+		if err == nil {
 			a.admit(cluster)
-			return nil
-		case !errors.As(err, &refused):
+		}
+		if denial = a.barred(err); denial == nil {
 			return nil // unknown does not count as denied: the change itself would fail
 		}
-		denial = &joiner.Barred{Reason: refused.reason, Text: refused.Error()}
 	}
 	return denial
 }
@@ -138,7 +143,7 @@ func (a *API) askAdmission(ctx context.Context, proof answer) error {
 	if err != nil {
 		return err
 	}
-	return c.admits(ctx, a.as)
+	return c.admits(ctx)
 }
 
 func (a *API) isAdmitted(cluster joiner.ID) bool {
@@ -155,12 +160,9 @@ func (a *API) admit(cluster joiner.ID) {
 
 // admits reads the role root. etcd shows it to users that have the role, and to
 // everyone if auth is off.
-func (c v3Client) admits(ctx context.Context, as Credentials) error {
+func (c v3Client) admits(ctx context.Context) error {
 	_, err := c.auth.RoleGet(ctx, &pb.AuthRoleGetRequest{Role: rootRole})
-	switch {
-	case denied(err):
-		return as.notRoot()
-	case said(err, rpctypes.ErrGRPCRoleNotFound):
+	if said(err, rpctypes.ErrGRPCRoleNotFound) {
 		return nil
 	}
 	return err
@@ -200,5 +202,5 @@ func sentence(err error) string {
 // denied reports whether the user lacks the permission. The user in a client
 // certificate may also be unknown.
 func denied(err error) bool {
-	return status.Code(err) == codes.PermissionDenied || said(err, rpctypes.ErrGRPCPermissionDenied) || said(err, rpctypes.ErrGRPCUserNotFound)
+	return lacksRole(err) || status.Code(err) == codes.PermissionDenied || said(err, rpctypes.ErrGRPCPermissionDenied) || said(err, rpctypes.ErrGRPCUserNotFound)
 }

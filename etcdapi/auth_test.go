@@ -117,7 +117,7 @@ func TestAuthConn(t *testing.T) {
 		{name: "root", as: root, tell: true, logins: 1},
 		{name: "a wrong password", as: wrong, tell: true, reason: joiner.AuthFailed, fails: true, logins: 1},
 		{name: "auth is off", guard: &guard{off: true}, as: root, tell: true},
-		{name: "a certificate that may nothing", guard: &guard{named: rpctypes.ErrGRPCPermissionDenied}, tell: true, fails: true},
+		{name: "a certificate that may nothing", guard: &guard{named: rpctypes.ErrGRPCPermissionDenied}, tell: true, reason: joiner.AuthRequired, fails: true},
 		{name: "a certificate that may nothing, and root", guard: &guard{named: rpctypes.ErrGRPCPermissionDenied}, as: root, tell: true, logins: 1},
 		{name: "a certificate of an unknown user, and root", guard: &guard{named: rpctypes.ErrGRPCUserNotFound}, as: root, tell: true, logins: 1},
 		{name: "no user, of 3.4", guard: &guard{old: true}, tell: true, reason: joiner.AuthRequired, fails: true},

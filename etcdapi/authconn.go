@@ -10,6 +10,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // authConn is a connection that authenticates only when the server asks for it, because
@@ -18,6 +20,7 @@ import (
 type authConn struct {
 	grpc.ClientConnInterface
 	as                   Credentials
+	certified            *commonName   // the user without a token, or nil
 	checkPasswordAllowed func() error  // returns why the server may not get the password
 	turn                 chan struct{} // a semaphore: one login at a time
 
@@ -29,16 +32,17 @@ func newAuthConn(conn grpc.ClientConnInterface, as Credentials, checkPasswordAll
 	return &authConn{ClientConnInterface: conn, as: as, checkPasswordAllowed: checkPasswordAllowed, turn: make(chan struct{}, 1)}
 }
 
-// Invoke calls the method. If the server requires a user or a new token, it logs in and
-// calls again.
+// Invoke calls the method. Every denial that it returns is an authError.
 func (c *authConn) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
+	return c.classify(c.invoke(ctx, method, args, reply, opts...))
+}
+
+// invoke logs in and calls again if the server requires a user or a new token.
+func (c *authConn) invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
 	token := c.current()
 	err := c.ClientConnInterface.Invoke(withToken(ctx, token), method, args, reply, opts...)
-	if !wantsUser(err, token) {
+	if !wantsUser(err, token) || !c.as.given() {
 		return err
-	}
-	if !c.as.given() {
-		return anonymous(err)
 	}
 	if token, authErr := c.renew(ctx, token); authErr != nil {
 		return authErr
@@ -70,11 +74,19 @@ func wantsUser(err error, token string) bool {
 		token == "" && denied(err)
 }
 
-func anonymous(err error) error {
-	if said(err, rpctypes.ErrGRPCUserEmpty) {
+// classify names the cause of a denial. etcd only says that the user name is empty, or that
+// permission is denied.
+func (c *authConn) classify(err error) error {
+	switch {
+	case said(err, rpctypes.ErrGRPCUserEmpty) && !c.as.given():
 		return errWantsUser
+	case !said(err, rpctypes.ErrGRPCPermissionDenied) && !said(err, rpctypes.ErrGRPCUserNotFound): // not the 403 of a proxy
+		return err
+	case c.as.given():
+		return authError{reason: joiner.AuthFailed, role: true, err: fmt.Errorf("user %q does not have the role root", c.as.User)}
 	}
-	return err
+	return authError{reason: joiner.AuthRequired, role: true,
+		err: fmt.Errorf("the cluster has auth on, no user is given, and the common name %q of the client certificate is no user with the role root", c.certified)}
 }
 
 func (c *authConn) current() string {

@@ -17,6 +17,7 @@ import (
 type conns struct {
 	tls                  *tls.Config
 	as                   Credentials
+	certified            *commonName
 	resolved             *dialed
 	checkPasswordAllowed func(url string) error // returns why a server may not get the password
 
@@ -74,6 +75,7 @@ func (c *conns) connection(url string) (connection, error) {
 		return connection{}, err
 	}
 	known := connection{client, newAuthConn(client.ActiveConnection(), c.as, func() error { return c.checkPasswordAllowed(url) })}
+	known.calls.certified = c.certified
 	c.open[url] = known
 	return known, nil
 }

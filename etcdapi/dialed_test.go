@@ -47,7 +47,7 @@ func TestDialedByGRPC(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.admits(t.Context(), Credentials{}); err == nil {
+	if err := c.admits(t.Context()); err == nil {
 		t.Error("etcd 2.3 answers by gRPC")
 	}
 	if got := a.resolved.ip(named); got != "127.0.0.1" {

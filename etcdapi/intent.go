@@ -104,7 +104,7 @@ func (a *API) keep(ctx context.Context, at answer, do func(context.Context, keep
 
 // forbidden is why and when an intent could not be written to a cluster.
 type forbidden struct {
-	why string
+	why error
 	at  time.Time
 }
 
@@ -116,32 +116,29 @@ const forbiddenFor = time.Minute
 func (a *API) forbid(cluster joiner.ID, why error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.forbidden[cluster] = forbidden{why.Error(), time.Now()}
+	a.forbidden[cluster] = forbidden{why, time.Now()}
 }
 
-func (a *API) forbiddenIn(cluster joiner.ID) string {
+func (a *API) forbiddenIn(cluster joiner.ID) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if f := a.forbidden[cluster]; time.Since(f.at) < forbiddenFor {
 		return f.why
 	}
-	return ""
+	return nil
 }
 
 // intents has the values of both keys.
 type intents struct {
 	intent, begun *joiner.Intent
 	noIntent      string // why the cluster cannot store intents
+	failed        error  // why they cannot be read or stored
 }
 
 // readIntents reads the keys from all reporters, which must agree.
 func (a *API) readIntents(ctx context.Context, reporters []answer) intents {
 	var all []intents
-	for read := range askAll(ctx, reporters, func(ctx context.Context, at answer) intents {
-		var read intents
-		read.intent, read.begun, read.noIntent = a.readIntent(ctx, at)
-		return read
-	}) {
+	for read := range askAll(ctx, reporters, a.readIntent) {
 		all = append(all, read)
 	}
 	for _, read := range all[1:] {
@@ -168,23 +165,26 @@ func sameIntent(a, b *joiner.Intent) bool {
 // readIntent returns the intent in force, the join record, and the reason why the
 // cluster cannot store intents. An intent of another host counts even if this host
 // cannot write one.
-func (a *API) readIntent(ctx context.Context, proof answer) (i, begun *joiner.Intent, none string) {
+func (a *API) readIntent(ctx context.Context, proof answer) (read intents) {
 	ctx, cancel := a.bounded(ctx)
 	defer cancel()
 	server, err := a.changer(proof)
 	if err == nil {
-		i, begun, err = server.intent(ctx, a.lastLease(proof.cluster))
+		read.intent, read.begun, err = server.intent(ctx, a.lastLease(proof.cluster))
 	}
-	if err == nil && i != nil {
-		a.recordLease(proof.cluster, i.Lease)
+	if err == nil && read.intent != nil {
+		a.recordLease(proof.cluster, read.intent.Lease)
 	}
 	switch {
 	case errors.Is(err, errForbidden):
-		return nil, nil, err.Error()
+		return intents{noIntent: err.Error(), failed: err}
 	case err != nil: // an unreadable intent may exist
-		return &joiner.Intent{Unclear: err.Error()}, nil, ""
+		return intents{intent: &joiner.Intent{Unclear: err.Error()}, failed: err}
 	}
-	return i, begun, a.forbiddenIn(proof.cluster)
+	if read.failed = a.forbiddenIn(proof.cluster); read.failed != nil {
+		read.noIntent = read.failed.Error()
+	}
+	return read
 }
 
 func (a *API) lastLease(cluster joiner.ID) int64 {

@@ -79,7 +79,8 @@ func TestBusyIsNotForbidden(t *testing.T) {
 		known := a.conns.open[url]
 		known.calls = newAuthConn(busy{err: err}, Credentials{}, tells(true))
 		a.conns.open[url] = known
-		i, _, none := a.readIntent(t.Context(), answer{endpoint: endpoint{clientPort, url}, cluster: 1, api: "v3"})
+		read := a.readIntent(t.Context(), answer{endpoint: endpoint{clientPort, url}, cluster: 1, api: "v3"})
+		i, none := read.intent, read.noIntent
 		if (none != "") != impossible || (i != nil && i.Unclear != "") == impossible {
 			t.Errorf("%v: reads %+v, %q", err, i, none)
 		}

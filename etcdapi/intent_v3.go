@@ -239,7 +239,7 @@ var impossible = []error{rpctypes.ErrGRPCPermissionDenied, rpctypes.ErrGRPCNoSpa
 
 // orForbidden wraps these errors in errForbidden.
 func orForbidden(ctx context.Context, err error) error {
-	if errors.Is(err, errWantsUser) || slices.ContainsFunc(impossible, func(known error) bool { return said(err, known) }) {
+	if errors.Is(err, errWantsUser) || lacksRole(err) || slices.ContainsFunc(impossible, func(known error) bool { return said(err, known) }) {
 		return fmt.Errorf("%w: %w", errForbidden, err)
 	}
 	return cause(ctx, err)

@@ -100,6 +100,9 @@ func (a *API) gather(ctx context.Context, b belief, more []string) evidence {
 	if e.linear = proof; e.err != nil && !a.thorough {
 		e.linear = a.askLinear(ctx, b, true) // without the leader's word, this shows who takes part
 	}
+	if keys := a.barred(kept.failed); keys != nil { // also of a user that was admitted earlier
+		denial, keys.Intent = keys, true
+	}
 	e.denial, e.intents = denial, kept
 	return e
 }

@@ -336,6 +336,9 @@ func moved(p Policy, o Observation, c Cluster, m Member) *Plan {
 			return refuse(NotPrepared, fmt.Sprintf("%s, and strategy %q changes nothing", text, Prepare),
 				"run: "+p.updateByHand(m))
 		}
+		if c.Denied != nil { // etcd alone would start, too
+			return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("%s, and these peer URLs stay for now, as this host may not update them (%s): %s", text, c.Denied.Reason, c.Denied.Text))
+		}
 		if plan := (joining{p, o, c}).mayMove(); plan != nil {
 			return plan
 		}

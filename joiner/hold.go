@@ -1,6 +1,7 @@
 package joiner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -16,6 +17,8 @@ func DecideHold(p Policy, o Observation) Plan {
 		return *mayStopNow(fmt.Sprintf("no etcd runs on the data dir %q", p.DataDir))
 	case !found:
 		return WhyNot(p, o)
+	case o.shutOut(p) != nil:
+		return *o.shutOut(p)
 	}
 	return *s.Cluster.unlessHeld(p, s.hold(p))
 }
@@ -49,6 +52,8 @@ func (s Status) hold(p Policy) *Plan {
 		return wait(QuorumAtRisk, "this host's etcd may not stop: "+why, statusHint)
 	case !listed || m.Learner || !s.Takes(m) && m.Health.Reached == "": // its etcd is down already
 		return mayStopNow(why)
+	case c.deniesIntent():
+		return c.denial(p, "record that its etcd stops")
 	case slices.ContainsFunc(c.onlyVoters(), func(other Member) bool { return other.ID != m.ID && !s.Takes(other) }):
 		return wait(QuorumAtRisk, fmt.Sprintf("%d of %d voters are healthy: another host may be restarting", s.Healthy, s.Voters), statusHint)
 	case c.NoIntent != "":
@@ -77,7 +82,7 @@ func IsBack(p Policy, o Observation) (back bool, why Plan) {
 	case s.Cluster.ID == 0:
 		return false, WhyNot(p, o)
 	case !s.Quorum:
-		return false, *wait(QuorumAtRisk, "the cluster has no quorum", statusHint)
+		return false, *cmp.Or(o.hidden(p), wait(QuorumAtRisk, "the cluster has no quorum", statusHint))
 	case listed && !m.Learner && !s.Takes(m):
 		return false, *wait(QuorumAtRisk, fmt.Sprintf("this host's member %s does not follow the leader's log yet", describe(m)), statusHint)
 	}

@@ -148,6 +148,8 @@ func (c Cluster) ensureIntent(p Policy, want Intent) *Plan {
 		want.Of = c.beginning() // kept as PendingJoin
 	}
 	switch i := c.Intent; {
+	case c.rejectsLogin():
+		return c.denial(p, "log in")
 	case c.inFlight(p): // applies too if this host cannot write an intent itself
 		return c.inFlightPlan()
 	case c.NoIntent != "":

@@ -37,11 +37,10 @@ func decideLeave(p Policy, o Observation) *Plan {
 	case !m.Learner && c.voters() == 1:
 		return refuse(LeaveLast, fmt.Sprintf("member %s is the last voter of cluster %s", describe(m), c.ID),
 			"to shut down the cluster, stop etcd and keep or archive its data dir")
+	case c.Denied != nil:
+		return joining{p, o, c}.admitted()
 	case !c.safeToRemove(m):
 		return c.atRisk("the removal of this host", "start the other members first")
-	}
-	if plan := (joining{p, o, c}).admitted(); plan != nil {
-		return plan
 	}
 	if plan := c.ensureIntent(p, Intent{Purpose: ToLeave}); plan != nil {
 		return plan

@@ -14,6 +14,9 @@ func DecideUpgrade(p Policy, o Observation) Plan {
 	if !found || !s.Quorum {
 		return WhyNot(p, o)
 	}
+	if plan := o.shutOut(p); plan != nil {
+		return *plan
+	}
 	own, _ := s.Cluster.member(s.Self)
 	u := upgrading{joining{p.settleHold(o), o, s.Cluster}, s, own}
 	return *first(u.known, u.runsAlready, u.oneMinor, u.storageReady, u.withoutDefect, u.noAlarm, u.alone, u.othersHealthy, u.mayStop)

@@ -1,0 +1,164 @@
+package joiner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// A cluster with auth on denies access in one of two ways. It hides its members, and then only
+// failures show it (Failure.Denied): so do etcd 3.5 and later without a login. Or it lists them,
+// and refuses the keys and the changes (Cluster.Denied). Waiting helps in neither case.
+
+// Barred explains why this host can read a cluster but not change it.
+type Barred struct {
+	Reason Reason `json:"reason"` // AuthRequired or AuthFailed
+	Text   string `json:"text"`
+	// Intent reports that this host may not read or write the intent either.
+	Intent bool `json:"intent,omitempty"`
+	// Rotates has the same meaning as in Failure.
+	Rotates bool `json:"rotates,omitempty"`
+}
+
+// answer is the plan for every denial. Two causes can disappear by themselves, so they are a
+// wait: an expired certificate, and a rotated password on a standby host.
+func (f Failure) answer(p Policy, text string) *Plan {
+	switch {
+	case f.Dated:
+		return wait(f.Denied, text, "renew the expired certificate, or correct the clock of this host or of the server")
+	case f.Rotates && p.Standby:
+		return wait(f.Denied, text, "write the new password to -password-file: it is read again")
+	}
+	return refuse(f.Denied, text, deniedHint(f.Denied))
+}
+
+// hidden returns the plan of a host from which a running server hides the members, or nil.
+func (o Observation) hidden(p Policy) *Plan {
+	f, found := o.denied()
+	if !found {
+		return nil
+	}
+	return f.answer(p, fmt.Sprintf("%s: %s", f.URL, f.Error))
+}
+
+// nameDenied replaces a wait for servers if they run and deny access to this host.
+func nameDenied(p Policy, o Observation, plan *Plan) *Plan {
+	if !slices.Contains([]Reason{ClusterUnreachable, ClusterNoQuorum, FounderLostDisk, FounderWatch, DiscoveryDown}, plan.Reason) {
+		return plan
+	}
+	return cmp.Or(o.hidden(p), plan)
+}
+
+// denial returns the plan of a host that the cluster does not permit to do something, or nil.
+func (c Cluster) denial(p Policy, what string) *Plan {
+	b := c.Denied
+	if b == nil {
+		return nil
+	}
+	return Failure{Denied: b.Reason, Rotates: b.Rotates}.answer(p, fmt.Sprintf("cluster %s does not permit this host to %s: %s", c.ID, what, b.Text))
+}
+
+// deniesIntent reports whether a denial keeps this host from the intent. A user needs no role
+// root for that, only the keys.
+func (c Cluster) deniesIntent() bool { return c.Denied != nil && c.Denied.Intent }
+
+// rejectsLogin reports whether the cluster lists its members to anyone, as etcd 3.4 does, and
+// rejects the password.
+func (c Cluster) rejectsLogin() bool { return c.deniesIntent() && c.NoIntent == "" }
+
+// ShutOut returns the plan of a command that looks at its cluster, if that hides its members or
+// rejects the password. What this host sees then says nothing about a quorum.
+func ShutOut(p Policy, o Observation) (Plan, bool) { return planned(o.shutOut(p)) }
+
+func (o Observation) shutOut(p Policy) *Plan {
+	switch c, quorate, _ := o.shown(); {
+	case !quorate:
+		return o.hidden(p)
+	case c.rejectsLogin():
+		return c.denial(p, "log in")
+	}
+	return nil
+}
+
+// NotRoot is ShutOut for a command that needs the role root in order to do something.
+func NotRoot(p Policy, o Observation, what string) (Plan, bool) {
+	c, _, _ := o.shown()
+	return planned(cmp.Or(o.shutOut(p), c.denial(p, what)))
+}
+
+func planned(plan *Plan) (Plan, bool) {
+	if plan == nil {
+		return Plan{}, false
+	}
+	return *plan, true
+}
+
+// denied returns the failure by which a running server denies access. A TLS failure
+// counts only if no other member can be asked.
+func (o Observation) denied() (Failure, bool) {
+	for _, kind := range []Failure{{Denied: AuthFailed, Rotates: true}, {Denied: AuthFailed}, {Denied: AuthRequired}, {Denied: TLSFailed}, {Denied: TLSFailed, Dated: true}} {
+		i := slices.IndexFunc(o.Failures, func(f Failure) bool { return f.like(kind) && o.isDenied(f) })
+		if i >= 0 && (kind.Denied != TLSFailed || !o.asked()) {
+			return o.Failures[i], true
+		}
+	}
+	return Failure{}, false
+}
+
+func (f Failure) like(kind Failure) bool {
+	return f.Denied == kind.Denied && f.Dated == kind.Dated && f.Rotates == kind.Rotates
+}
+
+// AccessDenied returns the failure by which a running server of this host's cluster denies
+// access, and a hint. Failures that can disappear by themselves are not reported.
+func (o Observation) AccessDenied() (f Failure, hint string, found bool) {
+	f, found = o.denied()
+	return f, deniedHint(f.Denied), found && !f.Dated
+}
+
+// isDenied reports whether a failed address belongs to this host's cluster. A
+// registration outlives its host and may lead to an unrelated etcd. So registered
+// addresses count only if a quorum of the founders' addresses deny access.
+func (o Observation) isDenied(f Failure) bool {
+	ours := func(id ID) bool { return id == o.Disk.ClusterID || o.Discovery.Founded(id) }
+	return f.Named || !o.Discovery.registers() || slices.ContainsFunc(f.Of, ours) || o.foundersDeny()
+}
+
+func (o Observation) foundersDeny() bool {
+	n := 0
+	for _, e := range o.Discovery.Entries[:min(len(o.Discovery.Entries), max(o.Discovery.Size, 0))] {
+		p, err := e.Peer()
+		if err == nil && slices.ContainsFunc(o.Failures, func(f Failure) bool { return f.Denied != "" && onHosts(f.URL, p.URLs) }) {
+			n++
+		}
+	}
+	return n >= quorum(o.Discovery.Size)
+}
+
+// locked reports whether a cluster rejects this host's credentials. Waiting for an
+// election is useless then.
+func (o Observation) locked() bool {
+	f, found := o.denied()
+	return found && f.Denied != TLSFailed
+}
+
+// asked reports whether a member answered without a quorum.
+func (o Observation) asked() bool {
+	return slices.ContainsFunc(o.Failures, func(f Failure) bool {
+		return slices.ContainsFunc(o.Views, func(v View) bool { return v.From == f.URL })
+	})
+}
+
+func deniedHint(r Reason) string {
+	switch r {
+	case AuthRequired:
+		return "pass a user with the role root: -user=NAME and -password-file=FILE (or ELASTIC_ETCD_PASSWORD), or a certificate with that common name (-cert, -key)"
+	case AuthFailed:
+		return "check -user, its password and its role root: etcdctl user get NAME, etcdctl user grant-role NAME root"
+	}
+	return "check -cacert, -cert and -key for client URLs, -peer-trusted-ca-file, -peer-cert-file and -peer-key-file for peer URLs, and the clock of this host"
+}
+
+// admitted refuses before the first change if the cluster would not permit this host to
+// change its membership.
+func (j joining) admitted() *Plan { return j.c.denial(j.p, "change its membership") }
