@@ -30,7 +30,7 @@ E2E = go run $(GOTESTSUM) --jsonfile=../bin/e2e.json --format=standard-quiet --h
 SLACK = echo 1000000 2>/dev/null >/proc/self/timerslack_ns;
 
 .DEFAULT_GOAL := help
-.PHONY: help build etcd rootfs demo test units provisioning endtoend check lint golangci race histories branches breaks liars versions bench enumerate chaos recover defects fuzz tour clean
+.PHONY: help build etcd rootfs demo test units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos recover defects fuzz tour clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -76,7 +76,10 @@ endtoend: build etcd units
 # The packages that start goroutines. For the others the race detector has nothing to do.
 CONCURRENT := ./boundedfile ./certfile ./cli ./datadir ./discovery/... ./etcdapi ./preflight
 
-check: lint race ## format, vet, staticcheck, workflows, race detector, tidy modules, known vulnerabilities
+check: lint compat race ## format, vet, staticcheck, workflows, compatibility, race detector, tidy modules, known vulnerabilities
+
+compat: ## fail if a release had a Go identifier, flag, variable, code, JSON key, metric or route that is lost
+	@cd e2e && go test -count=1 ./compat
 
 lint:
 	@test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
