@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -16,9 +15,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// maxBackend bounds the size of a database that is checked completely, in bytes. etcd
-// reads the whole file when it starts.
-const maxBackend = 1 << 30
+// maxBackend bounds the pages of a database that are checked, in bytes. Their number takes
+// memory. etcd recommends at most 8 GB.
+const maxBackend = 64 << 30
 
 // backend is the database of an etcd 3.
 type backend struct {
@@ -29,7 +28,7 @@ type backend struct {
 	damage  string         // why etcd would crash on it
 	applied uint64         // the last entry that it contains (its consistent index)
 	term    uint64         // of that entry. etcd 3.4 does not store it
-	version joiner.Version // of the oldest etcd that may have written it
+	version joiner.Version // see versionOf
 	format  joiner.Version // as etcd 3.6 and later store it
 	members []joiner.Member
 	removed []joiner.ID
@@ -58,7 +57,7 @@ func (p *place) readBackend(name string) (backend, error) {
 	}
 	switch err := db.read(f); {
 	case errors.Is(err, bolt.ErrTooMuch):
-		db.unread = fmt.Sprintf("%q is beyond a bound of elastic-etcd: %v", db.path, err)
+		db.unread = fmt.Sprintf("%q has a bucket that is %v", db.path, err)
 	case err != nil:
 		db.damage = fmt.Sprintf("%q: %v", db.path, err)
 	}
@@ -81,13 +80,10 @@ func (d *backend) read(f *os.File) error {
 	return cmp.Or(d.check(f, file), d.readMeta(file), d.readMembers(file))
 }
 
-// check verifies all pages. It first reads the used part of the file in order to fill the
-// page cache. Reading the pages in tree order would take minutes on a slow disk.
+// check verifies all pages. It first fills the page cache with the used part of the file, which
+// etcd then needs, too. Reading the pages in tree order would take minutes on a slow disk.
 func (d *backend) check(f *os.File, file *bolt.File) error {
-	if d.size > maxBackend {
-		return nil
-	}
-	_, _ = io.Copy(io.Discard, io.NewSectionReader(f, 0, file.Used())) // a bad sector matters only in a page that is in use
+	prefetch(f, min(file.Used(), maxBackend))
 	err := file.Check(maxBackend)
 	if errors.Is(err, bolt.ErrTooMuch) {
 		return nil
@@ -95,13 +91,13 @@ func (d *backend) check(f *os.File, file *bolt.File) error {
 	return err
 }
 
-// readMeta reads the consistent index and derives the etcd version. etcd 3.5 added the
-// term to the database, etcd 3.6 the version.
+// readMeta reads the consistent index and the version of etcd.
 func (d *backend) readMeta(file *bolt.File) error {
 	index, err1 := file.Get("meta", "consistent_index")
 	term, err2 := file.Get("meta", "term")
-	version, err3 := file.Get("meta", "storageVersion")
-	if err := errors.Join(err1, err2, err3); err != nil {
+	format, err3 := file.Get("meta", "storageVersion")
+	agreed, err4 := file.Get("cluster", "clusterVersion")
+	if err := errors.Join(err1, err2, err3, err4); err != nil {
 		return err
 	}
 	if index != nil && len(index) < 8 {
@@ -110,14 +106,31 @@ func (d *backend) readMeta(file *bolt.File) error {
 	if index != nil {
 		d.applied = binary.BigEndian.Uint64(index)
 	}
-	d.version = joiner.Version{Major: 3, Minor: 4}
 	if len(term) >= 8 {
-		d.version.Minor, d.term = 5, binary.BigEndian.Uint64(term)
+		d.term = binary.BigEndian.Uint64(term)
 	}
-	if v, ok := parseVersion(string(version)); ok {
-		d.version, d.format = v, v
+	if v, ok := parseVersion(string(format)); ok {
+		d.format = v
 	}
+	cluster, _ := parseVersion(string(agreed))
+	d.version = versionOf(cluster, d.format, len(term) >= 8)
 	return nil
+}
+
+// versionOf returns the oldest etcd that runs on a database. The version of its cluster says
+// that best. etcd 3.5 added the term and 3.6 the format, but both stay when an older etcd goes on,
+// and a newer etcdutl writes the term into any database that it restores.
+func versionOf(cluster, format joiner.Version, hasTerm bool) joiner.Version {
+	decided := cluster.Major == 3 && cluster.Minor > 0 // a new cluster begins with 3.0
+	switch {
+	case decided && (cluster.Minor < 6 || !format.Known()):
+		return joiner.Version{Major: 3, Minor: max(cluster.Minor, 4)}
+	case format.Known(): // etcd 3.6 and later refuse a newer one
+		return format
+	case hasTerm:
+		return joiner.Version{Major: 3, Minor: 5}
+	}
+	return joiner.Version{Major: 3, Minor: 4}
 }
 
 // parseVersion reads the major and minor version of a text such as "3.6.0".
@@ -134,7 +147,7 @@ func (d *backend) readMembers(file *bolt.File) error {
 		return nil
 	})
 	err2 := file.Each("members_removed", func(key, _ []byte) error {
-		if id, err := joiner.ParseID(string(key)); err == nil && len(d.removed) < maxRemoved {
+		if id, err := joiner.ParseID(string(key)); err == nil {
 			d.removed = append(d.removed, id)
 		}
 		return nil

@@ -94,13 +94,12 @@ func (m move) copy() error {
 // copyDir copies all regular files. etcd's data has no other ones, and a link could lead
 // anywhere.
 func copyDir(from, parent *os.Root, into string) error {
-	counted := 0
 	return fs.WalkDir(from.FS(), ".", func(name string, e fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
-		if counted++; counted > maxCounted || strings.Count(name, "/") >= maxLevels {
-			return errors.New("it has too many files for the data of an etcd")
+		if strings.Count(name, "/") >= maxLevels {
+			return fmt.Errorf("%q is more than %d directories deep, which is a bound of elastic-etcd: etcd has no such files, so move them away", name, maxLevels)
 		}
 		to := path.Join(into, name)
 		switch {

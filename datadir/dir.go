@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -70,11 +71,13 @@ func leadsOut(root *os.Root, name string) error {
 	return nil
 }
 
-// maxNames bounds the names read from a directory. etcd creates some dozens.
-const maxNames = 1 << 16
+// maxNames bounds the names that are kept of a directory. etcd creates some dozens, and in a
+// crash loop one more at each start.
+const maxNames = 1 << 18
 
-// names returns the sorted names in a directory. A nil root has none.
-func names(root *os.Root) ([]string, error) {
+// names returns the sorted names in a directory that have one of the suffixes, or all names if
+// none is given. A nil root has none.
+func names(root *os.Root, suffixes ...string) (list []string, err error) {
 	if root == nil {
 		return nil, nil
 	}
@@ -83,15 +86,21 @@ func names(root *os.Root) ([]string, error) {
 		return nil, err
 	}
 	defer dir.Close()
-	list, err := dir.Readdirnames(maxNames + 1)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
+	other := func(name string) bool {
+		return suffixes != nil && !slices.ContainsFunc(suffixes, func(s string) bool { return strings.HasSuffix(name, s) })
 	}
-	if len(list) > maxNames {
-		return nil, fmt.Errorf("%q has more than %d files", root.Name(), maxNames)
+	for len(list) <= maxNames {
+		some, err := dir.Readdirnames(1 << 10)
+		if errors.Is(err, io.EOF) {
+			slices.Sort(list)
+			return list, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, slices.DeleteFunc(some, other)...)
 	}
-	slices.Sort(list)
-	return list, nil
+	return nil, uncheckedf("%q has more than %d files, which is a bound of elastic-etcd", root.Name(), maxNames)
 }
 
 var errNotRegular = errors.New("not a regular file")

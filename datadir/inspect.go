@@ -7,15 +7,10 @@ import (
 	"math"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/sttts/elastic-etcd/datadir/raftlog"
 	"github.com/sttts/elastic-etcd/joiner"
 )
-
-// maxWAL bounds the bytes read from a WAL. etcd reads the whole WAL when it starts,
-// usually some hundred megabytes.
-const maxWAL = 2 << 30
 
 // inspection is what an etcd would find if it started on the data now. It follows the
 // steps of etcd (server/etcdserver/bootstrap.go):
@@ -54,8 +49,8 @@ func (p *place) otherLog() bool {
 	if sameDir(dir, p.wal) {
 		return false
 	}
-	list, err := names(dir)
-	return err != nil || slices.ContainsFunc(list, func(name string) bool { return strings.HasSuffix(name, ".wal") })
+	list, err := names(dir, ".wal")
+	return err != nil || len(list) > 0
 }
 
 // examine follows the steps of etcd. It returns an error of type damaged if etcd would
@@ -110,7 +105,7 @@ func (i *inspection) read(segments []string) error {
 	if err != nil {
 		return err
 	}
-	i.log, err = raftlog.Read(list, etcd, maxWAL)
+	i.log, err = raftlog.Read(list, etcd, math.MaxInt64) // as etcd does
 	switch {
 	case errors.Is(err, errNotRegular):
 		return damagef("a segment in %q is not a regular file", i.p.walDir)
@@ -245,32 +240,4 @@ func (i *inspection) open() (err error) {
 		return damagef("%v%s", err, i.from)
 	}
 	return nil
-}
-
-// roster returns the members in the database or the snapshot, updated by later changes
-// in the WAL.
-func (i *inspection) roster() roster {
-	r, pending, ok := i.settled()
-	if !ok {
-		return roster{}
-	}
-	r.drop(pending)
-	return r
-}
-
-// settled returns the members after the last change that is known to be committed, and
-// the changes that follow. ok is false if not all changes are known.
-func (i *inspection) settled() (r roster, pending []raftlog.Change, ok bool) {
-	r, after := newRoster(i.db.members, i.db.removed), i.db.applied
-	if !i.db.there {
-		r, after = storeRoster(i.snap.Store), i.mark.Index
-	}
-	committed, pending, ok := i.log.Changes(after)
-	for _, c := range committed {
-		r.apply(c)
-	}
-	if i.ahead() { // the leader has replaced these entries
-		pending = nil
-	}
-	return r, pending, ok
 }

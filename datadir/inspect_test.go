@@ -37,7 +37,10 @@ func sound(t *testing.T, change ...func(map[string]string)) map[string]string {
 	a := forge.NewWAL(1, 2).Snapshot(0, 0).Entries(1, 5).Commit(5).Snapshot(4, 1)
 	b := a.Next().Commit(5).Entries(6, 9).Commit(9).Snapshot(8, 1)
 	c := b.Next().Commit(9).Entries(10, 12).Commit(11).Allocated()
-	store := forge.Store("3.5.0", map[string][2]string{"1": {`{"peerURLs":["http://n1:2380"]}`, `{"name":"n1"}`}})
+	store := forge.Store("3.5.0", map[string][2]string{
+		"1": {`{"peerURLs":["http://n1:2380"]}`, `{"name":"n1","clientURLs":["http://n1:2379"]}`},
+		"a": {`{"peerURLs":["http://n2:2380"],"isLearner":true}`, `{"name":"n2"}`},
+	})
 	files := map[string]string{
 		wal0: string(a.Bytes), wal1: string(b.Bytes), wal2: string(c.Bytes),
 		snap: forge.SnapFile(8, 1, store), old: forge.SnapFile(4, 1, store),

@@ -15,9 +15,9 @@ import (
 // These bounds protect against a forged data dir.
 const (
 	maxMembers = 256
-	maxRemoved = 1 << 16
-	maxURLs    = 64   // of a member
-	maxText    = 1024 // bytes of a URL or a name
+	maxGone    = 1 << 10 // removed members that a decision is told
+	maxURLs    = 64      // of a member
+	maxText    = 1024    // bytes of a URL or a name
 	maxJSON    = 64 << 10
 )
 
@@ -141,6 +141,20 @@ func (r roster) add(m member) {
 	}
 }
 
+func (r roster) has(id joiner.ID) bool {
+	_, known := r.members[id]
+	return known
+}
+
+func (r roster) hasLearner() bool {
+	for _, m := range r.members {
+		if m.Learner {
+			return true
+		}
+	}
+	return false
+}
+
 // uses reports whether another member has one of these peer URLs.
 func (r roster) uses(urls []string, id joiner.ID) bool {
 	for other, m := range r.members {
@@ -179,7 +193,7 @@ func (r roster) drop(pending []raftlog.Change) {
 func (r roster) describe(d *joiner.Disk) {
 	d.Members, d.Removed, d.RemovalLogged = r.list(), r.removed[d.MemberID], r.leaving[d.MemberID]
 	if gone := slices.Sorted(maps.Keys(r.removed)); len(gone) > 0 {
-		d.Gone = gone[:min(len(gone), maxMembers)]
+		d.Gone = gone[:min(len(gone), maxGone)]
 	}
 }
 

@@ -1,11 +1,11 @@
 package datadir
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 
 	"github.com/sttts/elastic-etcd/datadir/bolt"
@@ -31,14 +31,14 @@ func (p *place) runningRoster() roster {
 	}
 	defer f.Close()
 	for range 3 {
-		db := backend{size: info.Size()}
+		db := backend{there: true, size: info.Size()}
 		before, err := bolt.Open(f, db.size)
 		if err == nil {
-			err = db.readMembers(before)
+			err = cmp.Or(db.readMeta(before), db.readMembers(before))
 		}
 		after, again := bolt.Open(f, db.size)
 		if err == nil && again == nil && after.Tx() <= before.Tx()+1 {
-			return newRoster(db.members, db.removed)
+			return (&inspection{p: p, db: db}).whileRunning()
 		}
 		if info, err = f.Stat(); err != nil {
 			return roster{}
@@ -64,11 +64,9 @@ func (p *place) fingerprint(segments []string) string {
 	for _, name := range segments {
 		add(p.wal, name)
 	}
-	list, _ := names(p.snap)
+	list, _ := names(p.snap, ".snap", "db") // also *.snap.db
 	for _, name := range list {
-		if name == "db" || strings.HasSuffix(name, ".snap") || strings.HasSuffix(name, ".snap.db") {
-			add(p.snap, name)
-		}
+		add(p.snap, name)
 	}
 	return string(sum.Sum(nil))
 }

@@ -15,7 +15,7 @@ import (
 // is lost and the disk is damaged. A database without members is the remains of a
 // failed first start, and the disk is fresh.
 func (p *place) readSnap(d *joiner.Disk) error {
-	list, err := names(p.snap)
+	list, err := names(p.snap, ".snap")
 	if p.snap == nil || err != nil {
 		return wrap("data dir", err)
 	}

@@ -7,15 +7,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/sttts/elastic-etcd/datadir/raftlog"
 	"github.com/sttts/elastic-etcd/joiner"
 )
-
-// maxSnapshot bounds a snapshot file, in bytes. Those of etcd 3 have some kilobytes, those
-// of etcd 2.3 some hundred megabytes.
-const maxSnapshot = 512 << 20
 
 type snapFile struct {
 	path string
@@ -31,11 +26,10 @@ var snapName = regexp.MustCompile(`^[0-9a-f]{16}-[0-9a-f]{16}\.snap$`)
 // snapshots lists the snapshot files, newest first. etcd tries every *.snap. Those with
 // other names come last here: they are an operator's copies, or backups of the database.
 func (p *place) snapshots() ([]string, error) {
-	list, err := names(p.snap)
+	list, err := names(p.snap, ".snap")
 	if err != nil {
 		return nil, wrap("data dir", err)
 	}
-	list = slices.DeleteFunc(list, func(name string) bool { return !strings.HasSuffix(name, ".snap") })
 	slices.Reverse(list)
 	others := slices.DeleteFunc(slices.Clone(list), snapName.MatchString)
 	return append(slices.DeleteFunc(list, func(name string) bool { return !snapName.MatchString(name) }), others...), nil
@@ -55,9 +49,7 @@ func (p *place) readSnapshot(name string) (snapFile, error) {
 		return s, wrap("data dir", err)
 	}
 	defer f.Close()
-	if s.broken = raftlog.ErrTooMuch; info.Size() <= maxSnapshot {
-		s.Snapshot, s.broken = raftlog.ReadSnapshot(f, info.Size())
-	}
+	s.Snapshot, s.broken = raftlog.ReadSnapshot(f, info.Size())
 	if errors.Is(s.broken, raftlog.ErrTooMuch) {
 		s.unread = fmt.Sprintf("%q is beyond a bound of elastic-etcd", s.path)
 	}

@@ -96,7 +96,7 @@ func (i *inspection) describe(s *recovery.Survivor) error {
 	}
 	r, pending, ok := i.settled()
 	if !ok {
-		return errors.New("its log has too many changes of the members")
+		return errChanges
 	}
 	s.LastTerm, s.LastIndex = end.Term, end.Index
 	s.Commit, s.Checksum = max(i.log.Commit, i.db.applied, i.mark.Index), fmt.Sprintf("%08x", i.log.Sum)

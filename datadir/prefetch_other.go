@@ -1,0 +1,7 @@
+//go:build !linux
+
+package datadir
+
+import "os"
+
+func prefetch(*os.File, int64) {}
