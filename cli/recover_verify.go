@@ -39,6 +39,9 @@ func (a *app) verifyRecovery(ctx context.Context, c *cli.Command) error {
 	limited, cancel := context.WithTimeout(ctx, r.s.timeout)
 	defer cancel()
 	running, err := r.running(limited)
+	if denial, denied := joiner.NotRoot(r.s.policy, r.last, "compare the data of its members"); denied {
+		return deniedEnd(denial)
+	}
 	if err != nil {
 		return &failure{joiner.ExitNotNow, fmt.Errorf("%w: first run elastic-etcd recover apply on the chosen host, and start etcd there", err)}
 	}

@@ -92,6 +92,9 @@ func (w *host) saveSnapshot(ctx context.Context, to saving) (none shownSnapshot,
 	if err != nil {
 		return none, &failure{joiner.ExitNeedsHuman, err}
 	}
+	if denial, denied := joiner.NotRoot(w.s.policy, o, "save a snapshot"); denied {
+		return none, deniedEnd(denial)
+	}
 	if err := statusEnd(w.s.policy, o, s, func(joiner.Status) error { return nil }); err != nil {
 		return none, err
 	}

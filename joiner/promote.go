@@ -77,7 +77,7 @@ func awaitMoved(p Policy, c Cluster, m Member) *Plan {
 // updateMoved does not wait for the join of another host: the new etcd asks the voters at their
 // listed addresses, and may never start. An update of a peer URL changes no quorum.
 func updateMoved(p Policy, c Cluster, m Member) *Plan {
-	if plan := c.mayUpdate(m); plan != nil {
+	if plan := cmp.Or(c.denial(p, "change its membership"), c.mayUpdate(m)); plan != nil {
 		return plan
 	}
 	if plan := c.ensureIntent(p, Intent{Purpose: ToRepair}); plan != nil && plan.Step != StepWait {
