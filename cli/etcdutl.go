@@ -92,11 +92,9 @@ func (u etcdutl) restore(ctx context.Context, snapshot *os.File, c joiner.EtcdCo
 	if err := u.run(ctx, args, files); err != nil {
 		return err
 	}
-	if len(members) > 0 { // a mark without members bars all
-		key, mark := joiner.RestoredFrom(former, members, time.Now())
-		if err := site.Mark("data/member", "wal", key, mark); err != nil {
-			return err
-		}
+	key, mark := joiner.RestoredFrom(former, members, time.Now()) // a checked snapshot has members
+	if _, err := site.Finish("data/member", "wal", key, mark, snapshot); err != nil {
+		return err
 	}
 	return site.Place("data/member", "wal")
 }

@@ -13,13 +13,13 @@ import (
 )
 
 // MakeAlone makes this host's member the only one of its cluster, and its whole log
-// committed, as the recorded plan says. etcd must not run. It adds some records to the WAL
-// (raftlog.Alone). If a crash tears them, etcd and this package drop them, and another call
-// writes them again. Then it writes into the record that the plan is carried out. If a crash
-// prevents only that, another call does it, and leaves the WAL as it is.
+// committed, as the recorded plan says. etcd must not run. One rename changes the data (sequel),
+// so after a crash another call either does all of it or finds it done. Then it writes into the
+// record that the plan is carried out.
 //
-// etcd 3 then has the mark from its first moment, unless an earlier recovery left one. It
-// takes no writes until the alarm joiner.RecoveryAlarm is cleared.
+// etcd 3 then has the mark from its first moment, and its revision, index and term jump. It takes
+// no writes until the alarm joiner.RecoveryAlarm is cleared. An etcd 2.3 gets only the removals of
+// the others, at the end of its WAL. If a crash tears them, another call writes them again.
 func MakeAlone(dataDir, walDir string, mark joiner.Recovered) error {
 	p, err := openPlace(dataDir, walDir)
 	if err != nil {
@@ -31,7 +31,7 @@ func MakeAlone(dataDir, walDir string, mark joiner.Recovered) error {
 		if err != nil || r == nil || r.Plan != mark.Plan {
 			return cmp.Or(err, errGivenUp)
 		}
-		err = p.makeAlone((*inspection).isAlone, raftlog.CreateKey(joiner.RecoveredKey, mark.Value()), raftlog.RaiseCorrupt(uint64(joiner.RecoveryAlarm)))
+		err = p.makeAlone(mark)
 		if err != nil || r.CarriedOut {
 			return err
 		}
@@ -40,31 +40,23 @@ func MakeAlone(dataDir, walDir string, mark joiner.Recovered) error {
 	})
 }
 
-// makeAlone adds the requests to the end of the log, too. It does nothing if done says so.
-func (p *place) makeAlone(done func(*inspection, joiner.ID) bool, requests ...[]byte) error {
-	segments, err := p.segments()
-	if err != nil {
-		return err
-	}
-	d, err := p.readWAL(segments)
+func (p *place) makeAlone(mark joiner.Recovered) error {
+	s, err := p.newSequel(joiner.RecoveredKey, mark)
 	switch {
-	case err != nil:
+	case err != nil || s.isAlone(s.self):
 		return err
-	case d.Running || p.dbLocked():
-		return ErrRunning
-	case d.State != joiner.DiskData:
-		return damaged(d.Detail)
+	case s.log.Padded():
+		return s.recover()
 	}
-	before := p.fingerprint(segments)
-	i, err := p.examine(segments)
-	if err != nil || done(i, d.MemberID) {
-		return err
-	}
-	tail, err := i.alone(d.MemberID, requests)
+	_, others, err := s.alone(s.self)
 	if err != nil {
 		return err
 	}
-	return p.append(tail, func() bool { return p.fingerprint(segments) == before })
+	tail, err := s.log.Alone(s.last, nil, others)
+	if err != nil {
+		return err
+	}
+	return p.append(tail, s.unchanged, func() error { return nil })
 }
 
 // isAlone reports whether the log has a member alone, and knows that to be committed.
@@ -75,40 +67,45 @@ func (i *inspection) isAlone(self joiner.ID) bool {
 
 var errOwnRemoval = errors.New("its log has the removal of this member")
 
-// alone returns what to add to the WAL.
-func (i *inspection) alone(self joiner.ID, requests [][]byte) (raftlog.Tail, error) {
+// alone returns what is left to do after the whole log: the promotion of this member if it is a
+// learner, and the members to remove.
+func (i *inspection) alone(self joiner.ID) (promotion []byte, others []uint64, err error) {
 	r, pending, ok := i.settled()
 	if !ok {
-		return raftlog.Tail{}, errors.New("its log has too many changes of the members")
+		return nil, nil, errors.New("its log has too many changes of the members")
 	}
 	for _, c := range pending { // they count once the whole log does
 		r.apply(c)
 	}
 	m, listed := r.members[self]
 	if !listed {
-		return raftlog.Tail{}, errOwnRemoval
+		return nil, nil, errOwnRemoval
 	}
-	var promotion []byte
 	if m.Learner {
-		promotion = promotionOf(m.Member)
+		promotion = contextOf(m.Member, true)
 	}
-	var others []uint64
 	for _, id := range r.others(self) {
 		others = append(others, uint64(id))
 	}
-	return i.log.Alone(i.last, promotion, others, requests...)
+	return promotion, others, nil
 }
 
-// promotionOf returns the JSON by which etcd promotes a learner
+// contextOf returns the JSON by which etcd adds a member, or promotes it
 // (membership.ConfigChangeContext).
-func promotionOf(m joiner.Member) []byte {
-	b, _ := json.Marshal(map[string]any{"id": uint64(m.ID), "peerURLs": m.PeerURLs, "name": m.Name, "isPromote": true}) // cannot fail
+func contextOf(m joiner.Member, promote bool) []byte {
+	b, _ := json.Marshal(struct { // cannot fail
+		ID       uint64   `json:"id"`
+		PeerURLs []string `json:"peerURLs"`
+		Name     string   `json:"name"`
+		Learner  bool     `json:"isLearner,omitempty"`
+		Promote  bool     `json:"isPromote"`
+	}{uint64(m.ID), m.PeerURLs, m.Name, m.Learner && !promote, promote})
 	return b
 }
 
-// append writes the end of the WAL if that is still as it was. It locks the segment as
-// etcd does, so an etcd that starts now fails and leaves the log as it is.
-func (p *place) append(t raftlog.Tail, unchanged func() bool) error {
+// append writes the end of the WAL if the data is still as it was, and calls then. Meanwhile it
+// locks the segment as etcd does, so an etcd that starts now fails and leaves the log as it is.
+func (p *place) append(t raftlog.Tail, unchanged func() bool, then func() error) error {
 	f, err := p.wal.OpenFile(filepath.Base(t.Segment), os.O_RDWR|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return err
@@ -126,5 +123,8 @@ func (p *place) append(t raftlog.Tail, unchanged func() bool) error {
 	if err != nil { // a full disk may have taken a part
 		return errors.Join(err, f.Truncate(t.At), f.Close())
 	}
-	return errors.Join(f.Sync(), f.Close())
+	if err = f.Sync(); err == nil {
+		err = then()
+	}
+	return errors.Join(err, f.Close())
 }

@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -31,8 +30,8 @@ func BeginRecovery(dataDir, walDir string, r joiner.RecoveryRecord) error {
 		case old != nil:
 			return fmt.Errorf("plan %s is under way", old.Plan)
 		}
-		if d, _, err := inspected(dataDir, walDir); err != nil || d.Running {
-			return cmp.Or(err, ErrRunning)
+		if err := notRunning(dataDir, walDir); err != nil {
+			return err
 		}
 		r.CarriedOut = false
 		return saveRecovery(root, r)
@@ -46,6 +45,24 @@ func saveRecovery(root *os.Root, r joiner.RecoveryRecord) error {
 		return err
 	}
 	return writeFile(root, recoveryFile, append(b, '\n'))
+}
+
+// notRunning returns ErrRunning if an etcd uses the data. It reads only the first bytes of that.
+func notRunning(dataDir, walDir string) error {
+	p, err := openPlace(dataDir, walDir)
+	if err != nil {
+		return err
+	}
+	defer p.close()
+	segments, err := p.segments()
+	if err != nil {
+		return err
+	}
+	d, err := p.readWAL(segments)
+	if err == nil && (d.Running || p.dbLocked()) {
+		return ErrRunning
+	}
+	return err
 }
 
 // inspected returns the state of the data, and its members if no etcd runs.

@@ -54,24 +54,21 @@ func TestRecovery(t *testing.T) {
 	}
 }
 
-// TestRecoveryTorn: a crash of the machine may leave a part of the records of MakeAlone.
-// The next call completes them. Until the last one is there, the others count as listed.
+// TestRecoveryTorn: a crash of the machine may leave a part of the records that MakeAlone adds for
+// an etcd 2.3. The next call completes them. Until the last one is there, the others count as listed.
 func TestRecoveryTorn(t *testing.T) {
-	dir := tree(t, sound(t))
+	log := forge.NewWAL23(1, 2).Snapshot(0, 0).Change(1, 0, 1, twoMembers["1"]).Change(2, 0, 10, twoMembers["a"]).Entries(3, 9).Commit(9)
+	dir := tree(t, map[string]string{wal0: string(log.Bytes)})
 	begun := joiner.RecoveryRecord{Plan: "1234abcd", Cluster: 2, Member: 1, Barred: []joiner.ID{10}}
 	if err := errors.Join(BeginRecovery(dir, "", begun), MakeAlone(dir, "", joiner.Recovered{Plan: "1234abcd"})); err != nil {
 		t.Fatal(err)
 	}
-	segment := filepath.Join(dir, wal2)
+	segment := filepath.Join(dir, wal0)
 	whole, err := os.Stat(segment)
 	if err != nil {
 		t.Fatal(err)
 	}
-	step := int64(7)
-	if testing.Short() {
-		step = 49
-	}
-	for cut := int64(0); cut < 300; cut += step { // the hard state, the requests, and a part of the removal
+	for cut := int64(0); cut < whole.Size()-int64(len(log.Bytes)); cut += 7 {
 		if err := os.Truncate(segment, whole.Size()-cut-1); err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/sttts/elastic-etcd/datadir/bolt"
 	"github.com/sttts/elastic-etcd/datadir/raftlog"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -154,23 +155,60 @@ func (s *Site) Dirs() (data, wal *os.File) {
 	return s.data.dir, s.wal.dir
 }
 
-// Mark adds the mark of the restore to a finished member, so that its cluster has it from
-// the first moment. member and wal are those of Place.
+// Mark is Finish without the snapshot.
+//
+// Deprecated: Use Finish, which also works if the clock of the host is late.
 func (s *Site) Mark(member, wal, key string, mark joiner.Recovered) error {
+	_, err := s.finish(member, wal, key, mark, raftlog.Mark{})
+	return err
+}
+
+// Finished is what the operator has to know of restored data.
+type Finished struct {
+	Alarms []string // the kinds of those that remain
+	Auth   bool     // it is enabled
+}
+
+// Finish adds the mark of the restore to the member that etcdutl has made of a snapshot, so that
+// its cluster has it from the first moment. It lets the raft index and term jump, which etcdutl has
+// reset. member and wal are those of Place.
+func (s *Site) Finish(member, wal, key string, mark joiner.Recovered, snapshot *os.File) (f Finished, err error) {
+	info, err := snapshot.Stat()
+	if err != nil {
+		return f, err
+	}
+	file, err := bolt.Open(snapshot, info.Size())
+	if err != nil {
+		return f, err
+	}
+	var db backend
+	enabled, err := file.Get("auth", "authEnabled")
+	if err := errors.Join(err, db.readMeta(file)); err != nil {
+		return f, err
+	}
+	f.Auth = string(enabled) == "\x01"
+	f.Alarms, err = s.finish(member, wal, key, mark, raftlog.Mark{Index: db.applied, Term: db.term})
+	return f, err
+}
+
+func (s *Site) finish(member, wal, key string, mark joiner.Recovered, reached raftlog.Mark) (alarms []string, err error) {
 	walDir := ""
 	if s.wal != nil {
 		walDir = filepath.Join(filepath.Dir(s.walDir), s.wal.name, wal)
 	}
 	p, err := openPlace(filepath.Dir(filepath.Join(s.dataDir, s.data.name, member)), walDir)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer p.close()
-	never := func(*inspection, joiner.ID) bool { return false }
-	if err = p.makeAlone(never, raftlog.CreateKey(key, mark.Value())); err == nil {
+	next, err := p.newSequel(key, mark)
+	if err == nil {
+		alarms, err = next.restore(reached)
+	}
+	if err == nil {
 		err = writeFile(s.data.root, filepath.Join(member, restoredFile), []byte(mark.Value()+"\n"))
 	}
-	return wrap("mark the restored data", err)
+	return alarms, wrap("mark the restored data", err)
 }
 
 // restored reports whether the data was restored from a snapshot, and returns the mark of that.

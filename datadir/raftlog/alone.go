@@ -70,11 +70,15 @@ type encoder struct {
 }
 
 func (e *encoder) change(term, index uint64, kind ChangeKind, member uint64, context []byte) {
+	e.entry(entryConfChange, term, index, confChangeOf(kind, member, context))
+}
+
+func confChangeOf(kind ChangeKind, member uint64, context []byte) []byte {
 	c := slices.Concat(number(1, 0), number(2, uint64(kind)), number(3, member))
 	if context != nil {
 		c = append(c, text(4, context)...)
 	}
-	e.entry(entryConfChange, term, index, c)
+	return c
 }
 
 func (e *encoder) entry(kind, term, index uint64, data []byte) {
@@ -83,7 +87,10 @@ func (e *encoder) entry(kind, term, index uint64, data []byte) {
 
 func (e *encoder) record(kind uint64, data []byte) {
 	e.sum = crc32.Update(e.sum, castagnoli, data)
-	r := slices.Concat(number(1, kind), number(2, uint64(e.sum)), text(3, data))
+	r := slices.Concat(number(1, kind), number(2, uint64(e.sum)))
+	if data != nil {
+		r = append(r, text(3, data)...)
+	}
 	word, padding := uint64(len(r)), (frameSize-len(r)%frameSize)%frameSize
 	if padding > 0 && !e.unpadded {
 		word |= uint64(0x80|padding) << 56

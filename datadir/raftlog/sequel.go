@@ -1,0 +1,187 @@
+package raftlog
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"math"
+	"slices"
+)
+
+// Sequel writes the next segment of a log, in which the log goes on at a higher index and
+// term. It begins with a snapshot, which is the one that etcd has loaded so far under a new
+// mark. So etcd reads no earlier entry, and what it still needs of them is carried over.
+type Sequel struct {
+	// Name is the name of the segment. Previous is where the segment before it has to end.
+	Name     string
+	Previous Tail
+	// Last is the index of the last entry so far.
+	Last uint64
+
+	log      *Log
+	from, to Mark
+	w        io.Writer
+	e        encoder
+	err      error // the first one of w
+}
+
+// Padded reports whether an etcd 3 has written to the log. Only then it can have a Sequel.
+func (l *Log) Padded() bool { return l.padded }
+
+// Sequel begins the next segment. from is the snapshot that etcd loads so far, zero for none,
+// to its new mark, and members the raftpb.ConfState in it.
+func (l *Log) Sequel(w io.Writer, from, to Mark, members []byte) (*Sequel, error) {
+	if l.end.segment != len(l.segments)-1 || l.segments[l.end.segment].metadata == nil {
+		return nil, errNoEnd
+	}
+	previous := l.segments[l.end.segment]
+	s := &Sequel{
+		Name:     fmt.Sprintf("%016x-%016x.wal", previous.Number+1, to.Index),
+		Previous: Tail{Segment: previous.Name, At: l.end.at},
+		Last:     to.Index, log: l, from: from, to: to, w: w, e: encoder{sum: l.Sum},
+	}
+	s.e.record(kindChecksum, nil)
+	s.e.record(kindMetadata, previous.metadata)
+	s.e.record(kindSnapshot, slices.Concat(number(1, to.Index), number(2, to.Term), text(3, members)))
+	return s, nil
+}
+
+// Carry adds the entries after the old snapshot up to last, committed or not. revise returns
+// what to add for the request with this index, or nil for nothing. Carry returns the new index of
+// the last entry up to applied.
+func (s *Sequel) Carry(applied, last uint64, revise func(index uint64, request []byte) []byte) (uint64, error) {
+	now := s.Last
+	err := s.log.each(s.from, func(e entry) error {
+		switch {
+		case e.index > last:
+		case e.kind != entryNormal:
+			s.add(e.kind, e.data)
+		default:
+			if request := revise(e.index, e.data); len(request) > 0 {
+				s.Request(request)
+			}
+		}
+		if e.index <= applied {
+			now = s.Last
+		}
+		return s.err
+	})
+	return now, err
+}
+
+// Request adds a request.
+func (s *Sequel) Request(request []byte) { s.add(entryNormal, request) }
+
+// Change adds a change of the members.
+func (s *Sequel) Change(c Change) { s.add(entryConfChange, confChangeOf(c.Kind, c.Member, c.JSON)) }
+
+func (s *Sequel) add(kind uint64, data []byte) {
+	s.Last++
+	s.e.entry(kind, s.to.Term, s.Last, data)
+	if len(s.e.out) >= 1<<20 {
+		s.flush()
+	}
+}
+
+// Commit ends the segment with a hard state that commits all its entries.
+func (s *Sequel) Commit() error {
+	s.e.record(kindState, slices.Concat(number(1, s.to.Term), number(2, 0), number(3, s.Last)))
+	s.flush()
+	return s.err
+}
+
+func (s *Sequel) flush() {
+	if s.err == nil {
+		_, s.err = s.w.Write(s.e.out)
+	}
+	s.e.out = s.e.out[:0]
+}
+
+var errChanged = errors.New("the WAL has changed since it was read")
+
+// each reads the log again, and calls do for the entries after a snapshot in their order. It
+// leaves out those that a later leader has replaced.
+func (l *Log) each(snapshot Mark, do func(entry) error) error {
+	last, err := l.OpenAt(snapshot)
+	if err != nil {
+		return err
+	}
+	from, _ := l.find(snapshot.Index) // OpenAt has found it
+	d, next := &decoder{etcd: l.etcd}, snapshot.Index+1
+	for i, ends := range l.replacedAt(from, snapshot.Index) {
+		run, previous := -1, uint64(0)
+		err := l.entriesOf(d, from+i, func(e entry) error {
+			if run < 0 || e.index != previous+1 {
+				run++
+			}
+			if previous = e.index; run >= len(ends) || e.index != next || e.index >= ends[run] {
+				return nil
+			}
+			next++
+			return do(e)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if next != last+1 {
+		return errChanged
+	}
+	return nil
+}
+
+// replacedAt returns, for each run of the segments that etcd reads, the index from which a later
+// run replaces its entries.
+func (l *Log) replacedAt(from int, snapshot uint64) [][]uint64 {
+	all, least := make([][]uint64, len(l.segments)-from), uint64(math.MaxUint64)
+	for i, s := range slices.Backward(l.segments[from:]) {
+		all[i] = make([]uint64, len(s.runs))
+		for j, r := range slices.Backward(s.runs) {
+			if all[i][j] = least; r.to > snapshot {
+				least = min(least, r.from)
+			}
+		}
+	}
+	return all
+}
+
+// entriesOf calls do for each entry in a segment.
+func (l *Log) entriesOf(d *decoder, segment int, do func(entry) error) error {
+	f, size, err := l.segments[segment].Open()
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	d.open(f, size, segment == len(l.segments)-1)
+	for {
+		r, err := d.next()
+		switch {
+		case errors.Is(err, errEnd), errors.Is(err, errTorn):
+			return nil
+		case err != nil:
+			return err
+		case r.kind == kindChecksum:
+			d.sum = r.sum
+		case r.kind == kindEntry:
+			e, _ := parseEntry(r.data) // Read has parsed it
+			if err := do(e); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// emptyStore is the v2 store of an etcd that has applied nothing.
+const emptyStore = `{"Root":{"Path":"/","Children":{"0":{"Path":"/0","Children":{}},"1":{"Path":"/1","Children":{}}}},"CurrentVersion":2}`
+
+// MoveSnapshot returns a snapshot file with another mark, and its raftpb.ConfState. For no file it
+// returns that of a member before the first entry of its log.
+func MoveSnapshot(file []byte, to Mark) (moved, members []byte) {
+	store := []byte(emptyStore)
+	if snapshot := sub(file, 2); snapshot != nil {
+		store, members = sub(snapshot, 1), sub(sub(snapshot, 2), 1)
+	}
+	snapshot := slices.Concat(text(1, store), text(2, slices.Concat(text(1, members), number(2, to.Index), number(3, to.Term))))
+	return slices.Concat(number(1, uint64(crc32.Checksum(snapshot, castagnoli))), text(2, snapshot)), members
+}

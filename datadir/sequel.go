@@ -1,0 +1,330 @@
+package datadir
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir/raftlog"
+	"github.com/sttts/elastic-etcd/internal/jump"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// sequel lets a member go on alone after a recovery or a restore, at a higher revision, index and
+// term. It leaves the files as etcd does when its leader has sent it a snapshot:
+//
+//  1. a database that contains the entry of the snapshot,
+//  2. a snapshot file,
+//  3. a WAL that records the snapshot. That is a new segment, and until it has its name, etcd
+//     ignores the other two.
+//
+// The segment has the entries that the database lacks, under new indexes, then the removals of
+// the other members and the mark. etcd applies them before it serves.
+type sequel struct {
+	*inspection
+	self      joiner.ID
+	unchanged func() bool // the files are as they were read
+
+	// key and value are the mark of the recovery or the restore.
+	key   string
+	value joiner.Recovered
+	// recovers is false in a restore. etcdutl has then made the revision jump.
+	recovers bool
+	now      time.Time
+	to       raftlog.Mark // of the new snapshot
+	segment  *raftlog.Sequel
+	alarms   []jump.Alarm // that remain
+}
+
+// The names of the unfinished files. etcd deletes the first when it starts, and ignores the second.
+const (
+	nextDatabase = "db.tmp.elastic-etcd"
+	nextSegment  = "elastic-etcd.tmp"
+)
+
+// newSequel reads the data. It changes nothing.
+func (p *place) newSequel(key string, mark joiner.Recovered) (*sequel, error) {
+	segments, err := p.segments()
+	if err != nil {
+		return nil, err
+	}
+	d, err := p.readWAL(segments)
+	switch {
+	case err != nil:
+		return nil, err
+	case d.Running || p.dbLocked():
+		return nil, ErrRunning
+	case d.State != joiner.DiskData:
+		return nil, damaged(d.Detail)
+	}
+	before := p.fingerprint(segments)
+	s := &sequel{self: d.MemberID, key: key, value: mark, now: time.Now()}
+	s.unchanged = func() bool { return !p.dbLocked() && p.fingerprint(segments) == before }
+	s.inspection, err = p.examine(segments)
+	return s, err
+}
+
+// recover changes a copy of the database, since the old log must never meet the new database.
+func (s *sequel) recover() error {
+	s.recovers = true
+	defer func() { _, _ = remove(s.p.snap, nextDatabase), remove(s.p.wal, nextSegment) }() // if it fails
+	db, err := s.copyDatabase()
+	if err != nil {
+		return err
+	}
+	snapshot, err := s.prepare(db, raftlog.Mark{})
+	if err != nil {
+		return err
+	}
+	sent := fmt.Sprintf("%016x.snap.db", s.to.Index)
+	return s.p.append(s.segment.Previous, s.unchanged, func() error {
+		if err := s.saveSnapshot(snapshot); err != nil {
+			return err
+		}
+		if err := rename(s.p.snap, nextDatabase, sent); err != nil {
+			return err
+		}
+		if err := rename(s.p.wal, nextSegment, s.segment.Name); err != nil { // from here on, the data is the new one
+			return err
+		}
+		return rename(s.p.snap, sent, "db") // after a crash, etcd does that
+	})
+}
+
+// restore changes the database itself, since no etcd finds this data before it is complete.
+// reached is the last entry in the snapshot. It returns the kinds of the alarms that remain.
+func (s *sequel) restore(reached raftlog.Mark) (kinds []string, err error) {
+	db, err := s.p.snap.OpenFile("db", os.O_RDWR, 0)
+	if err != nil {
+		return nil, err
+	}
+	snapshot, err := s.prepare(db, reached)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.saveSnapshot(snapshot); err != nil {
+		return nil, err
+	}
+	for _, a := range s.alarms {
+		kinds = append(kinds, a.String())
+	}
+	slices.Sort(kinds)
+	return slices.Compact(kinds), rename(s.p.wal, nextSegment, s.segment.Name)
+}
+
+func (s *sequel) copyDatabase() (*os.File, error) {
+	if s.p.snap == nil {
+		return nil, damagef("%q is missing", s.p.snapDir())
+	}
+	out, err := create(s.p.snap, nextDatabase)
+	if err != nil || !s.db.there {
+		return out, err
+	}
+	in, _, err := s.p.openSnap(filepath.Base(s.db.path))
+	if err == nil {
+		defer in.Close()
+		_, err = io.Copy(out, in)
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("copy %q: %w", s.db.path, err), out.Close())
+	}
+	return out, nil
+}
+
+// prepare changes and closes the database, writes the segment, and returns the snapshot file.
+func (s *sequel) prepare(db *os.File, reached raftlog.Mark) (snapshot []byte, err error) {
+	err = jump.Change(db, func(db jump.Database) error {
+		if s.to, err = s.target(reached); err != nil {
+			return err
+		}
+		var members []byte
+		if snapshot, members, err = s.movedSnapshot(); err != nil {
+			return err
+		}
+		f, err := create(s.p.wal, nextSegment)
+		if err != nil {
+			return err
+		}
+		if s.segment, err = s.log.Sequel(f, s.mark, s.to, members); err == nil {
+			err = s.write(db)
+		}
+		return errors.Join(err, f.Sync(), f.Close())
+	})
+	return snapshot, err
+}
+
+var errTooHigh = errors.New("its revision, index or term is higher than any that etcd reaches")
+
+// target returns the mark of the new snapshot.
+func (s *sequel) target(reached raftlog.Mark) (raftlog.Mark, error) {
+	end, err := s.end()
+	index, term := max(end.Index, s.last, reached.Index), max(end.Term, s.log.Term, reached.Term)
+	if err == nil && max(index, term) > jump.Most {
+		err = errTooHigh
+	}
+	return raftlog.Mark{Index: jump.Index(index, s.now), Term: jump.Term(term, s.now)}, err
+}
+
+func snapshotName(m raftlog.Mark) string { return fmt.Sprintf("%016x-%016x.snap", m.Term, m.Index) }
+
+// movedSnapshot returns the snapshot file that etcd loads so far under the new mark, and the
+// members in it. An etcd 3.7 that has lost the file needs none.
+func (s *sequel) movedSnapshot() (file, members []byte, err error) {
+	if from := s.mark; from != (raftlog.Mark{}) {
+		old := s.snap
+		if old.Mark != from {
+			old, err = s.p.readSnapshot(snapshotName(from))
+		}
+		if err != nil || old.broken != nil || old.Mark != from {
+			return nil, nil, err
+		}
+		f, _, err := s.p.openSnap(filepath.Base(old.path))
+		if err != nil {
+			return nil, nil, err
+		}
+		defer f.Close()
+		if file, err = io.ReadAll(f); err != nil { // etcd holds all of it in memory, too
+			return nil, nil, err
+		}
+	}
+	file, members = raftlog.MoveSnapshot(file, s.to)
+	return file, members, nil
+}
+
+// write writes the entries of the segment, and makes the database fit them.
+func (s *sequel) write(db jump.Database) error {
+	shift, err := s.shift(db)
+	if err != nil {
+		return err
+	}
+	state := db.State(s.key)
+	applied, err := s.carry(shift, state)
+	if err != nil {
+		return err
+	}
+	if err := s.leaveAlone(); err != nil {
+		return err
+	}
+	for _, request := range state.Requests(s.closing(state, shift)) {
+		s.segment.Request(request)
+	}
+	return cmp.Or(s.segment.Commit(), db.SetApplied(applied, s.to.Term))
+}
+
+// shift lets the revision of a recovery jump.
+func (s *sequel) shift(db jump.Database) (jump.Shift, error) {
+	switch from := db.Revision(); {
+	case !s.recovers:
+		return jump.Shift{}, nil
+	case from > jump.Most:
+		return jump.Shift{}, errTooHigh
+	default:
+		shift := jump.Shift{From: int64(from), To: jump.Revision(int64(from), s.now)}
+		return shift, db.SetRevision(shift.To)
+	}
+}
+
+// carry adds what etcd still needs of the old log. It returns the new index of the last entry
+// that the database contains.
+func (s *sequel) carry(shift jump.Shift, state *jump.State) (applied uint64, err error) {
+	last := uint64(math.MaxUint64)
+	if s.ahead() { // a later leader may have replaced the others
+		last = min(s.log.Commit, s.db.applied)
+	}
+	applied, err = s.segment.Carry(s.db.applied, last, func(index uint64, request []byte) []byte {
+		switch {
+		case index > s.db.applied:
+			state.Note(request)
+			return shift.Request(request)
+		case jump.OnlyInDatabase(request):
+			return nil
+		}
+		return request
+	})
+	if s.ahead() {
+		s.catchUp()
+		applied = s.segment.Last
+	}
+	return applied, err
+}
+
+// catchUp adds the changes of the members that the database may have and the WAL lacks. Before
+// 3.7, raft learns its members from the log alone. etcd rejects the changes that it has had.
+func (s *sequel) catchUp() {
+	for _, id := range s.db.removed {
+		s.segment.Change(raftlog.Change{Kind: raftlog.RemoveMember, Member: uint64(id)})
+	}
+	for _, m := range s.db.members {
+		add := raftlog.Change{Kind: raftlog.AddMember, Member: uint64(m.ID), JSON: contextOf(m, false)}
+		if m.Learner {
+			add.Kind = raftlog.AddLearner
+		}
+		s.segment.Change(add)
+		if m.ID == s.self && !m.Learner {
+			add.JSON = contextOf(m, true)
+			s.segment.Change(add)
+		}
+	}
+}
+
+// leaveAlone adds what etcd writes for --force-new-cluster, and promotes a learner first.
+func (s *sequel) leaveAlone() error {
+	promotion, others, err := s.alone(s.self)
+	if promotion != nil {
+		s.segment.Change(raftlog.Change{Kind: raftlog.AddMember, Member: uint64(s.self), JSON: promotion})
+	}
+	for _, id := range others {
+		s.segment.Change(raftlog.Change{Kind: raftlog.RemoveMember, Member: id})
+	}
+	return err
+}
+
+// closing returns what follows the old log. A hold or a join in it is of a host that is gone. The
+// alarm of an earlier recovery ends, as nothing else would clear it.
+func (s *sequel) closing(state *jump.State, shift jump.Shift) jump.Closing {
+	barrier := jump.Alarm{Member: uint64(joiner.RecoveryAlarm), Kind: jump.Corrupt}
+	s.alarms = slices.DeleteFunc(slices.Clone(state.Alarms), func(a jump.Alarm) bool { return a == barrier })
+	mark, alarms := s.value, s.alarms
+	if s.recovers {
+		alarms = append(slices.Clip(alarms), barrier)
+		for _, earlier := range slices.Backward(state.Values) {
+			mark = mark.After(joiner.ParseRecovered(earlier))
+		}
+	}
+	return jump.Closing{Value: mark.Value(), Delete: []string{joiner.IntentKey, joiner.PendingJoinKey}, Compact: shift.To, Alarms: alarms}
+}
+
+func (s *sequel) saveSnapshot(file []byte) error {
+	if file == nil {
+		return nil
+	}
+	return writeFile(s.p.snap, snapshotName(s.to), file)
+}
+
+// create makes an empty file for etcd, in place of one that a killed run has left.
+func create(dir *os.Root, name string) (*os.File, error) {
+	if err := remove(dir, name); err != nil {
+		return nil, err
+	}
+	f, err := dir.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, fileMode)
+	if err != nil {
+		return nil, err
+	}
+	if err := own(dir, ".", f); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+func rename(dir *os.Root, from, to string) error {
+	if err := dir.Rename(from, to); err != nil {
+		return err
+	}
+	return syncDir(dir, ".")
+}

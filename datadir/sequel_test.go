@@ -1,0 +1,123 @@
+package datadir
+
+import (
+	"bytes"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir/internal/forge"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+var planned = joiner.RecoveryRecord{Plan: "1234abcd", Cluster: 2, Member: 1, Barred: []joiner.ID{10}}
+
+func carryOut(t *testing.T, dir string) {
+	t.Helper()
+	if err := errors.Join(BeginRecovery(dir, "", planned), MakeAlone(dir, "", planned.Mark(time.Time{}))); err != nil {
+		t.Fatal(err)
+	}
+	if d := read(t, dir, ""); d.State != joiner.DiskData || len(d.Members) != 1 || d.Recovery.Open() || d.Last < 1e14 {
+		t.Fatalf("got %+v, recovery %+v", d, d.Recovery)
+	}
+}
+
+// only returns the name and the content of the newest file that matches.
+func only(t *testing.T, dir, pattern string) (name, content string) {
+	t.Helper()
+	files, _ := fs.Glob(os.DirFS(dir), pattern)
+	if len(files) == 0 {
+		t.Fatalf("no %s", pattern)
+	}
+	name = slices.Max(files)
+	b, err := os.ReadFile(filepath.Join(dir, name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return name, string(b)
+}
+
+// TestSequelAfterCrash has the files as a crash leaves them after each step. The data is the old
+// one until the segment has its name, and another call completes the recovery.
+func TestSequelAfterCrash(t *testing.T) {
+	done := tree(t, sound(t))
+	carryOut(t, done)
+	segment, log := only(t, done, "member/wal/*.wal")
+	file, snapshot := only(t, done, "member/snap/*.snap")
+	_, database := only(t, done, db)
+	sent := "member/snap/" + strings.TrimSuffix(segment[strings.LastIndex(segment, "-")+1:], ".wal") + ".snap.db"
+	unnamed := "member/wal/" + nextSegment
+	for name, c := range map[string]struct {
+		left    map[string]string
+		members int
+	}{
+		"half of the copy":  {map[string]string{"member/snap/" + nextDatabase: database[:5000]}, 2},
+		"the snapshot file": {map[string]string{"member/snap/" + nextDatabase: database, unnamed: log, file: snapshot}, 2},
+		"the database":      {map[string]string{sent: database, unnamed: log, file: snapshot}, 2},
+		"the segment":       {map[string]string{sent: database, segment: log, file: snapshot}, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := tree(t, sound(t, func(files map[string]string) { maps.Copy(files, c.left) }))
+			if d := read(t, dir, ""); d.State != joiner.DiskData || len(d.Members) != c.members {
+				t.Fatalf("got %+v", d)
+			}
+			carryOut(t, dir)
+			if again, _ := only(t, dir, "member/wal/*.wal"); (again == segment) != (c.members == 1) {
+				t.Errorf("the last segment is %s, that of the first call %s", again, segment)
+			}
+		})
+	}
+}
+
+// TestSequelCarries: the new segment has the entries that etcd still needs, and no other.
+func TestSequelCarries(t *testing.T) {
+	put := func(key string) []byte { return forge.Bytes(4, forge.Bytes(1, []byte(key))) }
+	v2 := slices.Concat(forge.Bytes(2, []byte("PUT")), forge.Bytes(3, []byte("/1/key of v2")))
+	first := forge.NewWAL(1, 2).Snapshot(0, 0).Entry(0, 1, put("applied")).Entry(0, 2, v2).Commit(2).
+		Entry(0, 3, put("committed")).Commit(3).Entry(0, 4, put("replaced")).Entry(0, 5, put("dropped"))
+	second := first.Next().Entry(0, 4, put("acknowledged"))
+	for applied, want := range map[uint64][]string{
+		2: {"key of v2", "committed", "acknowledged"},
+		3: {"key of v2", "acknowledged"},
+		7: {"key of v2"}, // the database is ahead
+	} {
+		dir := tree(t, map[string]string{wal0: string(first.Bytes), "member/wal/" + forge.Name(1, 6): string(second.Bytes), db: etcdDB(t, applied, "", twoMembers)})
+		carryOut(t, dir)
+		_, log := only(t, dir, "member/wal/*.wal")
+		got := slices.DeleteFunc([]string{"applied", "key of v2", "committed", "replaced", "dropped", "acknowledged"},
+			func(key string) bool { return !bytes.Contains([]byte(log), []byte(key)) })
+		if !slices.Equal(got, want) {
+			t.Errorf("with the entries up to %d in the database, the segment has %q", applied, got)
+		}
+	}
+}
+
+// TestSequelOwner: root writes the files, and etcd runs as another user.
+func TestSequelOwner(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("NOT TESTED: only root can give files away")
+	}
+	const etcd = 4711
+	dir := tree(t, sound(t))
+	each := func(do func(path string) error) {
+		if err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error { return errors.Join(err, do(path)) }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	each(func(path string) error { return os.Chown(path, etcd, etcd) })
+	carryOut(t, dir)
+	each(func(path string) error {
+		info, err := os.Stat(path)
+		if err == nil && info.Sys().(*syscall.Stat_t).Uid != etcd {
+			t.Errorf("%s is not etcd's", path)
+		}
+		return err
+	})
+}
