@@ -54,7 +54,7 @@ func (a *API) Copies(ctx context.Context, cluster joiner.ID) (Copies, error) {
 		return c, fmt.Errorf("ask %s for its revision: %w", at.url, err)
 	}
 	for got := range askAll(ctx, at.list, func(ctx context.Context, m joiner.Member) Copy {
-		hash, err := a.hashOf(ctx, cluster, m, c.Revision)
+		hash, err := a.hashOf(ctx, cluster, m, c.Revision, hashTime(at.own.DBSize))
 		return Copy{m.ID, hash, err}
 	}) {
 		c.Of = append(c.Of, got)
@@ -78,12 +78,19 @@ func (a *API) revision(ctx context.Context, at answer) (int64, error) {
 	return res.Header.Revision, nil
 }
 
+// hashTime returns how long a member may take for the hash of a database of this size, in bytes.
+// It reads all of it, maybe from a slow disk.
+func hashTime(size int64) time.Duration {
+	const perSecond, most = 10 << 20, 1 << 40
+	return changeTimeout + time.Duration(min(max(size, 0), most)/perSecond)*time.Second
+}
+
 // hashOf asks a member at its client URLs.
-func (a *API) hashOf(ctx context.Context, cluster joiner.ID, m joiner.Member, revision int64) (uint32, error) {
+func (a *API) hashOf(ctx context.Context, cluster joiner.ID, m joiner.Member, revision int64, limit time.Duration) (uint32, error) {
 	err := errors.New("it has not started yet")
 	for _, url := range m.ClientURLs {
 		var hash uint32
-		if hash, err = a.hashAt(ctx, url, cluster, m.ID, revision); err == nil {
+		if hash, err = a.hashAt(ctx, url, cluster, m.ID, revision, limit); err == nil {
 			return hash, nil
 		}
 	}
@@ -93,12 +100,12 @@ func (a *API) hashOf(ctx context.Context, cluster joiner.ID, m joiner.Member, re
 // followers is the pause before a follower that is behind is asked again.
 const followers = 50 * time.Millisecond
 
-func (a *API) hashAt(ctx context.Context, url string, cluster, member joiner.ID, revision int64) (uint32, error) {
+func (a *API) hashAt(ctx context.Context, url string, cluster, member joiner.ID, revision int64, limit time.Duration) (uint32, error) {
 	at, err := parseClientURL(url, a.clientScheme)
 	if err != nil {
 		return 0, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s, the time that elastic-etcd allows for its hash", limit))
 	defer cancel()
 	c, err := a.conns.get(at.url)
 	if err != nil {
