@@ -120,7 +120,8 @@ func TestRecoverAsOnPage(t *testing.T) {
 	plan.Check(t, stdout+stderr)
 }
 
-// setHost changes the host name in a collected file. Its length decides where lines wrap.
+// setHost changes the host name in a collected file, whose length decides where lines wrap. It
+// also names the unit, as a host with systemd does.
 func setHost(t *testing.T, file, host string) {
 	t.Helper()
 	var s recovery.Survivor
@@ -128,7 +129,7 @@ func setHost(t *testing.T, file, host string) {
 	if err := errors.Join(err, json.Unmarshal(text, &s)); err != nil {
 		t.Fatal(err)
 	}
-	s.Host = host
+	s.Host, s.Unit = host, "etcd.service"
 	text, err = json.Marshal(s.Sealed())
 	if err := errors.Join(err, os.WriteFile(file, text, 0o600)); err != nil {
 		t.Fatal(err)

@@ -137,7 +137,7 @@ func (p Plan) onChosen(h Host) (Step, *Refusal) {
 	case h.Open && p.barsAny(h.Quorum): // else a later start of etcd would carry the plan out
 		return GiveUp, nil
 	case h.Open && h.Running:
-		return "", refusef(EtcdRuns, fmt.Sprintf("stop it: systemctl stop %s; then run this again. On a host without the unit, start etcd with the flags that elastic-etcd -o flags prints", p.Chosen.unit()),
+		return "", refusef(EtcdRuns, fmt.Sprintf("stop it%s; then run this again. On a host without the unit, start etcd with the flags that elastic-etcd -o flags prints", p.Chosen.systemctl(": ", "stop")),
 			"an etcd runs on the data of this host with all old members: it was started without elastic-etcd, which carries the plan out")
 	case h.Elsewhere != "" && h.Begun != "":
 		return "", p.servedTwice(h)
@@ -163,7 +163,7 @@ func (p Plan) answered(h Host) *Refusal {
 // servedTwice refuses to let this host take writes beside another one. Of two recoveries at
 // once, each finds the other, or only one began in time: etcd serves before it is asked.
 func (p Plan) servedTwice(h Host) *Refusal {
-	return refusef(ServedTwice, fmt.Sprintf("decide which host keeps the cluster, and stop etcd on the other one: systemctl stop %s; then run this command again where it is kept, and on the other host: elastic-etcd repair --yes", p.Chosen.unit()),
+	return refusef(ServedTwice, fmt.Sprintf("decide which host keeps the cluster, and stop etcd on the other one%s; then run this command again where it is kept, and on the other host: elastic-etcd repair --yes", p.Chosen.systemctl(": ", "stop")),
 		"a server at %s serves cluster %s too, as if it was recovered there at the same time: until one of them ends, this host takes no writes", h.Elsewhere, p.Cluster)
 }
 
@@ -213,7 +213,7 @@ func (p Plan) onBarred(h Host) (Step, *Refusal) {
 func unused(h Host, then Survivor) *Refusal {
 	switch {
 	case h.Running:
-		return refusef(EtcdRuns, "stop it, and run this again: systemctl stop "+then.unit(), "an etcd runs on the data of this host")
+		return refusef(EtcdRuns, "stop it, and run this again"+then.systemctl(": ", "stop"), "an etcd runs on the data of this host")
 	case !then.SameData(h.Data):
 		return refusef(DataChanged, "stop etcd on all hosts, then run elastic-etcd recover collect and recover plan again", "the data of this host has changed since the plan was made: it ended with %s, now with %s", then.end(), h.Data.end())
 	}

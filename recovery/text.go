@@ -66,15 +66,16 @@ func wrapped(text string, width int) []string {
 	return lines
 }
 
-// writeSurvivors prints a table with all members.
+// writeSurvivors prints a table with all members. It has no times: entries carry none, and etcd
+// also writes to its log when it starts or votes, so an old disk may have a new file.
 func (p Plan) writeSurvivors(b *strings.Builder) {
 	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "  MEMBER\tHOST\tITS DATA ENDS WITH\tLAST WRITTEN\tROLE")
+	fmt.Fprintln(t, "  MEMBER\tHOST\tITS DATA ENDS WITH\tROLE")
 	for _, s := range p.Survivors {
-		fmt.Fprintf(t, "  %s\t%s\t%s\t%s\t%s\n", s.called(), s.at(), s.end(), moment(s.Written), p.role(s))
+		fmt.Fprintf(t, "  %s\t%s\t%s\t%s\n", s.called(), s.at(), s.end(), p.role(s))
 	}
 	for _, m := range p.gone() {
-		fmt.Fprintf(t, "  %s\t-\t-\t-\tno data\n", m.called())
+		fmt.Fprintf(t, "  %s\t-\t-\tno data\n", m.called())
 	}
 	t.Flush()
 }
@@ -110,12 +111,7 @@ func (s Survivor) where() string {
 	return fmt.Sprintf("%s on %s", s.called(), s.at())
 }
 
-func moment(t time.Time) string {
-	if t.IsZero() {
-		return "unknown"
-	}
-	return t.UTC().Format("2006-01-02 15:04:05 UTC")
-}
+func moment(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
 
 // lost is what the choice gives up. A member with an older last term may have entries that
 // the chosen one lacks. The leader of the later term had all committed ones, so these were
@@ -142,8 +138,8 @@ func (p Plan) mayBeLost() []string {
 		all := voters(list)
 		gone := without(all, func(m Member) bool { return g.isHere(m.ID) })
 		if len(gone) >= quorum(list) {
-			return []string{fmt.Sprintf("Acknowledged writes after entry %d (%s), if there were any: %s could acknowledge them without these disks.",
-				p.Chosen.LastIndex, moment(p.Chosen.Written), names(gone))}
+			return []string{fmt.Sprintf("Acknowledged writes after entry %d, if there were any: %s could acknowledge them without these disks. The data does not say how old that entry is.",
+				p.Chosen.LastIndex, names(gone))}
 		}
 	}
 	return []string{"Nothing: each acknowledged write is on at least one of these disks."}
@@ -213,35 +209,62 @@ func (p Plan) otherLists() []string {
 
 // steps are what a human does next on each host.
 func (p Plan) steps(file string) []string {
-	steps := []string{"On every host but " + p.Chosen.at() + ", keep etcd off: the old members can form the old cluster again." + p.stops()}
-	steps = append(steps,
-		fmt.Sprintf("Copy the plan to %s, if it is not there yet:\n  scp %s %s:", p.Chosen.at(), file, cmp.Or(plainOr(p.Chosen.Host), "HOST")),
-		fmt.Sprintf("On %s, run:\n  elastic-etcd recover apply %s --confirm %s", p.Chosen.at(), path.Base(file), p.ID))
-	steps = append(steps, fmt.Sprintf("On each other host without a discovery token, set ELASTIC_ETCD_CLUSTER_SIZE=%d in its configuration.", len(p.Chosen.last())))
+	name := shellWord(path.Base(file))
+	steps := []string{
+		"On every host but " + p.Chosen.at() + ", keep etcd off: the old members can form the old cluster again." + p.stops(),
+		fmt.Sprintf("Copy the plan to %s, if it is not there yet:\n  scp %s %s:", p.Chosen.at(), shellWord(file), cmp.Or(plainOr(p.Chosen.Host), "HOST")),
+		fmt.Sprintf("On %s, run:\n  elastic-etcd recover apply %s --confirm %s", p.Chosen.at(), name, p.ID),
+		fmt.Sprintf("On each other host without a discovery token, set ELASTIC_ETCD_CLUSTER_SIZE=%d in its configuration.", len(p.Chosen.last())),
+	}
 	for _, s := range p.Survivors {
 		if s.Member != p.Chosen.Member {
-			steps = append(steps, fmt.Sprintf("When that is done, on %s, run:\n  elastic-etcd repair --yes && systemctl enable --now %s", s.at(), s.unit()))
+			steps = append(steps, s.rejoin())
 		}
 	}
 	if gone := p.gone(); len(gone) > 0 {
 		steps = append(steps, fmt.Sprintf("For each member without data (%s), boot a fresh host. It joins by itself.", names(gone)))
 	}
-	return append(steps, "When all have joined, check the result:\n  elastic-etcd recover verify "+path.Base(file),
-		fmt.Sprintf("On %s, let etcd start at boot again:\n  systemctl enable %s", p.Chosen.at(), p.Chosen.unit()))
+	return append(steps, "When all have joined, check the result:\n  elastic-etcd recover verify "+name,
+		fmt.Sprintf("On %s, let etcd start at boot again%s", p.Chosen.at(), cmp.Or(p.Chosen.systemctl(":\n  ", "enable"), ".")))
+}
+
+// rejoin says how a survivor that is left behind becomes a new member.
+func (s Survivor) rejoin() string {
+	if start := s.systemctl(" && ", "enable --now"); start != "" {
+		return fmt.Sprintf("When that is done, on %s, run:\n  elastic-etcd repair --yes%s", s.at(), start)
+	}
+	return fmt.Sprintf("When that is done, on %s, run this with the flags of that host, and then start its etcd:\n  elastic-etcd repair --yes", s.at())
 }
 
 // stops are the commands that stop etcd on the other survivors.
 func (p Plan) stops() string {
 	var b strings.Builder
+	before := " "
 	for _, s := range p.Survivors {
-		if s.Member != p.Chosen.Member {
-			fmt.Fprintf(&b, " On %s:\n  systemctl disable --now %s", s.at(), s.unit())
+		if stop := s.systemctl(before+"On "+s.at()+":\n  ", "disable --now"); stop != "" && s.Member != p.Chosen.Member {
+			b.WriteString(stop)
+			before = "\n"
 		}
 	}
 	return b.String()
 }
 
-func (s Survivor) unit() string { return cmp.Or(plainOr(s.Unit), "etcd.service") }
+// systemctl returns a command for the unit of this etcd after an introduction, or "" if the unit is
+// not known. etcd.service may be another etcd on the same host.
+func (s Survivor) systemctl(intro, verb string) string {
+	if !isPlain(s.Unit) {
+		return ""
+	}
+	return intro + "systemctl " + verb + " " + s.Unit
+}
+
+// shellWord quotes a path for a command that a human types.
+func shellWord(path string) string {
+	if isPlain(strings.ReplaceAll(path, "/", "")) {
+		return path
+	}
+	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+}
 
 func plainOr(s string) string {
 	if isPlain(s) {

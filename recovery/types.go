@@ -15,8 +15,8 @@ const Format = 1
 // Survivor is what one host has on its disk, read while its etcd is stopped.
 type Survivor struct {
 	Format int `json:"format"`
-	// Taken is when the data was read. Written is when etcd last wrote to its log. Both
-	// are by the clock of that host, for people, and decide nothing.
+	// Taken is when the data was read. Written is when etcd last wrote to its log, which may be
+	// long after its last entry. Both are by the clock of that host, and decide nothing.
 	Taken   time.Time `json:"taken"`
 	Written time.Time `json:"written,omitzero"`
 	// Host, Unit and DataDir say where the data is, for people. Unit is the unit that runs
