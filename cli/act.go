@@ -176,7 +176,11 @@ func (w *host) archive(plan joiner.Plan) error {
 			return final(err, recordHint(err))
 		}
 	}
-	paths, err := datadir.Archive(w.s.policy.DataDir, w.s.policy.WALDir, time.Now())
+	archive := datadir.Archive
+	if plan.Reason == joiner.Restore {
+		archive = datadir.ArchiveToRestore
+	}
+	paths, err := archive(w.s.policy.DataDir, w.s.policy.WALDir, time.Now())
 	for _, path := range paths {
 		w.reporter.log.Infof("archived the data of %s as %s", whose, path)
 	}

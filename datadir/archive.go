@@ -31,12 +31,30 @@ const maxArchives = 3
 // cannot use one either: it deletes and renames the WAL dir when it creates a WAL. It
 // would also delete an archive inside that directory.
 func Archive(dataDir, walDir string, now time.Time) ([]string, error) {
+	return archiveIf(mayArchive, dataDir, walDir, now)
+}
+
+// ArchiveToRestore is Archive without its demand for free space. A rename takes none, and
+// what a restore needs depends on the snapshot, not on the old data: see Room.
+func ArchiveToRestore(dataDir, walDir string, now time.Time) ([]string, error) {
+	return archiveIf(mayRename, dataDir, walDir, now)
+}
+
+// NoArchiveToRestore returns the reason why ArchiveToRestore would refuse the data d, or "".
+func NoArchiveToRestore(dataDir, walDir string, d joiner.Disk) string {
+	if dirs, err := archived(dataDir, walDir); d.NoArchive == "" || err == nil && mayRename(dirs, suffixOf(d)) == nil {
+		return ""
+	}
+	return d.NoArchive
+}
+
+func archiveIf(may func(dirs []string, suffix string) error, dataDir, walDir string, now time.Time) ([]string, error) {
 	d, dirs, err := idle(dataDir, walDir)
 	if err != nil {
 		return nil, err
 	}
 	suffix := suffixOf(d)
-	if err := mayArchive(dirs, suffix); err != nil {
+	if err := may(dirs, suffix); err != nil {
 		return nil, err
 	}
 	moves, err := aside(dirs, suffix+now.UTC().Format(stampFormat))
@@ -221,6 +239,13 @@ func LastArchive(dataDir, walDir string, since time.Time) (d joiner.Disk) {
 
 // mayArchive returns an error if these directories cannot be archived now.
 func mayArchive(dirs []string, suffix string) error {
+	if err := mayRename(dirs, suffix); err != nil {
+		return err
+	}
+	return spaceFor(dirs)
+}
+
+func mayRename(dirs []string, suffix string) error {
 	for _, dir := range dirs {
 		if err := roomFor(dir, suffix); err != nil {
 			return err
@@ -229,7 +254,7 @@ func mayArchive(dirs []string, suffix string) error {
 			return fmt.Errorf("archive %q: %w", dir, err)
 		}
 	}
-	return spaceFor(dirs)
+	return nil
 }
 
 var errMountPoint = errors.New("it is a mount point, which cannot be renamed")
