@@ -126,6 +126,7 @@ func (a *app) applied(c *cli.Command, t *target) (settings, error) {
 	}
 	s = t.ownEtcd(t.peerFiles(s))
 	s.policy.Standby, s.policy.Promotes = c.Bool("standby"), a.promotes(c)
+	s.policy.Unit = t.name
 	if err := t.check(own(s)); err != nil {
 		return s, &failure{joiner.ExitNeedsHuman, err}
 	}

@@ -40,6 +40,7 @@ func (a *app) membershipFlags() []cli.Flag {
 		&cli.IntFlag{Name: "cluster-size", Value: joiner.SizeOfDiscovery, Usage: "maximum `number` of voters (-1: the size of the discovery token, 0: no limit)", Sources: a.env("cluster-size")},
 		a.text("learner", string(joiner.LearnerAuto), "`auto|always|never`: join as a learner first; auto does if elastic-etcd promote follows, and for the second member"),
 		a.text("stale-data", "archive", "`archive|refuse`: what to do with the data of a member that the cluster removed"),
+		a.text("unrelated", "", "`list` of cluster IDs and URLs, comma-separated, that have nothing to do with this cluster, though they are at its addresses"),
 		a.span("dead-after", time.Minute, "how long a member must be silent and stalled to be dead"),
 		a.span("timeout", 5*time.Minute, "total time to wait for others"),
 	)

@@ -57,6 +57,7 @@ type members interface {
 	Marked(ctx context.Context, cluster joiner.ID) (*joiner.Recovered, error)
 	MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Recovered) error
 	ServedElsewhere(ctx context.Context, cluster, chosen joiner.ID, members []joiner.Member) (at string, err error)
+	Survey(ctx context.Context, members []joiner.Member, where etcdapi.Where) []joiner.Sighting
 	Copies(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
 	Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID) (*etcdapi.Stream, error)
 	Close()
@@ -156,7 +157,10 @@ func (w *host) Observe(ctx context.Context) (joiner.Observation, error) {
 	at.Restore, at.Running = o.Disk.Restore, o.Disk.Running
 	if r := w.s.policy.Restore; r != nil { // this host's data may be of an earlier restore
 		at.Data, at.Self = cmp.Or(r.Cluster, at.Data), cmp.Or(r.Member, at.Self)
+		at.Known, at.Restores = w.s.policy.FormerMembers(o.Disk), true
+		o.Sightings = w.survey(ctx, at.Known, o)
 		o.Disk.Short = "" // datadir.Room has checked that, and counts what a killed restore left as free
+		o.Disk.NoArchive = datadir.NoArchiveToRestore(w.s.policy.DataDir, w.s.policy.WALDir, o.Disk)
 	}
 	sight := w.api.Look(ctx, at)
 	o.Disputes, o.Recoveries = sight.Disputes, sight.Recoveries

@@ -89,6 +89,7 @@ func (a *app) restore(ctx context.Context, c *cli.Command) error {
 	}
 	s.policy.Consents = c.Bool("yes")
 	s.policy.Restore = restoring(found)
+	s.policy.Former, s.policy.ClientURLs = found.listed, ownClientURLs(unitDefaults{c, t}, s)
 	if err := datadir.Room(s.policy.DataDir, s.policy.WALDir, found.Size); err != nil {
 		return unrestored(err)
 	}

@@ -93,6 +93,7 @@ func readPolicy(c values) (joiner.Policy, error) {
 		Size:      c.Int("cluster-size"),
 		DeadAfter: joiner.Duration(c.Duration("dead-after")),
 		KeepStale: c.String("stale-data") == "refuse",
+		Unrelated: list(c.String("unrelated")),
 	}
 	if err := checkName(p.Name); err != nil {
 		return p, err
@@ -111,6 +112,11 @@ func readPolicy(c values) (joiner.Policy, error) {
 	}
 	if s := c.String("stale-data"); s != "archive" && s != "refuse" {
 		return p, usagef("-stale-data=%s is not archive or refuse", s)
+	}
+	for _, value := range p.Unrelated {
+		if err := joiner.CheckUnrelated(value); err != nil {
+			return p, usagef("-unrelated: %w", err)
+		}
 	}
 	var err error
 	if p.Strategy, err = joiner.ParseStrategy(c.String("join-strategy")); err != nil {

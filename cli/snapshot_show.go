@@ -26,6 +26,8 @@ type shownSnapshot struct {
 	Etcd     joiner.Version `json:"etcd"`
 	Members  []shownPeer    `json:"members"`
 	Deleted  []string       `json:"deleted,omitempty"`
+
+	listed []joiner.Member // with their client URLs
 }
 
 type shownPeer struct {
@@ -53,7 +55,7 @@ func openSnapshot(path string, meter *progress.Meter) (*os.File, shownSnapshot, 
 }
 
 func describeSnapshot(path string, found datadir.Snapshot) shownSnapshot {
-	s := shownSnapshot{File: path, Revision: found.Revision, Size: found.Size, Etcd: found.Version, Members: []shownPeer{}}
+	s := shownSnapshot{File: path, Revision: found.Revision, Size: found.Size, Etcd: found.Version, Members: []shownPeer{}, listed: found.Members}
 	if n, ok := snapshot.Parse(filepath.Base(path)); ok {
 		s.Time, s.Cluster = &n.At, &n.Cluster
 	}

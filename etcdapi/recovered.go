@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -33,52 +32,11 @@ func (a *API) MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Rec
 // errMarkChanged means that another host has written the mark meanwhile.
 var errMarkChanged = errors.New("another host has changed the key meanwhile")
 
-// ServedElsewhere returns the address of one of these members at which the cluster is served
-// without a recovery of the chosen member, or "". A member that joined after the recovery lists the
-// chosen one, and none of the others. It returns an error if a server runs there but does not say
-// which cluster it serves: it accepts connections and does not answer, as an etcd that starts, or
-// TLS or authentication hides its answer.
-func (a *API) ServedElsewhere(ctx context.Context, cluster, chosen joiner.ID, members []joiner.Member) (at string, err error) {
-	asked := slices.DeleteFunc(a.remoteEndpoints(members), a.tooPlain)
-	left := func(m joiner.Member) bool { return slices.Contains(idsOf(members), m.ID) }
-	for ans := range askAll(ctx, asked, a.ask) {
-		_, follows := memberOf(ans.list, chosen)
-		switch {
-		case ans.cluster == cluster && len(ans.list) > 0 && (!follows || slices.ContainsFunc(ans.list, left)):
-			at = ans.url
-		case ans.hidden():
-			err = fmt.Errorf("a server runs at %s, but does not tell this host which cluster it serves: %w", ans.url, ans.err)
-		case ans.err != nil && ans.slow && a.listens(ctx, ans.url):
-			err = fmt.Errorf("a server at %s does not answer: %w", ans.url, ans.err)
-		}
-	}
-	if at != "" { // another port of the same member may hide it
-		return at, nil
-	}
-	return "", err
-}
-
-// listens reports whether a port accepts connections.
-func (a *API) listens(ctx context.Context, at string) bool {
-	ctx, cancel := a.bounded(ctx)
-	defer cancel()
-	u, err := url.Parse(at)
-	if err != nil {
-		return false
-	}
-	conn, err := a.resolved.dial(ctx, u.Host)
-	if err != nil {
-		return false
-	}
-	conn.Close()
-	return true
-}
-
 // withMark adds the mark of a recovery to an answer, if a decision may need it. The member
 // needs no quorum for this: the others of the recovered cluster may be down.
 func (l *probe) withMark(ctx context.Context, ans answer) answer {
 	if ans.port == clientPort && len(ans.list) > 0 && l.servesOther(ans) {
-		ans.leaves = l.leftByRestore(ctx, ans)
+		ans.leaves, ans.unread = l.leftByRestore(ctx, ans)
 	}
 	if ans.port != clientPort || len(ans.list) == 0 || !l.needsMark(ans) {
 		return ans
@@ -112,25 +70,43 @@ func (a answer) bars() []joiner.ID {
 	return a.mark.Barred
 }
 
-// recoveries returns the marks with the members that gave them. If no certain list has this
-// host's member, it also asks the members to which only the data leads.
-func (l *probe) recoveries(ctx context.Context) (list []joiner.Recovery) {
+// recoveries returns the marks with the members that gave them, and then those that could not be read.
+// If no certain list has this host's member, it also asks the members to which only the data leads.
+func (l *probe) recoveries(ctx context.Context) []joiner.Recovery {
 	answers := slices.Clone(l.answers)
 	own := l.beliefs[l.where.Data]
 	if _, listed := memberOf(own.Members, l.where.Self); !listed || !own.Certain() {
-		ask := func(ctx context.Context, c endpoint) answer { return l.withMark(ctx, l.api.ask(ctx, c)) }
-		answers = slices.AppendSeq(answers, askAll(ctx, l.onlyKnown(), ask))
+		answers = l.askMore(ctx, answers, l.onlyKnown())
 	}
+	if l.where.Self == 0 || own.Certain() {
+		return l.marks(answers)
+	}
+	answers, unread := l.lockedOut(ctx, answers)
+	return append(l.marks(answers), unread...)
+}
+
+// askMore adds the answers of the endpoints that have given none yet.
+func (l *probe) askMore(ctx context.Context, answers []answer, more []endpoint) []answer {
+	var unheard []endpoint
+	for _, c := range more {
+		if !slices.Contains(unheard, c) && !slices.ContainsFunc(answers, func(ans answer) bool { return ans.endpoint == c }) {
+			unheard = append(unheard, c)
+		}
+	}
+	ask := func(ctx context.Context, c endpoint) answer { return l.withMark(ctx, l.api.ask(ctx, c)) }
+	return slices.AppendSeq(answers, askAll(ctx, firstOf(unheard, maxRemembered), ask))
+}
+
+// marks returns what client ports say of recoveries and restores.
+func (l *probe) marks(answers []answer) (list []joiner.Recovery) {
 	for _, ans := range answers {
-		r := joiner.Recovery{Lists: idsOf(ans.list), Claims: ans.proven, From: joiner.Witness{
-			URL: ans.url, Member: ans.member, Verified: l.api.verifies(ans.endpoint), Named: l.namedFor(ans.endpoint), For: l.guessedPeers(ans.endpoint), IP: l.api.resolved.ip(ans.url),
-		}}
+		r := joiner.Recovery{Lists: idsOf(ans.list), Claims: ans.proven, From: l.witness(ans)}
 		switch {
 		case ans.leaves:
 			r.Restored, r.Barred = ans.cluster, []joiner.ID{l.where.Self}
 		case ans.mark != nil:
 			r.Recovered = *ans.mark
-		case ans.unread != nil:
+		case ans.unread != nil && !l.servesOther(ans):
 			r.Unread = ans.unread.Error()
 		default:
 			continue
@@ -138,24 +114,29 @@ func (l *probe) recoveries(ctx context.Context) (list []joiner.Recovery) {
 		list = append(list, r)
 	}
 	slices.SortFunc(list, byWitness)
-	if l.where.Self != 0 && !own.Certain() { // after the others, as a mark that was read says more
-		list = append(list, slices.SortedFunc(slices.Values(l.lockedOut(ctx, answers)), byWitness)...)
-	}
 	return list
+}
+
+func (l *probe) witness(ans answer) joiner.Witness {
+	return joiner.Witness{
+		URL: ans.url, Member: ans.member, Verified: l.api.verifies(ans.endpoint), Named: l.namedFor(ans.endpoint), For: l.guessedPeers(ans.endpoint), IP: l.api.resolved.ip(ans.url),
+	}
 }
 
 func byWitness(a, b joiner.Recovery) int { return cmp.Compare(a.From.URL, b.From.URL) }
 
-// onlyKnown returns the client URLs of the other members in this host's data that were not
-// asked yet.
+// onlyKnown returns the addresses of the other members in this host's data that the probe has not
+// asked, or only as a guess that it has not counted.
 func (l *probe) onlyKnown() (some []endpoint) {
-	others := slices.DeleteFunc(slices.Clone(l.where.Known), func(m joiner.Member) bool { return m.ID == l.where.Self })
+	others := slices.DeleteFunc(slices.Clone(l.where.Known), func(m joiner.Member) bool { return m.ID == l.where.Self && !l.where.Restores })
 	for _, c := range l.api.remoteEndpoints(others) {
-		if _, asked := l.depths[c]; !asked && c.port == clientPort && !l.tooPlain(c) {
+		_, asked := l.depths[c]
+		ignored := slices.ContainsFunc(l.unconfirmed, func(ans answer) bool { return ans.endpoint == c })
+		if (!asked || ignored) && !l.tooPlain(c) {
 			some = append(some, c)
 		}
 	}
-	return firstOf(some, maxRemembered)
+	return some
 }
 
 // marked reads the server's own copy of the mark. It returns nil if there is none. A

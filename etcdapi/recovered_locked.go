@@ -1,29 +1,90 @@
 package etcdapi
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"maps"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // With auth on, the client port of a current etcd 3.5 or later tells a host without a valid user
-// nothing, not even its cluster. But the peer port lists the members to all that connect.
+// nothing, not even its cluster. Nor does one whose TLS fails, that listens elsewhere, or whose etcd
+// has started without a quorum. But the peer port lists the members to all that connect.
 
-// lockedOut returns a mark that cannot be read for each server of this host's cluster that keeps this
-// host out, and whose peer port does not list this host's member. Beside a quorum that lists it,
-// only a verified one counts: that quorum serves with or without this host.
-func (l *probe) lockedOut(ctx context.Context, answers []answer) (list []joiner.Recovery) {
+// lockedOut returns a mark that cannot be read for each server that does not list this host's member,
+// if no client port has told its marks. Beside a quorum that lists the member, only a verified one
+// of this host's cluster counts: that quorum serves with or without this host. lockedOut also
+// returns the answers, with those that it has asked for.
+func (l *probe) lockedOut(ctx context.Context, answers []answer) (all []answer, list []joiner.Recovery) {
 	locked := l.lockedPeers(answers)
-	peers := l.answersOf(ctx, locked)
-	listed := l.quorumLists(peers)
-	for _, ans := range peers {
-		if ans.cluster == l.where.Data && !l.listsSelf(ans) && (!listed || l.api.verifies(ans.endpoint)) {
-			list = append(list, l.unreadAt(ans, locked[ans.endpoint]))
+	all = l.askMore(ctx, answers, slices.Collect(maps.Keys(locked)))
+	suspects := slices.DeleteFunc(slices.Clone(all), func(ans answer) bool { return !l.suspect(ans, locked) })
+	all = l.askMore(ctx, all, l.clientsOf(suspects, all))
+	listed := l.quorumLists(all)
+	for _, ans := range suspects {
+		if !l.told(ans, all) && (!listed || !l.servesOther(ans) && l.api.verifies(ans.endpoint)) {
+			list = append(list, l.unreadAt(ans, locked[ans.endpoint], all))
 		}
 	}
-	return list
+	slices.SortFunc(list, byWitness)
+	return all, list
+}
+
+// suspect reports whether the marks of a server matter, and this answer does not have them. A server
+// that replays its log gives any old list, which does not have that server yet. Other clusters
+// matter only where this host expects its own.
+func (l *probe) suspect(ans answer, locked map[endpoint]answer) bool {
+	client, isLocked := locked[ans.endpoint]
+	switch {
+	case len(ans.list) == 0:
+		return false
+	case !l.servesOther(ans):
+		return ans.port == peerPort && !l.listsSelf(ans) && (isLocked || ans.itself() != nil)
+	case ans.port == clientPort && ans.unread == nil, ans.server.Major == 2: // no snapshot is of an etcd 2
+		return false
+	}
+	return l.expects(ans.endpoint) || l.where.Discovery.Founded(ans.cluster) || isLocked && l.expects(client.endpoint) && l.isBeside(ans, client.endpoint)
+}
+
+// expects reports whether this host's data or the operator gives an address.
+func (l *probe) expects(c endpoint) bool {
+	return l.named[c] || slices.ContainsFunc(l.where.Known, func(m joiner.Member) bool { return slices.Contains(endpointsOf(m), c) })
+}
+
+// itself returns the member that an answer lists at its own address, or nil.
+func (a answer) itself() *joiner.Member {
+	if i := slices.IndexFunc(a.list, func(m joiner.Member) bool { return slices.Contains(endpointsOf(m), a.endpoint) }); i >= 0 {
+		return &a.list[i]
+	}
+	return nil
+}
+
+// clientsOf returns the client ports that may yet tell the marks of these servers.
+func (l *probe) clientsOf(servers, answers []answer) (clients []endpoint) {
+	for _, ans := range servers {
+		for _, c := range l.api.remoteEndpoints(ans.list) {
+			if c.port == clientPort && !l.told(ans, answers) && l.mayLearn(c, ans) && !l.tooPlain(c) {
+				clients = append(clients, c)
+			}
+		}
+	}
+	return clients
+}
+
+// told reports whether a client port has spoken for a server. All members of a restored cluster have
+// its marks. The members of a recovered one share their cluster ID with those that were left behind.
+func (l *probe) told(server answer, answers []answer) bool {
+	return slices.ContainsFunc(answers, func(ans answer) bool {
+		if ans.port != clientPort || ans.cluster != server.cluster || len(ans.list) == 0 {
+			return false
+		}
+		if l.servesOther(ans) {
+			return ans.unread == nil
+		}
+		return slices.Equal(idsOf(ans.list), idsOf(server.list))
+	})
 }
 
 func (l *probe) listsSelf(ans answer) bool {
@@ -40,7 +101,7 @@ func (l *probe) quorumLists(peers []answer) bool {
 			continue
 		}
 		voters++
-		if slices.ContainsFunc(peers, func(ans answer) bool { return l.leadsTo(ans.endpoint, m) && l.listsSelf(ans) }) {
+		if slices.ContainsFunc(peers, func(ans answer) bool { return ans.port == peerPort && l.leadsTo(ans.endpoint, m) && l.listsSelf(ans) }) {
 			with++
 		}
 	}
@@ -65,9 +126,9 @@ func (l *probe) lockedPeers(answers []answer) map[endpoint]answer {
 }
 
 // locked reports whether a client port is open, and tells nothing. Without a quorum, even the right
-// password fails. That of an etcd that has just started is not open, and its list may be any old one.
+// password fails.
 func (a answer) locked() bool {
-	return a.port == clientPort && a.err != nil && (a.server.Known() || errors.As(a.err, new(authError)) || a.wantedPassword())
+	return a.port == clientPort && a.err != nil && (a.server.Known() || a.hidden() || a.wantedPassword())
 }
 
 // peersBeside returns the peer ports that belong to a client port, or else those that the data knows on
@@ -90,27 +151,29 @@ func (l *probe) knownPeers(of func(joiner.Member) bool) (peers []endpoint) {
 	return peers
 }
 
-// answersOf returns the answers of these peer ports. It asks those that the probe has not heard.
-func (l *probe) answersOf(ctx context.Context, peers map[endpoint]answer) (all []answer) {
-	var unheard []endpoint
-	for peer := range peers {
-		if i := slices.IndexFunc(l.answers, func(ans answer) bool { return ans.endpoint == peer }); i >= 0 {
-			all = append(all, l.answers[i])
-		} else {
-			unheard = append(unheard, peer)
-		}
+// unreadAt makes the server the witness, as the list is its word.
+func (l *probe) unreadAt(server, client answer, answers []answer) joiner.Recovery {
+	r := joiner.Recovery{From: l.witness(server), Lists: idsOf(server.list), Unread: whyUnread(server, client, answers)}
+	r.From.Peer, r.From.Named = server.port == peerPort, r.From.Named || l.named[client.endpoint]
+	if m := server.itself(); m != nil && r.From.Peer {
+		r.From.Member = m.ID
 	}
-	return slices.AppendSeq(all, askAll(ctx, unheard, l.api.ask))
+	if l.servesOther(server) {
+		r.Restored = server.cluster
+	}
+	return r
 }
 
-// unreadAt makes the peer port the witness, as the list is its word.
-func (l *probe) unreadAt(peer, client answer) joiner.Recovery {
-	from := joiner.Witness{
-		URL: peer.url, Peer: true, Verified: l.api.verifies(peer.endpoint), IP: l.api.resolved.ip(peer.url),
-		Named: l.named[peer.endpoint] || l.named[client.endpoint],
+// whyUnread returns the error of the client port that belongs to a server.
+func whyUnread(server, locked answer, answers []answer) string {
+	why := cmp.Or(server.unread, locked.err)
+	for _, ans := range answers {
+		if m := server.itself(); why == nil && m != nil && slices.Contains(endpointsOf(*m), ans.endpoint) {
+			why = cmp.Or(ans.unread, ans.err, ans.doubt)
+		}
 	}
-	if i := slices.IndexFunc(peer.list, func(m joiner.Member) bool { return slices.Contains(endpointsOf(m), peer.endpoint) }); i >= 0 {
-		from.Member = peer.list[i].ID
+	if why == nil {
+		return "this host reaches no client URL of that member"
 	}
-	return joiner.Recovery{From: from, Lists: idsOf(peer.list), Unread: client.err.Error()}
+	return why.Error()
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"syscall"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -23,13 +24,15 @@ func TestLockedOut(t *testing.T) {
 	}{
 		"no user":                  {0xc1, 7, errWantsUser, true},
 		"the password is not sent": {0xc1, 7, errUntrusted, true},
-		"it has just started":      {0xc1, 7, errors.New("no complete answer"), false},
+		"it has no quorum":         {0xc1, 7, errors.New("no complete answer"), true},
 		"it lists this host":       {0xc1, 1, errWantsUser, false},
-		"another cluster":          {0xc2, 7, errWantsUser, false},
+		"another cluster":          {0xc2, 7, errWantsUser, true},
+		"TLS fails":                {0xc2, 7, tlsError{errors.New("unknown authority")}, true},
+		"the port is closed":       {0xc2, 7, syscall.ECONNREFUSED, true},
 	} {
 		l := newProbe(t.Context(), newTestAPI(t, patient), Where{Data: c.data, Self: c.self, Known: known})
-		got := l.lockedOut(t.Context(), []answer{{endpoint: client, err: c.err}})
-		if len(got) > 0 != c.unread || c.unread && (got[0].From.URL != peer || got[0].From.Member != 1 || got[0].Unread != c.err.Error()) {
+		_, got := l.lockedOut(t.Context(), []answer{{endpoint: client, err: c.err}, l.api.ask(t.Context(), endpoint{peerPort, peer})})
+		if len(got) > 0 != c.unread || c.unread && (got[0].From.URL != peer || got[0].From.Member != 1 || got[0].Unread != c.err.Error() || (got[0].Restored != 0) != (c.data != 0xc1)) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
@@ -39,7 +42,7 @@ func TestLockedOut(t *testing.T) {
 func peerListing(t *testing.T, id int) string {
 	peer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(clusterHeader, "c1")
-		fmt.Fprintf(w, `[{"id":%d,"peerURLs":["http://%s"]}]`, id, r.Host)
+		fmt.Fprintf(w, `[{"id":%d,"peerURLs":["http://%s"],"clientURLs":["http://127.0.0.1:1"]}]`, id, r.Host)
 	}))
 	t.Cleanup(peer.Close)
 	return peer.URL
@@ -63,8 +66,26 @@ func TestLockedOutBesideQuorum(t *testing.T) {
 			answers = append(answers, answer{endpoint: client, err: errWantsUser})
 		}
 		l := newProbe(t.Context(), newTestAPI(t, patient), Where{Data: 0xc1, Self: 7, Known: known})
-		if got := l.lockedOut(t.Context(), answers); len(got) != c.unread {
+		if _, got := l.lockedOut(t.Context(), answers); len(got) != c.unread {
 			t.Errorf("%v: %+v", c.lists, got)
+		}
+	}
+}
+
+// TestNotLockedOut has lists without this host that are no sign of a recovery or a restore.
+func TestNotLockedOut(t *testing.T) {
+	peer, other := endpoint{peerPort, "http://127.0.0.1:1"}, endpoint{peerPort, "http://127.0.0.1:2"}
+	client := endpoint{clientPort, "http://127.0.0.1:3"}
+	at := func(c endpoint) []joiner.Member { return []joiner.Member{{ID: 1, PeerURLs: []string{c.url}}} }
+	for name, answers := range map[string][]answer{
+		"it replays its log":          {{endpoint: peer, cluster: 0xc1, list: at(other)}},
+		"its client port has no mark": {{endpoint: peer, cluster: 0xc1, list: at(peer)}, {endpoint: client, cluster: 0xc1, list: at(peer)}},
+		"nor has another cluster":     {{endpoint: peer, cluster: 0xc2, list: at(peer)}, {endpoint: client, cluster: 0xc2, list: at(peer)}},
+		"only a registration leads":   {{endpoint: other, cluster: 0xc2, list: at(other)}},
+	} {
+		l := newProbe(t.Context(), newTestAPI(t, patient), Where{Data: 0xc1, Self: 7, Known: at(peer)})
+		if _, got := l.lockedOut(t.Context(), answers); len(got) > 0 {
+			t.Errorf("%s: %+v", name, got)
 		}
 	}
 }

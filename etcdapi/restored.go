@@ -21,24 +21,26 @@ func (l *probe) servesOther(ans answer) bool {
 
 // leftByRestore reports whether a cluster was restored from a snapshot that has the member
 // of this host's data, or from one of its cluster. If the data was restored, too, a second
-// restore of the same former cluster is enough. A cluster that does not let this host read
-// its keys has nothing to do with the data, for all that is known.
-func (l *probe) leftByRestore(ctx context.Context, ans answer) bool {
+// restore of the same former cluster is enough. An error says why that is not known.
+func (l *probe) leftByRestore(ctx context.Context, ans answer) (bool, error) {
 	if ans.api != "v3" { // no snapshot is of an etcd 2
-		return false
+		return false, nil
 	}
 	ctx, cancel := l.api.bounded(ctx)
 	defer cancel()
 	server, err := l.api.conns.get(ans.url)
 	if err != nil {
-		return false
+		return false, err
 	}
 	// The mark of a recovery before the snapshot counts, too.
 	res, err := server.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), RangeEnd: []byte(joiner.RestoredKeysEnd), Serializable: true})
-	return err == nil && slices.ContainsFunc(res.Kvs, func(kv *mvccpb.KeyValue) bool {
+	if err != nil {
+		return false, cause(ctx, err)
+	}
+	return slices.ContainsFunc(res.Kvs, func(kv *mvccpb.KeyValue) bool {
 		mark := joiner.ParseRecovered(kv.Value)
 		return mark.LeftByRestore(l.where.Self, l.where.Data) || l.where.restoredBeside(ans.cluster, mark)
-	})
+	}), nil
 }
 
 // restoredBeside reports whether this host's data and a cluster with this mark were restored from

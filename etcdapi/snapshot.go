@@ -44,6 +44,8 @@ type Where struct {
 	Running bool
 	// Restore is the mark of the restore that made the data, if one did.
 	Restore joiner.Recovered
+	// Restores reports that Data and Self are those of a snapshot, so Self may be on another host.
+	Restores bool
 	// Resumes reports that the only question is whether etcd may start on this host's data.
 	Resumes bool
 	// Discovery has the founders of this host's token.

@@ -60,7 +60,7 @@ func (a *API) recordOwn(where Where) {
 	for _, peer := range parseEndpoints(peerPort, a.own) {
 		ports = append(ports, a.guess(peer))
 	}
-	if self, known := memberOf(where.Known, where.Self); known {
+	if self, known := memberOf(where.Known, where.Self); known && !where.Restores {
 		ports = parseEndpoints(clientPort, self.ClientURLs)
 	}
 	a.mu.Lock()

@@ -204,3 +204,38 @@ func (s *scene) readFailure(a args) {
 	}
 	s.obs.Failures = append(s.obs.Failures, f)
 }
+
+// readSighting reads what is at the peer port of an old member, or with url= elsewhere.
+func (s *scene) readSighting(a args) {
+	n, others := s.first(a)
+	seen := Sighting{URL: hostURL(n), For: []string{hostURL(n)}}
+	for _, arg := range others {
+		switch why, denied := denials[Reason(arg.Key)]; {
+		case denied:
+			seen.Denied, seen.Error = Reason(arg.Key), why
+		case arg.Key == "lists":
+			seen.Members = s.known(arg.Vals)
+		default:
+			s.set(&seen, arg)
+		}
+	}
+	s.obs.Sightings = append(s.obs.Sightings, seen)
+}
+
+// readSnapshot reads the members in the snapshot of a restore, and what else is known of it.
+func (s *scene) readSnapshot(a args) {
+	hosts, others := a.hosts()
+	for _, h := range hosts {
+		m := knownMembers(9)[s.number(h.Key)-1]
+		if len(h.Vals) > 0 {
+			m.ClientURLs = h.Vals
+		}
+		s.policy.Former = append(s.policy.Former, m)
+	}
+	s.policy.Restore = aSnapshot()
+	s.set(s.policy.Restore, others...)
+}
+
+func aSnapshot() *Restoring {
+	return &Restoring{File: "backup.db", Version: Version{Major: 3, Minor: 6}, Members: 5, Token: "restored-1"}
+}

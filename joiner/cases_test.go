@@ -1,6 +1,7 @@
 package joiner
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -32,7 +33,7 @@ func only(decide func(Policy, Observation) Plan) func(Policy, Observation) []Pla
 
 // restoring is the next step of a restore, and the end of one that succeeds.
 func restoring(p Policy, o Observation) []Plan {
-	p.Restore = &Restoring{File: "backup.db", Version: Version{Major: 3, Minor: 6}, Members: 5, Token: "restored-1"}
+	p.Restore = cmp.Or(p.Restore, aSnapshot())
 	plan := RulesRestore.Decide(p, o)
 	if plan.Step != StepEmit {
 		return []Plan{plan}

@@ -44,6 +44,8 @@ var caseWords = map[string]func(*scene, args){
 	"answer":       (*scene).readAnswer,
 	"dispute":      (*scene).readDispute,
 	"recovered":    (*scene).readRecovered,
+	"sighting":     (*scene).readSighting,
+	"snapshot":     (*scene).readSnapshot,
 	"failure":      (*scene).readFailure,
 	"certificate":  each(func(o *Observation) *[]Fault { return &o.Preflight.Certificate }),
 	"unresolved":   each(func(o *Observation) *[]Fault { return &o.Preflight.Unresolved }),

@@ -48,6 +48,7 @@ func withData(p Policy, o Observation) *Plan {
 // history of the same cluster. If the recovered cluster is believed enough to move data,
 // the rule for a removed member follows.
 func leftBehind(p Policy, o Observation, c Cluster, listed bool) *Plan {
+	o.Recoveries = o.marks(p)
 	r, found := o.barredBy(listed && c.certain())
 	if other, twice := o.Disk.contradicts(c); twice && !listed && (found || o.Disk.wasRemoved(c) || o.Disk.Trusts(c)) {
 		return recoveredTwice(p, o, c, other)
@@ -56,9 +57,7 @@ func leftBehind(p Policy, o Observation, c Cluster, listed bool) *Plan {
 		return nil
 	}
 	if r.Unread != "" {
-		return wait(RecoveryUnclear,
-			fmt.Sprintf("%s lists too few members that the data in %q knows, so cluster %s may have been recovered without this host, but its key %s cannot be read: %s", r.From, p.DataDir, o.Disk.ClusterID, RecoveredKey, r.Unread),
-			"pass a user that can read this key (-user), and the CA of the cluster (-cacert) or the client URL of that member (-endpoints); to archive the old data and join as a new member, run with these options: elastic-etcd repair --yes")
+		return unreadMark(p, o, r)
 	}
 	if r.Restored != 0 {
 		return restoredElsewhere(p, o, r)

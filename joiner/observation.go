@@ -28,6 +28,9 @@ type Observation struct {
 	// Recoveries lists the marks of recoveries that matter to this host.
 	Recoveries []Recovery `json:"recoveries,omitempty"`
 
+	// Sightings lists what runs at the addresses of former members. Only restore has them.
+	Sightings []Sighting `json:"sightings,omitempty"`
+
 	// Failures lists the URLs without a complete answer.
 	Failures []Failure `json:"failures,omitempty"`
 
@@ -217,6 +220,8 @@ type Cluster struct {
 	NoIntent string  `json:"no_intent,omitempty"`
 	// PendingJoin is the join record, or nil. It outlives the intent of the join.
 	PendingJoin *Intent `json:"begun,omitempty"`
+	// Hold is the record of the last hold, or nil. It outlives the intent to stop.
+	Hold *Intent `json:"hold,omitempty"`
 
 	// Alarms lists the alarms that belong to no listed member. etcd raises such an
 	// alarm if it cannot tell whose data is wrong, or for a member that was removed

@@ -88,6 +88,19 @@ type Policy struct {
 	Standby bool `json:"standby,omitempty"`
 	// Restore is what elastic-etcd restore restores. Nil for all other commands.
 	Restore *Restoring `json:"restore,omitempty"`
+	// Former lists the members in its snapshot, and ClientURLs those that the settings give to this
+	// host's etcd. Only restore has them.
+	Former     []Member `json:"former,omitempty"`
+	ClientURLs []string `json:"client_urls,omitempty"`
+	// Unrelated lists cluster IDs and URLs that the operator declares to have nothing to do with the
+	// cluster of this host. It ends doubts about servers that do not say what they are.
+	Unrelated []string `json:"unrelated,omitempty"`
+	// Unit is the unit that runs etcd, "" if none is known. It is shown, and decides nothing.
+	Unit string `json:"unit,omitempty"`
+	// Releases makes hold give up the hold of this host. FleetLock reports that a FleetLock client
+	// asks, which gives up only a hold that one has taken.
+	Releases  bool `json:"releases,omitempty"`
+	FleetLock bool `json:"fleet_lock,omitempty"`
 	// Consents reports that an operator confirmed that repair or restore may archive the
 	// data.
 	Consents bool `json:"consents,omitempty"`

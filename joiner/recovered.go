@@ -120,7 +120,7 @@ type Recovery struct {
 	// one.
 	Unread string `json:"unread,omitempty"`
 	// Restored is the cluster of that member, if it is not that of this host's data: a
-	// snapshot of the data's cluster was restored as this one.
+	// snapshot of the data's cluster was restored as this one, or with Unread may have been.
 	Restored ID `json:"restored,omitzero"`
 	Recovered
 }
@@ -132,7 +132,7 @@ type Recovery struct {
 // list may just be older than the data. If another quorum certainly lists the member, the mark may be
 // that of an earlier recovery, and the witness the one that was left behind.
 func (r Recovery) leaves(d Disk, listed bool) bool {
-	if r.Unread != "" {
+	if r.Unread != "" && r.Restored == 0 {
 		return r.lacksQuorumOf(d) && !r.sharesPast(d)
 	}
 	return r.Bars(d.MemberID) || r.Claims && !listed && r.lacksQuorumOf(d)

@@ -1,10 +1,10 @@
 package joiner
 
 import (
+	"cmp"
 	"fmt"
-	"net"
-	"net/url"
 	"slices"
+	"strings"
 )
 
 // Restoring is what an operator asks of a restore.
@@ -41,51 +41,107 @@ func decideRestore(p Policy, o Observation) *Plan {
 	return restore(p, p.Restore.Token)
 }
 
-// stillRuns refuses while an etcd of the former cluster runs, or of one that was restored from
-// it. A member without a quorum counts, too: the others may come back.
+// stillRuns refuses while an etcd of the former cluster runs or may run, or one of a cluster that was
+// restored from it. A member without a quorum counts, too: the others may come back.
 func (o Observation) stillRuns(p Policy) *Plan {
+	stopAll := "stop etcd on all hosts, then restore again" + p.systemctl("stop")
+	former := func(id ID, named bool) bool {
+		return id == o.Disk.ClusterID || (named || o.Discovery.Founded(id)) && !p.disowns(id)
+	}
 	for _, c := range o.Clusters {
-		if c.ID == o.Disk.ClusterID || o.Discovery.Founded(c.ID) || c.Named {
+		if former(c.ID, c.Named) {
 			return refuse(RestoreRunning, fmt.Sprintf("cluster %s has a quorum (%s): a restored cluster would be a second one", c.ID, c.Word),
-				"start etcd on the hosts that are down: systemctl start etcd; restore only if the data of that cluster is wrong, and stop etcd on all hosts first")
+				"start etcd on the hosts that are down"+p.systemctl("start")+"; restore only if the data of that cluster is wrong, and stop etcd on all hosts first"+o.orUnrelated(c.ID))
 		}
 	}
 	if o.Disk.Running {
-		return refuse(RestoreRunning, fmt.Sprintf("etcd is running on the data dir %q: nothing is restored", p.DataDir),
-			"stop etcd on all hosts, then restore again: systemctl stop etcd")
+		return refuse(RestoreRunning, fmt.Sprintf("etcd is running on the data dir %q: nothing is restored", p.DataDir), stopAll)
 	}
 	for _, v := range o.Views {
-		if v.ClusterID == o.Disk.ClusterID || o.Discovery.Founded(v.ClusterID) || v.Named {
-			return refuse(RestoreRunning, fmt.Sprintf("a member of cluster %s is running at %s: with others it may have a quorum again, beside the restored cluster", v.ClusterID, v.From),
-				"stop etcd on all hosts, then restore again: systemctl stop etcd")
+		if former(v.ClusterID, v.Named) {
+			return o.memberRuns(v.ClusterID, v.From, stopAll)
 		}
 	}
-	if plan := o.hidesFormer(p); plan != nil {
-		return plan
-	}
-	i := slices.IndexFunc(o.Recoveries, func(r Recovery) bool { return r.Restored != 0 })
-	if i < 0 {
-		return nil
-	}
-	r := o.Recoveries[i]
-	return refuse(RestoreRunning, fmt.Sprintf("another host has restored a snapshot of the same cluster as cluster %s, as %s says: this one would be a second one", r.Restored, r.From),
-		fmt.Sprintf("to join that cluster as a new member, do what elastic-etcd restore printed on that host; to restore this snapshot instead, stop etcd at %s first: systemctl stop etcd", r.From.URL))
+	return first(func() *Plan { return o.sighted(p, stopAll) }, func() *Plan { return o.restoredAlready(p) })
 }
 
-// hidesFormer refuses while a server denies access to this host, and may be a member of the former
-// cluster. Only an address that other clusters alone list leads to none. A host that is down
-// refuses connections, which is no denial.
-func (o Observation) hidesFormer(p Policy) *Plan {
-	former := func(id ID) bool { return id == o.Disk.ClusterID || id == p.Restore.Cluster || o.Discovery.Founded(id) }
-	i := slices.IndexFunc(o.Failures, func(f Failure) bool {
-		return f.Denied != "" && (f.Named || len(f.Of) == 0 || slices.ContainsFunc(f.Of, former))
-	})
-	if i < 0 {
-		return nil
+func (o Observation) memberRuns(cluster ID, at, stopAll string) *Plan {
+	return refuse(RestoreRunning, fmt.Sprintf("a member of cluster %s is running at %s: with others it may have a quorum again, beside the restored cluster", cluster, at),
+		stopAll+o.orUnrelated(cluster))
+}
+
+// orUnrelated is the way out for a copy of a cluster, as for a staging site. A host with the data of
+// that cluster has none.
+func (o Observation) orUnrelated(cluster ID) string {
+	if cluster == o.Disk.ClusterID {
+		return ""
 	}
-	f := o.Failures[i]
-	return refuse(RestoreRunning, fmt.Sprintf("a server runs at %s and denies access to this host, so it may be a member of the former cluster: %s", f.URL, f.Error),
-		"stop etcd on all hosts, then restore again: systemctl stop etcd; if that server is of another cluster, let this host ask it: "+deniedHint(f.Denied))
+	return "; if that cluster is to go on, for other clients than the restored one, pass -unrelated=" + cluster.String()
+}
+
+// sighted applies the rule of former.go to the cluster of the snapshot, and to that of this host's
+// data. They differ if an earlier restore is repeated.
+func (o Observation) sighted(p Policy, stopAll string) *Plan {
+	seen := slices.Concat(o.Sightings, o.denials(p))
+	for _, cluster := range []ID{p.Restore.Cluster, cmp.Or(o.Disk.ClusterID, p.Restore.Cluster)} {
+		former := Former{Cluster: cluster, Members: (Cluster{Members: p.Former}).ids(), Unrelated: p.Unrelated}
+		switch s, found := former.MayRun(seen); {
+		case !found:
+		case s.Cluster == 0:
+			return s.doubted()
+		case s.Cluster == o.Disk.ClusterID || !p.disowns(s.Cluster):
+			return o.memberRuns(s.Cluster, s.URL, stopAll)
+		}
+	}
+	return nil
+}
+
+// doubted refuses for good if access is denied. A server that hangs may answer or end by itself.
+func (s Sighting) doubted() *Plan {
+	text, hint := s.Doubt()
+	if s.Denied != "" {
+		return refuse(RestoreRunning, text, hint)
+	}
+	return notNow(RestoreRunning, text, hint)
+}
+
+// denials returns the further servers that deny access, such as at guessed client ports. Only an
+// address that other clusters alone list leads to no former member.
+func (o Observation) denials(p Policy) (seen []Sighting) {
+	former := func(id ID) bool { return id == o.Disk.ClusterID || id == p.Restore.Cluster || o.Discovery.Founded(id) }
+	for _, f := range o.Failures {
+		asked := slices.ContainsFunc(o.Sightings, func(s Sighting) bool { return s.URL == f.URL })
+		if !asked && f.Denied != "" && (f.Named || len(f.Of) == 0 || slices.ContainsFunc(f.Of, former)) {
+			seen = append(seen, Sighting{URL: f.URL, For: strings.Fields(f.For), Error: f.Error, Denied: f.Denied})
+		}
+	}
+	return seen
+}
+
+// restoredAlready refuses beside a cluster that is or may be another restore of the same one.
+func (o Observation) restoredAlready(p Policy) *Plan {
+	for _, r := range o.marks(p) {
+		switch {
+		case r.Restored == 0 || p.disowns(r.Restored):
+		case r.Unread != "":
+			text, hint := r.doubt()
+			return notNow(RestoreRunning, "a restored cluster could be a second one: "+text, hint)
+		default:
+			return refuse(RestoreRunning, fmt.Sprintf("another host has restored a snapshot of the same cluster as cluster %s, as %s says: this one would be a second one", r.Restored, r.From),
+				fmt.Sprintf("to join that cluster as a new member, do what elastic-etcd restore printed on that host; to restore this snapshot instead, stop etcd at %s first", r.From.URL))
+		}
+	}
+	return nil
+}
+
+// FormerMembers returns the members that a restore asks: those of this host's data and of the
+// snapshot. A trial at localhost is no rival of members elsewhere, and does not ask them.
+func (p Policy) FormerMembers(d Disk) []Member {
+	atLocalhost := func(urls []string) bool {
+		return !slices.ContainsFunc(urls, func(u string) bool { return !slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, hostOf(u)) })
+	}
+	spared := func(m Member) bool { return atLocalhost(p.PeerURLs) && !atLocalhost(m.PeerURLs) }
+	return append(slices.Clip(d.Members), slices.DeleteFunc(slices.Clone(p.Former), spared)...)
 }
 
 // mayRestore refuses if etcd could not run on the restored data, or not as a member that
@@ -113,7 +169,7 @@ func (o Observation) makeWay(p Policy) *Plan {
 			"move older archives (*.removed-*) or other files elsewhere, then restore again")
 	case !p.Consents:
 		return refuse(RestoreUnasked, text+", which may be newer than the snapshot: nothing is changed without --yes",
-			"to lose less, recover from this data: elastic-etcd recover collect; to archive it and restore the snapshot: elastic-etcd restore --yes "+p.Restore.File)
+			"to lose less, recover from this data: elastic-etcd recover collect; to archive it and restore the snapshot: elastic-etcd restore --yes "+shellWord(p.Restore.File))
 	}
 	return &Plan{Step: StepArchive, Reason: Restore, RecordRun: !o.Discovery.foundedAlone(p), Text: text + ": archiving it, to restore the snapshot"}
 }
@@ -147,49 +203,6 @@ func restore(p Policy, token string) *Plan {
 			InitialClusterState:      StateNew,
 			InitialClusterToken:      token,
 		}}
-}
-
-// Restored returns the last plan of a restore. Its text says how the other hosts join.
-func Restored(p Policy, o Observation, restored Plan) Plan {
-	return Plan{Step: StepDone, Reason: RestoreDone, Exit: ExitDone, Cluster: restored.Cluster,
-		Text: fmt.Sprintf("the snapshot %q is restored as cluster %s: start etcd here (systemctl start etcd); then on each other host, move the old data away, %s, and start etcd",
-			p.Restore.File, restored.Cluster, othersJoin(p, o, restored))}
-}
-
-// othersJoin returns the settings that lead the other hosts to the restored cluster.
-// Without a size, it would be full with its one member.
-func othersJoin(p Policy, o Observation, restored Plan) string {
-	there := "ELASTIC_ETCD_ENDPOINTS=" + likelyClientURL(p.PeerURLs[0])
-	switch {
-	case o.Discovery.registers() && restored.Config.InitialClusterToken == o.Discovery.Token:
-		there = "the same token"
-	case o.Discovery.Listed():
-		there = "ELASTIC_ETCD_INITIAL_CLUSTER_STATE=existing"
-	case o.Discovery.registers(): // anyone who knows the old token can answer for its cluster
-		return fmt.Sprintf("remove the old ELASTIC_ETCD_DISCOVERY, set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, formerSize(p, o))
-	}
-	return fmt.Sprintf("set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, formerSize(p, o))
-}
-
-// formerSize returns the size of the cluster before its loss. A snapshot may be of a time
-// when a member was missing.
-func formerSize(p Policy, o Observation) int {
-	switch {
-	case p.sized():
-		return p.Size
-	case o.Discovery.Size > 1:
-		return o.Discovery.Size
-	}
-	return max(p.Restore.Members, 3)
-}
-
-// likelyClientURL returns a peer URL with etcd's port for clients.
-func likelyClientURL(peer string) string {
-	u, err := url.Parse(peer)
-	if err != nil {
-		return peer
-	}
-	return (&url.URL{Scheme: u.Scheme, Host: net.JoinHostPort(u.Hostname(), "2379")}).String()
 }
 
 // SnapshotSources returns the members that may send a snapshot, the best first: this

@@ -17,7 +17,7 @@ func hostURL(n int) string { return "http://10.0.0." + string(rune('0'+n)) + ":2
 func hostName(n int) string { return "n" + string(rune('0'+n)) }
 
 func host(n int, change ...func(*Policy)) Policy {
-	p := Policy{Name: hostName(n), PeerURLs: []string{hostURL(n)}, DataDir: "data",
+	p := Policy{Name: hostName(n), PeerURLs: []string{hostURL(n)}, DataDir: "data", Unit: "etcd.service",
 		Strategy: Replace, Size: SizeOfDiscovery, DeadAfter: window}
 	for _, f := range change {
 		f(&p)

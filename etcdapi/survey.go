@@ -1,0 +1,96 @@
+package etcdapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"syscall"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Survey asks each address of these members, the endpoints of the Config and the addresses in where
+// which cluster runs there. It leaves out this host's own peer URLs, and addresses that refuse
+// connections. Unlike Look it believes nobody and follows no list: joiner.Former weighs the answers.
+func (a *API) Survey(ctx context.Context, members []joiner.Member, where Where) (seen []joiner.Sighting) {
+	of := a.surveyed(members, where)
+	ask := func(ctx context.Context, c endpoint) *joiner.Sighting { return a.sight(ctx, c, of[c]) }
+	for s := range askAll(ctx, slices.Collect(maps.Keys(of)), ask) {
+		if s != nil {
+			seen = append(seen, *s)
+		}
+	}
+	slices.SortFunc(seen, func(a, b joiner.Sighting) int { return cmp.Compare(a.URL, b.URL) })
+	return seen
+}
+
+// surveyed returns the addresses to ask, with the peer URLs of the member that has each. Plain http
+// is asked even if this host has TLS: no answer here can do more than stop a command.
+func (a *API) surveyed(members []joiner.Member, where Where) map[endpoint][]string {
+	of := map[endpoint][]string{}
+	for _, c := range slices.Concat(a.endpoints, parseEndpoints(clientPort, where.Clients), parseEndpoints(peerPort, slices.Concat(where.Peers, where.Registered))) {
+		of[c] = nil
+	}
+	for _, m := range members[:min(len(members), 2*maxMembers)] {
+		for _, c := range a.remoteEndpoints([]joiner.Member{m}) {
+			of[c] = m.PeerURLs
+		}
+	}
+	for _, c := range parseEndpoints(peerPort, a.own) {
+		delete(of, c)
+	}
+	return of
+}
+
+// sight returns what is at an address, or nil if no etcd is.
+func (a *API) sight(ctx context.Context, c endpoint, peerURLs []string) *joiner.Sighting {
+	dialed := later(func() error { return a.dialOnce(ctx, c.url) })
+	ans, unreached := a.ask(ctx, c), dialed()
+	s := &joiner.Sighting{URL: c.url, For: peerURLs, Cluster: ans.cluster, Members: ans.list}
+	var status statusError
+	switch {
+	case ans.complete():
+		return s
+	case errors.Is(ans.err, syscall.ECONNREFUSED), errors.As(ans.err, &status) && status.code == http.StatusNotFound:
+		return nil
+	}
+	s.Error, s.Denied = ans.err.Error(), deniedBy(ans.err)
+	s.Unreached = unreached != nil && s.Denied == "" && ctx.Err() == nil
+	return s
+}
+
+// listens reports whether a port accepts connections.
+func (a *API) listens(ctx context.Context, at string) bool { return a.dialOnce(ctx, at) == nil }
+
+func (a *API) dialOnce(ctx context.Context, at string) error {
+	ctx, cancel := a.bounded(ctx)
+	defer cancel()
+	u, err := url.Parse(at)
+	if err != nil {
+		return err
+	}
+	conn, err := a.resolved.dial(ctx, u.Host)
+	if err == nil {
+		conn.Close()
+	}
+	return err
+}
+
+// ServedElsewhere returns the address of one of these members at which the cluster is served
+// without a recovery of the chosen member, or "". It returns an error if a server runs there but
+// does not say which cluster it serves.
+//
+// Deprecated: use Survey and joiner.Former.
+func (a *API) ServedElsewhere(ctx context.Context, cluster, chosen joiner.ID, members []joiner.Member) (at string, err error) {
+	former := joiner.Former{Cluster: cluster, Members: idsOf(members), Survivor: chosen}
+	s, found := former.MayRun(a.Survey(ctx, members, Where{}))
+	if found && s.Cluster == 0 {
+		text, _ := s.Doubt()
+		return "", errors.New(text)
+	}
+	return s.URL, nil
+}

@@ -1,0 +1,86 @@
+package joiner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// The advice after a restore names only what is known. A host may run several etcds, so a usual port
+// or the usual unit may be that of another cluster.
+
+// systemctl returns ": systemctl VERB UNIT", or "" if the unit of etcd is not known.
+func (p Policy) systemctl(verb string) string {
+	if p.Unit == "" {
+		return ""
+	}
+	return ": systemctl " + verb + " " + shellWord(strings.TrimSuffix(p.Unit, ".service"))
+}
+
+// Restored returns the last plan of a restore. Its text says how the other hosts join.
+func Restored(p Policy, o Observation, restored Plan) Plan {
+	return Plan{Step: StepDone, Reason: RestoreDone, Exit: ExitDone, Cluster: restored.Cluster,
+		Text: fmt.Sprintf("the snapshot %q is restored as cluster %s; start etcd here%s; then on each other host, move the old data away, %s, and start etcd",
+			p.Restore.File, restored.Cluster, p.systemctl("start"), othersJoin(p, o, restored))}
+}
+
+// othersJoin returns the settings that lead the other hosts to the restored cluster.
+// Without a size, it would be full with its one member.
+func othersJoin(p Policy, o Observation, restored Plan) string {
+	there := p.leadsHere(o)
+	switch {
+	case o.Discovery.registers() && restored.Config.InitialClusterToken == o.Discovery.Token:
+		there = "the same token"
+	case o.Discovery.Listed() && o.Discovery.has(p.PeerURLs):
+		there = "ELASTIC_ETCD_INITIAL_CLUSTER_STATE=existing"
+	case o.Discovery.Listed():
+		there = "ELASTIC_ETCD_INITIAL_CLUSTER_STATE=existing and " + there
+	case o.Discovery.registers(): // anyone who knows the old token can answer for its cluster
+		return fmt.Sprintf("remove the old ELASTIC_ETCD_DISCOVERY, set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, formerSize(p, o))
+	}
+	return fmt.Sprintf("set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, formerSize(p, o))
+}
+
+// has reports whether a list has an entry at one of these peer URLs.
+func (d Discovery) has(peerURLs []string) bool {
+	return slices.ContainsFunc(d.Entries, func(e Entry) bool {
+		p, err := e.Peer()
+		return err == nil && overlap(p.URLs, peerURLs)
+	})
+}
+
+// leadsHere returns the setting with which other hosts find this host's etcd: by a client URL that
+// its settings or the old member at its peer URL have, or else by that peer URL.
+func (p Policy) leadsHere(o Observation) string {
+	urls := slices.Clone(p.ClientURLs)
+	for _, m := range slices.Concat(o.Disk.Members, p.Former) {
+		if overlap(m.PeerURLs, p.PeerURLs) {
+			urls = append(urls, m.ClientURLs...)
+		}
+	}
+	if i := slices.IndexFunc(urls, p.reachedAt); i >= 0 {
+		return "ELASTIC_ETCD_ENDPOINTS=" + urls[i]
+	}
+	name := cmp.Or(plainName.FindString(p.Name), "restored") // only the URL of a hint counts
+	return "ELASTIC_ETCD_INITIAL_CLUSTER=" + name + "=" + p.PeerURLs[0]
+}
+
+// reachedAt reports whether a client URL leads other hosts here. A loopback address leads them to
+// themselves, and the address of another host may be that of a proxy or a copied setting.
+func (p Policy) reachedAt(client string) bool {
+	_, err := PeerURLs([]string{client})
+	return err == nil && (onHosts(client, p.PeerURLs) || !Loopback(client) && slices.Contains(p.ClientURLs, client))
+}
+
+// formerSize returns the size of the cluster before its loss. A snapshot may be of a time
+// when a member was missing.
+func formerSize(p Policy, o Observation) int {
+	switch {
+	case p.sized():
+		return p.Size
+	case o.Discovery.Size > 1:
+		return o.Discovery.Size
+	}
+	return max(p.Restore.Members, 3)
+}
