@@ -53,6 +53,7 @@ type Log struct {
 	padded   bool // see decoder
 	runs     int  // of all segments
 	changes  changes
+	v2       v2Requests
 	tail     Mark // the last entry
 	vote     uint64
 	end      end
@@ -133,6 +134,7 @@ func (l *Log) add(s *segment, r record, d *decoder) error {
 			return err
 		}
 		l.changes.add(e, l.Commit)
+		l.v2.add(e)
 		l.tail = Mark{e.index, e.term}
 		return l.entry(s, e.index)
 	case kindState:

@@ -12,6 +12,7 @@ type Store struct {
 	Version string // of the cluster, "" if it has none yet
 	Members []StoredMember
 	Removed []uint64
+	V2      V2 // as far as it is within maxStore
 }
 
 // StoredMember is a member in a v2 store. Both attributes are JSON.
@@ -38,6 +39,7 @@ func readStore(r io.Reader) (Store, error) {
 	if children(d, func(name string) error { return s.read(d, name) }) != nil {
 		return Store{}, errStore
 	}
+	_ = rest(d, func(name string) error { return s.V2.read(d, name) }) // what was read counts
 	return s, nil
 }
 
@@ -68,8 +70,14 @@ func object(d *json.Decoder, read func(key string) error) error {
 	if token != json.Delim('{') {
 		return errStore
 	}
+	return rest(d, read)
+}
+
+// rest is object for an object that has begun.
+func rest(d *json.Decoder, read func(key string) error) error {
 	for d.More() {
-		if token, err = d.Token(); err != nil {
+		token, err := d.Token()
+		if err != nil {
 			return err
 		}
 		key, _ := token.(string)
@@ -77,7 +85,7 @@ func object(d *json.Decoder, read func(key string) error) error {
 			return err
 		}
 	}
-	_, err = d.Token()
+	_, err := d.Token()
 	return err
 }
 

@@ -1,0 +1,139 @@
+package raftlog
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+)
+
+// Up to etcd 3.5, clients of the API v2 keep their keys below /1 of the v2 store, and their users
+// and roles below /2. None of it is in the database.
+const (
+	keysDir = "1"
+	authDir = "2"
+)
+
+// maxTopKeys bounds the keys that are named. One is enough for any verdict.
+const maxTopKeys = 64
+
+// V2 is what clients of the API v2 keep in a store.
+type V2 struct {
+	// Keys are the keys and directories at the top, sorted. An empty directory counts. A hidden
+	// one, whose name begins with an underscore, does not: etcd does not list it.
+	Keys []string
+	// Auth reports users or roles.
+	Auth bool
+}
+
+// Empty reports whether etcd 3.6 takes the store (membership.IsMetaStoreOnly).
+func (v V2) Empty() bool { return len(v.Keys) == 0 && !v.Auth }
+
+func (v *V2) addKey(name string) {
+	at, found := slices.BinarySearch(v.Keys, "/"+name)
+	if !found && !strings.HasPrefix(name, "_") && len(v.Keys) < maxTopKeys {
+		v.Keys = slices.Insert(v.Keys, at, "/"+name)
+	}
+}
+
+// read reads a child of the root of a store.
+func (v *V2) read(d *json.Decoder, name string) error {
+	switch name {
+	case keysDir:
+		return children(d, func(key string) error { v.addKey(key); return skip(d) })
+	case authDir: // /2/users and /2/roles stay when they are empty
+		return children(d, func(string) error {
+			return children(d, func(string) error { v.Auth = true; return skip(d) })
+		})
+	}
+	return skip(d)
+}
+
+// v2Request is an entry of a client of the API v2.
+type v2Request struct {
+	index        uint64
+	method, path string
+}
+
+// v2Methods are those of an etcdserverpb.Request. QGET is a read through the log, and SYNC lets
+// keys expire.
+var v2Methods = []string{"PUT", "POST", "DELETE", "QGET", "SYNC"}
+
+// parseV2Request parses an etcdserverpb.Request, alone or in field 2 of an InternalRaftRequest.
+// It leaves out what the members write below /0: etcd 3.6 takes that.
+func parseV2Request(e entry) (r v2Request, is bool) {
+	if e.kind != entryNormal {
+		return r, false
+	}
+	request := e.data
+	if inner := sub(request, 2); !slices.Contains(v2Methods, string(inner)) {
+		request = inner
+	}
+	if len(request) == 0 {
+		return r, false
+	}
+	path := sub(request, 3)
+	r = v2Request{e.index, string(sub(request, 2)), string(path[:min(len(path), maxPathSeen)])}
+	return r, slices.Contains(v2Methods, r.method) && !(r.method == "PUT" && strings.HasPrefix(r.path, "/0/"))
+}
+
+// maxV2Requests bounds the requests that are remembered.
+const maxV2Requests = 1 << 12
+
+// v2Requests are the requests of a log, oldest first. Of those that have the same effect at the
+// top of the store, only the newest is sure to be kept.
+type v2Requests []v2Request
+
+func (l *v2Requests) add(e entry) {
+	for n := len(*l); n > 0 && (*l)[n-1].index >= e.index; n-- { // a new leader replaces entries
+		*l = (*l)[:n-1]
+	}
+	r, is := parseV2Request(e)
+	if !is {
+		return
+	}
+	if len(*l) >= maxV2Requests {
+		l.thin()
+	}
+	*l = append(*l, r)
+}
+
+// thin keeps the newest request for each key at the top, and frees at least half of the room.
+func (l *v2Requests) thin() {
+	newest := map[string]uint64{}
+	for _, r := range *l {
+		newest[r.top()] = r.index
+	}
+	*l = slices.DeleteFunc(*l, func(r v2Request) bool { return newest[r.top()] != r.index })
+	*l = slices.Delete(*l, 0, max(len(*l)-maxV2Requests/2, 0))
+}
+
+// top returns the path at the top of the store that a request creates or deletes, such as
+// "1/service", or "".
+func (r v2Request) top() string {
+	parts := strings.SplitN(strings.Trim(r.path, "/"), "/", 3)
+	if len(parts) >= 2 && (r.method == "PUT" || r.method == "POST") || len(parts) == 2 && r.method == "DELETE" {
+		return parts[0] + "/" + parts[1]
+	}
+	return ""
+}
+
+// V2After returns what a store has after the requests that follow its snapshot, and whether there
+// are any. It takes each request as successful, and knows of no expiry and no deleted user.
+func (l *Log) V2After(m Mark, saved V2) (now V2, requests bool) {
+	now = V2{slices.Clone(saved.Keys), saved.Auth}
+	for _, r := range l.v2 {
+		if r.index <= m.Index {
+			continue
+		}
+		requests = true
+		switch dir, name, _ := strings.Cut(r.top(), "/"); {
+		case dir == keysDir && r.method == "DELETE":
+			now.Keys = slices.DeleteFunc(now.Keys, func(key string) bool { return key == "/"+name })
+		case dir == keysDir:
+			now.addKey(name)
+		case dir == authDir:
+			now.Auth = true
+		}
+	}
+	return now, requests
+}

@@ -1,0 +1,70 @@
+package etcdapi
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// V2Data asks the members of a cluster that Look has found what they have of the API v2. Only
+// an etcd with --enable-v2 tells. None of the requests is a quorum read: that would go through
+// the log, and end each etcd 3.6 of the cluster.
+func (a *API) V2Data(ctx context.Context, cluster joiner.ID) (found joiner.V2Data) {
+	a.mu.Lock()
+	witnesses := a.believed[cluster].word
+	a.mu.Unlock()
+	ctx, cancel := a.bounded(ctx)
+	defer cancel()
+	for v := range askAll(ctx, witnesses, a.v2DataAt) {
+		if len(v.Keys) > 0 || v.Auth {
+			return v
+		}
+		if v.At != "" {
+			found = v
+		}
+	}
+	return found
+}
+
+// maxV2Keys bounds the keys that are named.
+const maxV2Keys = 64
+
+func (a *API) v2DataAt(ctx context.Context, ans answer) (v joiner.V2Data) {
+	// With --experimental-enable-v2v3 the keys are in the database, and this answer is empty.
+	if _, err := getJSON[struct{}](ctx, a.client, ans.url+"/v2/stats/store"); err != nil {
+		return v
+	}
+	v.At, v.Auth = ans.url, a.hasV2Auth(ctx, ans.url)
+	top, _ := getJSON[struct {
+		Node struct{ Nodes []struct{ Key string } }
+	}](ctx, a.client, ans.url+"/v2/keys/")
+	for _, n := range top.Node.Nodes {
+		v.Keys = append(v.Keys, n.Key)
+	}
+	slices.Sort(v.Keys)
+	v.Keys = v.Keys[:min(len(v.Keys), maxV2Keys)]
+	return v
+}
+
+// hasV2Auth reports whether there are users or roles of the API v2. The role root is built in.
+func (a *API) hasV2Auth(ctx context.Context, base string) bool {
+	type list struct{ Users, Roles []json.RawMessage }
+	users, err := getJSON[list](ctx, a.client, base+"/v2/auth/users")
+	if status, is := errors.AsType[statusError](err); is && status.code == http.StatusUnauthorized {
+		return true // auth is on, which takes the user root
+	}
+	roles, _ := getJSON[list](ctx, a.client, base+"/v2/auth/roles")
+	return len(users.Users) > 0 || len(roles.Roles) > 1
+}
+
+func getJSON[T any](ctx context.Context, c *http.Client, url string) (body T, err error) {
+	r, err := get(ctx, c, url)
+	if err == nil {
+		err = json.Unmarshal(r.body, &body)
+	}
+	return body, err
+}
