@@ -102,6 +102,9 @@ type decision func(context.Context, joiner.Policy, joiner.World) (joiner.Plan, e
 
 // run decides and acts until -timeout. With --standby it has no time limit.
 func (w *host) run(ctx context.Context, decide decision) (joiner.Plan, error) {
+	// -timeout is for waiting, not for reading gigabytes. The first look finds the result in the
+	// reader, or reports the error.
+	_, _ = w.readDisk()
 	limited := ctx
 	if !w.s.policy.Standby {
 		var cancel context.CancelFunc

@@ -118,7 +118,7 @@ func (a *app) restoreHere(ctx context.Context, c *cli.Command, s settings, util 
 }
 
 func restoring(found shownSnapshot) *joiner.Restoring {
-	r := &joiner.Restoring{File: found.File, Version: found.Etcd, Members: len(found.Members), Token: "restored-" + strings.ToLower(rand.Text())}
+	r := &joiner.Restoring{File: found.File, Version: found.Etcd, Members: found.hosts(), Token: "restored-" + strings.ToLower(rand.Text())}
 	if found.Cluster != nil {
 		r.Cluster = *found.Cluster
 	}

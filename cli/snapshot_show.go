@@ -74,6 +74,16 @@ func (s shownSnapshot) ids() []joiner.ID {
 	return ids
 }
 
+// hosts counts the members with different peer URLs. After a restore by etcdctl 3.4, a database
+// also lists those that were at the same addresses before.
+func (s shownSnapshot) hosts() int {
+	urls := map[string]bool{}
+	for _, m := range s.Members {
+		urls[strings.Join(m.PeerURLs, ",")] = true
+	}
+	return len(urls)
+}
+
 func (a *app) showSnapshot(s shownSnapshot, asJSON bool) error {
 	write := writeSnapshot
 	if asJSON {
