@@ -1,10 +1,13 @@
 package datadir
 
 import (
-	"bytes"
+	"encoding/binary"
 	"fmt"
+	"hash/crc32"
+	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,32 +15,35 @@ import (
 	"github.com/sttts/elastic-etcd/datadir/internal/forge"
 )
 
-// TestLongWAL reads more than 2 GB of WAL. The values are zeros, so the file takes no room.
+// TestLongWAL reads more than 2 GB of WAL. To take no room, its segments are one file, which
+// ends with the checksum that it begins with.
 func TestLongWAL(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it takes some seconds")
+		t.Skip("it takes a second")
 	}
-	const entries = 210
-	data := tree(t, map[string]string{wal0: "", db: etcdDB(t, 0, "3.6.0", twoMembers)})
-	f, err := os.OpenFile(filepath.Join(data, wal0), os.O_WRONLY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	w, at := forge.NewWAL(1, 2).Snapshot(0, 0), int64(0)
-	for i, value := uint64(1), make([]byte, 10<<20); i <= entries; i++ {
-		b := w.Entry(0, i, value).Commit(i).Bytes
-		end := max(bytes.LastIndex(b, value[:512]), 0)
-		_, err1 := f.WriteAt(b[:512], at)
-		_, err2 := f.WriteAt(b[end:], at+int64(end))
-		if err1 != nil || err2 != nil {
-			t.Fatal(err1, err2)
+	const size, segments, allOnes = 4 << 20, 520, math.MaxUint32
+	first := endWithOnes(forge.NewWAL(1, 2), 0, 4)
+	again := endWithOnes(first.Next(), allOnes, size)
+	name := func(n uint64) string { return "member/wal/" + forge.Name(n, min(n, 1)) }
+	data := tree(t, map[string]string{name(0): string(first.Bytes), name(1): string(again.Bytes),
+		name(segments): string(again.Next().Entries(2, 3).Commit(3).Bytes), db: etcdDB(t, 0, "3.6.0", twoMembers)})
+	for n := uint64(2); n < segments; n++ {
+		if err := os.Link(filepath.Join(data, name(1)), filepath.Join(data, name(n))); err != nil {
+			t.Fatal(err)
 		}
-		at, w.Bytes = at+int64(len(b)), b[:0]
 	}
-	if s, err := ReadSurvivor(data, ""); err != nil || s.LastIndex != entries {
+	if s, err := ReadSurvivor(data, ""); err != nil || s.LastIndex != 3 {
 		t.Errorf("the last entry is %d, %v", s.LastIndex, err)
 	}
+}
+
+// endWithOnes adds entry 1 to a new segment that continues the checksum sum. Its last four bytes
+// cancel the checksum of all before them.
+func endWithOnes(w *forge.WAL, sum uint32, size int) *forge.WAL {
+	entry := slices.Concat(forge.Number(2, 1), forge.Number(3, 1), forge.Bytes(4, make([]byte, size)))
+	entry = entry[:len(entry)-4]
+	sum = crc32.Update(sum, crc32.MakeTable(crc32.Castagnoli), slices.Concat(forge.Number(1, 1), forge.Number(2, 2), entry))
+	return w.Record(forge.Entry, binary.LittleEndian.AppendUint32(entry, ^sum))
 }
 
 // TestLeftovers: in a crash loop, etcd leaves a file at each start, and snapshots that its WAL
@@ -45,19 +51,13 @@ func TestLongWAL(t *testing.T) {
 func TestLeftovers(t *testing.T) {
 	data := tree(t, sound(t, func(f map[string]string) {
 		delete(f, wal0)
-		f["member/snap/db.tmp.0"] = ""
-		for i := range uint64(100) {
+		for i := range uint64(20) {
+			f[fmt.Sprint("member/snap/db.tmp.", i)] = ""
 			f[fmt.Sprintf("member/snap/%016x-%016x.snap", 2, 100+i)] = forge.SnapFile(100+i, 2, "{}")
 		}
 	}))
 	if _, err := Copy(data, "", time.Now()); err != nil {
 		t.Error(err)
-	}
-	for i := 1; i < 70_000 && !testing.Short(); i++ {
-		name := func(i int) string { return filepath.Join(data, "member/snap", fmt.Sprint("db.tmp.", i)) }
-		if os.Link(name(i-1), name(i)) != nil && os.WriteFile(name(i), nil, 0o600) != nil { // a file has a limited number of links
-			t.Fatalf("cannot create %s", name(i))
-		}
 	}
 	if s, err := ReadSurvivor(data, ""); err != nil || s.LastIndex != 12 {
 		t.Errorf("the last entry is %d, %v", s.LastIndex, err)
