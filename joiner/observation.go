@@ -119,9 +119,13 @@ type Disk struct {
 	Removed bool `json:"removed,omitempty"`
 	// RemovalLogged reports that the log has the removal of this member, but does not show
 	// whether it was committed.
-	RemovalLogged bool   `json:"removal_logged,omitempty"`
-	Running       bool   `json:"running,omitempty"` // a running etcd holds the lock
-	Detail        string `json:"detail,omitempty"`  // what is damaged
+	RemovalLogged bool `json:"removal_logged,omitempty"`
+	Running       bool `json:"running,omitempty"` // a running etcd holds the lock
+	// Detail says what is damaged. With the state DiskData, that damage is left to etcd: by
+	// -data-check=warn, or because the check was not tested with this version of etcd.
+	Detail string `json:"detail,omitempty"`
+	// Warning says what is odd about data that is not damaged, or why it was not checked.
+	Warning string `json:"warning,omitempty"`
 	// Incoming counts the bytes that the running etcd has received of a raft snapshot.
 	Incoming int64 `json:"incoming,omitempty"`
 	// ReadOnly is an etcd directory on a read-only file system, or "".

@@ -74,6 +74,8 @@ type Policy struct {
 	DeadAfter Duration `json:"dead_after"`
 	// KeepStale refuses to archive the data of a removed member.
 	KeepStale bool `json:"keep_stale,omitempty"`
+	// LenientData turns the check of this host's data into warnings: etcd starts, and decides.
+	LenientData bool `json:"lenient_data,omitempty"`
 	// AnyVersion skips the version check.
 	AnyVersion bool `json:"any_version,omitempty"`
 	// Learner says whether this host joins as a learner. "" means LearnerAuto.
