@@ -112,6 +112,8 @@ type Disk struct {
 	StorageVersion Version `json:"storage_version,omitzero"`
 	// LostPromotions counts the voters that the database still lists as learners.
 	LostPromotions int `json:"lost_promotions,omitempty"`
+	// V2 is what the data has of the API v2. It is not read while etcd runs, unless a command needs it.
+	V2 V2Data `json:"v2,omitzero"`
 	// Unused reports that the log has no entry, no snapshot and no state such as a vote: its
 	// member never took part in the cluster.
 	Unused bool `json:"unused,omitempty"`
@@ -231,6 +233,9 @@ type Cluster struct {
 	// alarm if it cannot tell whose data is wrong, or for a member that was removed
 	// later.
 	Alarms []string `json:"alarms,omitempty"`
+
+	// V2 is what the members tell of the API v2. They are asked only if a command needs it.
+	V2 V2Data `json:"v2,omitzero"`
 
 	// Denied explains why this host may not change the membership, or is nil.
 	Denied *Barred `json:"barred,omitempty"`

@@ -62,6 +62,10 @@ type Policy struct {
 	DataDirOfUnit bool   `json:"data_dir_of_unit,omitempty"`
 	WALDir        string `json:"wal_dir,omitempty"`
 
+	// DropsV2 reports that etcd 3.6 is told to drop the keys of the API v2
+	// (--v2-deprecation=write-only-skip-check).
+	DropsV2 bool `json:"drops_v2,omitempty"`
+
 	Strategy Strategy `json:"strategy"`
 	// Size is the maximum number of members. Zero means no limit. SizeOfDiscovery means
 	// the size of the discovery source, or the current member count if that is unknown.
