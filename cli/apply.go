@@ -50,11 +50,11 @@ func (a *app) apply(ctx context.Context, c *cli.Command) error {
 	}
 	// systemd does not start etcd while it stops the unit, whatever the exit code. Any
 	// code but 0 would mark the unit as failed.
-	if err != nil && ctx.Err() != nil && (c.Bool("gate") || c.Bool("retry")) && generator.Stopping() {
+	if err != nil && ctx.Err() != nil && (a.gates() || c.Bool("retry")) && generator.Stopping() {
 		return nil
 	}
 	var f *failure
-	if c.Bool("gate") && isNotFinal(err) && errors.As(err, &f) {
+	if a.gates() && isNotFinal(err) && errors.As(err, &f) {
 		return &failure{exitGate, f.err}
 	}
 	return err
@@ -86,7 +86,7 @@ func (a *app) decideAndApply(ctx context.Context, c *cli.Command) (none joiner.P
 		return none, err
 	}
 	defer t.close()
-	if t.gates, t.hostRoot = c.Bool("gate"), a.hostRoot; t.gates {
+	if t.gates, t.hostRoot = a.gates(), a.hostRoot; t.gates {
 		if err := t.reloadable(); err != nil && t.unit.KeptDown() { // forgetRefusal reloads systemd
 			return none, err
 		}

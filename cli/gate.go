@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v3"
@@ -15,10 +16,18 @@ import (
 )
 
 // gates reports whether this run decides in an ExecCondition= whether etcd starts. A bad
-// flag is a refusal too, so this does not depend on the flags.
+// flag is a refusal too, so this does not depend on the flag library. A later --gate=false,
+// as from the kernel command line, changes nothing: systemd would take a refusal for success.
 func (a *app) gates() bool {
-	return slices.ContainsFunc(a.args, func(arg string) bool { return arg == "--gate" || arg == "-gate" }) ||
-		len(a.args) > 1 && a.args[1] == "refuse"
+	return slices.ContainsFunc(a.args, setsGate) || len(a.args) > 1 && a.args[1] == "refuse"
+}
+
+// setsGate reports whether an argument is --gate in any spelling. A value that is not false
+// counts, also a wrong one.
+func setsGate(arg string) bool {
+	name, value, _ := strings.Cut(strings.TrimSpace(arg), "=")
+	on, err := strconv.ParseBool(value)
+	return (name == "--gate" || name == "-gate") && (on || err != nil)
 }
 
 // tell shows why a run failed, unless the reporter has done so.

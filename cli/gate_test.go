@@ -43,3 +43,17 @@ func TestRefusal(t *testing.T) {
 		}
 	}
 }
+
+// TestGateSpellings: in an ExecCondition=, systemd takes the exit codes 1 to 254 for success. So
+// each spelling must make a gate, also if the command line is wrong.
+func TestGateSpellings(t *testing.T) {
+	for flags, want := range map[string]bool{
+		"--gate": true, "-gate": true, "--gate=true": true, "-gate=1": true, "--gate=T": true, "--gate=": true,
+		"--gate=yes": true, "--no-such-flag --gate=true": true, "--gate --gate=false": true,
+		"": false, "--gate=false": false, "-gate=0": false, "--gateway": false, "--name=gate": false, "--name gate": false,
+	} {
+		if got := (&app{args: strings.Fields("elastic-etcd apply " + flags)}).gates(); got != want {
+			t.Errorf("apply %s: a gate: %t, want %t", flags, got, want)
+		}
+	}
+}
