@@ -101,11 +101,15 @@ func placeOf(l generator.Assignment) string { return fmt.Sprintf("%s:%d", l.File
 // flagOrVariable matches the name of a setting in a message.
 var flagOrVariable = regexp.MustCompile(`(?:^|[\s"(])(?:--?([a-z][a-z0-9-]*)|(ELASTIC_ETCD_[A-Z0-9_]+))`)
 
+// ownSetting matches a setting of elastic-etcd in a hint, which has one dash. With two, it is a
+// flag of etcd or of a command to type, such as etcdctl's --endpoints.
+var ownSetting = regexp.MustCompile(`(?:^|[\s(])-([a-z][a-z0-9-]+)`)
+
 // inFile adds to a hint the names that its flags have in the configuration of a host.
 func inFile(hint string) string {
 	var names []string
 	known := variables()
-	for _, m := range flagOrVariable.FindAllStringSubmatch(hint, -1) {
+	for _, m := range ownSetting.FindAllStringSubmatch(hint, -1) {
 		name := variablePrefix + capitals(m[1])
 		if slices.Contains(known, name) && !slices.Contains(names, name) {
 			names = append(names, name)

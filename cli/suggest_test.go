@@ -51,6 +51,16 @@ func TestHintInFile(t *testing.T) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
+	for _, others := range []string{
+		"run: etcdctl member add n4 --peer-urls=http://10.0.0.4:2380 --learner",
+		"move the leadership (etcdctl --endpoints=http://10.0.0.1:2379 move-leader 2)",
+		"run: etcd --name=n2 --data-dir=/var/lib/etcd --initial-cluster=n1=http://10.0.0.1:2380",
+		`move the data away: mv -v "-name" old`,
+	} {
+		if got := inFile(others); got != others {
+			t.Errorf("a flag of another program counts as a setting: %s", got)
+		}
+	}
 	for files, want := range map[string]bool{"": false, confFile: true} {
 		root := configuredHost(t, map[string]string{"proc/cmdline": "", files + ".d/a.conf": "ELASTIC_ETCD_CLIENT_PORT=1\n"})
 		for _, line := range []string{"plan -name=a -initial-advertise-peer-urls=http://127.0.0.1:1", "status -initial-advertise-peer-urls=http://127.0.0.1:1", "leave -name=a -initial-advertise-peer-urls=http://127.0.0.1:1"} {
