@@ -44,6 +44,8 @@ type app struct {
 
 	// keepOnly takes all other rights from the process, for good; nil = it keeps them.
 	keepOnly func(rights) error
+
+	helpErr error // why a help page could not be printed
 }
 
 // Main runs the command line of this process, and returns the exit code.
@@ -60,6 +62,9 @@ func Run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 
 func (a *app) run(ctx context.Context) int {
 	err := a.root().Run(ctx, multiCall(a.args))
+	if a.helpErr != nil {
+		err = unexpected(fmt.Errorf("write the help: %w", a.helpErr))
+	}
 	if err == nil {
 		return 0
 	}
@@ -170,7 +175,7 @@ func (a *app) root() *cli.Command {
 
 // command sets what all commands share: the streams, and errors without the help page.
 func (a *app) command(c *cli.Command) *cli.Command {
-	c.Writer, c.ErrWriter = a.stdout, a.stderr
+	c.Writer, c.ErrWriter = helpWriter{a.stdout, &a.helpErr}, a.stderr
 	c.ExitErrHandler = func(context.Context, *cli.Command, error) {}
 	c.OnUsageError = func(_ context.Context, c *cli.Command, err error, _ bool) error {
 		return &misused{suggestFlag(c, err), c.FullName()}

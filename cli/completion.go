@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"embed"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,22 +19,22 @@ var completions embed.FS
 func (a *app) completionCommand() *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "completion",
-		Usage:     "print a completion script for bash, zsh or fish",
-		UsageText: "elastic-etcd completion bash|zsh|fish",
-		Description: `The packages install these scripts. Without a package, add a line to the file that your
-shell reads at its start.
+		Usage:     "print a completion script for bash, zsh, fish or pwsh",
+		UsageText: "elastic-etcd completion bash|zsh|fish|pwsh",
+		Description: `The packages install the scripts for bash, zsh and fish. Otherwise add a line to the file
+that your shell reads at its start.
 
-EXAMPLES, for ~/.bashrc, ~/.zshrc (below compinit) and ~/.config/fish/config.fish:
+EXAMPLES, for ~/.bashrc, ~/.zshrc (below compinit), ~/.config/fish/config.fish and $PROFILE:
    source <(elastic-etcd completion bash)
    source <(elastic-etcd completion zsh)
-   elastic-etcd completion fish | source`,
+   elastic-etcd completion fish | source
+   elastic-etcd completion pwsh | Out-String | Invoke-Expression`,
 		Action: func(_ context.Context, c *cli.Command) error {
 			script, err := completions.ReadFile("completion/" + c.Args().First())
 			if err != nil || c.Args().Len() != 1 {
-				return usagef("elastic-etcd completion takes one shell: bash, zsh or fish")
+				return usagef("elastic-etcd completion takes one shell: bash, zsh, fish or pwsh")
 			}
-			_, err = a.stdout.Write(script)
-			return err
+			return a.show("the script", script)
 		},
 	})
 }
@@ -49,8 +48,7 @@ func (a *app) completeCommand() *cli.Command {
 		HideHelp:        true,
 		SkipFlagParsing: true,
 		Action: func(_ context.Context, c *cli.Command) error {
-			_, err := fmt.Fprint(a.stdout, strings.Join(complete(a.root(), c.Args().Slice()), ""))
-			return err
+			return a.show("the words", []byte(strings.Join(complete(a.root(), c.Args().Slice()), "")))
 		},
 	})
 }

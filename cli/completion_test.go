@@ -56,18 +56,7 @@ func typeInto(t *testing.T, shell, command, load string) string {
 			t.Skipf("SKIPPED: needs %s", program)
 		}
 	}
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	if err := os.Symlink(self, filepath.Join(dir, "elastic-etcd")); err != nil { // see TestMain
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "ca.pem"), nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
-	keys := load + "\r"
+	dir, keys := homeToTypeIn(t), load+"\r"
 	for _, typed := range typedKeys {
 		keys += "elastic-etcd " + typed.keys + "\x01echo got \x05\r"
 	}
@@ -79,4 +68,43 @@ func typeInto(t *testing.T, shell, command, load string) string {
 		t.Fatalf("%s: %v\n%s", command, err, out)
 	}
 	return string(out)
+}
+
+// TestCompletionInPowerShell calls TabExpansion2, as the key does. The line editor of PowerShell
+// needs a terminal that answers.
+func TestCompletionInPowerShell(t *testing.T) {
+	if _, err := exec.LookPath("pwsh"); err != nil || testing.Short() {
+		t.Skip("SKIPPED: needs pwsh, and no -short")
+	}
+	script, want := "elastic-etcd completion pwsh | Out-String | Invoke-Expression\n", ""
+	for _, typed := range typedKeys {
+		script += "$line = 'elastic-etcd " + strings.TrimSuffix(typed.keys, "\t") + "'; $c = TabExpansion2 $line $line.Length\n" +
+			"$c.CompletionMatches ? $line.Substring(0, $c.ReplacementIndex) + $c.CompletionMatches[0].CompletionText : $line\n"
+		want += "elastic-etcd " + strings.Replace(typed.line, "ca.pem", "./ca.pem", 1) + "\n"
+	}
+	script += "(TabExpansion2 'elastic-etcd completion ' 24).CompletionMatches.CompletionText -join ' '"
+	want += "bash zsh fish pwsh\n"
+	cmd := exec.Command("pwsh", "-NoProfile", "-NonInteractive", "-Command", script)
+	cmd.Dir = homeToTypeIn(t)
+	cmd.Env = append(os.Environ(), "PATH="+cmd.Dir+":"+os.Getenv("PATH"), "HOME="+cmd.Dir, "POWERSHELL_TELEMETRY_OPTOUT=1", "POWERSHELL_UPDATECHECK=Off")
+	if out, err := cmd.CombinedOutput(); err != nil || string(out) != want {
+		t.Errorf("%v\n%s\nwant:\n%s", err, out, want)
+	}
+}
+
+// homeToTypeIn returns a directory with elastic-etcd, and a file to complete.
+func homeToTypeIn(t *testing.T) string {
+	t.Helper()
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	if err := os.Symlink(self, filepath.Join(dir, "elastic-etcd")); err != nil { // see TestMain
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "ca.pem"), nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }

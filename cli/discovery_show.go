@@ -51,8 +51,7 @@ func (a *app) showToken(ctx context.Context, c *cli.Command) error {
 	if err := show(&b, r); err != nil {
 		return unexpected(err)
 	}
-	_, err = a.stdout.Write(b.Bytes())
-	return err
+	return a.show("the token", b.Bytes())
 }
 
 func tokenText(w io.Writer, r registered) error {

@@ -28,7 +28,10 @@ func (a *app) versionCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return a.printVersion(asJSON)
+			if err := a.printVersion(asJSON); err != nil {
+				return unexpected(fmt.Errorf("write the version: %w", err))
+			}
+			return nil
 		},
 	})
 }

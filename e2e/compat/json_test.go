@@ -29,7 +29,7 @@ func (n names) addJSON(product []*packages.Package) {
 	}
 	keys := map[*types.Struct][]string{}
 	for s := range titles {
-		keys[s] = (&jsonWalk{parts: parts}).object("", s)
+		keys[s] = (&jsonWalk{all: titles, parts: parts}).object("", s)
 	}
 	for s, title := range titles {
 		if !parts[s] {
@@ -71,6 +71,7 @@ func declaredIn(stack []ast.Node) string {
 
 // jsonWalk finds keys as encoding/json does.
 type jsonWalk struct {
+	all    map[*types.Struct]string
 	inside []*types.Struct        // a struct may contain itself
 	parts  map[*types.Struct]bool // those that were found in another
 }
@@ -99,7 +100,7 @@ func (w *jsonWalk) value(path string, t types.Type) []string {
 	if marshal, _, _ := types.LookupFieldOrMethod(t, true, nil, "MarshalText"); marshal != nil {
 		return []string{path + ":string"}
 	}
-	switch t := t.Underlying().(type) {
+	switch t := w.written(t).(type) {
 	case *types.Struct:
 		return w.object(path+".", t)
 	case *types.Map:
@@ -113,6 +114,19 @@ func (w *jsonWalk) value(path string, t types.Type) []string {
 		return []string{path + ":" + t.Name()}
 	}
 	return []string{path}
+}
+
+// written returns the struct that the MarshalJSON of a type declares, or else the type itself.
+func (w *jsonWalk) written(t types.Type) types.Type {
+	method, _, _ := types.LookupFieldOrMethod(t, true, nil, "MarshalJSON")
+	if marshal, has := method.(*types.Func); has && marshal.Scope() != nil {
+		for s := range w.all {
+			if marshal.Scope().Contains(s.Field(0).Pos()) {
+				return s
+			}
+		}
+	}
+	return t.Underlying()
 }
 
 func pointee(t types.Type) types.Type {

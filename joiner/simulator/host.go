@@ -24,6 +24,15 @@ type Host struct {
 	Named []string
 	// ProgressUnknown is why it cannot read the leader's progress, "" if it can.
 	ProgressUnknown string
+
+	// NoProof counts if ProgressUnknown is "".
+	//
+	// Deprecated: Use ProgressUnknown.
+	NoProof string
+	// At is the member that it asks for a change, 0 for the one that etcdapi would ask.
+	//
+	// Deprecated: elastic-etcd asks the leader first. Leave it 0.
+	At joiner.ID
 }
 
 // NewHost returns host n with an empty disk and the etcd version of the cluster.

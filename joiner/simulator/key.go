@@ -132,7 +132,7 @@ func (c *Cluster) appendData(b []byte, d joiner.Disk) []byte {
 // policy.
 func (h *Host) Key(c *Cluster) string {
 	b := append([]byte(h.Disk.State), byte('a'+c.place(h.Disk.MemberID)), flag(h.Disk.Running), ' ')
-	b = append(appendTime(b, h.Watched), h.ProgressUnknown...)
+	b = append(appendTime(b, h.Watched), h.progressUnknown()...)
 	for _, id := range h.Unreached {
 		b = append(b, ' ', byte('a'+c.place(id)))
 	}

@@ -76,10 +76,10 @@ func (c *Cluster) namedAt(h *Host) (n int) {
 }
 
 func (c *Cluster) noProof(h *Host) string {
-	if h.ProgressUnknown == "" && !h.reaches(c.Member(c.Leader)) {
+	if h.progressUnknown() == "" && !h.reaches(c.Member(c.Leader)) {
 		return "the leader does not answer"
 	}
-	return h.ProgressUnknown
+	return h.progressUnknown()
 }
 
 // observedMembers lists the members by ID, as etcd 3 does.

@@ -113,10 +113,10 @@ func (s seen) progress(b joiner.Belief, reporters []answer, leads bool) progress
 	switch {
 	case leads && reporters[0].lies:
 		return s.Liar.progress(s, b)
-	case leader == nil, s.h.ProgressUnknown == "" && !s.h.reaches(leader):
+	case leader == nil, s.h.progressUnknown() == "" && !s.h.reaches(leader):
 		return progress{unknown: "the leader does not answer"}
-	case s.h.ProgressUnknown != "":
-		return progress{unknown: s.h.ProgressUnknown}
+	case s.h.progressUnknown() != "":
+		return progress{unknown: s.h.progressUnknown()}
 	case leader.ID != s.Leader || s.Term != b.Term || slices.ContainsFunc(b.Members, func(m joiner.Member) bool { return s.Member(m.ID) == nil }):
 		return progress{unknown: "the leader reports other members"}
 	}

@@ -52,6 +52,9 @@ func (c *Cluster) reporter(word joiner.Word) joiner.Witness {
 // quorumMember returns the member that makes a change for a host. It prefers the
 // leader, then another voter that answers with a quorum, and last the one to avoid.
 func (c *Cluster) quorumMember(h *Host, avoid joiner.ID) *Member {
+	if m := c.chosen(h); m != nil {
+		return m
+	}
 	if m := c.Member(c.Leader); m != nil && c.speaks(h, m) && m.ID != avoid {
 		return m
 	}

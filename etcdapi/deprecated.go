@@ -1,0 +1,6 @@
+package etcdapi
+
+// Sight is the result of one Look.
+//
+// Deprecated: Use [Snapshot].
+type Sight = Snapshot

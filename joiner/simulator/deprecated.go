@@ -1,0 +1,14 @@
+package simulator
+
+import "cmp"
+
+// progressUnknown returns ProgressUnknown, or else the deprecated NoProof.
+func (h *Host) progressUnknown() string { return cmp.Or(h.ProgressUnknown, h.NoProof) }
+
+// chosen returns the member that the deprecated At names, if it can make a change for the host.
+func (c *Cluster) chosen(h *Host) *Member {
+	if m := c.Member(h.At); m != nil && c.speaks(h, m) {
+		return m
+	}
+	return nil
+}
