@@ -23,10 +23,9 @@ func decide(p Policy, o Observation) *Plan {
 				return resume(p, o, ResumeRunning, "etcd is already running on the data dir: nothing is changed")
 			})
 	case o.Disk.State == DiskDamaged:
-		return refuse(DataDamaged, fmt.Sprintf("the data dir %q is damaged: %s", p.DataDir, o.Disk.Detail),
-			"if etcd uses --wal-dir, pass the same -wal-dir here; otherwise, to archive the data and join as a new member, run: elastic-etcd repair")
+		return o.damaged(p)
 	case o.Disk.State == DiskData:
-		return o.startable(p, withData(p, o))
+		return o.despiteDamage(p, o.startable(p, withData(p, o)))
 	}
 	switch c, several := o.ours(); {
 	case several:

@@ -36,7 +36,7 @@ func withData(p Policy, o Observation) *Plan {
 	case !sameURLs(m.PeerURLs, p.PeerURLs):
 		return moved(p, o, c, m)
 	}
-	if plan := o.rolledBack(p, c, m); plan != nil {
+	if plan := p.unlessLenient(o.rolledBack(p, c, m)); plan != nil {
 		return plan
 	}
 	return resume(p, o, ResumeMember,
@@ -130,7 +130,7 @@ func recoveredTwice(p Policy, o Observation, c Cluster, other Member) *Plan {
 
 // startable replaces a plan to start etcd by a refusal if etcd would end on its data.
 func (o Observation) startable(p Policy, plan *Plan) *Plan {
-	if refusal := o.endsByLearners(p); refusal != nil && plan.Step == StepEmit {
+	if refusal := p.unlessLenient(o.endsByLearners(p)); refusal != nil && plan.Step == StepEmit {
 		return refusal
 	}
 	return plan

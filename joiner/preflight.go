@@ -203,7 +203,7 @@ func faults(list []Fault) string {
 // Warnings returns problems that do not stop the decision. A host with data resumes
 // despite them.
 func Warnings(p Policy, o Observation) []string {
-	var list []string
+	list := o.dataWarnings(p)
 	if own, bad := find(p.PeerURLs, local); bad && !o.onOneMachine(p) {
 		list = append(list, fmt.Sprintf("this host advertises %s: other hosts cannot reach this address", own))
 	}
