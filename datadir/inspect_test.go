@@ -375,7 +375,7 @@ func TestMembers(t *testing.T) {
 		want []joiner.Member
 	}{
 		"nothing after it":           {begun().Commit(9), etcdDB(t, 9, "", twoMembers), []joiner.Member{n1, n2}},
-		"removed from the database":  {begun().Commit(9), etcdDB(t, 9, "", twoMembers, "a"), []joiner.Member{n1}},
+		"removed, and listed again":  {begun().Commit(9), etcdDB(t, 9, "", twoMembers, "a"), []joiner.Member{n1, n2}},
 		"a member joins":             {begun().Change(10, 0, 3, `{"id":3,"peerURLs":["http://n3:2380"]}`).Commit(10), etcdDB(t, 9, "", twoMembers), []joiner.Member{n1, {ID: 3, PeerURLs: []string{"http://n3:2380"}}, n2}},
 		"a learner joins":            {begun().Change(10, 3, 3, `{"id":3,"peerURLs":["http://n3:2380"],"isLearner":true}`).Commit(10), etcdDB(t, 9, "", twoMembers), []joiner.Member{n1, {ID: 3, PeerURLs: []string{"http://n3:2380"}, Learner: true}, n2}},
 		"joined, not committed":      {begun().Change(10, 0, 3, `{"id":3,"peerURLs":["http://n3:2380"]}`).Commit(9), etcdDB(t, 9, "", twoMembers), []joiner.Member{n1, n2}},

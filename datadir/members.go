@@ -69,15 +69,17 @@ type roster struct {
 	leaving map[joiner.ID]bool // their removal is logged, but not known to be committed
 }
 
+// newRoster takes one that is both a member and removed for a member, as etcd lists it. A
+// removal deletes the member in the same transaction, so it was added again afterwards: by a
+// restore, or by an etcd 3.5 that replayed a log of 3.4.
 func newRoster(members []joiner.Member, removed []joiner.ID) roster {
 	r := roster{map[joiner.ID]member{}, map[joiner.ID]bool{}, map[joiner.ID]bool{}}
 	for _, id := range removed {
 		r.removed[id] = true
 	}
 	for _, m := range members {
-		if !r.removed[m.ID] {
-			r.members[m.ID] = member{Member: m}
-		}
+		r.members[m.ID] = member{Member: m}
+		delete(r.removed, m.ID)
 	}
 	return r
 }

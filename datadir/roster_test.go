@@ -21,7 +21,7 @@ func idsOf(members []joiner.Member) (ids []joiner.ID) {
 // TestStaleDatabase: after a restore by etcdctl 3.4, the database has a member of the former
 // cluster, and lists this one as removed. Only etcd 3.6 and later believe it.
 func TestStaleDatabase(t *testing.T) {
-	former := map[string]string{"1": twoMembers["1"], "a": twoMembers["a"], "b": `{"id":11,"peerURLs":["http://n1:2380"]}`}
+	former := map[string]string{"a": twoMembers["a"], "b": `{"id":11,"peerURLs":["http://n1:2380"]}`}
 	for format, want := range map[string][]joiner.ID{"": {1, 10}, "3.6.0": {10, 11}} {
 		data := tree(t, sound(t, func(f map[string]string) { f[db] = etcdDB(t, 9, format, former, "1") }))
 		check := func(running bool) {
