@@ -99,11 +99,12 @@ ROWS = awk 'BEGIN { print "| what | it takes | beside it | |\n|---|---|---|---|"
 	/_test.go:|FAIL|NOT TESTED/ { print > "/dev/stderr" } /FAIL/ { bad = 1 } END { exit bad }'
 BENCH = go test -run '^$$' -timeout 20m
 
-bench: build etcd ## print the table of docs/performance.md, on an idle machine (5 minutes)
+bench: build etcd ## print the table of docs/performance.md, on an idle machine (10 minutes, 6 GB of disk)
 	@{ go test -count=1 -v -run '^TestRoundTrips' ./etcdapi; cd e2e; go test -count=1 -v -run '^TestJoinEntries$$' .; \
 		$(BENCH) -bench Size .; \
 		$(BENCH) -bench 'Join|Resume|Restart|BenchmarkFound|Generator|Reload' -benchtime 30x .; \
-		$(BENCH) -bench 'Replace|Register|Wait' -benchtime 3x .; } | $(ROWS)
+		$(BENCH) -bench 'Replace|Register|Wait' -benchtime 3x .; \
+		$(BENCH) -bench BenchmarkData -benchtime 1x .; } | $(ROWS)
 
 enumerate: build etcd ## try the decision on every cluster of up to seven members, and the simulator beside real etcd (long)
 	@ELASTIC_ETCD_ENUMERATE=7 go test -count=1 -run TestEveryCluster -timeout 30m -v ./joiner
