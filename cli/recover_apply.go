@@ -83,6 +83,7 @@ type recovering struct {
 	plan   recovery.Plan
 	seen   recovery.Host
 	said   map[string]bool // the steps that were logged, with their texts
+	alarms []string        // what to do about those of the recovered cluster
 }
 
 func (a *app) openRecovery(ctx context.Context, c *cli.Command) (*recovering, error) {
@@ -171,7 +172,7 @@ func (r *recovering) look(ctx context.Context) (h recovery.Host, err error) {
 		return h, err
 	}
 	if d.State != joiner.DiskFresh && !d.Running && h.Begun == "" {
-		if h.Data, err = datadir.ReadSurvivor(r.s.policy.DataDir, r.s.policy.WALDir); err != nil {
+		if h.Data, err = r.disk.Survivor(r.s.policy.DataDir, r.s.policy.WALDir); err != nil {
 			refused := whyNoSurvivor(err, r.target.name)
 			return h, &refused
 		}
@@ -199,6 +200,7 @@ func (r *recovering) lookAt(ctx context.Context, c joiner.Cluster, h *recovery.H
 	for _, m := range c.Members {
 		h.Quorum = append(h.Quorum, m.ID)
 	}
+	r.alarms = r.alarmsOf(c)
 	mark, err := r.api.Marked(ctx, c.ID)
 	if err != nil {
 		return unanswered{err}
@@ -207,6 +209,30 @@ func (r *recovering) lookAt(ctx context.Context, c joiner.Cluster, h *recovery.H
 		h.Mark = mark.Plan
 	}
 	return nil
+}
+
+// alarmsOf says what to do about the alarms that the cluster had when it was lost.
+func (r *recovering) alarmsOf(c joiner.Cluster) (advice []string) {
+	i := slices.IndexFunc(c.Members, func(m joiner.Member) bool { return m.ID == r.plan.Chosen.Member && m.Started() })
+	if i < 0 {
+		return nil
+	}
+	for _, kind := range (joiner.Status{Cluster: c}).Alarms() {
+		if text := r.s.etcdctl(c.Members[i].ClientURLs[0], false).Alarm(kind, 0); text != "" {
+			advice = append(advice, text)
+		}
+	}
+	return advice
+}
+
+// warnOfAlarms logs each of them once.
+func (r *recovering) warnOfAlarms() {
+	for _, text := range r.alarms {
+		if !r.said[text] {
+			r.reporter.log.Warn(text)
+			r.said[text] = true
+		}
+	}
 }
 
 func (r *recovering) do(ctx context.Context, step recovery.Step) error {
@@ -229,6 +255,7 @@ func (r *recovering) do(ctx context.Context, step recovery.Step) error {
 		return r.failed(datadir.GiveUpRecovery(r.s.policy.DataDir, r.s.policy.WALDir, r.plan.ID))
 	case recovery.Done:
 		r.reporter.log.Info(r.plan.Ended(r.seen))
+		r.warnOfAlarms()
 	}
 	return nil
 }
@@ -329,6 +356,7 @@ func (r *recovering) start(ctx context.Context, step recovery.Step) error {
 func (r *recovering) mark(ctx context.Context) error {
 	mark := joiner.Recovered{Plan: r.plan.ID, Member: r.plan.Chosen.Member, Barred: r.barred(), Time: time.Now()}
 	if err := r.api.MarkRecovered(ctx, r.plan.Cluster, mark); err != nil {
+		r.warnOfAlarms() // an earlier release may have carried out the plan, and etcd dropped its mark
 		return unanswered{err}
 	}
 	return r.failed(datadir.EndRecovery(r.s.policy.DataDir, r.plan.ID))

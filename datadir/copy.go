@@ -26,7 +26,10 @@ const (
 //
 // Another call with the same time keeps a complete copy, and completes a partial one.
 func Copy(dataDir, walDir string, at time.Time) ([]string, error) {
-	_, dirs, err := idle(dataDir, walDir)
+	if err := notRunning(dataDir, walDir); err != nil {
+		return nil, wrap("copy the data", err)
+	}
+	dirs, err := archived(dataDir, walDir)
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +44,7 @@ func Copy(dataDir, walDir string, at time.Time) ([]string, error) {
 			missing = append(missing, m)
 		}
 	}
-	if err := roomToCopy(missing); err != nil {
+	if err := roomToCopy(missing, filepath.Join(dataDir, "member")); err != nil {
 		return nil, err
 	}
 	for _, m := range missing {
@@ -52,8 +55,9 @@ func Copy(dataDir, walDir string, at time.Time) ([]string, error) {
 	return copies, nil
 }
 
-// roomToCopy checks that etcd can go on beside the copies.
-func roomToCopy(missing []move) error {
+// roomToCopy checks that etcd can go on beside the copies. Before it starts, the database in member
+// is there once more for a moment (sequel).
+func roomToCopy(missing []move, member string) error {
 	needed := map[uint64]uint64{} // by device
 	for _, m := range missing {
 		device, free, err := spaceAt(m.from)
@@ -61,6 +65,9 @@ func roomToCopy(missing []move) error {
 			return wrap("copy the data", err)
 		}
 		free += usedIn(m.to + partialSuffix)
+		if m.from == member {
+			needed[device] += usedIn(filepath.Join(member, "snap"))
+		}
 		if needed[device] += usedIn(m.from) + reserve; needed[device] > free {
 			return fmt.Errorf("copy %q: the copy and the next start of etcd need %d MB, but %d MB are free beside it: %w",
 				m.from, needed[device]>>20, free>>20, syscall.ENOSPC)

@@ -20,12 +20,17 @@ var ErrNoData = errors.New("it has no data of an etcd member")
 // nothing. It returns ErrRunning while an etcd uses the data, ErrNoData if there is none,
 // and an error that says what is wrong if etcd could not start on it.
 func ReadSurvivor(dataDir, walDir string) (recovery.Survivor, error) {
+	return new(Reader).Survivor(dataDir, walDir)
+}
+
+// Survivor works like ReadSurvivor. It does not read again what Read has found intact.
+func (r *Reader) Survivor(dataDir, walDir string) (recovery.Survivor, error) {
 	p, err := openPlace(dataDir, walDir)
 	if err != nil {
 		return recovery.Survivor{}, err
 	}
 	defer p.close()
-	s, err := p.survivor()
+	s, err := r.survivor(p)
 	if old := archivesOf(dataDir, walDir); errors.Is(err, ErrNoData) && len(old) > 0 {
 		err = fmt.Errorf("%w; it was archived as %s: to use it, rename it back", err, strings.Join(old, " and "))
 	}
@@ -36,7 +41,7 @@ func ReadSurvivor(dataDir, walDir string) (recovery.Survivor, error) {
 	return s, nil
 }
 
-func (p *place) survivor() (s recovery.Survivor, err error) {
+func (r *Reader) survivor(p *place) (s recovery.Survivor, err error) {
 	segments, err := p.segments()
 	if err != nil {
 		return s, err
@@ -54,7 +59,7 @@ func (p *place) survivor() (s recovery.Survivor, err error) {
 	case d.State == joiner.DiskDamaged:
 		return s, damaged(d.Detail)
 	}
-	i, err := p.examine(segments)
+	i, err := r.examine(p, segments, before)
 	if p.dbLocked() || p.fingerprint(segments) != before { // an etcd started meanwhile
 		return s, ErrRunning
 	}
@@ -63,6 +68,16 @@ func (p *place) survivor() (s recovery.Survivor, err error) {
 	}
 	s = recovery.Survivor{Cluster: d.ClusterID, Member: d.MemberID, Written: p.written(segments)}
 	return s, i.describe(&s)
+}
+
+// examine returns the last inspection if the files still have this fingerprint, or else a new one.
+func (r *Reader) examine(p *place, segments []string, files string) (*inspection, error) {
+	if r.found.sound == nil || r.files != files {
+		return p.examine(segments)
+	}
+	i := *r.found.sound
+	i.p = p
+	return &i, nil
 }
 
 // noWAL returns why a data dir without a WAL is of no use.

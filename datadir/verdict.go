@@ -17,6 +17,7 @@ type finding struct {
 	unused  bool           // see joiner.Disk
 	damage  string         // why etcd would end
 	warning string         // what is odd or not known, and left to etcd
+	sound   *inspection    // nil unless all was read, and is intact. Its place is closed
 }
 
 func (p *place) inspect(segments []string) (finding, error) {
@@ -31,7 +32,7 @@ func (p *place) inspect(segments []string) (finding, error) {
 	case err != nil:
 		return finding{}, err
 	}
-	return finding{who: i.roster(), last: i.lastKnown(), format: i.db.format, lost: i.lostPromotions(), unused: i.unused(), warning: i.aheadWarning()}, nil
+	return finding{who: i.roster(), last: i.lastKnown(), format: i.db.format, lost: i.lostPromotions(), unused: i.unused(), warning: i.aheadWarning(), sound: i}, nil
 }
 
 // roughRoster returns the members of data whose WAL may be unread: those of the database, or

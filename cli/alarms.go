@@ -1,0 +1,20 @@
+package cli
+
+import (
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/etcdctl"
+)
+
+// etcdctl returns how an operator reaches a member as this command does. locked says that the
+// cluster has auth on. Without a user or a certificate, the operator then has to be root.
+func (s settings) etcdctl(endpoint string, locked bool) etcdctl.Access {
+	a := etcdctl.Access{Endpoint: endpoint, User: s.as.User}
+	if !strings.HasPrefix(endpoint, "http://") {
+		a.CA, a.Cert, a.Key = s.client.CA, s.client.Cert, s.client.Key
+	}
+	if locked && a.User == "" && a.Cert == "" {
+		a.User = "root"
+	}
+	return a
+}

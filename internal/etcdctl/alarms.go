@@ -1,0 +1,53 @@
+// Package etcdctl words the commands of etcdctl that an operator has to type.
+package etcdctl
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// Access is how etcdctl reaches a cluster. An empty field is left out.
+type Access struct {
+	Endpoint      string
+	CA, Cert, Key string
+	User          string // etcdctl asks for the password
+}
+
+// Command returns a command line for a shell.
+func (a Access) Command(args string) string {
+	words := []string{"etcdctl"}
+	for _, f := range [][2]string{{"endpoints", a.Endpoint}, {"cacert", a.CA}, {"cert", a.Cert}, {"key", a.Key}, {"user", a.User}} {
+		if f[1] != "" {
+			words = append(words, "--"+f[0]+"="+quote(f[1]))
+		}
+	}
+	return strings.Join(append(words, args), " ")
+}
+
+var plain = regexp.MustCompile(`^[A-Za-z0-9._:@/-]+$`)
+
+func quote(word string) string {
+	if plain.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// Alarm says what to do about an alarm that a cluster of one has kept through a recovery or a
+// restore, or returns "" for a kind that etcd does not have. compact is the revision up to which
+// the history has to be compacted, 0 if it is already.
+func (a Access) Alarm(kind string, compact int64) string {
+	disarm := a.Command("alarm disarm")
+	switch kind {
+	case "CORRUPT":
+		return "the alarm CORRUPT remains, so etcd takes no writes: the former members had different data, and this may be the wrong one; if you trust it, run while etcd runs: " + disarm
+	case "NOSPACE":
+		free := a.Command("--command-timeout=10m defrag")
+		if compact != 0 {
+			free = fmt.Sprintf("%s && %s", a.Command(fmt.Sprintf("--command-timeout=10m compact --physical %d", compact)), free)
+		}
+		return "the alarm NOSPACE remains, so etcd takes no writes; if it comes back, delete keys or raise --quota-backend-bytes; to free the space of old revisions and clear it, run while etcd runs: " + free + " && " + disarm
+	}
+	return ""
+}
