@@ -94,6 +94,7 @@ func (a *app) ofMember(c *cli.Command) func(context.Context, lockQuestion) (bool
 			return false, plan, err
 		}
 		defer w.close()
+		w.s.policy.FleetLock = true
 		return ask(ctx, w)
 	}
 }
@@ -103,13 +104,19 @@ func mayReboot(ctx context.Context, w *host) (bool, joiner.Plan, error) {
 	return plan.Exit == joiner.ExitDone, plan, err
 }
 
+// isBack also unlocks, as the protocol says: a client that reports its steady state does not reboot.
 func isBack(ctx context.Context, w *host) (bool, joiner.Plan, error) {
-	_, o, err := watchStatus(ctx, w.s.policy, w.Observe)
+	s, o, err := watchStatus(ctx, w.s.policy, w.Observe)
 	if err != nil {
 		return false, joiner.Plan{}, err
 	}
 	back, why := joiner.IsBack(w.s.policy, o)
-	return back, why, nil
+	if hold := s.Cluster.Hold; !back || hold == nil || hold.Member != s.Self {
+		return back, why, nil
+	}
+	w.s.policy.Releases = true
+	plan, err := joiner.RunHold(ctx, w.s.policy, w)
+	return plan.Exit == joiner.ExitDone, plan, err
 }
 
 // fleetLockHandler answers one question at a time.

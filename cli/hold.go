@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"context"
+
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -10,14 +12,24 @@ func (a *app) holdCommand() *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "hold",
 		Usage:     "wait until the etcd of this host may stop, and let no other one stop meanwhile",
-		UsageText: "elastic-etcd hold [-o text|json] [--unit UNIT] " + globalOptions,
+		UsageText: "elastic-etcd hold [--release] [-o text|json] [--unit UNIT] " + globalOptions,
 		Description: `Run it before a reboot. It ends with 0 once all voters are healthy and no other host stops
-or changes the members. Then no other host may do so, until etcd starts again or two minutes
-are over. If the wait takes longer than -timeout, it ends with 75.
+or changes the members. Then no other host may stop or leave until this etcd has started again,
+and for two minutes none may join. If the wait takes longer than -timeout, it ends with 75.
+
+If etcd is not to stop after all, give up the hold with --release.
 
 EXAMPLE:
    elastic-etcd hold && systemctl reboot`,
-		Flags:  []cli.Flag{formatFlag(), a.unitFlag(), a.configFlag()},
-		Action: a.changing(a.onOwnMember(func(d unitDefaults) values { return readOnlyFlags{d} }, joiner.RunHold)),
+		Flags:  []cli.Flag{&cli.BoolFlag{Name: "release", Usage: "give up the hold of this host"}, formatFlag(), a.unitFlag(), a.configFlag()},
+		Action: a.changing(a.hold),
 	})
+}
+
+func (a *app) hold(ctx context.Context, c *cli.Command) error {
+	run := func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
+		p.Releases = c.Bool("release")
+		return joiner.RunHold(ctx, p, w)
+	}
+	return a.onOwnMember(func(d unitDefaults) values { return readOnlyFlags{d} }, run)(ctx, c)
 }

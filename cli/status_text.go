@@ -268,9 +268,12 @@ func unfinishedLine(c joiner.Cluster) string {
 
 func intentLine(c joiner.Cluster) string {
 	i := c.Intent
+	holder, held := c.Holder()
 	switch {
 	case c.NoIntent != "":
 		return "hosts cannot coordinate membership changes: " + c.NoIntent
+	case held && (i == nil || i.Purpose == joiner.ToStop):
+		return fmt.Sprintf("%q has a hold: no other host may stop until its etcd has started again, or it runs elastic-etcd hold --release", holder.Name)
 	case i == nil:
 		return unfinishedLine(c)
 	case i.Unclear != "":

@@ -10,8 +10,11 @@ import (
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/sttts/elastic-etcd/e2e/cluster"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // TestHold: three hosts want to reboot at once. One may. The others wait until its etcd is
@@ -37,6 +40,64 @@ func TestHold(t *testing.T) {
 			s.lab.WaitHealthy(3, hosts...)
 			s.held(others)
 		})
+	}
+}
+
+// TestHoldOutlastsItsLease: a host is let go, and takes its time. No other one is, until that etcd
+// has started again in any way, or the host gives up.
+func TestHoldOutlastsItsLease(t *testing.T) {
+	t.Parallel()
+	for _, version := range etcds.Some(t.Name()) {
+		t.Run(version, func(t *testing.T) {
+			s := newSite(t, 3)
+			hosts := s.lab.Hosts(3, version)
+			s.found(hosts...)
+			slow, next := hosts[0], hosts[1]
+			s.heldForLong(slow, next)
+			if r := s.statusRun(next, "text", "--can-stop"); r.Code != 3 || !strings.Contains(r.Stderr, "hold --release") {
+				t.Errorf("another host may stop: %s", r)
+			}
+			s.wantWait(s.command("leave", next), "join-in-flight")
+			s.wantEnd(s.command("hold", slow, "--release").Wait(), 0, "hold-done")
+			s.heldForLong(next, slow)
+			next.Kill()
+			s.boot(resume, next)
+			s.lab.WaitHealthy(3, hosts...)
+			s.heldForLong(slow, next)
+			slow.Kill()
+			slow.Resume() // without elastic-etcd
+			s.lab.WaitHealthy(3, hosts...)
+			s.wantEnd(s.command("hold", next).Wait(), 0, "hold-done")
+		})
+	}
+}
+
+// heldForLong lets a host go, ends the lease of its intent as time would, and sees another one wait.
+func (s *site) heldForLong(h, other *cluster.Host) {
+	s.Helper()
+	s.wantEnd(s.command("hold", h).Wait(), 0, "hold-done")
+	s.expireIntent(h)
+	s.wantWait(s.command("hold", other), "join-in-flight")
+}
+
+// expireIntent ends the lease of the intent. etcd 2.3 has none.
+func (s *site) expireIntent(h *cluster.Host) {
+	s.Helper()
+	if strings.HasPrefix(s.versionOf(h), "2.") {
+		r, _ := http.NewRequestWithContext(s.Context(), http.MethodDelete, h.ClientURL()+"/v2/keys/"+joiner.IntentKey, nil)
+		res, err := http.DefaultClient.Do(r)
+		if err != nil || res.Body.Close() != nil || res.StatusCode != http.StatusOK {
+			s.Fatalf("delete the intent: %v, %v", res, err)
+		}
+		return
+	}
+	client := h.Client()
+	intent, err := client.Get(s.Context(), joiner.IntentKey)
+	if err != nil || len(intent.Kvs) != 1 {
+		s.Fatalf("the intent: %v, %v", intent, err)
+	}
+	if _, err := client.Revoke(s.Context(), clientv3.LeaseID(intent.Kvs[0].Lease)); err != nil {
+		s.Fatal(err)
 	}
 }
 
@@ -75,6 +136,10 @@ func TestFleetLock(t *testing.T) {
 	s.wantAnswer(hosts[0], "pre-reboot", 200, "")
 	s.wantPromoted(s.promote(hosts[0])) // it may still run since the last boot
 	s.wantAnswer(hosts[1], "pre-reboot", 409, `"kind":"join-in-flight"`)
+	s.expireIntent(hosts[0])
+	s.wantAnswer(hosts[1], "pre-reboot", 409, "has a hold")
+	s.wantAnswer(hosts[0], "steady-state", 200, "") // it does not reboot after all
+	s.wantAnswer(hosts[1], "pre-reboot", 200, "")
 	hosts[1].Kill()
 	s.wantAnswer(hosts[1], "steady-state", 409, `"kind":"quorum-at-risk"`)
 }

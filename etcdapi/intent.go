@@ -11,10 +11,11 @@ import (
 )
 
 // intentKey stores in the cluster which host is changing the membership. begunKey
-// stores the join record (joiner.Cluster.PendingJoin).
+// stores the join record (joiner.Cluster.PendingJoin), and holdKey the record of a hold.
 const (
 	intentKey = joiner.IntentKey
 	begunKey  = joiner.PendingJoinKey
+	holdKey   = joiner.HoldKey
 )
 
 // maxIntent bounds the value of the key, which any etcd client can write.
@@ -30,11 +31,11 @@ var errForbidden = errors.New("the key " + intentKey + " cannot be used")
 // keeper is a server that stores the intent. Its errors wrap errForbidden if the
 // cluster cannot store intents, and errIntentLost if the intent is not ours.
 type keeper interface {
-	// intent returns the intent in force and the last join that was begun. It is faster if
+	// intent returns the intent in force, the last join and the last hold. It is faster if
 	// the intent still has the lease that the caller read before.
-	intent(ctx context.Context, lease int64) (live, begun *joiner.Intent, err error)
-	// claim stores the intent. For a join it also stores the join record. etcd 3 adds the
-	// lease and the revision to i.
+	intent(ctx context.Context, lease int64) (intents, error)
+	// claim stores the intent. For a join it also stores the join record, and for a stop
+	// the record of the hold. etcd 3 adds the lease and the revision to i.
 	claim(ctx context.Context, i *joiner.Intent) error
 	renew(ctx context.Context, i joiner.Intent) error
 	release(ctx context.Context, i joiner.Intent) error
@@ -49,6 +50,9 @@ type keeper interface {
 // cluster cannot store intents, Claim does nothing, and later observations report the
 // reason. If i has a lease and a revision afterwards, it is what the cluster stores.
 func (a *API) Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error {
+	if i.Purpose == joiner.ToStop && i.Lease == 0 {
+		i.Process = a.processStart(ctx, a.believedMembers(cluster), i.Member)
+	}
 	return a.withKeeper(ctx, cluster, "claim the intent", func(ctx context.Context, k keeper) error {
 		if i.Lease != 0 {
 			return k.renew(ctx, *i)
@@ -62,7 +66,8 @@ func (a *API) Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) er
 	})
 }
 
-// Release deletes our intent from the cluster. An absent intent is not an error.
+// Release deletes our intent from the cluster. An absent intent is not an error. For the
+// record of a hold, it deletes that, and the intent that was written with it.
 func (a *API) Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) error {
 	return a.withKeeper(ctx, cluster, "release the intent", func(ctx context.Context, k keeper) error {
 		return k.release(ctx, i)
@@ -128,11 +133,11 @@ func (a *API) forbiddenIn(cluster joiner.ID) error {
 	return nil
 }
 
-// intents has the values of both keys.
+// intents has the values of the keys.
 type intents struct {
-	intent, begun *joiner.Intent
-	noIntent      string // why the cluster cannot store intents
-	failed        error  // why they cannot be read or stored
+	intent, begun, hold *joiner.Intent
+	noIntent            string // why the cluster cannot store intents
+	failed              error  // why they cannot be read or stored
 }
 
 // readIntents reads the keys from all reporters, which must agree.
@@ -150,7 +155,7 @@ func (a *API) readIntents(ctx context.Context, reporters []answer) intents {
 }
 
 func (i intents) same(other intents) bool {
-	return i.noIntent == other.noIntent && sameIntent(i.intent, other.intent) && sameIntent(i.begun, other.begun)
+	return i.noIntent == other.noIntent && sameIntent(i.intent, other.intent) && sameIntent(i.begun, other.begun) && sameIntent(i.hold, other.hold)
 }
 
 // sameIntent reports whether two members returned the same intent. It ignores the
@@ -170,7 +175,7 @@ func (a *API) readIntent(ctx context.Context, proof answer) (read intents) {
 	defer cancel()
 	server, err := a.changer(proof)
 	if err == nil {
-		read.intent, read.begun, err = server.intent(ctx, a.lastLease(proof.cluster))
+		read, err = server.intent(ctx, a.lastLease(proof.cluster))
 	}
 	if err == nil && read.intent != nil {
 		a.recordLease(proof.cluster, read.intent.Lease)
@@ -206,13 +211,19 @@ func parseIntent(value []byte) *joiner.Intent {
 	if len(value) > maxIntent || json.Unmarshal(value, i) != nil {
 		return &joiner.Intent{Name: "unknown"}
 	}
-	i.Lease, i.Revision, i.Left, i.Unclear = 0, 0, 0, ""
+	*i = stored(*i)
 	return i
 }
 
 // intentValue returns the stored form of an intent.
 func intentValue(i joiner.Intent) string {
-	i.Lease, i.Revision, i.Left, i.Unclear = 0, 0, 0, ""
-	b, _ := json.Marshal(i) // cannot fail: it has only strings, numbers and a time that was valid
+	b, _ := json.Marshal(stored(i)) // cannot fail: it has only strings, numbers and a time that was valid
 	return string(b)
+}
+
+// stored returns an intent without the fields that are not in the value of its key.
+func stored(i joiner.Intent) joiner.Intent {
+	i.Lease, i.Revision, i.Left, i.Unclear = 0, 0, 0, ""
+	i.HoldRevision, i.Restarted, i.Record = 0, false, false
+	return i
 }

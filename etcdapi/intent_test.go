@@ -120,7 +120,8 @@ func TestLongValueHidesNothing(t *testing.T) {
 	for i, long := range []map[string]bool{{}, {begunKey: true}, {intentKey: true}, {begunKey: true, intentKey: true}} {
 		lease := int64(6 + i%2) // 7 is right
 		conn := shelf{long: long}
-		live, begun, err := v3Client{keys: pb.NewKVClient(conn), leases: pb.NewLeaseClient(conn)}.intent(t.Context(), lease)
+		read, err := v3Client{keys: pb.NewKVClient(conn), leases: pb.NewLeaseClient(conn)}.intent(t.Context(), lease)
+		live, begun := read.intent, read.begun
 		if long[intentKey] {
 			if err == nil || errors.Is(err, errForbidden) || !strings.Contains(err.Error(), "delete the key") || !strings.Contains(err.Error(), intentKey) {
 				t.Errorf("%v: %+v, %v", long, live, err)

@@ -13,15 +13,17 @@ import (
 
 // In etcd 2.3 the intent is a key with a time to live.
 
-func (c v2Client) intent(ctx context.Context, _ int64) (live, begun *joiner.Intent, err error) {
-	if live, err = c.intentAt(ctx, intentKey); err != nil {
-		return nil, nil, err
+func (c v2Client) intent(ctx context.Context, _ int64) (read intents, err error) {
+	if read.intent, err = c.intentAt(ctx, intentKey); err != nil {
+		return read, err
 	}
-	if live != nil {
-		live.Lease = live.Revision
+	if read.intent != nil {
+		read.intent.Lease = read.intent.Revision
 	}
-	begun, err = c.intentAt(ctx, begunKey)
-	return live, begun, err
+	if read.begun, err = c.intentAt(ctx, begunKey); err == nil {
+		read.hold, err = c.intentAt(ctx, holdKey)
+	}
+	return read, err
 }
 
 func (c v2Client) intentAt(ctx context.Context, key string) (*joiner.Intent, error) {
@@ -41,17 +43,30 @@ func (c v2Client) intentAt(ctx context.Context, key string) (*joiner.Intent, err
 // between, it has not changed the membership yet. If the second write fails, claim
 // deletes the first key.
 func (c v2Client) claim(ctx context.Context, i *joiner.Intent) error {
-	options := &clientv2.SetOptions{PrevExist: clientv2.PrevNoExist, TTL: joiner.IntentTime}
-	if i.Revision != 0 {
-		options = &clientv2.SetOptions{PrevIndex: uint64(i.Revision), TTL: joiner.IntentTime}
+	keys, value := clientv2.NewKeysAPI(c.Client), intentValue(*i)
+	options := replacing(i.Revision)
+	options.TTL = joiner.IntentTime
+	_, err := keys.Set(ctx, intentKey, value, options)
+	switch {
+	case err != nil:
+		return v2Intent(err)
+	case i.Of != nil:
+		_, err = keys.Set(ctx, begunKey, value, nil)
+	case i.Purpose == joiner.ToStop:
+		_, err = keys.Set(ctx, holdKey, value, replacing(i.HoldRevision))
 	}
-	_, err := clientv2.NewKeysAPI(c.Client).Set(ctx, intentKey, intentValue(*i), options)
-	if err == nil && i.Of != nil {
-		if _, err = clientv2.NewKeysAPI(c.Client).Set(ctx, begunKey, intentValue(*i), nil); err != nil {
-			_ = c.release(ctx, *i)
-		}
+	if err != nil {
+		_ = c.release(ctx, *i)
 	}
 	return v2Intent(err)
+}
+
+// replacing lets a write succeed only if the key has this revision. Zero matches an absent key.
+func replacing(revision int64) *clientv2.SetOptions {
+	if revision == 0 {
+		return &clientv2.SetOptions{PrevExist: clientv2.PrevNoExist}
+	}
+	return &clientv2.SetOptions{PrevIndex: uint64(revision)}
 }
 
 // renew writes the same value again with the full time to live. The value names the
@@ -63,15 +78,20 @@ func (c v2Client) renew(ctx context.Context, i joiner.Intent) error {
 }
 
 func (c v2Client) release(ctx context.Context, i joiner.Intent) error {
-	_, err := clientv2.NewKeysAPI(c.Client).Delete(ctx, intentKey, &clientv2.DeleteOptions{PrevValue: intentValue(i)})
-	if err = v2Intent(err); errors.Is(err, errIntentLost) {
-		return nil
+	err := c.deleteIf(ctx, intentKey, clientv2.DeleteOptions{PrevValue: intentValue(i)})
+	if err == nil && i.Record {
+		err = c.deleteIf(ctx, holdKey, clientv2.DeleteOptions{PrevIndex: uint64(i.Revision)})
 	}
 	return err
 }
 
 func (c v2Client) forget(ctx context.Context, begun joiner.Intent) error {
-	_, err := clientv2.NewKeysAPI(c.Client).Delete(ctx, begunKey, &clientv2.DeleteOptions{PrevIndex: uint64(begun.Revision)})
+	return c.deleteIf(ctx, begunKey, clientv2.DeleteOptions{PrevIndex: uint64(begun.Revision)})
+}
+
+// deleteIf deletes a key unless it has changed.
+func (c v2Client) deleteIf(ctx context.Context, key string, unchanged clientv2.DeleteOptions) error {
+	_, err := clientv2.NewKeysAPI(c.Client).Delete(ctx, key, &unchanged)
 	if err = v2Intent(err); errors.Is(err, errIntentLost) {
 		return nil
 	}

@@ -17,26 +17,33 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func (c v3Client) intent(ctx context.Context, lease int64) (live, begun *joiner.Intent, err error) {
+func (c v3Client) intent(ctx context.Context, lease int64) (read intents, err error) {
 	left := func() timeToLive { return timeToLive{} }
 	if lease != 0 {
 		left = later(func() timeToLive { return c.timeToLive(ctx, lease) })
 	}
-	res, err := c.readBoth(ctx)
+	res, err := c.readAll(ctx)
 	if err != nil {
-		return nil, nil, orForbidden(ctx, err)
+		return read, orForbidden(ctx, err)
 	}
-	if kv := readIn(res, 1); kv != nil {
-		begun = parseIntent(kv.Value)
-		begun.Revision = kv.ModRevision
-	}
+	read.begun, read.hold = recordIn(readIn(res, 1)), recordIn(readIn(res, 2))
 	if kv := readIn(res, 0); kv != nil {
 		if kv.Lease != lease {
 			left = func() timeToLive { return c.timeToLive(ctx, kv.Lease) }
 		}
-		live, err = leased(ctx, kv, left)
+		read.intent, err = leased(ctx, kv, left)
 	}
-	return live, begun, err
+	return read, err
+}
+
+// recordIn returns the record in a key without a lease, or nil.
+func recordIn(kv *mvccpb.KeyValue) *joiner.Intent {
+	if kv == nil {
+		return nil
+	}
+	record := parseIntent(kv.Value)
+	record.Revision = kv.ModRevision
+	return record
 }
 
 // timeToLive is the answer to the question how long a lease is left.
@@ -50,22 +57,21 @@ func (c v3Client) timeToLive(ctx context.Context, lease int64) timeToLive {
 	return timeToLive{res, err}
 }
 
-// readBoth reads both keys in one transaction. If the join record is too long to
-// receive, it is not ours, and only its key is read. So it cannot hide the intent. The
-// value of the intent is always needed: etcd 3.7 returns no lease without the value.
-func (c v3Client) readBoth(ctx context.Context) (*pb.TxnResponse, error) {
-	res, err := c.read(ctx, readOf(intentKey, false), readOf(begunKey, false))
-	if tooLong(err) {
-		res, err = c.read(ctx, readOf(intentKey, false), readOf(begunKey, true))
+// readAll reads the three keys in one transaction. A record that is too long to receive is not
+// ours, and only its key is read. So it cannot hide the others. The value of the intent is always
+// needed: etcd 3.7 returns no lease without the value.
+func (c v3Client) readAll(ctx context.Context) (res *pb.TxnResponse, err error) {
+	for _, skip := range []struct{ begun, hold bool }{{}, {begun: true}, {hold: true}, {true, true}} {
+		res, err = c.read(ctx, readOf(intentKey, false), readOf(begunKey, skip.begun), readOf(holdKey, skip.hold))
+		if !tooLong(err) {
+			return res, err
+		}
 	}
-	if tooLong(err) {
-		return nil, deleteIt(intentKey, err)
-	}
-	return res, err
+	return nil, deleteIt(intentKey, err)
 }
 
-func (c v3Client) read(ctx context.Context, both ...*pb.RequestOp) (*pb.TxnResponse, error) {
-	return c.keys.Txn(ctx, &pb.TxnRequest{Success: both})
+func (c v3Client) read(ctx context.Context, all ...*pb.RequestOp) (*pb.TxnResponse, error) {
+	return c.keys.Txn(ctx, &pb.TxnRequest{Success: all})
 }
 
 // deleteIt is the error for a value that is too long to receive.
@@ -146,7 +152,12 @@ func claimIf(when *pb.Compare, i joiner.Intent, lease int64) *pb.TxnRequest {
 	if i.Of != nil {
 		puts = append(puts, put(&pb.PutRequest{Key: []byte(begunKey), Value: value}))
 	}
-	return &pb.TxnRequest{Compare: []*pb.Compare{when}, Success: puts}
+	txn := &pb.TxnRequest{Compare: []*pb.Compare{when}, Success: puts}
+	if i.Purpose == joiner.ToStop {
+		txn.Compare = append(txn.Compare, keyModifiedAt(holdKey, i.HoldRevision))
+		txn.Success = append(txn.Success, put(&pb.PutRequest{Key: []byte(holdKey), Value: value}))
+	}
+	return txn
 }
 
 func put(r *pb.PutRequest) *pb.RequestOp {
@@ -209,6 +220,9 @@ func (c v3Client) keepAlive(ctx context.Context, i joiner.Intent) error {
 func (c v3Client) release(ctx context.Context, i joiner.Intent) error {
 	if err := c.deleteIf(ctx, intentKey, i.Revision); err != nil {
 		return err
+	}
+	if i.Record { // it has the revision of its intent
+		return c.deleteIf(ctx, holdKey, i.Revision)
 	}
 	c.revoke(ctx, i.Lease)
 	return nil

@@ -85,7 +85,10 @@ type evidence struct {
 func (a *API) gather(ctx context.Context, b belief, more []string) evidence {
 	var kept intents
 	var reading sync.WaitGroup
-	reading.Go(func() { kept = a.readIntents(ctx, b.reporters()) })
+	reading.Go(func() {
+		kept = a.readIntents(ctx, b.reporters())
+		a.checkHold(ctx, b, kept.hold)
+	})
 	var denial *joiner.Barred
 	reading.Go(func() { denial = a.admits(ctx, b.reporters()) })
 	var proof linear

@@ -108,7 +108,7 @@ func (l *probe) cluster(b belief) joiner.Cluster {
 		Members: slices.Clone(b.Members), Named: l.api.isNamed(b.Cluster), NamedAt: l.namedAt(b.Cluster),
 	}
 	e, _ := l.evidenceOn(c.ID)
-	c.Intent, c.PendingJoin, c.NoIntent = e.intent, e.begun, e.noIntent
+	c.Intent, c.PendingJoin, c.Hold, c.NoIntent = e.intent, e.begun, e.hold, e.noIntent
 	c.Denied, c.Downgrading = e.denial, e.downgrading
 	if e.err != nil {
 		c.ProgressUnknown = e.err.Error()

@@ -119,6 +119,13 @@ func (s *scene) readIntent(a args) {
 	s.set(c.Intent, others...)
 }
 
+// readHeld reads the record of a hold.
+func (s *scene) readHeld(a args) {
+	n, others := s.first(a)
+	s.last().Hold = &Intent{Name: hostName(n), PeerURLs: []string{hostURL(n)}, Purpose: ToStop, Member: founderID(n), Revision: 9}
+	s.set(s.last().Hold, others...)
+}
+
 // readBegun reads a join record. A join leaves as many members as it found, unless the line
 // says more.
 func (s *scene) readBegun(a args) {

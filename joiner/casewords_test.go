@@ -40,6 +40,7 @@ var caseWords = map[string]func(*scene, args){
 	"witness":      (*scene).readWitness,
 	"denied":       (*scene).readDenied,
 	"intent":       (*scene).readIntent,
+	"held":         (*scene).readHeld,
 	"begun":        (*scene).readBegun,
 	"answer":       (*scene).readAnswer,
 	"dispute":      (*scene).readDispute,

@@ -8,17 +8,20 @@ import (
 
 // DecideHold returns the next plan of a host whose etcd stops for a while, as for a reboot.
 // It is a pure function, like Decide. The intent keeps all other hosts from stopping and
-// from changing the members until this etcd is back, or until the intent expires.
+// from changing the members until this etcd is back, or until the intent expires. After that,
+// the record of the hold keeps them from stopping (holdrecord.go).
 func DecideHold(p Policy, o Observation) Plan {
 	s, found := StatusOf(p, o)
 	own, _ := s.Cluster.member(s.Self)
 	switch {
-	case !s.Quorum && o.withoutEtcd(p) && own.Health.Reached == "": // a reboot may bring it back
+	case !p.Releases && !s.Quorum && o.withoutEtcd(p) && own.Health.Reached == "": // a reboot may bring it back
 		return *mayStopNow(fmt.Sprintf("no etcd runs on the data dir %q", p.DataDir))
 	case !found:
 		return WhyNot(p, o)
 	case o.shutOut(p) != nil:
 		return *o.shutOut(p)
+	case p.Releases:
+		return *s.withoutHold(p)
 	}
 	return *s.Cluster.unlessHeld(p, s.hold(p))
 }
@@ -59,13 +62,7 @@ func (s Status) hold(p Policy) *Plan {
 	case c.NoIntent != "":
 		return refuse(HoldRefused, "the cluster cannot record that this host's etcd stops: "+c.NoIntent, "stop one host at a time, each after elastic-etcd status --can-stop")
 	}
-	if plan := c.ensureIntent(p, Intent{Purpose: ToStop}); plan != nil {
-		return plan
-	}
-	if c.Intent.Left <= Duration(IntentTime-ChangeTime) { // of an earlier hold: this one gets its full time
-		return c.renewal(*c.Intent)
-	}
-	return mayStopNow(fmt.Sprintf("%s; no other host may stop in the next %s", why, c.Intent.Left.Round()))
+	return cmp.Or(c.takeHold(p, m), mayStopNow(why+"; no other host may stop until this etcd has started again"))
 }
 
 // grows reports whether a join is not over. A cluster of three may have only two voters until then.

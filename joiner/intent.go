@@ -26,9 +26,15 @@ type Intent struct {
 	// Of lists the members at the start of a join. It is nil if only the start of etcd
 	// is left to do.
 	Of []ID `json:"of,omitempty"`
-	// Since is when the host claimed the intent, by its own clock. It is shown, and
-	// decides nothing.
+	// Since is when the host claimed the intent, by its own clock. It is never compared
+	// with the clock of another host.
 	Since time.Time `json:"since,omitzero"`
+	// Member is the member whose etcd is to stop. Process is when that etcd was started, in
+	// milliseconds since 1970, or zero if that is unknown. FleetLock reports that a FleetLock client
+	// has asked.
+	Member    ID    `json:"member,omitzero"`
+	Process   int64 `json:"process,omitempty"`
+	FleetLock bool  `json:"fleet_lock,omitempty"`
 
 	// Lease and Revision identify the key in the cluster and are not stored in it.
 	// Revision is the modification revision of the key.
@@ -38,6 +44,12 @@ type Intent struct {
 	Left Duration `json:"left,omitempty"`
 	// Unclear explains why the intent could not be read.
 	Unclear string `json:"unclear,omitempty"`
+	// These are not stored either, and concern the record of a hold (Cluster.Hold). HoldRevision is
+	// that of the record that a claim replaces. Restarted reports that the etcd was started again
+	// since. Record reports that a release is of the record.
+	HoldRevision int64 `json:"hold_revision,omitempty"`
+	Restarted    bool  `json:"restarted,omitempty"`
+	Record       bool  `json:"record,omitempty"`
 }
 
 // Purpose says what the membership is changed for.
@@ -194,10 +206,10 @@ func (c Cluster) claim(r Reason, i Intent, text string) *Plan {
 	return &Plan{Step: StepClaim, Reason: r, Cluster: c.ID, Intent: &i, Text: text}
 }
 
-// covers reports whether an intent is good enough for another purpose of its host. Those
-// to join and to stop are read by other hosts.
+// covers reports whether an intent is good enough for another purpose of its host. That
+// to join is read by other hosts.
 func (i *Intent) covers(purpose Purpose) bool {
-	return i.Purpose == purpose || purpose != ToJoin && purpose != ToStop
+	return i.Purpose == purpose || purpose != ToJoin
 }
 
 func (c Cluster) inFlightPlan() *Plan {
@@ -242,6 +254,9 @@ func (c Cluster) heldIntent(p Policy) *Intent {
 // that the next host needs.
 func (o Observation) abandonPlan(p Policy) *Plan {
 	for _, c := range o.Clusters {
+		if plan := c.releaseHold(p, o.selfIn(p, c, o.dataIn(c, true))); plan != nil && p.Releases {
+			return plan
+		}
 		listed := false
 		for _, m := range c.Members {
 			listed = listed || sameURLs(m.PeerURLs, p.identity()) && (c.Intent == nil || m.ID != c.Intent.Former)

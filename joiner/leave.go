@@ -42,7 +42,7 @@ func decideLeave(p Policy, o Observation) *Plan {
 	case !c.safeToRemove(m):
 		return c.atRisk("the removal of this host", "start the other members first")
 	}
-	if plan := c.ensureIntent(p, Intent{Purpose: ToLeave}); plan != nil {
+	if plan := cmp.Or(c.heldAgainst(m), c.ensureIntent(p, Intent{Purpose: ToLeave})); plan != nil {
 		return plan
 	}
 	if next, found := c.successor(m); c.Leader == m.ID && found && c.movesLeader() {

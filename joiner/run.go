@@ -45,6 +45,7 @@ func (r *Refusal) Unwrap() error { return r.Err }
 func Run(ctx context.Context, p Policy, w World) (Plan, error) {
 	plan, o, err := loop(ctx, &p, w, RulesJoin, Plan.Final)
 	if plan.Reason != ResumeRunning && plan.Reason != DataInUse { // else the intent is that of another run, such as hold
+		p.Releases = plan.Step == StepEmit && o.Disk.State == DiskData // its etcd has stopped, so a hold is over
 		abandonIntent(ctx, p, plan, o, w)
 	}
 	return plan, err
@@ -71,11 +72,17 @@ func RunEvict(ctx context.Context, p Policy, w World) (Plan, error) {
 	return plan, err
 }
 
-// RunHold is Run for a host whose etcd stops for a while. The intent stays: the next start
-// of etcd by elastic-etcd releases it.
+// RunHold is Run for a host whose etcd stops for a while. The intent and the record of the
+// hold stay: the next start of etcd by elastic-etcd releases them. A run that fails leaves the record
+// of an earlier one, whose caller may still stop etcd.
 func RunHold(ctx context.Context, p Policy, w World) (Plan, error) {
-	plan, o, err := loop(ctx, &p, w, RulesHold, Plan.Final)
+	claimed := false
+	plan, o, err := loop(ctx, &p, w, RulesHold, func(plan Plan) bool {
+		claimed = claimed || plan.Reason == IntentClaim
+		return plan.Final()
+	})
 	if plan.Step != StepDone {
+		p.Releases = claimed
 		abandonIntent(ctx, p, plan, o, w)
 	}
 	return plan, err
@@ -414,8 +421,15 @@ func (c Cluster) after(p Policy, plan Plan) Cluster {
 		if claimed.Of != nil {
 			c.PendingJoin = &claimed
 		}
+		if claimed.Purpose == ToStop {
+			c.Hold = &claimed
+		}
 	case StepRelease:
-		c.Intent = nil
+		if plan.Intent.Record {
+			c.Hold = nil
+		} else {
+			c.Intent = nil
+		}
 	case StepForget:
 		c.PendingJoin = nil
 	case StepPromote:

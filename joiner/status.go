@@ -284,8 +284,14 @@ func (s Status) CanStop() (may bool, why string) {
 	c := s.Cluster
 	m, listed := c.member(s.Self)
 	may, why = s.MayStop()
-	if may && listed && !m.Learner && c.inFlight(Policy{}.as(m)) && c.Intent.Purpose == ToStop {
+	switch inFlight, held := c.inFlight(Policy{}.as(m)), c.heldAgainst(m); {
+	case !may || !listed || m.Learner:
+	case inFlight && c.Intent.Unclear != "":
+		return false, "it is not known whether another host stops its etcd first: " + c.Intent.Unclear
+	case inFlight && c.Intent.Purpose == ToStop:
 		return false, fmt.Sprintf("host %q stops its etcd first: run elastic-etcd hold, which waits until that is back", c.Intent.Name)
+	case held != nil:
+		return false, fmt.Sprintf("host %q stops its etcd first: %s", c.Hold.Name, held.Hint)
 	}
 	return may, why
 }

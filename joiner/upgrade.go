@@ -125,7 +125,8 @@ func (u upgrading) alone() *Plan {
 	if u.c.inFlight(u.p) {
 		return u.c.inFlightPlan()
 	}
-	return nil
+	own, _ := u.c.member(u.s.Self)
+	return u.c.heldAgainst(own)
 }
 
 // othersHealthy waits for every other member, also for learners: etcd changes the version

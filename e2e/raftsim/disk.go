@@ -36,6 +36,7 @@ type keys struct {
 	writes   []int
 	intent   *joiner.Intent // read-only, because snapshots share it
 	begun    *joiner.Intent
+	hold     *joiner.Intent
 	expires  time.Time // the intent
 	revision int64
 	mark     *joiner.Recovered

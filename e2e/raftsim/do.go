@@ -166,8 +166,12 @@ func (h *host) claim(at *server, i *joiner.Intent) error {
 		return h.renew(at, i)
 	}
 	want, expires := *i, h.c.now.Add(joiner.IntentTime)
+	stops := want.Purpose == joiner.ToStop
+	if s := h.c.byID(uint64(want.Member)); stops && s != nil {
+		want.Process = s.since.UnixMilli()
+	}
 	err := h.apply(at, requestTimeout, func(k *keys) error {
-		if now := k.intent; now != nil && now.Revision != want.Revision || now == nil && want.Revision != 0 {
+		if revisionOf(k.intent) != want.Revision || stops && revisionOf(k.hold) != want.HoldRevision {
 			return errIntentLost
 		}
 		k.revision++
@@ -177,12 +181,22 @@ func (h *host) claim(at *server, i *joiner.Intent) error {
 		if want.Of != nil {
 			k.begun = &stored
 		}
+		if stops {
+			k.hold = &stored
+		}
 		return nil
 	})
 	if err == nil && at.disk.keys.intent != nil {
 		i.Lease, i.Revision, i.Left = at.disk.keys.intent.Lease, at.disk.keys.intent.Revision, joiner.Duration(joiner.IntentTime)
 	}
 	return err
+}
+
+func revisionOf(i *joiner.Intent) int64 {
+	if i == nil {
+		return 0
+	}
+	return i.Revision
 }
 
 func (h *host) renew(at *server, i *joiner.Intent) error {
@@ -198,7 +212,11 @@ func (h *host) renew(at *server, i *joiner.Intent) error {
 
 func (h *host) forget(at *server, plan joiner.Plan) error {
 	revision, release := plan.Intent.Revision, plan.Step == joiner.StepRelease
+	record := plan.Intent.Record
 	return h.apply(at, requestTimeout, func(k *keys) error {
+		if record && revisionOf(k.hold) == revision {
+			k.hold = nil
+		}
 		switch {
 		case release && k.intent != nil && k.intent.Revision == revision:
 			k.intent = nil

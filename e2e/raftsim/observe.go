@@ -47,6 +47,9 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 		o.Clusters = append(o.Clusters, h.cluster(b, all, newest, h.began))
 	}
 	o.Views, o.Recoveries = h.views(all, beliefs), h.recoveries(all, o.Disk)
+	if h.policy.Restore != nil {
+		o.Sightings = h.survey(h.policy.FormerMembers(o.Disk))
+	}
 	if t := h.c.troubles[h.policy.PeerURLs[0]]; t.sees != nil {
 		return changedBy(t.sees, o), nil
 	}
@@ -301,12 +304,43 @@ func (h *host) addKeys(c *joiner.Cluster) {
 		case i > 0 && !sameIntent(c.Intent, a.from.disk.keys.intent):
 			c.Intent = &joiner.Intent{Unclear: "the members disagree"}
 		default:
-			c.Intent, c.PendingJoin = a.from.intent(), a.from.disk.keys.begun
+			c.Intent, c.PendingJoin, c.Hold = a.from.intent(), a.from.disk.keys.begun, h.checked(a.from.disk.keys.hold)
 		}
 		if a.from != nil && a.from.disk.keys.alarm {
 			c.Alarms = []string{joiner.AlarmRecovery}
 		}
 	}
+}
+
+// checked returns the record of a hold, with whether its etcd has started again (etcdapi, checkHold).
+func (h *host) checked(hold *joiner.Intent) *joiner.Intent {
+	if hold == nil {
+		return nil
+	}
+	now, s := *hold, h.c.byID(uint64(hold.Member))
+	now.Restarted = s != nil && s.answers() && h.reaches(s) && s.since.UnixMilli() != hold.Process
+	return &now
+}
+
+// survey returns what is at the peer URLs of members (etcdapi, Survey).
+func (h *host) survey(members []joiner.Member) (seen []joiner.Sighting) {
+	for _, m := range members {
+		for _, url := range m.PeerURLs {
+			sighting := joiner.Sighting{URL: url, For: m.PeerURLs}
+			switch s := h.c.at(url); {
+			case s == nil || !s.runs() || url == h.policy.PeerURLs[0]:
+				continue
+			case !h.reaches(s):
+				sighting.Unreached = true
+			case s.frozen:
+				sighting.Error = errTimeout.Error()
+			default:
+				sighting.Cluster, sighting.Members = s.cluster, s.list()
+			}
+			seen = append(seen, sighting)
+		}
+	}
+	return seen
 }
 
 func sameIntent(a, b *joiner.Intent) bool {

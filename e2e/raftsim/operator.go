@@ -97,27 +97,13 @@ func (r *recovering) lookAt(c joiner.Cluster, h *recovery.Host) error {
 	return nil
 }
 
-// elsewhere returns the address at which the cluster is served without this recovery (etcdapi,
-// ServedElsewhere).
+// elsewhere returns the address at which the cluster is served without this recovery.
 func (r *recovering) elsewhere() (at string, err error) {
-	left := func(m joiner.Member) bool { return has(r.plan.Barred, uint64(m.ID)) }
-	chosen := func(m joiner.Member) bool { return m.ID == r.plan.Chosen.Member }
-	for _, m := range r.plan.Barred {
-		for _, url := range m.PeerURLs {
-			s := r.c.at(url)
-			switch {
-			case s == nil || !s.runs() || !r.reaches(s):
-			case s.frozen:
-				err = errTimeout
-			case s.cluster == r.plan.Cluster && (slices.ContainsFunc(s.list(), left) || !slices.ContainsFunc(s.list(), chosen)):
-				at = url
-			}
-		}
+	s, found := r.plan.Former(nil).MayRun(r.survey(r.plan.Others(nil)))
+	if found && s.Cluster == 0 {
+		return "", errTimeout
 	}
-	if at != "" {
-		return at, nil
-	}
-	return "", err
+	return s.URL, nil
 }
 
 func (r *recovering) do(step recovery.Step) error {

@@ -66,6 +66,7 @@ func (h *history) returnAll(o *host, all []*server) {
 // then has the data of the restored cluster.
 func (h *host) restores(s *server) (done bool) {
 	h.policy.Restore = &joiner.Restoring{File: "snapshot", Version: h.c.version(), Members: len(s.list()), Cluster: s.cluster, Member: joiner.ID(s.id), Token: strconv.FormatUint(h.c.nextID(), 10)}
+	h.policy.Former = s.list()
 	h.survives(func(*host) {
 		h.command(time.Second, joiner.RunRestore)
 		h.policy.Consents = true

@@ -1,0 +1,30 @@
+package recovery
+
+import (
+	"slices"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Former describes what the plan leaves behind, for the rule that it shares with a restore.
+// unrelated is that of joiner.Policy.
+func (p Plan) Former(unrelated []string) joiner.Former {
+	f := joiner.Former{Cluster: p.Cluster, Survivor: p.Chosen.Member, Unrelated: unrelated}
+	for _, m := range p.Barred {
+		f.Members = append(f.Members, m.ID)
+	}
+	return f
+}
+
+// Others returns the members that the plan leaves behind. A plan has no client URLs, so these come
+// from the members that the data of this host knows.
+func (p Plan) Others(known []joiner.Member) []joiner.Member {
+	list := make([]joiner.Member, len(p.Barred))
+	for i, m := range p.Barred {
+		list[i] = joiner.Member{ID: m.ID, PeerURLs: m.PeerURLs}
+		if at := slices.IndexFunc(known, func(k joiner.Member) bool { return k.ID == m.ID }); at >= 0 {
+			list[i].ClientURLs = known[at].ClientURLs
+		}
+	}
+	return list
+}
