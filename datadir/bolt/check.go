@@ -25,7 +25,7 @@ func (f *File) CheckAll(budget int64) error { return f.walker(budget).check(f.ro
 // check checks a bucket and the buckets in it.
 func (w *walker) check(root uint64, nested int) error {
 	if nested > maxNested {
-		return fmt.Errorf("its buckets are nested more than %d levels deep", maxNested)
+		return fmt.Errorf("a bucket at level %d: %w", nested, ErrTooMuch)
 	}
 	_, err := w.ordered(root, 0, nested, nil, nil)
 	return err

@@ -53,6 +53,34 @@ type File struct {
 
 // Open reads the meta pages of a database of size bytes.
 func Open(r io.ReaderAt, size int64) (*File, error) {
+	f, err := open(r, size)
+	if err == nil && f.cut() {
+		return nil, f.short()
+	}
+	return f, err
+}
+
+// OpenCut is Open for a file that may have lost its end. bbolt does not notice that if only free
+// pages were there. To find out, it reads up to budget bytes of pages.
+func OpenCut(r io.ReaderAt, size, budget int64) (*File, error) {
+	f, err := open(r, size)
+	if err != nil || !f.cut() {
+		return f, err
+	}
+	f.limit = uint64(size) / f.pageSize
+	if err := f.CheckAll(budget); err != nil && !errors.Is(err, ErrTooMuch) {
+		return nil, f.short()
+	}
+	return f, nil
+}
+
+func (f *File) cut() bool { return f.limit > uint64(f.size)/f.pageSize }
+
+func (f *File) short() error {
+	return fmt.Errorf("%w: it has %d bytes, but more pages", errShort, f.size)
+}
+
+func open(r io.ReaderAt, size int64) (*File, error) {
 	pageSize, err := findPageSize(r, size)
 	if err != nil {
 		return nil, err
@@ -63,9 +91,6 @@ func Open(r io.ReaderAt, size int64) (*File, error) {
 	}
 	if err := f.readMetas(); err != nil {
 		return nil, err
-	}
-	if f.limit > uint64(size)/pageSize {
-		return nil, fmt.Errorf("%w: it has %d bytes, but more pages", errShort, size)
 	}
 	return f, nil
 }

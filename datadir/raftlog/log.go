@@ -65,6 +65,7 @@ type segment struct {
 	Segment
 	metadata []byte
 	runs     []run // the indexes of its entries
+	unknown  error // its first record of an unknown type, which etcd skips before its snapshot
 }
 
 // run is a range of entries with consecutive indexes.
@@ -150,7 +151,10 @@ func (l *Log) add(s *segment, r record, d *decoder) error {
 	case kindSnapshot:
 		return l.snapshot(r.data)
 	}
-	return errors.New("its type is unknown")
+	if s.unknown == nil {
+		s.unknown = fmt.Errorf("%q: the record before byte %d: its type is unknown", s.Name, d.at)
+	}
+	return nil
 }
 
 func (l *Log) entry(s *segment, index uint64) error {

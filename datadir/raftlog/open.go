@@ -71,6 +71,11 @@ func (l *Log) find(index uint64) (int, error) {
 // stopped returns why reading stopped, if an etcd that starts at segment from would
 // crash there.
 func (l *Log) stopped(from int) error {
+	for _, s := range l.segments[from:] {
+		if s.unknown != nil {
+			return s.unknown
+		}
+	}
 	s := l.stop
 	switch {
 	case s == nil, errors.Is(s.err, ErrTooMuch):
