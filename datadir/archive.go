@@ -120,7 +120,7 @@ func archived(dataDir, walDir string) ([]string, error) {
 // WAL dir.
 func placesOf(dataDir, walDir string) ([]string, error) {
 	member := filepath.Join(dataDir, "member")
-	if walDir == "" || inside(member, walDir) {
+	if walDir == "" || inside(member, walDir) || inside(member, filepath.Dir(filepath.Clean(walDir))) { // a link there moves with it
 		return []string{member}, nil
 	}
 	if inside(walDir, dataDir) {

@@ -190,10 +190,31 @@ func (p *place) close() {
 }
 
 // Paths returns where the files of a member are: its directories, each of which may be a link
-// to another disk, and the founder mark beside the data dir.
+// to another disk, those of its files that are such links, and the founder mark beside the data dir.
 func Paths(dataDir, walDir string) []string {
 	p := place{dataDir: dataDir, walDir: walDirOf(dataDir, walDir)}
-	return []string{dataDir, filepath.Dir(p.snapDir()), p.snapDir(), p.walDir, filepath.Join(founderFile(dataDir))}
+	dirs := []string{dataDir, filepath.Dir(p.snapDir()), p.snapDir(), p.walDir, filepath.Join(founderFile(dataDir))}
+	return slices.Concat(dirs, linkedIn(p.snapDir()), linkedIn(p.walDir))
+}
+
+// linkedIn returns the links in a directory that openLinked follows.
+func linkedIn(dir string) (paths []string) {
+	root, err := openDir(dir)
+	if err != nil {
+		return nil
+	}
+	defer root.Close()
+	list, _ := names(root)
+	for _, name := range list {
+		if !isLink(root, name) {
+			continue
+		}
+		if f, _, err := openLinked(root, name); err == nil {
+			_ = f.Close()
+			paths = append(paths, filepath.Join(dir, name))
+		}
+	}
+	return paths
 }
 
 func walDirOf(dataDir, walDir string) string {

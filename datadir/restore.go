@@ -213,7 +213,11 @@ func (s *Site) finish(member, wal, key string, mark joiner.Recovered, reached ra
 
 // restored reports whether the data was restored from a snapshot, and returns the mark of that.
 func (p *place) restored() (bool, joiner.Recovered) {
-	return restoredIn(p.data, "member/"+restoredFile)
+	member, _ := openDirIfAny(filepath.Dir(p.snapDir())) // it may be a link
+	if member != nil {
+		defer member.Close()
+	}
+	return restoredIn(member, restoredFile)
 }
 
 func restoredIn(root *os.Root, name string) (bool, joiner.Recovered) {
