@@ -36,7 +36,7 @@ func (w *host) do(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepArchive:
 		return w.archive(plan)
 	case joiner.StepRecover:
-		return final(datadir.MakeAlone(p.DataDir, p.WALDir, w.last.Disk.Recovery.Mark(time.Now())), "if the data cannot be used, run elastic-etcd recover plan again without this host")
+		return final(w.disk.MakeAlone(p.DataDir, p.WALDir, w.last.Disk.Recovery.Mark(time.Now())), "if the data cannot be used, run elastic-etcd recover plan again without this host")
 	case joiner.StepRegister:
 		return w.register(ctx, *plan.Entry)
 	case joiner.StepClaim:

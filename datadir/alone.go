@@ -21,27 +21,32 @@ import (
 // no writes until the alarm joiner.RecoveryAlarm is cleared. An etcd 2.3 gets only the removals of
 // the others, at the end of its WAL. If a crash tears them, another call writes them again.
 func MakeAlone(dataDir, walDir string, mark joiner.Recovered) error {
+	return new(Reader).MakeAlone(dataDir, walDir, mark)
+}
+
+// MakeAlone works like the function MakeAlone. It does not read again what Read has found intact.
+func (r *Reader) MakeAlone(dataDir, walDir string, mark joiner.Recovered) error {
 	p, err := openPlace(dataDir, walDir)
 	if err != nil {
 		return err
 	}
 	defer p.close()
 	return locking(filepath.Join(dataDir, "member"), "make the member the only one", func(root *os.Root) error {
-		r, err := loadRecovery(root)
-		if err != nil || r == nil || r.Plan != mark.Plan {
+		record, err := loadRecovery(root)
+		if err != nil || record == nil || record.Plan != mark.Plan {
 			return cmp.Or(err, errGivenUp)
 		}
-		err = p.makeAlone(mark)
-		if err != nil || r.CarriedOut {
+		err = r.makeAlone(p, mark)
+		if err != nil || record.CarriedOut {
 			return err
 		}
-		r.CarriedOut = true
-		return saveRecovery(root, *r)
+		record.CarriedOut = true
+		return saveRecovery(root, *record)
 	})
 }
 
-func (p *place) makeAlone(mark joiner.Recovered) error {
-	s, err := p.newSequel(joiner.RecoveredKey, mark)
+func (r *Reader) makeAlone(p *place, mark joiner.Recovered) error {
+	s, err := r.newSequel(p, joiner.RecoveredKey, mark)
 	switch {
 	case err != nil || s.isAlone(s.self):
 		return err
@@ -72,7 +77,7 @@ var errOwnRemoval = errors.New("its log has the removal of this member")
 func (i *inspection) alone(self joiner.ID) (promotion []byte, others []uint64, err error) {
 	r, pending, ok := i.settled()
 	if !ok {
-		return nil, nil, errors.New("its log has too many changes of the members")
+		return nil, nil, errChanges
 	}
 	for _, c := range pending { // they count once the whole log does
 		r.apply(c)

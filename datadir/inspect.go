@@ -95,7 +95,7 @@ func (i *inspection) read(segments []string) error {
 	var list []raftlog.Segment
 	for _, name := range segments {
 		if number, first, ok := raftlog.ParseName(name); ok {
-			list = append(list, raftlog.Segment{Name: filepath.Join(i.p.walDir, name), Number: number, First: first, Open: i.p.opener(name)})
+			list = append(list, raftlog.Segment{Name: filepath.Join(i.p.walDir, name), Number: number, First: first, Open: i.opener(name)})
 		}
 	}
 	if len(list) == 0 {
@@ -117,9 +117,10 @@ func (i *inspection) read(segments []string) error {
 	return wrap("wal dir", err)
 }
 
-func (p *place) opener(name string) func() (io.ReadCloser, int64, error) {
+// opener opens a segment in the place that the inspection has then: a Reader keeps it longer than that.
+func (i *inspection) opener(name string) func() (io.ReadCloser, int64, error) {
 	return func() (io.ReadCloser, int64, error) {
-		f, info, err := openLinked(p.wal, name)
+		f, info, err := openLinked(i.p.wal, name)
 		if err != nil {
 			return nil, 0, err
 		}

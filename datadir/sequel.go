@@ -38,18 +38,24 @@ type sequel struct {
 	recovers bool
 	now      time.Time
 	to       raftlog.Mark // of the new snapshot
+	moved    bool         // nextSnapshot is written
 	segment  *raftlog.Sequel
 	alarms   []jump.Alarm // that remain
 }
 
-// The names of the unfinished files. etcd deletes the first when it starts, and ignores the second.
+// The names of the unfinished files. etcd deletes the first two when it starts, and ignores the third.
 const (
 	nextDatabase = "db.tmp.elastic-etcd"
+	nextSnapshot = "db.tmp.elastic-etcd-snapshot"
 	nextSegment  = "elastic-etcd.tmp"
 )
 
 // newSequel reads the data. It changes nothing.
 func (p *place) newSequel(key string, mark joiner.Recovered) (*sequel, error) {
+	return new(Reader).newSequel(p, key, mark)
+}
+
+func (r *Reader) newSequel(p *place, key string, mark joiner.Recovered) (*sequel, error) {
 	segments, err := p.segments()
 	if err != nil {
 		return nil, err
@@ -66,25 +72,26 @@ func (p *place) newSequel(key string, mark joiner.Recovered) (*sequel, error) {
 	before := p.fingerprint(segments)
 	s := &sequel{self: d.MemberID, key: key, value: mark, now: time.Now()}
 	s.unchanged = func() bool { return !p.dbLocked() && p.fingerprint(segments) == before }
-	s.inspection, err = p.examine(segments)
+	s.inspection, err = r.examine(p, segments, before)
 	return s, err
 }
 
 // recover changes a copy of the database, since the old log must never meet the new database.
 func (s *sequel) recover() error {
 	s.recovers = true
-	defer func() { _, _ = remove(s.p.snap, nextDatabase), remove(s.p.wal, nextSegment) }() // if it fails
+	defer func() {
+		_, _, _ = remove(s.p.snap, nextDatabase), remove(s.p.snap, nextSnapshot), remove(s.p.wal, nextSegment)
+	}() // if it fails
 	db, err := s.copyDatabase()
 	if err != nil {
 		return err
 	}
-	snapshot, err := s.prepare(db, raftlog.Mark{})
-	if err != nil {
+	if err := s.prepare(db, raftlog.Mark{}); err != nil {
 		return err
 	}
 	sent := fmt.Sprintf("%016x.snap.db", s.to.Index)
 	return s.p.append(s.segment.Previous, s.unchanged, func() error {
-		if err := s.saveSnapshot(snapshot); err != nil {
+		if err := s.saveSnapshot(); err != nil {
 			return err
 		}
 		if err := rename(s.p.snap, nextDatabase, sent); err != nil {
@@ -104,11 +111,10 @@ func (s *sequel) restore(reached raftlog.Mark) (kinds []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	snapshot, err := s.prepare(db, reached)
-	if err != nil {
+	if err := s.prepare(db, reached); err != nil {
 		return nil, err
 	}
-	if err := s.saveSnapshot(snapshot); err != nil {
+	if err := s.saveSnapshot(); err != nil {
 		return nil, err
 	}
 	for _, a := range s.alarms {
@@ -137,14 +143,14 @@ func (s *sequel) copyDatabase() (*os.File, error) {
 	return out, nil
 }
 
-// prepare changes and closes the database, writes the segment, and returns the snapshot file.
-func (s *sequel) prepare(db *os.File, reached raftlog.Mark) (snapshot []byte, err error) {
-	err = jump.Change(db, func(db jump.Database) error {
+// prepare changes and closes the database, and writes the snapshot file and the segment.
+func (s *sequel) prepare(db *os.File, reached raftlog.Mark) error {
+	return jump.Change(db, func(db jump.Database) (err error) {
 		if s.to, err = s.target(reached); err != nil {
 			return err
 		}
-		var members []byte
-		if snapshot, members, err = s.movedSnapshot(); err != nil {
+		members, err := s.moveSnapshot()
+		if err != nil {
 			return err
 		}
 		f, err := create(s.p.wal, nextSegment)
@@ -156,7 +162,6 @@ func (s *sequel) prepare(db *os.File, reached raftlog.Mark) (snapshot []byte, er
 		}
 		return errors.Join(err, f.Sync(), f.Close())
 	})
-	return snapshot, err
 }
 
 var errTooHigh = errors.New("its revision, index or term is higher than any that etcd reaches")
@@ -173,28 +178,32 @@ func (s *sequel) target(reached raftlog.Mark) (raftlog.Mark, error) {
 
 func snapshotName(m raftlog.Mark) string { return fmt.Sprintf("%016x-%016x.snap", m.Term, m.Index) }
 
-// movedSnapshot returns the snapshot file that etcd loads so far under the new mark, and the
+// moveSnapshot writes the snapshot file that etcd loads so far under the new mark, and returns the
 // members in it. An etcd 3.7 that has lost the file needs none.
-func (s *sequel) movedSnapshot() (file, members []byte, err error) {
+func (s *sequel) moveSnapshot() (members []byte, err error) {
+	file := raftlog.NoSnapshot()
 	if from := s.mark; from != (raftlog.Mark{}) {
 		old := s.snap
 		if old.Mark != from {
 			old, err = s.p.readSnapshot(snapshotName(from))
 		}
 		if err != nil || old.broken != nil || old.Mark != from {
-			return nil, nil, err
+			return nil, err
 		}
-		f, _, err := s.p.openSnap(filepath.Base(old.path))
+		f, info, err := s.p.openSnap(filepath.Base(old.path))
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		defer f.Close()
-		if file, err = io.ReadAll(f); err != nil { // etcd holds all of it in memory, too
-			return nil, nil, err
-		}
+		file = io.NewSectionReader(f, 0, info.Size())
 	}
-	file, members = raftlog.MoveSnapshot(file, s.to)
-	return file, members, nil
+	out, err := create(s.p.snap, nextSnapshot)
+	if err != nil {
+		return nil, err
+	}
+	s.moved = true
+	members, err = raftlog.MoveSnapshot(out, file, s.to)
+	return members, errors.Join(err, out.Sync(), out.Close())
 }
 
 // write writes the entries of the segment, and makes the database fit them.
@@ -300,11 +309,11 @@ func (s *sequel) closing(state *jump.State, shift jump.Shift) jump.Closing {
 	return jump.Closing{Value: mark.Value(), Delete: []string{joiner.IntentKey, joiner.PendingJoinKey}, Compact: shift.To, Alarms: alarms}
 }
 
-func (s *sequel) saveSnapshot(file []byte) error {
-	if file == nil {
+func (s *sequel) saveSnapshot() error {
+	if !s.moved {
 		return nil
 	}
-	return writeFile(s.p.snap, snapshotName(s.to), file)
+	return rename(s.p.snap, nextSnapshot, snapshotName(s.to))
 }
 
 // create makes an empty file for etcd, in place of one that a killed run has left.

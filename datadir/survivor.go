@@ -75,9 +75,8 @@ func (r *Reader) examine(p *place, segments []string, files string) (*inspection
 	if r.found.sound == nil || r.files != files {
 		return p.examine(segments)
 	}
-	i := *r.found.sound
-	i.p = p
-	return &i, nil
+	r.found.sound.p = p
+	return r.found.sound, nil
 }
 
 // noWAL returns why a data dir without a WAL is of no use.

@@ -3,7 +3,6 @@ package raftlog
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"math"
 	"slices"
@@ -170,18 +169,4 @@ func (l *Log) entriesOf(d *decoder, segment int, do func(entry) error) error {
 			}
 		}
 	}
-}
-
-// emptyStore is the v2 store of an etcd that has applied nothing.
-const emptyStore = `{"Root":{"Path":"/","Children":{"0":{"Path":"/0","Children":{}},"1":{"Path":"/1","Children":{}}}},"CurrentVersion":2}`
-
-// MoveSnapshot returns a snapshot file with another mark, and its raftpb.ConfState. For no file it
-// returns that of a member before the first entry of its log.
-func MoveSnapshot(file []byte, to Mark) (moved, members []byte) {
-	store := []byte(emptyStore)
-	if snapshot := sub(file, 2); snapshot != nil {
-		store, members = sub(snapshot, 1), sub(sub(snapshot, 2), 1)
-	}
-	snapshot := slices.Concat(text(1, store), text(2, slices.Concat(text(1, members), number(2, to.Index), number(3, to.Term))))
-	return slices.Concat(number(1, uint64(crc32.Checksum(snapshot, castagnoli))), text(2, snapshot)), members
 }
