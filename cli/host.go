@@ -59,6 +59,7 @@ type members interface {
 	ServedElsewhere(ctx context.Context, cluster, chosen joiner.ID, members []joiner.Member) (at string, err error)
 	Survey(ctx context.Context, members []joiner.Member, where etcdapi.Where) []joiner.Sighting
 	Copies(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
+	V2Data(ctx context.Context, cluster joiner.ID) joiner.V2Data
 	Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID) (*etcdapi.Stream, error)
 	Close()
 }
@@ -68,6 +69,9 @@ func (a *app) open(c *cli.Command, s settings) (*host, error) {
 	log, err := newLogger(c, a.stderr)
 	if err != nil {
 		return nil, err
+	}
+	if deprecation, _ := a.environ.lookup("ETCD_V2_DEPRECATION"); deprecation == dropsV2 {
+		s.policy.DropsV2 = true
 	}
 	w, err := newHost(s, log)
 	if err == nil {
@@ -172,6 +176,9 @@ func (w *host) Observe(ctx context.Context) (joiner.Observation, error) {
 	o.EtcdRelease = w.etcdVersion(ctx)
 	o.EtcdVersion = o.EtcdRelease.Version
 	o.EtcdMissing, o.EtcdLate = w.etcd.missing(o.EtcdRelease), w.etcd.late()
+	if !o.Disk.Running { // else no etcd is about to start
+		w.askV2(ctx, &o)
+	}
 	o.Forgotten, o.Saved = w.forgotten(o), w.hasSaved(o.Clusters)
 	w.last = o
 	return o, nil

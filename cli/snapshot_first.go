@@ -68,6 +68,7 @@ func (w *host) snapshotFirst(ctx context.Context, cluster joiner.ID) {
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it takes longer than %s", limit.Round(time.Second)))
 	defer cancel()
 	s, _ := joiner.StatusOf(w.s.policy, w.last)
+	w.warnOfV2(ctx, s.Cluster, w.last.Disk)
 	ended := make(chan error, 1)
 	go func() { ended <- w.saveNow(ctx, s, cluster) }()
 	var err error

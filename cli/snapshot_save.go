@@ -98,6 +98,7 @@ func (w *host) saveSnapshot(ctx context.Context, to saving) (none shownSnapshot,
 	if err := statusEnd(w.s.policy, o, s, func(joiner.Status) error { return nil }); err != nil {
 		return none, err
 	}
+	w.warnOfV2(ctx, s.Cluster, o.Disk)
 	return w.saveOf(ctx, s, to)
 }
 

@@ -105,6 +105,9 @@ func writeSnapshot(w io.Writer, s shownSnapshot) error {
 	for _, m := range s.Members {
 		fmt.Fprintf(&b, "member    %s %s %s\n", m.ID, printable(m.Name), printable(strings.Join(m.PeerURLs, ",")))
 	}
+	if s.Etcd.HasV2() {
+		b.WriteString("note      if the cluster has keys of the API v2, they are in no snapshot\n")
+	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -103,6 +103,7 @@ func (t *target) ownEtcd(s settings) settings {
 	if program := t.unit.Program(); !s.etcd.told && s.etcd.binary == "" && program != "" {
 		s.etcd.binary, s.etcd.unit = program, t.name
 	}
+	s.policy.DropsV2 = t.unit.Setting("v2-deprecation", t.envFile) == dropsV2
 	return s
 }
 

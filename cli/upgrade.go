@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/urfave/cli/v3"
 
@@ -53,6 +54,10 @@ func (a *app) upgradeCheck(ctx context.Context, c *cli.Command) error {
 	_, o, err := watchStatus(ctx, w.s.policy, w.Observe)
 	if err != nil {
 		return &failure{joiner.ExitNeedsHuman, err}
+	}
+	if slices.ContainsFunc(o.Clusters, o.LeavesV2) {
+		o.Disk.V2 = w.ownV2(o.Disk)
+		w.askV2(ctx, &o)
 	}
 	plan := joiner.DecideUpgrade(w.s.policy, o)
 	if err := printUpgrade(a.stdout, plan, asJSON); err != nil {

@@ -18,6 +18,10 @@ func (s *scene) set(in any, a ...datadriven.CmdArg) {
 			s.fail(fmt.Sprintf("%T has no %s", in, arg.Key))
 		}
 		f.SetZero()
+		if v, is := f.Addr().Interface().(*V2Data); is {
+			*v = readV2(arg.Vals)
+			continue
+		}
 		fits := func(text string) bool { return json.Unmarshal([]byte(text), f.Addr().Interface()) == nil }
 		if !isZero(arg.Vals) && !slices.ContainsFunc(s.readings(arg.Vals), fits) {
 			s.fail("what is " + arg.String() + "?")
@@ -64,4 +68,20 @@ func idOf(name string) string {
 		return clusterID.String()
 	}
 	return name
+}
+
+// readV2 reads what there is of the API v2, as in v2=(keys logged).
+func readV2(vals []string) V2Data {
+	has := func(word string) bool { return slices.Contains(strings.Fields(strings.Join(vals, " ")), word) }
+	v := V2Data{Auth: has("auth"), Saved: has("saved"), Logged: has("logged")}
+	if has("keys") {
+		v.Keys = []string{"/service"}
+	}
+	if has("many") {
+		v.Keys = strings.Fields("/a /b /c /d /e /f")
+	}
+	if has("at") {
+		v.At = clientURL(1)
+	}
+	return v
 }

@@ -39,7 +39,7 @@ func (f Fault) String() string { return f.What + ": " + f.Wrong }
 // before the first change, as an etcd that is added and never starts costs the members
 // quorum.
 func (j joining) clearToJoin() *Plan {
-	return first(j.admitted, j.o.writable, j.o.roomy, j.o.deliverable, j.p.named, j.reachable, j.sameScheme, j.o.certified, j.o.resolved, j.dialable, j.noAlarm, j.listable, j.version)
+	return first(j.admitted, j.o.writable, j.o.roomy, j.o.deliverable, j.p.named, j.reachable, j.sameScheme, j.o.certified, j.o.resolved, j.dialable, j.noAlarm, j.listable, j.version, j.withoutV2)
 }
 
 // writable refuses if the data dir is read-only: etcd could never start.
@@ -210,7 +210,7 @@ func Warnings(p Policy, o Observation) []string {
 	for _, f := range slices.Concat(o.Preflight.Certificate, o.Preflight.Unresolved) {
 		list = append(list, "the other members may not reach or trust this host: "+f.String())
 	}
-	for _, warning := range []func(Policy) (string, bool){o.ageWarning, o.otherToken, o.otherURLs, o.renumbered, o.movedAway, o.listGiven} {
+	for _, warning := range []func(Policy) (string, bool){o.ageWarning, o.otherToken, o.otherURLs, o.renumbered, o.movedAway, o.listGiven, o.v2Warning} {
 		if text, warn := warning(p); warn {
 			list = append(list, text)
 		}

@@ -19,7 +19,7 @@ func DecideUpgrade(p Policy, o Observation) Plan {
 	}
 	own, _ := s.Cluster.member(s.Self)
 	u := upgrading{joining{p.settleHold(o), o, s.Cluster}, s, own}
-	return *first(u.known, u.runsAlready, u.oneMinor, u.storageReady, u.withoutDefect, u.noAlarm, u.alone, u.othersHealthy, u.mayStop)
+	return *first(u.known, u.runsAlready, u.oneMinor, u.storageReady, u.withoutDefect, u.v2Gone, u.noAlarm, u.alone, u.othersHealthy, u.mayStop)
 }
 
 // upgrading is a host whose etcd is to be replaced.
@@ -176,7 +176,7 @@ func (u upgrading) ready(why string, hold bool) *Plan {
 		return untold
 	}
 	to := u.o.etcd()
-	text := fmt.Sprintf("this host's etcd may be replaced by %s now: %s", to, why)
+	text := fmt.Sprintf("this host's etcd may be replaced by %s now: %s%s", to, why, u.v2Doubt())
 	if names, fixed := u.o.EtcdRelease.defects(); len(names) > 0 {
 		text += fmt.Sprintf("; %s has known defects (%s), which %s has not", to, strings.Join(names, ", "), fixed)
 	}

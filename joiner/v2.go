@@ -1,5 +1,10 @@
 package joiner
 
+import (
+	"cmp"
+	"fmt"
+)
+
 // V2Data is what clients of the API v2 have stored in a cluster of etcd 3.5 or older, such as
 // flannel, or Patroni with the section "etcd". It is not in the database, so no snapshot has it.
 type V2Data struct {
@@ -14,4 +19,120 @@ type V2Data struct {
 	At string `json:"at,omitempty"`
 	// Unread explains why a data dir was not read for this, or is "".
 	Unread string `json:"unread,omitempty"`
+}
+
+// stored reports whether there are keys, users or roles now.
+func (v V2Data) stored() bool { return len(v.Keys) > 0 || v.Auth }
+
+// mostNamed is how many keys a message names.
+const mostNamed = 5
+
+// what names what there is.
+func (v V2Data) what() string {
+	switch {
+	case len(v.Keys) > mostNamed:
+		return fmt.Sprintf("keys of the API v2 (%q and more)", v.Keys[:mostNamed])
+	case len(v.Keys) > 0:
+		return fmt.Sprintf("keys of the API v2 (%q)", v.Keys)
+	case v.Auth:
+		return "users or roles of the API v2"
+	}
+	return "traces of the API v2 (deleted or hidden keys, or quorum reads) in its log or raft snapshot"
+}
+
+// wayOut says how a cluster gets rid of it. A raft snapshot ends the replay of older requests.
+func (v V2Data) wayOut() string {
+	snapshot := "restart each member once with etcd 3.5 and --snapshot-count=1, without --enable-v2"
+	if !v.stored() {
+		return snapshot
+	}
+	return "move the clients to the API v3, and delete all keys, directories, users and roles of the API v2 (docs/operations.md); then " + snapshot
+}
+
+// ends reports whether an etcd ends on a data dir. From 3.6 on, it panics at a request in the log.
+// Only 3.6 checks the snapshot, unless it is told to drop the keys. Later versions never read it.
+func (v V2Data) ends(p Policy, etcd Version) bool {
+	return v.Logged && etcd.atLeast(firstWithoutV2) || v.Saved && etcd == firstWithoutV2 && !p.DropsV2
+}
+
+// endText says that the etcd of this host would end on its data.
+func (o Observation) endText(p Policy) string {
+	return fmt.Sprintf("the data dir %q has %s: etcd %s would end on that", p.DataDir, o.Disk.V2.what(), o.etcd())
+}
+
+// endsByV2 refuses to start an etcd that would end on this host's data.
+func (o Observation) endsByV2(p Policy) *Plan {
+	if !o.Disk.V2.ends(p, o.EtcdVersion) || p.LenientData {
+		return nil
+	}
+	return refuse(VersionSkew, o.endText(p), "nothing is lost: install etcd 3.5 again, and start it; before the upgrade, "+o.Disk.V2.wayOut())
+}
+
+// LeavesV2 reports whether the etcd of this host knows no API v2, while a cluster may still have
+// its data. Only then does a decision need Cluster.V2.
+func (o Observation) LeavesV2(c Cluster) bool {
+	return o.EtcdVersion.atLeast(firstWithoutV2) && c.MayHaveV2()
+}
+
+// MayHaveV2 reports whether a member is old enough for the API v2.
+func (c Cluster) MayHaveV2() bool {
+	return c.everyServer(Version.HasV2) || c.decided() && c.Version.HasV2()
+}
+
+// HasV2 reports whether etcd can serve the API v2 in this version.
+func (v Version) HasV2() bool { return v.Known() && !v.atLeast(firstWithoutV2) }
+
+// withoutV2 refuses an etcd that would end on the log or the snapshot that the leader sends.
+func (j joining) withoutV2() *Plan {
+	v := j.c.V2
+	if !v.stored() || !j.o.LeavesV2(j.c) || j.p.DropsV2 {
+		return nil
+	}
+	return refuse(VersionSkew, fmt.Sprintf("cluster %s has %s, as %s says: etcd %s would end on that", j.c.ID, v.what(), v.At, j.o.etcd()),
+		"keep etcd 3.5 on this host for now; before the upgrade, "+v.wayOut())
+}
+
+// v2Warning warns of data on which etcd will end, and warns the first host that joins with an etcd
+// without the API v2: no member tells a stranger what its log has.
+func (o Observation) v2Warning(p Policy) (text string, warn bool) {
+	if o.Disk.V2.ends(p, o.EtcdVersion) {
+		return o.endText(p), true
+	}
+	c, _ := o.ours()
+	if c == nil || o.Disk.State != DiskFresh || !o.LeavesV2(*c) || !c.everyServer(Version.HasV2) {
+		return "", false
+	}
+	return fmt.Sprintf("etcd %s ends if clients of the API v2 have used cluster %s, and only the data of a member shows that: to find out, run there: elastic-etcd upgrade-check --to=%[1]s", o.etcd(), c.ID), true
+}
+
+// v2Gone refuses an upgrade that would end on data of the API v2.
+func (u upgrading) v2Gone() *Plan {
+	v := u.o.Disk.V2
+	if !v.ends(u.p, u.o.EtcdVersion) {
+		return u.withoutV2()
+	}
+	return refuse(VersionSkew, u.o.endText(u.p), v.wayOut())
+}
+
+// v2Doubt completes the answer that an upgrade may begin.
+func (u upgrading) v2Doubt() string {
+	switch own := u.o.Disk; {
+	case !u.o.LeavesV2(u.c):
+		return ""
+	case own.V2.stored():
+		return fmt.Sprintf("; the new etcd drops the %s", own.V2.what())
+	case own.State != DiskData || own.V2.Unread != "":
+		return "; it is not known whether the data has keys of the API v2, on which the new etcd would end: " + cmp.Or(own.V2.Unread, own.Unread, "pass the data dir of this host's etcd (-data-dir)")
+	case u.c.V2.At != "":
+		return fmt.Sprintf("; %s serves the API v2, and one write or quorum read by it would end the new etcd: first remove --enable-v2 from all members", u.c.V2.At)
+	}
+	return ""
+}
+
+// NotInSnapshot returns the warning that no snapshot has this data, or "" if there is none.
+func (v V2Data) NotInSnapshot() string {
+	if !v.stored() {
+		return ""
+	}
+	return fmt.Sprintf("the cluster has %s, and no snapshot has them: a restore loses them, only elastic-etcd recover keeps them", v.what())
 }
