@@ -108,6 +108,12 @@ func (p Plan) AsksOthers(h Host) bool {
 	return h.Begun == p.ID && (h.Running && !h.Open || slices.Contains(h.Quorum, h.Member))
 }
 
+// AsksCluster reports whether the next step depends on what the cluster tells this host. On the
+// chosen host that is so once its etcd runs alone.
+func (p Plan) AsksCluster(h Host) bool {
+	return h.Cluster == p.Cluster && (h.Member != p.Chosen.Member || h.Running && !h.Open)
+}
+
 // sound refuses a file that is not a whole plan of this version.
 func (p Plan) sound() *Refusal {
 	switch {
