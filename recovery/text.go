@@ -116,17 +116,32 @@ func moment(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC
 // lost is what the choice gives up. A member with an older last term may have entries that
 // the chosen one lacks. The leader of the later term had all committed ones, so these were
 // never committed.
-func (p Plan) lost() []string {
-	var longer []string
+func (p Plan) lost() (lost []string) {
+	var longer, left []string
 	for _, s := range p.Survivors {
-		if s.LastTerm < p.Chosen.LastTerm && s.LastIndex > p.Chosen.Commit {
+		switch {
+		case p.Chosen.recoveredWithout(s):
+			left = append(left, s.called())
+		case s.LastTerm < p.Chosen.LastTerm && s.LastIndex > p.Chosen.Commit:
 			longer = append(longer, s.called())
 		}
 	}
-	if len(longer) == 0 {
+	if len(longer) > 0 {
+		lost = append(lost, fmt.Sprintf("At most the last writes that %s took while it was cut off from the others. No client was told that they succeeded.", enumerated(longer)))
+	}
+	if len(left) > 0 {
+		lost = append(lost, fmt.Sprintf("All that %s took apart from the recovered cluster, if anything: an earlier recovery left that data behind. If it served later, plan again with its files alone.", enumerated(left)))
+	}
+	if len(lost) == 0 {
 		return []string{"Nothing of what these disks have."}
 	}
-	return []string{fmt.Sprintf("At most the last writes that %s took while it was cut off from the others. No client was told that they succeeded.", enumerated(longer))}
+	return lost
+}
+
+// recoveredWithout reports whether a recovery lies between other data and this one. Its term jumps
+// by a thousand at least, to a million or more. Their logs then say nothing about each other.
+func (s Survivor) recoveredWithout(other Survivor) bool {
+	return s.LastTerm >= 1e6 && s.LastTerm-other.LastTerm >= 1e3 && !has(s.Members, other.Member)
 }
 
 // mayBeLost: a write is acknowledged once a quorum has it. So if the lost voters are fewer
