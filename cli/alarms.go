@@ -3,6 +3,7 @@ package cli
 import (
 	"strings"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/etcdctl"
 )
 
@@ -17,4 +18,17 @@ func (s settings) etcdctl(endpoint string, locked bool) etcdctl.Access {
 		a.User = "root"
 	}
 	return a
+}
+
+// warnOfRestored says what to do about the alarms that a snapshot of this revision had.
+func (w *host) warnOfRestored(done datadir.Finished, bump, revision int64) {
+	if bump > 0 { // then its history is compacted
+		revision = 0
+	} else {
+		revision++ // of the mark. The snapshot may be compacted up to its own
+	}
+	access := w.s.etcdctl(w.s.policy.ClientURLHere(w.last), done.Auth)
+	for _, kind := range done.Alarms {
+		w.reporter.log.Warn(access.Alarm(kind, revision))
+	}
 }

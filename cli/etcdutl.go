@@ -21,15 +21,13 @@ import (
 type etcdutl struct {
 	path    string
 	version joiner.Version
-	bump    int // revisions to skip
 }
 
-// findEtcdutl returns an etcdutl that has the flags of this restore.
-func findEtcdutl(ctx context.Context, path string, bump int) (u etcdutl, err error) {
+// findEtcdutl returns an etcdutl that has the flags of this restore, which may skip revisions.
+func findEtcdutl(ctx context.Context, path string, skips bool) (u etcdutl, err error) {
 	if path == "" {
 		path = "etcdutl"
 	}
-	u.bump = bump
 	u.path, err = trusted("--etcdutl", path)
 	if errors.Is(err, exec.ErrNotFound) {
 		return u, &failure{joiner.ExitNeedsHuman, errors.New("there is no etcdutl in PATH, which restores snapshots: install etcd-client (Debian 13 or later), or give --etcdutl=FILE from the release of etcd")}
@@ -37,14 +35,14 @@ func findEtcdutl(ctx context.Context, path string, bump int) (u etcdutl, err err
 	if err != nil {
 		return u, err
 	}
-	if err := u.ask(ctx); err != nil {
+	if err := u.ask(ctx, skips); err != nil {
 		return u, &failure{joiner.ExitNeedsHuman, err}
 	}
 	return u, nil
 }
 
 // ask reads the version, and whether it can skip revisions.
-func (u *etcdutl) ask(ctx context.Context) error {
+func (u *etcdutl) ask(ctx context.Context, skips bool) error {
 	ctx, stop := context.WithTimeout(ctx, 10*time.Second)
 	defer stop()
 	says, _ := exec.CommandContext(ctx, u.path, "version").CombinedOutput()
@@ -55,7 +53,7 @@ func (u *etcdutl) ask(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s snapshot restore --help: %w", u.path, err)
-	case u.bump > 0 && (!bytes.Contains(help, []byte("--bump-revision")) || !bytes.Contains(help, []byte("--mark-compacted"))):
+	case skips && (!bytes.Contains(help, []byte("--bump-revision")) || !bytes.Contains(help, []byte("--mark-compacted"))):
 		return fmt.Errorf("%s is too old: it has no --bump-revision, so clients could see older data: give --etcdutl=FILE of a newer etcd, or accept that with --bump-revision=0", u.path)
 	}
 	return nil
@@ -70,12 +68,12 @@ func (u etcdutl) fits(data joiner.Version) error {
 }
 
 // restore makes the data of a new member, which knows that the members of the snapshot and of
-// the former clusters are left behind.
+// the former clusters are left behind. bump is the number of revisions to skip.
 // It passes open files, because the etcd user may replace the directories above.
-func (u etcdutl) restore(ctx context.Context, snapshot *os.File, c joiner.EtcdConfig, former, members []joiner.ID) error {
+func (u etcdutl) restore(ctx context.Context, snapshot *os.File, c joiner.EtcdConfig, former, members []joiner.ID, bump int64) (done datadir.Finished, err error) {
 	site, err := datadir.NewSite(c.DataDir, c.WALDir)
 	if err != nil {
-		return err
+		return done, err
 	}
 	defer site.Close()
 	data, wal := site.Dirs()
@@ -86,17 +84,17 @@ func (u etcdutl) restore(ctx context.Context, snapshot *os.File, c joiner.EtcdCo
 	if wal != nil {
 		args, files = append(args, "--wal-dir=/proc/self/fd/5/wal"), append(files, wal)
 	}
-	if u.bump > 0 {
-		args = append(args, "--mark-compacted", "--bump-revision="+strconv.Itoa(u.bump))
+	if bump > 0 {
+		args = append(args, "--mark-compacted", "--bump-revision="+strconv.FormatInt(bump, 10))
 	}
 	if err := u.run(ctx, args, files); err != nil {
-		return err
+		return done, err
 	}
 	key, mark := joiner.RestoredFrom(former, members, time.Now()) // a checked snapshot has members
-	if _, err := site.Finish("data/member", "wal", key, mark, snapshot); err != nil {
-		return err
+	if done, err = site.Finish("data/member", "wal", key, mark, snapshot); err != nil {
+		return done, err
 	}
-	return site.Place("data/member", "wal")
+	return done, site.Place("data/member", "wal")
 }
 
 // run returns the last line that a failed etcdutl printed.

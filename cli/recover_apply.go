@@ -29,6 +29,10 @@ host joins as a new member. Nothing is deleted.
 Without --confirm it prints what it would do, and changes nothing. If it is interrupted, run
 it again: it continues.
 
+The revision, the raft index and the raft term jump above all that clients have seen. So a watch
+from an old revision ends with "compacted", and no client needs a restart. An alarm NOSPACE or
+CORRUPT remains, and the command says how to clear it.
+
 EXAMPLE:
    elastic-etcd recover apply recovery-3f2a91c0.json --confirm 3f2a91c0`,
 		Flags: []cli.Flag{

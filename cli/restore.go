@@ -12,12 +12,9 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/jump"
 	"github.com/sttts/elastic-etcd/joiner"
 )
-
-// defaultBump is how many revisions a restore skips. No cluster makes as many between a
-// snapshot and its loss, so no client has seen a later one (etcd-io/etcd#16029).
-const defaultBump = 1_000_000_000
 
 func (a *app) restoreCommand() *cli.Command {
 	return a.command(&cli.Command{
@@ -28,8 +25,9 @@ func (a *app) restoreCommand() *cli.Command {
 new cluster with this host as its only member, and calls etcdutl for that. It prints how the other
 hosts join. Of a directory, it restores the newest snapshot.
 
-The cluster gets a new ID, and its revisions begin far above all that clients have seen. So a watch
-from an old revision ends with "compacted", and never shows older data.
+The cluster gets a new ID. Its revision, raft index and raft term begin above all that clients have
+seen. So a watch from an old revision ends with "compacted", and no client needs a restart. An alarm
+NOSPACE or CORRUPT in the snapshot remains, and the command says how to clear it.
 
 It refuses if
 - an etcd of the former cluster runs, here or on another host,
@@ -42,7 +40,7 @@ EXAMPLE:
 		Flags: []cli.Flag{
 			formatFlag(),
 			&cli.BoolFlag{Name: "yes", Usage: "archive the data that this host has"},
-			&cli.IntFlag{Name: "bump-revision", Value: defaultBump, Usage: "`number` of revisions to skip; 0: clients may see older data under a revision that they know"},
+			&cli.IntFlag{Name: "bump-revision", DefaultText: "up to the microseconds since 2020", Usage: "`number` of revisions to skip; 0: clients may see older data under a revision that they know"},
 			&cli.StringFlag{Name: "etcdutl", Usage: "etcdutl `file` to call (default: the one in PATH)", Sources: a.env("etcdutl")},
 			a.unitFlag(),
 			a.configFlag(),
@@ -62,7 +60,7 @@ func (a *app) restore(ctx context.Context, c *cli.Command) error {
 	if c.Int("bump-revision") < 0 {
 		return usagef("--bump-revision=%d is below 0", c.Int("bump-revision"))
 	}
-	util, err := findEtcdutl(ctx, c.String("etcdutl"), c.Int("bump-revision"))
+	util, err := findEtcdutl(ctx, c.String("etcdutl"), !c.IsSet("bump-revision") || c.Int("bump-revision") > 0)
 	if err != nil {
 		return err
 	}
@@ -111,10 +109,21 @@ func (a *app) restoreHere(ctx context.Context, c *cli.Command, s settings, util 
 		return a.finish(c, w, plan)
 	}
 	w.reporter.log.Info(plan.Text)
-	if err := util.restore(ctx, f, *plan.Config, former, found.ids()); err != nil {
+	bump := bumpOf(c, found.Revision)
+	done, err := util.restore(ctx, f, *plan.Config, former, found.ids(), bump)
+	if err != nil {
 		return unrestored(err)
 	}
+	w.warnOfRestored(done, bump, found.Revision)
 	return a.finish(c, w, joiner.Restored(s.policy, w.last, plan))
+}
+
+// bumpOf returns how many revisions to skip after that of the snapshot.
+func bumpOf(c *cli.Command, revision int64) int64 {
+	if c.IsSet("bump-revision") {
+		return int64(c.Int("bump-revision"))
+	}
+	return jump.Revision(revision, time.Now()) - revision
 }
 
 func restoring(found shownSnapshot) *joiner.Restoring {

@@ -169,7 +169,11 @@ func (c v3Client) mark(ctx context.Context, r joiner.Recovered) error {
 	}
 	revision := int64(0)
 	if len(res.Kvs) > 0 {
-		revision, r = res.Kvs[0].ModRevision, r.After(joiner.ParseRecovered(res.Kvs[0].Value))
+		stored := joiner.ParseRecovered(res.Kvs[0].Value)
+		if stored.Plan == r.Plan && len(stored.After(r).Barred) == len(stored.Barred) {
+			return nil // the usual case. Under an alarm, etcd would refuse to write it again
+		}
+		revision, r = res.Kvs[0].ModRevision, r.After(stored)
 	}
 	done, err := c.keys.Txn(ctx, &pb.TxnRequest{
 		Compare: []*pb.Compare{keyModifiedAt(joiner.RecoveredKey, revision)},

@@ -53,6 +53,15 @@ func (d Discovery) has(peerURLs []string) bool {
 // leadsHere returns the setting with which other hosts find this host's etcd: by a client URL that
 // its settings or the old member at its peer URL have, or else by that peer URL.
 func (p Policy) leadsHere(o Observation) string {
+	if url := p.ClientURLHere(o); url != "" {
+		return "ELASTIC_ETCD_ENDPOINTS=" + url
+	}
+	name := cmp.Or(plainName.FindString(p.Name), "restored") // only the URL of a hint counts
+	return "ELASTIC_ETCD_INITIAL_CLUSTER=" + name + "=" + p.PeerURLs[0]
+}
+
+// ClientURLHere returns a client URL of this host's etcd after a restore, or "" if none is known.
+func (p Policy) ClientURLHere(o Observation) string {
 	urls := slices.Clone(p.ClientURLs)
 	for _, m := range slices.Concat(o.Disk.Members, p.Former) {
 		if overlap(m.PeerURLs, p.PeerURLs) {
@@ -60,10 +69,9 @@ func (p Policy) leadsHere(o Observation) string {
 		}
 	}
 	if i := slices.IndexFunc(urls, p.reachedAt); i >= 0 {
-		return "ELASTIC_ETCD_ENDPOINTS=" + urls[i]
+		return urls[i]
 	}
-	name := cmp.Or(plainName.FindString(p.Name), "restored") // only the URL of a hint counts
-	return "ELASTIC_ETCD_INITIAL_CLUSTER=" + name + "=" + p.PeerURLs[0]
+	return ""
 }
 
 // reachedAt reports whether a client URL leads other hosts here. A loopback address leads them to

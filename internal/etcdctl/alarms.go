@@ -9,7 +9,7 @@ import (
 
 // Access is how etcdctl reaches a cluster. An empty field is left out.
 type Access struct {
-	Endpoint      string
+	Endpoint      string // "" if it is not known: etcdctl's default could lead to another cluster
 	CA, Cert, Key string
 	User          string // etcdctl asks for the password
 }
@@ -17,6 +17,9 @@ type Access struct {
 // Command returns a command line for a shell.
 func (a Access) Command(args string) string {
 	words := []string{"etcdctl"}
+	if a.Endpoint == "" {
+		words = append(words, `--endpoints="${URL:?set URL to the client URL of this etcd}"`)
+	}
 	for _, f := range [][2]string{{"endpoints", a.Endpoint}, {"cacert", a.CA}, {"cert", a.Cert}, {"key", a.Key}, {"user", a.User}} {
 		if f[1] != "" {
 			words = append(words, "--"+f[0]+"="+quote(f[1]))

@@ -13,6 +13,9 @@ func TestCommand(t *testing.T) {
 	if want := "etcdctl|--endpoints=https://[::1]:2379|--cacert=/etc/it's $HOME/ca.pem|--user=a;b|alarm|disarm|"; err != nil || string(out) != want {
 		t.Errorf("got %s, %v", out, err)
 	}
+	if out, err := exec.Command("sh", "-c", "unset URL; echo "+Access{}.Command("defrag")).CombinedOutput(); err == nil || !strings.Contains(string(out), "set URL to") {
+		t.Errorf("without an endpoint: %s, %v", out, err)
+	}
 	if said := a.Alarm("NOSPACE", 9); !strings.Contains(said, "compact --physical 9 && ") {
 		t.Errorf("with a history: %s", said)
 	}
