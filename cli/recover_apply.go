@@ -165,6 +165,10 @@ func (r *recovering) look(ctx context.Context) (h recovery.Host, err error) {
 	if d.Recovery != nil {
 		h.Begun, h.Open = d.Recovery.Plan, d.Recovery.Open()
 	}
+	if denial, denied := joiner.NotRoot(r.s.policy, o, "finish a recovery"); denied && denial.Reason != joiner.TLSFailed && r.plan.AsksCluster(h) {
+		denial.Hint += "; then run the same command again"
+		return h, deniedEnd(denial)
+	}
 	// Before the plan is carried out, one stranger must not be able to end it.
 	believed := func(c joiner.Cluster) bool { return c.ID == r.plan.Cluster && (!h.Open || d.Running || d.Trusts(c)) }
 	if i := slices.IndexFunc(o.Clusters, believed); i >= 0 {
