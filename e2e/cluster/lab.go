@@ -8,7 +8,10 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"testing"
 	"time"
+
+	"github.com/sttts/elastic-etcd/e2e/timelimit"
 )
 
 const (
@@ -39,6 +42,9 @@ type Lab struct {
 // of each process.
 func New(t T) *Lab {
 	t.Helper()
+	if test, isTest := t.(testing.TB); isTest {
+		t = timelimit.Test(test)
+	}
 	dir := t.TempDir()
 	subnet, err := newSubnet()
 	if err != nil {
