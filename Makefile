@@ -19,11 +19,13 @@ GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOLANGCI    := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 
-# Runs the end-to-end tests. One that fails is run once more, by itself: on a busy
-# machine a real cluster can be too slow for one try. Both results are printed. The order is
-# random: else the tests on hosts, which mostly wait, would all be last.
+# Runs the end-to-end tests. The order is random: else the tests on hosts, which mostly wait,
+# would all be last.
 GOTESTSUM := gotest.tools/gotestsum@v1.13.0
-E2E = go run $(GOTESTSUM) --jsonfile=../bin/e2e.json --format=standard-quiet --hide-summary=output --rerun-fails=1 --rerun-fails-max-failures=5 --packages=. -- -count=1 -shuffle=on
+E2E = go run $(GOTESTSUM) --jsonfile=../bin/e2e.json --format=standard-quiet --hide-summary=output --packages=. -- -count=1 -shuffle=on
+
+# The tests that only ran out of time, see e2e/timelimit. Up to five get a second try, without the others.
+LATE := $(CURDIR)/bin/e2e.late
 
 # The runtime of each Go program sleeps for microseconds at a time. With a timer slack of a
 # millisecond, the kernel wakes the many servers of the tests less often.
@@ -69,7 +71,9 @@ provisioning: build
 	@cd e2e && go test -count=1 ./browser
 
 endtoend: build etcd units
-	@$(SLACK) cd e2e && $(E2E) -parallel 12 -timeout 45m
+	@: >$(LATE); $(SLACK) cd e2e && ELASTIC_ETCD_TRY_AGAIN=$(LATE) $(E2E) -parallel 12 -timeout 45m
+	@late=$$(sort -u $(LATE)); [ -z "$$late" ] || { echo "OUT OF TIME (bin/e2e.json has the logs):" $$late; \
+		[ $$(echo "$$late" | wc -l) -le 5 ] && cd e2e && go test -count=1 -parallel 4 -timeout 20m -run "^($$(echo $$late | tr ' ' '|'))$$" .; }
 	@echo "the slowest end-to-end tests (bin/e2e.json has their logs, with the processor time of each program):"
 	@go run $(GOTESTSUM) tool slowest --jsonfile=bin/e2e.json --num=10
 
@@ -130,8 +134,8 @@ branches: $(RUNS:%=bin/%.cover) ## count the branches of the decision that the c
 	@cd e2e/raftsim && go run ./cmd/branches $(foreach run,$(RUNS),$(run)=../../bin/$(run).cover)
 
 .PHONY: bin/cases.cover bin/histories.cover
-bin/cases.cover:
-	@mkdir -p bin && go test -short -coverprofile=$@ ./joiner
+bin/cases.cover: # without the proofs: they need z3, and so would the count
+	@mkdir -p bin && go test -short -skip Proofs -coverprofile=$@ ./joiner
 bin/histories.cover:
 	@mkdir -p bin && cd e2e/raftsim && ELASTIC_ETCD_HISTORIES=50000 go test -coverpkg=github.com/sttts/elastic-etcd/joiner -coverprofile=../../$@ -timeout 1h -run 'TestHistories|TestEveryReason' .
 
