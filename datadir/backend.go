@@ -30,6 +30,7 @@ type backend struct {
 	term    uint64         // of that entry. etcd 3.4 does not store it
 	version joiner.Version // see versionOf
 	format  joiner.Version // as etcd 3.6 and later store it
+	cluster joiner.Version // see joiner.Disk
 	members []joiner.Member
 	removed []joiner.ID
 	lost    []joiner.ID // voters that it still lists as learners
@@ -113,6 +114,7 @@ func (d *backend) readMeta(file *bolt.File) error {
 		d.format = v
 	}
 	cluster, _ := parseVersion(string(agreed))
+	d.cluster = cmp.Or(cluster, joiner.Version{Major: 3})
 	d.version = versionOf(cluster, d.format, len(term) >= 8)
 	return nil
 }

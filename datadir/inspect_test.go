@@ -258,6 +258,9 @@ func TestRealData(t *testing.T) {
 			}
 		}
 		if version[0] == '3' {
+			if d.ClusterVersion.String() != version[:3] {
+				t.Errorf("%s: the version of the cluster is %s", version, d.ClusterVersion)
+			}
 			delete(files, "member/snap/db")
 			if d := read(t, tree(t, files), ""); d.State != joiner.DiskDamaged {
 				t.Errorf("%s without a database: %+v", version, d)

@@ -87,7 +87,8 @@ func (r *Reader) lookInto(p *place, segments []string, d joiner.Disk) (joiner.Di
 		}
 		r.files, r.found = files, found
 	}
-	d.Last, d.StorageVersion, d.LostPromotions, d.Unused = r.found.last, r.found.format, r.found.lost, r.found.unused
+	d.Last, d.LostPromotions, d.Unused = r.found.last, r.found.lost, r.found.unused
+	d.StorageVersion, d.ClusterVersion = r.found.format, r.found.cluster
 	if r.found.who.describe(&d); r.found.damage == "" {
 		return d, nil
 	}

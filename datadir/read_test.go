@@ -51,6 +51,10 @@ func TestReadData(t *testing.T) {
 		"one segment":     {seg0: good},
 		"with a database": {seg0: good, "member/snap/db": database(t, "members")},
 	} {
+		want := want
+		if files["member/snap/db"] != "" {
+			want.ClusterVersion = joiner.Version{Major: 3}
+		}
 		if d := read(t, tree(t, files), ""); !reflect.DeepEqual(d, want) {
 			t.Errorf("%s: %+v", name, d)
 		}

@@ -13,6 +13,7 @@ type finding struct {
 	who     roster
 	last    uint64         // the last entry of the WAL, 0 if not known
 	format  joiner.Version // see joiner.Disk
+	cluster joiner.Version // see joiner.Disk
 	lost    int            // see lostPromotions
 	unused  bool           // see joiner.Disk
 	damage  string         // why etcd would end
@@ -26,13 +27,13 @@ func (p *place) inspect(segments []string) (finding, error) {
 	case errors.Is(err, fs.ErrNotExist): // an etcd started and purges old files
 		return finding{}, nil
 	case isUnchecked(err):
-		return finding{who: i.roughRoster(), format: i.db.format, warning: err.Error()}, nil
+		return finding{who: i.roughRoster(), format: i.db.format, cluster: i.db.cluster, warning: err.Error()}, nil
 	case isDamage(err):
-		return finding{who: i.roughRoster(), format: i.db.format, damage: err.Error()}, nil
+		return finding{who: i.roughRoster(), format: i.db.format, cluster: i.db.cluster, damage: err.Error()}, nil
 	case err != nil:
 		return finding{}, err
 	}
-	return finding{who: i.roster(), last: i.lastKnown(), format: i.db.format, lost: i.lostPromotions(), unused: i.unused(), warning: i.aheadWarning(), sound: i}, nil
+	return finding{who: i.roster(), last: i.lastKnown(), format: i.db.format, cluster: i.db.cluster, lost: i.lostPromotions(), unused: i.unused(), warning: i.aheadWarning(), sound: i}, nil
 }
 
 // roughRoster returns the members of data whose WAL may be unread: those of the database, or

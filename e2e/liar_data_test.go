@@ -106,13 +106,16 @@ func TestLiarAtPowerCut(t *testing.T) {
 
 // TestLiarBesideOne boots a member of a cluster of two while a liar has the address of
 // the other one. So the data of this host leads only to the liar, which claims an etcd
-// version that is too old or too new, or a recovery. Without TLS, a host with a newer etcd
-// or one that was left behind stays down (docs/trust.md), but its data is kept. Without the other member the cluster has no
-// quorum anyway.
+// version that is too old or too new, or a recovery. The data refutes a version that is too old.
+// Without TLS, a host that was left behind stays down (docs/trust.md), but its data is kept. Without the other member the
+// cluster has no quorum anyway.
 func TestLiarBesideOne(t *testing.T) {
 	onStages(t, 2, "3.6", func(st *stage) {
 		h, gone := st.hosts[0], st.hosts[1]
-		h.Kill()
+		if !st.secure {
+			st.waitVersion(h, "3.6")
+		}
+		h.Stop()
 		gone.Kill()
 		self, me := st.member(gone), st.member(h)
 		me.ClientURLs = nil
@@ -128,9 +131,10 @@ func TestLiarBesideOne(t *testing.T) {
 		st.resumesBeside(h, gone.Addr, lies, resume)
 		recovered := st.leads(self, self)
 		recovered.Keys = map[string]liar.Key{joiner.RecoveredKey: {Value: "forged"}}
-		for i, of := range []lie{ofVersion("3.5.1"), ofVersion("2.3.8"), {name: "recovered", story: recovered}} {
-			st.besides(gone.Addr, len(lies)+i, of, func(t *testing.T) { st.wantKept(t, h) })
+		for _, version := range []string{"3.5.1", "2.3.8"} {
+			st.resumesBeside(h, gone.Addr, []lie{ofVersion(version)}, resume)
 		}
+		st.besides(gone.Addr, len(lies), lie{name: "recovered", story: recovered}, func(t *testing.T) { st.wantKept(t, h) })
 	})
 }
 
@@ -143,7 +147,7 @@ func (st *stage) wantKept(t *testing.T, h *cluster.Host) {
 		st.wantResumed(t, data, st.resumption(h, data, resume), resume)
 		return
 	}
-	wantResult(t, st.resumption(h, data, resume), 78, "version-skew or etcd-defect or recovered-without-us")
+	wantResult(t, st.resumption(h, data, resume), 78, "recovered-without-us")
 	wantData(t, data)
 }
 

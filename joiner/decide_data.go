@@ -136,14 +136,6 @@ func (o Observation) startable(p Policy, plan *Plan) *Plan {
 	return plan
 }
 
-// skewed returns a refusal if this host's etcd must not run beside the members.
-func (o Observation) skewed(p Policy, c Cluster) *Plan {
-	if o.Disk.Trusts(c) {
-		return (joining{p, o, c}).mayResume()
-	}
-	return o.olderAmong(c.ID, c.Members)
-}
-
 // unconfirmed handles a claim about this host's member that is not backed by enough
 // members to move data (see trust.go). etcd resumes, and learns from its peers whether
 // the member was removed.
@@ -213,38 +205,6 @@ func belongsElsewhere(p Policy, o Observation, c Cluster) *Plan {
 	return refuse(DataForeign,
 		fmt.Sprintf("the data dir %q belongs to cluster %s, but %s answers as cluster %s", p.DataDir, o.Disk.ClusterID, c.From, c.ID),
 		fmt.Sprintf("pass the data dir of cluster %s, or the addresses of the members of cluster %s; if this host leaves cluster %[2]s for good, stop etcd and move the data away: %[3]s", c.ID, o.Disk.ClusterID, p.moveAway(o.Disk.ClusterID.String())))
-}
-
-// seenOlder is olderAmong for clusters without a quorum.
-func (o Observation) seenOlder() *Plan {
-	for _, v := range o.Views {
-		if plan := o.olderAmong(v.ClusterID, v.Members); plan != nil {
-			return plan
-		}
-	}
-	return nil
-}
-
-// olderAmong checks the members that answer at the addresses known to this host's data.
-// A single incompatible member is enough to refuse: this host's etcd would crash it.
-func (o Observation) olderAmong(cluster ID, members []Member) *Plan {
-	for _, m := range members {
-		if cluster != o.Disk.ClusterID || !o.Disk.finds(m.ID, m.Health.Reached) {
-			continue
-		}
-		if plan := o.olderThanData(m); plan != nil {
-			return plan
-		}
-	}
-	return nil
-}
-
-// olderThanData refuses if this host's etcd must not run beside a member that answers.
-func (o Observation) olderThanData(m Member) *Plan {
-	if plan := o.spares(o.Disk.ClusterID, []Member{m}); plan != nil {
-		return plan
-	}
-	return o.seenReturns(o.Disk.ClusterID, []Member{m})
 }
 
 // unheard explains why no quorum confirms the cluster of this host's data.

@@ -110,6 +110,9 @@ type Disk struct {
 	// StorageVersion is the etcd version that the data is converted for. etcd 3.5 and older do
 	// not store it.
 	StorageVersion Version `json:"storage_version,omitzero"`
+	// ClusterVersion is the version of the cluster as the data knows it, or zero. It is 3.0 until
+	// the founders have agreed on one.
+	ClusterVersion Version `json:"cluster_version,omitzero"`
 	// LostPromotions counts the voters that the database still lists as learners.
 	LostPromotions int `json:"lost_promotions,omitempty"`
 	// V2 is what the data has of the API v2. It is not read while etcd runs, unless a command needs it.

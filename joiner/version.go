@@ -83,7 +83,7 @@ func (j joining) mayResume() *Plan {
 	if j.o.EtcdVersion.Known() && j.c.decided() && j.c.Downgrading && !j.o.EtcdVersion.atLeast(j.c.Version) {
 		return j.c.unprepared(j.o.EtcdVersion)
 	}
-	if plan := j.o.spares(j.c.ID, j.c.Members); plan != nil && !j.c.decided() {
+	if plan := j.o.spares(j.c.ID, j.o.Disk.credible(j.c.takingPart(), j.c.verified())); plan != nil && !j.c.decided() {
 		return plan
 	}
 	return j.o.returns(j.c)
