@@ -14,7 +14,7 @@ func decideRepair(p Policy, o Observation) *Plan {
 	switch d, disputed := o.disputed(); {
 	case o.Disk.Running:
 		return refuse(RepairRunning, fmt.Sprintf("etcd is running on the data dir %q: its data is not archived", p.DataDir),
-			"stop etcd, then run elastic-etcd repair again: systemctl stop etcd")
+			"stop etcd, then run elastic-etcd repair again"+p.systemctl("stop"))
 	case o.Disk.State == DiskFresh:
 		return o.givenUp(p)
 	case disputed:
@@ -32,7 +32,7 @@ func decideRepair(p Policy, o Observation) *Plan {
 	}
 	if end := last(o.rejoins(p)); end.Step != StepEmit {
 		if end.Reason == ClusterFull { // as for a copy, or a member that was replaced
-			end.Hint = "if the cluster does not need this host, run here: systemctl disable --now etcd; " + end.Hint
+			end.Hint = "if the cluster does not need this host, keep its etcd off" + p.systemctl("disable --now") + "; " + end.Hint
 		}
 		return kept(p, afterRepair, &end)
 	}
@@ -79,7 +79,7 @@ func (o Observation) givenUp(p Policy) *Plan {
 	if len(o.Disk.Archives) > 0 {
 		plan.Text += ", and " + o.Disk.archived()
 	}
-	plan.Text += "; to join as a new member, start etcd with elastic-etcd: systemctl start etcd"
+	plan.Text += "; to join as a new member, start etcd with elastic-etcd" + p.systemctl("start")
 	return plan
 }
 

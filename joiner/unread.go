@@ -71,3 +71,10 @@ func (r Recovery) doubt() (text, hint string) {
 	return fmt.Sprintf("%s serves cluster %s, which may hold the same data since a restore, and its keys below _elastic-etcd/ cannot be read: %s", r.From, r.Restored, r.Unread),
 		fmt.Sprintf("%s; if that cluster has nothing to do with this one, pass -unrelated=%s", readHint, r.Restored)
 }
+
+// BesideRestore returns the plan that keeps this host's data down because its cluster was or may have
+// been restored elsewhere. A recovery from that data would end in it when etcd starts.
+func BesideRestore(p Policy, o Observation) (Plan, bool) {
+	o.Recoveries = slices.DeleteFunc(slices.Clone(o.Recoveries), func(r Recovery) bool { return r.Restored == 0 })
+	return planned(leftBehind(p, o, Cluster{}, false))
+}
