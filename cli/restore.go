@@ -101,6 +101,7 @@ func (a *app) restoreHere(ctx context.Context, c *cli.Command, s settings, util 
 	}
 	defer w.close()
 	former := w.formerClusters(found) // before the data is archived
+	w.warnOfLostV2(found)
 	plan, err := w.run(ctx, joiner.RunRestore)
 	if err != nil {
 		return err
