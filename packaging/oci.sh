@@ -9,7 +9,7 @@ umask 022
 cd "$(dirname "$0")/.."
 dist=$(cd "${DIST:-dist}" && pwd)
 version=${VERSION:-$(git describe --tags --always --dirty)}
-epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
+epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || stat -c %Y go.mod)} # git archive dates files by the commit
 created=$(date -u -d "@$epoch" +%Y-%m-%dT%H:%M:%SZ)
 user=65532 # as "nonroot" in other images without a distribution
 work=$(mktemp -d)

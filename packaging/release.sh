@@ -13,7 +13,7 @@ mkdir -p "$out"
 out=$(cd "$out" && pwd)
 cd "$(dirname "$0")/.."
 version=${VERSION:-$(git describe --tags --always --dirty)}
-epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
+epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || stat -c %Y go.mod)} # git archive dates files by the commit
 nfpm=${NFPM:-github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2}
 gomod=${CYCLONEDX_GOMOD:-github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0}
 [ -z "${MINISIGN_KEY:-}" ] || MINISIGN_KEY=$(realpath -e "$MINISIGN_KEY")

@@ -17,7 +17,7 @@ cd "$(dirname "$0")/.."
 dist=${DIST:-dist}
 out=$dist/extensions
 version=${VERSION:-$(git describe --tags --always --dirty)}
-epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
+epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || stat -c %Y go.mod)} # git archive dates files by the commit
 etcd_version=$(awk '$2 == "go.etcd.io/etcd/server/v3" { print $3 }' e2e/etcds/3.6/go.mod)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
