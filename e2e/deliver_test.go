@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/need"
 )
 
 // TestUndeliverable checks that no host is added if elastic-etcd cannot deliver the
@@ -54,9 +55,7 @@ func TestUndeliverable(t *testing.T) {
 // runIn runs elastic-etcd at the end of a shell script, in a new mount namespace.
 func runIn(t *testing.T, lab *cluster.Lab, script string, args []string) (code int, stderr string) {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("NOT TESTED: a full disk needs root (.ci/run has it)")
-	}
+	need.Namespaces(t, "a full disk")
 	cmd := exec.CommandContext(t.Context(), "unshare", append([]string{"-m", "sh", "-ec", script, "sh", lab.Binary()}, args...)...)
 	cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "ELASTIC_ETCD_HISTORY_DIR=history")
 	var log strings.Builder

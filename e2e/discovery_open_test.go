@@ -9,15 +9,14 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/need"
 )
 
 // TestDiscoveryServiceOpen checks for the warning of a service that lets the whole
 // network create tokens. It runs in a new network namespace.
 func TestDiscoveryServiceOpen(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("NOT TESTED: a network of its own needs root (.ci/run has it)")
-	}
+	need.Namespaces(t, "a network of its own")
 	lab := cluster.New(t)
 	secret := lab.Dir() + "/secret"
 	if err := os.WriteFile(secret, []byte("0123456789abcdef"), 0o600); err != nil {

@@ -29,6 +29,7 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/server/storetest"
 	"github.com/sttts/elastic-etcd/e2e/cluster"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/need"
 )
 
 // TestDiscoveryServiceOneName registers two plain etcds with one name at the same time.
@@ -664,9 +665,7 @@ func TestDiscoveryVerbsRefuse(t *testing.T) {
 // service. The returned file fills most of the disk.
 func startOnFullDisk(t *testing.T, lab *cluster.Lab, addr string) (filler string) {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("NOT TESTED: a full disk needs root (.ci/run has it)")
-	}
+	need.Namespaces(t, "a full disk")
 	dir := filepath.Join(lab.Dir(), "small")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)

@@ -3,7 +3,6 @@ package e2e
 import (
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/need"
 )
 
 // zone is a DNS server for one domain.
@@ -100,9 +100,7 @@ func (z *zone) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 // newZoned creates a lab whose hosts have names in a zone.
 func newZoned(t *testing.T) (*sourced, *zone) {
 	t.Helper()
-	if os.Getuid() != 0 {
-		t.Skip("NOT TESTED: DNS records need root, for port 53 and /etc/resolv.conf")
-	}
+	need.Namespaces(t, "a DNS server of its own")
 	s := newSourced(t, "-discovery-srv="+domain, "-initial-cluster-state=new", "-initial-cluster-token=srv")
 	return s, newZone(t, s.lab)
 }

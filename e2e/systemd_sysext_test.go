@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/machine"
+	"github.com/sttts/elastic-etcd/e2e/need"
 )
 
 // TestSystemdExtensions runs etcd from images for systemd-sysext, on a host that gets them
@@ -106,9 +107,7 @@ func (f *fleet) served(images string) string {
 // extensions builds the images with the programs of the tests. It returns their directory.
 func (f *fleet) extensions() string {
 	f.Helper()
-	if _, err := exec.LookPath("mksquashfs"); err != nil {
-		f.Skip("NOT TESTED: images for systemd-sysext need mksquashfs (package squashfs-tools, .ci/run installs it)")
-	}
+	need.Programs(f, "an image for systemd-sysext", "mksquashfs", "gpg")
 	dir := f.TempDir()
 	f.command("ln", "-s", f.elastic, dir+"/elastic-etcd-v1.0.0-linux-amd64")
 	env := []string{"DIST=" + dir, "VERSION=v1.0.0", "ARCHES=amd64", "LEVEL=1", "ETCD=" + filepath.Dir(f.etcd)}

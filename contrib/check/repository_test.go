@@ -36,7 +36,7 @@ func shell(t *testing.T, command string, args ...string) string {
 // TestRepositoryAfterKill starts where a run was killed while it replaced the repository. The
 // next one keeps the older packages.
 func TestRepositoryAfterKill(t *testing.T) {
-	for program, debian := range map[string]string{"apt-ftparchive": "apt-utils", "createrepo_c": "createrepo-c", "gpg-agent": "gpg gpg-agent"} {
+	for program, debian := range map[string]string{"apt-ftparchive": "apt-utils", "createrepo_c": "createrepo-c", "gpg-agent": "gpg gpg-agent", "rpmsign": "rpm"} {
 		need(t, program, debian)
 	}
 	dir := t.TempDir()
@@ -76,7 +76,7 @@ func TestRepositoryTwice(t *testing.T) {
 // indexes by those of an attacker, who has another key.
 func repositories(t *testing.T) (url string, forge func()) {
 	t.Helper()
-	for program, debian := range map[string]string{"apt-ftparchive": "apt-utils", "createrepo_c": "createrepo-c", "gpg-agent": "gpg gpg-agent", "curl": "curl"} {
+	for program, debian := range map[string]string{"apt-ftparchive": "apt-utils", "createrepo_c": "createrepo-c", "gpg-agent": "gpg gpg-agent", "rpmsign": "rpm", "curl": "curl"} {
 		need(t, program, debian)
 	}
 	dir := t.TempDir()

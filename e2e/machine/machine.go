@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/need"
 	"github.com/sttts/elastic-etcd/e2e/timelimit"
 	"github.com/sttts/elastic-etcd/generator"
 )
@@ -53,8 +54,10 @@ type Machine struct {
 // machines see the directories in binds read-only.
 func New(t testing.TB, root string, binds ...string) *Site {
 	t.Helper()
-	if os.Getuid() != 0 {
-		t.Skip("NOT TESTED: a throw-away systemd needs root (.ci/run has it)")
+	need.Namespaces(t, "a throw-away systemd")
+	need.Programs(t, "a throw-away systemd", "ip", "nsenter")
+	if root == "/" {
+		need.Programs(t, "a throw-away systemd", "systemctl", "dbus-daemon")
 	}
 	s := &Site{t: timelimit.Test(t), dir: t.TempDir(), lower: root, binds: binds}
 	// The upper layer of an overlay must not be on an overlay.

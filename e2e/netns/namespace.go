@@ -13,14 +13,15 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/sttts/elastic-etcd/e2e/need"
 )
 
 // Need skips a test if this machine cannot create such a network.
 func Need(t testing.TB) {
 	t.Helper()
-	if os.Getuid() != 0 {
-		t.Skip("NOT TESTED: a network with faults needs root (.ci/run has it)")
-	}
+	need.Namespaces(t, "a network with faults")
+	need.Programs(t, "a network with faults", "ip")
 	if _, err := os.Stat("/dev/net/tun"); err != nil {
 		t.Skipf("NOT TESTED: a network with faults needs tun devices: %v", err)
 	}
