@@ -21,7 +21,7 @@ var errChanges = unchecked("its log has more changes of the members than elastic
 func (i *inspection) roster() roster {
 	r, pending, ok := i.settled()
 	if !ok {
-		return i.withoutLog()
+		return i.roughRoster()
 	}
 	r.drop(pending)
 	return r
@@ -80,9 +80,9 @@ func (d *backend) rejected(c raftlog.Change, r roster) bool {
 	return c.Index <= d.applied || d.version.Minor == 4
 }
 
-// withoutLog returns the members of data whose WAL may be unread: those of the database, or
+// roughRoster returns the members of data whose WAL may be unread: those of the database, or
 // else of the newest snapshot. If etcd starts, they are asked whether a recovery has left it behind.
-func (i *inspection) withoutLog() roster {
+func (i *inspection) roughRoster() roster {
 	store := i.newestStore()
 	switch {
 	case len(i.db.members) == 0:
@@ -113,11 +113,11 @@ func (i *inspection) whileRunning() roster {
 	}
 	segments, err := i.p.segments()
 	if err = cmp.Or(err, i.read(segments)); err != nil || i.choose() != nil {
-		return i.withoutLog()
+		return i.roughRoster()
 	}
 	r, pending, ok := i.fromStore()
 	if !ok {
-		return i.withoutLog()
+		return i.roughRoster()
 	}
 	r.drop(pending)
 	return r

@@ -36,15 +36,6 @@ func (p *place) inspect(segments []string) (finding, error) {
 	return finding{who: i.roster(), last: i.lastKnown(), format: i.db.format, cluster: i.db.cluster, lost: i.lostPromotions(), unused: i.unused(), warning: i.aheadWarning(), sound: i}, nil
 }
 
-// roughRoster returns the members of data whose WAL may be unread: those of the database, or
-// else of the newest snapshot. If etcd starts, they are asked whether a recovery has left it behind.
-func (i *inspection) roughRoster() roster {
-	if len(i.db.members) == 0 && i.newest(func(snapFile) bool { return true }) == nil {
-		return storeRoster(i.snap.Store)
-	}
-	return newRoster(i.db.members, i.db.removed)
-}
-
 // damaged is damage that would crash etcd.
 type damaged string
 
