@@ -176,7 +176,7 @@ func (r *recovering) look(ctx context.Context) (h recovery.Host, err error) {
 			return h, err
 		}
 	}
-	if err := r.lookElsewhere(ctx, &h); err != nil {
+	if err := r.lookElsewhere(ctx, o, &h); err != nil {
 		return h, err
 	}
 	if d.State != joiner.DiskFresh && !d.Running && h.Begun == "" {
@@ -190,18 +190,23 @@ func (r *recovering) look(ctx context.Context) (h recovery.Host, err error) {
 
 // lookElsewhere asks the members that the plan leaves behind, before anything is changed,
 // and again once etcd is up here: another etcd that starts later finds this one.
-func (r *recovering) lookElsewhere(ctx context.Context, h *recovery.Host) (err error) {
+func (r *recovering) lookElsewhere(ctx context.Context, o joiner.Observation, h *recovery.Host) error {
 	if !r.plan.AsksOthers(*h) {
 		return nil
 	}
-	h.Elsewhere, err = r.api.ServedElsewhere(ctx, r.plan.Cluster, r.plan.Chosen.Member, r.others())
-	switch {
-	case err != nil && h.Begun == "":
-		return &failure{joiner.ExitNotNow, fmt.Errorf("nothing is changed: %w; %s; then run the same command again", err, stopOrBlock)}
-	case err != nil:
-		return unanswered{fmt.Errorf("%w; %s", err, stopOrBlock)}
+	if plan, restored := joiner.BesideRestore(r.s.policy, o); restored && h.Begun == "" && h.Quorum == nil {
+		return r.finish(plan)
 	}
-	return nil
+	s, found := r.plan.Former(r.s.policy.Unrelated).MayRun(r.survey(ctx, r.plan.Others(o.Disk.Members), o))
+	if !found || s.Cluster != 0 {
+		h.Elsewhere = s.URL
+		return nil
+	}
+	text, hint := s.Doubt()
+	if h.Begun == "" {
+		return &failure{joiner.ExitNotNow, fmt.Errorf("nothing is changed: %s; %s; then run the same command again", text, hint)}
+	}
+	return unanswered{fmt.Errorf("%s; %s", text, hint)}
 }
 
 func (r *recovering) lookAt(ctx context.Context, c joiner.Cluster, h *recovery.Host) error {
@@ -268,10 +273,6 @@ func (r *recovering) do(ctx context.Context, step recovery.Step) error {
 	return nil
 }
 
-// stopOrBlock says what to do about a server at the address of an old member. It may be of another
-// cluster by now.
-const stopOrBlock = "if that is an old member, stop it; if it is of another cluster, block its address on this host, with a firewall rule that rejects"
-
 // wired returns an error if the configured unit would start etcd without elastic-etcd, which
 // carries the plan out. etcd would run with the old members.
 func (r *recovering) wired() error {
@@ -327,15 +328,6 @@ func copyHint(err error) string {
 		return "copy the data dir to another disk and mount that in its place"
 	}
 	return "remove the cause"
-}
-
-// others are the members that the plan leaves behind.
-func (r *recovering) others() []joiner.Member {
-	list := make([]joiner.Member, len(r.plan.Barred))
-	for i, m := range r.plan.Barred {
-		list[i] = joiner.Member{ID: m.ID, PeerURLs: m.PeerURLs}
-	}
-	return list
 }
 
 func (r *recovering) barred() []joiner.ID {
