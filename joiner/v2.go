@@ -62,7 +62,7 @@ func (o Observation) endText(p Policy) string {
 
 // endsByV2 refuses to start an etcd that would end on this host's data.
 func (o Observation) endsByV2(p Policy) *Plan {
-	if !o.Disk.V2.ends(p, o.EtcdVersion) || p.LenientData {
+	if !o.Disk.V2.ends(p, o.EtcdVersion) {
 		return nil
 	}
 	return refuse(VersionSkew, o.endText(p), "nothing is lost: install etcd 3.5 again, and start it; before the upgrade, "+o.Disk.V2.wayOut())
