@@ -64,9 +64,7 @@ func (a *app) applyRecovery(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer r.close()
-	limited, cancel := context.WithTimeout(ctx, r.s.timeout)
-	defer cancel()
-	err = r.run(limited, c.String("confirm"))
+	err = r.run(ctx, c.String("confirm"))
 	refused := (*recovery.Refusal)(nil)
 	if !errors.As(err, &refused) {
 		return err
@@ -118,7 +116,12 @@ func (r *recovering) close() {
 
 // run looks, decides and does one step at a time, until the plan is done. Each step can
 // be done again, so a run that was killed continues with the next one.
-func (r *recovering) run(ctx context.Context, confirmed string) error {
+//
+// -timeout is for waiting. It begins when the data is read, and again when it is copied.
+func (r *recovering) run(unlimited context.Context, confirmed string) error {
+	_, _ = r.readDisk() // the first look reports an error
+	ctx, cancel := context.WithTimeout(unlimited, r.s.timeout)
+	defer cancel()
 	for {
 		step, err := r.next(ctx, confirmed)
 		if err == nil {
@@ -130,6 +133,8 @@ func (r *recovering) run(ctx context.Context, confirmed string) error {
 			r.tell(recovery.Wait, "waiting until etcd serves: "+quiet.Error())
 		case err != nil || step == recovery.Done:
 			return err
+		case step == recovery.Prepare:
+			return r.run(unlimited, confirmed)
 		case step != recovery.Wait && step != recovery.Start:
 			continue
 		}
