@@ -28,6 +28,7 @@ func (a *app) hostFlags() []cli.Flag {
 		a.text("initial-advertise-peer-urls", defaultPeerURL, "peer `URLs` of this host, comma-separated"),
 		a.text("data-dir", "", "data `directory` of etcd (default: NAME.etcd)"),
 		a.text("wal-dir", "", "WAL `directory` of etcd, if it is not in the data directory"),
+		a.text("data-check", "refuse", "`refuse|warn`: what to do if the data looks damaged; warn starts etcd as the member that it was, and etcd decides"),
 		a.text("etcd-binary", "", "etcd `file` to ask for its version (default: the program of the unit, or etcd or etcd2 in PATH)"),
 		a.text("etcd-version", "", "`version` of this host's etcd; any: join without knowing it"),
 		a.landlockFlag(),

@@ -151,6 +151,9 @@ func interrupted(ctx context.Context, plan joiner.Plan) joiner.Plan {
 func (w *host) Observe(ctx context.Context) (joiner.Observation, error) {
 	var o joiner.Observation
 	var err error
+	o.EtcdRelease = w.etcdVersion(ctx)
+	o.EtcdVersion = o.EtcdRelease.Version
+	w.disk.Etcd, w.disk.Lenient = o.EtcdVersion, w.s.policy.LenientData
 	if o.Disk, err = w.readDisk(); err != nil {
 		return o, &joiner.Refusal{Err: err, Hint: diskHint(err)}
 	}
@@ -173,8 +176,6 @@ func (w *host) Observe(ctx context.Context) (joiner.Observation, error) {
 	o.Disputes, o.Recoveries = sight.Disputes, sight.Recoveries
 	o.Clusters, o.Views, o.Failures, o.Contacts, o.Named = sight.Clusters, sight.Views, sight.Failures, sight.Contacts, sight.Named
 	o.Preflight = <-selfCheck
-	o.EtcdRelease = w.etcdVersion(ctx)
-	o.EtcdVersion = o.EtcdRelease.Version
 	o.EtcdMissing, o.EtcdLate = w.etcd.missing(o.EtcdRelease), w.etcd.late()
 	if !o.Disk.Running { // else no etcd is about to start
 		w.askV2(ctx, &o)

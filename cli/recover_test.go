@@ -196,12 +196,12 @@ func TestApplyWithoutCopy(t *testing.T) {
 	if err := json.Unmarshal(text, &p); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Symlink("/", filepath.Join(dir, "member/other")); err != nil {
+	if err := os.Symlink(t.TempDir(), filepath.Join(dir, "member/snap/other.snap.db")); err != nil {
 		t.Fatal(err)
 	}
 	before := pathsIn(t, filepath.Join(dir, "member"))
 	code, _, stderr := elastic(t, nil, "recover", "apply", "--config=no", "--name=n3", "--etcd-version=3.6.16", "--initial-advertise-peer-urls=http://127.0.0.1:1", "--data-dir="+dir, "--confirm="+p.ID, plan)
-	if code != 78 || !strings.Contains(stderr, `"other" is a link`) || !strings.Contains(stderr, "the data is unchanged") {
+	if code != 78 || !strings.Contains(stderr, `other.snap.db": not a regular file`) || !strings.Contains(stderr, "the data is unchanged") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 	if after := pathsIn(t, filepath.Join(dir, "member")); !slices.Equal(before, after) {

@@ -118,6 +118,10 @@ func readPolicy(c values) (joiner.Policy, error) {
 			return p, usagef("-unrelated: %w", err)
 		}
 	}
+	check := c.String("data-check")
+	if p.LenientData = check == "warn"; !p.LenientData && check != "refuse" {
+		return p, usagef("-data-check=%s is not refuse or warn", check)
+	}
 	var err error
 	if p.Strategy, err = joiner.ParseStrategy(c.String("join-strategy")); err != nil {
 		return p, usagef("-join-strategy: %w", err)

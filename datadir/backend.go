@@ -73,7 +73,7 @@ func (p *place) openSnap(name string) (*os.File, fs.FileInfo, error) {
 }
 
 func (d *backend) read(f *os.File) error {
-	file, err := bolt.Open(f, d.size)
+	file, err := bolt.OpenCut(f, d.size, maxBackend)
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func Copy(dataDir, walDir string, at time.Time) ([]string, error) {
 		return nil, err
 	}
 	for _, m := range missing {
-		if err := m.copy(); err != nil {
+		if err := m.copy(filepath.Base(walDirOf(dataDir, walDir))); err != nil {
 			return nil, fmt.Errorf("copy %q: %w", m.from, err)
 		}
 	}
@@ -66,7 +66,7 @@ func roomToCopy(missing []move, member string) error {
 		}
 		free += usedIn(m.to + partialSuffix)
 		if m.from == member {
-			needed[device] += usedIn(filepath.Join(member, "snap"))
+			needed[device] += usedIn(filepath.Join(member, "snap")) + usedByLink(member, "snap") + usedByLink(member, "wal")
 		}
 		if needed[device] += usedIn(m.from) + reserve; needed[device] > free {
 			return fmt.Errorf("copy %q: the copy and the next start of etcd need %d MB, but %d MB are free beside it: %w",
@@ -76,11 +76,19 @@ func roomToCopy(missing []move, member string) error {
 	return nil
 }
 
+// usedByLink returns the disk space of a directory in dir if that is a link, which usedIn(dir) skips.
+func usedByLink(dir, name string) uint64 {
+	if _, err := os.Readlink(filepath.Join(dir, name)); err != nil {
+		return 0
+	}
+	return usedIn(filepath.Join(dir, name))
+}
+
 // reserve is what etcd needs for its next WAL file, in bytes.
 const reserve = 64 << 20
 
-// copy copies a directory under a partial name, and then renames it.
-func (m move) copy() error {
+// copy copies a directory under a partial name, and then renames it. wal is the name of the WAL dir.
+func (m move) copy(wal string) error {
 	from, err := openDir(m.from)
 	if err != nil {
 		return err
@@ -92,15 +100,15 @@ func (m move) copy() error {
 	}
 	defer parent.Close()
 	partial := filepath.Base(m.to) + partialSuffix
-	if err := copyDir(from, parent, partial); err != nil {
+	if err := copyDir(from, parent, partial, wal); err != nil {
 		return err
 	}
 	return move{m.to + partialSuffix, m.to}.do()
 }
 
-// copyDir copies all regular files. etcd's data has no other ones, and a link could lead
-// anywhere.
-func copyDir(from, parent *os.Root, into string) error {
+// copyDir copies all regular files, and what the links lead to that etcd follows. A recovery does
+// not touch the rest.
+func copyDir(from, parent *os.Root, into, wal string) error {
 	return fs.WalkDir(from.FS(), ".", func(name string, e fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -112,20 +120,33 @@ func copyDir(from, parent *os.Root, into string) error {
 		switch {
 		case e.IsDir():
 			return mkdirIn(parent, to)
-		case e.Type().IsRegular():
+		case e.Type().IsRegular(), e.Type() == fs.ModeSymlink && isEtcdFile(e.Name()):
 			return copyFile(from, name, parent, to)
+		case e.Type() == fs.ModeSymlink && wal != "" && (name == wal || name == "snap"):
+			return copyLinkedDir(filepath.Join(from.Name(), name), parent, to)
 		}
-		if e.Type()&fs.ModeSymlink != 0 {
-			return fmt.Errorf("%q is a link: move the directory or file itself to its place", name)
-		}
-		return fmt.Errorf("%q is not a regular file", name)
+		return nil
 	})
 }
 
-func copyFile(from *os.Root, name string, parent *os.Root, to string) error {
-	in, _, err := openFile(from, name)
+func isEtcdFile(name string) bool {
+	return name == "db" || isSegment(name) || snapName.MatchString(name) || strings.HasSuffix(name, ".snap.db")
+}
+
+// copyLinkedDir follows no further link to a directory, so that links cannot lead it in a circle.
+func copyLinkedDir(link string, parent *os.Root, into string) error {
+	from, err := openDir(link)
 	if err != nil {
 		return err
+	}
+	defer from.Close()
+	return copyDir(from, parent, into, "")
+}
+
+func copyFile(from *os.Root, name string, parent *os.Root, to string) error {
+	in, _, err := openLinked(from, name)
+	if err != nil {
+		return fmt.Errorf("%q: %w", name, err)
 	}
 	defer in.Close()
 	if err := parent.Remove(to); err != nil && !errors.Is(err, fs.ErrNotExist) { // of a partial copy

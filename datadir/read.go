@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/datadir/raftlog"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -23,6 +24,13 @@ func Read(dataDir, walDir string) (joiner.Disk, error) {
 // Reader reads a data dir repeatedly. It caches the result for unchanged files, because
 // a WAL has some hundred megabytes.
 type Reader struct {
+	// Etcd is the version of the etcd that would start on the data, zero if it is not known.
+	// Minor versions differ in what they end on.
+	Etcd joiner.Version
+	// Lenient leaves damage to etcd: see joiner.Disk.Detail. Data without a WAL that names its
+	// member stays DiskDamaged, because etcd cannot go on as that member.
+	Lenient bool
+
 	files string // fingerprint of the files at the last inspection
 	found finding
 }
@@ -34,6 +42,7 @@ func (r *Reader) Read(dataDir, walDir string) (joiner.Disk, error) {
 		return joiner.Disk{}, err
 	}
 	defer p.close()
+	p.etcd = r.Etcd
 	d, err := r.read(p)
 	if err != nil {
 		return joiner.Disk{}, err
@@ -80,7 +89,7 @@ func (r *Reader) lookInto(p *place, segments []string, d joiner.Disk) (joiner.Di
 		d.Incoming = p.incoming()
 		return d, nil
 	}
-	if files := p.fingerprint(segments); files != r.files {
+	if files := p.fingerprint(segments) + r.Etcd.String(); files != r.files {
 		found, err := p.inspect(segments)
 		if err != nil {
 			return d, err
@@ -89,12 +98,17 @@ func (r *Reader) lookInto(p *place, segments []string, d joiner.Disk) (joiner.Di
 	}
 	d.Last, d.LostPromotions, d.Unused = r.found.last, r.found.lost, r.found.unused
 	d.StorageVersion, d.ClusterVersion = r.found.format, r.found.cluster
+	d.Warning = r.found.warning
 	if r.found.who.describe(&d); r.found.damage == "" {
 		return d, nil
 	}
 	again, err := p.readWAL(segments)
 	if again.Running || p.dbLocked() { // an etcd started meanwhile
 		d.Running, r.files = true, ""
+		return d, err
+	}
+	if r.Lenient || !tested(r.Etcd) || !tested(d.StorageVersion) {
+		d.Detail = r.found.damage
 		return d, err
 	}
 	return joiner.Disk{State: joiner.DiskDamaged, MemberID: d.MemberID, ClusterID: d.ClusterID, Detail: r.found.damage}, err
@@ -135,7 +149,16 @@ func wrap(what string, err error) error {
 // in the order of their writing. It skips preallocated files, whose names end in .tmp.
 func (p *place) segments() ([]string, error) {
 	list, err := names(p.wal)
-	return slices.DeleteFunc(list, func(name string) bool { return !strings.HasSuffix(name, ".wal") }), wrap("wal dir", err)
+	list = slices.DeleteFunc(list, func(name string) bool { return !strings.HasSuffix(name, ".wal") })
+	if slices.ContainsFunc(list, isSegment) { // etcd skips the others, which may be of any member
+		list = slices.DeleteFunc(list, func(name string) bool { return !isSegment(name) })
+	}
+	return list, wrap("wal dir", err)
+}
+
+func isSegment(name string) bool {
+	_, _, ok := raftlog.ParseName(name)
+	return ok
 }
 
 // readWAL reads the IDs from the first readable segment. Every segment begins with
