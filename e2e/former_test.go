@@ -22,7 +22,7 @@ func eachDisaster(t *testing.T, test func(d *disaster)) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
+	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6") { // etcdutl takes no snapshot of a newer etcd
 		t.Run(version, func(t *testing.T) {
 			s := newSite(t, 3)
 			d := &disaster{site: s, hosts: s.lab.Hosts(3, version), util: util}
