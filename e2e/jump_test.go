@@ -1,0 +1,296 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// TestRecoverJumps recovers a cluster with auth from a survivor that is behind in its term, and whose
+// database lacks transactions that compare revisions. They keep their outcome, and nothing that a
+// client remembers goes back. Then the cluster grows, and is lost and recovered again.
+func TestRecoverJumps(t *testing.T) {
+	t.Parallel()
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
+		t.Run(version, func(t *testing.T) {
+			s := siteOfRound(t, 3)
+			hosts, root := s.lab.Hosts(3, version), as(t, cluster.Root)
+			s.found(hosts...)
+			h := hosts[0]
+			h.EnableAuth()
+			h.Put(joiner.IntentKey, "a hold")
+			h.Put(joiner.PendingJoinKey, "a join")
+			h.Stop()
+			h.StartWith(s.told[h], "--backend-batch-interval=1h")
+			s.lab.WaitHealthy(3, hosts...)
+			s.counts(h, 20)
+			h.Kill()
+			if stored := storedRevision(t, h.DataDir); stored > 10 {
+				t.Fatalf("the database has revision %d: the transactions are not in the log alone", stored)
+			}
+			s.elects(hosts[1:])
+			seen := s.remembered(hosts[1])
+			s.recoveredFrom(h, hosts, root, nil)
+			s.wantCounted(h, 20)
+			s.wantAbove(h, seen)
+			s.wantNoIntent(h)
+
+			again := s.grownTo(3, h, root)
+			h.Kill()
+			s.boot(resume, h, root...)
+			s.lab.WaitHealthy(3, again...)
+			again[1].Kill()
+			s.lab.WaitLeader(h, again[2])
+			s.counts(h, 5)
+			seen = s.remembered(h)
+			s.recoveredFrom(again[1], again, root, nil)
+			s.wantCounted(again[1], 20)
+			s.wantAbove(again[1], seen)
+			s.wantBarred(again[1], 4)
+		})
+	}
+}
+
+// TestRestoreJumps restores one snapshot twice, under a client that is logged in. Then a host joins.
+func TestRestoreJumps(t *testing.T) {
+	t.Parallel()
+	for _, version := range etcds.Some(t.Name(), restorable...) {
+		t.Run(version, func(t *testing.T) {
+			d, root := smallDisaster(t, version), as(t, cluster.Root)
+			h := d.hosts[0]
+			h.EnableAuth()
+			h.Put(joiner.IntentKey, "a hold")
+			d.counts(h, 5)
+			d.ok(d.lab.Elastic(d.save(h, d.snapshot, root...)...))
+			for range 2 {
+				d.counts(h, 20)
+				seen := d.remembered(h)
+				d.restoredAgain()
+				d.wantCounted(h, 5)
+				d.wantAbove(h, seen)
+				d.wantNoIntent(h)
+			}
+			d.list = []string{"-endpoints=" + h.ClientURL(), "-cluster-size=2"}
+			d.lab.WaitSame(d.grownTo(2, h, root)...)
+		})
+	}
+}
+
+// TestRestoreBump: a number that the operator gives is the jump of the revision. The index and the
+// term jump in any case.
+func TestRestoreBump(t *testing.T) {
+	t.Parallel()
+	d := smallDisaster(t, "3.6")
+	h := d.hosts[0]
+	d.counts(h, 5)
+	d.ok(d.lab.Elastic(d.save(h, d.snapshot)...))
+	saved := h.Revision()
+	for _, bump := range []int64{0, 1000} {
+		d.restoredAgain(fmt.Sprint("--bump-revision=", bump))
+		_, err := h.Client().Get(d.Context(), counter, clientv3.WithRev(saved-1))
+		const mark = 1
+		if now := d.remembered(h); now.revision != saved+bump+mark || now.term < 1e9 || errors.Is(err, rpctypes.ErrCompacted) != (bump > 0) {
+			t.Errorf("--bump-revision=%d after revision %d: %+v, an old revision: %v", bump, saved, now, err)
+		}
+	}
+}
+
+// restorable are the minors whose snapshots the etcdutl of the tests can restore.
+var restorable = []string{"3.4", "3.5", "3.6"}
+
+// smallDisaster has one member.
+func smallDisaster(t *testing.T, version string) *disaster {
+	t.Helper()
+	util, err := etcds.Etcdutl()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := siteOfRound(t, 1)
+	d := &disaster{site: s, hosts: s.lab.Hosts(1, version), util: util, snapshot: t.TempDir()}
+	s.found(d.hosts...)
+	return d
+}
+
+func (s *site) ok(r cluster.Result) {
+	s.Helper()
+	if r.Code != 0 {
+		s.Fatalf("got %s", r)
+	}
+}
+
+// restoredAgain kills the first member, restores the snapshot there, and starts a plain etcd.
+func (d *disaster) restoredAgain(more ...string) cluster.Result {
+	d.Helper()
+	h := d.hosts[0]
+	h.Kill()
+	r := d.command("restore", h, slices.Concat(more, []string{"--yes", "--etcdutl=" + d.util, d.snapshot})...).Wait()
+	d.wantEnd(r, 0, "restore-done")
+	h.Start(h.IdentityFlags()...)
+	d.lab.WaitHealthy(1, h)
+	return r
+}
+
+// recoveredFrom kills all hosts, and recovers the cluster from one. It returns what recover apply said.
+func (s *site) recoveredFrom(h *cluster.Host, hosts []*cluster.Host, flags, ofEtcd []string) cluster.Result {
+	s.Helper()
+	for _, h := range hosts {
+		if h.Running() {
+			h.Kill()
+		}
+	}
+	l := &loss{site: s, hosts: hosts, survivor: h, survivors: []*cluster.Host{h}}
+	l.planned()
+	run := l.apply(h, append(slices.Clip(flags), l.confirmed())...)
+	l.waitRecorded(run)
+	h.StartWith(l.decided(), ofEtcd...)
+	r := run.Wait()
+	l.wantApplied(r)
+	return r
+}
+
+// grownTo lets fresh hosts join a cluster of one.
+func (s *site) grownTo(size int, first *cluster.Host, flags []string) []*cluster.Host {
+	s.Helper()
+	members, flags := []*cluster.Host{first}, append(slices.Clip(flags), "-endpoints="+first.ClientURL())
+	for len(members) < size {
+		fresh := s.lab.Host(first.Version)
+		s.boot("join-listed", fresh, flags...)
+		s.wantPromoted(s.promote(fresh, flags...))
+		members = append(members, fresh)
+		s.lab.WaitHealthy(len(members), members...)
+	}
+	return members
+}
+
+const counter = "counter"
+
+// counts raises the counter n times, each time if its revision is the last one. It also tries
+// to spoil the counter under conditions that are false only at the true revisions.
+func (s *site) counts(h *cluster.Host, n int) {
+	s.Helper()
+	client := h.Client()
+	got, err := client.Get(s.Context(), counter)
+	if err != nil {
+		s.Fatal(err)
+	}
+	value, revision := 0, int64(0)
+	if len(got.Kvs) > 0 {
+		value, _ = strconv.Atoi(string(got.Kvs[0].Value))
+		revision = got.Kvs[0].ModRevision
+	}
+	when := func(result string, revision int64, value string) *clientv3.TxnResponse {
+		done, err := client.Txn(s.Context()).If(clientv3.Compare(clientv3.ModRevision(counter), result, revision)).Then(clientv3.OpPut(counter, value)).Commit()
+		if err != nil || done.Succeeded != (result == "=") {
+			s.Fatalf("if its revision %s %d: %v, %v", result, revision, done, err)
+		}
+		return done
+	}
+	for range n {
+		value++
+		revision = when("=", revision, strconv.Itoa(value)).Header.Revision
+		when(">", revision, "spoiled")
+	}
+}
+
+func (s *site) wantCounted(h *cluster.Host, n int) {
+	s.Helper()
+	if got := h.Get(counter); got != strconv.Itoa(n) {
+		s.Fatalf("the counter is %q, want %d", got, n)
+	}
+}
+
+// elects lets two members take the lead in turns, so that the term rises.
+func (s *site) elects(two []*cluster.Host) {
+	s.Helper()
+	for range 4 {
+		leader := s.lab.WaitLeader(two...)
+		next, _ := leader.Membership().Of(without(two, leader)[0])
+		if _, err := leader.Client().MoveLeader(s.Context(), next.ID); err != nil {
+			s.Fatal(err)
+		}
+	}
+	s.counts(two[0], 3)
+}
+
+// clientMemory is what a client remembers of a cluster.
+type clientMemory struct {
+	revision    int64
+	index, term uint64
+	token       string // "" without auth
+}
+
+func (s *site) remembered(h *cluster.Host) clientMemory {
+	s.Helper()
+	client := h.Client()
+	login, err := client.Authenticate(s.Context(), cluster.Root.Name, cluster.Root.Password)
+	if err != nil && !errors.Is(err, rpctypes.ErrAuthNotEnabled) {
+		s.Fatal(err)
+	}
+	status, err := client.Status(s.Context(), h.ClientURL())
+	if err != nil {
+		s.Fatal(err)
+	}
+	return clientMemory{h.Revision(), status.RaftIndex, status.RaftTerm, (*pb.AuthenticateResponse)(login).GetToken()}
+}
+
+// wantAbove checks that a client with this memory is told at once to begin anew.
+func (s *site) wantAbove(h *cluster.Host, seen clientMemory) {
+	s.Helper()
+	if now := s.remembered(h); now.revision <= seen.revision || now.index <= seen.index || now.term <= seen.term {
+		s.Errorf("a client has seen %+v, and now sees %+v", seen, now)
+	}
+	ctx, stop := context.WithTimeout(s.Context(), time.Minute)
+	defer stop()
+	if answer := <-h.Client().Watch(ctx, counter, clientv3.WithRev(seen.revision+1)); !errors.Is(answer.Err(), rpctypes.ErrCompacted) {
+		s.Errorf("a watch from revision %d: %v, %d events", seen.revision+1, answer.Err(), len(answer.Events))
+	}
+	conn, err := grpc.NewClient(h.ClientURL()[len("http://"):], grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		s.Fatal(err)
+	}
+	defer conn.Close()
+	_, err = pb.NewKVClient(conn).Range(metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, seen.token), &pb.RangeRequest{Key: []byte(counter)})
+	if !errors.Is(rpctypes.Error(err), rpctypes.ErrInvalidAuthToken) {
+		s.Errorf("a request with the old token: %v", err)
+	}
+}
+
+func (s *site) wantNoIntent(h *cluster.Host) {
+	s.Helper()
+	for _, key := range []string{joiner.IntentKey, joiner.PendingJoinKey} {
+		if _, found, err := h.TryGet(s.Context(), key); found || err != nil {
+			s.Errorf("the key %s is still there, %v", key, err)
+		}
+	}
+}
+
+// wantBarred checks how many members the marks of a cluster bar.
+func (s *site) wantBarred(h *cluster.Host, n int) {
+	s.Helper()
+	marks, err := h.Client().Get(s.Context(), joiner.RecoveredKey, clientv3.WithRange(joiner.RestoredKeysEnd), clientv3.WithSerializable())
+	if err != nil {
+		s.Fatal(err)
+	}
+	var barred []joiner.ID
+	for _, kv := range marks.Kvs {
+		barred = append(barred, joiner.ParseRecovered(kv.Value).Barred...)
+	}
+	if len(barred) != n {
+		s.Errorf("the marks bar %v, want %d members", barred, n)
+	}
+}
