@@ -1,0 +1,142 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+)
+
+// python is Debian's interpreter, which finds the modules of Debian's packages.
+const python = "/usr/bin/python3"
+
+// nobody runs PostgreSQL if the tests run as root, which PostgreSQL refuses.
+const nobody = 65534
+
+// CanRunPatroni returns what this machine lacks to run Patroni with PostgreSQL.
+func CanRunPatroni() error {
+	if postgresDir() == "" || exec.Command(python, "-c", "import patroni, etcd").Run() != nil {
+		return errors.New("it needs Debian's packages patroni, python3-etcd and postgresql")
+	}
+	return nil
+}
+
+// postgresDir returns the directory of PostgreSQL's programs, "" if there is none.
+func postgresDir() string {
+	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/postgres")
+	if len(found) == 0 {
+		return ""
+	}
+	return filepath.Dir(found[len(found)-1])
+}
+
+// Patroni is a real Patroni with one PostgreSQL server. It keeps that server writable for as
+// long as it holds the leader key in etcd.
+type Patroni struct {
+	*Process
+	dir, addr string
+}
+
+// StartPatroni starts a Patroni that knows the hosts, and logs in as root if auth is on.
+// modules is a directory with another release of Patroni; "" means the installed one.
+func (l *Lab) StartPatroni(modules string, hosts ...*Host) *Patroni {
+	l.t.Helper()
+	dir, err := os.MkdirTemp("/var/tmp", "elastic-etcd-patroni-") // the user nobody cannot enter the lab's directory
+	if err != nil {
+		l.t.Fatalf("start Patroni: %v", err)
+	}
+	p := &Patroni{dir: dir, addr: l.Addr()}
+	l.t.Cleanup(func() { p.remove(l.t) })
+	if err := p.install(modules, l.root, hosts); err != nil {
+		l.t.Fatalf("start Patroni: %v", err)
+	}
+	if p.Process, err = l.startProcess("patroni", l.nextRun("patroni"), p.command()); err != nil {
+		l.t.Fatalf("%v", err)
+	}
+	return p
+}
+
+// patroniConfig has the shortest times that Patroni accepts.
+const patroniConfig = `scope: test
+name: first
+restapi: {listen: "%[1]s:8008", connect_address: "%[1]s:8008"}
+etcd3: {hosts: %[3]q%[4]s}
+bootstrap:
+  dcs: {ttl: 20, loop_wait: 2, retry_timeout: 5}
+  initdb: [no-sync]
+postgresql:
+  listen: %[1]s:5432
+  connect_address: %[1]s:5432
+  bin_dir: %[5]q
+  data_dir: %[2]s/data
+  pgpass: %[2]s/pgpass
+  pg_hba: [local all all trust, host all all 127.0.0.0/8 trust, host replication all 127.0.0.0/8 trust]
+  parameters: {unix_socket_directories: %[2]s, shared_buffers: 16MB, fsync: "off"}
+  authentication:
+    superuser: {username: postgres, password: test}
+    replication: {username: replicator, password: test}
+`
+
+func (p *Patroni) install(modules string, user *User, hosts []*Host) error {
+	var endpoints []string
+	for _, h := range hosts {
+		endpoints = append(endpoints, fmt.Sprintf("%s:%d", h.Addr, clientPort))
+	}
+	login := ""
+	if user != nil {
+		login = fmt.Sprintf(", username: %q, password: %q", user.Name, user.Password)
+	}
+	config := fmt.Sprintf(patroniConfig, p.addr, p.dir, strings.Join(endpoints, ","), login, postgresDir())
+	err := os.WriteFile(filepath.Join(p.dir, "patroni.yml"), []byte(config), 0o644)
+	if modules != "" { // python -m looks into its working directory first
+		err = errors.Join(err, os.CopyFS(filepath.Join(p.dir, "patroni"), os.DirFS(filepath.Join(modules, "patroni"))))
+	}
+	if os.Geteuid() == 0 {
+		err = errors.Join(err, os.Chown(p.dir, nobody, nobody))
+	}
+	return err
+}
+
+func (p *Patroni) command() *exec.Cmd {
+	args := []string{python, "-m", "patroni", "patroni.yml"}
+	if os.Geteuid() == 0 {
+		id := strconv.Itoa(nobody)
+		args = append([]string{"setpriv", "--reuid=" + id, "--regid=" + id, "--clear-groups", "--pdeathsig=keep"}, args...)
+	}
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Dir, cmd.Env = p.dir, environment([]string{"HOME=" + p.dir})
+	return cmd
+}
+
+// remove also ends PostgreSQL, which Patroni starts in a session of its own.
+func (p *Patroni) remove(t T) {
+	if p.Process != nil {
+		if err := p.TryKill(); err != nil {
+			t.Logf("clean up: %v", err)
+		}
+	}
+	var pid int
+	if text, err := os.ReadFile(filepath.Join(p.dir, "data/postmaster.pid")); err == nil {
+		if _, err := fmt.Sscan(string(text), &pid); err == nil && pid > 0 {
+			_ = syscall.Kill(pid, syscall.SIGQUIT) // it may have ended already
+		}
+	}
+	if err := TryWaitFor(patience, "the end of PostgreSQL", func(context.Context) error { return os.RemoveAll(p.dir) }); err != nil {
+		t.Logf("clean up: %v", err)
+	}
+}
+
+// TryWrite commits a transaction that writes. The error has what PostgreSQL said.
+func (p *Patroni) TryWrite(ctx context.Context) error {
+	said, err := exec.CommandContext(ctx, filepath.Join(postgresDir(), "psql"), "--no-psqlrc", "--host="+p.addr, "--username=postgres",
+		"--command=create table if not exists writes (at timestamp); insert into writes values (now())").CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("psql: %w: %s", err, said)
+	}
+	return nil
+}
