@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/progress"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -21,6 +22,7 @@ import (
 type etcdutl struct {
 	path    string
 	version joiner.Version
+	meter   *progress.Meter
 }
 
 // findEtcdutl returns an etcdutl that has the flags of this restore, which may skip revisions.
@@ -77,6 +79,7 @@ func (u etcdutl) restore(ctx context.Context, snapshot *os.File, c joiner.EtcdCo
 	}
 	defer site.Close()
 	data, wal := site.Dirs()
+	defer u.meter.Start(restoreTask(snapshot, data))()
 	args := []string{"snapshot", "restore", "/proc/self/fd/3", "--data-dir=/proc/self/fd/4/data",
 		"--name=" + c.Name, "--initial-cluster=" + c.InitialCluster[0].String(), "--initial-cluster-token=" + c.InitialClusterToken,
 		"--initial-advertise-peer-urls=" + strings.Join(c.InitialAdvertisePeerURLs, ",")}
@@ -95,6 +98,22 @@ func (u etcdutl) restore(ctx context.Context, snapshot *os.File, c joiner.EtcdCo
 		return done, err
 	}
 	return done, site.Place("data/member", "wal")
+}
+
+// restoreTask measures a restore by the copy of the database that etcdutl makes.
+func restoreTask(snapshot, site *os.File) progress.Task {
+	sizeOf := func(f *os.File, below string) int64 {
+		info, err := os.Stat(fmt.Sprintf("/proc/self/fd/%d%s", f.Fd(), below))
+		if err != nil {
+			return 0 // etcdutl has not begun, or it is done
+		}
+		return info.Size()
+	}
+	var copied int64
+	return progress.Task{What: "restoring the snapshot", Size: sizeOf(snapshot, ""), Done: func() int64 {
+		copied = max(copied, sizeOf(site, "/data/member/snap/db"))
+		return copied
+	}}
 }
 
 // run returns the last line that a failed etcdutl printed.

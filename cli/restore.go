@@ -68,7 +68,8 @@ func (a *app) restore(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	f, found, err := openSnapshot(path, a.meter(log))
+	util.meter = a.meter(log)
+	f, found, err := openSnapshot(path, util.meter)
 	if err != nil {
 		return err
 	}
