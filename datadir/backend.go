@@ -56,7 +56,7 @@ func (p *place) readBackend(name string) (backend, error) {
 	if db.size == 0 { // etcd treats an empty file as a new database
 		return db, nil
 	}
-	switch err := db.read(f); {
+	switch err := db.read(f, p.pagesChecked); {
 	case errors.Is(err, bolt.ErrTooMuch):
 		db.unread = fmt.Sprintf("%q has a bucket that is %v", db.path, err)
 	case err != nil:
@@ -72,13 +72,16 @@ func (p *place) openSnap(name string) (*os.File, fs.FileInfo, error) {
 	return openLinked(p.snap, name)
 }
 
-func (d *backend) read(f *os.File) error {
+func (d *backend) read(f *os.File, pagesChecked bool) error {
 	file, err := bolt.OpenCut(f, d.size, maxBackend)
 	if err != nil {
 		return err
 	}
+	if !pagesChecked {
+		err = d.check(f, file)
+	}
 	// The members of a damaged database still say whom to ask for the cluster.
-	return cmp.Or(d.check(f, file), d.readMeta(file), d.readMembers(file))
+	return cmp.Or(err, d.readMeta(file), d.readMembers(file))
 }
 
 // check verifies all pages. It first fills the page cache with the used part of the file, which

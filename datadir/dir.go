@@ -159,6 +159,7 @@ type place struct {
 	dataDir, walDir string
 	data, snap, wal *os.Root
 	etcd            joiner.Version // of the etcd that will open them, zero if it is not known
+	pagesChecked    bool           // see earlier.inspect
 }
 
 // openPlace opens the directories of a member. walDir "" means etcd's default.

@@ -31,8 +31,9 @@ type Reader struct {
 	// member stays DiskDamaged, because etcd cannot go on as that member.
 	Lenient bool
 
-	files string // fingerprint of the files at the last inspection
-	found finding
+	files   string // fingerprint of the files at the last inspection
+	found   finding
+	earlier earlier
 }
 
 // Read works like the function Read.
@@ -85,12 +86,12 @@ func (r *Reader) read(p *place) (joiner.Disk, error) {
 // etcd is running, the members come from its database.
 func (r *Reader) lookInto(p *place, segments []string, d joiner.Disk) (joiner.Disk, error) {
 	if d.Running = d.Running || p.dbLocked(); d.Running {
-		p.runningRoster().describe(&d)
+		p.runningRoster(&r.earlier).describe(&d)
 		d.Incoming = p.incoming()
 		return d, nil
 	}
 	if files := p.fingerprint(segments) + r.Etcd.String(); files != r.files {
-		found, err := p.inspect(segments)
+		found, err := r.earlier.inspect(p, segments)
 		if err != nil {
 			return d, err
 		}

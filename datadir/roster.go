@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -102,25 +101,26 @@ func (i *inspection) newestStore() roster {
 
 // whileRunning returns the members of data that an etcd is writing to. It reads the WAL only
 // if the database may be stale. Every restore leaves a snapshot, so without one it is not.
-func (i *inspection) whileRunning() roster {
-	r := newRoster(i.db.members, i.db.removed)
+// final is false if the result may change although the database does not.
+func (i *inspection) whileRunning() (r roster, final bool) {
+	r = newRoster(i.db.members, i.db.removed)
 	if !i.db.besideStore() {
-		return r
+		return r, true
 	}
 	store := i.newestStore()
 	if len(store.members) == 0 || maps.Equal(store.removed, r.removed) && sameIDs(store, r) {
-		return r
+		return r, true
 	}
 	segments, err := i.p.segments()
-	if err = cmp.Or(err, i.read(segments)); err != nil || i.choose() != nil {
-		return i.roughRoster()
+	if err != nil || i.read(segments) != nil || i.choose() != nil {
+		return i.roughRoster(), false
 	}
 	r, pending, ok := i.fromStore()
 	if !ok {
-		return i.roughRoster()
+		return i.roughRoster(), false
 	}
 	r.drop(pending)
-	return r
+	return r, len(pending) == 0
 }
 
 func sameIDs(a, b roster) bool {

@@ -24,7 +24,7 @@ func (p *place) dbLocked() bool {
 
 // runningRoster reads the members from a database that an etcd is writing to. bbolt
 // does not reuse the pages of a transaction until the second transaction after it.
-func (p *place) runningRoster() roster {
+func (p *place) runningRoster(e *earlier) roster {
 	f, info, err := p.openSnap("db")
 	if err != nil {
 		return roster{}
@@ -38,7 +38,7 @@ func (p *place) runningRoster() roster {
 		}
 		after, again := bolt.Open(f, db.size)
 		if err == nil && again == nil && after.Tx() <= before.Tx()+1 {
-			return (&inspection{p: p, db: db}).whileRunning()
+			return e.whileRunning(&inspection{p: p, db: db})
 		}
 		if info, err = f.Stat(); err != nil {
 			return roster{}
@@ -49,6 +49,12 @@ func (p *place) runningRoster() roster {
 
 // fingerprint changes when a file changes that inspect reads.
 func (p *place) fingerprint(segments []string) string {
+	others, _ := names(p.snap, ".snap", "db") // also *.snap.db
+	return p.fingerprintOf(segments, others)
+}
+
+// fingerprintOf is that of some files in the WAL dir and in member/snap.
+func (p *place) fingerprintOf(segments, others []string) string {
 	sum := sha256.New()
 	add := func(root *os.Root, name string) {
 		info, err := os.Stat(filepath.Join(root.Name(), name)) // of the target, for a link
@@ -64,8 +70,7 @@ func (p *place) fingerprint(segments []string) string {
 	for _, name := range segments {
 		add(p.wal, name)
 	}
-	list, _ := names(p.snap, ".snap", "db") // also *.snap.db
-	for _, name := range list {
+	for _, name := range others {
 		add(p.snap, name)
 	}
 	return string(sum.Sum(nil))

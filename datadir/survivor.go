@@ -72,7 +72,7 @@ func (r *Reader) survivor(p *place) (s recovery.Survivor, err error) {
 
 // examine returns the last inspection if the files still have this fingerprint, or else a new one.
 func (r *Reader) examine(p *place, segments []string, files string) (*inspection, error) {
-	if r.found.sound == nil || r.files != files {
+	if r.found.sound == nil || r.files != files+r.Etcd.String() {
 		return p.examine(segments)
 	}
 	r.found.sound.p = p
