@@ -106,9 +106,7 @@ type decision func(context.Context, joiner.Policy, joiner.World) (joiner.Plan, e
 
 // run decides and acts until -timeout. With --standby it has no time limit.
 func (w *host) run(ctx context.Context, decide decision) (joiner.Plan, error) {
-	// -timeout is for waiting, not for reading gigabytes. The first look finds the result in the
-	// reader, or reports the error.
-	_, _ = w.readDisk()
+	w.readAhead(ctx)
 	limited := ctx
 	if !w.s.policy.Standby {
 		var cancel context.CancelFunc
@@ -183,6 +181,16 @@ func (w *host) Observe(ctx context.Context) (joiner.Observation, error) {
 	o.Forgotten, o.Saved = w.forgotten(o), w.hasSaved(o.Clusters)
 	w.last = o
 	return o, nil
+}
+
+// readAhead reads the data before the clock starts: -timeout is for waiting, not for reading
+// gigabytes. The first look finds the result in the reader, if that has the same version of etcd,
+// or reports the error.
+func (w *host) readAhead(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, w.s.timeout)
+	defer cancel()
+	w.disk.Etcd = w.etcdVersion(ctx).Version
+	_, _ = w.readDisk()
 }
 
 // readDisk reads the data dir. Without a name and -data-dir there is none to read.

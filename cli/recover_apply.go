@@ -119,7 +119,7 @@ func (r *recovering) close() {
 //
 // -timeout is for waiting. It begins when the data is read, and again when it is copied.
 func (r *recovering) run(unlimited context.Context, confirmed string) error {
-	_, _ = r.readDisk() // the first look reports an error
+	r.readAhead(unlimited)
 	ctx, cancel := context.WithTimeout(unlimited, r.s.timeout)
 	defer cancel()
 	for {
