@@ -24,6 +24,8 @@ type Host struct {
 
 	// Clock shifts the wall clock of the host. Set it before anything runs on the host.
 	Clock time.Duration
+	// Wrapper is a command that runs etcd, such as strace with its options.
+	Wrapper []string
 
 	lab    *Lab
 	dir    string
@@ -123,7 +125,8 @@ func (h *Host) Launch(env []string, args ...string) {
 	if err != nil {
 		h.lab.t.Fatalf("start etcd on %s: %v", h.Name, err)
 	}
-	cmd := exec.Command(binary, args...)
+	args = slices.Concat(h.Wrapper, []string{binary}, args)
+	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir = h.dir
 	cmd.Env = environment(slices.Concat(frugal(), env, h.clockEnv()))
 	name := fmt.Sprintf("etcd %s on %s (%s)", h.Version, h.Name, h.Addr)
