@@ -32,7 +32,7 @@ LATE := $(CURDIR)/bin/e2e.late
 SLACK = echo 1000000 2>/dev/null >/proc/self/timerslack_ns;
 
 .DEFAULT_GOAL := help
-.PHONY: help build etcd rootfs demo test units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos recover defects fuzz tour clean
+.PHONY: help build etcd rootfs demo test units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos recover verdicts defects fuzz tour clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -157,6 +157,10 @@ chaos: build etcd ## let hosts found, grow and be replaced while everything brea
 
 recover: build etcd ## lose most members under load and recover, beside etcd's --force-new-cluster (long; ROUNDS=n)
 	@cd e2e && ELASTIC_ETCD_RECOVER_ROUNDS=$(ROUNDS) go test -count=1 -v -parallel 4 -timeout 12h -run '^TestRecover$$' .
+
+verdicts: ROUNDS = 100
+verdicts: build etcd ## kill members under load and on slow disks: no disk on which etcd starts may be refused (long; ROUNDS=n on each of 3.4 to 3.7)
+	@cd e2e && ELASTIC_ETCD_VERDICT_ROUNDS=$(ROUNDS) ELASTIC_ETCD_ALL_VERSIONS=1 go test -count=1 -v -parallel 4 -timeout 12h -run '^TestVerdictsAfterKills$$' .
 
 defects: build etcd ## build one more old etcd, and hold the table of defects to real servers
 	@cd e2e && go run ./cmd/buildetcd 3.6.3
