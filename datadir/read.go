@@ -99,6 +99,9 @@ func (r *Reader) lookInto(p *place, segments []string, d joiner.Disk) (joiner.Di
 	}
 	d.Last, d.LostPromotions, d.Unused = r.found.last, r.found.lost, r.found.unused
 	d.StorageVersion, d.ClusterVersion = r.found.format, r.found.cluster
+	if r.found.sound != nil {
+		d.V2 = r.found.sound.v2()
+	}
 	d.Warning = r.found.warning
 	if r.found.who.describe(&d); r.found.damage == "" {
 		return d, nil
