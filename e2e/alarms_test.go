@@ -19,7 +19,7 @@ import (
 
 const smallQuota = "--quota-backend-bytes=2000000"
 
-// TestRecoverUnderAlarms loses a cluster whose database is over its quota, and in which a lost member
+// TestRecoverUnderAlarms loses a cluster with auth whose database is over its quota. A lost member
 // and the survivor have the alarm CORRUPT. The mark is there, and the printed commands end the alarms.
 func TestRecoverUnderAlarms(t *testing.T) {
 	t.Parallel()
@@ -28,15 +28,16 @@ func TestRecoverUnderAlarms(t *testing.T) {
 			s := siteOfRound(t, 3)
 			hosts := s.lab.Hosts(3, version)
 			s.found(hosts...)
-			h := hosts[0]
+			h, root := hosts[0], as(t, cluster.Root)
+			h.EnableAuth()
 			s.fills(h, hosts)
 			for _, of := range hosts[:2] {
 				m, _ := h.Membership().Of(of)
 				s.raises(h, m.ID)
 			}
-			r := s.recoveredFrom(h, hosts, nil, []string{smallQuota})
+			r := s.recoveredFrom(h, hosts, root, []string{smallQuota})
 			s.wantBarred(h, 2)
-			s.want(s.elastic(hosts[2]), 78, "recovered-without-us")
+			s.want(s.elastic(hosts[2], append(root, "-endpoints="+h.ClientURL())...), 78, "recovered-without-us")
 			s.clearsAlarms(h, r, "CORRUPT", "NOSPACE")
 		})
 	}
