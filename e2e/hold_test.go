@@ -83,7 +83,7 @@ func (s *site) heldForLong(h, other *cluster.Host) {
 // expireIntent ends the lease of the intent. etcd 2.3 has none.
 func (s *site) expireIntent(h *cluster.Host) {
 	s.Helper()
-	if strings.HasPrefix(s.versionOf(h), "2.") {
+	if strings.HasPrefix(h.Version, "2.") {
 		r, _ := http.NewRequestWithContext(s.Context(), http.MethodDelete, h.ClientURL()+"/v2/keys/"+joiner.IntentKey, nil)
 		res, err := http.DefaultClient.Do(r)
 		if err != nil || res.Body.Close() != nil || res.StatusCode != http.StatusOK {
