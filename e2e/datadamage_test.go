@@ -43,7 +43,7 @@ func TestDamagedSegments(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			d := newDamaging(t, cluster.New(t), version)
-			d.makeData(75, strings.Repeat("x", 1<<20), 60)
+			d.makeData(75, strings.Repeat("x", 1<<20), 20) // the newest snapshot is in the second segment
 			d.tryAll(damagedSegments)
 		})
 	}

@@ -169,11 +169,16 @@ func (o *oracle) killCatchingUp(h *cluster.Host) {
 }
 
 // restart starts etcd. The last host gets a disk on which each write to the WAL, or each sync of
-// the database, takes up to 100 ms, or a fast one.
+// the database, takes up to 100 ms, or a fast one. Until a kill has left a database ahead, the WAL
+// is slower still.
 func (o *oracle) restart(h *cluster.Host) {
 	h.Wrapper = nil
 	if h == o.hosts[2] {
-		switch delay := time.Duration(30+o.random.IntN(70)) * time.Millisecond; o.random.IntN(4) {
+		delay, disk := time.Duration(30+o.random.IntN(70))*time.Millisecond, o.random.IntN(4)
+		if o.appliesEarly() && o.ahead == 0 {
+			delay, disk = 300*time.Millisecond, 0
+		}
+		switch disk {
 		case 0, 1:
 			h.Wrapper = delaying("write", delay, last((&damaging{t: o.t, h: h}).files(walSegments))[0])
 		case 2:

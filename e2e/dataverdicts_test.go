@@ -169,7 +169,7 @@ var damagedSegments = []damage{
 	{name: "nothing, several segments", do: func(d *damaging) {}},
 	{name: "the first segment is missing", do: func(d *damaging) { d.remove(d.files(walSegments)[:1]) }},
 	{name: "the first segment is empty", do: func(d *damaging) { d.truncate(d.files(walSegments)[:1], 0) }},
-	{name: "the first segment has a flipped byte", refusal: "checksum is wrong", spares: []string{"2.3"}, do: func(d *damaging) {
+	{name: "the first segment has a flipped byte", on: minors3, refusal: "checksum is wrong", do: func(d *damaging) {
 		d.overwrite(d.files(walSegments)[:1], 1<<20, []byte("Y"))
 	}},
 	{name: "the first segment has a record of no known type", on: minors3, do: func(d *damaging) {
