@@ -70,7 +70,7 @@ func newOracle(t *testing.T, version string) *oracle {
 func (o *oracle) flags() []string {
 	flags := []string{"--backend-batch-interval=10ms", "--heartbeat-interval=50", "--election-timeout=500", "--pre-vote"}
 	if o.appliesEarly() {
-		flags = append(flags, "--snapshot-catchup-entries=10")
+		flags = append(flags, "--snapshot-catchup-entries=40")
 	}
 	return flags
 }
@@ -169,14 +169,14 @@ func (o *oracle) killCatchingUp(h *cluster.Host) {
 }
 
 // restart starts etcd. The last host gets a disk on which each write to the WAL, or each sync of
-// the database, takes up to 100 ms, or a fast one. Until a kill has left a database ahead, the WAL
-// is slower still.
+// the database, takes up to 100 ms, or a fast one. Until a kill has left a database ahead, it is
+// the slowest WAL.
 func (o *oracle) restart(h *cluster.Host) {
 	h.Wrapper = nil
 	if h == o.hosts[2] {
 		delay, disk := time.Duration(30+o.random.IntN(70))*time.Millisecond, o.random.IntN(4)
 		if o.appliesEarly() && o.ahead == 0 {
-			delay, disk = 300*time.Millisecond, 0
+			delay, disk = 100*time.Millisecond, 0
 		}
 		switch disk {
 		case 0, 1:
