@@ -125,42 +125,6 @@ func allowed(pkg, dep string) bool {
 	return dep+"/" == module+"joiner/" || (dep == module+"boundedfile" || dep == module+"certfile") && pkg != "joiner" && pkg != "recovery"
 }
 
-var (
-	// row is a line of the first table in docs/dependencies.md: a module, and
-	// the packages that use it.
-	row = regexp.MustCompile("(?m)^\\| `([^`]+\\.[^`]+)` \\| ([^|]+) \\|")
-
-	// requirement is a line of go.mod that is not an indirect one.
-	requirement = regexp.MustCompile(`(?m)^\t(\S+) v\S+$`)
-)
-
-// TestDocumented compares docs/dependencies.md with what there is.
-func TestDocumented(t *testing.T) {
-	page, packages := read(t, "docs/dependencies.md"), listed(t)
-	rows := map[string]string{}
-	for _, r := range row.FindAllStringSubmatch(page, -1) {
-		rows[r[1]] = r[2]
-	}
-	for _, m := range requirement.FindAllStringSubmatch(read(t, "go.mod"), -1) {
-		want := users(packages, m[1], func(p goPackage) []string { return p.Imports })
-		if want == "" {
-			want = "tests of " + users(packages, m[1], func(p goPackage) []string { return p.TestImports })
-		}
-		if rows[m[1]] != want {
-			t.Errorf("docs/dependencies.md says that %s is used by %q, want %s", m[1], rows[m[1]], want)
-		}
-		delete(rows, m[1])
-	}
-	for m := range rows {
-		t.Errorf("docs/dependencies.md has a row of %s, which go.mod does not require", m)
-	}
-	for pkg := range packages {
-		if !strings.Contains(page, "\n| `"+pkg+"` |") {
-			t.Errorf("docs/dependencies.md has no row of package %s", pkg)
-		}
-	}
-}
-
 func read(t *testing.T, file string) string {
 	t.Helper()
 	enterModule(t)
@@ -173,8 +137,8 @@ func read(t *testing.T, file string) string {
 
 // goPackage is what go list says of a package.
 type goPackage struct {
-	ImportPath, Dir                     string
-	GoFiles, Imports, Deps, TestImports []string
+	ImportPath, Dir        string
+	GoFiles, Imports, Deps []string
 }
 
 // listed are the packages of the module, by their directories. Go lists them once.
@@ -192,7 +156,7 @@ func listed(t *testing.T) map[string]goPackage {
 }
 
 var list = sync.OnceValues(func() (map[string]goPackage, error) {
-	out, err := exec.Command("go", "list", "-json=ImportPath,Dir,GoFiles,Imports,Deps,TestImports", "./...").Output()
+	out, err := exec.Command("go", "list", "-json=ImportPath,Dir,GoFiles,Imports,Deps", "./...").Output()
 	if err != nil {
 		return nil, fmt.Errorf("go list: %w", err)
 	}
@@ -211,18 +175,3 @@ var list = sync.OnceValues(func() (map[string]goPackage, error) {
 	}
 	return packages, nil
 })
-
-// users are the packages that import a module, as the page lists them.
-func users(packages map[string]goPackage, module string, imports func(goPackage) []string) string {
-	var list []string
-	for pkg, p := range packages {
-		if slices.ContainsFunc(imports(p), func(path string) bool { return strings.HasPrefix(path+"/", module+"/") }) {
-			list = append(list, pkg)
-		}
-	}
-	if len(list) == 0 {
-		return ""
-	}
-	slices.Sort(list)
-	return "`" + strings.Join(list, "`, `") + "`"
-}

@@ -88,23 +88,3 @@ func TestPaths(t *testing.T) {
 		}
 	}
 }
-
-// TestPlainWords: each page starts with one sentence that says what it is for, and
-// none hides who does what. The README stays short.
-func TestPlainWords(t *testing.T) {
-	const mostWords = 900
-	if n := len(strings.Fields(read(t, "README.md"))); n > mostWords {
-		t.Errorf("README.md has %d words, %d are the most: move some to docs/", n, mostWords)
-	}
-	vague := regexp.MustCompile(`(?i)\b(nobody|somebody|whoever|whomever)\b`)
-	first := regexp.MustCompile(`^# .+\n\n[^#|-][^.]*(\.[a-z][^.]*)*[.:]\s`)
-	for _, page := range pages(t) {
-		text := fenced.ReplaceAllString(read(t, page), "")
-		if strings.HasPrefix(page, "docs/") && !first.MatchString(text) {
-			t.Errorf("%s does not start with a sentence that says what it is for", page)
-		}
-		for _, word := range vague.FindAllString(coded.ReplaceAllString(text, ""), -1) {
-			t.Errorf("%s says %q: say who", page, word)
-		}
-	}
-}

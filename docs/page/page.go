@@ -62,7 +62,6 @@ func parse(file, text string) []Block {
 }
 
 // After returns the first block of a page after some words.
-// Pass literal strings: TestCommandsAreRun in docs searches the tests for the calls.
 func After(t testing.TB, file, words string) Block {
 	t.Helper()
 	blocks := Blocks(t, file)
@@ -74,7 +73,6 @@ func After(t testing.TB, file, words string) Block {
 }
 
 // Pasted returns the only block of a page that has an output and contains some words.
-// Pass literal strings: TestOutputsAreCompared in docs searches the tests for the calls.
 func Pasted(t testing.TB, file, words string) Block {
 	t.Helper()
 	blocks := slices.DeleteFunc(Blocks(t, file), func(b Block) bool { return b.Output == "" || !strings.Contains(b.Text, words) })
