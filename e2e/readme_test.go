@@ -52,20 +52,20 @@ func newExample(t *testing.T) *example {
 
 func (e *example) makeToken() {
 	readme := page.Pasted(e, "README.md", "discovery serve")
-	if same := page.Pasted(e, "docs/discovery-service.md", "discovery serve"); same.Text != readme.Text {
+	if same := page.Pasted(e, "docs/discovery.md", "discovery serve"); same.Text != readme.Text {
 		e.Errorf("%s differs from %s", same.Place, readme.Place)
 	}
 	e.service = e.server.Shell("exec " + e.local(e.server, strings.TrimSuffix(readme.Commands[0], "&")))
 	readme.Commands = readme.Commands[1:]
 	token := e.shows(e.server, readme)
 
-	deleted := page.Pasted(e, "docs/discovery-service.md", "discovery delete")
+	deleted := page.Pasted(e, "docs/discovery.md", "discovery delete")
 	e.token = e.run(e.server, deleted.Commands[0])
 	deleted.Check(e, e.token+e.run(e.server, deleted.Commands[1]))
 	e.token = token
 }
 
-// found registers the founders in the order that docs/discovery-service.md shows.
+// found registers the founders in the order that docs/discovery.md shows.
 func (e *example) found() {
 	for _, h := range []*cluster.Host{e.n[2], e.n[3]} {
 		e.lab.WaitFor(h.Name+" to register", logged(e.boot(h), "reason=founders-missing "))
@@ -93,11 +93,11 @@ func (e *example) replace() {
 	e.n[3].Kill()
 	e.shows(e.n[1], page.Pasted(e, "docs/status.md", "status -endpoints"))
 	e.shows(e.n[4], page.Pasted(e, "docs/operations.md", "plan -dead-after"), source)
-	e.showsOnce(e.n[4], page.Pasted(e, "docs/outputs.md", "-o env"), source)
-	e.n[4].BootScript(e.local(e.n[4], "export "+source+"\n"+page.After(e, "docs/outputs.md", "Export them").Script()))
+	e.showsOnce(e.n[4], page.Pasted(e, "docs/systemd.md", "-o env"), source)
+	e.n[4].BootScript(e.local(e.n[4], "export "+source+"\n"+page.After(e, "docs/systemd.md", "Export them").Script()))
 	e.lab.WaitHealthy(3, e.n[1], e.n[2], e.n[4])
 	e.showsOnce(e.n[4], page.Pasted(e, "docs/operations.md", "elastic-etcd promote"), source)
-	e.shows(e.server, page.Pasted(e, "docs/discovery-service.md", "discovery show"))
+	e.shows(e.server, page.Pasted(e, "docs/discovery.md", "discovery show"))
 	e.shows(e.n[5], page.Pasted(e, "docs/operations.md", "-name=n5"), source)
 	if r := e.boot(e.n[5]).Wait(); r.Code != 75 {
 		e.Errorf("the script must end before etcd starts: %s", r)

@@ -74,7 +74,7 @@ func (f *fleet) wantPlayed(m *machine.Machine, token string, succeeds bool, says
 }
 
 // adoptedByRole brings a member of a running cluster under elastic-etcd, as
-// contrib/ansible/README.md says.
+// docs/install.md says.
 func (f *fleet) adoptedByRole(m *machine.Machine, urls string) {
 	f.Helper()
 	f.typed(m, "ansible-playbook -c local -i "+m.Name+", -e ansible_python_interpreter=/usr/bin/python3 -e elastic_etcd_address="+m.Addr+

@@ -40,6 +40,24 @@ func TestSystemdDebianPackage(t *testing.T) {
 	f.wantMembers(after, before, after, masked)
 }
 
+// TestSystemdFirstHost types the commands that take a Debian host to a running etcd. They
+// work whether etcd is installed before or after the configuration is written.
+func TestSystemdFirstHost(t *testing.T) {
+	f := newFleet(t, machine.Root(t, "trixie"))
+	install := func(m *machine.Machine) {
+		f.follow(m, "docs/install.md", "## Install etcd", "apt install etcd-server etcd-client", installEtcd)
+	}
+	configure := func(m *machine.Machine) { f.configure(m, f.token(1)) }
+	for _, steps := range [][]func(*machine.Machine){{install, configure}, {configure, install}} {
+		m := f.withoutEtcd()
+		for _, step := range steps {
+			step(m)
+		}
+		f.follow(m, "docs/systemd.md", "3. Check it, and start etcd")
+		f.wantMembers(m, m)
+	}
+}
+
 const installEtcd = "DEBIAN_FRONTEND=noninteractive dpkg --install /var/cache/packages/*.deb"
 
 // withoutEtcd boots a machine that has elastic-etcd as a file only.

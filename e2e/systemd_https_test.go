@@ -19,6 +19,7 @@ ETCD_PEER_TRUSTED_CA_FILE=/etc/etcd/ca.pem
 ETCD_PEER_CERT_FILE=/etc/etcd/host.pem
 ETCD_PEER_KEY_FILE=/etc/etcd/host-key.pem
 ETCD_PEER_CLIENT_CERT_AUTH=true
+ETCD_PEER_CERT_ALLOWED_CN=etcd-member
 `
 	ownTLS = `ELASTIC_ETCD_CACERT=/etc/etcd/ca.pem
 ELASTIC_ETCD_CERT=/etc/etcd/host.pem
@@ -78,7 +79,7 @@ func endpoints(hosts []*machine.Machine, moved int) string {
 // certify gives a host that is off a certificate for its address.
 func (f *fleet) certify(m *machine.Machine, lab *cluster.Lab) {
 	f.Helper()
-	certs := lab.DatedCerts(m.Name, time.Now().Add(-time.Hour), time.Now().Add(24*time.Hour), m.Addr)
+	certs := lab.DatedCerts("etcd-member", time.Now().Add(-time.Hour), time.Now().Add(24*time.Hour), m.Addr)
 	m.Copy(certs.CA, "/etc/etcd/ca.pem")
 	m.Copy(certs.Cert, "/etc/etcd/host.pem")
 	m.Copy(certs.Key, "/etc/etcd/host-key.pem")

@@ -115,7 +115,7 @@ func (o *operated) restart() {
 	for _, b := range []page.Block{
 		page.After(o, "docs/operations.md", "4. Restart etcd, and wait"),
 		page.After(o, "docs/tls-and-auth.md", "## Switch on TLS in a running cluster"),
-		page.After(o, "docs/images.md", "### Update them"),
+		page.After(o, "docs/install.md", "### Update them"),
 	} {
 		until(m, "elastic-etcd status --can-stop")
 		before := show(m, "InvocationID")
@@ -130,7 +130,7 @@ func (o *operated) reboot() {
 	for i, script := range []string{
 		page.After(o, "docs/operations.md", "## Reboot a host").Script(),
 		page.After(o, "docs/operations.md", "### Automatic reboots").Script(),
-		page.After(o, "docs/coreos.md", "To decide yourself").Script(),
+		page.After(o, "docs/install.md", "To decide yourself").Script(),
 		"touch /run/reboot-required; PATH=/usr/bin:/bin; " + cron,
 	} {
 		m := o.hosts[i%len(o.hosts)]
@@ -237,11 +237,11 @@ func TestOperationsAlone(t *testing.T) {
 	m.Copy("../contrib/systemd/usr/lib/systemd/system/elastic-etcd-discovery.service", "/etc/systemd/system/elastic-etcd-discovery.service")
 	m.Boot()
 	m.Run("mkdir", "-p", "/etc/elastic-etcd") // as the package does
-	f.follow(m, "docs/discovery-service.md", "## The service under systemd", "10.0.0.100", m.Addr)
-	f.wantIn(f.follow(f.disco, "contrib/ansible/README.md", "Make a token:", "discovery.example.org", m.Addr), m.Addr+":8087/")
+	f.follow(m, "docs/systemd.md", "## Make a token", "10.0.0.100", m.Addr)
+	f.wantIn(f.follow(f.disco, "docs/systemd.md", "Then ask it for a token", "discovery.example.org", m.Addr), m.Addr+":8087/")
 
 	m.Shell("ip link add six type veth; ip link set six up; ip addr add fd00::5/64 dev six nodad; ip -6 route add default dev six")
-	f.typed(m, page.After(f, "docs/coreos.md", "**Without IPv4,**").Script()+`; echo "$address"`, "0", "[fd00::5]\n")
+	f.typed(m, page.After(f, "docs/install.md", "**Without IPv4,**").Script()+`; echo "$address"`, "0", "[fd00::5]\n")
 }
 
 // TestOperationsApt upgrades a package of etcd that is on hold. It must stay on hold.

@@ -58,7 +58,7 @@ func TestGolden(t *testing.T) {
 	golden(t, "resuming.alone", alone)
 }
 
-// TestPage: docs/outputs.md shows the real formats.
+// TestPage: docs/systemd.md shows the real formats.
 func TestPage(t *testing.T) {
 	urls := func(n string) []string { return []string{"http://10.0.0." + n + ":2380"} }
 	n4 := joiner.EtcdConfig{
@@ -66,9 +66,9 @@ func TestPage(t *testing.T) {
 		InitialCluster: []joiner.Peer{{Name: "n1", URLs: urls("1")}, {Name: "n2", URLs: urls("2")}, {Name: "n4", URLs: urls("4")}},
 	}
 	for f, b := range map[Format]page.Block{
-		Flags:  page.Pasted(t, "docs/outputs.md", "-initial-cluster-state="),
-		DropIn: page.Pasted(t, "docs/outputs.md", "[Service]"),
-		JSON:   page.Pasted(t, "docs/outputs.md", "{"),
+		Flags:  page.Pasted(t, "docs/systemd.md", "-initial-cluster-state="),
+		DropIn: page.Pasted(t, "docs/systemd.md", "UnsetEnvironment="),
+		JSON:   page.Pasted(t, "docs/systemd.md", "{"),
 	} {
 		if got, err := Render(f, n4, Options{Requires: true}); err != nil || string(got) != b.Output {
 			t.Errorf("%s does not show this (%v):\n%s", b.Place, err, got)

@@ -1,7 +1,8 @@
 ---
-# etcd.yml with TLS and authentication. Make the certificates as docs/tls-and-auth.md says,
-# in this directory. The names of the hosts there are those of the inventory.
-- name: Run etcd with TLS and authentication
+# etcd.yml with TLS, and with the password that elastic-etcd needs once authentication is on.
+# docs/tls-and-auth.md says how to make the certificates, and how to switch authentication on
+# afterwards. Make them in this directory, with the host names of the inventory.
+- name: Run etcd with TLS, ready for authentication
   hosts: all
   become: true
   vars:
@@ -20,6 +21,7 @@
       ETCD_PEER_CERT_FILE: /etc/etcd/host.pem
       ETCD_PEER_KEY_FILE: /etc/etcd/host-key.pem
       ETCD_PEER_CLIENT_CERT_AUTH: "true"
+      ETCD_PEER_CERT_ALLOWED_CN: etcd-member
   pre_tasks:
     # Before the package is installed, which starts etcd.
     - name: Create the user of etcd

@@ -45,7 +45,7 @@ func TestSameSettings(t *testing.T) {
 	}
 	want := settings(tlsButaneFile)
 	for _, file := range []string{tlsInitFile, "ansible/tls-and-auth.yml"} {
-		if got := settings(file); !maps.Equal(got, want) || len(got) != 13 {
+		if got := settings(file); !maps.Equal(got, want) || len(got) != 14 {
 			t.Errorf("%s has the settings %v, not %v", file, got, want)
 		}
 	}

@@ -1,7 +1,8 @@
 #cloud-config
 #
-# TLS and authentication for cloud-init.yaml. Make the certificates as docs/tls-and-auth.md
-# says. Then, for each host:
+# TLS for cloud-init.yaml, and the password that elastic-etcd needs once authentication is on.
+# docs/tls-and-auth.md says how to make the certificates, and how to switch authentication on
+# afterwards. For each host:
 #
 #   host=n1
 #   sed "s|@CA@|$(base64 -w0 ca.pem)|; s|@CERT@|$(base64 -w0 $host/host.pem)|
@@ -42,3 +43,4 @@ write_files:
       ETCD_PEER_CERT_FILE=/etc/etcd/host.pem
       ETCD_PEER_KEY_FILE=/etc/etcd/host-key.pem
       ETCD_PEER_CLIENT_CERT_AUTH=true
+      ETCD_PEER_CERT_ALLOWED_CN=etcd-member
