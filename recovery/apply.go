@@ -98,6 +98,24 @@ func (p Plan) Next(h Host, confirmed string) (Step, error) {
 	return step, nil
 }
 
+// Trusted returns the cluster of the plan if it answers with a quorum, and this host can rely on
+// that answer. Host.Quorum and Host.Mark are taken from it.
+//
+// While the plan is recorded in the data but not carried out, a quorum of the old members makes
+// this host give the plan up. A single stranger must not be able to cause that, so then the
+// answer counts only if TLS verifies it, or members that the data knows confirm it. Once an etcd
+// runs on the data, any answer counts again.
+func (p Plan) Trusted(o joiner.Observation) (joiner.Cluster, bool) {
+	d := o.Disk
+	pending := d.Recovery.Open() && !d.Running
+	for _, c := range o.Clusters {
+		if c.ID == p.Cluster && (!pending || d.Trusts(c)) {
+			return c, true
+		}
+	}
+	return joiner.Cluster{}, false
+}
+
 // AsksOthers reports whether the next step depends on the members that the plan leaves
 // behind. That is so before anything is changed, and again once etcd is up here. etcd may
 // have started after the disk was read, and then only the quorum shows it.

@@ -186,3 +186,34 @@ func TestNextOfEditedPlan(t *testing.T) {
 		}
 	}
 }
+
+// TestTrusted: one stranger cannot make a host give up a plan that it has begun.
+func TestTrusted(t *testing.T) {
+	p := Plan{Cluster: 7}
+	known := []joiner.Member{{ID: 1}, {ID: 2, ClientURLs: []string{"http://10.0.0.2:2379"}}, {ID: 3, ClientURLs: []string{"http://10.0.0.3:2379"}}}
+	stranger := joiner.Cluster{ID: 7, Word: joiner.Word{{URL: "http://10.0.0.9:2379", Member: 2}}}
+	verified := joiner.Cluster{ID: 7, Word: joiner.Word{{URL: "https://10.0.0.9:2379", Member: 2, Verified: true}}}
+	members := joiner.Cluster{ID: 7, Word: joiner.Word{{URL: "http://10.0.0.2:2379", Member: 2}, {URL: "http://10.0.0.3:2379", Member: 3}}}
+	begun, carriedOut := &joiner.RecoveryRecord{}, &joiner.RecoveryRecord{CarriedOut: true}
+	for _, c := range []struct {
+		name    string
+		record  *joiner.RecoveryRecord
+		running bool
+		cluster joiner.Cluster
+		want    bool
+	}{
+		{"not begun", nil, false, stranger, true},
+		{"another cluster", nil, false, joiner.Cluster{ID: 8}, false},
+		{"begun, and a stranger answers", begun, false, stranger, false},
+		{"begun, and TLS verifies the answer", begun, false, verified, true},
+		{"begun, and the old members answer", begun, false, members, true},
+		{"begun, and etcd runs", begun, true, stranger, true},
+		{"carried out", carriedOut, false, stranger, true},
+	} {
+		disk := joiner.Disk{MemberID: 1, Members: known, Recovery: c.record, Running: c.running}
+		got, found := p.Trusted(joiner.Observation{Disk: disk, Clusters: []joiner.Cluster{{ID: 6}, c.cluster}})
+		if found != c.want || found && got.ID != p.Cluster {
+			t.Errorf("%s: got cluster %s, %v", c.name, got.ID, found)
+		}
+	}
+}

@@ -2,14 +2,13 @@ package raftsim
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// recovering is elastic-etcd recover apply on a host (cli/recover_apply.go).
+// recovering is elastic-etcd recover apply on a host (internal/disaster).
 type recovering struct {
 	*host
 	plan   recovery.Plan
@@ -60,11 +59,8 @@ func (r *recovering) look() (h recovery.Host, err error) {
 	if o.Disk.Recovery != nil {
 		h.Begun, h.Open = o.Disk.Recovery.Plan, o.Disk.Recovery.Open()
 	}
-	believed := func(c joiner.Cluster) bool {
-		return c.ID == r.plan.Cluster && (!h.Open || h.Running || o.Disk.Trusts(c))
-	}
-	if i := slices.IndexFunc(o.Clusters, believed); i >= 0 {
-		if err := r.lookAt(o.Clusters[i], &h); err != nil {
+	if c, found := r.plan.Trusted(o); found {
+		if err := r.lookAt(c, &h); err != nil {
 			return h, err
 		}
 	}
