@@ -15,7 +15,12 @@ func (p Policy) systemctl(verb string) string {
 	if p.Unit == "" {
 		return ""
 	}
-	return ": systemctl " + verb + " " + shellWord(strings.TrimSuffix(p.Unit, ".service"))
+	return ": systemctl " + verb + " " + p.unitName()
+}
+
+// unitName returns the unit of etcd as a word of a command, or the usual name if it is not known.
+func (p Policy) unitName() string {
+	return shellWord(strings.TrimSuffix(cmp.Or(p.Unit, "etcd"), ".service"))
 }
 
 // Restored returns the last plan of a restore. Its text says how the other hosts join.

@@ -6,17 +6,16 @@ import "fmt"
 // can leave the verdict to etcd. That only ever starts the member that the data is of: the rules
 // against two clusters apply as before, and nothing is changed for the sake of such data.
 
-const (
-	hintRepair  = "to archive the data and join as a new member, run: elastic-etcd repair"
-	hintLenient = "; to start etcd all the same and let it decide, set ELASTIC_ETCD_DATA_CHECK=warn or pass -data-check=warn"
-)
+const hintRepair = "to archive the data and join as a new member, run: elastic-etcd repair"
+
+var hintLenient = advise("to start etcd all the same and let it decide, set ELASTIC_ETCD_DATA_CHECK=warn or pass %s=warn", flagDataCheck)
 
 // damaged refuses data on which etcd would end, or would start without its log.
 func (o Observation) damaged(p Policy) *Plan {
 	if o.Disk.MemberID == 0 {
-		return refuse(DataDamaged, o.damage(p), "if etcd uses --wal-dir, pass the same -wal-dir here; otherwise, "+hintRepair)
+		return refuse(DataDamaged, o.damage(p), advise("if etcd uses --wal-dir, pass the same %s here; otherwise, %s", flagWALDir, hintRepair))
 	}
-	return refuse(DataDamaged, o.damage(p), hintRepair+hintLenient)
+	return refuse(DataDamaged, o.damage(p), advise("%s; %s", hintRepair, hintLenient))
 }
 
 func (o Observation) damage(p Policy) string {
@@ -37,8 +36,7 @@ func (p Policy) unlessLenient(refusal *Plan) *Plan {
 	if refusal == nil || p.LenientData {
 		return nil
 	}
-	refusal.Hint += hintLenient
-	return refusal
+	return refusal.withHint(advise("%s; %s", refusal.advice(), hintLenient))
 }
 
 // dataWarnings returns what the check of the data has found and not refused.

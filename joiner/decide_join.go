@@ -15,7 +15,7 @@ type joining struct {
 // decide first handles members whose name or peer URLs conflict with this host's.
 // Without a conflict the strategy decides.
 func (j joining) decide() *Plan {
-	if plan := j.o.taken(j.p, &j.c); plan != nil {
+	if plan := j.o.ownURLsTaken(j.p, &j.c); plan != nil {
 		return plan
 	}
 	for _, m := range j.c.Members {
@@ -107,14 +107,14 @@ func (j joining) unproven(m Member) bool {
 	return j.c.ProgressUnknown != "" && !j.o.Added && !j.o.recordFor(m.ID)
 }
 
-// neverTells is the Untold of a leader that does not serve its progress to this host, as at a port
-// for gRPC only. So many looks take about two seconds.
-const neverTells = 8
+// maxProgressMisses is how many probes in a row may lack the leader's progress before we stop
+// waiting for it. A port that only speaks gRPC never serves it. So many probes take about two seconds.
+const maxProgressMisses = 8
 
 // mayHaveRun waits until the leader tells whether an entry has run. If it never tells, this host
 // starts: an entry that never starts is a burden on the quorum.
 func (j joining) mayHaveRun(m Member) *Plan {
-	if !j.unproven(m) || j.o.Untold >= neverTells {
+	if !j.unproven(m) || j.o.Untold >= maxProgressMisses {
 		return nil
 	}
 	return wait(NoEvidence, fmt.Sprintf("cluster %s lists this host as %s, and only the leader knows whether that member has run: %s", j.c.ID, m.label(), j.c.ProgressUnknown), leaderHint)
@@ -146,7 +146,7 @@ func (j joining) formerSelf(m Member) *Plan {
 	text := fmt.Sprintf("cluster %s lists this host as member %s, but its data dir %q is empty", j.c.ID, describe(m), j.p.DataDir)
 	return j.held(m, held{
 		text: text, removed: FormerSelf,
-		inUse: OwnURLsInUse, inUseHint: "pass the data dir of the running etcd (-data-dir), or give this host another peer URL",
+		inUse: OwnURLsInUse, inUseHint: advise("pass the data dir of the running etcd (%s), or give this host another peer URL", flagDataDir),
 		kept: FormerSelfKept, keptHint: fmt.Sprintf("run: etcdctl member remove %s && etcdctl member add %s", m.ID, memberAdd(j.p)+j.learnerOption(m)),
 	})
 }
@@ -161,7 +161,7 @@ func (j joining) overlapping(m Member) *Plan {
 	return j.held(m, held{
 		text:    fmt.Sprintf("member %s has the peer URLs %q, which overlap with %q of this host", describe(m), m.PeerURLs, j.p.PeerURLs),
 		removed: reason,
-		inUse:   URLsInUse, inUseHint: "give every host peer URLs of its own (-initial-advertise-peer-urls)",
+		inUse:   URLsInUse, inUseHint: advise("give every host peer URLs of its own (%s)", flagPeerURLs),
 		kept: URLsHeld, keptHint: fmt.Sprintf("run: elastic-etcd evict %s", m.ID),
 	})
 }
@@ -172,7 +172,7 @@ type held struct {
 	text      string
 	removed   Reason // the member is dead and is removed
 	inUse     Reason // the member is alive
-	inUseHint string
+	inUseHint advice
 	kept      Reason // the member is dead, and the strategy keeps it
 	keptHint  string
 }
@@ -213,7 +213,7 @@ func (j joining) namesake(m Member) *Plan {
 			return watch(fmt.Sprintf("member %s has the name of this host, and other members name it as leader: waiting to see whether it is still alive", describe(m)))
 		}
 		return refuse(NameInUse, fmt.Sprintf("member %s runs at %q and has the name of this host", describe(m), m.PeerURLs),
-			"give every host a name of its own (-name)")
+			advise("give every host a name of its own (%s)", flagName))
 	case starting:
 		return j.c.inFlightPlan()
 	case undecided:
@@ -235,7 +235,7 @@ func watchingMember(c Cluster, m Member, why string) *Plan {
 	plan := watch(fmt.Sprintf("watching whether member %s is dead (%s): %s", describe(m), why, evidence(c, m)))
 	if m.Health.Unclear != "" {
 		plan.Text += "; it answers, but the answer is not understood: " + m.Health.Unclear
-		plan.Hint = "correct the certificates or the user; if another server has the address of that member now, docs/troubleshooting.md says what to do (watch-members)"
+		return plan.withHint(advise("correct the certificates or the user; if another server has the address of that member now, docs/troubleshooting.md says what to do (watch-members)"))
 	}
 	return plan
 }

@@ -27,7 +27,7 @@ func (f Failure) answer(p Policy, text string) *Plan {
 	case f.Dated:
 		return wait(f.Denied, text, "renew the expired certificate, or correct the clock of this host or of the server")
 	case f.Rotates && p.Standby:
-		return wait(f.Denied, text, "write the new password to -password-file: it is read again")
+		return wait(f.Denied, text, advise("write the new password to %s: it is read again", flagPasswordFile))
 	}
 	return refuse(f.Denied, text, deniedHint(f.Denied))
 }
@@ -113,7 +113,7 @@ func (f Failure) like(kind Failure) bool {
 // access, and a hint. Failures that can disappear by themselves are not reported.
 func (o Observation) AccessDenied() (f Failure, hint string, found bool) {
 	f, found = o.denied()
-	return f, deniedHint(f.Denied), found && !f.Dated
+	return f, deniedHint(f.Denied).text, found && !f.Dated
 }
 
 // isDenied reports whether a failed address belongs to this host's cluster. A
@@ -149,14 +149,14 @@ func (o Observation) asked() bool {
 	})
 }
 
-func deniedHint(r Reason) string {
+func deniedHint(r Reason) advice {
 	switch r {
 	case AuthRequired:
-		return "pass a user with the role root: -user=NAME and -password-file=FILE (or ELASTIC_ETCD_PASSWORD), or a certificate with that common name (-cert, -key)"
+		return advise("pass a user with the role root: %s=NAME and %s=FILE (or ELASTIC_ETCD_PASSWORD), or a certificate with that common name (%s, %s)", flagUser, flagPasswordFile, flagCert, flagKey)
 	case AuthFailed:
-		return "check -user, its password and its role root: etcdctl user get NAME, etcdctl user grant-role NAME root"
+		return advise("check %s, its password and its role root: etcdctl user get NAME, etcdctl user grant-role NAME root", flagUser)
 	}
-	return "check -cacert, -cert and -key for client URLs, -peer-trusted-ca-file, -peer-cert-file and -peer-key-file for peer URLs, and the clock of this host"
+	return advise("check %s, %s and %s for client URLs, %s, %s and %s for peer URLs, and the clock of this host", flagCACert, flagCert, flagKey, flagPeerTrustedCAFile, flagPeerCertFile, flagPeerKeyFile)
 }
 
 // admitted refuses before the first change if the cluster would not permit this host to

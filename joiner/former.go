@@ -81,9 +81,14 @@ func (s Sighting) explainedBy(other Sighting) bool {
 
 // Doubt describes a server that does not say its cluster, and what ends the doubt.
 func (s Sighting) Doubt() (text, hint string) {
-	does, hint := "does not answer", "if that is an old member, stop it, also if it hangs; if it is none, pass -unrelated="+shellWord(s.URL)
+	text, a := s.doubt()
+	return text, a.text
+}
+
+func (s Sighting) doubt() (text string, hint advice) {
+	does, hint := "does not answer", advise("if that is an old member, stop it, also if it hangs; if it is none, pass %s=%s", flagUnrelated, shellWord(s.URL))
 	if s.Denied != "" {
-		does, hint = "denies access to this host", hint+", or let this host ask it: "+deniedHint(s.Denied)
+		does, hint = "denies access to this host", advise("%s, or let this host ask it: %s", hint, deniedHint(s.Denied))
 	}
 	return fmt.Sprintf("a server runs at %s and %s, so it may be a member of the former cluster: %s", s.URL, does, s.Error), hint
 }

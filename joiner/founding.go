@@ -39,9 +39,9 @@ func withoutDiscovery(p Policy, o Observation) *Plan {
 		if p.DataDir == "" { // status and evict need none
 			data = "no data dir is given"
 		}
-		return &Plan{Step: StepRefuse, Reason: NotConfigured, Exit: ExitNotConfigured,
-			Text: "no source of members is configured, and " + data,
-			Hint: "pass -discovery=URL, another source of members (elastic-etcd --help lists them), or -endpoints=URL[,URL]"}
+		plan := Plan{Step: StepRefuse, Reason: NotConfigured, Exit: ExitNotConfigured,
+			Text: "no source of members is configured, and " + data}
+		return plan.withHint(advise("pass %s=URL, another source of members (elastic-etcd --help lists them), or %s=URL[,URL]", flagDiscovery, flagEndpoints))
 	}
 	return noQuorum(o)
 }
@@ -58,17 +58,17 @@ func discoveryUnusable(p Policy, o Observation) *Plan {
 		return o.discoveryDown()
 	case d.Missing && (p.Endpoints || len(o.Hints) > 0): // other sources may lead to the cluster later
 		return wait(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s, and no quorum answers at the other configured addresses%s", strings.TrimPrefix(d.Name(), "discovery "), o.failure()),
-			"start the members at the configured addresses (-endpoints, or another source of members); a new token would create a second cluster")
+			advise("start the members at the configured addresses (%s, or another source of members); a new token would create a second cluster", flagEndpoints))
 	case d.Missing:
 		return refuse(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s", strings.TrimPrefix(d.Name(), "discovery ")),
-			"if the cluster exists, name its members (-endpoints) and their number (-cluster-size): a new token would found a second cluster; otherwise create a token and pass the same one to all hosts: elastic-etcd discovery new")
+			advise("if the cluster exists, name its members (%s) and their number (%s): a new token would found a second cluster; otherwise create a token and pass the same one to all hosts: elastic-etcd discovery new", flagEndpoints, flagClusterSize))
 	}
 	return nil
 }
 
 func (o Observation) discoveryDown() *Plan {
 	return wait(DiscoveryDown, "no answer from the discovery service: "+o.Discovery.Error,
-		"check the -discovery flags, the service itself, and any HTTP proxy (HTTP_PROXY, HTTPS_PROXY, NO_PROXY)")
+		advise("check the %s flags, the service itself, and any HTTP proxy (HTTP_PROXY, HTTPS_PROXY, NO_PROXY)", flagDiscovery))
 }
 
 // hasStarted reports whether any view lists a member that has run. A cluster exists
@@ -98,7 +98,7 @@ func addresses(n int) string {
 func noQuorum(o Observation) *Plan {
 	v, lives := o.startedView()
 	if !lives && o.Contacts == 0 {
-		return wait(ClusterUnreachable, "no address of a member is known"+o.silentHints(), "check why the sources of members return none, or pass -endpoints")
+		return wait(ClusterUnreachable, "no address of a member is known"+o.silentHints(), advise("check why the sources of members return none, or pass %s", flagEndpoints))
 	}
 	if !lives {
 		return wait(ClusterUnreachable, fmt.Sprintf("no member answers at %s%s%s%s", addresses(o.Contacts), o.others(), o.failure(), o.silentHints()), "start the members, or check the addresses; a running member without a quorum may answer at its peer URLs only")
@@ -113,7 +113,7 @@ func noQuorum(o Observation) *Plan {
 // tooFew handles a member that claims a quorum that too few other members confirm.
 func tooFew(o Observation, v View) *Plan {
 	return wait(ClusterNoQuorum, fmt.Sprintf("%s lists the members of cluster %s, but no quorum of them confirms this list to this host: nothing is changed without a quorum%s", v.From, v.ClusterID, o.failure()),
-		"let this host reach the client URLs of the members (if they are not listed, pass -client-port), or pass the CA of the cluster (-cacert)")
+		advise("let this host reach the client URLs of the members (if they are not listed, pass %s), or pass the CA of the cluster (%s)", flagClientPort, flagCACert))
 }
 
 // failure quotes one failed address. An address that denies access comes first: a
@@ -171,7 +171,7 @@ func (f founding) incomplete() *Plan {
 		return plan
 	}
 	if err := f.list.conflict(f.mine); err != nil {
-		return f.nameInUse(err.Error(), "set a unique name and unique peer URLs for this host (-name, -initial-advertise-peer-urls): it has not registered, so the token remains usable")
+		return f.nameInUse(err.Error(), advise("set a unique name and unique peer URLs for this host (%s, %s): it has not registered, so the token remains usable", flagName, flagPeerURLs))
 	}
 	_, registered := f.o.Discovery.entry(f.mine.Key)
 	if plan := f.registrable(); plan != nil && !registered {
@@ -207,11 +207,11 @@ func (f founding) renamed() *Plan {
 	}
 	was := f.list.peers[i]
 	return f.nameInUse(fmt.Sprintf("%s: this host registered as %q at %q, and is %q at %q now", f.list.source, was.Name, was.URLs, f.p.Name, f.p.PeerURLs),
-		"set the former name and peer URLs again (-name, -initial-advertise-peer-urls), or create a token and pass the same one to all hosts: elastic-etcd discovery new")
+		advise("set the former name and peer URLs again (%s, %s), or create a token and pass the same one to all hosts: elastic-etcd discovery new", flagName, flagPeerURLs))
 }
 
 // nameInUse refuses the name of this host, unless the host may get another one.
-func (f founding) nameInUse(text, hint string) *Plan {
+func (f founding) nameInUse(text string, hint advice) *Plan {
 	return cmp.Or(f.p.named(), refuse(NameInUse, text, hint))
 }
 
@@ -276,7 +276,7 @@ func (f founding) tooPlain() *Plan {
 	}
 	plan := sameScheme(f.p, others, "http", "https")
 	if plan != nil {
-		plan.Hint += "; or, if the members have moved to https, pass -endpoints=https://MEMBER:2379"
+		plan = plan.withHint(advise("%s; or, if the members have moved to https, pass %s=https://MEMBER:2379", plan.advice(), flagEndpoints))
 	}
 	return plan
 }
@@ -379,14 +379,14 @@ func (f founding) listed() *Plan {
 		return nil
 	}
 	if err := f.list.conflict(f.mine); err != nil {
-		return f.nameInUse(err.Error(), "set the name and peer URLs of this host as in the list, or choose unique ones")
+		return f.nameInUse(err.Error(), advise("set the name and peer URLs of this host as in the list, or choose unique ones"))
 	}
 	switch {
 	case !f.list.has(f.mine):
 		return f.notListed()
 	case f.p.Size > f.list.size && f.o.Discovery.Kind == KindSRV:
 		return wait(FoundersMissing, fmt.Sprintf("%s: %d of %d founders (%s)", f.list.source, f.list.size, f.p.Size, f.list.names()),
-			"add the DNS records of the other founders, or pass their number as -cluster-size")
+			advise("add the DNS records of the other founders, or pass their number as %s", flagClusterSize))
 	case f.record():
 		return nil
 	case f.o.hasStarted():
@@ -407,7 +407,7 @@ func (f founding) heard() *Plan {
 		return nil
 	}
 	return wait(ClusterUnreachable, fmt.Sprintf("%s: %s, but members of a cluster answered earlier in this run: this host waits for them%s", f.list.source, f.list.place(), f.o.failure()),
-		"start the other members, and pass -initial-cluster-state=existing; if that was another etcd, and this cluster is new, try again")
+		advise("start the other members, and pass %s=existing; if that was another etcd, and this cluster is new, try again", flagClusterState))
 }
 
 // silent watches for the whole of -dead-after before a founder without a record founds.
@@ -418,9 +418,9 @@ func (f founding) silent() *Plan {
 	if !f.o.mayHaveOthers(f.p) || f.o.watched() >= f.p.DeadAfter && !barred {
 		return nil
 	}
-	return &Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
-		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s", f.list.source, f.list.place(), f.p.DeadAfter, f.o.failure()),
-		Hint: "if the cluster has run before, start the other members first, and pass -initial-cluster-state=existing; if it is new, try again, or give more time (-timeout)"}
+	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
+		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s", f.list.source, f.list.place(), f.p.DeadAfter, f.o.failure())}
+	return plan.withHint(advise("if the cluster has run before, start the other members first, and pass %s=existing; if it is new, try again, or give more time (%s)", flagClusterState, flagTimeout))
 }
 
 // mayHaveOthers reports whether the cluster of a static list may have other members. One that
@@ -493,5 +493,5 @@ func (f founding) forgotten() *Plan {
 		return watch(text + ": waiting, as a replica may lag behind")
 	}
 	return refuse(RegistrationLost, text+": it was restored from an older copy, or the token was deleted and created again. Founders that registered earlier may be running",
-		"if one of them is running, pass its client URL: -endpoints=URL; if none has ever run, create a new token and pass it to all hosts: elastic-etcd discovery new")
+		advise("if one of them is running, pass its client URL: %s=URL; if none has ever run, create a new token and pass it to all hosts: elastic-etcd discovery new", flagEndpoints))
 }

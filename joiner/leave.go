@@ -22,15 +22,15 @@ func decideLeave(p Policy, o Observation) *Plan {
 	}
 	switch {
 	case !listed && o.Disk.State == DiskData && !o.Disk.Trusts(c):
-		return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members that the data dir %q knows confirm this", c.ID, o.Disk.MemberID, c.Word, p.DataDir), "start the other members, or pass the CA of the cluster (-cacert)")
+		return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members that the data dir %q knows confirm this", c.ID, o.Disk.MemberID, c.Word, p.DataDir), advise("start the other members, or pass the CA of the cluster (%s)", flagCACert))
 	case !listed:
 		return left(p, c)
 	case !o.isSelf(given, m):
 		return refuse(LeaveUnclear, fmt.Sprintf("member %s has the peer URLs %q, which do not match all settings of this host (data dir %q, name %q, peer URLs %q)", describe(m), m.PeerURLs, p.DataDir, p.Name, p.PeerURLs),
-			"pass the data dir of this host's etcd (-data-dir), and this host's -name and -initial-advertise-peer-urls")
+			advise("pass the data dir of this host's etcd (%s), and this host's %s and %s", flagDataDir, flagName, flagPeerURLs))
 	case o.runsCopy(given, m):
 		return refuse(LeaveUnclear, fmt.Sprintf("an etcd runs here on the data of member %s, but that member answers at %s: one of the two hosts has a copy of the data, and the removal would end both", describe(m), m.Health.Reached),
-			"if the copy is here, stop etcd, and run: elastic-etcd repair; if this host gets a new address, restart etcd first: systemctl restart etcd")
+			"if the copy is here, stop etcd, and run: elastic-etcd repair; if this host gets a new address, restart etcd first: systemctl restart "+p.unitName())
 	case o.Disk.State == DiskData && !o.Disk.Running && m.Health.Reached != "":
 		return refuse(LeaveUnclear, fmt.Sprintf("no etcd runs on the data dir %q, but its member %s answers at %s: this host has a copy of the data of another one", p.DataDir, describe(m), m.Health.Reached),
 			"to archive the copy, run: elastic-etcd repair; to take the member out, run elastic-etcd leave on its host")

@@ -1,22 +1,22 @@
 package joiner
 
-// memory is what a run knows from its earlier looks and steps.
+// memory is what a run knows from its earlier observations and steps.
 type memory struct {
-	confirmed Duration
+	confirmed Duration // see Observation.Confirmed
 	clusters  map[ID]*learned
-	last      *learned // of the cluster of the last look
-	heard     bool
-	doubt     doubt // of the last look
-	first     look  // the first one in a row with this doubt
+	last      *learned         // of the cluster of the last observation
+	heard     bool             // see Observation.Heard
+	pending   pendingCondition // of the last observation
+	first     probeTimes       // the first probe in a row that showed this condition
 }
 
-// learned is what a run knows of one cluster. It says nothing about another: a stranger may have made
-// either up.
+// learned is what a run knows of one cluster. It must not affect decisions about another cluster,
+// because a stranger may have forged either of them.
 type learned struct {
-	size   int  // its members at the first look, if no size is configured
-	added  bool // also if the answer was lost
-	told   bool // the progress, by a leader
-	untold int
+	size           int  // the number of its members when it was first seen, if no size is configured
+	added          bool // this run has asked it to add this host, even if the answer was lost
+	progressSeen   bool // a leader has reported replication progress
+	progressMisses int  // probes in a row in which the leader answered without it, see Observation.Untold
 }
 
 func (m *memory) of(cluster ID) *learned {
@@ -29,7 +29,7 @@ func (m *memory) of(cluster ID) *learned {
 	return m.clusters[cluster]
 }
 
-// settle is Rules.settle, with the first count of the cluster that answers now.
+// settle is Rules.settle, but with the size that the cluster which answers now had when it was first seen.
 func (m *memory) settle(r Rules, p Policy, o Observation) Policy {
 	c, several := o.ours()
 	if c == nil || several {
@@ -42,7 +42,7 @@ func (m *memory) settle(r Rules, p Policy, o Observation) Policy {
 	return p
 }
 
-// sized returns a policy with the count of this cluster, or with none.
+// sized returns a policy with the size first seen of this cluster, and without that of any other.
 func (l *learned) sized(p Policy) Policy {
 	switch {
 	case l.size > 0:
@@ -53,18 +53,19 @@ func (l *learned) sized(p Policy) Policy {
 	return p
 }
 
-// look has the times of an observation, since the start of the run.
-type look struct{ began, ended Duration }
+// probeTimes is when a probe began and ended, since the start of the run.
+type probeTimes struct{ began, ended Duration }
 
-// note learns from an observation whose look began at a time of the run, and completes it.
+// note remembers what an observation shows, and fills in its fields that depend on earlier ones.
+// began is when its probe began, since the start of the run.
 func (m *memory) note(o *Observation, began Duration) {
 	if c, found := o.cluster(o.Disk.ClusterID); found && o.Disk.mayMove(c) {
 		m.confirmed = o.Elapsed
 	}
 	m.noteCluster(*o)
 	m.heard = m.heard || o.Discovery.Listed() && o.hearsCluster()
-	o.Confirmed, o.Added, o.Untold, o.Heard = m.confirmed, m.last.added, m.last.untold, m.heard
-	o.Unwatched = m.unwatched(o.doubt(), look{began, o.Elapsed})
+	o.Confirmed, o.Added, o.Untold, o.Heard = m.confirmed, m.last.added, m.last.progressMisses, m.heard
+	o.Unwatched = m.unwatched(o.pendingCondition(), probeTimes{began, o.Elapsed})
 }
 
 // hearsCluster reports whether a member that has run answers, or a server that may be one. Its
@@ -74,7 +75,7 @@ func (o Observation) hearsCluster() bool {
 	return len(o.Clusters)+len(o.Disputes) > 0 || o.hasStarted() || denied
 }
 
-// noteCluster makes the cluster of an observation that of the last look.
+// noteCluster records which cluster an observation shows, and whether its leader reports progress.
 func (m *memory) noteCluster(o Observation) {
 	c, _ := o.ours()
 	if c == nil {
@@ -83,54 +84,55 @@ func (m *memory) noteCluster(o Observation) {
 	}
 	known := m.of(c.ID)
 	if known != m.last {
-		m.last, known.untold = known, 0
+		m.last, known.progressMisses = known, 0
 	}
-	if !known.told {
+	if !known.progressSeen {
 		known.noteLeader(*c)
 	}
 }
 
 func (l *learned) noteLeader(c Cluster) {
-	before := l.untold
-	l.told, l.untold = c.ProgressUnknown == "", 0
-	if leader, _ := c.member(c.Leader); !l.told && leader.Health.Reached != "" {
-		l.untold = before + 1
+	before := l.progressMisses
+	l.progressSeen, l.progressMisses = c.ProgressUnknown == "", 0
+	if leader, _ := c.member(c.Leader); !l.progressSeen && leader.Health.Reached != "" {
+		l.progressMisses = before + 1
 	}
 }
 
-// doubt is what a look shows that counts only once it has lasted for a while. The zero value is none.
-type doubt struct {
+// pendingCondition is a state that must persist before a rule acts on it. The zero value is none.
+type pendingCondition struct {
 	election bool   // no quorum answers for the data of this host
 	founders ID     // no member answers this host, which has no data and the list of this cluster
 	leader   teller // the members name this leader, which shows no other sign of life
 }
 
-func (o Observation) doubt() doubt {
+func (o Observation) pendingCondition() pendingCondition {
 	if c, found := o.leaving(); found {
 		if leader, listed := c.member(c.Leader); listed && c.onlyNamed(leader) {
-			return doubt{leader: teller{c.ID, c.Leader, c.Term}}
+			return pendingCondition{leader: teller{c.ID, c.Leader, c.Term}}
 		}
-		return doubt{}
+		return pendingCondition{}
 	}
 	if o.Disk.State == DiskData {
-		return doubt{election: true}
+		return pendingCondition{election: true}
 	}
 	if !o.Discovery.Listed() {
-		return doubt{}
+		return pendingCondition{}
 	}
 	id, _ := o.Discovery.founded()
-	return doubt{founders: id}
+	return pendingCondition{founders: id}
 }
 
-// unwatched returns Observation.Unwatched. A look can be slow, and its answers may be of any time
-// in it. So a watch lasts from the end of its first look to the start of this one. But the wait for
-// an election includes both: it delays each start of a whole cluster.
-func (m *memory) unwatched(d doubt, now look) Duration {
-	if d != m.doubt {
-		m.doubt, m.first = d, now
+// unwatched returns Observation.Unwatched. A probe can be slow, and its answers may date from any
+// moment of it. So a condition is only known to have lasted from the end of the first probe that
+// showed it to the start of this one. The wait for an election does include both probes, because it
+// delays every start of a whole cluster.
+func (m *memory) unwatched(d pendingCondition, now probeTimes) Duration {
+	if d != m.pending {
+		m.pending, m.first = d, now
 	}
 	switch {
-	case d == doubt{}:
+	case d == pendingCondition{}:
 		return 0
 	case d.election:
 		return m.first.began
@@ -138,5 +140,5 @@ func (m *memory) unwatched(d doubt, now look) Duration {
 	return now.ended - max(now.began-m.first.ended, 0)
 }
 
-// watched returns for how long this run has seen the doubt of this observation.
+// watched returns for how long this run has seen the pending condition of this observation.
 func (o Observation) watched() Duration { return o.Elapsed - o.Unwatched }

@@ -46,18 +46,18 @@ type Observation struct {
 	// Elapsed is how long this run has been observing.
 	Elapsed Duration `json:"elapsed"`
 
-	// Confirmed is Elapsed of the last look whose answers sufficed to move this host's data.
+	// Confirmed is the Elapsed of the last observation whose answers sufficed to move this host's data.
 	Confirmed Duration `json:"confirmed,omitempty"`
 
 	// Added reports that this run has asked the cluster to add this host, which it did not list.
 	Added bool `json:"added,omitempty"`
 
-	// Untold counts the looks in a row in which the leader answered, but not with its progress.
-	// It stays zero once this run has read a progress.
+	// Untold counts the probes in a row in which the leader answered without its replication
+	// progress. It stays zero once this run has read the progress.
 	Untold int `json:"untold,omitempty"`
 
-	// Unwatched is the part of Elapsed that does not count for a rule that waits out what this
-	// observation shows, such as an election or a silent leader.
+	// Unwatched is the part of Elapsed to ignore when timing the current condition, such as an
+	// election or a silent leader.
 	Unwatched Duration `json:"unwatched,omitempty"`
 
 	// Heard reports that a member of any cluster that has run answered in this run, or denied

@@ -193,7 +193,7 @@ func (o Observation) packaged(p Policy) *Plan {
 	}
 	return refuse(DataPackaged,
 		fmt.Sprintf("the data dir %q holds a single-member cluster at %s, as created by the first start of an etcd package, but %s is configured for a larger cluster", p.DataDir, at, host),
-		fmt.Sprintf("to join the larger cluster, stop etcd and move the data away: %s; to grow a cluster from this data instead, start etcd here without elastic-etcd, and run: etcdctl member update %s --peer-urls=%s; then pass -endpoints with this host's client URL on the other hosts, which must not have such data", p.moveAway("package"), o.Disk.MemberID, own))
+		advise("to join the larger cluster, stop etcd and move the data away: %s; to grow a cluster from this data instead, start etcd here without elastic-etcd, and run: etcdctl member update %s --peer-urls=%s; then pass %s with this host's client URL on the other hosts, which must not have such data", p.moveAway("package"), o.Disk.MemberID, own, flagEndpoints))
 }
 
 // aloneAtLoopback returns the peer URL of the only member in the data, if it is a

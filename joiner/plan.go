@@ -54,6 +54,8 @@ type Plan struct {
 	Text string `json:"text"`
 	// Hint tells an operator what to do if the step is a wait or a refusal.
 	Hint string `json:"hint,omitempty"`
+	// hintFlags has the flags that Hint names, see HintFlags.
+	hintFlags string
 	// Exit is the exit code if this is the last plan. For a wait, it applies when the
 	// time is up.
 	Exit int `json:"exit"`

@@ -48,7 +48,7 @@ func (o Observation) writable() *Plan {
 		return nil
 	}
 	return refuse(DataReadOnly, fmt.Sprintf("%s is on a read-only file system: etcd could not run", o.Disk.ReadOnly),
-		"remount it read-write, or pass another -data-dir")
+		advise("remount it read-write, or pass another %s", flagDataDir))
 }
 
 // roomy refuses if the disk is full: etcd could not start.
@@ -56,7 +56,7 @@ func (o Observation) roomy() *Plan {
 	if o.Disk.Short == "" {
 		return nil
 	}
-	return notNow(DataNoSpace, "etcd could not start on this host: "+o.Disk.Short, "free disk space, or pass another -data-dir (-wal-dir)")
+	return notNow(DataNoSpace, "etcd could not start on this host: "+o.Disk.Short, advise("free disk space, or pass another %s (%s)", flagDataDir, flagWALDir))
 }
 
 // deliverable refuses if the decision cannot be passed to etcd. The member would be
@@ -93,7 +93,7 @@ func (j joining) reachable() *Plan { return reachable(j.p, j.others()) }
 func reachable(p Policy, others []string) *Plan {
 	if own, bad := find(p.PeerURLs, undialableURL); bad {
 		return refuse(AdvertiseLoopback, fmt.Sprintf("this host would advertise %s: other hosts cannot reach this address", own),
-			"pass the address at which the other members reach this host: -initial-advertise-peer-urls=http://ADDRESS:2380 (a link-local address needs its zone, http://[fe80::1%25eth0]:2380)")
+			advise("pass the address at which the other members reach this host: %s=http://ADDRESS:2380 (a link-local address needs its zone, http://[fe80::1%%25eth0]:2380)", flagPeerURLs))
 	}
 	own, bad := find(p.PeerURLs, local)
 	if !bad {
@@ -104,7 +104,7 @@ func reachable(p Policy, others []string) *Plan {
 		return nil
 	}
 	return refuse(AdvertiseLoopback, fmt.Sprintf("this host would advertise %s, which only this host can reach, but %s is on another host", own, far),
-		"pass the address at which the other members reach this host: -initial-advertise-peer-urls=http://ADDRESS:2380")
+		advise("pass the address at which the other members reach this host: %s=http://ADDRESS:2380", flagPeerURLs))
 }
 
 // sameScheme refuses http if all members use https, and the reverse. A cluster with
@@ -122,7 +122,7 @@ func sameScheme(p Policy, others []string, schemes ...string) *Plan {
 		}
 		if _, mixed := find(others, func(u *url.URL) bool { return u.Scheme != scheme }); !mixed {
 			return refuse(AdvertiseScheme, fmt.Sprintf("this host would advertise %s, but every other member uses %s", own, scheme),
-				fmt.Sprintf("pass -initial-advertise-peer-urls with %s, and configure the listen URL and certificates of etcd accordingly", scheme))
+				advise("pass %s with %s, and configure the listen URL and certificates of etcd accordingly", flagPeerURLs, scheme))
 		}
 	}
 	return nil
@@ -162,7 +162,7 @@ func (o Observation) certified() *Plan {
 		return notNow(PeerCertificate, text, "renew the certificate, or correct the clock of this host")
 	}
 	return refuse(PeerCertificate, text,
-		"issue a certificate from the peer CA for all names in -initial-advertise-peer-urls, valid for server and client use")
+		advise("issue a certificate from the peer CA for all names in %s, valid for server and client use", flagPeerURLs))
 }
 
 func (o Observation) resolved() *Plan {
@@ -179,7 +179,7 @@ func (p Policy) named() *Plan {
 	own, far := find(p.PeerURLs, func(u *url.URL) bool { return !local(u) })
 	if far && isLoopbackName(p.Name) {
 		return notNow(HostUnnamed, fmt.Sprintf("this host is called %q and would advertise %s: other hosts without a name are called the same", p.Name, own),
-			"wait until the host has its name, or give it one: hostnamectl hostname NAME; or pass -name=NAME")
+			advise("wait until the host has its name, or give it one: hostnamectl hostname NAME; or pass %s=NAME", flagName))
 	}
 	return nil
 }
@@ -360,7 +360,7 @@ func (f founding) dialable() *Plan {
 		if !overlap(p.URLs, f.p.PeerURLs) && beyondReach(p.URLs, f.p.PeerURLs) {
 			return refuse(MemberUndialable,
 				fmt.Sprintf("%s: founder %q is at %q: other hosts cannot reach this address", f.list.source, p.Name, p.URLs),
-				fmt.Sprintf("on that host, pass -initial-advertise-peer-urls=http://ADDRESS:2380; %s", f.o.Discovery.mend(true)))
+				advise("on that host, pass %s=http://ADDRESS:2380; %s", flagPeerURLs, f.o.Discovery.mend(true)))
 		}
 	}
 	return nil
@@ -385,5 +385,5 @@ func (f founding) given() *Plan {
 
 func noAddress(text string) *Plan {
 	return refuse(AdvertiseLoopback, text,
-		"pass the address at which the other founders reach this host: -initial-advertise-peer-urls=http://ADDRESS:2380 (for a cluster on one machine: http://localhost:PORT)")
+		advise("pass the address at which the other founders reach this host: %s=http://ADDRESS:2380 (for a cluster on one machine: http://localhost:PORT)", flagPeerURLs))
 }

@@ -13,7 +13,7 @@ func DecidePromotion(p Policy, o Observation) Plan {
 
 func decidePromotion(p Policy, o Observation) *Plan {
 	if o.Disk.State == DiskDamaged { // etcd may also be creating its files right now
-		return wait(PromoteNotStarted, fmt.Sprintf("the data dir %q is damaged: %s", p.DataDir, o.Disk.Detail), "check the log of this host's etcd; if it uses --wal-dir, pass the same -wal-dir here")
+		return wait(PromoteNotStarted, fmt.Sprintf("the data dir %q is damaged: %s", p.DataDir, o.Disk.Detail), advise("check the log of this host's etcd; if it uses --wal-dir, pass the same %s here", flagWALDir))
 	}
 	if o.Disk.State != DiskData {
 		return wait(PromoteNotStarted, fmt.Sprintf("no etcd has started on the data dir %q yet", p.DataDir), "start etcd")
@@ -146,7 +146,7 @@ func (j promoting) hold() *Plan { return j.c.ensureIntent(j.p, Intent{Purpose: T
 func (j promoting) behind() *Plan {
 	if j.c.ProgressUnknown != "" && !j.m.Health.QuorumConfirmed {
 		return wait(NoEvidence, fmt.Sprintf("cannot tell whether learner %s has caught up: only the leader knows: %s", describe(j.m), j.c.ProgressUnknown),
-			"let this host reach /debug/vars on the leader's client URL (or pass the leader's --listen-client-http-urls in -endpoints)")
+			advise("let this host reach /debug/vars on the leader's client URL (or pass the leader's --listen-client-http-urls in %s)", flagEndpoints))
 	}
 	if j.caughtUp() {
 		return nil
@@ -197,12 +197,12 @@ func (j promoting) replace() *Plan {
 	}
 	if !j.p.removes() && m.ID != j.replaces() {
 		return j.noPlace(fmt.Sprintf("strategy %q never removes a member", j.p.Strategy),
-			j.p.growHint()+j.takeOutHint(m))
+			advise("%s%s", j.p.growHint(), j.takeOutHint(m)))
 	}
 	switch verdictOn(j.p, j.c, m) {
 	case alive, starting:
 		return j.noPlace(fmt.Sprintf("member %s, which this host would replace, is alive", describe(m)),
-			j.p.growHint()+"; or remove the learner: elastic-etcd leave")
+			advise("%s; or remove the learner: elastic-etcd leave", j.p.growHint()))
 	case undecided:
 		return watch(fmt.Sprintf("watching whether member %s, which this host replaces, is still dead: %s", describe(m), evidence(j.c, m)))
 	case unknowable:
@@ -221,7 +221,7 @@ func (j promoting) takeOutHint(m Member) string {
 }
 
 // noPlace waits for a free place without holding the intent.
-func (j promoting) noPlace(why, hint string) *Plan {
+func (j promoting) noPlace(why string, hint advice) *Plan {
 	if i := j.c.heldIntent(j.p); i != nil {
 		return j.c.release(*i)
 	}

@@ -8,6 +8,14 @@ import (
 // quorum returns the majority of a number of voters.
 func quorum(voters int) int { return voters/2 + 1 }
 
+// QuorumOf reports whether the voters among members for which counts is true are a quorum of all
+// these voters. Learners are not counted.
+func QuorumOf(members []Member, counts func(Member) bool) bool {
+	c := Cluster{Members: members}
+	counted := slices.DeleteFunc(c.onlyVoters(), func(m Member) bool { return !counts(m) })
+	return len(counted) >= quorum(c.voters())
+}
+
 // keepsQuorum is checked before every change of the membership. The voters that are
 // healthy now must be a quorum of the voters after the change. So the cluster continues
 // to serve even if the new member never starts. etcd's own check is not sufficient:
@@ -57,15 +65,17 @@ func (c Cluster) participates(m Member) bool {
 	return m.Health.QuorumConfirmed
 }
 
-// atRisk returns the wait for a change that would violate the quorum rule.
-func (c Cluster) atRisk(change, hint string) *Plan {
+// atRisk returns the wait for a change that would violate the quorum rule. format and args make
+// its hint, as for advise.
+func (c Cluster) atRisk(change, format string, args ...any) *Plan {
+	hint := advise(format, args...)
 	text := fmt.Sprintf("with %d of %d voters healthy, %s would put the quorum of cluster %s at risk", c.healthy(), c.voters(), change, c.ID)
 	if c.ProgressUnknown != "" {
 		text += " (the leader's progress is unknown, so only members that answered with a quorum count as healthy: " + c.ProgressUnknown + ")"
 		if c.mayBeForged() {
 			text += "; one of them is not counted, as without TLS another host may answer at the address of a dead member"
 		}
-		hint = "let this host reach /debug/vars on the leader's client URL (or pass the leader's --listen-client-http-urls in -endpoints), or " + hint
+		hint = advise("let this host reach /debug/vars on the leader's client URL (or pass the leader's --listen-client-http-urls in %s), or %s", flagEndpoints, hint)
 	}
 	return wait(QuorumAtRisk, text, hint)
 }
@@ -135,7 +145,7 @@ func noEvidence(c Cluster, m Member) *Plan {
 		leaderHint)
 }
 
-const leaderHint = "check the network between this host and the leader: this host must reach /debug/vars on the leader's client URL (or pass the leader's --listen-client-http-urls in -endpoints)"
+var leaderHint = advise("check the network between this host and the leader: this host must reach /debug/vars on the leader's client URL (or pass the leader's --listen-client-http-urls in %s)", flagEndpoints)
 
 func describe(m Member) string {
 	if m.Name == "" {

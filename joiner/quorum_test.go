@@ -1,6 +1,9 @@
 package joiner
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // TestDoubt: facts that contradict each other never make a member dead, or a voter healthy.
 func TestDoubt(t *testing.T) {
@@ -39,6 +42,26 @@ func TestVerdict(t *testing.T) {
 		verdict, evidence := s.Verdict(host(1), s.Cluster.Members[2])
 		if verdict != c.want || c.part == 0 && evidence != 0 || c.part > 0 && evidence < host(1).DeadAfter/c.part {
 			t.Errorf("%s: %s after %s", c.name, verdict, evidence)
+		}
+	}
+}
+
+func TestQuorumOf(t *testing.T) {
+	members := []Member{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4}, {ID: 5, Learner: true}}
+	for name, c := range map[string]struct {
+		members []Member
+		counted []ID
+		want    bool
+	}{
+		"two of three":                 {members[:3], []ID{1, 3}, true},
+		"two of four":                  {members[:4], []ID{1, 2}, false},
+		"three of four":                {members, []ID{1, 2, 3}, true},
+		"a learner does not count":     {members, []ID{1, 2, 5}, false},
+		"nor does it raise the quorum": {members[3:], []ID{4}, true},
+		"no members":                   {nil, nil, false},
+	} {
+		if got := QuorumOf(c.members, func(m Member) bool { return slices.Contains(c.counted, m.ID) }); got != c.want {
+			t.Errorf("%s: got %v", name, got)
 		}
 	}
 }

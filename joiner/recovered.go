@@ -195,7 +195,7 @@ func (o Observation) recovering(p Policy) *Plan {
 	case found && !o.Disk.Trusts(c):
 		return notNow(RecoveryNotLost,
 			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but %s says that it has a quorum without it", r.Plan, r.Cluster, c.Word),
-			"if that is a member, the cluster lives: to join it as a new member, run: elastic-etcd repair --yes; if it is none, stop that server, or pass the CA of the cluster (-cacert)")
+			advise("if that is a member, the cluster lives: to join it as a new member, run: elastic-etcd repair --yes; if it is none, stop that server, or pass the CA of the cluster (%s)", flagCACert))
 	case found:
 		return refuse(RecoveryNotLost,
 			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but that cluster has a quorum without it (%s)", r.Plan, r.Cluster, c.Word),

@@ -32,7 +32,7 @@ func decideRepair(p Policy, o Observation) *Plan {
 	}
 	if end := last(o.rejoins(p)); end.Step != StepEmit {
 		if end.Reason == ClusterFull { // as for a copy, or a member that was replaced
-			end.Hint = "if the cluster does not need this host, keep its etcd off" + p.systemctl("disable --now") + "; " + end.Hint
+			end = *end.withHint(advise("if the cluster does not need this host, keep its etcd off%s; %s", p.systemctl("disable --now"), end.advice()))
 		}
 		return kept(p, afterRepair, &end)
 	}
@@ -123,11 +123,11 @@ func (o Observation) withoutOthers(p Policy) *Plan {
 	if plan.Reason != ClusterNoQuorum && plan.Reason != ClusterUnreachable {
 		return kept(p, afterRepair, plan)
 	}
-	plan.Hint = "start the other members, then run elastic-etcd repair again"
+	hint := advise("start the other members, then run elastic-etcd repair again")
 	if v, lives := o.startedView(); lives && (Cluster{Members: v.Members}).voters() == 2 {
-		plan.Hint = fmt.Sprintf("recover the cluster from the other member (%s): stop etcd there, and run: elastic-etcd recover collect; when it serves again, run elastic-etcd repair here", v.From)
+		hint = advise("recover the cluster from the other member (%s): stop etcd there, and run: elastic-etcd recover collect; when it serves again, run elastic-etcd repair here", v.From)
 	}
-	return kept(p, "a repair needs a quorum of the other members: ", plan)
+	return kept(p, "a repair needs a quorum of the other members: ", plan.withHint(hint))
 }
 
 // ofFounders lists the reasons that do not apply to a host with data, as its cluster

@@ -23,6 +23,16 @@ type Restoring struct {
 	Token string `json:"token"`
 }
 
+// LeavesBehind returns the clusters whose members must stay down after this restore: that of the
+// snapshot, and that of d, the data which this host had. The two differ if an earlier restore is
+// repeated. The clusters that the earlier restores left behind count as well, because other hosts
+// may have joined each of them.
+func (r Restoring) LeavesBehind(d Disk) []ID {
+	ids := append([]ID{r.Cluster, d.ClusterID}, d.Restore.Former...)
+	slices.Sort(ids)
+	return slices.DeleteFunc(slices.Compact(ids), func(id ID) bool { return id == 0 })
+}
+
 // DecideRestore returns the next plan of a host that founds a cluster from a snapshot. It
 // is a pure function, like Decide. It ends with the configuration to restore the data
 // with.
@@ -51,7 +61,7 @@ func (o Observation) stillRuns(p Policy) *Plan {
 	for _, c := range o.Clusters {
 		if former(c.ID, c.Named) {
 			return refuse(RestoreRunning, fmt.Sprintf("cluster %s has a quorum (%s): a restored cluster would be a second one", c.ID, c.Word),
-				"start etcd on the hosts that are down"+p.systemctl("start")+"; restore only if the data of that cluster is wrong, and stop etcd on all hosts first"+o.orUnrelated(c.ID))
+				advise("start etcd on the hosts that are down%s; restore only if the data of that cluster is wrong, and stop etcd on all hosts first%s", p.systemctl("start"), o.orUnrelated(c.ID)))
 		}
 	}
 	if o.Disk.Running {
@@ -67,16 +77,16 @@ func (o Observation) stillRuns(p Policy) *Plan {
 
 func (o Observation) memberRuns(cluster ID, at, stopAll string) *Plan {
 	return refuse(RestoreRunning, fmt.Sprintf("a member of cluster %s is running at %s: with others it may have a quorum again, beside the restored cluster", cluster, at),
-		stopAll+o.orUnrelated(cluster))
+		advise("%s%s", stopAll, o.orUnrelated(cluster)))
 }
 
 // orUnrelated is the way out for a copy of a cluster, as for a staging site. A host with the data of
 // that cluster has none.
-func (o Observation) orUnrelated(cluster ID) string {
+func (o Observation) orUnrelated(cluster ID) advice {
 	if cluster == o.Disk.ClusterID {
-		return ""
+		return advice{}
 	}
-	return "; if that cluster is to go on, for other clients than the restored one, pass -unrelated=" + cluster.String()
+	return advise("; if that cluster is to go on, for other clients than the restored one, pass %s=%s", flagUnrelated, cluster)
 }
 
 // sighted applies the rule of former.go to the cluster of the snapshot, and to that of this host's
@@ -98,7 +108,7 @@ func (o Observation) sighted(p Policy, stopAll string) *Plan {
 
 // doubted refuses for good if access is denied. A server that hangs may answer or end by itself.
 func (s Sighting) doubted() *Plan {
-	text, hint := s.Doubt()
+	text, hint := s.doubt()
 	if s.Denied != "" {
 		return refuse(RestoreRunning, text, hint)
 	}

@@ -1,6 +1,9 @@
 package joiner
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // TestRestoreRecordsRun: once its data is archived, this host cannot found an empty cluster
 // under the same token, if the restore fails. Under a new token of size 1 it founds the
@@ -21,6 +24,24 @@ func TestRestoreRecordsRun(t *testing.T) {
 		o.Discovery = c.d
 		if plan := DecideRestore(p, o); plan.Step != StepArchive || plan.RecordRun != c.want {
 			t.Errorf("%s: %+v", name, plan)
+		}
+	}
+}
+
+// TestLeavesBehind: hosts that joined after the first restore of three must stay down, too.
+func TestLeavesBehind(t *testing.T) {
+	second := Disk{ClusterID: 3, Restore: Recovered{Former: []ID{1, 2}}}
+	for name, c := range map[string]struct {
+		disk     Disk
+		snapshot ID
+		want     []ID
+	}{
+		"a new host":                      {Disk{}, 1, []ID{1}},
+		"a file name without the cluster": {Disk{ClusterID: 1}, 0, []ID{1}},
+		"a third restore":                 {second, 1, []ID{1, 2, 3}},
+	} {
+		if got := (Restoring{Cluster: c.snapshot}).LeavesBehind(c.disk); !slices.Equal(got, c.want) {
+			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}
 }

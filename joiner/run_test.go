@@ -407,7 +407,7 @@ func TestRunKnowsItsEntry(t *testing.T) {
 		"added without an answer": {script{world: []Observation{roomy, hidden}, fail: 1}, JoinListed},
 		"added before":            {script{world: []Observation{hidden}}, NoEvidence},
 		"never told":              {script{world: []Observation{untold}}, JoinListed},
-		"answers now and then":    {script{world: slices.Repeat([]Observation{untold, hidden}, 2*neverTells)}, NoEvidence},
+		"answers now and then":    {script{world: slices.Repeat([]Observation{untold, hidden}, 2*maxProgressMisses)}, NoEvidence},
 		"told once that it ran":   {script{world: []Observation{told, untold}}, NoEvidence},
 		"added elsewhere":         {script{world: []Observation{stranger, hidden}}, NoEvidence},
 		"told elsewhere":          {script{world: []Observation{busy, untold}}, JoinListed},

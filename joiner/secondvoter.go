@@ -24,8 +24,7 @@ func (o Observation) secondVoter(p Policy, plan *Plan) *Plan {
 		return plan
 	}
 	if f, silent := o.silentBeside(j.c); silent {
-		plan.Hint = fmt.Sprintf("%s lists this host as the second voter of that cluster, but a newer list may be at %s: start the etcd there, or remove that address from the settings of this host", one.Health.Reached, f.URL)
-		return plan
+		return plan.withHint(advise("%s lists this host as the second voter of that cluster, but a newer list may be at %s: start the etcd there, or remove that address from the settings of this host", one.Health.Reached, f.URL))
 	}
 	if one.Name == p.Name {
 		return j.namesake(one)
@@ -35,9 +34,8 @@ func (o Observation) secondVoter(p Policy, plan *Plan) *Plan {
 	}
 	ran := o.Disk.Record != nil && o.Disk.Record.Spent
 	if behind, known := one.Details.Unapplied(); ran || !known || behind > 0 { // known only from the client port
-		plan.Hint = fmt.Sprintf("this host is the second voter of that cluster; if its etcd has never run as %s, start it once by hand, as the user of etcd: %s; when the cluster serves, stop it, and start the unit",
-			mine.label(), byHand(*j.start(mine, "").Config))
-		return plan
+		return plan.withHint(advise("this host is the second voter of that cluster; if its etcd has never run as %s, start it once by hand, as the user of etcd: %s; when the cluster serves, stop it, and start the unit",
+			mine.label(), byHand(*j.start(mine, "").Config)))
 	}
 	return j.start(mine, fmt.Sprintf("cluster %s lists this host as %s, which has never run, and has no quorum without it: joining as its second voter", j.c.ID, mine.label()))
 }

@@ -2,7 +2,6 @@ package joiner
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 )
@@ -266,14 +265,19 @@ func (s Status) Verdict(p Policy, m Member) (verdict string, evidence Duration) 
 // now, and explains the answer. The answer is no lock: another host may ask at the same
 // time.
 func (s Status) MayStop() (may bool, why string) {
+	may, a := s.confirmedStop()
+	return may, a.text
+}
+
+func (s Status) confirmedStop() (may bool, why advice) {
 	switch {
 	case !s.Quorum:
-		return false, "the cluster has no quorum"
+		return false, advise("the cluster has no quorum")
 	case s.Data == OwnForeign:
-		return false, "the data dir belongs to another cluster"
+		return false, advise("the data dir belongs to another cluster")
 	}
 	if may, why = s.mayStop(); may && !s.Backed {
-		return false, why + ", but the members that this host's data knows do not confirm this (without TLS, other hosts could answer for them: pass the CA of the cluster, -cacert, or check the status on their hosts)"
+		return false, advise("%s, but the members that this host's data knows do not confirm this (without TLS, other hosts could answer for them: pass the CA of the cluster, %s, or check the status on their hosts)", why, flagCACert)
 	}
 	return may, why
 }
@@ -281,42 +285,53 @@ func (s Status) MayStop() (may bool, why string) {
 // CanStop is MayStop for a host that takes no intent. Another host that did may stop first, and
 // counts as healthy until then.
 func (s Status) CanStop() (may bool, why string) {
+	may, a := s.canStop()
+	return may, a.text
+}
+
+// CanStopFlags returns the flags that the explanation of CanStop names, as Plan.HintFlags does.
+func (s Status) CanStopFlags() []string {
+	_, why := s.canStop()
+	return why.flagNames()
+}
+
+func (s Status) canStop() (may bool, why advice) {
 	c := s.Cluster
 	m, listed := c.member(s.Self)
-	may, why = s.MayStop()
+	may, why = s.confirmedStop()
 	switch inFlight, held := c.inFlight(Policy{}.as(m)), c.heldAgainst(m); {
 	case !may || !listed || m.Learner:
 	case inFlight && c.Intent.Unclear != "":
-		return false, "it is not known whether another host stops its etcd first: " + c.Intent.Unclear
+		return false, advise("it is not known whether another host stops its etcd first: %s", c.Intent.Unclear)
 	case inFlight && c.Intent.Purpose == ToStop:
-		return false, fmt.Sprintf("host %q stops its etcd first: run elastic-etcd hold, which waits until that is back", c.Intent.Name)
+		return false, advise("host %q stops its etcd first: run elastic-etcd hold, which waits until that is back", c.Intent.Name)
 	case held != nil:
-		return false, fmt.Sprintf("host %q stops its etcd first: %s", c.Hold.Name, held.Hint)
+		return false, advise("host %q stops its etcd first: %s", c.Hold.Name, held.advice())
 	}
 	return may, why
 }
 
 // mayStop assumes that the list of members is correct.
-func (s Status) mayStop() (may bool, why string) {
+func (s Status) mayStop() (may bool, why advice) {
 	c := s.Cluster
 	m, listed := c.member(s.Self)
 	left, needed := c.healthy(), quorum(s.Voters)
 	switch {
 	case !listed && !s.Identified:
-		return false, "it is not known which member belongs to this host (pass -data-dir or -initial-advertise-peer-urls, or --unit)"
+		return false, advise("it is not known which member belongs to this host (pass %s or %s, or --unit)", flagDataDir, flagPeerURLs)
 	case !listed:
-		return true, fmt.Sprintf("this host is not a member of cluster %s", c.ID)
+		return true, advise("this host is not a member of cluster %s", c.ID)
 	case m.Learner:
-		return true, fmt.Sprintf("this host's member %s is a learner and does not vote", describe(m))
+		return true, advise("this host's member %s is a learner and does not vote", describe(m))
 	case m.Started() && c.participates(m):
 		left--
 	}
-	text := fmt.Sprintf("%d of %d voters would remain healthy, and the quorum is %d", max(left, 0), s.Voters, needed)
+	text := advise("%d of %d voters would remain healthy, and the quorum is %d", max(left, 0), s.Voters, needed)
 	switch {
 	case left >= needed:
 		return true, text
 	case s.Healthy < s.Voters:
-		return false, text + ": start the other members first (elastic-etcd status shows which)"
+		return false, advise("%s: start the other members first (elastic-etcd status shows which)", text)
 	}
-	return false, text + ": add a member first, or accept that the cluster has no quorum until this host is back"
+	return false, advise("%s: add a member first, or accept that the cluster has no quorum until this host is back", text)
 }

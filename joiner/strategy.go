@@ -142,11 +142,11 @@ func (j joining) allowed() string {
 func (p Policy) sized() bool { return p.Size > 0 && !p.Settled }
 
 // growHint returns the hint for a full cluster.
-func (p Policy) growHint() string {
+func (p Policy) growHint() advice {
 	if p.sized() {
-		return fmt.Sprintf("to grow the cluster, pass a larger -cluster-size than %d", p.Size)
+		return advise("to grow the cluster, pass a larger %s than %d", flagClusterSize, p.Size)
 	}
-	return "to grow the cluster, pass -cluster-size"
+	return advise("to grow the cluster, pass %s", flagClusterSize)
 }
 
 // unseen returns a member whose state only the leader knows, while its progress is
@@ -235,7 +235,7 @@ func (j joining) remove(m Member, r Reason, why string) *Plan {
 		return j.c.atRisk(fmt.Sprintf("the removal of %s (%s)", m.short(), why), "start the other members first")
 	}
 	// After the removal, nothing may block the add.
-	if other, ok := j.longest(j.hangers(m.ID), undecided); ok {
+	if other, ok := j.longest(j.hangingMembers(m.ID), undecided); ok {
 		return j.watching(other, "a joining etcd would wait for it")
 	}
 	if other, ok := j.longest(j.blockers(m.ID), undecided); ok {
@@ -332,7 +332,7 @@ func (j joining) addAtRisk() *Plan {
 		return j.c.inFlightPlan()
 	}
 	if !j.p.removes() {
-		return j.c.atRisk("one more voter", "start a member that is down; or, if it is dead, let this host remove it: -join-strategy=replace")
+		return j.c.atRisk("one more voter", "start a member that is down; or, if it is dead, let this host remove it: %s=replace", flagJoinStrategy)
 	}
 	if m, v := j.suspect(j.c.onlyVoters()); v == dead || v == undecided {
 		return j.takeOut([]Member{m}, BlockingDead)
@@ -354,87 +354,6 @@ func (j joining) sizeText() string {
 		return "no size limit"
 	}
 	return fmt.Sprintf("size %d", j.size())
-}
-
-// firstBoundedJoinWait is the first version that, while joining, times out on a member
-// that hangs. Older versions wait forever for its version (etcdserver/cluster_util.go,
-// getVersion).
-var firstBoundedJoinWait = Version{3, 6}
-
-// hangs reports whether a member accepts connections or drops packets, and never
-// answers. A member that refuses connections does not block others.
-func (c Cluster) hangs(m Member) bool {
-	h := m.Health
-	return m.Started() && h.Reached == "" && !h.failsFast() && h.Unclear == "" && !(c.ProgressUnknown == "" && h.Following)
-}
-
-// failsFast reports whether a connection to the member fails at once or reaches
-// another member. Then a joining etcd does not wait for it.
-func (h Health) failsFast() bool { return h.Refused || h.Other != "" }
-
-// unresponsiveMember handles members that hang, before an add and before the start of
-// an etcd that joins. If the strategy permits it, they are removed once they are dead.
-// Otherwise an etcd that would wait forever is not started.
-func (j joining) unresponsiveMember() *Plan {
-	some := j.hangers(0)
-	switch {
-	case len(some) == 0:
-		return nil
-	case j.p.removes():
-		return j.clear(some, HangingDead, "a joining etcd would wait for it")
-	case j.o.EtcdVersion.Known() && !j.o.EtcdVersion.atLeast(firstBoundedJoinWait):
-		return wait(MemberHangs, fmt.Sprintf("member %s hangs, and a joining etcd %s would wait for it forever", describe(some[0]), j.o.EtcdVersion),
-			"restart or stop that member; -join-strategy=replace removes it once it is dead")
-	}
-	return nil
-}
-
-// hangers returns the members that hang, except this host's own entry and the member
-// but. A member listed at a loopback address counts as well: a joining etcd would
-// connect to itself.
-func (j joining) hangers(but ID) []Member {
-	return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
-		return !j.c.hangs(m) && !j.beyondReach(m) || m.ID == but || sameURLs(m.PeerURLs, j.p.PeerURLs)
-	})
-}
-
-// clear removes all these members, or none. The first removal waits until every verdict
-// is certain.
-func (j joining) clear(some []Member, r Reason, why string) *Plan {
-	if m, ok := j.longest(some, undecided); ok {
-		return j.watching(m, why)
-	}
-	if m, ok := j.longest(some, unknowable); ok {
-		return noEvidence(j.c, m)
-	}
-	return j.takeOut(some, r)
-}
-
-// blocking handles an etcd with the defect adds-refused, which admits no member while a
-// voter is down. All dead voters must be removed before the add.
-func (j joining) blocking() *Plan {
-	some := j.blockers(0)
-	switch {
-	case len(some) == 0:
-		return nil
-	case j.p.removes():
-		return j.clear(some, BlockingDead, "etcd admits no new member while it is down")
-	}
-	d := addsRefused()
-	by, _ := d.confirmedMember(j.c)
-	return wait(AddBlocked, fmt.Sprintf("voter %s is down, and etcd %s of member %s admits no new member until it is back (%s, %s)", describe(some[0]), by.release(), describe(by), d.Name, d.Numbers()),
-		"start that voter; or, if it is dead, let this host remove it: -join-strategy=prune")
-}
-
-// blockers returns the voters that are down and so block an add, except the member but.
-// If the leader's progress is unknown, it returns none.
-func (j joining) blockers(but ID) []Member {
-	if _, refused := addsRefused().confirmedMember(j.c); !refused || j.c.ProgressUnknown != "" {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
-		return m.Learner || m.ID == but || presumedAlive(verdictOn(j.p, j.c, m)) || sameURLs(m.PeerURLs, j.p.PeerURLs)
-	})
 }
 
 // removal removes a member that is dead.

@@ -550,7 +550,7 @@ func (o Observation) disputed() (Dispute, bool) {
 func listsDiffer(d Dispute) *Plan {
 	return wait(ListsDiffer,
 		fmt.Sprintf("%s and %s give different member lists of cluster %s, and no evidence shows which one is correct", d.One, d.Other, d.Cluster),
-		"find out which of the two is a member of your cluster, and stop the other one; or pass the client URLs of the members (-endpoints) or the CA of the cluster (-cacert)")
+		advise("find out which of the two is a member of your cluster, and stop the other one; or pass the client URLs of the members (%s) or the CA of the cluster (%s)", flagEndpoints, flagCACert))
 }
 
 // onWord adds the witnesses to a plan that depends on a member list.

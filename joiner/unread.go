@@ -52,24 +52,24 @@ func (o Observation) answering(cluster ID) int {
 	return len(members)
 }
 
-const readHint = "pass a user that can read these keys (-user), and the CA of the cluster (-cacert) or the client URL of that member (-endpoints)"
+var readHint = advise("pass a user that can read these keys (%s), and the CA of the cluster (%s) or the client URL of that member (%s)", flagUser, flagCACert, flagEndpoints)
 
 // unreadMark waits until the mark can be read, or an operator says what it would.
 func unreadMark(p Policy, o Observation, r Recovery) *Plan {
 	if r.Restored != 0 {
 		text, hint := r.doubt()
 		return wait(RecoveryUnclear, fmt.Sprintf("with the data in %q, this host could form a second cluster: %s", p.DataDir, text),
-			fmt.Sprintf("%s; to join it as a new member, move this data away: %s; then give this host the settings that elastic-etcd restore printed", hint, p.moveAway("old")))
+			advise("%s; to join it as a new member, move this data away: %s; then give this host the settings that elastic-etcd restore printed", hint, p.moveAway("old")))
 	}
 	return wait(RecoveryUnclear,
 		fmt.Sprintf("%s lists too few members that the data in %q knows, so cluster %s may have been recovered without this host, but its key %s cannot be read: %s", r.From, p.DataDir, o.Disk.ClusterID, RecoveredKey, r.Unread),
-		fmt.Sprintf("%s; to archive the old data and join as a new member, run with these options: elastic-etcd repair --yes; if the cluster was never recovered, pass -unrelated=%s", readHint, shellWord(r.From.URL)))
+		advise("%s; to archive the old data and join as a new member, run with these options: elastic-etcd repair --yes; if the cluster was never recovered, pass %s=%s", readHint, flagUnrelated, shellWord(r.From.URL)))
 }
 
 // doubt describes another cluster whose marks cannot be read, and what ends the doubt.
-func (r Recovery) doubt() (text, hint string) {
+func (r Recovery) doubt() (text string, hint advice) {
 	return fmt.Sprintf("%s serves cluster %s, which may hold the same data since a restore, and its keys below _elastic-etcd/ cannot be read: %s", r.From, r.Restored, r.Unread),
-		fmt.Sprintf("%s; if that cluster has nothing to do with this one, pass -unrelated=%s", readHint, r.Restored)
+		advise("%s; if that cluster has nothing to do with this one, pass %s=%s", readHint, flagUnrelated, r.Restored)
 }
 
 // BesideRestore returns the plan that keeps this host's data down because its cluster was or may have

@@ -117,7 +117,7 @@ func (o Observation) spares(cluster ID, members []Member) *Plan {
 
 func (o Observation) tooNew(what string) *Plan {
 	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and %s: an etcd that is more than one minor newer would crash its members", o.EtcdVersion, what),
-		"nothing was changed: install the previous etcd version or the next minor, and upgrade all members one minor at a time (if another etcd binary is used than was checked, pass -etcd-binary or -etcd-version)")
+		advise("nothing was changed: install the previous etcd version or the next minor, and upgrade all members one minor at a time (if another etcd binary is used than was checked, pass %s or %s)", flagEtcdBinary, flagEtcdVersion))
 }
 
 func (j joining) version() *Plan {
@@ -128,10 +128,10 @@ func (j joining) version() *Plan {
 	case !mine.Known() && j.o.EtcdMissing:
 		return wait(VersionUnknown, "this host's etcd is missing: its version was known earlier in this run", "finish the installation of etcd")
 	case !mine.Known() && j.o.EtcdLate != "":
-		return wait(VersionUnknown, "this host's etcd does not report its version: "+j.o.EtcdLate, "check why this machine is slow, or pass -etcd-version=X.Y.Z")
+		return wait(VersionUnknown, "this host's etcd does not report its version: "+j.o.EtcdLate, advise("check why this machine is slow, or pass %s=X.Y.Z", flagEtcdVersion))
 	case !mine.Known():
 		return refuse(VersionUnknown, "the version of this host's etcd is unknown, and a wrong version can destroy the cluster",
-			"pass -etcd-binary=PATH or -etcd-version=X.Y.Z (to skip the check at your own risk: -etcd-version=any)")
+			advise("pass %s=PATH or %s=X.Y.Z (to skip the check at your own risk: %s=any)", flagEtcdBinary, flagEtcdVersion, flagEtcdVersion))
 	case j.c.Downgrading:
 		return wait(VersionDowngrade, fmt.Sprintf("cluster %s has version %s, and its downgrade is in progress: no host can join until that is finished", j.c.ID, theirs),
 			"finish the downgrade, or cancel it: etcdctl downgrade cancel")

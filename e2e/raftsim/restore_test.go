@@ -67,12 +67,13 @@ func (h *history) returnAll(o *host, all []*server) {
 func (h *host) restores(s *server) (done bool) {
 	h.policy.Restore = &joiner.Restoring{File: "snapshot", Version: h.c.version(), Members: len(s.list()), Cluster: s.cluster, Member: joiner.ID(s.id), Token: strconv.FormatUint(h.c.nextID(), 10)}
 	h.policy.Former = s.list()
+	former := h.policy.Restore.LeavesBehind(h.disk()) // before the data is archived
 	h.survives(func(*host) {
 		h.command(time.Second, joiner.RunRestore)
 		h.policy.Consents = true
 		plan := h.command(time.Minute, joiner.RunRestore)
 		if done = plan.Step == joiner.StepEmit; done {
-			h.c.restore(plan, s)
+			h.c.restore(plan, s, former)
 			h.decided(joiner.Decision{Plan: joiner.Restored(h.policy, joiner.Observation{}, plan)})
 		}
 	})
@@ -80,7 +81,7 @@ func (h *host) restores(s *server) (done bool) {
 }
 
 // restore starts a cluster of one member with the keys that a server had.
-func (c *Cluster) restore(plan joiner.Plan, from *server) {
+func (c *Cluster) restore(plan joiner.Plan, from *server, former []joiner.ID) {
 	p := plan.Config.InitialCluster[0]
 	m := membership.Member{ID: types.ID(joiner.FounderID(p.URLs, plan.Config.InitialClusterToken)), Attributes: membership.Attributes{Name: p.Name}, RaftAttributes: membership.RaftAttributes{PeerURLs: p.URLs}}
 	c.cluster = plan.Cluster
@@ -89,7 +90,7 @@ func (c *Cluster) restore(plan joiner.Plan, from *server) {
 	for _, m := range from.list() {
 		members = append(members, m.ID)
 	}
-	_, mark := joiner.RestoredFrom([]joiner.ID{from.cluster}, members, c.now)
+	_, mark := joiner.RestoredFrom(former, members, c.now)
 	s := c.at(p.URLs[0])
 	s.disk.keys, s.disk.restore = from.disk.keys.clone(), &mark
 	s.disk.keys.restored = append(slices.Clip(s.disk.keys.restored), mark)

@@ -7,7 +7,7 @@ import (
 )
 
 // If there is a liar, joiner.Believe evaluates all answers. Facts beside the list come
-// from the servers that etcdapi would ask (etcdapi/believe.go).
+// from the servers that etcdapi would ask (etcdapi/trust.go).
 
 // answer is the answer of one port to a host.
 type answer struct {

@@ -1,0 +1,87 @@
+package joiner
+
+import (
+	"fmt"
+	"slices"
+)
+
+// firstBoundedJoinWait is the first version that, while joining, times out on a member
+// that hangs. Older versions wait forever for its version (etcdserver/cluster_util.go,
+// getVersion).
+var firstBoundedJoinWait = Version{3, 6}
+
+// hangs reports whether a member accepts connections or drops packets, and never
+// answers. A member that refuses connections does not block others.
+func (c Cluster) hangs(m Member) bool {
+	h := m.Health
+	return m.Started() && h.Reached == "" && !h.failsFast() && h.Unclear == "" && !(c.ProgressUnknown == "" && h.Following)
+}
+
+// failsFast reports whether a connection to the member fails at once or reaches
+// another member. Then a joining etcd does not wait for it.
+func (h Health) failsFast() bool { return h.Refused || h.Other != "" }
+
+// unresponsiveMember handles members that hang, before an add and before the start of
+// an etcd that joins. If the strategy permits it, they are removed once they are dead.
+// Otherwise an etcd that would wait forever is not started.
+func (j joining) unresponsiveMember() *Plan {
+	some := j.hangingMembers(0)
+	switch {
+	case len(some) == 0:
+		return nil
+	case j.p.removes():
+		return j.removeAll(some, HangingDead, "a joining etcd would wait for it")
+	case j.o.EtcdVersion.Known() && !j.o.EtcdVersion.atLeast(firstBoundedJoinWait):
+		return wait(MemberHangs, fmt.Sprintf("member %s hangs, and a joining etcd %s would wait for it forever", describe(some[0]), j.o.EtcdVersion),
+			advise("restart or stop that member; %s=replace removes it once it is dead", flagJoinStrategy))
+	}
+	return nil
+}
+
+// hangingMembers returns the members that hang, except this host's own entry and the member
+// but. A member listed at a loopback address counts as well: a joining etcd would
+// connect to itself.
+func (j joining) hangingMembers(but ID) []Member {
+	return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
+		return !j.c.hangs(m) && !j.beyondReach(m) || m.ID == but || sameURLs(m.PeerURLs, j.p.PeerURLs)
+	})
+}
+
+// removeAll removes all these members, or none. The first removal waits until every verdict
+// is certain.
+func (j joining) removeAll(some []Member, r Reason, why string) *Plan {
+	if m, ok := j.longest(some, undecided); ok {
+		return j.watching(m, why)
+	}
+	if m, ok := j.longest(some, unknowable); ok {
+		return noEvidence(j.c, m)
+	}
+	return j.takeOut(some, r)
+}
+
+// blocking handles an etcd with the defect adds-refused, which admits no member while a
+// voter is down. All dead voters must be removed before the add.
+func (j joining) blocking() *Plan {
+	some := j.blockers(0)
+	switch {
+	case len(some) == 0:
+		return nil
+	case j.p.removes():
+		return j.removeAll(some, BlockingDead, "etcd admits no new member while it is down")
+	}
+	d := addsRefused()
+	by, _ := d.confirmedMember(j.c)
+	return wait(AddBlocked, fmt.Sprintf("voter %s is down, and etcd %s of member %s admits no new member until it is back (%s, %s)", describe(some[0]), by.release(), describe(by), d.Name, d.Numbers()),
+		advise("start that voter; or, if it is dead, let this host remove it: %s=prune", flagJoinStrategy))
+}
+
+// blockers returns the voters that are down and so block an add, except the member but.
+// If the leader's progress is unknown, it returns none.
+func (j joining) blockers(but ID) []Member {
+	if _, refused := addsRefused().confirmedMember(j.c); !refused || j.c.ProgressUnknown != "" {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
+		return m.Learner || m.ID == but || presumedAlive(verdictOn(j.p, j.c, m)) || sameURLs(m.PeerURLs, j.p.PeerURLs)
+	})
+}

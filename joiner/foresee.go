@@ -1,0 +1,91 @@
+package joiner
+
+import "slices"
+
+// Foresee predicts the steps of Run if every step succeeds and no other host changes
+// anything. The last plan is a wait, a refusal, or the etcd configuration.
+func Foresee(p Policy, o Observation) []Plan { return RulesJoin.foresee(p, o) }
+
+func (r Rules) foresee(p Policy, o Observation) []Plan {
+	p = r.settle(p, o)
+	var plans []Plan
+	for len(plans) < mostSteps {
+		plan := r.Decide(p, o)
+		plans = append(plans, plan)
+		if !plan.Step.Changes() {
+			break
+		}
+		o = o.after(p, plan)
+	}
+	return plans
+}
+
+// after returns the predicted observation after a step.
+func (o Observation) after(p Policy, plan Plan) Observation {
+	switch plan.Step {
+	case StepRecord:
+		id, _ := ParseID(plan.Entry.Key)
+		o.Disk.Record = &Record{Token: o.Discovery.Token, MemberID: id}
+	case StepRegister:
+		o.Discovery.Entries = append(slices.Clone(o.Discovery.Entries), *plan.Entry)
+	case StepArchive:
+		before := o.Disk
+		if o.Disk = (Disk{State: DiskFresh}); plan.RecordRun {
+			o.Disk = before.archivedAs(o.Discovery.Token)
+		}
+	case StepRecover:
+		o.Disk = o.Disk.recovered()
+	case StepSnapshot:
+		o.Saved = true
+	default:
+		o.Added = o.Added || plan.Step == StepAdd
+		o.Clusters = slices.Clone(o.Clusters)
+		for i, c := range o.Clusters {
+			if c.ID == plan.Cluster {
+				o.Clusters[i] = c.after(p, plan)
+			}
+		}
+	}
+	return o
+}
+
+func (c Cluster) after(p Policy, plan Plan) Cluster {
+	c.Members = slices.Clone(c.Members)
+	switch plan.Step {
+	case StepClaim:
+		claimed := *plan.Intent
+		claimed.Left, claimed.Lease = Duration(IntentTime), max(claimed.Lease, 1)
+		c.Intent = &claimed
+		if claimed.Of != nil {
+			c.PendingJoin = &claimed
+		}
+		if claimed.Purpose == ToStop {
+			c.Hold = &claimed
+		}
+	case StepRelease:
+		if plan.Intent.Record {
+			c.Hold = nil
+		} else {
+			c.Intent = nil
+		}
+	case StepForget:
+		c.PendingJoin = nil
+	case StepPromote:
+		for i := range c.Members {
+			if c.Members[i].ID == plan.Member.ID {
+				c.Members[i].Learner = false
+			}
+		}
+	case StepRemove:
+		c.Members = slices.DeleteFunc(c.Members, func(m Member) bool { return m.ID == plan.Member.ID })
+	case StepAdd:
+		c.Members = append(c.Members, Member{PeerURLs: p.PeerURLs, Learner: plan.Learner})
+	case StepUpdate:
+		for i := range c.Members {
+			if c.Members[i].ID == plan.Member.ID {
+				c.Members[i].PeerURLs = p.PeerURLs
+			}
+		}
+	}
+	return c
+}

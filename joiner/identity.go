@@ -1,0 +1,161 @@
+package joiner
+
+import (
+	"fmt"
+	"slices"
+)
+
+// A discovery token belongs to one cluster: the cluster whose ID derives from the
+// founders' registrations. Registrations outlive their hosts, and another cluster may
+// use such an address later. Without a token, only addresses that the administrator
+// configured identify the cluster.
+
+// Founded reports whether the founders of this token formed the cluster. The spelling
+// of the token does not matter.
+func (d Discovery) Founded(cluster ID) bool {
+	id, known := d.founded()
+	return known && id == cluster
+}
+
+// founded returns the ID of the cluster that this token's founders form. It is known
+// once all founders have registered.
+func (d Discovery) founded() (cluster ID, known bool) {
+	if d.Size < 1 || len(d.Entries) < d.Size {
+		return 0, false
+	}
+	ids := make([]ID, d.Size)
+	for i, e := range d.Entries[:d.Size] {
+		id, err := ParseID(e.Key)
+		if err != nil {
+			return 0, false
+		}
+		ids[i] = id
+	}
+	return FoundingID(ids), true
+}
+
+// After returns d, completed from an earlier observation. Registrations stay valid
+// while the discovery service is unreachable.
+func (d Discovery) After(before Discovery) Discovery {
+	if d.Error != "" && len(d.Entries) == 0 && d.Kind == before.Kind {
+		d.Token, d.Size, d.Entries = before.Token, before.Size, before.Entries
+	}
+	return d
+}
+
+// registers reports whether the source holds registrations. Every client that knows the
+// token can write them, and they never expire.
+func (d Discovery) registers() bool { return d.Kind != "" && !d.Listed() }
+
+// mayJoin reports whether this host may join a cluster: the token's cluster, or a
+// cluster at an address that the administrator configured. A configured address may
+// belong to another cluster by now. So it does not count if another configured address
+// leads to a different cluster without a quorum, or if a founding list does not match
+// the members. A cluster restored from a backup has a new ID.
+func (o Observation) mayJoin(c Cluster) bool {
+	return o.Discovery.Founded(c.ID) || c.Named && !o.namesOther(c) && o.lists(c)
+}
+
+// namesOther reports whether a configured address leads to a cluster other than c that
+// has no quorum.
+func (o Observation) namesOther(c Cluster) bool {
+	return slices.ContainsFunc(o.Views, func(v View) bool {
+		_, quorate := o.cluster(v.ClusterID)
+		return v.Named && v.ClusterID != c.ID && !quorate
+	})
+}
+
+// lists reports whether at least half of the founders in a static list are members of
+// the cluster. Members change over time, so a full match is not required. A recovered
+// cluster starts again with one member. So it is enough if all its members are listed.
+func (o Observation) lists(c Cluster) bool {
+	if !o.Discovery.Listed() {
+		return true
+	}
+	n := 0
+	for _, e := range o.Discovery.Entries {
+		p, err := e.Peer()
+		if err == nil && slices.ContainsFunc(c.Members, func(m Member) bool { return overlap(m.PeerURLs, p.URLs) }) {
+			n++
+		}
+	}
+	recovered := slices.ContainsFunc(o.Recoveries, func(r Recovery) bool { return r.Unread == "" && c.Word.has(r.From) })
+	return 2*n >= len(o.Discovery.Entries) || recovered && n == len(c.Members)
+}
+
+// isOurs reports whether a cluster is certainly this host's cluster. One of these
+// holds:
+//   - The token's founders formed it.
+//   - It lists this host's peer URLs.
+//   - It answers at most of the configured addresses.
+//
+// One host without verified TLS is not enough, as anyone can compute the ID of a token's
+// cluster.
+func (o Observation) isOurs(c Cluster, p Policy) bool {
+	most := 2*c.NamedAt > o.Named
+	switch {
+	case !o.mayJoin(c):
+		return false
+	case c.certain():
+		return most || o.Discovery.Founded(c.ID) || c.lists(p.PeerURLs)
+	}
+	return most && c.NamedAt > 1
+}
+
+// foreign handles clusters that are not this host's. It prevents a host from joining
+// them, and from founding a cluster while one answers at the addresses of this token.
+func (o Observation) foreign(p Policy) *Plan {
+	if len(o.Clusters) == 0 {
+		return nil
+	}
+	if plan := o.ownURLsTaken(p, nil); plan != nil {
+		return plan
+	}
+	c := o.Clusters[0]
+	if o.Discovery.Kind == "" || o.namesOther(c) {
+		return nil
+	}
+	return wait(ClusterForeign, fmt.Sprintf("%s leads to cluster %s (%s), which its founders did not form: this host does not join it", o.Discovery.Name(), c.ID, c.From),
+		advise("start the founders; or, if this host belongs to that cluster (a cluster restored from a backup has a new ID), pass its members with %s, and with a list also %s=existing", flagEndpoints, flagClusterState))
+}
+
+// ownURLsTaken refuses if an etcd outside the cluster to join already uses a peer URL of this
+// host. This host's etcd could not start there, and the members would connect to the
+// wrong server.
+func (o Observation) ownURLsTaken(p Policy, ours *Cluster) *Plan {
+	who, found := o.otherEtcdAt(p.PeerURLs, ours)
+	if !found {
+		return nil
+	}
+	return refuse(OwnURLsInUse, who+" runs at the peer URLs of this host", "stop that etcd, or give this host another peer URL")
+}
+
+// otherEtcdAt describes an etcd that answers at one of these peer URLs but is not listed there
+// by our cluster. Its member may be listed under another spelling.
+func (o Observation) otherEtcdAt(peerURLs []string, ours *Cluster) (who string, found bool) {
+	for _, c := range o.Clusters {
+		i := slices.IndexFunc(c.Members, func(m Member) bool { return overlap(m.PeerURLs, peerURLs) && onHosts(m.Health.Reached, peerURLs) })
+		if i >= 0 && (ours == nil || c.ID != ours.ID) {
+			return fmt.Sprintf("member %s of another cluster, %s,", describe(c.Members[i]), c.ID), true
+		}
+	}
+	for _, v := range o.Views {
+		switch {
+		case ours == nil || !overlap(peerURLs, []string{v.From}):
+		case v.ClusterID != ours.ID:
+			return fmt.Sprintf("an etcd of another cluster, %s,", v.ClusterID), true
+		case !ours.lists(peerURLs):
+			return fmt.Sprintf("a member of cluster %s that is listed at other peer URLs", v.ClusterID), true
+		}
+	}
+	return "", false
+}
+
+// onHosts reports whether a URL has the same host as one of the others.
+func onHosts(at string, urls []string) bool {
+	return at != "" && slices.ContainsFunc(urls, func(u string) bool { return hostOf(u) == hostOf(at) })
+}
+
+func (c Cluster) lists(peerURLs []string) bool {
+	return slices.ContainsFunc(c.Members, func(m Member) bool { return overlap(m.PeerURLs, peerURLs) })
+}
