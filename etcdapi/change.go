@@ -278,7 +278,7 @@ func (a *API) changer(at answer) (changer, error) {
 // server returns the leader as the last Look found it, or else a member with a quorum.
 func (a *API) server(ctx context.Context, cluster joiner.ID) (answer, error) {
 	a.mu.Lock()
-	leads := a.believed[cluster].leads
+	leads := a.believed[cluster].ofLeader
 	a.mu.Unlock()
 	for _, ans := range leads {
 		if !a.isRemoved(ans.endpoint) {

@@ -9,12 +9,12 @@ const (
 	interruption = time.Second
 )
 
-// dated runs a probe, and returns from when the age of its evidence counts, by the wall clock.
+// timeProbe runs a probe and returns the timestamp of its results, by the wall clock.
 //
-// That is its end, as timeouts bound a probe. Its start would let a stranger prevent each change
-// by slow answers. But nothing bounds a probe of a host that is suspended or frozen meanwhile, so
-// the start counts then.
-func (a *API) dated(probe func()) time.Time {
+// That is normally the end of the probe, because timeouts limit how old its answers can be. If it
+// were the start, a stranger could make all results too old for a change by answering slowly. But
+// timeouts do not help if this host is suspended or frozen during the probe, so then it is the start.
+func (a *API) timeProbe(probe func()) time.Time {
 	start, ended := a.wall(), make(chan struct{})
 	date := later(func() time.Time { return a.endUnlessInterrupted(start, ended) })
 	probe()

@@ -140,10 +140,10 @@ func (a *API) clientsOf(cluster joiner.ID) (leader joiner.ID, leads, others []en
 	a.mu.Lock()
 	b := a.believed[cluster]
 	a.mu.Unlock()
-	for _, ans := range b.word {
+	for _, ans := range b.witnesses {
 		switch {
 		case a.isRemoved(ans.endpoint):
-		case slices.ContainsFunc(b.leads, func(l answer) bool { return l.endpoint == ans.endpoint }):
+		case slices.ContainsFunc(b.ofLeader, func(l answer) bool { return l.endpoint == ans.endpoint }):
 			leads = append(leads, ans.endpoint)
 		default:
 			others = append(others, ans.endpoint)

@@ -41,7 +41,7 @@ func (a *API) askLinear(ctx context.Context, b belief, all bool) linear {
 		if s.err != nil {
 			continue
 		}
-		if !a.tooPlain(s.by.endpoint) {
+		if !a.refusesPlain(s.by.endpoint) {
 			l.proven[s.by.id] = true
 		}
 		if s.by.id == b.Leader {

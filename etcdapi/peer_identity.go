@@ -92,7 +92,7 @@ func (a *API) ifRefused(ctx context.Context, ans answer, m joiner.Member) joiner
 // or "". An address that the last Look found silent is not asked.
 func (a *API) runsElsewhere(ctx context.Context, cluster joiner.ID, m joiner.Member, peerURLs []string) string {
 	old := slices.DeleteFunc(parseEndpoints(peerPort, m.PeerURLs), func(c endpoint) bool {
-		return c.sameHost(parseEndpoints(peerPort, peerURLs)) || a.tooPlain(c) || a.silence(c) != nil
+		return c.sameHost(parseEndpoints(peerPort, peerURLs)) || a.refusesPlain(c) || a.silence(c) != nil
 	})
 	runs := func(ctx context.Context, c endpoint) string {
 		ans := a.ask(ctx, c)

@@ -117,7 +117,7 @@ func TestPlainLeader(t *testing.T) {
 func TestPlainPeerProvesNothing(t *testing.T) {
 	server := httptest.NewServer(say("c1", "false"))
 	defer server.Close()
-	b := belief{Belief: joiner.Belief{Cluster: 0xc1, Members: []joiner.Member{{ID: 2, Name: "two", PeerURLs: []string{server.URL}, ClientURLs: []string{"http://127.9.9.2:2"}}}}, word: []answer{{}}}
+	b := belief{Belief: joiner.Belief{Cluster: 0xc1, Members: []joiner.Member{{ID: 2, Name: "two", PeerURLs: []string{server.URL}, ClientURLs: []string{"http://127.9.9.2:2"}}}}, witnesses: []answer{{}}}
 	for _, secured := range []bool{false, true} {
 		a := newTestAPI(t, patient)
 		a.secured[peerPort] = secured

@@ -130,7 +130,7 @@ func (l *probe) askNamed(list []endpoint) {
 // guess asks the likely client ports of these peers.
 func (l *probe) guess(peers []endpoint) {
 	for _, peer := range peers {
-		if l.tooPlain(peer) {
+		if l.refusesPlain(peer) {
 			continue
 		}
 		guess := l.api.guess(peer)
@@ -141,7 +141,7 @@ func (l *probe) guess(peers []endpoint) {
 
 // ask starts to ask an endpoint, but only once.
 func (l *probe) ask(c endpoint, depth int) {
-	if l.tooPlain(c) {
+	if l.refusesPlain(c) {
 		l.refused[c] = true
 		return
 	}
@@ -256,7 +256,7 @@ func (l *probe) done() bool {
 		}
 	}
 	for c := range l.pending {
-		if l.api.thorough || !l.needless(c) && !l.givenUp(c) && !l.outwaited(c) {
+		if l.api.thorough || !l.needless(c) && !l.givenUp(c) && !l.waitedEnough(c) {
 			return false
 		}
 	}
@@ -295,7 +295,7 @@ func (l *probe) onlyRegistered(c endpoint) bool {
 //   - The member has not confirmed the list, so it may contradict it.
 func (l *probe) needless(c endpoint) bool {
 	for id, b := range l.beliefs {
-		if !l.agreed(b).Known() {
+		if !l.clusterVersion(b).Known() {
 			continue
 		}
 		for _, m := range b.Members {

@@ -201,7 +201,7 @@ func (e evidence) all(list []joiner.Member) bool {
 func (a *API) findLeader(ctx context.Context, b belief, more []string) (from string, p progress, err error) {
 	leader, _ := memberOf(b.Members, b.Leader)
 	urls := slices.Concat(a.progressURLs(leader), more)
-	for _, ans := range b.leads {
+	for _, ans := range b.ofLeader {
 		urls = append(urls, ans.url)
 	}
 	slices.Sort(urls)

@@ -10,7 +10,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv2 "go.etcd.io/etcd/client/v2"
-	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -132,7 +132,7 @@ func (l *probe) onlyKnown() (some []endpoint) {
 	for _, c := range l.api.remoteEndpoints(others) {
 		_, asked := l.depths[c]
 		ignored := slices.ContainsFunc(l.unconfirmed, func(ans answer) bool { return ans.endpoint == c })
-		if (!asked || ignored) && !l.tooPlain(c) {
+		if (!asked || ignored) && !l.refusesPlain(c) {
 			some = append(some, c)
 		}
 	}

@@ -65,7 +65,7 @@ func (a answer) itself() *joiner.Member {
 func (l *probe) clientsOf(servers, answers []answer) (clients []endpoint) {
 	for _, ans := range servers {
 		for _, c := range l.api.remoteEndpoints(ans.list) {
-			if c.port == clientPort && !l.told(ans, answers) && l.mayLearn(c, ans) && !l.tooPlain(c) {
+			if c.port == clientPort && !l.told(ans, answers) && l.mayLearn(c, ans) && !l.refusesPlain(c) {
 				clients = append(clients, c)
 			}
 		}
@@ -92,20 +92,12 @@ func (l *probe) listsSelf(ans answer) bool {
 	return listed && ans.cluster == l.where.Data
 }
 
-// quorumLists reports whether more than half of the voters of this host's data list its member at their
-// peer ports.
+// quorumLists reports whether a quorum of the voters in this host's data list this host's member
+// at their peer ports.
 func (l *probe) quorumLists(peers []answer) bool {
-	voters, with := 0, 0
-	for _, m := range l.where.Known {
-		if m.Learner {
-			continue
-		}
-		voters++
-		if slices.ContainsFunc(peers, func(ans answer) bool { return ans.port == peerPort && l.leadsTo(ans.endpoint, m) && l.listsSelf(ans) }) {
-			with++
-		}
-	}
-	return 2*with > voters
+	return joiner.QuorumOf(l.where.Known, func(m joiner.Member) bool {
+		return slices.ContainsFunc(peers, func(ans answer) bool { return ans.port == peerPort && l.leadsTo(ans.endpoint, m) && l.listsSelf(ans) })
+	})
 }
 
 // lockedPeers returns the answers that keep this host out, by the peer ports that their servers may
@@ -117,7 +109,7 @@ func (l *probe) lockedPeers(answers []answer) map[endpoint]answer {
 			continue
 		}
 		for _, peer := range l.peersBeside(ans.endpoint) {
-			if !l.tooPlain(peer) || l.api.verifies(ans.endpoint) {
+			if !l.refusesPlain(peer) || l.api.verifies(ans.endpoint) {
 				locked[peer] = ans
 			}
 		}

@@ -20,7 +20,7 @@ const resumePatience = 200 * time.Millisecond
 func (l *probe) resumes() bool {
 	b := l.beliefs[l.where.Data]
 	m, listed := memberOf(b.Members, l.where.Self)
-	return l.where.Resumes && listed && identicalURLs(m.PeerURLs, l.api.own) && slices.ContainsFunc(b.word, l.isNoStranger)
+	return l.where.Resumes && listed && identicalURLs(m.PeerURLs, l.api.own) && slices.ContainsFunc(b.witnesses, l.isNoStranger)
 }
 
 // isNoStranger reports whether an answer is verified. Without a CA, this host's data must
@@ -33,9 +33,9 @@ func (l *probe) isNoStranger(ans answer) bool {
 	return known && m.ID != l.where.Self && l.leadsTo(ans.endpoint, m)
 }
 
-// outwaited reports whether a host that resumes has waited long enough for an endpoint. The
-// version of a member matters that follows the leader's log and has not answered yet.
-func (l *probe) outwaited(c endpoint) bool {
+// waitedEnough reports whether a host that resumes has waited long enough for an endpoint. It
+// keeps waiting for an up-to-date member that has not answered, because it needs its version.
+func (l *probe) waitedEnough(c endpoint) bool {
 	if !l.late || !l.resumes() {
 		return false
 	}

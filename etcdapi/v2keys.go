@@ -15,7 +15,7 @@ import (
 // the log, and end each etcd 3.6 of the cluster.
 func (a *API) V2Data(ctx context.Context, cluster joiner.ID) (found joiner.V2Data) {
 	a.mu.Lock()
-	witnesses := a.believed[cluster].word
+	witnesses := a.believed[cluster].witnesses
 	a.mu.Unlock()
 	ctx, cancel := a.bounded(ctx)
 	defer cancel()

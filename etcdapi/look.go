@@ -65,7 +65,7 @@ type Where struct {
 func (a *API) Look(ctx context.Context, where Where) Snapshot {
 	a.recordOwn(where)
 	l := newProbe(ctx, a, where)
-	seen := a.dated(func() {
+	seen := a.timeProbe(func() {
 		l.seed(where)
 		l.run()
 	})
@@ -73,12 +73,12 @@ func (a *API) Look(ctx context.Context, where Where) Snapshot {
 	a.listen(l)
 	s := Snapshot{Clusters: l.clusters(), Disputes: l.disputes, Views: l.views(), Recoveries: l.recoveries(ctx), Contacts: len(l.depths), Named: len(l.named)}
 	s.Failures = l.failures(s.Clusters)
-	a.note(l, s.Clusters)
+	a.updateLedgers(l, s.Clusters)
 	return s
 }
 
-// note adds the evidence collected over time.
-func (a *API) note(l *probe, clusters []joiner.Cluster) {
+// updateLedgers records this probe, and adds to each member for how long it has been silent or stalled.
+func (a *API) updateLedgers(l *probe, clusters []joiner.Cluster) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for i := range clusters {
@@ -104,7 +104,7 @@ func (l *probe) cluster(b belief) joiner.Cluster {
 	best := b.reporters()[0]
 	c := joiner.Cluster{
 		ID: b.Cluster, From: best.url, API: best.api, Word: b.Word,
-		Leader: b.Leader, Term: b.Term, Version: l.agreed(b),
+		Leader: b.Leader, Term: b.Term, Version: l.clusterVersion(b),
 		Members: slices.Clone(b.Members), Named: l.api.isNamed(b.Cluster), NamedAt: l.namedAt(b.Cluster),
 	}
 	e, _ := l.evidenceOn(c.ID)
@@ -116,16 +116,16 @@ func (l *probe) cluster(b belief) joiner.Cluster {
 		c.Leader, c.Term = e.leader, e.term
 	}
 	for i := range c.Members {
-		l.examine(c.ID, &c.Members[i], e)
+		l.addFindings(c.ID, &c.Members[i], e)
 		c.Members[i].Alarms = e.alarms[c.Members[i].ID]
 	}
 	c.Alarms = b.othersAlarms(e.alarms)
 	return c
 }
 
-// agreed returns the cluster version that the leader reports. A client port that speaks
+// clusterVersion returns the cluster version that the leader reports. A client port that speaks
 // only gRPC does not report it. Then the versions from all other members must agree.
-func (l *probe) agreed(b belief) joiner.Version {
+func (l *probe) clusterVersion(b belief) joiner.Version {
 	var versions []joiner.Version
 	for _, m := range b.Members {
 		for _, ans := range l.answers {
@@ -144,16 +144,16 @@ func (l *probe) agreed(b belief) joiner.Version {
 	return versions[0]
 }
 
-// examine adds what is known about one member.
-func (l *probe) examine(cluster joiner.ID, m *joiner.Member, e evidence) {
+// addFindings adds what is known about one member.
+func (l *probe) addFindings(cluster joiner.ID, m *joiner.Member, e evidence) {
 	if e.err == nil {
 		m.Health.Match, m.Health.Following, m.Health.Receiving = e.match[m.ID], e.following(m.ID), e.receiving[m.ID]
 	}
-	l.meet(cluster, m)
+	l.addOwnFindings(cluster, m)
 }
 
-// meet adds what this host observed of a member itself.
-func (l *probe) meet(cluster joiner.ID, m *joiner.Member) {
+// addOwnFindings adds what this host observed of a member itself.
+func (l *probe) addOwnFindings(cluster joiner.ID, m *joiner.Member) {
 	if ans := l.reached(cluster, *m); ans != nil {
 		m.Health.Reached, m.Health.QuorumConfirmed = ans.url, l.proven(cluster, *m)
 	} else {
@@ -200,18 +200,18 @@ func (l *probe) views() []joiner.View {
 	var list []joiner.View
 	for _, ans := range l.answers {
 		if ans.complete() && !l.trusts(ans) && len(ans.list) > 0 {
-			list = append(list, joiner.View{From: ans.url, ClusterID: ans.cluster, Named: l.api.isNamed(ans.cluster), Members: l.met(ans), Claims: ans.proven, Verified: ans.port == clientPort && l.api.verifies(ans.endpoint)})
+			list = append(list, joiner.View{From: ans.url, ClusterID: ans.cluster, Named: l.api.isNamed(ans.cluster), Members: l.membersWithFindings(ans), Claims: ans.proven, Verified: ans.port == clientPort && l.api.verifies(ans.endpoint)})
 		}
 	}
 	slices.SortStableFunc(list, func(a, b joiner.View) int { return cmp.Compare(a.From, b.From) })
 	return list
 }
 
-// met returns the members of one answer, with what this host observed of each.
-func (l *probe) met(ans answer) []joiner.Member {
+// membersWithFindings returns the members of one answer, with what this host observed of each.
+func (l *probe) membersWithFindings(ans answer) []joiner.Member {
 	members := slices.Clone(ans.list)
 	for i := range members {
-		l.meet(ans.cluster, &members[i])
+		l.addOwnFindings(ans.cluster, &members[i])
 	}
 	return members
 }
