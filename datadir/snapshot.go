@@ -22,7 +22,7 @@ type Snapshot struct {
 }
 
 // ErrNoHash is the error for a file without a hash at its end.
-var ErrNoHash = errors.New("it does not end with a hash: it is cut off, or a copy of member/snap/db (docs/snapshots.md says how to use one)")
+var ErrNoHash = errors.New("it does not end with a hash: it is cut off, or a copy of member/snap/db (docs/disaster.md says how to use one)")
 
 // sector is the unit of a database. The remainder of a file's size shows whether it has
 // a hash, as for etcdutl (snapshot/v3_snapshot.go, hasChecksum).

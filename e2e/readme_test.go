@@ -79,7 +79,7 @@ func (e *example) found() {
 func (e *example) inspect() {
 	e.shows(e.n[3], page.Pasted(e, "docs/operations.md", "resume-running"), e.adopted(e.n[3])...)
 	backups := append(e.adopted(e.n[1]), "ELASTIC_ETCD_SNAPSHOT_DIR=/var/backups/etcd")
-	save, check := page.Pasted(e, "docs/snapshots.md", "snapshot save"), page.Pasted(e, "docs/snapshots.md", "snapshot check")
+	save, check := page.Pasted(e, "docs/disaster.md", "snapshot save"), page.Pasted(e, "docs/disaster.md", "snapshot check")
 	e.lab.WaitFor("a snapshot with a version", func(context.Context) error { // etcd stores it after its start
 		e.shows(e.n[1], save, backups...)
 		return check.Compare(e.run(e.n[1], check.Commands[0]))
@@ -91,7 +91,7 @@ func (e *example) replace() {
 	source := "ELASTIC_ETCD_DISCOVERY=" + e.token
 	e.lead(e.n[2], e.n[1], e.n[3]) // spares an election
 	e.n[3].Kill()
-	e.shows(e.n[1], page.Pasted(e, "docs/status.md", "status -endpoints"))
+	e.shows(e.n[1], page.Pasted(e, "docs/operations.md", "status -endpoints"))
 	e.shows(e.n[4], page.Pasted(e, "docs/operations.md", "plan -dead-after"), source)
 	e.showsOnce(e.n[4], page.Pasted(e, "docs/systemd.md", "-o env"), source)
 	e.n[4].BootScript(e.local(e.n[4], "export "+source+"\n"+page.After(e, "docs/systemd.md", "Export them").Script()))
@@ -125,7 +125,6 @@ func (e *example) leave() {
 		b.Output = regexp.MustCompile(".*"+step+".*\n").ReplaceAllString(b.Output, "")
 	}
 	b.Check(e, got)
-	e.shows(e.n[1], page.Pasted(e, "docs/operations.md", "status -endpoints"))
 }
 
 // lead makes a host the leader.

@@ -20,7 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 )
 
-// TestRestoredOnOneHost follows docs/snapshots.md. A snapshot is saved while a client
+// TestRestoredOnOneHost follows docs/disaster.md. A snapshot is saved while a client
 // writes. All members lose their data, one host restores it, and the others join. No write
 // that was acknowledged before the snapshot is missing, and a client with an old revision
 // sees no older data.

@@ -66,7 +66,7 @@ func (f *fleet) freesSpace(m *machine.Machine) {
 
 func (f *fleet) setsMark(m *machine.Machine) {
 	f.foundsAlone(m)
-	f.follow(m, "docs/operations.md", "the mark yourself")
+	f.follow(m, "docs/disaster.md", "the mark yourself")
 	f.typed(m, "etcdctl get "+joiner.RecoveredKey, "0", "by-hand")
 }
 

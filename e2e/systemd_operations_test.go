@@ -177,10 +177,10 @@ func (o *operated) uninstall() {
 
 func (o *operated) save() {
 	m := o.hosts[0]
-	o.follow(m, "docs/snapshots.md", "## Save one every day")
+	o.follow(m, "docs/disaster.md", "## Save one every day")
 	put(m, "/usr/local/bin/copy-away", "#!/bin/sh\ncp \"$1\" /var/backups/copy.db\n")
 	m.Run("chmod", "+x", "/usr/local/bin/copy-away")
-	addSettings(m, page.After(o, "docs/snapshots.md", "To keep ten").Text)
+	addSettings(m, page.After(o, "docs/disaster.md", "To keep ten").Text)
 	o.fire(m, "elastic-etcd-snapshot.timer")
 	m.Run("elastic-etcd", "snapshot", "check", "/var/backups/copy.db")
 	m.Shell(`test -f "$(` + page.After(o, "docs/json.md", "## `elastic-etcd snapshot save`").Script() + `)"`)
@@ -190,8 +190,8 @@ func (o *operated) save() {
 func (o *operated) tryRestore() {
 	m := o.hosts[2]
 	m.Shell("systemctl stop etcd && cp /var/lib/etcd/default/member/snap/db /root")
-	o.wantIn(o.follow(m, "docs/snapshots.md", "add the hash"), "is complete")
-	trial := page.After(o, "docs/snapshots.md", "Try a restore from time to time").Commands
+	o.wantIn(o.follow(m, "docs/disaster.md", "add the hash"), "is complete")
+	trial := page.After(o, "docs/disaster.md", "Try a restore from time to time").Commands
 	m.Shell(regexp.MustCompile(`etcd-\S+\.db`).ReplaceAllString(trial[0], "/root/backup.db"))
 	m.Shell("systemd-run --unit=trial --service-type=notify " + trial[1])
 	o.typed(m, `curl -sS --noproxy '*' -d '{"key":"a2V5"}' http://localhost:2379/v3/kv/range`, "0", "dmFsdWU=")
@@ -201,11 +201,11 @@ func (o *operated) tryRestore() {
 func (o *operated) restore() {
 	first, others := o.hosts[0], o.hosts[1:]
 	for _, m := range others {
-		o.follow(m, "docs/snapshots.md", "1. On each other host")
+		o.follow(m, "docs/disaster.md", "1. On each other host")
 	}
-	o.wantIn(o.follow(first, "docs/snapshots.md", "2. On the host with the file"), "restore-done")
+	o.wantIn(o.follow(first, "docs/disaster.md", "2. On the host with the file"), "restore-done")
 	for _, m := range others {
-		addSettings(m, strings.ReplaceAll(page.After(o, "docs/snapshots.md", "3. On each other host").Text, "10.0.0.1", first.Addr))
+		addSettings(m, strings.ReplaceAll(page.After(o, "docs/disaster.md", "3. On each other host").Text, "10.0.0.1", first.Addr))
 		m.Shell("systemctl daemon-reload && systemctl start etcd")
 	}
 }
@@ -213,7 +213,7 @@ func (o *operated) restore() {
 // recoverFirst recovers from the first host. One old host joins with the plan, and one without.
 func (o *operated) recoverFirst() {
 	first, planned, behind := o.hosts[0], o.hosts[1], o.hosts[2]
-	o.follow(behind, "docs/operations.md", "every host that you leave behind")
+	o.follow(behind, "docs/disaster.md", "every host that you leave behind")
 	for _, m := range []*machine.Machine{planned, first} {
 		o.follow(m, "docs/disaster.md", "**1. Stop etcd on all hosts")
 	}
@@ -227,7 +227,7 @@ func (o *operated) recoverFirst() {
 	o.wantHealthy(o.hosts[:2])
 	o.typed(behind, "systemctl start etcd", "1", "")
 	o.says(behind, "recovered-without-us")
-	o.follow(behind, "docs/operations.md", "## Hosts that a recovery left behind")
+	o.follow(behind, "docs/disaster.md", "## Hosts that a recovery left behind")
 }
 
 // TestOperationsAlone types the commands that need no cluster of three.

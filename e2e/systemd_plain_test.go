@@ -76,7 +76,7 @@ func (f *fleet) measured(m *machine.Machine) {
 }
 
 // restoresSnapshot saves a snapshot by the unit of the timer, and restores it as
-// docs/snapshots.md says.
+// docs/disaster.md says.
 func (f *fleet) restoresSnapshot(m *machine.Machine) {
 	f.Helper()
 	util, err := etcds.Etcdutl()
@@ -89,7 +89,7 @@ func (f *fleet) restoresSnapshot(m *machine.Machine) {
 	f.typed(m, "systemctl daemon-reload && systemctl start elastic-etcd-snapshot.service", "0", "")
 	f.typed(m, "elastic-etcd snapshot check /var/backups/etcd", "0", "is complete")
 	f.typed(m, "elastic-etcd restore --yes /var/backups/etcd", "78", "restore-running")
-	f.wantIn(f.follow(m, "docs/snapshots.md", "2. On the host with the file"), "restore-done")
+	f.wantIn(f.follow(m, "docs/disaster.md", "2. On the host with the file"), "restore-done")
 	waitActive(m)
 	f.wantKey(m)
 }

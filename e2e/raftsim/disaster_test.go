@@ -196,7 +196,7 @@ func (h *history) settle(o *host, keep, leave recovery.Plan) {
 // joinOthers lets other hosts join the recovered cluster. Half of those that lost their disks stay
 // down until the faults end, so that an old disk can come back first. The operator repairs those
 // that have their old data: left alone, they could start while no recovered member answers
-// (docs/operations.md, "One window stays open").
+// (docs/disaster.md, "One window stays open").
 func (h *history) joinOthers(o *host, plan recovery.Plan) {
 	h.kept = nil
 	for _, s := range plan.Survivors {
@@ -313,7 +313,7 @@ func (h *history) apply(o *host, plan recovery.Plan, url string) (done bool) {
 }
 
 // comesBack boots a host whose old disk counted as lost. It does so once the recovered
-// cluster answers it: nothing can help before that (docs/operations.md). Half of them may not read
+// cluster answers it: nothing can help before that (docs/disaster.md). Half of them may not read
 // the mark.
 func (h *history) comesBack(s *server) {
 	if h.kept == nil && s.disk.keys.mark != nil && s.answers() && len(h.c.cut)+len(h.c.far) == 0 && len(h.attic) > 0 {
@@ -326,7 +326,7 @@ func (h *history) comesBack(s *server) {
 
 // undo lets all hosts come back whose disks counted as lost, while the operator is about to
 // recover the cluster without them. One that is a quorum alone takes writes at once, which only the
-// operator can prevent (docs/operations.md, "One window stays open").
+// operator can prevent (docs/disaster.md, "One window stays open").
 func (h *history) undo(*server) {
 	if h.kept == nil || h.forgiven || slices.ContainsFunc(h.justLost, func(s *server) bool { return len(voters(s)) == 1 }) {
 		return

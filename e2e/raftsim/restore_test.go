@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 )
 
-// restore is disaster with an operator who restores a snapshot, as docs/snapshots.md says. With a
+// restore is disaster with an operator who restores a snapshot, as docs/disaster.md says. With a
 // token, all hosts would need other settings.
 func (h *history) restore(s *server) {
 	if !h.token && !s.disk.keys.alarm {
