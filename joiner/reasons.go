@@ -1,165 +1,277 @@
+// Code generated from internal/reasons/catalogue.txt. DO NOT EDIT.
+
 package joiner
 
-// The reasons, one for each row of the decision table (docs/decision-table.md).
+// Reasons of the family "Fix this host's disk" in docs/troubleshooting.md.
 const (
-	// This host has data.
-	ResumeRunning     Reason = "resume-running"     // etcd is running on it
-	DataInUse         Reason = "data-in-use"        // the same, and the unit would start a second one
-	ResumeMember      Reason = "resume-member"      // the cluster lists this host's member
-	ResumeUnconfirmed Reason = "resume-unconfirmed" // no quorum confirms the membership
-	DataDamaged       Reason = "data-damaged"
-	DataForeign       Reason = "data-foreign"
-	DataPackaged      Reason = "data-packaged"     // a package created a single-member cluster at a loopback address
-	DataElsewhere     Reason = "data-elsewhere"    // the member of this data runs on another host
-	DataMoved         Reason = "data-moved"        // this host's member is listed with other peer URLs
-	DataRemoved       Reason = "data-removed"      // the cluster removed this host's member
-	DataReadOnly      Reason = "data-read-only"    // before a change: etcd could not write
-	DataNoSpace       Reason = "data-no-space"     // before a change: etcd could not start
-	DataUnarchivable  Reason = "data-unarchivable" // the member was removed, but its data cannot be archived
-	DataStale         Reason = "data-stale"        // the member was removed, but archiving is forbidden
-	RecoveryForced    Reason = "recovery-forced"   // a confirmed recovery makes this host the only member
-	RecoveryNotLost   Reason = "recovery-not-lost" // the same, but the cluster has a quorum
-
-	// RecoveredWithoutUs: the cluster of the data was recovered without this host.
-	RecoveredWithoutUs Reason = "recovered-without-us"
-	// RecoveredTwice: two members were recovered separately, and this host has one of them.
-	RecoveredTwice Reason = "recovered-twice"
-	// RecoveryUnclear: the same may be true, but the cluster does not let this host read it.
-	RecoveryUnclear Reason = "recovery-unclear"
-	// RecoveryUnfinished: the cluster was recovered, and takes no writes yet.
-	RecoveryUnfinished Reason = "recovery-unfinished"
-
-	// This host has no data, and a cluster has a quorum.
-	ClustersAmbiguous Reason = "clusters-ambiguous"
-	ListsDiffer       Reason = "lists-differ"      // two contradicting lists of one cluster would be believed
-	ClusterForeign    Reason = "cluster-foreign"   // the source leads to a cluster that its founders did not form
-	JoinListed        Reason = "join-listed"       // this host has an unused entry
-	EntryMismatch     Reason = "entry-mismatch"    // an unstarted entry shares only some peer URLs with this host
-	FormerSelf        Reason = "former-self"       // this host lost the data of its member, which is removed
-	FormerSelfKept    Reason = "former-self-kept"  // the same, but the strategy removes no member
-	OwnURLsInUse      Reason = "own-urls-in-use"   // another etcd runs at this host's peer URLs
-	NameInUse         Reason = "name-in-use"       // a running member has this host's name
-	URLsInUse         Reason = "urls-in-use"       // a running member has one of this host's peer URLs
-	URLsHeld          Reason = "urls-held"         // a dead member has one of this host's peer URLs
-	NotPrepared       Reason = "not-prepared"      // strategy prepare, and a change is needed
-	ClusterFull       Reason = "full"              //
-	FullDead          Reason = "full-dead"         // a dead member is removed from a full cluster
-	PruneDead         Reason = "prune-dead"        //
-	WatchMembers      Reason = "watch-members"     // a member may be dead
-	NoEvidence        Reason = "no-evidence"       // the leader's progress is unknown
-	QuorumAtRisk      Reason = "quorum-at-risk"    //
-	OneToTwo          Reason = "one-to-two"        // a second voter would stop the cluster until it has started
-	RoomToJoin        Reason = "room"              //
-	RoomToReplace     Reason = "room-to-replace"   // this host is added beside the dead member that it replaces
-	HangingDead       Reason = "hanging-dead"      // a joining etcd would wait for this dead member
-	MemberHangs       Reason = "member-hangs"      // the same, but the strategy removes no member
-	BlockingDead      Reason = "blocking-dead"     // no voter can be added while this dead one is listed
-	AddBlocked        Reason = "add-blocked"       // the same, but the strategy removes no member
-	EtcdDefect        Reason = "etcd-defect"       // see defects.go
-	NoLearners        Reason = "no-learners"       // -learner=always, but the cluster is older than 3.4
-	LearnerInFlight   Reason = "learner-in-flight" // a learner has not caught up yet
-	LearnerDead       Reason = "learner-dead"      // a dead learner is removed for another one
-	LearnerLeft       Reason = "learner-left"      // another host's learner is promoted
-	SnapshotFirst     Reason = "snapshot-first"    // before a removal that leaves no voter to spare
-	IntentClaim       Reason = "intent-claim"      //
-	IntentRenew       Reason = "intent-renew"      //
-	IntentRelease     Reason = "intent-release"    //
-	JoinOver          Reason = "join-over"         //
-	JoinInFlight      Reason = "join-in-flight"    // another host changes the membership
-	VersionUnknown    Reason = "version-unknown"   //
-	VersionSkew       Reason = "version-skew"      //
-	VersionUndecided  Reason = "version-undecided" //
-	AlarmCorrupt      Reason = "alarm-corrupt"     // the members hold different data
-	MemberUnlistable  Reason = "member-unlistable" // its peer URL breaks --initial-cluster
-	MemberUndialable  Reason = "member-undialable" // other hosts cannot reach its peer URL
-	VersionDowngrade  Reason = "version-downgrade" // a downgrade is in progress
-
-	// Before a change of the membership.
-	AdvertiseLoopback   Reason = "advertise-loopback"   // other hosts cannot reach this host's peer URL
-	AdvertiseScheme     Reason = "advertise-scheme"     // http among https members, or the reverse
-	AdvertiseUnresolved Reason = "advertise-unresolved" // the host name does not resolve
-	HostUnnamed         Reason = "host-unnamed"         // it is still called localhost
-	PeerCertificate     Reason = "peer-certificate"     // the members would reject it
-	AnswerUndeliverable Reason = "answer-undeliverable" // the decision cannot be passed to etcd
-
-	// A running server denies access.
-	AuthRequired Reason = "auth-required"
-	AuthFailed   Reason = "auth-failed"
-	TLSFailed    Reason = "tls-failed"
-
-	// This host has no data, and no quorum answers.
-	NotConfigured      Reason = "not-configured"
-	ClusterNoQuorum    Reason = "no-quorum"
-	ClusterUnreachable Reason = "unreachable"
-	DiscoveryDown      Reason = "discovery-unreachable"
-	DiscoveryRefused   Reason = "discovery-refused"
-	DiscoveryMissing   Reason = "discovery-token-unknown"
-	DiscoveryInvalid   Reason = "discovery-entry-invalid"
-	FounderRecord      Reason = "founder-record"
-	FounderWatch       Reason = "founder-watch" // a founder of a static list without a record watches the others
-	FounderRegister    Reason = "founder-register"
-	RegistrationLost   Reason = "registration-lost" // the discovery service lost an acknowledged registration
-	FoundersMissing    Reason = "founders-missing"
-	Found              Reason = "found"
-	FounderLostDisk    Reason = "founder-lost-disk"
-	FoundersDiffer     Reason = "founders-differ"
-	FounderNotListed   Reason = "founder-not-listed" // this host is missing in the static list
-
-	// Promotion, which runs after the start of etcd.
-	PromoteNotStarted Reason = "promote-not-started"
-	PromoteNotMember  Reason = "promote-not-member"
-	PromoteBehind     Reason = "promote-behind"
-	PromoteReplaced   Reason = "promote-replaced" // the replaced member is removed
-	PromoteFull       Reason = "promote-full"     // the member to replace is alive
-	PromoteMoved      Reason = "promote-moved"    // a voter started at a new address
-	PromoteReady      Reason = "promote-ready"
-	PromoteDone       Reason = "promote-done"
-
-	// Leave.
-	LeaveLast    Reason = "leave-last"
-	LeaveUnclear Reason = "leave-unclear" // it is unclear which member belongs to this host
-	LeaveLeader  Reason = "leave-leader"  // the leadership is transferred first
-	LeaveMember  Reason = "leave-member"
-	LeaveDone    Reason = "leave-done"
-
-	// Eviction.
-	EvictDead      Reason = "evict-dead"      // a dead member is removed, and none takes its place
-	EvictAlive     Reason = "evict-alive"     // the member is not dead
-	EvictUnknown   Reason = "evict-unknown"   // no member has this name or ID
-	EvictAmbiguous Reason = "evict-ambiguous" // several members have it
-	EvictDone      Reason = "evict-done"
-
-	// A stop for a while.
-	HoldRefused Reason = "hold-refused" // the cluster has no quorum without this host
-	HoldDone    Reason = "hold-done"
-
-	// Another release of etcd.
-	UpgradeReady Reason = "upgrade-ready" // it may replace that of this host now
-	UpgradeDone  Reason = "upgrade-done"  // this host runs it
-
-	// Repair.
-	Repair        Reason = "repair"         // the data is archived
-	RepairUnasked Reason = "repair-unasked" // the operator has not confirmed
-	RepairRunning Reason = "repair-running" // etcd is running on the data
-	RepairDone    Reason = "repair-done"
-
-	// Restore from a snapshot.
-	Restore        Reason = "restore"         // the data is archived, or restored
-	RestoreUnasked Reason = "restore-unasked" // this host has data, and the operator has not confirmed
-	RestoreRunning Reason = "restore-running" // an etcd of the former cluster is running
-	RestoreDone    Reason = "restore-done"
-
-	// Errors of Run.
+	// The data dir is corrupt, truncated, incomplete or rolled back, and etcd would crash on it.
+	DataDamaged Reason = "data-damaged"
+	// Another etcd runs on the data dir, and a second one would wait for its lock.
+	DataInUse Reason = "data-in-use"
+	// The data dir belongs to another cluster than the one that answers.
+	DataForeign Reason = "data-foreign"
+	// A package started etcd when it was installed, and left the data of a single-member cluster at localhost.
+	DataPackaged Reason = "data-packaged"
+	// The member of this data dir runs at another address, so the disk was copied.
+	DataElsewhere Reason = "data-elsewhere"
+	// The data of this host has to be archived, and that is not possible.
+	DataUnarchivable Reason = "data-unarchivable"
+	// The cluster removed the member of this data dir, and the configuration forbids archiving its data.
+	DataStale Reason = "data-stale"
+	// The data dir is on a read-only file system.
+	DataReadOnly Reason = "data-read-only"
+	// There is no room for etcd's first WAL file, which takes 64 MB.
+	DataNoSpace Reason = "data-no-space"
+	// The decision could not be passed to etcd, so nothing is changed.
+	AnswerUndeliverable Reason = "answer-undeliverable"
+	// A step failed until the time was up (75), or in a way that no retry can fix (78).
 	StepFailed Reason = "step-failed"
 )
 
-// outlook returns how long a wait for this reason is expected to last.
-func (r Reason) outlook() outlook {
-	switch r {
-	case ClusterNoQuorum, NoEvidence:
-		return passing
-	case ClusterFull, AuthFailed:
-		return lasting
-	}
-	return uncertain
-}
+// Reasons of the family "Fix a name or address" in docs/troubleshooting.md.
+const (
+	// This host would advertise an address that other hosts cannot reach.
+	AdvertiseLoopback Reason = "advertise-loopback"
+	// This host would advertise http among members that all use https, or the reverse.
+	AdvertiseScheme Reason = "advertise-scheme"
+	// A host name in the peer URLs of this host does not resolve.
+	AdvertiseUnresolved Reason = "advertise-unresolved"
+	// This host is still called localhost, and other new hosts would join under the same name.
+	HostUnnamed Reason = "host-unnamed"
+	// A running member or a founder has the name of this host.
+	NameInUse Reason = "name-in-use"
+	// An etcd already runs at the peer URLs of this host.
+	OwnURLsInUse Reason = "own-urls-in-use"
+	// A running member has one of the peer URLs of this host.
+	URLsInUse Reason = "urls-in-use"
+	// Another member holds a peer URL of this host.
+	URLsHeld Reason = "urls-held"
+	// A member or another founder is listed at an address that other hosts cannot reach.
+	MemberUndialable Reason = "member-undialable"
+	// The peer URL of a member contains a comma, a quote or white space, which --initial-cluster cannot represent.
+	MemberUnlistable Reason = "member-unlistable"
+)
+
+// Reasons of the family "Fix access" in docs/troubleshooting.md.
+const (
+	// The cluster has auth on, and no user is given.
+	AuthRequired Reason = "auth-required"
+	// The user is unknown, its password is wrong, or it lacks the role root.
+	AuthFailed Reason = "auth-failed"
+	// TLS to the members fails, because of an unknown CA, a wrong name or a rejected client certificate.
+	TLSFailed Reason = "tls-failed"
+	// The members would reject the peer certificate of this host.
+	PeerCertificate Reason = "peer-certificate"
+)
+
+// Reasons of the family "Find or found the cluster" in docs/troubleshooting.md.
+const (
+	// This host has no data, and no source of members is given.
+	NotConfigured Reason = "not-configured"
+	// Members answer, but they have no quorum.
+	ClusterNoQuorum Reason = "no-quorum"
+	// No member answers.
+	ClusterUnreachable Reason = "unreachable"
+	// The sources of members lead to two clusters, and no token says which one is meant.
+	ClustersAmbiguous Reason = "clusters-ambiguous"
+	// Two sets of hosts give contradicting member lists of one cluster.
+	ListsDiffer Reason = "lists-differ"
+	// The token or the list leads to a cluster that its founders did not form.
+	ClusterForeign Reason = "cluster-foreign"
+	// The discovery service, or the HTTP proxy that the line names, does not answer.
+	DiscoveryDown Reason = "discovery-unreachable"
+	// The discovery service denies this host access, or TLS to it fails.
+	DiscoveryRefused Reason = "discovery-refused"
+	// The discovery service does not know the token, which is misspelled, deleted or expired.
+	DiscoveryMissing Reason = "discovery-token-unknown"
+	// A founder's registration or list entry is invalid, and it keeps its place.
+	DiscoveryInvalid Reason = "discovery-entry-invalid"
+	// The cluster cannot be founded before all founders have registered.
+	FoundersMissing Reason = "founders-missing"
+	// This host is a founder in a list, and nothing proves that its etcd never ran.
+	FounderWatch Reason = "founder-watch"
+	// Another cluster answers at the address of a founder.
+	FoundersDiffer Reason = "founders-differ"
+	// A list founds the cluster, and this host is not in it.
+	FounderNotListed Reason = "founder-not-listed"
+	// This host is a founder whose etcd may have run before, so it does not found again.
+	FounderLostDisk Reason = "founder-lost-disk"
+	// The discovery service has lost a registration of this host that it had acknowledged.
+	RegistrationLost Reason = "registration-lost"
+)
+
+// Reasons of the family "No safe or permitted change yet" in docs/troubleshooting.md.
+const (
+	// The cluster has as many members as it may have, and none of them can be removed.
+	ClusterFull Reason = "full"
+	// A change of the membership is needed, and the strategy prepare makes none.
+	NotPrepared Reason = "not-prepared"
+	// This host was a member and lost its data, and the strategy never removes a member.
+	FormerSelfKept Reason = "former-self-kept"
+	// Another host is changing the membership, or has a hold.
+	JoinInFlight Reason = "join-in-flight"
+	// The cluster already has a learner, which must become a voter first.
+	LearnerInFlight Reason = "learner-in-flight"
+	// A member may be dead, and the verdict takes all of -dead-after under one leader.
+	WatchMembers Reason = "watch-members"
+	// Only the leader knows how far each member's log is, and this host cannot read that.
+	NoEvidence Reason = "no-evidence"
+	// So few voters are healthy that the change could cost the quorum.
+	QuorumAtRisk Reason = "quorum-at-risk"
+	// A member accepts connections without answering, and a joining etcd before 3.6 would wait for it forever.
+	MemberHangs Reason = "member-hangs"
+	// The etcd of a member admits no new member while a voter is down, and the strategy add removes none.
+	AddBlocked Reason = "add-blocked"
+	// The cluster has one voter, and would stop serving between the add of a second voter and its start.
+	OneToTwo Reason = "one-to-two"
+	// The members hold different data, and etcd serves no client.
+	AlarmCorrupt Reason = "alarm-corrupt"
+)
+
+// Reasons of the family "Versions" in docs/troubleshooting.md.
+const (
+	// The etcd of this host is too new or too old for the cluster.
+	VersionSkew Reason = "version-skew"
+	// The version of this host's etcd is unknown.
+	VersionUnknown Reason = "version-unknown"
+	// The cluster has not agreed on a version yet, or no member reports it.
+	VersionUndecided Reason = "version-undecided"
+	// A downgrade of the cluster is in progress, so no host may join.
+	VersionDowngrade Reason = "version-downgrade"
+	// This start or join would meet a known defect of etcd.
+	EtcdDefect Reason = "etcd-defect"
+	// -learner=always is given, and the cluster is older than 3.4.
+	NoLearners Reason = "no-learners"
+)
+
+// Reasons of the family "After a recovery" in docs/troubleshooting.md.
+const (
+	// The cluster was recovered from another member's data, and this host still has the old data.
+	RecoveredWithoutUs Reason = "recovered-without-us"
+	// Two members were recovered or restored separately, and each serves alone.
+	RecoveredTwice Reason = "recovered-twice"
+	// The cluster may have been recovered or restored without this host, which cannot read the mark that would say so.
+	RecoveryUnclear Reason = "recovery-unclear"
+	// A recovery plan is confirmed on this host, but other old members run.
+	RecoveryNotLost Reason = "recovery-not-lost"
+	// The cluster was recovered on one host, and takes no writes until recover apply has ended there.
+	RecoveryUnfinished Reason = "recovery-unfinished"
+)
+
+// Reasons of the family "A command declined" in docs/troubleshooting.md.
+const (
+	// No etcd has started on the data dir yet, or it does not answer at its new address yet.
+	PromoteNotStarted Reason = "promote-not-started"
+	// The cluster does not list the member of this host.
+	PromoteNotMember Reason = "promote-not-member"
+	// The learner has not caught up with the leader's log yet.
+	PromoteBehind Reason = "promote-behind"
+	// There is no place for the learner among the voters.
+	PromoteFull Reason = "promote-full"
+	// This host is the last voter.
+	LeaveLast Reason = "leave-last"
+	// It is unclear which member belongs to this host.
+	LeaveUnclear Reason = "leave-unclear"
+	// The member is not dead, and evict removes only dead members.
+	EvictAlive Reason = "evict-alive"
+	// No member has the given name or ID.
+	EvictUnknown Reason = "evict-unknown"
+	// Several members have the given name.
+	EvictAmbiguous Reason = "evict-ambiguous"
+	// The etcd of this host may not stop, and waiting does not help.
+	HoldRefused Reason = "hold-refused"
+	// An etcd runs on the data dir, so repair does not archive it.
+	RepairRunning Reason = "repair-running"
+	// Without --yes, repair only shows what it would do.
+	RepairUnasked Reason = "repair-unasked"
+	// An etcd of the former cluster runs or may run, here or elsewhere, so restore founds no new cluster.
+	RestoreRunning Reason = "restore-running"
+	// This host has data, which restore archives only with --yes.
+	RestoreUnasked Reason = "restore-unasked"
+)
+
+// Reasons of the family "Progress, nothing to do" in docs/troubleshooting.md.
+const (
+	// The cluster lists this host's member, so etcd starts on its data.
+	ResumeMember Reason = "resume-member"
+	// An etcd already runs on the data dir, so nothing is changed.
+	ResumeRunning Reason = "resume-running"
+	// No quorum confirms this host's membership, so etcd starts on its data and learns the truth from its peers.
+	ResumeUnconfirmed Reason = "resume-unconfirmed"
+	// The cluster removed the member of this data dir, so the data is archived and this host joins as a new member.
+	DataRemoved Reason = "data-removed"
+	// This host has new peer URLs, so its entry is updated.
+	DataMoved Reason = "data-moved"
+	// An operator has confirmed a recovery plan, so this host becomes the only member of the cluster.
+	RecoveryForced Reason = "recovery-forced"
+	// The cluster has room, so this host is added as a voter or as a learner.
+	RoomToJoin Reason = "room"
+	// This host is added as a learner beside a dead voter, which is removed when this host has caught up.
+	RoomToReplace Reason = "room-to-replace"
+	// The cluster lists an entry for this host that never ran, so etcd starts as that member.
+	JoinListed Reason = "join-listed"
+	// This host records in the cluster that it is changing the membership, so that other hosts wait.
+	IntentClaim Reason = "intent-claim"
+	// This host is not done yet, so it renews its intent.
+	IntentRenew Reason = "intent-renew"
+	// This host is done with the membership, so other hosts may change it.
+	IntentRelease Reason = "intent-release"
+	// A join is over, so its record in the cluster is deleted.
+	JoinOver Reason = "join-over"
+	// After this removal the next failure would end the quorum, so this host first saves a snapshot.
+	SnapshotFirst Reason = "snapshot-first"
+	// The cluster is full and this member is dead, so a new host takes its place.
+	FullDead Reason = "full-dead"
+	// The member is dead, and the strategy prune removes every dead member.
+	PruneDead Reason = "prune-dead"
+	// The member is dead and does not even refuse connections, so a joining etcd would wait for it.
+	HangingDead Reason = "hanging-dead"
+	// No host can be added beside this dead voter, because the quorum would be at risk or etcd would refuse.
+	BlockingDead Reason = "blocking-dead"
+	// A dead learner is removed to make room for this host, because etcd permits one learner at a time.
+	LearnerDead Reason = "learner-dead"
+	// A learner has caught up and its host does not promote it, so this host does before it joins.
+	LearnerLeft Reason = "learner-left"
+	// This host was a member and lost its data, so its old entry is removed and it joins as a new member.
+	FormerSelf Reason = "former-self"
+	// An entry that never started holds some of the peer URLs of this host.
+	EntryMismatch Reason = "entry-mismatch"
+	// This host can be a founder, so it records in its data dir that its etcd never ran.
+	FounderRecord Reason = "founder-record"
+	// This host registers with the discovery service.
+	FounderRegister Reason = "founder-register"
+	// All founders are known, so etcd starts with initial-cluster-state=new.
+	Found Reason = "found"
+	// The learner has caught up, and becomes a voter.
+	PromoteReady Reason = "promote-ready"
+	// The learner has caught up, so the dead member whose place it takes is removed.
+	PromoteReplaced Reason = "promote-replaced"
+	// The member started at a new address while no quorum answered, so its entry is updated.
+	PromoteMoved Reason = "promote-moved"
+	// The member of this host is a voter.
+	PromoteDone Reason = "promote-done"
+	// This host leads the cluster, so it transfers the leadership first.
+	LeaveLeader Reason = "leave-leader"
+	// The member of this host is removed, and its etcd ends by itself.
+	LeaveMember Reason = "leave-member"
+	// This host is not a member.
+	LeaveDone Reason = "leave-done"
+	// A dead member is removed, and no host takes its place.
+	EvictDead Reason = "evict-dead"
+	// The members are removed, or none is dead.
+	EvictDone Reason = "evict-done"
+	// The etcd of this host may stop now, and no other one may.
+	HoldDone Reason = "hold-done"
+	// Another version of etcd may run on this host now.
+	UpgradeReady Reason = "upgrade-ready"
+	// The etcd of this host already runs the new version.
+	UpgradeDone Reason = "upgrade-done"
+	// repair --yes archives the data of this host.
+	Repair Reason = "repair"
+	// The data dir holds no data.
+	RepairDone Reason = "repair-done"
+	// The snapshot is restored, after any data of this host has been archived.
+	Restore Reason = "restore"
+	// The restored cluster is ready to start.
+	RestoreDone Reason = "restore-done"
+)
