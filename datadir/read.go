@@ -1,5 +1,3 @@
-// Package datadir reads the member and its state from an etcd data dir. It also keeps
-// the founder record there and archives the data of removed members.
 package datadir
 
 import (

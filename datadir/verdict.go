@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// finding is the verdict on the data, and what it contains. docs/datadir.md lists the verdicts.
+// finding is the verdict on the data, and what it contains. doc.go lists the verdicts.
 type finding struct {
 	who     roster
 	last    uint64         // the last entry of the WAL, 0 if not known

@@ -42,7 +42,7 @@ func (m *node) step() {
 }
 
 // next starts etcd again. After a while, the operator does what the log says instead: if the data
-// knows too few of the members, their word moves no data (docs/trust.md).
+// knows too few of the members, their word moves no data (docs/strategies.md).
 func (m *node) next() *cluster.Running {
 	m.s.Helper()
 	if m.repairs = m.told >= 10; m.repairs {

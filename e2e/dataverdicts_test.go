@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 )
 
-// This file has the cases behind the table of verdicts in docs/datadir.md. TestDamagedData and
+// This file has the cases behind the verdicts in datadir/doc.go. TestDamagedData and
 // TestDamagedSegments hold each against a real etcd.
 
 // damage changes the data dir of a stopped etcd. Without a refusal or a warning, datadir has

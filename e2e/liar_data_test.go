@@ -107,7 +107,7 @@ func TestLiarAtPowerCut(t *testing.T) {
 // TestLiarBesideOne boots a member of a cluster of two while a liar has the address of
 // the other one. So the data of this host leads only to the liar, which claims an etcd
 // version that is too old or too new, or a recovery. The data refutes a version that is too old.
-// Without TLS, a host that was left behind stays down (docs/trust.md), but its data is kept. Without the other member the
+// Without TLS, a host that was left behind stays down (docs/strategies.md), but its data is kept. Without the other member the
 // cluster has no quorum anyway.
 func TestLiarBesideOne(t *testing.T) {
 	onStages(t, 2, "3.6", func(st *stage) {

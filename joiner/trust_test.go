@@ -58,7 +58,7 @@ func onlyHost(n int) []Member { return []Member{member(n, "healthy")} }
 // pairOf is a list of two hosts.
 func pairOf(a, b int) []Member { return []Member{member(a, "healthy"), member(b, "healthy")} }
 
-// The table of docs/trust.md: who is believed of those that answer for one
+// The rules of docs/strategies.md: who is believed of those that answer for one
 // cluster, to a host that knows the founders' token.
 func TestBelieve(t *testing.T) {
 	real := knownMembers(3)

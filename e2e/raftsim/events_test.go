@@ -328,7 +328,7 @@ func (h *history) lieAt(url string, as joiner.ID) {
 	lies := everyLie()
 	lie := lies[h.event.at%len(lies)]
 	if h.c.lied = true; h.unsized && !h.tls && !lie.Foreign {
-		h.sizeAtOnce() // or a host may take the size of the liar's list (docs/trust.md)
+		h.sizeAtOnce() // or a host may take the size of the liar's list (docs/strategies.md)
 	}
 	h.c.liar = &liar{Liar: simulator.Liar{Lie: lie, Host: numberOf(url), As: as}, url: url}
 	h.note("%s", h.c.liar)

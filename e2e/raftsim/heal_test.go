@@ -9,7 +9,7 @@ import (
 )
 
 // heal waits until the cluster is whole again, and has all acknowledged writes. A host whose data
-// knows too few of the present members needs a human for that (docs/trust.md), and so does a
+// knows too few of the present members needs a human for that (docs/strategies.md), and so does a
 // cluster with room whose quorum rests on a dead member.
 func (h *history) heal() {
 	c := h.c

@@ -250,7 +250,7 @@ func (s *server) splitsFrom(list []joiner.Member) bool {
 }
 
 // vouchesFor reports whether TLS, the administrator or the data of this host speaks for a peer URL. One
-// host at another address may be a stranger (docs/trust.md).
+// host at another address may be a stranger (docs/strategies.md).
 func (h *host) vouchesFor(url string, own *server) bool {
 	return h.c.tls || h.names(url) || slices.ContainsFunc(own.list(), func(m joiner.Member) bool { return slices.Contains(m.PeerURLs, url) })
 }

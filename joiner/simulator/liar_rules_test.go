@@ -134,7 +134,7 @@ func (r ruling) mayDiffer() bool {
 }
 
 // stronger reports whether the members have better evidence than the liar
-// (docs/trust.md).
+// (docs/strategies.md).
 func (r ruling) stronger() bool {
 	word := r.w.c.word(r.host())
 	members, several := 0, len(word) > 1
