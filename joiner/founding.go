@@ -262,7 +262,7 @@ func (f founding) complete() *Plan {
 }
 
 // tooPlain refuses if all registered URLs use http and this host uses https. Such a
-// host never contacts http addresses (docs/trust.md), so it would wait forever.
+// host never contacts http addresses (docs/strategies.md), so it would wait forever.
 func (f founding) tooPlain() *Plan {
 	var others []string
 	for _, e := range f.o.Discovery.Entries {

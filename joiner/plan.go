@@ -93,6 +93,17 @@ const (
 	lasting           // up to months: a full cluster, or a wrong password. A run asks less often
 )
 
+// outlook returns how long a wait for this reason is expected to last.
+func (r Reason) outlook() outlook {
+	switch r {
+	case ClusterNoQuorum, NoEvidence:
+		return passing
+	case ClusterFull, AuthFailed:
+		return lasting
+	}
+	return uncertain
+}
+
 // Cause is the error of a failed step that is tried again.
 type Cause struct {
 	Step  Step   `json:"step"`

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// This file decides which member lists are believed. docs/trust.md has the rules. The
+// This file decides which member lists are believed. docs/strategies.md has the rules. The
 // source of an answer counts, not its claims: many hosts know a token, an address
 // outlives its host, and the ID of a cluster can be computed from the registrations of
 // its token.
