@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -81,8 +82,14 @@ func (f *fleet) certify(m *machine.Machine, lab *cluster.Lab) {
 	f.Helper()
 	certs := lab.DatedCerts("etcd-member", time.Now().Add(-time.Hour), time.Now().Add(24*time.Hour), m.Addr)
 	m.Copy(certs.CA, "/etc/etcd/ca.pem")
-	m.Copy(certs.Cert, "/etc/etcd/host.pem")
-	m.Copy(certs.Key, "/etc/etcd/host-key.pem")
+	// Not Copy, which reads a path only once: the files of all hosts are named after the one CN.
+	for from, to := range map[string]string{certs.Cert: "/etc/etcd/host.pem", certs.Key: "/etc/etcd/host-key.pem"} {
+		pem, err := os.ReadFile(from)
+		if err != nil {
+			f.Fatal(err)
+		}
+		m.Write(to, string(pem), 0o644)
+	}
 }
 
 // reconfigure edits the configuration of a member with sed, adds lines, and restarts etcd
