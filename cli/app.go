@@ -15,32 +15,21 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
-)
-
-// Exit codes besides those of a plan. docs/exit-codes.md lists them all.
-const (
-	exitUnexpected = 1
-	exitUsage      = 2
-
-	// exitFragile: the cluster has a quorum, and loses it with the next voter that
-	// fails.
-	exitFragile = 3
-
-	// exitGate makes an ExecCondition= fail the unit instead of skipping it, so that
-	// Restart= tries again.
-	exitGate = 255
 )
 
 // app is one run of the command line.
 type app struct {
-	args    []string
-	environ environment
-	stdout  io.Writer
-	stderr  io.Writer
+	args   []string
+	env    environ.Vars
+	stdout io.Writer
+	stderr io.Writer
 
 	hostRoot string      // where the configuration of the host is; tests set another root
-	host     *hostConfig // the configuration that environ has already; nil = none
+	host     *hostConfig // the configuration that env has already; nil = none
 
 	// keepOnly takes all other rights from the process, for good; nil = it keeps them.
 	keepOnly func(rights) error
@@ -50,36 +39,36 @@ type app struct {
 
 // Main runs the command line of this process, and returns the exit code.
 func Main(ctx context.Context) int {
-	return (&app{args: os.Args, environ: os.Environ(), stdout: os.Stdout, stderr: os.Stderr, keepOnly: keepOnly}).run(ctx)
+	return (&app{args: os.Args, env: os.Environ(), stdout: os.Stdout, stderr: os.Stderr, keepOnly: keepOnly}).run(ctx)
 }
 
 // Run runs one command line, including the program name, and returns the exit code.
-// Only environ is read for variables. Standard output gets the complete result or
+// Only env is read for variables. Standard output gets the complete result or
 // nothing. Unlike Main, it never takes rights from the process.
-func Run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) int {
-	return (&app{args: args, environ: environ, stdout: stdout, stderr: stderr}).run(ctx)
+func Run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int {
+	return (&app{args: args, env: env, stdout: stdout, stderr: stderr}).run(ctx)
 }
 
 func (a *app) run(ctx context.Context) int {
 	err := a.root().Run(ctx, multiCall(a.args))
 	if a.helpErr != nil {
-		err = unexpected(fmt.Errorf("write the help: %w", a.helpErr))
+		err = exit.Unexpected(fmt.Errorf("write the help: %w", a.helpErr))
 	}
 	if err == nil {
 		return 0
 	}
-	var failed *failure
+	var failed *exit.Error
 	if !errors.As(err, &failed) {
 		failed = usage(err) // the flag library returns usage errors only
 	}
 	a.tell(failed)
-	if ctx.Err() != nil && failed.code == exitUnexpected {
+	if ctx.Err() != nil && failed.Code == exit.CodeUnexpected {
 		return joiner.ExitNotNow // a signal is no failure for systemd
 	}
 	if a.gates() && ctx.Err() == nil {
-		return a.failUnit(ctx, failed.code)
+		return a.failUnit(ctx, failed.Code)
 	}
-	return failed.code
+	return failed.Code
 }
 
 // multiCall maps the name under which systemd calls a generator, and --version, to the
@@ -94,34 +83,11 @@ func multiCall(args []string) []string {
 	return args
 }
 
-// failure ends the run with an exit code. Without err, the reporter has already printed
-// the reason.
-type failure struct {
-	code int
-	err  error
-}
-
-func (f *failure) Error() string {
-	if f.err == nil {
-		return fmt.Sprintf("exit code %d", f.code)
-	}
-	return f.err.Error()
-}
-
-func (f *failure) Unwrap() error { return f.err }
-
-func (f *failure) lines() string {
-	if f.err == nil {
-		return ""
-	}
-	return "elastic-etcd: " + printable(strings.TrimSuffix(f.err.Error(), "\n")) + "\n"
-}
-
 // usage rewords an error of the flag library and adds a hint.
-func usage(err error) *failure {
+func usage(err error) *exit.Error {
 	if topic, unknown := strings.CutPrefix(err.Error(), "No help topic for "); unknown {
 		topic = strings.Trim(topic, "'")
-		return usagef("%q is not a command of elastic-etcd%s (see elastic-etcd --help)", topic, meant("", topic, commandNames((&app{}).root())))
+		return exit.Usagef("%q is not a command of elastic-etcd%s (see elastic-etcd --help)", topic, format.Suggestion("", topic, commandNames((&app{}).root())))
 	}
 	text := strings.Replace(err.Error(), "flag provided but not defined: ", "there is no flag ", 1)
 	text = strings.Replace(text, "flag needs an argument: ", "a value is missing after ", 1)
@@ -135,7 +101,7 @@ func usage(err error) *failure {
 	if m := (*misused)(nil); errors.As(err, &m) {
 		command = m.command
 	}
-	return &failure{exitUsage, fmt.Errorf("%s (see %s --help)", text, command)}
+	return exit.With(exit.CodeUsage, fmt.Errorf("%s (see %s --help)", text, command))
 }
 
 // misused is an error of the flag library with the command that it is about.
@@ -143,12 +109,6 @@ type misused struct {
 	error
 	command string
 }
-
-func usagef(format string, args ...any) *failure {
-	return &failure{exitUsage, fmt.Errorf(format, args...)}
-}
-
-func unexpected(err error) *failure { return &failure{exitUnexpected, err} }
 
 func (a *app) root() *cli.Command {
 	root := a.command(&cli.Command{
@@ -191,13 +151,13 @@ func noArguments(c *cli.Command) error {
 	case len(names) > 1:
 		return noCommand(c, names)
 	}
-	return usagef("%s takes no argument, but got %q (see %[1]s --help)", c.FullName(), c.Args().First())
+	return exit.Usagef("%s takes no argument, but got %q (see %[1]s --help)", c.FullName(), c.Args().First())
 }
 
 // noCommand is the error for a first argument that is not one of these commands.
 func noCommand(c *cli.Command, names []string) error {
 	name := c.Args().First()
-	return usagef("%q is not a command of %s%s (there are: %s)", name, c.FullName(), meant("", name, names), strings.Join(names, ", "))
+	return exit.Usagef("%q is not a command of %s%s (there are: %s)", name, c.FullName(), format.Suggestion("", name, names), strings.Join(names, ", "))
 }
 
 func commandNames(c *cli.Command) []string {

@@ -13,28 +13,31 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
 // elastic runs one command line as main does. On a busy machine, its -timeout may end before
 // it has seen anything. Then it gets more time.
-func elastic(t *testing.T, environ []string, args ...string) (code int, stdout, stderr string) {
+func elastic(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
-	code, stdout, stderr = elasticOnce(t, environ, args...)
+	code, stdout, stderr = elasticOnce(t, env, args...)
 	short := slices.IndexFunc(args, func(a string) bool { return strings.HasPrefix(strings.TrimLeft(a, "-"), "timeout=") })
 	for _, longer := range []string{"-timeout=1s", "-timeout=5s"} {
 		if short < 0 || !strings.Contains(stderr, "before the first observation was complete") {
 			break
 		}
-		code, stdout, stderr = elasticOnce(t, environ, slices.Replace(slices.Clone(args), short, short+1, longer)...)
+		code, stdout, stderr = elasticOnce(t, env, slices.Replace(slices.Clone(args), short, short+1, longer)...)
 	}
 	return code, stdout, stderr
 }
 
-func elasticOnce(t *testing.T, environ []string, args ...string) (code int, stdout, stderr string) {
+func elasticOnce(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, log bytes.Buffer
-	environ = append(slices.Clone(environ), "ELASTIC_ETCD_HISTORY_DIR=no") // the first one counts
-	code = Run(t.Context(), append([]string{"elastic-etcd"}, args...), environ, &out, &log)
+	env = append(slices.Clone(env), "ELASTIC_ETCD_HISTORY_DIR=no") // the first one counts
+	code = Run(t.Context(), append([]string{"elastic-etcd"}, args...), env, &out, &log)
 	return code, out.String(), log.String()
 }
 
@@ -117,7 +120,7 @@ func TestWrongUsage(t *testing.T) {
 		{"-name=a -initial-cluster=n1http://u:secret@h:1", `"xxxxx@h:1"`},
 	} {
 		code, stdout, stderr := elastic(t, nil, strings.Fields(c.args)...)
-		if code != exitUsage || stdout != "" || strings.Count(stderr, "\n") != 1 || !strings.Contains(stderr, c.says) {
+		if code != exit.CodeUsage || stdout != "" || strings.Count(stderr, "\n") != 1 || !strings.Contains(stderr, c.says) {
 			t.Errorf("elastic-etcd %s:\nexit code %d, stdout %q, stderr %q; want 2 and one line with %q", c.args, code, stdout, stderr, c.says)
 		}
 	}
@@ -125,7 +128,7 @@ func TestWrongUsage(t *testing.T) {
 
 func TestWrongVariable(t *testing.T) {
 	code, stdout, stderr := elastic(t, []string{"ELASTIC_ETCD_CLUSTER_SIZE=many"}, "-name=a")
-	if code != exitUsage || stdout != "" || !strings.Contains(stderr, "ELASTIC_ETCD_CLUSTER_SIZE") {
+	if code != exit.CodeUsage || stdout != "" || !strings.Contains(stderr, "ELASTIC_ETCD_CLUSTER_SIZE") {
 		t.Errorf("exit code %d, %q, %q", code, stdout, stderr)
 	}
 }
@@ -154,15 +157,15 @@ func TestVariables(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("ELASTIC_ETCD_NAME", "n8")
 	t.Setenv("ELASTIC_ETCD_LEARNER", "of the process")
-	t.Setenv(passwordVariable, "of the process")
-	var environ []string
+	t.Setenv(environ.Password, "of the process")
+	var env []string
 	for name, value := range map[string]string{
 		"JOIN_STRATEGY": "prune", "CLIENT_PORT": "4001", "CLUSTER_SIZE": "5", "DATA_DIR": "data", "NAME": "n7",
 		"INITIAL_ADVERTISE_PEER_URLS": "http://10.0.0.7:2380", "DISCOVERY": deadDiscovery(t), "TIMEOUT": "300ms", "DEAD_AFTER": "200ms",
 	} {
-		environ = append(environ, "ELASTIC_ETCD_"+name+"="+value)
+		env = append(env, "ELASTIC_ETCD_"+name+"="+value)
 	}
-	code, stdout, stderr := elastic(t, environ, "plan", "-o=json")
+	code, stdout, stderr := elastic(t, env, "plan", "-o=json")
 	if code != 75 {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
@@ -221,7 +224,7 @@ func TestReplay(t *testing.T) {
 		if err := os.WriteFile(file, []byte(garbage), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if code, _, stderr := elastic(t, nil, "plan", "--observation="+file); code != exitUsage && code != 6 {
+		if code, _, stderr := elastic(t, nil, "plan", "--observation="+file); code != exit.CodeUsage && code != 6 {
 			t.Errorf("%q: exit code %d, %q", garbage, code, stderr)
 		}
 	}
@@ -293,13 +296,6 @@ func TestLogDir(t *testing.T) {
 	}
 	if _, _, stderr := elastic(t, nil, "-name=a", "-log_dir="+dir, "-stderrthreshold=FATAL", "-alsologtostderr"); !strings.Contains(stderr, "not-configured") {
 		t.Errorf("with -alsologtostderr: %q", stderr)
-	}
-}
-
-// TestPrintable: foreign text cannot start a new line.
-func TestPrintable(t *testing.T) {
-	if got := printable("a\nb\x1b[2J\u202eü\x00"); got != `a\nb\x1b[2J\u202eü\x00` {
-		t.Errorf("got %q", got)
 	}
 }
 

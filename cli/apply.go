@@ -8,6 +8,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -23,12 +25,12 @@ neither. The unit's name, data dir, WAL dir and peer URLs are the defaults of th
 EXAMPLE, in the unit of etcd:
    ExecCondition=+/usr/bin/elastic-etcd apply --gate --unit=etcd.service`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "unit", Value: "etcd.service", Usage: "`unit` that runs etcd", Sources: a.env("unit")},
-			&cli.StringFlag{Name: "runtime-dir", Value: generator.RuntimeDir, Usage: "`directory` of units, for the drop-in", Sources: a.env("runtime-dir")},
+			&cli.StringFlag{Name: "unit", Value: "etcd.service", Usage: "`unit` that runs etcd", Sources: a.variable("unit")},
+			&cli.StringFlag{Name: "runtime-dir", Value: generator.RuntimeDir, Usage: "`directory` of units, for the drop-in", Sources: a.variable("runtime-dir")},
 			&cli.StringFlag{Name: "root", Usage: "write below this `directory`, and do not call systemd"},
 			&cli.BoolFlag{Name: "no-reload", Usage: "write the drop-in, but do not reload systemd"},
-			&cli.StringFlag{Name: "env-file", Usage: "write the variables to this `file`, and refer to it in the drop-in (default: only if an EnvironmentFile= of the unit sets the same variables)", Sources: a.env("env-file")},
-			&cli.BoolFlag{Name: "standby", Usage: "wait for a place in a full cluster, without a time limit; if its size is not given, it is the number of members at first", Sources: a.env("standby")},
+			&cli.StringFlag{Name: "env-file", Usage: "write the variables to this `file`, and refer to it in the drop-in (default: only if an EnvironmentFile= of the unit sets the same variables)", Sources: a.variable("env-file")},
+			&cli.BoolFlag{Name: "standby", Usage: "wait for a place in a full cluster, without a time limit; if its size is not given, it is the number of members at first", Sources: a.variable("standby")},
 			&cli.BoolFlag{Name: "promotes", Usage: "join as a learner: elastic-etcd promote follows once etcd runs"},
 			&cli.BoolFlag{Name: "retry", Usage: "try again every 5 s until the answer is final, for a oneshot unit that etcd requires"},
 			a.metricsDirFlag(),
@@ -45,7 +47,7 @@ func (a *app) apply(ctx context.Context, c *cli.Command) error {
 	}
 	a.showTypos(h)
 	err := a.applyOnce(ctx, c)
-	for c.Bool("retry") && isNotFinal(err) && pause(ctx, generator.RetryPause) {
+	for c.Bool("retry") && exit.Retryable(err) && pause.For(ctx, generator.RetryPause) {
 		err = a.applyOnce(ctx, c)
 	}
 	// systemd does not start etcd while it stops the unit, whatever the exit code. Any
@@ -53,18 +55,11 @@ func (a *app) apply(ctx context.Context, c *cli.Command) error {
 	if err != nil && ctx.Err() != nil && (a.gates() || c.Bool("retry")) && generator.Stopping() {
 		return nil
 	}
-	var f *failure
-	if a.gates() && isNotFinal(err) && errors.As(err, &f) {
-		return &failure{exitGate, f.err}
+	var f *exit.Error
+	if a.gates() && exit.Retryable(err) && errors.As(err, &f) {
+		return exit.With(exit.CodeGate, f.Err)
 	}
 	return err
-}
-
-// isNotFinal reports whether another run may end differently. An unexpected error may
-// come from systemd's bus, which can start late.
-func isNotFinal(err error) bool {
-	var f *failure
-	return errors.As(err, &f) && (f.code == joiner.ExitNotNow || f.code == exitUnexpected)
 }
 
 func (a *app) applyOnce(ctx context.Context, c *cli.Command) error {
@@ -118,7 +113,7 @@ func (a *app) applied(c *cli.Command, t *target) (settings, error) {
 		return settings{}, err
 	}
 	if err := t.unit.CheckFile(t.envFile); err != nil { // the name may be in that file
-		return settings{}, &failure{joiner.ExitNeedsHuman, err}
+		return settings{}, exit.Refused(err)
 	}
 	s, err := a.readSettings(d)
 	if err != nil {
@@ -128,7 +123,7 @@ func (a *app) applied(c *cli.Command, t *target) (settings, error) {
 	s.policy.Standby, s.policy.Promotes = c.Bool("standby"), a.promotes(c)
 	s.policy.Unit = t.name
 	if err := t.check(own(s)); err != nil {
-		return s, &failure{joiner.ExitNeedsHuman, err}
+		return s, exit.Refused(err)
 	}
 	return s, nil
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -19,8 +20,8 @@ func TestGate(t *testing.T) {
 		code  int
 	}{
 		{nil, 75},
-		{[]string{"--gate"}, exitGate},
-		{append([]string{"--gate"}, foreign...), exitUsage},
+		{[]string{"--gate"}, exit.CodeGate},
+		{append([]string{"--gate"}, foreign...), exit.CodeUsage},
 	} {
 		dir := t.TempDir()
 		args := append([]string{"apply", "--no-reload", "--root=" + dir, "-name=n1", "-data-dir=" + dir + "/data", "-initial-advertise-peer-urls=http://10.0.0.1:2380",
@@ -35,12 +36,12 @@ func TestGate(t *testing.T) {
 }
 
 func TestIsNotFinal(t *testing.T) {
-	for code, want := range map[int]bool{joiner.ExitNotNow: true, exitUnexpected: true, joiner.ExitNeedsHuman: false, exitUsage: false} {
-		if got := isNotFinal(fmt.Errorf("wrapped: %w", &failure{code: code})); got != want {
+	for code, want := range map[int]bool{joiner.ExitNotNow: true, exit.CodeUnexpected: true, joiner.ExitNeedsHuman: false, exit.CodeUsage: false} {
+		if got := exit.Retryable(fmt.Errorf("wrapped: %w", exit.Silently(code))); got != want {
 			t.Errorf("%d: %v", code, got)
 		}
 	}
-	if isNotFinal(nil) {
+	if exit.Retryable(nil) {
 		t.Error("success is tried again")
 	}
 }

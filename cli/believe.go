@@ -13,7 +13,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
 // believe makes sure that a process of root obeys only variables that root has written,
@@ -28,18 +29,18 @@ func (a *app) believe(ctx context.Context) error {
 	}
 	unit, err := ownUnit(ctx)
 	if err != nil {
-		return &failure{joiner.ExitNotNow, fmt.Errorf("systemd does not say who can write the variables of this process: %w", err)}
+		return exit.NotNow(fmt.Errorf("systemd does not say who can write the variables of this process: %w", err))
 	}
 	strangers := unit.Strangers()
 	if len(strangers) == 0 {
 		return nil
 	}
 	trusted := unit.Trusted()
-	if err := judge(a.environ, trusted, strangers); err != nil {
+	if err := judge(a.env, trusted, strangers); err != nil {
 		return err
 	}
-	a.environ = cleaned(a.environ, trusted)
-	replaceEnviron(a.environ)
+	a.env = cleaned(a.env, trusted)
+	replaceEnviron(a.env)
 	return nil
 }
 
@@ -81,11 +82,11 @@ func ownUnit(ctx context.Context) (generator.Unit, error) {
 }
 
 // judge refuses variables of elastic-etcd that root did not write.
-func judge(environ environment, trusted map[string]string, strangers []error) error {
+func judge(env environ.Vars, trusted map[string]string, strangers []error) error {
 	var names []string
-	for _, kv := range environ {
+	for _, kv := range env {
 		name, value, _ := strings.Cut(kv, "=")
-		if word, written := trusted[name]; strings.HasPrefix(name, variablePrefix) && (!written || word != value) {
+		if word, written := trusted[name]; strings.HasPrefix(name, environ.Prefix) && (!written || word != value) {
 			names = append(names, name)
 		}
 	}
@@ -93,8 +94,9 @@ func judge(environ environment, trusted map[string]string, strangers []error) er
 		return nil
 	}
 	slices.Sort(names)
-	return &failure{joiner.ExitNeedsHuman, fmt.Errorf("%s refused: a user other than root may have set it: %s, or set it in /etc/elastic-etcd/elastic-etcd.conf",
-		strings.Join(slices.Compact(names), ", "), mended(strangers))}
+	return exit.Refused(fmt.Errorf("%s refused: a user other than root may have set it: %s, or set it in /etc/elastic-etcd/elastic-etcd.conf",
+		strings.Join(slices.Compact(names), ", "), mended(strangers)))
+
 }
 
 // mended lists what is wrong with each file, and how to fix it.
@@ -112,10 +114,10 @@ func mended(strangers []error) string {
 
 // cleaned returns the variables that root wrote, for this process and its children.
 // ETCD_* is kept, but not obeyed: it is checked for conflicts with the output.
-func cleaned(environ environment, trusted map[string]string) environment {
+func cleaned(env environ.Vars, trusted map[string]string) environ.Vars {
 	all := map[string]string{"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
 	maps.Copy(all, trusted)
-	for _, kv := range environ {
+	for _, kv := range env {
 		name, value, _ := strings.Cut(kv, "=")
 		switch {
 		case name == "NOTIFY_SOCKET":
@@ -124,7 +126,7 @@ func cleaned(environ environment, trusted map[string]string) environment {
 			all[name] = value
 		}
 	}
-	var kept environment
+	var kept environ.Vars
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		kept = append(kept, name+"="+all[name])
 	}
@@ -132,9 +134,9 @@ func cleaned(environ environment, trusted map[string]string) environment {
 }
 
 // replaceEnviron changes the environment of the process, which libraries read.
-func replaceEnviron(environ environment) {
+func replaceEnviron(env environ.Vars) {
 	os.Clearenv()
-	for _, kv := range environ {
+	for _, kv := range env {
 		name, value, _ := strings.Cut(kv, "=")
 		_ = os.Setenv(name, value)
 	}

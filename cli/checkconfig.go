@@ -13,6 +13,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/preflight"
 )
@@ -48,7 +50,7 @@ func (a *app) checkConfig(ctx context.Context, c *cli.Command) error {
 	}
 	h, err := readHostConfig(a.hostRoot)
 	if h == nil {
-		return &failure{joiner.ExitNotConfigured, errors.New("this host has no configuration: write /etc/elastic-etcd/elastic-etcd.conf, as in /usr/share/elastic-etcd/elastic-etcd.conf.example")}
+		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: write /etc/elastic-etcd/elastic-etcd.conf, as in /usr/share/elastic-etcd/elastic-etcd.conf.example"))
 	}
 	all := h.mistakes(err)
 	if !slices.ContainsFunc(all, isMistake) {
@@ -59,10 +61,10 @@ func (a *app) checkConfig(ctx context.Context, c *cli.Command) error {
 		write = h.writeFindingsJSON
 	}
 	if err := write(a.stdout, all); err != nil {
-		return unexpected(fmt.Errorf("write the findings: %w", err))
+		return exit.Unexpected(fmt.Errorf("write the findings: %w", err))
 	}
 	if slices.ContainsFunc(all, isMistake) {
-		return &failure{code: joiner.ExitNeedsHuman}
+		return exit.Silently(joiner.ExitNeedsHuman)
 	}
 	return nil
 }
@@ -93,11 +95,11 @@ type shownFinding struct {
 }
 
 func (h *hostConfig) writeFindingsJSON(w io.Writer, all []finding) error {
-	shown := shownConfig{Files: notNull(h.files.Files), Unit: h.unit, Findings: []shownFinding{}}
+	shown := shownConfig{Files: format.NotNull(h.files.Files), Unit: h.unit, Findings: []shownFinding{}}
 	for _, f := range all {
 		shown.Findings = append(shown.Findings, shownFinding{f.place, f.text, f.warning})
 	}
-	return writeIndented(w, shown)
+	return format.WriteJSON(w, shown)
 }
 
 // mistakes returns the errors of reading the configuration, and the lines that have no
@@ -118,7 +120,7 @@ func (a *app) checkSettings(ctx context.Context, h *hostConfig) []finding {
 	}
 	defer t.close()
 	all := slices.Concat(h.checkUnit(t), h.checkDefaultUnit(ctx, t))
-	b := &app{environ: h.variables(false), stdout: io.Discard, stderr: io.Discard, hostRoot: a.hostRoot, host: h}
+	b := &app{env: h.variables(false), stdout: io.Discard, stderr: io.Discard, hostRoot: a.hostRoot, host: h}
 	root := b.root()
 	root.Action = func(_ context.Context, c *cli.Command) error {
 		s, err := b.applied(c, t)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/environ"
 )
 
 // TestCheckConfig: one line for each mistake, with its place and the remedy.
@@ -30,7 +31,7 @@ func TestCheckConfig(t *testing.T) {
 		"ETCD_NAME=a\nELASTIC_ETCD_ENDPOINTS=http://127.1:1\n": {0, "warning: this host has no peer URL"},
 	} {
 		root := configuredHost(t, map[string]string{"proc/cmdline": "", confFile: conf})
-		code, stdout, stderr := onHost(t, root, environment{"ELASTIC_ETCD_NAME=x"}, "check-config")
+		code, stdout, stderr := onHost(t, root, environ.Vars{"ELASTIC_ETCD_NAME=x"}, "check-config")
 		if code != want.code || stderr != "" || !strings.Contains(stdout, want.says) {
 			t.Errorf("%q: exit code %d, %s%s; want %d and %s", conf, code, stdout, stderr, want.code, want.says)
 		}

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
 // completions has a script for each shell, which asks elastic-etcd complete. Those of
@@ -32,7 +34,7 @@ EXAMPLES, for ~/.bashrc, ~/.zshrc (below compinit), ~/.config/fish/config.fish a
 		Action: func(_ context.Context, c *cli.Command) error {
 			script, err := completions.ReadFile("completion/" + c.Args().First())
 			if err != nil || c.Args().Len() != 1 {
-				return usagef("elastic-etcd completion takes one shell: bash, zsh, fish or pwsh")
+				return exit.Usagef("elastic-etcd completion takes one shell: bash, zsh, fish or pwsh")
 			}
 			return a.show("the script", script)
 		},

@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
 func (a *app) landlockFlag() cli.Flag {
@@ -20,7 +21,7 @@ func checkLandlock(c values) error {
 	case "", "auto", "yes", "no": // "": the command has no such flag
 		return nil
 	default:
-		return usagef("-landlock=%s is not auto, yes or no", mode)
+		return exit.Usagef("-landlock=%s is not auto, yes or no", mode)
 	}
 }
 

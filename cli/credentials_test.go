@@ -8,16 +8,21 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/environ"
 )
 
 // texts are the flags of a command line.
 type texts map[string]string
 
-func (v texts) String(name string) string     { return v[name] }
-func (v texts) Int(string) int                { return 0 }
+func (v texts) String(name string) string { return v[name] }
+
+func (v texts) Int(string) int { return 0 }
+
 func (v texts) Duration(string) time.Duration { return 0 }
-func (v texts) Bool(name string) bool         { return v[name] == "true" }
-func (v texts) IsSet(name string) bool        { return v[name] != "" }
+
+func (v texts) Bool(name string) bool { return v[name] == "true" }
+
+func (v texts) IsSet(name string) bool { return v[name] != "" }
 
 func TestReadCredentials(t *testing.T) {
 	dir := t.TempDir()
@@ -41,9 +46,9 @@ func TestReadCredentials(t *testing.T) {
 		{name: "file beats the variable", user: "root", file: file, variable: "b", want: etcdapi.Credentials{User: "root", Password: "se:cret", File: file}},
 		{name: "variable", user: "root", variable: "b", want: etcdapi.Credentials{User: "root", Password: "b"}},
 		{name: "both", user: "root:hidden", file: file, says: "give one"},
-		{name: "no password", user: "root", says: passwordVariable},
-		{name: "an empty one", user: "root:", says: passwordVariable},
-		{name: "an empty file", user: "root", file: write("empty", "\n"), says: passwordVariable},
+		{name: "no password", user: "root", says: environ.Password},
+		{name: "an empty one", user: "root:", says: environ.Password},
+		{name: "an empty file", user: "root", file: write("empty", "\n"), says: environ.Password},
 		{name: "no user", user: ":hidden", says: "without a user"},
 		{name: "no user, file", file: file, says: "without a user"},
 		{name: "no user, variable", variable: "hidden", says: "without a user"},
@@ -52,7 +57,7 @@ func TestReadCredentials(t *testing.T) {
 		{name: "a file without end", user: "root", file: "/dev/zero", says: "longer"},
 		{name: "two lines", user: "root", file: write("two", "a\nhidden\n"), says: "one line"},
 	} {
-		a := &app{environ: []string{passwordVariable + "=" + c.variable}}
+		a := &app{env: []string{environ.Password + "=" + c.variable}}
 		got, err := a.readCredentials(texts{"user": c.user, "password-file": c.file})
 		if (err == nil) != (c.says == "") || err == nil && got != c.want {
 			t.Errorf("%s: %q with password %q, %v", c.name, got.User, got.Password, err)
@@ -66,10 +71,10 @@ func TestReadCredentials(t *testing.T) {
 // TestPasswordIsNotPrinted: neither the help page nor a plan shows a password.
 func TestPasswordIsNotPrinted(t *testing.T) {
 	t.Parallel()
-	environ := []string{"ELASTIC_ETCD_USER=root:hidden", passwordVariable + "=hidden"}
+	env := []string{"ELASTIC_ETCD_USER=root:hidden", environ.Password + "=hidden"}
 	line := "-name=a -timeout=300ms -dead-after=200ms -etcd-version=any -v=9 -data-dir=" + t.TempDir() + " -discovery=" + deadDiscovery(t)
 	for _, args := range []string{"--help", "plan --help", "plan -o=json " + line, "plan " + line, line, "-bogus"} {
-		_, stdout, stderr := elastic(t, environ, strings.Fields(args)...)
+		_, stdout, stderr := elastic(t, env, strings.Fields(args)...)
 		if strings.Contains(stdout+stderr, "hidden") {
 			t.Errorf("elastic-etcd %s prints the password:\n%s%s", args, stdout, stderr)
 		}

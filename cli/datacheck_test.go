@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
 // TestDataCheckConfigured follows the hint of a refusal: it sets the variable in the configuration
@@ -21,7 +23,7 @@ func TestDataCheckConfigured(t *testing.T) {
 	}{
 		"":                               {78, "ELASTIC_ETCD_DATA_CHECK=warn"},
 		"ELASTIC_ETCD_DATA_CHECK=warn\n": {0, "etcd decides whether it starts"},
-		"ELASTIC_ETCD_DATA_CHECK=no\n":   {exitUsage, "is not refuse or warn"},
+		"ELASTIC_ETCD_DATA_CHECK=no\n":   {exit.CodeUsage, "is not refuse or warn"},
 	} {
 		code, stdout, stderr := onHost(t, configuredHost(t, map[string]string{confFile: conf + setting}), nil, "plan")
 		if said := strings.Join(strings.Fields(stdout+stderr), " "); code != want.code || !strings.Contains(said, want.says) {

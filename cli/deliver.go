@@ -6,33 +6,17 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // answerSize is an upper bound for the configuration, in bytes.
 const answerSize = 64 << 10
-
-// passes reports whether a write error can pass without a change of the configuration.
-func passes(err error) bool {
-	return slices.ContainsFunc([]error{
-		syscall.ENOSPC, syscall.EDQUOT, syscall.EIO, syscall.EROFS, syscall.ESTALE, syscall.EPIPE,
-		syscall.ENOMEM, syscall.EMFILE, syscall.ENFILE, syscall.EAGAIN,
-	}, func(passing error) bool { return errors.Is(err, passing) })
-}
-
-// undelivered returns the exit of a run whose result could not be written.
-func undelivered(err error) *failure {
-	if passes(err) {
-		return &failure{joiner.ExitNotNow, err}
-	}
-	return &failure{joiner.ExitNeedsHuman, err}
-}
 
 // deliverable checks that the unit can be configured, before the cluster is changed.
 func (t *target) deliverable(c joiner.EtcdConfig) error {
@@ -119,5 +103,5 @@ func (a *app) deliver(what string, b []byte) error {
 	if err == nil {
 		return nil
 	}
-	return undelivered(fmt.Errorf("write %s: %w", what, err))
+	return exit.WriteFailed(fmt.Errorf("write %s: %w", what, err))
 }

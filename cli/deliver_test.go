@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -58,11 +59,11 @@ func TestStdoutWithoutReader(t *testing.T) {
 		"a descriptor that is closed":    {closed, false},
 	} {
 		err := readable(c.stdout)
-		if (err == nil) != c.good || err != nil && !passes(err) {
+		if (err == nil) != c.good || err != nil && !exit.Temporary(err) {
 			t.Errorf("%s: %v", name, err)
 		}
-		var f *failure
-		if err := (&app{stdout: c.stdout}).deliver("it", []byte("x")); c.good && err != nil || !c.good && (!errors.As(err, &f) || f.code != joiner.ExitNotNow) {
+		var f *exit.Error
+		if err := (&app{stdout: c.stdout}).deliver("it", []byte("x")); c.good && err != nil || !c.good && (!errors.As(err, &f) || f.Code != joiner.ExitNotNow) {
 			t.Errorf("%s, when it is written: %v", name, err)
 		}
 	}
@@ -74,14 +75,14 @@ func TestUndelivered(t *testing.T) {
 		syscall.ENOSPC: joiner.ExitNotNow, syscall.EDQUOT: joiner.ExitNotNow, syscall.EIO: joiner.ExitNotNow, syscall.EROFS: joiner.ExitNotNow,
 		syscall.EACCES: joiner.ExitNeedsHuman, syscall.EISDIR: joiner.ExitNeedsHuman, syscall.ENOTDIR: joiner.ExitNeedsHuman,
 	} {
-		if got := undelivered(fmt.Errorf("write /x: %w", &os.PathError{Op: "write", Path: "/x", Err: err})); got.code != want {
-			t.Errorf("%v: code %d, want %d", err, got.code, want)
+		if got := exit.WriteFailed(fmt.Errorf("write /x: %w", &os.PathError{Op: "write", Path: "/x", Err: err})); got.Code != want {
+			t.Errorf("%v: code %d, want %d", err, got.Code, want)
 		}
 	}
 	if full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0); err == nil {
 		defer full.Close()
-		var f *failure
-		if err := (&app{stdout: full}).deliver("it", []byte("x")); !errors.As(err, &f) || f.code != joiner.ExitNotNow {
+		var f *exit.Error
+		if err := (&app{stdout: full}).deliver("it", []byte("x")); !errors.As(err, &f) || f.Code != joiner.ExitNotNow {
 			t.Errorf("/dev/full: %v", err)
 		}
 	}
@@ -125,7 +126,7 @@ func TestDeliverable(t *testing.T) {
 // TestHasRoom: a full /run is not a wrong configuration.
 func TestHasRoom(t *testing.T) {
 	for need, good := range map[uint64]bool{0: true, 1 << 62: false} {
-		if err := hasRoom(t.TempDir(), need); (err == nil) != good || !good && !passes(err) {
+		if err := hasRoom(t.TempDir(), need); (err == nil) != good || !good && !exit.Temporary(err) {
 			t.Errorf("%d bytes: %v", need, err)
 		}
 	}
@@ -150,8 +151,8 @@ func TestReloadIsBounded(t *testing.T) {
 				return nil
 			}
 			err := reloaded(t.Context(), reload, c.patience, func(string, ...any) { said++ })
-			var f *failure
-			if code := 0; errors.As(err, &f) && f.code != c.code || err == nil && code != c.code {
+			var f *exit.Error
+			if code := 0; errors.As(err, &f) && f.Code != c.code || err == nil && code != c.code {
 				t.Errorf("ends with %v, want code %d", err, c.code)
 			}
 			if said != c.said || time.Since(start) > c.patience {
@@ -159,8 +160,8 @@ func TestReloadIsBounded(t *testing.T) {
 			}
 		}
 		hangs := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
-		var f *failure
-		if err := reloaded(t.Context(), hangs, time.Second, t.Logf); !errors.As(err, &f) || f.code != joiner.ExitNotNow {
+		var f *exit.Error
+		if err := reloaded(t.Context(), hangs, time.Second, t.Logf); !errors.As(err, &f) || f.Code != joiner.ExitNotNow {
 			t.Errorf("a reload that hangs ends with %v", err)
 		}
 	})

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
 func (a *app) discoveryCommand() *cli.Command {
@@ -33,5 +35,5 @@ func needsCommand(_ context.Context, c *cli.Command) error {
 	if c.Args().Present() {
 		return noCommand(c, names)
 	}
-	return usagef("%s needs a command: %s", c.FullName(), strings.Join(names, " or "))
+	return exit.Usagef("%s needs a command: %s", c.FullName(), strings.Join(names, " or "))
 }

@@ -6,10 +6,9 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
 )
-
-// secretVariable holds the admin secret of a token, instead of a file.
-const secretVariable = "ELASTIC_ETCD_DISCOVERY_SECRET"
 
 func (a *app) discoveryDelete() *cli.Command {
 	return a.command(&cli.Command{
@@ -26,7 +25,7 @@ EXAMPLE:
 EXIT CODES: 75 if the service does not answer, 78 if the secret is wrong or the token
 does not exist.`,
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "secret-file", Usage: "`file` with the admin secret of the token (or set " + secretVariable + ")", Sources: a.env("discovery-secret-file")},
+			&cli.StringFlag{Name: "secret-file", Usage: "`file` with the admin secret of the token (or set " + environ.DiscoverySecret + ")", Sources: a.variable("discovery-secret-file")},
 		}, a.serviceTLSFlags()...),
 		Action: a.believing(a.deleteToken),
 	})
@@ -34,11 +33,11 @@ does not exist.`,
 
 func (a *app) deleteToken(ctx context.Context, c *cli.Command) error {
 	if c.Args().Len() != 1 {
-		return usagef("%q: give the URL of one token", c.Args().Slice())
+		return exit.Usagef("%q: give the URL of one token", c.Args().Slice())
 	}
 	token, err := discovery.ParseToken(c.Args().First())
 	if err != nil {
-		return usagef("%w", err)
+		return exit.Usagef("%w", err)
 	}
 	secret, err := a.adminSecret(c)
 	if err != nil {
@@ -46,7 +45,7 @@ func (a *app) deleteToken(ctx context.Context, c *cli.Command) error {
 	}
 	client, err := serviceClient(c)
 	if err != nil {
-		return usagef("%w", err)
+		return exit.Usagef("%w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
 	defer cancel()
@@ -61,13 +60,13 @@ func (a *app) adminSecret(c *cli.Command) (string, error) {
 	if file := c.String("secret-file"); file != "" {
 		secret, err := readSecret(file)
 		if err != nil {
-			return "", usagef("--secret-file: %w", err)
+			return "", exit.Usagef("--secret-file: %w", err)
 		}
 		return secret, nil
 	}
-	secret, _ := a.environ.lookup(secretVariable)
+	secret, _ := a.env.Lookup(environ.DiscoverySecret)
 	if secret == "" {
-		return "", usagef("no secret: give --secret-file=FILE, which discovery new --secret-file=FILE wrote, or %s", secretVariable)
+		return "", exit.Usagef("no secret: give --secret-file=FILE, which discovery new --secret-file=FILE wrote, or %s", environ.DiscoverySecret)
 	}
 	return secret, nil
 }

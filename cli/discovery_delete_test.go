@@ -34,9 +34,9 @@ func testService(t *testing.T, o server.Options) (url string, asked *atomic.Int6
 }
 
 // want runs a command and checks its exit code and standard error.
-func want(t *testing.T, code int, says string, environ []string, args ...string) (stdout string) {
+func want(t *testing.T, code int, says string, env []string, args ...string) (stdout string) {
 	t.Helper()
-	got, stdout, stderr := elastic(t, environ, args...)
+	got, stdout, stderr := elastic(t, env, args...)
 	if got != code || !strings.Contains(stderr, says) || code != 0 && stdout != "" {
 		t.Errorf("%q: exit code %d, %q, %q; want %d, %q", args, got, stdout, stderr, code, says)
 	}
@@ -70,15 +70,15 @@ func TestDiscoveryDelete(t *testing.T) {
 // variable. The operator has a separate secret.
 func TestDiscoveryDeleteVariables(t *testing.T) {
 	url, _ := testService(t, server.Options{MayDelete: func(sent string) bool { return sent == "operator-of-the-service" }})
-	for _, environ := range [][]string{{"ELASTIC_ETCD_DISCOVERY_SECRET_FILE=%"}, {"ELASTIC_ETCD_DISCOVERY_SECRET=$"}, {"ELASTIC_ETCD_DISCOVERY_SECRET=operator-of-the-service"}} {
+	for _, env := range [][]string{{"ELASTIC_ETCD_DISCOVERY_SECRET_FILE=%"}, {"ELASTIC_ETCD_DISCOVERY_SECRET=$"}, {"ELASTIC_ETCD_DISCOVERY_SECRET=operator-of-the-service"}} {
 		file := filepath.Join(t.TempDir(), "secret")
 		token := strings.TrimSpace(want(t, 0, "", nil, "discovery", "new", "--server="+url, "--secret-file="+file))
 		secret, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		environ[0] = strings.NewReplacer("%", file, "$", strings.TrimSpace(string(secret))).Replace(environ[0])
-		want(t, 0, "", environ, "discovery", "delete", token)
+		env[0] = strings.NewReplacer("%", file, "$", strings.TrimSpace(string(secret))).Replace(env[0])
+		want(t, 0, "", env, "discovery", "delete", token)
 		want(t, 78, "no such token", nil, "discovery", "show", token)
 	}
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -42,14 +44,14 @@ func (a *app) collect(ctx context.Context, c *cli.Command) error {
 	defer w.close()
 	f, can := w.sources.Founding.(forgetter)
 	if !can {
-		return usagef("this source has no registrations that could be deleted")
+		return exit.Usagef("this source has no registrations that could be deleted")
 	}
 	r, err := w.lookAtToken(ctx)
 	switch {
 	case err != nil:
 		return err
 	case r.cluster == nil && len(r.d.Entries) > r.d.Size: // not only founders
-		return &failure{r.untold.code, fmt.Errorf("nothing deleted: %w", r.untold.err)}
+		return exit.With(r.untold.Code, fmt.Errorf("nothing deleted: %w", r.untold.Err))
 	}
 	return a.forgetAll(ctx, r.collectable(), f, c.Bool("dry-run"), asJSON)
 }
@@ -71,10 +73,10 @@ func (a *app) forgetAll(ctx context.Context, list []joiner.Entry, f forgetter, d
 		gone.Deleted = append(gone.Deleted, e)
 	}
 	if err := gone.write(a.stdout, asJSON); err != nil {
-		return unexpected(err)
+		return exit.Unexpected(err)
 	}
 	if left != nil {
-		return &failure{joiner.ExitNotNow, left}
+		return exit.NotNow(left)
 	}
 	return nil
 }
@@ -87,10 +89,10 @@ type shownDeletion struct {
 
 func (d shownDeletion) write(w io.Writer, asJSON bool) error {
 	if asJSON {
-		return writeIndented(w, d)
+		return format.WriteJSON(w, d)
 	}
 	for _, e := range d.Deleted {
-		if _, err := fmt.Fprintln(w, printable(e.Value)); err != nil {
+		if _, err := fmt.Fprintln(w, format.Printable(e.Value)); err != nil {
 			return err
 		}
 	}

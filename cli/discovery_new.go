@@ -14,6 +14,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -36,7 +38,7 @@ EXIT CODES: 75 if the server does not answer now (also 5xx and 429), 78 if it de
 (401, 403, TLS) or makes no tokens.`,
 		Flags: append([]cli.Flag{
 			formatFlag(),
-			&cli.StringFlag{Name: "server", Value: "http://127.0.0.1:8087", Usage: "`URL` of the discovery service", Sources: a.env("discovery-server")},
+			&cli.StringFlag{Name: "server", Value: "http://127.0.0.1:8087", Usage: "`URL` of the discovery service", Sources: a.variable("discovery-server")},
 			&cli.BoolFlag{Name: "v2", Usage: "make the token in an etcd with v2 keys"},
 			&cli.StringFlag{Name: "endpoints", Usage: "make the token in the etcd 3 at these client `URLs`, comma-separated"},
 			&cli.StringFlag{Name: "user", Usage: "`name` of a user of the etcd at --endpoints"},
@@ -52,9 +54,9 @@ EXIT CODES: 75 if the server does not answer now (also 5xx and 429), 78 if it de
 // serviceTLSFlags are the TLS flags of commands that call a discovery service.
 func (a *app) serviceTLSFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "cacert", Usage: "CA `file` to verify an https server", Sources: a.env("cacert")},
-		&cli.StringFlag{Name: "cert", Usage: "client certificate `file`", Sources: a.env("cert")},
-		&cli.StringFlag{Name: "key", Usage: "key `file` of --cert", Sources: a.env("key")},
+		&cli.StringFlag{Name: "cacert", Usage: "CA `file` to verify an https server", Sources: a.variable("cacert")},
+		&cli.StringFlag{Name: "cert", Usage: "client certificate `file`", Sources: a.variable("cert")},
+		&cli.StringFlag{Name: "key", Usage: "key `file` of --cert", Sources: a.variable("key")},
 	}
 }
 
@@ -64,13 +66,13 @@ func (a *app) newToken(ctx context.Context, c *cli.Command) error {
 	}
 	size := c.Int("size")
 	if size < 1 || size > joiner.MaxDiscoverySize {
-		return usagef("--size=%d is not a size from 1 to %d", size, joiner.MaxDiscoverySize)
+		return exit.Usagef("--size=%d is not a size from 1 to %d", size, joiner.MaxDiscoverySize)
 	}
 	if c.String("endpoints") != "" && (c.IsSet("server") || c.Bool("v2")) {
-		return usagef("--endpoints makes a v3 token, --server and --v2 make a v2 token: give one kind")
+		return exit.Usagef("--endpoints makes a v3 token, --server and --v2 make a v2 token: give one kind")
 	}
 	if c.String("secret-file") != "" && (c.String("endpoints") != "" || c.Bool("v2")) {
-		return usagef("--secret-file: only elastic-etcd discovery serve hands out an admin secret, an etcd does not")
+		return exit.Usagef("--secret-file: only elastic-etcd discovery serve hands out an admin secret, an etcd does not")
 	}
 	asJSON, err := wantsJSON(c)
 	if err != nil {
@@ -83,7 +85,7 @@ func (a *app) newToken(ctx context.Context, c *cli.Command) error {
 		makeToken = a.tokenOfEtcd3
 	}
 	if err := readable(a.stdout); err != nil {
-		return undelivered(err)
+		return exit.WriteFailed(err)
 	}
 	token, err := makeToken(ctx, c, size)
 	if err != nil {
@@ -92,8 +94,8 @@ func (a *app) newToken(ctx context.Context, c *cli.Command) error {
 	text := bytes.NewBufferString(token + "\n")
 	if asJSON {
 		text.Reset()
-		if err := writeIndented(text, shownNewToken{token, size}); err != nil {
-			return unexpected(err)
+		if err := format.WriteJSON(text, shownNewToken{token, size}); err != nil {
+			return exit.Unexpected(err)
 		}
 	}
 	return a.deliver("the token", text.Bytes())
@@ -109,14 +111,14 @@ type shownNewToken struct {
 func tokenOfServer(ctx context.Context, c *cli.Command, size int) (string, error) {
 	base, err := url.Parse(c.String("server"))
 	if err != nil || base.Host == "" || base.Scheme != "http" && base.Scheme != "https" {
-		return "", usagef("--server=%s is not a URL such as http://127.0.0.1:8087", joiner.ShownURL(c.String("server")))
+		return "", exit.Usagef("--server=%s is not a URL such as http://127.0.0.1:8087", joiner.ShownURL(c.String("server")))
 	}
 	if base.User != nil {
-		return "", usagef("--server: a user or password in the URL is not supported: it would become part of the token")
+		return "", exit.Usagef("--server: a user or password in the URL is not supported: it would become part of the token")
 	}
 	client, secret, err := tokenClient(c)
 	if err != nil {
-		return "", usagef("%w", err)
+		return "", exit.Usagef("%w", err)
 	}
 	if !c.Bool("v2") {
 		return keepingSecret(c.String("secret-file"), func() (discovery.Token, error) {
@@ -141,7 +143,7 @@ func keepingSecret(path string, make func() (discovery.Token, error)) (string, e
 	}
 	file, err := newSecretFile(path)
 	if err != nil {
-		return "", usagef("--secret-file: %w", err)
+		return "", exit.Usagef("--secret-file: %w", err)
 	}
 	token, err := make()
 	switch {
@@ -150,10 +152,10 @@ func keepingSecret(path string, make func() (discovery.Token, error)) (string, e
 		return "", notDone(err)
 	case token.Secret == "":
 		file.drop()
-		return "", &failure{joiner.ExitNeedsHuman, fmt.Errorf("the service made %s without an admin secret: use the token as it is, or run again without --secret-file", token.URL)}
+		return "", exit.Refused(fmt.Errorf("the service made %s without an admin secret: use the token as it is, or run again without --secret-file", token.URL))
 	}
 	if err := file.keep(token.Secret); err != nil {
-		return "", unexpected(fmt.Errorf("the service made %s, but the admin secret could not be written: %w", token.URL, err))
+		return "", exit.Unexpected(fmt.Errorf("the service made %s, but the admin secret could not be written: %w", token.URL, err))
 	}
 	return token.URL, nil
 }
@@ -164,11 +166,11 @@ func notDone(err error) error {
 	var unavailable *discovery.Unavailable
 	switch {
 	case errors.As(err, &refusal):
-		return &failure{joiner.ExitNeedsHuman, err}
+		return exit.Refused(err)
 	case errors.As(err, &unavailable):
-		return &failure{joiner.ExitNotNow, err}
+		return exit.NotNow(err)
 	}
-	return unexpected(err)
+	return exit.Unexpected(err)
 }
 
 // tokenOfEtcd3 makes a token that is an ID.
@@ -176,9 +178,9 @@ func (a *app) tokenOfEtcd3(ctx context.Context, c *cli.Command, size int) (strin
 	endpoints := list(c.String("endpoints"))
 	switch {
 	case len(endpoints) == 0:
-		return "", usagef("--endpoints=%q has no URL", c.String("endpoints"))
+		return "", exit.Usagef("--endpoints=%q has no URL", c.String("endpoints"))
 	case strings.Contains(c.String("endpoints"), "@"):
-		return "", usagef("--endpoints: a user or password in a URL is not supported: give --user")
+		return "", exit.Usagef("--endpoints: a user or password in a URL is not supported: give --user")
 	}
 	as, err := a.readCredentials(c)
 	if err != nil {
@@ -186,7 +188,7 @@ func (a *app) tokenOfEtcd3(ctx context.Context, c *cli.Command, size int) (strin
 	}
 	config, err := storeTLS(c, endpoints)
 	if err != nil {
-		return "", usagef("%w", err)
+		return "", exit.Usagef("%w", err)
 	}
 	token, err := discovery.NewV3Token(ctx, discovery.V3Etcd{Endpoints: endpoints, TLS: config, User: as.User, Password: as.Password}, size)
 	if err != nil {

@@ -15,9 +15,9 @@ import (
 // always count.
 func TestQuotaFlags(t *testing.T) {
 	for _, c := range []struct {
-		environ []string
-		args    string
-		want    server.Quota
+		env  []string
+		args string
+		want server.Quota
 	}{
 		{nil, "", server.Quota{Tokens: 2000, Bytes: server.Eighth}},
 		{nil, "--address-tokens=0 --address-limit=0", server.Quota{}},
@@ -26,7 +26,7 @@ func TestQuotaFlags(t *testing.T) {
 		{nil, "--rate=0 --address-tokens=5", server.Quota{Tokens: 5}},
 		{[]string{"ELASTIC_ETCD_DISCOVERY_ADDRESS_LIMIT=7"}, "--rate=0", server.Quota{Bytes: 7 << 20}},
 	} {
-		a := &app{environ: c.environ, stdout: io.Discard, stderr: io.Discard}
+		a := &app{env: c.env, stdout: io.Discard, stderr: io.Discard}
 		serve := a.discoveryServe()
 		var got server.Quota
 		serve.Action = func(_ context.Context, c *cli.Command) error {
@@ -34,7 +34,7 @@ func TestQuotaFlags(t *testing.T) {
 			return nil
 		}
 		if err := serve.Run(t.Context(), append([]string{"serve"}, strings.Fields(c.args)...)); err != nil || got != c.want {
-			t.Errorf("%q %s: %+v, %v; want %+v", c.environ, c.args, got, err, c.want)
+			t.Errorf("%q %s: %+v, %v; want %+v", c.env, c.args, got, err, c.want)
 		}
 	}
 }

@@ -17,7 +17,8 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/discovery/server"
 	"github.com/sttts/elastic-etcd/discovery/server/etcdstore"
-	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/pause"
 )
 
 func (a *app) discoveryServe() *cli.Command {
@@ -72,7 +73,7 @@ func (a *app) serve(ctx context.Context, c *cli.Command) error {
 	defer expire(ages(c), store, handler.Expired, log)()
 	context.AfterFunc(ctx, func() { notify(daemon.SdNotifyStopping) })
 	if err := server.Serve(ctx, l, handler); err != nil {
-		return unexpected(err)
+		return exit.Unexpected(err)
 	}
 	log.Info("stopped")
 	return nil
@@ -102,7 +103,7 @@ func (a *app) discoveryServer(c *cli.Command, log *logrus.Logger) (*server.Serve
 		return nil, nil, err
 	}
 	if err := options.Check(); err != nil {
-		return nil, nil, usagef("--url: %w", err)
+		return nil, nil, exit.Usagef("--url: %w", err)
 	}
 	store, err := a.openStore(c)
 	if err != nil {
@@ -119,7 +120,7 @@ func bearers(c *cli.Command, flag string) (func(sent string) bool, error) {
 	}
 	secret, err := readSecret(c.String(flag))
 	if err != nil {
-		return nil, usagef("--%s: %w", flag, err)
+		return nil, exit.Usagef("--%s: %w", flag, err)
 	}
 	return func(sent string) bool { return subtle.ConstantTimeCompare([]byte(sent), []byte(secret)) == 1 }, nil
 }
@@ -166,7 +167,7 @@ func probe(ctx context.Context, store server.Store, log *logrus.Logger) error {
 	_, err := store.Load(ctx, "")
 	switch {
 	case errors.Is(err, etcdstore.ErrLogin):
-		return &failure{joiner.ExitNeedsHuman, err}
+		return exit.Refused(err)
 	case err != nil && !errors.Is(err, server.ErrUnknownToken):
 		log.Warnf("cannot read the store, trying again with every request: %v", err)
 	}
@@ -182,7 +183,7 @@ func keepAlive(store server.Store) (stop func()) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
-		for pause(ctx, every/2) {
+		for pause.For(ctx, every/2) {
 			_, _ = store.Load(ctx, "")
 			notify(daemon.SdNotifyWatchdog)
 		}
@@ -223,21 +224,21 @@ func expire(ages server.Ages, store server.Store, count func(int), log *logrus.L
 // discoveryListener returns the socket that systemd passes, or opens one.
 func discoveryListener(c *cli.Command) (net.Listener, error) {
 	if c.Bool("client-cert-auth") && c.String("trusted-ca-file") == "" {
-		return nil, usagef("--client-cert-auth needs --trusted-ca-file")
+		return nil, exit.Usagef("--client-cert-auth needs --trusted-ca-file")
 	}
 	config, err := serverTLS(c.String("cert-file"), c.String("key-file"), c.String("trusted-ca-file"))
 	if err != nil {
-		return nil, usagef("%w", err)
+		return nil, exit.Usagef("%w", err)
 	}
 	l, err := inherited()
 	if err == nil && l == nil {
 		if c.String("listen") == "" { // net.Listen would pick a random port on all addresses
-			return nil, usagef("--listen is empty: give an address such as 127.0.0.1:8087")
+			return nil, exit.Usagef("--listen is empty: give an address such as 127.0.0.1:8087")
 		}
 		l, err = net.Listen("tcp", c.String("listen"))
 	}
 	if err != nil {
-		return nil, unexpected(fmt.Errorf("serve discovery: %w", err))
+		return nil, exit.Unexpected(fmt.Errorf("serve discovery: %w", err))
 	}
 	return overTLS(l, config), nil
 }

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
 const (
@@ -16,22 +18,22 @@ const (
 func (a *app) checkServe(c *cli.Command) error {
 	for _, name := range []string{"rate", "new-rate"} {
 		if rate := c.Float(name); !(rate >= 0 && rate <= mostRate) { // false for NaN, too
-			return usagef("--%s=%v: want a number from 0 (no limit) to %d", name, rate, int(mostRate))
+			return exit.Usagef("--%s=%v: want a number from 0 (no limit) to %d", name, rate, int(mostRate))
 		}
 	}
 	for _, name := range []string{"data-limit", "address-limit"} {
 		if limit := c.Int(name); limit < 0 || limit > mostMegabytes {
-			return usagef("--%s=%d: want a number of megabytes, or 0 (no limit)", name, limit)
+			return exit.Usagef("--%s=%d: want a number of megabytes, or 0 (no limit)", name, limit)
 		}
 	}
 	if n := c.Int("address-tokens"); n < 0 {
-		return usagef("--address-tokens=%d: want a number of tokens, or 0 (no limit)", n)
+		return exit.Usagef("--address-tokens=%d: want a number of tokens, or 0 (no limit)", n)
 	}
 	if age := c.Duration("expire"); age < 0 {
-		return usagef("--expire=%v: want a duration, or 0 (for ever)", age)
+		return exit.Usagef("--expire=%v: want a duration, or 0 (for ever)", age)
 	}
 	if age := c.Duration("expire-complete"); age != 0 && age < leastIdle {
-		return usagef("--expire-complete=%v: want %v at least, or 0 (for ever)", age, leastIdle)
+		return exit.Usagef("--expire-complete=%v: want %v at least, or 0 (for ever)", age, leastIdle)
 	}
 	return a.checkStore(c)
 }
@@ -47,19 +49,19 @@ func (a *app) checkStore(c *cli.Command) error {
 	endpoints := c.String("endpoints")
 	if len(list(endpoints)) > 0 {
 		if a.isFlag(c, "data", "discovery-data") {
-			return usagef("--data and --endpoints exclude each other: give one of them")
+			return exit.Usagef("--data and --endpoints exclude each other: give one of them")
 		}
 		return nil
 	}
 	if endpoints != "" || a.isFlag(c, "endpoints", "discovery-store-endpoints") {
-		return usagef("--endpoints=%q has no URL: give client URLs of an etcd, or --data", endpoints)
+		return exit.Usagef("--endpoints=%q has no URL: give client URLs of an etcd, or --data", endpoints)
 	}
 	return nil
 }
 
 // isFlag reports whether the value comes from the flag, not from its variable.
 func (a *app) isFlag(c *cli.Command, name, variable string) bool {
-	source := a.env(variable)
+	source := a.variable(variable)
 	value, found := source.Lookup()
 	return c.IsSet(name) && !(found && value == c.String(name))
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -36,7 +38,7 @@ does not answer, 78 if the token does not exist.`,
 func (a *app) showToken(ctx context.Context, c *cli.Command) error {
 	show, known := map[string]func(io.Writer, registered) error{"text": tokenText, "json": tokenJSON}[c.String("o")]
 	if !known {
-		return usagef("-o=%s is not text or json", c.String("o"))
+		return exit.Usagef("-o=%s is not text or json", c.String("o"))
 	}
 	w, err := a.openToken(c)
 	if err != nil {
@@ -49,31 +51,31 @@ func (a *app) showToken(ctx context.Context, c *cli.Command) error {
 	}
 	var b bytes.Buffer
 	if err := show(&b, r); err != nil {
-		return unexpected(err)
+		return exit.Unexpected(err)
 	}
 	return a.show("the token", b.Bytes())
 }
 
 func tokenText(w io.Writer, r registered) error {
 	var b strings.Builder
-	fmt.Fprintln(&b, printable(wholeToken(r.d)))
+	fmt.Fprintln(&b, format.Printable(wholeToken(r.d)))
 	if r.cluster == nil {
-		fmt.Fprintln(&b, printable(r.untold.Error()))
+		fmt.Fprintln(&b, format.Printable(r.untold.Error()))
 	} else {
-		fmt.Fprintf(&b, "cluster %s, by %s\n", r.cluster.ID, printable(r.cluster.From))
+		fmt.Fprintf(&b, "cluster %s, by %s\n", r.cluster.ID, format.Printable(r.cluster.From))
 	}
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t)
-	row(t, "PLACE", "KEY", "NAME", "PEER URLS", "TODAY")
+	format.Row(t, "PLACE", "KEY", "NAME", "PEER URLS", "TODAY")
 	for i, e := range r.entries {
 		name, urls := fmt.Sprintf("%q", e.peer.Name), strings.Join(e.peer.URLs, " ")
 		if len(e.peer.URLs) == 0 {
 			name, urls = "", fmt.Sprintf("%.60q", e.Value)
 		}
-		row(t, place(i, e), fmt.Sprintf("%.40s", e.Key), name, urls, today(r, e))
+		format.Row(t, place(i, e), fmt.Sprintf("%.40s", e.Key), name, urls, today(r, e))
 	}
 	for _, m := range r.unregistered() {
-		row(t, "none", "", fmt.Sprintf("%q", m.Name), strings.Join(m.PeerURLs, " "), "member "+m.ID.String())
+		format.Row(t, "none", "", fmt.Sprintf("%q", m.Name), strings.Join(m.PeerURLs, " "), "member "+m.ID.String())
 	}
 	t.Flush()
 	_, err := io.WriteString(w, b.String())
@@ -140,5 +142,5 @@ func tokenJSON(w io.Writer, r registered) error {
 	for _, m := range r.unregistered() {
 		shown.Unregistered = append(shown.Unregistered, m.ID)
 	}
-	return writeIndented(w, shown)
+	return format.WriteJSON(w, shown)
 }

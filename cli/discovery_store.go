@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/server"
 	"github.com/sttts/elastic-etcd/discovery/server/etcdstore"
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
 // storeName names the store in the log.
@@ -26,17 +26,17 @@ func (a *app) openStore(c *cli.Command) (server.Store, error) {
 	if len(endpoints) == 0 {
 		store, err := server.Open(c.String("data"))
 		if errors.Is(err, server.ErrDamaged) || errors.Is(err, server.ErrForeign) {
-			return nil, &failure{joiner.ExitNeedsHuman, err}
+			return nil, exit.Refused(err)
 		}
 		if err != nil {
-			return nil, unexpected(err)
+			return nil, exit.Unexpected(err)
 		}
 		store.Bound(limit)
 		store.Allot(quota(c))
 		return store, nil
 	}
 	if strings.Contains(c.String("endpoints"), "@") {
-		return nil, usagef("--endpoints: a user or password in a URL is not supported: give --user")
+		return nil, exit.Usagef("--endpoints: a user or password in a URL is not supported: give --user")
 	}
 	as, err := a.readCredentials(c)
 	if err != nil {
@@ -44,11 +44,11 @@ func (a *app) openStore(c *cli.Command) (server.Store, error) {
 	}
 	config, err := storeTLS(c, endpoints)
 	if err != nil {
-		return nil, usagef("%w", err)
+		return nil, exit.Usagef("%w", err)
 	}
 	store, err := etcdstore.Open(etcdstore.Config{Endpoints: endpoints, TLS: config, User: as.User, Password: as.Password, Limit: limit, Quota: quota(c)})
 	if err != nil {
-		return nil, unexpected(err)
+		return nil, exit.Unexpected(err)
 	}
 	return store, nil
 }

@@ -51,9 +51,9 @@ func TestDiscoveryServeLeavesNothing(t *testing.T) {
 func TestDiscoveryServeUsage(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, c := range []struct {
-		environ []string
-		args    []string
-		says    string
+		env  []string
+		args []string
+		says string
 	}{
 		{nil, []string{"--endpoints= , "}, "--endpoints"},
 		{nil, []string{"--endpoints="}, "--endpoints"},
@@ -77,9 +77,9 @@ func TestDiscoveryServeUsage(t *testing.T) {
 		if c.args == nil || c.args[0] != "--listen=" {
 			args = append(args, "--listen=127.0.0.1:0")
 		}
-		code, stdout, stderr := elastic(t, c.environ, args...)
+		code, stdout, stderr := elastic(t, c.env, args...)
 		if code != 2 || stdout != "" || !strings.Contains(stderr, c.says) {
-			t.Errorf("%q %q: exit code %d, %q, %q; want %q", c.environ, c.args, code, stdout, stderr, c.says)
+			t.Errorf("%q %q: exit code %d, %q, %q; want %q", c.env, c.args, code, stdout, stderr, c.says)
 		}
 		if left, _ := os.ReadDir("."); len(left) != 0 {
 			t.Errorf("%q: left %v behind", c.args, left)
@@ -97,8 +97,8 @@ func TestDiscoveryServeVariables(t *testing.T) {
 	x := filepath.Join(t.TempDir(), "x")
 	var cases sync.WaitGroup
 	for _, c := range []struct {
-		environ, args []string
-		says          string
+		env, args []string
+		says      string
 	}{
 		{[]string{"ELASTIC_ETCD_DISCOVERY_DATA=y"}, []string{"--endpoints=http://127.0.0.1:1"}, "from the etcd at http://127.0.0.1:1"},
 		{[]string{"ELASTIC_ETCD_DISCOVERY_STORE_ENDPOINTS="}, []string{"--data=" + x}, "from " + x},
@@ -106,9 +106,9 @@ func TestDiscoveryServeVariables(t *testing.T) {
 		cases.Go(func() {
 			ctx, cancel := context.WithCancel(t.Context())
 			log := &endAt{text: c.says, end: cancel}
-			code := Run(ctx, append([]string{"elastic-etcd", "discovery", "serve", "--listen=127.0.0.1:0"}, c.args...), c.environ, io.Discard, log)
+			code := Run(ctx, append([]string{"elastic-etcd", "discovery", "serve", "--listen=127.0.0.1:0"}, c.args...), c.env, io.Discard, log)
 			if cancel(); code != 0 || !strings.Contains(log.String(), c.says) {
-				t.Errorf("%q %q: exit code %d, %q", c.environ, c.args, code, log.String())
+				t.Errorf("%q %q: exit code %d, %q", c.env, c.args, code, log.String())
 			}
 		})
 	}

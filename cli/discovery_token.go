@@ -10,6 +10,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -53,14 +55,14 @@ func withoutVerdict(c values, name string) time.Duration {
 // openToken connects to the token of the command line and its cluster.
 func (a *app) openToken(c *cli.Command) (*host, error) {
 	if c.Args().Len() > 1 {
-		return nil, usagef("%q: one token at a time", c.Args().Slice())
+		return nil, exit.Usagef("%q: one token at a time", c.Args().Slice())
 	}
 	s, err := a.readWithoutName(ofToken{c, c.Args().First()})
 	if err != nil {
 		return nil, err
 	}
 	if s.sources.founding.flag == "" {
-		return nil, usagef("no token: give its URL, or -discovery-token and -discovery-endpoints")
+		return nil, exit.Usagef("no token: give its URL, or -discovery-token and -discovery-endpoints")
 	}
 	s.policy.PeerURLs = nil // an etcd on this host does not matter
 	return a.open(c, s)
@@ -70,7 +72,7 @@ func (a *app) openToken(c *cli.Command) (*host, error) {
 type registered struct {
 	d       joiner.Discovery
 	cluster *joiner.Cluster // nil = no quorum of it answers
-	untold  *failure        // why cluster is nil
+	untold  *exit.Error     // why cluster is nil
 	entries []registration
 }
 
@@ -95,7 +97,7 @@ func (w *host) lookAtToken(ctx context.Context) (registered, error) {
 	r := registered{d: d}
 	for end, looks := time.Now().Add(lookTime), 0; ; looks++ {
 		r.see(w.api.Look(ctx, where(d, hints, looks)))
-		if r.cluster != nil || r.untold.code == joiner.ExitNeedsHuman || time.Now().After(end) || !pause(ctx, watchPause) {
+		if r.cluster != nil || r.untold.Code == joiner.ExitNeedsHuman || time.Now().After(end) || !pause.For(ctx, watchPause) {
 			break
 		}
 	}
@@ -109,22 +111,22 @@ func (r *registered) see(s etcdapi.Snapshot) {
 		r.untold = nil
 		return
 	}
-	r.untold = &failure{joiner.ExitNotNow, errors.New("no quorum of the cluster of " + sourceName(r.d) + " answers")}
+	r.untold = exit.NotNow(errors.New("no quorum of the cluster of " + sourceName(r.d) + " answers"))
 	o := joiner.Observation{Discovery: r.d, Clusters: s.Clusters, Views: s.Views, Failures: s.Failures}
 	if f, hint, denied := o.AccessDenied(); denied {
-		r.untold = &failure{joiner.ExitNeedsHuman, fmt.Errorf("%w: %s: %s (%s)", r.untold.err, f.URL, f.Error, hint)}
+		r.untold = exit.Refused(fmt.Errorf("%w: %s: %s (%s)", r.untold.Err, f.URL, f.Error, hint))
 	} else if len(s.Failures) > 0 {
 		f := s.Failures[max(0, slices.IndexFunc(s.Failures, func(f joiner.Failure) bool { return f.Denied != "" }))]
-		r.untold.err = fmt.Errorf("%w: %s: %s", r.untold.err, f.URL, f.Error)
+		r.untold.Err = fmt.Errorf("%w: %s: %s", r.untold.Err, f.URL, f.Error)
 	}
 }
 
 func unreadable(d joiner.Discovery) error {
 	switch {
 	case d.Error != "":
-		return &failure{joiner.ExitNotNow, unreadableError(d.Error)}
+		return exit.NotNow(unreadableError(d.Error))
 	case d.Missing:
-		return &failure{joiner.ExitNeedsHuman, unreadableError(d.Name() + ": there is no such token")}
+		return exit.Refused(unreadableError(d.Name() + ": there is no such token"))
 	}
 	return nil
 }

@@ -27,8 +27,8 @@ func TestUntold(t *testing.T) {
 	} {
 		r := registered{d: joiner.Discovery{Kind: joiner.KindV2, Token: "http://d/tokens", Size: 3}}
 		r.see(etcdapi.Snapshot{Failures: c.failures})
-		if r.cluster != nil || r.untold.code != c.code || !strings.Contains(r.untold.Error(), says) {
-			t.Errorf("got %v (%d), want %s (%d)", r.untold, r.untold.code, says, c.code)
+		if r.cluster != nil || r.untold.Code != c.code || !strings.Contains(r.untold.Error(), says) {
+			t.Errorf("got %v (%d), want %s (%d)", r.untold, r.untold.Code, says, c.code)
 		}
 	}
 }

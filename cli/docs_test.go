@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/environ"
 )
 
 // docPages returns the documentation by path.
@@ -162,7 +164,7 @@ func addFlags(known map[string]bool, c *cli.Command) {
 // TestDocumentedVariables: each variable that a page names exists, or is a field of the
 // journal.
 func TestDocumentedVariables(t *testing.T) {
-	known := map[string]bool{passwordVariable: true, secretVariable: true, "ELASTIC_ETCD_": true,
+	known := map[string]bool{environ.Password: true, environ.DiscoverySecret: true, "ELASTIC_ETCD_": true,
 		"ELASTIC_ETCD_VERSIONS": true, "ELASTIC_ETCD_ALL_VERSIONS": true} // of the tests in e2e
 	for _, field := range []string{"STEP", "REASON", "EXIT", "HINT", "HISTORY"} { // of the journal
 		known["ELASTIC_ETCD_"+field] = true

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/progress"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -32,13 +34,13 @@ func findEtcdutl(ctx context.Context, path string, skips bool) (u etcdutl, err e
 	}
 	u.path, err = trusted("--etcdutl", path)
 	if errors.Is(err, exec.ErrNotFound) {
-		return u, &failure{joiner.ExitNeedsHuman, errors.New("there is no etcdutl in PATH, which restores snapshots: install etcd-client (Debian 13 or later), or give --etcdutl=FILE from the release of etcd")}
+		return u, exit.Refused(errors.New("there is no etcdutl in PATH, which restores snapshots: install etcd-client (Debian 13 or later), or give --etcdutl=FILE from the release of etcd"))
 	}
 	if err != nil {
 		return u, err
 	}
 	if err := u.ask(ctx, skips); err != nil {
-		return u, &failure{joiner.ExitNeedsHuman, err}
+		return u, exit.Refused(err)
 	}
 	return u, nil
 }
@@ -66,7 +68,7 @@ func (u etcdutl) fits(data joiner.Version) error {
 	if u.version.Major > data.Major || u.version.Major == data.Major && u.version.Minor >= data.Minor {
 		return nil
 	}
-	return &failure{joiner.ExitNeedsHuman, fmt.Errorf("%s is of etcd %s, and the snapshot of etcd %s: give --etcdutl=FILE of etcd %s", u.path, u.version, data, data)}
+	return exit.Refused(fmt.Errorf("%s is of etcd %s, and the snapshot of etcd %s: give --etcdutl=FILE of etcd %s", u.path, u.version, data, data))
 }
 
 // restore makes the data of a new member, which knows that the members of the snapshot and of
@@ -128,7 +130,7 @@ func (u etcdutl) run(ctx context.Context, args []string, files []*os.File) error
 		return fmt.Errorf("%w: %w", syscall.EAGAIN, context.Cause(ctx))
 	}
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
-	err = fmt.Errorf("%s: %w: %s", u.path, err, printable(lines[len(lines)-1]))
+	err = fmt.Errorf("%s: %w: %s", u.path, err, format.Printable(lines[len(lines)-1]))
 	if bytes.Contains(out, []byte(syscall.ENOSPC.Error())) {
 		err = fmt.Errorf("%w (%w)", err, syscall.ENOSPC)
 	}

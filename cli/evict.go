@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -44,7 +45,7 @@ EXAMPLES:
 func (a *app) evict(ctx context.Context, c *cli.Command) error {
 	who := c.Args().First()
 	if c.Args().Len() > 1 || (who != "") == c.Bool("dead") {
-		return usagef("say which member to remove, by one name or ID, or --dead for every dead one: elastic-etcd evict NAME")
+		return exit.Usagef("say which member to remove, by one name or ID, or --dead for every dead one: elastic-etcd evict NAME")
 	}
 	show, err := stepsFormat(c)
 	if err != nil {
@@ -66,10 +67,10 @@ func (a *app) evict(ctx context.Context, c *cli.Command) error {
 	defer cancel()
 	plans, err := joiner.RehearseEvict(ctx, w.s.policy, w)
 	if err != nil {
-		return unexpected(err)
+		return exit.Unexpected(err)
 	}
 	if err := show(a.stdout, plans); err != nil {
-		return unexpected(err)
+		return exit.Unexpected(err)
 	}
 	if last := plans[len(plans)-1]; last.Exit != joiner.ExitDone {
 		return w.finish(last)

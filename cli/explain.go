@@ -12,6 +12,9 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 )
 
 func (a *app) explainCommand() *cli.Command {
@@ -43,7 +46,7 @@ EXAMPLES:
 func (a *app) explain(_ context.Context, c *cli.Command) error {
 	show, known := map[string]func(io.Writer, query, []explained) error{"text": writeExplained, "json": writeExplainedJSON, "html": writeTimeline}[c.String("o")]
 	if !known {
-		return usagef("-o=%s is not text, json or html", c.String("o"))
+		return exit.Usagef("-o=%s is not text, json or html", c.String("o"))
 	}
 	q := query{member: c.String("member"), files: c.Args().Slice(), dir: c.String("history-dir")}
 	var err error
@@ -59,10 +62,10 @@ func (a *app) explain(_ context.Context, c *cli.Command) error {
 	}
 	var b bytes.Buffer
 	if err := show(&b, q, found); err != nil {
-		return unexpected(err)
+		return exit.Unexpected(err)
 	}
 	if _, err := a.stdout.Write(b.Bytes()); err != nil {
-		return unexpected(fmt.Errorf("write the explanation: %w", err))
+		return exit.Unexpected(fmt.Errorf("write the explanation: %w", err))
 	}
 	return nil
 }
@@ -94,7 +97,7 @@ func parseSince(text string, now time.Time) (time.Time, error) {
 			return at, nil
 		}
 	}
-	return time.Time{}, usagef("--since=%s is not a time such as 2h, 2006-01-02 or \"2006-01-02 15:04\"", text)
+	return time.Time{}, exit.Usagef("--since=%s is not a time such as 2h, 2006-01-02 or \"2006-01-02 15:04\"", text)
 }
 
 // find reads the decisions that are wanted, the oldest first. If one is about the member,
@@ -112,9 +115,9 @@ func (a *app) find(q query) ([]explained, error) {
 		r, err := readRecord(path)
 		switch {
 		case err != nil && len(q.files) > 0:
-			return nil, usagef("%w", err)
+			return nil, exit.Usagef("%w", err)
 		case err != nil:
-			fmt.Fprintf(a.stderr, "elastic-etcd: skipped: %s\n", printable(err.Error()))
+			fmt.Fprintf(a.stderr, "elastic-etcd: skipped: %s\n", format.Printable(err.Error()))
 		case !r.Time.Before(q.since):
 			found = append(found, explained{File: path, record: r})
 		}
@@ -139,7 +142,7 @@ func runs(found []explained) [][]explained {
 // historyFiles lists the files of the history. Without a directory there are none.
 func historyFiles(dir string) ([]string, error) {
 	if dir == noHistory {
-		return nil, usagef("this host keeps no history (-history-dir=%s)", noHistory)
+		return nil, exit.Usagef("this host keeps no history (-history-dir=%s)", noHistory)
 	}
 	var paths []string
 	for _, part := range []string{changes, ends} {
@@ -147,9 +150,9 @@ func historyFiles(dir string) ([]string, error) {
 		names, err := r.Names()
 		switch {
 		case errors.Is(err, fs.ErrPermission):
-			return nil, usagef("%w: run this as root", err)
+			return nil, exit.Usagef("%w: run this as root", err)
 		case err != nil:
-			return nil, unexpected(err)
+			return nil, exit.Unexpected(err)
 		}
 		for _, name := range names {
 			paths = append(paths, filepath.Join(r.Dir, name))

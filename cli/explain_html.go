@@ -7,7 +7,8 @@ import (
 	"encoding/base64"
 	"html/template"
 	"io"
-	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/format"
 )
 
 //go:embed explain.html explain.css
@@ -58,7 +59,7 @@ func writeTimeline(w io.Writer, q query, found []explained) error {
 	if err := form.Execute(&b, page); err != nil {
 		return err
 	}
-	_, err = io.WriteString(w, printableLines(b.String()))
+	_, err = io.WriteString(w, format.PrintableLines(b.String()))
 	return err
 }
 
@@ -72,13 +73,4 @@ func newTimelineRun(run []explained) timelineRun {
 		})
 	}
 	return r
-}
-
-// printableLines escapes characters that could reorder or hide text.
-func printableLines(s string) string {
-	lines := strings.Split(s, "\n")
-	for i, line := range lines {
-		lines[i] = printable(line)
-	}
-	return strings.Join(lines, "\n")
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -77,7 +78,7 @@ func TestTooLarge(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if code, _, stderr := elastic(t, nil, "explain", file); code != exitUsage || !strings.Contains(stderr, "too large") {
+		if code, _, stderr := elastic(t, nil, "explain", file); code != exit.CodeUsage || !strings.Contains(stderr, "too large") {
 			t.Errorf("exit code %d, %s", code, stderr)
 		}
 	}

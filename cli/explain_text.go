@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"text/tabwriter"
+
+	"github.com/sttts/elastic-etcd/internal/format"
 )
 
 // writeExplained prints a line for each decision, or all that is known of it.
@@ -12,10 +14,10 @@ func writeExplained(w io.Writer, q query, found []explained) error {
 	var b strings.Builder
 	switch {
 	case len(found) == 0:
-		b.WriteString(printable(q.nothing()) + "\n")
+		b.WriteString(format.Printable(q.nothing()) + "\n")
 	case q.detailed():
 		for _, e := range found {
-			fmt.Fprintf(&b, "%s  %s\n", e.when(), printable(e.what()))
+			fmt.Fprintf(&b, "%s  %s\n", e.when(), format.Printable(e.what()))
 			if q.about(e) {
 				writeDetails(&b, e)
 			}
@@ -39,7 +41,7 @@ func (q query) nothing() string {
 func writeList(b *strings.Builder, found []explained) {
 	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	for _, e := range found {
-		fmt.Fprintf(t, "%s\t%s\t%s\n", e.when(), printable(e.what()), printable(string(e.Plans[0].Reason)))
+		fmt.Fprintf(t, "%s\t%s\t%s\n", e.when(), format.Printable(e.what()), format.Printable(string(e.Plans[0].Reason)))
 	}
 	t.Flush()
 	b.WriteString("for the evidence, run: elastic-etcd explain --member=NAME\n")
@@ -48,19 +50,19 @@ func writeList(b *strings.Builder, found []explained) {
 func writeDetails(b *strings.Builder, e explained) {
 	plan := e.Plans[0]
 	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
-	row(t, "why", plan.Text)
+	format.Row(t, "why", plan.Text)
 	if plan.Hint != "" {
-		row(t, "what to do", plan.Hint)
+		format.Row(t, "what to do", plan.Hint)
 	}
-	row(t, "reason", string(plan.Reason))
+	format.Row(t, "reason", string(plan.Reason))
 	for _, p := range e.evidence() {
 		for i, line := range p.Lines {
 			if i > 0 {
 				p.Heading = ""
 			}
-			row(t, p.Heading, line)
+			format.Row(t, p.Heading, line)
 		}
 	}
-	row(t, "file", e.File)
+	format.Row(t, "file", e.File)
 	t.Flush()
 }

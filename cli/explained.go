@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -196,5 +197,5 @@ func writeExplainedJSON(w io.Writer, q query, found []explained) error {
 	if list.Decisions == nil {
 		list.Decisions = []explained{}
 	}
-	return writeIndented(w, list)
+	return format.WriteJSON(w, list)
 }

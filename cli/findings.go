@@ -10,6 +10,9 @@ import (
 	"sync"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
@@ -29,7 +32,7 @@ func (f finding) String() string {
 	if f.place != "" {
 		text = f.place + ": " + text
 	}
-	return printable(text)
+	return format.Printable(text)
 }
 
 func isMistake(f finding) bool { return !f.warning }
@@ -45,13 +48,13 @@ func checkNames(lines []generator.Assignment) []finding {
 	ours, etcds := variables(), generator.EtcdVariables()
 	var all []finding
 	for _, l := range lines {
-		own := strings.HasPrefix(l.Name, variablePrefix)
+		own := strings.HasPrefix(l.Name, environ.Prefix)
 		f := finding{place: placeOf(l)}
 		switch mark := placeholderValue.FindString(l.Value); {
 		case own && !slices.Contains(ours, l.Name):
-			f.text = l.Name + " is not a variable of elastic-etcd" + meant(variablePrefix, l.Name, ours)
+			f.text = l.Name + " is not a variable of elastic-etcd" + format.Suggestion(environ.Prefix, l.Name, ours)
 		case !own && !slices.Contains(etcds, l.Name):
-			near := meant("ETCD_", l.Name, etcds)
+			near := format.Suggestion("ETCD_", l.Name, etcds)
 			f.text, f.warning, f.typo = l.Name+" is not a variable of etcd 2.3 to 3.7"+near, true, near != ""
 		case mark != "":
 			f.text = fmt.Sprintf("%s has the placeholder %s: fill in the value", l.Name, mark)
@@ -67,13 +70,13 @@ func checkNames(lines []generator.Assignment) []finding {
 // is almost one of elastic-etcd. Those of the host's own files were printed with their place.
 func (a *app) showTypos(h *hostConfig) {
 	known := sync.OnceValue(variables) // most environments set none
-	for _, kv := range a.environ {
+	for _, kv := range a.env {
 		name, _, _ := strings.Cut(kv, "=")
-		if !strings.HasPrefix(name, variablePrefix) || slices.Contains(known(), name) || h.sets(name) {
+		if !strings.HasPrefix(name, environ.Prefix) || slices.Contains(known(), name) || h.sets(name) {
 			continue
 		}
-		if near := meant(variablePrefix, name, known()); near != "" {
-			fmt.Fprintf(a.stderr, "elastic-etcd: environment: %s is not a variable of elastic-etcd%s\n", printable(name), near)
+		if near := format.Suggestion(environ.Prefix, name, known()); near != "" {
+			fmt.Fprintf(a.stderr, "elastic-etcd: environment: %s is not a variable of elastic-etcd%s\n", format.Printable(name), near)
 		}
 	}
 }
@@ -90,7 +93,7 @@ func checkKernel(k generator.Cmdline) []finding {
 	for _, flag := range k.Flags {
 		name, _, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
 		if !slices.Contains(known, name) {
-			all = append(all, finding{place: "/proc/cmdline", text: "elastic_etcd." + name + " is not a flag of elastic-etcd" + meant("", name, known)})
+			all = append(all, finding{place: "/proc/cmdline", text: "elastic_etcd." + name + " is not a flag of elastic-etcd" + format.Suggestion("", name, known)})
 		}
 	}
 	return all
@@ -110,7 +113,7 @@ func inFile(hint string) string {
 	var names []string
 	known := variables()
 	for _, m := range ownSetting.FindAllStringSubmatch(hint, -1) {
-		name := variablePrefix + capitals(m[1])
+		name := environ.Prefix + environ.Capitals(m[1])
 		if slices.Contains(known, name) && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
@@ -124,8 +127,8 @@ func inFile(hint string) string {
 // place returns the line of the configuration that a message is about, or "".
 func (h *hostConfig) place(text string) string {
 	for _, m := range flagOrVariable.FindAllStringSubmatch(text, -1) {
-		name := cmp.Or(m[2], variablePrefix+capitals(m[1]))
-		flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, variablePrefix), "_", "-"))
+		name := cmp.Or(m[2], environ.Prefix+environ.Capitals(m[1]))
+		flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, environ.Prefix), "_", "-"))
 		if h.typed != nil && h.typed(flag) {
 			continue
 		}
@@ -140,15 +143,15 @@ func (h *hostConfig) place(text string) string {
 
 // located adds file and line to a usage error that is about the configuration.
 func (h *hostConfig) located(err error) error {
-	var f *failure
-	if err == nil || errors.As(err, &f) && (f.code != exitUsage || f.err == nil) {
+	var f *exit.Error
+	if err == nil || errors.As(err, &f) && (f.Code != exit.CodeUsage || f.Err == nil) {
 		return err
 	}
 	if f == nil {
 		f = usage(err)
 	}
 	if place := h.place(f.Error()); place != "" {
-		return &failure{f.code, fmt.Errorf("%s: %w", place, f.err)}
+		return exit.With(f.Code, fmt.Errorf("%s: %w", place, f.Err))
 	}
 	return f
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func (a *app) text(name, value, usage string) *cli.StringFlag {
-	return &cli.StringFlag{Name: name, Value: value, Usage: usage, Sources: a.env(name)}
+	return &cli.StringFlag{Name: name, Value: value, Usage: usage, Sources: a.variable(name)}
 }
 
 // defaultPeerURL is etcd's own default. It does not identify this host.
@@ -38,7 +38,7 @@ func (a *app) hostFlags() []cli.Flag {
 func (a *app) membershipFlags() []cli.Flag {
 	return group("Membership",
 		a.text("join-strategy", string(joiner.Replace), "`prepare|add|replace|prune`: what this host may change to join"),
-		&cli.IntFlag{Name: "cluster-size", Value: joiner.SizeOfDiscovery, Usage: "maximum `number` of voters (-1: the size of the discovery token, 0: no limit)", Sources: a.env("cluster-size")},
+		&cli.IntFlag{Name: "cluster-size", Value: joiner.SizeOfDiscovery, Usage: "maximum `number` of voters (-1: the size of the discovery token, 0: no limit)", Sources: a.variable("cluster-size")},
 		a.text("learner", string(joiner.LearnerAuto), "`auto|always|never`: join as a learner first; auto does if elastic-etcd promote follows, and for the second member"),
 		a.text("stale-data", "archive", "`archive|refuse`: what to do with the data of a member that the cluster removed"),
 		a.text("unrelated", "", "`list` of cluster IDs and URLs, comma-separated, that have nothing to do with this cluster, though they are at its addresses"),
@@ -65,8 +65,8 @@ func (a *app) accessFlags() []cli.Flag {
 func (a *app) printFlags() []cli.Flag {
 	return group("Output",
 		&cli.StringFlag{Name: "o", Value: "env", Usage: "`env|dropin|flags|json`: output format", Local: true},
-		&cli.BoolFlag{Name: "export", Usage: "with -o env: put export before each line", Sources: a.env("export"), Local: true},
-		&cli.StringFlag{Name: "requires", Value: "yes", Usage: "`yes|no`: with -o dropin: require elastic-etcd.service", Sources: a.env("requires"), Local: true},
+		&cli.BoolFlag{Name: "export", Usage: "with -o env: put export before each line", Sources: a.variable("export"), Local: true},
+		&cli.StringFlag{Name: "requires", Value: "yes", Usage: "`yes|no`: with -o dropin: require elastic-etcd.service", Sources: a.variable("requires"), Local: true},
 	)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -53,7 +54,7 @@ func (a *app) fleetLock(ctx context.Context, c *cli.Command) error {
 	s := &http.Server{Handler: onlyServices(fleetLockHandler(log, a.ofMember(c))), ReadTimeout: lockTime, BaseContext: func(net.Listener) context.Context { return ctx }}
 	context.AfterFunc(ctx, func() { s.Close() })
 	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-		return unexpected(err)
+		return exit.Unexpected(err)
 	}
 	return nil
 }
@@ -63,11 +64,11 @@ func (a *app) fleetLock(ctx context.Context, c *cli.Command) error {
 func listenLocally(address string) (net.Listener, error) {
 	host, _, err := net.SplitHostPort(address)
 	if ip := net.ParseIP(host); err != nil || ip == nil || !ip.IsLoopback() {
-		return nil, usagef("--listen=%s is not a loopback address with a port, such as 127.0.0.1:8088", address)
+		return nil, exit.Usagef("--listen=%s is not a loopback address with a port, such as 127.0.0.1:8088", address)
 	}
 	l, err := net.Listen("tcp", address)
 	if err != nil {
-		return nil, unexpected(err)
+		return nil, exit.Unexpected(err)
 	}
 	return l, nil
 }

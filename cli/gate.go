@@ -12,6 +12,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -31,8 +33,8 @@ func setsGate(arg string) bool {
 }
 
 // tell shows why a run failed, unless the reporter has done so.
-func (a *app) tell(f *failure) {
-	if f.err == nil {
+func (a *app) tell(f *exit.Error) {
+	if f.Err == nil {
 		return
 	}
 	if underJournal() {
@@ -44,14 +46,14 @@ func (a *app) tell(f *failure) {
 			return
 		}
 	}
-	fmt.Fprint(a.stderr, f.lines())
+	a.complain(strings.TrimSuffix(f.Error(), "\n"))
 }
 
 // refusal returns a failure that no rule decided. In a gate it is about the configuration.
-func (a *app) refusal(f *failure) joiner.Plan {
-	plan := joiner.Plan{Step: joiner.StepRefuse, Text: strings.TrimSpace(f.Error()), Exit: f.code}
+func (a *app) refusal(f *exit.Error) joiner.Plan {
+	plan := joiner.Plan{Step: joiner.StepRefuse, Text: strings.TrimSpace(f.Error()), Exit: f.Code}
 	switch {
-	case f.code == exitGate:
+	case f.Code == exit.CodeGate:
 		plan.Exit = joiner.ExitNotNow
 	case a.gates():
 		plan.Hint = "correct the configuration: elastic-etcd check-config finds mistakes; then run systemctl daemon-reload && systemctl start " + cmp.Or(generator.OwnUnit(), "etcd")
@@ -63,25 +65,25 @@ func (a *app) refusal(f *failure) joiner.Plan {
 // exit code for that.
 func (a *app) failUnit(ctx context.Context, code int) int {
 	unit := generator.OwnUnit()
-	if code == exitGate || unit == "" {
+	if code == exit.CodeGate || unit == "" {
 		return code
 	}
 	down, err := generator.KeepDown(ctx, unit)
 	if err != nil {
-		fmt.Fprintf(a.stderr, "systemctl --failed does not show this refusal: %s\n", printable(err.Error()))
+		fmt.Fprintf(a.stderr, "systemctl --failed does not show this refusal: %s\n", format.Printable(err.Error()))
 	}
 	if !down {
 		return code
 	}
 	fmt.Fprintf(a.stderr, "systemd does not try again: when the cause is gone, run systemctl restart %s\n", unit)
-	return exitGate
+	return exit.CodeGate
 }
 
 // forgetRefusal lets systemd restart the unit again after a refusal.
 func (a *app) forgetRefusal(ctx context.Context) {
 	if unit := generator.OwnUnit(); unit != "" {
 		if err := generator.LetRestart(ctx, unit); err != nil {
-			fmt.Fprintf(a.stderr, "systemd does not restart %s after a crash, run systemctl daemon-reload: %s\n", unit, printable(err.Error()))
+			fmt.Fprintf(a.stderr, "systemd does not restart %s after a crash, run systemctl daemon-reload: %s\n", unit, format.Printable(err.Error()))
 		}
 	}
 }
@@ -93,7 +95,12 @@ func (a *app) refuseCommand() *cli.Command {
 		Name:   "refuse",
 		Hidden: true,
 		Action: func(_ context.Context, c *cli.Command) error {
-			return &failure{joiner.ExitNeedsHuman, errors.New("the configuration is bad: " + c.Args().First())}
+			return exit.Refused(errors.New("the configuration is bad: " + c.Args().First()))
 		},
 	})
+}
+
+// complain prints a message that is not part of the log.
+func (a *app) complain(message string) {
+	fmt.Fprintf(a.stderr, "elastic-etcd: %s\n", format.Printable(message))
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -13,8 +14,8 @@ func TestHeadline(t *testing.T) {
 	for want, plan := range map[string]joiner.Plan{
 		"refused (name-in-use, exit 78): n1 runs": {Reason: joiner.NameInUse, Text: "n1 runs", Exit: joiner.ExitNeedsHuman},
 		"not now (full, exit 75): no room":        {Reason: joiner.ClusterFull, Text: "no room", Exit: joiner.ExitNotNow},
-		"refused (exit 2): no name":               {Text: "no name", Exit: exitUsage},
-		"failed (exit 1): what":                   {Text: "what", Exit: exitUnexpected},
+		"refused (exit 2): no name":               {Text: "no name", Exit: exit.CodeUsage},
+		"failed (exit 1): what":                   {Text: "what", Exit: exit.CodeUnexpected},
 	} {
 		if got := headline(plan); got != want {
 			t.Errorf("got %q, want %q", got, want)
@@ -31,14 +32,14 @@ func TestRefusal(t *testing.T) {
 		exit int
 		hint bool
 	}{
-		{"elastic-etcd apply --gate --unit=etcd.service", exitUsage, exitUsage, true},
+		{"elastic-etcd apply --gate --unit=etcd.service", exit.CodeUsage, exit.CodeUsage, true},
 		{"elastic-etcd refuse why", joiner.ExitNeedsHuman, joiner.ExitNeedsHuman, true},
-		{"elastic-etcd apply --gate --unit=etcd.service", exitGate, joiner.ExitNotNow, false},
-		{"elastic-etcd apply --unit=etcd.service", exitUsage, exitUsage, false},
-		{"elastic-etcd", exitUsage, exitUsage, false},
+		{"elastic-etcd apply --gate --unit=etcd.service", exit.CodeGate, joiner.ExitNotNow, false},
+		{"elastic-etcd apply --unit=etcd.service", exit.CodeUsage, exit.CodeUsage, false},
+		{"elastic-etcd", exit.CodeUsage, exit.CodeUsage, false},
 	} {
 		a := &app{args: strings.Fields(c.line)}
-		if got := a.refusal(&failure{c.code, errors.New("no\n")}); got.Exit != c.exit || (got.Hint != "") != c.hint || got.Text != "no" {
+		if got := a.refusal(exit.With(c.code, errors.New("no\n"))); got.Exit != c.exit || (got.Hint != "") != c.hint || got.Text != "no" {
 			t.Errorf("%s ends with %d: %+v, want exit code %d and a hint %t", c.line, c.code, got, c.exit, c.hint)
 		}
 	}

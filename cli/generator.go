@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
 func (a *app) generatorCommand() *cli.Command {
@@ -31,19 +32,19 @@ EXAMPLE, to see what it writes:
 
 func (a *app) generate(_ context.Context, c *cli.Command) error {
 	if n := c.Args().Len(); n != 1 && n != 3 {
-		return usagef("elastic-etcd generator takes one or three directories, not %d", n)
+		return exit.Usagef("elastic-etcd generator takes one or three directories, not %d", n)
 	}
 	binary := c.String("binary")
 	if binary == "" {
 		var err error
 		if binary, err = os.Executable(); err != nil {
-			return unexpected(err)
+			return exit.Unexpected(err)
 		}
 	}
-	err := generator.Generate(generator.Host{Root: c.String("root"), Binary: binary, Environ: a.environ}, c.Args().First(), c.Args().Tail()...)
+	err := generator.Generate(generator.Host{Root: c.String("root"), Binary: binary, Environ: a.env}, c.Args().First(), c.Args().Tail()...)
 	if err != nil {
 		generator.LogToKernel(err)
-		return unexpected(err)
+		return exit.Unexpected(err)
 	}
 	return nil
 }

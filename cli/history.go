@@ -13,6 +13,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/history"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -151,7 +152,7 @@ func (r *recorder) ended(err error) {
 // write writes one file after the other. A disk may hang, so it does not wait for them.
 func (r *recorder) write(f keptFile) (path string) {
 	var text bytes.Buffer
-	if err := writeIndented(&text, f.record); err != nil {
+	if err := format.WriteJSON(&text, f.record); err != nil {
 		r.warn(err)
 		return ""
 	}

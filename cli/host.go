@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/preflight"
 )
@@ -70,7 +71,7 @@ func (a *app) open(c *cli.Command, s settings) (*host, error) {
 	if err != nil {
 		return nil, err
 	}
-	if deprecation, _ := a.environ.lookup("ETCD_V2_DEPRECATION"); deprecation == dropsV2 {
+	if deprecation, _ := a.env.Lookup("ETCD_V2_DEPRECATION"); deprecation == dropsV2 {
 		s.policy.DropsV2 = true
 	}
 	w, err := newHost(s, log)
@@ -90,7 +91,7 @@ func newHost(s settings, log *logrus.Logger) (*host, error) {
 	}
 	w.api, err = etcdapi.New(etcdapi.Config{Endpoints: s.endpoints, ClientPort: s.clientPort, Client: s.client, Peer: s.peer, As: s.as, Own: s.policy.PeerURLs, Thorough: s.thorough})
 	if err != nil {
-		return nil, usagef("%w", err)
+		return nil, exit.Usagef("%w", err)
 	}
 	return w, nil
 }
@@ -116,7 +117,7 @@ func (w *host) run(ctx context.Context, decide decision) (joiner.Plan, error) {
 	w.reporter.until, _ = limited.Deadline()
 	plan, err := decide(limited, w.s.policy, w)
 	if err != nil {
-		return plan, unexpected(err)
+		return plan, exit.Unexpected(err)
 	}
 	return interrupted(ctx, plan), nil
 }
@@ -132,7 +133,7 @@ func (w *host) start(ctx context.Context) (joiner.Plan, error) {
 func (w *host) finish(plan joiner.Plan) error {
 	w.reporter.end(plan)
 	if plan.Exit != joiner.ExitDone {
-		return &failure{code: plan.Exit}
+		return exit.Silently(plan.Exit)
 	}
 	return nil
 }
@@ -265,7 +266,7 @@ func (w *host) undeliverable() (why string, forGood bool) {
 	if err == nil {
 		return "", false
 	}
-	return err.Error(), !passes(err)
+	return err.Error(), !exit.Temporary(err)
 }
 
 // Decided keeps what a decision rests on, for the history.

@@ -12,7 +12,9 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 )
 
 // hostConfig is the configuration of this host, as the generator reads it: the default
@@ -30,12 +32,12 @@ type hostConfig struct {
 
 // configFlag is a flag of every command that reads the configuration of the host.
 func (a *app) configFlag() cli.Flag {
-	return &cli.StringFlag{Name: "config", Value: "yes", Usage: "`yes|no`: read the defaults of all flags from the configuration of this host", Sources: a.env("config")}
+	return &cli.StringFlag{Name: "config", Value: "yes", Usage: "`yes|no`: read the defaults of all flags from the configuration of this host", Sources: a.variable("config")}
 }
 
 // unitFlag is a flag of the commands for a host whose etcd runs in a unit.
 func (a *app) unitFlag() cli.Flag {
-	return &cli.StringFlag{Name: "unit", Usage: "`unit` that runs etcd: its settings are the defaults of the flags", Sources: a.env("unit")}
+	return &cli.StringFlag{Name: "unit", Usage: "`unit` that runs etcd: its settings are the defaults of the flags", Sources: a.variable("unit")}
 }
 
 // reading wraps a command that changes nothing. It works without files that the user
@@ -62,7 +64,7 @@ func (a *app) configured(action cli.ActionFunc, changes bool) cli.ActionFunc {
 		}
 		a.showMistakes(h)
 		b := *a
-		b.host, b.environ = h, slices.Concat(a.environ, h.variables(sourceGiven(c)))
+		b.host, b.env = h, slices.Concat(a.env, h.variables(sourceGiven(c)))
 		return h.located(b.root().Run(fresh{ctx}, multiCall(a.args)))
 	})
 }
@@ -89,7 +91,7 @@ func (fresh) Value(any) any { return nil }
 func (a *app) hostConfig(c *cli.Command, changes bool) (*hostConfig, error) {
 	switch use := c.String("config"); {
 	case use != "yes" && use != "no":
-		return nil, usagef("--config=%s is not yes or no", use)
+		return nil, exit.Usagef("--config=%s is not yes or no", use)
 	case use == "no" || c.String("observation") != "" || c.Bool("no-block"): // --no-block is for units, which have variables
 		return nil, nil
 	}
@@ -98,9 +100,9 @@ func (a *app) hostConfig(c *cli.Command, changes bool) (*hostConfig, error) {
 	case h == nil || !h.concerns(c):
 		return nil, nil
 	case err != nil && (changes || !onlyUnreadable(err)):
-		return nil, &failure{joiner.ExitNeedsHuman, fmt.Errorf("the configuration of this host has mistakes, and elastic-etcd check-config lists them: %s", oneLine(err))}
+		return nil, exit.Refused(fmt.Errorf("the configuration of this host has mistakes, and elastic-etcd check-config lists them: %s", format.OneLine(err)))
 	case err != nil:
-		fmt.Fprintf(a.stderr, "elastic-etcd: not read: %s: run this as root, or give the flags\n", printable(oneLine(err)))
+		fmt.Fprintf(a.stderr, "elastic-etcd: not read: %s: run this as root, or give the flags\n", format.Printable(format.OneLine(err)))
 	}
 	h.named, h.changes, h.typed = c.IsSet("unit"), changes, c.IsSet
 	return h, nil
@@ -141,14 +143,14 @@ func sourceGiven(c *cli.Command) bool {
 
 // variables returns the configuration as variables of elastic-etcd, the most important
 // first. Those of etcd come with the unit.
-func (h *hostConfig) variables(withoutSources bool) environment {
-	all := environment{variablePrefix + "UNIT=" + h.unit}
+func (h *hostConfig) variables(withoutSources bool) environ.Vars {
+	all := environ.Vars{environ.Prefix + "UNIT=" + h.unit}
 	for _, flag := range slices.Backward(h.kernel.Flags) {
 		name, value, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
-		all = append(all, variablePrefix+capitals(name)+"="+value)
+		all = append(all, environ.Prefix+environ.Capitals(name)+"="+value)
 	}
 	for _, l := range slices.Backward(h.files.Lines) {
-		if strings.HasPrefix(l.Name, variablePrefix) {
+		if strings.HasPrefix(l.Name, environ.Prefix) {
 			all = append(all, l.Name+"="+l.Value)
 		}
 	}
@@ -182,7 +184,7 @@ func (h *hostConfig) target(ctx context.Context) (*target, error) {
 	if h.root == "" {
 		if err := t.ask(ctx); err != nil && (h.named || h.changes && systemdRuns()) {
 			t.close()
-			return nil, unexpected(err)
+			return nil, exit.Unexpected(err)
 		}
 		t.unasked = t.manager == nil && systemdRuns()
 	}
@@ -213,5 +215,3 @@ func each(err error) []error {
 	}
 	return all
 }
-
-func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }

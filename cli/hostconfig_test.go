@@ -8,6 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
 const confFile = "etc/elastic-etcd/elastic-etcd.conf"
@@ -29,10 +32,10 @@ func configuredHost(t *testing.T, files map[string]string) string {
 }
 
 // onHost runs a command line on the host below a root directory.
-func onHost(t *testing.T, root string, environ environment, line string) (code int, stdout, stderr string) {
+func onHost(t *testing.T, root string, env environ.Vars, line string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, log bytes.Buffer
-	a := &app{args: strings.Fields("elastic-etcd " + line), environ: environ, stdout: &out, stderr: &log, hostRoot: root}
+	a := &app{args: strings.Fields("elastic-etcd " + line), env: env, stdout: &out, stderr: &log, hostRoot: root}
 	code = a.run(t.Context())
 	return code, out.String(), log.String()
 }
@@ -46,12 +49,12 @@ func TestPlainCommands(t *testing.T) {
 	}
 	for _, c := range []struct {
 		line    string
-		environ environment
+		env     environ.Vars
 		without string // a line that is removed
 		says    string
 	}{
-		{"plan -name=flag", environment{"ELASTIC_ETCD_NAME=environ"}, "", `"flag"`},
-		{"plan", environment{"ELASTIC_ETCD_NAME=environ"}, "", `"environ"`},
+		{"plan -name=flag", environ.Vars{"ELASTIC_ETCD_NAME=environ"}, "", `"flag"`},
+		{"plan", environ.Vars{"ELASTIC_ETCD_NAME=environ"}, "", `"environ"`},
 		{"plan", nil, "", `"kernel"`},
 		{"plan", nil, "elastic_etcd.name=kernel", `"file"`},
 		{"plan", nil, "ELASTIC_ETCD_NAME=file", `"etcd"`},
@@ -66,9 +69,9 @@ func TestPlainCommands(t *testing.T) {
 			}
 			host[path] = text
 		}
-		code, stdout, stderr := onHost(t, configuredHost(t, host), c.environ, c.line)
+		code, stdout, stderr := onHost(t, configuredHost(t, host), c.env, c.line)
 		if code != 75 || stderr != "" || !strings.Contains(stdout, c.says) {
-			t.Errorf("%s with %q: exit code %d, %s, %s; want %s", c.line, c.environ, code, stdout, stderr, c.says)
+			t.Errorf("%s with %q: exit code %d, %s, %s; want %s", c.line, c.env, code, stdout, stderr, c.says)
 		}
 	}
 }
@@ -84,7 +87,7 @@ func TestOtherHost(t *testing.T) {
 		"plan":                                  "elastic_etcd=no",
 	} {
 		root := configuredHost(t, map[string]string{"proc/cmdline": cmdline, confFile: conf})
-		if code, stdout, stderr := onHost(t, root, nil, line); code != exitUsage || !strings.Contains(stderr, "no name") {
+		if code, stdout, stderr := onHost(t, root, nil, line); code != exit.CodeUsage || !strings.Contains(stderr, "no name") {
 			t.Errorf("%s with %s: exit code %d, %s%s", line, cmdline, code, stdout, stderr)
 		}
 	}

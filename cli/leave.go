@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -70,7 +71,7 @@ func (w *host) awaitRemoval(ctx context.Context, t *target) error {
 		case disk.Removed || !disk.Running:
 			return nil
 		}
-		if !pause(limited, 20*time.Millisecond) {
+		if !pause.For(limited, 20*time.Millisecond) {
 			return fmt.Errorf("its etcd still runs, and data dir %q does not show the removal", p.DataDir)
 		}
 	}

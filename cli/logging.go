@@ -8,13 +8,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
-	"unicode"
 
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 )
 
 // newLogger maps glog's flags to logrus: -v 0 and 1 are info, 2 to 5 debug, 6 and more
@@ -63,7 +64,7 @@ func level(v int) logrus.Level {
 func logToFile(log *logrus.Logger, c *cli.Command, dir string, stderr io.Writer) error {
 	f, err := openLog(filepath.Join(dir, "elastic-etcd.log"))
 	if err != nil {
-		return usagef("-log_dir: %w", err)
+		return exit.Usagef("-log_dir: %w", err)
 	}
 	threshold, err := severity(c.String("stderrthreshold"))
 	if err != nil {
@@ -120,7 +121,7 @@ func severity(s string) (logrus.Level, error) {
 	case "3", "FATAL":
 		return logrus.FatalLevel, nil
 	}
-	return 0, usagef("-stderrthreshold=%s is not one of INFO, WARNING, ERROR, FATAL or 0 to 3", s)
+	return 0, exit.Usagef("-stderrthreshold=%s is not one of INFO, WARNING, ERROR, FATAL or 0 to 3", s)
 }
 
 // copyHook writes entries from a level up to a second place.
@@ -154,7 +155,7 @@ func (f lineFormatter) Format(e *logrus.Entry) ([]byte, error) {
 		layout = "2006-01-02T15:04:05.000Z07:00"
 	}
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "%s %-7s %s", e.Time.Format(layout), e.Level, printable(e.Message))
+	fmt.Fprintf(&b, "%s %-7s %s", e.Time.Format(layout), e.Level, format.Printable(e.Message))
 	writeFields(&b, e.Data)
 	return b.Bytes(), nil
 }
@@ -162,24 +163,7 @@ func (f lineFormatter) Format(e *logrus.Entry) ([]byte, error) {
 // writeFields appends the fields, sorted, and ends the line.
 func writeFields(b *bytes.Buffer, fields logrus.Fields) {
 	for _, k := range slices.Sorted(maps.Keys(fields)) {
-		b.WriteString(" " + k + "=" + printable(fmt.Sprint(fields[k])))
+		b.WriteString(" " + k + "=" + format.Printable(fmt.Sprint(fields[k])))
 	}
 	b.WriteByte('\n')
-}
-
-// printable escapes what a terminal or a log reader would act upon.
-func printable(s string) string {
-	if !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) {
-		return s
-	}
-	var b strings.Builder
-	for _, r := range s {
-		if unicode.IsPrint(r) {
-			b.WriteRune(r)
-			continue
-		}
-		quoted := strconv.QuoteRuneToASCII(r)
-		b.WriteString(quoted[1 : len(quoted)-1])
-	}
-	return b.String()
 }

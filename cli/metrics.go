@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"time"
@@ -10,6 +9,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -46,7 +47,7 @@ EXIT CODES: 0 also if the cluster has no quorum or does not answer: the metrics 
 }
 
 func (a *app) metricsDirFlag() cli.Flag {
-	return &cli.StringFlag{Name: "metrics-dir", Usage: "write metrics to this `directory` of node_exporter (its --collector.textfile.directory)", Sources: a.env("metrics-dir")}
+	return &cli.StringFlag{Name: "metrics-dir", Usage: "write metrics to this `directory` of node_exporter (its --collector.textfile.directory)", Sources: a.variable("metrics-dir")}
 }
 
 func (a *app) metrics(ctx context.Context, c *cli.Command) error {
@@ -58,19 +59,19 @@ func (a *app) metrics(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer w.close()
-	if err := a.confineHost(c, w, rightsToMeasure(c, w.s, a.environ)); err != nil {
+	if err := a.confineHost(c, w, rightsToMeasure(c, w.s, a.env)); err != nil {
 		return err
 	}
 	s, o, err := watchStatus(ctx, w.s.policy, w.Observe)
 	if err != nil {
-		return &failure{joiner.ExitNeedsHuman, err}
+		return exit.Refused(err)
 	}
 	if denial, denied := joiner.ShutOut(w.s.policy, o); denied {
 		w.reporter.log.Warnf("the metrics of the cluster are left out: %v", deniedEnd(denial))
 	}
-	text, err := metricsText(statusMetrics(knownStatus(w.s.policy, o, s), exitOf(statusEnd(w.s.policy, o, s, fragile)), time.Now()))
+	text, err := metricsText(statusMetrics(knownStatus(w.s.policy, o, s), exit.Code(statusEnd(w.s.policy, o, s, fragile)), time.Now()))
 	if err != nil {
-		return unexpected(err)
+		return exit.Unexpected(err)
 	}
 	if dir := c.String("metrics-dir"); dir != "" {
 		return writeMetrics(dir, statusMetricsFile, text)
@@ -81,7 +82,7 @@ func (a *app) metrics(ctx context.Context, c *cli.Command) error {
 // writeMetrics replaces a file. node_exporter reads the old or the new one.
 func writeMetrics(dir, name string, text []byte) error {
 	if _, err := generator.Write(filepath.Join(dir, name), text, 0o644); err != nil {
-		return undelivered(fmt.Errorf("metrics: %w", err))
+		return exit.WriteFailed(fmt.Errorf("metrics: %w", err))
 	}
 	return nil
 }
@@ -93,23 +94,11 @@ func (a *app) keepDecision(c *cli.Command, plan joiner.Plan, ended error) {
 	if dir == "" {
 		return
 	}
-	text, err := metricsText(decisionMetrics(plan, exitOf(ended), time.Now()))
+	text, err := metricsText(decisionMetrics(plan, exit.Code(ended), time.Now()))
 	if err == nil {
 		err = writeMetrics(dir, decisionMetricsFile, text)
 	}
 	if err != nil {
-		fmt.Fprintf(a.stderr, "elastic-etcd: %s\n", printable(err.Error()))
+		fmt.Fprintf(a.stderr, "elastic-etcd: %s\n", format.Printable(err.Error()))
 	}
-}
-
-// exitOf returns the exit code of a command that ended with this error.
-func exitOf(err error) int {
-	var f *failure
-	switch {
-	case err == nil:
-		return joiner.ExitDone
-	case errors.As(err, &f):
-		return f.code
-	}
-	return exitUsage // see Run
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -26,7 +27,7 @@ func allMetrics(t *testing.T) string {
 		o.Preflight.CertificateEnds = noon.Add(day)
 	})
 	decided := decisionMetrics(joiner.Plan{Step: joiner.StepEmit, Reason: joiner.ResumeMember}, 0, noon)
-	text, err := metricsText(slices.Concat(decided, statusMetrics(s, exitFragile, noon)))
+	text, err := metricsText(slices.Concat(decided, statusMetrics(s, exit.CodeFragile, noon)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +53,7 @@ func TestMetricsText(t *testing.T) {
 // TestMetricsUnknown: what is not known is left out, because 0 would be wrong.
 func TestMetricsUnknown(t *testing.T) {
 	for name, all := range map[string][]prometheus.Collector{
-		"no cluster": statusMetrics(joiner.Status{}, joiner.ExitNotNow, noon), "no plan": decisionMetrics(joiner.Plan{}, exitUsage, noon),
+		"no cluster": statusMetrics(joiner.Status{}, joiner.ExitNotNow, noon), "no plan": decisionMetrics(joiner.Plan{}, exit.CodeUsage, noon),
 	} {
 		text, err := metricsText(all)
 		if err != nil || strings.Count(string(text), "# HELP") != 2 || !strings.Contains(string(text), "_exit_code ") {
@@ -105,7 +106,7 @@ func TestMetricsFiles(t *testing.T) {
 		code             int
 	}{
 		{"apply" + root + "-name=a -timeout=300ms -dead-after=200ms -discovery=" + deadDiscovery(t), decisionMetricsFile, `decision_info{reason="discovery-unreachable",step="wait"} 1`, joiner.ExitNotNow},
-		{"apply" + root + "-name=a -dead-after=0s", decisionMetricsFile, "decision_exit_code 2", exitUsage},
+		{"apply" + root + "-name=a -dead-after=0s", decisionMetricsFile, "decision_exit_code 2", exit.CodeUsage},
 		{"metrics", statusMetricsFile, "status_exit_code 6", 0},
 	} {
 		code, stdout, stderr := elastic(t, []string{"ELASTIC_ETCD_METRICS_DIR=" + dir}, strings.Fields(c.args)...)

@@ -13,6 +13,7 @@ import (
 	urfave "github.com/urfave/cli/v3"
 
 	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/generator"
 
 	"github.com/sttts/elastic-etcd/joiner"

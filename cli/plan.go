@@ -8,6 +8,8 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -40,10 +42,10 @@ EXAMPLE:
    elastic-etcd plan`,
 		Flags: []cli.Flag{
 			formatFlag(),
-			&cli.StringFlag{Name: "unit", Usage: "plan for apply with this `unit`: its settings are the defaults of the flags", Sources: a.env("unit")},
+			&cli.StringFlag{Name: "unit", Usage: "plan for apply with this `unit`: its settings are the defaults of the flags", Sources: a.variable("unit")},
 			a.configFlag(),
 			&cli.BoolFlag{Name: "promotes", Usage: "plan for apply --promotes: join as a learner"},
-			&cli.BoolFlag{Name: "standby", Usage: "plan for apply --standby: wait for a place in a full cluster", Sources: a.env("standby")},
+			&cli.BoolFlag{Name: "standby", Usage: "plan for apply --standby: wait for a place in a full cluster", Sources: a.variable("standby")},
 			&cli.StringFlag{Name: "observation", Usage: "decide on the observation in this `file`, the JSON of an earlier plan"},
 		},
 		Action: a.reading(a.plan),
@@ -56,7 +58,7 @@ func (a *app) plan(ctx context.Context, c *cli.Command) error {
 	}
 	show, known := map[string]func(io.Writer, report) error{"text": writePlanText, "json": writeJSON}[c.String("o")]
 	if !known {
-		return usagef("-o=%s is not text or json", c.String("o"))
+		return exit.Usagef("-o=%s is not text or json", c.String("o"))
 	}
 	r, err := a.makeReport(ctx, c)
 	if err != nil {
@@ -67,13 +69,13 @@ func (a *app) plan(ctx context.Context, c *cli.Command) error {
 	}
 	var b bytes.Buffer
 	if err := show(&b, r); err != nil {
-		return unexpected(err)
+		return exit.Unexpected(err)
 	}
 	if _, err := a.stdout.Write(b.Bytes()); err != nil {
-		return unexpected(fmt.Errorf("write the plan: %w", err))
+		return exit.Unexpected(fmt.Errorf("write the plan: %w", err))
 	}
 	if code := r.Plans[len(r.Plans)-1].Exit; code != joiner.ExitDone {
-		return &failure{code: code}
+		return exit.Silently(code)
 	}
 	return nil
 }
@@ -103,7 +105,7 @@ func (a *app) makeReport(ctx context.Context, c *cli.Command) (report, error) {
 	defer cancel()
 	plans, o, err := joiner.Rehearse(ctx, s.policy, w)
 	if err != nil {
-		return report{}, unexpected(err)
+		return report{}, exit.Unexpected(err)
 	}
 	return newReport(s.policy, o, plans), nil
 }
@@ -112,9 +114,9 @@ func (a *app) makeReport(ctx context.Context, c *cli.Command) (report, error) {
 func replay(file string) (report, error) {
 	r, err := readRecord(file)
 	if err != nil {
-		return report{}, usagef("--observation: %w", err)
+		return report{}, exit.Usagef("--observation: %w", err)
 	}
 	return newReport(r.Policy, r.Observation, joiner.Foresee(r.Policy, r.Observation)), nil
 }
 
-func writeJSON(w io.Writer, r report) error { return writeIndented(w, r) }
+func writeJSON(w io.Writer, r report) error { return format.WriteJSON(w, r) }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -14,7 +15,7 @@ func writePlanText(w io.Writer, r report) error {
 	var b strings.Builder
 	writeSeen(&b, r)
 	for _, warning := range r.Warnings {
-		fmt.Fprintf(&b, "warning\n  %s\n", printable(warning))
+		fmt.Fprintf(&b, "warning\n  %s\n", format.Printable(warning))
 	}
 	writeSteps(&b, r.Plans)
 	_, err := io.WriteString(w, b.String())
@@ -24,34 +25,27 @@ func writePlanText(w io.Writer, r report) error {
 func writeSeen(b *strings.Builder, r report) {
 	fmt.Fprintln(b, "seen")
 	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
-	row(t, "this host", fmt.Sprintf("%q at %s, etcd %s", r.Policy.Name, strings.Join(r.Policy.PeerURLs, " "), r.Observation.EtcdVersion))
-	row(t, "data dir", dataDirText(r))
+	format.Row(t, "this host", fmt.Sprintf("%q at %s, etcd %s", r.Policy.Name, strings.Join(r.Policy.PeerURLs, " "), r.Observation.EtcdVersion))
+	format.Row(t, "data dir", dataDirText(r))
 	if d := r.Observation.Discovery; d.Kind != "" {
-		row(t, "discovery", discoveryText(d))
+		format.Row(t, "discovery", discoveryText(d))
 	}
 	for _, h := range r.Observation.Hints {
-		row(t, "hint", hintText(h))
+		format.Row(t, "hint", hintText(h))
 	}
 	for _, c := range r.Observation.Clusters {
-		row(t, "cluster", clusterText(c))
+		format.Row(t, "cluster", clusterText(c))
 		for _, m := range c.Members {
-			row(t, "  member", m.ID.String(), fmt.Sprintf("%q", m.Name), strings.Join(m.PeerURLs, " "), healthText(c, m))
+			format.Row(t, "  member", m.ID.String(), fmt.Sprintf("%q", m.Name), strings.Join(m.PeerURLs, " "), healthText(c, m))
 		}
 	}
 	if len(r.Observation.Clusters) == 0 {
-		row(t, "cluster", fmt.Sprintf("none with a quorum, addresses asked: %d", r.Observation.Contacts))
+		format.Row(t, "cluster", fmt.Sprintf("none with a quorum, addresses asked: %d", r.Observation.Contacts))
 	}
 	for _, f := range r.Observation.Failures {
-		row(t, "no answer", f.URL, f.Error)
+		format.Row(t, "no answer", f.URL, f.Error)
 	}
 	t.Flush()
-}
-
-func row(t *tabwriter.Writer, cells ...string) {
-	for i, c := range cells {
-		cells[i] = printable(c)
-	}
-	fmt.Fprintln(t, "  "+strings.Join(cells, "\t"))
 }
 
 func dataDirText(r report) string {
@@ -149,7 +143,7 @@ func writeSteps(b *strings.Builder, plans []joiner.Plan) {
 	writeNumbered(b, plans)
 	last := plans[len(plans)-1]
 	if last.Hint != "" {
-		fmt.Fprintf(b, "what to do\n  %s\n", printable(last.Hint))
+		fmt.Fprintf(b, "what to do\n  %s\n", format.Printable(last.Hint))
 	}
 	fmt.Fprintf(b, "exit code %d\n", last.Exit)
 }
@@ -158,9 +152,9 @@ func writeNumbered(b *strings.Builder, plans []joiner.Plan) {
 	fmt.Fprintln(b, "would do")
 	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	for i, p := range plans {
-		row(t, fmt.Sprint(i+1), string(p.Step), string(p.Reason), p.Text)
+		format.Row(t, fmt.Sprint(i+1), string(p.Step), string(p.Reason), p.Text)
 		if len(p.Word) > 0 {
-			row(t, "", "", "", "according to "+p.Word.String())
+			format.Row(t, "", "", "", "according to "+p.Word.String())
 		}
 	}
 	t.Flush()

@@ -5,6 +5,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
@@ -48,7 +49,7 @@ func (a *app) print(ctx context.Context, w *host, out output) error {
 	}
 	artefact, err := unitfile.Render(out.format, *plan.Config, out.options)
 	if err != nil {
-		return &failure{joiner.ExitNeedsHuman, err}
+		return exit.Refused(err)
 	}
 	if err := a.deliver("the configuration", artefact); err != nil {
 		return err
@@ -66,11 +67,11 @@ type output struct {
 func readOutput(c *cli.Command) (output, error) {
 	format, err := unitfile.ParseFormat(c.String("o"))
 	if err != nil {
-		return output{}, usagef("-o: %w", err)
+		return output{}, exit.Usagef("-o: %w", err)
 	}
 	requires := c.String("requires")
 	if requires != "yes" && requires != "no" {
-		return output{}, usagef("-requires=%s is not yes or no", requires)
+		return output{}, exit.Usagef("-requires=%s is not yes or no", requires)
 	}
 	return output{format, unitfile.Options{Export: c.Bool("export"), Requires: requires == "yes"}}, nil
 }
@@ -79,10 +80,10 @@ func readOutput(c *cli.Command) (output, error) {
 // the environment would override it.
 func (a *app) printableAtAll(out output, s settings) error {
 	if _, err := unitfile.Render(out.format, own(s), out.options); err != nil {
-		return &failure{exitUsage, err}
+		return exit.With(exit.CodeUsage, err)
 	}
-	if err := unitfile.Conflicts(out.format, a.environ, own(s)); err != nil {
-		return &failure{joiner.ExitNeedsHuman, err}
+	if err := unitfile.Conflicts(out.format, a.env, own(s)); err != nil {
+		return exit.Refused(err)
 	}
 	return nil
 }

@@ -12,7 +12,8 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
-	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
 // programTime bounds a program that gets a finished snapshot.
@@ -29,14 +30,14 @@ func trusted(flag, program string) (string, error) {
 		err = fmt.Errorf("%w: give a path without arguments", err)
 	}
 	if err != nil {
-		return "", &failure{joiner.ExitNeedsHuman, fmt.Errorf("%s: %w", flag, err)}
+		return "", exit.Refused(fmt.Errorf("%s: %w", flag, err))
 	}
 	if os.Geteuid() != 0 {
 		return path, nil
 	}
 	err = boundedfile.OnlyRoot("/", path)
 	if c := (*boundedfile.Changeable)(nil); errors.As(err, &c) {
-		return "", &failure{joiner.ExitNeedsHuman, fmt.Errorf("%s: root does not run %s: %w: %s", flag, path, c, c.Mend)}
+		return "", exit.Refused(fmt.Errorf("%s: root does not run %s: %w: %s", flag, path, c, c.Mend))
 	}
 	return path, err
 }
@@ -49,8 +50,8 @@ func (a *app) runWith(ctx context.Context, program, argument string) error {
 	defer stop()
 	cmd := exec.CommandContext(ctx, program, argument)
 	cmd.Stdout, cmd.Stderr = a.stderr, a.stderr
-	cmd.Env = slices.DeleteFunc(slices.Clone(a.environ), func(kv string) bool {
-		return strings.HasPrefix(kv, variablePrefix) || strings.HasPrefix(kv, "ETCD_")
+	cmd.Env = slices.DeleteFunc(slices.Clone(a.env), func(kv string) bool {
+		return strings.HasPrefix(kv, environ.Prefix) || strings.HasPrefix(kv, "ETCD_")
 	})
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // and what it started

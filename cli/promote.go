@@ -11,6 +11,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -44,7 +46,7 @@ func (a *app) promote(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	if flag := secretIn(a.args); flag != "" && c.Bool("no-block") {
-		return usagef("--no-block starts a unit with this command line, which every user can read: move the password of %s to a file (-password-file), or to a variable in an EnvironmentFile= of the unit", flag)
+		return exit.Usagef("--no-block starts a unit with this command line, which every user can read: move the password of %s to a file (-password-file), or to a variable in an EnvironmentFile= of the unit", flag)
 	}
 	t, err := a.runningTarget(ctx, c)
 	if err != nil {
@@ -65,7 +67,7 @@ func (a *app) promoteBeside(ctx context.Context, c *cli.Command, t *target) erro
 	}
 	binary, err := os.Executable()
 	if err != nil {
-		return unexpected(err)
+		return exit.Unexpected(err)
 	}
 	unit := c.String("unit")
 	name := generator.BesideName("elastic-etcd-promote", unit)
@@ -73,15 +75,15 @@ func (a *app) promoteBeside(ctx context.Context, c *cli.Command, t *target) erro
 		Unit: unit, Name: name,
 		Description: "Make the etcd learner of " + unit + " a voter",
 		Command:     append([]string{binary}, blocking(a.args[1:])...),
-		Environment: ours(a.environ),
+		Environment: ours(a.env),
 		Again:       joiner.ExitNotNow,
-		Final:       []int{exitUsage, joiner.ExitNotConfigured, joiner.ExitNeedsHuman},
+		Final:       []int{exit.CodeUsage, joiner.ExitNotConfigured, joiner.ExitNeedsHuman},
 	})
 	if errors.Is(err, generator.ErrDown) {
-		return &failure{joiner.ExitNotNow, fmt.Errorf("%w: promote needs a running etcd", err)}
+		return exit.NotNow(fmt.Errorf("%w: promote needs a running etcd", err))
 	}
 	if err != nil {
-		return unexpected(err)
+		return exit.Unexpected(err)
 	}
 	log.Infof("promote continues in unit %s", name)
 	return nil
@@ -114,10 +116,10 @@ func secretIn(args []string) string {
 // ours returns the variables that the new process needs. Every user can read the
 // environment of a unit, so passwords are left out. They come from the EnvironmentFile=
 // of the unit or from --password-file.
-func ours(environ []string) []string {
-	return slices.DeleteFunc(slices.Clone(environ), func(kv string) bool {
+func ours(env []string) []string {
+	return slices.DeleteFunc(slices.Clone(env), func(kv string) bool {
 		name, value, _ := strings.Cut(kv, "=")
-		return !strings.HasPrefix(name, variablePrefix) || strings.HasSuffix(name, "_PASSWORD") ||
+		return !strings.HasPrefix(name, environ.Prefix) || strings.HasSuffix(name, "_PASSWORD") ||
 			strings.HasSuffix(name, "_USER") && strings.Contains(value, ":")
 	})
 }

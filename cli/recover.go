@@ -3,6 +3,7 @@ package cli
 import (
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -33,5 +34,5 @@ func (a *app) refuseRecovery(c *cli.Command, r recovery.Refusal) error {
 		return err
 	}
 	newReporter(log).end(joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.Reason(r.Reason), Text: r.Text, Hint: r.Hint, Exit: joiner.ExitNeedsHuman})
-	return &failure{code: joiner.ExitNeedsHuman}
+	return exit.Silently(joiner.ExitNeedsHuman)
 }

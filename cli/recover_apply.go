@@ -13,6 +13,9 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -37,7 +40,7 @@ EXAMPLE:
    elastic-etcd recover apply recovery-3f2a91c0.json --confirm 3f2a91c0`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "confirm", Usage: "the `ID` of the plan"},
-			&cli.StringFlag{Name: "unit", Usage: "`unit` that runs etcd: its settings are the defaults of the flags", Sources: a.env("unit")},
+			&cli.StringFlag{Name: "unit", Usage: "`unit` that runs etcd: its settings are the defaults of the flags", Sources: a.variable("unit")},
 			a.configFlag(),
 		},
 		Action: a.changing(a.applyRecovery),
@@ -46,14 +49,14 @@ EXAMPLE:
 
 func readRecoveryPlan(c *cli.Command) (p recovery.Plan, err error) {
 	if c.Args().Len() != 1 {
-		return p, usagef("give the file of elastic-etcd recover plan")
+		return p, exit.Usagef("give the file of elastic-etcd recover plan")
 	}
 	b, err := boundedfile.Read(c.Args().First())
 	if err != nil {
-		return p, usagef("%w", err)
+		return p, exit.Usagef("%w", err)
 	}
 	if json.Unmarshal(b, &p) != nil || p.ID == "" {
-		return p, usagef("%s is not a file of elastic-etcd recover plan", c.Args().First())
+		return p, exit.Usagef("%s is not a file of elastic-etcd recover plan", c.Args().First())
 	}
 	return p, nil
 }
@@ -70,7 +73,7 @@ func (a *app) applyRecovery(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	if refused.Reason == recovery.NotConfirmed {
-		if err := a.deliver("what the plan does", []byte(printableLines(r.plan.Consequences(r.seen)))); err != nil {
+		if err := a.deliver("what the plan does", []byte(format.PrintableLines(r.plan.Consequences(r.seen)))); err != nil {
 			return err
 		}
 	}
@@ -139,11 +142,11 @@ func (r *recovering) run(unlimited context.Context, confirmed string) error {
 			continue
 		}
 		switch {
-		case pause(ctx, time.Second):
+		case pause.For(ctx, time.Second):
 		case quiet.error != nil:
-			return &failure{joiner.ExitNotNow, fmt.Errorf("%w; then run the same command again", quiet)}
+			return exit.NotNow(fmt.Errorf("%w; then run the same command again", quiet))
 		default:
-			return &failure{joiner.ExitNotNow, errors.New("etcd does not serve yet: elastic-etcd explain says why it does not start; then run the same command again")}
+			return exit.NotNow(errors.New("etcd does not serve yet: elastic-etcd explain says why it does not start; then run the same command again"))
 		}
 	}
 }
@@ -163,7 +166,7 @@ func (r *recovering) next(ctx context.Context, confirmed string) (recovery.Step,
 func (r *recovering) look(ctx context.Context) (h recovery.Host, err error) {
 	o, err := r.Observe(ctx)
 	if err != nil {
-		return h, &failure{joiner.ExitNeedsHuman, err}
+		return h, exit.Refused(err)
 	}
 	d := o.Disk
 	h = recovery.Host{Cluster: d.ClusterID, Member: d.MemberID, Running: d.Running, Archived: len(d.Archives) > 0}
@@ -209,7 +212,7 @@ func (r *recovering) lookElsewhere(ctx context.Context, o joiner.Observation, h 
 	}
 	text, hint := s.Doubt()
 	if h.Begun == "" {
-		return &failure{joiner.ExitNotNow, fmt.Errorf("nothing is changed: %s; %s; then run the same command again", text, hint)}
+		return exit.NotNow(fmt.Errorf("nothing is changed: %s; %s; then run the same command again", text, hint))
 	}
 	return unanswered{fmt.Errorf("%s; %s", text, hint)}
 }
@@ -285,7 +288,7 @@ func (r *recovering) wired() error {
 		return nil
 	}
 	if found := r.config.checkUnit(r.target); len(found) > 0 {
-		return &failure{joiner.ExitNeedsHuman, fmt.Errorf("%s; then run the same command again", found[0].text)}
+		return exit.Refused(fmt.Errorf("%s; then run the same command again", found[0].text))
 	}
 	return nil
 }
@@ -304,9 +307,9 @@ func (r *recovering) failed(err error) error {
 	case err == nil:
 		return nil
 	case datadir.Passing(err):
-		return &failure{joiner.ExitNotNow, err}
+		return exit.NotNow(err)
 	}
-	return &failure{joiner.ExitNeedsHuman, err}
+	return exit.Refused(err)
 }
 
 // prepare copies the data first: from the record on, any start of etcd by elastic-etcd
@@ -351,7 +354,7 @@ func (r *recovering) start(ctx context.Context, step recovery.Step) error {
 	}
 	r.tell(step, "starting "+r.target.name)
 	if err := r.target.manager.Start(ctx, r.target.name); err != nil {
-		return &failure{joiner.ExitNotNow, fmt.Errorf("%w: systemctl status %s says why; then run the same command again", err, r.target.name)}
+		return exit.NotNow(fmt.Errorf("%w: systemctl status %s says why; then run the same command again", err, r.target.name))
 	}
 	return nil
 }

@@ -15,6 +15,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -31,7 +33,7 @@ EXAMPLES:
    elastic-etcd recover collect --data-dir=/mnt/old-disk/etcd --out=n3.json`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "out", Usage: "write to this `file` instead of standard output"},
-			&cli.StringFlag{Name: "unit", Usage: "`unit` that runs etcd: its settings are the defaults of the flags", Sources: a.env("unit")},
+			&cli.StringFlag{Name: "unit", Usage: "`unit` that runs etcd: its settings are the defaults of the flags", Sources: a.variable("unit")},
 			a.configFlag(),
 		},
 		Action: a.reading(a.collectSurvivor),
@@ -52,7 +54,7 @@ func (a *app) collectSurvivor(ctx context.Context, c *cli.Command) error {
 	}
 	defer t.close()
 	s, err := a.survivor(ctx, c, t, log)
-	if failed := (*failure)(nil); errors.As(err, &failed) {
+	if failed := (*exit.Error)(nil); errors.As(err, &failed) {
 		return failed
 	}
 	if err != nil {
@@ -96,7 +98,7 @@ func dataDirOf(v values) (string, error) {
 		return dir, nil
 	}
 	if v.String("name") == "" {
-		return "", usagef("this host has no configuration that names the data dir: give --data-dir=DIR or --unit=UNIT")
+		return "", exit.Usagef("this host has no configuration that names the data dir: give --data-dir=DIR or --unit=UNIT")
 	}
 	return v.String("name") + ".etcd", nil
 }
@@ -130,14 +132,14 @@ func whyNoSurvivor(err error, unit string) recovery.Refusal {
 // write prints a value as JSON, or writes it to the file of --out.
 func (a *app) write(c *cli.Command, what string, v any) error {
 	var b bytes.Buffer
-	if err := writeIndented(&b, v); err != nil {
-		return unexpected(err)
+	if err := format.WriteJSON(&b, v); err != nil {
+		return exit.Unexpected(err)
 	}
 	if c.String("out") == "" {
 		return a.deliver(what, b.Bytes())
 	}
 	if _, err := generator.Write(c.String("out"), b.Bytes(), 0o644); err != nil {
-		return undelivered(err)
+		return exit.WriteFailed(err)
 	}
 	return nil
 }

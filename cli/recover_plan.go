@@ -11,6 +11,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
@@ -51,7 +53,7 @@ func (a *app) planRecovery(_ context.Context, c *cli.Command) error {
 	case errors.As(err, &refused):
 		return a.refusePlan(c, *refused, asJSON)
 	case err != nil:
-		return unexpected(err)
+		return exit.Unexpected(err)
 	case asJSON:
 		return a.write(c, "the plan", plan)
 	}
@@ -61,8 +63,8 @@ func (a *app) planRecovery(_ context.Context, c *cli.Command) error {
 // refusePlan also prints the refusal for programs.
 func (a *app) refusePlan(c *cli.Command, r recovery.Refusal, asJSON bool) error {
 	if asJSON {
-		if err := writeIndented(a.stdout, r); err != nil {
-			return unexpected(err)
+		if err := format.WriteJSON(a.stdout, r); err != nil {
+			return exit.Unexpected(err)
 		}
 	}
 	return a.refuseRecovery(c, r)
@@ -75,28 +77,28 @@ func (a *app) showPlan(c *cli.Command, plan recovery.Plan) error {
 		file = "recovery-" + plan.ID + ".json"
 	}
 	var b bytes.Buffer
-	if err := writeIndented(&b, plan); err != nil {
-		return unexpected(err)
+	if err := format.WriteJSON(&b, plan); err != nil {
+		return exit.Unexpected(err)
 	}
 	if _, err := generator.Write(file, b.Bytes(), 0o644); err != nil {
-		return undelivered(fmt.Errorf("%w: give another file with --out", err))
+		return exit.WriteFailed(fmt.Errorf("%w: give another file with --out", err))
 	}
-	return a.deliver("the plan", []byte(printableLines(plan.Text(file))))
+	return a.deliver("the plan", []byte(format.PrintableLines(plan.Text(file))))
 }
 
 func readSurvivors(files []string) ([]recovery.Survivor, error) {
 	if len(files) == 0 {
-		return nil, usagef("give the files of elastic-etcd recover collect")
+		return nil, exit.Usagef("give the files of elastic-etcd recover collect")
 	}
 	var all []recovery.Survivor
 	for _, file := range files {
 		b, err := boundedfile.Read(file)
 		if err != nil {
-			return nil, usagef("%w", err)
+			return nil, exit.Usagef("%w", err)
 		}
 		var s recovery.Survivor
 		if err := json.Unmarshal(b, &s); err != nil || s.Format == 0 || s.Member == 0 {
-			return nil, usagef("%s is not a file of elastic-etcd recover collect", file)
+			return nil, exit.Usagef("%s is not a file of elastic-etcd recover collect", file)
 		}
 		all = append(all, s)
 	}

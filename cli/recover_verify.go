@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -23,7 +24,7 @@ are missing. It ends with 78 if the cluster was not recovered by this plan, or i
 EXAMPLE:
    elastic-etcd recover verify recovery-3f2a91c0.json`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "unit", Usage: "`unit` that runs etcd: its settings are the defaults of the flags", Sources: a.env("unit")},
+			&cli.StringFlag{Name: "unit", Usage: "`unit` that runs etcd: its settings are the defaults of the flags", Sources: a.variable("unit")},
 			a.configFlag(),
 		},
 		Action: a.changing(a.verifyRecovery),
@@ -43,13 +44,13 @@ func (a *app) verifyRecovery(ctx context.Context, c *cli.Command) error {
 		return deniedEnd(denial)
 	}
 	if err != nil {
-		return &failure{joiner.ExitNotNow, fmt.Errorf("%w: first run elastic-etcd recover apply on the chosen host, and start etcd there", err)}
+		return exit.NotNow(fmt.Errorf("%w: first run elastic-etcd recover apply on the chosen host, and start etcd there", err))
 	}
 	found, err := r.plan.Verify(running)
 	refused := (*recovery.Refusal)(nil)
 	switch {
 	case errors.As(err, &refused) && refused.Reason == recovery.MembersMissing:
-		return &failure{joiner.ExitNotNow, fmt.Errorf("%s: %s", refused.Text, refused.Hint)}
+		return exit.NotNow(fmt.Errorf("%s: %s", refused.Text, refused.Hint))
 	case errors.As(err, &refused):
 		return a.refuseRecovery(c, *refused)
 	}

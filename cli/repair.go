@@ -5,6 +5,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -66,7 +67,7 @@ func (a *app) repair(ctx context.Context, c *cli.Command) error {
 		return a.finish(c, w, plan)
 	}
 	if err := show(a.stdout, joiner.RepairSteps(s.policy, w.last)); err != nil {
-		return unexpected(err)
+		return exit.Unexpected(err)
 	}
 	return w.finish(plan)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/jump"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -41,7 +42,7 @@ EXAMPLE:
 			formatFlag(),
 			&cli.BoolFlag{Name: "yes", Usage: "archive the data that this host has"},
 			&cli.IntFlag{Name: "bump-revision", DefaultText: "up to the microseconds since 2020", Usage: "`number` of revisions to skip; 0: clients may see older data under a revision that they know"},
-			&cli.StringFlag{Name: "etcdutl", Usage: "etcdutl `file` to call (default: the one in PATH)", Sources: a.env("etcdutl")},
+			&cli.StringFlag{Name: "etcdutl", Usage: "etcdutl `file` to call (default: the one in PATH)", Sources: a.variable("etcdutl")},
 			a.unitFlag(),
 			a.configFlag(),
 		},
@@ -58,7 +59,7 @@ func (a *app) restore(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	if c.Int("bump-revision") < 0 {
-		return usagef("--bump-revision=%d is below 0", c.Int("bump-revision"))
+		return exit.Usagef("--bump-revision=%d is below 0", c.Int("bump-revision"))
 	}
 	util, err := findEtcdutl(ctx, c.String("etcdutl"), !c.IsSet("bump-revision") || c.Int("bump-revision") > 0)
 	if err != nil {
@@ -164,10 +165,10 @@ func formerOf(d joiner.Disk, found shownSnapshot) []joiner.ID {
 	return slices.DeleteFunc(slices.Compact(ids), func(id joiner.ID) bool { return id == 0 })
 }
 
-func unrestored(err error) *failure {
+func unrestored(err error) *exit.Error {
 	code := joiner.ExitNeedsHuman
-	if passes(err) || datadir.Passing(err) {
+	if exit.Temporary(err) || datadir.Passing(err) {
 		code = joiner.ExitNotNow
 	}
-	return &failure{code, fmt.Errorf("the snapshot is not restored: %w", err)}
+	return exit.With(code, fmt.Errorf("the snapshot is not restored: %w", err))
 }

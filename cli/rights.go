@@ -8,6 +8,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/environ"
 )
 
 // rights are what a command needs of the files and the network once it knows its settings.
@@ -72,8 +73,8 @@ func rightsToApply(s settings, t *target, metricsDir string) rights {
 }
 
 // rightsToLook returns what a command needs that changes nothing, and ends within seconds.
-func rightsToLook(c values, s settings, environ environment) rights {
-	reads := append(ofSystem(environ), s.own.CA, s.own.Cert, s.own.Key)
+func rightsToLook(c values, s settings, env environ.Vars) rights {
+	reads := append(ofSystem(env), s.own.CA, s.own.Cert, s.own.Key)
 	if s.policy.DataDir != "" {
 		reads = append(reads, datadir.Paths(s.policy.DataDir, s.policy.WALDir)...)
 	}
@@ -84,9 +85,9 @@ func rightsToLook(c values, s settings, environ environment) rights {
 }
 
 // rightsToMeasure returns what the command metrics needs. It reads what it writes.
-func rightsToMeasure(c values, s settings, environ environment) rights {
+func rightsToMeasure(c values, s settings, env environ.Vars) rights {
 	dir := c.String("metrics-dir")
-	r := rightsToLook(c, s, environ).alsoWriting(dir)
+	r := rightsToLook(c, s, env).alsoWriting(dir)
 	r.reads = distinct(append(r.reads, dir)...)
 	return r
 }
@@ -116,9 +117,9 @@ var fileFlags = []string{
 
 // ofSystem returns what Go's library reads to resolve names, to verify servers and to show
 // the local time.
-func ofSystem(environ environment) []string {
-	file, _ := environ.lookup("SSL_CERT_FILE")
-	dirs, _ := environ.lookup("SSL_CERT_DIR")
+func ofSystem(env environ.Vars) []string {
+	file, _ := env.Lookup("SSL_CERT_FILE")
+	dirs, _ := env.Lookup("SSL_CERT_DIR")
 	return append([]string{
 		"/proc", "/usr", "/etc/localtime", "/etc/hosts", "/etc/nsswitch.conf", "/etc/resolv.conf", "/etc/services",
 		"/etc/ssl/certs", "/etc/ssl/certs/ca-certificates.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem",

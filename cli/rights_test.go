@@ -9,6 +9,7 @@ import (
 
 	urfave "github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/preflight"
 )
@@ -38,7 +39,7 @@ func TestRights(t *testing.T) {
 		}
 	}
 	flags := &urfave.Command{Flags: []urfave.Flag{&urfave.StringFlag{Name: "discovery-key", Value: "/keys/d.pem"}}}
-	look := rightsToLook(flags, separate, environment{"SSL_CERT_DIR=/a:/b"})
+	look := rightsToLook(flags, separate, environ.Vars{"SSL_CERT_DIR=/a:/b"})
 	for _, file := range []string{"/srv/etcd/member/snap", "/ssd/wal", "/etc/etcd/own.pem", "/keys/d.pem", "/etc/resolv.conf", "/a", "/b"} {
 		if !slices.Contains(look.reads, file) {
 			t.Errorf("status does not read %s: %q", file, look.reads)

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
 // screen draws frames. On a terminal each one replaces the one before.
@@ -22,8 +24,8 @@ type screen struct {
 type dimensions struct{ columns, lines int }
 
 func (a *app) screen() *screen {
-	noColor, _ := a.environ.lookup("NO_COLOR")
-	term, _ := a.environ.lookup("TERM")
+	noColor, _ := a.env.Lookup("NO_COLOR")
+	term, _ := a.env.Lookup("TERM")
 	return &screen{out: a.stdout, color: noColor == "", terminal: func() (dimensions, bool) {
 		now, terminal := terminalOf(a.stdout)
 		return now, terminal && term != "" && term != "dumb"
@@ -109,7 +111,7 @@ func colorOf(exit int) string {
 	switch exit {
 	case 0:
 		return "\x1b[32m"
-	case exitFragile:
+	case exit.CodeFragile:
 		return "\x1b[33m"
 	}
 	return "\x1b[31m"

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/preflight"
 )
@@ -42,7 +43,7 @@ type values interface {
 // readSettings reads the flags of a host that is a member or wants to join.
 func (a *app) readSettings(c values) (settings, error) {
 	if c.String("name") == "" {
-		return settings{}, usagef("no name: give -name=NAME (or ELASTIC_ETCD_NAME), different on every host")
+		return settings{}, exit.Usagef("no name: give -name=NAME (or ELASTIC_ETCD_NAME), different on every host")
 	}
 	return a.readWithoutName(c)
 }
@@ -59,7 +60,7 @@ func (a *app) readWithoutName(c values) (settings, error) {
 		history:    c.String("history-dir"),
 	}
 	if s.clientPort < 1 || s.clientPort > 65535 {
-		return s, usagef("-client-port=%d is not a port (1 to 65535)", s.clientPort)
+		return s, exit.Usagef("-client-port=%d is not a port (1 to 65535)", s.clientPort)
 	}
 	s.own = preflight.Files(s.peer)
 	err := checkLandlock(c)
@@ -75,7 +76,7 @@ func (a *app) readWithoutName(c values) (settings, error) {
 	s.snapshots = a.snapshots()
 	s.policy.Snapshots = s.snapshots.dir != ""
 	if dead := time.Duration(s.policy.DeadAfter); s.timeout <= dead {
-		return s, usagef("-timeout=%s must be longer than -dead-after=%s", s.timeout, dead)
+		return s, exit.Usagef("-timeout=%s must be longer than -dead-after=%s", s.timeout, dead)
 	}
 	s.policy.Endpoints = len(s.endpoints) > 0
 	if s.sources, err = readSources(c, s); err != nil {
@@ -99,40 +100,40 @@ func readPolicy(c values) (joiner.Policy, error) {
 		return p, err
 	}
 	if p.DataDir == "" && strings.Contains(p.Name, "/") {
-		return p, usagef("-name=%q has a slash, so NAME.etcd is not a data dir: give -data-dir", p.Name)
+		return p, exit.Usagef("-name=%q has a slash, so NAME.etcd is not a data dir: give -data-dir", p.Name)
 	}
 	if p.DataDir == "" && p.Name != "" {
 		p.DataDir = p.Name + ".etcd" // etcd's own default
 	}
 	if p.Size < joiner.SizeOfDiscovery {
-		return p, usagef("-cluster-size=%d is not a size (-1: the size of the discovery token, 0: no limit)", p.Size)
+		return p, exit.Usagef("-cluster-size=%d is not a size (-1: the size of the discovery token, 0: no limit)", p.Size)
 	}
 	if p.DeadAfter <= 0 {
-		return p, usagef("-dead-after=%s must be longer than zero", p.DeadAfter)
+		return p, exit.Usagef("-dead-after=%s must be longer than zero", p.DeadAfter)
 	}
 	if s := c.String("stale-data"); s != "archive" && s != "refuse" {
-		return p, usagef("-stale-data=%s is not archive or refuse", s)
+		return p, exit.Usagef("-stale-data=%s is not archive or refuse", s)
 	}
 	for _, value := range p.Unrelated {
 		if err := joiner.CheckUnrelated(value); err != nil {
-			return p, usagef("-unrelated: %w", err)
+			return p, exit.Usagef("-unrelated: %w", err)
 		}
 	}
 	check := c.String("data-check")
 	if p.LenientData = check == "warn"; !p.LenientData && check != "refuse" {
-		return p, usagef("-data-check=%s is not refuse or warn", check)
+		return p, exit.Usagef("-data-check=%s is not refuse or warn", check)
 	}
 	var err error
 	if p.Strategy, err = joiner.ParseStrategy(c.String("join-strategy")); err != nil {
-		return p, usagef("-join-strategy: %w", err)
+		return p, exit.Usagef("-join-strategy: %w", err)
 	}
 	if p.Learner, err = joiner.ParseLearnerMode(c.String("learner")); err != nil {
-		return p, usagef("-learner: %w", err)
+		return p, exit.Usagef("-learner: %w", err)
 	}
 	p.Defaulted = !c.IsSet("initial-advertise-peer-urls")
 	p.Announces = c.String("initial-advertise-peer-urls") != defaultPeerURL
 	if p.PeerURLs, err = joiner.PeerURLs(list(c.String("initial-advertise-peer-urls"))); err != nil {
-		return p, usagef("-initial-advertise-peer-urls: %w", err)
+		return p, exit.Usagef("-initial-advertise-peer-urls: %w", err)
 	}
 	return p, nil
 }
@@ -140,9 +141,9 @@ func readPolicy(c values) (joiner.Policy, error) {
 func checkName(name string) error {
 	switch {
 	case strings.ContainsAny(name, ",="):
-		return usagef("-name=%q: etcd does not support a comma or an equals sign in a name", name)
+		return exit.Usagef("-name=%q: etcd does not support a comma or an equals sign in a name", name)
 	case len(name) > 255:
-		return usagef("-name: the name has %d bytes, at most 255 are possible", len(name))
+		return exit.Usagef("-name: the name has %d bytes, at most 255 are possible", len(name))
 	}
 	return nil
 }
@@ -155,15 +156,15 @@ func readEtcd(c values) (e localEtcd, anyVersion bool, err error) {
 		return localEtcd{told: true}, true, nil
 	case version != "":
 		if e.version, err = etcdapi.ParseRelease(version); err != nil {
-			return e, false, usagef("-etcd-version: %w", err)
+			return e, false, exit.Usagef("-etcd-version: %w", err)
 		}
 		e.told = true
 	case binary != "":
 		if _, err := os.Stat(binary); err != nil {
-			return e, false, usagef("-etcd-binary: %w", err)
+			return e, false, exit.Usagef("-etcd-binary: %w", err)
 		}
 		if e.binary, err = filepath.Abs(binary); err != nil {
-			return e, false, usagef("-etcd-binary: %w", err)
+			return e, false, exit.Usagef("-etcd-binary: %w", err)
 		}
 	}
 	return e, false, nil

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
 func (a *app) snapshotCommand() *cli.Command {
@@ -41,9 +43,9 @@ EXIT CODES: 75 if no quorum answers, or there is no room. Also if the program fa
 snapshot stays.`,
 		Flags: []cli.Flag{
 			formatFlag(),
-			&cli.StringFlag{Name: "dir", Value: snapshotDir, Usage: "`directory` of the snapshots", Sources: a.env("snapshot-dir")},
-			&cli.IntFlag{Name: "keep", Value: keptSnapshots, Usage: "`number` of snapshots to keep of this cluster", Sources: a.env("snapshot-keep")},
-			&cli.StringFlag{Name: "run", Usage: "run this program with the path of the new `file`", Sources: a.env("snapshot-run")},
+			&cli.StringFlag{Name: "dir", Value: snapshotDir, Usage: "`directory` of the snapshots", Sources: a.variable("snapshot-dir")},
+			&cli.IntFlag{Name: "keep", Value: keptSnapshots, Usage: "`number` of snapshots to keep of this cluster", Sources: a.variable("snapshot-keep")},
+			&cli.StringFlag{Name: "run", Usage: "run this program with the path of the new `file`", Sources: a.variable("snapshot-run")},
 			a.unitFlag(),
 			a.configFlag(),
 		},
@@ -71,7 +73,7 @@ EXIT CODES: 78 if the file is damaged, or no snapshot.`,
 // argument returns the only argument of a command.
 func argument(c *cli.Command, what string) (string, error) {
 	if c.Args().Len() != 1 {
-		return "", usagef("%s takes one %s", c.FullName(), what)
+		return "", exit.Usagef("%s takes one %s", c.FullName(), what)
 	}
 	return c.Args().First(), nil
 }

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
@@ -48,7 +50,7 @@ func (a *app) snapshots() saving {
 
 // setting returns the variable of a flag that another command has.
 func (a *app) setting(flag string) string {
-	value, _ := a.environ.lookup(variablePrefix + capitals(flag))
+	value, _ := a.env.Lookup(environ.Prefix + environ.Capitals(flag))
 	return value
 }
 
@@ -94,7 +96,7 @@ func (w *host) saveNow(ctx context.Context, s joiner.Status, cluster joiner.ID) 
 	}
 	saved, err := w.saveOf(ctx, s, to)
 	if err == nil {
-		w.reporter.log.Infof("saved %s (%s)", saved.File, size(saved.Size))
+		w.reporter.log.Infof("saved %s (%s)", saved.File, format.Bytes(saved.Size))
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
@@ -96,19 +97,19 @@ func TestSnapshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		root    string
-		environ environment
-		dir     string
-		keep    int
+		root string
+		env  environ.Vars
+		dir  string
+		keep int
 	}{
 		{t.TempDir(), nil, "", 7},
 		{timed, nil, "/var/backups/etcd", 7},
-		{timed, environment{"ELASTIC_ETCD_SNAPSHOT_KEEP=3"}, "/var/backups/etcd", 3},
-		{t.TempDir(), environment{"ELASTIC_ETCD_SNAPSHOT_DIR=/srv", "ELASTIC_ETCD_SNAPSHOT_KEEP=0"}, "/srv", 7},
+		{timed, environ.Vars{"ELASTIC_ETCD_SNAPSHOT_KEEP=3"}, "/var/backups/etcd", 3},
+		{t.TempDir(), environ.Vars{"ELASTIC_ETCD_SNAPSHOT_DIR=/srv", "ELASTIC_ETCD_SNAPSHOT_KEEP=0"}, "/srv", 7},
 	} {
-		a := &app{hostRoot: c.root, environ: c.environ}
+		a := &app{hostRoot: c.root, env: c.env}
 		if got := a.snapshots(); got.dir != c.dir || got.keep != c.keep {
-			t.Errorf("%q: %q, %d", c.environ, got.dir, got.keep)
+			t.Errorf("%q: %q, %d", c.env, got.dir, got.keep)
 		}
 	}
 }

@@ -15,6 +15,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/progress"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
@@ -44,7 +46,7 @@ func (a *app) saveSnapshot(ctx context.Context, c *cli.Command) error {
 	}
 	to := saving{dir: c.String("dir"), keep: c.Int("keep")}
 	if to.keep < 1 {
-		return usagef("--keep=%d is not a number from 1", to.keep)
+		return exit.Usagef("--keep=%d is not a number from 1", to.keep)
 	}
 	program, err := trusted("--run", c.String("run"))
 	if err != nil {
@@ -72,7 +74,7 @@ func (a *app) saveSnapshot(ctx context.Context, c *cli.Command) error {
 		return nil
 	}
 	if err := a.runWith(ctx, program, saved.File); err != nil {
-		return &failure{joiner.ExitNotNow, fmt.Errorf("%s is saved, but %s failed: %w", saved.File, program, err)}
+		return exit.NotNow(fmt.Errorf("%s is saved, but %s failed: %w", saved.File, program, err))
 	}
 	return nil
 }
@@ -90,7 +92,7 @@ func (a *app) printSaved(s shownSnapshot, asJSON bool) error {
 func (w *host) saveSnapshot(ctx context.Context, to saving) (none shownSnapshot, err error) {
 	s, o, err := watchStatus(ctx, w.s.policy, w.Observe)
 	if err != nil {
-		return none, &failure{joiner.ExitNeedsHuman, err}
+		return none, exit.Refused(err)
 	}
 	if denial, denied := joiner.NotRoot(w.s.policy, o, "save a snapshot"); denied {
 		return none, deniedEnd(denial)
@@ -105,7 +107,7 @@ func (w *host) saveSnapshot(ctx context.Context, to saving) (none shownSnapshot,
 // saveOf saves a snapshot of a cluster, and deletes old ones.
 func (w *host) saveOf(ctx context.Context, s joiner.Status, to saving) (none shownSnapshot, err error) {
 	if s.Cluster.API == "v2" {
-		return none, &failure{joiner.ExitNeedsHuman, errors.New("an etcd 2.3 sends no snapshots: use etcdctl backup")}
+		return none, exit.Refused(errors.New("an etcd 2.3 sends no snapshots: use etcdctl backup"))
 	}
 	dir, err := snapshot.Open(to.dir)
 	if err != nil {
@@ -129,11 +131,11 @@ var errDamaged = errors.New("the snapshot is not saved, as it is damaged")
 func (w *host) saveFrom(ctx context.Context, dir *snapshot.Dir, cluster joiner.ID, from []joiner.ID, to saving) (saved shownSnapshot, by joiner.ID, err error) {
 	stream, err := w.api.Snapshot(ctx, cluster, from)
 	if err != nil {
-		return saved, 0, &failure{joiner.ExitNotNow, err}
+		return saved, 0, exit.NotNow(err)
 	}
 	defer stream.Close()
 	if to.most > 0 && stream.Size > to.most {
-		return saved, stream.Member, fmt.Errorf("the database has %s, and a change of the members waits only for %s", size(stream.Size), size(to.most))
+		return saved, stream.Member, fmt.Errorf("the database has %s, and a change of the members waits only for %s", format.Bytes(stream.Size), format.Bytes(to.most))
 	}
 	f, err := dir.Create(stream.Size, to.beside*stream.Size)
 	if err != nil {
@@ -141,14 +143,14 @@ func (w *host) saveFrom(ctx context.Context, dir *snapshot.Dir, cluster joiner.I
 	}
 	defer f.Drop()
 	if err = receive(stream, f, to.meter); err != nil {
-		if passes(err) {
+		if exit.Temporary(err) {
 			return saved, 0, unsaved(err)
 		}
-		return saved, 0, &failure{joiner.ExitNotNow, err}
+		return saved, 0, exit.NotNow(err)
 	}
 	found, err := checkSnapshot(f.File, to.meter)
 	if err != nil {
-		return saved, stream.Member, &failure{joiner.ExitNotNow, fmt.Errorf("%w: member %s at %s: %w", errDamaged, stream.Member, stream.From, err)}
+		return saved, stream.Member, exit.NotNow(fmt.Errorf("%w: member %s at %s: %w", errDamaged, stream.Member, stream.From, err))
 	}
 	saved, err = keepSnapshot(dir, f, cluster, found, to.keep)
 	return saved, stream.Member, err
@@ -191,7 +193,7 @@ func keepSnapshot(dir *snapshot.Dir, f *snapshot.File, cluster joiner.ID, found 
 	}
 	saved = describeSnapshot(path, found)
 	if saved.Deleted, err = dir.Prune(name, keep); err != nil {
-		return saved, undelivered(fmt.Errorf("%s is saved, but older snapshots are not deleted: %w", path, err))
+		return saved, exit.WriteFailed(fmt.Errorf("%s is saved, but older snapshots are not deleted: %w", path, err))
 	}
 	return saved, nil
 }

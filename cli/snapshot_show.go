@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/progress"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
@@ -40,16 +42,16 @@ type shownPeer struct {
 func openSnapshot(path string, meter *progress.Meter) (*os.File, shownSnapshot, error) {
 	path, err := snapshot.Newest(path)
 	if err != nil {
-		return nil, shownSnapshot{}, &failure{joiner.ExitNeedsHuman, err}
+		return nil, shownSnapshot{}, exit.Refused(err)
 	}
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, shownSnapshot{}, &failure{joiner.ExitNeedsHuman, err}
+		return nil, shownSnapshot{}, exit.Refused(err)
 	}
 	found, err := checkSnapshot(f, meter)
 	if err != nil {
 		f.Close()
-		return nil, shownSnapshot{}, &failure{joiner.ExitNeedsHuman, fmt.Errorf("%s is not a complete snapshot: %w", path, err)}
+		return nil, shownSnapshot{}, exit.Refused(fmt.Errorf("%s is not a complete snapshot: %w", path, err))
 	}
 	return f, describeSnapshot(path, found), nil
 }
@@ -87,23 +89,23 @@ func (s shownSnapshot) hosts() int {
 func (a *app) showSnapshot(s shownSnapshot, asJSON bool) error {
 	write := writeSnapshot
 	if asJSON {
-		write = func(w io.Writer, s shownSnapshot) error { return writeIndented(w, s) }
+		write = func(w io.Writer, s shownSnapshot) error { return format.WriteJSON(w, s) }
 	}
 	if err := write(a.stdout, s); err != nil {
-		return undelivered(fmt.Errorf("write the result: %w", err))
+		return exit.WriteFailed(fmt.Errorf("write the result: %w", err))
 	}
 	return nil
 }
 
 func writeSnapshot(w io.Writer, s shownSnapshot) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s is complete\n", printable(s.File))
+	fmt.Fprintf(&b, "%s is complete\n", format.Printable(s.File))
 	if s.Time != nil {
 		fmt.Fprintf(&b, "cluster   %s\ntaken     %s\n", s.Cluster, s.Time.Format(time.RFC3339))
 	}
-	fmt.Fprintf(&b, "revision  %d\nsize      %s\netcd      %s or later\n", s.Revision, size(s.Size), s.Etcd)
+	fmt.Fprintf(&b, "revision  %d\nsize      %s\netcd      %s or later\n", s.Revision, format.Bytes(s.Size), s.Etcd)
 	for _, m := range s.Members {
-		fmt.Fprintf(&b, "member    %s %s %s\n", m.ID, printable(m.Name), printable(strings.Join(m.PeerURLs, ",")))
+		fmt.Fprintf(&b, "member    %s %s %s\n", m.ID, format.Printable(m.Name), format.Printable(strings.Join(m.PeerURLs, ",")))
 	}
 	if s.Etcd.HasV2() {
 		b.WriteString("note      if the cluster has keys of the API v2, they are in no snapshot\n")
@@ -113,9 +115,9 @@ func writeSnapshot(w io.Writer, s shownSnapshot) error {
 }
 
 // unsaved returns the exit of a snapshot that was not saved.
-func unsaved(err error) *failure {
+func unsaved(err error) *exit.Error {
 	if errors.Is(err, snapshot.ErrBusy) {
-		return &failure{joiner.ExitNotNow, err}
+		return exit.NotNow(err)
 	}
-	return undelivered(fmt.Errorf("the snapshot is not saved: %w", err))
+	return exit.WriteFailed(fmt.Errorf("the snapshot is not saved: %w", err))
 }

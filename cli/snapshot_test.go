@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -58,7 +59,7 @@ func TestRunWith(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out strings.Builder
-	a := &app{environ: environment{"ELASTIC_ETCD_PASSWORD=secret", "ETCD_NAME=n1", "KEY=kept"}, stderr: &out}
+	a := &app{env: environ.Vars{"ELASTIC_ETCD_PASSWORD=secret", "ETCD_NAME=n1", "KEY=kept"}, stderr: &out}
 	err := a.runWith(t.Context(), program, "a path; with spaces")
 	if err == nil || !strings.Contains(err.Error(), "exit status 3") || !strings.HasPrefix(out.String(), "1 a path; with spaces\n") {
 		t.Errorf("%v: %s", err, out.String())

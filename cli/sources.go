@@ -8,6 +8,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -27,7 +29,7 @@ func (a *app) sourceFlags() []cli.Flag {
 		a.text("discovery-srv-name", "", "`suffix` of the service names in these records"),
 		a.text("discovery-srv-server", "", "`host:port` of the DNS server for these records (default: the servers of the system)"),
 		a.text("discovery-command", "", "`command` that prints peer addresses of members: address (port 2380), host:port or URL; run without a shell"),
-		&cli.IntFlag{Name: "client-port", Value: 2379, Usage: "client `port` of members of which only the peer URL is known", Sources: a.env("client-port")},
+		&cli.IntFlag{Name: "client-port", Value: 2379, Usage: "client `port` of members of which only the peer URL is known", Sources: a.variable("client-port")},
 	)
 }
 
@@ -42,7 +44,7 @@ func (a *app) etcd3Flags() []cli.Flag {
 		a.text("discovery-user", "", "`name` of a user of the etcd with the token"),
 		a.text("discovery-password-file", "", "`file` with the password of -discovery-user (or set ELASTIC_ETCD_DISCOVERY_PASSWORD)"),
 		// Hidden, because other users can read command lines. It works, because etcd has it.
-		&cli.StringFlag{Name: "discovery-password", Sources: a.env("discovery-password"), Hidden: true},
+		&cli.StringFlag{Name: "discovery-password", Sources: a.variable("discovery-password"), Hidden: true},
 		a.yesNo("discovery-insecure-transport", true, "use no TLS for endpoints without a scheme, unless TLS files are given"),
 		a.yesNo("discovery-insecure-skip-tls-verify", false, "accept any server certificate of discovery endpoints"),
 		a.span("discovery-dial-timeout", 2*time.Second, "time limit to connect to an endpoint"),
@@ -53,11 +55,11 @@ func (a *app) etcd3Flags() []cli.Flag {
 }
 
 func (a *app) yesNo(name string, value bool, usage string) *cli.BoolFlag {
-	return &cli.BoolFlag{Name: name, Value: value, Usage: usage, Sources: a.env(name)}
+	return &cli.BoolFlag{Name: name, Value: value, Usage: usage, Sources: a.variable(name)}
 }
 
 func (a *app) span(name string, value time.Duration, usage string) *cli.DurationFlag {
-	return &cli.DurationFlag{Name: name, Value: value, Usage: usage, Sources: a.env(name)}
+	return &cli.DurationFlag{Name: name, Value: value, Usage: usage, Sources: a.variable(name)}
 }
 
 // sources are the sources of a command line, before they are opened.
@@ -101,7 +103,7 @@ func readSources(c values, s settings) (sources, error) {
 	var all sources
 	state := c.String("initial-cluster-state")
 	if state != joiner.StateNew && state != joiner.StateExisting {
-		return all, usagef("-initial-cluster-state=%s is not new or existing", printable(state))
+		return all, exit.Usagef("-initial-cluster-state=%s is not new or existing", format.Printable(state))
 	}
 	for _, r := range readers() {
 		g, err := r.read(c, s)
@@ -113,7 +115,7 @@ func readSources(c values, s settings) (sources, error) {
 		}
 	}
 	if state == joiner.StateNew && all.founding.flag == "" {
-		return all, usagef("-initial-cluster-state=new needs the founders: give -initial-cluster or -discovery-srv")
+		return all, exit.Usagef("-initial-cluster-state=new needs the founders: give -initial-cluster or -discovery-srv")
 	}
 	return all, nil
 }
@@ -126,7 +128,7 @@ func (s *sources) take(g *given) error {
 		s.hints = append(s.hints, g.hint)
 		return nil
 	case s.founding.flag != "":
-		return usagef("%s and %s would both found a cluster: give one of them (with -initial-cluster-state=existing, a list is only a hint)", s.founding.flag, g.flag)
+		return exit.Usagef("%s and %s would both found a cluster: give one of them (with -initial-cluster-state=existing, a list is only a hint)", s.founding.flag, g.flag)
 	}
 	s.founding = g.foundingSource
 	if g.hint != nil {
@@ -143,7 +145,7 @@ func (s sources) connect() (discovery.Several, error) {
 	}
 	var err error
 	if several.Founding, err = s.founding.open(); err != nil {
-		return several, usagef("%s: %w", s.founding.flag, err)
+		return several, exit.Usagef("%s: %w", s.founding.flag, err)
 	}
 	return several, nil
 }
@@ -168,7 +170,7 @@ func readStatic(c values, _ settings) (*given, error) {
 	}
 	list, err := discovery.NewStatic(c.String("initial-cluster"), token)
 	if err != nil {
-		return nil, usagef("-initial-cluster: %w", err)
+		return nil, exit.Usagef("-initial-cluster: %w", err)
 	}
 	open := func() (discovery.Source, error) { return list, nil }
 	if isNew(c) {
@@ -190,7 +192,7 @@ func readSRV(c values, s settings) (*given, error) {
 		Token: token, Name: s.policy.Name, PeerURLs: s.policy.PeerURLs,
 	})
 	if err != nil {
-		return nil, usagef("-discovery-srv: %w", err)
+		return nil, exit.Usagef("-discovery-srv: %w", err)
 	}
 	open := func() (discovery.Source, error) { return records, nil }
 	return &given{foundingSource{"-discovery-srv", token, open}, records, isNew(c)}, nil
@@ -204,7 +206,7 @@ func readCommand(c values, s settings) (*given, error) {
 	scheme, _, _ := strings.Cut(s.policy.PeerURLs[0], "://")
 	command, err := discovery.NewCommand(line, scheme)
 	if err != nil {
-		return nil, usagef("-discovery-command: %w", err)
+		return nil, exit.Usagef("-discovery-command: %w", err)
 	}
 	return &given{hint: command}, nil
 }
@@ -217,7 +219,7 @@ func clusterToken(c values) (string, error) {
 	const most = 1024
 	token := c.String("initial-cluster-token")
 	if token == "" || len(token) > most {
-		return "", usagef("-initial-cluster-token: the token has %d bytes, want 1 to %d", len(token), most)
+		return "", exit.Usagef("-initial-cluster-token: the token has %d bytes, want 1 to %d", len(token), most)
 	}
 	return token, nil
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
 // readV3 reads the flags of etcd's v3 discovery.
@@ -15,9 +16,9 @@ func readV3(c values, _ settings) (*given, error) {
 	case token == "" && len(endpoints) == 0:
 		return nil, nil
 	case token == "":
-		return nil, usagef("-discovery-endpoints needs -discovery-token")
+		return nil, exit.Usagef("-discovery-endpoints needs -discovery-token")
 	case len(endpoints) == 0:
-		return nil, usagef("-discovery-token needs -discovery-endpoints")
+		return nil, exit.Usagef("-discovery-token needs -discovery-endpoints")
 	}
 	as, err := readDiscoveryUser(c)
 	if err != nil {
@@ -45,7 +46,7 @@ func readDiscoveryUser(c values) (etcdapi.Credentials, error) {
 	if file := c.String("discovery-password-file"); file != "" {
 		password, err := boundedfile.Line(file)
 		if err != nil {
-			return etcdapi.Credentials{}, usagef("-discovery-password-file: %w", err)
+			return etcdapi.Credentials{}, exit.Usagef("-discovery-password-file: %w", err)
 		}
 		passwords = append(passwords, password)
 	}
@@ -58,13 +59,13 @@ func discoveryAuth(name string, passwords []string) (etcdapi.Credentials, error)
 		switch {
 		case p == "":
 		case as.Password != "":
-			return as, usagef("-discovery-user has two passwords: give either -discovery-password-file or ELASTIC_ETCD_DISCOVERY_PASSWORD")
+			return as, exit.Usagef("-discovery-user has two passwords: give either -discovery-password-file or ELASTIC_ETCD_DISCOVERY_PASSWORD")
 		default:
 			as.Password = p
 		}
 	}
 	if (as.User == "") != (as.Password == "") {
-		return as, usagef("-discovery-user needs a password, and a password needs -discovery-user: give both (-discovery-password-file=FILE or ELASTIC_ETCD_DISCOVERY_PASSWORD)")
+		return as, exit.Usagef("-discovery-user needs a password, and a password needs -discovery-user: give both (-discovery-password-file=FILE or ELASTIC_ETCD_DISCOVERY_PASSWORD)")
 	}
 	return as, nil
 }

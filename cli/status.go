@@ -10,6 +10,8 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -53,14 +55,14 @@ func (a *app) status(ctx context.Context, c *cli.Command) error {
 	}
 	show, known := map[string]statusFormat{"text": statusText, "json": statusJSON}[c.String("o")]
 	if !known {
-		return usagef("-o=%s is not text or json", c.String("o"))
+		return exit.Usagef("-o=%s is not text or json", c.String("o"))
 	}
 	w, err := a.openToLook(ctx, c)
 	if err != nil {
 		return err
 	}
 	defer w.close()
-	needs := rightsToLook(c, w.s, a.environ)
+	needs := rightsToLook(c, w.s, a.env)
 	if c.Bool("watch") {
 		needs = rightsToWatch()
 	}
@@ -142,16 +144,16 @@ func readOnly(s settings) settings {
 func (a *app) showStatus(ctx context.Context, w *host, show statusFormat, ends func(joiner.Status) error) error {
 	s, o, err := watchStatus(ctx, w.s.policy, w.Observe)
 	if err != nil {
-		return &failure{joiner.ExitNeedsHuman, err}
+		return exit.Refused(err)
 	}
 	if knownStatus(w.s.policy, o, s).Voters > 0 && !hopeless(w.s.policy, o, s) { // a cluster was found
 		if err := a.printStatus(s, show); err != nil {
-			return unexpected(err)
+			return exit.Unexpected(err)
 		}
 	}
 	end := statusEnd(w.s.policy, o, s, ends)
-	if f := (*failure)(nil); w.reporter.configured && errors.As(end, &f) && f.err != nil {
-		f.err = errors.New(inFile(f.err.Error()))
+	if f := (*exit.Error)(nil); w.reporter.configured && errors.As(end, &f) && f.Err != nil {
+		f.Err = errors.New(inFile(f.Err.Error()))
 	}
 	return end
 }
@@ -175,16 +177,16 @@ func statusEnd(p joiner.Policy, o joiner.Observation, s joiner.Status, ends func
 		return deniedEnd(denial)
 	case !s.Quorum:
 		why := joiner.WhyNot(p, o)
-		return &failure{why.Exit, errors.New(withHint(why.Text, why.Hint))}
+		return exit.With(why.Exit, errors.New(withHint(why.Text, why.Hint)))
 	case s.Data == joiner.OwnForeign:
-		return &failure{joiner.ExitNeedsHuman, fmt.Errorf("the data dir belongs to cluster %s, of which no member was found, not to cluster %s", o.Disk.ClusterID, s.Cluster.ID)}
+		return exit.Refused(fmt.Errorf("the data dir belongs to cluster %s, of which no member was found, not to cluster %s", o.Disk.ClusterID, s.Cluster.ID))
 	}
 	return ends(s)
 }
 
 // deniedEnd returns the exit of a command that its cluster denies access.
 func deniedEnd(denial joiner.Plan) error {
-	return &failure{denial.Exit, errors.New(withHint(fmt.Sprintf("%s (%s)", denial.Text, denial.Reason), denial.Hint))}
+	return exit.With(denial.Exit, errors.New(withHint(fmt.Sprintf("%s (%s)", denial.Text, denial.Reason), denial.Hint)))
 }
 
 // knownStatus returns no status if this host is shut out: the members that it cannot ask would
@@ -199,7 +201,7 @@ func knownStatus(p joiner.Policy, o joiner.Observation, s joiner.Status) joiner.
 // fragile returns the exit of status: an error if no voter may fail.
 func fragile(s joiner.Status) error {
 	if s.Tolerance < 1 {
-		return &failure{code: exitFragile}
+		return exit.Silently(exit.CodeFragile)
 	}
 	return nil
 }
@@ -207,7 +209,7 @@ func fragile(s joiner.Status) error {
 // mayNotStop returns the exit of status --can-stop.
 func mayNotStop(s joiner.Status) error {
 	if may, why := s.CanStop(); !may {
-		return &failure{exitFragile, fmt.Errorf("this host's etcd may not stop now: %s", why)}
+		return exit.With(exit.CodeFragile, fmt.Errorf("this host's etcd may not stop now: %s", why))
 	}
 	return nil
 }
@@ -228,7 +230,7 @@ func watchStatus(ctx context.Context, p joiner.Policy, observe func(context.Cont
 		}
 		s, _ = joiner.StatusOf(p, o)
 		over := looks > 1 && time.Now().After(end) // one look cannot show whether a log moves
-		if s.Clear() || hopeless(p, o, s) || over || !pause(ctx, watchPause) {
+		if s.Clear() || hopeless(p, o, s) || over || !pause.For(ctx, watchPause) {
 			return s, o, nil
 		}
 	}

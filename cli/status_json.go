@@ -1,15 +1,10 @@
 package cli
 
 import (
-	"bytes"
-	"encoding/json"
-	"fmt"
 	"io"
-	"strings"
 	"time"
-	"unicode"
-	"unicode/utf16"
 
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -91,32 +86,19 @@ type shownMember struct {
 
 // statusJSON prints a status for scripts.
 func statusJSON(w io.Writer, s joiner.Status, _ time.Time) error {
-	return writeIndented(w, shown(s))
-}
-
-// writeIndented writes JSON that is safe on a terminal.
-func writeIndented(w io.Writer, v any) error {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	e.SetIndent("", "  ")
-	if err := e.Encode(v); err != nil {
-		return err
-	}
-	_, err := io.WriteString(w, printableJSON(b.String()))
-	return err
+	return format.WriteJSON(w, shown(s))
 }
 
 func shown(s joiner.Status) shownStatus {
 	c := s.Cluster
 	out := shownStatus{
-		Cluster: c.ID, Quorum: s.Quorum, From: c.From, Leader: orNull(c.Leader), Term: orNull(c.Term),
-		Voters: s.Voters, Healthy: s.Healthy, Tolerance: s.Tolerance, Self: orNull(s.Self), Data: s.Data, CertEnds: orNull(s.CertificateEnds.UTC()),
+		Cluster: c.ID, Quorum: s.Quorum, From: c.From, Leader: format.OrNull(c.Leader), Term: format.OrNull(c.Term),
+		Voters: s.Voters, Healthy: s.Healthy, Tolerance: s.Tolerance, Self: format.OrNull(s.Self), Data: s.Data, CertEnds: format.OrNull(s.CertificateEnds.UTC()),
 		Upgrade: shownRolloutOf(s), Intent: shownIntentOf(c.Intent), Begun: shownIntentOf(c.ActivePendingJoin()), NoIntent: c.NoIntent, NoProof: c.ProgressUnknown,
 		Defects: []shownDefect{},
 	}
 	if c.Version.Known() {
-		out.Version = orNull(c.Version.String())
+		out.Version = format.OrNull(c.Version.String())
 	}
 	for _, m := range c.Members {
 		out.Members = append(out.Members, shownMemberOf(s, m))
@@ -145,7 +127,7 @@ func idsOf(members []joiner.Member) []joiner.ID {
 
 func shownDefectOf(e joiner.Exposure) shownDefect {
 	d := e.Defect
-	out := shownDefect{Name: d.Name, During: d.During, FixedIn: notNull(d.Fixed()), Effect: d.Effect, Upstream: d.Upstream, Instead: d.Workaround}
+	out := shownDefect{Name: d.Name, During: d.During, FixedIn: format.NotNull(d.Fixed()), Effect: d.Effect, Upstream: d.Upstream, Instead: d.Workaround}
 	out.Members = idsOf(e.Members)
 	return out
 }
@@ -154,17 +136,17 @@ func shownIntentOf(i *joiner.Intent) *shownIntent {
 	if i == nil {
 		return nil
 	}
-	return &shownIntent{i.Name, notNull(i.PeerURLs), i.Purpose, orNull(i.Replaces), orNull(i.Since.UTC()), i.Left, i.Unclear}
+	return &shownIntent{i.Name, format.NotNull(i.PeerURLs), i.Purpose, format.OrNull(i.Replaces), format.OrNull(i.Since.UTC()), i.Left, i.Unclear}
 }
 
 func shownMemberOf(s joiner.Status, m joiner.Member) shownMember {
 	h, d := m.Health, m.Details
 	out := shownMember{
-		ID: m.ID, Name: m.Name, PeerURLs: notNull(m.PeerURLs), ClientURLs: notNull(m.ClientURLs),
+		ID: m.ID, Name: m.Name, PeerURLs: format.NotNull(m.PeerURLs), ClientURLs: format.NotNull(m.ClientURLs),
 		Role: role(s.Cluster, m), Started: m.Started(), Self: m.ID == s.Self, Healthy: s.Takes(m),
-		Reached: orNull(h.Reached), Unclear: h.Unclear, Refused: h.Refused,
-		Version: orNull(d.Version), DBSize: orNull(d.DBSize), DBInUse: orNull(d.DBInUse), Alarms: m.Alarms,
-		CertEnds: orNull(d.CertificateEnds.UTC()),
+		Reached: format.OrNull(h.Reached), Unclear: h.Unclear, Refused: h.Refused,
+		Version: format.OrNull(d.Version), DBSize: format.OrNull(d.DBSize), DBInUse: format.OrNull(d.DBInUse), Alarms: m.Alarms,
+		CertEnds: format.OrNull(d.CertificateEnds.UTC()),
 	}
 	if lag, known := s.Lag(m); known {
 		out.Following, out.Stalled, out.Lag = &h.Following, &h.Stalled, &lag
@@ -173,7 +155,7 @@ func shownMemberOf(s joiner.Status, m joiner.Member) shownMember {
 		out.Unapplied = &n
 	}
 	if tellsAlarms(s) {
-		out.Alarms = notNull(m.Alarms)
+		out.Alarms = format.NotNull(m.Alarms)
 	}
 	return out
 }
@@ -181,32 +163,3 @@ func shownMemberOf(s joiner.Status, m joiner.Member) shownMember {
 // tellsAlarms reports whether alarms are known: etcd 2 has none, and a single member
 // does not report them.
 func tellsAlarms(s joiner.Status) bool { return s.Quorum && s.Cluster.API != "v2" }
-
-// orNull returns nil for the zero value, which means unknown.
-func orNull[T comparable](v T) *T {
-	var unknown T
-	if v == unknown {
-		return nil
-	}
-	return &v
-}
-
-// notNull returns an empty list instead of nil, for [] in JSON.
-func notNull(list []string) []string { return append([]string{}, list...) }
-
-// printableJSON escapes control characters that the encoder leaves. Outside of strings
-// there are none.
-func printableJSON(s string) string {
-	var b strings.Builder
-	for _, r := range s {
-		switch r1, r2 := utf16.EncodeRune(r); {
-		case unicode.IsPrint(r) || r == '\n':
-			b.WriteRune(r)
-		case r > 0xffff:
-			fmt.Fprintf(&b, `\u%04x\u%04x`, r1, r2)
-		default:
-			fmt.Fprintf(&b, `\u%04x`, r)
-		}
-	}
-	return b.String()
-}

@@ -8,22 +8,23 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // statusText prints a status for people. The last line sums it up.
 func statusText(w io.Writer, s joiner.Status, now time.Time) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n\n", printable(clusterLine(s)))
+	fmt.Fprintf(&b, "%s\n\n", format.Printable(clusterLine(s)))
 	writeMembers(&b, s, now)
 	writeDefects(&b, s)
 	fmt.Fprintln(&b)
 	for _, line := range []string{dataLine(s), certificateLine(s, now), rolloutLine(s), intentLine(s.Cluster), learnerLine(s)} {
 		if line != "" {
-			fmt.Fprintln(&b, printable(line))
+			fmt.Fprintln(&b, format.Printable(line))
 		}
 	}
-	fmt.Fprintln(&b, printable(verdictLine(s)))
+	fmt.Fprintln(&b, format.Printable(verdictLine(s)))
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -54,7 +55,7 @@ func writeMembers(b *strings.Builder, s joiner.Status, now time.Time) {
 	if withDates {
 		head = append(head, "CERTIFICATE")
 	}
-	row(t, head...)
+	format.Row(t, head...)
 	for _, m := range s.Cluster.Members {
 		name := fmt.Sprintf("%q", m.Name)
 		if m.ID == s.Self {
@@ -64,7 +65,7 @@ func writeMembers(b *strings.Builder, s joiner.Status, now time.Time) {
 		if withDates {
 			cells = append(cells, validity(m.Details.CertificateEnds, now))
 		}
-		row(t, cells...)
+		format.Row(t, cells...)
 	}
 	t.Flush()
 }
@@ -99,18 +100,9 @@ func sizes(d joiner.Details) string {
 	case d.DBSize == 0:
 		return "unknown"
 	case d.DBInUse == 0:
-		return size(d.DBSize)
+		return format.Bytes(d.DBSize)
 	}
-	return fmt.Sprintf("%s (%s)", size(d.DBSize), size(d.DBInUse))
-}
-
-// size formats bytes with a unit, so that one to three digits are before the point.
-func size(bytes int64) string {
-	n, units := float64(bytes), []string{"kB", "MB", "GB"}
-	for n /= 1000; n >= 1000 && len(units) > 1; n /= 1000 {
-		units = units[1:]
-	}
-	return fmt.Sprintf("%.1f %s", n, units[0])
+	return fmt.Sprintf("%s (%s)", format.Bytes(d.DBSize), format.Bytes(d.DBInUse))
 }
 
 // condition describes the health of a member: alarms first, then what this host and the
@@ -123,7 +115,7 @@ func condition(s joiner.Status, m joiner.Member) string {
 		}
 	}
 	if n, _ := m.Details.Unapplied(); n >= manyUnapplied {
-		parts = append(parts, count(n, "committed entry", "committed entries")+" not applied yet")
+		parts = append(parts, format.Count(n, "committed entry", "committed entries")+" not applied yet")
 	}
 	return strings.Join(parts, ", ")
 }
@@ -153,7 +145,7 @@ func answering(s joiner.Status, m joiner.Member) string {
 // logText returns what the leader sees.
 func logText(s joiner.Status, m joiner.Member) string {
 	lag, known := s.Lag(m)
-	switch state, behind := logState(m.Health), count(lag, "entry", "entries")+" behind"; {
+	switch state, behind := logState(m.Health), format.Count(lag, "entry", "entries")+" behind"; {
 	case !m.Started():
 		return "never started"
 	case !known:
@@ -220,7 +212,7 @@ func validity(ends, now time.Time) string {
 	case left < day:
 		return "less than 1 day left"
 	default:
-		return count(int(left/day), "day", "days") + " left"
+		return format.Count(int(left/day), "day", "days") + " left"
 	}
 }
 
@@ -232,7 +224,7 @@ func writeDefects(b *strings.Builder, s joiner.Status) {
 		if i == 0 {
 			fmt.Fprintln(b)
 		}
-		fmt.Fprintf(b, "%s\n  what to do: %s\n", printable(defectLine(e)), e.Defect.Workaround)
+		fmt.Fprintf(b, "%s\n  what to do: %s\n", format.Printable(defectLine(e)), e.Defect.Workaround)
 	}
 }
 
@@ -261,7 +253,7 @@ func unfinishedLine(c joiner.Cluster) string {
 		return ""
 	}
 	if c.Arrived() {
-		return fmt.Sprintf("places are free for hosts without -cluster-size: when %q joined, the cluster was to have %s", b.Name, count(b.Size, "member", "members"))
+		return fmt.Sprintf("places are free for hosts without -cluster-size: when %q joined, the cluster was to have %s", b.Name, format.Count(b.Size, "member", "members"))
 	}
 	return fmt.Sprintf("the join of %q is not complete: the next host that joins completes it", b.Name)
 }
@@ -308,7 +300,7 @@ func rolloutLine(s joiner.Status) string {
 	if r.Back {
 		way = "downgrade"
 	}
-	text := fmt.Sprintf("%s to %s: %d of %s run it", way, r.To, len(r.Done), count(all, "member", "members"))
+	text := fmt.Sprintf("%s to %s: %d of %s run it", way, r.To, len(r.Done), format.Count(all, "member", "members"))
 	switch {
 	case r.Back:
 		return text
@@ -319,7 +311,7 @@ func rolloutLine(s joiner.Status) string {
 }
 
 func verdictLine(s joiner.Status) string {
-	healthy := fmt.Sprintf("%d of %s", s.Healthy, count(s.Voters, "voter", "voters"))
+	healthy := fmt.Sprintf("%d of %s", s.Healthy, format.Count(s.Voters, "voter", "voters"))
 	if !s.Quorum {
 		return fmt.Sprintf("NO QUORUM: %s answer this host, and %d must agree", healthy, quorum(s))
 	}
@@ -352,12 +344,4 @@ func tolerance(s joiner.Status) string {
 		return "one may fail"
 	}
 	return fmt.Sprintf("%d may fail", s.Tolerance)
-}
-
-// count returns a number with its noun.
-func count[N int | uint64](n N, one, many string) string {
-	if n == 1 {
-		return fmt.Sprintf("1 %s", one)
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -288,8 +289,8 @@ func TestStatusEnd(t *testing.T) {
 	} {
 		for i, ends := range [2]func(joiner.Status) error{fragile, mayNotStop} {
 			code, want := 0, [2]int{c.code, c.stop}[i]
-			if err, failed := statusEnd(c.p, c.o, c.s, ends).(*failure); failed {
-				code = err.code
+			if err, failed := statusEnd(c.p, c.o, c.s, ends).(*exit.Error); failed {
+				code = err.Code
 			}
 			if code != want {
 				t.Errorf("%s: got %d, want %d", c.name, code, want)

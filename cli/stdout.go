@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
 // show prints the result of a command that has changed nothing.
 func (a *app) show(what string, text []byte) error {
 	if _, err := a.stdout.Write(text); err != nil {
-		return unexpected(fmt.Errorf("write %s: %w", what, err))
+		return exit.Unexpected(fmt.Errorf("write %s: %w", what, err))
 	}
 	return nil
 }

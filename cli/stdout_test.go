@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/discovery/server"
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -29,8 +31,8 @@ func TestFullStdout(t *testing.T) {
 	}
 	for _, line := range lines {
 		var log strings.Builder
-		a := &app{args: strings.Fields("elastic-etcd " + line), environ: environment{"ELASTIC_ETCD_HISTORY_DIR=" + t.TempDir()}, stdout: full, stderr: &log, hostRoot: t.TempDir()}
-		if code := a.run(t.Context()); code != exitUnexpected && code != joiner.ExitNotNow || !strings.Contains(log.String(), "no space left") || strings.Contains(log.String(), "--help") {
+		a := &app{args: strings.Fields("elastic-etcd " + line), env: environ.Vars{"ELASTIC_ETCD_HISTORY_DIR=" + t.TempDir()}, stdout: full, stderr: &log, hostRoot: t.TempDir()}
+		if code := a.run(t.Context()); code != exit.CodeUnexpected && code != joiner.ExitNotNow || !strings.Contains(log.String(), "no space left") || strings.Contains(log.String(), "--help") {
 			t.Errorf("%s: exit code %d: %s", line, code, &log)
 		}
 	}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -18,7 +20,7 @@ func (a *app) finish(c *cli.Command, w *host, plan joiner.Plan) error {
 		return end
 	}
 	if err := stepsJSON(a.stdout, append(w.taken, plan)); err != nil {
-		return unexpected(fmt.Errorf("write the steps: %w", err))
+		return exit.Unexpected(fmt.Errorf("write the steps: %w", err))
 	}
 	return end
 }
@@ -37,7 +39,7 @@ type shownSteps struct {
 	Plans []joiner.Plan `json:"plans"`
 }
 
-func stepsJSON(w io.Writer, steps []joiner.Plan) error { return writeIndented(w, shownSteps{steps}) }
+func stepsJSON(w io.Writer, steps []joiner.Plan) error { return format.WriteJSON(w, shownSteps{steps}) }
 
 // printSteps prints the steps that a command would take.
 func printSteps(w io.Writer, steps []joiner.Plan) error {

@@ -6,48 +6,10 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/format"
 )
-
-// meant asks for the known name that is most like an unknown one. It returns "" if none
-// is similar. A prefix that all names have does not count.
-func meant(prefix, name string, known []string) string {
-	name = strings.TrimPrefix(name, prefix)
-	near, distance := "", min(len(name)/4+2, len(name))
-	for _, k := range known {
-		k = strings.TrimPrefix(k, prefix)
-		if len(name)-len(k) >= distance { // a long name would take long
-			continue
-		}
-		if d := edits(name, k); d < distance {
-			near, distance = k, d
-		}
-	}
-	if near == "" {
-		return ""
-	}
-	return ": did you mean " + prefix + near + "?"
-}
-
-// edits counts the letters to insert, delete or replace to turn one word into the other.
-func edits(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0]++
-		for j := range len(b) {
-			replaced := diagonal
-			if a[i] != b[j] {
-				replaced++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(replaced, row[j]+1, diagonal+1)
-		}
-	}
-	return row[len(b)]
-}
 
 // suggestFlag adds the flag that was probably meant to an error of the flag library.
 func suggestFlag(c *cli.Command, err error) error {
@@ -56,7 +18,7 @@ func suggestFlag(c *cli.Command, err error) error {
 		return err
 	}
 	known := slices.DeleteFunc(slices.Clone(flagsOf(c.Root(), c)), func(f cli.Flag) bool { return !f.(cli.VisibleFlag).IsVisible() })
-	return fmt.Errorf("%w%s", err, meant("-", strings.TrimLeft(name, "-"), flagNames(known)))
+	return fmt.Errorf("%w%s", err, format.Suggestion("-", strings.TrimLeft(name, "-"), flagNames(known)))
 }
 
 func flagNames(flags []cli.Flag) []string {
@@ -69,7 +31,7 @@ func flagNames(flags []cli.Flag) []string {
 
 // variables returns the names of all variables of elastic-etcd.
 func variables() []string {
-	names := []string{passwordVariable, secretVariable}
+	names := []string{environ.Password, environ.DiscoverySecret}
 	for _, c := range commands((&app{}).root()) {
 		for _, f := range c.Flags {
 			names = append(names, variableOf(f))

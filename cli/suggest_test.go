@@ -3,38 +3,22 @@ package cli
 import (
 	"strings"
 	"testing"
-)
 
-func TestMeant(t *testing.T) {
-	known := []string{"status", "plan", "promote", "discovery"}
-	for name, want := range map[string]string{"stauts": "status", "paln": "plan", "promot": "promote", "discovry": "discovery", "bogus": "", "x": "", "": ""} {
-		if want != "" {
-			want = ": did you mean " + want + "?"
-		}
-		if got := meant("", name, known); got != want {
-			t.Errorf("%q: %q, want %q", name, got, want)
-		}
-	}
-	if got := meant("-", "o", []string{"v"}); got != "" {
-		t.Errorf("of one letter: %q", got)
-	}
-	if got := meant("ETCD_", "ETCD_NAM", []string{"ETCD_V", "ETCD_NAME"}); got != ": did you mean ETCD_NAME?" {
-		t.Errorf("with a prefix: %q", got)
-	}
-}
+	"github.com/sttts/elastic-etcd/internal/environ"
+)
 
 // TestTypoInEnvironment: a mistyped variable is named, also where nothing else is wrong.
 // Variables of other programs, and those that a file of the host sets, are not.
 func TestTypoInEnvironment(t *testing.T) {
 	const says = "elastic-etcd: environment: ELASTIC_ETCD_DISCOVRY is not a variable of elastic-etcd: did you mean ELASTIC_ETCD_DISCOVERY?\n"
-	environ := environment{"ELASTIC_ETCD_DISCOVRY=http://127.0.0.1:1/x", "ELASTIC_ETCD_CHAOS_ROUNDS=3", "ETCD_NAM=x", "ELASTIC_ETCD_" + strings.Repeat("X", 1<<20) + "=x"}
+	env := environ.Vars{"ELASTIC_ETCD_DISCOVRY=http://127.0.0.1:1/x", "ELASTIC_ETCD_CHAOS_ROUNDS=3", "ETCD_NAM=x", "ELASTIC_ETCD_" + strings.Repeat("X", 1<<20) + "=x"}
 	for _, line := range []string{"-name=a", "status", "plan -name=a", "explain testdata/removal.json"} {
-		if _, _, stderr := onHost(t, t.TempDir(), environ, line); strings.Count(stderr, "environment: ") != 1 || !strings.HasPrefix(stderr, says) {
+		if _, _, stderr := onHost(t, t.TempDir(), env, line); strings.Count(stderr, "environment: ") != 1 || !strings.HasPrefix(stderr, says) {
 			t.Errorf("%s: %.300s", line, stderr)
 		}
 	}
 	root := configuredHost(t, map[string]string{"proc/cmdline": "", confFile: "ELASTIC_ETCD_DISCOVRY=http://127.0.0.1:1/x\n"})
-	if _, _, stderr := onHost(t, root, environ, "apply -name=a --root="+root); strings.Contains(stderr, "environment: ") || !strings.Contains(stderr, ":1: ELASTIC_ETCD_DISCOVRY") {
+	if _, _, stderr := onHost(t, root, env, "apply -name=a --root="+root); strings.Contains(stderr, "environment: ") || !strings.Contains(stderr, ":1: ELASTIC_ETCD_DISCOVRY") {
 		t.Errorf("apply: %s", stderr)
 	}
 }
@@ -64,7 +48,7 @@ func TestHintInFile(t *testing.T) {
 	for files, want := range map[string]bool{"": false, confFile: true} {
 		root := configuredHost(t, map[string]string{"proc/cmdline": "", files + ".d/a.conf": "ELASTIC_ETCD_CLIENT_PORT=1\n"})
 		for _, line := range []string{"plan -name=a -initial-advertise-peer-urls=http://127.0.0.1:1", "status -initial-advertise-peer-urls=http://127.0.0.1:1", "leave -name=a -initial-advertise-peer-urls=http://127.0.0.1:1"} {
-			_, stdout, stderr := onHost(t, root, environment{"ELASTIC_ETCD_HISTORY_DIR=no"}, line)
+			_, stdout, stderr := onHost(t, root, environ.Vars{"ELASTIC_ETCD_HISTORY_DIR=no"}, line)
 			if got := strings.Contains(stdout+stderr, "elastic-etcd.conf: ELASTIC_ETCD_DISCOVERY, ELASTIC_ETCD_ENDPOINTS)"); got != want {
 				t.Errorf("%s with %q: %s%s", line, files, stdout, stderr)
 			}

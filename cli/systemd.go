@@ -11,6 +11,8 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -31,7 +33,7 @@ func notify(lines ...string) {
 const maxStatus = 3000
 
 // statusLine returns the message that sets the line "Status:" of systemctl status.
-func statusLine(text string) string { return "STATUS=" + shortened(printable(text), maxStatus) }
+func statusLine(text string) string { return "STATUS=" + shortened(format.Printable(text), maxStatus) }
 
 func notifyStatus(text string) { notify(statusLine(text)) }
 
@@ -56,7 +58,7 @@ func headline(plan joiner.Plan) string {
 	switch plan.Exit {
 	case joiner.ExitNotNow:
 		word = "not now"
-	case exitUnexpected:
+	case exit.CodeUnexpected:
 		word = "failed"
 	}
 	if plan.Reason == "" {
@@ -95,7 +97,7 @@ func journalDecision(plan joiner.Plan, file string) bool {
 		"ELASTIC_ETCD_STEP":    string(plan.Step),
 		"ELASTIC_ETCD_REASON":  string(plan.Reason),
 		"ELASTIC_ETCD_EXIT":    fmt.Sprint(plan.Exit),
-		"ELASTIC_ETCD_HINT":    printable(plan.Hint),
+		"ELASTIC_ETCD_HINT":    format.Printable(plan.Hint),
 		"ELASTIC_ETCD_HISTORY": file,
 	})
 	if plan.Step.Changes() {
@@ -103,7 +105,7 @@ func journalDecision(plan joiner.Plan, file string) bool {
 	}
 	err := journal.Send(journalText(plan), priority, vars)
 	if err == nil && plan.Hint != "" && plan.Exit != joiner.ExitDone {
-		err = journal.Send("what to do: "+printable(plan.Hint), priority, ofUnit(map[string]string{}))
+		err = journal.Send("what to do: "+format.Printable(plan.Hint), priority, ofUnit(map[string]string{}))
 	}
 	return err == nil
 }
@@ -114,7 +116,7 @@ func journalText(plan joiner.Plan) string {
 	if plan.Exit != joiner.ExitDone {
 		f["exit"] = plan.Exit
 	}
-	b := bytes.NewBufferString(printable(plan.Text))
+	b := bytes.NewBufferString(format.Printable(plan.Text))
 	writeFields(b, f)
 	return strings.TrimSpace(b.String())
 }
@@ -142,7 +144,7 @@ type journalFormatter struct{}
 // Format renders one entry.
 func (journalFormatter) Format(e *logrus.Entry) ([]byte, error) {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "<%d>%s", priority(e.Level), printable(e.Message))
+	fmt.Fprintf(&b, "<%d>%s", priority(e.Level), format.Printable(e.Message))
 	writeFields(&b, e.Data)
 	return b.Bytes(), nil
 }

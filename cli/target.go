@@ -14,6 +14,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -36,7 +37,7 @@ type target struct {
 func readTarget(ctx context.Context, c *cli.Command) (*target, error) {
 	name, root := c.String("unit"), c.String("root")
 	if err := generator.CheckUnit(name); err != nil {
-		return nil, usagef("--unit: %w", err)
+		return nil, exit.Usagef("--unit: %w", err)
 	}
 	t := &target{
 		name:    name,
@@ -57,7 +58,7 @@ func readTarget(ctx context.Context, c *cli.Command) (*target, error) {
 		if !generator.Booted() {
 			err = errors.New("apply configures a unit of systemd, and systemd does not run this host: print the configuration instead (elastic-etcd -o flags), or write the drop-in below a directory (--root=DIR)")
 		}
-		return nil, unexpected(err)
+		return nil, exit.Unexpected(err)
 	}
 	return t, nil
 }
@@ -67,7 +68,7 @@ func (t *target) onlyRoots() error {
 	for _, path := range []string{t.dropIn, t.envFile} {
 		err := boundedfile.OnlyRoot("/", path)
 		if c := (*boundedfile.Changeable)(nil); errors.As(err, &c) {
-			return &failure{joiner.ExitNeedsHuman, fmt.Errorf("write %s: %w: %s", path, c, c.Mend)}
+			return exit.Refused(fmt.Errorf("write %s: %w: %s", path, c, c.Mend))
 		}
 	}
 	return nil
@@ -129,16 +130,16 @@ func (a *app) runningTarget(ctx context.Context, c *cli.Command) (*target, error
 	name := c.String("unit")
 	if name == "" {
 		if c.Bool("no-block") {
-			return nil, usagef("--no-block needs the unit that runs etcd: give --unit=UNIT")
+			return nil, exit.Usagef("--no-block needs the unit that runs etcd: give --unit=UNIT")
 		}
 		return &target{}, nil
 	}
 	if err := generator.CheckUnit(name); err != nil {
-		return nil, usagef("--unit: %w", err)
+		return nil, exit.Usagef("--unit: %w", err)
 	}
 	t := &target{name: name}
 	if err := t.ask(ctx); err != nil {
-		return nil, unexpected(err)
+		return nil, exit.Unexpected(err)
 	}
 	return t, nil
 }
@@ -207,6 +208,7 @@ func (d unitDefaults) believe() error {
 	if len(set) == 0 {
 		return nil
 	}
-	return &failure{joiner.ExitNeedsHuman, fmt.Errorf("etcd's --%s refused: a user other than root may have set it: %s, or give elastic-etcd -%s",
-		strings.Join(set, ", --"), mended(d.target.unit.Strangers()), strings.Join(set, ", -"))}
+	return exit.Refused(fmt.Errorf("etcd's --%s refused: a user other than root may have set it: %s, or give elastic-etcd -%s",
+		strings.Join(set, ", --"), mended(d.target.unit.Strangers()), strings.Join(set, ", -")))
+
 }

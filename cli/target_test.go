@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -54,8 +55,8 @@ func TestBadConfigurationIsNotReloaded(t *testing.T) {
 		if c.good { // there is no systemd to reload
 			continue
 		}
-		var f *failure
-		if err := u.write(t.Context(), config, t.Logf); !errors.As(err, &f) || f.code != joiner.ExitNeedsHuman || !strings.Contains(err.Error(), confFile+":1") {
+		var f *exit.Error
+		if err := u.write(t.Context(), config, t.Logf); !errors.As(err, &f) || f.Code != joiner.ExitNeedsHuman || !strings.Contains(err.Error(), confFile+":1") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
@@ -27,11 +30,11 @@ func (t *target) write(ctx context.Context, c joiner.EtcdConfig, say func(string
 	}
 	dropIn, err := unitfile.Render(unitfile.DropIn, c, options)
 	if err != nil {
-		return &failure{joiner.ExitNeedsHuman, err}
+		return exit.Refused(err)
 	}
 	changed, err := generator.Write(t.dropIn, dropIn, 0o644)
 	if err != nil {
-		return undelivered(err)
+		return exit.WriteFailed(err)
 	}
 	if changed {
 		say("wrote %s", t.dropIn)
@@ -55,7 +58,7 @@ func (t *target) reloadable() error {
 		return nil
 	}
 	if _, err := readHostConfig(t.hostRoot); err != nil {
-		return &failure{joiner.ExitNeedsHuman, fmt.Errorf("the configuration of this host was changed, and has mistakes: %s (correct them, then run: systemctl daemon-reload && systemctl restart %s)", oneLine(err), t.name)}
+		return exit.Refused(fmt.Errorf("the configuration of this host was changed, and has mistakes: %s (correct them, then run: systemctl daemon-reload && systemctl restart %s)", format.OneLine(err), t.name))
 	}
 	return nil
 }
@@ -66,10 +69,10 @@ func (t *target) writeEnv(c joiner.EtcdConfig, options unitfile.Options) error {
 	}
 	env, err := unitfile.Render(unitfile.Env, c, unitfile.Options{})
 	if err != nil {
-		return &failure{joiner.ExitNeedsHuman, err}
+		return exit.Refused(err)
 	}
 	if _, err := generator.Write(t.envFile, env, 0o600); err != nil {
-		return undelivered(err)
+		return exit.WriteFailed(err)
 	}
 	return nil
 }
@@ -87,7 +90,7 @@ func reloaded(ctx context.Context, reload func(context.Context) error, patience 
 		text := fmt.Sprintf("%v: trying again in %s", err, wait)
 		say("%s", text)
 		notifyWaiting(text)
-		if !pause(ctx, wait) {
+		if !pause.For(ctx, wait) {
 			break
 		}
 		err = reload(ctx)
@@ -96,7 +99,7 @@ func reloaded(ctx context.Context, reload func(context.Context) error, patience 
 	case err == nil:
 		return nil
 	case errors.Is(err, generator.ErrRateLimited), ctx.Err() != nil:
-		return &failure{joiner.ExitNotNow, fmt.Errorf("%w: systemd has not read the drop-in; the next start of the unit tries again", err)}
+		return exit.NotNow(fmt.Errorf("%w: systemd has not read the drop-in; the next start of the unit tries again", err))
 	}
-	return unexpected(err)
+	return exit.Unexpected(err)
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -53,7 +55,7 @@ func (a *app) upgradeCheck(ctx context.Context, c *cli.Command) error {
 	defer w.close()
 	_, o, err := watchStatus(ctx, w.s.policy, w.Observe)
 	if err != nil {
-		return &failure{joiner.ExitNeedsHuman, err}
+		return exit.Refused(err)
 	}
 	if slices.ContainsFunc(o.Clusters, o.LeavesV2) {
 		o.Disk.V2 = w.ownV2(o.Disk)
@@ -61,7 +63,7 @@ func (a *app) upgradeCheck(ctx context.Context, c *cli.Command) error {
 	}
 	plan := joiner.DecideUpgrade(w.s.policy, o)
 	if err := printUpgrade(a.stdout, plan, asJSON); err != nil {
-		return unexpected(fmt.Errorf("write the answer: %w", err))
+		return exit.Unexpected(fmt.Errorf("write the answer: %w", err))
 	}
 	if plan.Exit != joiner.ExitDone {
 		return w.finish(plan)
@@ -79,7 +81,7 @@ func (a *app) openToUpgrade(ctx context.Context, c *cli.Command) (*host, error) 
 	if to := c.String("to"); to != "" {
 		s.etcd = localEtcd{told: true}
 		if s.etcd.version, err = etcdapi.ParseRelease(to); err != nil {
-			return nil, usagef("--to: %w", err)
+			return nil, exit.Usagef("--to: %w", err)
 		}
 	}
 	return a.open(c, s)
@@ -93,9 +95,9 @@ func printUpgrade(w io.Writer, plan joiner.Plan, asJSON bool) error {
 	if plan.Exit != joiner.ExitDone {
 		return nil
 	}
-	lines := printable(plan.Text) + "\n"
+	lines := format.Printable(plan.Text) + "\n"
 	if plan.Hint != "" {
-		lines += "what to do: " + printable(plan.Hint) + "\n"
+		lines += "what to do: " + format.Printable(plan.Hint) + "\n"
 	}
 	_, err := io.WriteString(w, lines)
 	return err

@@ -7,6 +7,9 @@ import (
 	"runtime/debug"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 )
 
 // stamped is set by the linker, see make build.
@@ -29,7 +32,7 @@ func (a *app) versionCommand() *cli.Command {
 				return err
 			}
 			if err := a.printVersion(asJSON); err != nil {
-				return unexpected(fmt.Errorf("write the version: %w", err))
+				return exit.Unexpected(fmt.Errorf("write the version: %w", err))
 			}
 			return nil
 		},
@@ -46,7 +49,7 @@ type shownVersion struct {
 
 func (a *app) printVersion(asJSON bool) error {
 	if asJSON {
-		return writeIndented(a.stdout, shownVersion{version(), runtime.Version(), runtime.GOOS, runtime.GOARCH})
+		return format.WriteJSON(a.stdout, shownVersion{version(), runtime.Version(), runtime.GOOS, runtime.GOARCH})
 	}
 	_, err := fmt.Fprintf(a.stdout, "elastic-etcd %s (%s %s/%s)\n", version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	return err

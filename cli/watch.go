@@ -9,6 +9,8 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -30,14 +32,14 @@ func pauseAfter(s joiner.Status) time.Duration {
 // watch shows the status again and again until ctx ends, and returns how status would
 // have ended with the last complete look.
 func watch(ctx context.Context, p joiner.Policy, observe func(context.Context) (joiner.Observation, error), ends func(joiner.Status) error, show func(joiner.Status, error) error) error {
-	var last error = &failure{joiner.ExitNotNow, errors.New("interrupted before the first look was complete")}
+	var last error = exit.NotNow(errors.New("interrupted before the first look was complete"))
 	for first := true; ; first = false {
 		o, err := observe(ctx)
 		if ctx.Err() != nil {
 			return last // an interrupted look would show no quorum
 		}
 		if err != nil {
-			return &failure{joiner.ExitNeedsHuman, err}
+			return exit.Refused(err)
 		}
 		s, _ := joiner.StatusOf(p, o)
 		last = statusEnd(p, o, s, ends)
@@ -45,9 +47,9 @@ func watch(ctx context.Context, p joiner.Policy, observe func(context.Context) (
 			return last // later, the file of a changed password may follow
 		}
 		if err := show(knownStatus(p, o, s), last); err != nil {
-			return unexpected(fmt.Errorf("write the status: %w", err))
+			return exit.Unexpected(fmt.Errorf("write the status: %w", err))
 		}
-		if exitOf(last) == joiner.ExitNotConfigured || !pause(ctx, pauseAfter(s)) {
+		if exit.Code(last) == joiner.ExitNotConfigured || !pause.For(ctx, pauseAfter(s)) {
 			return last
 		}
 	}
@@ -57,7 +59,7 @@ func watch(ctx context.Context, p joiner.Policy, observe func(context.Context) (
 func (a *app) watch(ctx context.Context, c *cli.Command, w *host, show statusFormat, ends func(joiner.Status) error) error {
 	p := &w.s.policy
 	if p.DeadAfter = joiner.Duration(c.Duration("dead-after")); p.DeadAfter <= 0 {
-		return usagef("-dead-after=%s must be longer than zero", p.DeadAfter)
+		return exit.Usagef("-dead-after=%s must be longer than zero", p.DeadAfter)
 	}
 	scr := a.screen()
 	if _, terminal := terminalOf(a.stderr); terminal && c.String("log_dir") == "" {

@@ -6,6 +6,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -18,34 +20,34 @@ type frame struct {
 
 // frameOf returns the frame of a status. end is how status would end.
 func frameOf(p joiner.Policy, s joiner.Status, end error, now time.Time) frame {
-	f := frame{exit: exitOf(end)}
+	f := frame{exit: exit.Code(end)}
 	clock := now.Format(time.TimeOnly)
 	if s.Voters == 0 {
-		f.head, f.verdict = []string{clock}, printable(fmt.Sprint(end))
+		f.head, f.verdict = []string{clock}, format.Printable(fmt.Sprint(end))
 		return f
 	}
-	f.head = []string{clock + "  " + printable(clusterLine(s)), ""}
+	f.head = []string{clock + "  " + format.Printable(clusterLine(s)), ""}
 	f.members = memberLines(p, s)
 	f.foot = []string{""}
 	for _, line := range []string{rolloutLine(s), intentLine(s.Cluster)} {
 		if line != "" {
-			f.foot = append(f.foot, printable(line))
+			f.foot = append(f.foot, format.Printable(line))
 		}
 	}
-	f.verdict = printable(verdictLine(s))
+	f.verdict = format.Printable(verdictLine(s))
 	return f
 }
 
 func memberLines(p joiner.Policy, s joiner.Status) []string {
 	var b strings.Builder
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	row(t, "NAME", "ROLE", "VERDICT", "LOG")
+	format.Row(t, "NAME", "ROLE", "VERDICT", "LOG")
 	for _, m := range s.Cluster.Members {
 		name := fmt.Sprintf("%q", m.Name)
 		if m.Name == "" {
 			name = m.ID.String()
 		}
-		row(t, name, roleText(s.Cluster, m), verdictCell(p, s, m), logCell(s, m))
+		format.Row(t, name, roleText(s.Cluster, m), verdictCell(p, s, m), logCell(s, m))
 	}
 	t.Flush()
 	return strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n")

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -31,7 +33,7 @@ func replaced() (joiner.Policy, joiner.Status) {
 func TestWatchPlain(t *testing.T) {
 	var b strings.Builder
 	p, s := replaced()
-	scr := (&app{stdout: &b, environ: environment{"TERM=xterm"}}).screen()
+	scr := (&app{stdout: &b, env: environ.Vars{"TERM=xterm"}}).screen()
 	for range 2 {
 		if err := scr.draw(frameOf(p, s, fragile(s), noon)); err != nil {
 			t.Fatal(err)
@@ -93,11 +95,11 @@ func TestWatch(t *testing.T) {
 		shown int
 		code  int
 	}{
-		{"a voter is missing", []joiner.Observation{see(2)}, 0, 12, exitFragile},
+		{"a voter is missing", []joiner.Observation{see(2)}, 0, 12, exit.CodeFragile},
 		{"all are healthy", []joiner.Observation{see(3)}, 0, 6, 0},
-		{"a voter fails", []joiner.Observation{see(3), see(3), see(2)}, 4, 3, exitFragile},
+		{"a voter fails", []joiner.Observation{see(3), see(3), see(2)}, 4, 3, exit.CodeFragile},
 		{"during the first look", []joiner.Observation{see(3)}, 1, 0, joiner.ExitNotNow},
-		{"during the second look", []joiner.Observation{see(2), {}}, 2, 1, exitFragile},
+		{"during the second look", []joiner.Observation{see(2), {}}, 2, 1, exit.CodeFragile},
 		{"nothing is configured", []joiner.Observation{{}}, 0, 1, joiner.ExitNotConfigured},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -110,8 +112,8 @@ func TestWatch(t *testing.T) {
 				}
 				return c.looks[min(looks, len(c.looks))-1], nil
 			}, fragile, func(joiner.Status, error) error { shown++; return nil })
-			if shown != c.shown || exitOf(err) != c.code {
-				t.Errorf("%s: shown %d times, want %d; exit code %d, want %d", c.name, shown, c.shown, exitOf(err), c.code)
+			if shown != c.shown || exit.Code(err) != c.code {
+				t.Errorf("%s: shown %d times, want %d; exit code %d, want %d", c.name, shown, c.shown, exit.Code(err), c.code)
 			}
 		})
 	}

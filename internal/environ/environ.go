@@ -1,0 +1,30 @@
+// Package environ reads the environment variables of one run. Commands get them as a value, so
+// that tests can run side by side, and so that untrusted variables can be dropped.
+package environ
+
+import "strings"
+
+// Vars holds variables as NAME=value. The first of a name counts, as in
+// os.Getenv.
+type Vars []string
+
+func (e Vars) Lookup(name string) (value string, found bool) {
+	for _, kv := range e {
+		if value, found := strings.CutPrefix(kv, name+"="); found {
+			return value, true
+		}
+	}
+	return "", false
+}
+
+// Prefix starts the variables of elastic-etcd.
+const Prefix = "ELASTIC_ETCD_"
+
+func Capitals(flag string) string { return strings.ToUpper(strings.ReplaceAll(flag, "-", "_")) }
+
+// Password holds the password. Other users can read command lines, and with
+// them a password in -user=NAME:PASSWORD.
+const Password = "ELASTIC_ETCD_PASSWORD"
+
+// DiscoverySecret holds the admin secret of a token, instead of a file.
+const DiscoverySecret = "ELASTIC_ETCD_DISCOVERY_SECRET"

@@ -1,0 +1,53 @@
+package format
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+	"unicode"
+	"unicode/utf16"
+)
+
+// WriteJSON writes JSON that is safe on a terminal.
+func WriteJSON(w io.Writer, v any) error {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	e.SetIndent("", "  ")
+	if err := e.Encode(v); err != nil {
+		return err
+	}
+	_, err := io.WriteString(w, printableJSON(b.String()))
+	return err
+}
+
+// printableJSON escapes control characters that the encoder leaves. Outside of strings
+// there are none.
+func printableJSON(s string) string {
+	var b strings.Builder
+	for _, r := range s {
+		switch r1, r2 := utf16.EncodeRune(r); {
+		case unicode.IsPrint(r) || r == '\n':
+			b.WriteRune(r)
+		case r > 0xffff:
+			fmt.Fprintf(&b, `\u%04x\u%04x`, r1, r2)
+		default:
+			fmt.Fprintf(&b, `\u%04x`, r)
+		}
+	}
+	return b.String()
+}
+
+// OrNull returns nil for the zero value, which means unknown.
+func OrNull[T comparable](v T) *T {
+	var unknown T
+	if v == unknown {
+		return nil
+	}
+	return &v
+}
+
+// NotNull returns an empty list instead of nil, for [] in JSON.
+func NotNull(list []string) []string { return append([]string{}, list...) }

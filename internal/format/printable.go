@@ -1,0 +1,37 @@
+// Package format makes text for terminals, logs and programs. Names and URLs come from other
+// hosts, so it escapes whatever could forge or hide a line.
+package format
+
+import (
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+// Printable escapes what a terminal or a log reader would act upon.
+func Printable(s string) string {
+	if !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return s
+	}
+	var b strings.Builder
+	for _, r := range s {
+		if unicode.IsPrint(r) {
+			b.WriteRune(r)
+			continue
+		}
+		quoted := strconv.QuoteRuneToASCII(r)
+		b.WriteString(quoted[1 : len(quoted)-1])
+	}
+	return b.String()
+}
+
+// PrintableLines escapes characters that could reorder or hide text.
+func PrintableLines(s string) string {
+	lines := strings.Split(s, "\n")
+	for i, line := range lines {
+		lines[i] = Printable(line)
+	}
+	return strings.Join(lines, "\n")
+}
+
+func OneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }

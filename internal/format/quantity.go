@@ -1,0 +1,20 @@
+package format
+
+import "fmt"
+
+// Bytes formats bytes with a unit, so that one to three digits are before the point.
+func Bytes(bytes int64) string {
+	n, units := float64(bytes), []string{"kB", "MB", "GB"}
+	for n /= 1000; n >= 1000 && len(units) > 1; n /= 1000 {
+		units = units[1:]
+	}
+	return fmt.Sprintf("%.1f %s", n, units[0])
+}
+
+// Count returns a number with its noun.
+func Count[N int | uint64](n N, one, many string) string {
+	if n == 1 {
+		return fmt.Sprintf("1 %s", one)
+	}
+	return fmt.Sprintf("%d %s", n, many)
+}
