@@ -7,9 +7,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcdctl"
 )
 
-// etcdctl returns how an operator reaches a member as this command does. locked says that the
+// etcdctlAccess returns how an operator reaches a member as this command does. locked says that the
 // cluster has auth on. Without a user or a certificate, the operator then has to be root.
-func (s settings) etcdctl(endpoint string, locked bool) etcdctl.Access {
+func etcdctlAccess(s settings, endpoint string, locked bool) etcdctl.Access {
 	a := etcdctl.Access{Endpoint: endpoint, User: s.as.User}
 	if !strings.HasPrefix(endpoint, "http://") {
 		a.CA, a.Cert, a.Key = s.client.CA, s.client.Cert, s.client.Key
@@ -21,13 +21,13 @@ func (s settings) etcdctl(endpoint string, locked bool) etcdctl.Access {
 }
 
 // warnOfRestored says what to do about the alarms that a snapshot of this revision had.
-func (w *host) warnOfRestored(done datadir.Finished, bump, revision int64) {
+func warnOfRestored(w *host, done datadir.Finished, bump, revision int64) {
 	if bump > 0 { // then its history is compacted
 		revision = 0
 	} else {
 		revision++ // of the mark. The snapshot may be compacted up to its own
 	}
-	access := w.s.etcdctl(w.s.policy.ClientURLHere(w.last), done.Auth)
+	access := etcdctlAccess(w.s, w.s.policy.ClientURLHere(w.last), done.Auth)
 	for _, kind := range done.Alarms {
 		w.reporter.log.Warn(access.Alarm(kind, revision))
 	}

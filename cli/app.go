@@ -28,13 +28,22 @@ type app struct {
 	stdout io.Writer
 	stderr io.Writer
 
-	hostRoot string      // where the configuration of the host is; tests set another root
-	host     *hostConfig // the configuration that env has already; nil = none
+	hostRoot string // where the configuration of the host is; tests set another root
 
 	// keepOnly takes all other rights from the process, for good; nil = it keeps them.
 	keepOnly func(rights) error
 
 	helpErr error // why a help page could not be printed
+
+	// The values of the flags that commands share. Those of one command are in its own type.
+	options    options
+	logOptions logOptions
+	common     commonOptions
+
+	// host is the configuration of the host, once it has been added to env and the flags.
+	host *hostConfig
+	// ignoresConfig is set by a command that has all its settings without that configuration.
+	ignoresConfig bool
 }
 
 // Main runs the command line of this process, and returns the exit code.
@@ -59,7 +68,7 @@ func (a *app) run(ctx context.Context) int {
 	}
 	var failed *exit.Error
 	if !errors.As(err, &failed) {
-		failed = usage(err) // the flag library returns usage errors only
+		failed = usage(err, commandNames(new(app).root())) // the flag library returns usage errors only
 	}
 	a.tell(failed)
 	if ctx.Err() != nil && failed.Code == exit.CodeUnexpected {
@@ -84,10 +93,10 @@ func multiCall(args []string) []string {
 }
 
 // usage rewords an error of the flag library and adds a hint.
-func usage(err error) *exit.Error {
+func usage(err error, commands []string) *exit.Error {
 	if topic, unknown := strings.CutPrefix(err.Error(), "No help topic for "); unknown {
 		topic = strings.Trim(topic, "'")
-		return exit.Usagef("%q is not a command of elastic-etcd%s (see elastic-etcd --help)", topic, format.Suggestion("", topic, commandNames((&app{}).root())))
+		return exit.Usagef("%q is not a command of elastic-etcd%s (see elastic-etcd --help)", topic, format.Suggestion("", topic, commands))
 	}
 	text := strings.Replace(err.Error(), "flag provided but not defined: ", "there is no flag ", 1)
 	text = strings.Replace(text, "flag needs an argument: ", "a value is missing after ", 1)
@@ -111,14 +120,20 @@ type misused struct {
 }
 
 func (a *app) root() *cli.Command {
+	decide := &printCmd{app: a}
 	root := a.command(&cli.Command{
 		Name:        "elastic-etcd",
 		Usage:       "found, join or resume an etcd cluster when a host boots",
 		UsageText:   "elastic-etcd " + globalOptions + " [COMMAND [options]]",
 		Description: description,
-		Flags:       slices.Concat(a.decisionFlags(), a.printFlags(), a.loggingFlags()),
-		Action:      a.believing(a.decideAndPrint),
-		Commands:    []*cli.Command{a.planCommand(), a.statusCommand(), a.explainCommand(), a.metricsCommand(), a.applyCommand(), a.promoteCommand(), a.leaveCommand(), a.holdCommand(), a.fleetLockCommand(), a.upgradeCheckCommand(), a.evictCommand(), a.repairCommand(), a.recoverCommand(), a.snapshotCommand(), a.restoreCommand(), a.discoveryCommand(), a.generatorCommand(), a.checkConfigCommand(), a.refuseCommand(), a.completionCommand(), a.completeCommand(), a.versionCommand()},
+		Flags:       slices.Concat(a.decisionFlags(), decide.flags(), a.loggingFlags()),
+		Action:      a.trusting(decide.run),
+		Commands: []*cli.Command{
+			planCommand(a), statusCommand(a), explainCommand(a), metricsCommand(a),
+			applyCommand(a), promoteCommand(a), leaveCommand(a), holdCommand(a), fleetLockCommand(a), upgradeCheckCommand(a),
+			evictCommand(a), repairCommand(a), recoverCommand(a), snapshotCommand(a), restoreCommand(a),
+			discoveryCommand(a), generatorCommand(a), checkConfigCommand(a), refuseCommand(a), completionCommand(a), completeCommand(a), versionCommand(a),
+		},
 
 		HideVersion: true, // -v is the log level
 		Suggest:     false,

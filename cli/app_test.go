@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"context"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -107,6 +108,8 @@ func TestWrongUsage(t *testing.T) {
 		{"-name=a -etcd-binary=/nonexistent/etcd", "/nonexistent/etcd"},
 		{"-name=a -discovery=ftp://x/y", "-discovery"},
 		{"-name=a -endpoints=http://", "http://"},
+		{"-name=a -initial-cluster=a=http://h:1 -initial-cluster-token=", "-initial-cluster-token: the token has 0 bytes"},
+		{"promote --no-block -name=a", "give --unit=UNIT"},
 		{"-name=a -discovery=http://127.0.0.1:1/x -cacert=/nonexistent/ca", "/nonexistent/ca"},
 		{"-name=a -log_dir=/nonexistent/dir", "/nonexistent/dir"},
 		{"-name=* -o=flags", "shell"},
@@ -252,7 +255,7 @@ func TestHelp(t *testing.T) {
 
 // TestHelpPages: each command has a verb phrase, an example, and lines that fit.
 func TestHelpPages(t *testing.T) {
-	root := (&app{}).root()
+	root := new(app).root()
 	checkHelp(t, root.Name, root)
 	for _, c := range documented(root) {
 		checkHelp(t, c.Name, c)
@@ -346,4 +349,16 @@ func TestTimeoutWithoutVerdict(t *testing.T) {
 		})
 	}
 	cases.Wait()
+}
+
+// parsed returns the app after it has read a command line and its variables.
+func parsed(t *testing.T, args ...string) *app {
+	t.Helper()
+	a := &app{stdout: io.Discard, stderr: io.Discard}
+	root := a.root()
+	idle(root)
+	if err := root.Run(t.Context(), append([]string{"elastic-etcd"}, args...)); err != nil {
+		t.Fatal(err)
+	}
+	return a
 }

@@ -9,50 +9,37 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v3"
-
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
-// believe makes sure that a process of root obeys only variables that root has written,
-// since they say what it runs, reads and writes.
+// dropUntrustedEnv makes sure that a process of root obeys only variables that root has written,
+// since they say what it runs, reads and writes. It returns the variables that remain.
 //
 // systemd passes on the EnvironmentFile= files of a unit, even those that the user of
 // the unit can write. Reading them now proves nothing: they may have changed since this
 // process started.
-func (a *app) believe(ctx context.Context) error {
+func dropUntrustedEnv(ctx context.Context, env environ.Vars) (environ.Vars, error) {
 	if os.Geteuid() != 0 || !systemdRuns() || !inService() {
-		return nil
+		return env, nil
 	}
 	unit, err := ownUnit(ctx)
 	if err != nil {
-		return exit.NotNow(fmt.Errorf("systemd does not say who can write the variables of this process: %w", err))
+		return env, exit.NotNow(fmt.Errorf("systemd does not say who can write the variables of this process: %w", err))
 	}
 	strangers := unit.Strangers()
 	if len(strangers) == 0 {
-		return nil
+		return env, nil
 	}
 	trusted := unit.Trusted()
-	if err := judge(a.env, trusted, strangers); err != nil {
-		return err
+	if err := judge(env, trusted, strangers); err != nil {
+		return env, err
 	}
-	a.env = cleaned(a.env, trusted)
-	replaceEnviron(a.env)
-	return nil
-}
-
-// believing wraps a command that obeys only variables that root has written.
-func (a *app) believing(action cli.ActionFunc) cli.ActionFunc {
-	return func(ctx context.Context, c *cli.Command) error {
-		if err := a.believe(ctx); err != nil {
-			return err
-		}
-		a.showTypos(nil)
-		return action(ctx, c)
-	}
+	env = cleaned(env, trusted)
+	replaceEnviron(env)
+	return env, nil
 }
 
 // systemdRuns reports what sd_booted(3) does.

@@ -19,7 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/preflight"
 )
 
-func (a *app) checkConfigCommand() *cli.Command {
+func checkConfigCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "check-config",
 		Usage:     "check the configuration of this host, and change nothing",
@@ -35,7 +35,7 @@ EXIT CODES:
     0   no mistake, or only warnings
     6   there is no configuration
    78   there are mistakes`,
-		Flags:  []cli.Flag{formatFlag()},
+		Flags:  []cli.Flag{a.formatFlag()},
 		Action: a.checkConfig,
 	})
 }
@@ -44,7 +44,7 @@ func (a *app) checkConfig(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	asJSON, err := wantsJSON(c)
+	asJSON, err := a.wantsJSON()
 	if err != nil {
 		return err
 	}
@@ -52,9 +52,9 @@ func (a *app) checkConfig(ctx context.Context, c *cli.Command) error {
 	if h == nil {
 		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: write /etc/elastic-etcd/elastic-etcd.conf, as in /usr/share/elastic-etcd/elastic-etcd.conf.example"))
 	}
-	all := h.mistakes(err)
+	all := h.mistakes(err, known())
 	if !slices.ContainsFunc(all, isMistake) {
-		all = append(all, a.checkSettings(ctx, h)...)
+		all = append(all, checkSettings(ctx, h)...)
 	}
 	write := h.writeFindings
 	if asJSON {
@@ -104,44 +104,53 @@ func (h *hostConfig) writeFindingsJSON(w io.Writer, all []finding) error {
 
 // mistakes returns the errors of reading the configuration, and the lines that have no
 // effect.
-func (h *hostConfig) mistakes(err error) []finding {
+func (h *hostConfig) mistakes(err error, known knownNames) []finding {
 	var all []finding
 	for _, err := range each(err) {
 		all = append(all, finding{text: err.Error()})
 	}
-	return slices.Concat(all, checkNames(h.files.Lines), checkKernel(h.kernel))
+	return slices.Concat(all, checkNames(h.files.Lines, known.Variables), checkKernel(h.kernel, known.KernelFlags))
 }
 
-// checkSettings reads the configuration as the next start of etcd does.
-func (a *app) checkSettings(ctx context.Context, h *hostConfig) []finding {
-	t, err := h.target(ctx)
+// checkSettings reads the configuration as the next start of etcd does, without the environment
+// and the flags of this run.
+func checkSettings(ctx context.Context, h *hostConfig) []finding {
+	t, err := configuredTarget(ctx, h)
 	if err != nil {
 		return []finding{{text: err.Error()}}
 	}
 	defer t.close()
-	all := slices.Concat(h.checkUnit(t), h.checkDefaultUnit(ctx, t))
-	b := &app{env: h.variables(false), stdout: io.Discard, stderr: io.Discard, hostRoot: a.hostRoot, host: h}
-	root := b.root()
-	root.Action = func(_ context.Context, c *cli.Command) error {
-		s, err := b.applied(c, t)
-		if err != nil {
-			return err
-		}
-		all = append(all, s.check()...)
-		w, err := newHost(s, nil)
-		if err == nil {
+	all := slices.Concat(t.checkWiring(h), t.checkDefaultUnit(ctx, h))
+	s, err := configuredSettings(h, t)
+	if err == nil {
+		all = append(all, settingsFindings(s)...)
+		var w *host
+		if w, err = newHost(s, newReporter(nil)); err == nil { // reads the TLS files
 			w.close()
 		}
-		return err
 	}
-	if err := root.Run(fresh{ctx}, []string{"elastic-etcd"}); err != nil {
+	if err != nil {
 		all = append(all, finding{text: h.located(err).Error()})
 	}
 	return all
 }
 
-// checkUnit reports a unit that would start etcd without elastic-etcd.
-func (h *hostConfig) checkUnit(t *target) []finding {
+func configuredSettings(h *hostConfig, t *target) (settings, error) {
+	a := &app{hostRoot: h.root}
+	flags := a.root().Flags
+	for _, f := range flags {
+		if err := f.PreParse(); err != nil { // sets the default
+			return settings{}, err
+		}
+	}
+	if err := a.useConfig(h, flags); err != nil {
+		return settings{}, err
+	}
+	return a.startSettings(t)
+}
+
+// checkWiring reports a unit that would start etcd without elastic-etcd.
+func (t *target) checkWiring(h *hostConfig) []finding {
 	switch {
 	case t.manager == nil: // systemd does not run
 		return nil
@@ -154,7 +163,7 @@ func (h *hostConfig) checkUnit(t *target) []finding {
 }
 
 // checkDefaultUnit asks systemd about etcd.service if another unit is configured.
-func (h *hostConfig) checkDefaultUnit(ctx context.Context, t *target) []finding {
+func (t *target) checkDefaultUnit(ctx context.Context, h *hostConfig) []finding {
 	if t.manager == nil || h.unit == generator.DefaultUnit {
 		return nil
 	}
@@ -174,8 +183,8 @@ func startsBeside(u generator.Unit, configured string) []finding {
 	return []finding{{warning: true, text: fmt.Sprintf("%s starts at boot, too, and without elastic-etcd, which configures %s: unless both are meant to run, run systemctl disable --now %s", u.Name, configured, u.Name)}}
 }
 
-// check returns what is wrong with the settings besides their form.
-func (s settings) check() []finding {
+// settingsFindings returns what is wrong with the settings besides their form.
+func settingsFindings(s settings) []finding {
 	var all []finding
 	if s.sources.founding.flag == "" && len(s.sources.hints) == 0 && len(s.endpoints) == 0 {
 		all = append(all, finding{text: "no setting says where the cluster is: set ELASTIC_ETCD_DISCOVERY=URL, which elastic-etcd discovery new prints"})

@@ -18,7 +18,7 @@ import (
 //go:embed completion
 var completions embed.FS
 
-func (a *app) completionCommand() *cli.Command {
+func completionCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "completion",
 		Usage:     "print a completion script for bash, zsh, fish or pwsh",
@@ -43,7 +43,7 @@ EXAMPLES, for ~/.bashrc, ~/.zshrc (below compinit), ~/.config/fish/config.fish a
 
 // completeCommand is for these scripts. Its arguments are the words up to the cursor.
 // It prints the words that may stand there, each with a tab and its meaning.
-func (a *app) completeCommand() *cli.Command {
+func completeCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:            "complete",
 		Hidden:          true,

@@ -5,35 +5,19 @@ import (
 	"strings"
 
 	"github.com/sirupsen/logrus"
-	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
-	"github.com/sttts/elastic-etcd/internal/exit"
 )
-
-func (a *app) landlockFlag() cli.Flag {
-	return a.text("landlock", "auto", "`auto|yes|no`: let the kernel refuse what the command does not need; auto: unless system calls are filtered already")
-}
-
-// checkLandlock fails for a mode that does not exist, also where no command is confined.
-func checkLandlock(c values) error {
-	switch mode := c.String("landlock"); mode {
-	case "", "auto", "yes", "no": // "": the command has no such flag
-		return nil
-	default:
-		return exit.Usagef("-landlock=%s is not auto, yes or no", mode)
-	}
-}
 
 // confine takes all rights but these from the process of a command. It does nothing if the
 // command starts programs that may need others. A failure is no reason to stop.
-func (a *app) confine(c *cli.Command, log *logrus.Logger, r rights) error {
-	if err := checkLandlock(c); err != nil {
+func (a *app) confine(log *logrus.Logger, r rights) error {
+	mode := a.options.Landlock
+	if err := checkLandlock(mode); err != nil {
 		return err
 	}
-	mode := c.String("landlock")
 	switch {
-	case a.keepOnly == nil, mode == "no", c.String("discovery-command") != "", mode == "auto" && filtered():
+	case a.keepOnly == nil, mode == "no", a.options.Sources.Command != "", mode == "auto" && filtered():
 		return nil
 	case !r.answer():
 		log.Debug("the kernel does not confine this process: a file system does not answer")
@@ -46,11 +30,11 @@ func (a *app) confine(c *cli.Command, log *logrus.Logger, r rights) error {
 }
 
 // confineHost confines a command that may ask etcd for its version.
-func (a *app) confineHost(c *cli.Command, w *host, r rights) error {
-	if !w.etcd.told && !isEtcd(w.etcd.path()) {
+func (a *app) confineHost(w *host, r rights) error {
+	if !w.etcd.confinable() {
 		return nil
 	}
-	return a.confine(c, w.reporter.log, r)
+	return a.confine(w.reporter.log, r)
 }
 
 // isEtcd reports whether a program is an etcd, not a script or launcher that may need any

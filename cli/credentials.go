@@ -9,29 +9,29 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
-// readCredentials reads -user, as NAME or as etcdctl's NAME:PASSWORD, and its password.
-func (a *app) readCredentials(c values) (etcdapi.Credentials, error) {
-	name, password, both := strings.Cut(c.String("user"), ":")
-	file := c.String("password-file")
-	variable, _ := a.env.Lookup(environ.Password)
+// Credentials returns the user with its password, which may also come from a variable.
+func (l login) Credentials(env environ.Vars) (etcdapi.Credentials, error) {
+	name, password, both := strings.Cut(l.User, ":")
+	file := l.PasswordFile
+	variable := env.Get(environ.Password)
 	switch {
 	case name == "" && (both || file != "" || variable != ""):
-		return etcdapi.Credentials{}, exit.Usagef("password without a user: give -user=NAME too, or remove the password")
+		return etcdapi.Credentials{}, exit.Usagef("password without a user: give -user=NAME too, or remove the password").About("password-file", "password")
 	case name == "":
 		return etcdapi.Credentials{}, nil
 	case both && file != "":
-		return etcdapi.Credentials{}, exit.Usagef("the password is in both -user=%s:... and -password-file: give one of them", name)
+		return etcdapi.Credentials{}, exit.Usagef("the password is in both -user=%s:... and -password-file: give one of them", name).About("user", "password-file")
 	case both:
 	case file != "":
 		var err error
 		if password, err = boundedfile.Line(file); err != nil {
-			return etcdapi.Credentials{}, exit.Usagef("-password-file: %w", err)
+			return etcdapi.Credentials{}, exit.Usagef("-password-file: %w", err).About("password-file")
 		}
 	default:
 		password = variable
 	}
 	if password == "" {
-		return etcdapi.Credentials{}, exit.Usagef("user %q has no password: give -password-file=FILE or %s (the user of a certificate, -cert, needs neither -user nor these)", name, environ.Password)
+		return etcdapi.Credentials{}, exit.Usagef("user %q has no password: give -password-file=FILE or %s (the user of a certificate, -cert, needs neither -user nor these)", name, environ.Password).About("password-file", "cert")
 	}
 	return etcdapi.Credentials{User: name, Password: password, File: file}, nil
 }

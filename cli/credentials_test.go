@@ -5,24 +5,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/environ"
 )
-
-// texts are the flags of a command line.
-type texts map[string]string
-
-func (v texts) String(name string) string { return v[name] }
-
-func (v texts) Int(string) int { return 0 }
-
-func (v texts) Duration(string) time.Duration { return 0 }
-
-func (v texts) Bool(name string) bool { return v[name] == "true" }
-
-func (v texts) IsSet(name string) bool { return v[name] != "" }
 
 func TestReadCredentials(t *testing.T) {
 	dir := t.TempDir()
@@ -57,8 +43,7 @@ func TestReadCredentials(t *testing.T) {
 		{name: "a file without end", user: "root", file: "/dev/zero", says: "longer"},
 		{name: "two lines", user: "root", file: write("two", "a\nhidden\n"), says: "one line"},
 	} {
-		a := &app{env: []string{environ.Password + "=" + c.variable}}
-		got, err := a.readCredentials(texts{"user": c.user, "password-file": c.file})
+		got, err := login{User: c.user, PasswordFile: c.file}.Credentials(environ.Vars{environ.Password + "=" + c.variable})
 		if (err == nil) != (c.says == "") || err == nil && got != c.want {
 			t.Errorf("%s: %q with password %q, %v", c.name, got.User, got.Password, err)
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
-func (a *app) discoveryCommand() *cli.Command {
+func discoveryCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "discovery",
 		Usage:     "run the discovery service, and manage its tokens",
@@ -19,7 +19,7 @@ func (a *app) discoveryCommand() *cli.Command {
 EXAMPLE:
    elastic-etcd discovery serve --listen=10.0.0.100:8087 --data=/var/lib/elastic-etcd-discovery.db &
    elastic-etcd discovery new --server=http://10.0.0.100:8087 --size=3`,
-		Commands: []*cli.Command{a.discoveryServe(), a.discoveryNew(), a.discoveryShow(), a.discoveryGC(), a.discoveryDelete()},
+		Commands: []*cli.Command{discoveryServeCommand(a), discoveryNewCommand(a), discoveryShowCommand(a), discoveryGCCommand(a), discoveryDeleteCommand(a)},
 		Action:   needsCommand,
 	})
 }

@@ -6,11 +6,19 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
-func (a *app) discoveryDelete() *cli.Command {
+type discoveryDeleteCmd struct {
+	*app
+	secretFile string
+	tls        etcdapi.TLSFiles
+}
+
+func discoveryDeleteCommand(a *app) *cli.Command {
+	cmd := &discoveryDeleteCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "delete",
 		Usage:     "delete a token and its registrations",
@@ -25,25 +33,30 @@ EXAMPLE:
 EXIT CODES: 75 if the service does not answer, 78 if the secret is wrong or the token
 does not exist.`,
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "secret-file", Usage: "`file` with the admin secret of the token (or set " + environ.DiscoverySecret + ")", Sources: a.variable("discovery-secret-file")},
-		}, a.serviceTLSFlags()...),
-		Action: a.believing(a.deleteToken),
+			&cli.StringFlag{Name: "secret-file", Destination: &cmd.secretFile, Usage: "`file` with the admin secret of the token (or set " + environ.DiscoverySecret + ")", Sources: a.variable("discovery-secret-file")},
+		}, a.serviceTLSFlags(&cmd.tls)...),
+		Action: a.trusting(cmd.run),
 	})
 }
 
-func (a *app) deleteToken(ctx context.Context, c *cli.Command) error {
+func (cmd *discoveryDeleteCmd) run(ctx context.Context, c *cli.Command) error {
 	if c.Args().Len() != 1 {
 		return exit.Usagef("%q: give the URL of one token", c.Args().Slice())
 	}
-	token, err := discovery.ParseToken(c.Args().First())
+	return deleteToken(ctx, c.Args().First(), cmd.secretFile, cmd.tls, cmd.env)
+}
+
+// deleteToken deletes a token and its registrations, with the secret in a file or a variable.
+func deleteToken(ctx context.Context, url, secretFile string, files etcdapi.TLSFiles, env environ.Vars) error {
+	token, err := discovery.ParseToken(url)
 	if err != nil {
 		return exit.Usagef("%w", err)
 	}
-	secret, err := a.adminSecret(c)
+	secret, err := adminSecret(secretFile, env)
 	if err != nil {
 		return err
 	}
-	client, err := serviceClient(c)
+	client, err := serviceClient(files)
 	if err != nil {
 		return exit.Usagef("%w", err)
 	}
@@ -56,15 +69,15 @@ func (a *app) deleteToken(ctx context.Context, c *cli.Command) error {
 }
 
 // adminSecret reads the secret from the file, or from the variable.
-func (a *app) adminSecret(c *cli.Command) (string, error) {
-	if file := c.String("secret-file"); file != "" {
+func adminSecret(file string, env environ.Vars) (string, error) {
+	if file != "" {
 		secret, err := readSecret(file)
 		if err != nil {
 			return "", exit.Usagef("--secret-file: %w", err)
 		}
 		return secret, nil
 	}
-	secret, _ := a.env.Lookup(environ.DiscoverySecret)
+	secret := env.Get(environ.DiscoverySecret)
 	if secret == "" {
 		return "", exit.Usagef("no secret: give --secret-file=FILE, which discovery new --secret-file=FILE wrote, or %s", environ.DiscoverySecret)
 	}

@@ -12,7 +12,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func (a *app) discoveryGC() *cli.Command {
+type discoveryGCCmd struct {
+	*app
+	dryRun bool
+}
+
+func discoveryGCCommand(a *app) *cli.Command {
+	cmd := &discoveryGCCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "gc",
 		Usage:     "delete the registrations of former members",
@@ -27,58 +33,65 @@ EXAMPLE:
 
 EXIT CODES: 75 if the cluster has no quorum or a deletion failed, 78 if the token does not
 exist or the cluster denies access (credentials, TLS).`,
-		Flags:  []cli.Flag{formatFlag(), &cli.BoolFlag{Name: "dry-run", Usage: "print the registrations, but delete none"}},
-		Action: a.believing(a.collect),
+		Flags:  []cli.Flag{a.formatFlag(), &cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print the registrations, but delete none"}},
+		Action: a.trusting(cmd.run),
 	})
 }
 
-func (a *app) collect(ctx context.Context, c *cli.Command) error {
-	asJSON, err := wantsJSON(c)
+func (cmd *discoveryGCCmd) run(ctx context.Context, c *cli.Command) error {
+	asJSON, err := cmd.wantsJSON()
 	if err != nil {
 		return err
 	}
-	w, err := a.openToken(c)
+	w, err := cmd.openToken(c)
 	if err != nil {
 		return err
 	}
 	defer w.close()
-	f, can := w.sources.Founding.(forgetter)
-	if !can {
-		return exit.Usagef("this source has no registrations that could be deleted")
+	gone, err := collectGarbage(ctx, w, cmd.dryRun)
+	if gone != nil {
+		if err := gone.write(cmd.stdout, asJSON); err != nil {
+			return exit.Unexpected(err)
+		}
 	}
-	r, err := w.lookAtToken(ctx)
-	switch {
-	case err != nil:
-		return err
-	case r.cluster == nil && len(r.d.Entries) > r.d.Size: // not only founders
-		return exit.With(r.untold.Code, fmt.Errorf("nothing deleted: %w", r.untold.Err))
-	}
-	return a.forgetAll(ctx, r.collectable(), f, c.Bool("dry-run"), asJSON)
+	return err
 }
 
-// forgetAll deletes all that it can, prints what is deleted, and returns the failures
-// together.
-func (a *app) forgetAll(ctx context.Context, list []joiner.Entry, f forgetter, dry, asJSON bool) error {
-	gone := shownDeletion{Deleted: []joiner.Entry{}, DryRun: dry}
-	var left error
+// collectGarbage deletes the registrations of former members. It goes on after a failure, so it may
+// return both what it has deleted and an error. The result is nil if it could not begin.
+func collectGarbage(ctx context.Context, w *host, dryRun bool) (*shownDeletion, error) {
+	f, can := w.sources.Founding.(forgetter)
+	if !can {
+		return nil, exit.Usagef("this source has no registrations that could be deleted")
+	}
+	r, err := lookAtToken(ctx, w)
+	switch {
+	case err != nil:
+		return nil, err
+	case r.cluster == nil && len(r.d.Entries) > r.d.Size: // not only founders
+		return nil, exit.With(r.untold.Code, fmt.Errorf("nothing deleted: %w", r.untold.Err))
+	}
+	return forgetAll(ctx, r.collectable(), f, dryRun)
+}
+
+func forgetAll(ctx context.Context, list []joiner.Entry, f forgetter, dryRun bool) (*shownDeletion, error) {
+	gone := &shownDeletion{Deleted: []joiner.Entry{}, DryRun: dryRun}
+	var failures error
 	for _, e := range list {
 		err := f.Forgettable(e)
-		if !dry {
+		if !dryRun {
 			err = f.Forget(ctx, e)
 		}
 		if err != nil {
-			left = andAlso(left, err)
+			failures = andAlso(failures, err)
 			continue
 		}
 		gone.Deleted = append(gone.Deleted, e)
 	}
-	if err := gone.write(a.stdout, asJSON); err != nil {
-		return exit.Unexpected(err)
+	if failures != nil {
+		return gone, exit.NotNow(failures)
 	}
-	if left != nil {
-		return exit.NotNow(left)
-	}
-	return nil
+	return gone, nil
 }
 
 // shownDeletion is the output of -o json.

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"io"
 	"strings"
 	"testing"
 
@@ -26,14 +25,10 @@ func TestQuotaFlags(t *testing.T) {
 		{nil, "--rate=0 --address-tokens=5", server.Quota{Tokens: 5}},
 		{[]string{"ELASTIC_ETCD_DISCOVERY_ADDRESS_LIMIT=7"}, "--rate=0", server.Quota{Bytes: 7 << 20}},
 	} {
-		a := &app{env: c.env, stdout: io.Discard, stderr: io.Discard}
-		serve := a.discoveryServe()
-		var got server.Quota
-		serve.Action = func(_ context.Context, c *cli.Command) error {
-			got = quota(c)
-			return nil
-		}
-		if err := serve.Run(t.Context(), append([]string{"serve"}, strings.Fields(c.args)...)); err != nil || got != c.want {
+		cmd := &discoveryServeCmd{app: &app{env: c.env}}
+		limits := &cli.Command{Flags: cmd.limitFlags(), Action: func(context.Context, *cli.Command) error { return nil }}
+		err := limits.Run(t.Context(), append([]string{"serve"}, strings.Fields(c.args)...))
+		if got := cmd.service.Quota(); err != nil || got != c.want {
 			t.Errorf("%q %s: %+v, %v; want %+v", c.env, c.args, got, err, c.want)
 		}
 	}

@@ -17,11 +17,18 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/discovery/server"
 	"github.com/sttts/elastic-etcd/discovery/server/etcdstore"
+	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/pause"
 )
 
-func (a *app) discoveryServe() *cli.Command {
+type discoveryServeCmd struct {
+	*app
+	service serveOptions
+}
+
+func discoveryServeCommand(a *app) *cli.Command {
+	cmd := &discoveryServeCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "serve",
 		Usage:     "serve etcd's discovery protocol",
@@ -30,30 +37,35 @@ func (a *app) discoveryServe() *cli.Command {
 
 EXAMPLE:
    elastic-etcd discovery serve --listen=10.0.0.100:8087 --data=/var/lib/elastic-etcd-discovery.db`,
-		Flags:  slices.Concat(a.serviceFlags(), a.storeFlags(), a.limitFlags(), a.servingTLSFlags()),
-		Action: a.believing(a.serve),
+		Flags:  slices.Concat(cmd.serviceFlags(), cmd.storeFlags(), cmd.limitFlags(), cmd.servingTLSFlags()),
+		Action: a.trusting(cmd.run),
 	})
 }
 
-// serve listens before it opens the file, so that a wrong address leaves no file
-// behind.
-func (a *app) serve(ctx context.Context, c *cli.Command) error {
+func (cmd *discoveryServeCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	if err := a.checkServe(c); err != nil {
+	if err := cmd.service.check(cmd.env); err != nil {
 		return err
 	}
-	log, err := newServiceLogger(c, a.stderr)
+	log, err := newServiceLogger(cmd.logOptions, cmd.stderr)
 	if err != nil {
 		return err
 	}
-	l, err := discoveryListener(c)
+	cmd.service.Version = version()
+	return runService(ctx, cmd.service, cmd.env, log, func() error { return cmd.confine(log, rightsToServe(cmd.service)) })
+}
+
+// runService serves until ctx ends. It listens before it opens the store, so that a wrong address
+// leaves no file behind. It calls confine once everything is open.
+func runService(ctx context.Context, o serveOptions, env environ.Vars, log *logrus.Logger, confine func() error) error {
+	l, err := discoveryListener(o)
 	if err != nil {
 		return err
 	}
 	defer l.Close()
-	handler, store, err := a.discoveryServer(c, log)
+	handler, store, err := discoveryServer(o, env, log)
 	if err != nil {
 		return err
 	}
@@ -61,16 +73,16 @@ func (a *app) serve(ctx context.Context, c *cli.Command) error {
 	if err := probe(ctx, store, log); err != nil {
 		return err
 	}
-	if err := a.confine(c, log, rightsToServe(c)); err != nil {
+	if err := confine(); err != nil {
 		return err
 	}
-	if isOpen(c, l.Addr()) {
+	if isOpen(o, l.Addr()) {
 		log.Warnf(openWarning, l.Addr())
 	}
-	log.Infof("serving discovery at %s://%s from %s", scheme(c), l.Addr(), storeName(c))
+	log.Infof("serving discovery at %s://%s from %s", scheme(o), l.Addr(), storeName(o))
 	notify(daemon.SdNotifyReady, "STATUS=serving at "+l.Addr().String())
 	defer keepAlive(store)()
-	defer expire(ages(c), store, handler.Expired, log)()
+	defer expire(o.Ages, store, handler.Expired, log)()
 	context.AfterFunc(ctx, func() { notify(daemon.SdNotifyStopping) })
 	if err := server.Serve(ctx, l, handler); err != nil {
 		return exit.Unexpected(err)
@@ -83,29 +95,29 @@ const openWarning = "every host that reaches %s can make discovery tokens: " +
 	"give --new-token-file=FILE, or --trusted-ca-file=FILE, or listen at a loopback address"
 
 // isOpen reports whether every host in the network can make tokens.
-func isOpen(c *cli.Command, at net.Addr) bool {
+func isOpen(o serveOptions, at net.Addr) bool {
 	tcp, isTCP := at.(*net.TCPAddr)
-	return isTCP && !tcp.IP.IsLoopback() && c.String("new-token-file") == "" && c.String("trusted-ca-file") == ""
+	return isTCP && !tcp.IP.IsLoopback() && o.NewTokenFile == "" && o.TrustedCAFile == ""
 }
 
-func (a *app) discoveryServer(c *cli.Command, log *logrus.Logger) (*server.Server, server.Store, error) {
-	options := server.Options{BaseURL: c.String("url"), Rate: c.Float("rate"), NewRate: c.Float("new-rate"), Version: version(), Ages: ages(c), Report: func(err error) { log.Error(err) }}
+func discoveryServer(o serveOptions, env environ.Vars, log *logrus.Logger) (*server.Server, server.Store, error) {
+	options := server.Options{BaseURL: o.URL, Rate: o.Rate, NewRate: o.NewRate, Version: o.Version, Ages: o.Ages, Report: func(err error) { log.Error(err) }}
 	options.Served = func(r server.Served) {
 		if level := servedLevel(r); log.IsLevelEnabled(level) {
 			log.WithFields(logrus.Fields{"what": r.What, "method": r.Method, "code": r.Code, "token": r.Token, "remote": r.Remote, "took": r.Took}).Log(level, "served")
 		}
 	}
 	var err error
-	if options.MayCreate, err = bearers(c, "new-token-file"); err != nil {
+	if options.MayCreate, err = bearers("new-token-file", o.NewTokenFile); err != nil {
 		return nil, nil, err
 	}
-	if options.MayDelete, err = bearers(c, "admin-token-file"); err != nil {
+	if options.MayDelete, err = bearers("admin-token-file", o.AdminTokenFile); err != nil {
 		return nil, nil, err
 	}
 	if err := options.Check(); err != nil {
 		return nil, nil, exit.Usagef("--url: %w", err)
 	}
-	store, err := a.openStore(c)
+	store, err := openStore(o, env)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -114,11 +126,11 @@ func (a *app) discoveryServer(c *cli.Command, log *logrus.Logger) (*server.Serve
 }
 
 // bearers returns a check for the secret in the file of a flag, nil without the flag.
-func bearers(c *cli.Command, flag string) (func(sent string) bool, error) {
-	if c.String(flag) == "" {
+func bearers(flag, file string) (func(sent string) bool, error) {
+	if file == "" {
 		return nil, nil
 	}
-	secret, err := readSecret(c.String(flag))
+	secret, err := readSecret(file)
 	if err != nil {
 		return nil, exit.Usagef("--%s: %w", flag, err)
 	}
@@ -148,8 +160,8 @@ func readSecret(file string) (string, error) {
 	return secret, nil
 }
 
-func scheme(c *cli.Command) string {
-	if c.String("cert-file") != "" {
+func scheme(o serveOptions) string {
+	if o.CertFile != "" {
 		return "https"
 	}
 	return "http"
@@ -194,11 +206,6 @@ func keepAlive(store server.Store) (stop func()) {
 // expireEvery is the pause between two searches for expired tokens.
 const expireEvery = time.Hour
 
-// ages returns how long tokens are kept.
-func ages(c *cli.Command) server.Ages {
-	return server.Ages{Open: c.Duration("expire"), Idle: c.Duration("expire-complete")}
-}
-
 // expire deletes expired tokens until it is stopped. It passes their number to count.
 func expire(ages server.Ages, store server.Store, count func(int), log *logrus.Logger) (stop func()) {
 	if ages == (server.Ages{}) {
@@ -222,20 +229,20 @@ func expire(ages server.Ages, store server.Store, count func(int), log *logrus.L
 }
 
 // discoveryListener returns the socket that systemd passes, or opens one.
-func discoveryListener(c *cli.Command) (net.Listener, error) {
-	if c.Bool("client-cert-auth") && c.String("trusted-ca-file") == "" {
+func discoveryListener(o serveOptions) (net.Listener, error) {
+	if o.ClientCertAuth && o.TrustedCAFile == "" {
 		return nil, exit.Usagef("--client-cert-auth needs --trusted-ca-file")
 	}
-	config, err := serverTLS(c.String("cert-file"), c.String("key-file"), c.String("trusted-ca-file"))
+	config, err := serverTLS(o.CertFile, o.KeyFile, o.TrustedCAFile)
 	if err != nil {
 		return nil, exit.Usagef("%w", err)
 	}
 	l, err := inherited()
 	if err == nil && l == nil {
-		if c.String("listen") == "" { // net.Listen would pick a random port on all addresses
+		if o.Listen == "" { // net.Listen would pick a random port on all addresses
 			return nil, exit.Usagef("--listen is empty: give an address such as 127.0.0.1:8087")
 		}
-		l, err = net.Listen("tcp", c.String("listen"))
+		l, err = net.Listen("tcp", o.Listen)
 	}
 	if err != nil {
 		return nil, exit.Unexpected(fmt.Errorf("serve discovery: %w", err))

@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"time"
 
-	"github.com/urfave/cli/v3"
-
+	"github.com/sttts/elastic-etcd/discovery/server"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
@@ -14,28 +16,58 @@ const (
 	mostMegabytes = 1 << 40
 )
 
-// checkServe refuses flags that the service would silently read differently.
-func (a *app) checkServe(c *cli.Command) error {
-	for _, name := range []string{"rate", "new-rate"} {
-		if rate := c.Float(name); !(rate >= 0 && rate <= mostRate) { // false for NaN, too
-			return exit.Usagef("--%s=%v: want a number from 0 (no limit) to %d", name, rate, int(mostRate))
-		}
+// serveOptions are the flags of the discovery service.
+type serveOptions struct {
+	Listen, URL                  string
+	NewTokenFile, AdminTokenFile string
+
+	// Data is the file of the tokens, unless Endpoints name an etcd for them.
+	Data, Endpoints string
+	StoreTLS        etcdapi.TLSFiles
+	Login           login
+
+	Ages                    server.Ages
+	DataLimit, AddressLimit int // megabytes
+	AddressTokens           int
+	Rate, NewRate           float64 // per second
+
+	CertFile, KeyFile, TrustedCAFile string
+	ClientCertAuth                   bool
+
+	// Given records which flags were set, where that differs from having the default value.
+	Given struct{ Data, Endpoints, AddressTokens, AddressLimit bool }
+	// Version is that of elastic-etcd, which the service reports.
+	Version string
+}
+
+// check rejects values that the service would silently read differently.
+func (o serveOptions) check(env environ.Vars) error {
+	if err := cmp.Or(checkRate("rate", o.Rate), checkRate("new-rate", o.NewRate), checkMegabytes("data-limit", o.DataLimit), checkMegabytes("address-limit", o.AddressLimit)); err != nil {
+		return err
 	}
-	for _, name := range []string{"data-limit", "address-limit"} {
-		if limit := c.Int(name); limit < 0 || limit > mostMegabytes {
-			return exit.Usagef("--%s=%d: want a number of megabytes, or 0 (no limit)", name, limit)
-		}
+	switch idle := o.Ages.Idle; {
+	case o.AddressTokens < 0:
+		return exit.Usagef("--address-tokens=%d: want a number of tokens, or 0 (no limit)", o.AddressTokens)
+	case o.Ages.Open < 0:
+		return exit.Usagef("--expire=%v: want a duration, or 0 (for ever)", o.Ages.Open)
+	case idle != 0 && idle < leastIdle:
+		return exit.Usagef("--expire-complete=%v: want %v at least, or 0 (for ever)", idle, leastIdle)
 	}
-	if n := c.Int("address-tokens"); n < 0 {
-		return exit.Usagef("--address-tokens=%d: want a number of tokens, or 0 (no limit)", n)
+	return o.checkStore(env)
+}
+
+func checkRate(flag string, rate float64) error {
+	if rate >= 0 && rate <= mostRate { // false for NaN, too
+		return nil
 	}
-	if age := c.Duration("expire"); age < 0 {
-		return exit.Usagef("--expire=%v: want a duration, or 0 (for ever)", age)
+	return exit.Usagef("--%s=%v: want a number from 0 (no limit) to %d", flag, rate, int(mostRate))
+}
+
+func checkMegabytes(flag string, limit int) error {
+	if limit >= 0 && limit <= mostMegabytes {
+		return nil
 	}
-	if age := c.Duration("expire-complete"); age != 0 && age < leastIdle {
-		return exit.Usagef("--expire-complete=%v: want %v at least, or 0 (for ever)", age, leastIdle)
-	}
-	return a.checkStore(c)
+	return exit.Usagef("--%s=%d: want a number of megabytes, or 0 (no limit)", flag, limit)
 }
 
 // leastIdle is the lower bound of --expire-complete. Hosts read a complete token only
@@ -45,23 +77,21 @@ const leastIdle = 30 * 24 * time.Hour
 // checkStore refuses --data together with --endpoints, and an empty --endpoints.
 // systemd may pass an empty variable, and the unit sets the variable of --data: neither
 // is a mistake.
-func (a *app) checkStore(c *cli.Command) error {
-	endpoints := c.String("endpoints")
+func (o serveOptions) checkStore(env environ.Vars) error {
+	endpoints := o.Endpoints
 	if len(list(endpoints)) > 0 {
-		if a.isFlag(c, "data", "discovery-data") {
+		if o.Given.Data && !setByVariable(env, "discovery-data", o.Data) {
 			return exit.Usagef("--data and --endpoints exclude each other: give one of them")
 		}
 		return nil
 	}
-	if endpoints != "" || a.isFlag(c, "endpoints", "discovery-store-endpoints") {
+	if endpoints != "" || o.Given.Endpoints && !setByVariable(env, "discovery-store-endpoints", endpoints) {
 		return exit.Usagef("--endpoints=%q has no URL: give client URLs of an etcd, or --data", endpoints)
 	}
 	return nil
 }
 
-// isFlag reports whether the value comes from the flag, not from its variable.
-func (a *app) isFlag(c *cli.Command, name, variable string) bool {
-	source := a.variable(variable)
-	value, found := source.Lookup()
-	return c.IsSet(name) && !(found && value == c.String(name))
+func setByVariable(env environ.Vars, flag, value string) bool {
+	set, found := env.Lookup(environ.OfFlag(flag))
+	return found && set == value
 }

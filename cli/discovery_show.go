@@ -18,7 +18,7 @@ import (
 const tokenUsage = `The token is a URL, or it is given by -discovery-token and -discovery-endpoints. The
 flags for TLS, authentication and -client-port are those of elastic-etcd --help.`
 
-func (a *app) discoveryShow() *cli.Command {
+func discoveryShowCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "show",
 		Usage:     "print who registered with a token, and who is a member today",
@@ -30,22 +30,22 @@ EXAMPLE:
 
 EXIT CODES: 0 if the token was read, even if its cluster does not answer. 75 if the service
 does not answer, 78 if the token does not exist.`,
-		Flags:  []cli.Flag{formatFlag()},
-		Action: a.believing(a.showToken),
+		Flags:  []cli.Flag{a.formatFlag()},
+		Action: a.trusting(a.showToken),
 	})
 }
 
 func (a *app) showToken(ctx context.Context, c *cli.Command) error {
-	show, known := map[string]func(io.Writer, registered) error{"text": tokenText, "json": tokenJSON}[c.String("o")]
+	show, known := map[string]func(io.Writer, registered) error{"text": tokenText, "json": tokenJSON}[a.common.format]
 	if !known {
-		return exit.Usagef("-o=%s is not text or json", c.String("o"))
+		return exit.Usagef("-o=%s is not text or json", a.common.format)
 	}
 	w, err := a.openToken(c)
 	if err != nil {
 		return err
 	}
 	defer w.close()
-	r, err := w.lookAtToken(ctx)
+	r, err := lookAtToken(ctx, w)
 	if err != nil {
 		return err
 	}

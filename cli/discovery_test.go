@@ -16,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	urfave "github.com/urfave/cli/v3"
 	"go.etcd.io/bbolt"
 
 	"github.com/sttts/elastic-etcd/discovery/server"
@@ -279,20 +278,14 @@ func TestBearers(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]map[string]bool{file: {"a secret of the operator": true, "a secret of the operator\n": false, "another secret of one": false, "b secret of the operator": false, "a secret of the operato": false, "": false}, "": nil} {
-		c := &urfave.Command{Flags: []urfave.Flag{&urfave.StringFlag{Name: "file"}}, Action: func(_ context.Context, c *urfave.Command) error {
-			may, err := bearers(c, "file")
-			if err != nil || (may == nil) != (want == nil) {
-				t.Fatalf("%q: %v", path, err)
+		may, err := bearers("file", path)
+		if err != nil || (may == nil) != (want == nil) {
+			t.Fatalf("%q: %v", path, err)
+		}
+		for sent, so := range want {
+			if may(sent) != so {
+				t.Errorf("%q: %v", sent, !so)
 			}
-			for sent, so := range want {
-				if may(sent) != so {
-					t.Errorf("%q: %v", sent, !so)
-				}
-			}
-			return err
-		}}
-		if err := c.Run(t.Context(), []string{"serve", "--file=" + path}); err != nil {
-			t.Fatal(err)
 		}
 	}
 }

@@ -15,49 +15,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// ofToken are the settings to inspect a discovery token, given as an argument or by
-// flags. The host itself need not be a member.
-type ofToken struct {
-	values
-	url string
-}
-
-func (t ofToken) String(name string) string {
-	switch {
-	case name == "name":
-		return ""
-	case name == "etcd-version":
-		return "any"
-	case name == "initial-cluster-state":
-		return joiner.StateExisting
-	case name == "initial-advertise-peer-urls":
-		return defaultPeerURL
-	case t.url != "" && name == "discovery":
-		return t.url
-	case t.url != "" && (name == "discovery-token" || name == "discovery-endpoints"):
-		return ""
-	}
-	return t.values.String(name)
-}
-
-// Duration returns a flag.
-func (t ofToken) Duration(name string) time.Duration { return withoutVerdict(t.values, name) }
-
-// withoutVerdict returns a flag for a command that declares no member dead. There
-// -timeout may be shorter than -dead-after.
-func withoutVerdict(c values, name string) time.Duration {
-	if name == "dead-after" {
-		return 1
-	}
-	return c.Duration(name)
-}
-
 // openToken connects to the token of the command line and its cluster.
 func (a *app) openToken(c *cli.Command) (*host, error) {
 	if c.Args().Len() > 1 {
 		return nil, exit.Usagef("%q: one token at a time", c.Args().Slice())
 	}
-	s, err := a.readWithoutName(ofToken{c, c.Args().First()})
+	s, err := readWithoutName(a.options.ForToken(c.Args().First()), a.env, a.hostRoot)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +28,7 @@ func (a *app) openToken(c *cli.Command) (*host, error) {
 		return nil, exit.Usagef("no token: give its URL, or -discovery-token and -discovery-endpoints")
 	}
 	s.policy.PeerURLs = nil // an etcd on this host does not matter
-	return a.open(c, s)
+	return a.open(s)
 }
 
 // registered is a token, compared with the cluster of its founders.
@@ -89,7 +52,7 @@ const lookTime = 3 * time.Second
 
 // lookAtToken reads the registrations before the members. Otherwise a host that joins
 // in between would look like one that left.
-func (w *host) lookAtToken(ctx context.Context) (registered, error) {
+func lookAtToken(ctx context.Context, w *host) (registered, error) {
 	d, hints := w.sources.Look(ctx)
 	if err := unreadable(d); err != nil {
 		return registered{}, err

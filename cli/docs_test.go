@@ -132,7 +132,7 @@ func idle(c *cli.Command) {
 var flagSpan = regexp.MustCompile(`^--?([a-z][a-z0-9_-]*)(?:[= ].*)?$`)
 
 // otherFlags are flags of etcd and of go test that the pages name.
-var otherFlags = []string{"update", "rewrite", "auto-compaction-mode", "config-file", "enable-v2", "force-new-cluster", "listen-client-http-urls", "listen-peer-urls", "quota-backend-bytes"}
+var otherFlags = []string{"update", "rewrite", "auto-compaction-mode", "config-file", "enable-v2", "force-new-cluster", "listen-client-http-urls", "listen-peer-urls", "quota-backend-bytes", "snapshot-count"}
 
 // TestDocumentedFlags: each flag that a page names exists.
 func TestDocumentedFlags(t *testing.T) {
@@ -140,7 +140,7 @@ func TestDocumentedFlags(t *testing.T) {
 	for _, name := range otherFlags {
 		known[name] = true
 	}
-	addFlags(known, (&app{}).root())
+	addFlags(known, new(app).root())
 	for page, text := range docPages(t) {
 		for _, span := range codeSpan.FindAllStringSubmatch(anyBlock.ReplaceAllString(text, ""), -1) {
 			if m := flagSpan.FindStringSubmatch(span[1]); m != nil && !known[m[1]] {

@@ -11,7 +11,7 @@ import (
 // variable is a cli.ValueSource: one variable of an environment.
 type variable struct {
 	name string
-	of   environ.Vars
+	of   *environ.Vars // the configuration of the host is added after the flags are defined
 }
 
 // Lookup returns the value.
@@ -31,5 +31,15 @@ func (v variable) GoString() string { return v.String() }
 
 // variable returns the variable of a flag: the prefix and the name in capitals.
 func (a *app) variable(flag string) cli.ValueSourceChain {
-	return cli.NewValueSourceChain(variable{environ.Prefix + environ.Capitals(flag), a.env})
+	return cli.NewValueSourceChain(variable{environ.OfFlag(flag), &a.env})
+}
+
+// readVariables gives each flag that is not set yet the value of its variable.
+func readVariables(flags []cli.Flag) error {
+	for _, f := range flags {
+		if err := f.PostParse(); err != nil {
+			return usage(err, nil).About(f.Names()[0])
+		}
+	}
+	return nil
 }

@@ -12,7 +12,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func (a *app) evictCommand() *cli.Command {
+type evictCmd struct {
+	*app
+	dead, dryRun bool
+}
+
+func evictCommand(a *app) *cli.Command {
+	cmd := &evictCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "evict",
 		Usage:     "remove a dead member that no host replaces",
@@ -32,36 +38,36 @@ EXAMPLES:
    elastic-etcd evict n3
    elastic-etcd evict --dead`,
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "dead", Usage: "remove every dead member, one after another"},
-			&cli.BoolFlag{Name: "dry-run", Usage: "print the steps, and change nothing"},
-			formatFlag(),
+			&cli.BoolFlag{Name: "dead", Destination: &cmd.dead, Usage: "remove every dead member, one after another"},
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print the steps, and change nothing"},
+			a.formatFlag(),
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.changing(a.evict),
+		Action: a.changing(cmd.run),
 	})
 }
 
-func (a *app) evict(ctx context.Context, c *cli.Command) error {
+func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 	who := c.Args().First()
-	if c.Args().Len() > 1 || (who != "") == c.Bool("dead") {
+	if c.Args().Len() > 1 || (who != "") == cmd.dead {
 		return exit.Usagef("say which member to remove, by one name or ID, or --dead for every dead one: elastic-etcd evict NAME")
 	}
-	show, err := stepsFormat(c)
+	show, err := cmd.stepsFormat()
 	if err != nil {
 		return err
 	}
-	w, err := a.openToEvict(ctx, c, who)
+	w, err := cmd.connect(ctx, who)
 	if err != nil {
 		return err
 	}
 	defer w.close()
-	if !c.Bool("dry-run") {
+	if !cmd.dryRun {
 		plan, err := w.run(ctx, joiner.RunEvict)
 		if err != nil {
 			return err
 		}
-		return a.finish(c, w, plan)
+		return cmd.finish(w, plan)
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.s.timeout)
 	defer cancel()
@@ -69,7 +75,7 @@ func (a *app) evict(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return exit.Unexpected(err)
 	}
-	if err := show(a.stdout, plans); err != nil {
+	if err := show(cmd.stdout, plans); err != nil {
 		return exit.Unexpected(err)
 	}
 	if last := plans[len(plans)-1]; last.Exit != joiner.ExitDone {
@@ -78,9 +84,9 @@ func (a *app) evict(ctx context.Context, c *cli.Command) error {
 	return nil
 }
 
-// openToEvict connects to the cluster of this host, or to the one that the flags lead to.
-func (a *app) openToEvict(ctx context.Context, c *cli.Command, who string) (*host, error) {
-	s, err := a.anyMember(ctx, c, func(d unitDefaults) values { return d })
+// connect connects to the cluster of this host, or to the one that the flags lead to.
+func (cmd *evictCmd) connect(ctx context.Context, who string) (*host, error) {
+	s, err := cmd.observerSettings(ctx, cmd.options)
 	if err != nil {
 		return nil, err
 	}
@@ -90,5 +96,5 @@ func (a *app) openToEvict(ctx context.Context, c *cli.Command, who string) (*hos
 	// An own identity: the member of this host may hold an intent to join or to promote,
 	// and two runs must not share one.
 	s.policy.Own, s.policy.OwnName = []string{"evict-" + rand.Text()}, s.policy.Name
-	return a.open(c, s)
+	return cmd.open(s)
 }

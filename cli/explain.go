@@ -14,10 +14,15 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/format"
 )
 
-func (a *app) explainCommand() *cli.Command {
+type explainCmd struct {
+	*app
+	member, since, format string
+}
+
+func explainCommand(a *app) *cli.Command {
+	cmd := &explainCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "explain",
 		Usage:     "print what this host decided earlier, and why",
@@ -34,37 +39,37 @@ EXAMPLES:
    elastic-etcd explain --member=n3
    elastic-etcd explain --member=n3 -o html > n3.html`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "member", Usage: "only decisions about the member `NAME|ID`, or by its host"},
-			&cli.StringFlag{Name: "since", Usage: "only decisions since this `time`: 2h, 2006-01-02 or \"2006-01-02 15:04\""},
-			&cli.StringFlag{Name: "o", Value: "text", Usage: "`text|json|html`: output format"},
+			&cli.StringFlag{Name: "member", Destination: &cmd.member, Usage: "only decisions about the member `NAME|ID`, or by its host"},
+			&cli.StringFlag{Name: "since", Destination: &cmd.since, Usage: "only decisions since this `time`: 2h, 2006-01-02 or \"2006-01-02 15:04\""},
+			&cli.StringFlag{Name: "o", Destination: &cmd.format, Value: "text", Usage: "`text|json|html`: output format"},
 			a.configFlag(),
 		},
-		Action: a.reading(a.explain),
+		Action: a.reading(cmd.run),
 	})
 }
 
-func (a *app) explain(_ context.Context, c *cli.Command) error {
-	show, known := map[string]func(io.Writer, query, []explained) error{"text": writeExplained, "json": writeExplainedJSON, "html": writeTimeline}[c.String("o")]
+func (cmd *explainCmd) run(_ context.Context, c *cli.Command) error {
+	show, known := map[string]func(io.Writer, query, []explained) error{"text": writeExplained, "json": writeExplainedJSON, "html": writeTimeline}[cmd.format]
 	if !known {
-		return exit.Usagef("-o=%s is not text, json or html", c.String("o"))
+		return exit.Usagef("-o=%s is not text, json or html", cmd.format)
 	}
-	q := query{member: c.String("member"), files: c.Args().Slice(), dir: c.String("history-dir")}
+	q := query{member: cmd.member, files: c.Args().Slice(), dir: cmd.options.HistoryDir}
 	var err error
-	if q.since, err = parseSince(c.String("since"), time.Now()); err != nil {
+	if q.since, err = parseSince(cmd.since, time.Now()); err != nil {
 		return err
 	}
-	found, err := a.find(q)
+	found, err := q.find(func(err error) { cmd.complain("skipped: " + err.Error()) })
 	if err != nil {
 		return err
 	}
 	for i := range found {
-		found[i].judge(c.String("discovery"))
+		found[i].judge(cmd.options.Sources.DiscoveryURL, version())
 	}
 	var b bytes.Buffer
 	if err := show(&b, q, found); err != nil {
 		return exit.Unexpected(err)
 	}
-	if _, err := a.stdout.Write(b.Bytes()); err != nil {
+	if _, err := cmd.stdout.Write(b.Bytes()); err != nil {
 		return exit.Unexpected(fmt.Errorf("write the explanation: %w", err))
 	}
 	return nil
@@ -102,7 +107,7 @@ func parseSince(text string, now time.Time) (time.Time, error) {
 
 // find reads the decisions that are wanted, the oldest first. If one is about the member,
 // it returns all of the same run.
-func (a *app) find(q query) ([]explained, error) {
+func (q query) find(skipped func(error)) ([]explained, error) {
 	paths := q.files
 	if len(paths) == 0 {
 		var err error
@@ -117,7 +122,7 @@ func (a *app) find(q query) ([]explained, error) {
 		case err != nil && len(q.files) > 0:
 			return nil, exit.Usagef("%w", err)
 		case err != nil:
-			fmt.Fprintf(a.stderr, "elastic-etcd: skipped: %s\n", format.Printable(err.Error()))
+			skipped(err)
 		case !r.Time.Before(q.since):
 			found = append(found, explained{File: path, record: r})
 		}

@@ -20,6 +20,8 @@ type explained struct {
 	Now    []joiner.Plan `json:"now,omitempty"`
 	// Otherwise lists the single facts that would have changed the decision.
 	Otherwise []joiner.Alternative `json:"otherwise,omitempty"`
+
+	judgedBy string // the version of elastic-etcd that decided again
 }
 
 // replayed says how a second decision on the same facts compares with the first.
@@ -33,7 +35,8 @@ const (
 )
 
 // judge decides again on the same facts. Afterwards the discovery token is shortened.
-func (e *explained) judge(token string) {
+func (e *explained) judge(token, version string) {
+	e.judgedBy = version
 	d := e.decision().WithToken(token)
 	e.Now = []joiner.Plan{d.Replay()}
 	if e.Rules == "" {
@@ -187,7 +190,7 @@ func (e explained) again() string {
 		return "not possible without the discovery token: give -discovery=URL"
 	}
 	last := e.Now[len(e.Now)-1]
-	return fmt.Sprintf("DIFFERENT: this version (%s) would %s (%s): %s", version(), last.Step, last.Reason, last.Text)
+	return fmt.Sprintf("DIFFERENT: this version (%s) would %s (%s): %s", e.judgedBy, last.Step, last.Reason, last.Text)
 }
 
 func writeExplainedJSON(w io.Writer, q query, found []explained) error {

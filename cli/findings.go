@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -44,8 +43,8 @@ func misleads(f finding) bool { return isMistake(f) || f.typo }
 var placeholderValue = regexp.MustCompile(`@[A-Z][A-Z0-9_]*@`)
 
 // checkNames reports lines that set an unknown variable, or a placeholder.
-func checkNames(lines []generator.Assignment) []finding {
-	ours, etcds := variables(), generator.EtcdVariables()
+func checkNames(lines []generator.Assignment, ours []string) []finding {
+	etcds := generator.EtcdVariables()
 	var all []finding
 	for _, l := range lines {
 		own := strings.HasPrefix(l.Name, environ.Prefix)
@@ -66,29 +65,13 @@ func checkNames(lines []generator.Assignment) []finding {
 	return all
 }
 
-// showTypos prints the variables of the environment that have no effect, because their name
-// is almost one of elastic-etcd. Those of the host's own files were printed with their place.
-func (a *app) showTypos(h *hostConfig) {
-	known := sync.OnceValue(variables) // most environments set none
-	for _, kv := range a.env {
-		name, _, _ := strings.Cut(kv, "=")
-		if !strings.HasPrefix(name, environ.Prefix) || slices.Contains(known(), name) || h.sets(name) {
-			continue
-		}
-		if near := format.Suggestion(environ.Prefix, name, known()); near != "" {
-			fmt.Fprintf(a.stderr, "elastic-etcd: environment: %s is not a variable of elastic-etcd%s\n", format.Printable(name), near)
-		}
-	}
-}
-
 // sets reports whether the files set a variable.
 func (h *hostConfig) sets(name string) bool {
 	return h != nil && slices.ContainsFunc(h.files.Lines, func(l generator.Assignment) bool { return l.Name == name })
 }
 
 // checkKernel reports options of the kernel command line that are no flags.
-func checkKernel(k generator.Cmdline) []finding {
-	known := flagNames(slices.Concat((&app{}).decisionFlags(), (&app{}).loggingFlags(), (&app{}).applyCommand().Flags))
+func checkKernel(k generator.Cmdline, known []string) []finding {
 	var all []finding
 	for _, flag := range k.Flags {
 		name, _, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
@@ -101,19 +84,15 @@ func checkKernel(k generator.Cmdline) []finding {
 
 func placeOf(l generator.Assignment) string { return fmt.Sprintf("%s:%d", l.File, l.Line) }
 
-// flagOrVariable matches the name of a setting in a message.
-var flagOrVariable = regexp.MustCompile(`(?:^|[\s"(])(?:--?([a-z][a-z0-9-]*)|(ELASTIC_ETCD_[A-Z0-9_]+))`)
-
 // ownSetting matches a setting of elastic-etcd in a hint, which has one dash. With two, it is a
 // flag of etcd or of a command to type, such as etcdctl's --endpoints.
 var ownSetting = regexp.MustCompile(`(?:^|[\s(])-([a-z][a-z0-9-]+)`)
 
 // inFile adds to a hint the names that its flags have in the configuration of a host.
-func inFile(hint string) string {
+func inFile(hint string, known []string) string {
 	var names []string
-	known := variables()
 	for _, m := range ownSetting.FindAllStringSubmatch(hint, -1) {
-		name := environ.Prefix + environ.Capitals(m[1])
+		name := environ.OfFlag(m[1])
 		if slices.Contains(known, name) && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
@@ -124,16 +103,38 @@ func inFile(hint string) string {
 	return fmt.Sprintf("%s (in /etc/elastic-etcd/elastic-etcd.conf: %s)", hint, strings.Join(names, ", "))
 }
 
-// place returns the line of the configuration that a message is about, or "".
-func (h *hostConfig) place(text string) string {
-	for _, m := range flagOrVariable.FindAllStringSubmatch(text, -1) {
-		name := cmp.Or(m[2], environ.Prefix+environ.Capitals(m[1]))
-		flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, environ.Prefix), "_", "-"))
-		if h.typed != nil && h.typed(flag) {
+// knownNames are the settings that elastic-etcd has.
+type knownNames struct {
+	Variables []string
+	// KernelFlags are the flags that the kernel command line may set.
+	KernelFlags []string
+}
+
+// typos describes the variables of the environment that have no effect, because their name is
+// almost one of elastic-etcd. It leaves out those of h, which may be nil: they are reported with
+// their line. Most environments set none, so the known names are only computed on demand.
+func typos(env environ.Vars, h *hostConfig, known func() []string) (messages []string) {
+	known = sync.OnceValue(known)
+	for _, kv := range env {
+		name, _, _ := strings.Cut(kv, "=")
+		if !strings.HasPrefix(name, environ.Prefix) || slices.Contains(known(), name) || h.sets(name) {
+			continue
+		}
+		if near := format.Suggestion(environ.Prefix, name, known()); near != "" {
+			messages = append(messages, "environment: "+name+" is not a variable of elastic-etcd"+near)
+		}
+	}
+	return messages
+}
+
+// place returns the line of the configuration that sets one of the flags, or "".
+func (h *hostConfig) place(flags []string) string {
+	for _, flag := range flags {
+		if slices.Contains(h.overridden, flag) {
 			continue
 		}
 		for _, l := range slices.Backward(h.files.Lines) { // the last one counts
-			if l.Name == name || l.Name == unitfile.Variable(flag) {
+			if l.Name == environ.OfFlag(flag) || l.Name == unitfile.Variable(flag) {
 				return placeOf(l)
 			}
 		}
@@ -141,17 +142,12 @@ func (h *hostConfig) place(text string) string {
 	return ""
 }
 
-// located adds file and line to a usage error that is about the configuration.
+// located adds file and line to an error about a value that comes from the configuration.
 func (h *hostConfig) located(err error) error {
-	var f *exit.Error
-	if err == nil || errors.As(err, &f) && (f.Code != exit.CodeUsage || f.Err == nil) {
-		return err
+	if wrong, is := errors.AsType[*exit.Error](err); is {
+		if place := h.place(wrong.Flags); place != "" {
+			return exit.With(wrong.Code, fmt.Errorf("%s: %w", place, wrong.Err))
+		}
 	}
-	if f == nil {
-		f = usage(err)
-	}
-	if place := h.place(f.Error()); place != "" {
-		return exit.With(f.Code, fmt.Errorf("%s: %w", place, f.Err))
-	}
-	return f
+	return err
 }

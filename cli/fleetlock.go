@@ -17,7 +17,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func (a *app) fleetLockCommand() *cli.Command {
+type fleetLockCmd struct {
+	*app
+	listen string
+}
+
+func fleetLockCommand(a *app) *cli.Command {
+	cmd := &fleetLockCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "fleetlock",
 		Usage:     "tell Zincati when this host may reboot (FleetLock)",
@@ -29,29 +35,34 @@ root and the users of services may ask, not people who are logged in.
 EXAMPLE, in /etc/zincati/config.d/50-etcd.toml:
    updates.strategy = "fleet_lock"
    updates.fleet_lock.base_url = "http://127.0.0.1:8088/"`,
-		Flags:  []cli.Flag{&cli.StringFlag{Name: "listen", Usage: "loopback `address` and port", Value: "127.0.0.1:8088"}, a.unitFlag(), a.configFlag()},
-		Action: a.changing(a.fleetLock),
+		Flags:  []cli.Flag{&cli.StringFlag{Name: "listen", Destination: &cmd.listen, Usage: "loopback `address` and port", Value: "127.0.0.1:8088"}, a.unitFlag(), a.configFlag()},
+		Action: a.changing(cmd.run),
 	})
 }
 
-func (a *app) fleetLock(ctx context.Context, c *cli.Command) error {
+func (cmd *fleetLockCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	log, err := newServiceLogger(c, a.stderr)
+	log, err := newServiceLogger(cmd.logOptions, cmd.stderr)
 	if err != nil {
 		return err
 	}
-	l, err := listenLocally(c.String("listen"))
+	l, err := listenLocally(cmd.listen)
 	if err != nil {
 		return err
 	}
-	if err := a.confine(c, log, rightsToWatch().alsoWriting(keptIn(c.String("history-dir")))); err != nil {
+	if err := cmd.confine(log, rightsToWatch().alsoWriting(keptIn(cmd.options.HistoryDir))); err != nil {
 		return err
 	}
 	log.Infof("answering FleetLock clients at http://%s", l.Addr())
 	notify(daemon.SdNotifyReady)
-	s := &http.Server{Handler: onlyServices(fleetLockHandler(log, a.ofMember(c))), ReadTimeout: lockTime, BaseContext: func(net.Listener) context.Context { return ctx }}
+	return serveFleetLock(ctx, l, log, cmd.ofMember((*host).mayReboot), cmd.ofMember((*host).isBack))
+}
+
+// serveFleetLock answers the clients on this host until ctx ends.
+func serveFleetLock(ctx context.Context, l net.Listener, log *logrus.Logger, mayReboot, isBack lockQuestion) error {
+	s := &http.Server{Handler: onlyServices(fleetLockHandler(log, mayReboot, isBack)), ReadTimeout: lockTime, BaseContext: func(net.Listener) context.Context { return ctx }}
 	context.AfterFunc(ctx, func() { s.Close() })
 	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return exit.Unexpected(err)
@@ -77,36 +88,35 @@ func listenLocally(address string) (net.Listener, error) {
 // asks again after some minutes. With members on other continents, a grant takes 5 s.
 const lockTime = 10 * time.Second
 
-// lockQuestion is a question of a FleetLock client about this host's member.
-type lockQuestion func(ctx context.Context, w *host) (may bool, plan joiner.Plan, err error)
+// lockQuestion answers a FleetLock client. If the answer is no, the plan says why.
+type lockQuestion func(ctx context.Context) (yes bool, plan joiner.Plan, err error)
 
 // ofMember connects to the cluster for each question: the settings and the members change.
-func (a *app) ofMember(c *cli.Command) func(context.Context, lockQuestion) (bool, joiner.Plan, error) {
-	return func(ctx context.Context, ask lockQuestion) (may bool, plan joiner.Plan, err error) {
-		ctx, cancel := context.WithTimeout(ctx, lockTime)
-		defer cancel()
-		t, err := a.runningTarget(ctx, c)
+func (cmd *fleetLockCmd) ofMember(ask func(*host, context.Context) (bool, joiner.Plan, error)) lockQuestion {
+	return func(ctx context.Context) (yes bool, plan joiner.Plan, err error) {
+		t, err := cmd.etcdUnit(ctx)
 		if err != nil {
 			return false, plan, err
 		}
 		defer t.close()
-		w, err := a.openOwnMember(c, t, readOnlyFlags{unitDefaults{c, t}})
+		w, err := cmd.openOwnMember(t, cmd.options.WithoutDeadAfter())
 		if err != nil {
 			return false, plan, err
 		}
 		defer w.close()
 		w.s.policy.FleetLock = true
-		return ask(ctx, w)
+		return ask(w, ctx)
 	}
 }
 
-func mayReboot(ctx context.Context, w *host) (bool, joiner.Plan, error) {
+// mayReboot takes the hold for a FleetLock client.
+func (w *host) mayReboot(ctx context.Context) (bool, joiner.Plan, error) {
 	plan, err := joiner.RunHold(ctx, w.s.policy, w)
 	return plan.Exit == joiner.ExitDone, plan, err
 }
 
 // isBack also unlocks, as the protocol says: a client that reports its steady state does not reboot.
-func isBack(ctx context.Context, w *host) (bool, joiner.Plan, error) {
+func (w *host) isBack(ctx context.Context) (bool, joiner.Plan, error) {
 	s, o, err := watchStatus(ctx, w.s.policy, w.Observe)
 	if err != nil {
 		return false, joiner.Plan{}, err
@@ -121,7 +131,7 @@ func isBack(ctx context.Context, w *host) (bool, joiner.Plan, error) {
 }
 
 // fleetLockHandler answers one question at a time.
-func fleetLockHandler(log *logrus.Logger, member func(context.Context, lockQuestion) (bool, joiner.Plan, error)) http.Handler {
+func fleetLockHandler(log *logrus.Logger, mayReboot, isBack lockQuestion) http.Handler {
 	busy := make(chan struct{}, 1)
 	answer := func(ask lockQuestion) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
@@ -136,7 +146,9 @@ func fleetLockHandler(log *logrus.Logger, member func(context.Context, lockQuest
 				refuseLock(w, http.StatusTooManyRequests, "busy", "another request is being answered")
 				return
 			}
-			may, plan, err := member(r.Context(), ask)
+			ctx, cancel := context.WithTimeout(r.Context(), lockTime)
+			defer cancel()
+			may, plan, err := ask(ctx)
 			switch {
 			case err != nil:
 				log.Errorf("%s: %v", r.URL.Path, err)

@@ -45,7 +45,8 @@ func TestFleetLockHandler(t *testing.T) {
 				r.Header.Set("fleet-lock-protocol", "true")
 			}
 			w := httptest.NewRecorder()
-			fleetLockHandler(log, func(context.Context, lockQuestion) (bool, joiner.Plan, error) { return c.may, waits, c.err }).ServeHTTP(w, r)
+			answer := func(context.Context) (bool, joiner.Plan, error) { return c.may, waits, c.err }
+			fleetLockHandler(log, answer, answer).ServeHTTP(w, r)
 			if w.Code != c.code || !strings.Contains(w.Body.String(), c.says) {
 				t.Errorf("got %d %s", w.Code, w.Body)
 			}

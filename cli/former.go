@@ -23,8 +23,8 @@ func (w *host) survey(ctx context.Context, members []joiner.Member, o joiner.Obs
 }
 
 // ownClientURLs returns the client URLs that the unit or the flags give to this host's etcd.
-func ownClientURLs(d unitDefaults, s settings) []string {
-	if urls := list(d.target.unit.Setting("advertise-client-urls", d.target.envFile)); len(urls) > 0 {
+func (t *target) ownClientURLs(s settings, portGiven bool) []string {
+	if urls := list(t.setting("advertise-client-urls")); len(urls) > 0 {
 		return urls
 	}
 	peer, err := url.Parse(s.policy.PeerURLs[0])
@@ -38,7 +38,7 @@ func ownClientURLs(d unitDefaults, s settings) []string {
 	if len(here) == 1 { // several are those of several members on one machine
 		return here
 	}
-	if !d.IsSet("client-port") {
+	if !portGiven {
 		return nil
 	}
 	if s.client.CA != "" {

@@ -90,7 +90,7 @@ func (a *app) forgetRefusal(ctx context.Context) {
 
 // refuseCommand runs in place of apply if the generator found a bad configuration. It
 // prints why, and keeps etcd down.
-func (a *app) refuseCommand() *cli.Command {
+func refuseCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:   "refuse",
 		Hidden: true,

@@ -10,7 +10,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
-func (a *app) generatorCommand() *cli.Command {
+type generatorCmd struct {
+	*app
+	root, binary string
+}
+
+func generatorCommand(a *app) *cli.Command {
+	cmd := &generatorCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "generator",
 		Usage:     "configure etcd's unit (systemd calls this at boot and at every reload)",
@@ -23,25 +29,25 @@ configuration it writes nothing. Messages go to the kernel log.
 EXAMPLE, to see what it writes:
    mkdir /tmp/units && elastic-etcd generator /tmp/units && ls -R /tmp/units`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "root", Usage: "read the configuration below this `directory`"},
-			&cli.StringFlag{Name: "binary", Usage: "elastic-etcd `file` for the unit to call (default: this one)"},
+			&cli.StringFlag{Name: "root", Destination: &cmd.root, Usage: "read the configuration below this `directory`"},
+			&cli.StringFlag{Name: "binary", Destination: &cmd.binary, Usage: "elastic-etcd `file` for the unit to call (default: this one)"},
 		},
-		Action: a.generate,
+		Action: cmd.run,
 	})
 }
 
-func (a *app) generate(_ context.Context, c *cli.Command) error {
+func (cmd *generatorCmd) run(_ context.Context, c *cli.Command) error {
 	if n := c.Args().Len(); n != 1 && n != 3 {
 		return exit.Usagef("elastic-etcd generator takes one or three directories, not %d", n)
 	}
-	binary := c.String("binary")
+	binary := cmd.binary
 	if binary == "" {
 		var err error
 		if binary, err = os.Executable(); err != nil {
 			return exit.Unexpected(err)
 		}
 	}
-	err := generator.Generate(generator.Host{Root: c.String("root"), Binary: binary, Environ: a.env}, c.Args().First(), c.Args().Tail()...)
+	err := generator.Generate(generator.Host{Root: cmd.root, Binary: binary, Environ: cmd.env}, c.Args().First(), c.Args().Tail()...)
 	if err != nil {
 		generator.LogToKernel(err)
 		return exit.Unexpected(err)

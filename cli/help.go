@@ -223,7 +223,7 @@ func variableOf(f cli.Flag) string {
 
 // otherVariable returns the variable of a flag if its name does not follow from the flag.
 func otherVariable(f cli.Flag) string {
-	if v := variableOf(f); v != environ.Prefix+environ.Capitals(f.Names()[0]) {
+	if v := variableOf(f); v != environ.OfFlag(f.Names()[0]) {
 		return v
 	}
 	return ""

@@ -99,6 +99,7 @@ func readRecord(path string) (record, error) {
 // recorder keeps the decisions of a run. It never delays or fails one.
 type recorder struct {
 	dir     string // "" = keep nothing
+	version string // of elastic-etcd
 	started time.Time
 	log     *logrus.Logger
 	last    joiner.Decision
@@ -114,8 +115,15 @@ type keptFile struct {
 	record
 }
 
-func newRecorder(dir string, log *logrus.Logger) *recorder {
-	return &recorder{dir: keptIn(dir), started: time.Now(), log: log}
+func newRecorder(dir, version string, log *logrus.Logger) *recorder {
+	return &recorder{dir: keptIn(dir), version: version, started: time.Now(), log: log}
+}
+
+// decided notes what the next plans rest on.
+func (r *recorder) decided(d joiner.Decision) {
+	if r != nil {
+		r.last = d
+	}
 }
 
 // keep writes a plan with what the last decision rested on, and returns the path.
@@ -127,7 +135,7 @@ func (r *recorder) keep(part string, plan joiner.Plan) (path string) {
 	d.Plan = plan
 	d = d.Discreet()
 	f := keptFile{in: ring(r.dir, part), name: history.Name(now, label(plan))}
-	f.record = record{Time: now.UTC(), Run: r.started.UTC(), Version: version(), Rules: d.Rules, report: newReport(d.Policy, d.Observation, []joiner.Plan{d.Plan})}
+	f.record = record{Time: now.UTC(), Run: r.started.UTC(), Version: r.version, Rules: d.Rules, report: newReport(d.Policy, d.Observation, []joiner.Plan{d.Plan})}
 	if part == changes {
 		r.change = f
 	}
@@ -190,7 +198,7 @@ func (r *recorder) warn(err error) {
 const writeTime = time.Second
 
 func (r *recorder) close() {
-	if r.written == nil {
+	if r == nil || r.written == nil {
 		return
 	}
 	select {

@@ -8,7 +8,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func (a *app) holdCommand() *cli.Command {
+type holdCmd struct {
+	*app
+	release bool
+}
+
+func holdCommand(a *app) *cli.Command {
+	cmd := &holdCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "hold",
 		Usage:     "wait until the etcd of this host may stop, and let no other one stop meanwhile",
@@ -21,15 +27,17 @@ If etcd is not to stop after all, give up the hold with --release.
 
 EXAMPLE:
    elastic-etcd hold && systemctl reboot`,
-		Flags:  []cli.Flag{&cli.BoolFlag{Name: "release", Usage: "give up the hold of this host"}, formatFlag(), a.unitFlag(), a.configFlag()},
-		Action: a.changing(a.hold),
+		Flags:  []cli.Flag{&cli.BoolFlag{Name: "release", Destination: &cmd.release, Usage: "give up the hold of this host"}, a.formatFlag(), a.unitFlag(), a.configFlag()},
+		Action: a.changing(cmd.run),
 	})
 }
 
-func (a *app) hold(ctx context.Context, c *cli.Command) error {
-	run := func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
-		p.Releases = c.Bool("release")
-		return joiner.RunHold(ctx, p, w)
+func (cmd *holdCmd) run(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
 	}
-	return a.onOwnMember(func(d unitDefaults) values { return readOnlyFlags{d} }, run)(ctx, c)
+	return cmd.changeOwnMember(ctx, cmd.options.WithoutDeadAfter(), func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
+		p.Releases = cmd.release
+		return joiner.RunHold(ctx, p, w)
+	})
 }

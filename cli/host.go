@@ -10,9 +10,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/sirupsen/logrus"
-	"github.com/urfave/cli/v3"
-
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/etcdapi"
@@ -57,7 +54,6 @@ type members interface {
 	MoveLeader(ctx context.Context, cluster joiner.ID, m joiner.Member) error
 	Marked(ctx context.Context, cluster joiner.ID) (*joiner.Recovered, error)
 	MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Recovered) error
-	ServedElsewhere(ctx context.Context, cluster, chosen joiner.ID, members []joiner.Member) (at string, err error)
 	Survey(ctx context.Context, members []joiner.Member, where etcdapi.Where) []joiner.Sighting
 	Copies(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
 	V2Data(ctx context.Context, cluster joiner.ID) joiner.V2Data
@@ -65,26 +61,9 @@ type members interface {
 	Close()
 }
 
-// open connects a command line to the host and its cluster.
-func (a *app) open(c *cli.Command, s settings) (*host, error) {
-	log, err := newLogger(c, a.stderr)
-	if err != nil {
-		return nil, err
-	}
-	if deprecation, _ := a.env.Lookup("ETCD_V2_DEPRECATION"); deprecation == dropsV2 {
-		s.policy.DropsV2 = true
-	}
-	w, err := newHost(s, log)
-	if err == nil {
-		h, _ := readHostConfig(a.hostRoot)
-		w.reporter.configured = h != nil
-	}
-	return w, err
-}
-
-func newHost(s settings, log *logrus.Logger) (*host, error) {
-	w := &host{s: s, etcd: ownEtcd{localEtcd: s.etcd}, reporter: newReporter(log), warned: map[string]string{}}
-	w.reporter.history = newRecorder(s.history, log)
+// newHost connects to the sources and the members. It sends no request yet.
+func newHost(s settings, r *reporter) (*host, error) {
+	w := &host{s: s, etcd: ownEtcd{localEtcd: s.etcd}, reporter: r, warned: map[string]string{}}
 	var err error
 	if w.sources, err = s.sources.connect(); err != nil {
 		return nil, err
@@ -270,7 +249,7 @@ func (w *host) undeliverable() (why string, forGood bool) {
 }
 
 // Decided keeps what a decision rests on, for the history.
-func (w *host) Decided(d joiner.Decision) { w.reporter.history.last = d }
+func (w *host) Decided(d joiner.Decision) { w.reporter.history.decided(d) }
 
 // Report logs a step or a wait.
 func (w *host) Report(plan joiner.Plan) { w.reporter.report(plan) }

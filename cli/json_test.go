@@ -41,7 +41,7 @@ func TestJSONEverywhere(t *testing.T) {
 			check(name+" "+sub.Name, sub)
 		}
 	}
-	check("elastic-etcd", (&app{}).root())
+	check("elastic-etcd", new(app).root())
 }
 
 // TestJSONKeys: docs/json.md has every key of the objects that it describes.

@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func (a *app) leaveCommand() *cli.Command {
+func leaveCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "leave",
 		Usage:     "remove this host from its cluster for good",
@@ -26,11 +26,16 @@ archive the data and join again.
 EXAMPLE:
    elastic-etcd leave && systemctl disable --now etcd`,
 		Flags: []cli.Flag{
-			formatFlag(),
+			a.formatFlag(),
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.changing(a.onOwnMember(func(d unitDefaults) values { return d }, joiner.RunLeave)),
+		Action: a.changing(func(ctx context.Context, c *cli.Command) error {
+			if err := noArguments(c); err != nil {
+				return err
+			}
+			return a.changeOwnMember(ctx, a.options, joiner.RunLeave)
+		}),
 	})
 }
 
@@ -56,7 +61,7 @@ func (w *host) stopRemoved(ctx context.Context, t *target) {
 // awaitRemoval waits until etcd has written its removal to disk, or has ended.
 func (w *host) awaitRemoval(ctx context.Context, t *target) error {
 	p := w.s.policy
-	if of := t.unit.Path(t.unit.Setting("data-dir", t.envFile)); of != "" && of != p.DataDir {
+	if of := t.path("data-dir"); of != "" && of != p.DataDir {
 		return fmt.Errorf("its data dir is %q, not %q", of, p.DataDir)
 	}
 	limited, cancel := context.WithTimeout(ctx, removalShown)
@@ -75,4 +80,20 @@ func (w *host) awaitRemoval(ctx context.Context, t *target) error {
 			return fmt.Errorf("its etcd still runs, and data dir %q does not show the removal", p.DataDir)
 		}
 	}
+}
+
+// runAsMember runs a decision about the member of this host, and then does what follows from its
+// end: a voter registers with the discovery service, and the unit of a removed member is stopped.
+func (w *host) runAsMember(ctx context.Context, t *target, decide decision) (joiner.Plan, error) {
+	plan, err := w.run(ctx, decide)
+	if err != nil {
+		return plan, err
+	}
+	if plan.Step == joiner.StepDone {
+		w.announce(ctx, plan)
+	}
+	if plan.Reason == joiner.LeaveDone && t.name != "" {
+		w.stopRemoved(ctx, t)
+	}
+	return plan, nil
 }

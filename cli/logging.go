@@ -12,39 +12,48 @@ import (
 	"syscall"
 
 	"github.com/sirupsen/logrus"
-	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
 )
 
+// logOptions are the flags of glog, which the tool of 2016 used.
+type logOptions struct {
+	Verbosity              int
+	Dir, StderrThreshold   string
+	ToStderr, AlsoToStderr bool
+	// VModule and BacktraceAt record that these flags were given. They have no effect.
+	VModule, BacktraceAt bool
+}
+
 // newLogger maps glog's flags to logrus: -v 0 and 1 are info, 2 to 5 debug, 6 and more
 // trace. -log_dir writes the log to a file. -stderrthreshold then selects what still
 // goes to standard error.
-func newLogger(c *cli.Command, stderr io.Writer) (*logrus.Logger, error) {
+func newLogger(o logOptions, stderr io.Writer) (*logrus.Logger, error) {
 	log := logrus.New()
 	log.SetFormatter(lineFormatter{})
 	if underJournal() {
 		log.SetFormatter(journalFormatter{})
 	}
-	log.SetLevel(level(c.Int("v")))
+	log.SetLevel(level(o.Verbosity))
 	log.SetOutput(stderr)
-	if dir := c.String("log_dir"); dir != "" {
-		if err := logToFile(log, c, dir, stderr); err != nil {
+	if o.Dir != "" {
+		if err := logToFile(log, o, stderr); err != nil {
 			return nil, err
 		}
 	}
-	for _, name := range []string{"vmodule", "log_backtrace_at"} {
-		if c.IsSet(name) {
-			log.Debugf("-%s is ignored", name)
-		}
+	if o.VModule {
+		log.Debug("-vmodule is ignored")
+	}
+	if o.BacktraceAt {
+		log.Debug("-log_backtrace_at is ignored")
 	}
 	return log, nil
 }
 
 // newServiceLogger adds the date: a service logs for weeks.
-func newServiceLogger(c *cli.Command, stderr io.Writer) (*logrus.Logger, error) {
-	log, err := newLogger(c, stderr)
+func newServiceLogger(o logOptions, stderr io.Writer) (*logrus.Logger, error) {
+	log, err := newLogger(o, stderr)
 	if err == nil && log.Formatter == (lineFormatter{}) { // the journal adds the date itself
 		log.SetFormatter(lineFormatter{dated: true})
 	}
@@ -61,16 +70,16 @@ func level(v int) logrus.Level {
 	return logrus.InfoLevel
 }
 
-func logToFile(log *logrus.Logger, c *cli.Command, dir string, stderr io.Writer) error {
-	f, err := openLog(filepath.Join(dir, "elastic-etcd.log"))
+func logToFile(log *logrus.Logger, o logOptions, stderr io.Writer) error {
+	f, err := openLog(filepath.Join(o.Dir, "elastic-etcd.log"))
 	if err != nil {
 		return exit.Usagef("-log_dir: %w", err)
 	}
-	threshold, err := severity(c.String("stderrthreshold"))
+	threshold, err := severity(o.StderrThreshold)
 	if err != nil {
 		return err
 	}
-	if c.Bool("logtostderr") || c.Bool("alsologtostderr") {
+	if o.ToStderr || o.AlsoToStderr {
 		threshold = logrus.TraceLevel
 	}
 	log.SetOutput(f)

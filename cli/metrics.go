@@ -10,7 +10,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -21,7 +20,13 @@ const (
 	statusMetricsFile   = "elastic-etcd-status.prom"
 )
 
-func (a *app) metricsCommand() *cli.Command {
+type metricsCmd struct {
+	*app
+	dir string
+}
+
+func metricsCommand(a *app) *cli.Command {
+	cmd := &metricsCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "metrics",
 		Usage:     "print metrics of this host and its cluster for Prometheus",
@@ -38,28 +43,28 @@ EXAMPLE:
 
 EXIT CODES: 0 also if the cluster has no quorum or does not answer: the metrics say so.`,
 		Flags: []cli.Flag{
-			a.metricsDirFlag(),
+			a.metricsDirFlag(&cmd.dir),
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.reading(a.metrics),
+		Action: a.reading(cmd.run),
 	})
 }
 
-func (a *app) metricsDirFlag() cli.Flag {
-	return &cli.StringFlag{Name: "metrics-dir", Usage: "write metrics to this `directory` of node_exporter (its --collector.textfile.directory)", Sources: a.variable("metrics-dir")}
+func (a *app) metricsDirFlag(to *string) cli.Flag {
+	return &cli.StringFlag{Name: "metrics-dir", Destination: to, Usage: "write metrics to this `directory` of node_exporter (its --collector.textfile.directory)", Sources: a.variable("metrics-dir")}
 }
 
-func (a *app) metrics(ctx context.Context, c *cli.Command) error {
+func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	w, err := a.openToLook(ctx, c)
+	w, err := cmd.openToLook(ctx, false)
 	if err != nil {
 		return err
 	}
 	defer w.close()
-	if err := a.confineHost(c, w, rightsToMeasure(c, w.s, a.env)); err != nil {
+	if err := cmd.confineHost(w, rightsToMeasure(cmd.options, w.s, cmd.env, cmd.dir)); err != nil {
 		return err
 	}
 	s, o, err := watchStatus(ctx, w.s.policy, w.Observe)
@@ -73,10 +78,10 @@ func (a *app) metrics(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return exit.Unexpected(err)
 	}
-	if dir := c.String("metrics-dir"); dir != "" {
-		return writeMetrics(dir, statusMetricsFile, text)
+	if cmd.dir != "" {
+		return writeMetrics(cmd.dir, statusMetricsFile, text)
 	}
-	return a.deliver("the metrics", text)
+	return cmd.deliver("the metrics", text)
 }
 
 // writeMetrics replaces a file. node_exporter reads the old or the new one.
@@ -85,20 +90,4 @@ func writeMetrics(dir, name string, text []byte) error {
 		return exit.WriteFailed(fmt.Errorf("metrics: %w", err))
 	}
 	return nil
-}
-
-// keepDecision writes how apply ended, if --metrics-dir is set. A failure does not change
-// the decision.
-func (a *app) keepDecision(c *cli.Command, plan joiner.Plan, ended error) {
-	dir := c.String("metrics-dir")
-	if dir == "" {
-		return
-	}
-	text, err := metricsText(decisionMetrics(plan, exit.Code(ended), time.Now()))
-	if err == nil {
-		err = writeMetrics(dir, decisionMetricsFile, text)
-	}
-	if err != nil {
-		fmt.Fprintf(a.stderr, "elastic-etcd: %s\n", format.Printable(err.Error()))
-	}
 }

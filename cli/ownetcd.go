@@ -125,3 +125,6 @@ func isScript(path string) (bool, error) {
 	}
 	return string(head[:]) == "#!", nil
 }
+
+// confinable reports whether a confined process can still learn the version.
+func (e *ownEtcd) confinable() bool { return e.told || isEtcd(e.path()) }

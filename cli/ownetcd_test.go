@@ -10,8 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	urfave "github.com/urfave/cli/v3"
-
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/generator"
@@ -90,19 +88,11 @@ func TestUnitsEtcd(t *testing.T) {
 }
 
 // appliedTo returns the settings of apply for a unit with that command.
-func appliedTo(t *testing.T, flags string, command []string) (s settings) {
+func appliedTo(t *testing.T, flags string, command []string) settings {
 	t.Helper()
-	a := &app{}
-	unit := &target{name: "etcd.service", unit: generator.Unit{Name: "etcd.service", Loaded: true, Command: command}}
-	apply := a.applyCommand()
-	apply.Action = func(_ context.Context, c *urfave.Command) (err error) {
-		s, err = a.applied(c, unit)
-		return err
-	}
-	root := a.root()
-	root.Commands = []*urfave.Command{apply}
-	line := "elastic-etcd -name=a -endpoints=http://10.0.0.2:2379 -initial-advertise-peer-urls=http://10.0.0.1:2380 " + flags + " apply"
-	if err := root.Run(t.Context(), strings.Fields(line)); err != nil {
+	a := parsed(t, strings.Fields("-name=a -endpoints=http://10.0.0.2:2379 -initial-advertise-peer-urls=http://10.0.0.1:2380 "+flags)...)
+	s, err := a.startSettings(&target{name: "etcd.service", unit: generator.Unit{Name: "etcd.service", Loaded: true, Command: command}})
+	if err != nil {
 		t.Fatal(err)
 	}
 	return s

@@ -30,7 +30,14 @@ func newReport(p joiner.Policy, o joiner.Observation, plans []joiner.Plan) repor
 	return r
 }
 
-func (a *app) planCommand() *cli.Command {
+type planCmd struct {
+	*app
+	standby, promotes, promotesGiven bool
+	observation                      string
+}
+
+func planCommand(a *app) *cli.Command {
+	cmd := &planCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "plan",
 		Usage:     "print what would be done and why, and change nothing",
@@ -41,37 +48,40 @@ without a command, or with --unit for apply. The exit code is that of the last s
 EXAMPLE:
    elastic-etcd plan`,
 		Flags: []cli.Flag{
-			formatFlag(),
-			&cli.StringFlag{Name: "unit", Usage: "plan for apply with this `unit`: its settings are the defaults of the flags", Sources: a.variable("unit")},
+			a.formatFlag(),
+			a.unitFlagSaying("plan for apply with this `unit`: its settings are the defaults of the flags"),
 			a.configFlag(),
-			&cli.BoolFlag{Name: "promotes", Usage: "plan for apply --promotes: join as a learner"},
-			&cli.BoolFlag{Name: "standby", Usage: "plan for apply --standby: wait for a place in a full cluster", Sources: a.variable("standby")},
-			&cli.StringFlag{Name: "observation", Usage: "decide on the observation in this `file`, the JSON of an earlier plan"},
+			tracked(&cmd.promotesGiven, &cli.BoolFlag{Name: "promotes", Destination: &cmd.promotes, Usage: "plan for apply --promotes: join as a learner"}),
+			&cli.BoolFlag{Name: "standby", Destination: &cmd.standby, Usage: "plan for apply --standby: wait for a place in a full cluster", Sources: a.variable("standby")},
+			&cli.StringFlag{Name: "observation", Destination: &cmd.observation, Usage: "decide on the observation in this `file`, the JSON of an earlier plan"},
 		},
-		Action: a.reading(a.plan),
+		Action: func(ctx context.Context, c *cli.Command) error {
+			a.ignoresConfig = cmd.observation != ""
+			return a.reading(cmd.run)(ctx, c)
+		},
 	})
 }
 
-func (a *app) plan(ctx context.Context, c *cli.Command) error {
+func (cmd *planCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	show, known := map[string]func(io.Writer, report) error{"text": writePlanText, "json": writeJSON}[c.String("o")]
+	show, known := map[string]func(io.Writer, report) error{"text": writePlanText, "json": writeJSON}[cmd.common.format]
 	if !known {
-		return exit.Usagef("-o=%s is not text or json", c.String("o"))
+		return exit.Usagef("-o=%s is not text or json", cmd.common.format)
 	}
-	r, err := a.makeReport(ctx, c)
+	r, err := cmd.report(ctx)
 	if err != nil {
 		return err
 	}
-	if last := &r.Plans[len(r.Plans)-1]; a.host != nil && c.String("o") == "text" {
-		last.Hint = inFile(last.Hint)
+	if last := &r.Plans[len(r.Plans)-1]; cmd.host != nil && cmd.common.format == "text" {
+		last.Hint = inFile(last.Hint, variables())
 	}
 	var b bytes.Buffer
 	if err := show(&b, r); err != nil {
 		return exit.Unexpected(err)
 	}
-	if _, err := a.stdout.Write(b.Bytes()); err != nil {
+	if _, err := cmd.stdout.Write(b.Bytes()); err != nil {
 		return exit.Unexpected(fmt.Errorf("write the plan: %w", err))
 	}
 	if code := r.Plans[len(r.Plans)-1].Exit; code != joiner.ExitDone {
@@ -80,25 +90,29 @@ func (a *app) plan(ctx context.Context, c *cli.Command) error {
 	return nil
 }
 
-func (a *app) makeReport(ctx context.Context, c *cli.Command) (report, error) {
-	if file := c.String("observation"); file != "" {
-		return replay(file)
+func (cmd *planCmd) report(ctx context.Context) (report, error) {
+	if cmd.observation != "" {
+		return replay(cmd.observation)
 	}
-	t, err := a.runningTarget(ctx, c)
+	t, err := cmd.etcdUnit(ctx)
 	if err != nil {
 		return report{}, err
 	}
 	defer t.close()
-	s, err := a.applied(c, t)
+	s, err := cmd.startSettings(t)
 	if err != nil {
 		return report{}, err
 	}
-	w, err := a.open(c, s)
+	s.policy.Standby = cmd.standby
+	if cmd.promotesGiven {
+		s.policy.Promotes = cmd.promotes
+	}
+	w, err := cmd.open(s)
 	if err != nil {
 		return report{}, err
 	}
 	defer w.close()
-	if err := a.confineHost(c, w, rightsToWatch()); err != nil {
+	if err := cmd.confineHost(w, rightsToWatch()); err != nil {
 		return report{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)

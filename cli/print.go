@@ -10,36 +10,43 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// decideAndPrint runs without a command name: it decides, changes the membership if
+// printCmd is elastic-etcd without a command.
+type printCmd struct {
+	*app
+	format, requires string
+	export           bool
+}
+
+// run decides, changes the membership if
 // needed, and prints the configuration.
-func (a *app) decideAndPrint(ctx context.Context, c *cli.Command) error {
+func (cmd *printCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	out, err := readOutput(c)
+	out, err := cmd.output()
 	if err != nil {
 		return err
 	}
-	s, err := a.readSettings(c)
+	s, err := readSettings(cmd.options, cmd.env, cmd.hostRoot)
 	if err != nil {
 		return err
 	}
-	if err := a.printableAtAll(out, s); err != nil {
+	if err := cmd.printableAtAll(out, s); err != nil {
 		return err
 	}
-	w, err := a.open(c, s)
+	w, err := cmd.open(s)
 	if err != nil {
 		return err
 	}
 	defer w.close()
-	if err := a.confineHost(c, w, rightsToStart(s)); err != nil {
+	if err := cmd.confineHost(w, rightsToStart(s)); err != nil {
 		return err
 	}
-	w.deliverable = func() error { return readable(a.stdout) }
-	return a.print(ctx, w, out)
+	w.deliverable = func() error { return readable(cmd.stdout) }
+	return cmd.print(ctx, w, out)
 }
 
-func (a *app) print(ctx context.Context, w *host, out output) error {
+func (cmd *printCmd) print(ctx context.Context, w *host, out output) error {
 	plan, err := w.start(ctx)
 	if err != nil {
 		return err
@@ -51,7 +58,7 @@ func (a *app) print(ctx context.Context, w *host, out output) error {
 	if err != nil {
 		return exit.Refused(err)
 	}
-	if err := a.deliver("the configuration", artefact); err != nil {
+	if err := cmd.deliver("the configuration", artefact); err != nil {
 		return err
 	}
 	w.settle(ctx, plan)
@@ -64,39 +71,35 @@ type output struct {
 	options unitfile.Options
 }
 
-func readOutput(c *cli.Command) (output, error) {
-	format, err := unitfile.ParseFormat(c.String("o"))
+func (cmd *printCmd) output() (output, error) {
+	format, err := unitfile.ParseFormat(cmd.format)
 	if err != nil {
 		return output{}, exit.Usagef("-o: %w", err)
 	}
-	requires := c.String("requires")
+	requires := cmd.requires
 	if requires != "yes" && requires != "no" {
 		return output{}, exit.Usagef("-requires=%s is not yes or no", requires)
 	}
-	return output{format, unitfile.Options{Export: c.Bool("export"), Requires: requires == "yes"}}, nil
+	return output{format, unitfile.Options{Export: cmd.export, Requires: requires == "yes"}}, nil
 }
 
 // printableAtAll fails before any change if the configuration cannot be printed, or if
 // the environment would override it.
-func (a *app) printableAtAll(out output, s settings) error {
-	if _, err := unitfile.Render(out.format, own(s), out.options); err != nil {
+func (cmd *printCmd) printableAtAll(out output, s settings) error {
+	if _, err := unitfile.Render(out.format, s.FounderConfig(), out.options); err != nil {
 		return exit.With(exit.CodeUsage, err)
 	}
-	if err := unitfile.Conflicts(out.format, a.env, own(s)); err != nil {
+	if err := unitfile.Conflicts(out.format, cmd.env, s.FounderConfig()); err != nil {
 		return exit.Refused(err)
 	}
 	return nil
 }
 
-// own returns the longest configuration that etcd may get, as far as it is known now:
-// that of a founder.
-func own(s settings) joiner.EtcdConfig {
-	p := s.policy
-	return joiner.EtcdConfig{
-		Name: p.Name, DataDir: p.DataDir, WALDir: p.WALDir,
-		InitialAdvertisePeerURLs: p.PeerURLs,
-		InitialCluster:           []joiner.Peer{{Name: p.Name, URLs: p.PeerURLs}},
-		InitialClusterState:      joiner.StateNew,
-		InitialClusterToken:      s.sources.founding.token,
-	}
+// flags are those that no other command inherits.
+func (cmd *printCmd) flags() []cli.Flag {
+	return group("Output",
+		&cli.StringFlag{Name: "o", Destination: &cmd.format, Value: "env", Usage: "`env|dropin|flags|json`: output format", Local: true},
+		&cli.BoolFlag{Name: "export", Destination: &cmd.export, Usage: "with -o env: put export before each line", Sources: cmd.variable("export"), Local: true},
+		&cli.StringFlag{Name: "requires", Destination: &cmd.requires, Value: "yes", Usage: "`yes|no`: with -o dropin: require elastic-etcd.service", Sources: cmd.variable("requires"), Local: true},
+	)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"slices"
@@ -45,12 +46,12 @@ func trusted(flag, program string) (string, error) {
 // runWith runs a program with one argument, without a shell. It does not get the settings
 // of etcd and elastic-etcd, which may have passwords. What it prints goes to the log:
 // standard output has our result.
-func (a *app) runWith(ctx context.Context, program, argument string) error {
+func runWith(ctx context.Context, program, argument string, env environ.Vars, log io.Writer) error {
 	ctx, stop := context.WithTimeoutCause(ctx, programTime, fmt.Errorf("it did not end within %s", programTime))
 	defer stop()
 	cmd := exec.CommandContext(ctx, program, argument)
-	cmd.Stdout, cmd.Stderr = a.stderr, a.stderr
-	cmd.Env = slices.DeleteFunc(slices.Clone(a.env), func(kv string) bool {
+	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Env = slices.DeleteFunc(slices.Clone(env), func(kv string) bool {
 		return strings.HasPrefix(kv, environ.Prefix) || strings.HasPrefix(kv, "ETCD_")
 	})
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

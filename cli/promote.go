@@ -16,7 +16,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func (a *app) promoteCommand() *cli.Command {
+type promoteCmd struct {
+	*app
+	noBlock bool
+}
+
+func promoteCommand(a *app) *cli.Command {
+	cmd := &promoteCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "promote",
 		Usage:     "promote this host's learner to a voter once it has caught up",
@@ -32,36 +38,42 @@ the start of etcd.
 EXAMPLE, in the unit of etcd:
    ExecStartPost=-+/usr/bin/elastic-etcd promote --no-block --unit=etcd.service`,
 		Flags: []cli.Flag{
-			formatFlag(),
+			a.formatFlag(),
 			a.unitFlag(),
 			a.configFlag(),
-			&cli.BoolFlag{Name: "no-block", Usage: "continue in a separate unit"},
+			&cli.BoolFlag{Name: "no-block", Destination: &cmd.noBlock, Usage: "continue in a separate unit"},
 		},
-		Action: a.changing(a.promote),
+		Action: func(ctx context.Context, c *cli.Command) error {
+			a.ignoresConfig = cmd.noBlock // that is for units, which have the configuration as variables
+			return a.changing(cmd.run)(ctx, c)
+		},
 	})
 }
 
-func (a *app) promote(ctx context.Context, c *cli.Command) error {
+func (cmd *promoteCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	if flag := secretIn(a.args); flag != "" && c.Bool("no-block") {
+	if !cmd.noBlock {
+		return cmd.changeOwnMember(ctx, cmd.options, joiner.RunPromotion)
+	}
+	if flag := secretIn(cmd.args); flag != "" {
 		return exit.Usagef("--no-block starts a unit with this command line, which every user can read: move the password of %s to a file (-password-file), or to a variable in an EnvironmentFile= of the unit", flag)
 	}
-	t, err := a.runningTarget(ctx, c)
+	if cmd.common.unit == "" {
+		return exit.Usagef("--no-block needs the unit that runs etcd: give --unit=UNIT")
+	}
+	t, err := cmd.etcdUnit(ctx)
 	if err != nil {
 		return err
 	}
 	defer t.close()
-	if c.Bool("no-block") {
-		return a.promoteBeside(ctx, c, t)
-	}
-	return a.changeOwnMember(ctx, c, t, unitDefaults{c, t}, joiner.RunPromotion)
+	return cmd.startBeside(ctx, t)
 }
 
-// promoteBeside runs the same command line in a transient unit.
-func (a *app) promoteBeside(ctx context.Context, c *cli.Command, t *target) error {
-	log, err := newLogger(c, a.stderr)
+// startBeside runs the same command line in a transient unit.
+func (cmd *promoteCmd) startBeside(ctx context.Context, t *target) error {
+	log, err := cmd.logger()
 	if err != nil {
 		return err
 	}
@@ -69,13 +81,13 @@ func (a *app) promoteBeside(ctx context.Context, c *cli.Command, t *target) erro
 	if err != nil {
 		return exit.Unexpected(err)
 	}
-	unit := c.String("unit")
+	unit := t.name
 	name := generator.BesideName("elastic-etcd-promote", unit)
 	err = t.manager.StartBeside(ctx, generator.Beside{
 		Unit: unit, Name: name,
 		Description: "Make the etcd learner of " + unit + " a voter",
-		Command:     append([]string{binary}, blocking(a.args[1:])...),
-		Environment: ours(a.env),
+		Command:     append([]string{binary}, blocking(cmd.args[1:])...),
+		Environment: ours(cmd.env),
 		Again:       joiner.ExitNotNow,
 		Final:       []int{exit.CodeUsage, joiner.ExitNotConfigured, joiner.ExitNeedsHuman},
 	})

@@ -14,7 +14,7 @@ import (
 // wiring gives promote only those that it has.
 func TestKernelFlagsOfPromote(t *testing.T) {
 	a, cmdline := &app{}, ""
-	for _, name := range flagNames(a.applyCommand().Flags) {
+	for _, name := range flagNames(applyCommand(a).Flags) {
 		if name != "unit" {
 			cmdline += "elastic_etcd." + name + "=x "
 		}
@@ -28,7 +28,7 @@ func TestKernelFlagsOfPromote(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	known := flagNames(slices.Concat(a.decisionFlags(), a.loggingFlags(), a.promoteCommand().Flags))
+	known := flagNames(slices.Concat(a.decisionFlags(), a.loggingFlags(), promoteCommand(a).Flags))
 	given := regexp.MustCompile(`"--([a-z-]+)`).FindAllSubmatch(regexp.MustCompile(`(?m)^ExecStartPost=.*`).Find(wiring), -1)
 	for _, flag := range given {
 		if !slices.Contains(known, string(flag[1])) {

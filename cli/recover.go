@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-func (a *app) recoverCommand() *cli.Command {
+func recoverCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "recover",
 		Usage:     "bring back a cluster that lost its quorum for good, from one survivor",
@@ -22,14 +22,14 @@ one of them. There the plan says what is lost, and what to do next.
 EXAMPLE, with n2 and n3 lost for good:
    elastic-etcd recover collect --out=n1.json
    elastic-etcd recover plan --lost=n2,n3 n1.json`,
-		Commands: []*cli.Command{a.recoverCollect(), a.recoverPlan(), a.recoverApply(), a.recoverVerify()},
+		Commands: []*cli.Command{recoverCollectCommand(a), recoverPlanCommand(a), recoverApplyCommand(a), recoverVerifyCommand(a)},
 		Action:   needsCommand,
 	})
 }
 
 // refuseRecovery logs why a command of recover goes no further, and returns its exit code.
-func (a *app) refuseRecovery(c *cli.Command, r recovery.Refusal) error {
-	log, err := newLogger(c, a.stderr)
+func (a *app) refuseRecovery(r recovery.Refusal) error {
+	log, err := a.logger()
 	if err != nil {
 		return err
 	}

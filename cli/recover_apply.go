@@ -20,7 +20,13 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-func (a *app) recoverApply() *cli.Command {
+type recoverApplyCmd struct {
+	*app
+	confirm string
+}
+
+func recoverApplyCommand(a *app) *cli.Command {
+	cmd := &recoverApplyCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "apply",
 		Usage:     "make this host the cluster, as a plan says",
@@ -39,45 +45,43 @@ CORRUPT remains, and the command says how to clear it.
 EXAMPLE:
    elastic-etcd recover apply recovery-3f2a91c0.json --confirm 3f2a91c0`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "confirm", Usage: "the `ID` of the plan"},
-			&cli.StringFlag{Name: "unit", Usage: "`unit` that runs etcd: its settings are the defaults of the flags", Sources: a.variable("unit")},
+			&cli.StringFlag{Name: "confirm", Destination: &cmd.confirm, Usage: "the `ID` of the plan"},
+			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.changing(a.applyRecovery),
+		Action: a.changing(cmd.run),
 	})
 }
 
-func readRecoveryPlan(c *cli.Command) (p recovery.Plan, err error) {
-	if c.Args().Len() != 1 {
-		return p, exit.Usagef("give the file of elastic-etcd recover plan")
-	}
-	b, err := boundedfile.Read(c.Args().First())
+// readRecoveryPlan reads a file that recover plan has written.
+func readRecoveryPlan(file string) (p recovery.Plan, err error) {
+	b, err := boundedfile.Read(file)
 	if err != nil {
 		return p, exit.Usagef("%w", err)
 	}
 	if json.Unmarshal(b, &p) != nil || p.ID == "" {
-		return p, exit.Usagef("%s is not a file of elastic-etcd recover plan", c.Args().First())
+		return p, exit.Usagef("%s is not a file of elastic-etcd recover plan", file)
 	}
 	return p, nil
 }
 
-func (a *app) applyRecovery(ctx context.Context, c *cli.Command) error {
-	r, err := a.openRecovery(ctx, c)
+func (cmd *recoverApplyCmd) run(ctx context.Context, c *cli.Command) error {
+	r, err := cmd.openRecovery(ctx, c)
 	if err != nil {
 		return err
 	}
 	defer r.close()
-	err = r.run(ctx, c.String("confirm"))
+	err = r.run(ctx, cmd.confirm)
 	refused := (*recovery.Refusal)(nil)
 	if !errors.As(err, &refused) {
 		return err
 	}
 	if refused.Reason == recovery.NotConfirmed {
-		if err := a.deliver("what the plan does", []byte(format.PrintableLines(r.plan.Consequences(r.seen)))); err != nil {
+		if err := cmd.deliver("what the plan does", []byte(format.PrintableLines(r.consequences()))); err != nil {
 			return err
 		}
 	}
-	return a.refuseRecovery(c, *refused)
+	return cmd.refuseRecovery(*refused)
 }
 
 // recovering carries out a recovery plan on this host.
@@ -92,25 +96,36 @@ type recovering struct {
 }
 
 func (a *app) openRecovery(ctx context.Context, c *cli.Command) (*recovering, error) {
-	plan, err := readRecoveryPlan(c)
+	if c.Args().Len() != 1 {
+		return nil, exit.Usagef("give the file of elastic-etcd recover plan")
+	}
+	plan, err := readRecoveryPlan(c.Args().First())
 	if err != nil {
 		return nil, err
 	}
-	t, err := a.runningTarget(ctx, c)
+	t, err := a.etcdUnit(ctx)
 	if err != nil {
 		return nil, err
 	}
-	s, err := a.applied(c, t)
+	s, err := a.startSettings(t)
 	if err == nil {
 		s.etcd = localEtcd{told: true} // the start of etcd checks its version
 		var w *host
-		if w, err = a.open(c, s); err == nil {
-			return &recovering{host: w, target: t, config: a.host, plan: plan, said: map[string]bool{}}, nil
+		if w, err = a.open(s); err == nil {
+			return newRecovering(w, t, a.host, plan), nil
 		}
 	}
 	t.close()
 	return nil, err
 }
+
+// newRecovering takes over the host and the unit. config is nil if the host has no configuration.
+func newRecovering(w *host, t *target, config *hostConfig, plan recovery.Plan) *recovering {
+	return &recovering{host: w, target: t, config: config, plan: plan, said: map[string]bool{}}
+}
+
+// consequences describes what the plan would do on this host, as it was last seen.
+func (r *recovering) consequences() string { return r.plan.Consequences(r.seen) }
 
 func (r *recovering) close() {
 	r.host.close()
@@ -239,7 +254,7 @@ func (r *recovering) alarmsOf(c joiner.Cluster) (advice []string) {
 		return nil
 	}
 	for _, kind := range (joiner.Status{Cluster: c}).Alarms() {
-		if text := r.s.etcdctl(c.Members[i].ClientURLs[0], false).Alarm(kind, 0); text != "" {
+		if text := etcdctlAccess(r.s, c.Members[i].ClientURLs[0], false).Alarm(kind, 0); text != "" {
 			advice = append(advice, text)
 		}
 	}
@@ -287,7 +302,7 @@ func (r *recovering) wired() error {
 	if r.config == nil {
 		return nil
 	}
-	if found := r.config.checkUnit(r.target); len(found) > 0 {
+	if found := r.target.checkWiring(r.config); len(found) > 0 {
 		return exit.Refused(fmt.Errorf("%s; then run the same command again", found[0].text))
 	}
 	return nil

@@ -21,7 +21,13 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-func (a *app) recoverCollect() *cli.Command {
+type recoverCollectCmd struct {
+	*app
+	out string
+}
+
+func recoverCollectCommand(a *app) *cli.Command {
+	cmd := &recoverCollectCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "collect",
 		Usage:     "print what the data of this host has, for recover plan",
@@ -32,35 +38,35 @@ EXAMPLES:
    systemctl stop etcd && elastic-etcd recover collect --out=$(hostname).json
    elastic-etcd recover collect --data-dir=/mnt/old-disk/etcd --out=n3.json`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "out", Usage: "write to this `file` instead of standard output"},
-			&cli.StringFlag{Name: "unit", Usage: "`unit` that runs etcd: its settings are the defaults of the flags", Sources: a.variable("unit")},
+			&cli.StringFlag{Name: "out", Destination: &cmd.out, Usage: "write to this `file` instead of standard output"},
+			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.reading(a.collectSurvivor),
+		Action: a.reading(cmd.run),
 	})
 }
 
-func (a *app) collectSurvivor(ctx context.Context, c *cli.Command) error {
+func (cmd *recoverCollectCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	log, err := newLogger(c, a.stderr)
+	log, err := cmd.logger()
 	if err != nil {
 		return err
 	}
-	t, err := a.runningTarget(ctx, c)
+	t, err := cmd.etcdUnit(ctx)
 	if err != nil {
 		return err
 	}
 	defer t.close()
-	s, err := a.survivor(ctx, c, t, log)
+	s, err := survivor(ctx, cmd.options, t, log)
 	if failed := (*exit.Error)(nil); errors.As(err, &failed) {
 		return failed
 	}
 	if err != nil {
-		return a.refuseRecovery(c, whyNoSurvivor(err, t.name))
+		return cmd.refuseRecovery(whyNoSurvivor(err, t.name))
 	}
-	if err := a.write(c, "what the data of this host has", s); err != nil {
+	if err := cmd.writeJSON(cmd.out, "what the data of this host has", s); err != nil {
 		return err
 	}
 	log.Infof("%q has the data of member %s (%q) of cluster %s: it ends with term %d, entry %d", s.DataDir, s.Member, s.Name, s.Cluster, s.LastTerm, s.LastIndex)
@@ -69,16 +75,15 @@ func (a *app) collectSurvivor(ctx context.Context, c *cli.Command) error {
 }
 
 // survivor reads the data of this host.
-func (a *app) survivor(ctx context.Context, c *cli.Command, t *target, log *logrus.Logger) (s recovery.Survivor, err error) {
-	d := unitDefaults{c, t}
-	if err := d.believe(); err != nil {
+func survivor(ctx context.Context, o options, t *target, log *logrus.Logger) (s recovery.Survivor, err error) {
+	if o, err = t.complete(o); err != nil {
 		return s, err
 	}
-	dataDir, err := dataDirOf(d)
-	if err != nil {
-		return s, err
+	dataDir := o.DataDirOrDefault()
+	if dataDir == "" {
+		return s, exit.Usagef("this host has no configuration that names the data dir: give --data-dir=DIR or --unit=UNIT")
 	}
-	if s, err = datadir.ReadSurvivor(dataDir, d.String("wal-dir")); err != nil {
+	if s, err = datadir.ReadSurvivor(dataDir, o.WALDir); err != nil {
 		return s, err
 	}
 	s.Taken, s.Unit = time.Now().UTC().Truncate(time.Second), t.name
@@ -86,26 +91,15 @@ func (a *app) survivor(ctx context.Context, c *cli.Command, t *target, log *logr
 	if dir, err := filepath.Abs(s.DataDir); err == nil {
 		s.DataDir = dir
 	}
-	if s.Etcd, err = t.etcdRelease(ctx, d); err != nil {
+	if s.Etcd, err = t.etcdRelease(ctx, o); err != nil {
 		log.Warnf("%s: %v", etcdUnknown, err)
 	}
 	return s.Sealed(), nil
 }
 
-// dataDirOf returns the data dir, by the rules of etcd.
-func dataDirOf(v values) (string, error) {
-	if dir := v.String("data-dir"); dir != "" {
-		return dir, nil
-	}
-	if v.String("name") == "" {
-		return "", exit.Usagef("this host has no configuration that names the data dir: give --data-dir=DIR or --unit=UNIT")
-	}
-	return v.String("name") + ".etcd", nil
-}
-
 // etcdRelease returns the release of the etcd that the unit starts, or of the one in PATH.
-func (t *target) etcdRelease(ctx context.Context, v values) (joiner.Release, error) {
-	e, _, err := readEtcd(v)
+func (t *target) etcdRelease(ctx context.Context, o options) (joiner.Release, error) {
+	e, _, err := readEtcd(o)
 	if err != nil {
 		return joiner.Release{}, err
 	}
@@ -129,16 +123,16 @@ func whyNoSurvivor(err error, unit string) recovery.Refusal {
 	return r
 }
 
-// write prints a value as JSON, or writes it to the file of --out.
-func (a *app) write(c *cli.Command, what string, v any) error {
+// writeJSON writes a value to a file, or to standard output if no file is given.
+func (a *app) writeJSON(file, what string, v any) error {
 	var b bytes.Buffer
 	if err := format.WriteJSON(&b, v); err != nil {
 		return exit.Unexpected(err)
 	}
-	if c.String("out") == "" {
+	if file == "" {
 		return a.deliver(what, b.Bytes())
 	}
-	if _, err := generator.Write(c.String("out"), b.Bytes(), 0o644); err != nil {
+	if _, err := generator.Write(file, b.Bytes(), 0o644); err != nil {
 		return exit.WriteFailed(err)
 	}
 	return nil

@@ -16,7 +16,14 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-func (a *app) recoverPlan() *cli.Command {
+type recoverPlanCmd struct {
+	*app
+	lost, out   string
+	fromLearner bool
+}
+
+func recoverPlanCommand(a *app) *cli.Command {
+	cmd := &recoverPlanCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "plan",
 		Usage:     "find the newest data, and say what is lost and what to do",
@@ -29,17 +36,17 @@ Name each member whose disk is lost for good with --lost. Another one could have
 EXAMPLE:
    elastic-etcd recover plan --lost=n2,n3 n1.json`,
 		Flags: []cli.Flag{
-			formatFlag(),
-			&cli.StringFlag{Name: "lost", Usage: "`names` or IDs of the members whose data is lost for good, comma-separated"},
-			&cli.BoolFlag{Name: "from-learner", Usage: "recover from a learner if that has the newest data"},
-			&cli.StringFlag{Name: "out", Usage: "write the plan to this `file` (default: recovery-ID.json, or standard output with -o json)"},
+			a.formatFlag(),
+			&cli.StringFlag{Name: "lost", Destination: &cmd.lost, Usage: "`names` or IDs of the members whose data is lost for good, comma-separated"},
+			&cli.BoolFlag{Name: "from-learner", Destination: &cmd.fromLearner, Usage: "recover from a learner if that has the newest data"},
+			&cli.StringFlag{Name: "out", Destination: &cmd.out, Usage: "write the plan to this `file` (default: recovery-ID.json, or standard output with -o json)"},
 		},
-		Action: a.planRecovery,
+		Action: cmd.run,
 	})
 }
 
-func (a *app) planRecovery(_ context.Context, c *cli.Command) error {
-	asJSON, err := wantsJSON(c)
+func (cmd *recoverPlanCmd) run(_ context.Context, c *cli.Command) error {
+	asJSON, err := cmd.wantsJSON()
 	if err != nil {
 		return err
 	}
@@ -47,32 +54,32 @@ func (a *app) planRecovery(_ context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	plan, err := recovery.Choose(survivors, recovery.Options{Lost: list(c.String("lost")), Learner: c.Bool("from-learner")})
+	plan, err := recovery.Choose(survivors, recovery.Options{Lost: list(cmd.lost), Learner: cmd.fromLearner})
 	var refused *recovery.Refusal
 	switch {
 	case errors.As(err, &refused):
-		return a.refusePlan(c, *refused, asJSON)
+		return cmd.refuse(*refused, asJSON)
 	case err != nil:
 		return exit.Unexpected(err)
 	case asJSON:
-		return a.write(c, "the plan", plan)
+		return cmd.writeJSON(cmd.out, "the plan", plan)
 	}
-	return a.showPlan(c, plan)
+	return cmd.showPlan(plan)
 }
 
-// refusePlan also prints the refusal for programs.
-func (a *app) refusePlan(c *cli.Command, r recovery.Refusal, asJSON bool) error {
+// refuse also prints the refusal for programs.
+func (cmd *recoverPlanCmd) refuse(r recovery.Refusal, asJSON bool) error {
 	if asJSON {
-		if err := format.WriteJSON(a.stdout, r); err != nil {
+		if err := format.WriteJSON(cmd.stdout, r); err != nil {
 			return exit.Unexpected(err)
 		}
 	}
-	return a.refuseRecovery(c, r)
+	return cmd.refuseRecovery(r)
 }
 
 // showPlan writes the plan to its file first: the text says what to do with it.
-func (a *app) showPlan(c *cli.Command, plan recovery.Plan) error {
-	file := c.String("out")
+func (cmd *recoverPlanCmd) showPlan(plan recovery.Plan) error {
+	file := cmd.out
 	if file == "" {
 		file = "recovery-" + plan.ID + ".json"
 	}
@@ -83,7 +90,7 @@ func (a *app) showPlan(c *cli.Command, plan recovery.Plan) error {
 	if _, err := generator.Write(file, b.Bytes(), 0o644); err != nil {
 		return exit.WriteFailed(fmt.Errorf("%w: give another file with --out", err))
 	}
-	return a.deliver("the plan", []byte(format.PrintableLines(plan.Text(file))))
+	return cmd.deliver("the plan", []byte(format.PrintableLines(plan.Text(file))))
 }
 
 func readSurvivors(files []string) ([]recovery.Survivor, error) {

@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-func (a *app) recoverVerify() *cli.Command {
+func recoverVerifyCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "verify",
 		Usage:     "check that the recovered cluster is complete",
@@ -24,7 +24,7 @@ are missing. It ends with 78 if the cluster was not recovered by this plan, or i
 EXAMPLE:
    elastic-etcd recover verify recovery-3f2a91c0.json`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "unit", Usage: "`unit` that runs etcd: its settings are the defaults of the flags", Sources: a.variable("unit")},
+			a.unitFlag(),
 			a.configFlag(),
 		},
 		Action: a.changing(a.verifyRecovery),
@@ -37,24 +37,33 @@ func (a *app) verifyRecovery(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer r.close()
-	limited, cancel := context.WithTimeout(ctx, r.s.timeout)
-	defer cancel()
-	running, err := r.running(limited)
-	if denial, denied := joiner.NotRoot(r.s.policy, r.last, "compare the data of its members"); denied {
-		return deniedEnd(denial)
+	found, err := r.verify(ctx)
+	if refused, is := errors.AsType[*recovery.Refusal](err); is {
+		return a.refuseRecovery(*refused)
 	}
 	if err != nil {
-		return exit.NotNow(fmt.Errorf("%w: first run elastic-etcd recover apply on the chosen host, and start etcd there", err))
-	}
-	found, err := r.plan.Verify(running)
-	refused := (*recovery.Refusal)(nil)
-	switch {
-	case errors.As(err, &refused) && refused.Reason == recovery.MembersMissing:
-		return exit.NotNow(fmt.Errorf("%s: %s", refused.Text, refused.Hint))
-	case errors.As(err, &refused):
-		return a.refuseRecovery(c, *refused)
+		return err
 	}
 	return a.deliver("the result", []byte(found+"\n"))
+}
+
+// verify checks that the cluster was recovered by the plan, and is complete. It returns a sentence
+// that says so.
+func (r *recovering) verify(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.s.timeout)
+	defer cancel()
+	running, err := r.running(ctx)
+	if denial, denied := joiner.NotRoot(r.s.policy, r.last, "compare the data of its members"); denied {
+		return "", deniedEnd(denial)
+	}
+	if err != nil {
+		return "", exit.NotNow(fmt.Errorf("%w: first run elastic-etcd recover apply on the chosen host, and start etcd there", err))
+	}
+	found, err := r.plan.Verify(running)
+	if refused, is := errors.AsType[*recovery.Refusal](err); is && refused.Reason == recovery.MembersMissing {
+		return "", exit.NotNow(fmt.Errorf("%s: %s", refused.Text, refused.Hint))
+	}
+	return found, err
 }
 
 // running asks the cluster of the plan.

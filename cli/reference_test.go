@@ -41,7 +41,7 @@ func TestReference(t *testing.T) {
 // reference returns the generated part: a section for each command.
 func reference() string {
 	var b strings.Builder
-	root := (&app{}).root()
+	root := new(app).root()
 	writeCommand(&b, root.Name, root)
 	return b.String()
 }

@@ -9,7 +9,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func (a *app) repairCommand() *cli.Command {
+type repairCmd struct {
+	*app
+	yes bool
+}
+
+func repairCommand(a *app) *cli.Command {
+	cmd := &repairCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "repair",
 		Usage:     "archive this host's data, so that it rejoins as a new member",
@@ -27,34 +33,34 @@ Without --yes it prints the steps, and changes nothing. It refuses if
 EXAMPLE:
    elastic-etcd repair --yes && systemctl start etcd`,
 		Flags: []cli.Flag{
-			formatFlag(),
-			&cli.BoolFlag{Name: "yes", Usage: "archive the data"},
+			a.formatFlag(),
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive the data"},
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.changing(a.repair),
+		Action: a.changing(cmd.run),
 	})
 }
 
-func (a *app) repair(ctx context.Context, c *cli.Command) error {
+func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	show, err := stepsFormat(c)
+	show, err := cmd.stepsFormat()
 	if err != nil {
 		return err
 	}
-	t, err := a.runningTarget(ctx, c)
+	t, err := cmd.etcdUnit(ctx)
 	if err != nil {
 		return err
 	}
 	defer t.close()
-	s, err := a.applied(c, t)
+	s, err := cmd.startSettings(t)
 	if err != nil {
 		return err
 	}
-	s.policy.Consents = c.Bool("yes")
-	w, err := a.open(c, s)
+	s.policy.Consents = cmd.yes
+	w, err := cmd.open(s)
 	if err != nil {
 		return err
 	}
@@ -64,9 +70,9 @@ func (a *app) repair(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	if plan.Reason != joiner.RepairUnasked {
-		return a.finish(c, w, plan)
+		return cmd.finish(w, plan)
 	}
-	if err := show(a.stdout, joiner.RepairSteps(s.policy, w.last)); err != nil {
+	if err := show(cmd.stdout, joiner.RepairSteps(s.policy, w.last)); err != nil {
 		return exit.Unexpected(err)
 	}
 	return w.finish(plan)

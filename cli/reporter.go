@@ -22,7 +22,9 @@ type reporter struct {
 	until   time.Time     // when the run ends; zero = it has no time limit
 	hinted  bool          // the hint of this reason was logged
 
-	configured bool // this host has a configuration file
+	// annotate adds to a hint what its flags are called in the configuration of the host. It is nil
+	// if the host has none.
+	annotate func(hint string) string
 }
 
 func newReporter(log *logrus.Logger) *reporter { return &reporter{log: log} }
@@ -57,7 +59,7 @@ func (r *reporter) report(plan joiner.Plan) {
 // advise logs once what to do about a long wait. A short one needs no help.
 func (r *reporter) advise(plan joiner.Plan, long bool) {
 	if long && !r.hinted && plan.Hint != "" {
-		r.log.Info("what to do: " + r.hint(plan))
+		r.log.Info("what to do: " + r.hint(plan.Hint))
 	}
 	r.hinted = long
 }
@@ -79,15 +81,15 @@ func (r *reporter) status(plan joiner.Plan) string {
 	if left := r.left(plan); left != "" {
 		text += ", " + left + " left"
 	}
-	return withHint(text, r.hint(plan))
+	return withHint(text, r.hint(plan.Hint))
 }
 
-// hint returns what to do, in the words of the place where this host has its settings.
-func (r *reporter) hint(plan joiner.Plan) string {
-	if r.configured {
-		return inFile(plan.Hint)
+// hint returns advice in the words of the place where this host has its settings.
+func (r *reporter) hint(advice string) string {
+	if r.annotate == nil {
+		return advice
 	}
-	return plan.Hint
+	return r.annotate(advice)
 }
 
 // warn logs why a step failed, once for the same cause.
@@ -114,7 +116,7 @@ func (r *reporter) repeats(plan joiner.Plan) bool {
 // end logs how a run ended.
 func (r *reporter) end(plan joiner.Plan) {
 	file := r.history.keep(ends, plan)
-	plan.Hint = r.hint(plan)
+	plan.Hint = r.hint(plan.Hint)
 	told := journalDecision(plan, file)
 	notifyEnd(plan)
 	if told && underJournal() {

@@ -17,7 +17,15 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func (a *app) restoreCommand() *cli.Command {
+type restoreCmd struct {
+	*app
+	yes, bumpGiven bool
+	bump           int
+	etcdutl        string
+}
+
+func restoreCommand(a *app) *cli.Command {
+	cmd := &restoreCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "restore",
 		Usage:     "found a cluster on this host from a snapshot",
@@ -39,94 +47,114 @@ It refuses if
 EXAMPLE:
    elastic-etcd restore --yes /var/backups/etcd && systemctl start etcd`,
 		Flags: []cli.Flag{
-			formatFlag(),
-			&cli.BoolFlag{Name: "yes", Usage: "archive the data that this host has"},
-			&cli.IntFlag{Name: "bump-revision", DefaultText: "up to the microseconds since 2020", Usage: "`number` of revisions to skip; 0: clients may see older data under a revision that they know"},
-			&cli.StringFlag{Name: "etcdutl", Usage: "etcdutl `file` to call (default: the one in PATH)", Sources: a.variable("etcdutl")},
+			a.formatFlag(),
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive the data that this host has"},
+			tracked(&cmd.bumpGiven, &cli.IntFlag{Name: "bump-revision", Destination: &cmd.bump, DefaultText: "up to the microseconds since 2020", Usage: "`number` of revisions to skip; 0: clients may see older data under a revision that they know"}),
+			&cli.StringFlag{Name: "etcdutl", Destination: &cmd.etcdutl, Usage: "etcdutl `file` to call (default: the one in PATH)", Sources: a.variable("etcdutl")},
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.changing(a.restore),
+		Action: a.changing(cmd.run),
 	})
 }
 
-func (a *app) restore(ctx context.Context, c *cli.Command) error {
-	path, err := argument(c, "file or directory")
+func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
+	r, err := cmd.prepare(ctx, c)
 	if err != nil {
 		return err
 	}
-	if _, err := wantsJSON(c); err != nil {
-		return err
-	}
-	if c.Int("bump-revision") < 0 {
-		return exit.Usagef("--bump-revision=%d is below 0", c.Int("bump-revision"))
-	}
-	util, err := findEtcdutl(ctx, c.String("etcdutl"), !c.IsSet("bump-revision") || c.Int("bump-revision") > 0)
-	if err != nil {
-		return err
-	}
-	log, err := newLogger(c, a.stderr)
-	if err != nil {
-		return err
-	}
-	util.meter = a.meter(log)
-	f, found, err := openSnapshot(path, util.meter)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	if err := util.fits(found.Etcd); err != nil {
-		return err
-	}
-	t, err := a.runningTarget(ctx, c)
+	defer r.File.Close()
+	t, err := cmd.etcdUnit(ctx)
 	if err != nil {
 		return err
 	}
 	defer t.close()
-	s, err := a.applied(c, t)
+	s, err := cmd.startSettings(t)
 	if err != nil {
 		return err
 	}
-	s.policy.Consents = c.Bool("yes")
-	s.policy.Restore = restoring(found)
-	s.policy.Former, s.policy.ClientURLs = found.listed, ownClientURLs(unitDefaults{c, t}, s)
-	if err := datadir.Room(s.policy.DataDir, s.policy.WALDir, found.Size); err != nil {
-		return unrestored(err)
-	}
-	return a.restoreHere(ctx, c, s, util, f, found)
-}
-
-func (a *app) restoreHere(ctx context.Context, c *cli.Command, s settings, util etcdutl, f *os.File, found shownSnapshot) error {
-	w, err := a.open(c, s)
+	s.policy.Consents = cmd.yes
+	s.policy.ClientURLs = t.ownClientURLs(s, cmd.options.Given.ClientPort)
+	w, err := cmd.open(s)
 	if err != nil {
 		return err
 	}
 	defer w.close()
-	former := w.formerClusters(found) // before the data is archived
-	w.warnOfLostV2(found)
-	plan, err := w.run(ctx, joiner.RunRestore)
+	plan, err := r.run(ctx, w)
 	if err != nil {
 		return err
 	}
-	if plan.Step != joiner.StepEmit {
-		return a.finish(c, w, plan)
-	}
-	w.reporter.log.Info(plan.Text)
-	bump := bumpOf(c, found.Revision)
-	done, err := util.restore(ctx, f, *plan.Config, former, found.ids(), bump)
-	if err != nil {
-		return unrestored(err)
-	}
-	w.warnOfRestored(done, bump, found.Revision)
-	return a.finish(c, w, joiner.Restored(s.policy, w.last, plan))
+	return cmd.finish(w, plan)
 }
 
-// bumpOf returns how many revisions to skip after that of the snapshot.
-func bumpOf(c *cli.Command, revision int64) int64 {
-	if c.IsSet("bump-revision") {
-		return int64(c.Int("bump-revision"))
+// prepare checks the arguments, etcdutl and the snapshot.
+func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command) (r restoration, err error) {
+	path, err := argument(c, "file or directory")
+	if err != nil {
+		return r, err
 	}
-	return jump.Revision(revision, time.Now()) - revision
+	if _, err := cmd.wantsJSON(); err != nil {
+		return r, err
+	}
+	if cmd.bump < 0 {
+		return r, exit.Usagef("--bump-revision=%d is below 0", cmd.bump)
+	}
+	if cmd.bumpGiven {
+		r.Bump = new(int64(cmd.bump))
+	}
+	if r.Etcdutl, err = findEtcdutl(ctx, cmd.etcdutl, !cmd.bumpGiven || cmd.bump > 0); err != nil {
+		return r, err
+	}
+	log, err := cmd.logger()
+	if err != nil {
+		return r, err
+	}
+	r.Etcdutl.meter = cmd.meter(log)
+	if r.File, r.Snapshot, err = openSnapshot(path, r.Etcdutl.meter); err != nil {
+		return r, err
+	}
+	if err = r.Etcdutl.fits(r.Snapshot.Etcd); err != nil {
+		r.File.Close()
+	}
+	return r, err
+}
+
+// restoration founds a cluster on this host from a checked snapshot.
+type restoration struct {
+	Etcdutl  etcdutl
+	File     *os.File
+	Snapshot shownSnapshot
+	// Bump is how many revisions to skip. nil means past all that clients can have seen.
+	Bump *int64
+}
+
+// run decides whether the restore is safe, and carries it out. It returns the last plan.
+func (r restoration) run(ctx context.Context, w *host) (plan joiner.Plan, err error) {
+	p, found := &w.s.policy, r.Snapshot
+	p.Restore, p.Former = restoring(found), found.listed
+	if err := datadir.Room(p.DataDir, p.WALDir, found.Size); err != nil {
+		return plan, unrestored(err)
+	}
+	former := formerClusters(w, found) // before the data is archived
+	warnOfLostV2(w, found)
+	if plan, err = w.run(ctx, joiner.RunRestore); err != nil || plan.Step != joiner.StepEmit {
+		return plan, err
+	}
+	w.reporter.log.Info(plan.Text)
+	bump := r.bump()
+	done, err := r.Etcdutl.restore(ctx, r.File, *plan.Config, former, found.ids(), bump)
+	if err != nil {
+		return plan, unrestored(err)
+	}
+	warnOfRestored(w, done, bump, found.Revision)
+	return joiner.Restored(*p, w.last, plan), nil
+}
+
+func (r restoration) bump() int64 {
+	if r.Bump != nil {
+		return *r.Bump
+	}
+	return jump.Revision(r.Snapshot.Revision, time.Now()) - r.Snapshot.Revision
 }
 
 func restoring(found shownSnapshot) *joiner.Restoring {
@@ -142,7 +170,7 @@ func restoring(found shownSnapshot) *joiner.Restoring {
 
 // formerClusters returns the clusters that this restore leaves behind. A restore that failed
 // has archived this host's data already.
-func (w *host) formerClusters(found shownSnapshot) []joiner.ID {
+func formerClusters(w *host, found shownSnapshot) []joiner.ID {
 	d, _ := w.readDisk() // the decision reads it again, and says what is wrong
 	if d.State == joiner.DiskFresh {
 		var taken time.Time

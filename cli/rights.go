@@ -73,21 +73,17 @@ func rightsToApply(s settings, t *target, metricsDir string) rights {
 }
 
 // rightsToLook returns what a command needs that changes nothing, and ends within seconds.
-func rightsToLook(c values, s settings, env environ.Vars) rights {
+func rightsToLook(o options, s settings, env environ.Vars) rights {
 	reads := append(ofSystem(env), s.own.CA, s.own.Cert, s.own.Key)
 	if s.policy.DataDir != "" {
 		reads = append(reads, datadir.Paths(s.policy.DataDir, s.policy.WALDir)...)
 	}
-	for _, flag := range fileFlags {
-		reads = append(reads, c.String(flag))
-	}
-	return rights{reads: distinct(reads...), connects: true}
+	return rights{reads: distinct(append(reads, o.Files()...)...), connects: true}
 }
 
 // rightsToMeasure returns what the command metrics needs. It reads what it writes.
-func rightsToMeasure(c values, s settings, env environ.Vars) rights {
-	dir := c.String("metrics-dir")
-	r := rightsToLook(c, s, env).alsoWriting(dir)
+func rightsToMeasure(o options, s settings, env environ.Vars, dir string) rights {
+	r := rightsToLook(o, s, env).alsoWriting(dir)
 	r.reads = distinct(append(r.reads, dir)...)
 	return r
 }
@@ -95,24 +91,17 @@ func rightsToMeasure(c values, s settings, env environ.Vars) rights {
 // rightsToServe returns what the discovery service needs once its file is open: its
 // certificate, which is renewed. With an etcd as its store it resolves names, and reads all
 // files.
-func rightsToServe(c values) rights {
-	if c.String("endpoints") != "" {
+func rightsToServe(o serveOptions) rights {
+	if o.Endpoints != "" {
 		return rightsToWatch()
 	}
 	reads := []string{"/proc", "/usr", "/etc/localtime"}
-	for _, flag := range []string{"cert-file", "key-file"} {
-		if file := c.String(flag); file != "" {
+	for _, file := range []string{o.CertFile, o.KeyFile} {
+		if file != "" {
 			reads = append(reads, renewedIn(file)...)
 		}
 	}
 	return rights{reads: distinct(reads...)}
-}
-
-// fileFlags are the flags that name files for the network.
-var fileFlags = []string{
-	"cacert", "cert", "key", "password-file",
-	"peer-trusted-ca-file", "peer-cert-file", "peer-key-file",
-	"discovery-cacert", "discovery-cert", "discovery-key", "discovery-password-file",
 }
 
 // ofSystem returns what Go's library reads to resolve names, to verify servers and to show

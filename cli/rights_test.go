@@ -38,7 +38,7 @@ func TestRights(t *testing.T) {
 			t.Errorf("%s: %+v, want to write %q", name, c.got, c.writes)
 		}
 	}
-	flags := &urfave.Command{Flags: []urfave.Flag{&urfave.StringFlag{Name: "discovery-key", Value: "/keys/d.pem"}}}
+	flags := parsed(t, "-discovery-key=/keys/d.pem").options
 	look := rightsToLook(flags, separate, environ.Vars{"SSL_CERT_DIR=/a:/b"})
 	for _, file := range []string{"/srv/etcd/member/snap", "/ssd/wal", "/etc/etcd/own.pem", "/keys/d.pem", "/etc/resolv.conf", "/a", "/b"} {
 		if !slices.Contains(look.reads, file) {
@@ -55,7 +55,7 @@ func TestFileFlags(t *testing.T) {
 	a := &app{}
 	for _, f := range slices.Concat(a.sourceFlags(), a.accessFlags(), a.etcd3Flags()) {
 		s, isText := f.(*urfave.StringFlag)
-		if isText && strings.Contains(s.Usage, "`file`") != slices.Contains(fileFlags, s.Name) {
+		if isText && strings.Contains(s.Usage, "`file`") != slices.Contains(parsed(t, "-"+s.Name+"=/given").options.Files(), "/given") {
 			t.Errorf("-%s: %s", s.Name, s.Usage)
 		}
 	}

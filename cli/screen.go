@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
@@ -23,11 +24,11 @@ type screen struct {
 // dimensions are those of a terminal, in characters. Zero means unknown.
 type dimensions struct{ columns, lines int }
 
-func (a *app) screen() *screen {
-	noColor, _ := a.env.Lookup("NO_COLOR")
-	term, _ := a.env.Lookup("TERM")
-	return &screen{out: a.stdout, color: noColor == "", terminal: func() (dimensions, bool) {
-		now, terminal := terminalOf(a.stdout)
+// newScreen returns a screen that follows the conventions of NO_COLOR and TERM.
+func newScreen(out io.Writer, env environ.Vars) *screen {
+	term := env.Get("TERM")
+	return &screen{out: out, color: env.Get("NO_COLOR") == "", terminal: func() (dimensions, bool) {
+		now, terminal := terminalOf(out)
 		return now, terminal && term != "" && term != "dumb"
 	}}
 }
@@ -107,8 +108,8 @@ func cells(r rune) int {
 }
 
 // colorOf returns the color of a verdict: green, yellow or red.
-func colorOf(exit int) string {
-	switch exit {
+func colorOf(code int) string {
+	switch code {
 	case 0:
 		return "\x1b[32m"
 	case exit.CodeFragile:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/preflight"
@@ -31,109 +32,100 @@ type settings struct {
 	dataDenied bool   // go on without data that this user cannot read
 }
 
-// values are the flags of a command line.
-type values interface {
-	String(name string) string
-	Int(name string) int
-	Bool(name string) bool
-	Duration(name string) time.Duration
-	IsSet(name string) bool
-}
-
-// readSettings reads the flags of a host that is a member or wants to join.
-func (a *app) readSettings(c values) (settings, error) {
-	if c.String("name") == "" {
-		return settings{}, exit.Usagef("no name: give -name=NAME (or ELASTIC_ETCD_NAME), different on every host")
+// readSettings checks the options of a host that is a member or wants to join. root is the
+// directory with /etc, "" for /.
+func readSettings(o options, env environ.Vars, root string) (settings, error) {
+	if o.Name == "" {
+		return settings{}, exit.Usagef("no name: give -name=NAME (or ELASTIC_ETCD_NAME), different on every host").About("name")
 	}
-	return a.readWithoutName(c)
+	return readWithoutName(o, env, root)
 }
 
 // readWithoutName reads the flags of a command that needs no name. Without one there is
 // no default data dir.
-func (a *app) readWithoutName(c values) (settings, error) {
+func readWithoutName(o options, env environ.Vars, root string) (settings, error) {
 	s := settings{
-		endpoints:  list(c.String("endpoints")),
-		clientPort: c.Int("client-port"),
-		client:     etcdapi.TLSFiles{CA: c.String("cacert"), Cert: c.String("cert"), Key: c.String("key")},
-		peer:       etcdapi.TLSFiles{CA: c.String("peer-trusted-ca-file"), Cert: c.String("peer-cert-file"), Key: c.String("peer-key-file")},
-		timeout:    c.Duration("timeout"),
-		history:    c.String("history-dir"),
+		endpoints:  list(o.Sources.Endpoints),
+		clientPort: o.Sources.ClientPort,
+		client:     o.Client,
+		peer:       o.Peer,
+		timeout:    o.Timeout,
+		history:    o.HistoryDir,
 	}
 	if s.clientPort < 1 || s.clientPort > 65535 {
-		return s, exit.Usagef("-client-port=%d is not a port (1 to 65535)", s.clientPort)
+		return s, exit.Usagef("-client-port=%d is not a port (1 to 65535)", s.clientPort).About("client-port")
 	}
 	s.own = preflight.Files(s.peer)
-	err := checkLandlock(c)
+	err := checkLandlock(o.Landlock)
 	if err != nil {
 		return s, err
 	}
-	if s.as, err = a.readCredentials(c); err != nil {
+	if s.as, err = o.Login.Credentials(env); err != nil {
 		return s, err
 	}
-	if s.policy, err = readPolicy(c); err != nil {
+	if s.policy, err = readPolicy(o); err != nil {
 		return s, err
 	}
-	s.snapshots = a.snapshots()
+	s.snapshots = snapshots(env, root)
 	s.policy.Snapshots = s.snapshots.dir != ""
 	if dead := time.Duration(s.policy.DeadAfter); s.timeout <= dead {
-		return s, exit.Usagef("-timeout=%s must be longer than -dead-after=%s", s.timeout, dead)
+		return s, exit.Usagef("-timeout=%s must be longer than -dead-after=%s", s.timeout, dead).About("timeout", "dead-after")
 	}
+	s.policy.DropsV2 = env.Get("ETCD_V2_DEPRECATION") == dropsV2
 	s.policy.Endpoints = len(s.endpoints) > 0
-	if s.sources, err = readSources(c, s); err != nil {
+	if s.sources, err = readSources(o.Sources, s); err != nil {
 		return s, err
 	}
-	s.etcd, s.policy.AnyVersion, err = readEtcd(c)
+	s.etcd, s.policy.AnyVersion, err = readEtcd(o)
 	return s, err
 }
 
-func readPolicy(c values) (joiner.Policy, error) {
+func readPolicy(o options) (joiner.Policy, error) {
 	p := joiner.Policy{
-		Name:      c.String("name"),
-		DataDir:   c.String("data-dir"),
-		WALDir:    c.String("wal-dir"),
-		Size:      c.Int("cluster-size"),
-		DeadAfter: joiner.Duration(c.Duration("dead-after")),
-		KeepStale: c.String("stale-data") == "refuse",
-		Unrelated: list(c.String("unrelated")),
+		Name:      o.Name,
+		DataDir:   o.DataDir,
+		WALDir:    o.WALDir,
+		Size:      o.ClusterSize,
+		DeadAfter: joiner.Duration(o.DeadAfter),
+		KeepStale: o.StaleData == "refuse",
+		Unrelated: list(o.Unrelated),
 	}
 	if err := checkName(p.Name); err != nil {
 		return p, err
 	}
 	if p.DataDir == "" && strings.Contains(p.Name, "/") {
-		return p, exit.Usagef("-name=%q has a slash, so NAME.etcd is not a data dir: give -data-dir", p.Name)
+		return p, exit.Usagef("-name=%q has a slash, so NAME.etcd is not a data dir: give -data-dir", p.Name).About("name", "data-dir")
 	}
-	if p.DataDir == "" && p.Name != "" {
-		p.DataDir = p.Name + ".etcd" // etcd's own default
-	}
+	p.DataDir = o.DataDirOrDefault()
 	if p.Size < joiner.SizeOfDiscovery {
-		return p, exit.Usagef("-cluster-size=%d is not a size (-1: the size of the discovery token, 0: no limit)", p.Size)
+		return p, exit.Usagef("-cluster-size=%d is not a size (-1: the size of the discovery token, 0: no limit)", p.Size).About("cluster-size")
 	}
 	if p.DeadAfter <= 0 {
-		return p, exit.Usagef("-dead-after=%s must be longer than zero", p.DeadAfter)
+		return p, exit.Usagef("-dead-after=%s must be longer than zero", p.DeadAfter).About("dead-after")
 	}
-	if s := c.String("stale-data"); s != "archive" && s != "refuse" {
-		return p, exit.Usagef("-stale-data=%s is not archive or refuse", s)
+	if s := o.StaleData; s != "archive" && s != "refuse" {
+		return p, exit.Usagef("-stale-data=%s is not archive or refuse", s).About("stale-data")
 	}
 	for _, value := range p.Unrelated {
 		if err := joiner.CheckUnrelated(value); err != nil {
-			return p, exit.Usagef("-unrelated: %w", err)
+			return p, exit.Usagef("-unrelated: %w", err).About("unrelated")
 		}
 	}
-	check := c.String("data-check")
+	check := o.DataCheck
 	if p.LenientData = check == "warn"; !p.LenientData && check != "refuse" {
-		return p, exit.Usagef("-data-check=%s is not refuse or warn", check)
+		return p, exit.Usagef("-data-check=%s is not refuse or warn", check).About("data-check")
 	}
 	var err error
-	if p.Strategy, err = joiner.ParseStrategy(c.String("join-strategy")); err != nil {
-		return p, exit.Usagef("-join-strategy: %w", err)
+	if p.Strategy, err = joiner.ParseStrategy(o.Strategy); err != nil {
+		return p, exit.Usagef("-join-strategy: %w", err).About("join-strategy")
 	}
-	if p.Learner, err = joiner.ParseLearnerMode(c.String("learner")); err != nil {
-		return p, exit.Usagef("-learner: %w", err)
+	if p.Learner, err = joiner.ParseLearnerMode(o.Learner); err != nil {
+		return p, exit.Usagef("-learner: %w", err).About("learner")
 	}
-	p.Defaulted = !c.IsSet("initial-advertise-peer-urls")
-	p.Announces = c.String("initial-advertise-peer-urls") != defaultPeerURL
-	if p.PeerURLs, err = joiner.PeerURLs(list(c.String("initial-advertise-peer-urls"))); err != nil {
-		return p, exit.Usagef("-initial-advertise-peer-urls: %w", err)
+	p.Defaulted = !o.Given.PeerURLs
+	p.Announces = o.PeerURLs != defaultPeerURL
+	if p.PeerURLs, err = joiner.PeerURLs(list(o.PeerURLs)); err != nil {
+		return p, exit.Usagef("-initial-advertise-peer-urls: %w", err).About("initial-advertise-peer-urls")
 	}
 	return p, nil
 }
@@ -141,30 +133,30 @@ func readPolicy(c values) (joiner.Policy, error) {
 func checkName(name string) error {
 	switch {
 	case strings.ContainsAny(name, ",="):
-		return exit.Usagef("-name=%q: etcd does not support a comma or an equals sign in a name", name)
+		return exit.Usagef("-name=%q: etcd does not support a comma or an equals sign in a name", name).About("name")
 	case len(name) > 255:
-		return exit.Usagef("-name: the name has %d bytes, at most 255 are possible", len(name))
+		return exit.Usagef("-name: the name has %d bytes, at most 255 are possible", len(name)).About("name")
 	}
 	return nil
 }
 
 // readEtcd decides how to find out the version of this host's etcd.
-func readEtcd(c values) (e localEtcd, anyVersion bool, err error) {
-	version, binary := c.String("etcd-version"), c.String("etcd-binary")
+func readEtcd(o options) (e localEtcd, anyVersion bool, err error) {
+	version, binary := o.EtcdVersion, o.EtcdBinary
 	switch {
 	case version == "any":
 		return localEtcd{told: true}, true, nil
 	case version != "":
 		if e.version, err = etcdapi.ParseRelease(version); err != nil {
-			return e, false, exit.Usagef("-etcd-version: %w", err)
+			return e, false, exit.Usagef("-etcd-version: %w", err).About("etcd-version")
 		}
 		e.told = true
 	case binary != "":
 		if _, err := os.Stat(binary); err != nil {
-			return e, false, exit.Usagef("-etcd-binary: %w", err)
+			return e, false, exit.Usagef("-etcd-binary: %w", err).About("etcd-binary")
 		}
 		if e.binary, err = filepath.Abs(binary); err != nil {
-			return e, false, exit.Usagef("-etcd-binary: %w", err)
+			return e, false, exit.Usagef("-etcd-binary: %w", err).About("etcd-binary")
 		}
 	}
 	return e, false, nil
@@ -179,4 +171,40 @@ func list(s string) []string {
 		}
 	}
 	return items
+}
+
+// dropsV2 is the value of etcd's --v2-deprecation with which 3.6 starts on keys of the API v2.
+const dropsV2 = "write-only-skip-check"
+
+// FounderConfig returns the longest configuration that etcd may get, as far as it is known now:
+// that of a founder.
+func (s settings) FounderConfig() joiner.EtcdConfig {
+	p := s.policy
+	return joiner.EtcdConfig{
+		Name: p.Name, DataDir: p.DataDir, WALDir: p.WALDir,
+		InitialAdvertisePeerURLs: p.PeerURLs,
+		InitialCluster:           []joiner.Peer{{Name: p.Name, URLs: p.PeerURLs}},
+		InitialClusterState:      joiner.StateNew,
+		InitialClusterToken:      s.sources.founding.token,
+	}
+}
+
+// ReadOnly returns the settings of a command that changes nothing. It waits for every
+// member. If -endpoints names the cluster, it does not also ask an etcd at the default
+// URL of this host.
+func (s settings) ReadOnly() settings {
+	s.thorough = true
+	if len(s.endpoints) > 0 && !s.policy.Announces {
+		s.policy.PeerURLs = nil
+	}
+	return s
+}
+
+// checkLandlock rejects an unknown mode, also where no command is confined.
+func checkLandlock(mode string) error {
+	switch mode {
+	case "", "auto", "yes", "no":
+		return nil
+	}
+	return exit.Usagef("-landlock=%s is not auto, yes or no", mode).About("landlock")
 }

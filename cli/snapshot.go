@@ -2,13 +2,18 @@ package cli
 
 import (
 	"context"
+	"fmt"
+	"io"
 
+	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/progress"
 )
 
-func (a *app) snapshotCommand() *cli.Command {
+func snapshotCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "snapshot",
 		Usage:     "save the data of the cluster in a file, and check such files",
@@ -17,12 +22,19 @@ func (a *app) snapshotCommand() *cli.Command {
 
 EXAMPLE:
    elastic-etcd snapshot save && elastic-etcd snapshot check /var/backups/etcd`,
-		Commands: []*cli.Command{a.snapshotSave(), a.snapshotCheck()},
+		Commands: []*cli.Command{snapshotSaveCommand(a), snapshotCheckCommand(a)},
 		Action:   needsCommand,
 	})
 }
 
-func (a *app) snapshotSave() *cli.Command {
+type snapshotSaveCmd struct {
+	*app
+	dir, program string
+	keep         int
+}
+
+func snapshotSaveCommand(a *app) *cli.Command {
+	cmd := &snapshotSaveCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "save",
 		Usage:     "save a snapshot of the cluster, and delete old ones",
@@ -42,18 +54,18 @@ EXAMPLE:
 EXIT CODES: 75 if no quorum answers, or there is no room. Also if the program fails: then the
 snapshot stays.`,
 		Flags: []cli.Flag{
-			formatFlag(),
-			&cli.StringFlag{Name: "dir", Value: snapshotDir, Usage: "`directory` of the snapshots", Sources: a.variable("snapshot-dir")},
-			&cli.IntFlag{Name: "keep", Value: keptSnapshots, Usage: "`number` of snapshots to keep of this cluster", Sources: a.variable("snapshot-keep")},
-			&cli.StringFlag{Name: "run", Usage: "run this program with the path of the new `file`", Sources: a.variable("snapshot-run")},
+			a.formatFlag(),
+			&cli.StringFlag{Name: "dir", Destination: &cmd.dir, Value: snapshotDir, Usage: "`directory` of the snapshots", Sources: a.variable("snapshot-dir")},
+			&cli.IntFlag{Name: "keep", Destination: &cmd.keep, Value: keptSnapshots, Usage: "`number` of snapshots to keep of this cluster", Sources: a.variable("snapshot-keep")},
+			&cli.StringFlag{Name: "run", Destination: &cmd.program, Usage: "run this program with the path of the new `file`", Sources: a.variable("snapshot-run")},
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.reading(a.saveSnapshot),
+		Action: a.reading(cmd.run),
 	})
 }
 
-func (a *app) snapshotCheck() *cli.Command {
+func snapshotCheckCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "check",
 		Usage:     "check that a snapshot is complete, and show what is in it",
@@ -65,7 +77,7 @@ EXAMPLE:
    elastic-etcd snapshot check /var/backups/etcd
 
 EXIT CODES: 78 if the file is damaged, or no snapshot.`,
-		Flags:  []cli.Flag{formatFlag()},
+		Flags:  []cli.Flag{a.formatFlag()},
 		Action: a.checkSnapshot,
 	})
 }
@@ -83,11 +95,11 @@ func (a *app) checkSnapshot(_ context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	asJSON, err := wantsJSON(c)
+	asJSON, err := a.wantsJSON()
 	if err != nil {
 		return err
 	}
-	log, err := newLogger(c, a.stderr)
+	log, err := a.logger()
 	if err != nil {
 		return err
 	}
@@ -97,4 +109,74 @@ func (a *app) checkSnapshot(_ context.Context, c *cli.Command) error {
 	}
 	f.Close()
 	return a.showSnapshot(s, asJSON)
+}
+
+func (cmd *snapshotSaveCmd) run(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	asJSON, err := cmd.wantsJSON()
+	if err != nil {
+		return err
+	}
+	to := saving{dir: cmd.dir, keep: cmd.keep}
+	if to.keep < 1 {
+		return exit.Usagef("--keep=%d is not a number from 1", to.keep)
+	}
+	program, err := trusted("--run", cmd.program)
+	if err != nil {
+		return err
+	}
+	w, err := cmd.openToLook(ctx, false)
+	if err != nil {
+		return err
+	}
+	defer w.close()
+	if program == "" { // which may need any right
+		if err := cmd.confineHost(w, rightsToWatch().alsoWriting(to.dir)); err != nil {
+			return err
+		}
+	}
+	to.meter = cmd.meter(w.reporter.log)
+	saved, err := w.saveSnapshot(ctx, to)
+	if err != nil {
+		return err
+	}
+	if err := cmd.print(saved, asJSON); err != nil {
+		return err
+	}
+	if program == "" {
+		return nil
+	}
+	if err := runWith(ctx, program, saved.File, cmd.env, cmd.stderr); err != nil {
+		return exit.NotNow(fmt.Errorf("%s is saved, but %s failed: %w", saved.File, program, err))
+	}
+	return nil
+}
+
+// print prints the path, for scripts.
+func (cmd *snapshotSaveCmd) print(s shownSnapshot, asJSON bool) error {
+	if asJSON {
+		return cmd.showSnapshot(s, true)
+	}
+	return cmd.deliver("the path of the snapshot", []byte(s.File+"\n"))
+}
+
+// meter shows the progress of long transfers: on a terminal in one line, otherwise in the log.
+func (a *app) meter(log *logrus.Logger) *progress.Meter {
+	if _, terminal := terminalOf(a.stderr); terminal {
+		return progress.OnTerminal(a.stderr)
+	}
+	return progress.InLog(func(line string) { log.Info(line) })
+}
+
+func (a *app) showSnapshot(s shownSnapshot, asJSON bool) error {
+	write := writeSnapshot
+	if asJSON {
+		write = func(w io.Writer, s shownSnapshot) error { return format.WriteJSON(w, s) }
+	}
+	if err := write(a.stdout, s); err != nil {
+		return exit.WriteFailed(fmt.Errorf("write the result: %w", err))
+	}
+	return nil
 }

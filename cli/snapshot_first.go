@@ -16,42 +16,37 @@ import (
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
-// The limits of a snapshot before a removal. A run that does not look for 15 s watches a
-// dead member anew, for the whole of -dead-after (joiner.Ledger).
 const (
+	// firstTime limits a snapshot before a removal. A run that does not probe for 15 s has to watch
+	// a dead member again, for the whole of -dead-after (joiner.Ledger).
 	firstTime = 10 * time.Second
-	firstSize = 1_000_000_000 // bytes
-
-	// joinSize is what a joining etcd needs, in sizes of the database: it may use the same
-	// disk, and gets the database in a file beside its own.
-	joinSize = 2
-
-	// recentSnapshot: one that is younger will do. Otherwise a removal that fails again and
-	// again would replace all older snapshots.
+	// recentSnapshot is the age up to which an existing snapshot will do. Otherwise a removal that
+	// fails again and again would replace all older snapshots.
 	recentSnapshot = time.Hour
+)
+
+const (
+	// firstSize limits a snapshot before a removal, in bytes.
+	firstSize = 1_000_000_000
+	// joinSize is the room that a joining etcd needs, in sizes of the database: it may use the same
+	// disk, and receives the database in a file beside its own.
+	joinSize = 2
 )
 
 // snapshotTimer is the link that systemctl enable makes.
 const snapshotTimer = "/etc/systemd/system/timers.target.wants/elastic-etcd-snapshot.timer"
 
-// snapshots returns where this host keeps snapshots. dir is "" if no directory is
-// configured and the timer is off.
-func (a *app) snapshots() saving {
-	to := saving{keep: keptSnapshots, most: firstSize, beside: joinSize}
-	if keep, err := strconv.Atoi(a.setting("snapshot-keep")); err == nil && keep > 0 {
+// snapshots returns where this host saves a snapshot before a removal. The directory is "" if none
+// is configured and the timer is off. The variables are those of the flags of snapshot save.
+func snapshots(env environ.Vars, root string) saving {
+	to := saving{dir: env.Get(environ.OfFlag("snapshot-dir")), keep: keptSnapshots, most: firstSize, beside: joinSize}
+	if keep, err := strconv.Atoi(env.Get(environ.OfFlag("snapshot-keep"))); err == nil && keep > 0 {
 		to.keep = keep
 	}
-	to.dir = a.setting("snapshot-dir")
-	if _, err := os.Lstat(filepath.Join("/", a.hostRoot, snapshotTimer)); to.dir == "" && err == nil {
+	if _, err := os.Lstat(filepath.Join("/", root, snapshotTimer)); to.dir == "" && err == nil {
 		to.dir = snapshotDir
 	}
 	return to
-}
-
-// setting returns the variable of a flag that another command has.
-func (a *app) setting(flag string) string {
-	value, _ := a.env.Lookup(environ.Prefix + environ.Capitals(flag))
-	return value
 }
 
 // hasSaved reports whether this run has recently tried to save a snapshot of one of the clusters.
@@ -94,7 +89,7 @@ func (w *host) saveNow(ctx context.Context, s joiner.Status, cluster joiner.ID) 
 	if s.Cluster.ID != cluster {
 		return errors.New("no quorum of the cluster answers")
 	}
-	saved, err := w.saveOf(ctx, s, to)
+	saved, err := to.save(ctx, w.api, s, w.reporter.log)
 	if err == nil {
 		w.reporter.log.Infof("saved %s (%s)", saved.File, format.Bytes(saved.Size))
 	}

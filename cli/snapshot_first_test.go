@@ -107,8 +107,7 @@ func TestSnapshots(t *testing.T) {
 		{timed, environ.Vars{"ELASTIC_ETCD_SNAPSHOT_KEEP=3"}, "/var/backups/etcd", 3},
 		{t.TempDir(), environ.Vars{"ELASTIC_ETCD_SNAPSHOT_DIR=/srv", "ELASTIC_ETCD_SNAPSHOT_KEEP=0"}, "/srv", 7},
 	} {
-		a := &app{hostRoot: c.root, env: c.env}
-		if got := a.snapshots(); got.dir != c.dir || got.keep != c.keep {
+		if got := snapshots(c.env, c.root); got.dir != c.dir || got.keep != c.keep {
 			t.Errorf("%q: %q, %d", c.env, got.dir, got.keep)
 		}
 	}

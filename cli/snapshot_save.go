@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
-	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
@@ -36,57 +35,6 @@ const (
 	keptSnapshots = 7
 )
 
-func (a *app) saveSnapshot(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
-	asJSON, err := wantsJSON(c)
-	if err != nil {
-		return err
-	}
-	to := saving{dir: c.String("dir"), keep: c.Int("keep")}
-	if to.keep < 1 {
-		return exit.Usagef("--keep=%d is not a number from 1", to.keep)
-	}
-	program, err := trusted("--run", c.String("run"))
-	if err != nil {
-		return err
-	}
-	w, err := a.openToLook(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer w.close()
-	if program == "" { // which may need any right
-		if err := a.confineHost(c, w, rightsToWatch().alsoWriting(to.dir)); err != nil {
-			return err
-		}
-	}
-	to.meter = a.meter(w.reporter.log)
-	saved, err := w.saveSnapshot(ctx, to)
-	if err != nil {
-		return err
-	}
-	if err := a.printSaved(saved, asJSON); err != nil {
-		return err
-	}
-	if program == "" {
-		return nil
-	}
-	if err := a.runWith(ctx, program, saved.File); err != nil {
-		return exit.NotNow(fmt.Errorf("%s is saved, but %s failed: %w", saved.File, program, err))
-	}
-	return nil
-}
-
-// printSaved prints the path, for scripts.
-func (a *app) printSaved(s shownSnapshot, asJSON bool) error {
-	if asJSON {
-		return a.showSnapshot(s, true)
-	}
-	return a.deliver("the path of the snapshot", []byte(s.File+"\n"))
-}
-
 // saveSnapshot saves a snapshot of this host's cluster, and deletes old ones. It waits for
 // no quorum.
 func (w *host) saveSnapshot(ctx context.Context, to saving) (none shownSnapshot, err error) {
@@ -101,11 +49,16 @@ func (w *host) saveSnapshot(ctx context.Context, to saving) (none shownSnapshot,
 		return none, err
 	}
 	w.warnOfV2(ctx, s.Cluster, o.Disk)
-	return w.saveOf(ctx, s, to)
+	return to.save(ctx, w.api, s, w.reporter.log)
 }
 
-// saveOf saves a snapshot of a cluster, and deletes old ones.
-func (w *host) saveOf(ctx context.Context, s joiner.Status, to saving) (none shownSnapshot, err error) {
+// snapshotSender asks members for a snapshot. An etcdapi.API does.
+type snapshotSender interface {
+	Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID) (*etcdapi.Stream, error)
+}
+
+// save saves a snapshot of a cluster, and deletes old ones.
+func (to saving) save(ctx context.Context, api snapshotSender, s joiner.Status, log *logrus.Logger) (none shownSnapshot, err error) {
 	if s.Cluster.API == "v2" {
 		return none, exit.Refused(errors.New("an etcd 2.3 sends no snapshots: use etcdctl backup"))
 	}
@@ -115,11 +68,11 @@ func (w *host) saveOf(ctx context.Context, s joiner.Status, to saving) (none sho
 	}
 	defer dir.Close()
 	for from := s.SnapshotSources(); ; {
-		saved, by, err := w.saveFrom(ctx, dir, s.Cluster.ID, from, to)
+		saved, by, err := to.saveFrom(ctx, api, dir, s.Cluster.ID, from)
 		if from = slices.DeleteFunc(from, func(m joiner.ID) bool { return m == by }); !errors.Is(err, errDamaged) || len(from) == 0 {
 			return saved, err
 		}
-		w.reporter.log.Warnf("%v: trying another member", err)
+		log.Warnf("%v: trying another member", err)
 	}
 }
 
@@ -128,8 +81,8 @@ func (w *host) saveOf(ctx context.Context, s joiner.Status, to saving) (none sho
 var errDamaged = errors.New("the snapshot is not saved, as it is damaged")
 
 // saveFrom saves the snapshot of the first member that sends one, and returns that member.
-func (w *host) saveFrom(ctx context.Context, dir *snapshot.Dir, cluster joiner.ID, from []joiner.ID, to saving) (saved shownSnapshot, by joiner.ID, err error) {
-	stream, err := w.api.Snapshot(ctx, cluster, from)
+func (to saving) saveFrom(ctx context.Context, api snapshotSender, dir *snapshot.Dir, cluster joiner.ID, from []joiner.ID) (saved shownSnapshot, by joiner.ID, err error) {
+	stream, err := api.Snapshot(ctx, cluster, from)
 	if err != nil {
 		return saved, 0, exit.NotNow(err)
 	}
@@ -196,12 +149,4 @@ func keepSnapshot(dir *snapshot.Dir, f *snapshot.File, cluster joiner.ID, found 
 		return saved, exit.WriteFailed(fmt.Errorf("%s is saved, but older snapshots are not deleted: %w", path, err))
 	}
 	return saved, nil
-}
-
-// meter shows the progress of long transfers: on a terminal in one line, otherwise in the log.
-func (a *app) meter(log *logrus.Logger) *progress.Meter {
-	if _, terminal := terminalOf(a.stderr); terminal {
-		return progress.OnTerminal(a.stderr)
-	}
-	return progress.InLog(func(line string) { log.Info(line) })
 }

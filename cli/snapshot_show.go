@@ -86,17 +86,6 @@ func (s shownSnapshot) hosts() int {
 	return len(urls)
 }
 
-func (a *app) showSnapshot(s shownSnapshot, asJSON bool) error {
-	write := writeSnapshot
-	if asJSON {
-		write = func(w io.Writer, s shownSnapshot) error { return format.WriteJSON(w, s) }
-	}
-	if err := write(a.stdout, s); err != nil {
-		return exit.WriteFailed(fmt.Errorf("write the result: %w", err))
-	}
-	return nil
-}
-
 func writeSnapshot(w io.Writer, s shownSnapshot) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s is complete\n", format.Printable(s.File))

@@ -59,8 +59,8 @@ func TestRunWith(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out strings.Builder
-	a := &app{env: environ.Vars{"ELASTIC_ETCD_PASSWORD=secret", "ETCD_NAME=n1", "KEY=kept"}, stderr: &out}
-	err := a.runWith(t.Context(), program, "a path; with spaces")
+	env := environ.Vars{"ELASTIC_ETCD_PASSWORD=secret", "ETCD_NAME=n1", "KEY=kept"}
+	err := runWith(t.Context(), program, "a path; with spaces", env, &out)
 	if err == nil || !strings.Contains(err.Error(), "exit status 3") || !strings.HasPrefix(out.String(), "1 a path; with spaces\n") {
 		t.Errorf("%v: %s", err, out.String())
 	}

@@ -1,55 +1,54 @@
 package cli
 
 import (
-	"maps"
+	"cmp"
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 func TestReadSources(t *testing.T) {
 	const list = "n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380"
-	base := texts{"initial-cluster-state": "existing", "initial-cluster-token": defaultClusterToken}
 	for _, c := range []struct {
 		name     string
-		flags    texts
+		flags    sourceOptions
 		founding string // the flag
 		token    string
 		hints    int
 		says     string // of the error; "" = none
 	}{
 		{name: "nothing"},
-		{name: "v2", flags: texts{"discovery": "http://h/t"}, founding: "-discovery", token: "http://h/t"},
-		{name: "static", flags: texts{"initial-cluster": list}, hints: 1},
-		{name: "static, new", flags: texts{"initial-cluster": list, "initial-cluster-state": "new"}, founding: "-initial-cluster", token: defaultClusterToken},
-		{name: "static, new, token", flags: texts{"initial-cluster": list, "initial-cluster-state": "new", "initial-cluster-token": "mine"}, founding: "-initial-cluster", token: "mine"},
-		{name: "static beside v2", flags: texts{"initial-cluster": list, "discovery": "http://h/t"}, founding: "-discovery", token: "http://h/t", hints: 1},
-		{name: "static beside v2, new", flags: texts{"initial-cluster": list, "discovery": "http://h/t", "initial-cluster-state": "new"}, says: "-discovery and -initial-cluster would both found"},
-		{name: "v3", flags: texts{"discovery-token": "t", "discovery-endpoints": "http://h:1"}, founding: "-discovery-token", token: "t"},
-		{name: "v3 beside v2", flags: texts{"discovery-token": "t", "discovery-endpoints": "http://h:1", "discovery": "http://h/t"}, says: "-discovery and -discovery-token would both found"},
-		{name: "v3 without endpoints", flags: texts{"discovery-token": "t"}, says: "needs -discovery-endpoints"},
-		{name: "v3 without a token", flags: texts{"discovery-endpoints": "h:1"}, says: "needs -discovery-token"},
-		{name: "v3, a user", flags: texts{"discovery-token": "t", "discovery-endpoints": "h:1", "discovery-user": "u:p"}, founding: "-discovery-token", token: "t"},
-		{name: "v3, a user without password", flags: texts{"discovery-token": "t", "discovery-endpoints": "h:1", "discovery-user": "u"}, says: "needs a password"},
-		{name: "v3, a password without user", flags: texts{"discovery-token": "t", "discovery-endpoints": "h:1", "discovery-password": "p"}, says: "needs a password"},
-		{name: "v3, two passwords", flags: texts{"discovery-token": "t", "discovery-endpoints": "h:1", "discovery-user": "u:p", "discovery-password": "q"}, says: "two passwords"},
-		{name: "SRV", flags: texts{"discovery-srv": "example.com"}, hints: 1},
-		{name: "SRV, new", flags: texts{"discovery-srv": "example.com", "initial-cluster-state": "new"}, founding: "-discovery-srv", token: defaultClusterToken, hints: 1},
-		{name: "SRV and static, new", flags: texts{"discovery-srv": "example.com", "initial-cluster": list, "initial-cluster-state": "new"}, says: "-discovery-srv and -initial-cluster would both found"},
-		{name: "no domain", flags: texts{"discovery-srv": "a b"}, says: "-discovery-srv: "},
-		{name: "command", flags: texts{"discovery-command": "discover addrs"}, hints: 1},
-		{name: "a pipe", flags: texts{"discovery-command": "discover | head"}, says: "needs a shell"},
-		{name: "all hints beside v2", flags: texts{"discovery": "http://h/t", "discovery-srv": "example.com", "initial-cluster": list, "discovery-command": "x"}, founding: "-discovery", token: "http://h/t", hints: 3},
-		{name: "new without founders", flags: texts{"initial-cluster-state": "new"}, says: "give -initial-cluster"},
-		{name: "neither new nor existing", flags: texts{"initial-cluster-state": "old"}, says: "not new or existing"},
-		{name: "no token", flags: texts{"initial-cluster": list, "initial-cluster-token": ""}, says: "-initial-cluster-token"},
-		{name: "no list", flags: texts{"initial-cluster": "n1"}, says: "-initial-cluster: "},
+		{name: "v2", flags: sourceOptions{DiscoveryURL: "http://h/t"}, founding: "-discovery", token: "http://h/t"},
+		{name: "static", flags: sourceOptions{InitialCluster: list}, hints: 1},
+		{name: "static, new", flags: sourceOptions{InitialCluster: list, InitialClusterState: "new"}, founding: "-initial-cluster", token: defaultClusterToken},
+		{name: "static, new, token", flags: sourceOptions{InitialCluster: list, InitialClusterState: "new", InitialClusterToken: "mine"}, founding: "-initial-cluster", token: "mine"},
+		{name: "static beside v2", flags: sourceOptions{InitialCluster: list, DiscoveryURL: "http://h/t"}, founding: "-discovery", token: "http://h/t", hints: 1},
+		{name: "static beside v2, new", flags: sourceOptions{InitialCluster: list, DiscoveryURL: "http://h/t", InitialClusterState: "new"}, says: "-discovery and -initial-cluster would both found"},
+		{name: "v3", flags: sourceOptions{V3Endpoints: "http://h:1", V3: discovery.V3Config{Token: "t"}}, founding: "-discovery-token", token: "t"},
+		{name: "v3 beside v2", flags: sourceOptions{V3Endpoints: "http://h:1", DiscoveryURL: "http://h/t", V3: discovery.V3Config{Token: "t"}}, says: "-discovery and -discovery-token would both found"},
+		{name: "v3 without endpoints", flags: sourceOptions{V3: discovery.V3Config{Token: "t"}}, says: "needs -discovery-endpoints"},
+		{name: "v3 without a token", flags: sourceOptions{V3Endpoints: "h:1"}, says: "needs -discovery-token"},
+		{name: "v3, a user", flags: sourceOptions{V3Endpoints: "h:1", V3: discovery.V3Config{Token: "t", User: "u:p"}}, founding: "-discovery-token", token: "t"},
+		{name: "v3, a user without password", flags: sourceOptions{V3Endpoints: "h:1", V3: discovery.V3Config{Token: "t", User: "u"}}, says: "needs a password"},
+		{name: "v3, a password without user", flags: sourceOptions{V3Endpoints: "h:1", V3: discovery.V3Config{Token: "t", Password: "p"}}, says: "needs a password"},
+		{name: "v3, two passwords", flags: sourceOptions{V3Endpoints: "h:1", V3: discovery.V3Config{Token: "t", User: "u:p", Password: "q"}}, says: "two passwords"},
+		{name: "SRV", flags: sourceOptions{SRVDomain: "example.com"}, hints: 1},
+		{name: "SRV, new", flags: sourceOptions{SRVDomain: "example.com", InitialClusterState: "new"}, founding: "-discovery-srv", token: defaultClusterToken, hints: 1},
+		{name: "SRV and static, new", flags: sourceOptions{SRVDomain: "example.com", InitialCluster: list, InitialClusterState: "new"}, says: "-discovery-srv and -initial-cluster would both found"},
+		{name: "no domain", flags: sourceOptions{SRVDomain: "a b"}, says: "-discovery-srv: "},
+		{name: "command", flags: sourceOptions{Command: "discover addrs"}, hints: 1},
+		{name: "a pipe", flags: sourceOptions{Command: "discover | head"}, says: "needs a shell"},
+		{name: "all hints beside v2", flags: sourceOptions{DiscoveryURL: "http://h/t", SRVDomain: "example.com", InitialCluster: list, Command: "x"}, founding: "-discovery", token: "http://h/t", hints: 3},
+		{name: "new without founders", flags: sourceOptions{InitialClusterState: "new"}, says: "give -initial-cluster"},
+		{name: "neither new nor existing", flags: sourceOptions{InitialClusterState: "old"}, says: "not new or existing"},
+		{name: "a long token", flags: sourceOptions{InitialCluster: list, InitialClusterToken: strings.Repeat("x", 1025)}, says: "-initial-cluster-token"},
+		{name: "no list", flags: sourceOptions{InitialCluster: "n1"}, says: "-initial-cluster: "},
 	} {
-		flags := texts{}
-		for _, some := range []texts{base, c.flags} {
-			maps.Copy(flags, some)
-		}
+		flags := c.flags
+		flags.InitialClusterState = cmp.Or(flags.InitialClusterState, joiner.StateExisting)
+		flags.InitialClusterToken = cmp.Or(flags.InitialClusterToken, defaultClusterToken)
 		got, err := readSources(flags, settings{policy: joiner.Policy{Name: "n1", PeerURLs: []string{"http://10.0.0.1:2380"}}})
 		if err != nil || c.says != "" {
 			if err == nil || c.says == "" || !strings.Contains(err.Error(), c.says) {

@@ -10,43 +10,37 @@ import (
 )
 
 // readV3 reads the flags of etcd's v3 discovery.
-func readV3(c values, _ settings) (*given, error) {
-	token, endpoints := c.String("discovery-token"), list(c.String("discovery-endpoints"))
-	switch {
-	case token == "" && len(endpoints) == 0:
+func readV3(o sourceOptions, _ settings) (*given, error) {
+	conf := o.V3
+	switch conf.Endpoints = list(o.V3Endpoints); {
+	case conf.Token == "" && len(conf.Endpoints) == 0:
 		return nil, nil
-	case token == "":
-		return nil, exit.Usagef("-discovery-endpoints needs -discovery-token")
-	case len(endpoints) == 0:
-		return nil, exit.Usagef("-discovery-token needs -discovery-endpoints")
+	case conf.Token == "":
+		return nil, exit.Usagef("-discovery-endpoints needs -discovery-token").About("discovery-endpoints", "discovery-token")
+	case len(conf.Endpoints) == 0:
+		return nil, exit.Usagef("-discovery-token needs -discovery-endpoints").About("discovery-token", "discovery-endpoints")
 	}
-	as, err := readDiscoveryUser(c)
+	as, err := readDiscoveryUser(o)
 	if err != nil {
 		return nil, err
 	}
-	conf := discovery.V3Config{
-		Token: token, Endpoints: endpoints, User: as.User, Password: as.Password,
-		DialTimeout: c.Duration("discovery-dial-timeout"), RequestTimeout: c.Duration("discovery-request-timeout"),
-		KeepAliveTime: c.Duration("discovery-keepalive-time"), KeepAliveTimeout: c.Duration("discovery-keepalive-timeout"),
-		CA: c.String("discovery-cacert"), Cert: c.String("discovery-cert"), Key: c.String("discovery-key"),
-		InsecureTransport: c.Bool("discovery-insecure-transport"), InsecureSkipVerify: c.Bool("discovery-insecure-skip-tls-verify"),
-	}
+	conf.User, conf.Password = as.User, as.Password
 	open := func() (discovery.Source, error) { return discovery.NewV3(conf) }
-	return &given{foundingSource: foundingSource{"-discovery-token", token, open}, founds: true}, nil
+	return &given{foundingSource: foundingSource{"-discovery-token", conf.Token, open}, founds: true}, nil
 }
 
 // readDiscoveryUser reads -discovery-user, as NAME or as etcd's NAME:PASSWORD, and its
 // password.
-func readDiscoveryUser(c values) (etcdapi.Credentials, error) {
-	name, inUser, both := strings.Cut(c.String("discovery-user"), ":")
-	passwords := []string{c.String("discovery-password")}
+func readDiscoveryUser(o sourceOptions) (etcdapi.Credentials, error) {
+	name, inUser, both := strings.Cut(o.V3.User, ":")
+	passwords := []string{o.V3.Password}
 	if both {
 		passwords = append(passwords, inUser)
 	}
-	if file := c.String("discovery-password-file"); file != "" {
+	if file := o.V3PasswordFile; file != "" {
 		password, err := boundedfile.Line(file)
 		if err != nil {
-			return etcdapi.Credentials{}, exit.Usagef("-discovery-password-file: %w", err)
+			return etcdapi.Credentials{}, exit.Usagef("-discovery-password-file: %w", err).About("discovery-password-file")
 		}
 		passwords = append(passwords, password)
 	}
@@ -59,13 +53,13 @@ func discoveryAuth(name string, passwords []string) (etcdapi.Credentials, error)
 		switch {
 		case p == "":
 		case as.Password != "":
-			return as, exit.Usagef("-discovery-user has two passwords: give either -discovery-password-file or ELASTIC_ETCD_DISCOVERY_PASSWORD")
+			return as, exit.Usagef("-discovery-user has two passwords: give either -discovery-password-file or ELASTIC_ETCD_DISCOVERY_PASSWORD").About("discovery-user", "discovery-password-file")
 		default:
 			as.Password = p
 		}
 	}
 	if (as.User == "") != (as.Password == "") {
-		return as, exit.Usagef("-discovery-user needs a password, and a password needs -discovery-user: give both (-discovery-password-file=FILE or ELASTIC_ETCD_DISCOVERY_PASSWORD)")
+		return as, exit.Usagef("-discovery-user needs a password, and a password needs -discovery-user: give both (-discovery-password-file=FILE or ELASTIC_ETCD_DISCOVERY_PASSWORD)").About("discovery-user", "discovery-password-file")
 	}
 	return as, nil
 }

@@ -15,7 +15,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func (a *app) statusCommand() *cli.Command {
+type statusCmd struct {
+	*app
+	watching, canStop bool
+}
+
+func statusCommand(a *app) *cli.Command {
+	cmd := &statusCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "status",
 		Usage:     "print the members, their health, and how many may fail",
@@ -36,134 +42,72 @@ EXIT CODES:
 
 --can-stop is an answer, not a lock. Where several hosts may reboot, use elastic-etcd hold.`,
 		Flags: []cli.Flag{
-			formatFlag(),
-			&cli.BoolFlag{Name: "watch", Usage: "look again and again, and show how a change of the members goes on"},
+			a.formatFlag(),
+			&cli.BoolFlag{Name: "watch", Destination: &cmd.watching, Usage: "look again and again, and show how a change of the members goes on"},
 			a.unitFlag(),
 			a.configFlag(),
-			&cli.BoolFlag{Name: "can-stop", Usage: "exit with 0 only if the etcd of this host may stop and leave a healthy quorum"},
+			&cli.BoolFlag{Name: "can-stop", Destination: &cmd.canStop, Usage: "exit with 0 only if the etcd of this host may stop and leave a healthy quorum"},
 		},
-		Action: a.reading(a.status),
+		Action: a.reading(cmd.run),
 	})
 }
 
 // statusFormat prints the status at a time.
 type statusFormat func(w io.Writer, s joiner.Status, now time.Time) error
 
-func (a *app) status(ctx context.Context, c *cli.Command) error {
+func (cmd *statusCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	show, known := map[string]statusFormat{"text": statusText, "json": statusJSON}[c.String("o")]
+	show, known := map[string]statusFormat{"text": statusText, "json": statusJSON}[cmd.common.format]
 	if !known {
-		return exit.Usagef("-o=%s is not text or json", c.String("o"))
+		return exit.Usagef("-o=%s is not text or json", cmd.common.format)
 	}
-	w, err := a.openToLook(ctx, c)
+	w, err := cmd.openToLook(ctx, cmd.canStop) // the members that the data knows confirm that answer
 	if err != nil {
 		return err
 	}
 	defer w.close()
-	needs := rightsToLook(c, w.s, a.env)
-	if c.Bool("watch") {
+	needs := rightsToLook(cmd.options, w.s, cmd.env)
+	if cmd.watching {
 		needs = rightsToWatch()
 	}
-	if err := a.confineHost(c, w, needs); err != nil {
+	if err := cmd.confineHost(w, needs); err != nil {
 		return err
 	}
 	ends := fragile
-	if c.Bool("can-stop") {
+	if cmd.canStop {
 		ends = mayNotStop
 	}
-	if c.Bool("watch") {
-		return a.watch(ctx, c, w, show, ends)
+	if cmd.watching {
+		return cmd.watch(ctx, w, show, ends)
 	}
-	return a.showStatus(ctx, w, show, ends)
+	return cmd.once(ctx, w, show, ends)
 }
 
-// openToLook connects a command that changes nothing to the cluster of this host.
-func (a *app) openToLook(ctx context.Context, c *cli.Command) (*host, error) {
-	s, err := a.anyMember(ctx, c, func(d unitDefaults) values { return readOnlyFlags{d} })
-	if err != nil {
-		return nil, err
-	}
-	s.etcd = localEtcd{told: true}     // its version does not matter
-	s.dataDenied = !c.Bool("can-stop") // the members that the data knows confirm that answer
-	return a.open(c, s)
-}
-
-// anyMember returns the settings of a command that may run on any host that reaches the
-// cluster.
-func (a *app) anyMember(ctx context.Context, c *cli.Command, flags func(unitDefaults) values) (settings, error) {
-	t, err := a.runningTarget(ctx, c)
-	if err != nil {
-		return settings{}, err
-	}
-	defer t.close()
-	d := unitDefaults{c, t}
-	if err := d.believe(); err != nil {
-		return settings{}, err
-	}
-	s, err := a.readWithoutName(flags(d))
-	return readOnly(t.withoutData(t.peerFiles(t.ownEtcd(s)), d.String("data-dir") != "")), err
-}
-
-// withoutData says why no data dir is read. The default counts only if systemd said that
-// the unit sets no other.
-func (t *target) withoutData(s settings, given bool) settings {
-	if t.unasked && !given {
-		s.policy.DataDir = ""
-	}
-	switch {
-	case s.policy.DataDir != "" || !s.policy.Announces:
-	case t.unasked:
-		s.noDataDir = "systemd does not say where it is: run this command with sudo, or give -data-dir"
-	default:
-		s.noDataDir = "give -data-dir"
-	}
-	return s
-}
-
-// readOnlyFlags ignore -dead-after: status and hold declare no member dead.
-type readOnlyFlags struct{ unitDefaults }
-
-// Duration returns a flag.
-func (f readOnlyFlags) Duration(name string) time.Duration {
-	return withoutVerdict(f.unitDefaults, name)
-}
-
-// readOnly returns the settings of a command that changes nothing. It waits for every
-// member. If -endpoints names the cluster, it does not also ask an etcd at the default
-// URL of this host.
-func readOnly(s settings) settings {
-	s.thorough = true
-	if len(s.endpoints) > 0 && !s.policy.Announces {
-		s.policy.PeerURLs = nil
-	}
-	return s
-}
-
-func (a *app) showStatus(ctx context.Context, w *host, show statusFormat, ends func(joiner.Status) error) error {
+func (cmd *statusCmd) once(ctx context.Context, w *host, show statusFormat, ends func(joiner.Status) error) error {
 	s, o, err := watchStatus(ctx, w.s.policy, w.Observe)
 	if err != nil {
 		return exit.Refused(err)
 	}
 	if knownStatus(w.s.policy, o, s).Voters > 0 && !hopeless(w.s.policy, o, s) { // a cluster was found
-		if err := a.printStatus(s, show); err != nil {
+		if err := cmd.print(s, show); err != nil {
 			return exit.Unexpected(err)
 		}
 	}
 	end := statusEnd(w.s.policy, o, s, ends)
-	if f := (*exit.Error)(nil); w.reporter.configured && errors.As(end, &f) && f.Err != nil {
-		f.Err = errors.New(inFile(f.Err.Error()))
+	if f := (*exit.Error)(nil); errors.As(end, &f) && f.Err != nil {
+		f.Err = errors.New(w.reporter.hint(f.Err.Error()))
 	}
 	return end
 }
 
-func (a *app) printStatus(s joiner.Status, show statusFormat) error {
+func (cmd *statusCmd) print(s joiner.Status, show statusFormat) error {
 	var b bytes.Buffer
 	if err := show(&b, s, time.Now()); err != nil {
 		return fmt.Errorf("print the status: %w", err)
 	}
-	if _, err := a.stdout.Write(b.Bytes()); err != nil {
+	if _, err := cmd.stdout.Write(b.Bytes()); err != nil {
 		return fmt.Errorf("write the status: %w", err)
 	}
 	return nil
@@ -241,4 +185,22 @@ func watchStatus(ctx context.Context, p joiner.Policy, observe func(context.Cont
 func hopeless(p joiner.Policy, o joiner.Observation, s joiner.Status) bool {
 	denial, denied := joiner.ShutOut(p, o)
 	return denied && denial.Final() || !s.Quorum && joiner.WhyNot(p, o).Exit != joiner.ExitNotNow
+}
+
+// watch shows the status until a signal ends it.
+func (cmd *statusCmd) watch(ctx context.Context, w *host, show statusFormat, ends func(joiner.Status) error) error {
+	p := &w.s.policy
+	if p.DeadAfter = joiner.Duration(cmd.options.DeadAfter); p.DeadAfter <= 0 {
+		return exit.Usagef("-dead-after=%s must be longer than zero", p.DeadAfter).About("dead-after")
+	}
+	scr := newScreen(cmd.stdout, cmd.env)
+	if _, terminal := terminalOf(cmd.stderr); terminal && cmd.logOptions.Dir == "" {
+		w.reporter.log.SetOutput(io.Discard) // the log would be in the middle of the screen
+	}
+	return watch(ctx, *p, w.Observe, ends, func(s joiner.Status, end error) error {
+		if cmd.common.format == "json" {
+			return cmd.print(s, show)
+		}
+		return scr.draw(frameOf(*p, s, end, time.Now()))
+	})
 }

@@ -317,7 +317,7 @@ func TestReadOnly(t *testing.T) {
 		{"its member", []string{"http://10.0.0.1:2379"}, true, 1},
 		{"whatever is here", nil, false, 1},
 	} {
-		s := readOnly(settings{endpoints: c.endpoints, policy: joiner.Policy{Announces: c.announces, PeerURLs: []string{defaultPeerURL}}})
+		s := settings{endpoints: c.endpoints, policy: joiner.Policy{Announces: c.announces, PeerURLs: []string{defaultPeerURL}}}.ReadOnly()
 		if len(s.policy.PeerURLs) != c.want || !s.thorough {
 			t.Errorf("%s: got %q, thorough %v", c.name, s.policy.PeerURLs, s.thorough)
 		}

@@ -5,8 +5,6 @@ import (
 	"io"
 	"strings"
 
-	"github.com/urfave/cli/v3"
-
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -14,9 +12,9 @@ import (
 
 // finish ends a command that takes steps, as host.finish does. With -o json it prints
 // them. The last one says how the run ended.
-func (a *app) finish(c *cli.Command, w *host, plan joiner.Plan) error {
+func (a *app) finish(w *host, plan joiner.Plan) error {
 	end := w.finish(plan)
-	if c.String("o") != "json" {
+	if a.common.format != "json" {
 		return end
 	}
 	if err := stepsJSON(a.stdout, append(w.taken, plan)); err != nil {
@@ -26,8 +24,8 @@ func (a *app) finish(c *cli.Command, w *host, plan joiner.Plan) error {
 }
 
 // stepsFormat returns the function that prints steps as -o says.
-func stepsFormat(c *cli.Command) (func(io.Writer, []joiner.Plan) error, error) {
-	asJSON, err := wantsJSON(c)
+func (a *app) stepsFormat() (func(io.Writer, []joiner.Plan) error, error) {
+	asJSON, err := a.wantsJSON()
 	if asJSON {
 		return stepsJSON, err
 	}

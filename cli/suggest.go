@@ -7,7 +7,6 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/format"
 )
 
@@ -29,21 +28,15 @@ func flagNames(flags []cli.Flag) []string {
 	return names
 }
 
-// variables returns the names of all variables of elastic-etcd.
-func variables() []string {
-	names := []string{environ.Password, environ.DiscoverySecret}
-	for _, c := range commands((&app{}).root()) {
-		for _, f := range c.Flags {
-			names = append(names, variableOf(f))
+// variablesOf returns the variables of the flags of a command and its subcommands.
+func variablesOf(c *cli.Command) (names []string) {
+	for _, f := range c.Flags {
+		if name := variableOf(f); name != "" {
+			names = append(names, name)
 		}
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
-}
-
-func commands(c *cli.Command) []*cli.Command {
-	all := []*cli.Command{c}
 	for _, sub := range c.Commands {
-		all = append(all, commands(sub)...)
+		names = append(names, variablesOf(sub)...)
 	}
-	return all
+	return names
 }

@@ -31,7 +31,7 @@ func TestHintInFile(t *testing.T) {
 		"run: elastic-etcd repair --yes":          "run: elastic-etcd repair --yes",
 		"":                                        "",
 	} {
-		if got := inFile(hint); got != want {
+		if got := inFile(hint, variables()); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
@@ -41,7 +41,7 @@ func TestHintInFile(t *testing.T) {
 		"run: etcd --name=n2 --data-dir=/var/lib/etcd --initial-cluster=n1=http://10.0.0.1:2380",
 		`move the data away: mv -v "-name" old`,
 	} {
-		if got := inFile(others); got != others {
+		if got := inFile(others, variables()); got != others {
 			t.Errorf("a flag of another program counts as a setting: %s", got)
 		}
 	}

@@ -4,13 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
@@ -34,16 +30,24 @@ type target struct {
 	patience time.Duration
 }
 
-func readTarget(ctx context.Context, c *cli.Command) (*target, error) {
-	name, root := c.String("unit"), c.String("root")
+// applyOptions say where apply writes the configuration of a unit.
+type applyOptions struct {
+	Unit, RuntimeDir, EnvFile string
+	Root                      string // write below this directory, and do not call systemd
+	NoReload                  bool
+}
+
+// readTarget returns the unit that apply configures.
+func readTarget(ctx context.Context, o applyOptions) (*target, error) {
+	name, root := o.Unit, o.Root
 	if err := generator.CheckUnit(name); err != nil {
 		return nil, exit.Usagef("--unit: %w", err)
 	}
 	t := &target{
 		name:    name,
-		dropIn:  generator.DropInPath(filepath.Join(root, c.String("runtime-dir")), name, generator.DropInName),
-		envFile: c.String("env-file"), forced: c.String("env-file") != "",
-		reload: root == "" && !c.Bool("no-reload"),
+		dropIn:  generator.DropInPath(filepath.Join(root, o.RuntimeDir), name, generator.DropInName),
+		envFile: o.EnvFile, forced: o.EnvFile != "",
+		reload: root == "" && !o.NoReload,
 	}
 	if t.envFile == "" {
 		t.envFile = filepath.Join(root, "/run/elastic-etcd", name+".env")
@@ -104,7 +108,7 @@ func (t *target) ownEtcd(s settings) settings {
 	if program := t.unit.Program(); !s.etcd.told && s.etcd.binary == "" && program != "" {
 		s.etcd.binary, s.etcd.unit = program, t.name
 	}
-	s.policy.DropsV2 = t.unit.Setting("v2-deprecation", t.envFile) == dropsV2
+	s.policy.DropsV2 = s.policy.DropsV2 || t.unit.Setting("v2-deprecation", t.envFile) == dropsV2
 	return s
 }
 
@@ -121,17 +125,9 @@ func (t *target) check(c joiner.EtcdConfig) error {
 	return t.unit.Check(c, t.envFile)
 }
 
-// runningTarget asks systemd only if --unit or the configuration of the host names the
-// unit.
-func (a *app) runningTarget(ctx context.Context, c *cli.Command) (*target, error) {
-	if a.host != nil {
-		return a.host.target(ctx)
-	}
-	name := c.String("unit")
+// namedTarget asks systemd about a unit. For "" it returns a target that sets nothing.
+func namedTarget(ctx context.Context, name string) (*target, error) {
 	if name == "" {
-		if c.Bool("no-block") {
-			return nil, exit.Usagef("--no-block needs the unit that runs etcd: give --unit=UNIT")
-		}
 		return &target{}, nil
 	}
 	if err := generator.CheckUnit(name); err != nil {
@@ -144,71 +140,20 @@ func (a *app) runningTarget(ctx context.Context, c *cli.Command) (*target, error
 	return t, nil
 }
 
-// unitDefaults reads flags, with what the unit sets for etcd as default.
-type unitDefaults struct {
-	*cli.Command
-	target *target
-}
-
-// String returns a flag, or what the unit sets.
-func (d unitDefaults) String(name string) string {
-	if d.Command.IsSet(name) {
-		return d.Command.String(name)
-	}
-	switch name {
-	case "name":
-		if value := d.target.unit.Setting(name, d.target.envFile); value != "" {
-			return nameNow(value)
+// configuredTarget returns the configured unit. Without systemd, the files say what the unit would
+// set. A command that changes nothing does not need the unit either.
+func configuredTarget(ctx context.Context, h *hostConfig) (*target, error) {
+	t := &target{name: h.unit}
+	if h.root == "" {
+		if err := t.ask(ctx); err != nil && (h.named || h.changes && systemdRuns()) {
+			t.close()
+			return nil, exit.Unexpected(err)
 		}
-	case "initial-advertise-peer-urls":
-		if value := d.target.unit.Setting(name, d.target.envFile); value != "" {
-			return value
-		}
-	case "data-dir", "wal-dir":
-		if value := d.target.unit.Setting(name, d.target.envFile); value != "" {
-			return d.target.unit.Path(value)
-		}
+		t.unasked = t.manager == nil && systemdRuns()
 	}
-	return d.Command.String(name)
-}
-
-// nameNow replaces localhost by the name that the host has got since. systemd reads the name for
-// ETCD_NAME=%H when it loads the unit, which may be before DHCP.
-func nameNow(name string) string {
-	host, err := os.Hostname()
-	if err != nil || host == "" || !joiner.Loopback("http://"+name) {
-		return name
+	if t.manager == nil {
+		t.name = ""
 	}
-	return host
-}
-
-// IsSet reports whether the flag or the unit sets a value.
-func (d unitDefaults) IsSet(name string) bool {
-	return d.Command.IsSet(name) || name == "initial-advertise-peer-urls" && d.target.unit.Setting(name, d.target.envFile) != ""
-}
-
-// believe refuses settings of the unit that a user other than root may have written,
-// unless a flag overrides them. They would make root write, and read keys, elsewhere.
-func (d unitDefaults) believe() error {
-	var names, files []string
-	for _, name := range []string{"name", "initial-advertise-peer-urls", "data-dir", "wal-dir"} {
-		if !d.Command.IsSet(name) {
-			names = append(names, name)
-		}
-	}
-	for _, name := range []string{"peer-trusted-ca-file", "peer-cert-file", "peer-key-file"} {
-		if d.Command.String(name) == "" {
-			files = append(files, name)
-		}
-	}
-	if len(files) == 3 { // one flag replaces all three, see peerFiles
-		names = append(names, files...)
-	}
-	set := d.target.unit.Distrusted(names, d.target.envFile)
-	if len(set) == 0 {
-		return nil
-	}
-	return exit.Refused(fmt.Errorf("etcd's --%s refused: a user other than root may have set it: %s, or give elastic-etcd -%s",
-		strings.Join(set, ", --"), mended(d.target.unit.Strangers()), strings.Join(set, ", -")))
-
+	t.unit = h.wired(t.unit)
+	return t, nil
 }

@@ -1,13 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/exit"
@@ -18,12 +17,9 @@ import (
 func TestPeerURLsOfUnit(t *testing.T) {
 	for value, want := range map[string]bool{"": false, "http://10.0.0.1:2380": true, defaultPeerURL: true} {
 		unit := generator.Unit{Environment: map[string]string{"ETCD_INITIAL_ADVERTISE_PEER_URLS": value}}
-		d := unitDefaults{&cli.Command{}, &target{unit: unit}}
-		if got := d.IsSet("initial-advertise-peer-urls"); got != want {
-			t.Errorf("%q: given %t", value, got)
-		}
-		if d.IsSet("name") {
-			t.Errorf("%q: a name is given", value)
+		o, err := (&target{unit: unit}).complete(options{PeerURLs: defaultPeerURL})
+		if err != nil || o.Given != (givenFlags{PeerURLs: want}) || o.PeerURLs != cmp.Or(value, defaultPeerURL) {
+			t.Errorf("%q: %q, given %+v, %v", value, o.PeerURLs, o.Given, err)
 		}
 	}
 }

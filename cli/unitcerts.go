@@ -21,7 +21,7 @@ func (t *target) peerFiles(s settings) settings {
 
 // path returns a file that the unit sets for etcd, "" without one.
 func (t *target) path(flag string) string {
-	value := t.unit.Setting(flag, t.envFile)
+	value := t.setting(flag)
 	if value == "" {
 		return ""
 	}

@@ -14,7 +14,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func (a *app) upgradeCheckCommand() *cli.Command {
+type upgradeCheckCmd struct {
+	*app
+	to string
+}
+
+func upgradeCheckCommand(a *app) *cli.Command {
+	cmd := &upgradeCheckCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "upgrade-check",
 		Usage:     "print whether another etcd version may run on this host now",
@@ -31,38 +37,33 @@ what to run next. It ends with 0 if
 EXAMPLE:
    elastic-etcd upgrade-check --to=3.6.16`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "to", Usage: "`version` to install (default: that of the etcd that is installed)"},
-			formatFlag(),
+			&cli.StringFlag{Name: "to", Destination: &cmd.to, Usage: "`version` to install (default: that of the etcd that is installed)"},
+			a.formatFlag(),
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.reading(a.upgradeCheck),
+		Action: a.reading(cmd.run),
 	})
 }
 
-func (a *app) upgradeCheck(ctx context.Context, c *cli.Command) error {
+func (cmd *upgradeCheckCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	asJSON, err := wantsJSON(c)
+	asJSON, err := cmd.wantsJSON()
 	if err != nil {
 		return err
 	}
-	w, err := a.openToUpgrade(ctx, c)
+	w, err := cmd.connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer w.close()
-	_, o, err := watchStatus(ctx, w.s.policy, w.Observe)
+	plan, err := w.checkUpgrade(ctx)
 	if err != nil {
-		return exit.Refused(err)
+		return err
 	}
-	if slices.ContainsFunc(o.Clusters, o.LeavesV2) {
-		o.Disk.V2 = w.ownV2(o.Disk)
-		w.askV2(ctx, &o)
-	}
-	plan := joiner.DecideUpgrade(w.s.policy, o)
-	if err := printUpgrade(a.stdout, plan, asJSON); err != nil {
+	if err := printUpgrade(cmd.stdout, plan, asJSON); err != nil {
 		return exit.Unexpected(fmt.Errorf("write the answer: %w", err))
 	}
 	if plan.Exit != joiner.ExitDone {
@@ -71,20 +72,20 @@ func (a *app) upgradeCheck(ctx context.Context, c *cli.Command) error {
 	return nil
 }
 
-// openToUpgrade connects to the cluster of this host. The etcd that may run here is the one
+// connect connects to the cluster of this host. The etcd that may run here is the one
 // of --to, or the one that is installed.
-func (a *app) openToUpgrade(ctx context.Context, c *cli.Command) (*host, error) {
-	s, err := a.anyMember(ctx, c, func(d unitDefaults) values { return readOnlyFlags{d} })
+func (cmd *upgradeCheckCmd) connect(ctx context.Context) (*host, error) {
+	s, err := cmd.observerSettings(ctx, cmd.options.WithoutDeadAfter())
 	if err != nil {
 		return nil, err
 	}
-	if to := c.String("to"); to != "" {
+	if cmd.to != "" {
 		s.etcd = localEtcd{told: true}
-		if s.etcd.version, err = etcdapi.ParseRelease(to); err != nil {
+		if s.etcd.version, err = etcdapi.ParseRelease(cmd.to); err != nil {
 			return nil, exit.Usagef("--to: %w", err)
 		}
 	}
-	return a.open(c, s)
+	return cmd.open(s)
 }
 
 // printUpgrade prints the answer. Why an etcd may not run here is logged.
@@ -101,4 +102,17 @@ func printUpgrade(w io.Writer, plan joiner.Plan, asJSON bool) error {
 	}
 	_, err := io.WriteString(w, lines)
 	return err
+}
+
+// checkUpgrade decides whether the etcd version of the settings may run on this host now.
+func (w *host) checkUpgrade(ctx context.Context) (joiner.Plan, error) {
+	_, o, err := watchStatus(ctx, w.s.policy, w.Observe)
+	if err != nil {
+		return joiner.Plan{}, exit.Refused(err)
+	}
+	if slices.ContainsFunc(o.Clusters, o.LeavesV2) {
+		o.Disk.V2 = w.ownV2(o.Disk)
+		w.askV2(ctx, &o)
+	}
+	return joiner.DecideUpgrade(w.s.policy, o), nil
 }

@@ -7,9 +7,6 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// dropsV2 is the value of etcd's --v2-deprecation with which 3.6 starts on keys of the API v2.
-const dropsV2 = "write-only-skip-check"
-
 // askV2 adds what the members tell of the API v2, where the etcd of this host would not take it.
 func (w *host) askV2(ctx context.Context, o *joiner.Observation) {
 	for i, c := range o.Clusters {
@@ -42,7 +39,7 @@ func (w *host) warnOfV2(ctx context.Context, c joiner.Cluster, d joiner.Disk) {
 }
 
 // warnOfLostV2 says what a restore does not bring back. This host's old data may name it.
-func (w *host) warnOfLostV2(found shownSnapshot) {
+func warnOfLostV2(w *host, found shownSnapshot) {
 	d, _ := w.readDisk() // the decision reads it again, and says what is wrong
 	if text := d.V2.NotInSnapshot(); text != "" {
 		w.reporter.log.Warn(text)

@@ -15,19 +15,19 @@ import (
 // stamped is set by the linker, see make build.
 var stamped string
 
-func (a *app) versionCommand() *cli.Command {
+func versionCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "version",
 		Usage:     "print the version, as --version does",
 		UsageText: "elastic-etcd version [-o text|json]",
 		Description: `EXAMPLE:
    elastic-etcd version -o json`,
-		Flags: []cli.Flag{formatFlag()},
+		Flags: []cli.Flag{a.formatFlag()},
 		Action: func(_ context.Context, c *cli.Command) error {
 			if err := noArguments(c); err != nil {
 				return err
 			}
-			asJSON, err := wantsJSON(c)
+			asJSON, err := a.wantsJSON()
 			if err != nil {
 				return err
 			}

@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"time"
-
-	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/pause"
@@ -53,22 +50,4 @@ func watch(ctx context.Context, p joiner.Policy, observe func(context.Context) (
 			return last
 		}
 	}
-}
-
-// watch shows the status until a signal ends it.
-func (a *app) watch(ctx context.Context, c *cli.Command, w *host, show statusFormat, ends func(joiner.Status) error) error {
-	p := &w.s.policy
-	if p.DeadAfter = joiner.Duration(c.Duration("dead-after")); p.DeadAfter <= 0 {
-		return exit.Usagef("-dead-after=%s must be longer than zero", p.DeadAfter)
-	}
-	scr := a.screen()
-	if _, terminal := terminalOf(a.stderr); terminal && c.String("log_dir") == "" {
-		w.reporter.log.SetOutput(io.Discard) // the log would be in the middle of the screen
-	}
-	return watch(ctx, *p, w.Observe, ends, func(s joiner.Status, end error) error {
-		if c.String("o") == "json" {
-			return a.printStatus(s, show)
-		}
-		return scr.draw(frameOf(*p, s, end, time.Now()))
-	})
 }

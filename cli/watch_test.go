@@ -33,7 +33,7 @@ func replaced() (joiner.Policy, joiner.Status) {
 func TestWatchPlain(t *testing.T) {
 	var b strings.Builder
 	p, s := replaced()
-	scr := (&app{stdout: &b, env: environ.Vars{"TERM=xterm"}}).screen()
+	scr := newScreen(&b, environ.Vars{"TERM=xterm"})
 	for range 2 {
 		if err := scr.draw(frameOf(p, s, fragile(s), noon)); err != nil {
 			t.Fatal(err)

@@ -20,7 +20,6 @@ func (e Vars) Lookup(name string) (value string, found bool) {
 // Prefix starts the variables of elastic-etcd.
 const Prefix = "ELASTIC_ETCD_"
 
-func Capitals(flag string) string { return strings.ToUpper(strings.ReplaceAll(flag, "-", "_")) }
 
 // Password holds the password. Other users can read command lines, and with
 // them a password in -user=NAME:PASSWORD.
@@ -28,3 +27,12 @@ const Password = "ELASTIC_ETCD_PASSWORD"
 
 // DiscoverySecret holds the admin secret of a token, instead of a file.
 const DiscoverySecret = "ELASTIC_ETCD_DISCOVERY_SECRET"
+
+// Get returns the value of a variable, "" if it is not set.
+func (e Vars) Get(name string) string {
+	value, _ := e.Lookup(name)
+	return value
+}
+
+// OfFlag returns the variable that sets a flag: ELASTIC_ETCD_DATA_DIR for data-dir.
+func OfFlag(flag string) string { return Prefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_")) }
