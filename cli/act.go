@@ -73,7 +73,7 @@ func (w *host) add(ctx context.Context, plan joiner.Plan) error {
 // recheckEtcdVersion always runs the binary: a wrapper script looks the same when the
 // etcd behind it changes.
 func (w *host) recheckEtcdVersion(ctx context.Context) error {
-	if v, _ := w.etcd.ask(ctx); v != w.last.EtcdRelease {
+	if v, _ := w.etcd.Run(ctx); v != w.last.EtcdRelease {
 		return fmt.Errorf("the etcd version of this host changed since the decision, from %s to %s", w.last.EtcdRelease, v)
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -94,11 +95,11 @@ func actor(t *testing.T) (*host, *calls, *strings.Builder) {
 	binary := filepath.Join(t.TempDir(), "etcd")
 	fakeEtcd(t, binary, "3.6.16")
 	w := &host{s: settings{policy: joiner.Policy{DataDir: t.TempDir(), PeerURLs: []string{"http://10.0.0.4:2380"}}}, api: c,
-		etcd: ownEtcd{localEtcd: localEtcd{binary: binary}}, reporter: newReporter(log), sources: discovery.Several{Founding: service{c}}}
+		etcd: etcdbin.Program{Source: etcdbin.Source{Binary: binary}}, reporter: newReporter(log), sources: discovery.Several{Founding: service{c}}}
 	w.last.Discovery = joiner.Discovery{Kind: joiner.KindV2, Token: "t", Size: 2, Entries: []joiner.Entry{
 		{Key: "1", Value: "n1=http://10.0.0.1:2380"}, {Key: "2", Value: "n2=" + itsURL}, {Key: "3", Value: "n9=" + itsURL}, {Key: "5", Value: "n5=http://10.0.0.5:2380"},
 	}}
-	release, err := w.etcd.ask(t.Context())
+	release, err := w.etcd.Run(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,7 +144,7 @@ func TestDo(t *testing.T) {
 			told.err = c.err
 		}
 		if c.changed {
-			fakeEtcd(t, w.etcd.binary, "3.7.3")
+			fakeEtcd(t, w.etcd.Binary, "3.7.3")
 		}
 		err := w.Do(t.Context(), decided(c.step))
 		if wrong := err != nil; wrong != (c.changed || c.err != nil) || c.changed && !strings.Contains(err.Error(), "from 3.6.16 to 3.7.3") {

@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/sandbox"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -31,7 +32,7 @@ type app struct {
 	hostRoot string // where the configuration of the host is; tests set another root
 
 	// keepOnly takes all other rights from the process, for good; nil = it keeps them.
-	keepOnly func(rights) error
+	keepOnly func(sandbox.Rights) error
 
 	helpErr error // why a help page could not be printed
 
@@ -48,7 +49,7 @@ type app struct {
 
 // Main runs the command line of this process, and returns the exit code.
 func Main(ctx context.Context) int {
-	return (&app{args: os.Args, env: os.Environ(), stdout: os.Stdout, stderr: os.Stderr, keepOnly: keepOnly}).run(ctx)
+	return (&app{args: os.Args, env: os.Environ(), stdout: os.Stdout, stderr: os.Stderr, keepOnly: sandbox.Restrict}).run(ctx)
 }
 
 // Run runs one command line, including the program name, and returns the exit code.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -67,7 +68,7 @@ func (n *noting) Look(_ context.Context, where etcdapi.Where) etcdapi.Snapshot {
 // newNoting returns a host that sees no member, and what it looks for.
 func newNoting(t *testing.T, own joiner.Policy) (*host, *noting) {
 	t.Helper()
-	w, err := newHost(settings{policy: own, timeout: time.Minute, etcd: localEtcd{told: true}}, newReporter(logrus.New()))
+	w, err := newHost(settings{policy: own, timeout: time.Minute, etcd: etcdbin.Source{Given: true}}, newReporter(logrus.New()))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -90,7 +91,7 @@ func (cmd *evictCmd) connect(ctx context.Context, who string) (*host, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.etcd = localEtcd{told: true} // its version does not matter
+	s.etcd = etcdbin.Source{Given: true} // its version does not matter
 	hostname, _ := os.Hostname()
 	s.policy.Evicts, s.policy.Name = who, cmp.Or(s.policy.Name, hostname)
 	// An own identity: the member of this host may hold an intent to join or to promote,

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/preflight"
@@ -24,7 +25,7 @@ type host struct {
 	disk     datadir.Reader
 	sources  discovery.Several
 	api      members
-	etcd     ownEtcd
+	etcd     etcdbin.Program
 	reporter *reporter
 	last     joiner.Observation
 	warned   map[string]string // last error by source
@@ -63,7 +64,7 @@ type members interface {
 
 // newHost connects to the sources and the members. It sends no request yet.
 func newHost(s settings, r *reporter) (*host, error) {
-	w := &host{s: s, etcd: ownEtcd{localEtcd: s.etcd}, reporter: r, warned: map[string]string{}}
+	w := &host{s: s, etcd: etcdbin.Program{Source: s.etcd}, reporter: r, warned: map[string]string{}}
 	var err error
 	if w.sources, err = s.sources.connect(); err != nil {
 		return nil, err
@@ -154,7 +155,7 @@ func (w *host) Observe(ctx context.Context) (joiner.Observation, error) {
 	o.Disputes, o.Recoveries = sight.Disputes, sight.Recoveries
 	o.Clusters, o.Views, o.Failures, o.Contacts, o.Named = sight.Clusters, sight.Views, sight.Failures, sight.Contacts, sight.Named
 	o.Preflight = <-selfCheck
-	o.EtcdMissing, o.EtcdLate = w.etcd.missing(o.EtcdRelease), w.etcd.late()
+	o.EtcdMissing, o.EtcdLate = w.etcd.Missing(o.EtcdRelease), w.etcd.TemporaryError()
 	if !o.Disk.Running { // else no etcd is about to start
 		w.askV2(ctx, &o)
 	}
@@ -203,7 +204,7 @@ func (w *host) forgotten(o joiner.Observation) joiner.Duration {
 
 // etcdVersion returns the version of the etcd that would start now.
 func (w *host) etcdVersion(ctx context.Context) joiner.Release {
-	v, err := w.etcd.look(ctx)
+	v, err := w.etcd.Release(ctx)
 	if why := fmt.Sprint(err); err != nil && ctx.Err() == nil && why != w.warned[etcdUnknown] {
 		w.reporter.log.Warnf("%s: %s", etcdUnknown, why)
 		w.warned[etcdUnknown] = why

@@ -15,14 +15,16 @@ import (
 	"time"
 
 	kernel "github.com/landlock-lsm/go-landlock/landlock/syscall"
+
+	"github.com/sttts/elastic-etcd/internal/sandbox"
 )
 
 // intrude runs a command line of elastic-etcd. Once the command is confined, it does what the
 // command does not need, and prints what the kernel refuses.
 func intrude() int {
 	a := &app{args: os.Args, env: os.Environ(), stdout: io.Discard, stderr: os.Stderr}
-	a.keepOnly = func(r rights) error {
-		if err := keepOnly(r); err != nil {
+	a.keepOnly = func(r sandbox.Rights) error {
+		if err := sandbox.Restrict(r); err != nil {
 			fmt.Println(err)
 		}
 		for _, try := range []struct {
@@ -196,22 +198,5 @@ func TestAutomount(t *testing.T) {
 	}
 	if strings.Contains(string(out), "write-snapshot") || !strings.Contains(string(out), "bind") {
 		t.Errorf("refused are %q", out)
-	}
-}
-
-// TestDirectories: a file is replaced in its directory, and what is missing is made in the
-// nearest directory.
-func TestDirectories(t *testing.T) {
-	dir := t.TempDir()
-	t.Chdir(dir)
-	if err := os.WriteFile("file", nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for path, want := range map[string]string{
-		dir: dir, dir + "/file": dir, dir + "/a/b/c": dir, "a.etcd": dir, "/missing/a": everywhere, everywhere: everywhere,
-	} {
-		if got := directories([]string{path}); len(got) != 1 || got[0] != want {
-			t.Errorf("%s: %q, want %s", path, got, want)
-		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/etcdbin"
 )
 
 func (a *app) logger() (*logrus.Logger, error) { return newLogger(a.logOptions, a.stderr) }
@@ -57,7 +59,7 @@ func (a *app) openToLook(ctx context.Context, needsData bool) (*host, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.etcd = localEtcd{told: true} // its version does not matter
+	s.etcd = etcdbin.Source{Given: true} // its version does not matter
 	s.dataDenied = !needsData
 	return a.open(s)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/generator"
-
+	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -79,7 +79,7 @@ func TestUnitsEtcd(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := appliedTo(t, c.flags, c.unit)
-			wantVersion(t, &ownEtcd{localEtcd: s.etcd}, c.minor)
+			wantVersion(t, &etcdbin.Program{Source: s.etcd}, c.minor)
 		})
 	}
 	if _, err := os.Stat(script + ".asked"); err == nil {
@@ -110,81 +110,15 @@ func fakeEtcd(t *testing.T, path, version string) {
 	}
 }
 
-func timesAsked(t *testing.T, path string) int {
-	t.Helper()
-	b, err := os.ReadFile(path + ".asked")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return len(b)
-}
-
-func wantVersion(t *testing.T, e *ownEtcd, minor int64) {
+func wantVersion(t *testing.T, e *etcdbin.Program, minor int64) {
 	t.Helper()
 	want := joiner.Version{}
 	if minor > 0 {
 		want = joiner.Version{Major: 3, Minor: minor}
 	}
-	if got, err := e.look(t.Context()); got.Version != want || (err != nil) != (minor == 0) {
+	if got, err := e.Release(t.Context()); got.Version != want || (err != nil) != (minor == 0) {
 		t.Errorf("etcd is %s (%v), want %s", got, err, want)
 	}
-}
-
-// TestOwnEtcdChanges: only a changed file is run again.
-func TestOwnEtcdChanges(t *testing.T) {
-	dir := t.TempDir()
-	file, link := filepath.Join(dir, "etcd"), filepath.Join(dir, "link")
-	fakeEtcd(t, file, "3.5.35")
-	if err := os.Symlink(file, link); err != nil {
-		t.Fatal(err)
-	}
-	e := &ownEtcd{localEtcd: localEtcd{binary: link}}
-	for range 3 {
-		wantVersion(t, e, 5)
-	}
-	if n := timesAsked(t, file); n != 1 {
-		t.Errorf("asked %d times", n)
-	}
-	fakeEtcd(t, file, "3.6.16")
-	wantVersion(t, e, 6)
-	if err := os.Remove(file); err != nil {
-		t.Fatal(err)
-	}
-	wantVersion(t, e, 0)
-	wantMissing(t, e, true) // until the package is installed
-	fakeEtcd(t, file, "3.7.3")
-	wantVersion(t, e, 7)
-	wantMissing(t, e, false)
-}
-
-func wantMissing(t *testing.T, e *ownEtcd, want bool) {
-	t.Helper()
-	now, _ := e.look(t.Context())
-	if got := e.missing(now); got != want {
-		t.Errorf("missing: %v", got)
-	}
-}
-
-// TestOwnEtcdComesLate: an etcd that is installed during the wait counts.
-func TestOwnEtcdComesLate(t *testing.T) {
-	dir := t.TempDir()
-	t.Setenv("PATH", dir)
-	e := &ownEtcd{}
-	if v, err := e.look(t.Context()); v.Known() || err != nil {
-		t.Errorf("without an etcd: %s, %v", v, err)
-	}
-	wantMissing(t, e, false) // it was never installed
-	fakeEtcd(t, filepath.Join(dir, "etcd"), "3.6.16")
-	t.Setenv("PATH", dir+":/bin")
-	wantVersion(t, e, 6)
-}
-
-// TestOwnEtcdIsTold: with a given version, no binary is run.
-func TestOwnEtcdIsTold(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "etcd")
-	fakeEtcd(t, file, "3.5.35")
-	e := &ownEtcd{localEtcd: localEtcd{told: true, version: joiner.Release{Version: joiner.Version{Major: 3, Minor: 6}}, binary: file}}
-	wantVersion(t, e, 6)
 }
 
 // TestChangesAskOnceMore: before a change, even an unchanged file is run again: it may
@@ -199,7 +133,7 @@ func TestChangesAskOnceMore(t *testing.T) {
 	}
 	write(file, "#!/bin/sh\ncat "+version)
 	for _, step := range []joiner.Step{joiner.StepAdd, joiner.StepRemove} {
-		w := &host{etcd: ownEtcd{localEtcd: localEtcd{binary: file}}, reporter: newReporter(logrus.New())}
+		w := &host{etcd: etcdbin.Program{Source: etcdbin.Source{Binary: file}}, reporter: newReporter(logrus.New())}
 		write(version, "etcd Version: 3.5.35\n")
 		w.last.EtcdRelease = w.etcdVersion(t.Context())
 		write(version, "etcd Version: 3.6.16\n")
@@ -208,21 +142,5 @@ func TestChangesAskOnceMore(t *testing.T) {
 			t.Errorf("%s: %v", step, err)
 		}
 		wantVersion(t, &w.etcd, 6)
-	}
-}
-
-// TestOwnEtcdIsLate: an etcd that was killed may answer later, one that failed does
-// not.
-func TestOwnEtcdIsLate(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "etcd")
-	for script, late := range map[string]bool{"kill -9 $$": true, "exit 3": false, "echo etcd Version: 3.6.16": false} {
-		if err := os.WriteFile(file, []byte("#!/bin/sh\n"+script), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		e := &ownEtcd{localEtcd: localEtcd{binary: file}}
-		_, _ = e.look(t.Context())
-		if why := e.late(); (why != "") != late || late && !strings.Contains(why, file) {
-			t.Errorf("%s: late because of %q", script, why)
-		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/pause"
@@ -109,7 +110,7 @@ func (a *app) openRecovery(ctx context.Context, c *cli.Command) (*recovering, er
 	}
 	s, err := a.startSettings(t)
 	if err == nil {
-		s.etcd = localEtcd{told: true} // the start of etcd checks its version
+		s.etcd = etcdbin.Source{Given: true} // the start of etcd checks its version
 		var w *host
 		if w, err = a.open(s); err == nil {
 			return newRecovering(w, t, a.host, plan), nil

@@ -15,6 +15,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -103,8 +104,8 @@ func (t *target) etcdRelease(ctx context.Context, o options) (joiner.Release, er
 	if err != nil {
 		return joiner.Release{}, err
 	}
-	own := ownEtcd{localEtcd: t.ownEtcd(settings{etcd: e}).etcd}
-	return own.look(ctx)
+	own := etcdbin.Program{Source: t.ownEtcd(settings{etcd: e}).etcd}
+	return own.Release(ctx)
 }
 
 // whyNoSurvivor says what to do if the data of this host cannot be used now.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/preflight"
@@ -23,7 +24,7 @@ type settings struct {
 	peer       etcdapi.TLSFiles
 	own        preflight.Files // TLS files that this host's etcd shows to its peers
 	as         etcdapi.Credentials
-	etcd       localEtcd
+	etcd       etcdbin.Source
 	snapshots  saving // before a removal
 	timeout    time.Duration
 	history    string // -history-dir
@@ -141,21 +142,21 @@ func checkName(name string) error {
 }
 
 // readEtcd decides how to find out the version of this host's etcd.
-func readEtcd(o options) (e localEtcd, anyVersion bool, err error) {
+func readEtcd(o options) (e etcdbin.Source, anyVersion bool, err error) {
 	version, binary := o.EtcdVersion, o.EtcdBinary
 	switch {
 	case version == "any":
-		return localEtcd{told: true}, true, nil
+		return etcdbin.Source{Given: true}, true, nil
 	case version != "":
-		if e.version, err = etcdapi.ParseRelease(version); err != nil {
+		if e.Version, err = etcdapi.ParseRelease(version); err != nil {
 			return e, false, exit.Usagef("-etcd-version: %w", err).About("etcd-version")
 		}
-		e.told = true
+		e.Given = true
 	case binary != "":
 		if _, err := os.Stat(binary); err != nil {
 			return e, false, exit.Usagef("-etcd-binary: %w", err).About("etcd-binary")
 		}
-		if e.binary, err = filepath.Abs(binary); err != nil {
+		if e.Binary, err = filepath.Abs(binary); err != nil {
 			return e, false, exit.Usagef("-etcd-binary: %w", err).About("etcd-binary")
 		}
 	}

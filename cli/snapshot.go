@@ -133,7 +133,7 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	defer w.close()
 	if program == "" { // which may need any right
-		if err := cmd.confineHost(w, rightsToWatch().alsoWriting(to.dir)); err != nil {
+		if err := cmd.confineHost(w, rightsToWatch().AlsoWriting(to.dir)); err != nil {
 			return err
 		}
 	}

@@ -105,8 +105,8 @@ func (t *target) close() {
 // ownEtcd uses the etcd that the unit starts, unless a flag names one. The etcd in PATH
 // may be another.
 func (t *target) ownEtcd(s settings) settings {
-	if program := t.unit.Program(); !s.etcd.told && s.etcd.binary == "" && program != "" {
-		s.etcd.binary, s.etcd.unit = program, t.name
+	if program := t.unit.Program(); !s.etcd.Given && s.etcd.Binary == "" && program != "" {
+		s.etcd.Binary, s.etcd.Unit = program, t.name
 	}
 	s.policy.DropsV2 = s.policy.DropsV2 || t.unit.Setting("v2-deprecation", t.envFile) == dropsV2
 	return s

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -85,8 +86,8 @@ func (t *target) memberSettings(o options, env environ.Vars, root string) (s set
 		return s, err
 	}
 	s.policy.DataDirOfUnit = t.setting("data-dir") != ""
-	s.etcd = localEtcd{told: true} // etcd runs already
-	s.thorough = true              // the decision needs to know all learners and possible leaders
+	s.etcd = etcdbin.Source{Given: true} // etcd runs already
+	s.thorough = true                    // the decision needs to know all learners and possible leaders
 	return s, nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -80,8 +81,8 @@ func (cmd *upgradeCheckCmd) connect(ctx context.Context) (*host, error) {
 		return nil, err
 	}
 	if cmd.to != "" {
-		s.etcd = localEtcd{told: true}
-		if s.etcd.version, err = etcdapi.ParseRelease(cmd.to); err != nil {
+		s.etcd = etcdbin.Source{Given: true}
+		if s.etcd.Version, err = etcdapi.ParseRelease(cmd.to); err != nil {
 			return nil, exit.Usagef("--to: %w", err)
 		}
 	}

@@ -1,4 +1,4 @@
-package cli
+package fleetlock
 
 import (
 	"context"
@@ -33,7 +33,7 @@ func TestFleetLockHandler(t *testing.T) {
 		"an error":    {path: "steady-state", body: good, err: errors.New("no systemd"), code: 500, says: "no systemd"},
 		"no header":   {path: "pre-reboot", body: good, plain: true, may: true, code: 400, says: "fleet-lock-protocol"},
 		"no client":   {path: "pre-reboot", body: `{}`, may: true, code: 400, says: "client_params"},
-		"too long":    {path: "pre-reboot", body: strings.Repeat(" ", maxLockRequest+1), may: true, code: 400, says: "too large"},
+		"too long":    {path: "pre-reboot", body: strings.Repeat(" ", maxRequest+1), may: true, code: 400, says: "too large"},
 		"a GET":       {method: http.MethodGet, path: "pre-reboot", body: good, may: true, code: 405},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -46,7 +46,7 @@ func TestFleetLockHandler(t *testing.T) {
 			}
 			w := httptest.NewRecorder()
 			answer := func(context.Context) (bool, joiner.Plan, error) { return c.may, waits, c.err }
-			fleetLockHandler(log, answer, answer).ServeHTTP(w, r)
+			handler(log, answer, answer).ServeHTTP(w, r)
 			if w.Code != c.code || !strings.Contains(w.Body.String(), c.says) {
 				t.Errorf("got %d %s", w.Code, w.Body)
 			}
@@ -56,7 +56,7 @@ func TestFleetLockHandler(t *testing.T) {
 
 func TestListenLocally(t *testing.T) {
 	for _, address := range []string{"", ":8088", "0.0.0.0:8088", "10.0.0.1:8088", "localhost:8088", "127.0.0.1"} {
-		if l, err := listenLocally(address); err == nil {
+		if l, err := Listen(address); err == nil {
 			l.Close()
 			t.Errorf("%s: listens", address)
 		}

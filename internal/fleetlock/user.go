@@ -1,4 +1,4 @@
-package cli
+package fleetlock
 
 import (
 	"encoding/binary"
@@ -12,9 +12,9 @@ import (
 	"strings"
 )
 
-// ofService reports whether a user runs a service, as Zincati's does. systemd has these IDs
+// isServiceUser reports whether a user runs a service, as Zincati's does. systemd has these IDs
 // (UIDS-GIDS.md), and those of DynamicUser= from 61184 to 65519.
-func ofService(user uint64) bool { return user <= 999 || 61184 <= user && user <= 65519 }
+func isServiceUser(user uint64) bool { return user <= 999 || 61184 <= user && user <= 65519 }
 
 // onlyServices refuses the requests of people who are logged in to this host, and of their
 // programs: a client can keep all other hosts from a reboot.
@@ -23,9 +23,9 @@ func onlyServices(next http.Handler) http.Handler {
 		user, err := userOfClient(r)
 		switch {
 		case err != nil:
-			refuseLock(w, http.StatusForbidden, "unknown-user", err.Error())
-		case !ofService(user):
-			refuseLock(w, http.StatusForbidden, "not-a-service", fmt.Sprintf("user %d may not ask: only root and the users of services may", user))
+			refuse(w, http.StatusForbidden, "unknown-user", err.Error())
+		case !isServiceUser(user):
+			refuse(w, http.StatusForbidden, "not-a-service", fmt.Sprintf("user %d may not ask: only root and the users of services may", user))
 		default:
 			next.ServeHTTP(w, r)
 		}
@@ -46,7 +46,7 @@ func userOfClient(r *http.Request) (uint64, error) {
 			return 0, fmt.Errorf("read the connections of this host: %w", err)
 		}
 		for line := range strings.Lines(string(text)) {
-			if f := strings.Fields(line); len(f) > 7 && isEnd(f[1], client) && isEnd(f[2], server) && f[3] == established {
+			if f := strings.Fields(line); len(f) > 7 && isAddress(f[1], client) && isAddress(f[2], server) && f[3] == established {
 				return strconv.ParseUint(f[7], 10, 32)
 			}
 		}
@@ -57,9 +57,9 @@ func userOfClient(r *http.Request) (uint64, error) {
 // established is the state of an open connection. The kernel says root for a closed one.
 const established = "01"
 
-// isEnd compares an address of the kernel, such as 0100007F:1F98. It shows each four bytes as a
+// isAddress compares an address of the kernel, such as 0100007F:1F98. It shows each four bytes as a
 // number of this machine (proc(5)).
-func isEnd(shown string, of *net.TCPAddr) bool {
+func isAddress(shown string, of *net.TCPAddr) bool {
 	ip := of.IP.To16()
 	if len(shown) == len("0100007F:1F98") {
 		ip = of.IP.To4()
