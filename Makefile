@@ -78,7 +78,7 @@ endtoend: build etcd units
 	@go run $(GOTESTSUM) tool slowest --jsonfile=bin/e2e.json --num=10
 
 # The packages that start goroutines. For the others the race detector has nothing to do.
-CONCURRENT := ./boundedfile ./certfile ./cli ./datadir ./discovery/... ./etcdapi ./preflight
+CONCURRENT := ./boundedfile ./certfile ./cli ./datadir ./discovery/... ./etcdapi ./internal/... ./preflight
 
 check: lint compat race ## format, vet, staticcheck, workflows, compatibility, race detector, tidy modules, known vulnerabilities
 

@@ -17,10 +17,16 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/logging"
 	"github.com/sttts/elastic-etcd/internal/sandbox"
+	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/joiner"
 )
+
+// MessageID marks decisions in the journal: each change of a membership, and the end of each run.
+const MessageID = logging.MessageID
 
 // app is one run of the command line.
 type app struct {
@@ -37,12 +43,12 @@ type app struct {
 	helpErr error // why a help page could not be printed
 
 	// The values of the flags that commands share. Those of one command are in its own type.
-	options    options
-	logOptions logOptions
+	options    settings.Options
+	logOptions logging.Options
 	common     commonOptions
 
 	// host is the configuration of the host, once it has been added to env and the flags.
-	host *hostConfig
+	host *hostconf.Config
 	// ignoresConfig is set by a command that has all its settings without that configuration.
 	ignoresConfig bool
 }
@@ -69,7 +75,7 @@ func (a *app) run(ctx context.Context) int {
 	}
 	var failed *exit.Error
 	if !errors.As(err, &failed) {
-		failed = usage(err, commandNames(new(app).root())) // the flag library returns usage errors only
+		failed = help.UsageError(err, help.CommandNames(new(app).root())) // the flag library returns usage errors only
 	}
 	a.tell(failed)
 	if ctx.Err() != nil && failed.Code == exit.CodeUnexpected {
@@ -93,39 +99,12 @@ func multiCall(args []string) []string {
 	return args
 }
 
-// usage rewords an error of the flag library and adds a hint.
-func usage(err error, commands []string) *exit.Error {
-	if topic, unknown := strings.CutPrefix(err.Error(), "No help topic for "); unknown {
-		topic = strings.Trim(topic, "'")
-		return exit.Usagef("%q is not a command of elastic-etcd%s (see elastic-etcd --help)", topic, format.Suggestion("", topic, commands))
-	}
-	text := strings.Replace(err.Error(), "flag provided but not defined: ", "there is no flag ", 1)
-	text = strings.Replace(text, "flag needs an argument: ", "a value is missing after ", 1)
-	if before, _, found := strings.Cut(text, ": strconv."); found {
-		text = before + ": want a whole number"
-	}
-	if before, _, found := strings.Cut(text, ": time: "); found {
-		text = before + ": want a duration such as 90s or 5m"
-	}
-	command := "elastic-etcd"
-	if m := (*misused)(nil); errors.As(err, &m) {
-		command = m.command
-	}
-	return exit.With(exit.CodeUsage, fmt.Errorf("%s (see %s --help)", text, command))
-}
-
-// misused is an error of the flag library with the command that it is about.
-type misused struct {
-	error
-	command string
-}
-
 func (a *app) root() *cli.Command {
 	decide := &printCmd{app: a}
 	root := a.command(&cli.Command{
 		Name:        "elastic-etcd",
 		Usage:       "found, join or resume an etcd cluster when a host boots",
-		UsageText:   "elastic-etcd " + globalOptions + " [COMMAND [options]]",
+		UsageText:   "elastic-etcd " + help.GlobalOptions + " [COMMAND [options]]",
 		Description: description,
 		Flags:       slices.Concat(a.decisionFlags(), decide.flags(), a.loggingFlags()),
 		Action:      a.trusting(decide.run),
@@ -140,11 +119,11 @@ func (a *app) root() *cli.Command {
 		Suggest:     false,
 	})
 	for _, c := range root.Commands {
-		addHelp(root.Name, c)
+		help.Install(root.Name, c)
 	}
-	root.CustomRootCommandHelpTemplate = lazyPage(root, func(as *cli.Command) string {
+	root.CustomRootCommandHelpTemplate = help.LazyPage(root, func(as *cli.Command) string {
 		ofLibrary := &cli.Command{Name: "help", Usage: "print the help of a command"}
-		return helpPage(as.Name, as, append(documented(as), ofLibrary))
+		return help.Page(as.Name, as, append(help.Documented(as), ofLibrary))
 	})
 	return root
 }
@@ -153,37 +132,19 @@ func (a *app) root() *cli.Command {
 func (a *app) command(c *cli.Command) *cli.Command {
 	c.Writer, c.ErrWriter = helpWriter{a.stdout, &a.helpErr}, a.stderr
 	c.ExitErrHandler = func(context.Context, *cli.Command, error) {}
-	c.OnUsageError = func(_ context.Context, c *cli.Command, err error, _ bool) error {
-		return &misused{suggestFlag(c, err), c.FullName()}
-	}
+	c.OnUsageError = help.OnUsageError
 	return c
 }
 
 // noArguments refuses arguments that are not commands.
 func noArguments(c *cli.Command) error {
-	switch names := commandNames(c); {
+	switch names := help.CommandNames(c); {
 	case !c.Args().Present():
 		return nil
 	case len(names) > 1:
-		return noCommand(c, names)
+		return help.NoCommand(c, names)
 	}
 	return exit.Usagef("%s takes no argument, but got %q (see %[1]s --help)", c.FullName(), c.Args().First())
-}
-
-// noCommand is the error for a first argument that is not one of these commands.
-func noCommand(c *cli.Command, names []string) error {
-	name := c.Args().First()
-	return exit.Usagef("%q is not a command of %s%s (there are: %s)", name, c.FullName(), format.Suggestion("", name, names), strings.Join(names, ", "))
-}
-
-func commandNames(c *cli.Command) []string {
-	names := []string{"help"}
-	for _, sub := range c.Commands {
-		if !sub.Hidden && sub.Name != "help" {
-			names = append(names, sub.Name)
-		}
-	}
-	return names
 }
 
 const description = `Without a command it looks at the discovery service and at the live cluster. It adds
@@ -203,3 +164,25 @@ EXIT CODES:
     6   not configured
    75   not now: try again
    78   refused: needs a human`
+
+// argument returns the only argument of a command.
+func argument(c *cli.Command, what string) (string, error) {
+	if c.Args().Len() != 1 {
+		return "", exit.Usagef("%s takes one %s", c.FullName(), what)
+	}
+	return c.Args().First(), nil
+}
+
+// needsCommand runs when no subcommand was given.
+func needsCommand(_ context.Context, c *cli.Command) error {
+	var names []string
+	for _, sub := range c.Commands {
+		if sub.Name != "help" {
+			names = append(names, sub.Name)
+		}
+	}
+	if c.Args().Present() {
+		return help.NoCommand(c, names)
+	}
+	return exit.Usagef("%s needs a command: %s", c.FullName(), strings.Join(names, " or "))
+}

@@ -3,10 +3,13 @@ package cli
 import (
 	"bytes"
 	"context"
+	"flag"
+	"fmt"
 	"io"
 	"net"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +20,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/help"
 )
 
 // elastic runs one command line as main does. On a busy machine, its -timeout may end before
@@ -257,7 +261,7 @@ func TestHelp(t *testing.T) {
 func TestHelpPages(t *testing.T) {
 	root := new(app).root()
 	checkHelp(t, root.Name, root)
-	for _, c := range documented(root) {
+	for _, c := range help.Documented(root) {
 		checkHelp(t, c.Name, c)
 		for _, sub := range c.Commands {
 			checkHelp(t, c.Name+" "+sub.Name, sub)
@@ -275,7 +279,7 @@ func checkHelp(t *testing.T, name string, c *cli.Command) {
 		t.Errorf("%s --help hides the formats from the completion: write `text|json`", name)
 	}
 	for line := range strings.Lines(page) {
-		if len(strings.TrimSuffix(line, "\n")) > helpWidth {
+		if len(strings.TrimSuffix(line, "\n")) > help.Width {
 			t.Errorf("%s --help has a line of %d characters: %s", name, len(line), line)
 		}
 	}
@@ -361,4 +365,22 @@ func parsed(t *testing.T, args ...string) *app {
 		t.Fatal(err)
 	}
 	return a
+}
+
+// TestMain lets the test binary act as an etcd, which prints the version in the file
+// beside it, as elastic-etcd, and as one that does what it must not.
+func TestMain(m *testing.M) {
+	_ = flag.Set("test.parallel", "16") // most of these tests wait
+	debug.SetGCPercent(800)             // saves a sixth of the time
+	if filepath.Base(os.Args[0]) == "elastic-etcd" {
+		os.Exit(Run(context.Background(), os.Args, os.Environ(), os.Stdout, os.Stderr))
+	}
+	if filepath.Base(os.Args[0]) == "intruder" {
+		os.Exit(intrude())
+	}
+	if version, err := os.ReadFile(os.Args[0] + ".version"); err == nil {
+		fmt.Println("etcd Version: " + string(version))
+		return
+	}
+	os.Exit(m.Run())
 }

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/environ"
 )
 
@@ -51,22 +50,5 @@ func TestCheckKernel(t *testing.T) {
 	code, stdout, _ = onHost(t, root, nil, "check-config -o=json")
 	if code != 78 || !strings.Contains(stdout, `"place": "/proc/cmdline",`) {
 		t.Errorf("as JSON: exit code %d, %s", code, stdout)
-	}
-}
-
-// TestStartsBeside: an enabled etcd.service beside the configured unit would found a cluster of
-// its own.
-func TestStartsBeside(t *testing.T) {
-	enabled := generator.Unit{Name: "etcd.service", Loaded: true, Enabled: true}
-	wired, disabled := enabled, enabled
-	wired.Wired, disabled.Enabled = true, false
-	for name, c := range map[string]struct {
-		unit generator.Unit
-		want int
-	}{"enabled": {enabled, 1}, "another name of the unit": {wired, 0}, "disabled": {disabled, 0}, "not installed": {generator.Unit{Enabled: true}, 0}} {
-		found := startsBeside(c.unit, "etcd2.service")
-		if len(found) != c.want || c.want == 1 && (isMistake(found[0]) || !strings.Contains(found[0].text, "systemctl disable --now etcd.service")) {
-			t.Errorf("%s: %v", name, found)
-		}
 	}
 }

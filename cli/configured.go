@@ -11,11 +11,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/target"
 )
 
 // dropUntrustedEnv leaves only the variables that root may obey.
 func (a *app) dropUntrustedEnv(ctx context.Context) (err error) {
-	a.env, err = dropUntrustedEnv(ctx, a.env)
+	a.env, err = target.DropUntrustedEnv(ctx, a.env)
 	return err
 }
 
@@ -51,36 +54,36 @@ func (a *app) configured(action cli.ActionFunc, changes bool) cli.ActionFunc {
 		if err = a.useConfig(h, slices.Concat(c.Root().Flags, c.Flags)); err == nil {
 			err = action(ctx, c)
 		}
-		return h.located(err)
+		return h.Locate(err)
 	})
 }
 
 // readConfig returns the configuration that applies to this command line, nil if there is none.
-func (a *app) readConfig(changes bool) (*hostConfig, error) {
+func (a *app) readConfig(changes bool) (*hostconf.Config, error) {
 	switch use := a.common.config; {
 	case use != "yes" && use != "no":
 		return nil, exit.Usagef("--config=%s is not yes or no", use)
 	case use == "no" || a.ignoresConfig:
 		return nil, nil
 	}
-	h, err := readHostConfig(a.hostRoot)
+	h, err := hostconf.Read(a.hostRoot)
 	switch {
 	case h == nil || !a.isAboutHost(h):
 		return nil, nil
-	case err != nil && (changes || !onlyUnreadable(err)):
+	case err != nil && (changes || !hostconf.OnlyUnreadable(err)):
 		return nil, exit.Refused(fmt.Errorf("the configuration of this host has mistakes, and elastic-etcd check-config lists them: %s", format.OneLine(err)))
 	case err != nil:
 		a.complain("not read: " + format.OneLine(err) + ": run this as root, or give the flags")
 	}
-	h.named, h.changes = a.common.unitGiven, changes
+	h.UnitGiven, h.ForChange = a.common.unitGiven, changes
 	return h, nil
 }
 
 // isAboutHost reports whether the command line is about the etcd of this host. With another
 // unit, or another cluster and no unit, it is not.
-func (a *app) isAboutHost(h *hostConfig) bool {
+func (a *app) isAboutHost(h *hostconf.Config) bool {
 	if a.common.unitGiven {
-		return a.common.unit == h.unit
+		return a.common.unit == h.Unit
 	}
 	return !a.options.Given.Source
 }
@@ -88,11 +91,11 @@ func (a *app) isAboutHost(h *hostConfig) bool {
 // useConfig gives the flags that are not set yet their values from the configuration. It does so
 // by adding variables behind those of the environment, so the order is: flag, environment, kernel
 // command line, files. A source on the command line replaces all those of the configuration.
-func (a *app) useConfig(h *hostConfig, flags []cli.Flag) error {
-	h.overridden = flagNames(slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool { return !f.IsSet() }))
-	configured := h.variables()
+func (a *app) useConfig(h *hostconf.Config, flags []cli.Flag) error {
+	h.Overridden = help.FlagNames(slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool { return !f.IsSet() }))
+	configured := h.Variables()
 	if a.options.Given.Source {
-		sources := variablesOf(&cli.Command{Flags: slices.Concat(new(app).sourceFlags(), new(app).etcd3Flags())})
+		sources := help.Variables(&cli.Command{Flags: slices.Concat(new(app).sourceFlags(), new(app).etcd3Flags())})
 		configured = slices.DeleteFunc(configured, func(kv string) bool {
 			name, _, _ := strings.Cut(kv, "=")
 			return slices.Contains(sources, name)
@@ -104,27 +107,27 @@ func (a *app) useConfig(h *hostConfig, flags []cli.Flag) error {
 
 // showMistakes prints the settings that have no effect. Without them, a command may only
 // say that a setting is missing.
-func (a *app) showMistakes(h *hostConfig) {
-	for _, f := range h.mistakes(nil, known()) {
-		if misleads(f) {
+func (a *app) showMistakes(h *hostconf.Config) {
+	for _, f := range h.Mistakes(nil, known()) {
+		if hostconf.Misleads(f) {
 			a.complain(f.String())
 		}
 	}
 }
 
-func (a *app) showTypos(h *hostConfig) {
-	for _, message := range typos(a.env, h, variables) {
+func (a *app) showTypos(h *hostconf.Config) {
+	for _, message := range hostconf.Typos(a.env, h, variables) {
 		a.complain(message)
 	}
 }
 
 // variables returns the names of all variables of elastic-etcd.
 func variables() []string {
-	return append([]string{environ.Password, environ.DiscoverySecret}, variablesOf(new(app).root())...)
+	return append([]string{environ.Password, environ.DiscoverySecret}, help.Variables(new(app).root())...)
 }
 
 // known returns the names that the configuration of a host may use.
-func known() knownNames {
+func known() hostconf.Names {
 	a := new(app)
-	return knownNames{Variables: variables(), KernelFlags: flagNames(slices.Concat(a.decisionFlags(), a.loggingFlags(), applyCommand(a).Flags))}
+	return hostconf.Names{Variables: variables(), KernelFlags: help.FlagNames(slices.Concat(a.decisionFlags(), a.loggingFlags(), applyCommand(a).Flags))}
 }

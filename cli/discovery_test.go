@@ -270,22 +270,3 @@ func TestDiscoveryNewFails(t *testing.T) {
 		}
 	}
 }
-
-// TestBearers: only the exact secret is accepted. Without a file, no secret is needed.
-func TestBearers(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "secret")
-	if err := os.WriteFile(file, []byte("a secret of the operator\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for path, want := range map[string]map[string]bool{file: {"a secret of the operator": true, "a secret of the operator\n": false, "another secret of one": false, "b secret of the operator": false, "a secret of the operato": false, "": false}, "": nil} {
-		may, err := bearers("file", path)
-		if err != nil || (may == nil) != (want == nil) {
-			t.Fatalf("%q: %v", path, err)
-		}
-		for sent, so := range want {
-			if may(sent) != so {
-				t.Errorf("%q: %v", sent, !so)
-			}
-		}
-	}
-}

@@ -4,20 +4,18 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"html"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/internal/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/internal/explain"
 )
 
 // clock matches the time of a decision, which is shown in the zone of this machine.
@@ -52,7 +50,7 @@ func TestStaysReadable(t *testing.T) {
 		"testdata/plan.json":    "claim intent-claim, remove full-dead, add room, forget join-over, emit join-listed",
 	} {
 		_, stdout, stderr := elastic(t, nil, "explain", "-o=json", file)
-		var told struct{ Decisions []explained }
+		var told struct{ Decisions []explain.Decision }
 		if err := json.Unmarshal([]byte(stdout), &told); err != nil || len(told.Decisions) != 1 {
 			t.Fatalf("%s: %v, %s%s", file, err, stdout, stderr)
 		}
@@ -61,7 +59,7 @@ func TestStaysReadable(t *testing.T) {
 		for _, plan := range d.Now {
 			now = append(now, string(plan.Step)+" "+string(plan.Reason))
 		}
-		if got := strings.Join(now, ", "); d.Replay != replaySame || got != steps || len(d.Otherwise) == 0 {
+		if got := strings.Join(now, ", "); d.Replay != explain.ReplaySame || got != steps || len(d.Otherwise) == 0 {
 			t.Errorf("%s: %s: %s, want %s", file, d.Replay, got, steps)
 		}
 		if code, stdout, stderr := elastic(t, nil, "plan", "--observation="+file); code != 0 || !strings.Contains(stdout, "full-dead") {
@@ -73,7 +71,7 @@ func TestStaysReadable(t *testing.T) {
 // TestTooLarge: a forged file does not take all memory.
 func TestTooLarge(t *testing.T) {
 	t.Parallel()
-	for _, text := range []string{strings.Repeat(" ", maxObservation+1), `{"observation":{"clusters":[` + strings.Repeat("{},", maxObjects) + "{}]}}"} {
+	for _, text := range []string{strings.Repeat(" ", decisionlog.MaxBytes+1), `{"observation":{"clusters":[` + strings.Repeat("{},", decisionlog.MaxObjects) + "{}]}}"} {
 		file := filepath.Join(t.TempDir(), "large.json")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -138,9 +136,9 @@ func TestPicture(t *testing.T) {
 	time.Local = time.UTC
 	defer func() { time.Local = zone }()
 	_, page, _ := elastic(t, nil, "explain", "-o=html", "testdata/removal.json")
-	style, _ := timelineFiles.ReadFile("explain.css")
+	style := regexp.MustCompile(`(?s)<style>(.*)</style>`).FindStringSubmatch(page)[1]
 	got := regexp.MustCompile(`(?s)<svg.*</svg>\n`).FindString(page)
-	got = strings.Replace(got, ">\n", ">\n<style>\n"+string(style)+"</style>\n", 1)
+	got = strings.Replace(got, ">\n", ">\n<style>\n"+style+"</style>\n", 1)
 	const golden = "../docs/removal.svg"
 	if *update {
 		if err := os.WriteFile(golden, []byte(got), 0o644); err != nil {
@@ -173,47 +171,6 @@ func TestHistory(t *testing.T) {
 	}
 }
 
-// TestHistoryHasResults: explain says how each attempt ended. Before that it knows of the
-// attempt, as the run may be killed.
-func TestHistoryHasResults(t *testing.T) {
-	w, told, _ := actor(t)
-	dir := t.TempDir()
-	w.reporter.history = &recorder{dir: dir, started: time.Now(), log: w.reporter.log}
-	plan := decided(joiner.StepAdd)
-	plan.Reason = joiner.RoomToJoin
-	attempt := func(results ...string) {
-		t.Helper()
-		w.Decided(joiner.Decision{Rules: joiner.RulesJoin, Policy: joiner.Policy{Name: "n4"}, Plan: plan})
-		w.Report(plan)
-		wantResults(t, w, dir, append(results, "not known"))
-		err := w.Do(t.Context(), plan)
-		plan.Cause = nil
-		if err != nil {
-			plan.Cause = &joiner.Cause{Step: plan.Step, Error: err.Error()}
-		}
-	}
-	told.err = errors.New("unhealthy cluster")
-	attempt()
-	attempt("failed: unhealthy cluster")
-	told.err = nil
-	attempt("failed: unhealthy cluster") // of equal ones in a row, the first and the last stay
-	wantResults(t, w, dir, []string{"failed: unhealthy cluster", "done after"})
-	if _, list, _ := elastic(t, nil, "explain", "-history-dir="+dir); strings.Count(list, "joins as a learner: failed") != 1 || strings.Count(list, "joins as a learner ") != 1 {
-		t.Errorf("the list is\n%s", list)
-	}
-}
-
-// wantResults checks what explain says about the results of all decisions.
-func wantResults(t *testing.T, w *host, dir string, want []string) {
-	t.Helper()
-	w.reporter.history.close()
-	_, text, _ := elastic(t, nil, "explain", "-history-dir="+dir, "--member=n4")
-	got := regexp.MustCompile(`(?m)^ +result +(.*)$`).FindAllStringSubmatch(text, -1)
-	if !slices.EqualFunc(got, want, func(got []string, want string) bool { return strings.HasPrefix(got[1], want) }) {
-		t.Fatalf("the results are %q, want %q, in\n%s", got, want, text)
-	}
-}
-
 // TestHistoryFails: a directory that cannot be written changes nothing but for one
 // warning.
 func TestHistoryFails(t *testing.T) {
@@ -225,30 +182,5 @@ func TestHistoryFails(t *testing.T) {
 	code, _, stderr := elastic(t, nil, "-history-dir="+file, "-name=n1", "-discovery="+deadDiscovery(t), "-timeout=300ms", "-dead-after=200ms", "-data-dir="+t.TempDir())
 	if code != 75 || strings.Count(stderr, "explain will not show this run") != 1 {
 		t.Errorf("exit code %d, %s", code, stderr)
-	}
-}
-
-// TestHistoryHangs: a disk that never answers delays the end of a run by a second.
-func TestHistoryHangs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := recorder{written: make(chan struct{})}
-		start := time.Now()
-		r.close()
-		if took := time.Since(start); took != writeTime {
-			t.Errorf("the run ended after %s", took)
-		}
-	})
-}
-
-func TestSince(t *testing.T) {
-	now := time.Date(2026, 12, 18, 3, 0, 0, 0, time.FixedZone("CET", 3600))
-	for text, want := range map[string]string{
-		"2h": "2026-12-18T01:00:00+01:00", "-2h": "2026-12-18T01:00:00+01:00",
-		"2026-12-17": "2026-12-17T00:00:00+01:00", "2026-12-17 23:10": "2026-12-17T23:10:00+01:00",
-		"2026-12-17T23:10:00Z": "2026-12-17T23:10:00Z",
-	} {
-		if got, err := parseSince(text, now); err != nil || got.Format(time.RFC3339) != want {
-			t.Errorf("%s: %s, %v, want %s", text, got.Format(time.RFC3339), err, want)
-		}
 	}
 }

@@ -1,12 +1,17 @@
 package cli
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -41,9 +46,9 @@ func (a *app) decisionFlags() []cli.Flag {
 
 func (a *app) hostFlags() []cli.Flag {
 	o := &a.options
-	return group("This host",
+	return help.Group("This host",
 		tracked(&o.Given.Name, a.text(&o.Name, "name", "", "`name` of this member, unique in the cluster")),
-		tracked(&o.Given.PeerURLs, a.text(&o.PeerURLs, "initial-advertise-peer-urls", defaultPeerURL, "peer `URLs` of this host, comma-separated")),
+		tracked(&o.Given.PeerURLs, a.text(&o.PeerURLs, "initial-advertise-peer-urls", settings.DefaultPeerURL, "peer `URLs` of this host, comma-separated")),
 		tracked(&o.Given.DataDir, a.text(&o.DataDir, "data-dir", "", "data `directory` of etcd (default: NAME.etcd)")),
 		tracked(&o.Given.WALDir, a.text(&o.WALDir, "wal-dir", "", "WAL `directory` of etcd, if it is not in the data directory")),
 		a.text(&o.DataCheck, "data-check", "refuse", "`refuse|warn`: what to do if the data looks damaged; warn starts etcd as the member that it was, and etcd decides"),
@@ -55,7 +60,7 @@ func (a *app) hostFlags() []cli.Flag {
 
 func (a *app) membershipFlags() []cli.Flag {
 	o := &a.options
-	return group("Membership",
+	return help.Group("Membership",
 		a.text(&o.Strategy, "join-strategy", string(joiner.Replace), "`prepare|add|replace|prune`: what this host may change to join"),
 		a.number(&o.ClusterSize, "cluster-size", joiner.SizeOfDiscovery, "maximum `number` of voters (-1: the size of the discovery token, 0: no limit)"),
 		a.text(&o.Learner, "learner", string(joiner.LearnerAuto), "`auto|always|never`: join as a learner first; auto does if elastic-etcd promote follows, and for the second member"),
@@ -69,7 +74,7 @@ func (a *app) membershipFlags() []cli.Flag {
 // accessFlags are the credentials for members and the discovery service.
 func (a *app) accessFlags() []cli.Flag {
 	o := &a.options
-	return group("TLS and authentication",
+	return help.Group("TLS and authentication",
 		a.text(&o.Client.CA, "cacert", "", "CA `file` to verify https client URLs and the discovery service"),
 		a.text(&o.Client.Cert, "cert", "", "client certificate `file` for https client URLs and the discovery service"),
 		a.text(&o.Client.Key, "key", "", "key `file` of -cert"),
@@ -85,9 +90,9 @@ func (a *app) accessFlags() []cli.Flag {
 // accepted, some without effect.
 func (a *app) loggingFlags() []cli.Flag {
 	o := &a.logOptions
-	return group("Log",
+	return help.Group("Log",
 		&cli.IntFlag{Name: "v", Destination: &o.Verbosity, Usage: "log `level`: 0 decisions, 2 observations, 6 everything"},
-		a.text(&a.options.HistoryDir, "history-dir", rootHistory, "keep decisions in this `directory`, for explain; no: keep none. Only root uses the default"),
+		a.text(&a.options.HistoryDir, "history-dir", decisionlog.DefaultDir, "keep decisions in this `directory`, for explain; no: keep none. Only root uses the default"),
 		&cli.StringFlag{Name: "log_dir", Destination: &o.Dir, Usage: "also write the log to elastic-etcd.log in this `directory`"},
 		&cli.StringFlag{Name: "stderrthreshold", Destination: &o.StderrThreshold, Value: "INFO", Hidden: true},
 		&cli.BoolFlag{Name: "logtostderr", Destination: &o.ToStderr, Hidden: true},
@@ -101,12 +106,12 @@ func (a *app) loggingFlags() []cli.Flag {
 // of etcd's flags, where etcd has one.
 func (a *app) sourceFlags() []cli.Flag {
 	o, given := &a.options.Sources, &a.options.Given
-	return group("Where to find the cluster",
+	return help.Group("Where to find the cluster",
 		tracked(&given.Source, a.text(&o.DiscoveryURL, "discovery", "", "discovery `URL` of the cluster, as elastic-etcd discovery new prints it")),
 		tracked(&given.Source, a.text(&o.Endpoints, "endpoints", "", "client `URLs` of running members, comma-separated")),
 		tracked(&given.Source, a.text(&o.InitialCluster, "initial-cluster", "", "members as `name=url[,name=url...]`: where to look, and who founds with -initial-cluster-state=new")),
 		a.text(&o.InitialClusterState, "initial-cluster-state", joiner.StateExisting, "`new|existing`: with new, the listed members may found the cluster, if it never existed"),
-		a.text(&o.InitialClusterToken, "initial-cluster-token", defaultClusterToken, "`token` of a cluster that a list founds, the same on all hosts"),
+		a.text(&o.InitialClusterToken, "initial-cluster-token", settings.DefaultClusterToken, "`token` of a cluster that a list founds, the same on all hosts"),
 		tracked(&given.Source, a.text(&o.SRVDomain, "discovery-srv", "", "`domain` with the DNS SRV records of etcd (_etcd-server-ssl._tcp, _etcd-server._tcp, and those of clients)")),
 		a.text(&o.SRVName, "discovery-srv-name", "", "`suffix` of the service names in these records"),
 		a.text(&o.SRVServer, "discovery-srv-server", "", "`host:port` of the DNS server for these records (default: the servers of the system)"),
@@ -118,7 +123,7 @@ func (a *app) sourceFlags() []cli.Flag {
 // etcd3Flags are those of the discovery protocol of etcd 3.6.
 func (a *app) etcd3Flags() []cli.Flag {
 	o, given := &a.options.Sources, &a.options.Given
-	return group("Discovery token in an etcd 3",
+	return help.Group("Discovery token in an etcd 3",
 		tracked(&given.Source, a.text(&o.V3.Token, "discovery-token", "", "`token` of the cluster, for the discovery protocol of etcd 3.6 and later")),
 		a.text(&o.V3Endpoints, "discovery-endpoints", "", "client `URLs` of the etcd with the token, comma-separated"),
 		a.text(&o.V3.CA, "discovery-cacert", "", "CA `file` to verify https discovery endpoints"),
@@ -171,4 +176,40 @@ func (a *app) wantsJSON() (bool, error) {
 		return false, exit.Usagef("-o=%s is not text or json", chosen)
 	}
 	return chosen == "json", nil
+}
+
+// variable is a cli.ValueSource: one variable of an environment.
+type variable struct {
+	name string
+	of   *environ.Vars // the configuration of the host is added after the flags are defined
+}
+
+// Lookup returns the value.
+func (v variable) Lookup() (string, bool) { return v.of.Lookup(v.name) }
+
+// IsFromEnv makes help pages show the name.
+func (v variable) IsFromEnv() bool { return true }
+
+// Key returns the name.
+func (v variable) Key() string { return v.name }
+
+// String names the source in messages about a bad value.
+func (v variable) String() string { return fmt.Sprintf("environment variable %q", v.name) }
+
+// GoString hides the other variables: one may be a password.
+func (v variable) GoString() string { return v.String() }
+
+// variable returns the variable of a flag: the prefix and the name in capitals.
+func (a *app) variable(flag string) cli.ValueSourceChain {
+	return cli.NewValueSourceChain(variable{environ.OfFlag(flag), &a.env})
+}
+
+// readVariables gives each flag that is not set yet the value of its variable.
+func readVariables(flags []cli.Flag) error {
+	for _, f := range flags {
+		if err := f.PostParse(); err != nil {
+			return help.UsageError(err, nil).About(f.Names()[0])
+		}
+	}
+	return nil
 }

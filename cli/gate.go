@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -37,12 +38,12 @@ func (a *app) tell(f *exit.Error) {
 	if f.Err == nil {
 		return
 	}
-	if underJournal() {
+	if logging.UnderJournal() {
 		plan := a.refusal(f)
 		if a.gates() { // an ExecStartPost= must not change the status of a running etcd
-			notifyEnd(plan)
+			logging.NotifyEnd(plan)
 		}
-		if journalDecision(plan, "") {
+		if logging.JournalDecision(plan, "") {
 			return
 		}
 	}

@@ -9,20 +9,6 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestHeadline: one line says whether a run is final, why, and with which exit code.
-func TestHeadline(t *testing.T) {
-	for want, plan := range map[string]joiner.Plan{
-		"refused (name-in-use, exit 78): n1 runs": {Reason: joiner.NameInUse, Text: "n1 runs", Exit: joiner.ExitNeedsHuman},
-		"not now (full, exit 75): no room":        {Reason: joiner.ClusterFull, Text: "no room", Exit: joiner.ExitNotNow},
-		"refused (exit 2): no name":               {Text: "no name", Exit: exit.CodeUsage},
-		"failed (exit 1): what":                   {Text: "what", Exit: exit.CodeUnexpected},
-	} {
-		if got := headline(plan); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-}
-
 // TestRefusal: the failure of an ExecCondition= is about the configuration, unless
 // systemd tries again. That of a command at a terminal need not be.
 func TestRefusal(t *testing.T) {

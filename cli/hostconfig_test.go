@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -139,17 +138,6 @@ func TestUnusableFiles(t *testing.T) {
 			if code != 78 || !strings.Contains(stdout+stderr, says) {
 				t.Errorf("%s: exit code %d, %s%s; want %s", line, code, stdout, stderr, says)
 			}
-		}
-	}
-}
-
-// TestUnreadable: only a command that changes nothing goes on without a file that the
-// user cannot read.
-func TestUnreadable(t *testing.T) {
-	denied := &fs.PathError{Op: "open", Path: "x", Err: fs.ErrPermission}
-	for want, err := range map[bool]error{true: errors.Join(nil, errors.Join(denied, denied)), false: errors.Join(denied, errors.New("a bad line"))} {
-		if got := onlyUnreadable(err); got != want {
-			t.Errorf("%v: %t", err, got)
 		}
 	}
 }

@@ -11,6 +11,12 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/discovery/server"
+	"github.com/sttts/elastic-etcd/internal/backup"
+	"github.com/sttts/elastic-etcd/internal/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/explain"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/tokens"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -47,7 +53,7 @@ func TestJSONEverywhere(t *testing.T) {
 // TestJSONKeys: docs/json.md has every key of the objects that it describes.
 func TestJSONKeys(t *testing.T) {
 	page := jsonPage(t)
-	for _, v := range []any{report{}, record{}, explained{}, joiner.Alternative{}, joiner.Plan{}, shownSteps{}, shownSnapshot{}, shownPeer{}, shownNewToken{}, shownDeletion{}, shownVersion{}, shownConfig{}, shownFinding{}} {
+	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, hostconf.ReportJSON{}, hostconf.FindingJSON{}} {
 		of := reflect.TypeOf(v)
 		for i := range of.NumField() {
 			key, _, _ := strings.Cut(of.Field(i).Tag.Get("json"), ",")
@@ -90,7 +96,7 @@ func TestDiscoveryJSON(t *testing.T) {
 		{[]joiner.Entry{{Key: "1", Value: "n1=http://h:1"}}, `{"deleted":[{"key":"1","value":"n1=http://h:1"}],"dry_run":true}`},
 	} {
 		var b strings.Builder
-		if err := (shownDeletion{c.deleted, true}).write(&b, true); err != nil || strings.Join(strings.Fields(b.String()), "") != c.want {
+		if err := (tokens.Deletion{Deleted: c.deleted, DryRun: true}).Write(&b, true); err != nil || strings.Join(strings.Fields(b.String()), "") != c.want {
 			t.Errorf("%v: got %s, want %s", err, b.String(), c.want)
 		}
 	}

@@ -1,101 +1,14 @@
 package cli
 
 import (
-	"encoding/json"
-	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
-
-// allMetrics are those of a host with a decision and a cluster.
-func allMetrics(t *testing.T) string {
-	t.Helper()
-	s := statusOf(func(c *joiner.Cluster, o *joiner.Observation) {
-		voters(3, 2)(c, o)
-		c.Intent = &joiner.Intent{Name: "n4", Since: noon.Add(-90 * time.Second), Left: second}
-		o.Preflight.CertificateEnds = noon.Add(day)
-	})
-	decided := decisionMetrics(joiner.Plan{Step: joiner.StepEmit, Reason: joiner.ResumeMember}, 0, noon)
-	text, err := metricsText(slices.Concat(decided, statusMetrics(s, exit.CodeFragile, noon)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
-}
-
-func TestMetricsText(t *testing.T) {
-	text := allMetrics(t)
-	for _, want := range []string{
-		`decision_exit_code 0`, `decision_info{reason="resume-member",step="emit"} 1`, `decision_timestamp_seconds 1.7954352e+09`,
-		`status_exit_code 3`, `status_timestamp_seconds 1.7954352e+09`, `voters 3`, `healthy_voters 2`, `tolerance 0`,
-		`intent_age_seconds 90`, `certificate_expiry_timestamp_seconds 1.7955216e+09`,
-	} {
-		if !strings.Contains(text, "\nelastic_etcd_"+want+"\n") {
-			t.Errorf("no %s in\n%s", want, text)
-		}
-	}
-	if problems, err := promlint.New(strings.NewReader(text)).Lint(); err != nil || len(problems) > 0 {
-		t.Errorf("promlint: %v, %v", problems, err)
-	}
-}
-
-// TestMetricsUnknown: what is not known is left out, because 0 would be wrong.
-func TestMetricsUnknown(t *testing.T) {
-	for name, all := range map[string][]prometheus.Collector{
-		"no cluster": statusMetrics(joiner.Status{}, joiner.ExitNotNow, noon), "no plan": decisionMetrics(joiner.Plan{}, exit.CodeUsage, noon),
-	} {
-		text, err := metricsText(all)
-		if err != nil || strings.Count(string(text), "# HELP") != 2 || !strings.Contains(string(text), "_exit_code ") {
-			t.Errorf("%s: %v\n%s", name, err, text)
-		}
-	}
-}
-
-// hostMetric matches the metrics of this page, not those of the discovery service.
-var hostMetric = regexp.MustCompile(`\belastic_etcd_[a-z_]+`)
-
-func metricNames(text string) []string {
-	names := map[string]bool{}
-	for _, name := range hostMetric.FindAllString(text, -1) {
-		names[name] = true
-	}
-	return slices.Sorted(maps.Keys(names))
-}
-
-// TestMetricsUsed: the alerts, the dashboard and the page name only metrics that exist.
-// The page has all of them.
-func TestMetricsUsed(t *testing.T) {
-	there := metricNames(allMetrics(t))
-	for _, file := range []string{"../contrib/prometheus/elastic-etcd.rules.yaml", "../contrib/prometheus/elastic-etcd.dashboard.json", "../docs/metrics.md"} {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if strings.HasSuffix(file, ".json") && !json.Valid(text) {
-			t.Errorf("%s is not JSON", file)
-		}
-		used := metricNames(string(text))
-		for _, name := range used {
-			if !slices.Contains(there, name) {
-				t.Errorf("%s has %s, which elastic-etcd does not write", file, name)
-			}
-		}
-		if len(used) < 5 || strings.HasSuffix(file, ".md") && !slices.Equal(used, there) {
-			t.Errorf("%s has %q, there are %q", file, used, there)
-		}
-	}
-}
 
 // TestMetricsFiles: apply and metrics write a file each.
 func TestMetricsFiles(t *testing.T) {

@@ -5,68 +5,74 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/internal/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/target"
 )
 
-func (a *app) logger() (*logrus.Logger, error) { return newLogger(a.logOptions, a.stderr) }
+func (a *app) logger() (*logrus.Logger, error) { return logging.New(a.logOptions, a.stderr) }
 
 // open connects a command to this host and its cluster.
-func (a *app) open(s settings) (*host, error) {
+func (a *app) open(s settings.Settings) (*host.Host, error) {
 	log, err := a.logger()
 	if err != nil {
 		return nil, err
 	}
-	r := newReporter(log)
-	r.history = newRecorder(s.history, version(), log)
-	if h, _ := readHostConfig(a.hostRoot); h != nil {
-		r.annotate = func(hint string) string { return inFile(hint, variables()) }
+	r := logging.NewReporter(log)
+	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), log)
+	if h, _ := hostconf.Read(a.hostRoot); h != nil {
+		r.Annotate = func(hint string) string { return hostconf.InFile(hint, variables()) }
 	}
-	return newHost(s, r)
+	return host.New(s, r)
 }
 
 // etcdUnit returns the unit that runs etcd. It asks systemd only if --unit or the configuration of
 // the host names one.
-func (a *app) etcdUnit(ctx context.Context) (*target, error) {
+func (a *app) etcdUnit(ctx context.Context) (*target.Target, error) {
 	if a.host != nil {
-		return configuredTarget(ctx, a.host)
+		return target.Configured(ctx, a.host)
 	}
-	return namedTarget(ctx, a.common.unit)
+	return target.Named(ctx, a.common.unit)
 }
 
 // startSettings returns the settings for the next start of etcd. On a configured host, the
 // generator sees to it that elastic-etcd promote follows that start.
-func (a *app) startSettings(t *target) (settings, error) {
-	s, err := t.startSettings(a.options, a.env, a.hostRoot)
-	s.policy.Promotes = a.host != nil
+func (a *app) startSettings(t *target.Target) (settings.Settings, error) {
+	s, err := t.StartSettings(a.options, a.env, a.hostRoot)
+	s.Policy.Promotes = a.host != nil
 	return s, err
 }
 
 // observerSettings returns the settings of a command that may run on any host that reaches the
 // cluster.
-func (a *app) observerSettings(ctx context.Context, o options) (settings, error) {
+func (a *app) observerSettings(ctx context.Context, o settings.Options) (settings.Settings, error) {
 	t, err := a.etcdUnit(ctx)
 	if err != nil {
-		return settings{}, err
+		return settings.Settings{}, err
 	}
-	defer t.close()
-	return t.observerSettings(o, a.env, a.hostRoot)
+	defer t.Close()
+	return t.ObserverSettings(o, a.env, a.hostRoot)
 }
 
 // openToLook connects a command that changes nothing. Unless it needs this host's data, it goes
 // on without data that the user cannot read.
-func (a *app) openToLook(ctx context.Context, needsData bool) (*host, error) {
+func (a *app) openToLook(ctx context.Context, needsData bool) (*host.Host, error) {
 	s, err := a.observerSettings(ctx, a.options.WithoutDeadAfter())
 	if err != nil {
 		return nil, err
 	}
-	s.etcd = etcdbin.Source{Given: true} // its version does not matter
-	s.dataDenied = !needsData
+	s.Etcd = etcdbin.Source{Given: true} // its version does not matter
+	s.SkipsDeniedData = !needsData
 	return a.open(s)
 }
 
 // openOwnMember connects to the cluster of this host's member, whose etcd runs.
-func (a *app) openOwnMember(t *target, o options) (*host, error) {
-	s, err := t.memberSettings(o, a.env, a.hostRoot)
+func (a *app) openOwnMember(t *target.Target, o settings.Options) (*host.Host, error) {
+	s, err := t.MemberSettings(o, a.env, a.hostRoot)
 	if err != nil {
 		return nil, err
 	}
@@ -74,12 +80,12 @@ func (a *app) openOwnMember(t *target, o options) (*host, error) {
 }
 
 // changeOwnMember runs a decision about this host's member. It prints no configuration.
-func (a *app) changeOwnMember(ctx context.Context, o options, decide decision) error {
+func (a *app) changeOwnMember(ctx context.Context, o settings.Options, decide host.Decision) error {
 	t, err := a.etcdUnit(ctx)
 	if err != nil {
 		return err
 	}
-	defer t.close()
+	defer t.Close()
 	if _, err := a.wantsJSON(); err != nil {
 		return err
 	}
@@ -87,11 +93,11 @@ func (a *app) changeOwnMember(ctx context.Context, o options, decide decision) e
 	if err != nil {
 		return err
 	}
-	defer w.close()
-	if err := a.confineHost(w, rightsOfMember(w.s)); err != nil {
+	defer w.Close()
+	if err := a.confineHost(w, rightsOfMember(w.Settings)); err != nil {
 		return err
 	}
-	plan, err := w.runAsMember(ctx, t, decide)
+	plan, err := w.RunAsMember(ctx, t, decide)
 	if err != nil {
 		return err
 	}

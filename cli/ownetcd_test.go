@@ -1,39 +1,17 @@
 package cli
 
 import (
-	"context"
-	"flag"
-	"fmt"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"strings"
 	"testing"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
-
-// TestMain lets the test binary act as an etcd, which prints the version in the file
-// beside it, as elastic-etcd, and as one that does what it must not.
-func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "16") // most of these tests wait
-	debug.SetGCPercent(800)             // saves a sixth of the time
-	if filepath.Base(os.Args[0]) == "elastic-etcd" {
-		os.Exit(Run(context.Background(), os.Args, os.Environ(), os.Stdout, os.Stderr))
-	}
-	if filepath.Base(os.Args[0]) == "intruder" {
-		os.Exit(intrude())
-	}
-	if version, err := os.ReadFile(os.Args[0] + ".version"); err == nil {
-		fmt.Println("etcd Version: " + string(version))
-		return
-	}
-	os.Exit(m.Run())
-}
 
 func programEtcd(t *testing.T, path, version string) {
 	t.Helper()
@@ -79,7 +57,7 @@ func TestUnitsEtcd(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := appliedTo(t, c.flags, c.unit)
-			wantVersion(t, &etcdbin.Program{Source: s.etcd}, c.minor)
+			wantVersion(t, &etcdbin.Program{Source: s.Etcd}, c.minor)
 		})
 	}
 	if _, err := os.Stat(script + ".asked"); err == nil {
@@ -88,10 +66,10 @@ func TestUnitsEtcd(t *testing.T) {
 }
 
 // appliedTo returns the settings of apply for a unit with that command.
-func appliedTo(t *testing.T, flags string, command []string) settings {
+func appliedTo(t *testing.T, flags string, command []string) settings.Settings {
 	t.Helper()
 	a := parsed(t, strings.Fields("-name=a -endpoints=http://10.0.0.2:2379 -initial-advertise-peer-urls=http://10.0.0.1:2380 "+flags)...)
-	s, err := a.startSettings(&target{name: "etcd.service", unit: generator.Unit{Name: "etcd.service", Loaded: true, Command: command}})
+	s, err := a.startSettings(&target.Target{Name: "etcd.service", Unit: generator.Unit{Name: "etcd.service", Loaded: true, Command: command}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,29 +96,5 @@ func wantVersion(t *testing.T, e *etcdbin.Program, minor int64) {
 	}
 	if got, err := e.Release(t.Context()); got.Version != want || (err != nil) != (minor == 0) {
 		t.Errorf("etcd is %s (%v), want %s", got, err, want)
-	}
-}
-
-// TestChangesAskOnceMore: before a change, even an unchanged file is run again: it may
-// be a script.
-func TestChangesAskOnceMore(t *testing.T) {
-	dir := t.TempDir()
-	file, version := filepath.Join(dir, "etcd"), filepath.Join(dir, "version")
-	write := func(path, text string) {
-		if err := os.WriteFile(path, []byte(text), 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
-	write(file, "#!/bin/sh\ncat "+version)
-	for _, step := range []joiner.Step{joiner.StepAdd, joiner.StepRemove} {
-		w := &host{etcd: etcdbin.Program{Source: etcdbin.Source{Binary: file}}, reporter: newReporter(logrus.New())}
-		write(version, "etcd Version: 3.5.35\n")
-		w.last.EtcdRelease = w.etcdVersion(t.Context())
-		write(version, "etcd Version: 3.6.16\n")
-		err := w.Do(t.Context(), joiner.Plan{Step: step})
-		if err == nil || !strings.Contains(err.Error(), "from 3.5.35 to 3.6.16") {
-			t.Errorf("%s: %v", step, err)
-		}
-		wantVersion(t, &w.etcd, 6)
 	}
 }

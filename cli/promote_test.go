@@ -8,13 +8,14 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/help"
 )
 
 // TestKernelFlagsOfPromote: each flag of apply may be on the kernel command line. The
 // wiring gives promote only those that it has.
 func TestKernelFlagsOfPromote(t *testing.T) {
 	a, cmdline := &app{}, ""
-	for _, name := range flagNames(applyCommand(a).Flags) {
+	for _, name := range help.FlagNames(applyCommand(a).Flags) {
 		if name != "unit" {
 			cmdline += "elastic_etcd." + name + "=x "
 		}
@@ -28,7 +29,7 @@ func TestKernelFlagsOfPromote(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	known := flagNames(slices.Concat(a.decisionFlags(), a.loggingFlags(), promoteCommand(a).Flags))
+	known := help.FlagNames(slices.Concat(a.decisionFlags(), a.loggingFlags(), promoteCommand(a).Flags))
 	given := regexp.MustCompile(`"--([a-z-]+)`).FindAllSubmatch(regexp.MustCompile(`(?m)^ExecStartPost=.*`).Find(wiring), -1)
 	for _, flag := range given {
 		if !slices.Contains(known, string(flag[1])) {

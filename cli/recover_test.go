@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/docs/page"
-	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
@@ -159,25 +158,6 @@ func TestNoRecoverPlan(t *testing.T) {
 	} {
 		if code, stdout, stderr := elastic(t, nil, append([]string{"recover", "plan"}, strings.Fields(args)...)...); code != 2 || stdout != "" || !strings.Contains(stderr, says) {
 			t.Errorf("%q: exit code %d, %q, %s; want %q", args, code, stdout, stderr, says)
-		}
-	}
-}
-
-// TestApplyUnwired: etcd is not started, and nothing is changed, if the configured unit does not
-// call elastic-etcd.
-func TestApplyUnwired(t *testing.T) {
-	h := &hostConfig{unit: "etcd.service"}
-	unit := generator.Unit{Name: "etcd.service", Loaded: true}
-	for _, step := range []recovery.Step{recovery.Prepare, recovery.Start} {
-		r := &recovering{config: h, target: &target{name: unit.Name, unit: unit, manager: &generator.Manager{}}}
-		if err := r.do(t.Context(), step); err == nil || !strings.Contains(err.Error(), "etcd.service does not call elastic-etcd yet: run systemctl daemon-reload; then run the same command again") {
-			t.Errorf("%s: %v", step, err)
-		}
-	}
-	unit.Wired = true
-	for _, r := range []*recovering{{config: h, target: &target{manager: &generator.Manager{}, unit: unit}}, {config: h, target: &target{}}, {target: &target{manager: &generator.Manager{}}}} {
-		if err := r.wired(); err != nil {
-			t.Error(err)
 		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/help"
 )
 
 var update = flag.Bool("update", false, "write docs/reference.md")
@@ -51,17 +53,17 @@ func writeCommand(b *strings.Builder, name string, c *cli.Command) {
 	if c.Description != "" {
 		fmt.Fprintf(b, "\n%s\n", strings.TrimSpace(indented.ReplaceAllStringFunc(c.Description, codeBlock)))
 	}
-	if takesGlobalOptions(c) && len(documented(c)) == 0 {
+	if help.TakesGlobalOptions(c) && len(help.Documented(c)) == 0 {
 		b.WriteString("\nThe global options are the flags of `elastic-etcd`, except for its output.\n")
 	}
-	if len(documented(c)) > 0 {
+	if len(help.Documented(c)) > 0 {
 		b.WriteString("\n| command | |\n|---|---|\n")
 	}
-	for _, sub := range documented(c) {
+	for _, sub := range help.Documented(c) {
 		fmt.Fprintf(b, "| `%s` | %s |\n", sub.Name, sub.Usage)
 	}
 	writeFlags(b, c)
-	for _, sub := range documented(c) {
+	for _, sub := range help.Documented(c) {
 		writeCommand(b, name+" "+sub.Name, sub)
 	}
 }
@@ -74,24 +76,24 @@ func codeBlock(lines string) string {
 }
 
 func writeFlags(b *strings.Builder, c *cli.Command) {
-	for _, g := range flagGroups(c.Flags) {
-		if g.title != "Options" {
-			fmt.Fprintf(b, "\n### %s\n", g.title)
+	for _, g := range help.FlagGroups(c.Flags) {
+		if g.Title != "Options" {
+			fmt.Fprintf(b, "\n### %s\n", g.Title)
 		}
 		b.WriteString("\n| flag | default | variable | |\n|---|---|---|---|\n")
-		for _, f := range g.flags {
+		for _, f := range g.Flags {
 			b.WriteString(flagRow(f))
 		}
 	}
 }
 
 func flagRow(f cli.Flag) string {
-	name, value, usage := describe(f)
+	name, value, usage := help.Describe(f)
 	if value != "" {
 		name += "=" + value
 	}
 	bars := strings.NewReplacer("|", "\\|")
-	return fmt.Sprintf("| `-%s` | %s | %s | %s |\n", bars.Replace(name), code(defaultOf(f)), code(variableOf(f)), bars.Replace(usage))
+	return fmt.Sprintf("| `-%s` | %s | %s | %s |\n", bars.Replace(name), code(help.Default(f)), code(help.Variable(f)), bars.Replace(usage))
 }
 
 func code(text string) string {

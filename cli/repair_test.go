@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -10,9 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/sirupsen/logrus"
-
-	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/render"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -98,50 +95,8 @@ func TestRepairOver(t *testing.T) {
 		t.Errorf("exit code %d, %q, %s", code, stdout, stderr)
 	}
 	_, stdout, _ = elastic(t, nil, "repair", "-o=json", "-name=n1", "-data-dir="+dir, "-discovery="+deadDiscovery(t), "-etcd-version=any")
-	var steps shownSteps
+	var steps render.Steps
 	if err := json.Unmarshal([]byte(stdout), &steps); err != nil || len(steps.Plans) != 1 || steps.Plans[0].Reason != joiner.RepairDone {
 		t.Errorf("-o json: %v, %s", err, stdout)
-	}
-}
-
-// TestRepairArchive: after the archive, the host can prove that it ran, and founds no
-// cluster.
-func TestRepairArchive(t *testing.T) {
-	for _, c := range []struct {
-		reason joiner.Reason
-		record bool
-		token  string
-		says   string
-	}{
-		{joiner.Repair, true, "a token", "the data of this host"},
-		{joiner.Repair, true, "", "the data of this host"},
-		{joiner.DataRemoved, true, "a token", "the data of the removed member"},
-		{joiner.DataRemoved, false, "a token", "the data of the removed member"},
-	} {
-		dir, _ := damagedDir(t)
-		var text bytes.Buffer
-		log := logrus.New()
-		log.Out = &text
-		w := &host{s: settings{policy: joiner.Policy{DataDir: dir}}, reporter: newReporter(log)}
-		w.last.Discovery.Token, w.last.Disk.MemberID = c.token, 7
-		if err := w.archive(joiner.Plan{Reason: c.reason, RecordRun: c.record}); err != nil {
-			t.Fatal(err)
-		}
-		d, err := datadir.Read(dir, "")
-		if err != nil || d.State != joiner.DiskFresh || len(d.Archives) != 1 || (d.Record != nil) != c.record || c.record && *d.Record != (joiner.Record{Token: c.token, MemberID: 7, Spent: true}) {
-			t.Errorf("%t, %q: %+v, %v", c.record, c.token, d, err)
-		}
-		if !strings.Contains(text.String(), "archived "+c.says+" as ") {
-			t.Errorf("%t: logged %s", c.record, text.String())
-		}
-	}
-}
-
-// TestRepairSteps: all steps are printed, and foreign text breaks no line.
-func TestRepairSteps(t *testing.T) {
-	var b bytes.Buffer
-	steps := []joiner.Plan{{Step: joiner.StepArchive, Reason: joiner.Repair, Text: "gone\nand"}, {Step: joiner.StepEmit, Reason: joiner.JoinListed, Text: "joins"}}
-	if err := printSteps(&b, steps); err != nil || strings.Count(b.String(), "\n") != 3 {
-		t.Errorf("%v: %q", err, b.String())
 	}
 }

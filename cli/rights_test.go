@@ -9,17 +9,19 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/sandbox"
+	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/preflight"
 )
 
 // TestRights: what a command needs follows from its settings alone.
 func TestRights(t *testing.T) {
-	var plain, separate settings
-	plain.policy = joiner.Policy{DataDir: "/srv/etcd"}
-	separate.policy = joiner.Policy{DataDir: "/srv/etcd", WALDir: "/ssd/wal"}
-	separate.snapshots.dir, separate.history, separate.own = "/backup", "/history", preflight.Files{Cert: "/etc/etcd/own.pem"}
-	unit := &target{dropIn: "/run/systemd/system/etcd.service.d/99-elastic-etcd.conf", envFile: "/run/elastic-etcd/etcd.service.env"}
+	var plain, separate settings.Settings
+	plain.Policy = joiner.Policy{DataDir: "/srv/etcd"}
+	separate.Policy = joiner.Policy{DataDir: "/srv/etcd", WALDir: "/ssd/wal"}
+	separate.Snapshots.Dir, separate.HistoryDir, separate.OwnCerts = "/backup", "/history", preflight.Files{Cert: "/etc/etcd/own.pem"}
+	unit := &target.Target{DropIn: "/run/systemd/system/etcd.service.d/99-elastic-etcd.conf", EnvFile: "/run/elastic-etcd/etcd.service.env"}
 	const data = "/srv/etcd /srv/etcd.elastic-etcd-founder.json /srv/etcd/member /srv/etcd/member/snap"
 	for name, c := range map[string]struct {
 		got    sandbox.Rights
@@ -30,8 +32,8 @@ func TestRights(t *testing.T) {
 		"with snapshots":     {rightsOfMember(separate), "/backup /history"},
 		"a start":            {rightsToStart(plain), data + " /srv/etcd/member/wal"},
 		"with a WAL dir":     {rightsToStart(separate), "/backup /history " + data + " /ssd /ssd/wal"},
-		"apply":              {rightsToApply(plain, unit, ""), unit.envFile + " /run/systemd/system " + unit.dropIn + " " + data + " /srv/etcd/member/wal"},
-		"apply with metrics": {rightsToApply(plain, &target{}, "/metrics"), "/metrics /run/systemd/system " + data + " /srv/etcd/member/wal"},
+		"apply":              {rightsToApply(plain, unit, ""), unit.EnvFile + " /run/systemd/system " + unit.DropIn + " " + data + " /srv/etcd/member/wal"},
+		"apply with metrics": {rightsToApply(plain, &target.Target{}, "/metrics"), "/metrics /run/systemd/system " + data + " /srv/etcd/member/wal"},
 	} {
 		if got := strings.Join(c.got.Writes, " "); got != c.writes || !slices.Equal(c.got.Reads, []string{sandbox.Everywhere}) || !c.got.Connects {
 			t.Errorf("%s: %+v, want to write %q", name, c.got, c.writes)

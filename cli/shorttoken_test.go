@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/discovery/server"
+	"github.com/sttts/elastic-etcd/internal/render"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -49,7 +50,7 @@ func TestTokenIsShortened(t *testing.T) {
 		t.Errorf("show: %s", got)
 	}
 	v3 := joiner.Discovery{Kind: joiner.KindV3, Token: word, Source: `discovery token "` + word[:8] + `..." at http://h:2379`, Size: 3}
-	if got := wholeToken(v3); got != `discovery token "`+word+`" at http://h:2379: 0 registered, size 3` {
+	if got := render.DiscoveryWithToken(v3); got != `discovery token "`+word+`" at http://h:2379: 0 registered, size 3` {
 		t.Errorf("show of a word: %s", got)
 	}
 }

@@ -3,12 +3,8 @@ package cli
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
-
-	"github.com/sttts/elastic-etcd/internal/environ"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // TestSnapshotUsage: what is no snapshot needs a human, and wrong usage is named.
@@ -47,43 +43,6 @@ func TestSnapshotUsage(t *testing.T) {
 		code, stdout, stderr := elastic(t, nil, strings.Fields(c.args)...)
 		if code != c.code || stdout != "" || !strings.Contains(stderr, c.want) {
 			t.Errorf("%s: exit code %d, %q, %q", c.args, code, stdout, stderr)
-		}
-	}
-}
-
-// TestRunWith: a program gets the path as one argument, and no passwords.
-func TestRunWith(t *testing.T) {
-	dir := t.TempDir()
-	program := filepath.Join(dir, "program")
-	if err := os.WriteFile(program, []byte("#!/bin/sh\necho \"$# $1\"\nenv\nexit 3\n"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	var out strings.Builder
-	env := environ.Vars{"ELASTIC_ETCD_PASSWORD=secret", "ETCD_NAME=n1", "KEY=kept"}
-	err := runWith(t.Context(), program, "a path; with spaces", env, &out)
-	if err == nil || !strings.Contains(err.Error(), "exit status 3") || !strings.HasPrefix(out.String(), "1 a path; with spaces\n") {
-		t.Errorf("%v: %s", err, out.String())
-	}
-	if strings.Contains(out.String(), "ETCD") || !strings.Contains(out.String(), "KEY=kept") {
-		t.Errorf("the environment is %s", out.String())
-	}
-}
-
-// TestFormerOf: hosts that joined after the first restore of three must stay down, too.
-func TestFormerOf(t *testing.T) {
-	snapshot := joiner.ID(1)
-	second := joiner.Disk{ClusterID: 3, Restore: joiner.Recovered{Former: []joiner.ID{1, 2}}}
-	for name, c := range map[string]struct {
-		disk  joiner.Disk
-		found shownSnapshot
-		want  []joiner.ID
-	}{
-		"a new host":      {joiner.Disk{}, shownSnapshot{Cluster: &snapshot}, []joiner.ID{1}},
-		"another name":    {joiner.Disk{ClusterID: 1}, shownSnapshot{}, []joiner.ID{1}},
-		"a third restore": {second, shownSnapshot{Cluster: &snapshot}, []joiner.ID{1, 2, 3}},
-	} {
-		if got := formerOf(c.disk, c.found); !slices.Equal(got, c.want) {
-			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}
 }

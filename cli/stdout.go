@@ -1,11 +1,24 @@
 package cli
 
 import (
+	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
+	"os"
+	"syscall"
 
+	"github.com/sirupsen/logrus"
+	"golang.org/x/sys/unix"
+
+	"github.com/sttts/elastic-etcd/internal/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/progress"
+	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // show prints the result of a command that has changed nothing.
@@ -26,4 +39,101 @@ func (w helpWriter) Write(b []byte) (int, error) {
 	n, err := w.to.Write(b)
 	*w.err = cmp.Or(*w.err, err)
 	return n, err
+}
+
+// errClosed means that nothing reads standard output.
+var errClosed = fmt.Errorf("standard output is closed: %w", syscall.EPIPE)
+
+// readable reports why standard output has no reader.
+func readable(stdout io.Writer) error {
+	f, isFile := stdout.(*os.File)
+	if !isFile {
+		return nil
+	}
+	fds := []unix.PollFd{{Fd: int32(f.Fd()), Events: unix.POLLOUT}}
+	if _, err := unix.Poll(fds, 0); err != nil {
+		return nil // the write itself will tell
+	}
+	if fds[0].Revents&(unix.POLLERR|unix.POLLHUP|unix.POLLNVAL) != 0 || wasClosed(f) {
+		return errClosed
+	}
+	return nil
+}
+
+// wasClosed reports whether standard output was closed when the program started. Go's
+// runtime then opens /dev/null to read and write. A shell that discards output opens it
+// only to write.
+func wasClosed(f *os.File) bool {
+	flags, err := unix.FcntlInt(f.Fd(), unix.F_GETFL, 0)
+	if err != nil || flags&unix.O_ACCMODE != unix.O_RDWR {
+		return err != nil || flags&unix.O_ACCMODE == unix.O_RDONLY
+	}
+	there, err := f.Stat()
+	if err != nil {
+		return false
+	}
+	null, err := os.Stat(os.DevNull)
+	return err == nil && os.SameFile(there, null)
+}
+
+// deliver writes the result and waits until it is on disk.
+func (a *app) deliver(what string, b []byte) error {
+	err := readable(a.stdout)
+	if err == nil {
+		_, err = a.stdout.Write(b)
+	}
+	if f, isFile := a.stdout.(*os.File); isFile && err == nil {
+		if err = f.Sync(); errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOTSUP) || errors.Is(err, syscall.EROFS) {
+			err = nil // pipes, terminals and sockets cannot be synced
+		}
+	}
+	if err == nil {
+		return nil
+	}
+	return exit.WriteFailed(fmt.Errorf("write %s: %w", what, err))
+}
+
+// finish ends a command that takes steps, as host.finish does. With -o json it prints
+// them. The last one says how the run ended.
+func (a *app) finish(w *host.Host, plan joiner.Plan) error {
+	end := w.Finish(plan)
+	if a.common.format != "json" {
+		return end
+	}
+	if err := render.StepsJSON(a.stdout, append(w.Taken, plan)); err != nil {
+		return exit.Unexpected(fmt.Errorf("write the steps: %w", err))
+	}
+	return end
+}
+
+// stepsFormat returns the function that prints steps as -o says.
+func (a *app) stepsFormat() (func(io.Writer, []joiner.Plan) error, error) {
+	asJSON, err := a.wantsJSON()
+	if asJSON {
+		return render.StepsJSON, err
+	}
+	return render.StepsText, err
+}
+
+// writeJSON writes a value to a file, or to standard output if no file is given.
+func (a *app) writeJSON(file, what string, v any) error {
+	var b bytes.Buffer
+	if err := format.WriteJSON(&b, v); err != nil {
+		return exit.Unexpected(err)
+	}
+	if file == "" {
+		return a.deliver(what, b.Bytes())
+	}
+	if _, err := atomicfile.Write(file, b.Bytes(), 0o644); err != nil {
+		return exit.WriteFailed(err)
+	}
+	return nil
+}
+
+// meter shows the progress of long transfers: on a terminal in one line, otherwise in the log.
+func (a *app) meter(log *logrus.Logger) *progress.Meter {
+	if _, terminal := render.TerminalSize(a.stderr); terminal {
+		return progress.OnTerminal(a.stderr)
+	}
+	return progress.InLog(func(line string) { log.Info(line) })
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
 )
 
 // TestTypoInEnvironment: a mistyped variable is named, also where nothing else is wrong.
@@ -31,7 +32,7 @@ func TestHintInFile(t *testing.T) {
 		"run: elastic-etcd repair --yes":          "run: elastic-etcd repair --yes",
 		"":                                        "",
 	} {
-		if got := inFile(hint, variables()); got != want {
+		if got := hostconf.InFile(hint, variables()); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
@@ -41,7 +42,7 @@ func TestHintInFile(t *testing.T) {
 		"run: etcd --name=n2 --data-dir=/var/lib/etcd --initial-cluster=n1=http://10.0.0.1:2380",
 		`move the data away: mv -v "-name" old`,
 	} {
-		if got := inFile(others, variables()); got != others {
+		if got := hostconf.InFile(others, variables()); got != others {
 			t.Errorf("a flag of another program counts as a setting: %s", got)
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+
+	"github.com/sttts/elastic-etcd/internal/pause"
 )
 
 // trip is the time of one round trip in a farNet. In a bubble of testing/synctest
@@ -62,7 +64,7 @@ func (n *farNet) dial(ctx context.Context, address string) (net.Conn, error) {
 	n.mu.Lock()
 	listener := n.listeners[address]
 	n.mu.Unlock()
-	if !pause(ctx, n.trip) {
+	if !pause.For(ctx, n.trip) {
 		return nil, ctx.Err()
 	}
 	if listener == nil {
@@ -138,7 +140,7 @@ func (n *farNet) serve(t *testing.T, address string, pages http.Handler, calls *
 	both.SetHTTP1(true)
 	both.SetUnencryptedHTTP2(true)
 	server := &http.Server{Protocols: &both, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		for n.isFrozen(address) && pause(r.Context(), trip/10) { // answers as soon as it thaws
+		for n.isFrozen(address) && pause.For(r.Context(), trip/10) { // answers as soon as it thaws
 		}
 		if r.Context().Err() != nil {
 			return

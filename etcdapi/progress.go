@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -139,7 +140,7 @@ func (a *API) follow(ctx context.Context, b belief, more []string) evidence {
 	awaited := slices.DeleteFunc(a.awaited(b.Members), func(m joiner.Member) bool { return p.match[m.ID] < overdue })
 	late, stop := context.WithTimeout(ctx, followTime)
 	defer stop()
-	for wait := firstPoll; !e.all(awaited) && pause(late, wait); wait = min(2*wait, longestPoll) {
+	for wait := firstPoll; !e.all(awaited) && pause.For(late, wait); wait = min(2*wait, longestPoll) {
 		if p, e.err = a.progressAt(ctx, from, b); e.err != nil {
 			return e
 		}
@@ -262,16 +263,4 @@ func (p progress) fits(b belief) error {
 		}
 	}
 	return nil
-}
-
-// pause waits for d. It returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
-	}
 }

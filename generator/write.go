@@ -1,104 +1,18 @@
 package generator
 
 import (
-	"bytes"
-	"errors"
-	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/atomicfile"
 )
 
 // Write writes a file atomically: a reader sees the old or the new content, even after
 // a crash. It does not touch a file that has the content already. It creates missing
 // directories.
 func Write(path string, content []byte, mode fs.FileMode) (changed bool, err error) {
-	old, err := boundedfile.Read(path)
-	if err == nil && bytes.Equal(old, content) {
-		return false, nil
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return false, notWritten(path, err)
-	}
-	if err := makeDir(filepath.Dir(path)); err != nil {
-		return false, notWritten(path, err)
-	}
-	if err := replace(path, content, mode); err != nil {
-		return false, notWritten(path, err)
-	}
-	return true, nil
+	return atomicfile.Write(path, content, mode)
 }
 
 // CanWrite checks that Write could write size bytes now. It creates missing
 // directories, but no file.
-func CanWrite(path string, size int) error {
-	if _, err := boundedfile.Read(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return notWritten(path, err)
-	}
-	if err := makeDir(filepath.Dir(path)); err != nil {
-		return notWritten(path, err)
-	}
-	f, err := temporary(path)
-	if err != nil {
-		return notWritten(path, err)
-	}
-	_, err = f.Write(make([]byte, size))
-	if err = errors.Join(os.Remove(f.Name()), err, f.Sync(), f.Close()); err != nil {
-		return notWritten(path, err)
-	}
-	return nil
-}
-
-// notWritten returns the error of Write, without the name of the temporary file.
-func notWritten(path string, err error) error {
-	if p := (*fs.PathError)(nil); errors.As(err, &p) {
-		err = p.Err
-	}
-	return fmt.Errorf("write %s: %w", path, err)
-}
-
-// temporary creates a file beside another one. Its name is hidden and does not end in
-// .conf, so systemd never reads a partial file.
-func temporary(path string) (*os.File, error) {
-	return os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*.tmp")
-}
-
-// makeDir creates a directory that every user can read, whatever the umask is:
-// systemctl cat shows units to all users.
-func makeDir(dir string) error {
-	if _, err := os.Stat(dir); err == nil {
-		return nil
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	return os.Chmod(dir, 0o755)
-}
-
-// replace writes a temporary file and renames it.
-func replace(path string, content []byte, mode fs.FileMode) error {
-	f, err := temporary(path)
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // after the rename there is nothing to remove
-	_, err = f.Write(content)
-	err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
-	if err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	return syncDir(filepath.Dir(path))
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
+func CanWrite(path string, size int) error { return atomicfile.CanWrite(path, size) }

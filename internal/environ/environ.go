@@ -20,7 +20,6 @@ func (e Vars) Lookup(name string) (value string, found bool) {
 // Prefix starts the variables of elastic-etcd.
 const Prefix = "ELASTIC_ETCD_"
 
-
 // Password holds the password. Other users can read command lines, and with
 // them a password in -user=NAME:PASSWORD.
 const Password = "ELASTIC_ETCD_PASSWORD"

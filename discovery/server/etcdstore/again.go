@@ -11,6 +11,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/sttts/elastic-etcd/internal/pause"
 )
 
 const (
@@ -35,7 +37,7 @@ func again(ctx context.Context, f func(context.Context) error) error {
 		case !passes(err):
 			return err
 		}
-		if !pause(ctx, tryPause) {
+		if !pause.For(ctx, tryPause) {
 			return err
 		}
 	}
@@ -82,16 +84,4 @@ func passes(err error) bool {
 	}
 	code := status.Code(err)
 	return errors.Is(err, context.DeadlineExceeded) || code == codes.Unavailable || code == codes.DeadlineExceeded
-}
-
-// pause waits for d, and reports false if ctx ended first.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -1,0 +1,152 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+type applyCmd struct {
+	*app
+	unit                     target.ApplyOptions
+	standby, promotes, retry bool
+	metricsDir               string
+}
+
+func applyCommand(a *app) *cli.Command {
+	cmd := &applyCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "apply",
+		Usage:     "decide, and configure the systemd unit of etcd",
+		UsageText: "elastic-etcd apply [--unit UNIT] [--standby] " + help.GlobalOptions,
+		Description: `It decides as elastic-etcd without a command does. Then it writes the configuration to
+UNIT.d/99-elastic-etcd.conf and reloads systemd. If the file is up to date, it does
+neither. The unit's name, data dir, WAL dir and peer URLs are the defaults of the flags.
+
+EXAMPLE, in the unit of etcd:
+   ExecCondition=+/usr/bin/elastic-etcd apply --gate --unit=etcd.service`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "unit", Destination: &cmd.unit.Unit, Value: "etcd.service", Usage: "`unit` that runs etcd", Sources: a.variable("unit")},
+			&cli.StringFlag{Name: "runtime-dir", Destination: &cmd.unit.RuntimeDir, Value: generator.RuntimeDir, Usage: "`directory` of units, for the drop-in", Sources: a.variable("runtime-dir")},
+			&cli.StringFlag{Name: "root", Destination: &cmd.unit.Root, Usage: "write below this `directory`, and do not call systemd"},
+			&cli.BoolFlag{Name: "no-reload", Destination: &cmd.unit.NoReload, Usage: "write the drop-in, but do not reload systemd"},
+			&cli.StringFlag{Name: "env-file", Destination: &cmd.unit.EnvFile, Usage: "write the variables to this `file`, and refer to it in the drop-in (default: only if an EnvironmentFile= of the unit sets the same variables)", Sources: a.variable("env-file")},
+			&cli.BoolFlag{Name: "standby", Destination: &cmd.standby, Usage: "wait for a place in a full cluster, without a time limit; if its size is not given, it is the number of members at first", Sources: a.variable("standby")},
+			&cli.BoolFlag{Name: "promotes", Destination: &cmd.promotes, Usage: "join as a learner: elastic-etcd promote follows once etcd runs"},
+			&cli.BoolFlag{Name: "retry", Destination: &cmd.retry, Usage: "try again every 5 s until the answer is final, for a oneshot unit that etcd requires"},
+			a.metricsDirFlag(&cmd.metricsDir),
+			&cli.BoolFlag{Name: "gate", Usage: "for an ExecCondition=: fail the unit, and let systemd try again unless the refusal is final"},
+		},
+		Action: cmd.run,
+	})
+}
+
+func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
+	h, _ := hostconf.Read(cmd.hostRoot)
+	if h != nil {
+		cmd.showMistakes(h)
+	}
+	cmd.showTypos(h)
+	err := cmd.tryOnce(ctx, c)
+	for cmd.retry && exit.Retryable(err) && pause.For(ctx, generator.RetryPause) {
+		err = cmd.tryOnce(ctx, c)
+	}
+	// systemd does not start etcd while it stops the unit, whatever the exit code. Any
+	// code but 0 would mark the unit as failed.
+	if err != nil && ctx.Err() != nil && (cmd.gates() || cmd.retry) && generator.Stopping() {
+		return nil
+	}
+	var f *exit.Error
+	if cmd.gates() && exit.Retryable(err) && errors.As(err, &f) {
+		return exit.With(exit.CodeGate, f.Err)
+	}
+	return err
+}
+
+func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	if err := cmd.dropUntrustedEnv(ctx); err != nil {
+		return err // --metrics-dir may be one of the variables that are refused
+	}
+	plan, err := cmd.decide(ctx)
+	cmd.writeMetrics(plan, err)
+	return err
+}
+
+// decide returns no plan if it ended before a decision.
+func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
+	t, err := target.ForApply(ctx, cmd.unit)
+	if err != nil {
+		return none, err
+	}
+	defer t.Close()
+	if t.Gates, t.HostRoot = cmd.gates(), cmd.hostRoot; t.Gates {
+		if err := t.Reloadable(); err != nil && t.Unit.KeptDown() { // forgetRefusal reloads systemd
+			return none, err
+		}
+		cmd.forgetRefusal(ctx)
+	}
+	s, err := cmd.startSettings(t)
+	if err != nil {
+		return none, err
+	}
+	s.Policy.Standby, s.Policy.Promotes, s.Policy.StartsEtcd = cmd.standby, cmd.promotes, t.StartsEtcd()
+	w, err := cmd.open(s)
+	if err != nil {
+		return none, err
+	}
+	defer w.Close()
+	if !cmd.retry { // the next try may find another data dir
+		if err := cmd.confineHost(w, rightsToApply(s, t, cmd.metricsDir)); err != nil {
+			return none, err
+		}
+	}
+	w.Deliverable = func() error { return t.Deliverable(s.FounderConfig()) }
+	return cmd.configure(ctx, w, t)
+}
+
+func (cmd *applyCmd) configure(ctx context.Context, w *host.Host, t *target.Target) (joiner.Plan, error) {
+	start := time.Now()
+	plan, err := w.Start(ctx)
+	if err != nil {
+		return plan, err
+	}
+	if plan.Step == joiner.StepEmit {
+		t.Patience = max(w.Settings.Timeout-time.Since(start), target.ShortestPatience)
+		if err := t.Write(ctx, *plan.Config, w.Reporter.Log.Infof); err != nil {
+			return plan, err
+		}
+		w.Settle(ctx, plan)
+	}
+	return plan, w.Finish(plan)
+}
+
+// writeMetrics writes how apply ended, if --metrics-dir is set. A failure does not change
+// the decision.
+func (cmd *applyCmd) writeMetrics(plan joiner.Plan, ended error) {
+	dir := cmd.metricsDir
+	if dir == "" {
+		return
+	}
+	text, err := render.MetricsText(render.DecisionMetrics(plan, exit.Code(ended), time.Now()))
+	if err == nil {
+		err = writeMetrics(dir, decisionMetricsFile, text)
+	}
+	if err != nil {
+		cmd.complain(err.Error())
+	}
+}

@@ -1,0 +1,123 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/preflight"
+)
+
+func checkConfigCommand(a *app) *cli.Command {
+	return a.command(&cli.Command{
+		Name:      "check-config",
+		Usage:     "check the configuration of this host, and change nothing",
+		UsageText: "elastic-etcd check-config [-o text|json]",
+		Description: `It reads the files in /etc/elastic-etcd and the kernel command line, as the generator does,
+and asks systemd about the unit of etcd. It prints a line for each mistake: the place, what is
+wrong, and what to do. It sends nothing over the network.
+
+EXAMPLE:
+   elastic-etcd check-config && systemctl restart etcd
+
+EXIT CODES:
+    0   no mistake, or only warnings
+    6   there is no configuration
+   78   there are mistakes`,
+		Flags:  []cli.Flag{a.formatFlag()},
+		Action: a.checkConfig,
+	})
+}
+
+func (a *app) checkConfig(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	asJSON, err := a.wantsJSON()
+	if err != nil {
+		return err
+	}
+	h, err := hostconf.Read(a.hostRoot)
+	if h == nil {
+		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: write /etc/elastic-etcd/elastic-etcd.conf, as in /usr/share/elastic-etcd/elastic-etcd.conf.example"))
+	}
+	all := h.Mistakes(err, known())
+	if !slices.ContainsFunc(all, hostconf.IsMistake) {
+		all = append(all, checkSettings(ctx, h)...)
+	}
+	write := h.WriteFindings
+	if asJSON {
+		write = h.WriteFindingsJSON
+	}
+	if err := write(a.stdout, all); err != nil {
+		return exit.Unexpected(fmt.Errorf("write the findings: %w", err))
+	}
+	if slices.ContainsFunc(all, hostconf.IsMistake) {
+		return exit.Silently(joiner.ExitNeedsHuman)
+	}
+	return nil
+}
+
+// checkSettings reads the configuration as the next start of etcd does, without the environment
+// and the flags of this run.
+func checkSettings(ctx context.Context, h *hostconf.Config) []hostconf.Finding {
+	t, err := target.Configured(ctx, h)
+	if err != nil {
+		return []hostconf.Finding{{Text: err.Error()}}
+	}
+	defer t.Close()
+	all := slices.Concat(t.CheckWiring(h), t.CheckDefaultUnit(ctx, h))
+	s, err := configuredSettings(h, t)
+	if err == nil {
+		all = append(all, settingsFindings(s)...)
+		var w *host.Host
+		if w, err = host.New(s, logging.NewReporter(nil)); err == nil { // reads the TLS files
+			w.Close()
+		}
+	}
+	if err != nil {
+		all = append(all, hostconf.Finding{Text: h.Locate(err).Error()})
+	}
+	return all
+}
+
+func configuredSettings(h *hostconf.Config, t *target.Target) (settings.Settings, error) {
+	a := &app{hostRoot: h.Root}
+	flags := a.root().Flags
+	for _, f := range flags {
+		if err := f.PreParse(); err != nil { // sets the default
+			return settings.Settings{}, err
+		}
+	}
+	if err := a.useConfig(h, flags); err != nil {
+		return settings.Settings{}, err
+	}
+	return a.startSettings(t)
+}
+
+// settingsFindings returns what is wrong with the settings besides their form.
+func settingsFindings(s settings.Settings) []hostconf.Finding {
+	var all []hostconf.Finding
+	if s.Sources.Founding.Flag == "" && len(s.Sources.Hints) == 0 && len(s.Endpoints) == 0 {
+		all = append(all, hostconf.Finding{Text: "no setting says where the cluster is: set ELASTIC_ETCD_DISCOVERY=URL, which elastic-etcd discovery new prints"})
+	}
+	if s.Policy.Defaulted {
+		all = append(all, hostconf.Finding{Text: "this host has no peer URL for the other hosts: set ETCD_INITIAL_ADVERTISE_PEER_URLS=http://ADDRESS:2380", Warning: true})
+	}
+	faults, _ := preflight.Certificate(s.OwnCerts, s.Policy.PeerURLs, time.Now())
+	for _, fault := range faults {
+		all = append(all, hostconf.Finding{Place: fault.What, Text: fault.Wrong})
+	}
+	return all
+}

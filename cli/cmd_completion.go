@@ -1,0 +1,48 @@
+package cli
+
+import (
+	"context"
+	"strings"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/help"
+)
+
+func completionCommand(a *app) *cli.Command {
+	return a.command(&cli.Command{
+		Name:      "completion",
+		Usage:     "print a completion script for bash, zsh, fish or pwsh",
+		UsageText: "elastic-etcd completion bash|zsh|fish|pwsh",
+		Description: `The packages install the scripts for bash, zsh and fish. Otherwise add a line to the file
+that your shell reads at its start.
+
+EXAMPLES, for ~/.bashrc, ~/.zshrc (below compinit), ~/.config/fish/config.fish and $PROFILE:
+   source <(elastic-etcd completion bash)
+   source <(elastic-etcd completion zsh)
+   elastic-etcd completion fish | source
+   elastic-etcd completion pwsh | Out-String | Invoke-Expression`,
+		Action: func(_ context.Context, c *cli.Command) error {
+			script, err := help.Scripts.ReadFile("completion/" + c.Args().First())
+			if err != nil || c.Args().Len() != 1 {
+				return exit.Usagef("elastic-etcd completion takes one shell: bash, zsh, fish or pwsh")
+			}
+			return a.show("the script", script)
+		},
+	})
+}
+
+// completeCommand is for these scripts. Its arguments are the words up to the cursor.
+// It prints the words that may stand there, each with a tab and its meaning.
+func completeCommand(a *app) *cli.Command {
+	return a.command(&cli.Command{
+		Name:            "complete",
+		Hidden:          true,
+		HideHelp:        true,
+		SkipFlagParsing: true,
+		Action: func(_ context.Context, c *cli.Command) error {
+			return a.show("the words", []byte(strings.Join(help.Complete(a.root(), c.Args().Slice()), "")))
+		},
+	})
+}

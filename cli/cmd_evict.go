@@ -1,0 +1,103 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"os"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+type evictCmd struct {
+	*app
+	dead, dryRun bool
+}
+
+func evictCommand(a *app) *cli.Command {
+	cmd := &evictCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "evict",
+		Usage:     "remove a dead member that no host replaces",
+		UsageText: "elastic-etcd evict [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions + " --dead|MEMBER",
+		Description: `MEMBER is a name or an ID, as in elastic-etcd status. It runs on any host that reaches the
+cluster, also on one that is no member.
+
+It watches for -dead-after whether the member is dead, as a host does that joins. It refuses
+if the member is not dead: then run elastic-etcd leave on its host. It waits while the quorum
+would be at risk.
+
+The data of the member stays on its host. Disable etcd there: its next start under
+elastic-etcd would join again.
+
+EXAMPLES:
+   elastic-etcd evict --dry-run n3
+   elastic-etcd evict n3
+   elastic-etcd evict --dead`,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "dead", Destination: &cmd.dead, Usage: "remove every dead member, one after another"},
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print the steps, and change nothing"},
+			a.formatFlag(),
+			a.unitFlag(),
+			a.configFlag(),
+		},
+		Action: a.changing(cmd.run),
+	})
+}
+
+func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
+	who := c.Args().First()
+	if c.Args().Len() > 1 || (who != "") == cmd.dead {
+		return exit.Usagef("say which member to remove, by one name or ID, or --dead for every dead one: elastic-etcd evict NAME")
+	}
+	show, err := cmd.stepsFormat()
+	if err != nil {
+		return err
+	}
+	w, err := cmd.connect(ctx, who)
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	if !cmd.dryRun {
+		plan, err := w.Run(ctx, joiner.RunEvict)
+		if err != nil {
+			return err
+		}
+		return cmd.finish(w, plan)
+	}
+	ctx, cancel := context.WithTimeout(ctx, w.Settings.Timeout)
+	defer cancel()
+	plans, err := joiner.RehearseEvict(ctx, w.Settings.Policy, w)
+	if err != nil {
+		return exit.Unexpected(err)
+	}
+	if err := show(cmd.stdout, plans); err != nil {
+		return exit.Unexpected(err)
+	}
+	if last := plans[len(plans)-1]; last.Exit != joiner.ExitDone {
+		return w.Finish(last)
+	}
+	return nil
+}
+
+// connect connects to the cluster of this host, or to the one that the flags lead to.
+func (cmd *evictCmd) connect(ctx context.Context, who string) (*host.Host, error) {
+	s, err := cmd.observerSettings(ctx, cmd.options)
+	if err != nil {
+		return nil, err
+	}
+	s.Etcd = etcdbin.Source{Given: true} // its version does not matter
+	hostname, _ := os.Hostname()
+	s.Policy.Evicts, s.Policy.Name = who, cmp.Or(s.Policy.Name, hostname)
+	// An own identity: the member of this host may hold an intent to join or to promote,
+	// and two runs must not share one.
+	s.Policy.Own, s.Policy.OwnName = []string{"evict-" + rand.Text()}, s.Policy.Name
+	return cmd.open(s)
+}

@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/explain"
+)
+
+type explainCmd struct {
+	*app
+	member, since, format string
+}
+
+func explainCommand(a *app) *cli.Command {
+	cmd := &explainCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "explain",
+		Usage:     "print what this host decided earlier, and why",
+		UsageText: "elastic-etcd explain [--member NAME|ID] [--since TIME] [-o text|json|html] [FILE...]",
+		Description: `It lists the decisions of this host. With --member or a FILE it also shows what each one
+rested on, and which single fact would have changed it. It decides again on the same facts,
+and warns if this version decides otherwise. It asks no other host and changes nothing.
+
+A member is removed by the host that takes its place, or by the one where leave or evict ran.
+Run explain there, as root. If you do not know which host that was, try them all.
+
+EXAMPLES:
+   elastic-etcd explain --since=2h
+   elastic-etcd explain --member=n3
+   elastic-etcd explain --member=n3 -o html > n3.html`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "member", Destination: &cmd.member, Usage: "only decisions about the member `NAME|ID`, or by its host"},
+			&cli.StringFlag{Name: "since", Destination: &cmd.since, Usage: "only decisions since this `time`: 2h, 2006-01-02 or \"2006-01-02 15:04\""},
+			&cli.StringFlag{Name: "o", Destination: &cmd.format, Value: "text", Usage: "`text|json|html`: output format"},
+			a.configFlag(),
+		},
+		Action: a.reading(cmd.run),
+	})
+}
+
+func (cmd *explainCmd) run(_ context.Context, c *cli.Command) error {
+	show, known := map[string]func(io.Writer, explain.Query, []explain.Decision) error{"text": explain.WriteText, "json": explain.WriteJSON, "html": explain.WriteHTML}[cmd.format]
+	if !known {
+		return exit.Usagef("-o=%s is not text, json or html", cmd.format)
+	}
+	q := explain.Query{Member: cmd.member, Files: c.Args().Slice(), Dir: cmd.options.HistoryDir}
+	var err error
+	if q.Since, err = explain.ParseSince(cmd.since, time.Now()); err != nil {
+		return err
+	}
+	found, err := q.Find(func(err error) { cmd.complain("skipped: " + err.Error()) })
+	if err != nil {
+		return err
+	}
+	for i := range found {
+		found[i].Reconsider(cmd.options.Sources.DiscoveryURL, version())
+	}
+	var b bytes.Buffer
+	if err := show(&b, q, found); err != nil {
+		return exit.Unexpected(err)
+	}
+	if _, err := cmd.stdout.Write(b.Bytes()); err != nil {
+		return exit.Unexpected(fmt.Errorf("write the explanation: %w", err))
+	}
+	return nil
+}

@@ -1,0 +1,76 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/fleetlock"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+type fleetLockCmd struct {
+	*app
+	listen string
+}
+
+func fleetLockCommand(a *app) *cli.Command {
+	cmd := &fleetLockCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "fleetlock",
+		Usage:     "tell Zincati when this host may reboot (FleetLock)",
+		UsageText: "elastic-etcd fleetlock [--listen ADDRESS] [--unit UNIT] " + help.GlobalOptions,
+		Description: `It answers the FleetLock protocol for this host only, at a loopback address. A reboot is
+granted as by elastic-etcd hold. The next one is granted when this host's etcd is back. Only
+root and the users of services may ask, not people who are logged in.
+
+EXAMPLE, in /etc/zincati/config.d/50-etcd.toml:
+   updates.strategy = "fleet_lock"
+   updates.fleet_lock.base_url = "http://127.0.0.1:8088/"`,
+		Flags:  []cli.Flag{&cli.StringFlag{Name: "listen", Destination: &cmd.listen, Usage: "loopback `address` and port", Value: "127.0.0.1:8088"}, a.unitFlag(), a.configFlag()},
+		Action: a.changing(cmd.run),
+	})
+}
+
+func (cmd *fleetLockCmd) run(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	log, err := logging.NewForService(cmd.logOptions, cmd.stderr)
+	if err != nil {
+		return err
+	}
+	l, err := fleetlock.Listen(cmd.listen)
+	if err != nil {
+		return err
+	}
+	if err := cmd.confine(log, rightsToWatch().AlsoWriting(decisionlog.Dir(cmd.options.HistoryDir))); err != nil {
+		return err
+	}
+	log.Infof("answering FleetLock clients at http://%s", l.Addr())
+	logging.Notify(daemon.SdNotifyReady)
+	return fleetlock.Serve(ctx, l, log, cmd.ofMember((*host.Host).MayReboot), cmd.ofMember((*host.Host).IsBack))
+}
+
+// ofMember connects to the cluster for each question: the settings and the members change.
+func (cmd *fleetLockCmd) ofMember(ask func(*host.Host, context.Context) (bool, joiner.Plan, error)) fleetlock.Question {
+	return func(ctx context.Context) (yes bool, plan joiner.Plan, err error) {
+		t, err := cmd.etcdUnit(ctx)
+		if err != nil {
+			return false, plan, err
+		}
+		defer t.Close()
+		w, err := cmd.openOwnMember(t, cmd.options.WithoutDeadAfter())
+		if err != nil {
+			return false, plan, err
+		}
+		defer w.Close()
+		w.Settings.Policy.FleetLock = true
+		return ask(w, ctx)
+	}
+}

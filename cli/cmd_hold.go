@@ -1,0 +1,44 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+type holdCmd struct {
+	*app
+	release bool
+}
+
+func holdCommand(a *app) *cli.Command {
+	cmd := &holdCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "hold",
+		Usage:     "wait until the etcd of this host may stop, and let no other one stop meanwhile",
+		UsageText: "elastic-etcd hold [--release] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		Description: `Run it before a reboot. It ends with 0 once all voters are healthy and no other host stops
+or changes the members. Then no other host may stop or leave until this etcd has started again,
+and for two minutes none may join. If the wait takes longer than -timeout, it ends with 75.
+
+If etcd is not to stop after all, give up the hold with --release.
+
+EXAMPLE:
+   elastic-etcd hold && systemctl reboot`,
+		Flags:  []cli.Flag{&cli.BoolFlag{Name: "release", Destination: &cmd.release, Usage: "give up the hold of this host"}, a.formatFlag(), a.unitFlag(), a.configFlag()},
+		Action: a.changing(cmd.run),
+	})
+}
+
+func (cmd *holdCmd) run(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	return cmd.changeOwnMember(ctx, cmd.options.WithoutDeadAfter(), func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
+		p.Releases = cmd.release
+		return joiner.RunHold(ctx, p, w)
+	})
+}

@@ -1,0 +1,96 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// The files in --metrics-dir. apply writes one and metrics the other, so that neither
+// shows what the other saw long ago.
+const (
+	decisionMetricsFile = "elastic-etcd-decision.prom"
+	statusMetricsFile   = "elastic-etcd-status.prom"
+)
+
+type metricsCmd struct {
+	*app
+	dir string
+}
+
+func metricsCommand(a *app) *cli.Command {
+	cmd := &metricsCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "metrics",
+		Usage:     "print metrics of this host and its cluster for Prometheus",
+		UsageText: "elastic-etcd metrics [--metrics-dir DIRECTORY] [--unit UNIT] " + help.GlobalOptions,
+		Description: `It looks at the cluster once, as status does. With --metrics-dir it writes them to
+` + statusMetricsFile + ` in that directory, for the textfile collector of node_exporter.
+Run it every minute, by elastic-etcd-metrics.timer.
+
+With ELASTIC_ETCD_METRICS_DIR in the configuration of the host, apply also writes its last
+decision there, to ` + decisionMetricsFile + `.
+
+EXAMPLE:
+   elastic-etcd metrics --metrics-dir=/var/lib/prometheus/node-exporter
+
+EXIT CODES: 0 also if the cluster has no quorum or does not answer: the metrics say so.`,
+		Flags: []cli.Flag{
+			a.metricsDirFlag(&cmd.dir),
+			a.unitFlag(),
+			a.configFlag(),
+		},
+		Action: a.reading(cmd.run),
+	})
+}
+
+func (a *app) metricsDirFlag(to *string) cli.Flag {
+	return &cli.StringFlag{Name: "metrics-dir", Destination: to, Usage: "write metrics to this `directory` of node_exporter (its --collector.textfile.directory)", Sources: a.variable("metrics-dir")}
+}
+
+func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	w, err := cmd.openToLook(ctx, false)
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	if err := cmd.confineHost(w, rightsToMeasure(cmd.options, w.Settings, cmd.env, cmd.dir)); err != nil {
+		return err
+	}
+	s, o, err := host.AwaitStatus(ctx, w.Settings.Policy, w.Observe)
+	if err != nil {
+		return exit.Refused(err)
+	}
+	if denial, denied := joiner.ShutOut(w.Settings.Policy, o); denied {
+		w.Reporter.Log.Warnf("the metrics of the cluster are left out: %v", host.DeniedExit(denial))
+	}
+	text, err := render.MetricsText(render.StatusMetrics(host.KnownStatus(w.Settings.Policy, o, s), exit.Code(host.StatusExit(w.Settings.Policy, o, s, host.ExitIfFragile)), time.Now()))
+	if err != nil {
+		return exit.Unexpected(err)
+	}
+	if cmd.dir != "" {
+		return writeMetrics(cmd.dir, statusMetricsFile, text)
+	}
+	return cmd.deliver("the metrics", text)
+}
+
+// writeMetrics replaces a file. node_exporter reads the old or the new one.
+func writeMetrics(dir, name string, text []byte) error {
+	if _, err := atomicfile.Write(filepath.Join(dir, name), text, 0o644); err != nil {
+		return exit.WriteFailed(fmt.Errorf("metrics: %w", err))
+	}
+	return nil
+}

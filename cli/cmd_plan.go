@@ -1,0 +1,123 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+type planCmd struct {
+	*app
+	standby, promotes, promotesGiven bool
+	observation                      string
+}
+
+func planCommand(a *app) *cli.Command {
+	cmd := &planCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "plan",
+		Usage:     "print what would be done and why, and change nothing",
+		UsageText: "elastic-etcd plan [-o text|json] [--unit UNIT] [options] " + help.GlobalOptions,
+		Description: `On a configured host it plans the next start of etcd. Otherwise it plans for elastic-etcd
+without a command, or with --unit for apply. The exit code is that of the last step.
+
+EXAMPLE:
+   elastic-etcd plan`,
+		Flags: []cli.Flag{
+			a.formatFlag(),
+			a.unitFlagSaying("plan for apply with this `unit`: its settings are the defaults of the flags"),
+			a.configFlag(),
+			tracked(&cmd.promotesGiven, &cli.BoolFlag{Name: "promotes", Destination: &cmd.promotes, Usage: "plan for apply --promotes: join as a learner"}),
+			&cli.BoolFlag{Name: "standby", Destination: &cmd.standby, Usage: "plan for apply --standby: wait for a place in a full cluster", Sources: a.variable("standby")},
+			&cli.StringFlag{Name: "observation", Destination: &cmd.observation, Usage: "decide on the observation in this `file`, the JSON of an earlier plan"},
+		},
+		Action: func(ctx context.Context, c *cli.Command) error {
+			a.ignoresConfig = cmd.observation != ""
+			return a.reading(cmd.run)(ctx, c)
+		},
+	})
+}
+
+func (cmd *planCmd) run(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	show, known := map[string]func(io.Writer, decisionlog.Report) error{"text": render.PlanText, "json": writeJSON}[cmd.common.format]
+	if !known {
+		return exit.Usagef("-o=%s is not text or json", cmd.common.format)
+	}
+	r, err := cmd.report(ctx)
+	if err != nil {
+		return err
+	}
+	if last := &r.Plans[len(r.Plans)-1]; cmd.host != nil && cmd.common.format == "text" {
+		last.Hint = hostconf.InFile(last.Hint, variables())
+	}
+	var b bytes.Buffer
+	if err := show(&b, r); err != nil {
+		return exit.Unexpected(err)
+	}
+	if _, err := cmd.stdout.Write(b.Bytes()); err != nil {
+		return exit.Unexpected(fmt.Errorf("write the plan: %w", err))
+	}
+	if code := r.Plans[len(r.Plans)-1].Exit; code != joiner.ExitDone {
+		return exit.Silently(code)
+	}
+	return nil
+}
+
+func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
+	if cmd.observation != "" {
+		return replay(cmd.observation)
+	}
+	t, err := cmd.etcdUnit(ctx)
+	if err != nil {
+		return decisionlog.Report{}, err
+	}
+	defer t.Close()
+	s, err := cmd.startSettings(t)
+	if err != nil {
+		return decisionlog.Report{}, err
+	}
+	s.Policy.Standby = cmd.standby
+	if cmd.promotesGiven {
+		s.Policy.Promotes = cmd.promotes
+	}
+	w, err := cmd.open(s)
+	if err != nil {
+		return decisionlog.Report{}, err
+	}
+	defer w.Close()
+	if err := cmd.confineHost(w, rightsToWatch()); err != nil {
+		return decisionlog.Report{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
+	defer cancel()
+	plans, o, err := joiner.Rehearse(ctx, s.Policy, w)
+	if err != nil {
+		return decisionlog.Report{}, exit.Unexpected(err)
+	}
+	return decisionlog.NewReport(s.Policy, o, plans), nil
+}
+
+// replay decides on the observation of an earlier plan.
+func replay(file string) (decisionlog.Report, error) {
+	r, err := decisionlog.Read(file)
+	if err != nil {
+		return decisionlog.Report{}, exit.Usagef("--observation: %w", err)
+	}
+	return decisionlog.NewReport(r.Policy, r.Observation, joiner.Foresee(r.Policy, r.Observation)), nil
+}
+
+func writeJSON(w io.Writer, r decisionlog.Report) error { return format.WriteJSON(w, r) }

@@ -1,0 +1,139 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+type promoteCmd struct {
+	*app
+	noBlock bool
+}
+
+func promoteCommand(a *app) *cli.Command {
+	cmd := &promoteCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "promote",
+		Usage:     "promote this host's learner to a voter once it has caught up",
+		UsageText: "elastic-etcd promote [-o text|json] [--unit UNIT [--no-block]] " + help.GlobalOptions,
+		Description: `Run it while etcd runs. It waits until the learner has caught up, removes the dead member
+that it replaces, and promotes it. Then other hosts may change the membership. It can be
+interrupted and run again. For a voter there is nothing to do.
+
+With --no-block it continues in the unit elastic-etcd-promote-UNIT, and exits with 0 once
+that is started. So in an ExecStartPost=-+, neither a failure nor a large snapshot affects
+the start of etcd.
+
+EXAMPLE, in the unit of etcd:
+   ExecStartPost=-+/usr/bin/elastic-etcd promote --no-block --unit=etcd.service`,
+		Flags: []cli.Flag{
+			a.formatFlag(),
+			a.unitFlag(),
+			a.configFlag(),
+			&cli.BoolFlag{Name: "no-block", Destination: &cmd.noBlock, Usage: "continue in a separate unit"},
+		},
+		Action: func(ctx context.Context, c *cli.Command) error {
+			a.ignoresConfig = cmd.noBlock // that is for units, which have the configuration as variables
+			return a.changing(cmd.run)(ctx, c)
+		},
+	})
+}
+
+func (cmd *promoteCmd) run(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	if !cmd.noBlock {
+		return cmd.changeOwnMember(ctx, cmd.options, joiner.RunPromotion)
+	}
+	if flag := secretIn(cmd.args); flag != "" {
+		return exit.Usagef("--no-block starts a unit with this command line, which every user can read: move the password of %s to a file (-password-file), or to a variable in an EnvironmentFile= of the unit", flag)
+	}
+	if cmd.common.unit == "" {
+		return exit.Usagef("--no-block needs the unit that runs etcd: give --unit=UNIT")
+	}
+	t, err := cmd.etcdUnit(ctx)
+	if err != nil {
+		return err
+	}
+	defer t.Close()
+	return cmd.startBeside(ctx, t)
+}
+
+// startBeside runs the same command line in a transient unit.
+func (cmd *promoteCmd) startBeside(ctx context.Context, t *target.Target) error {
+	log, err := cmd.logger()
+	if err != nil {
+		return err
+	}
+	binary, err := os.Executable()
+	if err != nil {
+		return exit.Unexpected(err)
+	}
+	unit := t.Name
+	name := generator.BesideName("elastic-etcd-promote", unit)
+	err = t.Manager.StartBeside(ctx, generator.Beside{
+		Unit: unit, Name: name,
+		Description: "Make the etcd learner of " + unit + " a voter",
+		Command:     append([]string{binary}, blocking(cmd.args[1:])...),
+		Environment: ours(cmd.env),
+		Again:       joiner.ExitNotNow,
+		Final:       []int{exit.CodeUsage, joiner.ExitNotConfigured, joiner.ExitNeedsHuman},
+	})
+	if errors.Is(err, generator.ErrDown) {
+		return exit.NotNow(fmt.Errorf("%w: promote needs a running etcd", err))
+	}
+	if err != nil {
+		return exit.Unexpected(err)
+	}
+	log.Infof("promote continues in unit %s", name)
+	return nil
+}
+
+// blocking returns the command line without --no-block.
+func blocking(args []string) []string {
+	return slices.DeleteFunc(slices.Clone(args), func(arg string) bool {
+		name, _, _ := strings.Cut(strings.TrimLeft(arg, "-"), "=")
+		return strings.HasPrefix(arg, "-") && name == "no-block"
+	})
+}
+
+// secretIn returns the flag of a command line that contains a password.
+func secretIn(args []string) string {
+	for i, arg := range args {
+		name, value, given := strings.Cut(strings.TrimLeft(arg, "-"), "=")
+		if !given && i+1 < len(args) {
+			value = args[i+1]
+		}
+		switch {
+		case !strings.HasPrefix(arg, "-"):
+		case name == "discovery-password", (name == "user" || name == "discovery-user") && strings.Contains(value, ":"):
+			return "-" + name
+		}
+	}
+	return ""
+}
+
+// ours returns the variables that the new process needs. Every user can read the
+// environment of a unit, so passwords are left out. They come from the EnvironmentFile=
+// of the unit or from --password-file.
+func ours(env []string) []string {
+	return slices.DeleteFunc(slices.Clone(env), func(kv string) bool {
+		name, value, _ := strings.Cut(kv, "=")
+		return !strings.HasPrefix(name, environ.Prefix) || strings.HasSuffix(name, "_PASSWORD") ||
+			strings.HasSuffix(name, "_USER") && strings.Contains(value, ":")
+	})
+}

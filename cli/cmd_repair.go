@@ -1,0 +1,80 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+type repairCmd struct {
+	*app
+	yes bool
+}
+
+func repairCommand(a *app) *cli.Command {
+	cmd := &repairCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "repair",
+		Usage:     "archive this host's data, so that it rejoins as a new member",
+		UsageText: "elastic-etcd repair [--yes] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		Description: `Use it if the data is damaged or rolled back, or if elastic-etcd does not archive it by
+itself. The data is renamed to *.removed-TIME, never deleted. The next start of etcd under
+elastic-etcd removes the old member and joins as a new one.
+
+Without --yes it prints the steps, and changes nothing. It refuses if
+- an etcd uses the data,
+- the other members have no quorum,
+- the data belongs to another cluster, or
+- this host could not join again.
+
+EXAMPLE:
+   elastic-etcd repair --yes && systemctl start etcd`,
+		Flags: []cli.Flag{
+			a.formatFlag(),
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive the data"},
+			a.unitFlag(),
+			a.configFlag(),
+		},
+		Action: a.changing(cmd.run),
+	})
+}
+
+func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	show, err := cmd.stepsFormat()
+	if err != nil {
+		return err
+	}
+	t, err := cmd.etcdUnit(ctx)
+	if err != nil {
+		return err
+	}
+	defer t.Close()
+	s, err := cmd.startSettings(t)
+	if err != nil {
+		return err
+	}
+	s.Policy.Consents = cmd.yes
+	w, err := cmd.open(s)
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	plan, err := w.Run(ctx, joiner.RunRepair)
+	if err != nil {
+		return err
+	}
+	if plan.Reason != joiner.RepairUnasked {
+		return cmd.finish(w, plan)
+	}
+	if err := show(cmd.stdout, joiner.RepairSteps(s.Policy, w.Last)); err != nil {
+		return exit.Unexpected(err)
+	}
+	return w.Finish(plan)
+}

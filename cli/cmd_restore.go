@@ -1,0 +1,114 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/backup"
+	"github.com/sttts/elastic-etcd/internal/disaster"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/help"
+)
+
+type restoreCmd struct {
+	*app
+	yes, bumpGiven bool
+	bump           int
+	etcdutl        string
+}
+
+func restoreCommand(a *app) *cli.Command {
+	cmd := &restoreCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "restore",
+		Usage:     "found a cluster on this host from a snapshot",
+		UsageText: "elastic-etcd restore [--yes] [-o text|json] [--unit UNIT] " + help.GlobalOptions + " FILE",
+		Description: `Use it if the data of all members is lost. Stop etcd on all hosts first. It makes the data of a
+new cluster with this host as its only member, and calls etcdutl for that. It prints how the other
+hosts join. Of a directory, it restores the newest snapshot.
+
+The cluster gets a new ID. Its revision, raft index and raft term begin above all that clients have
+seen. So a watch from an old revision ends with "compacted", and no client needs a restart. An alarm
+NOSPACE or CORRUPT in the snapshot remains, and the command says how to clear it.
+
+It refuses if
+- an etcd of the former cluster runs, here or on another host,
+- this host has data, and --yes is not given: the data is renamed to *.removed-TIME, never deleted,
+- the snapshot is damaged, or of a newer etcd than this host has, or
+- there is no etcdutl, or one that is too old.
+
+EXAMPLE:
+   elastic-etcd restore --yes /var/backups/etcd && systemctl start etcd`,
+		Flags: []cli.Flag{
+			a.formatFlag(),
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive the data that this host has"},
+			tracked(&cmd.bumpGiven, &cli.IntFlag{Name: "bump-revision", Destination: &cmd.bump, DefaultText: "up to the microseconds since 2020", Usage: "`number` of revisions to skip; 0: clients may see older data under a revision that they know"}),
+			&cli.StringFlag{Name: "etcdutl", Destination: &cmd.etcdutl, Usage: "etcdutl `file` to call (default: the one in PATH)", Sources: a.variable("etcdutl")},
+			a.unitFlag(),
+			a.configFlag(),
+		},
+		Action: a.changing(cmd.run),
+	})
+}
+
+func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
+	r, err := cmd.prepare(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer r.File.Close()
+	t, err := cmd.etcdUnit(ctx)
+	if err != nil {
+		return err
+	}
+	defer t.Close()
+	s, err := cmd.startSettings(t)
+	if err != nil {
+		return err
+	}
+	s.Policy.Consents = cmd.yes
+	s.Policy.ClientURLs = t.OwnClientURLs(s, cmd.options.Given.ClientPort)
+	w, err := cmd.open(s)
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	plan, err := r.Run(ctx, w)
+	if err != nil {
+		return err
+	}
+	return cmd.finish(w, plan)
+}
+
+// prepare checks the arguments, etcdutl and the snapshot.
+func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command) (r disaster.Restore, err error) {
+	path, err := argument(c, "file or directory")
+	if err != nil {
+		return r, err
+	}
+	if _, err := cmd.wantsJSON(); err != nil {
+		return r, err
+	}
+	if cmd.bump < 0 {
+		return r, exit.Usagef("--bump-revision=%d is below 0", cmd.bump)
+	}
+	if cmd.bumpGiven {
+		r.Bump = new(int64(cmd.bump))
+	}
+	if r.Etcdutl, err = backup.FindEtcdutl(ctx, cmd.etcdutl, !cmd.bumpGiven || cmd.bump > 0); err != nil {
+		return r, err
+	}
+	log, err := cmd.logger()
+	if err != nil {
+		return r, err
+	}
+	r.Etcdutl.Meter = cmd.meter(log)
+	if r.File, r.Snapshot, err = backup.Open(path, r.Etcdutl.Meter); err != nil {
+		return r, err
+	}
+	if err = r.Etcdutl.CheckVersion(r.Snapshot.Etcd); err != nil {
+		r.File.Close()
+	}
+	return r, err
+}

@@ -1,0 +1,166 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/backup"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/help"
+)
+
+func snapshotCommand(a *app) *cli.Command {
+	return a.command(&cli.Command{
+		Name:      "snapshot",
+		Usage:     "save the data of the cluster in a file, and check such files",
+		UsageText: "elastic-etcd snapshot COMMAND [options]",
+		Description: `A snapshot has all keys at one moment. elastic-etcd restore founds a cluster from one.
+
+EXAMPLE:
+   elastic-etcd snapshot save && elastic-etcd snapshot check /var/backups/etcd`,
+		Commands: []*cli.Command{snapshotSaveCommand(a), snapshotCheckCommand(a)},
+		Action:   needsCommand,
+	})
+}
+
+type snapshotSaveCmd struct {
+	*app
+	dir, program string
+	keep         int
+}
+
+func snapshotSaveCommand(a *app) *cli.Command {
+	cmd := &snapshotSaveCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "save",
+		Usage:     "save a snapshot of the cluster, and delete old ones",
+		UsageText: "elastic-etcd snapshot save [--dir DIRECTORY] [--keep N] [--run PROGRAM] " + help.GlobalOptions,
+		Description: `It gets the data from a healthy member, checks its hash and every page of the database, and
+prints the path of the new file: etcd-TIME-CLUSTER-rREVISION.db. A file with this name is always
+complete. Only root can read it: it has all keys, also secrets.
+
+Then it deletes the oldest snapshots of the same cluster. It never deletes other files.
+
+With --run, a program gets the path as its only argument, for example to copy the file to another
+place. No shell runs it. It may take an hour.
+
+EXAMPLE:
+   elastic-etcd snapshot save --run=/usr/local/bin/copy-away
+
+EXIT CODES: 75 if no quorum answers, or there is no room. Also if the program fails: then the
+snapshot stays.`,
+		Flags: []cli.Flag{
+			a.formatFlag(),
+			&cli.StringFlag{Name: "dir", Destination: &cmd.dir, Value: backup.DefaultDir, Usage: "`directory` of the snapshots", Sources: a.variable("snapshot-dir")},
+			&cli.IntFlag{Name: "keep", Destination: &cmd.keep, Value: backup.DefaultKeep, Usage: "`number` of snapshots to keep of this cluster", Sources: a.variable("snapshot-keep")},
+			&cli.StringFlag{Name: "run", Destination: &cmd.program, Usage: "run this program with the path of the new `file`", Sources: a.variable("snapshot-run")},
+			a.unitFlag(),
+			a.configFlag(),
+		},
+		Action: a.reading(cmd.run),
+	})
+}
+
+func snapshotCheckCommand(a *app) *cli.Command {
+	return a.command(&cli.Command{
+		Name:      "check",
+		Usage:     "check that a snapshot is complete, and show what is in it",
+		UsageText: "elastic-etcd snapshot check [-o text|json] FILE",
+		Description: `It compares the content with the hash at the end of the file, and reads every page of the
+database. Of a directory, it checks the newest snapshot.
+
+EXAMPLE:
+   elastic-etcd snapshot check /var/backups/etcd
+
+EXIT CODES: 78 if the file is damaged, or no snapshot.`,
+		Flags:  []cli.Flag{a.formatFlag()},
+		Action: a.checkSnapshot,
+	})
+}
+
+func (a *app) checkSnapshot(_ context.Context, c *cli.Command) error {
+	path, err := argument(c, "file or directory")
+	if err != nil {
+		return err
+	}
+	asJSON, err := a.wantsJSON()
+	if err != nil {
+		return err
+	}
+	log, err := a.logger()
+	if err != nil {
+		return err
+	}
+	f, s, err := backup.Open(path, a.meter(log))
+	if err != nil {
+		return err
+	}
+	f.Close()
+	return a.showSnapshot(s, asJSON)
+}
+
+func (cmd *snapshotSaveCmd) run(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	asJSON, err := cmd.wantsJSON()
+	if err != nil {
+		return err
+	}
+	to := backup.Store{Dir: cmd.dir, Keep: cmd.keep}
+	if to.Keep < 1 {
+		return exit.Usagef("--keep=%d is not a number from 1", to.Keep)
+	}
+	program, err := backup.TrustedProgram("--run", cmd.program)
+	if err != nil {
+		return err
+	}
+	w, err := cmd.openToLook(ctx, false)
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	if program == "" { // which may need any right
+		if err := cmd.confineHost(w, rightsToWatch().AlsoWriting(to.Dir)); err != nil {
+			return err
+		}
+	}
+	to.Meter = cmd.meter(w.Reporter.Log)
+	saved, err := w.SaveSnapshot(ctx, to)
+	if err != nil {
+		return err
+	}
+	if err := cmd.print(saved, asJSON); err != nil {
+		return err
+	}
+	if program == "" {
+		return nil
+	}
+	if err := backup.RunProgram(ctx, program, saved.File, cmd.env, cmd.stderr); err != nil {
+		return exit.NotNow(fmt.Errorf("%s is saved, but %s failed: %w", saved.File, program, err))
+	}
+	return nil
+}
+
+// print prints the path, for scripts.
+func (cmd *snapshotSaveCmd) print(s backup.Snapshot, asJSON bool) error {
+	if asJSON {
+		return cmd.showSnapshot(s, true)
+	}
+	return cmd.deliver("the path of the snapshot", []byte(s.File+"\n"))
+}
+
+func (a *app) showSnapshot(s backup.Snapshot, asJSON bool) error {
+	write := backup.WriteText
+	if asJSON {
+		write = func(w io.Writer, s backup.Snapshot) error { return format.WriteJSON(w, s) }
+	}
+	if err := write(a.stdout, s); err != nil {
+		return exit.WriteFailed(fmt.Errorf("write the result: %w", err))
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+type upgradeCheckCmd struct {
+	*app
+	to string
+}
+
+func upgradeCheckCommand(a *app) *cli.Command {
+	cmd := &upgradeCheckCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "upgrade-check",
+		Usage:     "print whether another etcd version may run on this host now",
+		UsageText: "elastic-etcd upgrade-check [--to VERSION] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		Description: `Run it on each host before you upgrade or downgrade its etcd. It changes nothing, and prints
+what to run next. It ends with 0 if
+- the version fits the cluster: the same minor or the next one, or an older one that etcd's own
+  downgrade has prepared,
+- all members tell their version, and none has a known defect that harms the upgrade,
+- no other host stops its etcd or changes the members,
+- all other members are healthy, and
+- they keep a quorum. A cluster of one or two is down until the etcd is back.
+
+EXAMPLE:
+   elastic-etcd upgrade-check --to=3.6.16`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "to", Destination: &cmd.to, Usage: "`version` to install (default: that of the etcd that is installed)"},
+			a.formatFlag(),
+			a.unitFlag(),
+			a.configFlag(),
+		},
+		Action: a.reading(cmd.run),
+	})
+}
+
+func (cmd *upgradeCheckCmd) run(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	asJSON, err := cmd.wantsJSON()
+	if err != nil {
+		return err
+	}
+	w, err := cmd.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	plan, err := w.CheckUpgrade(ctx)
+	if err != nil {
+		return err
+	}
+	if err := render.Upgrade(cmd.stdout, plan, asJSON); err != nil {
+		return exit.Unexpected(fmt.Errorf("write the answer: %w", err))
+	}
+	if plan.Exit != joiner.ExitDone {
+		return w.Finish(plan)
+	}
+	return nil
+}
+
+// connect connects to the cluster of this host. The etcd that may run here is the one
+// of --to, or the one that is installed.
+func (cmd *upgradeCheckCmd) connect(ctx context.Context) (*host.Host, error) {
+	s, err := cmd.observerSettings(ctx, cmd.options.WithoutDeadAfter())
+	if err != nil {
+		return nil, err
+	}
+	if cmd.to != "" {
+		s.Etcd = etcdbin.Source{Given: true}
+		if s.Etcd.Version, err = etcdapi.ParseRelease(cmd.to); err != nil {
+			return nil, exit.Usagef("--to: %w", err)
+		}
+	}
+	return cmd.open(s)
+}

@@ -1,0 +1,121 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/progress"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/snapshot"
+)
+
+// Snapshot is a checked snapshot, and the output of -o json. The file itself does not
+// say when it was made, and of which cluster: its name does.
+type Snapshot struct {
+	File     string         `json:"file"`
+	Time     *time.Time     `json:"time"`
+	Cluster  *joiner.ID     `json:"cluster"`
+	Revision int64          `json:"revision"`
+	Size     int64          `json:"size"`
+	Etcd     joiner.Version `json:"etcd"`
+	Members  []Member       `json:"members"`
+	Deleted  []string       `json:"deleted,omitempty"`
+
+	Listed []joiner.Member // with their client URLs
+}
+
+type Member struct {
+	ID       joiner.ID `json:"id"`
+	Name     string    `json:"name"`
+	PeerURLs []string  `json:"peer_urls"`
+}
+
+// Open opens and checks a snapshot, or the newest one of a directory.
+func Open(path string, meter *progress.Meter) (*os.File, Snapshot, error) {
+	path, err := snapshot.Newest(path)
+	if err != nil {
+		return nil, Snapshot{}, exit.Refused(err)
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, Snapshot{}, exit.Refused(err)
+	}
+	found, err := checkSnapshot(f, meter)
+	if err != nil {
+		f.Close()
+		return nil, Snapshot{}, exit.Refused(fmt.Errorf("%s is not a complete snapshot: %w", path, err))
+	}
+	return f, describeSnapshot(path, found), nil
+}
+
+func describeSnapshot(path string, found datadir.Snapshot) Snapshot {
+	s := Snapshot{File: path, Revision: found.Revision, Size: found.Size, Etcd: found.Version, Members: []Member{}, Listed: found.Members}
+	if n, ok := snapshot.Parse(filepath.Base(path)); ok {
+		s.Time, s.Cluster = &n.At, &n.Cluster
+	}
+	for _, m := range found.Members {
+		s.Members = append(s.Members, Member{m.ID, m.Name, m.PeerURLs})
+	}
+	return s
+}
+
+// MemberIDs returns the IDs of the members.
+func (s Snapshot) MemberIDs() []joiner.ID {
+	ids := make([]joiner.ID, len(s.Members))
+	for i, m := range s.Members {
+		ids[i] = m.ID
+	}
+	return ids
+}
+
+// Hosts counts the members with different peer URLs. After a restore by etcdctl 3.4, a database
+// also lists those that were at the same addresses before.
+func (s Snapshot) Hosts() int {
+	urls := map[string]bool{}
+	for _, m := range s.Members {
+		urls[strings.Join(m.PeerURLs, ",")] = true
+	}
+	return len(urls)
+}
+
+func WriteText(w io.Writer, s Snapshot) error {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s is complete\n", format.Printable(s.File))
+	if s.Time != nil {
+		fmt.Fprintf(&b, "cluster   %s\ntaken     %s\n", s.Cluster, s.Time.Format(time.RFC3339))
+	}
+	fmt.Fprintf(&b, "revision  %d\nsize      %s\netcd      %s or later\n", s.Revision, format.Bytes(s.Size), s.Etcd)
+	for _, m := range s.Members {
+		fmt.Fprintf(&b, "member    %s %s %s\n", m.ID, format.Printable(m.Name), format.Printable(strings.Join(m.PeerURLs, ",")))
+	}
+	if s.Etcd.HasV2() {
+		b.WriteString("note      if the cluster has keys of the API v2, they are in no snapshot\n")
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// notSaved returns the exit of a snapshot that was not saved.
+func notSaved(err error) *exit.Error {
+	if errors.Is(err, snapshot.ErrBusy) {
+		return exit.NotNow(err)
+	}
+	return exit.WriteFailed(fmt.Errorf("the snapshot is not saved: %w", err))
+}
+
+func checkSnapshot(f *os.File, meter *progress.Meter) (datadir.Snapshot, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return datadir.Snapshot{}, err
+	}
+	defer meter.Start(progress.Task{What: "checking the snapshot", Size: info.Size()})()
+	return datadir.ReadSnapshot(f)
+}

@@ -1,0 +1,138 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/progress"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Etcdutl is etcd's tool for data that no etcd uses. elastic-etcd calls it, because its
+// code would double the size of this binary.
+type Etcdutl struct {
+	path    string
+	version joiner.Version
+	Meter   *progress.Meter
+}
+
+// FindEtcdutl returns an etcdutl that has the flags of this restore, which may skip revisions.
+func FindEtcdutl(ctx context.Context, path string, skips bool) (u Etcdutl, err error) {
+	if path == "" {
+		path = "etcdutl"
+	}
+	u.path, err = TrustedProgram("--etcdutl", path)
+	if errors.Is(err, exec.ErrNotFound) {
+		return u, exit.Refused(errors.New("there is no etcdutl in PATH, which restores snapshots: install etcd-client (Debian 13 or later), or give --etcdutl=FILE from the release of etcd"))
+	}
+	if err != nil {
+		return u, err
+	}
+	if err := u.probe(ctx, skips); err != nil {
+		return u, exit.Refused(err)
+	}
+	return u, nil
+}
+
+// probe reads the version, and whether it can skip revisions.
+func (u *Etcdutl) probe(ctx context.Context, skips bool) error {
+	ctx, stop := context.WithTimeout(ctx, 10*time.Second)
+	defer stop()
+	says, _ := exec.CommandContext(ctx, u.path, "version").CombinedOutput()
+	if _, failed := fmt.Sscanf(string(says), "etcdutl version: %d.%d", &u.version.Major, &u.version.Minor); failed != nil {
+		return fmt.Errorf("%s is not etcdutl: \"%[1]s version\" prints %q", u.path, strings.TrimSpace(string(says[:min(len(says), 100)])))
+	}
+	help, err := exec.CommandContext(ctx, u.path, "snapshot", "restore", "--help").CombinedOutput()
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s snapshot restore --help: %w", u.path, err)
+	case skips && (!bytes.Contains(help, []byte("--bump-revision")) || !bytes.Contains(help, []byte("--mark-compacted"))):
+		return fmt.Errorf("%s is too old: it has no --bump-revision, so clients could see older data: give --etcdutl=FILE of a newer etcd, or accept that with --bump-revision=0", u.path)
+	}
+	return nil
+}
+
+// CheckVersion fails if the data is of a newer etcd.
+func (u Etcdutl) CheckVersion(data joiner.Version) error {
+	if u.version.Major > data.Major || u.version.Major == data.Major && u.version.Minor >= data.Minor {
+		return nil
+	}
+	return exit.Refused(fmt.Errorf("%s is of etcd %s, and the snapshot of etcd %s: give --etcdutl=FILE of etcd %s", u.path, u.version, data, data))
+}
+
+// Restore makes the data of a new member, which knows that the members of the snapshot and of
+// the former clusters are left behind. bump is the number of revisions to skip.
+// It passes open files, because the etcd user may replace the directories above.
+func (u Etcdutl) Restore(ctx context.Context, snapshot *os.File, c joiner.EtcdConfig, former, members []joiner.ID, bump int64) (done datadir.Finished, err error) {
+	site, err := datadir.NewSite(c.DataDir, c.WALDir)
+	if err != nil {
+		return done, err
+	}
+	defer site.Close()
+	data, wal := site.Dirs()
+	defer u.Meter.Start(restoreTask(snapshot, data))()
+	args := []string{"snapshot", "restore", "/proc/self/fd/3", "--data-dir=/proc/self/fd/4/data",
+		"--name=" + c.Name, "--initial-cluster=" + c.InitialCluster[0].String(), "--initial-cluster-token=" + c.InitialClusterToken,
+		"--initial-advertise-peer-urls=" + strings.Join(c.InitialAdvertisePeerURLs, ",")}
+	files := []*os.File{snapshot, data}
+	if wal != nil {
+		args, files = append(args, "--wal-dir=/proc/self/fd/5/wal"), append(files, wal)
+	}
+	if bump > 0 {
+		args = append(args, "--mark-compacted", "--bump-revision="+strconv.FormatInt(bump, 10))
+	}
+	if err := u.run(ctx, args, files); err != nil {
+		return done, err
+	}
+	key, mark := joiner.RestoredFrom(former, members, time.Now()) // a checked snapshot has members
+	if done, err = site.Finish("data/member", "wal", key, mark, snapshot); err != nil {
+		return done, err
+	}
+	return done, site.Place("data/member", "wal")
+}
+
+// restoreTask measures a restore by the copy of the database that etcdutl makes.
+func restoreTask(snapshot, site *os.File) progress.Task {
+	sizeOf := func(f *os.File, below string) int64 {
+		info, err := os.Stat(fmt.Sprintf("/proc/self/fd/%d%s", f.Fd(), below))
+		if err != nil {
+			return 0 // etcdutl has not begun, or it is done
+		}
+		return info.Size()
+	}
+	var copied int64
+	return progress.Task{What: "restoring the snapshot", Size: sizeOf(snapshot, ""), Done: func() int64 {
+		copied = max(copied, sizeOf(site, "/data/member/snap/db"))
+		return copied
+	}}
+}
+
+// run returns the last line that a failed etcdutl printed.
+func (u Etcdutl) run(ctx context.Context, args []string, files []*os.File) error {
+	cmd := exec.CommandContext(ctx, u.path, args...)
+	cmd.ExtraFiles, cmd.Env = files, []string{"PATH=/usr/bin:/bin"}
+	out, err := cmd.CombinedOutput()
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return fmt.Errorf("%w: %w", syscall.EAGAIN, context.Cause(ctx))
+	}
+	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
+	err = fmt.Errorf("%s: %w: %s", u.path, err, format.Printable(lines[len(lines)-1]))
+	if bytes.Contains(out, []byte(syscall.ENOSPC.Error())) {
+		err = fmt.Errorf("%w (%w)", err, syscall.ENOSPC)
+	}
+	return err
+}

@@ -1,0 +1,19 @@
+package decisionlog
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// TestHistoryHangs: a disk that never answers delays the end of a run by a second.
+func TestHistoryHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := Recorder{written: make(chan struct{})}
+		start := time.Now()
+		r.Close()
+		if took := time.Since(start); took != writeTime {
+			t.Errorf("the run ended after %s", took)
+		}
+	})
+}

@@ -1,0 +1,59 @@
+package disaster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/recovery"
+)
+
+// Collect reads the data of this host.
+func Collect(ctx context.Context, o settings.Options, t *target.Target, log *logrus.Logger) (s recovery.Survivor, err error) {
+	if o, err = t.Complete(o); err != nil {
+		return s, err
+	}
+	dataDir := o.DataDirOrDefault()
+	if dataDir == "" {
+		return s, exit.Usagef("this host has no configuration that names the data dir: give --data-dir=DIR or --unit=UNIT")
+	}
+	if s, err = datadir.ReadSurvivor(dataDir, o.WALDir); err != nil {
+		return s, err
+	}
+	s.Taken, s.Unit = time.Now().UTC().Truncate(time.Second), t.Name
+	s.Host, _ = os.Hostname()
+	if dir, err := filepath.Abs(s.DataDir); err == nil {
+		s.DataDir = dir
+	}
+	if s.Etcd, err = t.EtcdRelease(ctx, o); err != nil {
+		log.Warnf("%s: %v", host.EtcdUnknown, err)
+	}
+	return s.Sealed(), nil
+}
+
+// WhyNoSurvivor says what to do if the data of this host cannot be used now.
+func WhyNoSurvivor(err error, unit string) recovery.Refusal {
+	r := recovery.Refusal{Text: err.Error()}
+	switch {
+	case errors.Is(err, datadir.ErrRunning):
+		r.Reason, r.Hint = recovery.EtcdRuns, fmt.Sprintf("run elastic-etcd status: with a quorum no recovery is needed. Without one, stop etcd first: systemctl stop %s", cmp.Or(unit, "etcd"))
+	case errors.Is(err, datadir.ErrNoData):
+		r.Reason, r.Hint = recovery.NoData, "if the data is in another directory, or on another disk, add --data-dir=DIR"
+	case errors.Is(err, os.ErrPermission):
+		r.Reason, r.Hint = recovery.DataUnreadable, "run this as root"
+	default:
+		r.Reason, r.Hint = recovery.DataUnreadable, "keep this data, and look for the disks of the other members. If no disk is left, restore a snapshot"
+	}
+	return r
+}

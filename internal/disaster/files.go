@@ -1,0 +1,40 @@
+package disaster
+
+import (
+	"encoding/json"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/recovery"
+)
+
+// ReadPlan reads a file that recover plan has written.
+func ReadPlan(file string) (p recovery.Plan, err error) {
+	b, err := boundedfile.Read(file)
+	if err != nil {
+		return p, exit.Usagef("%w", err)
+	}
+	if json.Unmarshal(b, &p) != nil || p.ID == "" {
+		return p, exit.Usagef("%s is not a file of elastic-etcd recover plan", file)
+	}
+	return p, nil
+}
+
+func ReadSurvivors(files []string) ([]recovery.Survivor, error) {
+	if len(files) == 0 {
+		return nil, exit.Usagef("give the files of elastic-etcd recover collect")
+	}
+	var all []recovery.Survivor
+	for _, file := range files {
+		b, err := boundedfile.Read(file)
+		if err != nil {
+			return nil, exit.Usagef("%w", err)
+		}
+		var s recovery.Survivor
+		if err := json.Unmarshal(b, &s); err != nil || s.Format == 0 || s.Member == 0 {
+			return nil, exit.Usagef("%s is not a file of elastic-etcd recover collect", file)
+		}
+		all = append(all, s)
+	}
+	return all, nil
+}

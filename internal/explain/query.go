@@ -1,0 +1,80 @@
+// Package explain shows earlier decisions of a host, what they rested on, and whether this version
+// would decide the same.
+package explain
+
+import (
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/exit"
+)
+
+// Query says which decisions are wanted.
+type Query struct {
+	Member string
+	Since  time.Time
+	Files  []string // none = those in dir
+	Dir    string
+}
+
+// detailed reports whether the evidence is wanted, too.
+func (q Query) detailed() bool { return q.Member != "" || len(q.Files) > 0 }
+
+// about reports whether a decision is about the member that is asked for.
+func (q Query) about(e Decision) bool { return q.Member == "" || e.Decision().Concerns(q.Member) }
+
+// ParseSince parses a time, or how long ago it is.
+func ParseSince(text string, now time.Time) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	if ago, err := time.ParseDuration(text); err == nil {
+		return now.Add(-max(ago, -ago)), nil
+	}
+	for _, layout := range []string{time.DateOnly, "2006-01-02 15:04", time.DateTime, time.RFC3339} {
+		if at, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
+			return at, nil
+		}
+	}
+	return time.Time{}, exit.Usagef("--since=%s is not a time such as 2h, 2006-01-02 or \"2006-01-02 15:04\"", text)
+}
+
+// Find reads the decisions that are wanted, the oldest first. If one is about the member,
+// it returns all of the same run.
+func (q Query) Find(skipped func(error)) ([]Decision, error) {
+	paths := q.Files
+	if len(paths) == 0 {
+		var err error
+		if paths, err = decisionlog.Files(q.Dir); err != nil {
+			return nil, err
+		}
+	}
+	var found []Decision
+	for _, path := range paths {
+		r, err := decisionlog.Read(path)
+		switch {
+		case err != nil && len(q.Files) > 0:
+			return nil, exit.Usagef("%w", err)
+		case err != nil:
+			skipped(err)
+		case !r.Time.Before(q.Since):
+			found = append(found, Decision{File: path, Record: r})
+		}
+	}
+	slices.SortStableFunc(found, func(a, b Decision) int { return a.Time.Compare(b.Time) })
+	return slices.Concat(slices.DeleteFunc(runs(found), func(run []Decision) bool { return !slices.ContainsFunc(run, q.about) })...), nil
+}
+
+// runs groups decisions by the run that made them.
+func runs(found []Decision) [][]Decision {
+	var groups [][]Decision
+	for i, e := range found {
+		if i == 0 || !e.Run.Equal(found[i-1].Run) || e.Policy.Name != found[i-1].Policy.Name {
+			groups = append(groups, nil)
+		}
+		last := &groups[len(groups)-1]
+		*last = append(*last, e)
+	}
+	return groups
+}

@@ -1,0 +1,93 @@
+package help
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+)
+
+// UsageError rewords an error of the flag library and adds a hint.
+func UsageError(err error, commands []string) *exit.Error {
+	if topic, unknown := strings.CutPrefix(err.Error(), "No help topic for "); unknown {
+		topic = strings.Trim(topic, "'")
+		return exit.Usagef("%q is not a command of elastic-etcd%s (see elastic-etcd --help)", topic, format.Suggestion("", topic, commands))
+	}
+	text := strings.Replace(err.Error(), "flag provided but not defined: ", "there is no flag ", 1)
+	text = strings.Replace(text, "flag needs an argument: ", "a value is missing after ", 1)
+	if before, _, found := strings.Cut(text, ": strconv."); found {
+		text = before + ": want a whole number"
+	}
+	if before, _, found := strings.Cut(text, ": time: "); found {
+		text = before + ": want a duration such as 90s or 5m"
+	}
+	command := "elastic-etcd"
+	if m := (*misused)(nil); errors.As(err, &m) {
+		command = m.command
+	}
+	return exit.With(exit.CodeUsage, fmt.Errorf("%s (see %s --help)", text, command))
+}
+
+// misused is an error of the flag library with the command that it is about.
+type misused struct {
+	error
+	command string
+}
+
+// suggestFlag adds the flag that was probably meant to an error of the flag library.
+func suggestFlag(c *cli.Command, err error) error {
+	name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: -")
+	if !unknown {
+		return err
+	}
+	known := slices.DeleteFunc(slices.Clone(flagsOf(c.Root(), c)), func(f cli.Flag) bool { return !f.(cli.VisibleFlag).IsVisible() })
+	return fmt.Errorf("%w%s", err, format.Suggestion("-", strings.TrimLeft(name, "-"), FlagNames(known)))
+}
+
+func FlagNames(flags []cli.Flag) []string {
+	var names []string
+	for _, f := range flags {
+		names = append(names, f.Names()[0])
+	}
+	return names
+}
+
+// Variables returns the variables of the flags of a command and its subcommands.
+func Variables(c *cli.Command) (names []string) {
+	for _, f := range c.Flags {
+		if name := Variable(f); name != "" {
+			names = append(names, name)
+		}
+	}
+	for _, sub := range c.Commands {
+		names = append(names, Variables(sub)...)
+	}
+	return names
+}
+
+// OnUsageError adds the command, and the flag that was probably meant, to an error of the flag library.
+func OnUsageError(_ context.Context, c *cli.Command, err error, _ bool) error {
+	return &misused{suggestFlag(c, err), c.FullName()}
+}
+
+func CommandNames(c *cli.Command) []string {
+	names := []string{"help"}
+	for _, sub := range c.Commands {
+		if !sub.Hidden && sub.Name != "help" {
+			names = append(names, sub.Name)
+		}
+	}
+	return names
+}
+
+// NoCommand is the error for a first argument that is not one of these commands.
+func NoCommand(c *cli.Command, names []string) error {
+	name := c.Args().First()
+	return exit.Usagef("%q is not a command of %s%s (there are: %s)", name, c.FullName(), format.Suggestion("", name, names), strings.Join(names, ", "))
+}

@@ -1,0 +1,163 @@
+package hostconf
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/unitfile"
+)
+
+// Finding is a line that check-config prints.
+type Finding struct {
+	Place   string // "file:line", a file, or ""
+	Text    string // what is wrong, and what to do
+	Warning bool   // it may be right
+	typo    bool   // a known name is near
+}
+
+func (f Finding) String() string {
+	text := f.Text
+	if f.Warning {
+		text = "warning: " + text
+	}
+	if f.Place != "" {
+		text = f.Place + ": " + text
+	}
+	return format.Printable(text)
+}
+
+func IsMistake(f Finding) bool { return !f.Warning }
+
+// Misleads reports a line that does not do what the administrator wanted.
+func Misleads(f Finding) bool { return IsMistake(f) || f.typo }
+
+// placeholderValue matches what the examples leave to the administrator.
+var placeholderValue = regexp.MustCompile(`@[A-Z][A-Z0-9_]*@`)
+
+// checkNames reports lines that set an unknown variable, or a placeholder.
+func checkNames(lines []generator.Assignment, ours []string) []Finding {
+	etcds := generator.EtcdVariables()
+	var all []Finding
+	for _, l := range lines {
+		own := strings.HasPrefix(l.Name, environ.Prefix)
+		f := Finding{Place: placeOf(l)}
+		switch mark := placeholderValue.FindString(l.Value); {
+		case own && !slices.Contains(ours, l.Name):
+			f.Text = l.Name + " is not a variable of elastic-etcd" + format.Suggestion(environ.Prefix, l.Name, ours)
+		case !own && !slices.Contains(etcds, l.Name):
+			near := format.Suggestion("ETCD_", l.Name, etcds)
+			f.Text, f.Warning, f.typo = l.Name+" is not a variable of etcd 2.3 to 3.7"+near, true, near != ""
+		case mark != "":
+			f.Text = fmt.Sprintf("%s has the placeholder %s: fill in the value", l.Name, mark)
+		default:
+			continue
+		}
+		all = append(all, f)
+	}
+	return all
+}
+
+// sets reports whether the files set a variable.
+func (h *Config) sets(name string) bool {
+	return h != nil && slices.ContainsFunc(h.files.Lines, func(l generator.Assignment) bool { return l.Name == name })
+}
+
+// checkKernel reports options of the kernel command line that are no flags.
+func checkKernel(k generator.Cmdline, known []string) []Finding {
+	var all []Finding
+	for _, flag := range k.Flags {
+		name, _, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
+		if !slices.Contains(known, name) {
+			all = append(all, Finding{Place: "/proc/cmdline", Text: "elastic_etcd." + name + " is not a flag of elastic-etcd" + format.Suggestion("", name, known)})
+		}
+	}
+	return all
+}
+
+func placeOf(l generator.Assignment) string { return fmt.Sprintf("%s:%d", l.File, l.Line) }
+
+// ownSetting matches a setting of elastic-etcd in a hint, which has one dash. With two, it is a
+// flag of etcd or of a command to type, such as etcdctl's --endpoints.
+var ownSetting = regexp.MustCompile(`(?:^|[\s(])-([a-z][a-z0-9-]+)`)
+
+// InFile adds to a hint the names that its flags have in the configuration of a host.
+func InFile(hint string, known []string) string {
+	var names []string
+	for _, m := range ownSetting.FindAllStringSubmatch(hint, -1) {
+		name := environ.OfFlag(m[1])
+		if slices.Contains(known, name) && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return hint
+	}
+	return fmt.Sprintf("%s (in /etc/elastic-etcd/elastic-etcd.conf: %s)", hint, strings.Join(names, ", "))
+}
+
+// Names are the settings that elastic-etcd has.
+type Names struct {
+	Variables []string
+	// KernelFlags are the flags that the kernel command line may set.
+	KernelFlags []string
+}
+
+// Typos describes the variables of the environment that have no effect, because their name is
+// almost one of elastic-etcd. It leaves out those of h, which may be nil: they are reported with
+// their line. Most environments set none, so the known names are only computed on demand.
+func Typos(env environ.Vars, h *Config, known func() []string) (messages []string) {
+	known = sync.OnceValue(known)
+	for _, kv := range env {
+		name, _, _ := strings.Cut(kv, "=")
+		if !strings.HasPrefix(name, environ.Prefix) || slices.Contains(known(), name) || h.sets(name) {
+			continue
+		}
+		if near := format.Suggestion(environ.Prefix, name, known()); near != "" {
+			messages = append(messages, "environment: "+name+" is not a variable of elastic-etcd"+near)
+		}
+	}
+	return messages
+}
+
+// place returns the line of the configuration that sets one of the flags, or "".
+func (h *Config) place(flags []string) string {
+	for _, flag := range flags {
+		if slices.Contains(h.Overridden, flag) {
+			continue
+		}
+		for _, l := range slices.Backward(h.files.Lines) { // the last one counts
+			if l.Name == environ.OfFlag(flag) || l.Name == unitfile.Variable(flag) {
+				return placeOf(l)
+			}
+		}
+	}
+	return ""
+}
+
+// Locate adds file and line to an error about a value that comes from the configuration.
+func (h *Config) Locate(err error) error {
+	if wrong, is := errors.AsType[*exit.Error](err); is {
+		if place := h.place(wrong.Flags); place != "" {
+			return exit.With(wrong.Code, fmt.Errorf("%s: %w", place, wrong.Err))
+		}
+	}
+	return err
+}
+
+// Mistakes returns the errors of reading the configuration, and the lines that have no
+// effect.
+func (h *Config) Mistakes(err error, known Names) []Finding {
+	var all []Finding
+	for _, err := range unjoin(err) {
+		all = append(all, Finding{Text: err.Error()})
+	}
+	return slices.Concat(all, checkNames(h.files.Lines, known.Variables), checkKernel(h.kernel, known.KernelFlags))
+}

@@ -1,0 +1,75 @@
+package logging
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// extension is how much more start time each message of a wait requests.
+const extension = 30 * time.Second
+
+// Notify sends messages to systemd. In an ExecCondition= or ExecStartPre= it works only
+// with NotifyAccess=all. Without a listener it does nothing.
+func Notify(lines ...string) {
+	_, _ = daemon.SdNotify(false, strings.Join(lines, "\n"))
+}
+
+// maxStatus bounds a status, in bytes. systemd ignores messages of more than 4096.
+const maxStatus = 3000
+
+// statusLine returns the message that sets the line "Status:" of systemctl status.
+func statusLine(text string) string { return "STATUS=" + shortened(format.Printable(text), maxStatus) }
+
+func notifyStatus(text string) { Notify(statusLine(text)) }
+
+// NotifyWaiting shows a wait in systemctl status, and extends the start timeout.
+func NotifyWaiting(text string) {
+	Notify(statusLine(text), fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", extension.Microseconds()))
+}
+
+// NotifyEnd shows a refusal in systemctl status. After a good decision it clears the
+// status: the unit keeps it for as long as etcd runs.
+func NotifyEnd(plan joiner.Plan) {
+	if plan.Exit == joiner.ExitDone {
+		notifyStatus("")
+		return
+	}
+	notifyStatus(WithHint(headline(plan), plan.Hint))
+}
+
+// headline returns how a run ended, in one line.
+func headline(plan joiner.Plan) string {
+	word := "refused"
+	switch plan.Exit {
+	case joiner.ExitNotNow:
+		word = "not now"
+	case exit.CodeUnexpected:
+		word = "failed"
+	}
+	if plan.Reason == "" {
+		return fmt.Sprintf("%s (exit %d): %s", word, plan.Exit, plan.Text)
+	}
+	return fmt.Sprintf("%s (%s, exit %d): %s", word, plan.Reason, plan.Exit, plan.Text)
+}
+
+func WithHint(text, hint string) string {
+	if hint == "" {
+		return text
+	}
+	return text + "; what to do: " + hint
+}
+
+// shortened returns the start of a text of more than most bytes.
+func shortened(text string, most int) string {
+	if len(text) <= most {
+		return text
+	}
+	return strings.ToValidUTF8(text[:most], "") + "..."
+}

@@ -1,0 +1,146 @@
+package logging
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/decisionlog"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// heartbeat is how often a continuing wait is logged again.
+const heartbeat = 10 * time.Second
+
+// Reporter logs each decision once, and a long wait at every heartbeat.
+type Reporter struct {
+	Log     *logrus.Logger
+	History *decisionlog.Recorder
+	reason  joiner.Reason // of the last line
+	at      time.Time     // time of the last line
+	cause   joiner.Cause  // of the last failure
+	Until   time.Time     // when the run ends; zero = it has no time limit
+	hinted  bool          // the hint of this reason was logged
+
+	// Annotate adds to a hint what its flags are called in the configuration of the host. It is nil
+	// if the host has none.
+	Annotate func(hint string) string
+}
+
+func NewReporter(log *logrus.Logger) *Reporter { return &Reporter{Log: log} }
+
+func (r *Reporter) Step(plan joiner.Plan) {
+	if plan.Final() {
+		return // the command logs how it ends, see end
+	}
+	file := ""
+	if plan.Step.Lasting() {
+		file = r.History.Keep(decisionlog.Changes, plan) // each attempt: the next one may succeed
+	}
+	NotifyWaiting(r.status(plan))
+	r.warn(plan.Cause)
+	entry := r.Log.WithFields(fields(plan))
+	if left := r.left(plan); left != "" {
+		entry = entry.WithField("left", left)
+	}
+	if r.repeats(plan) {
+		entry.Trace(plan.Text)
+		return
+	}
+	long := plan.Reason == r.reason
+	r.reason, r.at = plan.Reason, time.Now()
+	if plan.Step.Lasting() && JournalDecision(plan, file) && UnderJournal() {
+		return
+	}
+	entry.Info(plan.Text)
+	r.advise(plan, long)
+}
+
+// advise logs once what to do about a long wait. A short one needs no help.
+func (r *Reporter) advise(plan joiner.Plan, long bool) {
+	if long && !r.hinted && plan.Hint != "" {
+		r.Log.Info("what to do: " + r.Hint(plan.Hint))
+	}
+	r.hinted = long
+}
+
+// left returns how long a wait may go on, "" without a limit.
+func (r *Reporter) left(plan joiner.Plan) string {
+	if plan.Step.Changes() || r.Until.IsZero() {
+		return ""
+	}
+	return max(time.Until(r.Until), 0).Round(time.Second).String()
+}
+
+// status returns a step or a wait for systemctl status.
+func (r *Reporter) status(plan joiner.Plan) string {
+	if plan.Step.Changes() {
+		return plan.Text
+	}
+	text := fmt.Sprintf("waiting (%s): %s", plan.Reason, plan.Text)
+	if left := r.left(plan); left != "" {
+		text += ", " + left + " left"
+	}
+	return WithHint(text, r.Hint(plan.Hint))
+}
+
+// Hint returns advice in the words of the place where this host has its settings.
+func (r *Reporter) Hint(advice string) string {
+	if r.Annotate == nil {
+		return advice
+	}
+	return r.Annotate(advice)
+}
+
+// warn logs why a step failed, once for the same cause.
+func (r *Reporter) warn(cause *joiner.Cause) {
+	if cause == nil {
+		r.cause = joiner.Cause{}
+		return
+	}
+	if *cause != r.cause {
+		r.Log.Warnf("%s failed, trying again: %s", cause.Step, cause.Error)
+	}
+	r.cause = *cause
+}
+
+// repeats reports whether the same line was logged a moment ago. A step that changes
+// something is always logged, except when it fails again.
+func (r *Reporter) repeats(plan joiner.Plan) bool {
+	if plan.Step.Changes() && plan.Cause == nil {
+		return false
+	}
+	return plan.Reason == r.reason && time.Since(r.at) < heartbeat
+}
+
+// End logs how a run ended.
+func (r *Reporter) End(plan joiner.Plan) {
+	file := r.History.Keep(decisionlog.Ends, plan)
+	plan.Hint = r.Hint(plan.Hint)
+	told := JournalDecision(plan, file)
+	NotifyEnd(plan)
+	if told && UnderJournal() {
+		return
+	}
+	entry := r.Log.WithFields(fields(plan))
+	if plan.Exit == joiner.ExitDone {
+		entry.Info(plan.Text)
+		return
+	}
+	entry.WithField("exit", plan.Exit).Error(plan.Text)
+	if plan.Hint != "" {
+		r.Log.Error("what to do: " + plan.Hint)
+	}
+}
+
+func fields(plan joiner.Plan) logrus.Fields {
+	f := logrus.Fields{"step": plan.Step}
+	if plan.Reason != "" {
+		f["reason"] = plan.Reason
+	}
+	if len(plan.Word) > 0 {
+		f["word"] = plan.Word.String()
+	}
+	return f
+}

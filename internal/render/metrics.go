@@ -1,0 +1,74 @@
+package render
+
+import (
+	"bytes"
+	"fmt"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/common/expfmt"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// decisionMetrics describe the last decision. Without a plan, the run ended before one.
+func DecisionMetrics(plan joiner.Plan, exit int, now time.Time) []prometheus.Collector {
+	all := []prometheus.Collector{
+		hostGauge("decision_exit_code", "Exit code of the last elastic-etcd apply. 75 is tried again, 78 needs a human.", float64(exit)),
+		hostGauge("decision_timestamp_seconds", "Time of the last elastic-etcd apply.", seconds(now)),
+	}
+	if plan.Step == "" {
+		return all
+	}
+	return append(all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "elastic_etcd_decision_info", Help: "Step and reason of the last decision. The value is 1.",
+		ConstLabels: prometheus.Labels{"step": string(plan.Step), "reason": string(plan.Reason)},
+	}, func() float64 { return 1 }))
+}
+
+// statusMetrics describe the cluster as this host sees it. Unknown values are left out.
+func StatusMetrics(s joiner.Status, exit int, now time.Time) []prometheus.Collector {
+	all := []prometheus.Collector{
+		hostGauge("status_exit_code", "Exit code of elastic-etcd status. 0: a voter may fail, 3: none may, 75: no quorum.", float64(exit)),
+		hostGauge("status_timestamp_seconds", "Time of the last look at the cluster.", seconds(now)),
+	}
+	if !s.CertificateEnds.IsZero() {
+		all = append(all, hostGauge("certificate_expiry_timestamp_seconds", "Time at which the peer certificate of this host expires.", seconds(s.CertificateEnds)))
+	}
+	if s.Voters == 0 {
+		return all
+	}
+	return append(all,
+		hostGauge("voters", "Voters of the cluster.", float64(s.Voters)),
+		hostGauge("healthy_voters", "Healthy voters. Without a quorum: voters that answer this host.", float64(s.Healthy)),
+		hostGauge("tolerance", "Healthy voters that may fail before the quorum is lost. Below 0 without a quorum.", float64(s.Tolerance)),
+		hostGauge("intent_age_seconds", "Time since a host began the current change of the membership. 0 without one.", s.Cluster.Intent.Age(now).Seconds()),
+	)
+}
+
+func hostGauge(name, help string, value float64) prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "elastic_etcd_" + name, Help: help}, func() float64 { return value })
+}
+
+func seconds(t time.Time) float64 { return float64(t.Unix()) }
+
+// MetricsText returns metrics in the text format of Prometheus, sorted by name.
+func MetricsText(all []prometheus.Collector) ([]byte, error) {
+	r := prometheus.NewPedanticRegistry()
+	for _, c := range all {
+		if err := r.Register(c); err != nil {
+			return nil, fmt.Errorf("register a metric: %w", err)
+		}
+	}
+	families, err := r.Gather()
+	if err != nil {
+		return nil, fmt.Errorf("gather the metrics: %w", err)
+	}
+	var b bytes.Buffer
+	for _, f := range families {
+		if _, err := expfmt.MetricFamilyToText(&b, f); err != nil {
+			return nil, fmt.Errorf("format the metrics: %w", err)
+		}
+	}
+	return b.Bytes(), nil
+}

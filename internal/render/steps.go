@@ -1,0 +1,43 @@
+package render
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Steps is the output with -o json of a command that takes steps, or would.
+type Steps struct {
+	Plans []joiner.Plan `json:"plans"`
+}
+
+func StepsJSON(w io.Writer, steps []joiner.Plan) error { return format.WriteJSON(w, Steps{steps}) }
+
+// StepsText prints the steps that a command would take.
+func StepsText(w io.Writer, steps []joiner.Plan) error {
+	var b strings.Builder
+	writeNumbered(&b, steps)
+	if _, err := io.WriteString(w, b.String()); err != nil {
+		return fmt.Errorf("write the plan: %w", err)
+	}
+	return nil
+}
+
+// Upgrade prints the answer. Why an etcd may not run here is logged.
+func Upgrade(w io.Writer, plan joiner.Plan, asJSON bool) error {
+	if asJSON {
+		return StepsJSON(w, []joiner.Plan{plan})
+	}
+	if plan.Exit != joiner.ExitDone {
+		return nil
+	}
+	lines := format.Printable(plan.Text) + "\n"
+	if plan.Hint != "" {
+		lines += "what to do: " + format.Printable(plan.Hint) + "\n"
+	}
+	_, err := io.WriteString(w, lines)
+	return err
+}

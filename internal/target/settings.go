@@ -1,0 +1,204 @@
+package target
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/preflight"
+)
+
+// Complete returns the options with what the unit sets for etcd, where no flag is given.
+func (t *Target) Complete(o settings.Options) (settings.Options, error) {
+	if err := t.checkTrusted(o); err != nil {
+		return o, err
+	}
+	if name := t.setting("name"); name != "" && !o.Given.Name {
+		o.Name = currentHostname(name)
+	}
+	if urls := t.setting("initial-advertise-peer-urls"); urls != "" && !o.Given.PeerURLs {
+		o.PeerURLs, o.Given.PeerURLs = urls, true
+	}
+	if dir := t.Path("data-dir"); dir != "" && !o.Given.DataDir {
+		o.DataDir = dir
+	}
+	if dir := t.Path("wal-dir"); dir != "" && !o.Given.WALDir {
+		o.WALDir = dir
+	}
+	return o, nil
+}
+
+// setting returns the value that the unit gives to a flag of etcd, "" for none.
+func (t *Target) setting(flag string) string { return t.Unit.Setting(flag, t.EnvFile) }
+
+// checkTrusted refuses settings of the unit that a user other than root may have written,
+// unless a flag overrides them. They would make root write, and read keys, elsewhere.
+func (t *Target) checkTrusted(o settings.Options) error {
+	var names []string
+	for _, flag := range []struct {
+		name       string
+		overridden bool
+	}{{"name", o.Given.Name}, {"initial-advertise-peer-urls", o.Given.PeerURLs}, {"data-dir", o.Given.DataDir}, {"wal-dir", o.Given.WALDir}} {
+		if !flag.overridden {
+			names = append(names, flag.name)
+		}
+	}
+	if o.Peer == (etcdapi.TLSFiles{}) { // one flag replaces all three, see peerFiles
+		names = append(names, "peer-trusted-ca-file", "peer-cert-file", "peer-key-file")
+	}
+	set := t.Unit.Distrusted(names, t.EnvFile)
+	if len(set) == 0 {
+		return nil
+	}
+	return exit.Refused(fmt.Errorf("etcd's --%s refused: a user other than root may have set it: %s, or give elastic-etcd -%s",
+		strings.Join(set, ", --"), remedies(t.Unit.Strangers()), strings.Join(set, ", -")))
+}
+
+// StartSettings returns the settings with which the unit would start etcd.
+func (t *Target) StartSettings(o settings.Options, env environ.Vars, root string) (s settings.Settings, err error) {
+	if o, err = t.Complete(o); err != nil {
+		return s, err
+	}
+	if err := t.Unit.CheckFile(t.EnvFile); err != nil { // the name may be in that file
+		return s, exit.Refused(err)
+	}
+	if s, err = settings.Read(o, env, root); err != nil {
+		return s, err
+	}
+	s = t.withEtcd(t.withPeerFiles(s))
+	s.Policy.Unit = t.Name
+	if err := t.check(s.FounderConfig()); err != nil {
+		return s, exit.Refused(err)
+	}
+	return s, nil
+}
+
+// MemberSettings returns the settings of a command for this host's member, whose etcd runs.
+func (t *Target) MemberSettings(o settings.Options, env environ.Vars, root string) (s settings.Settings, err error) {
+	if o, err = t.Complete(o); err != nil {
+		return s, err
+	}
+	if s, err = settings.Read(o, env, root); err != nil {
+		return s, err
+	}
+	s.Policy.DataDirOfUnit = t.setting("data-dir") != ""
+	s.Etcd = etcdbin.Source{Given: true} // etcd runs already
+	s.Thorough = true                    // the decision needs to know all learners and possible leaders
+	return s, nil
+}
+
+// ObserverSettings returns the settings of a command that may run on any host that reaches the
+// cluster.
+func (t *Target) ObserverSettings(o settings.Options, env environ.Vars, root string) (s settings.Settings, err error) {
+	if o, err = t.Complete(o); err != nil {
+		return s, err
+	}
+	s, err = settings.ReadUnnamed(o, env, root)
+	return t.withoutData(t.withPeerFiles(t.withEtcd(s)), o.DataDir != "").ReadOnly(), err
+}
+
+// currentHostname replaces localhost by the name that the host has got since. systemd reads the name for
+// ETCD_NAME=%H when it loads the unit, which may be before DHCP.
+func currentHostname(name string) string {
+	host, err := os.Hostname()
+	if err != nil || host == "" || !joiner.Loopback("http://"+name) {
+		return name
+	}
+	return host
+}
+
+// withoutData says why no data dir is read. The default counts only if systemd said that
+// the unit sets no other.
+func (t *Target) withoutData(s settings.Settings, given bool) settings.Settings {
+	if t.unitUnknown && !given {
+		s.Policy.DataDir = ""
+	}
+	switch {
+	case s.Policy.DataDir != "" || !s.Policy.Announces:
+	case t.unitUnknown:
+		s.NoDataDir = "systemd does not say where it is: run this command with sudo, or give -data-dir"
+	default:
+		s.NoDataDir = "give -data-dir"
+	}
+	return s
+}
+
+// withPeerFiles takes the peer certificate from the unit, unless flags name one. It is
+// checked, and used to ask peers if it is valid. An invalid one must not keep this host
+// from resuming.
+func (t *Target) withPeerFiles(s settings.Settings) settings.Settings {
+	if s.OwnCerts != (preflight.Files{}) {
+		return s
+	}
+	s.OwnCerts = preflight.Files{CA: t.Path("peer-trusted-ca-file"), Cert: t.Path("peer-cert-file"), Key: t.Path("peer-key-file")}
+	if files := etcdapi.TLSFiles(s.OwnCerts); files.Cert != "" && files.Check() == nil {
+		s.Peer = files
+	}
+	return s
+}
+
+// Path returns a file that the unit sets for etcd, "" without one.
+func (t *Target) Path(flag string) string {
+	value := t.setting(flag)
+	if value == "" {
+		return ""
+	}
+	return t.Unit.Path(value)
+}
+
+// withEtcd uses the etcd that the unit starts, unless a flag names one. The etcd in PATH
+// may be another.
+func (t *Target) withEtcd(s settings.Settings) settings.Settings {
+	if program := t.Unit.Program(); !s.Etcd.Given && s.Etcd.Binary == "" && program != "" {
+		s.Etcd.Binary, s.Etcd.Unit = program, t.Name
+	}
+	s.Policy.DropsV2 = s.Policy.DropsV2 || t.Unit.Setting("v2-deprecation", t.EnvFile) == settings.SkipV2Check
+	return s
+}
+
+// OwnClientURLs returns the client URLs that the unit or the flags give to this host's etcd.
+func (t *Target) OwnClientURLs(s settings.Settings, portGiven bool) []string {
+	if urls := settings.SplitList(t.setting("advertise-client-urls")); len(urls) > 0 {
+		return urls
+	}
+	peer, err := url.Parse(s.Policy.PeerURLs[0])
+	if err != nil {
+		return nil
+	}
+	here := slices.DeleteFunc(slices.Clone(s.Endpoints), func(raw string) bool {
+		u, err := url.Parse(raw)
+		return err != nil || u.Hostname() != peer.Hostname()
+	})
+	if len(here) == 1 { // several are those of several members on one machine
+		return here
+	}
+	if !portGiven {
+		return nil
+	}
+	if s.Client.CA != "" {
+		peer.Scheme = "https"
+	}
+	peer.Host = net.JoinHostPort(peer.Hostname(), strconv.Itoa(s.ClientPort))
+	return []string{peer.String()}
+}
+
+// EtcdRelease returns the release of the etcd that the unit starts, or of the one in PATH.
+func (t *Target) EtcdRelease(ctx context.Context, o settings.Options) (joiner.Release, error) {
+	e, _, err := settings.ReadEtcd(o)
+	if err != nil {
+		return joiner.Release{}, err
+	}
+	own := etcdbin.Program{Source: t.withEtcd(settings.Settings{Etcd: e}).Etcd}
+	return own.Release(ctx)
+}

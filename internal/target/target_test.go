@@ -1,0 +1,158 @@
+package target
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/preflight"
+)
+
+// TestPeerURLsOfUnit: peer URLs that the unit sets count, even etcd's default.
+func TestPeerURLsOfUnit(t *testing.T) {
+	for value, want := range map[string]bool{"": false, "http://10.0.0.1:2380": true, settings.DefaultPeerURL: true} {
+		unit := generator.Unit{Environment: map[string]string{"ETCD_INITIAL_ADVERTISE_PEER_URLS": value}}
+		o, err := (&Target{Unit: unit}).Complete(settings.Options{PeerURLs: settings.DefaultPeerURL})
+		if err != nil || o.Given != (settings.Given{PeerURLs: want}) || o.PeerURLs != cmp.Or(value, settings.DefaultPeerURL) {
+			t.Errorf("%q: %q, given %+v, %v", value, o.PeerURLs, o.Given, err)
+		}
+	}
+}
+
+// TestBadConfigurationIsNotReloaded: a mistake in the configuration since the last reload
+// would replace the wiring of a unit that is starting.
+func TestBadConfigurationIsNotReloaded(t *testing.T) {
+	generated := []string{"/run/systemd/generator/etcd.service.d/10-elastic-etcd.conf"}
+	for name, c := range map[string]struct {
+		config  string
+		dropIns []string
+		gates   bool
+		good    bool
+	}{
+		"a mistake":             {"GOMAXPROCS=4\n", generated, true, false},
+		"no mistake":            {"ETCD_NAME=n1\n", generated, true, true},
+		"a wiring of one's own": {"GOMAXPROCS=4\n", []string{"/etc/systemd/system/etcd.service.d/10-elastic-etcd.conf"}, true, true},
+		"at a terminal":         {"GOMAXPROCS=4\n", generated, false, true},
+	} {
+		root := configuredHost(t, map[string]string{confFile: c.config, "proc/cmdline": "ro\n"})
+		u := &Target{
+			Unit: generator.Unit{Name: "etcd.service", DropIns: c.dropIns}, HostRoot: root, Gates: c.gates, reload: true,
+			DropIn: filepath.Join(root, "99.conf"),
+		}
+		config := joiner.EtcdConfig{Name: "n1"}
+		if err := u.Deliverable(config); (err == nil) != c.good {
+			t.Errorf("%s, before a change of the cluster: %v", name, err)
+		}
+		if c.good { // there is no systemd to reload
+			continue
+		}
+		var f *exit.Error
+		if err := u.Write(t.Context(), config, t.Logf); !errors.As(err, &f) || f.Code != joiner.ExitNeedsHuman || !strings.Contains(err.Error(), confFile+":1") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// TestStartsEtcd: a unit that starts a container, or an administrator at a terminal, may find
+// an etcd that runs.
+func TestStartsEtcd(t *testing.T) {
+	for name, c := range map[string]struct {
+		target Target
+		want   bool
+	}{
+		"etcd":          {Target{Gates: true, Unit: generator.Unit{Deciding: true, Command: []string{"/usr/bin/etcd"}}}, true},
+		"a shell":       {Target{Gates: true, Unit: generator.Unit{Deciding: true, Command: []string{"/bin/bash", "-c", "GOMAXPROCS=$(nproc) /usr/bin/etcd"}}}, true},
+		"a container":   {Target{Gates: true, Unit: generator.Unit{Deciding: true, Command: []string{"/usr/bin/podman", "run", "--replace", "quay.io/coreos/etcd"}}}, false},
+		"at a terminal": {Target{Gates: true, Unit: generator.Unit{Command: []string{"/usr/bin/etcd"}}}, false},
+		"without gate":  {Target{Unit: generator.Unit{Deciding: true, Command: []string{"/usr/bin/etcd"}}}, false},
+	} {
+		if got := c.target.StartsEtcd(); got != c.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}
+
+// TestNameNow replaces only a name that a host has before it gets its own.
+func TestNameNow(t *testing.T) {
+	host, err := os.Hostname()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{"localhost": host, "localhost.localdomain": host, "n1": "n1", "n 1": "n 1", "": ""} {
+		if got := currentHostname(name); got != want {
+			t.Errorf("%q becomes %q, want %q", name, got, want)
+		}
+	}
+}
+
+// TestPeerFilesOfTheUnit: the certificate that the unit gives etcd is checked. It is
+// used to ask peers only if it is valid.
+func TestPeerFilesOfTheUnit(t *testing.T) {
+	garbage := filepath.Join(t.TempDir(), "garbage.pem")
+	if err := os.WriteFile(garbage, []byte("garbage"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	unit := generator.Unit{WorkingDirectory: "/srv", Environment: map[string]string{
+		"ETCD_PEER_TRUSTED_CA_FILE": garbage, "ETCD_PEER_CERT_FILE": "peer.pem", "ETCD_PEER_KEY_FILE": "/etc/peer-key.pem",
+	}}
+	flags := settings.Settings{OwnCerts: preflight.Files{Cert: "/flag.pem", Key: "/flag-key.pem"}, Peer: etcdapi.TLSFiles{Cert: "/flag.pem", Key: "/flag-key.pem"}}
+	for _, c := range []struct {
+		name      string
+		unit      generator.Unit
+		given     settings.Settings
+		own, peer string // certificates
+	}{
+		{"neither", generator.Unit{}, settings.Settings{}, "", ""},
+		{"the unit", unit, settings.Settings{}, "/srv/peer.pem", ""},
+		{"the flags", unit, flags, "/flag.pem", "/flag.pem"},
+	} {
+		got := (&Target{Unit: c.unit}).withPeerFiles(c.given)
+		if got.OwnCerts.Cert != c.own || got.Peer.Cert != c.peer {
+			t.Errorf("%s: own %+v, peer %+v", c.name, got.OwnCerts, got.Peer)
+		}
+	}
+}
+
+// TestStartsBeside: an enabled etcd.service beside the configured unit would found a cluster of
+// its own.
+func TestStartsBeside(t *testing.T) {
+	enabled := generator.Unit{Name: "etcd.service", Loaded: true, Enabled: true}
+	wired, disabled := enabled, enabled
+	wired.Wired, disabled.Enabled = true, false
+	for name, c := range map[string]struct {
+		unit generator.Unit
+		want int
+	}{"enabled": {enabled, 1}, "another name of the unit": {wired, 0}, "disabled": {disabled, 0}, "not installed": {generator.Unit{Enabled: true}, 0}} {
+		found := startsBeside(c.unit, "etcd2.service")
+		if len(found) != c.want || c.want == 1 && (hostconf.IsMistake(found[0]) || !strings.Contains(found[0].Text, "systemctl disable --now etcd.service")) {
+			t.Errorf("%s: %v", name, found)
+		}
+	}
+}
+
+const confFile = "etc/elastic-etcd/elastic-etcd.conf"
+
+// configuredHost returns a root directory with a configuration. $DIR is the root itself.
+func configuredHost(t *testing.T, files map[string]string) string {
+	t.Helper()
+	root := t.TempDir()
+	for path, text := range files {
+		path = filepath.Join(root, path)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(strings.ReplaceAll(text, "$DIR", root)), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return root
+}
