@@ -51,7 +51,7 @@ func currentState(r Token, e registration) string {
 	return map[string]string{"invalid": "no registration", "unknown": "unknown", "gone": "no member"}[r.state(e)]
 }
 
-// tokenDocument is the output of -o json. docs/discovery-service.md documents it. Keys may
+// tokenDocument is the output of -o json. docs/discovery.md documents it. Keys may
 // be added, never renamed. null means unknown.
 type tokenDocument struct {
 	Token        string          `json:"token"`
