@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// statusJSONDoc is the output of -o json. docs/status.md documents it. Keys may be added,
+// statusJSONDoc is the output of -o json. docs/json.md documents it. Keys may be added,
 // never renamed. null means unknown.
 type statusJSONDoc struct {
 	Cluster   joiner.ID      `json:"cluster"`

@@ -187,7 +187,7 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-// TestStatusJSON: docs/status.md shows the real output.
+// TestStatusJSON: docs/json.md shows the real output.
 func TestStatusJSON(t *testing.T) {
 	s := statusOf(func(c *joiner.Cluster, o *joiner.Observation) {
 		c.Intent = &joiner.Intent{Name: "n4", PeerURLs: []string{"http://10.0.0.4:2380"}, Purpose: joiner.ToJoin, Replaces: 2, Since: noon, Left: 90 * second, Lease: 5}
@@ -197,8 +197,8 @@ func TestStatusJSON(t *testing.T) {
 	if err := StatusJSON(&b, s, noon); err != nil {
 		t.Fatal(err)
 	}
-	if page.Pasted(t, "docs/status.md", "peer_urls").Output != b.String() {
-		t.Errorf("docs/status.md does not have this: %s", b.String())
+	if page.Pasted(t, "docs/json.md", "peer_urls").Output != b.String() {
+		t.Errorf("docs/json.md does not have this: %s", b.String())
 	}
 }
 
