@@ -5,6 +5,7 @@ package page
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -32,15 +33,28 @@ var (
 // Blocks returns the blocks of a page. Its path starts at the root of the repository.
 func Blocks(t testing.TB, file string) []Block {
 	t.Helper()
-	root := ""
-	if _, err := os.Stat("docs/page"); err != nil {
-		root = "../" // tests run in the directory of their package
-	}
-	text, err := os.ReadFile(root + file)
+	text, err := os.ReadFile(filepath.Join(root(t), file))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return parse(file, string(text))
+}
+
+// root searches upwards for the root of the repository, because a test runs in the directory of
+// its package.
+func root(t testing.TB) string {
+	t.Helper()
+	dir, err := os.Getwd()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "docs/page")); err == nil {
+			return dir
+		}
+	}
+	t.Fatal("the test does not run below the root of the repository")
+	return ""
 }
 
 func parse(file, text string) []Block {
