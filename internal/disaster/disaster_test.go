@@ -1,7 +1,6 @@
 package disaster
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -9,7 +8,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/backup"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
 	"github.com/sttts/elastic-etcd/internal/target"
-	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
@@ -28,25 +26,6 @@ func TestApplyUnwired(t *testing.T) {
 	for _, r := range []*Recovery{{config: h, target: &target.Target{Manager: &generator.Manager{}, Unit: unit}}, {config: h, target: &target.Target{}}, {target: &target.Target{Manager: &generator.Manager{}}}} {
 		if err := r.checkWiring(); err != nil {
 			t.Error(err)
-		}
-	}
-}
-
-// TestFormerOf: hosts that joined after the first restore of three must stay down, too.
-func TestFormerOf(t *testing.T) {
-	snapshot := joiner.ID(1)
-	second := joiner.Disk{ClusterID: 3, Restore: joiner.Recovered{Former: []joiner.ID{1, 2}}}
-	for name, c := range map[string]struct {
-		disk  joiner.Disk
-		found backup.Snapshot
-		want  []joiner.ID
-	}{
-		"a new host":      {joiner.Disk{}, backup.Snapshot{Cluster: &snapshot}, []joiner.ID{1}},
-		"another name":    {joiner.Disk{ClusterID: 1}, backup.Snapshot{}, []joiner.ID{1}},
-		"a third restore": {second, backup.Snapshot{Cluster: &snapshot}, []joiner.ID{1, 2, 3}},
-	} {
-		if got := formerOf(c.disk, c.found); !slices.Equal(got, c.want) {
-			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"syscall"
 	"time"
 
@@ -104,10 +103,8 @@ func (r *Recovery) observe(ctx context.Context) (h recovery.Host, err error) {
 		denial.Hint += "; then run the same command again"
 		return h, host.DeniedExit(denial)
 	}
-	// Before the plan is carried out, one stranger must not be able to end it.
-	believed := func(c joiner.Cluster) bool { return c.ID == r.plan.Cluster && (!h.Open || d.Running || d.Trusts(c)) }
-	if i := slices.IndexFunc(o.Clusters, believed); i >= 0 {
-		if err := r.observeCluster(ctx, o.Clusters[i], &h); err != nil {
+	if c, found := r.plan.Trusted(o); found {
+		if err := r.observeCluster(ctx, c, &h); err != nil {
 			return h, err
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -77,18 +76,7 @@ func formerClusters(w *host.Host, found backup.Snapshot) []joiner.ID {
 		}
 		d = datadir.LastArchive(w.Settings.Policy.DataDir, w.Settings.Policy.WALDir, taken)
 	}
-	return formerOf(d, found)
-}
-
-// formerOf returns the clusters of the snapshot and of this host's data. They differ if an
-// earlier restore is repeated. Other hosts may have joined each earlier one.
-func formerOf(d joiner.Disk, found backup.Snapshot) []joiner.ID {
-	ids := append([]joiner.ID{d.ClusterID}, d.Restore.Former...)
-	if found.Cluster != nil {
-		ids = append(ids, *found.Cluster)
-	}
-	slices.Sort(ids)
-	return slices.DeleteFunc(slices.Compact(ids), func(id joiner.ID) bool { return id == 0 })
+	return w.Settings.Policy.Restore.LeavesBehind(d)
 }
 
 func notRestored(err error) *exit.Error {
