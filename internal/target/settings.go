@@ -92,7 +92,7 @@ func (t *Target) MemberSettings(o settings.Options, env environ.Vars, root strin
 	if s, err = settings.Read(o, env, root); err != nil {
 		return s, err
 	}
-	s.Policy.DataDirOfUnit = t.setting("data-dir") != ""
+	s.Policy.Unit, s.Policy.DataDirOfUnit = t.Name, t.setting("data-dir") != ""
 	s.Etcd = etcdbin.Source{Given: true} // etcd runs already
 	s.Thorough = true                    // the decision needs to know all learners and possible leaders
 	return s, nil
@@ -105,6 +105,7 @@ func (t *Target) ObserverSettings(o settings.Options, env environ.Vars, root str
 		return s, err
 	}
 	s, err = settings.ReadUnnamed(o, env, root)
+	s.Policy.Unit = t.Name
 	return t.withoutData(t.withPeerFiles(t.withEtcd(s)), o.DataDir != "").ReadOnly(), err
 }
 
