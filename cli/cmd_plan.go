@@ -9,10 +9,10 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/hostconf"
 	"github.com/sttts/elastic-etcd/internal/render"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -62,7 +62,7 @@ func (cmd *planCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	if last := &r.Plans[len(r.Plans)-1]; cmd.host != nil && cmd.common.format == "text" {
-		last.Hint = hostconf.InFile(last.Hint, variables())
+		last.Hint = environ.InFile(last.Hint, last.HintFlags())
 	}
 	var b bytes.Buffer
 	if err := show(&b, r); err != nil {

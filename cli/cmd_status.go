@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/host"
@@ -98,8 +99,8 @@ func (cmd *statusCmd) once(ctx context.Context, w *host.Host, show statusFormat,
 		}
 	}
 	end := host.StatusExit(w.Settings.Policy, o, s, ends)
-	if f := (*exit.Error)(nil); errors.As(end, &f) && f.Err != nil {
-		f.Err = errors.New(w.Reporter.Hint(f.Err.Error()))
+	if f := (*exit.Error)(nil); w.Reporter.Configured && errors.As(end, &f) && f.Err != nil {
+		f.Err = errors.New(environ.InFile(f.Err.Error(), f.HintFlags))
 	}
 	return end
 }

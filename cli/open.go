@@ -25,7 +25,7 @@ func (a *app) open(s settings.Settings) (*host.Host, error) {
 	r := logging.NewReporter(log)
 	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), log)
 	if h, _ := hostconf.Read(a.hostRoot); h != nil {
-		r.Annotate = func(hint string) string { return hostconf.InFile(hint, variables()) }
+		r.Configured = true
 	}
 	return host.New(s, r)
 }

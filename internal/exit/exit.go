@@ -29,6 +29,8 @@ type Error struct {
 	// Flags names the flags whose values are wrong. On a configured host, the message is prefixed
 	// with the line of the file that sets one of them.
 	Flags []string
+	// HintFlags names the flags that the message advises to pass, see joiner.Plan.HintFlags.
+	HintFlags []string
 }
 
 func (f *Error) Error() string {
@@ -43,6 +45,12 @@ func (f *Error) Unwrap() error { return f.Err }
 // About records which flags have wrong values, the likeliest first.
 func (f *Error) About(flags ...string) *Error {
 	f.Flags = flags
+	return f
+}
+
+// WithHintFlags records which flags the message advises to pass.
+func (f *Error) WithHintFlags(flags []string) *Error {
+	f.HintFlags = flags
 	return f
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -118,7 +119,7 @@ func (w *Host) record(e joiner.Entry) error {
 		WALMarker: w.Last.EtcdVersion.Major >= 3, // etcd 2 would read the marker as a WAL
 	}
 	if err := datadir.WriteRecord(w.Settings.Policy.DataDir, w.Settings.Policy.WALDir, r); err != nil {
-		return refuseUnlessTemporary(err, recordHint(err))
+		return recordFailed(err)
 	}
 	if w.Last.Discovery.Listed() {
 		w.markFounder(r)
@@ -140,30 +141,32 @@ func (w *Host) register(ctx context.Context, e joiner.Entry) error {
 		return err
 	}
 	err := datadir.MarkRegistered(w.Settings.Policy.DataDir)
-	return refuseUnlessTemporary(err, recordHint(err))
+	return recordFailed(err)
 }
 
 // refuseUnlessTemporary turns an error of the data dir into a refusal, unless it can pass by itself, as
-// a full disk can.
-func refuseUnlessTemporary(err error, hint string) error {
+// a full disk can. flags are those that the hint names.
+func refuseUnlessTemporary(err error, hint string, flags ...string) error {
 	if err == nil || datadir.Passing(err) {
 		return err
 	}
-	return &joiner.Refusal{Err: err, Hint: hint}
+	return &joiner.Refusal{Err: err, Hint: hint, HintFlags: strings.Join(flags, " ")}
 }
 
-func diskHint(err error) string {
+// readFailed returns the refusal for a data dir that cannot be read.
+func readFailed(err error) *joiner.Refusal {
 	if errors.Is(err, datadir.ErrLink) {
-		return "remove the link, or make root its owner: chown -h root LINK"
+		return &joiner.Refusal{Err: err, Hint: "remove the link, or make root its owner: chown -h root LINK"}
 	}
-	return "make the path readable and a directory, or give another -data-dir"
+	return &joiner.Refusal{Err: err, Hint: "make the path readable and a directory, or give another -data-dir", HintFlags: "data-dir"}
 }
 
-func recordHint(err error) string {
+// recordFailed is refuseUnlessTemporary for the write of a record into the data dir.
+func recordFailed(err error) error {
 	if errors.Is(err, datadir.ErrLink) {
-		return "put the whole data dir on that disk (with -data-dir, or with a link in place of the data dir), or only the WAL (with -wal-dir)"
+		return refuseUnlessTemporary(err, "put the whole data dir on that disk (with -data-dir, or with a link in place of the data dir), or only the WAL (with -wal-dir)", "data-dir", "wal-dir")
 	}
-	return "make the data dir writable for this user, or give another -data-dir"
+	return refuseUnlessTemporary(err, "make the data dir writable for this user, or give another -data-dir", "data-dir")
 }
 
 func (w *Host) Archive(plan joiner.Plan) error {
@@ -173,7 +176,7 @@ func (w *Host) Archive(plan joiner.Plan) error {
 	}
 	if plan.RecordRun {
 		if err := w.recordRun(); err != nil {
-			return refuseUnlessTemporary(err, recordHint(err))
+			return recordFailed(err)
 		}
 	}
 	archive := datadir.Archive

@@ -163,10 +163,10 @@ func TestRecordOverLink(t *testing.T) {
 	w := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: dir}}}
 	err := w.record(joiner.Entry{Key: "1"})
 	var refusal *joiner.Refusal
-	if !errors.Is(err, datadir.ErrLink) || !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "-wal-dir") {
+	if !errors.Is(err, datadir.ErrLink) || !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "-wal-dir") || refusal.HintFlags != "data-dir wal-dir" {
 		t.Errorf("got %v", err)
 	}
-	if hint := diskHint(err); !strings.Contains(hint, "chown -h root LINK") {
+	if hint := readFailed(err).Hint; !strings.Contains(hint, "chown -h root LINK") {
 		t.Errorf("hint %q", hint)
 	}
 }

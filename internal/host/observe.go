@@ -24,7 +24,7 @@ func (w *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 	o.EtcdVersion = o.EtcdRelease.Version
 	w.Disk.Etcd, w.Disk.Lenient = o.EtcdVersion, w.Settings.Policy.LenientData
 	if o.Disk, err = w.ReadDisk(); err != nil {
-		return o, &joiner.Refusal{Err: err, Hint: diskHint(err)}
+		return o, readFailed(err)
 	}
 	o.Discovery, o.Hints = w.askSources(ctx, o.Disk)
 	o.Discovery = o.Discovery.After(w.Last.Discovery)

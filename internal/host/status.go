@@ -21,7 +21,7 @@ func StatusExit(p joiner.Policy, o joiner.Observation, s joiner.Status, ends fun
 		return DeniedExit(denial)
 	case !s.Quorum:
 		why := joiner.WhyNot(p, o)
-		return exit.With(why.Exit, errors.New(logging.WithHint(why.Text, why.Hint)))
+		return exit.With(why.Exit, errors.New(logging.WithHint(why.Text, why.Hint))).WithHintFlags(why.HintFlags())
 	case s.Data == joiner.OwnForeign:
 		return exit.Refused(fmt.Errorf("the data dir belongs to cluster %s, of which no member was found, not to cluster %s", o.Disk.ClusterID, s.Cluster.ID))
 	}
@@ -30,7 +30,8 @@ func StatusExit(p joiner.Policy, o joiner.Observation, s joiner.Status, ends fun
 
 // DeniedExit returns the exit of a command that its cluster denies access.
 func DeniedExit(denial joiner.Plan) error {
-	return exit.With(denial.Exit, errors.New(logging.WithHint(fmt.Sprintf("%s (%s)", denial.Text, denial.Reason), denial.Hint)))
+	text := logging.WithHint(fmt.Sprintf("%s (%s)", denial.Text, denial.Reason), denial.Hint)
+	return exit.With(denial.Exit, errors.New(text)).WithHintFlags(denial.HintFlags())
 }
 
 // KnownStatus returns no status if this host is shut out: the members that it cannot ask would
@@ -53,7 +54,7 @@ func ExitIfFragile(s joiner.Status) error {
 // ExitUnlessCanStop returns the exit of status --can-stop.
 func ExitUnlessCanStop(s joiner.Status) error {
 	if may, why := s.CanStop(); !may {
-		return exit.With(exit.CodeFragile, fmt.Errorf("this host's etcd may not stop now: %s", why))
+		return exit.With(exit.CodeFragile, fmt.Errorf("this host's etcd may not stop now: %s", why)).WithHintFlags(s.CanStopFlags())
 	}
 	return nil
 }

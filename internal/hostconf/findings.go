@@ -84,25 +84,6 @@ func checkKernel(k generator.Cmdline, known []string) []Finding {
 
 func placeOf(l generator.Assignment) string { return fmt.Sprintf("%s:%d", l.File, l.Line) }
 
-// ownSetting matches a setting of elastic-etcd in a hint, which has one dash. With two, it is a
-// flag of etcd or of a command to type, such as etcdctl's --endpoints.
-var ownSetting = regexp.MustCompile(`(?:^|[\s(])-([a-z][a-z0-9-]+)`)
-
-// InFile adds to a hint the names that its flags have in the configuration of a host.
-func InFile(hint string, known []string) string {
-	var names []string
-	for _, m := range ownSetting.FindAllStringSubmatch(hint, -1) {
-		name := environ.OfFlag(m[1])
-		if slices.Contains(known, name) && !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	if len(names) == 0 {
-		return hint
-	}
-	return fmt.Sprintf("%s (in /etc/elastic-etcd/elastic-etcd.conf: %s)", hint, strings.Join(names, ", "))
-}
-
 // Names are the settings that elastic-etcd has.
 type Names struct {
 	Variables []string

@@ -7,6 +7,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -23,9 +24,9 @@ type Reporter struct {
 	Until   time.Time     // when the run ends; zero = it has no time limit
 	hinted  bool          // the hint of this reason was logged
 
-	// Annotate adds to a hint what its flags are called in the configuration of the host. It is nil
-	// if the host has none.
-	Annotate func(hint string) string
+	// Configured reports that this host has a configuration file. Hints then also name the
+	// variables that stand for their flags there.
+	Configured bool
 }
 
 func NewReporter(log *logrus.Logger) *Reporter { return &Reporter{Log: log} }
@@ -60,7 +61,7 @@ func (r *Reporter) Step(plan joiner.Plan) {
 // advise logs once what to do about a long wait. A short one needs no help.
 func (r *Reporter) advise(plan joiner.Plan, long bool) {
 	if long && !r.hinted && plan.Hint != "" {
-		r.Log.Info("what to do: " + r.Hint(plan.Hint))
+		r.Log.Info("what to do: " + r.hint(plan))
 	}
 	r.hinted = long
 }
@@ -82,15 +83,15 @@ func (r *Reporter) status(plan joiner.Plan) string {
 	if left := r.left(plan); left != "" {
 		text += ", " + left + " left"
 	}
-	return WithHint(text, r.Hint(plan.Hint))
+	return WithHint(text, r.hint(plan))
 }
 
-// Hint returns advice in the words of the place where this host has its settings.
-func (r *Reporter) Hint(advice string) string {
-	if r.Annotate == nil {
-		return advice
+// hint returns what to do, in the words of the place where this host has its settings.
+func (r *Reporter) hint(plan joiner.Plan) string {
+	if r.Configured {
+		return environ.InFile(plan.Hint, plan.HintFlags())
 	}
-	return r.Annotate(advice)
+	return plan.Hint
 }
 
 // warn logs why a step failed, once for the same cause.
@@ -117,7 +118,7 @@ func (r *Reporter) repeats(plan joiner.Plan) bool {
 // End logs how a run ended.
 func (r *Reporter) End(plan joiner.Plan) {
 	file := r.History.Keep(decisionlog.Ends, plan)
-	plan.Hint = r.Hint(plan.Hint)
+	plan.Hint = r.hint(plan)
 	told := JournalDecision(plan, file)
 	NotifyEnd(plan)
 	if told && UnderJournal() {

@@ -1,0 +1,21 @@
+package environ
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// InFile adds to a hint what its flags are called in the configuration file of a host.
+func InFile(hint string, flags []string) string {
+	var names []string
+	for _, flag := range flags {
+		if name := OfFlag(flag); !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return hint
+	}
+	return fmt.Sprintf("%s (in /etc/elastic-etcd/elastic-etcd.conf: %s)", hint, strings.Join(names, ", "))
+}
