@@ -99,6 +99,12 @@ func multiCall(args []string) []string {
 	return args
 }
 
+// mainFlags are the global flags that most users need, and that --help shows.
+var mainFlags = []string{
+	"name", "initial-advertise-peer-urls", "data-dir", "discovery", "endpoints", "initial-cluster", "initial-cluster-state", "client-port",
+	"join-strategy", "cluster-size", "dead-after", "timeout", "cacert", "cert", "key", "user", "password-file", "o", "v",
+}
+
 func (a *app) root() *cli.Command {
 	decide := &printCmd{app: a}
 	root := a.command(&cli.Command{
@@ -109,22 +115,16 @@ func (a *app) root() *cli.Command {
 		Flags:       slices.Concat(a.decisionFlags(), decide.flags(), a.loggingFlags()),
 		Action:      a.trusting(decide.run),
 		Commands: []*cli.Command{
-			planCommand(a), statusCommand(a), explainCommand(a), metricsCommand(a),
-			applyCommand(a), promoteCommand(a), leaveCommand(a), holdCommand(a), fleetLockCommand(a), upgradeCheckCommand(a),
-			evictCommand(a), repairCommand(a), recoverCommand(a), snapshotCommand(a), restoreCommand(a),
-			discoveryCommand(a), generatorCommand(a), checkConfigCommand(a), refuseCommand(a), completionCommand(a), completeCommand(a), versionCommand(a),
+			statusCommand(a), planCommand(a), explainCommand(a), checkConfigCommand(a), metricsCommand(a),
+			holdCommand(a), upgradeCheckCommand(a), leaveCommand(a), evictCommand(a), repairCommand(a),
+			snapshotCommand(a), restoreCommand(a), recoverCommand(a), discoveryCommand(a),
+			applyCommand(a), promoteCommand(a), fleetLockCommand(a), generatorCommand(a), refuseCommand(a),
+			completionCommand(a), completeCommand(a), versionCommand(a),
 		},
-
 		HideVersion: true, // -v is the log level
 		Suggest:     false,
 	})
-	for _, c := range root.Commands {
-		help.Install(root.Name, c)
-	}
-	root.CustomRootCommandHelpTemplate = help.LazyPage(root, func(as *cli.Command) string {
-		ofLibrary := &cli.Command{Name: "help", Usage: "print the help of a command"}
-		return help.Page(as.Name, as, append(help.Documented(as), ofLibrary))
-	})
+	help.InstallAll(root, mainFlags)
 	return root
 }
 
@@ -156,14 +156,8 @@ EXAMPLE:
            -initial-advertise-peer-urls=http://10.0.0.1:2380) || exit
    exec etcd $FLAGS ...
 
-EXIT CODES:
-    0   done
-    1   unexpected error
-    2   wrong usage
-    3   status: no voter may fail
-    6   not configured
-   75   not now: try again
-   78   refused: needs a human`
+EXIT CODES: 0 done, 1 unexpected error, 2 wrong usage, 3 no voter may fail (status),
+6 not configured, 75 not now: try again, 78 refused: needs a human.`
 
 // argument returns the only argument of a command.
 func argument(c *cli.Command, what string) (string, error) {

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -238,21 +239,24 @@ func TestReplay(t *testing.T) {
 }
 
 func TestHelp(t *testing.T) {
-	for _, args := range []string{"--help", "-h", "help", "plan --help", "discovery serve --help", "help plan"} {
+	for _, args := range []string{"--help", "-h", "help", "plan --help", "discovery serve --help", "help plan", "help options", "options"} {
 		code, stdout, stderr := elastic(t, nil, strings.Fields(args)...)
 		if code != 0 || !strings.Contains(stdout, "USAGE:") || stderr != "" {
 			t.Errorf("%s: exit code %d, %q, %q", args, code, stdout, stderr)
 		}
 	}
 	_, stdout, _ := elastic(t, nil, "--help")
-	for _, old := range []string{"-o env|dropin", "--join-strategy", "--client-port", "--cluster-size", "--discovery", "--data-dir", "--name", "--initial-advertise-peer-urls", "-v LEVEL", "75   not now"} {
+	for _, old := range []string{"-o env|dropin", "--join-strategy", "--client-port", "--cluster-size", "--discovery", "--data-dir", "--name", "--initial-advertise-peer-urls", "-v LEVEL", "75 not now"} {
 		if !strings.Contains(stdout, old) {
 			t.Errorf("--help does not show %s", old)
 		}
 	}
-	for _, hidden := range []string{"vmodule", "log_backtrace_at"} {
-		if strings.Contains(stdout, hidden) {
-			t.Errorf("--help shows %s", hidden)
+	_, topic, _ := elastic(t, nil, "help", "options")
+	for _, f := range new(app).root().Flags {
+		name := f.Names()[0]
+		shows := regexp.MustCompile(`(?m)^   --?` + name + `\s`).MatchString
+		if shows(topic) != f.(cli.VisibleFlag).IsVisible() || shows(stdout) != slices.Contains(mainFlags, name) {
+			t.Errorf("-%s: in --help %t, in help options %t", name, shows(stdout), shows(topic))
 		}
 	}
 }

@@ -24,35 +24,35 @@ const (
 	GlobalOptions = "[global options]"
 )
 
-// Install gives a command and its subcommands their help pages. The flag library
+// install gives a command and its subcommands their help pages. The flag library
 // would print all flags of a decision on each page, in lines of any length. It ignores
 // the page of a command with visible subcommands, so they are hidden.
-func Install(parent string, c *cli.Command) {
+func install(parent string, c *cli.Command) {
 	name := parent + " " + c.Name
-	c.CustomHelpTemplate = LazyPage(c, func(as *cli.Command) string { return Page(name, as, as.Commands) })
+	c.CustomHelpTemplate = lazyPage(c, func(as *cli.Command) string { return page(name, as, as.Commands) })
 	for _, sub := range c.Commands {
-		Install(name, sub)
+		install(name, sub)
 		sub.Hidden = true
 	}
 }
 
-// LazyPage returns a help template that lays out the page only when it is printed: most
+// lazyPage returns a help template that lays out the page only when it is printed: most
 // runs print none. The page shows the command as it is now. Later the flag library adds
 // flags and commands of its own.
-func LazyPage(c *cli.Command, page func(as *cli.Command) string) string {
+func lazyPage(c *cli.Command, layOut func(as *cli.Command) string) string {
 	as := *c
-	c.Metadata = map[string]any{"page": func() string { return page(&as) }}
+	c.Metadata = map[string]any{"page": func() string { return layOut(&as) }}
 	return "{{call .Metadata.page}}"
 }
 
 // Documented returns the commands of a command that are for people. Hidden does not
-// tell: see addHelp.
+// tell: see install.
 func Documented(c *cli.Command) []*cli.Command {
 	return slices.DeleteFunc(slices.Clone(c.Commands), func(sub *cli.Command) bool { return sub.Usage == "" })
 }
 
-// Page lays out the usage, the description, the commands and the flags.
-func Page(name string, c *cli.Command, commands []*cli.Command) string {
+// page lays out the usage, the description, the commands and the flags.
+func page(name string, c *cli.Command, commands []*cli.Command) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s - %s\n\nUSAGE:\n   %s\n", name, c.Usage, cmp.Or(c.UsageText, name))
 	if c.Description != "" {
@@ -62,10 +62,7 @@ func Page(name string, c *cli.Command, commands []*cli.Command) string {
 		writeCommands(&b, name, commands)
 	}
 	for _, g := range FlagGroups(c.Flags) {
-		fmt.Fprintf(&b, "\n%s:\n", strings.ToUpper(g.Title))
-		for _, f := range g.Flags {
-			b.WriteString(helpLines(f))
-		}
+		writeFlags(&b, g.Title, g.Flags)
 	}
 	if slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return Variable(f) != "" }) {
 		fmt.Fprintf(&b, "\n%s\n", variablesUsage)
@@ -74,7 +71,7 @@ func Page(name string, c *cli.Command, commands []*cli.Command) string {
 		fmt.Fprintf(&b, "%s\n", bracketsUsage)
 	}
 	if TakesGlobalOptions(c) && len(commands) == 0 {
-		b.WriteString("The global options describe this host and its cluster: see elastic-etcd --help.\n")
+		b.WriteString("The global options describe this host and its cluster: see elastic-etcd help options.\n")
 	}
 	return b.String()
 }
@@ -84,10 +81,17 @@ const (
 	bracketsUsage  = "Variables with other names are in [brackets]."
 )
 
+func writeFlags(b *strings.Builder, title string, flags []cli.Flag) {
+	fmt.Fprintf(b, "\n%s:\n", strings.ToUpper(title))
+	for _, f := range flags {
+		b.WriteString(helpLines(f))
+	}
+}
+
 func writeCommands(b *strings.Builder, name string, commands []*cli.Command) {
 	fmt.Fprintf(b, "\nCOMMANDS:\n")
 	for _, c := range commands {
-		fmt.Fprintf(b, "   %-12s  %s\n", c.Name, c.Usage)
+		fmt.Fprintf(b, "   %-13s  %s\n", c.Name, c.Usage)
 	}
 	fmt.Fprintf(b, "\nSee %s COMMAND --help.\n", name)
 }

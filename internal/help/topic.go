@@ -1,0 +1,47 @@
+package help
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v3"
+)
+
+// optionsTopic is the page with all global flags: elastic-etcd help options.
+const optionsTopic = "options"
+
+// InstallAll gives every command its help page. The main page shows only the global flags named in
+// main, so that it fits on about two screens. The topic "options" has them all.
+func InstallAll(root *cli.Command, main []string) {
+	for _, c := range root.Commands {
+		install(root.Name, c)
+	}
+	root.CustomRootCommandHelpTemplate = lazyPage(root, func(as *cli.Command) string { return mainPage(as, main) })
+	root.Commands = append(root.Commands, topic(root))
+}
+
+func mainPage(root *cli.Command, main []string) string {
+	flags := slices.DeleteFunc(slices.Clone(root.Flags), func(f cli.Flag) bool { return !slices.Contains(main, f.Names()[0]) })
+	commands := append(Documented(root), &cli.Command{Name: "help", Usage: "print the help of a command, or all global options"})
+	withoutFlags := *root
+	withoutFlags.Flags = nil
+
+	var b strings.Builder
+	b.WriteString(page(root.Name, &withoutFlags, commands))
+	writeFlags(&b, "Main options", flags)
+	fmt.Fprintf(&b, "\n%s\nSee %s help %s for all options, such as those for DNS, peer TLS and v3 discovery.\n", variablesUsage, root.Name, optionsTopic)
+	return b.String()
+}
+
+// topic returns a command that has nothing but a help page: the flag library knows no other topics.
+func topic(root *cli.Command) *cli.Command {
+	options := cli.Command{Usage: "the flags that describe this host and its cluster", UsageText: root.Name + " [options] [COMMAND [options]]", Flags: root.Flags}
+	c := &cli.Command{
+		Name: optionsTopic, Hidden: true, Writer: root.Writer, OnUsageError: root.OnUsageError,
+		Action: func(ctx context.Context, c *cli.Command) error { return cli.ShowCommandHelp(ctx, c.Root(), c.Name) },
+	}
+	c.CustomHelpTemplate = lazyPage(c, func(*cli.Command) string { return page("global options", &options, nil) })
+	return c
+}
