@@ -34,10 +34,14 @@ SLACK = echo 1000000 2>/dev/null >/proc/self/timerslack_ns;
 .DEFAULT_GOAL := help
 .PHONY: help build etcd rootfs demo test units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos recover verdicts defects fuzz tour clean
 
-help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+# Targets with "###" come first. The long runs without a mark are in docs/verification.md.
+help:
+	@echo "To begin:"
+	@awk -F ':.*### ' '/^[a-z-]+:.*### / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@echo; echo "More:"
+	@awk -F ':.* ## ' '/^[a-z-]+:.* ## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-build: ## build bin/elastic-etcd: static, trimmed, version stamped
+build: ### build bin/elastic-etcd: static, trimmed, version stamped
 	@go build -ldflags '$(LDFLAGS)' -o $(BINARY) .
 
 etcd: ## build the pinned etcd servers that tests and demo use (minutes, once)
@@ -47,13 +51,13 @@ ROOTS ?= bullseye trixie sid
 rootfs: ## build small Debian roots with other versions of systemd for the tests (root only)
 	@for suite in $(ROOTS); do e2e/machine/mkroot.sh $$suite $(CACHE)/rootfs/$$suite || exit 1; done
 
-demo: ## found a cluster on real etcd, lose a member, replace it (V=1 shows the commands)
+demo: ### found a cluster on real etcd, lose a member, replace it (V=1 shows the commands)
 	@echo "building elastic-etcd and etcd 3.6.16, which takes minutes once"
 	@while sleep 2; do printf .; done & trap "kill $$!" EXIT; \
 		$(MAKE) -s build && cd e2e && go run ./cmd/buildetcd 3.6.16 && go build -o ../bin/demo ./cmd/demo
 	@echo; bin/demo $(if $(V),-v)
 
-test: build etcd ## run all tests: units, then end to end on real etcd servers
+test: build etcd ### run all tests: units, then end to end on real etcd servers
 	@[ "$$(id -u)" = 0 ] || echo "make test: not root: the tests on a real systemd are SKIPPED"
 	@for suite in $(ROOTS); do [ -d "$(CACHE)/rootfs/$$suite" ] || echo "make test: the systemd of Debian $$suite is SKIPPED, make rootfs builds it"; done
 	@$(MAKE) -s -j2 -O provisioning endtoend
@@ -80,7 +84,7 @@ endtoend: build etcd units
 # The packages that start goroutines. For the others the race detector has nothing to do.
 CONCURRENT := ./boundedfile ./certfile ./cli ./datadir ./discovery/... ./etcdapi ./internal/... ./preflight
 
-check: lint compat race ## format, vet, staticcheck, workflows, compatibility, race detector, tidy modules, known vulnerabilities
+check: lint compat race ### run the linters, the check of compatibility and the race detector
 
 compat: ## fail if a release had a Go identifier, flag, variable, code, JSON key, metric or route that is lost
 	@cd e2e && go test -count=1 ./compat
@@ -110,7 +114,8 @@ bench: build etcd ## print the table of docs/performance.md, on an idle machine 
 		$(BENCH) -bench 'Replace|Register|Wait' -benchtime 3x .; \
 		$(BENCH) -bench BenchmarkData -benchtime 1x .; } | $(ROWS)
 
-enumerate: build etcd ## try the decision on every cluster of up to seven members, and the simulator beside real etcd (long)
+# Try the decision on every cluster of up to seven members, and the simulator beside real etcd (long).
+enumerate: build etcd
 	@ELASTIC_ETCD_ENUMERATE=7 go test -count=1 -run TestEveryCluster -timeout 30m -v ./joiner
 	@ELASTIC_ETCD_ENUMERATE=7 go test -count=1 -run TestCrashAtEveryStep -timeout 4h -v ./joiner/simulator
 	@ELASTIC_ETCD_ENUMERATE=3 go test -count=1 -run TestLiar -timeout 4h -v ./joiner/simulator
@@ -123,9 +128,9 @@ ETCD_3.5 := -modfile=go.35.mod -tags=grpcnotrace,etcd35
 ETCD_3.7 := -modfile=go.37.mod -tags=grpcnotrace,etcd37
 
 ETCD ?= 3.6
-COUNT ?= 10000000
+COUNT ?= 1000000
 SEED ?= 0
-histories: ## play COUNT histories of clusters of real raft nodes, from SEED on, or one HISTORY (ETCD=3.5, 3.6 or 3.7; hours)
+histories: ## play COUNT histories of clusters of real raft nodes, from SEED on, or one HISTORY (ETCD=3.5, 3.6 or 3.7; 20 minutes)
 	@cd e2e/raftsim && go test -c $(ETCD_$(ETCD)) -o ../../bin/histories-$(ETCD).test .
 	@cd e2e/raftsim && $(if $(HISTORY),ELASTIC_ETCD_HISTORY='$(HISTORY)' ../../bin/histories-$(ETCD).test -test.v -test.run TestHistories,./search.sh ../../bin/histories-$(ETCD).test $(SEED) $(COUNT))
 
@@ -139,10 +144,12 @@ bin/cases.cover: # without the proofs: they need z3, and so would the count
 bin/histories.cover:
 	@mkdir -p bin && cd e2e/raftsim && ELASTIC_ETCD_HISTORIES=50000 go test -coverpkg=github.com/sttts/elastic-etcd/joiner -coverprofile=../../$@ -timeout 1h -run 'TestHistories|TestEveryReason' .
 
-breaks: ## break the decision on purpose, one line at a time: a test must find each (long). LAYER=histories runs only these tests, BREAK=words only these breaks
+# Break the decision on purpose, one line at a time: a test must find each (long). LAYER=histories runs only these tests, BREAK=words only these breaks.
+breaks:
 	@cd e2e/raftsim && go run ./cmd/breaks -only=$(LAYER) -named='$(BREAK)'
 
-liars: build etcd ## tell real clusters every lie that the tests know, where "make test" tells a third
+# Tell real clusters every lie that the tests know, where "make test" tells a third.
+liars: build etcd
 	@cd e2e && ELASTIC_ETCD_LIES=all go test -count=1 -v -parallel 6 -timeout 2h -run '^Test(Liar|Forged)' .
 
 versions: build etcd ## run every end-to-end test on all etcds and all roots, where "make test" spreads most tests over them (long)
@@ -155,7 +162,8 @@ ROUNDS ?= 20
 chaos: build etcd ## let hosts found, grow and be replaced while everything breaks (root, long; ROUNDS=n, SEED=n repeats a round)
 	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_ROUNDS=$(ROUNDS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -count=1 -v -parallel 8 -timeout 12h -run '^Test(Chaos$(if $(filter-out 0,$(SEED)),,|Faults|Crash))$$' .
 
-recover: build etcd ## lose most members under load and recover, beside etcd's --force-new-cluster (long; ROUNDS=n)
+# Lose most members under load and recover, beside etcd's --force-new-cluster (long; ROUNDS=n).
+recover: build etcd
 	@cd e2e && ELASTIC_ETCD_RECOVER_ROUNDS=$(ROUNDS) go test -count=1 -v -parallel 4 -timeout 12h -run '^TestRecover$$' .
 
 verdicts: ROUNDS = 100
@@ -171,7 +179,7 @@ fuzz: ## fuzz every parser and renderer for FUZZTIME each (long)
 	@go test ./... -list '^Fuzz' | awk '/^Fuzz/ { f[n++] = $$1 } /^ok/ { for (i = 0; i < n; i++) print $$2, f[i]; n = 0 }' | \
 	while read -r package target; do go test "$$package" -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 10x || exit 1; done
 
-clean: ## remove what the other targets made here, the etcd servers too
+clean: ### remove what the other targets made here, the etcd servers too
 	@rm -rf bin dist .cache
 
 include packaging/Makefile.inc
