@@ -27,7 +27,7 @@ func enterModule(t *testing.T) {
 }
 
 // notImported are, for each package, what it must not import itself, and why:
-// prefixes of import paths. See docs/dependencies.md.
+// prefixes of import paths. See docs/architecture.md.
 var notImported = map[string]map[string]string{
 	"datadir": {"go.etcd.io/bbolt": "it trusts the pages that it reads"},
 	"cli":     {"go.etcd.io/": protocols, "google.golang.org/grpc": protocols},
@@ -69,6 +69,42 @@ func TestImports(t *testing.T) {
 	packages := listed(t)
 	check(t, notImported, func(pkg string) []string { return packages[pkg].Imports })
 	check(t, notReached, func(pkg string) []string { return packages[pkg].Deps })
+}
+
+// floors order the packages below internal/, the lowest first, as docs/architecture.md shows them.
+var floors = [][]string{
+	{"atomicfile", "environ", "etcdctl", "format", "jump", "pause", "progress", "reasons", "temporary"},
+	{"exit"},
+	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "sandbox"},
+	{"hostconf", "logging", "render", "settings"},
+	{"explain", "serve", "target"},
+	{"host"},
+	{"disaster", "tokens"},
+}
+
+// TestFloors: a package below internal/ imports only lower floors, and a public one only the
+// lowest. Only cli may import them all, and only cli and its help know the flag library.
+func TestFloors(t *testing.T) {
+	floorOf := func(pkg string) int {
+		return slices.IndexFunc(floors, func(floor []string) bool { return slices.Contains(floor, strings.Split(pkg+"/", "/")[1]) })
+	}
+	for pkg, p := range listed(t) {
+		above := 1
+		if strings.HasPrefix(pkg, "internal/") {
+			if above = floorOf(pkg); above < 0 {
+				t.Errorf("%s is on no floor", pkg)
+			}
+		}
+		for _, dep := range p.Imports {
+			dep = strings.TrimPrefix(dep, module)
+			if pkg != "cli" && strings.HasPrefix(dep, "internal/") && !strings.HasPrefix(pkg, dep) && floorOf(dep) >= above {
+				t.Errorf("%s imports %s, which is not on a lower floor", pkg, dep)
+			}
+			if pkg != "cli" && pkg != "internal/help" && strings.HasPrefix(dep, "github.com/urfave/") {
+				t.Errorf("%s imports the flag library", pkg)
+			}
+		}
+	}
 }
 
 // TestSimulatorForTestsOnly: no program has the simulator.
@@ -120,9 +156,9 @@ func check(t *testing.T, rules map[string]map[string]string, deps func(pkg strin
 }
 
 // allowed reports whether dep is one of the imports that are always allowed. The joiner
-// has fewer.
+// has fewer. TestFloors checks those below internal/.
 func allowed(pkg, dep string) bool {
-	return dep+"/" == module+"joiner/" || (dep == module+"boundedfile" || dep == module+"certfile") && pkg != "joiner" && pkg != "recovery"
+	return dep+"/" == module+"joiner/" || (dep == module+"boundedfile" || dep == module+"certfile" || strings.HasPrefix(dep, module+"internal/")) && pkg != "joiner" && pkg != "recovery"
 }
 
 func read(t *testing.T, file string) string {
