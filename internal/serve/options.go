@@ -12,36 +12,42 @@ import (
 )
 
 const (
-	// mostRate and mostMegabytes are beyond any machine.
-	mostRate      = 1e9
-	mostMegabytes = 1 << 40
+	// maxRate and maxMegabytes bound the limits, far above what any machine can serve.
+	maxRate      = 1e9
+	maxMegabytes = 1 << 40
 )
 
 // Options are the flags of the discovery service.
 type Options struct {
-	Listen, URL                  string
+	Listen string // the address to listen on, unless systemd passes a socket
+	URL    string // the base URL of new tokens
+	// NewTokenFile and AdminTokenFile hold the secrets that allow creating and deleting tokens.
 	NewTokenFile, AdminTokenFile string
 
-	// Data is the file of the tokens, unless Endpoints name an etcd for them.
+	// Data is the file that stores the tokens, unless Endpoints name an etcd that stores them.
+	// StoreTLS and Login are for that etcd.
 	Data, Endpoints string
 	StoreTLS        etcdapi.TLSFiles
 	Login           settings.Login
 
-	Ages                    server.Ages
-	DataLimit, AddressLimit int // megabytes
-	AddressTokens           int
-	Rate, NewRate           float64 // per second
+	Ages          server.Ages // when tokens expire
+	DataLimit     int         // megabytes, for all tokens
+	AddressLimit  int         // megabytes, for the tokens of one client address
+	AddressTokens int         // the number of tokens of one client address
+	Rate, NewRate float64     // requests and new tokens per second
 
 	CertFile, KeyFile, TrustedCAFile string
 	ClientCertAuth                   bool
 
-	// Given records which flags were set, where that differs from having the default value.
+	// Given records which flags were set explicitly, for those where that matters even if the value
+	// is the default.
 	Given struct{ Data, Endpoints, AddressTokens, AddressLimit bool }
-	// Version is that of elastic-etcd, which the service reports.
+	// Version is the version of elastic-etcd, which the service reports.
 	Version string
 }
 
-// Check rejects values that the service would silently read differently.
+// Check rejects values that are out of range, which the service would otherwise silently
+// misinterpret, and flags that contradict each other.
 func (o Options) Check(env environ.Vars) error {
 	if err := cmp.Or(checkRate("rate", o.Rate), checkRate("new-rate", o.NewRate), checkMegabytes("data-limit", o.DataLimit), checkMegabytes("address-limit", o.AddressLimit)); err != nil {
 		return err
@@ -51,33 +57,33 @@ func (o Options) Check(env environ.Vars) error {
 		return exit.Usagef("--address-tokens=%d: want a number of tokens, or 0 (no limit)", o.AddressTokens)
 	case o.Ages.Open < 0:
 		return exit.Usagef("--expire=%v: want a duration, or 0 (for ever)", o.Ages.Open)
-	case idle != 0 && idle < leastIdle:
-		return exit.Usagef("--expire-complete=%v: want %v at least, or 0 (for ever)", idle, leastIdle)
+	case idle != 0 && idle < minIdle:
+		return exit.Usagef("--expire-complete=%v: want %v at least, or 0 (for ever)", idle, minIdle)
 	}
 	return o.checkStore(env)
 }
 
 func checkRate(flag string, rate float64) error {
-	if rate >= 0 && rate <= mostRate { // false for NaN, too
+	if rate >= 0 && rate <= maxRate { // false for NaN, too
 		return nil
 	}
-	return exit.Usagef("--%s=%v: want a number from 0 (no limit) to %d", flag, rate, int(mostRate))
+	return exit.Usagef("--%s=%v: want a number from 0 (no limit) to %d", flag, rate, int(maxRate))
 }
 
 func checkMegabytes(flag string, limit int) error {
-	if limit >= 0 && limit <= mostMegabytes {
+	if limit >= 0 && limit <= maxMegabytes {
 		return nil
 	}
 	return exit.Usagef("--%s=%d: want a number of megabytes, or 0 (no limit)", flag, limit)
 }
 
-// leastIdle is the lower bound of --expire-complete. Hosts read a complete token only
-// when they boot, possibly weeks apart.
-const leastIdle = 30 * 24 * time.Hour
+// minIdle is the lower bound of --expire-complete. Hosts read a complete token only when they boot,
+// possibly weeks apart.
+const minIdle = 30 * 24 * time.Hour
 
-// checkStore refuses --data together with --endpoints, and an empty --endpoints.
-// systemd may pass an empty variable, and the unit sets the variable of --data: neither
-// is a mistake.
+// checkStore rejects --data together with --endpoints, and an empty --endpoints. It tolerates both
+// if they come from the environment, because the unit always sets the variable for --data, and
+// systemd may pass an empty one for --endpoints.
 func (o Options) checkStore(env environ.Vars) error {
 	endpoints := o.Endpoints
 	if len(settings.SplitList(endpoints)) > 0 {
@@ -92,6 +98,7 @@ func (o Options) checkStore(env environ.Vars) error {
 	return nil
 }
 
+// setByVariable reports whether the environment variable of a flag has this value.
 func setByVariable(env environ.Vars, flag, value string) bool {
 	set, found := env.Lookup(environ.OfFlag(flag))
 	return found && set == value

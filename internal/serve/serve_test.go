@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestIsOpen(t *testing.T) {
+func TestAnyoneCanCreate(t *testing.T) {
 	for _, c := range []struct {
 		at      net.Addr
 		options Options
@@ -23,20 +23,20 @@ func TestIsOpen(t *testing.T) {
 		{&net.TCPAddr{IP: net.IPv6loopback}, Options{}, false},
 		{&net.UnixAddr{Name: "/run/d.sock", Net: "unix"}, Options{}, false},
 	} {
-		if got := isOpen(c.options, c.at); got != c.want {
+		if got := anyoneCanCreate(c.options, c.at); got != c.want {
 			t.Errorf("%v %+v: %v", c.at, c.options, got)
 		}
 	}
 }
 
-// TestBearers: only the exact secret is accepted. Without a file, no secret is needed.
-func TestBearers(t *testing.T) {
+// TestSecretChecker: only the exact secret is accepted. Without a file, no secret is needed.
+func TestSecretChecker(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(file, []byte("a secret of the operator\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]map[string]bool{file: {"a secret of the operator": true, "a secret of the operator\n": false, "another secret of one": false, "b secret of the operator": false, "a secret of the operato": false, "": false}, "": nil} {
-		may, err := bearers("file", path)
+		may, err := secretChecker("file", path)
 		if err != nil || (may == nil) != (want == nil) {
 			t.Fatalf("%q: %v", path, err)
 		}

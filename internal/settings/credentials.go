@@ -11,19 +11,20 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
-// Credentials returns the user with its password, which may also come from a variable.
+// Credentials returns the user with its password, which comes from NAME:PASSWORD, from the password
+// file or, failing both, from the environment. Without a user the result is empty.
 func (l Login) Credentials(env environ.Vars) (etcdapi.Credentials, error) {
-	name, password, both := strings.Cut(l.User, ":")
+	name, password, inline := strings.Cut(l.User, ":")
 	file := l.PasswordFile
 	variable := env.Get(environ.Password)
 	switch {
-	case name == "" && (both || file != "" || variable != ""):
+	case name == "" && (inline || file != "" || variable != ""):
 		return etcdapi.Credentials{}, exit.Usagef("password without a user: give -user=NAME too, or remove the password").About("password-file", "password")
 	case name == "":
 		return etcdapi.Credentials{}, nil
-	case both && file != "":
+	case inline && file != "":
 		return etcdapi.Credentials{}, exit.Usagef("the password is in both -user=%s:... and -password-file: give one of them", name).About("user", "password-file")
-	case both:
+	case inline:
 	case file != "":
 		var err error
 		if password, err = boundedfile.Line(file); err != nil {
@@ -38,7 +39,7 @@ func (l Login) Credentials(env environ.Vars) (etcdapi.Credentials, error) {
 	return etcdapi.Credentials{User: name, Password: password, File: file}, nil
 }
 
-// ReadSecret reads a file of one line.
+// ReadSecret reads a secret of the discovery service: one line of at least 16 characters.
 func ReadSecret(file string) (string, error) {
 	b, err := boundedfile.Read(file)
 	if err != nil {
@@ -51,7 +52,8 @@ func ReadSecret(file string) (string, error) {
 	return secret, nil
 }
 
-// StoreTLS returns the TLS configuration for an etcd that keeps discovery tokens, nil for plain HTTP.
+// StoreTLS returns the TLS configuration for an etcd that stores discovery tokens, or nil for plain
+// HTTP.
 func StoreTLS(files etcdapi.TLSFiles, endpoints []string) (*tls.Config, error) {
 	https := files != etcdapi.TLSFiles{}
 	for _, e := range endpoints {

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/discovery"
@@ -8,11 +9,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// DefaultPeerURL is etcd's own default. It does not identify this host.
+// DefaultPeerURL is etcd's default for --initial-advertise-peer-urls. It does not identify this
+// host.
 const DefaultPeerURL = "http://localhost:2380"
 
-// Options are the global flags as they were given, before any check. They describe this host and
-// its cluster.
+// Options are the global flags as they were given, before validation. They describe this host and
+// its cluster. docs/reference.md explains each flag.
 type Options struct {
 	Name, PeerURLs          string
 	DataDir, WALDir         string
@@ -27,21 +29,22 @@ type Options struct {
 	StaleData, Unrelated string
 	DeadAfter, Timeout   time.Duration
 
-	Client, Peer etcdapi.TLSFiles
+	Client, Peer etcdapi.TLSFiles // for the client ports and the peer ports of the members
 	Login        Login
 	HistoryDir   string
 
 	Given Given
 }
 
-// Given records which flags were set, where that differs from having the default value.
+// Given records which flags were set explicitly, for those where that matters even if the value is
+// the default.
 type Given struct {
 	Name, PeerURLs, DataDir, WALDir, ClientPort bool
 	// Source is true for any flag that says where the cluster is.
 	Source bool
 }
 
-// sourceOptions say where the cluster is, and how it is founded.
+// SourceOptions are the flags that say where the cluster is, and how it is founded.
 type SourceOptions struct {
 	DiscoveryURL, Endpoints, Command string
 	ClientPort                       int
@@ -49,13 +52,13 @@ type SourceOptions struct {
 	InitialCluster, InitialClusterState, InitialClusterToken string
 	SRVDomain, SRVName, SRVServer                            string
 
-	// V3 is for the discovery protocol of etcd 3.6. Its endpoints and password are still in
-	// V3Endpoints and V3PasswordFile, and its User may be NAME:PASSWORD.
+	// V3 configures the discovery protocol of etcd 3.6. It is incomplete: the endpoints and the
+	// password file are in the two fields below, and its User may still be NAME:PASSWORD.
 	V3                          discovery.V3Config
 	V3Endpoints, V3PasswordFile string
 }
 
-// Login is the user of an etcd with auth, as NAME or as etcdctl's NAME:PASSWORD.
+// Login is the user of an etcd with auth enabled. User is NAME or, as for etcdctl, NAME:PASSWORD.
 type Login struct{ User, PasswordFile string }
 
 // Files returns the files that a command reads to reach the cluster and its sources.
@@ -68,15 +71,15 @@ func (o Options) Files() []string {
 	}
 }
 
-// WithoutDeadAfter returns the options of a command that declares no member dead. Its -timeout
-// may be shorter than the -dead-after of the host.
+// WithoutDeadAfter returns the options for a command that never declares a member dead, so that its
+// -timeout may be shorter than the -dead-after configured on the host.
 func (o Options) WithoutDeadAfter() Options {
 	o.DeadAfter = time.Nanosecond
 	return o
 }
 
-// ForToken returns the options to inspect a discovery token, on a host that need not be a member.
-// A URL replaces the token that the flags give.
+// ForToken returns the options for inspecting a discovery token, on a host that need not be a
+// member. If url is not empty, it replaces the token that the flags give.
 func (o Options) ForToken(url string) Options {
 	o.Name, o.PeerURLs, o.EtcdVersion = "", DefaultPeerURL, "any"
 	o.Sources.InitialClusterState = joiner.StateExisting
@@ -86,10 +89,22 @@ func (o Options) ForToken(url string) Options {
 	return o.WithoutDeadAfter()
 }
 
-// DataDirOrDefault returns the data dir by the rules of etcd, "" if there is no name either.
+// DataDirOrDefault returns the data dir, which defaults to NAME.etcd as in etcd. It returns "" if
+// there is no name either.
 func (o Options) DataDirOrDefault() string {
 	if o.DataDir == "" && o.Name != "" {
 		return o.Name + ".etcd"
 	}
 	return o.DataDir
+}
+
+// SplitList splits the value of a comma-separated flag. It trims spaces and drops empty items.
+func SplitList(s string) []string {
+	var items []string
+	for _, item := range strings.Split(s, ",") {
+		if item = strings.TrimSpace(item); item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
 }

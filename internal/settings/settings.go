@@ -1,11 +1,10 @@
-// Package settings checks the global flags, and turns them into the policy of a decision and the
-// connections of a run.
+// Package settings validates the global flags, and turns them into the policy for package joiner
+// and the configuration of the connections to the cluster and its discovery sources.
 package settings
 
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
@@ -17,27 +16,27 @@ import (
 	"github.com/sttts/elastic-etcd/preflight"
 )
 
-// Settings is a checked command line.
+// Settings are the validated Options.
 type Settings struct {
 	Policy          joiner.Policy
-	Sources         sources
-	Endpoints       []string
+	Sources         Sources
+	Endpoints       []string // client URLs from -endpoints
 	ClientPort      int
-	Client          etcdapi.TLSFiles
-	Peer            etcdapi.TLSFiles
-	OwnCerts        preflight.Files // TLS files that this host's etcd shows to its peers
+	Client          etcdapi.TLSFiles // for requests to client ports
+	Peer            etcdapi.TLSFiles // for requests to peer ports
+	OwnCerts        preflight.Files  // the TLS files that this host's etcd presents to its peers
 	Credentials     etcdapi.Credentials
-	Etcd            etcdbin.Source
-	Snapshots       backup.Store // before a removal
+	Etcd            etcdbin.Source // how to find the version of this host's etcd
+	Snapshots       backup.Store   // where a snapshot is saved before a member is removed
 	Timeout         time.Duration
-	HistoryDir      string // -history-dir
-	Thorough        bool   // wait for the answer of every address
-	NoDataDir       string // why the data dir is not known, if this host should have one
-	SkipsDeniedData bool   // go on without data that this user cannot read
+	HistoryDir      string
+	Thorough        bool   // wait for every address to answer
+	NoDataDir       string // why the data dir is unknown, if this host should have one
+	SkipsDeniedData bool   // continue without the data dir if this user may not read it
 }
 
-// Read checks the options of a host that is a member or wants to join. root is the
-// directory with /etc, "" for /.
+// Read validates the options of a host that is a member or wants to join. root is the directory
+// that contains /etc, or "" for /.
 func Read(o Options, env environ.Vars, root string) (Settings, error) {
 	if o.Name == "" {
 		return Settings{}, exit.Usagef("no name: give -name=NAME (or ELASTIC_ETCD_NAME), different on every host").About("name")
@@ -45,8 +44,8 @@ func Read(o Options, env environ.Vars, root string) (Settings, error) {
 	return ReadUnnamed(o, env, root)
 }
 
-// ReadUnnamed reads the flags of a command that needs no name. Without one there is
-// no default data dir.
+// ReadUnnamed is like Read, for a command that needs no member name. Without a name there is no
+// default data dir.
 func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	s := Settings{
 		Endpoints:  SplitList(o.Sources.Endpoints),
@@ -84,67 +83,8 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	return s, err
 }
 
-func readPolicy(o Options) (joiner.Policy, error) {
-	p := joiner.Policy{
-		Name:      o.Name,
-		DataDir:   o.DataDir,
-		WALDir:    o.WALDir,
-		Size:      o.ClusterSize,
-		DeadAfter: joiner.Duration(o.DeadAfter),
-		KeepStale: o.StaleData == "refuse",
-		Unrelated: SplitList(o.Unrelated),
-	}
-	if err := checkName(p.Name); err != nil {
-		return p, err
-	}
-	if p.DataDir == "" && strings.Contains(p.Name, "/") {
-		return p, exit.Usagef("-name=%q has a slash, so NAME.etcd is not a data dir: give -data-dir", p.Name).About("name", "data-dir")
-	}
-	p.DataDir = o.DataDirOrDefault()
-	if p.Size < joiner.SizeOfDiscovery {
-		return p, exit.Usagef("-cluster-size=%d is not a size (-1: the size of the discovery token, 0: no limit)", p.Size).About("cluster-size")
-	}
-	if p.DeadAfter <= 0 {
-		return p, exit.Usagef("-dead-after=%s must be longer than zero", p.DeadAfter).About("dead-after")
-	}
-	if s := o.StaleData; s != "archive" && s != "refuse" {
-		return p, exit.Usagef("-stale-data=%s is not archive or refuse", s).About("stale-data")
-	}
-	for _, value := range p.Unrelated {
-		if err := joiner.CheckUnrelated(value); err != nil {
-			return p, exit.Usagef("-unrelated: %w", err).About("unrelated")
-		}
-	}
-	check := o.DataCheck
-	if p.LenientData = check == "warn"; !p.LenientData && check != "refuse" {
-		return p, exit.Usagef("-data-check=%s is not refuse or warn", check).About("data-check")
-	}
-	var err error
-	if p.Strategy, err = joiner.ParseStrategy(o.Strategy); err != nil {
-		return p, exit.Usagef("-join-strategy: %w", err).About("join-strategy")
-	}
-	if p.Learner, err = joiner.ParseLearnerMode(o.Learner); err != nil {
-		return p, exit.Usagef("-learner: %w", err).About("learner")
-	}
-	p.Defaulted = !o.Given.PeerURLs
-	p.Announces = o.PeerURLs != DefaultPeerURL
-	if p.PeerURLs, err = joiner.PeerURLs(SplitList(o.PeerURLs)); err != nil {
-		return p, exit.Usagef("-initial-advertise-peer-urls: %w", err).About("initial-advertise-peer-urls")
-	}
-	return p, nil
-}
-
-func checkName(name string) error {
-	switch {
-	case strings.ContainsAny(name, ",="):
-		return exit.Usagef("-name=%q: etcd does not support a comma or an equals sign in a name", name).About("name")
-	case len(name) > 255:
-		return exit.Usagef("-name: the name has %d bytes, at most 255 are possible", len(name)).About("name")
-	}
-	return nil
-}
-
-// ReadEtcd decides how to find out the version of this host's etcd.
+// ReadEtcd returns how to find the version of this host's etcd. anyVersion reports
+// -etcd-version=any, which turns the version checks off.
 func ReadEtcd(o Options) (e etcdbin.Source, anyVersion bool, err error) {
 	version, binary := o.EtcdVersion, o.EtcdBinary
 	switch {
@@ -166,22 +106,12 @@ func ReadEtcd(o Options) (e etcdbin.Source, anyVersion bool, err error) {
 	return e, false, nil
 }
 
-// SplitList splits a comma-separated flag.
-func SplitList(s string) []string {
-	var items []string
-	for _, item := range strings.Split(s, ",") {
-		if item = strings.TrimSpace(item); item != "" {
-			items = append(items, item)
-		}
-	}
-	return items
-}
-
-// SkipV2Check is the value of etcd's --v2-deprecation with which 3.6 starts on keys of the API v2.
+// SkipV2Check is the value of etcd's --v2-deprecation that lets 3.6 start although its data has v2
+// keys.
 const SkipV2Check = "write-only-skip-check"
 
-// FounderConfig returns the longest configuration that etcd may get, as far as it is known now:
-// that of a founder.
+// FounderConfig returns the configuration that etcd would get as a founder. It stands in for the
+// real one in checks before the decision, because no longer one is known by then.
 func (s Settings) FounderConfig() joiner.EtcdConfig {
 	p := s.Policy
 	return joiner.EtcdConfig{
@@ -193,9 +123,9 @@ func (s Settings) FounderConfig() joiner.EtcdConfig {
 	}
 }
 
-// ReadOnly returns the settings of a command that changes nothing. It waits for every
-// member. If -endpoints names the cluster, it does not also ask an etcd at the default
-// URL of this host.
+// ReadOnly returns the settings for a command that changes nothing. Such a command waits for every
+// member to answer. If -endpoints names the cluster, it does not also probe the default peer URL on
+// this host.
 func (s Settings) ReadOnly() Settings {
 	s.Thorough = true
 	if len(s.Endpoints) > 0 && !s.Policy.Announces {
@@ -204,7 +134,8 @@ func (s Settings) ReadOnly() Settings {
 	return s
 }
 
-// CheckLandlock rejects an unknown mode, also where no command is confined.
+// CheckLandlock rejects an unknown value of -landlock. It is called for commands without a sandbox,
+// too.
 func CheckLandlock(mode string) error {
 	switch mode {
 	case "", "auto", "yes", "no":

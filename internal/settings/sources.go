@@ -9,45 +9,45 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// DefaultClusterToken is etcd's own default of --initial-cluster-token.
+// DefaultClusterToken is etcd's default for --initial-cluster-token.
 const DefaultClusterToken = "etcd-cluster"
 
-// sources are the sources of a command line, before they are opened.
-type sources struct {
-	Founding foundingSource
-	Hints    []discovery.Hinter
+// Sources are the discovery sources of a command line, before they are opened.
+type Sources struct {
+	Founding FoundingSource
+	Hints    []discovery.Hinter // sources that only supply addresses of possible members
 }
 
-// foundingSource is the source that founds a cluster; no flag = there is none.
-type foundingSource struct {
-	Flag  string // as users give it
+// FoundingSource is the source that determines the founders of a new cluster.
+type FoundingSource struct {
+	Flag  string // the flag that selects it, with its dash; empty if there is no such source
 	Token string // the cluster token for etcd
 	open  func() (discovery.Source, error)
 }
 
-// source is one source of a command line.
+// source is one discovery source. It can found a cluster, supply addresses, or both.
 type source struct {
-	foundingSource
-	hint   discovery.Hinter // nil = the source gives no other addresses
+	FoundingSource
+	hint   discovery.Hinter // nil if the source supplies no further addresses
 	founds bool
 }
 
-// sourceReaders has a function for each kind of source. It returns nil if its flag is not given.
+// sourceReaders has a function for each kind of source, which returns nil if its flag is not given.
 var sourceReaders = []func(SourceOptions, Settings) (*source, error){readV2, readV3, readSRV, readStatic, readCommand}
 
-// readSources reads all sources. At most one founds, the others are hints.
-func readSources(o SourceOptions, s Settings) (sources, error) {
-	var all sources
+// readSources reads all sources. At most one of them may found a cluster; the others are hints.
+func readSources(o SourceOptions, s Settings) (Sources, error) {
+	var all Sources
 	state := o.InitialClusterState
 	if state != joiner.StateNew && state != joiner.StateExisting {
 		return all, exit.Usagef("-initial-cluster-state=%s is not new or existing", format.Printable(state)).About("initial-cluster-state")
 	}
 	for _, read := range sourceReaders {
-		g, err := read(o, s)
+		src, err := read(o, s)
 		if err != nil {
 			return all, err
 		}
-		if err := all.add(g); err != nil {
+		if err := all.add(src); err != nil {
 			return all, err
 		}
 	}
@@ -57,26 +57,27 @@ func readSources(o SourceOptions, s Settings) (sources, error) {
 	return all, nil
 }
 
-func (s *sources) add(g *source) error {
+// add adds a source, which may be nil. It rejects a second one that would found a cluster.
+func (s *Sources) add(src *source) error {
 	switch {
-	case g == nil:
+	case src == nil:
 		return nil
-	case !g.founds:
-		s.Hints = append(s.Hints, g.hint)
+	case !src.founds:
+		s.Hints = append(s.Hints, src.hint)
 		return nil
 	case s.Founding.Flag != "":
-		return exit.Usagef("%s and %s would both found a cluster: give one of them (with -initial-cluster-state=existing, a list is only a hint)", s.Founding.Flag, g.Flag).
-			About(strings.TrimPrefix(s.Founding.Flag, "-"), strings.TrimPrefix(g.Flag, "-"))
+		return exit.Usagef("%s and %s would both found a cluster: give one of them (with -initial-cluster-state=existing, a list is only a hint)", s.Founding.Flag, src.Flag).
+			About(strings.TrimPrefix(s.Founding.Flag, "-"), strings.TrimPrefix(src.Flag, "-"))
 	}
-	s.Founding = g.foundingSource
-	if g.hint != nil {
-		s.Hints = append(s.Hints, g.hint)
+	s.Founding = src.FoundingSource
+	if src.hint != nil {
+		s.Hints = append(s.Hints, src.hint)
 	}
 	return nil
 }
 
 // Connect opens the sources. It sends no request yet.
-func (s sources) Connect() (discovery.Several, error) {
+func (s Sources) Connect() (discovery.Several, error) {
 	several := discovery.Several{Hints: s.Hints}
 	if s.Founding.Flag == "" {
 		return several, nil
@@ -88,6 +89,7 @@ func (s sources) Connect() (discovery.Several, error) {
 	return several, nil
 }
 
+// readV2 reads -discovery, the URL of a v2 discovery token.
 func readV2(o SourceOptions, s Settings) (*source, error) {
 	url := o.DiscoveryURL
 	if url == "" {
@@ -95,9 +97,10 @@ func readV2(o SourceOptions, s Settings) (*source, error) {
 	}
 	files := discovery.Config{CA: s.Client.CA, Cert: s.Client.Cert, Key: s.Client.Key}
 	open := func() (discovery.Source, error) { return discovery.NewV2(url, files) }
-	return &source{foundingSource: foundingSource{"-discovery", url, open}, founds: true}, nil
+	return &source{FoundingSource: FoundingSource{"-discovery", url, open}, founds: true}, nil
 }
 
+// readStatic reads -initial-cluster, which founds a cluster only with -initial-cluster-state=new.
 func readStatic(o SourceOptions, _ Settings) (*source, error) {
 	if o.InitialCluster == "" {
 		return nil, nil
@@ -112,11 +115,13 @@ func readStatic(o SourceOptions, _ Settings) (*source, error) {
 	}
 	open := func() (discovery.Source, error) { return list, nil }
 	if isNew(o) {
-		return &source{foundingSource{"-initial-cluster", token, open}, nil, true}, nil
+		return &source{FoundingSource{"-initial-cluster", token, open}, nil, true}, nil
 	}
 	return &source{hint: list}, nil
 }
 
+// readSRV reads -discovery-srv. Its records are always a hint, and also found a cluster with
+// -initial-cluster-state=new.
 func readSRV(o SourceOptions, s Settings) (*source, error) {
 	if o.SRVDomain == "" {
 		return nil, nil
@@ -133,9 +138,10 @@ func readSRV(o SourceOptions, s Settings) (*source, error) {
 		return nil, exit.Usagef("-discovery-srv: %w", err).About("discovery-srv")
 	}
 	open := func() (discovery.Source, error) { return records, nil }
-	return &source{foundingSource{"-discovery-srv", token, open}, records, isNew(o)}, nil
+	return &source{FoundingSource{"-discovery-srv", token, open}, records, isNew(o)}, nil
 }
 
+// readCommand reads -discovery-command, which is only ever a hint.
 func readCommand(o SourceOptions, s Settings) (*source, error) {
 	line := o.Command
 	if line == "" {
@@ -151,13 +157,13 @@ func readCommand(o SourceOptions, s Settings) (*source, error) {
 
 func isNew(o SourceOptions) bool { return o.InitialClusterState == joiner.StateNew }
 
-// clusterToken returns the token of a cluster that a list founds. It goes into the
-// founder record and the configuration, so its length is limited.
+// clusterToken returns the cluster token for a static list or SRV records. Its length is limited
+// because it goes into the founder record and into etcd's configuration.
 func clusterToken(o SourceOptions) (string, error) {
-	const most = 1024
+	const maxLength = 1024
 	token := o.InitialClusterToken
-	if token == "" || len(token) > most {
-		return "", exit.Usagef("-initial-cluster-token: the token has %d bytes, want 1 to %d", len(token), most).About("initial-cluster-token")
+	if token == "" || len(token) > maxLength {
+		return "", exit.Usagef("-initial-cluster-token: the token has %d bytes, want 1 to %d", len(token), maxLength).About("initial-cluster-token")
 	}
 	return token, nil
 }

@@ -8,34 +8,35 @@ import (
 	"github.com/sttts/elastic-etcd/internal/hostconf"
 )
 
-// CheckWiring reports a unit that would start etcd without elastic-etcd.
-func (t *Target) CheckWiring(h *hostconf.Config) []hostconf.Finding {
+// CheckWiring returns a finding if the configured unit is missing, or would start etcd without
+// elastic-etcd.
+func (t *Target) CheckWiring(conf *hostconf.Config) []hostconf.Finding {
 	switch {
 	case t.Manager == nil: // systemd does not run
 		return nil
 	case !t.Unit.Loaded:
-		return []hostconf.Finding{{Text: "unit " + h.Unit + " not found: install etcd, or set ELASTIC_ETCD_UNIT=NAME.service to the unit that starts it"}}
+		return []hostconf.Finding{{Text: "unit " + conf.Unit + " not found: install etcd, or set ELASTIC_ETCD_UNIT=NAME.service to the unit that starts it"}}
 	case !t.Unit.Wired:
-		return []hostconf.Finding{{Text: h.Unit + " does not call elastic-etcd yet: run systemctl daemon-reload"}}
+		return []hostconf.Finding{{Text: conf.Unit + " does not call elastic-etcd yet: run systemctl daemon-reload"}}
 	}
 	return nil
 }
 
-// CheckDefaultUnit asks systemd about etcd.service if another unit is configured.
-func (t *Target) CheckDefaultUnit(ctx context.Context, h *hostconf.Config) []hostconf.Finding {
-	if t.Manager == nil || h.Unit == generator.DefaultUnit {
+// CheckDefaultUnit warns if another unit is configured and etcd.service starts at boot, too.
+func (t *Target) CheckDefaultUnit(ctx context.Context, conf *hostconf.Config) []hostconf.Finding {
+	if t.Manager == nil || conf.Unit == generator.DefaultUnit {
 		return nil
 	}
 	u, err := t.Manager.Unit(ctx, generator.DefaultUnit)
 	if err != nil {
 		return []hostconf.Finding{{Text: err.Error(), Warning: true}}
 	}
-	return startsBeside(u, h.Unit)
+	return checkSecondUnit(u, conf.Unit)
 }
 
-// startsBeside warns of a unit that starts an etcd without elastic-etcd at boot. If it is
-// another name of the configured one, it is wired.
-func startsBeside(u generator.Unit, configured string) []hostconf.Finding {
+// checkSecondUnit warns if u starts an etcd at boot without elastic-etcd. An alias of the
+// configured unit causes no warning, because it is wired to elastic-etcd.
+func checkSecondUnit(u generator.Unit, configured string) []hostconf.Finding {
 	if !u.Loaded || !u.Enabled || u.Wired {
 		return nil
 	}

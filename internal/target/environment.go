@@ -15,11 +15,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
-// DropUntrustedEnv makes sure that a process of root obeys only variables that root has written,
-// since they say what it runs, reads and writes. It returns the variables that remain.
+// DropUntrustedEnv rejects or drops the variables that a non-root user could have set, if this
+// process runs as root in a service. They determine what it runs, reads and writes. It returns the
+// variables that remain, and makes them the environment of the process.
 //
-// systemd passes on the EnvironmentFile= files of a unit, even those that the user of
-// the unit can write. Reading them now proves nothing: they may have changed since this
+// systemd passes on the EnvironmentFile= files of a unit, even those that the unit's user can
+// write. Reading such a file now would prove nothing, because it may have changed since this
 // process started.
 func DropUntrustedEnv(ctx context.Context, env environ.Vars) (environ.Vars, error) {
 	if os.Geteuid() != 0 || !systemdRuns() || !inService() {
@@ -27,14 +28,14 @@ func DropUntrustedEnv(ctx context.Context, env environ.Vars) (environ.Vars, erro
 	}
 	unit, err := ownUnit(ctx)
 	if err != nil {
-		return env, exit.NotNow(fmt.Errorf("systemd does not say who can write the variables of this process: %w", err))
+		return env, exit.NotNow(fmt.Errorf("cannot find out from systemd who can set the environment of this process: %w", err))
 	}
-	strangers := unit.Strangers()
-	if len(strangers) == 0 {
+	unsafeFiles := unit.Strangers()
+	if len(unsafeFiles) == 0 {
 		return env, nil
 	}
 	trusted := unit.Trusted()
-	if err := rejectUntrusted(env, trusted, strangers); err != nil {
+	if err := rejectUntrusted(env, trusted, unsafeFiles); err != nil {
 		return env, err
 	}
 	env = trustedOnly(env, trusted)
@@ -42,19 +43,20 @@ func DropUntrustedEnv(ctx context.Context, env environ.Vars) (environ.Vars, erro
 	return env, nil
 }
 
-// systemdRuns reports what sd_booted(3) does.
+// systemdRuns reports whether the host was booted with systemd, as sd_booted(3) does.
 func systemdRuns() bool {
 	_, err := os.Lstat("/run/systemd/system")
 	return err == nil
 }
 
-// inService reports whether this process is in the cgroup of a service. If not, systemd
-// need not be asked.
+// inService reports whether this process may be in the cgroup of a service. If it is not, there is
+// no need to ask systemd.
 func inService() bool {
 	groups, err := boundedfile.Read("/proc/self/cgroup")
 	return err != nil || strings.Contains(string(groups)+"\n", ".service\n") || strings.Contains(string(groups), ".service/")
 }
 
+// ownUnit returns the unit that this process runs in, or the zero Unit if there is none.
 func ownUnit(ctx context.Context) (generator.Unit, error) {
 	m, err := generator.Connect(ctx)
 	if err != nil {
@@ -68,12 +70,13 @@ func ownUnit(ctx context.Context) (generator.Unit, error) {
 	return *unit, nil
 }
 
-// rejectUntrusted refuses variables of elastic-etcd that root did not write.
-func rejectUntrusted(env environ.Vars, trusted map[string]string, strangers []error) error {
+// rejectUntrusted returns an error if env has a variable of elastic-etcd whose value root did not
+// write. unsafeFiles has an error for each file of the unit that another user can change.
+func rejectUntrusted(env environ.Vars, trusted map[string]string, unsafeFiles []error) error {
 	var names []string
 	for _, kv := range env {
 		name, value, _ := strings.Cut(kv, "=")
-		if word, written := trusted[name]; strings.HasPrefix(name, environ.Prefix) && (!written || word != value) {
+		if want, written := trusted[name]; strings.HasPrefix(name, environ.Prefix) && (!written || want != value) {
 			names = append(names, name)
 		}
 	}
@@ -82,14 +85,13 @@ func rejectUntrusted(env environ.Vars, trusted map[string]string, strangers []er
 	}
 	slices.Sort(names)
 	return exit.Refused(fmt.Errorf("%s refused: a user other than root may have set it: %s, or set it in /etc/elastic-etcd/elastic-etcd.conf",
-		strings.Join(slices.Compact(names), ", "), remedies(strangers)))
-
+		strings.Join(slices.Compact(names), ", "), remedies(unsafeFiles)))
 }
 
 // remedies lists what is wrong with each file, and how to fix it.
-func remedies(strangers []error) string {
+func remedies(unsafeFiles []error) string {
 	var texts []string
-	for _, err := range strangers {
+	for _, err := range unsafeFiles {
 		text := err.Error()
 		if c := (*boundedfile.Changeable)(nil); errors.As(err, &c) {
 			text += ": " + c.Mend
@@ -99,8 +101,9 @@ func remedies(strangers []error) string {
 	return strings.Join(texts, "; ")
 }
 
-// trustedOnly returns the variables that root wrote, for this process and its children.
-// ETCD_* is kept, but not obeyed: it is checked for conflicts with the output.
+// trustedOnly returns the environment for this process and its children: the variables that root
+// wrote, and safe values for PATH and NOTIFY_SOCKET. ETCD_* is kept so that it can be checked for
+// conflicts with the output.
 func trustedOnly(env environ.Vars, trusted map[string]string) environ.Vars {
 	all := map[string]string{"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
 	maps.Copy(all, trusted)
@@ -120,7 +123,7 @@ func trustedOnly(env environ.Vars, trusted map[string]string) environ.Vars {
 	return kept
 }
 
-// replaceEnviron changes the environment of the process, which libraries read.
+// replaceEnviron replaces the environment of the process, because libraries read it directly.
 func replaceEnviron(env environ.Vars) {
 	os.Clearenv()
 	for _, kv := range env {

@@ -12,9 +12,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestJudge: if another user owns a file of the unit, a variable counts only if root
+// TestRejectUntrusted: if another user owns a file of the unit, a variable counts only if root
 // has written the same value, whatever the file says now.
-func TestJudge(t *testing.T) {
+func TestRejectUntrusted(t *testing.T) {
 	trusted := map[string]string{"ELASTIC_ETCD_DISCOVERY": "http://disco/1", "ELASTIC_ETCD_NAME": ""}
 	strangers := []error{&boundedfile.Changeable{Path: "/etc/default/etcd", Why: "belongs to user 104", Mend: "chown root /etc/default/etcd"}}
 	for _, c := range []struct {
@@ -38,9 +38,9 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// TestCleaned: variables that another user may have set reach neither this process nor
+// TestTrustedOnly: variables that another user may have set reach neither this process nor
 // its children.
-func TestCleaned(t *testing.T) {
+func TestTrustedOnly(t *testing.T) {
 	got := trustedOnly(environ.Vars{"PATH=/evil", "LD_PRELOAD=/evil.so", "DBUS_SYSTEM_BUS_ADDRESS=unix:path=/evil", "SSL_CERT_FILE=/evil", "NOTIFY_SOCKET=/evil", "ETCD_NAME=n1", "HTTPS_PROXY=http://evil"},
 		map[string]string{"HTTPS_PROXY": "http://proxy"})
 	want := environ.Vars{"ETCD_NAME=n1", "HTTPS_PROXY=http://proxy", "NOTIFY_SOCKET=/run/systemd/notify", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}

@@ -1,5 +1,5 @@
-// Package target is the systemd unit that runs etcd: what it sets, whether root can trust that, and
-// how a decision reaches it.
+// Package target represents the systemd unit that runs etcd. It reads what the unit sets for etcd,
+// checks that root can trust those settings, and writes the result of a decision into a drop-in.
 package target
 
 import (
@@ -17,30 +17,33 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Target is the unit to configure.
+// Target is the systemd unit that runs etcd on this host. The zero value stands for no unit, and
+// sets nothing.
 type Target struct {
-	Name        string
-	Unit        generator.Unit
-	DropIn      string // path
-	EnvFile     string // path; "" = the variables go into the drop-in
-	forced      bool   // --env-file was given
-	Manager     *generator.Manager
-	Gates       bool   // this run is an ExecCondition= of the unit
-	HostRoot    string // where the configuration of the host is
-	unitUnknown bool   // systemd did not say how the unit starts etcd
-	reload      bool
-	// Patience is how long a reload may be retried.
-	Patience time.Duration
+	Name    string // empty if there is no unit
+	Unit    generator.Unit
+	Manager *generator.Manager // nil without a connection to systemd
+
+	DropIn  string // the path of the drop-in
+	EnvFile string // the path of the environment file, for when a drop-in is not enough
+
+	Gates    bool          // this process is an ExecCondition= of the unit
+	HostRoot string        // the root directory of the host's configuration
+	Patience time.Duration // how long a reload may be retried
+
+	envFileGiven bool // --env-file was given
+	unitUnknown  bool // systemd runs, but could not be asked about the unit
+	reload       bool // reload systemd after writing the drop-in
 }
 
-// applyOptions say where apply writes the configuration of a unit.
+// ApplyOptions say where the apply command writes the configuration of a unit.
 type ApplyOptions struct {
 	Unit, RuntimeDir, EnvFile string
 	Root                      string // write below this directory, and do not call systemd
 	NoReload                  bool
 }
 
-// ForApply returns the unit that apply configures.
+// ForApply returns the unit that the apply command configures.
 func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 	name, root := o.Unit, o.Root
 	if err := generator.CheckUnit(name); err != nil {
@@ -49,7 +52,7 @@ func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 	t := &Target{
 		Name:    name,
 		DropIn:  generator.DropInPath(filepath.Join(root, o.RuntimeDir), name, generator.DropInName),
-		EnvFile: o.EnvFile, forced: o.EnvFile != "",
+		EnvFile: o.EnvFile, envFileGiven: o.EnvFile != "",
 		reload: root == "" && !o.NoReload,
 	}
 	if t.EnvFile == "" {
@@ -70,18 +73,42 @@ func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 	return t, nil
 }
 
-// checkOwnedByRoot refuses paths where another user could place a link to a file of root.
-func (t *Target) checkOwnedByRoot() error {
-	for _, path := range []string{t.DropIn, t.EnvFile} {
-		err := boundedfile.OnlyRoot("/", path)
-		if c := (*boundedfile.Changeable)(nil); errors.As(err, &c) {
-			return exit.Refused(fmt.Errorf("write %s: %w: %s", path, c, c.Mend))
-		}
+// Named returns the unit with this name, as systemd reports it. For "" it returns the zero Target.
+func Named(ctx context.Context, name string) (*Target, error) {
+	if name == "" {
+		return &Target{}, nil
 	}
-	return nil
+	if err := generator.CheckUnit(name); err != nil {
+		return nil, exit.Usagef("--unit: %w", err)
+	}
+	t := &Target{Name: name}
+	if err := t.load(ctx); err != nil {
+		return nil, exit.Unexpected(err)
+	}
+	return t, nil
 }
 
-// load reads the unit before any change: without systemd, the membership stays as it is.
+// Configured returns the unit that the host's configuration names. If systemd cannot be asked, the
+// configuration files stand in for what the unit would set. That is an error only if the unit was
+// named explicitly, or if systemd runs and the command changes something.
+func Configured(ctx context.Context, conf *hostconf.Config) (*Target, error) {
+	t := &Target{Name: conf.Unit}
+	if conf.Root == "" {
+		if err := t.load(ctx); err != nil && (conf.UnitGiven || conf.ForChange && systemdRuns()) {
+			t.Close()
+			return nil, exit.Unexpected(err)
+		}
+		t.unitUnknown = t.Manager == nil && systemdRuns()
+	}
+	if t.Manager == nil {
+		t.Name = ""
+	}
+	t.Unit = conf.AddTo(t.Unit)
+	return t, nil
+}
+
+// load connects to systemd and reads the unit. This happens before any change to the cluster, so
+// that the membership stays as it is if systemd cannot be reached.
 func (t *Target) load(ctx context.Context) (err error) {
 	t.Manager, err = generator.Connect(ctx)
 	switch {
@@ -99,54 +126,36 @@ func (t *Target) load(ctx context.Context) (err error) {
 	return nil
 }
 
+// checkOwnedByRoot rejects output paths where another user could plant a link, and so make root
+// overwrite a file.
+func (t *Target) checkOwnedByRoot() error {
+	for _, path := range []string{t.DropIn, t.EnvFile} {
+		err := boundedfile.OnlyRoot("/", path)
+		if c := (*boundedfile.Changeable)(nil); errors.As(err, &c) {
+			return exit.Refused(fmt.Errorf("write %s: %w: %s", path, c, c.Mend))
+		}
+	}
+	return nil
+}
+
+// Close closes the connection to systemd, if there is one.
 func (t *Target) Close() {
 	if t.Manager != nil {
 		t.Manager.Close()
 	}
 }
 
-// StartsEtcd reports whether the unit starts an etcd right after this run. A container does
-// not count: podman or a command of the unit replaces one that was left behind.
+// StartsEtcd reports whether the unit starts an etcd right after this run. A container does not
+// count, because podman or a command of the unit replaces one that was left running.
 func (t *Target) StartsEtcd() bool {
 	return t.Gates && t.Unit.Deciding && slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(t.Unit.Program()))
 }
 
+// check returns an error if the unit conflicts with the configuration c. Without systemd
+// there is nothing to check.
 func (t *Target) check(c joiner.EtcdConfig) error {
 	if t.Manager == nil {
 		return nil
 	}
 	return t.Unit.Check(c, t.EnvFile)
-}
-
-// Named asks systemd about a unit. For "" it returns a target that sets nothing.
-func Named(ctx context.Context, name string) (*Target, error) {
-	if name == "" {
-		return &Target{}, nil
-	}
-	if err := generator.CheckUnit(name); err != nil {
-		return nil, exit.Usagef("--unit: %w", err)
-	}
-	t := &Target{Name: name}
-	if err := t.load(ctx); err != nil {
-		return nil, exit.Unexpected(err)
-	}
-	return t, nil
-}
-
-// Configured returns the configured unit. Without systemd, the files say what the unit would
-// set. A command that changes nothing does not need the unit either.
-func Configured(ctx context.Context, h *hostconf.Config) (*Target, error) {
-	t := &Target{Name: h.Unit}
-	if h.Root == "" {
-		if err := t.load(ctx); err != nil && (h.UnitGiven || h.ForChange && systemdRuns()) {
-			t.Close()
-			return nil, exit.Unexpected(err)
-		}
-		t.unitUnknown = t.Manager == nil && systemdRuns()
-	}
-	if t.Manager == nil {
-		t.Name = ""
-	}
-	t.Unit = h.AddTo(t.Unit)
-	return t, nil
 }

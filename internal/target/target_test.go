@@ -81,8 +81,8 @@ func TestStartsEtcd(t *testing.T) {
 	}
 }
 
-// TestNameNow replaces only a name that a host has before it gets its own.
-func TestNameNow(t *testing.T) {
+// TestCurrentHostname replaces only a name that a host has before it gets its own.
+func TestCurrentHostname(t *testing.T) {
 	host, err := os.Hostname()
 	if err != nil {
 		t.Fatal(err)
@@ -122,9 +122,9 @@ func TestPeerFilesOfTheUnit(t *testing.T) {
 	}
 }
 
-// TestStartsBeside: an enabled etcd.service beside the configured unit would found a cluster of
+// TestCheckSecondUnit: an enabled etcd.service beside the configured unit would found a cluster of
 // its own.
-func TestStartsBeside(t *testing.T) {
+func TestCheckSecondUnit(t *testing.T) {
 	enabled := generator.Unit{Name: "etcd.service", Loaded: true, Enabled: true}
 	wired, disabled := enabled, enabled
 	wired.Wired, disabled.Enabled = true, false
@@ -132,7 +132,7 @@ func TestStartsBeside(t *testing.T) {
 		unit generator.Unit
 		want int
 	}{"enabled": {enabled, 1}, "another name of the unit": {wired, 0}, "disabled": {disabled, 0}, "not installed": {generator.Unit{Enabled: true}, 0}} {
-		found := startsBeside(c.unit, "etcd2.service")
+		found := checkSecondUnit(c.unit, "etcd2.service")
 		if len(found) != c.want || c.want == 1 && (hostconf.IsMistake(found[0]) || !strings.Contains(found[0].Text, "systemctl disable --now etcd.service")) {
 			t.Errorf("%s: %v", name, found)
 		}

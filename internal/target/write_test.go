@@ -37,9 +37,9 @@ func TestDeliverable(t *testing.T) {
 		"no directory":                              {Target{DropIn: bad}, false},
 		"a directory in its place":                  {Target{DropIn: dir}, false},
 		"a shell that gives etcd a file":            {Target{DropIn: good, Unit: generator.Unit{Command: []string{"/bin/sh", "-c", "exec /usr/bin/etcd --config-file=/etc/etcd.yml"}}}, false},
-		"no directory for the file that is asked":   {Target{DropIn: good, EnvFile: bad, forced: true}, false},
+		"no directory for the file that is asked":   {Target{DropIn: good, EnvFile: bad, envFileGiven: true}, false},
 		"no directory for the file that is needed":  {Target{DropIn: good, EnvFile: bad, Unit: unit}, false},
-		"a directory for the file that is not read": {Target{DropIn: good, EnvFile: filepath.Join(dir, "y", "env"), forced: true}, true},
+		"a directory for the file that is not read": {Target{DropIn: good, EnvFile: filepath.Join(dir, "y", "env"), envFileGiven: true}, true},
 	} {
 		if err := c.target.Deliverable(config); (err == nil) != c.good {
 			t.Errorf("%s: %v", name, err)
@@ -50,10 +50,10 @@ func TestDeliverable(t *testing.T) {
 	}
 }
 
-// TestHasRoom: a full /run is not a wrong configuration.
-func TestHasRoom(t *testing.T) {
+// TestCheckFreeSpace: a full /run is not a wrong configuration.
+func TestCheckFreeSpace(t *testing.T) {
 	for need, good := range map[uint64]bool{0: true, 1 << 62: false} {
-		if err := hasRoom(t.TempDir(), need); (err == nil) != good || !good && !exit.Temporary(err) {
+		if err := checkFreeSpace(t.TempDir(), need); (err == nil) != good || !good && !exit.Temporary(err) {
 			t.Errorf("%d bytes: %v", need, err)
 		}
 	}
@@ -77,7 +77,7 @@ func TestReloadIsBounded(t *testing.T) {
 				}
 				return nil
 			}
-			err := reloadPatiently(t.Context(), reload, c.patience, func(string, ...any) { said++ })
+			err := reloadWithRetry(t.Context(), reload, c.patience, func(string, ...any) { said++ })
 			var f *exit.Error
 			if code := 0; errors.As(err, &f) && f.Code != c.code || err == nil && code != c.code {
 				t.Errorf("ends with %v, want code %d", err, c.code)
@@ -88,7 +88,7 @@ func TestReloadIsBounded(t *testing.T) {
 		}
 		hangs := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
 		var f *exit.Error
-		if err := reloadPatiently(t.Context(), hangs, time.Second, t.Logf); !errors.As(err, &f) || f.Code != joiner.ExitNotNow {
+		if err := reloadWithRetry(t.Context(), hangs, time.Second, t.Logf); !errors.As(err, &f) || f.Code != joiner.ExitNotNow {
 			t.Errorf("a reload that hangs ends with %v", err)
 		}
 	})

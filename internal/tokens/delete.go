@@ -10,7 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/settings"
 )
 
-// Delete deletes a token and its registrations, with the secret in a file or a variable.
+// Delete deletes the token at url and its registrations. It reads the admin secret from secretFile
+// or, if that is empty, from the environment.
 func Delete(ctx context.Context, url, secretFile string, files etcdapi.TLSFiles, env environ.Vars) error {
 	token, err := discovery.ParseToken(url)
 	if err != nil {
@@ -24,7 +25,7 @@ func Delete(ctx context.Context, url, secretFile string, files etcdapi.TLSFiles,
 	if err != nil {
 		return exit.Usagef("%w", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if err := discovery.DeleteToken(ctx, client, token, secret); err != nil {
 		return classify(err)
@@ -32,7 +33,7 @@ func Delete(ctx context.Context, url, secretFile string, files etcdapi.TLSFiles,
 	return nil
 }
 
-// adminSecret reads the secret from the file, or from the variable.
+// adminSecret reads the admin secret from file or, if that is empty, from the environment.
 func adminSecret(file string, env environ.Vars) (string, error) {
 	if file != "" {
 		secret, err := settings.ReadSecret(file)

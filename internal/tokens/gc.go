@@ -11,23 +11,24 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// CollectGarbage deletes the registrations of former members. It goes on after a failure, so it may
-// return both what it has deleted and an error. The result is nil if it could not begin.
-func CollectGarbage(ctx context.Context, w *host.Host, dryRun bool) (*Deletion, error) {
-	f, can := w.Sources.Founding.(host.Forgetter)
-	if !can {
+// CollectGarbage deletes the registrations of former members. It continues after a failure, so it
+// may return both what it has deleted and an error. The result is nil if it could not begin.
+func CollectGarbage(ctx context.Context, h *host.Host, dryRun bool) (*Deletion, error) {
+	f, ok := h.Sources.Founding.(host.Forgetter)
+	if !ok {
 		return nil, exit.Usagef("this source has no registrations that could be deleted")
 	}
-	r, err := Inspect(ctx, w)
+	t, err := Inspect(ctx, h)
 	switch {
 	case err != nil:
 		return nil, err
-	case r.cluster == nil && len(r.discovery.Entries) > r.discovery.Size: // not only founders
-		return nil, exit.With(r.noCluster.Code, fmt.Errorf("nothing deleted: %w", r.noCluster.Err))
+	case t.cluster == nil && len(t.discovery.Entries) > t.discovery.Size: // only a quorum can tell which later hosts have left
+		return nil, exit.With(t.noCluster.Code, fmt.Errorf("nothing deleted: %w", t.noCluster.Err))
 	}
-	return forgetAll(ctx, r.collectable(), f, dryRun)
+	return forgetAll(ctx, t.collectable(), f, dryRun)
 }
 
+// forgetAll deletes the registrations in list. A dry run only checks that each could be deleted.
 func forgetAll(ctx context.Context, list []joiner.Entry, f host.Forgetter, dryRun bool) (*Deletion, error) {
 	gone := &Deletion{Deleted: []joiner.Entry{}, DryRun: dryRun}
 	var failures error
@@ -37,7 +38,7 @@ func forgetAll(ctx context.Context, list []joiner.Entry, f host.Forgetter, dryRu
 			err = f.Forget(ctx, e)
 		}
 		if err != nil {
-			failures = andAlso(failures, err)
+			failures = joinInline(failures, err)
 			continue
 		}
 		gone.Deleted = append(gone.Deleted, e)
@@ -48,12 +49,14 @@ func forgetAll(ctx context.Context, list []joiner.Entry, f host.Forgetter, dryRu
 	return gone, nil
 }
 
-// Deletion is the output of -o json.
+// Deletion lists the registrations that CollectGarbage has deleted, or would delete in a dry run.
+// It is also the output of -o json.
 type Deletion struct {
 	Deleted []joiner.Entry `json:"deleted"`
 	DryRun  bool           `json:"dry_run"`
 }
 
+// Write prints the deleted registrations, one per line or as JSON.
 func (d Deletion) Write(w io.Writer, asJSON bool) error {
 	if asJSON {
 		return format.WriteJSON(w, d)
@@ -66,8 +69,8 @@ func (d Deletion) Write(w io.Writer, asJSON bool) error {
 	return nil
 }
 
-// andAlso joins errors on one line.
-func andAlso(all, err error) error {
+// joinInline is like errors.Join, but keeps the message on one line.
+func joinInline(all, err error) error {
 	if all == nil {
 		return err
 	}

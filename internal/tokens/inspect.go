@@ -15,60 +15,62 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Token is a token, compared with the cluster of its founders.
+// Token is the content of a discovery token, matched against the cluster that its founders formed.
 type Token struct {
 	discovery joiner.Discovery
-	cluster   *joiner.Cluster // nil = no quorum of it answers
+	cluster   *joiner.Cluster // nil if no quorum of it answers
 	noCluster *exit.Error     // why cluster is nil
 	entries   []registration
 }
 
-// registration is one entry, and what became of it.
+// registration is an entry of a token, with the member that it belongs to today.
 type registration struct {
 	joiner.Entry
-	peer    joiner.Peer // empty = not a valid registration
+	peer    joiner.Peer // empty if the entry is not a valid registration
 	founder bool
-	member  *joiner.Member // nil = not a member, or unknown
+	member  *joiner.Member // nil if the host is not a member, or the cluster is unknown
 }
 
-// searchTime bounds the search for a cluster. It is enough for an election.
-const searchTime = 3 * time.Second
+// searchTimeout bounds the search for the cluster. It is long enough for a leader election.
+const searchTimeout = 3 * time.Second
 
-// Inspect reads the registrations before the members. Otherwise a host that joins
-// in between would look like one that left.
-func Inspect(ctx context.Context, w *host.Host) (Token, error) {
-	d, hints := w.Sources.Look(ctx)
-	if err := unreadable(d); err != nil {
+// Inspect reads the token of h, and matches its registrations with the members of its cluster. It
+// reads the registrations first, because otherwise a host that joins between the two reads would
+// seem to have left.
+func Inspect(ctx context.Context, h *host.Host) (Token, error) {
+	d, hints := h.Sources.Look(ctx)
+	if err := checkReadable(d); err != nil {
 		return Token{}, err
 	}
-	r := Token{discovery: d}
-	for end, looks := time.Now().Add(searchTime), 0; ; looks++ {
-		r.setCluster(w.API.Look(ctx, host.Where(d, hints, looks)))
-		if r.cluster != nil || r.noCluster.Code == joiner.ExitNeedsHuman || time.Now().After(end) || !pause.For(ctx, host.RetryPause) {
+	t := Token{discovery: d}
+	for end, round := time.Now().Add(searchTimeout), 0; ; round++ {
+		t.setCluster(h.API.Look(ctx, host.Where(d, hints, round)))
+		if t.cluster != nil || t.noCluster.Code == joiner.ExitNeedsHuman || time.Now().After(end) || !pause.For(ctx, host.RetryPause) {
 			break
 		}
 	}
-	r.entries = registrations(d, r.cluster)
-	return r, nil
+	t.entries = registrations(d, t.cluster)
+	return t, nil
 }
 
-// setCluster stores the cluster of one look, or why there is none.
-func (r *Token) setCluster(s etcdapi.Snapshot) {
-	if r.cluster = founded(r.discovery, s.Clusters); r.cluster != nil {
-		r.noCluster = nil
+// setCluster picks the token's cluster from the result of a probe, or records why it is not there.
+func (t *Token) setCluster(s etcdapi.Snapshot) {
+	if t.cluster = foundedCluster(t.discovery, s.Clusters); t.cluster != nil {
+		t.noCluster = nil
 		return
 	}
-	r.noCluster = exit.NotNow(errors.New("no quorum of the cluster of " + render.SourceName(r.discovery) + " answers"))
-	o := joiner.Observation{Discovery: r.discovery, Clusters: s.Clusters, Views: s.Views, Failures: s.Failures}
+	t.noCluster = exit.NotNow(errors.New("no quorum of the cluster of " + render.SourceName(t.discovery) + " answers"))
+	o := joiner.Observation{Discovery: t.discovery, Clusters: s.Clusters, Views: s.Views, Failures: s.Failures}
 	if f, hint, denied := o.AccessDenied(); denied {
-		r.noCluster = exit.Refused(fmt.Errorf("%w: %s: %s (%s)", r.noCluster.Err, f.URL, f.Error, hint))
+		t.noCluster = exit.Refused(fmt.Errorf("%w: %s: %s (%s)", t.noCluster.Err, f.URL, f.Error, hint))
 	} else if len(s.Failures) > 0 {
 		f := s.Failures[max(0, slices.IndexFunc(s.Failures, func(f joiner.Failure) bool { return f.Denied != "" }))]
-		r.noCluster.Err = fmt.Errorf("%w: %s: %s", r.noCluster.Err, f.URL, f.Error)
+		t.noCluster.Err = fmt.Errorf("%w: %s: %s", t.noCluster.Err, f.URL, f.Error)
 	}
 }
 
-func unreadable(d joiner.Discovery) error {
+// checkReadable returns an error if the token could not be read, or does not exist.
+func checkReadable(d joiner.Discovery) error {
 	switch {
 	case d.Error != "":
 		return exit.NotNow(unreadableError(d.Error))
@@ -78,14 +80,14 @@ func unreadable(d joiner.Discovery) error {
 	return nil
 }
 
-// unreadableError is an error of the discovery that needs no prefix.
+// unreadableError is an error from the discovery source, whose message needs no prefix.
 type unreadableError string
 
 func (e unreadableError) Error() string { return string(e) }
 
-// founded picks the cluster that the founders of a token form. An address may belong to
-// another cluster today.
-func founded(d joiner.Discovery, clusters []joiner.Cluster) *joiner.Cluster {
+// foundedCluster returns the cluster that the founders of the token formed, or nil. There can be
+// others, because a registered address may belong to another cluster by now.
+func foundedCluster(d joiner.Discovery, clusters []joiner.Cluster) *joiner.Cluster {
 	i := slices.IndexFunc(clusters, func(c joiner.Cluster) bool { return d.Founded(c.ID) })
 	if i < 0 {
 		return nil
@@ -93,22 +95,23 @@ func founded(d joiner.Discovery, clusters []joiner.Cluster) *joiner.Cluster {
 	return &clusters[i]
 }
 
+// registrations matches the entries of a token with the members of c, which may be nil.
 func registrations(d joiner.Discovery, c *joiner.Cluster) []registration {
 	var list []registration
 	for i, e := range d.Entries {
 		r := registration{Entry: e, founder: i < d.Size}
 		r.peer, _ = e.Peer()
 		if c != nil {
-			r.member = r.of(c.Members)
+			r.member = r.findMember(c.Members)
 		}
 		list = append(list, r)
 	}
 	return list
 }
 
-// of finds the member of a registration: by a peer URL, or by the ID of a founder whose
-// address changed.
-func (r registration) of(members []joiner.Member) *joiner.Member {
+// findMember returns the member of a registration, or nil. It matches by peer URL, or by ID for a
+// founder whose address has changed.
+func (r registration) findMember(members []joiner.Member) *joiner.Member {
 	for i, m := range members {
 		at := func(url string) bool { return slices.Contains(m.PeerURLs, url) }
 		if m.ID.String() == r.Key || slices.ContainsFunc(r.peer.URLs, at) {
@@ -118,35 +121,35 @@ func (r registration) of(members []joiner.Member) *joiner.Member {
 	return nil
 }
 
-// state returns what became of a registration.
-func (r Token) state(of registration) string {
+// state returns what became of a registration, as the JSON output names it.
+func (t Token) state(r registration) string {
 	switch {
-	case of.member != nil:
+	case r.member != nil:
 		return "member"
-	case len(of.peer.URLs) == 0:
+	case len(r.peer.URLs) == 0:
 		return "invalid"
-	case r.cluster == nil:
+	case t.cluster == nil:
 		return "unknown"
 	}
 	return "gone"
 }
 
 // unregistered returns the members without a registration.
-func (r Token) unregistered() []joiner.Member {
-	if r.cluster == nil {
+func (t Token) unregistered() []joiner.Member {
+	if t.cluster == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(r.cluster.Members), func(m joiner.Member) bool {
-		return slices.ContainsFunc(r.entries, func(e registration) bool { return e.member != nil && e.member.ID == m.ID })
+	return slices.DeleteFunc(slices.Clone(t.cluster.Members), func(m joiner.Member) bool {
+		return slices.ContainsFunc(t.entries, func(e registration) bool { return e.member != nil && e.member.ID == m.ID })
 	})
 }
 
-// collectable returns the registrations that can be deleted: not of a founder, and not
-// of a member. Without a quorum it returns none.
-func (r Token) collectable() []joiner.Entry {
+// collectable returns the registrations that can be deleted: those that belong to neither a founder
+// nor a current member. Without a quorum it returns none.
+func (t Token) collectable() []joiner.Entry {
 	var gone []joiner.Entry
-	for _, e := range r.entries {
-		if r.cluster != nil && !e.founder && e.member == nil {
+	for _, e := range t.entries {
+		if t.cluster != nil && !e.founder && e.member == nil {
 			gone = append(gone, e.Entry)
 		}
 	}

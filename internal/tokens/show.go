@@ -11,44 +11,48 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func WriteText(w io.Writer, r Token) error {
+// WriteText prints the token as a table of its registrations, followed by the members that have
+// none.
+func WriteText(w io.Writer, t Token) error {
 	var b strings.Builder
-	fmt.Fprintln(&b, format.Printable(render.DiscoveryWithToken(r.discovery)))
-	if r.cluster == nil {
-		fmt.Fprintln(&b, format.Printable(r.noCluster.Error()))
+	fmt.Fprintln(&b, format.Printable(render.DiscoveryWithToken(t.discovery)))
+	if t.cluster == nil {
+		fmt.Fprintln(&b, format.Printable(t.noCluster.Error()))
 	} else {
-		fmt.Fprintf(&b, "cluster %s, by %s\n", r.cluster.ID, format.Printable(r.cluster.From))
+		fmt.Fprintf(&b, "cluster %s, by %s\n", t.cluster.ID, format.Printable(t.cluster.From))
 	}
-	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t)
-	format.Row(t, "PLACE", "KEY", "NAME", "PEER URLS", "TODAY")
-	for i, e := range r.entries {
+	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table)
+	format.Row(table, "PLACE", "KEY", "NAME", "PEER URLS", "TODAY")
+	for i, e := range t.entries {
 		name, urls := fmt.Sprintf("%q", e.peer.Name), strings.Join(e.peer.URLs, " ")
 		if len(e.peer.URLs) == 0 {
 			name, urls = "", fmt.Sprintf("%.60q", e.Value)
 		}
-		format.Row(t, place(i, e), fmt.Sprintf("%.40s", e.Key), name, urls, currentState(r, e))
+		format.Row(table, position(i, e), fmt.Sprintf("%.40s", e.Key), name, urls, stateText(t, e))
 	}
-	for _, m := range r.unregistered() {
-		format.Row(t, "none", "", fmt.Sprintf("%q", m.Name), strings.Join(m.PeerURLs, " "), "member "+m.ID.String())
+	for _, m := range t.unregistered() {
+		format.Row(table, "none", "", fmt.Sprintf("%q", m.Name), strings.Join(m.PeerURLs, " "), "member "+m.ID.String())
 	}
-	t.Flush()
+	table.Flush()
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-func place(i int, e registration) string {
+// position returns the PLACE column for the registration at index i.
+func position(i int, e registration) string {
 	if e.founder {
 		return fmt.Sprintf("founder %d", i+1)
 	}
 	return fmt.Sprintf("%d", i+1)
 }
 
-func currentState(r Token, e registration) string {
+// stateText returns the TODAY column for a registration.
+func stateText(t Token, e registration) string {
 	if e.member != nil {
 		return "member " + e.member.ID.String()
 	}
-	return map[string]string{"invalid": "no registration", "unknown": "unknown", "gone": "no member"}[r.state(e)]
+	return map[string]string{"invalid": "no registration", "unknown": "unknown", "gone": "no member"}[t.state(e)]
 }
 
 // tokenDocument is the output of -o json. docs/discovery.md documents it. Keys may
@@ -63,6 +67,7 @@ type tokenDocument struct {
 	Unregistered []joiner.ID     `json:"unregistered"`
 }
 
+// entryDocument is one registration in a tokenDocument.
 type entryDocument struct {
 	Key      string     `json:"key"`
 	Value    string     `json:"value"`
@@ -73,24 +78,31 @@ type entryDocument struct {
 	Member   *joiner.ID `json:"member"`
 }
 
-func WriteJSON(w io.Writer, r Token) error {
-	shown := tokenDocument{Token: r.discovery.Token, Size: r.discovery.Size, Complete: r.discovery.Invalid == "" && len(r.discovery.Entries) >= r.discovery.Size, Entries: []entryDocument{}, Unregistered: []joiner.ID{}}
-	if r.cluster != nil {
-		shown.Cluster = &r.cluster.ID
+// WriteJSON prints the token as the JSON document that docs/discovery.md describes.
+func WriteJSON(w io.Writer, t Token) error {
+	doc := tokenDocument{
+		Token:        t.discovery.Token,
+		Size:         t.discovery.Size,
+		Complete:     t.discovery.Invalid == "" && len(t.discovery.Entries) >= t.discovery.Size,
+		Entries:      []entryDocument{},
+		Unregistered: []joiner.ID{},
 	}
-	if r.noCluster != nil {
-		why := r.noCluster.Error()
-		shown.ClusterError = &why
+	if t.cluster != nil {
+		doc.Cluster = &t.cluster.ID
 	}
-	for _, e := range r.entries {
-		s := entryDocument{Key: e.Key, Value: e.Value, Name: e.peer.Name, PeerURLs: append([]string{}, e.peer.URLs...), Founder: e.founder, State: r.state(e)}
+	if t.noCluster != nil {
+		why := t.noCluster.Error()
+		doc.ClusterError = &why
+	}
+	for _, e := range t.entries {
+		s := entryDocument{Key: e.Key, Value: e.Value, Name: e.peer.Name, PeerURLs: append([]string{}, e.peer.URLs...), Founder: e.founder, State: t.state(e)}
 		if e.member != nil {
 			s.Member = &e.member.ID
 		}
-		shown.Entries = append(shown.Entries, s)
+		doc.Entries = append(doc.Entries, s)
 	}
-	for _, m := range r.unregistered() {
-		shown.Unregistered = append(shown.Unregistered, m.ID)
+	for _, m := range t.unregistered() {
+		doc.Unregistered = append(doc.Unregistered, m.ID)
 	}
-	return format.WriteJSON(w, shown)
+	return format.WriteJSON(w, doc)
 }

@@ -20,21 +20,21 @@ func readV3(o SourceOptions, _ Settings) (*source, error) {
 	case len(conf.Endpoints) == 0:
 		return nil, exit.Usagef("-discovery-token needs -discovery-endpoints").About("discovery-token", "discovery-endpoints")
 	}
-	as, err := readDiscoveryUser(o)
+	login, err := readDiscoveryUser(o)
 	if err != nil {
 		return nil, err
 	}
-	conf.User, conf.Password = as.User, as.Password
+	conf.User, conf.Password = login.User, login.Password
 	open := func() (discovery.Source, error) { return discovery.NewV3(conf) }
-	return &source{foundingSource: foundingSource{"-discovery-token", conf.Token, open}, founds: true}, nil
+	return &source{FoundingSource: FoundingSource{"-discovery-token", conf.Token, open}, founds: true}, nil
 }
 
 // readDiscoveryUser reads -discovery-user, as NAME or as etcd's NAME:PASSWORD, and its
 // password.
 func readDiscoveryUser(o SourceOptions) (etcdapi.Credentials, error) {
-	name, inUser, both := strings.Cut(o.V3.User, ":")
+	name, inUser, inline := strings.Cut(o.V3.User, ":")
 	passwords := []string{o.V3.Password}
-	if both {
+	if inline {
 		passwords = append(passwords, inUser)
 	}
 	if file := o.V3PasswordFile; file != "" {
@@ -44,22 +44,24 @@ func readDiscoveryUser(o SourceOptions) (etcdapi.Credentials, error) {
 		}
 		passwords = append(passwords, password)
 	}
-	return discoveryAuth(name, passwords)
+	return discoveryCredentials(name, passwords)
 }
 
-func discoveryAuth(name string, passwords []string) (etcdapi.Credentials, error) {
-	as := etcdapi.Credentials{User: name}
+// discoveryCredentials pairs a user with the one password that is not empty. It rejects two
+// passwords, and a user or a password alone.
+func discoveryCredentials(name string, passwords []string) (etcdapi.Credentials, error) {
+	login := etcdapi.Credentials{User: name}
 	for _, p := range passwords {
 		switch {
 		case p == "":
-		case as.Password != "":
-			return as, exit.Usagef("-discovery-user has two passwords: give either -discovery-password-file or ELASTIC_ETCD_DISCOVERY_PASSWORD").About("discovery-user", "discovery-password-file")
+		case login.Password != "":
+			return login, exit.Usagef("-discovery-user has two passwords: give either -discovery-password-file or ELASTIC_ETCD_DISCOVERY_PASSWORD").About("discovery-user", "discovery-password-file")
 		default:
-			as.Password = p
+			login.Password = p
 		}
 	}
-	if (as.User == "") != (as.Password == "") {
-		return as, exit.Usagef("-discovery-user needs a password, and a password needs -discovery-user: give both (-discovery-password-file=FILE or ELASTIC_ETCD_DISCOVERY_PASSWORD)").About("discovery-user", "discovery-password-file")
+	if (login.User == "") != (login.Password == "") {
+		return login, exit.Usagef("-discovery-user needs a password, and a password needs -discovery-user: give both (-discovery-password-file=FILE or ELASTIC_ETCD_DISCOVERY_PASSWORD)").About("discovery-user", "discovery-password-file")
 	}
-	return as, nil
+	return login, nil
 }
