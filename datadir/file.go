@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/temporary"
 )
 
 // These are the modes that etcd itself uses (client/pkg/fileutil).
@@ -24,13 +26,7 @@ var errNoContent = errors.New("not a small regular file")
 // Passing reports whether an error of this package is temporary, such as a full or
 // failing disk, exhausted resources or a running etcd.
 func Passing(err error) bool {
-	for _, passing := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EIO, syscall.EAGAIN, syscall.EINTR, syscall.ENOMEM,
-		syscall.EMFILE, syscall.ENFILE, syscall.ETIMEDOUT, syscall.ESTALE, errMoved, ErrRunning, ErrCarriedOut, errGivenUp} {
-		if errors.Is(err, passing) {
-			return true
-		}
-	}
-	return false
+	return temporary.Is(err, errMoved, ErrRunning, ErrCarriedOut, errGivenUp)
 }
 
 // locking makes one change in the data dir while it holds a lock against other

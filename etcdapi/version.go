@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/coreos/go-semver/semver"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/temporary"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -86,7 +86,7 @@ func Passing(err error) bool {
 	if errors.As(err, &ended) && ended.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
 		return true
 	}
-	return slices.ContainsFunc([]error{errLate, syscall.EAGAIN, syscall.ENOMEM, syscall.EMFILE, syscall.ENFILE, syscall.ETXTBSY}, func(known error) bool { return errors.Is(err, known) })
+	return temporary.Is(err, errLate)
 }
 
 func askVersion(ctx context.Context, binary string) (joiner.Release, error) {

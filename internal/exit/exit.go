@@ -4,9 +4,9 @@ package exit
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"syscall"
 
+	"github.com/sttts/elastic-etcd/internal/temporary"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -102,10 +102,7 @@ func Retryable(err error) bool {
 	return code == joiner.ExitNotNow || code == CodeUnexpected
 }
 
-// Temporary reports whether a write error can pass without a change of the configuration.
-func Temporary(err error) bool {
-	return slices.ContainsFunc([]error{
-		syscall.ENOSPC, syscall.EDQUOT, syscall.EIO, syscall.EROFS, syscall.ESTALE, syscall.EPIPE,
-		syscall.ENOMEM, syscall.EMFILE, syscall.ENFILE, syscall.EAGAIN,
-	}, func(passing error) bool { return errors.Is(err, passing) })
-}
+// Temporary reports whether a write of the result may succeed later without a change of the
+// configuration. Unlike for etcd's data, that includes a read-only file system: early in a boot, it
+// may not have been remounted yet.
+func Temporary(err error) bool { return temporary.Is(err, syscall.EROFS) }
