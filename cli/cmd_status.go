@@ -20,7 +20,7 @@ import (
 
 type statusCmd struct {
 	*app
-	watching, canStop bool
+	watching, canStop, defects bool
 }
 
 func statusCommand(a *app) *cli.Command {
@@ -28,7 +28,7 @@ func statusCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "status",
 		Usage:     "print the members, their health, and how many may fail",
-		UsageText: "elastic-etcd status [-o text|json] [--watch | --can-stop] [--unit UNIT] " + help.GlobalOptions,
+		UsageText: "elastic-etcd status [-o text|json] [--watch | --can-stop] [options] " + help.GlobalOptions,
 		Description: `It shows the cluster of the data dir, or else the one that -discovery, another source or
 -endpoints lead to. It changes no member, and takes a few seconds at most.
 
@@ -47,6 +47,7 @@ EXIT CODES:
 		Flags: []cli.Flag{
 			a.formatFlag(),
 			&cli.BoolFlag{Name: "watch", Destination: &cmd.watching, Usage: "look again and again, and show how a change of the members goes on"},
+			&cli.BoolFlag{Name: "defects", Destination: &cmd.defects, Usage: "describe the known defects of the etcd that members run"},
 			a.unitFlag(),
 			a.configFlag(),
 			&cli.BoolFlag{Name: "can-stop", Destination: &cmd.canStop, Usage: "exit with 0 only if the etcd of this host may stop and leave a healthy quorum"},
@@ -62,7 +63,11 @@ func (cmd *statusCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	show, known := map[string]statusFormat{"text": render.StatusText, "json": render.StatusJSON}[cmd.common.format]
+	text := render.StatusText
+	if cmd.defects {
+		text = render.StatusWithDefects
+	}
+	show, known := map[string]statusFormat{"text": text, "json": render.StatusJSON}[cmd.common.format]
 	if !known {
 		return exit.Usagef("-o=%s is not text or json", cmd.common.format)
 	}

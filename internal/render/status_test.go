@@ -20,9 +20,7 @@ func TestStatusText(t *testing.T) {
   2       "n2\x1b[31m\u009b"  voter              NOSPACE, not answering, log stands still, 40 entries behind  unknown  unknown            http://10.0.0.2:2380
   3       ""                  unstarted learner  never started                                                unknown  unknown            http://10.0.0.3:2380
 
-etcd defect update-forgets-learner (etcd#21694) on "n1" (3.6.11), during update: after an update of its peer URLs, a learner is listed as a voter but does not vote, and can never be promoted
-  what to do: remove the learner and add it again
-
+the etcd of these members has 1 known defect: see elastic-etcd status --defects
 the data dir of this host is empty
 1 of 2 voters healthy: fewer than the quorum of 2; ALARM: NOSPACE
 `
@@ -31,6 +29,17 @@ the data dir of this host is empty
 		if err := StatusText(&b, statusOf(nil), noon); err != nil || b.String() != want {
 			t.Fatalf("got %v\n%s\nwant\n%s", err, b.String(), want)
 		}
+	}
+}
+
+func TestStatusWithDefects(t *testing.T) {
+	const want = `
+etcd defect update-forgets-learner (etcd#21694) on "n1" (3.6.11), during update: after an update of its peer URLs, a learner is listed as a voter but does not vote, and can never be promoted
+  what to do: remove the learner and add it again
+`
+	var b strings.Builder
+	if err := StatusWithDefects(&b, statusOf(nil), noon); err != nil || !strings.Contains(b.String(), want) || strings.Contains(b.String(), "--defects") {
+		t.Errorf("got %v\n%s\nwant\n%s", err, b.String(), want)
 	}
 }
 
@@ -46,9 +55,7 @@ func TestStatusTextWithoutQuorum(t *testing.T) {
   1       "n1"                            voter  answers                 3.6.11   25.3 MB (10.1 MB)  http://10.0.0.1:2380
   2       "n2\x1b[31m\u009b" (this host)  voter  NOSPACE, not answering  unknown  unknown            http://10.0.0.2:2380
 
-etcd defect update-forgets-learner (etcd#21694) on "n1" (3.6.11), during update: after an update of its peer URLs, a learner is listed as a voter but does not vote, and can never be promoted
-  what to do: remove the learner and add it again
-
+the etcd of these members has 1 known defect: see elastic-etcd status --defects
 the data dir of this host belongs to member 2
 NO QUORUM: 1 of 2 voters answer this host, and 2 must agree
 `

@@ -13,19 +13,27 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// StatusText prints a status for people. The last line sums it up.
+// StatusText prints a status for people. The last line sums it up. Known defects of etcd take one
+// line, because a healthy cluster may have several that matter only during rare operations.
 func StatusText(w io.Writer, s joiner.Status, now time.Time) error {
+	return writeStatus(w, s, now, countDefects(s))
+}
+
+// StatusWithDefects is StatusText with a description of each known defect.
+func StatusWithDefects(w io.Writer, s joiner.Status, now time.Time) error {
+	return writeStatus(w, s, now, describeDefects(s))
+}
+
+func writeStatus(w io.Writer, s joiner.Status, now time.Time, defects []string) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n", format.Printable(clusterLine(s)))
 	writeMembers(&b, s, now)
-	writeDefects(&b, s)
 	fmt.Fprintln(&b)
-	for _, line := range []string{dataLine(s), certificateLine(s, now), rolloutLine(s), intentLine(s.Cluster), learnerLine(s)} {
+	for _, line := range append(defects, dataLine(s), certificateLine(s, now), rolloutLine(s), intentLine(s.Cluster), learnerLine(s), verdictLine(s)) {
 		if line != "" {
 			fmt.Fprintln(&b, format.Printable(line))
 		}
 	}
-	fmt.Fprintln(&b, format.Printable(verdictLine(s)))
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -219,14 +227,19 @@ func validity(ends, now time.Time) string {
 
 const day = 24 * time.Hour
 
-// writeDefects adds a paragraph for the defects, if there are any.
-func writeDefects(b *strings.Builder, s joiner.Status) {
-	for i, e := range s.Exposures() {
-		if i == 0 {
-			fmt.Fprintln(b)
-		}
-		fmt.Fprintf(b, "%s\n  what to do: %s\n", format.Printable(defectLine(e)), e.Defect.Workaround)
+func countDefects(s joiner.Status) []string {
+	n := len(s.Exposures())
+	if n == 0 {
+		return nil
 	}
+	return []string{fmt.Sprintf("the etcd of these members has %s: see elastic-etcd status --defects", format.Count(n, "known defect", "known defects"))}
+}
+
+func describeDefects(s joiner.Status) (lines []string) {
+	for _, e := range s.Exposures() {
+		lines = append(lines, defectLine(e), "  what to do: "+e.Defect.Workaround)
+	}
+	return lines
 }
 
 // defectLine describes one defect of the etcd that members run.
