@@ -28,9 +28,7 @@ func TestHold(t *testing.T) {
 			s.found(hosts...)
 			rebooting := s.held(hosts)
 			others := without(hosts, rebooting)
-			if r := s.statusRun(others[0], "text", "--can-stop"); r.Code != 3 || !strings.Contains(r.Stderr, "stops its etcd first") {
-				t.Errorf("another host may stop: %s", r)
-			}
+			s.wantMayNotStop(others[0], "stops its etcd first")
 			rebooting.Kill()
 			s.lab.WaitLeader(others...)
 			for _, h := range others {
@@ -54,9 +52,7 @@ func TestHoldOutlastsItsLease(t *testing.T) {
 			s.found(hosts...)
 			slow, next := hosts[0], hosts[1]
 			s.heldForLong(slow, next)
-			if r := s.statusRun(next, "text", "--can-stop"); r.Code != 3 || !strings.Contains(r.Stderr, "hold --release") {
-				t.Errorf("another host may stop: %s", r)
-			}
+			s.wantMayNotStop(next, "hold --release")
 			s.wantWait(s.command("leave", next), "join-in-flight")
 			s.wantEnd(s.command("hold", slow, "--release").Wait(), 0, "hold-done")
 			s.heldForLong(next, slow)
@@ -68,7 +64,21 @@ func TestHoldOutlastsItsLease(t *testing.T) {
 			slow.Resume() // without elastic-etcd
 			s.lab.WaitHealthy(3, hosts...)
 			s.wantEnd(s.command("hold", next).Wait(), 0, "hold-done")
+			next.Kill()
+			next.Resume() // the same while the intent has its lease
+			s.lab.WaitHealthy(3, hosts...)
+			s.wantEnd(s.command("hold", slow).Wait(), 0, "hold-done") // its -timeout is shorter than the lease
 		})
+	}
+}
+
+// wantMayNotStop checks that status --can-stop never lets a host go, and names this cause.
+func (s *site) wantMayNotStop(h *cluster.Host, cause string) {
+	s.Helper()
+	r := s.answered(func() cluster.Result { return s.statusRun(h, "text", "--can-stop") },
+		func(r cluster.Result) bool { return r.Code != 0 && !strings.Contains(r.Stderr, cause) })
+	if r.Code != 3 {
+		s.Errorf("another host may stop: %s", r)
 	}
 }
 

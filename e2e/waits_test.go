@@ -40,6 +40,19 @@ func (s *site) firstToEnd(runs []*cluster.Running) (first int) {
 	return first
 }
 
+// answered repeats a command that changes nothing while its result is unsure, and returns the last
+// result. One look gives each member two seconds, which a busy machine may exceed.
+func (s *site) answered(run func() cluster.Result, unsure func(cluster.Result) bool) (r cluster.Result) {
+	s.Helper()
+	s.lab.WaitFor("a run that the members answer in time", func(context.Context) error {
+		if r = run(); unsure(r) {
+			return errors.New(r.String())
+		}
+		return nil
+	})
+	return r
+}
+
 // wantWait checks that a run waits for this reason, and then stops it.
 func (s *site) wantWait(run *cluster.Running, reason string) cluster.Result {
 	s.Helper()

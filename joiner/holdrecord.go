@@ -22,6 +22,12 @@ func (c Cluster) Holder() (Member, bool) {
 	return m, listed && (m.Health.Reached != "" || c.participates(m))
 }
 
+// restartedAfter reports whether the etcd that an intent let go has started again. Its host
+// releases the intent at that start only if it gets an answer from the cluster in time.
+func (c Cluster) restartedAfter(i *Intent) bool {
+	return c.Hold != nil && c.Hold.Restarted && sameURLs(c.Hold.PeerURLs, i.PeerURLs) && c.Hold.Process == i.Process
+}
+
 // heldAgainst waits while the etcd of another member may stop at any time.
 func (c Cluster) heldAgainst(self Member) *Plan {
 	m, held := c.Holder()

@@ -104,6 +104,9 @@ func (i *Intent) by(p Policy) bool {
 // done reports whether the purpose of the intent is fulfilled, so that another host may
 // take the intent over.
 func (i *Intent) done(c Cluster) bool {
+	if i.Unclear == "" && i.Purpose == ToStop {
+		return c.restartedAfter(i)
+	}
 	if i.Unclear != "" || i.Purpose != ToJoin && i.Purpose != ToPromote {
 		return false
 	}
