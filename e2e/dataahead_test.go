@@ -51,8 +51,8 @@ func TestDataAhead(t *testing.T) {
 			s := newSite(t, 3)
 			hosts := s.lab.Hosts(3, version)
 			h := s.putAhead(hosts)
-			s.wantText(s.elastic(h), 78, "was rolled back")
-			lenient := s.elastic(h, "-data-check=warn")
+			s.wantText(s.besideLeader(h), 78, "was rolled back")
+			lenient := s.besideLeader(h, "-data-check=warn")
 			s.wantText(lenient, 0, "was rolled back")
 			h.StartWith(lenient.Stdout)
 			if code := h.WaitExit(); code == 0 || !strings.Contains(h.Log(), "is out of range [lastIndex(") {
@@ -68,6 +68,14 @@ func TestDataAhead(t *testing.T) {
 			s.lab.WaitSame(hosts...)
 		})
 	}
+}
+
+// besideLeader runs elastic-etcd until it has heard the leader. Without that, it only warns.
+func (s *site) besideLeader(h *cluster.Host, more ...string) cluster.Result {
+	s.Helper()
+	return s.answered(func() cluster.Result { return s.elastic(h, more...) }, func(r cluster.Result) bool {
+		return r.Code == 0 && strings.Contains(r.Stderr, aheadWarning) && !strings.Contains(r.Stderr, "was rolled back")
+	})
 }
 
 // bootAll starts hosts with data at the same moment.

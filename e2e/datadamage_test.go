@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/e2e/cluster"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/timelimit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -133,7 +134,7 @@ func (d *damaging) wantOutcome(t *testing.T, c damage) {
 	switch {
 	case c.refusal == "" && err != nil:
 		log := d.h.Log()[before:]
-		t.Errorf("%v: %s", err, log[max(0, len(log)-3000):])
+		timelimit.Test(t).Fatalf("%v: %s", err, log[max(0, len(log)-3000):])
 	case c.refusal != "" && d.h.Running() && (err != nil || !c.forgets):
 		t.Errorf("etcd %s does not end on data that is refused (%v)", d.h.Version, err)
 	}

@@ -109,12 +109,14 @@ func (d denials) onRunningHost(h *cluster.Host) {
 // measures checks that the metrics never count a member as down that only denies access.
 func (d denials) measures(h *cluster.Host, c caller) {
 	d.Helper()
-	r := d.run(h, c.flags, "metrics").Wait()
-	good := strings.Contains(r.Stdout, "healthy_voters 3")
-	if !c.looks {
-		good = strings.Contains(r.Stdout, "status_exit_code 78") && !strings.Contains(r.Stdout, "voters") && strings.Contains(r.Stderr, c.reason)
+	good := func(r cluster.Result) bool {
+		if c.looks {
+			return strings.Contains(r.Stdout, "healthy_voters 3")
+		}
+		return strings.Contains(r.Stdout, "status_exit_code 78") && !strings.Contains(r.Stdout, "voters") && strings.Contains(r.Stderr, c.reason)
 	}
-	if r.Code != 0 || !good {
+	r := d.answered(func() cluster.Result { return d.run(h, c.flags, "metrics").Wait() }, func(r cluster.Result) bool { return r.Code == 0 && !good(r) })
+	if r.Code != 0 {
 		d.Errorf("metrics with %s: %s", c.name, r)
 	}
 }
@@ -163,8 +165,10 @@ func (d denials) run(h *cluster.Host, login []string, command string, more ...st
 // try runs a command as each caller.
 func (d denials) try(h *cluster.Host, works outcome, command string, more ...string) {
 	d.Helper()
+	looksOnce := command == "status" || command == "upgrade-check"
+	unsure := func(r cluster.Result) bool { return looksOnce && r.Code != 0 && r.Code != 78 }
 	for _, c := range d.callers {
-		switch r := d.run(h, c.flags, command, more...).Wait(); {
+		switch r := d.answered(func() cluster.Result { return d.run(h, c.flags, command, more...).Wait() }, unsure); {
 		case !works(c):
 			d.wantCause(c, r)
 		case r.Code != 0:

@@ -39,6 +39,9 @@ func (d *disaster) restoreAlone(h *cluster.Host, more ...string) cluster.Result 
 	return d.command("restore", h, slices.Concat([]string{"--yes", "--etcdutl=" + d.util, "-discovery="}, more, []string{d.snapshot})...).Wait()
 }
 
+// isUnsure reports whether a run has ended as it does beside a server that does not answer.
+func isUnsure(r cluster.Result) bool { return r.Code == 75 }
+
 // advised returns the first group of a pattern in the log of a run.
 func (d *disaster) advised(r cluster.Result, pattern string) string {
 	d.Helper()
@@ -54,7 +57,7 @@ func (d *disaster) advised(r cluster.Result, pattern string) string {
 func TestRestoreOnFreshHost(t *testing.T) {
 	eachDisaster(t, func(d *disaster) {
 		fresh, last := d.lab.Host(d.hosts[0].Version), d.hosts[2]
-		d.wantEnd(d.restoreAlone(fresh), 78, "restore-running")
+		d.wantEnd(d.answered(func() cluster.Result { return d.restoreAlone(fresh) }, isUnsure), 78, "restore-running")
 		d.hosts[0].Kill()
 		d.hosts[1].Kill()
 		last.Freeze()
@@ -89,7 +92,7 @@ func TestRecoverBesideFrozen(t *testing.T) {
 		frozen.Kill()
 		d.boot(resume, d.hosts[1], "-discovery=")
 		d.lab.WaitHealthy(1, d.hosts[1])
-		if r := l.apply(first, l.confirmed()).Wait(); r.Code != 78 || !strings.Contains(r.Stderr, "was restored as cluster") {
+		if r := d.answered(func() cluster.Result { return l.apply(first, l.confirmed()).Wait() }, isUnsure); r.Code != 78 || !strings.Contains(r.Stderr, "was restored as cluster") {
 			d.Fatalf("beside a restored cluster: %s", r)
 		}
 	})

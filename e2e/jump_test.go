@@ -184,27 +184,43 @@ const counter = "counter"
 func (s *site) counts(h *cluster.Host, n int) {
 	s.Helper()
 	client := h.Client()
-	got, err := client.Get(s.Context(), counter)
-	if err != nil {
-		s.Fatal(err)
-	}
-	value, revision := 0, int64(0)
-	if len(got.Kvs) > 0 {
-		value, _ = strconv.Atoi(string(got.Kvs[0].Value))
-		revision = got.Kvs[0].ModRevision
-	}
-	when := func(result string, revision int64, value string) *clientv3.TxnResponse {
+	first, revision := s.count(client)
+	when := func(result string, value string) (succeeded bool, err error) {
 		done, err := client.Txn(s.Context()).If(clientv3.Compare(clientv3.ModRevision(counter), result, revision)).Then(clientv3.OpPut(counter, value)).Commit()
-		if err != nil || done.Succeeded != (result == "=") {
-			s.Fatalf("if its revision %s %d: %v, %v", result, revision, done, err)
+		return err == nil && done.Succeeded, err
+	}
+	for value := first + 1; value <= first+n; value++ {
+		// An election fails a request, which may take effect all the same. So the counter is read again.
+		s.lab.WaitFor("the counter to rise", func(context.Context) error {
+			_, err := when("=", strconv.Itoa(value))
+			return err
+		})
+		var got int
+		if got, revision = s.count(client); got != value {
+			s.Fatalf("the counter is %d at revision %d, want %d", got, revision, value)
 		}
-		return done
+		s.lab.WaitFor("a comparison", func(context.Context) error {
+			spoiled, err := when(">", "spoiled")
+			if spoiled {
+				s.Fatalf("the revision of the counter is above %d", revision)
+			}
+			return err
+		})
 	}
-	for range n {
-		value++
-		revision = when("=", revision, strconv.Itoa(value)).Header.Revision
-		when(">", revision, "spoiled")
-	}
+}
+
+// count returns the counter and its revision.
+func (s *site) count(client *clientv3.Client) (value int, revision int64) {
+	s.Helper()
+	s.lab.WaitFor("the counter", func(ctx context.Context) error {
+		got, err := client.Get(ctx, counter)
+		if err == nil && len(got.Kvs) > 0 {
+			value, _ = strconv.Atoi(string(got.Kvs[0].Value))
+			revision = got.Kvs[0].ModRevision
+		}
+		return err
+	})
+	return value, revision
 }
 
 func (s *site) wantCounted(h *cluster.Host, n int) {
@@ -218,11 +234,7 @@ func (s *site) wantCounted(h *cluster.Host, n int) {
 func (s *site) elects(two []*cluster.Host) {
 	s.Helper()
 	for range 4 {
-		leader := s.lab.WaitLeader(two...)
-		next, _ := leader.Membership().Of(without(two, leader)[0])
-		if _, err := leader.Client().MoveLeader(s.Context(), next.ID); err != nil {
-			s.Fatal(err)
-		}
+		s.handOver(two)
 	}
 	s.counts(two[0], 3)
 }

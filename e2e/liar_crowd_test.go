@@ -10,16 +10,23 @@ import (
 // TestLiarCrowds runs a liar that answers as a different cluster on each of its ports
 // and names hundreds of other addresses. A new host must still join the real members,
 // and ask them at each look.
+//
+// It does not run beside other tests. A look at hundreds of addresses needs a good part of a
+// processor, or the answers of the real members are read after their time limit.
 func TestLiarCrowds(t *testing.T) {
-	onStages(t, 3, "3.6", func(st *stage) {
-		of := st.crowd()
-		for _, s := range of.more {
-			st.register(s.Members[0].Name, s.Members[0].PeerURLs[0])
-		}
-		fresh := st.lab.Host("3.6")
-		st.joins(fresh, of, "-cluster-size=5", "-timeout=60s") // each look asks hundreds of addresses
-		st.lab.WaitHealthy(4, append(st.hosts, fresh)...)
-	})
+	for name, secure := range security {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			st := newStage(t, cluster.New(t), secure, 3, "3.6")
+			of := st.crowd()
+			for _, s := range of.more {
+				st.register(s.Members[0].Name, s.Members[0].PeerURLs[0])
+			}
+			fresh := st.lab.Host("3.6")
+			st.joins(fresh, of, "-cluster-size=5", "-timeout=90s")
+			st.lab.WaitHealthy(4, append(st.hosts, fresh)...)
+		})
+	}
 }
 
 // crowd returns a liar on several ports. The first port claims to be in the real

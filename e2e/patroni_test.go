@@ -116,11 +116,12 @@ func patroni4(t *testing.T) string {
 // handOver raises the raft term: the leader of two hosts hands over to the other one.
 func (s *site) handOver(pair []*cluster.Host) {
 	s.Helper()
-	leader := s.lab.WaitLeader(pair...)
-	next, _ := leader.Membership().Of(without(pair, leader)[0])
-	if _, err := leader.Client().MoveLeader(s.Context(), next.ID); err != nil {
-		s.Fatalf("hand over the leadership: %v", err)
-	}
+	s.lab.WaitFor("the leader to hand over", func(context.Context) error {
+		leader := s.lab.WaitLeader(pair...)
+		next, _ := leader.Membership().Of(without(pair, leader)[0])
+		_, err := leader.Client().MoveLeader(s.Context(), next.ID) // fails if an election comes between
+		return err
+	})
 }
 
 // wantPostgresWrites waits until Patroni renews its leader key in the cluster of a host, and

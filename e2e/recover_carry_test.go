@@ -68,16 +68,16 @@ func TestRecoverV2Keys(t *testing.T) {
 			h.StartWith(s.told[h], flags...)
 			s.lab.WaitHealthy(3, hosts...)
 			for i := range 25 {
-				s.askV2(h, http.MethodPut, fmt.Sprintf("/%02d?value=v", i))
+				s.v2(h, fmt.Sprintf("PUT keys/%02d?value=v", i))
 			}
 			s.counts(h, 1)
 			const all = "/?sorted=true"
-			before := s.askV2(h, http.MethodGet, all)
+			before := s.readV2(h, all)
 			if files, _ := filepath.Glob(filepath.Join(h.DataDir, "member/snap/*.snap")); len(files) == 0 {
 				t.Fatal("etcd has made no snapshot")
 			}
 			s.recoveredFrom(h, hosts, nil, flags)
-			if after := s.askV2(h, http.MethodGet, all); after != before || !strings.Contains(after, `"/24"`) {
+			if after := s.readV2(h, all); after != before || !strings.Contains(after, `"/24"`) {
 				t.Errorf("before: %s\nafter: %s", before, after)
 			}
 			s.wantCounted(h, 1)
@@ -85,9 +85,9 @@ func TestRecoverV2Keys(t *testing.T) {
 	}
 }
 
-func (s *site) askV2(h *cluster.Host, method, key string) string {
+func (s *site) readV2(h *cluster.Host, key string) string {
 	s.Helper()
-	request, err := http.NewRequestWithContext(s.Context(), method, h.ClientURL()+"/v2/keys"+key, nil)
+	request, err := http.NewRequestWithContext(s.Context(), http.MethodGet, h.ClientURL()+"/v2/keys"+key, nil)
 	if err != nil {
 		s.Fatal(err)
 	}
@@ -98,7 +98,7 @@ func (s *site) askV2(h *cluster.Host, method, key string) string {
 	defer answer.Body.Close()
 	body, err := io.ReadAll(answer.Body)
 	if err != nil || answer.StatusCode >= http.StatusMultipleChoices {
-		s.Fatalf("%s %s: %s %s, %v", method, key, answer.Status, body, err)
+		s.Fatalf("GET %s: %s %s, %v", key, answer.Status, body, err)
 	}
 	return string(body)
 }

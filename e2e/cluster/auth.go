@@ -71,7 +71,10 @@ func (h *Host) tryEnableAuth(ctx context.Context) error {
 		return err
 	}
 	defer a.close()
-	return enableAuth3(ctx, a.client)
+	if err = enableAuth3(ctx, a.client); errors.Is(err, rpctypes.ErrUserEmpty) {
+		return nil // auth is on: the answer to an earlier attempt came too late
+	}
+	return err
 }
 
 // enableAuth3 can be repeated.

@@ -114,15 +114,39 @@ func (m *Machine) Write(path, content string, mode os.FileMode) {
 	m.site.must(os.Chmod(full, mode))
 }
 
-// Copy installs a file of this machine, mode 0755, on a machine that is off. All machines of
-// the site share one copy in memory, so they may replace the file, and must not write to it.
+// Copy installs a file of this machine, mode 0755. All machines of the site that are off share
+// one copy in memory, so they may replace the file, and must not write to it.
 func (m *Machine) Copy(from, to string) {
 	m.site.t.Helper()
+	if m.outer != nil {
+		m.site.must(m.send(from, to))
+		return
+	}
 	shared := filepath.Join(m.site.dir, "shared"+strings.ReplaceAll(from, "/", "_"))
 	if _, err := os.Stat(shared); err != nil {
 		m.site.must(exec.Command("install", "-m", "0755", from, shared).Run())
 	}
 	m.site.must(os.Link(shared, m.place(to)))
+}
+
+// send lets a running machine write a file itself. A mounted overlay may not show what is written
+// to its upper layer from outside.
+func (m *Machine) send(from, to string) error {
+	file, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	cmd := m.command("sh", "-ec", `mkdir -p "${0%/*}"; rm -f "$0"; cat >"$0"; chmod 0755 "$0"`, to)
+	cmd.Stdin = file
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: write %s: %w: %s", m.Name, to, err, out)
+	}
+	return nil
+}
+
+func (m *Machine) command(argv ...string) *exec.Cmd {
+	return nsenter(m.pid, "-m", "-u", "-i", "-n", "-p", "-C", "-r", "-w").command(argv...)
 }
 
 // place returns where a new file of a machine goes, without an old one.
@@ -250,7 +274,7 @@ func (m *Machine) Reboot() {
 
 // Try runs a command on the machine.
 func (m *Machine) Try(argv ...string) (string, error) {
-	out, err := nsenter(m.pid, "-m", "-u", "-i", "-n", "-p", "-C", "-r", "-w").command(argv...).CombinedOutput()
+	out, err := m.command(argv...).CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("%s: %s: %w: %s", m.Name, strings.Join(argv, " "), err, out)
 	}
