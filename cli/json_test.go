@@ -56,8 +56,12 @@ func TestJSONKeys(t *testing.T) {
 	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, hostconf.ReportJSON{}, hostconf.FindingJSON{}} {
 		of := reflect.TypeOf(v)
 		for i := range of.NumField() {
-			key, _, _ := strings.Cut(of.Field(i).Tag.Get("json"), ",")
-			if key != "" && !strings.Contains(page, "`"+key+"`") {
+			field := of.Field(i)
+			key, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+			if key == "" && field.IsExported() && !field.Anonymous {
+				key = field.Name // as encoding/json does
+			}
+			if key != "" && key != "-" && !strings.Contains(page, "`"+key+"`") {
 				t.Errorf("docs/json.md has no key %s of %s", key, of)
 			}
 		}

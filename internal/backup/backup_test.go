@@ -9,9 +9,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/environ"
 )
 
-// TestSnapshots: a host keeps snapshots if their directory is configured, or the timer is
+// TestBeforeRemoval: a host keeps snapshots if their directory is configured, or the timer is
 // enabled.
-func TestSnapshots(t *testing.T) {
+func TestBeforeRemoval(t *testing.T) {
 	timed := t.TempDir()
 	link := filepath.Join(timed, snapshotTimer)
 	if err := os.MkdirAll(filepath.Dir(link), 0o700); err != nil {
@@ -37,8 +37,8 @@ func TestSnapshots(t *testing.T) {
 	}
 }
 
-// TestRunWith: a program gets the path as one argument, and no passwords.
-func TestRunWith(t *testing.T) {
+// TestRunProgram: a program gets the path as one argument, and no passwords.
+func TestRunProgram(t *testing.T) {
 	dir := t.TempDir()
 	program := filepath.Join(dir, "program")
 	if err := os.WriteFile(program, []byte("#!/bin/sh\necho \"$# $1\"\nenv\nexit 3\n"), 0o700); err != nil {

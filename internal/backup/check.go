@@ -17,28 +17,32 @@ import (
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
-// Snapshot is a checked snapshot, and the output of -o json. The file itself does not
-// say when it was made, and of which cluster: its name does.
+// Snapshot describes a snapshot file that has been checked, and is the output of -o json. The
+// content of the file does not say when it was taken or from which cluster, so Time and Cluster
+// come from its name. They are nil if it was renamed.
 type Snapshot struct {
 	File     string         `json:"file"`
 	Time     *time.Time     `json:"time"`
 	Cluster  *joiner.ID     `json:"cluster"`
 	Revision int64          `json:"revision"`
 	Size     int64          `json:"size"`
-	Etcd     joiner.Version `json:"etcd"`
+	Etcd     joiner.Version `json:"etcd"` // the oldest version that can have written it
 	Members  []Member       `json:"members"`
-	Deleted  []string       `json:"deleted,omitempty"`
+	Deleted  []string       `json:"deleted,omitempty"` // older snapshots that Save deleted
 
-	Listed []joiner.Member // with their client URLs
+	// Listed has the same members as Members, with their client URLs.
+	Listed []joiner.Member `json:"-"`
 }
 
+// Member is a member of the cluster at the time of a snapshot.
 type Member struct {
 	ID       joiner.ID `json:"id"`
 	Name     string    `json:"name"`
 	PeerURLs []string  `json:"peer_urls"`
 }
 
-// Open opens and checks a snapshot, or the newest one of a directory.
+// Open opens and checks a snapshot. If path is a directory, it takes the newest snapshot in it. The
+// caller closes the file.
 func Open(path string, meter *progress.Meter) (*os.File, Snapshot, error) {
 	path, err := snapshot.Newest(path)
 	if err != nil {
@@ -54,6 +58,15 @@ func Open(path string, meter *progress.Meter) (*os.File, Snapshot, error) {
 		return nil, Snapshot{}, exit.Refused(fmt.Errorf("%s is not a complete snapshot: %w", path, err))
 	}
 	return f, describeSnapshot(path, found), nil
+}
+
+func checkSnapshot(f *os.File, meter *progress.Meter) (datadir.Snapshot, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return datadir.Snapshot{}, err
+	}
+	defer meter.Start(progress.Task{What: "checking the snapshot", Size: info.Size()})()
+	return datadir.ReadSnapshot(f)
 }
 
 func describeSnapshot(path string, found datadir.Snapshot) Snapshot {
@@ -76,8 +89,8 @@ func (s Snapshot) MemberIDs() []joiner.ID {
 	return ids
 }
 
-// Hosts counts the members with different peer URLs. After a restore by etcdctl 3.4, a database
-// also lists those that were at the same addresses before.
+// Hosts counts the members with distinct peer URLs. That can be fewer than the members: after a
+// restore by etcdctl 3.4, the database also lists the former members at the same addresses.
 func (s Snapshot) Hosts() int {
 	urls := map[string]bool{}
 	for _, m := range s.Members {
@@ -86,6 +99,7 @@ func (s Snapshot) Hosts() int {
 	return len(urls)
 }
 
+// WriteText prints what snapshot check found.
 func WriteText(w io.Writer, s Snapshot) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s is complete\n", format.Printable(s.File))
@@ -103,19 +117,10 @@ func WriteText(w io.Writer, s Snapshot) error {
 	return err
 }
 
-// notSaved returns the exit of a snapshot that was not saved.
+// notSaved adds an exit code to an error that kept a snapshot from being saved.
 func notSaved(err error) *exit.Error {
 	if errors.Is(err, snapshot.ErrBusy) {
 		return exit.NotNow(err)
 	}
 	return exit.WriteFailed(fmt.Errorf("the snapshot is not saved: %w", err))
-}
-
-func checkSnapshot(f *os.File, meter *progress.Meter) (datadir.Snapshot, error) {
-	info, err := f.Stat()
-	if err != nil {
-		return datadir.Snapshot{}, err
-	}
-	defer meter.Start(progress.Task{What: "checking the snapshot", Size: info.Size()})()
-	return datadir.ReadSnapshot(f)
 }

@@ -19,16 +19,17 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Etcdutl is etcd's tool for data that no etcd uses. elastic-etcd calls it, because its
-// code would double the size of this binary.
+// Etcdutl is etcd's tool for offline data. It is run as a program, because linking its code would
+// double the size of this binary.
 type Etcdutl struct {
 	path    string
 	version joiner.Version
-	Meter   *progress.Meter
+	Meter   *progress.Meter // shows the progress of Restore
 }
 
-// FindEtcdutl returns an etcdutl that has the flags of this restore, which may skip revisions.
-func FindEtcdutl(ctx context.Context, path string, skips bool) (u Etcdutl, err error) {
+// FindEtcdutl returns the etcdutl at path, or the one in PATH if path is empty. With bumpsRevision,
+// it refuses one that lacks --bump-revision.
+func FindEtcdutl(ctx context.Context, path string, bumpsRevision bool) (u Etcdutl, err error) {
 	if path == "" {
 		path = "etcdutl"
 	}
@@ -39,41 +40,42 @@ func FindEtcdutl(ctx context.Context, path string, skips bool) (u Etcdutl, err e
 	if err != nil {
 		return u, err
 	}
-	if err := u.probe(ctx, skips); err != nil {
+	if err := u.probe(ctx, bumpsRevision); err != nil {
 		return u, exit.Refused(err)
 	}
 	return u, nil
 }
 
-// probe reads the version, and whether it can skip revisions.
-func (u *Etcdutl) probe(ctx context.Context, skips bool) error {
+// probe reads the version of etcdutl, and checks that it has the flags that the restore needs.
+func (u *Etcdutl) probe(ctx context.Context, bumpsRevision bool) error {
 	ctx, stop := context.WithTimeout(ctx, 10*time.Second)
 	defer stop()
-	says, _ := exec.CommandContext(ctx, u.path, "version").CombinedOutput()
-	if _, failed := fmt.Sscanf(string(says), "etcdutl version: %d.%d", &u.version.Major, &u.version.Minor); failed != nil {
-		return fmt.Errorf("%s is not etcdutl: \"%[1]s version\" prints %q", u.path, strings.TrimSpace(string(says[:min(len(says), 100)])))
+	output, _ := exec.CommandContext(ctx, u.path, "version").CombinedOutput()
+	if _, failed := fmt.Sscanf(string(output), "etcdutl version: %d.%d", &u.version.Major, &u.version.Minor); failed != nil {
+		return fmt.Errorf("%s is not etcdutl: \"%[1]s version\" prints %q", u.path, strings.TrimSpace(string(output[:min(len(output), 100)])))
 	}
 	help, err := exec.CommandContext(ctx, u.path, "snapshot", "restore", "--help").CombinedOutput()
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s snapshot restore --help: %w", u.path, err)
-	case skips && (!bytes.Contains(help, []byte("--bump-revision")) || !bytes.Contains(help, []byte("--mark-compacted"))):
+	case bumpsRevision && (!bytes.Contains(help, []byte("--bump-revision")) || !bytes.Contains(help, []byte("--mark-compacted"))):
 		return fmt.Errorf("%s is too old: it has no --bump-revision, so clients could see older data: give --etcdutl=FILE of a newer etcd, or accept that with --bump-revision=0", u.path)
 	}
 	return nil
 }
 
-// CheckVersion fails if the data is of a newer etcd.
+// CheckVersion returns an error if etcdutl is older than the etcd that wrote the data.
 func (u Etcdutl) CheckVersion(data joiner.Version) error {
 	if u.version.Major > data.Major || u.version.Major == data.Major && u.version.Minor >= data.Minor {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("%s is of etcd %s, and the snapshot of etcd %s: give --etcdutl=FILE of etcd %s", u.path, u.version, data, data))
+	return exit.Refused(fmt.Errorf("etcdutl %s (%s) is too old for a snapshot from etcd %s: give --etcdutl=FILE from etcd %s", u.version, u.path, data, data))
 }
 
-// Restore makes the data of a new member, which knows that the members of the snapshot and of
-// the former clusters are left behind. bump is the number of revisions to skip.
-// It passes open files, because the etcd user may replace the directories above.
+// Restore creates the data directory of a new member from a snapshot, and records in it that the
+// snapshot's members and the former clusters are left behind. bump is the number of revisions to
+// skip. etcdutl gets open files instead of paths, because the etcd user could replace the parent
+// directories while it runs.
 func (u Etcdutl) Restore(ctx context.Context, snapshot *os.File, c joiner.EtcdConfig, former, members []joiner.ID, bump int64) (done datadir.Finished, err error) {
 	site, err := datadir.NewSite(c.DataDir, c.WALDir)
 	if err != nil {
@@ -102,7 +104,7 @@ func (u Etcdutl) Restore(ctx context.Context, snapshot *os.File, c joiner.EtcdCo
 	return done, site.Place("data/member", "wal")
 }
 
-// restoreTask measures a restore by the copy of the database that etcdutl makes.
+// restoreTask measures the progress of a restore by the size of etcdutl's copy of the database.
 func restoreTask(snapshot, site *os.File) progress.Task {
 	sizeOf := func(f *os.File, below string) int64 {
 		info, err := os.Stat(fmt.Sprintf("/proc/self/fd/%d%s", f.Fd(), below))
@@ -118,7 +120,7 @@ func restoreTask(snapshot, site *os.File) progress.Task {
 	}}
 }
 
-// run returns the last line that a failed etcdutl printed.
+// run runs etcdutl. If that fails, the error has the last line that it printed.
 func (u Etcdutl) run(ctx context.Context, args []string, files []*os.File) error {
 	cmd := exec.CommandContext(ctx, u.path, args...)
 	cmd.ExtraFiles, cmd.Env = files, []string{"PATH=/usr/bin:/bin"}

@@ -17,11 +17,11 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
-// programTime bounds a program that gets a finished snapshot.
-const programTime = time.Hour
+// programTimeout is the time limit of RunProgram.
+const programTimeout = time.Hour
 
-// TrustedProgram returns the path of a program, "" for none. As root, it refuses one that other
-// users can replace.
+// TrustedProgram resolves the program that a flag names, and returns "" if the flag is empty. When
+// run as root, it refuses a program that another user could replace.
 func TrustedProgram(flag, program string) (string, error) {
 	if program == "" {
 		return "", nil
@@ -43,11 +43,11 @@ func TrustedProgram(flag, program string) (string, error) {
 	return path, err
 }
 
-// RunProgram runs a program with one argument, without a shell. It does not get the settings
-// of etcd and elastic-etcd, which may have passwords. What it prints goes to the log:
-// standard output has our result.
+// RunProgram runs a program with one argument, without a shell. The variables of etcd and
+// elastic-etcd are removed from its environment, because they may contain passwords. Its output
+// goes to log, because standard output is reserved for the result of the command.
 func RunProgram(ctx context.Context, program, argument string, env environ.Vars, log io.Writer) error {
-	ctx, stop := context.WithTimeoutCause(ctx, programTime, fmt.Errorf("it did not end within %s", programTime))
+	ctx, stop := context.WithTimeoutCause(ctx, programTimeout, fmt.Errorf("it did not end within %s", programTimeout))
 	defer stop()
 	cmd := exec.CommandContext(ctx, program, argument)
 	cmd.Stdout, cmd.Stderr = log, log
@@ -55,7 +55,7 @@ func RunProgram(ctx context.Context, program, argument string, env environ.Vars,
 		return strings.HasPrefix(kv, environ.Prefix) || strings.HasPrefix(kv, "ETCD_")
 	})
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // and what it started
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // kills its children, too
 	cmd.WaitDelay = time.Second
 	err := cmd.Run()
 	if ctx.Err() != nil {

@@ -25,61 +25,66 @@ import (
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
-// Store says where to save a snapshot.
+// Store is a directory of snapshots, with the limits for saving another one.
 type Store struct {
-	Dir     string
-	Keep    int
-	maxSize int64 // bytes; 0 = any size
-	spare   int64 // how many times the size of the snapshot stays free
-	Meter   *progress.Meter
+	Dir   string
+	Keep  int             // how many snapshots of the cluster are kept
+	Meter *progress.Meter // shows the progress of Save
+
+	maxSize int64 // in bytes; 0 means no limit
+	spare   int64 // disk space that must stay free, as a multiple of the snapshot's size
 }
 
+// The defaults of snapshot save.
 const (
 	DefaultDir  = "/var/backups/etcd"
 	DefaultKeep = 7
 )
 
 const (
-	// maxBeforeRemoval limits a snapshot before a removal, in bytes.
+	// maxBeforeRemoval is the size of the largest database, in bytes, for which the removal of a
+	// member waits until a snapshot is saved.
 	maxBeforeRemoval = 1_000_000_000
-	// joinSize is the room that a joining etcd needs, in sizes of the database: it may use the same
-	// disk, and receives the database in a file beside its own.
+	// joinSize is the disk space that a joining etcd needs, as a multiple of the database's size. It
+	// may use the same disk, and it receives the leader's database in a file beside its own.
 	joinSize = 2
 )
 
 // snapshotTimer is the link that systemctl enable makes.
 const snapshotTimer = "/etc/systemd/system/timers.target.wants/elastic-etcd-snapshot.timer"
 
-// BeforeRemoval returns where this host saves a snapshot before a removal. The directory is "" if none
-// is configured and the timer is off. The variables are those of the flags of snapshot save.
+// BeforeRemoval returns the Store in which this host saves a snapshot before it removes a member.
+// It reads the variables of snapshot save. Dir is empty if no directory is configured and the
+// snapshot timer is not enabled.
 func BeforeRemoval(env environ.Vars, root string) Store {
-	to := Store{Dir: env.Get(environ.OfFlag("snapshot-dir")), Keep: DefaultKeep, maxSize: maxBeforeRemoval, spare: joinSize}
+	s := Store{Dir: env.Get(environ.OfFlag("snapshot-dir")), Keep: DefaultKeep, maxSize: maxBeforeRemoval, spare: joinSize}
 	if keep, err := strconv.Atoi(env.Get(environ.OfFlag("snapshot-keep"))); err == nil && keep > 0 {
-		to.Keep = keep
+		s.Keep = keep
 	}
-	if _, err := os.Lstat(filepath.Join("/", root, snapshotTimer)); to.Dir == "" && err == nil {
-		to.Dir = DefaultDir
+	if _, err := os.Lstat(filepath.Join("/", root, snapshotTimer)); s.Dir == "" && err == nil {
+		s.Dir = DefaultDir
 	}
-	return to
+	return s
 }
 
-// snapshotSender asks members for a snapshot. An etcdapi.API does.
+// snapshotSender is the part of etcdapi.API that Save needs.
 type snapshotSender interface {
 	Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID) (*etcdapi.Stream, error)
 }
 
-// Save saves a snapshot of a cluster, and deletes old ones.
-func (to Store) Save(ctx context.Context, api snapshotSender, s joiner.Status, log *logrus.Logger) (none Snapshot, err error) {
-	if s.Cluster.API == "v2" {
+// Save saves a snapshot of a cluster, and deletes old ones. If a member sends a damaged snapshot,
+// it tries the next member.
+func (s Store) Save(ctx context.Context, api snapshotSender, status joiner.Status, log *logrus.Logger) (none Snapshot, err error) {
+	if status.Cluster.API == "v2" {
 		return none, exit.Refused(errors.New("an etcd 2.3 sends no snapshots: use etcdctl backup"))
 	}
-	dir, err := snapshot.Open(to.Dir)
+	dir, err := snapshot.Open(s.Dir)
 	if err != nil {
 		return none, notSaved(err)
 	}
 	defer dir.Close()
-	for from := s.SnapshotSources(); ; {
-		saved, by, err := to.saveFrom(ctx, api, dir, s.Cluster.ID, from)
+	for from := status.SnapshotSources(); ; {
+		saved, by, err := s.saveFrom(ctx, api, dir, status.Cluster.ID, from)
 		if from = slices.DeleteFunc(from, func(m joiner.ID) bool { return m == by }); !errors.Is(err, errDamaged) || len(from) == 0 {
 			return saved, err
 		}
@@ -87,59 +92,58 @@ func (to Store) Save(ctx context.Context, api snapshotSender, s joiner.Status, l
 	}
 }
 
-// errDamaged is the error for a snapshot that is not whole. Its member may have a bad
-// disk.
+// errDamaged means that a snapshot failed its check. The member that sent it may have a bad disk.
 var errDamaged = errors.New("the snapshot is not saved, as it is damaged")
 
 // saveFrom saves the snapshot of the first member that sends one, and returns that member.
-func (to Store) saveFrom(ctx context.Context, api snapshotSender, dir *snapshot.Dir, cluster joiner.ID, from []joiner.ID) (saved Snapshot, by joiner.ID, err error) {
+func (s Store) saveFrom(ctx context.Context, api snapshotSender, dir *snapshot.Dir, cluster joiner.ID, from []joiner.ID) (saved Snapshot, by joiner.ID, err error) {
 	stream, err := api.Snapshot(ctx, cluster, from)
 	if err != nil {
 		return saved, 0, exit.NotNow(err)
 	}
 	defer stream.Close()
-	if to.maxSize > 0 && stream.Size > to.maxSize {
-		return saved, stream.Member, fmt.Errorf("the database has %s, and a change of the members waits only for %s", format.Bytes(stream.Size), format.Bytes(to.maxSize))
+	if s.maxSize > 0 && stream.Size > s.maxSize {
+		return saved, stream.Member, fmt.Errorf("the database has %s, which is above the limit of %s for a snapshot before a removal", format.Bytes(stream.Size), format.Bytes(s.maxSize))
 	}
-	f, err := dir.Create(stream.Size, to.spare*stream.Size)
+	f, err := dir.Create(stream.Size, s.spare*stream.Size)
 	if err != nil {
 		return saved, 0, notSaved(err)
 	}
 	defer f.Drop()
-	if err = receive(stream, f, to.Meter); err != nil {
+	if err = receive(stream, f, s.Meter); err != nil {
 		if exit.Temporary(err) {
 			return saved, 0, notSaved(err)
 		}
 		return saved, 0, exit.NotNow(err)
 	}
-	found, err := checkSnapshot(f.File, to.Meter)
+	found, err := checkSnapshot(f.File, s.Meter)
 	if err != nil {
 		return saved, stream.Member, exit.NotNow(fmt.Errorf("%w: member %s at %s: %w", errDamaged, stream.Member, stream.From, err))
 	}
-	saved, err = keepSnapshot(dir, f, cluster, found, to.Keep)
+	saved, err = keepSnapshot(dir, f, cluster, found, s.Keep)
 	return saved, stream.Member, err
 }
 
 func receive(stream *etcdapi.Stream, f *snapshot.File, meter *progress.Meter) error {
 	var received atomic.Int64
 	defer meter.Start(progress.Task{What: "saving the snapshot", Size: stream.Size, Done: received.Load})()
-	_, err := stream.WriteTo(counting{f, &received})
+	_, err := stream.WriteTo(countingWriter{f, &received})
 	return err
 }
 
-// counting adds up the bytes that are written.
-type counting struct {
+// countingWriter adds the number of bytes written to total.
+type countingWriter struct {
 	io.Writer
 	total *atomic.Int64
 }
 
-func (c counting) Write(b []byte) (int, error) {
+func (c countingWriter) Write(b []byte) (int, error) {
 	n, err := c.Writer.Write(b)
 	c.total.Add(int64(n))
 	return n, err
 }
 
-// keepSnapshot gives a checked snapshot its name. Only then are older ones deleted.
+// keepSnapshot gives a checked snapshot its final name, and only then deletes older ones.
 func keepSnapshot(dir *snapshot.Dir, f *snapshot.File, cluster joiner.ID, found datadir.Snapshot, keep int) (saved Snapshot, err error) {
 	name := snapshot.Name{At: time.Now().UTC().Truncate(time.Second), Cluster: cluster, Revision: found.Revision}
 	path, err := f.Keep(name)
