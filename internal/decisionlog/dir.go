@@ -11,36 +11,39 @@ import (
 )
 
 const (
-	DefaultDir = "/var/lib/elastic-etcd/history" // only root can write there
-	Off        = "no"
+	// DefaultDir is the default of -history-dir. Only root can write there.
+	DefaultDir = "/var/lib/elastic-etcd/history"
+	// off is the value of -history-dir that disables the history.
+	off = "no"
 )
 
-// Dir returns the directory that -history-dir selects, "" = keep nothing. Other users
-// than root have no history by default: the home of an etcd user is often its data dir.
+// Dir returns the directory that a value of -history-dir selects, or "" if no history is kept.
+// Users other than root keep none by default, because the home directory of an etcd user is often
+// its data directory.
 func Dir(dir string) string {
-	if dir == Off || dir == DefaultDir && os.Geteuid() != 0 {
+	if dir == off || dir == DefaultDir && os.Geteuid() != 0 {
 		return ""
 	}
 	return dir
 }
 
-// The parts of the history. A host that is refused every few seconds must not push out
-// why a member was removed.
+// The history has two parts, each with its own limit, so that a host that is refused every few
+// seconds does not push out the record of why a member was removed.
 const (
 	Changes = "changes" // steps that change a membership or move data
 	Ends    = "ends"    // the last decision of each run
 )
 
-// ring returns a part of the history. Each write looks at the sizes of all files, and a
-// join writes seven times.
+// ring returns one part of the history. It is limited to few files, because each write reads the
+// sizes of all of them, and a join writes seven times.
 func ring(dir, part string) history.Ring {
 	return history.Ring{Dir: filepath.Join(dir, part), Files: 60, Bytes: MaxBytes}
 }
 
-// Files lists the files of the history. Without a directory there are none.
+// Files returns the paths of all files of the history in dir. A missing directory has none.
 func Files(dir string) ([]string, error) {
-	if dir == Off {
-		return nil, exit.Usagef("this host keeps no history (-history-dir=%s)", Off)
+	if dir == off {
+		return nil, exit.Usagef("this host keeps no history (-history-dir=%s)", off)
 	}
 	var paths []string
 	for _, part := range []string{Changes, Ends} {

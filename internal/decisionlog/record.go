@@ -1,5 +1,5 @@
-// Package decisionlog keeps the decisions of this host with what they rested on, and reads them
-// back for elastic-etcd explain.
+// Package decisionlog records the decisions of this host with the observations behind them, and
+// reads them back for elastic-etcd explain.
 package decisionlog
 
 import (
@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Report is the JSON of plan. --observation reads it back.
+// Report is the output of plan -o json, which plan --observation reads back.
 type Report struct {
 	Policy      joiner.Policy      `json:"policy"`
 	Observation joiner.Observation `json:"observation"`
@@ -22,6 +22,8 @@ type Report struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
+// NewReport returns the report for one or more plans. It has warnings only if the last plan starts
+// etcd.
 func NewReport(p joiner.Policy, o joiner.Observation, plans []joiner.Plan) Report {
 	r := Report{Policy: p, Observation: o, Plans: plans}
 	if plans[len(plans)-1].Step == joiner.StepEmit {
@@ -30,35 +32,36 @@ func NewReport(p joiner.Policy, o joiner.Observation, plans []joiner.Plan) Repor
 	return r
 }
 
-// Record is a decision in the history. It has the keys of plan -o json.
+// Record is one file of the history. It extends Report, so plan --observation can read it.
 type Record struct {
 	Time    time.Time    `json:"time,omitzero"`
 	Run     time.Time    `json:"run,omitzero"` // start of the run
 	Version string       `json:"elastic_etcd,omitempty"`
-	Rules   joiner.Rules `json:"rules,omitempty"` // "" = the JSON of plan
+	Rules   joiner.Rules `json:"rules,omitempty"` // empty in the output of plan
 	Report
-	Result *result `json:"result,omitempty"` // of a step; nil = the run ended before
+	Result *result `json:"result,omitempty"` // nil if the run ended before the step did
 }
 
 // result is how a step ended.
 type result struct {
 	Time  time.Time `json:"time"`
-	Error string    `json:"error,omitempty"` // "" = it was done
+	Error string    `json:"error,omitempty"` // empty on success
 }
 
-// Decision returns the first plan, with what it rests on.
+// Decision returns the first plan, with the policy and the observation that led to it.
 func (r Record) Decision() joiner.Decision {
 	return joiner.Decision{Rules: r.Rules, Policy: r.Policy, Observation: r.Observation, Plan: r.Plans[0]}
 }
 
-// MaxBytes bounds an observation file, and each part of the history, in bytes.
-// MaxObjects bounds the memory that a forged file takes: {} may be a whole member.
 const (
-	MaxBytes   = 4 << 20
+	// MaxBytes limits the size of a file that Read accepts, and of each part of the history.
+	MaxBytes = 4 << 20
+	// MaxObjects limits the JSON objects in a file, and so the memory that a forged one takes:
+	// the two bytes {} can decode to a whole member.
 	MaxObjects = 100_000
 )
 
-// Read reads a decision of the history, or the JSON of plan.
+// Read reads a file of the history, or the output of plan -o json.
 func Read(path string) (Record, error) {
 	var r Record
 	f, err := os.Open(path)

@@ -13,37 +13,41 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Recorder keeps the decisions of a run. It never delays or fails one.
+// Recorder writes the decisions of one run to the history. It never delays a decision or makes it
+// fail. A nil Recorder records nothing.
 type Recorder struct {
-	Dir     string // "" = keep nothing
+	Dir     string         // empty if no history is kept
+	Started time.Time      // the start of the run, by which explain groups decisions
+	Log     *logrus.Logger // gets a warning if a write fails
+
 	version string // of elastic-etcd
-	Started time.Time
-	Log     *logrus.Logger
 	last    joiner.Decision
 	change  keptFile      // the last change
-	written chan struct{} // closed after the last write; nil = there was none
+	written chan struct{} // closed after the last write; nil before the first
 	warned  sync.Once
 }
 
 // keptFile is a decision with its place in the history.
 type keptFile struct {
 	in   history.Ring
-	name string // "" = the decision is not kept
+	name string // empty if the decision is not recorded
 	Record
 }
 
+// NewRecorder returns a Recorder for a run that starts now. dir is the value of -history-dir.
 func NewRecorder(dir, version string, log *logrus.Logger) *Recorder {
 	return &Recorder{Dir: Dir(dir), version: version, Started: time.Now(), Log: log}
 }
 
-// Decided notes what the next plans rest on.
+// Decided remembers a decision, whose policy and observation Keep writes with the next plans.
 func (r *Recorder) Decided(d joiner.Decision) {
 	if r != nil {
 		r.last = d
 	}
 }
 
-// Keep writes a plan with what the last decision rested on, and returns the path.
+// Keep writes a plan to one part of the history, Changes or Ends, with the policy and the
+// observation of the last decision. It returns the path of the file, or "" if there is none.
 func (r *Recorder) Keep(part string, plan joiner.Plan) (path string) {
 	if r == nil || r.Dir == "" || r.last.Rules == "" { // the run ended before it decided
 		return ""
@@ -59,8 +63,8 @@ func (r *Recorder) Keep(part string, plan joiner.Plan) (path string) {
 	return r.write(f)
 }
 
-// Ended adds to the last change how it ended. A change is written before that too, as the
-// run may be killed during it.
+// Ended adds its result to the record of the last change. Keep has written that record before the
+// change began, because the run may be killed in the middle of it.
 func (r *Recorder) Ended(err error) {
 	if r == nil || r.change.name == "" {
 		return
@@ -74,7 +78,21 @@ func (r *Recorder) Ended(err error) {
 	r.write(f)
 }
 
-// write writes one file after the other. A disk may hang, so it does not wait for them.
+// closeTimeout is how long the end of a run waits for pending writes.
+const closeTimeout = time.Second
+
+// Close waits for pending writes, but not longer than closeTimeout.
+func (r *Recorder) Close() {
+	if r == nil || r.written == nil {
+		return
+	}
+	select {
+	case <-r.written:
+	case <-time.After(closeTimeout):
+	}
+}
+
+// write queues a file behind the earlier ones. It does not wait, because the disk may hang.
 func (r *Recorder) write(f keptFile) (path string) {
 	var text bytes.Buffer
 	if err := format.WriteJSON(&text, f.Record); err != nil {
@@ -93,33 +111,20 @@ func (r *Recorder) write(f keptFile) (path string) {
 	return filepath.Join(f.in.Dir, f.name)
 }
 
-// label names what a plan does.
+// warn logs the first failure.
+func (r *Recorder) warn(err error) {
+	if err != nil {
+		r.warned.Do(func() {
+			r.Log.Warnf("elastic-etcd explain will not show this run: %v (-history-dir=%s keeps no history)", err, off)
+		})
+	}
+}
+
+// label returns the part of a file name that says what a plan does.
 func label(plan joiner.Plan) string {
 	text := string(plan.Step) + "-" + string(plan.Reason)
 	if plan.Member != nil {
 		text += "-" + plan.Member.ID.String()
 	}
 	return text
-}
-
-// warn logs the first failure.
-func (r *Recorder) warn(err error) {
-	if err != nil {
-		r.warned.Do(func() {
-			r.Log.Warnf("elastic-etcd explain will not show this run: %v (-history-dir=%s keeps no history)", err, Off)
-		})
-	}
-}
-
-// writeTime is how long the end of a run waits for the history.
-const writeTime = time.Second
-
-func (r *Recorder) Close() {
-	if r == nil || r.written == nil {
-		return
-	}
-	select {
-	case <-r.written:
-	case <-time.After(writeTime):
-	}
 }

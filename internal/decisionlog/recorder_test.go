@@ -12,7 +12,7 @@ func TestHistoryHangs(t *testing.T) {
 		r := Recorder{written: make(chan struct{})}
 		start := time.Now()
 		r.Close()
-		if took := time.Since(start); took != writeTime {
+		if took := time.Since(start); took != closeTimeout {
 			t.Errorf("the run ended after %s", took)
 		}
 	})

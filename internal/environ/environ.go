@@ -4,12 +4,13 @@ package environ
 
 import "strings"
 
-// Vars holds variables as NAME=value. The first of a name counts, as in
+// Vars holds variables as NAME=value. If a name occurs twice, the first one counts, as in
 // os.Getenv.
 type Vars []string
 
-func (e Vars) Lookup(name string) (value string, found bool) {
-	for _, kv := range e {
+// Lookup returns the value of a variable, and whether it is set.
+func (v Vars) Lookup(name string) (value string, found bool) {
+	for _, kv := range v {
 		if value, found := strings.CutPrefix(kv, name+"="); found {
 			return value, true
 		}
@@ -17,21 +18,22 @@ func (e Vars) Lookup(name string) (value string, found bool) {
 	return "", false
 }
 
-// Prefix starts the variables of elastic-etcd.
-const Prefix = "ELASTIC_ETCD_"
-
-// Password holds the password. Other users can read command lines, and with
-// them a password in -user=NAME:PASSWORD.
-const Password = "ELASTIC_ETCD_PASSWORD"
-
-// DiscoverySecret holds the admin secret of a token, instead of a file.
-const DiscoverySecret = "ELASTIC_ETCD_DISCOVERY_SECRET"
-
 // Get returns the value of a variable, "" if it is not set.
-func (e Vars) Get(name string) string {
-	value, _ := e.Lookup(name)
+func (v Vars) Get(name string) string {
+	value, _ := v.Lookup(name)
 	return value
 }
+
+// Prefix starts the name of every variable of elastic-etcd.
+const Prefix = "ELASTIC_ETCD_"
+
+// Password is the variable with the password of -user. It exists because other users can read a
+// command line such as -user=NAME:PASSWORD.
+const Password = "ELASTIC_ETCD_PASSWORD"
+
+// DiscoverySecret is the variable with the admin secret of a token, an alternative to
+// --secret-file.
+const DiscoverySecret = "ELASTIC_ETCD_DISCOVERY_SECRET"
 
 // OfFlag returns the variable that sets a flag: ELASTIC_ETCD_DATA_DIR for data-dir.
 func OfFlag(flag string) string { return Prefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_")) }

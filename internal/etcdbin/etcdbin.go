@@ -19,78 +19,78 @@ import (
 // Source says where the version of this host's etcd comes from.
 type Source struct {
 	Given   bool           // the version is given, or does not matter: no binary is run
-	Version joiner.Release // zero = any
-	Binary  string         // to run; "" = the one in PATH
-	Unit    string         // whose ExecStart= names the binary; "" = the administrator named it
+	Version joiner.Release // if Given; zero matches any version
+	Binary  string         // the program to run; if empty, the one in PATH
+	Unit    string         // the unit whose ExecStart= names Binary; empty if the administrator did
 }
 
-// Program is this host's etcd. A package may replace it while elastic-etcd waits, with
-// --standby for months.
+// Program is the etcd binary of this host. It caches the version, and notices when a package
+// replaces the file: elastic-etcd may be waiting meanwhile, with --standby for months.
 type Program struct {
 	Source
-	file  os.FileInfo // of the binary that ran last; nil = none did
-	asked time.Time
+	file  os.FileInfo // of the binary that ran last; nil before the first run
+	ranAt time.Time
 	last  joiner.Release
 	err   error
 	known bool // a version was known before
 }
 
-// Missing reports whether the version was known before and is not now, as while a
-// package is installed.
-func (e *Program) Missing(now joiner.Release) bool { return e.known && !now.Known() }
+// Missing reports whether the version was known earlier but is unknown now, as happens while a
+// package is being installed.
+func (p *Program) Missing(now joiner.Release) bool { return p.known && !now.Known() }
 
-// TemporaryError returns why the version is unknown, if that may pass.
-func (e *Program) TemporaryError() string {
-	if e.err == nil || !etcdapi.Passing(e.err) {
+// TemporaryError returns why the version is unknown if another try may succeed, and "" otherwise.
+func (p *Program) TemporaryError() string {
+	if p.err == nil || !etcdapi.Passing(p.err) {
 		return ""
 	}
-	return e.err.Error()
+	return p.err.Error()
 }
 
-// Release returns the version. It runs the binary only if that may have changed.
-func (e *Program) Release(ctx context.Context) (joiner.Release, error) {
-	if !e.Given && e.unchanged() {
-		return e.last, e.err
+// Release returns the version of etcd. It runs the binary only if the file may have changed.
+func (p *Program) Release(ctx context.Context) (joiner.Release, error) {
+	if !p.Given && p.unchanged() {
+		return p.last, p.err
 	}
-	return e.Run(ctx)
+	return p.Run(ctx)
 }
 
-// retryAfter is how long a failure is remembered: a binary that is still being copied
-// cannot run.
+// retryAfter is how long a failure is cached. It is short, because a binary that is still being
+// copied fails to run only for a moment.
 const retryAfter = 5 * time.Second
 
 // unchanged reports whether the binary is the same file as in the last run.
-func (e *Program) unchanged() bool {
-	file, err := os.Stat(e.path())
-	if err != nil || e.file == nil || e.err != nil && time.Since(e.asked) > retryAfter {
+func (p *Program) unchanged() bool {
+	file, err := os.Stat(p.path())
+	if err != nil || p.file == nil || p.err != nil && time.Since(p.ranAt) > retryAfter {
 		return false
 	}
-	return os.SameFile(file, e.file) && file.ModTime().Equal(e.file.ModTime()) && file.Size() == e.file.Size()
+	return os.SameFile(file, p.file) && file.ModTime().Equal(p.file.ModTime()) && file.Size() == p.file.Size()
 }
 
-// Run always runs the binary. It reads the file's identity first: if the file is
-// replaced meanwhile, the next look runs the new one.
-func (e *Program) Run(ctx context.Context) (joiner.Release, error) {
-	path := e.path()
-	if e.Given || path == "" {
-		return e.Version, nil
+// Run returns the version of etcd without using the cache. It records the file's identity before it
+// runs the binary, so that the next call of Release notices if the file was replaced meanwhile.
+func (p *Program) Run(ctx context.Context) (joiner.Release, error) {
+	path := p.path()
+	if p.Given || path == "" {
+		return p.Version, nil
 	}
-	e.file, _ = os.Stat(path)
-	e.asked = time.Now()
-	if e.err = e.checkRunnable(path); e.err == nil {
-		e.last, e.err = etcdapi.LocalVersion(ctx, path)
+	p.file, _ = os.Stat(path)
+	p.ranAt = time.Now()
+	if p.err = p.checkRunnable(path); p.err == nil {
+		p.last, p.err = etcdapi.LocalVersion(ctx, path)
 	}
-	if e.err != nil {
-		e.last = joiner.Release{}
+	if p.err != nil {
+		p.last = joiner.Release{}
 	}
-	e.known = e.known || e.err == nil
-	return e.last, e.err
+	p.known = p.known || p.err == nil
+	return p.last, p.err
 }
 
 // path returns the binary to run, "" if there is none.
-func (e *Program) path() string {
-	if e.Binary != "" {
-		return e.Binary
+func (p *Program) path() string {
+	if p.Binary != "" {
+		return p.Binary
 	}
 	for _, name := range []string{"etcd", "etcd2"} {
 		if path, err := exec.LookPath(name); err == nil {
@@ -100,20 +100,34 @@ func (e *Program) path() string {
 	return ""
 }
 
-// checkRunnable refuses to run the script of a unit: it might start etcd, whatever its
-// arguments.
-func (e *Program) checkRunnable(path string) error {
-	if e.Unit == "" {
+// checkRunnable returns an error if the unit starts a script. That must not be run, because it
+// might ignore its arguments and start etcd.
+func (p *Program) checkRunnable(path string) error {
+	if p.Unit == "" {
 		return nil
 	}
 	script, err := isScript(path)
 	if err != nil {
-		return fmt.Errorf("read the ExecStart= program of %s: %w", e.Unit, err)
+		return fmt.Errorf("read the ExecStart= program of %s: %w", p.Unit, err)
 	}
 	if script {
-		return fmt.Errorf("%s starts a script, %s, which cannot tell the version: give -etcd-binary or -etcd-version", e.Unit, path)
+		return fmt.Errorf("%s starts a script, %s, which cannot tell the version: give -etcd-binary or -etcd-version", p.Unit, path)
 	}
 	return nil
+}
+
+// Confinable reports whether a sandboxed process can still find out the version.
+func (p *Program) Confinable() bool { return p.Given || isEtcd(p.path()) }
+
+// isEtcd reports whether a program is etcd itself, and not a script or a launcher, which could need
+// any access right to start etcd.
+func isEtcd(program string) bool {
+	script, err := isScript(program)
+	if err != nil || script {
+		return false
+	}
+	file, err := filepath.EvalSymlinks(program)
+	return err == nil && strings.HasPrefix(filepath.Base(file), "etcd")
 }
 
 func isScript(path string) (bool, error) {
@@ -127,18 +141,4 @@ func isScript(path string) (bool, error) {
 		return false, fmt.Errorf("read %s: %w", path, err)
 	}
 	return string(head[:]) == "#!", nil
-}
-
-// Confinable reports whether a confined process can still learn the version.
-func (e *Program) Confinable() bool { return e.Given || isEtcd(e.path()) }
-
-// isEtcd reports whether a program is an etcd, not a script or launcher that may need any
-// right to start one.
-func isEtcd(program string) bool {
-	script, err := isScript(program)
-	if err != nil || script {
-		return false
-	}
-	file, err := filepath.EvalSymlinks(program)
-	return err == nil && strings.HasPrefix(filepath.Base(file), "etcd")
 }

@@ -58,8 +58,8 @@ func TestOwnEtcdComesLate(t *testing.T) {
 	wantVersion(t, e, 6)
 }
 
-// TestOwnEtcdIsTold: with a given version, no binary is run.
-func TestOwnEtcdIsTold(t *testing.T) {
+// TestGivenVersion: with a given version, no binary is run.
+func TestGivenVersion(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "etcd")
 	fakeEtcd(t, file, "3.5.35")
 	e := &Program{Source: Source{Given: true, Version: joiner.Release{Version: joiner.Version{Major: 3, Minor: 6}}, Binary: file}}

@@ -13,59 +13,62 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Decision is a decision of the history, and what this version decides on the same
-// facts.
+// Decision is a recorded decision, together with what this version decides on the same facts. It is
+// the output of -o json. Reconsider fills in the fields from Replay on.
 type Decision struct {
 	File string `json:"file"`
 	decisionlog.Record
-	Replay replayed      `json:"replay"`
-	Now    []joiner.Plan `json:"now,omitempty"`
+	Replay ReplayResult  `json:"replay"`
+	Now    []joiner.Plan `json:"now,omitempty"` // what this version decides
 	// Otherwise lists the single facts that would have changed the decision.
 	Otherwise []joiner.Alternative `json:"otherwise,omitempty"`
 
-	judgedBy string // the version of elastic-etcd that decided again
+	replayedBy string // the version of elastic-etcd that decided again
 }
 
-// replayed says how a second decision on the same facts compares with the first.
-type replayed string
+// ReplayResult says how a second decision on the same facts compares with the recorded one.
+type ReplayResult string
 
+// The results of a replay. Only ReplaySame confirms the recorded decision.
 const (
-	ReplaySame    replayed = "same"
-	replayDiffers replayed = "differs"
-	replayToken   replayed = "needs-token" // the history has only the beginning of the token
-	replayNone    replayed = "none"        // an attempt failed, which no rule decides
+	ReplaySame    ReplayResult = "same"
+	replayDiffers ReplayResult = "differs"
+	replayToken   ReplayResult = "needs-token" // the history has only the beginning of the token
+	replayNone    ReplayResult = "none"        // an attempt failed, which no rule decides
 )
 
-// Reconsider decides again on the same facts. Afterwards the discovery token is shortened.
-func (e *Decision) Reconsider(token, version string) {
-	e.judgedBy = version
-	d := e.Decision().WithToken(token)
-	e.Now = []joiner.Plan{d.Replay()}
-	if e.Rules == "" {
-		e.Now = joiner.Foresee(d.Policy, d.Observation)
+// Reconsider decides again on the recorded facts, with the rules of this version. The history has
+// only the beginning of the discovery token, so the caller passes the whole one if it is known. It
+// is shortened again in the result.
+func (d *Decision) Reconsider(token, version string) {
+	d.replayedBy = version
+	recorded := d.Decision().WithToken(token)
+	d.Now = []joiner.Plan{recorded.Replay()}
+	if d.Rules == "" {
+		d.Now = joiner.Foresee(recorded.Policy, recorded.Observation)
 	}
-	e.Replay = compare(e.Plans, e.Now, d.LacksToken())
-	if e.Replay == ReplaySame {
-		e.Otherwise = d.Alternatives()
+	d.Replay = compare(d.Plans, d.Now, recorded.LacksToken())
+	if d.Replay == ReplaySame {
+		d.Otherwise = recorded.Alternatives()
 	}
-	for i := range e.Otherwise {
-		e.Otherwise[i].Plan = e.withoutToken(e.Otherwise[i].Plan)
+	for i := range d.Otherwise {
+		d.Otherwise[i].Plan = d.withoutToken(d.Otherwise[i].Plan)
 	}
-	for _, plans := range [][]joiner.Plan{e.Now, e.Plans} {
+	for _, plans := range [][]joiner.Plan{d.Now, d.Plans} {
 		for i := range plans {
-			plans[i] = e.withoutToken(plans[i])
+			plans[i] = d.withoutToken(plans[i])
 		}
 	}
-	e.Observation = e.Decision().Discreet().Observation
+	d.Observation = d.Decision().Discreet().Observation
 }
 
-func (e *Decision) withoutToken(plan joiner.Plan) joiner.Plan {
-	d := e.Decision()
-	d.Plan = plan
-	return d.Discreet().Plan
+func (d *Decision) withoutToken(plan joiner.Plan) joiner.Plan {
+	recorded := d.Decision()
+	recorded.Plan = plan
+	return recorded.Discreet().Plan
 }
 
-func compare(then, now []joiner.Plan, tokenMissing bool) replayed {
+func compare(then, now []joiner.Plan, tokenMissing bool) ReplayResult {
 	switch {
 	case then[0].Reason == joiner.StepFailed:
 		return replayNone
@@ -78,25 +81,25 @@ func compare(then, now []joiner.Plan, tokenMissing bool) replayed {
 }
 
 // when returns the time in the zone of this host, as the journal shows it.
-func (e Decision) when() string {
-	if e.Time.IsZero() {
+func (d Decision) when() string {
+	if d.Time.IsZero() {
 		return "plan"
 	}
-	return e.Time.Local().Format("2006-01-02 15:04:05 MST")
+	return d.Time.Local().Format("2006-01-02 15:04:05 MST")
 }
 
-// what says in a few words what the host decided, and whether it failed.
-func (e Decision) what() string {
-	if e.Result != nil && e.Result.Error != "" {
-		return e.decided() + ": failed"
+// what says in a few words what the host decided, and whether the step failed.
+func (d Decision) what() string {
+	if d.Result != nil && d.Result.Error != "" {
+		return d.decided() + ": failed"
 	}
-	return e.decided()
+	return d.decided()
 }
 
-func (e Decision) decided() string {
-	plan, host := e.Plans[0], "host "+e.Policy.Name+" "
-	if e.Rules == "" {
-		return host + "would " + steps(e.Plans)
+func (d Decision) decided() string {
+	plan, host := d.Plans[0], "host "+d.Policy.Name+" "
+	if d.Rules == "" {
+		return host + "would " + steps(d.Plans)
 	}
 	var member, id string
 	if m := plan.Member; m != nil {
@@ -138,52 +141,52 @@ func steps(plans []joiner.Plan) string {
 	return strings.Join(names, ", ")
 }
 
-// part is a heading with its lines.
-type part struct {
+// section is a heading of the evidence, with its lines.
+type section struct {
 	Heading string
 	Lines   []string
 }
 
-// evidence returns what a decision rests on, and what would have changed it.
-func (e Decision) evidence() []part {
-	plan := e.Plans[0]
-	var ended, then, word, cluster, otherwise []string
-	if e.Rules != "" && plan.Step.Lasting() {
-		ended = []string{e.ended()}
+// evidence returns the facts behind a decision, and what would have changed it.
+func (d Decision) evidence() []section {
+	plan := d.Plans[0]
+	var ended, then, witnesses, cluster, otherwise []string
+	if d.Rules != "" && plan.Step.Lasting() {
+		ended = []string{d.ended()}
 	}
-	for _, next := range e.Plans[1:] {
+	for _, next := range d.Plans[1:] {
 		then = append(then, fmt.Sprintf("%s (%s): %s", next.Step, next.Reason, next.Text))
 	}
 	for _, witness := range plan.Word {
-		word = append(word, witness.String())
+		witnesses = append(witnesses, witness.String())
 	}
-	if c, found := e.Decision().Cluster(); found {
+	if c, found := d.Decision().Cluster(); found {
 		cluster = append(cluster, render.ClusterText(c))
 		for _, m := range c.Members {
 			cluster = append(cluster, fmt.Sprintf("%s %q: %s", m.ID, m.Name, render.HealthText(c, m)))
 		}
 	}
-	for _, other := range e.Otherwise {
+	for _, other := range d.Otherwise {
 		otherwise = append(otherwise, fmt.Sprintf("%s: %s (%s)", other.If, other.Plan.Step, other.Plan.Reason))
 	}
-	parts := []part{{"result", ended}, {"then", then}, {"according to", word}, {"cluster", cluster}, {"would differ if", otherwise}, {"replay", []string{e.replayText()}}}
-	return slices.DeleteFunc(parts, func(p part) bool { return len(p.Lines) == 0 })
+	parts := []section{{"result", ended}, {"then", then}, {"according to", witnesses}, {"cluster", cluster}, {"would differ if", otherwise}, {"replay", []string{d.replayText()}}}
+	return slices.DeleteFunc(parts, func(p section) bool { return len(p.Lines) == 0 })
 }
 
 // ended says how the step ended.
-func (e Decision) ended() string {
+func (d Decision) ended() string {
 	switch {
-	case e.Result == nil:
+	case d.Result == nil:
 		return "not known: the run ended first"
-	case e.Result.Error != "":
-		return "failed: " + e.Result.Error
+	case d.Result.Error != "":
+		return "failed: " + d.Result.Error
 	}
-	return "done after " + e.Result.Time.Sub(e.Time).Round(time.Millisecond).String()
+	return "done after " + d.Result.Time.Sub(d.Time).Round(time.Millisecond).String()
 }
 
 // replayText says what this version decides on the same facts.
-func (e Decision) replayText() string {
-	switch e.Replay {
+func (d Decision) replayText() string {
+	switch d.Replay {
 	case ReplaySame:
 		return "this version decides the same"
 	case replayNone:
@@ -191,14 +194,15 @@ func (e Decision) replayText() string {
 	case replayToken:
 		return "not possible without the discovery token: give -discovery=URL"
 	}
-	last := e.Now[len(e.Now)-1]
-	return fmt.Sprintf("DIFFERENT: this version (%s) would %s (%s): %s", e.judgedBy, last.Step, last.Reason, last.Text)
+	last := d.Now[len(d.Now)-1]
+	return fmt.Sprintf("DIFFERENT: this version (%s) would %s (%s): %s", d.replayedBy, last.Step, last.Reason, last.Text)
 }
 
+// WriteJSON prints the decisions that the query asks for, without the others of their runs.
 func WriteJSON(w io.Writer, q Query, found []Decision) error {
 	list := struct {
 		Decisions []Decision `json:"decisions"`
-	}{slices.DeleteFunc(found, func(e Decision) bool { return !q.about(e) })}
+	}{slices.DeleteFunc(found, func(d Decision) bool { return !q.about(d) })}
 	if list.Decisions == nil {
 		list.Decisions = []Decision{}
 	}

@@ -14,14 +14,15 @@ import (
 //go:embed explain.html explain.css
 var timelineFiles embed.FS
 
-// timeline is a page for a ticket. It has no script and loads nothing. Its policy keeps
-// a name that a browser reads as markup from doing either.
+// timeline is the data of the HTML page, which is meant to be attached to a ticket. The page has no
+// script and loads nothing, and its Content Security Policy enforces that even if a browser should
+// take a member's name for markup.
 type timeline struct {
 	Title   string
 	Nothing string // why there is no run
 	Runs    []timelineRun
 	Style   template.CSS
-	Hash    string // of the style
+	Hash    string // of Style, for the Content Security Policy
 }
 
 type timelineRun struct {
@@ -35,9 +36,10 @@ func (r timelineRun) First() shownDecision { return r.Decisions[0] }
 // shownDecision has the texts of a decision.
 type shownDecision struct {
 	Host, Version, When, What, Why, Hint, Reason string
-	Evidence                                     []part
+	Evidence                                     []section
 }
 
+// WriteHTML prints a self-contained page with a timeline for each run.
 func WriteHTML(w io.Writer, q Query, found []Decision) error {
 	style, _ := timelineFiles.ReadFile("explain.css") // embedded
 	sum := sha256.Sum256(style)
@@ -65,11 +67,11 @@ func WriteHTML(w io.Writer, q Query, found []Decision) error {
 
 func newTimelineRun(run []Decision) timelineRun {
 	r := timelineRun{Picture: draw(run)}
-	for _, e := range run {
-		plan := e.Plans[0]
+	for _, d := range run {
+		plan := d.Plans[0]
 		r.Decisions = append(r.Decisions, shownDecision{
-			Host: e.Policy.Name, Version: e.Version, When: e.when(), What: e.what(),
-			Why: plan.Text, Hint: plan.Hint, Reason: string(plan.Reason), Evidence: e.evidence(),
+			Host: d.Policy.Name, Version: d.Version, When: d.when(), What: d.what(),
+			Why: plan.Text, Hint: plan.Hint, Reason: string(plan.Reason), Evidence: d.evidence(),
 		})
 	}
 	return r

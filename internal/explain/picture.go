@@ -12,27 +12,28 @@ import (
 type picture struct {
 	Width, Height    int
 	Start, End       string
-	LineStart, Floor int // where the rows start, and where they end
+	LineStart, Floor int // the left and the bottom edge of the rows
 	Rows             []memberRow
 	Marks            []mark
 
 	from, to time.Time
 }
 
-// memberRow has the name of a member, and bars for how it was.
+// memberRow has the name of a member, and bars for its states over time.
 type memberRow struct {
 	Name string
 	Y    int
 	Bars []bar
 }
 
-// bar is a time in which a member was as its class says.
+// bar is a period in which a member was in one state. Class is the CSS class of that state.
 type bar struct {
 	Class               string
 	X, Y, Width, Height int
 }
 
-// mark is a decision. Its number stands beside that of the one before.
+// mark is the vertical line of a decision. NumberX is moved right of X where the number would
+// overlap the previous one.
 type mark struct{ Number, X, NumberX int }
 
 // The sizes of a picture, in its own units.
@@ -55,16 +56,16 @@ func draw(run []Decision) picture {
 		pic.Rows = append(pic.Rows, pic.row(run, m, (len(pic.Rows)+1)*rowHeight))
 	}
 	taken := 0
-	for i, e := range run {
-		taken = max(pic.x(e.Time), taken+digitWidth)
-		pic.Marks = append(pic.Marks, mark{i + 1, pic.x(e.Time), taken})
+	for i, d := range run {
+		taken = max(pic.x(d.Time), taken+digitWidth)
+		pic.Marks = append(pic.Marks, mark{i + 1, pic.x(d.Time), taken})
 	}
 	pic.Floor = (len(pic.Rows) + 1) * rowHeight
 	pic.Width, pic.Height = max(nameWidth+lineWidth, taken)+digitWidth, pic.Floor+rowHeight
 	return pic
 }
 
-// x returns where a time is.
+// x returns the horizontal position of a time.
 func (p picture) x(at time.Time) int {
 	share := float64(at.Sub(p.from)) / float64(max(p.to.Sub(p.from), time.Millisecond))
 	return nameWidth + int(lineWidth*min(max(share, 0), 1))
@@ -74,8 +75,8 @@ func (p picture) x(at time.Time) int {
 func membersOf(run []Decision) []joiner.Member {
 	var list []joiner.Member
 	seen := map[joiner.ID]bool{}
-	for _, e := range run {
-		c, _ := e.Decision().Cluster()
+	for _, d := range run {
+		c, _ := d.Decision().Cluster()
 		for _, m := range c.Members {
 			if !seen[m.ID] {
 				seen[m.ID], list = true, append(list, m)
@@ -101,19 +102,19 @@ func (p picture) row(run []Decision, m joiner.Member, y int) memberRow {
 		}
 	}
 	from := p.from
-	for _, e := range run {
-		c, _ := e.Decision().Cluster()
+	for _, d := range run {
+		c, _ := d.Decision().Cluster()
 		for _, now := range c.Members {
 			if now.ID == m.ID {
-				add(class, from, e.Time, y, barHeight)
+				add(class, from, d.Time, y, barHeight)
 				if !m.Started() {
 					continue
 				}
-				add("silent", e.Time.Add(-time.Duration(now.Health.Silent)), e.Time, y, barHeight/2)
-				add("stalled", e.Time.Add(-time.Duration(now.Health.Stalled)), e.Time, y+barHeight/2, barHeight/2)
+				add("silent", d.Time.Add(-time.Duration(now.Health.Silent)), d.Time, y, barHeight/2)
+				add("stalled", d.Time.Add(-time.Duration(now.Health.Stalled)), d.Time, y+barHeight/2, barHeight/2)
 			}
 		}
-		from = e.Time
+		from = d.Time
 	}
 	return row
 }

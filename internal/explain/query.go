@@ -10,11 +10,11 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
-// Query says which decisions are wanted.
+// Query selects decisions.
 type Query struct {
-	Member string
+	Member string // a name or an ID; if empty, all decisions
 	Since  time.Time
-	Files  []string // none = those in dir
+	Files  []string // if empty, the files of the history in Dir
 	Dir    string
 }
 
@@ -22,26 +22,10 @@ type Query struct {
 func (q Query) detailed() bool { return q.Member != "" || len(q.Files) > 0 }
 
 // about reports whether a decision is about the member that is asked for.
-func (q Query) about(e Decision) bool { return q.Member == "" || e.Decision().Concerns(q.Member) }
+func (q Query) about(d Decision) bool { return q.Member == "" || d.Decision().Concerns(q.Member) }
 
-// ParseSince parses a time, or how long ago it is.
-func ParseSince(text string, now time.Time) (time.Time, error) {
-	if text == "" {
-		return time.Time{}, nil
-	}
-	if ago, err := time.ParseDuration(text); err == nil {
-		return now.Add(-max(ago, -ago)), nil
-	}
-	for _, layout := range []string{time.DateOnly, "2006-01-02 15:04", time.DateTime, time.RFC3339} {
-		if at, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
-			return at, nil
-		}
-	}
-	return time.Time{}, exit.Usagef("--since=%s is not a time such as 2h, 2006-01-02 or \"2006-01-02 15:04\"", text)
-}
-
-// Find reads the decisions that are wanted, the oldest first. If one is about the member,
-// it returns all of the same run.
+// Find reads the selected decisions, oldest first. If one is about the member, it returns all
+// decisions of the same run. Unreadable files of the history are passed to skipped.
 func (q Query) Find(skipped func(error)) ([]Decision, error) {
 	paths := q.Files
 	if len(paths) == 0 {
@@ -69,12 +53,28 @@ func (q Query) Find(skipped func(error)) ([]Decision, error) {
 // runs groups decisions by the run that made them.
 func runs(found []Decision) [][]Decision {
 	var groups [][]Decision
-	for i, e := range found {
-		if i == 0 || !e.Run.Equal(found[i-1].Run) || e.Policy.Name != found[i-1].Policy.Name {
+	for i, d := range found {
+		if i == 0 || !d.Run.Equal(found[i-1].Run) || d.Policy.Name != found[i-1].Policy.Name {
 			groups = append(groups, nil)
 		}
 		last := &groups[len(groups)-1]
-		*last = append(*last, e)
+		*last = append(*last, d)
 	}
 	return groups
+}
+
+// ParseSince parses the value of --since: a time, or a duration before now.
+func ParseSince(text string, now time.Time) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	if ago, err := time.ParseDuration(text); err == nil {
+		return now.Add(-max(ago, -ago)), nil
+	}
+	for _, layout := range []string{time.DateOnly, "2006-01-02 15:04", time.DateTime, time.RFC3339} {
+		if at, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
+			return at, nil
+		}
+	}
+	return time.Time{}, exit.Usagef("--since=%s is not a time such as 2h, 2006-01-02 or \"2006-01-02 15:04\"", text)
 }

@@ -9,17 +9,17 @@ import (
 	"github.com/sttts/elastic-etcd/internal/format"
 )
 
-// WriteText prints a line for each decision, or all that is known of it.
+// WriteText prints a line for each decision, and the evidence if the query names a member or files.
 func WriteText(w io.Writer, q Query, found []Decision) error {
 	var b strings.Builder
 	switch {
 	case len(found) == 0:
 		b.WriteString(format.Printable(q.nothing()) + "\n")
 	case q.detailed():
-		for _, e := range found {
-			fmt.Fprintf(&b, "%s  %s\n", e.when(), format.Printable(e.what()))
-			if q.about(e) {
-				writeDetails(&b, e)
+		for _, d := range found {
+			fmt.Fprintf(&b, "%s  %s\n", d.when(), format.Printable(d.what()))
+			if q.about(d) {
+				writeDetails(&b, d)
 			}
 		}
 	default:
@@ -40,22 +40,22 @@ func (q Query) nothing() string {
 
 func writeList(b *strings.Builder, found []Decision) {
 	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
-	for _, e := range found {
-		fmt.Fprintf(t, "%s\t%s\t%s\n", e.when(), format.Printable(e.what()), format.Printable(string(e.Plans[0].Reason)))
+	for _, d := range found {
+		fmt.Fprintf(t, "%s\t%s\t%s\n", d.when(), format.Printable(d.what()), format.Printable(string(d.Plans[0].Reason)))
 	}
 	t.Flush()
 	b.WriteString("for the evidence, run: elastic-etcd explain --member=NAME\n")
 }
 
-func writeDetails(b *strings.Builder, e Decision) {
-	plan := e.Plans[0]
+func writeDetails(b *strings.Builder, d Decision) {
+	plan := d.Plans[0]
 	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	format.Row(t, "why", plan.Text)
 	if plan.Hint != "" {
 		format.Row(t, "what to do", plan.Hint)
 	}
 	format.Row(t, "reason", string(plan.Reason))
-	for _, p := range e.evidence() {
+	for _, p := range d.evidence() {
 		for i, line := range p.Lines {
 			if i > 0 {
 				p.Heading = ""
@@ -63,6 +63,6 @@ func writeDetails(b *strings.Builder, e Decision) {
 			format.Row(t, p.Heading, line)
 		}
 	}
-	format.Row(t, "file", e.File)
+	format.Row(t, "file", d.File)
 	t.Flush()
 }

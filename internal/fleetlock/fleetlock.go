@@ -17,21 +17,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Question answers a FleetLock client. If the answer is no, the plan says why.
+// Question decides on one request of a FleetLock client. If the answer is no, the plan says why.
 type Question func(ctx context.Context) (yes bool, plan joiner.Plan, err error)
 
-// Serve answers the clients on this host until ctx ends.
-func Serve(ctx context.Context, l net.Listener, log *logrus.Logger, mayReboot, isBack Question) error {
-	s := &http.Server{Handler: onlyServices(handler(log, mayReboot, isBack)), ReadTimeout: answerTimeout, BaseContext: func(net.Listener) context.Context { return ctx }}
-	context.AfterFunc(ctx, func() { s.Close() })
-	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-		return exit.Unexpected(err)
-	}
-	return nil
-}
-
-// Listen refuses addresses that other hosts reach: each client may keep the members
-// of the cluster from a change.
+// Listen listens on a loopback address. It refuses other addresses, because any client that takes
+// the lock keeps the cluster from changing its members.
 func Listen(address string) (net.Listener, error) {
 	host, _, err := net.SplitHostPort(address)
 	if ip := net.ParseIP(host); err != nil || ip == nil || !ip.IsLoopback() {
@@ -44,11 +34,23 @@ func Listen(address string) (net.Listener, error) {
 	return l, nil
 }
 
-// answerTimeout bounds an answer, and the time of a client to ask. Zincati gives up after 30 s, and
-// asks again after some minutes. With members on other continents, a grant takes 5 s.
+// Serve answers the clients on this host until ctx ends. mayReboot decides on a request for the
+// lock, and isBack on its release.
+func Serve(ctx context.Context, l net.Listener, log *logrus.Logger, mayReboot, isBack Question) error {
+	s := &http.Server{Handler: onlyServices(handler(log, mayReboot, isBack)), ReadTimeout: answerTimeout, BaseContext: func(net.Listener) context.Context { return ctx }}
+	context.AfterFunc(ctx, func() { s.Close() })
+	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+		return exit.Unexpected(err)
+	}
+	return nil
+}
+
+// answerTimeout limits both the time to read a request and the time to answer it. Zincati gives up
+// after 30 s, and asks again some minutes later. With members on other continents, granting the
+// lock takes 5 s.
 const answerTimeout = 10 * time.Second
 
-// handler answers one question at a time.
+// handler serves the two routes of the protocol, one request at a time.
 func handler(log *logrus.Logger, mayReboot, isBack Question) http.Handler {
 	busy := make(chan struct{}, 1)
 	answer := func(ask Question) http.HandlerFunc {
@@ -85,7 +87,8 @@ func handler(log *logrus.Logger, mayReboot, isBack Question) http.Handler {
 // maxRequest bounds the body of a request, in bytes.
 const maxRequest = 4 << 10
 
-// checkRequest checks what the protocol demands. A web page cannot send its header.
+// checkRequest checks the header and the body that the protocol requires. The header also keeps out
+// web pages, because a browser does not let them send it.
 func checkRequest(r *http.Request) error {
 	if r.Header.Get("fleet-lock-protocol") != "true" {
 		return errors.New("the header fleet-lock-protocol is not true")
@@ -102,6 +105,7 @@ func checkRequest(r *http.Request) error {
 	return nil
 }
 
+// refuse sends an error in the format of the protocol.
 func refuse(w http.ResponseWriter, code int, kind, why string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)

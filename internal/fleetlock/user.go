@@ -12,12 +12,12 @@ import (
 	"strings"
 )
 
-// isServiceUser reports whether a user runs a service, as Zincati's does. systemd has these IDs
-// (UIDS-GIDS.md), and those of DynamicUser= from 61184 to 65519.
+// isServiceUser reports whether a user ID belongs to a service such as Zincati. systemd reserves
+// the IDs up to 999 for system users, and 61184 to 65519 for DynamicUser= (see its UIDS-GIDS.md).
 func isServiceUser(user uint64) bool { return user <= 999 || 61184 <= user && user <= 65519 }
 
-// onlyServices refuses the requests of people who are logged in to this host, and of their
-// programs: a client can keep all other hosts from a reboot.
+// onlyServices refuses requests from people who are logged in to this host, and from their
+// programs, because one client can keep all other hosts from rebooting.
 func onlyServices(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user, err := userOfClient(r)
@@ -32,8 +32,8 @@ func onlyServices(next http.Handler) http.Handler {
 	})
 }
 
-// userOfClient returns the ID of the user who opened the client's end of a connection within
-// this host. An IPv6 socket may lead to an IPv4 address.
+// userOfClient returns the ID of the user who owns the client's end of a local connection. It
+// searches both tables of the kernel, because an IPv6 socket can connect to an IPv4 address.
 func userOfClient(r *http.Request) (uint64, error) {
 	server, _ := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
 	client, err := net.ResolveTCPAddr("tcp", r.RemoteAddr)
@@ -54,19 +54,20 @@ func userOfClient(r *http.Request) (uint64, error) {
 	return 0, errors.New("no program of this host has the other end of the connection")
 }
 
-// established is the state of an open connection. The kernel says root for a closed one.
+// established is the state of an open connection in /proc/net/tcp. Other states must not count,
+// because the kernel lists a closed socket as owned by root.
 const established = "01"
 
-// isAddress compares an address of the kernel, such as 0100007F:1F98. It shows each four bytes as a
-// number of this machine (proc(5)).
-func isAddress(shown string, of *net.TCPAddr) bool {
-	ip := of.IP.To16()
+// isAddress reports whether an address in /proc/net/tcp, such as 0100007F:1F98, equals addr. The
+// kernel prints each group of four bytes as a number in the machine's byte order (proc(5)).
+func isAddress(shown string, addr *net.TCPAddr) bool {
+	ip := addr.IP.To16()
 	if len(shown) == len("0100007F:1F98") {
-		ip = of.IP.To4()
+		ip = addr.IP.To4()
 	}
 	var text string
 	for ; len(ip) > 0; ip = ip[4:] {
 		text += fmt.Sprintf("%08X", binary.NativeEndian.Uint32(ip))
 	}
-	return shown == fmt.Sprintf("%s:%04X", text, of.Port)
+	return shown == fmt.Sprintf("%s:%04X", text, addr.Port)
 }

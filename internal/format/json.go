@@ -10,7 +10,7 @@ import (
 	"unicode/utf16"
 )
 
-// WriteJSON writes JSON that is safe on a terminal.
+// WriteJSON writes v as indented JSON, with everything escaped that a terminal would act upon.
 func WriteJSON(w io.Writer, v any) error {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -23,8 +23,8 @@ func WriteJSON(w io.Writer, v any) error {
 	return err
 }
 
-// printableJSON escapes control characters that the encoder leaves. Outside of strings
-// there are none.
+// printableJSON escapes the unprintable characters that the encoder lets through. They can only
+// occur inside strings, so the result is still valid JSON.
 func printableJSON(s string) string {
 	var b strings.Builder
 	for _, r := range s {
@@ -40,7 +40,8 @@ func printableJSON(s string) string {
 	return b.String()
 }
 
-// OrNull returns nil for the zero value, which means unknown.
+// OrNull returns a pointer to v, or nil for the zero value, so that an unknown value is null in
+// JSON.
 func OrNull[T comparable](v T) *T {
 	var unknown T
 	if v == unknown {

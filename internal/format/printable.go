@@ -25,7 +25,7 @@ func Printable(s string) string {
 	return b.String()
 }
 
-// PrintableLines escapes characters that could reorder or hide text.
+// PrintableLines is like Printable, but keeps line breaks.
 func PrintableLines(s string) string {
 	lines := strings.Split(s, "\n")
 	for i, line := range lines {
@@ -34,4 +34,5 @@ func PrintableLines(s string) string {
 	return strings.Join(lines, "\n")
 }
 
+// OneLine returns the message of an error on one line, even if it joins several errors.
 func OneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }

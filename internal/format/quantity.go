@@ -2,7 +2,7 @@ package format
 
 import "fmt"
 
-// Bytes formats bytes with a unit, so that one to three digits are before the point.
+// Bytes formats a size in kB, MB or GB, with one decimal.
 func Bytes(bytes int64) string {
 	n, units := float64(bytes), []string{"kB", "MB", "GB"}
 	for n /= 1000; n >= 1000 && len(units) > 1; n /= 1000 {
@@ -11,7 +11,7 @@ func Bytes(bytes int64) string {
 	return fmt.Sprintf("%.1f %s", n, units[0])
 }
 
-// Count returns a number with its noun.
+// Count returns a number followed by the singular or the plural of a noun.
 func Count[N int | uint64](n N, one, many string) string {
 	if n == 1 {
 		return fmt.Sprintf("1 %s", one)

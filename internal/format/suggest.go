@@ -2,14 +2,14 @@ package format
 
 import "strings"
 
-// Suggestion asks for the known name that is most like an unknown one. It returns "" if none
-// is similar. A prefix that all names have does not count.
+// Suggestion returns a "did you mean" suffix for the known name that is closest to an unknown one,
+// or "" if none is close. The prefix, which all names share, is ignored in the comparison.
 func Suggestion(prefix, name string, known []string) string {
 	name = strings.TrimPrefix(name, prefix)
 	near, distance := "", min(len(name)/4+2, len(name))
 	for _, k := range known {
 		k = strings.TrimPrefix(k, prefix)
-		if len(name)-len(k) >= distance { // a long name would take long
+		if len(name)-len(k) >= distance { // cannot be closer, and a huge name is slow to compare
 			continue
 		}
 		if d := editDistance(name, k); d < distance {
@@ -22,7 +22,7 @@ func Suggestion(prefix, name string, known []string) string {
 	return ": did you mean " + prefix + near + "?"
 }
 
-// editDistance counts the letters to insert, delete or replace to turn one word into the other.
+// editDistance returns the Levenshtein distance of two strings, in bytes.
 func editDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {

@@ -9,16 +9,17 @@ import (
 	"github.com/urfave/cli/v3"
 )
 
-// Scripts has a script for each shell, which asks elastic-etcd complete. Those of
-// the flag library know no values, and the one for bash needs bash-completion.
+// Scripts holds a completion script for each shell, which calls elastic-etcd complete. The flag
+// library's own scripts complete no values, and its script for bash needs bash-completion.
 //
 //go:embed completion
 var Scripts embed.FS
 
-// aFile stands for files and directories, which the shell completes itself.
-const aFile = "<file>\t\n"
+// anyFile is the line that tells the shell to complete file and directory names itself.
+const anyFile = "<file>\t\n"
 
-// Complete returns what may stand in place of the last word, which can be incomplete.
+// Complete returns the completions of the last word of a command line, which may be partial or
+// empty. Each is a line with the word, a tab and a description.
 func Complete(root *cli.Command, words []string) []string {
 	if len(words) == 0 {
 		return nil
@@ -38,12 +39,14 @@ func Complete(root *cli.Command, words []string) []string {
 			at = sub
 		}
 	}
-	return slices.DeleteFunc(wordsAt(root, at, flag, last), func(line string) bool {
-		return line != aFile && !strings.HasPrefix(line, last)
+	return slices.DeleteFunc(candidates(root, at, flag, last), func(line string) bool {
+		return line != anyFile && !strings.HasPrefix(line, last)
 	})
 }
 
-func wordsAt(root, at *cli.Command, flag, last string) []string {
+// candidates returns all that may follow in the command at, before it is filtered by what was
+// typed. flag is the flag whose value comes next, if any.
+func candidates(root, at *cli.Command, flag, last string) []string {
 	name, _, valued := strings.Cut(last, "=")
 	switch {
 	case flag != "":
@@ -56,10 +59,10 @@ func wordsAt(root, at *cli.Command, flag, last string) []string {
 	return flagLines(root, at, len(last) > 1 && last[1] != '-')
 }
 
-// choices returns the values that a word such as text|json or FILE stands for.
+// choices returns the completions for a placeholder such as text|json or FILE, each behind before.
 func choices(word, before string) []string {
 	if word == "FILE" || word == "DIRECTORY" {
-		return []string{aFile}
+		return []string{anyFile}
 	}
 	if !strings.Contains(word, "|") || word != strings.ToLower(word) { // NAME|ID
 		return nil
@@ -79,7 +82,7 @@ func commandLines(at *cli.Command) []string {
 	return lines
 }
 
-// lastArgument matches the end of a usage text that is no value of a flag.
+// lastArgument matches the positional argument at the end of a usage text.
 var lastArgument = regexp.MustCompile(`(?: [a-z][^ ]*|\]) \[?([^] ]+)\]?$`)
 
 func argumentOf(c *cli.Command) string {
@@ -114,7 +117,7 @@ func flagsOf(root, at *cli.Command) []cli.Flag {
 	return append(slices.Clone(at.Flags), global...)
 }
 
-// valueOf returns the word for the value of a flag, "" for none.
+// valueOf returns the placeholder for the value of a flag, or "" if the flag takes none.
 func valueOf(root, at *cli.Command, dashed string) string {
 	for _, f := range flagsOf(root, at) {
 		if slices.Contains(f.Names(), strings.TrimLeft(dashed, "-")) {

@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	// Width is the longest line of a help page, helpColumn where the texts start.
-	Width      = 100
+	// Width is the maximum length of a line on a help page.
+	Width = 100
+	// helpColumn is where the descriptions of flags start.
 	helpColumn = 33
 
 	// GlobalOptions marks the usage of commands that take the flags of a decision.
@@ -45,8 +46,8 @@ func lazyPage(c *cli.Command, layOut func(as *cli.Command) string) string {
 	return "{{call .Metadata.page}}"
 }
 
-// Documented returns the commands of a command that are for people. Hidden does not
-// tell: see install.
+// Documented returns the subcommands that are meant for people, which are those with a usage text.
+// Hidden cannot be used for that, because Install sets it on all subcommands.
 func Documented(c *cli.Command) []*cli.Command {
 	return slices.DeleteFunc(slices.Clone(c.Commands), func(sub *cli.Command) bool { return sub.Usage == "" })
 }
@@ -96,6 +97,7 @@ func writeCommands(b *strings.Builder, name string, commands []*cli.Command) {
 	fmt.Fprintf(b, "\nSee %s COMMAND --help.\n", name)
 }
 
+// TakesGlobalOptions reports whether a command accepts the flags of the root command.
 func TakesGlobalOptions(c *cli.Command) bool { return strings.Contains(c.UsageText, GlobalOptions) }
 
 // flagGroup is a part of the flags of a command.
@@ -104,7 +106,7 @@ type flagGroup struct {
 	Flags []cli.Flag
 }
 
-// Group sets the title of flags in the help.
+// Group sets the title under which the help lists the flags, and returns them.
 func Group(title string, flags ...cli.Flag) []cli.Flag {
 	for _, f := range flags {
 		f.(cli.CategorizableFlag).SetCategory(title)
@@ -141,7 +143,7 @@ func helpLines(f cli.Flag) string {
 	return fmt.Sprintf("%-*s%s\n", helpColumn, left, strings.Join(lines, "\n"+indent))
 }
 
-// flagHelp returns a flag with the word for its value, and its usage with the default
+// flagHelp returns a flag with the placeholder for its value, and its usage text with the default
 // and the variable.
 func flagHelp(f cli.Flag) (flag, usage string) {
 	name, value, usage := Describe(f)
@@ -178,7 +180,7 @@ func wrapped(text string, width int) []string {
 // placeholder is the word in a usage text that stands for the value.
 var placeholder = regexp.MustCompile("`([^`]+)`")
 
-// Describe returns the name of a flag, the word for its value, and its usage text.
+// Describe returns the name of a flag, the placeholder for its value, and its usage text.
 func Describe(f cli.Flag) (name, value, usage string) {
 	usage = f.(cli.DocGenerationFlag).GetUsage()
 	if word := placeholder.FindStringSubmatch(usage); word != nil {

@@ -13,7 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/format"
 )
 
-// UsageError rewords an error of the flag library and adds a hint.
+// UsageError rewords an error of the flag library, and points to the help page. commands are the
+// names to suggest for an unknown command.
 func UsageError(err error, commands []string) *exit.Error {
 	if topic, unknown := strings.CutPrefix(err.Error(), "No help topic for "); unknown {
 		topic = strings.Trim(topic, "'")
@@ -28,16 +29,21 @@ func UsageError(err error, commands []string) *exit.Error {
 		text = before + ": want a duration such as 90s or 5m"
 	}
 	command := "elastic-etcd"
-	if m := (*misused)(nil); errors.As(err, &m) {
+	if m := (*commandError)(nil); errors.As(err, &m) {
 		command = m.command
 	}
 	return exit.With(exit.CodeUsage, fmt.Errorf("%s (see %s --help)", text, command))
 }
 
-// misused is an error of the flag library with the command that it is about.
-type misused struct {
+// commandError is an error of the flag library, with the command in which it occurred.
+type commandError struct {
 	error
 	command string
+}
+
+// OnUsageError adds the command, and the flag that was probably meant, to an error of the flag library.
+func OnUsageError(_ context.Context, c *cli.Command, err error, _ bool) error {
+	return &commandError{suggestFlag(c, err), c.FullName()}
 }
 
 // suggestFlag adds the flag that was probably meant to an error of the flag library.
@@ -50,6 +56,24 @@ func suggestFlag(c *cli.Command, err error) error {
 	return fmt.Errorf("%w%s", err, format.Suggestion("-", strings.TrimLeft(name, "-"), FlagNames(known)))
 }
 
+// NoCommand returns the error for a first argument that is none of the named subcommands.
+func NoCommand(c *cli.Command, names []string) error {
+	name := c.Args().First()
+	return exit.Usagef("%q is not a command of %s%s (there are: %s)", name, c.FullName(), format.Suggestion("", name, names), strings.Join(names, ", "))
+}
+
+// CommandNames returns the names of the visible subcommands, including help.
+func CommandNames(c *cli.Command) []string {
+	names := []string{"help"}
+	for _, sub := range c.Commands {
+		if !sub.Hidden && sub.Name != "help" {
+			names = append(names, sub.Name)
+		}
+	}
+	return names
+}
+
+// FlagNames returns the primary name of each flag.
 func FlagNames(flags []cli.Flag) []string {
 	var names []string
 	for _, f := range flags {
@@ -69,25 +93,4 @@ func Variables(c *cli.Command) (names []string) {
 		names = append(names, Variables(sub)...)
 	}
 	return names
-}
-
-// OnUsageError adds the command, and the flag that was probably meant, to an error of the flag library.
-func OnUsageError(_ context.Context, c *cli.Command, err error, _ bool) error {
-	return &misused{suggestFlag(c, err), c.FullName()}
-}
-
-func CommandNames(c *cli.Command) []string {
-	names := []string{"help"}
-	for _, sub := range c.Commands {
-		if !sub.Hidden && sub.Name != "help" {
-			names = append(names, sub.Name)
-		}
-	}
-	return names
-}
-
-// NoCommand is the error for a first argument that is not one of these commands.
-func NoCommand(c *cli.Command, names []string) error {
-	name := c.Args().First()
-	return exit.Usagef("%q is not a command of %s%s (there are: %s)", name, c.FullName(), format.Suggestion("", name, names), strings.Join(names, ", "))
 }

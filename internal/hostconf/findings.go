@@ -15,14 +15,15 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// Finding is a line that check-config prints.
+// Finding is a mistake in the configuration, or a warning about it.
 type Finding struct {
 	Place   string // "file:line", a file, or ""
 	Text    string // what is wrong, and what to do
-	Warning bool   // it may be right
-	typo    bool   // a known name is near
+	Warning bool   // the setting may be intended
+	typo    bool   // the name is close to a known one
 }
 
+// String returns the line that check-config prints.
 func (f Finding) String() string {
 	text := f.Text
 	if f.Warning {
@@ -34,12 +35,14 @@ func (f Finding) String() string {
 	return format.Printable(text)
 }
 
+// IsMistake reports whether a finding is more than a warning.
 func IsMistake(f Finding) bool { return !f.Warning }
 
-// Misleads reports a line that does not do what the administrator wanted.
+// Misleads reports whether a finding is about a line that does not do what the administrator
+// intended: a mistake, or a likely typo.
 func Misleads(f Finding) bool { return IsMistake(f) || f.typo }
 
-// placeholderValue matches what the examples leave to the administrator.
+// placeholderValue matches the placeholders that the administrator has to fill in in the examples.
 var placeholderValue = regexp.MustCompile(`@[A-Z][A-Z0-9_]*@`)
 
 // checkNames reports lines that set an unknown variable, or a placeholder.
@@ -66,11 +69,11 @@ func checkNames(lines []generator.Assignment, ours []string) []Finding {
 }
 
 // sets reports whether the files set a variable.
-func (h *Config) sets(name string) bool {
-	return h != nil && slices.ContainsFunc(h.files.Lines, func(l generator.Assignment) bool { return l.Name == name })
+func (c *Config) sets(name string) bool {
+	return c != nil && slices.ContainsFunc(c.files.Lines, func(l generator.Assignment) bool { return l.Name == name })
 }
 
-// checkKernel reports options of the kernel command line that are no flags.
+// checkKernel reports options on the kernel command line that are not flags of elastic-etcd.
 func checkKernel(k generator.Cmdline, known []string) []Finding {
 	var all []Finding
 	for _, flag := range k.Flags {
@@ -92,13 +95,13 @@ type Names struct {
 }
 
 // Typos describes the variables of the environment that have no effect, because their name is
-// almost one of elastic-etcd. It leaves out those of h, which may be nil: they are reported with
+// almost one of elastic-etcd. It leaves out those of c, which may be nil: they are reported with
 // their line. Most environments set none, so the known names are only computed on demand.
-func Typos(env environ.Vars, h *Config, known func() []string) (messages []string) {
+func Typos(env environ.Vars, c *Config, known func() []string) (messages []string) {
 	known = sync.OnceValue(known)
 	for _, kv := range env {
 		name, _, _ := strings.Cut(kv, "=")
-		if !strings.HasPrefix(name, environ.Prefix) || slices.Contains(known(), name) || h.sets(name) {
+		if !strings.HasPrefix(name, environ.Prefix) || slices.Contains(known(), name) || c.sets(name) {
 			continue
 		}
 		if near := format.Suggestion(environ.Prefix, name, known()); near != "" {
@@ -109,12 +112,12 @@ func Typos(env environ.Vars, h *Config, known func() []string) (messages []strin
 }
 
 // place returns the line of the configuration that sets one of the flags, or "".
-func (h *Config) place(flags []string) string {
+func (c *Config) place(flags []string) string {
 	for _, flag := range flags {
-		if slices.Contains(h.Overridden, flag) {
+		if slices.Contains(c.Overridden, flag) {
 			continue
 		}
-		for _, l := range slices.Backward(h.files.Lines) { // the last one counts
+		for _, l := range slices.Backward(c.files.Lines) { // the last one counts
 			if l.Name == environ.OfFlag(flag) || l.Name == unitfile.Variable(flag) {
 				return placeOf(l)
 			}
@@ -124,21 +127,21 @@ func (h *Config) place(flags []string) string {
 }
 
 // Locate adds file and line to an error about a value that comes from the configuration.
-func (h *Config) Locate(err error) error {
+func (c *Config) Locate(err error) error {
 	if wrong, is := errors.AsType[*exit.Error](err); is {
-		if place := h.place(wrong.Flags); place != "" {
+		if place := c.place(wrong.Flags); place != "" {
 			return exit.With(wrong.Code, fmt.Errorf("%s: %w", place, wrong.Err))
 		}
 	}
 	return err
 }
 
-// Mistakes returns the errors of reading the configuration, and the lines that have no
-// effect.
-func (h *Config) Mistakes(err error, known Names) []Finding {
+// Mistakes returns a finding for each error that Read has joined in err, and for each setting that
+// has no effect.
+func (c *Config) Mistakes(err error, known Names) []Finding {
 	var all []Finding
 	for _, err := range unjoin(err) {
 		all = append(all, Finding{Text: err.Error()})
 	}
-	return slices.Concat(all, checkNames(h.files.Lines, known.Variables), checkKernel(h.kernel, known.KernelFlags))
+	return slices.Concat(all, checkNames(c.files.Lines, known.Variables), checkKernel(c.kernel, known.KernelFlags))
 }

@@ -13,46 +13,47 @@ import (
 	"github.com/sttts/elastic-etcd/internal/environ"
 )
 
-// Config is the configuration of this host, as the generator reads it: the default
-// of the flags that an admin does not type.
+// Config is the configuration of this host, as the generator reads it. It supplies the values of
+// the flags that the administrator does not give.
 type Config struct {
-	Root      string // "" = /
-	files     generator.Config
-	kernel    generator.Cmdline
-	Unit      string
-	UnitGiven bool // the command line names the unit, too
-	ForChange bool // the command may change the membership, or data
+	Root      string // the directory below which it was read; empty for /
+	Unit      string // the unit that runs etcd
+	UnitGiven bool   // the command line names the unit, too
+	ForChange bool   // the command may change the membership, or data
 	// Overridden lists the flags that the command line or the environment sets.
 	Overridden []string
+
+	files  generator.Config
+	kernel generator.Cmdline
 }
 
-// Read reads the configuration below a root directory. It returns nil if there
-// is none, or if the kernel command line switches it off.
+// Read reads the configuration below a root directory. It returns nil if there is none, or if the
+// kernel command line switches it off. With an error, it also returns what could be read.
 func Read(root string) (*Config, error) {
-	h := &Config{Root: root}
+	c := &Config{Root: root}
 	var lineErr, fileErr error
-	h.kernel, lineErr = generator.ReadCmdline(root)
+	c.kernel, lineErr = generator.ReadCmdline(root)
 	if errors.Is(lineErr, fs.ErrNotExist) {
 		lineErr = nil
 	}
-	h.files, fileErr = generator.ReadConfig(root)
-	h.Unit, _ = generator.UnitOf(h.files, h.kernel)
+	c.files, fileErr = generator.ReadConfig(root)
+	c.Unit, _ = generator.UnitOf(c.files, c.kernel)
 	err := errors.Join(lineErr, fileErr)
-	if h.kernel.Off || err == nil && !h.files.Configured() && !h.kernel.Configures() {
+	if c.kernel.Off || err == nil && !c.files.Configured() && !c.kernel.Configures() {
 		return nil, nil
 	}
-	return h, err
+	return c, err
 }
 
-// Variables returns the configuration as variables of elastic-etcd, the most important
-// first. Those of etcd come with the unit.
-func (h *Config) Variables() environ.Vars {
-	all := environ.Vars{environ.Prefix + "UNIT=" + h.Unit}
-	for _, flag := range slices.Backward(h.kernel.Flags) {
+// Variables returns the configuration as variables of elastic-etcd, in order of precedence. The
+// variables of etcd are not included, because they are read from its unit.
+func (c *Config) Variables() environ.Vars {
+	all := environ.Vars{environ.Prefix + "UNIT=" + c.Unit}
+	for _, flag := range slices.Backward(c.kernel.Flags) {
 		name, value, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
 		all = append(all, environ.OfFlag(name)+"="+value)
 	}
-	for _, l := range slices.Backward(h.files.Lines) {
+	for _, l := range slices.Backward(c.files.Lines) {
 		if strings.HasPrefix(l.Name, environ.Prefix) {
 			all = append(all, l.Name+"="+l.Value)
 		}
@@ -60,10 +61,11 @@ func (h *Config) Variables() environ.Vars {
 	return all
 }
 
-// AddTo returns the unit as it is once systemd has read the configuration.
-func (h *Config) AddTo(u generator.Unit) generator.Unit {
-	for _, file := range h.files.Files {
-		if file = filepath.Join("/", h.Root, file); !slices.Contains(u.EnvironmentFiles, file) {
+// AddTo returns the unit with the configuration files among its EnvironmentFile= settings, as it
+// will be after systemd has run the generator.
+func (c *Config) AddTo(u generator.Unit) generator.Unit {
+	for _, file := range c.files.Files {
+		if file = filepath.Join("/", c.Root, file); !slices.Contains(u.EnvironmentFiles, file) {
 			u.EnvironmentFiles = append(slices.Clip(u.EnvironmentFiles), file)
 		}
 	}

@@ -17,8 +17,8 @@ import (
 // each run.
 const MessageID = "5f2a6c31d0b94e0c8a3c7e914d2f6b08"
 
-// JournalDecision writes a decision to the journal, with fields to search for and its
-// file in the history. It reports whether the journal has it.
+// JournalDecision writes a decision to the journal, with fields to search for, and with the path of
+// its file in the history. It reports whether that succeeded.
 func JournalDecision(plan joiner.Plan, file string) bool {
 	if !journal.Enabled() {
 		return false
@@ -56,8 +56,8 @@ func journalText(plan joiner.Plan) string {
 	return strings.TrimSpace(b.String())
 }
 
-// withUnitFields adds the fields that connect a message to its program and unit. The journal
-// finds the unit of a process only while that runs.
+// withUnitFields adds the fields that connect a message to its program and unit. The journal can
+// find the unit by itself only while the process still runs.
 func withUnitFields(fields map[string]string) map[string]string {
 	fields["SYSLOG_IDENTIFIER"] = "elastic-etcd"
 	if unit := generator.OwnUnit(); unit != "" {
@@ -66,8 +66,8 @@ func withUnitFields(fields map[string]string) map[string]string {
 	return fields
 }
 
-// UnderJournal reports whether standard error goes to the journal. It adds the time,
-// and reads the level from the start of a line (sd-daemon(3)).
+// UnderJournal reports whether standard error goes to the journal, which adds the time itself, and
+// reads the level from the start of each line (sd-daemon(3)).
 func UnderJournal() bool {
 	is, err := journal.StderrIsJournalStream()
 	return err == nil && is

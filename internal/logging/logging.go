@@ -28,9 +28,9 @@ type Options struct {
 	VModule, BacktraceAt bool
 }
 
-// New maps glog's flags to logrus: -v 0 and 1 are info, 2 to 5 debug, 6 and more
-// trace. -log_dir writes the log to a file. -stderrthreshold then selects what still
-// goes to standard error.
+// New returns a logger for glog's flags. -v 0 and 1 are logrus's level info, 2 to 5 debug, and 6 or
+// more trace. -log_dir writes the log to a file, and -stderrthreshold then selects what still goes
+// to standard error.
 func New(o Options, stderr io.Writer) (*logrus.Logger, error) {
 	log := logrus.New()
 	log.SetFormatter(lineFormatter{})
@@ -53,7 +53,7 @@ func New(o Options, stderr io.Writer) (*logrus.Logger, error) {
 	return log, nil
 }
 
-// NewForService adds the date: a service logs for weeks.
+// NewForService is like New, but each line has the date, because a service logs for weeks.
 func NewForService(o Options, stderr io.Writer) (*logrus.Logger, error) {
 	log, err := New(o, stderr)
 	if err == nil && log.Formatter == (lineFormatter{}) { // the journal adds the date itself
@@ -98,7 +98,7 @@ func openLog(path string) (*os.File, error) {
 	}
 	info, err := f.Stat()
 	if err == nil {
-		err = ownLog(path, info)
+		err = checkOwnLog(path, info)
 	}
 	if err != nil {
 		f.Close()
@@ -107,7 +107,8 @@ func openLog(path string) (*os.File, error) {
 	return f, nil
 }
 
-func ownLog(path string, info os.FileInfo) error {
+// checkOwnLog returns an error unless the log is a regular file of this user with a single name.
+func checkOwnLog(path string, info os.FileInfo) error {
 	stat, known := info.Sys().(*syscall.Stat_t)
 	switch {
 	case !known || !info.Mode().IsRegular():
@@ -135,7 +136,7 @@ func severity(s string) (logrus.Level, error) {
 	return 0, exit.Usagef("-stderrthreshold=%s is not one of INFO, WARNING, ERROR, FATAL or 0 to 3", s)
 }
 
-// copyHook writes entries from a level up to a second place.
+// copyHook copies the entries at or above a level to a second writer.
 type copyHook struct {
 	to   io.Writer
 	from logrus.Level
@@ -156,7 +157,7 @@ func (h *copyHook) Fire(e *logrus.Entry) error {
 }
 
 // lineFormatter writes one line for each entry: time, level, message, fields. It
-// escapes control characters, so that foreign text cannot forge or hide a line.
+// escapes control characters, so that text from other hosts cannot forge or hide a line.
 type lineFormatter struct{ dated bool }
 
 // Format renders one entry.

@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// extension is how much more start time each message of a wait requests.
-const extension = 30 * time.Second
+// startExtension is how much more time to start each NotifyWaiting requests from systemd.
+const startExtension = 30 * time.Second
 
 // Notify sends messages to systemd. In an ExecCondition= or ExecStartPre= it works only
 // with NotifyAccess=all. Without a listener it does nothing.
@@ -31,11 +31,11 @@ func notifyStatus(text string) { Notify(statusLine(text)) }
 
 // NotifyWaiting shows a wait in systemctl status, and extends the start timeout.
 func NotifyWaiting(text string) {
-	Notify(statusLine(text), fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", extension.Microseconds()))
+	Notify(statusLine(text), fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", startExtension.Microseconds()))
 }
 
-// NotifyEnd shows a refusal in systemctl status. After a good decision it clears the
-// status: the unit keeps it for as long as etcd runs.
+// NotifyEnd shows a refusal in systemctl status. After a success it clears the status, because the
+// unit would show it for as long as etcd runs.
 func NotifyEnd(plan joiner.Plan) {
 	if plan.Exit == joiner.ExitDone {
 		notifyStatus("")
@@ -46,19 +46,20 @@ func NotifyEnd(plan joiner.Plan) {
 
 // headline returns how a run ended, in one line.
 func headline(plan joiner.Plan) string {
-	word := "refused"
+	outcome := "refused"
 	switch plan.Exit {
 	case joiner.ExitNotNow:
-		word = "not now"
+		outcome = "not now"
 	case exit.CodeUnexpected:
-		word = "failed"
+		outcome = "failed"
 	}
 	if plan.Reason == "" {
-		return fmt.Sprintf("%s (exit %d): %s", word, plan.Exit, plan.Text)
+		return fmt.Sprintf("%s (exit %d): %s", outcome, plan.Exit, plan.Text)
 	}
-	return fmt.Sprintf("%s (%s, exit %d): %s", word, plan.Reason, plan.Exit, plan.Text)
+	return fmt.Sprintf("%s (%s, exit %d): %s", outcome, plan.Reason, plan.Exit, plan.Text)
 }
 
+// WithHint appends a hint to a text, if there is one.
 func WithHint(text, hint string) string {
 	if hint == "" {
 		return text
@@ -66,10 +67,10 @@ func WithHint(text, hint string) string {
 	return text + "; what to do: " + hint
 }
 
-// shortened returns the start of a text of more than most bytes.
-func shortened(text string, most int) string {
-	if len(text) <= most {
+// shortened truncates a text to limit bytes, and marks the cut with dots.
+func shortened(text string, limit int) string {
+	if len(text) <= limit {
 		return text
 	}
-	return strings.ToValidUTF8(text[:most], "") + "..."
+	return strings.ToValidUTF8(text[:limit], "") + "..."
 }

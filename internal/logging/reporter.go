@@ -21,7 +21,7 @@ type Reporter struct {
 	reason  joiner.Reason // of the last line
 	at      time.Time     // time of the last line
 	cause   joiner.Cause  // of the last failure
-	Until   time.Time     // when the run ends; zero = it has no time limit
+	Until   time.Time     // the deadline of the run; zero if it has none
 	hinted  bool          // the hint of this reason was logged
 
 	// Configured reports that this host has a configuration file. Hints then also name the
@@ -29,11 +29,14 @@ type Reporter struct {
 	Configured bool
 }
 
+// NewReporter returns a Reporter that writes to log and keeps no history.
 func NewReporter(log *logrus.Logger) *Reporter { return &Reporter{Log: log} }
 
+// Step reports a step or a wait of a run that goes on: in the log and in systemctl status, and for
+// a lasting change also in the history and the journal.
 func (r *Reporter) Step(plan joiner.Plan) {
 	if plan.Final() {
-		return // the command logs how it ends, see end
+		return // the command reports it by End
 	}
 	file := ""
 	if plan.Step.Lasting() {
@@ -58,7 +61,8 @@ func (r *Reporter) Step(plan joiner.Plan) {
 	r.advise(plan, long)
 }
 
-// advise logs once what to do about a long wait. A short one needs no help.
+// advise logs the hint of a wait once, when the wait has lasted for a heartbeat. A shorter wait
+// needs no advice.
 func (r *Reporter) advise(plan joiner.Plan, long bool) {
 	if long && !r.hinted && plan.Hint != "" {
 		r.Log.Info("what to do: " + r.hint(plan))
@@ -119,9 +123,9 @@ func (r *Reporter) repeats(plan joiner.Plan) bool {
 func (r *Reporter) End(plan joiner.Plan) {
 	file := r.History.Keep(decisionlog.Ends, plan)
 	plan.Hint = r.hint(plan)
-	told := JournalDecision(plan, file)
+	journaled := JournalDecision(plan, file)
 	NotifyEnd(plan)
-	if told && UnderJournal() {
+	if journaled && UnderJournal() {
 		return
 	}
 	entry := r.Log.WithFields(fields(plan))

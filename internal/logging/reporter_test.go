@@ -50,7 +50,7 @@ func TestReporter(t *testing.T) {
 				r.Step(p)
 				time.Sleep(time.Second)
 			}
-			if got := told(out.String()); got != c.want {
+			if got := messages(out.String()); got != c.want {
 				t.Errorf("%s: told %q, want %q", c.name, got, c.want)
 			}
 		})
@@ -92,8 +92,8 @@ func repeat(n int, p joiner.Plan) []joiner.Plan {
 	return list
 }
 
-// told returns the texts of a log, with WARN for each warning.
-func told(log string) string {
+// messages returns the texts of a log, with WARN for each warning.
+func messages(log string) string {
 	var list []string
 	for line := range strings.Lines(log) {
 		words := strings.Fields(line) // time, level, text

@@ -11,7 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// decisionMetrics describe the last decision. Without a plan, the run ended before one.
+// DecisionMetrics returns the metrics of the last decision of apply. The plan is zero if the run
+// ended before it decided.
 func DecisionMetrics(plan joiner.Plan, exit int, now time.Time) []prometheus.Collector {
 	all := []prometheus.Collector{
 		hostGauge("decision_exit_code", "Exit code of the last elastic-etcd apply. 75 is tried again, 78 needs a human.", float64(exit)),
@@ -26,11 +27,12 @@ func DecisionMetrics(plan joiner.Plan, exit int, now time.Time) []prometheus.Col
 	}, func() float64 { return 1 }))
 }
 
-// statusMetrics describe the cluster as this host sees it. Unknown values are left out.
+// StatusMetrics returns the metrics of the cluster as this host sees it. Unknown values are left
+// out.
 func StatusMetrics(s joiner.Status, exit int, now time.Time) []prometheus.Collector {
 	all := []prometheus.Collector{
 		hostGauge("status_exit_code", "Exit code of elastic-etcd status. 0: a voter may fail, 3: none may, 75: no quorum.", float64(exit)),
-		hostGauge("status_timestamp_seconds", "Time of the last look at the cluster.", seconds(now)),
+		hostGauge("status_timestamp_seconds", "Time at which the cluster was last observed.", seconds(now)),
 	}
 	if !s.CertificateEnds.IsZero() {
 		all = append(all, hostGauge("certificate_expiry_timestamp_seconds", "Time at which the peer certificate of this host expires.", seconds(s.CertificateEnds)))

@@ -8,8 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestPlanNamesWord: the plan names the witnesses of a step.
-func TestPlanNamesWord(t *testing.T) {
+// TestPlanNamesWitnesses: the plan names the witnesses of a step.
+func TestPlanNamesWitnesses(t *testing.T) {
 	var b strings.Builder
 	writeSteps(&b, []joiner.Plan{
 		{Step: joiner.StepRemove, Reason: joiner.FullDead, Text: "n3 is dead", Word: joiner.Word{{Member: 1, URL: "http://10.0.0.1:2379"}}},
@@ -25,9 +25,9 @@ func TestPlanNamesWord(t *testing.T) {
 	}
 }
 
-// TestPlanTellsLogs: a log stands still only if the member was observed for some time,
+// TestPlanDescribesLogs: a log stands still only if the member was observed for some time,
 // and not while it receives a snapshot.
-func TestPlanTellsLogs(t *testing.T) {
+func TestPlanDescribesLogs(t *testing.T) {
 	for _, c := range []struct {
 		health joiner.Health
 		want   string

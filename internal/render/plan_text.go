@@ -83,6 +83,7 @@ func discoveryText(d joiner.Discovery) string {
 	return fmt.Sprintf("%s: %d registered, size %d", SourceName(d), len(d.Entries), d.Size)
 }
 
+// SourceName names the source of a discovery result, without revealing the whole token.
 func SourceName(d joiner.Discovery) string {
 	if d.Source != "" {
 		return d.Source
@@ -90,6 +91,7 @@ func SourceName(d joiner.Discovery) string {
 	return joiner.ShownToken(d.Token)
 }
 
+// ClusterText describes a cluster in one line, with the address that reported it.
 func ClusterText(c joiner.Cluster) string {
 	text := fmt.Sprintf("%s, version %s, leader %s, by %s", c.ID, c.Version, c.Leader, c.From)
 	if c.ProgressUnknown != "" {
@@ -127,7 +129,7 @@ func HealthText(c joiner.Cluster, m joiner.Member) string {
 	return strings.Join(parts, ", ")
 }
 
-// matchText describes the log of a member with its newest entry.
+// matchText describes the replication of a member, with the index of its newest entry.
 func matchText(h joiner.Health) string {
 	match := fmt.Sprintf("match %d", h.Match)
 	switch text := logState(h); {
@@ -168,7 +170,8 @@ func hintText(h joiner.Hint) string {
 	return fmt.Sprintf("%s: %s", h.Source, strings.Join(append(append([]string(nil), h.PeerURLs...), h.ClientURLs...), " "))
 }
 
-// DiscoveryWithToken is discoveryText with the full token: the user has given it.
+// DiscoveryWithToken describes a discovery result in one line. Unlike plans and logs, it shows the
+// whole token, so it is only for a user who has just given that token.
 func DiscoveryWithToken(d joiner.Discovery) string {
 	return strings.Replace(discoveryText(d), joiner.ShownToken(d.Token), d.Token, 1)
 }

@@ -13,8 +13,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 )
 
-// screen draws frames. On a terminal each one replaces the one before.
-type screen struct {
+// Screen draws the frames of status --watch. On a terminal, each frame replaces the previous one.
+// Elsewhere they follow each other.
+type Screen struct {
 	out      io.Writer
 	terminal func() (dimensions, bool) // of out, now
 	color    bool
@@ -24,30 +25,17 @@ type screen struct {
 // dimensions are those of a terminal, in characters. Zero means unknown.
 type dimensions struct{ columns, lines int }
 
-// NewScreen returns a screen that follows the conventions of NO_COLOR and TERM.
-func NewScreen(out io.Writer, env environ.Vars) *screen {
+// NewScreen returns a Screen that follows the conventions of NO_COLOR and TERM.
+func NewScreen(out io.Writer, env environ.Vars) *Screen {
 	term := env.Get("TERM")
-	return &screen{out: out, color: env.Get("NO_COLOR") == "", terminal: func() (dimensions, bool) {
+	return &Screen{out: out, color: env.Get("NO_COLOR") == "", terminal: func() (dimensions, bool) {
 		now, terminal := TerminalSize(out)
 		return now, terminal && term != "" && term != "dumb"
 	}}
 }
 
-// TerminalSize returns the dimensions of a terminal, and reports whether it is one.
-func TerminalSize(w io.Writer) (dimensions, bool) {
-	f, isFile := w.(*os.File)
-	if !isFile {
-		return dimensions{}, false
-	}
-	now, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
-	if err != nil {
-		return dimensions{}, false
-	}
-	return dimensions{int(now.Col), int(now.Row)}, true
-}
-
 // Draw writes a frame with one call, so that it does not flicker.
-func (s *screen) Draw(f frame) error {
+func (s *Screen) Draw(f Frame) error {
 	now, terminal := s.terminal()
 	var b strings.Builder
 	if !terminal {
@@ -74,8 +62,22 @@ func (s *screen) Draw(f frame) error {
 	return err
 }
 
-// fit returns the lines above the verdict. In a low terminal, members are left out.
-func (f frame) fit(height int) []string {
+// TerminalSize returns the dimensions of a terminal, and reports whether it is one.
+func TerminalSize(w io.Writer) (dimensions, bool) {
+	f, isFile := w.(*os.File)
+	if !isFile {
+		return dimensions{}, false
+	}
+	now, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
+	if err != nil {
+		return dimensions{}, false
+	}
+	return dimensions{int(now.Col), int(now.Row)}, true
+}
+
+// fit returns the lines above the verdict. It leaves out members if the terminal is not high
+// enough.
+func (f Frame) fit(height int) []string {
 	room := height - len(f.head) - len(f.foot) - 3 // the verdict, the line for members left out, and the cursor
 	members := f.members
 	if height > 0 && len(members) > max(room, 0)+1 {
@@ -84,8 +86,8 @@ func (f frame) fit(height int) []string {
 	return slices.Concat(f.head, members, f.foot)
 }
 
-// clip shortens a line to the width of the terminal, because a longer one takes several
-// lines.
+// clip cuts a line at the width of the terminal. A longer one would wrap, and Draw would not know
+// how far to move the cursor up.
 func clip(line string, columns int) string {
 	if columns <= 0 {
 		return line

@@ -8,8 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// statusJSONDoc is the output of -o json. docs/json.md documents it. Keys may be added,
-// never renamed. null means unknown.
+// statusJSONDoc is the output of status -o json, which docs/json.md documents. Keys may be added,
+// but never renamed. null means unknown.
 type statusJSONDoc struct {
 	Cluster   joiner.ID      `json:"cluster"`
 	Quorum    bool           `json:"quorum"`
@@ -160,6 +160,6 @@ func newMemberJSON(s joiner.Status, m joiner.Member) memberJSON {
 	return out
 }
 
-// alarmsKnown reports whether alarms are known: etcd 2 has none, and a single member
-// does not report them.
+// alarmsKnown reports whether the alarms could be read. etcd 2 has none, and a member without a
+// quorum does not report them.
 func alarmsKnown(s joiner.Status) bool { return s.Quorum && s.Cluster.API != "v2" }

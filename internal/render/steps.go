@@ -14,6 +14,7 @@ type Steps struct {
 	Plans []joiner.Plan `json:"plans"`
 }
 
+// StepsJSON prints steps for programs.
 func StepsJSON(w io.Writer, steps []joiner.Plan) error { return format.WriteJSON(w, Steps{steps}) }
 
 // StepsText prints the steps that a command would take.
@@ -26,7 +27,8 @@ func StepsText(w io.Writer, steps []joiner.Plan) error {
 	return nil
 }
 
-// Upgrade prints the answer. Why an etcd may not run here is logged.
+// Upgrade prints the answer of upgrade-check. As text it prints only a yes, because the reason for
+// a no goes to the log.
 func Upgrade(w io.Writer, plan joiner.Plan, asJSON bool) error {
 	if asJSON {
 		return StepsJSON(w, []joiner.Plan{plan})

@@ -11,16 +11,16 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// frame is what status --watch shows at a time.
-type frame struct {
+// Frame is one picture of status --watch.
+type Frame struct {
 	head, members, foot []string
 	verdict             string
-	exit                int // how status would end
+	exit                int // the exit code that status would have
 }
 
-// FrameOf returns the frame of a status. end is how status would end.
-func FrameOf(p joiner.Policy, s joiner.Status, end error, now time.Time) frame {
-	f := frame{exit: exit.Code(end)}
+// FrameOf returns the Frame for a status. end is the error with which status would end now.
+func FrameOf(p joiner.Policy, s joiner.Status, end error, now time.Time) Frame {
+	f := Frame{exit: exit.Code(end)}
 	clock := now.Format(time.TimeOnly)
 	if s.Voters == 0 {
 		f.head, f.verdict = []string{clock}, format.Printable(fmt.Sprint(end))
@@ -53,19 +53,19 @@ func memberLines(p joiner.Policy, s joiner.Status) []string {
 	return strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n")
 }
 
-// verdictCell returns whether a member lives. For a silent one it shows how much of
-// -dead-after the evidence covers.
+// verdictCell says whether a member is alive or dead. For a silent member, it shows how much of
+// -dead-after has passed.
 func verdictCell(p joiner.Policy, s joiner.Status, m joiner.Member) string {
 	verdict, evidence := s.Verdict(p, m)
 	if verdict != "unknown" || evidence == 0 {
 		return verdict
 	}
 	covered := float64(evidence) / float64(p.DeadAfter)
-	return fmt.Sprintf("silent %s %s of %s", partBar(covered), time.Duration(evidence).Round(time.Second), p.DeadAfter)
+	return fmt.Sprintf("silent %s %s of %s", progressBar(covered), time.Duration(evidence).Round(time.Second), p.DeadAfter)
 }
 
-// logCell returns how much of the log a learner has, and for all members what the leader
-// sees.
+// logCell describes the replication of a member as the leader sees it, with a progress bar for a
+// learner that is catching up.
 func logCell(s joiner.Status, m joiner.Member) string {
 	text := logText(s, m)
 	lag, known := s.Lag(m)
@@ -73,13 +73,13 @@ func logCell(s joiner.Status, m joiner.Member) string {
 		return text
 	}
 	has := 1 - float64(lag)/float64(s.Newest)
-	return fmt.Sprintf("%s %.0f%%, %s", partBar(has), 100*has, text)
+	return fmt.Sprintf("%s %.0f%%, %s", progressBar(has), 100*has, text)
 }
 
-const partWidth = 10
+const barWidth = 10
 
-// partBar shows a part of one.
-func partBar(part float64) string {
-	full := int(partWidth * min(max(part, 0), 1))
-	return "[" + strings.Repeat("#", full) + strings.Repeat("-", partWidth-full) + "]"
+// progressBar draws a fraction between 0 and 1.
+func progressBar(part float64) string {
+	full := int(barWidth * min(max(part, 0), 1))
+	return "[" + strings.Repeat("#", full) + strings.Repeat("-", barWidth-full) + "]"
 }

@@ -59,7 +59,7 @@ func TestWatchTerminal(t *testing.T) {
 		{"of unknown size", dimensions{}, false, 10, "2 of 3 voters healthy: no fault tolerance left: the next voter that fails takes the quorum"},
 	} {
 		var b strings.Builder
-		scr := &screen{out: &b, color: c.color, terminal: func() (dimensions, bool) { return c.size, true }}
+		scr := &Screen{out: &b, color: c.color, terminal: func() (dimensions, bool) { return c.size, true }}
 		if err := errors.Join(scr.Draw(FrameOf(p, s, exit.Silently(exit.CodeFragile), noon)), scr.Draw(FrameOf(p, s, exit.Silently(exit.CodeFragile), noon))); err != nil {
 			t.Fatal(err)
 		}

@@ -13,20 +13,21 @@ import (
 )
 
 const (
-	// reading leaves out lists of directories: secrets are in files.
-	reading = kernel.AccessFSReadFile | kernel.AccessFSExecute
+	// readAccess does not include listing directories, which stays allowed everywhere: secrets are
+	// in files.
+	readAccess = kernel.AccessFSReadFile | kernel.AccessFSExecute
 
-	writing = kernel.AccessFSWriteFile | kernel.AccessFSTruncate
-	// writingBelow has links, because a WAL dir that is one can be archived.
-	writingBelow = writing | kernel.AccessFSMakeDir | kernel.AccessFSMakeReg | kernel.AccessFSMakeSym | kernel.AccessFSRemoveDir | kernel.AccessFSRemoveFile
+	writeAccess = kernel.AccessFSWriteFile | kernel.AccessFSTruncate
+	// writeDirAccess includes symbolic links, because a WAL directory that is a link can be archived.
+	writeDirAccess = writeAccess | kernel.AccessFSMakeDir | kernel.AccessFSMakeReg | kernel.AccessFSMakeSym | kernel.AccessFSRemoveDir | kernel.AccessFSRemoveFile
 
 	// neverNeeded is what no command does.
 	neverNeeded = kernel.AccessFSMakeChar | kernel.AccessFSMakeBlock | kernel.AccessFSMakeFifo | kernel.AccessFSMakeSock
 )
 
-// Restrict takes all other rights from this process and what it starts, for good. Kernels
-// before 5.13 take none, those before 6.7 none of the network. A right to write in / would be
-// one to write everywhere, so then none of those is taken.
+// Restrict uses Landlock to limit this process and its children to r, irrevocably. It does as much
+// as the kernel supports: nothing before Linux 5.13, and nothing about the network before 6.7. If r
+// needs to write in /, which means everywhere, writing is not restricted at all.
 func Restrict(r Rights) error {
 	config := landlock.Config{HandledAccessNet: kernel.AccessNetBindTCP}
 	if !r.Connects {
@@ -34,18 +35,18 @@ func Restrict(r Rights) error {
 	}
 	var rules []landlock.Rule
 	if !slices.Contains(r.Reads, Everywhere) {
-		config.HandledAccessFS |= reading
+		config.HandledAccessFS |= readAccess
 		rules = append(rules, landlock.PathAccess(kernel.AccessFSReadFile, existing(r.Reads)...))
 	}
 	if dirs := directories(r.Writes); !slices.Contains(dirs, Everywhere) {
-		config.HandledAccessFS |= writingBelow | neverNeeded
+		config.HandledAccessFS |= writeDirAccess | neverNeeded
 		dirs = append(dirs, "/dev/shm") // for long messages to the journal
-		rules = append(rules, landlock.PathAccess(writingBelow, existing(dirs)...), landlock.PathAccess(writing, existing([]string{os.DevNull})...))
+		rules = append(rules, landlock.PathAccess(writeDirAccess, existing(dirs)...), landlock.PathAccess(writeAccess, existing([]string{os.DevNull})...))
 	}
 	return config.BestEffort().Restrict(rules...)
 }
 
-// existing returns the paths that exist, and that this user reaches.
+// existing returns the paths that exist and that this user can reach.
 func existing(paths []string) []string {
 	return slices.DeleteFunc(slices.Clone(paths), func(path string) bool {
 		_, err := os.Stat(path)
@@ -53,8 +54,8 @@ func existing(paths []string) []string {
 	})
 }
 
-// directories returns the directories in which these paths are written. What is missing is
-// made in the nearest one that exists.
+// directories returns, for each path, the directory that must be writable to write it: the path
+// itself if it is a directory, or else its nearest existing parent.
 func directories(paths []string) []string {
 	var dirs []string
 	for _, path := range paths {
@@ -67,16 +68,16 @@ func directories(paths []string) []string {
 	return dirs
 }
 
-// isDir reports whether a path is a directory. The slash mounts a file system that is mounted
-// on first use. The kernel would refuse one that is mounted there later.
+// isDir reports whether a path is a directory. The trailing slash triggers an automount. That must
+// happen now, because Landlock would deny access to a file system that is mounted there later.
 func isDir(path string) bool {
 	info, err := os.Stat(path + "/")
 	return err == nil && info.IsDir()
 }
 
-// SeccompFiltered reports whether system calls of this process are filtered, as in containers and
-// hardened units. Such a filter may kill a process for a call that it does not know. systemd's
-// @system-service does not have those of Landlock.
+// SeccompFiltered reports whether the system calls of this process are filtered, as in containers
+// and hardened units. Such a filter may kill the process for a call that it does not know, and
+// systemd's @system-service does not include the calls of Landlock.
 func SeccompFiltered() bool {
 	status, err := boundedfile.Read("/proc/self/status")
 	return err != nil || strings.Contains(string(status), "\nSeccomp:\t2\n")

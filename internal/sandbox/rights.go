@@ -10,18 +10,19 @@ import (
 	"github.com/sttts/elastic-etcd/internal/environ"
 )
 
-// Rights are what a command needs of the files and the network once it knows its settings.
-// The kernel refuses the rest, see landlock.go. No command opens a port after that.
+// Rights lists the access to files and the network that a command needs once it has read its
+// settings. After Restrict, the kernel denies the rest. There is no right to listen on a port,
+// because no command opens one after that.
 type Rights struct {
 	Reads    []string // files, and directories with all that is below them
 	Writes   []string // files to replace, and directories with all that is below them
-	Connects bool     // by TCP
+	Connects bool     // whether it opens TCP connections
 }
 
 // Everywhere is the path of a command that needs all files.
 const Everywhere = "/"
 
-// AlsoWriting returns the rights with more paths to write; "" is none.
+// AlsoWriting returns r with more paths to write. Empty paths are ignored.
 func (r Rights) AlsoWriting(paths ...string) Rights {
 	r.Writes = Distinct(slices.Concat(r.Writes, paths)...)
 	return r
@@ -30,9 +31,9 @@ func (r Rights) AlsoWriting(paths ...string) Rights {
 // reachTimeout is how long the file systems of all paths may take to answer.
 const reachTimeout = time.Second
 
-// Reachable reports whether the file systems of all paths answer. Otherwise the kernel cannot be
-// told about them, and a command that may never use them must not hang with them: snapshots
-// may be on a network file system.
+// Reachable reports whether the file systems of all paths answer in time. Restrict has to open each
+// path, and would hang on a dead network file system, such as one for snapshots, although the
+// command may never use it.
 func (r Rights) Reachable() bool {
 	answered := make(chan struct{})
 	go func() {
@@ -60,8 +61,9 @@ func SystemFiles(env environ.Vars) []string {
 	}, strings.Split(dirs, ":")...)
 }
 
-// RenewalDirs returns the directories in which a file may be replaced: its own, and those that
-// links on its path lead to.
+// RenewalDirs returns the directories in which the renewal of a file, such as a certificate, may
+// put the new one: the file's own directory, and those of the targets of symbolic links in its
+// path.
 func RenewalDirs(file string) []string {
 	file = absolute(file)
 	dirs := []string{filepath.Dir(file)}
@@ -80,7 +82,7 @@ func absolute(path string) string {
 	return Everywhere
 }
 
-// Distinct returns the paths that are set, each once.
+// Distinct returns the paths sorted, without duplicates and empty strings. It reuses their slice.
 func Distinct(paths ...string) []string {
 	slices.Sort(paths)
 	return slices.DeleteFunc(slices.Compact(paths), func(path string) bool { return path == "" })

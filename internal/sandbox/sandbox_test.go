@@ -24,8 +24,8 @@ func TestDirectories(t *testing.T) {
 	}
 }
 
-// TestRenewedIn: a renewal may change the file or any link that leads to it.
-func TestRenewedIn(t *testing.T) {
+// TestRenewalDirs: a renewal may change the file or any link that leads to it.
+func TestRenewalDirs(t *testing.T) {
 	dir, err := filepath.EvalSymlinks(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
