@@ -149,8 +149,8 @@ func TestNoRecoverPlan(t *testing.T) {
 		t.Errorf("without a word about the others: exit code %d, %v, %s%s", code, err, stdout, stderr)
 	}
 	for args, says := range map[string]string{
-		"":                       "give the files of elastic-etcd recover collect",
-		"recover_test.go":        "recover_test.go is not a file of elastic-etcd recover collect",
+		"":                       "give the files that elastic-etcd recover collect wrote",
+		"recover_test.go":        "recover_test.go was not written by elastic-etcd recover collect",
 		"no-file.json":           "no such file",
 		"-o=yaml " + n3:          "-o=yaml is not text or json",
 		"--dead=n1 " + n3:        "there is no flag",

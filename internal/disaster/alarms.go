@@ -11,34 +11,36 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// etcdctlAccess returns how an operator reaches a member as this command does. locked says that the
-// cluster has auth on. Without a user or a certificate, the operator then has to be root.
-func etcdctlAccess(s settings.Settings, endpoint string, locked bool) etcdctl.Access {
+// etcdctlAccess returns the etcdctl options with which an operator reaches a member the way this
+// command does. If auth is enabled and the command has neither a user nor a certificate, the
+// operator has to log in as root.
+func etcdctlAccess(s settings.Settings, endpoint string, authEnabled bool) etcdctl.Access {
 	a := etcdctl.Access{Endpoint: endpoint, User: s.Credentials.User}
 	if !strings.HasPrefix(endpoint, "http://") {
 		a.CA, a.Cert, a.Key = s.Client.CA, s.Client.Cert, s.Client.Key
 	}
-	if locked && a.User == "" && a.Cert == "" {
+	if authEnabled && a.User == "" && a.Cert == "" {
 		a.User = "root"
 	}
 	return a
 }
 
-// warnOfRestored says what to do about the alarms that a snapshot of this revision had.
-func warnOfRestored(w *host.Host, done datadir.Finished, bump, revision int64) {
-	if bump > 0 { // then its history is compacted
+// warnOfRestoredAlarms logs what to do about each alarm that was active in the restored snapshot.
+// revision is the snapshot's revision, and bump is how far the restore raised it.
+func warnOfRestoredAlarms(h *host.Host, done datadir.Finished, bump, revision int64) {
+	if bump > 0 { // a bump compacts the history already
 		revision = 0
 	} else {
-		revision++ // of the mark. The snapshot may be compacted up to its own
+		revision++ // that of the restore mark: the snapshot may be compacted up to its own revision
 	}
-	access := etcdctlAccess(w.Settings, w.Settings.Policy.ClientURLHere(w.Last), done.Auth)
+	access := etcdctlAccess(h.Settings, h.Settings.Policy.ClientURLHere(h.Last), done.Auth)
 	for _, kind := range done.Alarms {
-		w.Reporter.Log.Warn(access.Alarm(kind, revision))
+		h.Reporter.Log.Warn(access.Alarm(kind, revision))
 	}
 }
 
-// alarmsOf says what to do about the alarms that the cluster had when it was lost.
-func (r *Recovery) alarmsOf(c joiner.Cluster) (advice []string) {
+// alarmAdvice returns what to do about each alarm that the cluster had when it was lost.
+func (r *Recovery) alarmAdvice(c joiner.Cluster) (advice []string) {
 	i := slices.IndexFunc(c.Members, func(m joiner.Member) bool { return m.ID == r.plan.Chosen.Member && m.Started() })
 	if i < 0 {
 		return nil
@@ -51,7 +53,7 @@ func (r *Recovery) alarmsOf(c joiner.Cluster) (advice []string) {
 	return advice
 }
 
-// warnOfAlarms logs each of them once.
+// warnOfAlarms logs the advice about alarms that has not been logged yet.
 func (r *Recovery) warnOfAlarms() {
 	for _, text := range r.alarms {
 		if !r.logged[text] {

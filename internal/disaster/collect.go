@@ -19,7 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// Collect reads the data of this host.
+// Collect reads this host's data dir, and describes it as a survivor for a recovery plan.
 func Collect(ctx context.Context, o settings.Options, t *target.Target, log *logrus.Logger) (s recovery.Survivor, err error) {
 	if o, err = t.Complete(o); err != nil {
 		return s, err
@@ -42,7 +42,8 @@ func Collect(ctx context.Context, o settings.Options, t *target.Target, log *log
 	return s.Sealed(), nil
 }
 
-// WhyNoSurvivor says what to do if the data of this host cannot be used now.
+// WhyNoSurvivor turns an error from reading this host's data into a refusal that says what to do.
+// unit is the unit of etcd, or "" if that is unknown.
 func WhyNoSurvivor(err error, unit string) recovery.Refusal {
 	r := recovery.Refusal{Text: err.Error()}
 	switch {

@@ -34,7 +34,7 @@ func TestApplyUnwired(t *testing.T) {
 func TestSizeWithFormerMembers(t *testing.T) {
 	at := func(host string) []string { return []string{"http://" + host + ":2380"} }
 	found := backup.Snapshot{Members: []backup.Member{{ID: 1, Name: "n1", PeerURLs: at("n1")}, {ID: 2, Name: "n2", PeerURLs: at("n2")}, {ID: 3, Name: "n2", PeerURLs: at("n2")}}}
-	if got := restoring(found).Members; got != 2 {
+	if got := restorePolicy(found).Members; got != 2 {
 		t.Errorf("%d members", got)
 	}
 }

@@ -16,35 +16,36 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Restore founds a cluster on this host from a checked snapshot.
+// Restore founds a new cluster on this host from a snapshot that has been verified.
 type Restore struct {
 	Etcdutl  backup.Etcdutl
-	File     *os.File
-	Snapshot backup.Snapshot
-	// Bump is how many revisions to skip. nil means past all that clients can have seen.
+	File     *os.File        // the open snapshot file
+	Snapshot backup.Snapshot // what the verification found in it
+	// Bump is the number of revisions to skip. If it is nil, the restore skips past every revision
+	// that clients can have seen.
 	Bump *int64
 }
 
 // Run decides whether the restore is safe, and carries it out. It returns the last plan.
-func (r Restore) Run(ctx context.Context, w *host.Host) (plan joiner.Plan, err error) {
-	p, found := &w.Settings.Policy, r.Snapshot
-	p.Restore, p.Former = restoring(found), found.Listed
-	if err := datadir.Room(p.DataDir, p.WALDir, found.Size); err != nil {
+func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err error) {
+	p, snap := &h.Settings.Policy, r.Snapshot
+	p.Restore, p.Former = restorePolicy(snap), snap.Listed
+	if err := datadir.Room(p.DataDir, p.WALDir, snap.Size); err != nil {
 		return plan, notRestored(err)
 	}
-	former := formerClusters(w, found) // before the data is archived
-	warnOfLostV2(w, found)
-	if plan, err = w.Run(ctx, joiner.RunRestore); err != nil || plan.Step != joiner.StepEmit {
+	former := formerClusters(h, snap) // before the data is archived
+	warnOfLostV2(h, snap)
+	if plan, err = h.Run(ctx, joiner.RunRestore); err != nil || plan.Step != joiner.StepEmit {
 		return plan, err
 	}
-	w.Reporter.Log.Info(plan.Text)
+	h.Reporter.Log.Info(plan.Text)
 	bump := r.bump()
-	done, err := r.Etcdutl.Restore(ctx, r.File, *plan.Config, former, found.MemberIDs(), bump)
+	done, err := r.Etcdutl.Restore(ctx, r.File, *plan.Config, former, snap.MemberIDs(), bump)
 	if err != nil {
 		return plan, notRestored(err)
 	}
-	warnOfRestored(w, done, bump, found.Revision)
-	return joiner.Restored(*p, w.Last, plan), nil
+	warnOfRestoredAlarms(h, done, bump, snap.Revision)
+	return joiner.Restored(*p, h.Last, plan), nil
 }
 
 func (r Restore) bump() int64 {
@@ -54,31 +55,34 @@ func (r Restore) bump() int64 {
 	return jump.Revision(r.Snapshot.Revision, time.Now()) - r.Snapshot.Revision
 }
 
-func restoring(found backup.Snapshot) *joiner.Restoring {
-	r := &joiner.Restoring{File: found.File, Version: found.Etcd, Members: found.Hosts(), Token: "restored-" + strings.ToLower(rand.Text())}
-	if found.Cluster != nil {
-		r.Cluster = *found.Cluster
+// restorePolicy describes the snapshot for the decision, and picks a random token for the new
+// cluster.
+func restorePolicy(snap backup.Snapshot) *joiner.Restoring {
+	r := &joiner.Restoring{File: snap.File, Version: snap.Etcd, Members: snap.Hosts(), Token: "restored-" + strings.ToLower(rand.Text())}
+	if snap.Cluster != nil {
+		r.Cluster = *snap.Cluster
 	}
-	if len(found.Members) > 0 {
-		r.Member = found.Members[0].ID
+	if len(snap.Members) > 0 {
+		r.Member = snap.Members[0].ID
 	}
 	return r
 }
 
-// formerClusters returns the clusters that this restore leaves behind. A restore that failed
-// has archived this host's data already.
-func formerClusters(w *host.Host, found backup.Snapshot) []joiner.ID {
-	d, _ := w.ReadDisk() // the decision reads it again, and says what is wrong
+// formerClusters returns the clusters that this restore leaves behind. If the data dir is empty, it
+// reads the latest archive instead, because a failed restore has archived the data already.
+func formerClusters(h *host.Host, snap backup.Snapshot) []joiner.ID {
+	d, _ := h.ReadDisk() // the decision reads it again, and reports any error
 	if d.State == joiner.DiskFresh {
 		var taken time.Time
-		if found.Time != nil {
-			taken = *found.Time // older archives have nothing to do with this disaster
+		if snap.Time != nil {
+			taken = *snap.Time // older archives have nothing to do with this disaster
 		}
-		d = datadir.LastArchive(w.Settings.Policy.DataDir, w.Settings.Policy.WALDir, taken)
+		d = datadir.LastArchive(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, taken)
 	}
-	return w.Settings.Policy.Restore.LeavesBehind(d)
+	return h.Settings.Policy.Restore.LeavesBehind(d)
 }
 
+// notRestored wraps the error of a failed restore, and attaches an exit code.
 func notRestored(err error) *exit.Error {
 	code := joiner.ExitNeedsHuman
 	if exit.Temporary(err) || datadir.Passing(err) {
@@ -87,12 +91,13 @@ func notRestored(err error) *exit.Error {
 	return exit.With(code, fmt.Errorf("the snapshot is not restored: %w", err))
 }
 
-// warnOfLostV2 says what a restore does not bring back. This host's old data may name it.
-func warnOfLostV2(w *host.Host, found backup.Snapshot) {
-	d, _ := w.ReadDisk() // the decision reads it again, and says what is wrong
+// warnOfLostV2 warns that a restore does not bring back v2 data. If this host still has its old
+// data, that shows whether there was any.
+func warnOfLostV2(h *host.Host, snap backup.Snapshot) {
+	d, _ := h.ReadDisk() // the decision reads it again, and reports any error
 	if text := d.V2.NotInSnapshot(); text != "" {
-		w.Reporter.Log.Warn(text)
-	} else if d.State != joiner.DiskData && found.Etcd.HasV2() {
-		w.Reporter.Log.Info("if the cluster had keys of the API v2, they are in no snapshot, and are not restored")
+		h.Reporter.Log.Warn(text)
+	} else if d.State != joiner.DiskData && snap.Etcd.HasV2() {
+		h.Reporter.Log.Info("if the cluster had keys of the API v2, they are not restored, because snapshots do not include them")
 	}
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// Verify checks that the cluster was recovered by the plan, and is complete. It returns a sentence
-// that says so.
+// Verify checks that the cluster was recovered by this plan, and is complete. On success it returns
+// a sentence for the operator.
 func (r *Recovery) Verify(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.Settings.Timeout)
 	defer cancel()
-	running, err := r.running(ctx)
+	running, err := r.observeRecovered(ctx)
 	if denial, denied := joiner.NotRoot(r.Settings.Policy, r.Last, "compare the data of its members"); denied {
 		return "", host.DeniedExit(denial)
 	}
@@ -25,14 +25,15 @@ func (r *Recovery) Verify(ctx context.Context) (string, error) {
 		return "", exit.NotNow(fmt.Errorf("%w: first run elastic-etcd recover apply on the chosen host, and start etcd there", err))
 	}
 	found, err := r.plan.Verify(running)
-	if refused, is := errors.AsType[*recovery.Refusal](err); is && refused.Reason == recovery.MembersMissing {
+	if refused, ok := errors.AsType[*recovery.Refusal](err); ok && refused.Reason == recovery.MembersMissing {
 		return "", exit.NotNow(fmt.Errorf("%s: %s", refused.Text, refused.Hint))
 	}
 	return found, err
 }
 
-// running asks the cluster of the plan.
-func (r *Recovery) running(ctx context.Context) (found recovery.Running, err error) {
+// observeRecovered queries the plan's cluster for its recovery mark, and for the hash of each
+// member's data.
+func (r *Recovery) observeRecovered(ctx context.Context) (found recovery.Running, err error) {
 	o, err := r.Observe(ctx)
 	if err != nil {
 		return found, err

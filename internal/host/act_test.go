@@ -97,17 +97,17 @@ func actor(t *testing.T) (*Host, *calls, *strings.Builder) {
 	log.Out = text
 	binary := filepath.Join(t.TempDir(), "etcd")
 	fakeEtcd(t, binary, "3.6.16")
-	w := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: t.TempDir(), PeerURLs: []string{"http://10.0.0.4:2380"}}}, API: c,
+	h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: t.TempDir(), PeerURLs: []string{"http://10.0.0.4:2380"}}}, API: c,
 		Etcd: etcdbin.Program{Source: etcdbin.Source{Binary: binary}}, Reporter: logging.NewReporter(log), Sources: discovery.Several{Founding: service{c}}}
-	w.Last.Discovery = joiner.Discovery{Kind: joiner.KindV2, Token: "t", Size: 2, Entries: []joiner.Entry{
+	h.Last.Discovery = joiner.Discovery{Kind: joiner.KindV2, Token: "t", Size: 2, Entries: []joiner.Entry{
 		{Key: "1", Value: "n1=http://10.0.0.1:2380"}, {Key: "2", Value: "n2=" + itsURL}, {Key: "3", Value: "n9=" + itsURL}, {Key: "5", Value: "n5=http://10.0.0.5:2380"},
 	}}
-	release, err := w.Etcd.Run(t.Context())
+	release, err := h.Etcd.Run(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Last.EtcdRelease = release
-	return w, c, text
+	h.Last.EtcdRelease = release
+	return h, c, text
 }
 
 // decided returns a plan with everything that a step may need.
@@ -142,24 +142,24 @@ func TestDo(t *testing.T) {
 		{joiner.StepRegister, false, nil, []string{"register n4=http://10.0.0.4:2380"}},
 		{joiner.StepEmit, false, errors.New(`step "emit" cannot be carried out`), nil},
 	} {
-		w, told, text := actor(t)
+		h, sent, text := actor(t)
 		if c.step != joiner.StepEmit {
-			told.err = c.err
+			sent.err = c.err
 		}
 		if c.changed {
-			fakeEtcd(t, w.Etcd.Binary, "3.7.3")
+			fakeEtcd(t, h.Etcd.Binary, "3.7.3")
 		}
-		err := w.Do(t.Context(), decided(c.step))
+		err := h.Do(t.Context(), decided(c.step))
 		if wrong := err != nil; wrong != (c.changed || c.err != nil) || c.changed && !strings.Contains(err.Error(), "from 3.6.16 to 3.7.3") {
 			t.Errorf("%s: %v", c.step, err)
 		}
-		if done := len(w.Taken) == 1; done != (err == nil) {
-			t.Errorf("%s: -o json would print %v after %v", c.step, w.Taken, err)
+		if done := len(h.Taken) == 1; done != (err == nil) {
+			t.Errorf("%s: -o json would print %v after %v", c.step, h.Taken, err)
 		}
-		if !slices.Equal(told.list, c.calls) {
-			t.Errorf("%s: told %q, want %q", c.step, told.list, c.calls)
+		if !slices.Equal(sent.list, c.calls) {
+			t.Errorf("%s: sent %q, want %q", c.step, sent.list, c.calls)
 		}
-		if forgets := len(told.list) == 2; forgets != strings.Contains(text.String(), "still has the registration of the removed member: no leave") {
+		if forgets := len(sent.list) == 2; forgets != strings.Contains(text.String(), "still has the registration of the removed member: no leave") {
 			t.Errorf("%s: logged %s", c.step, text)
 		}
 	}
@@ -168,17 +168,17 @@ func TestDo(t *testing.T) {
 // TestFounderSteps: a founder writes its record before it registers, and marks the
 // acknowledged registration. With data, the record is spent.
 func TestFounderSteps(t *testing.T) {
-	w, told, _ := actor(t)
+	h, sent, _ := actor(t)
 	recorded := func() joiner.Record {
 		t.Helper()
-		d, err := datadir.Read(w.Settings.Policy.DataDir, "")
+		d, err := datadir.Read(h.Settings.Policy.DataDir, "")
 		if err != nil || d.Record == nil {
 			t.Fatalf("%+v, %v", d, err)
 		}
 		return *d.Record
 	}
 	for _, step := range []joiner.Step{joiner.StepRecord, joiner.StepRegister} {
-		if err := w.Do(t.Context(), decided(step)); err != nil {
+		if err := h.Do(t.Context(), decided(step)); err != nil {
 			t.Fatal(err)
 		}
 		if r := recorded(); r.Token != "t" || r.MemberID != 4 || r.Registered != (step == joiner.StepRegister) || r.Spent {
@@ -186,15 +186,15 @@ func TestFounderSteps(t *testing.T) {
 		}
 	}
 	r := recorded()
-	w.Last.Disk = joiner.Disk{State: joiner.DiskData, Record: &r}
-	told.list = nil
-	w.Settle(t.Context(), decided(joiner.StepEmit))
-	if r := recorded(); !r.Spent || !slices.Equal(told.list, []string{"register n4=http://10.0.0.4:2380"}) {
-		t.Errorf("%+v, told %q", r, told.list)
+	h.Last.Disk = joiner.Disk{State: joiner.DiskData, Record: &r}
+	sent.list = nil
+	h.Settle(t.Context(), decided(joiner.StepEmit))
+	if r := recorded(); !r.Spent || !slices.Equal(sent.list, []string{"register n4=http://10.0.0.4:2380"}) {
+		t.Errorf("%+v, sent %q", r, sent.list)
 	}
-	w.Settle(t.Context(), joiner.Plan{Step: joiner.StepEmit})
-	if len(told.list) != 1 {
-		t.Errorf("told %q", told.list)
+	h.Settle(t.Context(), joiner.Plan{Step: joiner.StepEmit})
+	if len(sent.list) != 1 {
+		t.Errorf("sent %q", sent.list)
 	}
 }
 
@@ -210,14 +210,14 @@ func TestChangesAskOnceMore(t *testing.T) {
 	}
 	write(file, "#!/bin/sh\ncat "+version)
 	for _, step := range []joiner.Step{joiner.StepAdd, joiner.StepRemove} {
-		w := &Host{Etcd: etcdbin.Program{Source: etcdbin.Source{Binary: file}}, Reporter: logging.NewReporter(logrus.New())}
+		h := &Host{Etcd: etcdbin.Program{Source: etcdbin.Source{Binary: file}}, Reporter: logging.NewReporter(logrus.New())}
 		write(version, "etcd Version: 3.5.35\n")
-		w.Last.EtcdRelease = w.etcdVersion(t.Context())
+		h.Last.EtcdRelease = h.etcdVersion(t.Context())
 		write(version, "etcd Version: 3.6.16\n")
-		err := w.Do(t.Context(), joiner.Plan{Step: step})
+		err := h.Do(t.Context(), joiner.Plan{Step: step})
 		if err == nil || !strings.Contains(err.Error(), "from 3.5.35 to 3.6.16") {
 			t.Errorf("%s: %v", step, err)
 		}
-		wantVersion(t, &w.Etcd, 6)
+		wantVersion(t, &h.Etcd, 6)
 	}
 }

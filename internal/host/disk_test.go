@@ -70,16 +70,16 @@ func TestDiskUnderneath(t *testing.T) {
 			}
 		}, "writable"},
 	} {
-		w, _, _ := actor(t)
-		w.Settings.Policy.DataDir, _ = damagedDir(t)
-		c.change(w.Settings.Policy.DataDir)
-		before := pathsIn(t, filepath.Dir(w.Settings.Policy.DataDir))
-		err := w.Do(t.Context(), decided(c.step))
+		h, _, _ := actor(t)
+		h.Settings.Policy.DataDir, _ = damagedDir(t)
+		c.change(h.Settings.Policy.DataDir)
+		before := pathsIn(t, filepath.Dir(h.Settings.Policy.DataDir))
+		err := h.Do(t.Context(), decided(c.step))
 		var refusal *joiner.Refusal
 		if refused := errors.As(err, &refusal); err == nil || refused != (c.hint != "") || refused && !strings.Contains(refusal.Hint, c.hint) {
 			t.Errorf("%s: %v, %+v", c.name, err, refusal)
 		}
-		if after := pathsIn(t, filepath.Dir(w.Settings.Policy.DataDir)); strings.Join(before, "\n") != strings.Join(after, "\n") {
+		if after := pathsIn(t, filepath.Dir(h.Settings.Policy.DataDir)); strings.Join(before, "\n") != strings.Join(after, "\n") {
 			t.Errorf("%s: there were %q, and are %q", c.name, before, after)
 		}
 	}
@@ -93,21 +93,21 @@ func (full) Register(context.Context, joiner.Entry) error { return errors.New("n
 // TestRegistrationFails: only an acknowledged registration is on the disk. A member that
 // runs does not fail for it.
 func TestRegistrationFails(t *testing.T) {
-	w, told, text := actor(t)
-	w.Sources = discovery.Several{Founding: full{}}
-	if err := w.Do(t.Context(), decided(joiner.StepRecord)); err != nil {
+	h, sent, text := actor(t)
+	h.Sources = discovery.Several{Founding: full{}}
+	if err := h.Do(t.Context(), decided(joiner.StepRecord)); err != nil {
 		t.Fatal(err)
 	}
-	if err := w.Do(t.Context(), decided(joiner.StepRegister)); err == nil || !strings.Contains(err.Error(), "no room") {
+	if err := h.Do(t.Context(), decided(joiner.StepRegister)); err == nil || !strings.Contains(err.Error(), "no room") {
 		t.Errorf("register: %v", err)
 	}
-	if d, err := datadir.Read(w.Settings.Policy.DataDir, ""); err != nil || d.Record == nil || d.Record.Registered {
+	if d, err := datadir.Read(h.Settings.Policy.DataDir, ""); err != nil || d.Record == nil || d.Record.Registered {
 		t.Errorf("%+v, %v", d.Record, err)
 	}
-	if err := w.Do(t.Context(), decided(joiner.StepRemove)); err != nil || len(told.list) != 1 {
-		t.Errorf("remove: %v, told %q", err, told.list)
+	if err := h.Do(t.Context(), decided(joiner.StepRemove)); err != nil || len(sent.list) != 1 {
+		t.Errorf("remove: %v, sent %q", err, sent.list)
 	}
-	w.Settle(t.Context(), decided(joiner.StepEmit))
+	h.Settle(t.Context(), decided(joiner.StepEmit))
 	if !strings.Contains(text.String(), "no room") {
 		t.Errorf("logged %s", text)
 	}
@@ -117,23 +117,23 @@ func TestRegistrationFails(t *testing.T) {
 // also where that cannot be written.
 func TestFounderOfList(t *testing.T) {
 	for _, writable := range []bool{true, false} {
-		w, _, text := actor(t)
-		w.Settings.Policy.DataDir = filepath.Join(t.TempDir(), "data")
-		w.Last.Discovery.Kind = joiner.KindStatic
-		mark := w.Settings.Policy.DataDir + ".elastic-etcd-founder.json"
+		h, _, text := actor(t)
+		h.Settings.Policy.DataDir = filepath.Join(t.TempDir(), "data")
+		h.Last.Discovery.Kind = joiner.KindStatic
+		mark := h.Settings.Policy.DataDir + ".elastic-etcd-founder.json"
 		if !writable {
 			makes(t, mark, "in the way")
 		}
-		if err := w.Do(t.Context(), decided(joiner.StepRecord)); err != nil {
+		if err := h.Do(t.Context(), decided(joiner.StepRecord)); err != nil {
 			t.Fatal(err)
 		}
 		if warned := strings.Contains(text.String(), "if the data dir is lost"); warned == writable {
 			t.Errorf("writable %v: logged %s", writable, text)
 		}
-		if err := os.RemoveAll(w.Settings.Policy.DataDir); err != nil {
+		if err := os.RemoveAll(h.Settings.Policy.DataDir); err != nil {
 			t.Fatal(err)
 		}
-		if d, err := datadir.Read(w.Settings.Policy.DataDir, ""); err != nil || (d.Record != nil && d.Record.Spent) != writable {
+		if d, err := datadir.Read(h.Settings.Policy.DataDir, ""); err != nil || (d.Record != nil && d.Record.Spent) != writable {
 			t.Errorf("writable %v, without its data dir: %+v, %v", writable, d.Record, err)
 		}
 	}
@@ -160,8 +160,8 @@ func TestRecordOverLink(t *testing.T) {
 	if err := os.Symlink(t.TempDir(), filepath.Join(dir, "member")); err != nil {
 		t.Fatal(err)
 	}
-	w := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: dir}}}
-	err := w.record(joiner.Entry{Key: "1"})
+	h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: dir}}}
+	err := h.writeFounderRecord(joiner.Entry{Key: "1"})
 	var refusal *joiner.Refusal
 	if !errors.Is(err, datadir.ErrLink) || !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "-wal-dir") || refusal.HintFlags != "data-dir wal-dir" {
 		t.Errorf("got %v", err)
@@ -189,9 +189,9 @@ func TestRepairArchive(t *testing.T) {
 		var text bytes.Buffer
 		log := logrus.New()
 		log.Out = &text
-		w := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: dir}}, Reporter: logging.NewReporter(log)}
-		w.Last.Discovery.Token, w.Last.Disk.MemberID = c.token, 7
-		if err := w.Archive(joiner.Plan{Reason: c.reason, RecordRun: c.record}); err != nil {
+		h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: dir}}, Reporter: logging.NewReporter(log)}
+		h.Last.Discovery.Token, h.Last.Disk.MemberID = c.token, 7
+		if err := h.Archive(joiner.Plan{Reason: c.reason, RecordRun: c.record}); err != nil {
 			t.Fatal(err)
 		}
 		d, err := datadir.Read(dir, "")
@@ -213,8 +213,8 @@ func TestDeniedData(t *testing.T) {
 	dir := t.TempDir()
 	asNobody(func() {
 		for _, goesOn := range []bool{true, false} {
-			w := &Host{Settings: settings.Settings{SkipsDeniedData: goesOn, Policy: joiner.Policy{DataDir: filepath.Join(dir, "data")}}}
-			d, err := w.ReadDisk()
+			h := &Host{Settings: settings.Settings{SkipsDeniedData: goesOn, Policy: joiner.Policy{DataDir: filepath.Join(dir, "data")}}}
+			d, err := h.ReadDisk()
 			if said := fmt.Sprint(d.Unread, err); (err == nil) != goesOn || !strings.Contains(said, "denied: run this command with sudo") {
 				t.Errorf("goes on %t: %+v, %v", goesOn, d, err)
 			}
@@ -243,9 +243,9 @@ func TestUnitIsNotStopped(t *testing.T) {
 		{"", dir, "has no member data"},
 		{"/var/lib/etcd", dir, `its data dir is "/var/lib/etcd"`},
 	} {
-		w := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: c.ours}}}
+		h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: c.ours}}}
 		unit := generator.Unit{Command: []string{"/usr/bin/etcd", "--data-dir=" + c.unit}}
-		if err := w.awaitRemoval(t.Context(), &target.Target{Unit: unit}); err == nil || !strings.Contains(err.Error(), c.says) {
+		if err := h.awaitRemoval(t.Context(), &target.Target{Unit: unit}); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%q, %q: %v, want %s", c.unit, c.ours, err, c.says)
 		}
 	}

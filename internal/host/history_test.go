@@ -16,37 +16,37 @@ import (
 // TestHistoryHasResults: explain says how each attempt ended. Before that it knows of the
 // attempt, as the run may be killed.
 func TestHistoryHasResults(t *testing.T) {
-	w, told, _ := actor(t)
+	h, sent, _ := actor(t)
 	dir := t.TempDir()
-	w.Reporter.History = &decisionlog.Recorder{Dir: dir, Started: time.Now(), Log: w.Reporter.Log}
+	h.Reporter.History = &decisionlog.Recorder{Dir: dir, Started: time.Now(), Log: h.Reporter.Log}
 	plan := decided(joiner.StepAdd)
 	plan.Reason = joiner.RoomToJoin
 	attempt := func(results ...string) {
 		t.Helper()
-		w.Decided(joiner.Decision{Rules: joiner.RulesJoin, Policy: joiner.Policy{Name: "n4"}, Plan: plan})
-		w.Report(plan)
-		wantResults(t, w, dir, append(results, "not known"))
-		err := w.Do(t.Context(), plan)
+		h.Decided(joiner.Decision{Rules: joiner.RulesJoin, Policy: joiner.Policy{Name: "n4"}, Plan: plan})
+		h.Report(plan)
+		wantResults(t, h, dir, append(results, "not known"))
+		err := h.Do(t.Context(), plan)
 		plan.Cause = nil
 		if err != nil {
 			plan.Cause = &joiner.Cause{Step: plan.Step, Error: err.Error()}
 		}
 	}
-	told.err = errors.New("unhealthy cluster")
+	sent.err = errors.New("unhealthy cluster")
 	attempt()
 	attempt("failed: unhealthy cluster")
-	told.err = nil
+	sent.err = nil
 	attempt("failed: unhealthy cluster") // of equal ones in a row, the first and the last stay
-	wantResults(t, w, dir, []string{"failed: unhealthy cluster", "done after"})
+	wantResults(t, h, dir, []string{"failed: unhealthy cluster", "done after"})
 	if list := explained(t, explain.Query{Dir: dir}); strings.Count(list, "joins as a learner: failed") != 1 || strings.Count(list, "joins as a learner ") != 1 {
 		t.Errorf("the list is\n%s", list)
 	}
 }
 
 // wantResults checks what explain says about the results of all decisions.
-func wantResults(t *testing.T, w *Host, dir string, want []string) {
+func wantResults(t *testing.T, h *Host, dir string, want []string) {
 	t.Helper()
-	w.Reporter.History.Close()
+	h.Reporter.History.Close()
 	text := explained(t, explain.Query{Dir: dir, Member: "n4"})
 	got := regexp.MustCompile(`(?m)^ +result +(.*)$`).FindAllStringSubmatch(text, -1)
 	if !slices.EqualFunc(got, want, func(got []string, want string) bool { return strings.HasPrefix(got[1], want) }) {

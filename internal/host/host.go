@@ -1,5 +1,5 @@
-// Package host implements joiner.World on a real machine. It observes the disk, the sources and the
-// members, and carries out the steps that joiner decides.
+// Package host implements joiner.World on a real machine. It observes the data dir, the discovery
+// sources and the members, and carries out the steps that package joiner decides on.
 package host
 
 import (
@@ -16,30 +16,33 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Host implements joiner.World: the disk, the discovery service and the cluster.
+// Host is the machine that this process runs on, with its connections to the discovery sources and
+// the cluster. It implements joiner.World, and is not safe for concurrent use.
 type Host struct {
-	Settings    settings.Settings
-	Disk        datadir.Reader
-	Sources     discovery.Several
-	API         Members
-	Etcd        etcdbin.Program
-	Reporter    *logging.Reporter
-	Last        joiner.Observation
-	lastWarning map[string]string // last error by source
-	// missedSince is when the discovery service first lacked an acknowledged
-	// registration.
-	missedSince time.Time
-	registered  chan struct{} // see registrations
-	probes      int           // completed looks
-	resumes     bool          // see start
-	Taken       []joiner.Plan // completed steps
-	saved       time.Time     // when a snapshot was saved before a removal, or failed
-	savedOf     joiner.ID     // the cluster of that snapshot
-	// Deliverable checks that the result can be written; nil = there is none to write.
+	Settings settings.Settings
+	Disk     datadir.Reader
+	Sources  discovery.Several
+	API      Members
+	Etcd     etcdbin.Program // the etcd binary that would start here
+	Reporter *logging.Reporter
+	// Deliverable checks that etcd's configuration could be written. It is nil if the command
+	// writes none.
 	Deliverable func() error
+
+	Last  joiner.Observation // the latest observation
+	Taken []joiner.Plan      // the steps that have succeeded, in order
+
+	lastWarning  map[string]string // the latest warning by topic, so that it is not repeated
+	missingSince time.Time         // since when the discovery service lacks a registration that it acknowledged
+	registered   chan struct{}     // signals new registrations; see watchRegistrations
+	probes       int               // the number of observations so far
+	resumes      bool              // this run only decides whether etcd may start; see Start
+	snapshotAt   time.Time         // when a snapshot before a removal was last attempted
+	snapshotOf   joiner.ID         // the cluster of that snapshot
 }
 
-// Members asks and changes the members of clusters. It is an etcdapi.API.
+// Members is the part of etcdapi.API that a Host uses to query clusters and change their
+// membership. Tests substitute their own.
 type Members interface {
 	Look(ctx context.Context, where etcdapi.Where) etcdapi.Snapshot
 	Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
@@ -59,98 +62,75 @@ type Members interface {
 	Close()
 }
 
-// New connects to the sources and the members. It sends no request yet.
+// New sets up the clients for the discovery sources and the members. It sends no request yet. The
+// caller must call Close.
 func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
-	w := &Host{Settings: s, Etcd: etcdbin.Program{Source: s.Etcd}, Reporter: r, lastWarning: map[string]string{}}
+	h := &Host{Settings: s, Etcd: etcdbin.Program{Source: s.Etcd}, Reporter: r, lastWarning: map[string]string{}}
 	var err error
-	if w.Sources, err = s.Sources.Connect(); err != nil {
+	if h.Sources, err = s.Sources.Connect(); err != nil {
 		return nil, err
 	}
-	w.API, err = etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, ClientPort: s.ClientPort, Client: s.Client, Peer: s.Peer, As: s.Credentials, Own: s.Policy.PeerURLs, Thorough: s.Thorough})
+	h.API, err = etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, ClientPort: s.ClientPort, Client: s.Client, Peer: s.Peer, As: s.Credentials, Own: s.Policy.PeerURLs, Thorough: s.Thorough})
 	if err != nil {
 		return nil, exit.Usagef("%w", err)
 	}
-	return w, nil
+	return h, nil
 }
 
-func (w *Host) Close() {
-	w.Sources.Close()
-	w.API.Close()
-	w.Reporter.History.Close()
+// Close closes the connections and the decision history.
+func (h *Host) Close() {
+	h.Sources.Close()
+	h.API.Close()
+	h.Reporter.History.Close()
 }
 
-// Decision is a function of the joiner that decides and acts.
+// Decision is a decision loop of package joiner, such as joiner.Run.
 type Decision func(context.Context, joiner.Policy, joiner.World) (joiner.Plan, error)
 
-// Run decides and acts until -timeout. With --standby it has no time limit.
-func (w *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
-	w.ReadAhead(ctx)
+// Run runs decide until it reaches a result or -timeout expires. With --standby there is no time
+// limit.
+func (h *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
+	h.ReadAhead(ctx)
 	limited := ctx
-	if !w.Settings.Policy.Standby {
+	if !h.Settings.Policy.Standby {
 		var cancel context.CancelFunc
-		limited, cancel = context.WithTimeout(ctx, w.Settings.Timeout)
+		limited, cancel = context.WithTimeout(ctx, h.Settings.Timeout)
 		defer cancel()
 	}
-	w.Reporter.Until, _ = limited.Deadline()
-	plan, err := decide(limited, w.Settings.Policy, w)
+	h.Reporter.Until, _ = limited.Deadline()
+	plan, err := decide(limited, h.Settings.Policy, h)
 	if err != nil {
 		return plan, exit.Unexpected(err)
 	}
-	return interrupted(ctx, plan), nil
+	return markInterrupted(ctx, plan), nil
 }
 
-// Start decides whether etcd may start, and how. If this host has data, that is all that its
-// looks are for.
-func (w *Host) Start(ctx context.Context) (joiner.Plan, error) {
-	w.resumes = true
-	return w.Run(ctx, joiner.Run)
+// Start decides whether etcd may start, and how. If this host has data, the only question is
+// whether etcd may resume with it, so probes need not wait for every member.
+func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
+	h.resumes = true
+	return h.Run(ctx, joiner.Run)
 }
 
-// Finish logs how the run ended, and returns its exit code.
-func (w *Host) Finish(plan joiner.Plan) error {
-	w.Reporter.End(plan)
+// Finish logs how the run ended, and returns an error with the plan's exit code, or nil on success.
+func (h *Host) Finish(plan joiner.Plan) error {
+	h.Reporter.End(plan)
 	if plan.Exit != joiner.ExitDone {
 		return exit.Silently(plan.Exit)
 	}
 	return nil
 }
 
-// interrupted marks a plan that a signal cut short.
-func interrupted(ctx context.Context, plan joiner.Plan) joiner.Plan {
+// markInterrupted turns a plan that a signal cut short into a temporary failure.
+func markInterrupted(ctx context.Context, plan joiner.Plan) joiner.Plan {
 	if ctx.Err() != nil && !plan.Final() {
 		plan.Text, plan.Exit = "interrupted: "+plan.Text, joiner.ExitNotNow
 	}
 	return plan
 }
 
-// Decided keeps what a decision rests on, for the history.
-func (w *Host) Decided(d joiner.Decision) { w.Reporter.History.Decided(d) }
+// Decided records a decision and its inputs in the history.
+func (h *Host) Decided(d joiner.Decision) { h.Reporter.History.Decided(d) }
 
 // Report logs a step or a wait.
-func (w *Host) Report(plan joiner.Plan) { w.Reporter.Step(plan) }
-
-// Settle does what follows a decision: it logs warnings, marks a spent founder record,
-// and registers a member that joined. Its failures do not change the decision.
-func (w *Host) Settle(ctx context.Context, plan joiner.Plan) {
-	for _, warning := range joiner.Warnings(w.Settings.Policy, w.Last) {
-		w.Reporter.Log.Warn(warning)
-	}
-	if r := w.Last.Disk.Record; r != nil && w.Last.Disk.State == joiner.DiskData {
-		if err := datadir.MarkSpent(w.Settings.Policy.DataDir); err != nil {
-			w.Reporter.Log.Warnf("%v", err)
-		}
-	}
-	w.announce(ctx, plan)
-}
-
-// announce registers a member with the discovery service, and warns if that fails.
-func (w *Host) announce(ctx context.Context, plan joiner.Plan) {
-	if plan.Entry == nil || w.Sources.Founding == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	if err := w.Sources.Founding.Register(ctx, *plan.Entry); err != nil {
-		w.Reporter.Log.Warnf("this member is not registered with the discovery service, so later hosts may not find the cluster: %v", err)
-	}
-}
+func (h *Host) Report(plan joiner.Plan) { h.Reporter.Step(plan) }

@@ -3,11 +3,8 @@ package host
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"net"
-	"os"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -16,137 +13,116 @@ import (
 	"github.com/sttts/elastic-etcd/preflight"
 )
 
-// Observe looks at the disk, the discovery service and every member that they lead to.
-func (w *Host) Observe(ctx context.Context) (joiner.Observation, error) {
+// Observe reads the data dir, queries the discovery sources, and probes every member that they lead
+// to. It also stores the result in h.Last.
+func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 	var o joiner.Observation
 	var err error
-	o.EtcdRelease = w.etcdVersion(ctx)
+	o.EtcdRelease = h.etcdVersion(ctx)
 	o.EtcdVersion = o.EtcdRelease.Version
-	w.Disk.Etcd, w.Disk.Lenient = o.EtcdVersion, w.Settings.Policy.LenientData
-	if o.Disk, err = w.ReadDisk(); err != nil {
+	h.Disk.Etcd, h.Disk.Lenient = o.EtcdVersion, h.Settings.Policy.LenientData
+	if o.Disk, err = h.ReadDisk(); err != nil {
 		return o, readFailed(err)
 	}
-	o.Discovery, o.Hints = w.askSources(ctx, o.Disk)
-	o.Discovery = o.Discovery.After(w.Last.Discovery)
-	w.warn(o.Hints)
-	selfCheck := w.preflight(ctx)
-	at := Where(o.Discovery, o.Hints, w.probes)
-	w.probes++
-	at.Data, at.Self, at.Known, at.Resumes = o.Disk.ClusterID, o.Disk.MemberID, o.Disk.Members, w.resumes
+	o.Discovery, o.Hints = h.querySources(ctx, o.Disk)
+	o.Discovery = o.Discovery.After(h.Last.Discovery)
+	h.warnOfHints(o.Hints)
+	selfCheck := h.startPreflight(ctx)
+	at := Where(o.Discovery, o.Hints, h.probes)
+	h.probes++
+	at.Data, at.Self, at.Known, at.Resumes = o.Disk.ClusterID, o.Disk.MemberID, o.Disk.Members, h.resumes
 	at.Restore, at.Running = o.Disk.Restore, o.Disk.Running
-	if r := w.Settings.Policy.Restore; r != nil { // this host's data may be of an earlier restore
+	if r := h.Settings.Policy.Restore; r != nil { // this host's data may come from an earlier restore
 		at.Data, at.Self = cmp.Or(r.Cluster, at.Data), cmp.Or(r.Member, at.Self)
-		at.Known, at.Restores = w.Settings.Policy.FormerMembers(o.Disk), true
-		o.Sightings = w.Survey(ctx, at.Known, o)
+		at.Known, at.Restores = h.Settings.Policy.FormerMembers(o.Disk), true
+		o.Sightings = h.Survey(ctx, at.Known, o)
 		o.Disk.Short = "" // datadir.Room has checked that, and counts what a killed restore left as free
-		o.Disk.NoArchive = datadir.NoArchiveToRestore(w.Settings.Policy.DataDir, w.Settings.Policy.WALDir, o.Disk)
+		o.Disk.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, o.Disk)
 	}
-	sight := w.API.Look(ctx, at)
-	o.Disputes, o.Recoveries = sight.Disputes, sight.Recoveries
-	o.Clusters, o.Views, o.Failures, o.Contacts, o.Named = sight.Clusters, sight.Views, sight.Failures, sight.Contacts, sight.Named
+	probed := h.API.Look(ctx, at)
+	o.Disputes, o.Recoveries = probed.Disputes, probed.Recoveries
+	o.Clusters, o.Views, o.Failures, o.Contacts, o.Named = probed.Clusters, probed.Views, probed.Failures, probed.Contacts, probed.Named
 	o.Preflight = <-selfCheck
-	o.EtcdMissing, o.EtcdLate = w.Etcd.Missing(o.EtcdRelease), w.Etcd.TemporaryError()
-	if !o.Disk.Running { // else no etcd is about to start
-		w.askV2(ctx, &o)
+	o.EtcdMissing, o.EtcdLate = h.Etcd.Missing(o.EtcdRelease), h.Etcd.TemporaryError()
+	if !o.Disk.Running { // otherwise no etcd is about to start
+		h.addV2Data(ctx, &o)
 	}
-	o.Forgotten, o.Saved = w.forgotten(o), w.hasSaved(o.Clusters)
-	w.Last = o
+	o.Forgotten, o.Saved = h.registrationMissingFor(o), h.triedSnapshot(o.Clusters)
+	h.Last = o
 	return o, nil
 }
 
-// ReadAhead reads the data before the clock starts: -timeout is for waiting, not for reading
-// gigabytes. The first look finds the result in the reader, if that has the same version of etcd,
-// or reports the error.
-func (w *Host) ReadAhead(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, w.Settings.Timeout)
-	defer cancel()
-	w.Disk.Etcd = w.etcdVersion(ctx).Version
-	_, _ = w.ReadDisk()
-}
-
-// ReadDisk reads the data dir. Without a name and -data-dir there is none to read.
-func (w *Host) ReadDisk() (joiner.Disk, error) {
-	if w.Settings.Policy.DataDir == "" {
-		return joiner.Disk{State: joiner.DiskFresh, Unread: w.Settings.NoDataDir}, nil
-	}
-	d, err := w.Disk.Read(w.Settings.Policy.DataDir, w.Settings.Policy.WALDir)
-	if errors.Is(err, fs.ErrPermission) && os.Geteuid() != 0 {
-		err = fmt.Errorf("%w: run this command with sudo", err)
-		if w.Settings.SkipsDeniedData {
-			return joiner.Disk{State: joiner.DiskFresh, Unread: err.Error()}, nil
-		}
-	}
-	return d, err
-}
-
-// forgotten returns for how long the discovery service has lacked an acknowledged
-// registration.
-func (w *Host) forgotten(o joiner.Observation) joiner.Duration {
+// registrationMissingFor returns how long the discovery service has lacked a registration that it
+// had acknowledged, or 0.
+func (h *Host) registrationMissingFor(o joiner.Observation) joiner.Duration {
 	switch {
 	case !o.HasForgotten():
-		w.missedSince = time.Time{}
+		h.missingSince = time.Time{}
 		return 0
-	case w.missedSince.IsZero():
-		w.missedSince = time.Now()
+	case h.missingSince.IsZero():
+		h.missingSince = time.Now()
 	}
-	return joiner.Duration(time.Since(w.missedSince))
+	return joiner.Duration(time.Since(h.missingSince))
 }
 
-// etcdVersion returns the version of the etcd that would start now.
-func (w *Host) etcdVersion(ctx context.Context) joiner.Release {
-	v, err := w.Etcd.Release(ctx)
-	if why := fmt.Sprint(err); err != nil && ctx.Err() == nil && why != w.lastWarning[EtcdUnknown] {
-		w.Reporter.Log.Warnf("%s: %s", EtcdUnknown, why)
-		w.lastWarning[EtcdUnknown] = why
+// etcdVersion returns the version of the etcd that would start now. If that is unknown, it warns
+// once for each cause.
+func (h *Host) etcdVersion(ctx context.Context) joiner.Release {
+	v, err := h.Etcd.Release(ctx)
+	if why := fmt.Sprint(err); err != nil && ctx.Err() == nil && why != h.lastWarning[EtcdUnknown] {
+		h.Reporter.Log.Warnf("%s: %s", EtcdUnknown, why)
+		h.lastWarning[EtcdUnknown] = why
 	}
 	return v
 }
 
+// EtcdUnknown begins the warning that the version of this host's etcd could not be determined.
 const EtcdUnknown = "the etcd version of this host is unknown"
 
-// warn logs hints that fail: each error once.
-func (w *Host) warn(hints []joiner.Hint) {
-	for _, h := range hints {
-		if h.Error != "" && h.Error != w.lastWarning[h.Source] {
-			w.Reporter.Log.Warnf("%s: %s", h.Source, h.Error)
+// warnOfHints logs the errors of hint sources, unless they are the same as last time.
+func (h *Host) warnOfHints(hints []joiner.Hint) {
+	for _, hint := range hints {
+		if hint.Error != "" && hint.Error != h.lastWarning[hint.Source] {
+			h.Reporter.Log.Warnf("%s: %s", hint.Source, hint.Error)
 		}
-		w.lastWarning[h.Source] = h.Error
+		h.lastWarning[hint.Source] = hint.Error
 	}
 }
 
-// preflight checks the settings of this host while the members are asked.
-func (w *Host) preflight(ctx context.Context) <-chan joiner.Preflight {
+// startPreflight checks the settings of this host in the background, while the members are probed.
+func (h *Host) startPreflight(ctx context.Context) <-chan joiner.Preflight {
 	found := make(chan joiner.Preflight, 1)
 	go func() {
 		f := joiner.Preflight{
-			Unresolved: preflight.Unresolved(ctx, net.DefaultResolver, w.Settings.Policy.PeerURLs),
+			Unresolved: preflight.Unresolved(ctx, net.DefaultResolver, h.Settings.Policy.PeerURLs),
 		}
-		f.Certificate, f.CertificateEnds = preflight.Certificate(w.Settings.OwnCerts, w.Settings.Policy.PeerURLs, time.Now())
-		f.Undeliverable, f.UndeliverableForGood = w.undeliverable()
+		f.Certificate, f.CertificateEnds = preflight.Certificate(h.Settings.OwnCerts, h.Settings.Policy.PeerURLs, time.Now())
+		f.Undeliverable, f.UndeliverableForGood = h.undeliverable()
 		found <- f
 	}()
 	return found
 }
 
-func (w *Host) undeliverable() (why string, forGood bool) {
-	if w.Deliverable == nil {
+// undeliverable returns why etcd's configuration could not be written, or "" if it could.
+func (h *Host) undeliverable() (why string, permanent bool) {
+	if h.Deliverable == nil {
 		return "", false
 	}
-	err := w.Deliverable()
+	err := h.Deliverable()
 	if err == nil {
 		return "", false
 	}
 	return err.Error(), !exit.Temporary(err)
 }
 
-// Survey asks where members of a lost cluster may still run: at the addresses of these members, and
-// at those of the sources in an observation.
-func (w *Host) Survey(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
-	seen := w.API.Survey(ctx, members, Where(o.Discovery, o.Hints, w.probes))
+// Survey finds out whether members of a lost cluster still run. It probes the addresses of the
+// given members, and those that the sources in o supply.
+func (h *Host) Survey(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
+	seen := h.API.Survey(ctx, members, Where(o.Discovery, o.Hints, h.probes))
 	const topic = "unreached members"
-	if warning := joiner.Unreached(seen); warning != "" && warning != w.lastWarning[topic] {
-		w.Reporter.Log.Warn(warning)
-		w.lastWarning[topic] = warning
+	if warning := joiner.Unreached(seen); warning != "" && warning != h.lastWarning[topic] {
+		h.Reporter.Log.Warn(warning)
+		h.lastWarning[topic] = warning
 	}
 	return seen
 }

@@ -16,33 +16,36 @@ import (
 )
 
 const (
-	// firstTime limits a snapshot before a removal. A run that does not probe for 15 s has to watch
-	// a dead member again, for the whole of -dead-after (joiner.Ledger).
-	firstTime = 10 * time.Second
-	// recentSnapshot is the age up to which an existing snapshot will do. Otherwise a removal that
-	// fails again and again would replace all older snapshots.
+	// snapshotTimeout bounds a snapshot before a removal. It must stay below 15 s: after a longer
+	// gap between probes, a dead member has to be watched again for the whole of -dead-after (see
+	// joiner.Ledger).
+	snapshotTimeout = 10 * time.Second
+	// recentSnapshot is the age up to which an existing snapshot is good enough. Without it, a
+	// removal that keeps failing would replace all older snapshots.
 	recentSnapshot = time.Hour
 )
 
-// hasSaved reports whether this run has recently tried to save a snapshot of one of the clusters.
-func (w *Host) hasSaved(clusters []joiner.Cluster) bool {
-	return time.Since(w.saved) < recentSnapshot && slices.ContainsFunc(clusters, func(c joiner.Cluster) bool { return c.ID == w.savedOf })
+// triedSnapshot reports whether this run has recently tried to save a snapshot of one of the
+// clusters.
+func (h *Host) triedSnapshot(clusters []joiner.Cluster) bool {
+	return time.Since(h.snapshotAt) < recentSnapshot && slices.ContainsFunc(clusters, func(c joiner.Cluster) bool { return c.ID == h.snapshotOf })
 }
 
-// snapshotFirst saves a snapshot before a removal. If that fails, the removal goes on, also
-// while a disk or a network file system hangs, which no context ends.
-func (w *Host) snapshotFirst(ctx context.Context, cluster joiner.ID) {
-	w.saved, w.savedOf = time.Now(), cluster
-	limit := firstTime
+// snapshotBeforeRemoval tries to save a snapshot, and only warns if that fails, so that the removal
+// proceeds. It saves in a goroutine, because a context cannot interrupt a write to a disk or a
+// network file system that hangs.
+func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
+	h.snapshotAt, h.snapshotOf = time.Now(), cluster
+	limit := snapshotTimeout
 	if end, limited := ctx.Deadline(); limited {
 		limit = min(limit, time.Until(end)/2) // the removal needs time, too
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it takes longer than %s", limit.Round(time.Second)))
 	defer cancel()
-	s, _ := joiner.StatusOf(w.Settings.Policy, w.Last)
-	w.warnOfV2(ctx, s.Cluster, w.Last.Disk)
+	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
+	h.warnOfV2(ctx, s.Cluster, h.Last.Disk)
 	ended := make(chan error, 1)
-	go func() { ended <- w.saveNow(ctx, s, cluster) }()
+	go func() { ended <- h.saveUnlessRecent(ctx, s, cluster) }()
 	var err error
 	select {
 	case err = <-ended:
@@ -50,40 +53,40 @@ func (w *Host) snapshotFirst(ctx context.Context, cluster joiner.ID) {
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		w.Reporter.Log.Warnf("no snapshot before the removal, which goes on: %v", err)
+		h.Reporter.Log.Warnf("no snapshot before the removal, which goes on: %v", err)
 	}
 }
 
-// saveNow saves a snapshot of the cluster that was seen last, unless there is a recent one.
-func (w *Host) saveNow(ctx context.Context, s joiner.Status, cluster joiner.ID) error {
-	to := w.Settings.Snapshots
+// saveUnlessRecent saves a snapshot of the cluster in s, unless a recent one exists.
+func (h *Host) saveUnlessRecent(ctx context.Context, s joiner.Status, cluster joiner.ID) error {
+	to := h.Settings.Snapshots
 	if n, found := snapshot.Latest(to.Dir, cluster); found && time.Since(n.At).Abs() < recentSnapshot {
-		w.Reporter.Log.Infof("no new snapshot: %s is less than an hour old", filepath.Join(to.Dir, n.String()))
+		h.Reporter.Log.Infof("no new snapshot: %s is less than an hour old", filepath.Join(to.Dir, n.String()))
 		return nil
 	}
 	if s.Cluster.ID != cluster {
 		return errors.New("no quorum of the cluster answers")
 	}
-	saved, err := to.Save(ctx, w.API, s, w.Reporter.Log)
+	saved, err := to.Save(ctx, h.API, s, h.Reporter.Log)
 	if err == nil {
-		w.Reporter.Log.Infof("saved %s (%s)", saved.File, format.Bytes(saved.Size))
+		h.Reporter.Log.Infof("saved %s (%s)", saved.File, format.Bytes(saved.Size))
 	}
 	return err
 }
 
-// SaveSnapshot saves a snapshot of this host's cluster, and deletes old ones. It waits for
-// no quorum.
-func (w *Host) SaveSnapshot(ctx context.Context, to backup.Store) (none backup.Snapshot, err error) {
-	s, o, err := AwaitStatus(ctx, w.Settings.Policy, w.Observe)
+// SaveSnapshot saves a snapshot of this host's cluster, and deletes old ones. If the cluster has no
+// quorum, it fails instead of waiting for one.
+func (h *Host) SaveSnapshot(ctx context.Context, to backup.Store) (none backup.Snapshot, err error) {
+	s, o, err := AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 	if err != nil {
 		return none, exit.Refused(err)
 	}
-	if denial, denied := joiner.NotRoot(w.Settings.Policy, o, "save a snapshot"); denied {
+	if denial, denied := joiner.NotRoot(h.Settings.Policy, o, "save a snapshot"); denied {
 		return none, DeniedExit(denial)
 	}
-	if err := StatusExit(w.Settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
+	if err := StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
 		return none, err
 	}
-	w.warnOfV2(ctx, s.Cluster, o.Disk)
-	return to.Save(ctx, w.API, s, w.Reporter.Log)
+	h.warnOfV2(ctx, s.Cluster, o.Disk)
+	return to.Save(ctx, h.API, s, h.Reporter.Log)
 }

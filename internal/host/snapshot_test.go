@@ -27,9 +27,9 @@ func (m *mute) Snapshot(ctx context.Context, _ joiner.ID, _ []joiner.ID) (*etcda
 	return nil, m.note(errors.New("refused"), "snapshot")
 }
 
-// TestSnapshotFirst: a removal goes on without a snapshot, and has half of the time. A
+// TestSnapshotBeforeRemoval: a removal goes on without a snapshot, and has half of the time. A
 // recent snapshot of the same cluster will do.
-func TestSnapshotFirst(t *testing.T) {
+func TestSnapshotBeforeRemoval(t *testing.T) {
 	now := time.Now()
 	for _, c := range []struct {
 		name string
@@ -41,24 +41,24 @@ func TestSnapshotFirst(t *testing.T) {
 		{"of another cluster", snapshot.Name{At: now, Cluster: 0xc2}, true, "no snapshot before the removal, which goes on: refused"},
 		{"recent", snapshot.Name{At: now.Add(-time.Minute), Cluster: 0xc1}, false, "no new snapshot: "},
 	} {
-		w, told, log := actor(t)
-		m := &mute{calls: told}
-		w.API, w.Settings.Snapshots = m, backup.Store{Dir: t.TempDir()}
-		w.Last.Clusters = []joiner.Cluster{{ID: 0xc1, Named: true, Members: []joiner.Member{{ID: 1, ClientURLs: []string{"http://10.0.0.1:2379"}, Health: joiner.Health{Following: true}}}}}
-		w.Last.Discovery = joiner.Discovery{}
-		if err := os.WriteFile(filepath.Join(w.Settings.Snapshots.Dir, c.has.String()), nil, 0o600); err != nil {
+		h, sent, log := actor(t)
+		m := &mute{calls: sent}
+		h.API, h.Settings.Snapshots = m, backup.Store{Dir: t.TempDir()}
+		h.Last.Clusters = []joiner.Cluster{{ID: 0xc1, Named: true, Members: []joiner.Member{{ID: 1, ClientURLs: []string{"http://10.0.0.1:2379"}, Health: joiner.Health{Following: true}}}}}
+		h.Last.Discovery = joiner.Discovery{}
+		if err := os.WriteFile(filepath.Join(h.Settings.Snapshots.Dir, c.has.String()), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		ctx, stop := context.WithTimeout(t.Context(), 8*time.Second)
-		if err := w.Do(ctx, decided(joiner.StepSnapshot)); err != nil || !w.hasSaved(w.Last.Clusters) {
-			t.Errorf("%s: %v, saved %v", c.name, err, w.saved)
+		if err := h.Do(ctx, decided(joiner.StepSnapshot)); err != nil || !h.triedSnapshot(h.Last.Clusters) {
+			t.Errorf("%s: %v, saved %v", c.name, err, h.snapshotAt)
 		}
-		if w.hasSaved([]joiner.Cluster{{ID: 0xc2}}) {
+		if h.triedSnapshot([]joiner.Cluster{{ID: 0xc2}}) {
 			t.Errorf("%s: the snapshot counts for another cluster", c.name)
 		}
 		stop()
-		if asked := len(told.list) == 1; asked != c.asks || m.left > 4*time.Second {
-			t.Errorf("%s: told %q with %s left", c.name, told.list, m.left)
+		if asked := len(sent.list) == 1; asked != c.asks || m.left > 4*time.Second {
+			t.Errorf("%s: sent %q with %s left", c.name, sent.list, m.left)
 		}
 		if strings.Count(log.String(), "\n") != 1 || !strings.Contains(log.String(), c.log) {
 			t.Errorf("%s: logged %s", c.name, log)
@@ -71,16 +71,16 @@ type stuck struct{ *calls }
 
 func (stuck) Snapshot(context.Context, joiner.ID, []joiner.ID) (*etcdapi.Stream, error) { select {} }
 
-// TestSnapshotFirstHangs: the removal goes on.
-func TestSnapshotFirstHangs(t *testing.T) {
+// TestSnapshotBeforeRemovalHangs: the removal goes on.
+func TestSnapshotBeforeRemovalHangs(t *testing.T) {
 	t.Parallel()
-	w, told, log := actor(t)
-	w.API, w.Settings.Snapshots = stuck{told}, backup.Store{Dir: t.TempDir()}
-	w.Last.Clusters = []joiner.Cluster{{ID: 0xc1, Named: true, Members: []joiner.Member{{ID: 1}}}}
-	w.Last.Discovery = joiner.Discovery{}
+	h, sent, log := actor(t)
+	h.API, h.Settings.Snapshots = stuck{sent}, backup.Store{Dir: t.TempDir()}
+	h.Last.Clusters = []joiner.Cluster{{ID: 0xc1, Named: true, Members: []joiner.Member{{ID: 1}}}}
+	h.Last.Discovery = joiner.Discovery{}
 	ctx, stop := context.WithTimeout(t.Context(), 600*time.Millisecond)
 	defer stop()
-	if err := w.Do(ctx, decided(joiner.StepSnapshot)); err != nil || !strings.Contains(log.String(), "no snapshot before the removal, which goes on: ") {
+	if err := h.Do(ctx, decided(joiner.StepSnapshot)); err != nil || !strings.Contains(log.String(), "no snapshot before the removal, which goes on: ") {
 		t.Errorf("%v: %s", err, log)
 	}
 }

@@ -8,25 +8,26 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// sourcesGrace is how long a host with data waits for its sources before it asks the
-// members that the data knows.
+// sourcesGrace is how long a host with data waits for its sources before it probes the members
+// recorded in that data.
 const sourcesGrace = 300 * time.Millisecond
 
-// sourceAnswers is what the sources say.
+// sourceAnswers holds the results of all sources.
 type sourceAnswers struct {
 	discovery joiner.Discovery
 	hints     []joiner.Hint
 }
 
-// askSources asks the discovery service and the other sources. It does not wait for them if
-// the members that this host's data knows confirm that the host is a member.
-func (w *Host) askSources(ctx context.Context, d joiner.Disk) (joiner.Discovery, []joiner.Hint) {
-	ctx, enough := context.WithCancel(ctx)
-	defer enough()
+// querySources queries the discovery service and the other sources. It stops waiting for them if
+// the members recorded in the data dir confirm that this host is a member, so that a discovery
+// service that hangs does not delay a restart.
+func (h *Host) querySources(ctx context.Context, d joiner.Disk) (joiner.Discovery, []joiner.Hint) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	answers := make(chan sourceAnswers, 1)
 	go func() {
 		var s sourceAnswers
-		s.discovery, s.hints = w.Sources.Look(ctx)
+		s.discovery, s.hints = h.Sources.Look(ctx)
 		answers <- s
 	}()
 	select {
@@ -34,15 +35,16 @@ func (w *Host) askSources(ctx context.Context, d joiner.Disk) (joiner.Discovery,
 		return s.discovery, s.hints
 	case <-time.After(sourcesGrace):
 	}
-	if d.State == joiner.DiskData && w.confirmed(ctx, d) {
-		enough()
+	if d.State == joiner.DiskData && h.isConfirmedMember(ctx, d) {
+		cancel()
 	}
 	s := <-answers
 	return s.discovery, s.hints
 }
 
-// confirmed reports whether the cluster of this host's data lists this host.
-func (w *Host) confirmed(ctx context.Context, d joiner.Disk) bool {
-	seen := w.API.Look(ctx, etcdapi.Where{Data: d.ClusterID, Self: d.MemberID, Known: d.Members, Running: d.Running, Resumes: w.resumes})
+// isConfirmedMember reports whether the cluster recorded in the data dir lists this host as a
+// member.
+func (h *Host) isConfirmedMember(ctx context.Context, d joiner.Disk) bool {
+	seen := h.API.Look(ctx, etcdapi.Where{Data: d.ClusterID, Self: d.MemberID, Known: d.Members, Running: d.Running, Resumes: h.resumes})
 	return joiner.Observation{Disk: d, Clusters: seen.Clusters}.IsMember()
 }

@@ -47,85 +47,85 @@ func TestSourcesHang(t *testing.T) {
 		list  []joiner.Member
 		waits bool
 	}{"a member": {list: []joiner.Member{{ID: 7}}}, "not a member": {list: []joiner.Member{{ID: 8}}, waits: true}} {
-		w := &Host{Sources: discovery.Several{Founding: hanging{}}, API: listing{list: c.list}}
+		h := &Host{Sources: discovery.Several{Founding: hanging{}}, API: listing{list: c.list}}
 		ctx, cancel := context.WithTimeout(t.Context(), 2*sourcesGrace)
-		if d, _ := w.askSources(ctx, disk); d.Error == "" || (ctx.Err() != nil) != c.waits {
+		if d, _ := h.querySources(ctx, disk); d.Error == "" || (ctx.Err() != nil) != c.waits {
 			t.Errorf("%s: %+v, %v", name, d, ctx.Err())
 		}
 		cancel()
 	}
 }
 
-// noting notes what its looks are for.
-type noting struct {
+// probeRecorder records the purpose of each probe.
+type probeRecorder struct {
 	Members
 	resumes []bool
 	last    etcdapi.Where
 }
 
-func (n *noting) Look(_ context.Context, where etcdapi.Where) etcdapi.Snapshot {
+func (n *probeRecorder) Look(_ context.Context, where etcdapi.Where) etcdapi.Snapshot {
 	n.resumes, n.last = append(n.resumes, where.Resumes), where
 	return etcdapi.Snapshot{}
 }
 
-// newNoting returns a host that sees no member, and what it looks for.
-func newNoting(t *testing.T, own joiner.Policy) (*Host, *noting) {
+// newProbeRecorder returns a host that sees no member, and the record of its probes.
+func newProbeRecorder(t *testing.T, own joiner.Policy) (*Host, *probeRecorder) {
 	t.Helper()
-	w, err := New(settings.Settings{Policy: own, Timeout: time.Minute, Etcd: etcdbin.Source{Given: true}}, logging.NewReporter(logrus.New()))
+	h, err := New(settings.Settings{Policy: own, Timeout: time.Minute, Etcd: etcdbin.Source{Given: true}}, logging.NewReporter(logrus.New()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(w.Close)
-	n := &noting{Members: w.API}
-	w.API = n
-	return w, n
+	t.Cleanup(h.Close)
+	n := &probeRecorder{Members: h.API}
+	h.API = n
+	return h, n
 }
 
-// TestOnlyAStartResumes: only the start of etcd on this host's data may look briefly. Every
+// TestOnlyAStartResumes: only the start of etcd on this host's data may cut a probe short. Every
 // other decision may need to know which member is silent.
 func TestOnlyAStartResumes(t *testing.T) {
 	for want, decide := range map[bool]func(*Host) (joiner.Plan, error){
-		true:  func(w *Host) (joiner.Plan, error) { return w.Start(t.Context()) },
-		false: func(w *Host) (joiner.Plan, error) { return w.Run(t.Context(), joiner.RunRepair) },
+		true:  func(h *Host) (joiner.Plan, error) { return h.Start(t.Context()) },
+		false: func(h *Host) (joiner.Plan, error) { return h.Run(t.Context(), joiner.RunRepair) },
 	} {
 		own := joiner.Policy{DataDir: t.TempDir(), PeerURLs: []string{"http://10.0.0.4:2380"}}
-		w, n := newNoting(t, own)
-		if plan, err := decide(w); err != nil || !plan.Final() || len(n.resumes) == 0 || slices.Contains(n.resumes, !want) {
+		h, n := newProbeRecorder(t, own)
+		if plan, err := decide(h); err != nil || !plan.Final() || len(n.resumes) == 0 || slices.Contains(n.resumes, !want) {
 			t.Errorf("%t: %v in %s, %v", want, n.resumes, plan.Reason, err)
 		}
 	}
 }
 
 // TestRestoreLooksForOthers: another host may have restored the same snapshot. This host's data
-// does not tell if it is of an earlier restore, which was given up.
+// is no guide if it comes from an earlier restore that was abandoned.
 func TestRestoreLooksForOthers(t *testing.T) {
 	own := joiner.Policy{DataDir: realData(t), PeerURLs: []string{"http://10.0.0.4:2380"}, Restore: &joiner.Restoring{Cluster: 0xc1, Member: 7}}
-	w, n := newNoting(t, own)
-	o, err := w.Observe(t.Context())
+	h, n := newProbeRecorder(t, own)
+	o, err := h.Observe(t.Context())
 	if err != nil || o.Disk.MemberID == 0 || n.last.Data != 0xc1 || n.last.Self != 7 {
-		t.Errorf("looks for member %s of cluster %s with %+v: %v", n.last.Self, n.last.Data, o.Disk, err)
+		t.Errorf("probes for member %s of cluster %s with %+v: %v", n.last.Self, n.last.Data, o.Disk, err)
 	}
 }
 
-// telling is a source that tells of registrations without end.
-type telling struct{ discovery.Source }
+// flooding is a source that reports new registrations without end.
+type flooding struct{ discovery.Source }
 
-func (telling) Follow(ctx context.Context, told func()) {
+func (flooding) Follow(ctx context.Context, notify func()) {
 	for ctx.Err() == nil {
-		told()
+		notify()
 	}
 }
 
 func TestWaitEndsWithARegistration(t *testing.T) {
-	w := &Host{Sources: discovery.Several{Founding: telling{}}}
-	w.Last.Discovery = joiner.Discovery{Size: 3, Entries: []joiner.Entry{{}, {}}}
-	if !w.Wait(t.Context(), time.Hour) {
+	h := &Host{Sources: discovery.Several{Founding: flooding{}}}
+	h.Last.Discovery = joiner.Discovery{Size: 3, Entries: []joiner.Entry{{}, {}}}
+	if !h.Wait(t.Context(), time.Hour) {
 		t.Error("no time is left")
 	}
-	if w.Wait(t.Context(), time.Millisecond); len(w.registered) > 0 {
-		t.Error("told twice")
+	if h.Wait(t.Context(), time.Millisecond); len(h.registered) > 0 {
+		t.Error("notify twice")
 	}
-	complete := &Host{Sources: discovery.Several{Founding: telling{}}}
+	complete := &Host{Sources: discovery.Several{Founding: flooding{}}}
 	if complete.Wait(t.Context(), time.Millisecond); complete.registered != nil {
 		t.Error("follows the registrations although no founder is missing")
 	}
@@ -148,10 +148,10 @@ func tokenOf(n, size int) joiner.Discovery {
 func TestEveryRegistrationIsFollowed(t *testing.T) {
 	for _, n := range []int{0, 1, maxFollowed, maxFollowed + 1, 1000} {
 		d, seen := tokenOf(n, 3), map[string]bool{}
-		for looks := range 40 {
-			at := Where(d, nil, looks).Registered
+		for round := range 40 {
+			at := Where(d, nil, round).Registered
 			if len(at) > maxFollowed || n >= 3 && at[0] != "http://10.0.0.0:2380" {
-				t.Fatalf("%d registrations, look %d: %q", n, looks, at)
+				t.Fatalf("%d registrations, round %d: %q", n, round, at)
 			}
 			for _, u := range at {
 				seen[u] = true

@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestWatchStatus: status looks again only if that may show more, and not for long.
-func TestWatchStatus(t *testing.T) {
+// TestAwaitStatus: status probes again only if that may show more, and not for long.
+func TestAwaitStatus(t *testing.T) {
 	cluster := func(h joiner.Health) joiner.Observation {
 		c := statusCluster()
 		c.Members = c.Members[:2]
@@ -26,11 +26,11 @@ func TestWatchStatus(t *testing.T) {
 	locked.Failures = []joiner.Failure{{URL: c.From, Error: "who are you", Denied: joiner.AuthRequired}}
 	broken := errors.New("no data dir")
 	for _, c := range []struct {
-		name  string
-		looks []joiner.Observation // the last one repeats
-		p     joiner.Policy
-		want  int
-		err   error
+		name   string
+		probes []joiner.Observation // the last one repeats
+		p      joiner.Policy
+		want   int
+		err    error
 	}{
 		{"all follow", []joiner.Observation{follows}, joiner.Policy{}, 1, nil},
 		{"one comes in a moment", []joiner.Observation{lags, follows}, joiner.Policy{}, 2, nil},
@@ -44,34 +44,34 @@ func TestWatchStatus(t *testing.T) {
 		{"nothing can be looked at", []joiner.Observation{follows}, joiner.Policy{}, 1, broken},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			looks := 0
+			probes := 0
 			start := time.Now()
 			_, _, err := AwaitStatus(t.Context(), c.p, func(context.Context) (joiner.Observation, error) {
-				looks++
-				return c.looks[min(looks, len(c.looks))-1], c.err
+				probes++
+				return c.probes[min(probes, len(c.probes))-1], c.err
 			})
-			if looks != c.want || !errors.Is(err, c.err) || time.Since(start) > watchTime+RetryPause {
-				t.Errorf("%s: looked %d times in %s, want %d: %v", c.name, looks, time.Since(start), c.want, err)
+			if probes != c.want || !errors.Is(err, c.err) || time.Since(start) > statusTimeout+RetryPause {
+				t.Errorf("%s: looked %d times in %s, want %d: %v", c.name, probes, time.Since(start), c.want, err)
 			}
 		})
 	}
 }
 
-// TestWatchStatusEnds: a signal ends the looks.
-func TestWatchStatusEnds(t *testing.T) {
+// TestAwaitStatusEnds: a signal ends the probes.
+func TestAwaitStatusEnds(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	looks := 0
+	probes := 0
 	_, _, err := AwaitStatus(ctx, joiner.Policy{Endpoints: true}, func(context.Context) (joiner.Observation, error) {
-		looks++
+		probes++
 		cancel()
 		return joiner.Observation{}, nil
 	})
-	if looks != 1 || err != nil {
-		t.Errorf("looked %d times: %v", looks, err)
+	if probes != 1 || err != nil {
+		t.Errorf("looked %d times: %v", probes, err)
 	}
 }
 
-func TestStatusEnd(t *testing.T) {
+func TestStatusExit(t *testing.T) {
 	foreign := func(_ *joiner.Cluster, o *joiner.Observation) {
 		o.Disk = joiner.Disk{State: joiner.DiskData, ClusterID: 0xc2, MemberID: 1}
 	}
@@ -108,8 +108,8 @@ func withoutSelf(s joiner.Status) joiner.Status {
 	return s
 }
 
-// TestWatch: a minute has at most a dozen looks. A signal ends the watch with the code of
-// the last complete look.
+// TestWatch: a minute has at most a dozen probes. A signal ends the watch with the code of
+// the last complete probe.
 func TestWatch(t *testing.T) {
 	see := func(healthy int) joiner.Observation {
 		c := statusCluster()
@@ -117,28 +117,28 @@ func TestWatch(t *testing.T) {
 		return joiner.Observation{Clusters: []joiner.Cluster{c}}
 	}
 	for _, c := range []struct {
-		name  string
-		looks []joiner.Observation // the last one repeats
-		cut   int                  // the look that the signal interrupts
-		shown int
-		code  int
+		name   string
+		probes []joiner.Observation // the last one repeats
+		cut    int                  // the probe that the signal interrupts
+		shown  int
+		code   int
 	}{
 		{"a voter is missing", []joiner.Observation{see(2)}, 0, 12, exit.CodeFragile},
 		{"all are healthy", []joiner.Observation{see(3)}, 0, 6, 0},
 		{"a voter fails", []joiner.Observation{see(3), see(3), see(2)}, 4, 3, exit.CodeFragile},
-		{"during the first look", []joiner.Observation{see(3)}, 1, 0, joiner.ExitNotNow},
-		{"during the second look", []joiner.Observation{see(2), {}}, 2, 1, exit.CodeFragile},
+		{"during the first probe", []joiner.Observation{see(3)}, 1, 0, joiner.ExitNotNow},
+		{"during the second probe", []joiner.Observation{see(2), {}}, 2, 1, exit.CodeFragile},
 		{"nothing is configured", []joiner.Observation{{}}, 0, 1, joiner.ExitNotConfigured},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute-1)
 			defer cancel()
-			looks, shown := 0, 0
+			probes, shown := 0, 0
 			err := Watch(ctx, joiner.Policy{}, func(context.Context) (joiner.Observation, error) {
-				if looks++; looks == c.cut {
+				if probes++; probes == c.cut {
 					cancel()
 				}
-				return c.looks[min(looks, len(c.looks))-1], nil
+				return c.probes[min(probes, len(c.probes))-1], nil
 			}, ExitIfFragile, func(joiner.Status, error) error { shown++; return nil })
 			if shown != c.shown || exit.Code(err) != c.code {
 				t.Errorf("%s: shown %d times, want %d; exit code %d, want %d", c.name, shown, c.shown, exit.Code(err), c.code)

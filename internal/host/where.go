@@ -7,45 +7,47 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// maxFollowed bounds the registrations that are followed in one look, and their URLs.
-// Every host that knows the token can write as many as the service takes.
+// maxFollowed bounds the number of registrations, and of their URLs, that one observation probes.
+// Anyone who knows the token can write as many registrations as the service accepts.
 const maxFollowed = 64
 
-// Where returns where members may be. Addresses that the administrator wrote, in a list
-// or a hint, are asked even over plain http.
-func Where(d joiner.Discovery, hints []joiner.Hint, looks int) (at etcdapi.Where) {
+// Where returns the addresses at which members may be found. round counts the caller's earlier
+// probes, and selects among the registrations if there are too many. Addresses that the
+// administrator wrote, in a list or a hint, are probed even over plain HTTP.
+func Where(d joiner.Discovery, hints []joiner.Hint, round int) (at etcdapi.Where) {
 	at.Discovery = d
-	at.Peers, at.Clients = hinted(hints)
+	at.Peers, at.Clients = hintURLs(hints)
 	if d.Kind == joiner.KindStatic {
 		at.Spelled = slices.Concat(peerURLs(d.Entries)...)
 	}
-	for _, h := range hints {
-		if h.Spelled {
-			at.Spelled = append(at.Spelled, h.PeerURLs...)
+	for _, hint := range hints {
+		if hint.Spelled {
+			at.Spelled = append(at.Spelled, hint.PeerURLs...)
 		}
 	}
 	if d.Listed() {
 		at.Peers = append(at.Peers, slices.Concat(peerURLs(d.Entries)...)...)
 	} else {
-		at.Registered = roundRobin(peerURLs(followed(d, looks)), maxFollowed)
+		at.Registered = roundRobin(peerURLs(selectEntries(d, round)), maxFollowed)
 	}
 	return at
 }
 
-// followed returns the registrations to follow. If there are too many, every look follows
-// the founders and the latest, and the looks take turns with the others.
-func followed(d joiner.Discovery, looks int) []joiner.Entry {
+// selectEntries returns the registrations to probe. If there are too many, every round takes the
+// founders and the latest ones, and rotates through the rest.
+func selectEntries(d joiner.Discovery, round int) []joiner.Entry {
 	if len(d.Entries) <= maxFollowed {
 		return d.Entries
 	}
 	n := min(max(d.Size, 0), maxFollowed/2)
 	founders, others := d.Entries[:n], d.Entries[n:]
-	some := (maxFollowed - n) / 2
-	latest, others := others[len(others)-some:], others[:len(others)-some]
-	from := looks * some % len(others)
-	return slices.Concat(founders, latest, others[from:min(from+some, len(others))])
+	batch := (maxFollowed - n) / 2
+	latest, others := others[len(others)-batch:], others[:len(others)-batch]
+	from := round * batch % len(others)
+	return slices.Concat(founders, latest, others[from:min(from+batch, len(others))])
 }
 
+// peerURLs returns the peer URLs of each valid registration.
 func peerURLs(entries []joiner.Entry) (all [][]string) {
 	for _, e := range entries {
 		if p, err := e.Peer(); err == nil {
@@ -55,26 +57,26 @@ func peerURLs(entries []joiner.Entry) (all [][]string) {
 	return all
 }
 
-// roundRobin returns the first URL of every host, then the second ones, up to a limit. So no
-// host pushes out the others by the number of its URLs.
-func roundRobin(all [][]string, most int) (urls []string) {
-	for i, more := 0, true; more && len(urls) < most; i++ {
+// roundRobin returns the first URL of every host, then the second ones, and so on up to limit, so
+// that a host with many URLs cannot crowd out the others.
+func roundRobin(all [][]string, limit int) (urls []string) {
+	for i, more := 0, true; more && len(urls) < limit; i++ {
 		more = false
-		for _, of := range all {
-			if i < len(of) {
-				urls, more = append(urls, of[i]), true
+		for _, ofHost := range all {
+			if i < len(ofHost) {
+				urls, more = append(urls, ofHost[i]), true
 			}
 		}
 	}
-	return urls[:min(len(urls), most)]
+	return urls[:min(len(urls), limit)]
 }
 
-// hinted returns the addresses that hints lead to. Their number is limited: an attacker
-// who controls a source could make this host ask the world.
-func hinted(hints []joiner.Hint) (peerURLs, clientURLs []string) {
-	for _, h := range hints {
-		peerURLs = append(peerURLs, h.PeerURLs[:min(len(h.PeerURLs), maxFollowed)]...)
-		clientURLs = append(clientURLs, h.ClientURLs[:min(len(h.ClientURLs), maxFollowed)]...)
+// hintURLs returns the addresses that the hints supply. Their number is limited, because an
+// attacker who controls a source could otherwise make this host contact any number of servers.
+func hintURLs(hints []joiner.Hint) (peerURLs, clientURLs []string) {
+	for _, hint := range hints {
+		peerURLs = append(peerURLs, hint.PeerURLs[:min(len(hint.PeerURLs), maxFollowed)]...)
+		clientURLs = append(clientURLs, hint.ClientURLs[:min(len(hint.ClientURLs), maxFollowed)]...)
 	}
 	return peerURLs, clientURLs
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/preflight"
 )
 
-// Complete returns the options with what the unit sets for etcd, where no flag is given.
+// Complete fills in the options for which no flag was given with what the unit sets for etcd.
 func (t *Target) Complete(o settings.Options) (settings.Options, error) {
 	if err := t.checkTrusted(o); err != nil {
 		return o, err
@@ -42,8 +42,8 @@ func (t *Target) Complete(o settings.Options) (settings.Options, error) {
 // setting returns the value that the unit gives to a flag of etcd, "" for none.
 func (t *Target) setting(flag string) string { return t.Unit.Setting(flag, t.EnvFile) }
 
-// checkTrusted refuses settings of the unit that a user other than root may have written,
-// unless a flag overrides them. They would make root write, and read keys, elsewhere.
+// checkTrusted rejects settings of the unit that a non-root user may have written, unless a flag
+// overrides them. They could make root write files, or read keys, at paths of that user's choice.
 func (t *Target) checkTrusted(o settings.Options) error {
 	var names []string
 	for _, flag := range []struct {
@@ -54,7 +54,7 @@ func (t *Target) checkTrusted(o settings.Options) error {
 			names = append(names, flag.name)
 		}
 	}
-	if o.Peer == (etcdapi.TLSFiles{}) { // one flag replaces all three, see peerFiles
+	if o.Peer == (etcdapi.TLSFiles{}) { // one flag replaces all three, see withPeerFiles
 		names = append(names, "peer-trusted-ca-file", "peer-cert-file", "peer-key-file")
 	}
 	set := t.Unit.Distrusted(names, t.EnvFile)
@@ -84,7 +84,8 @@ func (t *Target) StartSettings(o settings.Options, env environ.Vars, root string
 	return s, nil
 }
 
-// MemberSettings returns the settings of a command for this host's member, whose etcd runs.
+// MemberSettings returns the settings for a command that acts on this host's member while its etcd
+// runs.
 func (t *Target) MemberSettings(o settings.Options, env environ.Vars, root string) (s settings.Settings, err error) {
 	if o, err = t.Complete(o); err != nil {
 		return s, err
@@ -98,19 +99,19 @@ func (t *Target) MemberSettings(o settings.Options, env environ.Vars, root strin
 	return s, nil
 }
 
-// ObserverSettings returns the settings of a command that may run on any host that reaches the
-// cluster.
+// ObserverSettings returns the settings for a read-only command, which may run on any host that can
+// reach the cluster.
 func (t *Target) ObserverSettings(o settings.Options, env environ.Vars, root string) (s settings.Settings, err error) {
 	if o, err = t.Complete(o); err != nil {
 		return s, err
 	}
 	s, err = settings.ReadUnnamed(o, env, root)
 	s.Policy.Unit = t.Name
-	return t.withoutData(t.withPeerFiles(t.withEtcd(s)), o.DataDir != "").ReadOnly(), err
+	return t.withKnownDataDir(t.withPeerFiles(t.withEtcd(s)), o.DataDir != "").ReadOnly(), err
 }
 
-// currentHostname replaces localhost by the name that the host has got since. systemd reads the name for
-// ETCD_NAME=%H when it loads the unit, which may be before DHCP.
+// currentHostname replaces the name localhost with the current host name. systemd expands
+// ETCD_NAME=%H when it loads the unit, which may be before DHCP has named the host.
 func currentHostname(name string) string {
 	host, err := os.Hostname()
 	if err != nil || host == "" || !joiner.Loopback("http://"+name) {
@@ -119,9 +120,9 @@ func currentHostname(name string) string {
 	return host
 }
 
-// withoutData says why no data dir is read. The default counts only if systemd said that
-// the unit sets no other.
-func (t *Target) withoutData(s settings.Settings, given bool) settings.Settings {
+// withKnownDataDir drops the default data dir if systemd could not confirm that the unit sets no
+// other. If the host should have a data dir and none is known, it records why.
+func (t *Target) withKnownDataDir(s settings.Settings, given bool) settings.Settings {
 	if t.unitUnknown && !given {
 		s.Policy.DataDir = ""
 	}
@@ -135,9 +136,9 @@ func (t *Target) withoutData(s settings.Settings, given bool) settings.Settings 
 	return s
 }
 
-// withPeerFiles takes the peer certificate from the unit, unless flags name one. It is
-// checked, and used to ask peers if it is valid. An invalid one must not keep this host
-// from resuming.
+// withPeerFiles takes the peer TLS files from the unit, unless flags name them. The certificate is
+// always checked, but is used for requests to peers only if it is valid, because an invalid one
+// must not keep this host from resuming.
 func (t *Target) withPeerFiles(s settings.Settings) settings.Settings {
 	if s.OwnCerts != (preflight.Files{}) {
 		return s
@@ -149,7 +150,7 @@ func (t *Target) withPeerFiles(s settings.Settings) settings.Settings {
 	return s
 }
 
-// Path returns a file that the unit sets for etcd, "" without one.
+// Path returns the path that the unit sets for a flag of etcd, or "" if it sets none.
 func (t *Target) Path(flag string) string {
 	value := t.setting(flag)
 	if value == "" {
@@ -158,8 +159,8 @@ func (t *Target) Path(flag string) string {
 	return t.Unit.Path(value)
 }
 
-// withEtcd uses the etcd that the unit starts, unless a flag names one. The etcd in PATH
-// may be another.
+// withEtcd selects the etcd binary that the unit starts, unless a flag names one, because the etcd
+// in PATH may be a different one.
 func (t *Target) withEtcd(s settings.Settings) settings.Settings {
 	if program := t.Unit.Program(); !s.Etcd.Given && s.Etcd.Binary == "" && program != "" {
 		s.Etcd.Binary, s.Etcd.Unit = program, t.Name
@@ -168,7 +169,9 @@ func (t *Target) withEtcd(s settings.Settings) settings.Settings {
 	return s
 }
 
-// OwnClientURLs returns the client URLs that the unit or the flags give to this host's etcd.
+// OwnClientURLs returns the client URLs of this host's etcd, or nil if they are unknown. It takes
+// them from the unit, or else from the one endpoint on this host, or else from -client-port if
+// portGiven is set.
 func (t *Target) OwnClientURLs(s settings.Settings, portGiven bool) []string {
 	if urls := settings.SplitList(t.setting("advertise-client-urls")); len(urls) > 0 {
 		return urls
@@ -181,7 +184,7 @@ func (t *Target) OwnClientURLs(s settings.Settings, portGiven bool) []string {
 		u, err := url.Parse(raw)
 		return err != nil || u.Hostname() != peer.Hostname()
 	})
-	if len(here) == 1 { // several are those of several members on one machine
+	if len(here) == 1 { // more than one means several members on this machine
 		return here
 	}
 	if !portGiven {

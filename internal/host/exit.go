@@ -1,0 +1,49 @@
+package host
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// StatusExit returns the error, with its exit code, that a command ends with for this status. If
+// this host's cluster is accessible and has a quorum, the result is that of withQuorum.
+func StatusExit(p joiner.Policy, o joiner.Observation, s joiner.Status, withQuorum func(joiner.Status) error) error {
+	switch denial, denied := joiner.ShutOut(p, o); {
+	case denied:
+		return DeniedExit(denial)
+	case !s.Quorum:
+		why := joiner.WhyNot(p, o)
+		return exit.With(why.Exit, errors.New(logging.WithHint(why.Text, why.Hint))).WithHintFlags(why.HintFlags())
+	case s.Data == joiner.OwnForeign:
+		return exit.Refused(fmt.Errorf("the data dir belongs to cluster %s, of which no member was found, not to cluster %s", o.Disk.ClusterID, s.Cluster.ID))
+	}
+	return withQuorum(s)
+}
+
+// DeniedExit returns the error, with its exit code, for a command that the cluster denies access.
+func DeniedExit(denial joiner.Plan) error {
+	text := logging.WithHint(fmt.Sprintf("%s (%s)", denial.Text, denial.Reason), denial.Hint)
+	return exit.With(denial.Exit, errors.New(text)).WithHintFlags(denial.HintFlags())
+}
+
+// ExitIfFragile returns the result of the status command: an error if the failure of one more voter
+// would end the quorum.
+func ExitIfFragile(s joiner.Status) error {
+	if s.Tolerance < 1 {
+		return exit.Silently(exit.CodeFragile)
+	}
+	return nil
+}
+
+// ExitUnlessCanStop returns the result of status --can-stop: an error unless this host's etcd can
+// be stopped safely.
+func ExitUnlessCanStop(s joiner.Status) error {
+	if may, why := s.CanStop(); !may {
+		return exit.With(exit.CodeFragile, fmt.Errorf("this host's etcd may not stop now: %s", why)).WithHintFlags(s.CanStopFlags())
+	}
+	return nil
+}
