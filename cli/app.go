@@ -1,5 +1,5 @@
-// Package cli is the command line. It turns flags into settings, connects the adapters,
-// and turns the last plan of the joiner into output and an exit code.
+// Package cli is the command line. It defines the commands and their flags, connects them to the
+// packages that do the work, and turns their results into output and an exit code.
 package cli
 
 import (
@@ -37,8 +37,8 @@ type app struct {
 
 	hostRoot string // where the configuration of the host is; tests set another root
 
-	// keepOnly takes all other rights from the process, for good; nil = it keeps them.
-	keepOnly func(sandbox.Rights) error
+	// restrict irrevocably limits the process to the given rights. If nil, there is no sandbox.
+	restrict func(sandbox.Rights) error
 
 	helpErr error // why a help page could not be printed
 
@@ -55,12 +55,12 @@ type app struct {
 
 // Main runs the command line of this process, and returns the exit code.
 func Main(ctx context.Context) int {
-	return (&app{args: os.Args, env: os.Environ(), stdout: os.Stdout, stderr: os.Stderr, keepOnly: sandbox.Restrict}).run(ctx)
+	return (&app{args: os.Args, env: os.Environ(), stdout: os.Stdout, stderr: os.Stderr, restrict: sandbox.Restrict}).run(ctx)
 }
 
-// Run runs one command line, including the program name, and returns the exit code.
-// Only env is read for variables. Standard output gets the complete result or
-// nothing. Unlike Main, it never takes rights from the process.
+// Run runs one command line, including the program name, and returns the exit code. Variables are
+// read from env only. Standard output gets the complete result or nothing. Unlike Main, it never
+// sandboxes the process.
 func Run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int {
 	return (&app{args: args, env: env, stdout: stdout, stderr: stderr}).run(ctx)
 }
@@ -77,18 +77,18 @@ func (a *app) run(ctx context.Context) int {
 	if !errors.As(err, &failed) {
 		failed = help.UsageError(err, help.CommandNames(new(app).root())) // the flag library returns usage errors only
 	}
-	a.tell(failed)
+	a.reportFailure(failed)
 	if ctx.Err() != nil && failed.Code == exit.CodeUnexpected {
 		return joiner.ExitNotNow // a signal is no failure for systemd
 	}
-	if a.gates() && ctx.Err() == nil {
+	if a.isGate() && ctx.Err() == nil {
 		return a.failUnit(ctx, failed.Code)
 	}
 	return failed.Code
 }
 
-// multiCall maps the name under which systemd calls a generator, and --version, to the
-// commands.
+// multiCall rewrites two other ways to call the binary into commands: the name under which systemd
+// runs it as a generator, and --version.
 func multiCall(args []string) []string {
 	switch {
 	case len(args) > 0 && filepath.Base(args[0]) == generator.Name:
@@ -113,7 +113,7 @@ func (a *app) root() *cli.Command {
 		UsageText:   "elastic-etcd " + help.GlobalOptions + " [COMMAND [options]]",
 		Description: description,
 		Flags:       slices.Concat(a.decisionFlags(), decide.flags(), a.loggingFlags()),
-		Action:      a.trusting(decide.run),
+		Action:      a.withEnv(decide.run),
 		Commands: []*cli.Command{
 			statusCommand(a), planCommand(a), explainCommand(a), checkConfigCommand(a), metricsCommand(a),
 			holdCommand(a), upgradeCheckCommand(a), leaveCommand(a), evictCommand(a), repairCommand(a),
@@ -136,7 +136,7 @@ func (a *app) command(c *cli.Command) *cli.Command {
 	return c
 }
 
-// noArguments refuses arguments that are not commands.
+// noArguments returns a usage error if a command has positional arguments.
 func noArguments(c *cli.Command) error {
 	switch names := help.CommandNames(c); {
 	case !c.Args().Present():
@@ -147,7 +147,7 @@ func noArguments(c *cli.Command) error {
 	return exit.Usagef("%s takes no argument, but got %q (see %[1]s --help)", c.FullName(), c.Args().First())
 }
 
-const description = `Without a command it looks at the discovery service and at the live cluster. It adds
+const description = `Without a command it queries the discovery service and the live cluster. It adds
 this host as a member if that is safe. Then it prints the configuration for etcd to
 standard output, or nothing. The log goes to standard error.
 

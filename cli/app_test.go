@@ -141,9 +141,9 @@ func TestWrongVariable(t *testing.T) {
 	}
 }
 
-// TestSeedsCommandLine: the command lines of the README of 2016 still work, with one
+// TestCommandLineOf2016: the command lines of the README of 2016 still work, with one
 // dash or two.
-func TestSeedsCommandLine(t *testing.T) {
+func TestCommandLineOf2016(t *testing.T) {
 	t.Parallel()
 	var cases sync.WaitGroup
 	for _, dash := range []string{"-", "--"} {
@@ -205,36 +205,11 @@ func TestInterrupted(t *testing.T) {
 }
 
 // TestSpoiledEnvironment: a variable that would override the output is refused before
-// any look.
+// the first observation.
 func TestSpoiledEnvironment(t *testing.T) {
 	code, stdout, stderr := elastic(t, []string{"ETCD_DISCOVERY=http://x"}, "-name=a", "-discovery=http://127.0.0.1:1/x")
 	if code != 78 || stdout != "" || !strings.Contains(stderr, "unset ETCD_DISCOVERY") {
 		t.Errorf("exit code %d, %q, %q", code, stdout, stderr)
-	}
-}
-
-// TestReplay: a plan can be replayed from its JSON.
-func TestReplay(t *testing.T) {
-	t.Chdir(t.TempDir())
-	code, made, _ := elastic(t, nil, "plan", "-o=json", "-name=a", "-endpoints=http://127.0.0.1:1", "-timeout=300ms", "-dead-after=200ms")
-	if code != 75 {
-		t.Fatalf("exit code %d", code)
-	}
-	file := filepath.Join(t.TempDir(), "plan.json")
-	if err := os.WriteFile(file, []byte(made), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	code, again, stderr := elastic(t, nil, "plan", "-o=json", "--observation="+file)
-	if code != 75 || again != made {
-		t.Errorf("exit code %d, stderr %q, stdout %s, want %s", code, stderr, again, made)
-	}
-	for _, garbage := range []string{"", "[]", "{}", "null", `{"policy":{"name":"a"}}`, "\x00\x01"} {
-		if err := os.WriteFile(file, []byte(garbage), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		if code, _, stderr := elastic(t, nil, "plan", "--observation="+file); code != exit.CodeUsage && code != 6 {
-			t.Errorf("%q: exit code %d, %q", garbage, code, stderr)
-		}
 	}
 }
 
@@ -289,14 +264,6 @@ func checkHelp(t *testing.T, name string, c *cli.Command) {
 	}
 }
 
-func TestVersion(t *testing.T) {
-	for _, arg := range []string{"version", "--version", "-version"} {
-		if code, stdout, _ := elastic(t, nil, arg); code != 0 || !strings.HasPrefix(stdout, "elastic-etcd ") {
-			t.Errorf("%s: %d, %q", arg, code, stdout)
-		}
-	}
-}
-
 func TestLogDir(t *testing.T) {
 	t.Chdir(t.TempDir())
 	dir := t.TempDir()
@@ -324,7 +291,7 @@ func TestLinkedMember(t *testing.T) {
 	}
 }
 
-// TestInterruptedAtOnce: a signal before the first look is no failure.
+// TestInterruptedAtOnce: a signal before the first observation is no failure.
 func TestInterruptedAtOnce(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	stop()

@@ -54,27 +54,28 @@ EXAMPLE, in the unit of etcd:
 }
 
 func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
-	h, _ := hostconf.Read(cmd.hostRoot)
-	if h != nil {
-		cmd.showMistakes(h)
+	conf, _ := hostconf.Read(cmd.hostRoot)
+	if conf != nil {
+		cmd.showMistakes(conf)
 	}
-	cmd.showTypos(h)
+	cmd.showTypos(conf)
 	err := cmd.tryOnce(ctx, c)
 	for cmd.retry && exit.Retryable(err) && pause.For(ctx, generator.RetryPause) {
 		err = cmd.tryOnce(ctx, c)
 	}
 	// systemd does not start etcd while it stops the unit, whatever the exit code. Any
 	// code but 0 would mark the unit as failed.
-	if err != nil && ctx.Err() != nil && (cmd.gates() || cmd.retry) && generator.Stopping() {
+	if err != nil && ctx.Err() != nil && (cmd.isGate() || cmd.retry) && generator.Stopping() {
 		return nil
 	}
 	var f *exit.Error
-	if cmd.gates() && exit.Retryable(err) && errors.As(err, &f) {
+	if cmd.isGate() && exit.Retryable(err) && errors.As(err, &f) {
 		return exit.With(exit.CodeGate, f.Err)
 	}
 	return err
 }
 
+// tryOnce decides, configures the unit and writes the metrics.
 func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
@@ -87,14 +88,14 @@ func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
 	return err
 }
 
-// decide returns no plan if it ended before a decision.
+// decide returns the last plan, which is zero if the run ended before a decision.
 func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 	t, err := target.ForApply(ctx, cmd.unit)
 	if err != nil {
 		return none, err
 	}
 	defer t.Close()
-	if t.Gates, t.HostRoot = cmd.gates(), cmd.hostRoot; t.Gates {
+	if t.Gates, t.HostRoot = cmd.isGate(), cmd.hostRoot; t.Gates {
 		if err := t.Reloadable(); err != nil && t.Unit.KeptDown() { // forgetRefusal reloads systemd
 			return none, err
 		}
@@ -105,34 +106,35 @@ func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 		return none, err
 	}
 	s.Policy.Standby, s.Policy.Promotes, s.Policy.StartsEtcd = cmd.standby, cmd.promotes, t.StartsEtcd()
-	w, err := cmd.open(s)
+	h, err := cmd.open(s)
 	if err != nil {
 		return none, err
 	}
-	defer w.Close()
+	defer h.Close()
 	if !cmd.retry { // the next try may find another data dir
-		if err := cmd.confineHost(w, rightsToApply(s, t, cmd.metricsDir)); err != nil {
+		if err := cmd.confineHost(h, rightsToApply(s, t, cmd.metricsDir)); err != nil {
 			return none, err
 		}
 	}
-	w.Deliverable = func() error { return t.Deliverable(s.FounderConfig()) }
-	return cmd.configure(ctx, w, t)
+	h.Deliverable = func() error { return t.Deliverable(s.FounderConfig()) }
+	return cmd.configure(ctx, h, t)
 }
 
-func (cmd *applyCmd) configure(ctx context.Context, w *host.Host, t *target.Target) (joiner.Plan, error) {
+// configure runs the decision, and writes the drop-in if etcd is to start.
+func (cmd *applyCmd) configure(ctx context.Context, h *host.Host, t *target.Target) (joiner.Plan, error) {
 	start := time.Now()
-	plan, err := w.Start(ctx)
+	plan, err := h.Start(ctx)
 	if err != nil {
 		return plan, err
 	}
 	if plan.Step == joiner.StepEmit {
-		t.Patience = max(w.Settings.Timeout-time.Since(start), target.ShortestPatience)
-		if err := t.Write(ctx, *plan.Config, w.Reporter.Log.Infof); err != nil {
+		t.Patience = max(h.Settings.Timeout-time.Since(start), target.ShortestPatience)
+		if err := t.Write(ctx, *plan.Config, h.Reporter.Log.Infof); err != nil {
 			return plan, err
 		}
-		w.Settle(ctx, plan)
+		h.Settle(ctx, plan)
 	}
-	return plan, w.Finish(plan)
+	return plan, h.Finish(plan)
 }
 
 // writeMetrics writes how apply ended, if --metrics-dir is set. A failure does not change

@@ -48,17 +48,17 @@ func (a *app) checkConfig(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	h, err := hostconf.Read(a.hostRoot)
-	if h == nil {
+	conf, err := hostconf.Read(a.hostRoot)
+	if conf == nil {
 		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: write /etc/elastic-etcd/elastic-etcd.conf, as in /usr/share/elastic-etcd/elastic-etcd.conf.example"))
 	}
-	all := h.Mistakes(err, known())
+	all := conf.Mistakes(err, knownNames())
 	if !slices.ContainsFunc(all, hostconf.IsMistake) {
-		all = append(all, checkSettings(ctx, h)...)
+		all = append(all, checkSettings(ctx, conf)...)
 	}
-	write := h.WriteFindings
+	write := conf.WriteFindings
 	if asJSON {
-		write = h.WriteFindingsJSON
+		write = conf.WriteFindingsJSON
 	}
 	if err := write(a.stdout, all); err != nil {
 		return exit.Unexpected(fmt.Errorf("write the findings: %w", err))
@@ -71,42 +71,43 @@ func (a *app) checkConfig(ctx context.Context, c *cli.Command) error {
 
 // checkSettings reads the configuration as the next start of etcd does, without the environment
 // and the flags of this run.
-func checkSettings(ctx context.Context, h *hostconf.Config) []hostconf.Finding {
-	t, err := target.Configured(ctx, h)
+func checkSettings(ctx context.Context, conf *hostconf.Config) []hostconf.Finding {
+	t, err := target.Configured(ctx, conf)
 	if err != nil {
 		return []hostconf.Finding{{Text: err.Error()}}
 	}
 	defer t.Close()
-	all := slices.Concat(t.CheckWiring(h), t.CheckDefaultUnit(ctx, h))
-	s, err := configuredSettings(h, t)
+	all := slices.Concat(t.CheckWiring(conf), t.CheckDefaultUnit(ctx, conf))
+	s, err := configuredSettings(conf, t)
 	if err == nil {
 		all = append(all, settingsFindings(s)...)
-		var w *host.Host
-		if w, err = host.New(s, logging.NewReporter(nil)); err == nil { // reads the TLS files
-			w.Close()
+		var h *host.Host
+		if h, err = host.New(s, logging.NewReporter(nil)); err == nil { // reads the TLS files
+			h.Close()
 		}
 	}
 	if err != nil {
-		all = append(all, hostconf.Finding{Text: h.Locate(err).Error()})
+		all = append(all, hostconf.Finding{Text: conf.Locate(err).Error()})
 	}
 	return all
 }
 
-func configuredSettings(h *hostconf.Config, t *target.Target) (settings.Settings, error) {
-	a := &app{hostRoot: h.Root}
+// configuredSettings returns the settings that follow from the configuration alone.
+func configuredSettings(conf *hostconf.Config, t *target.Target) (settings.Settings, error) {
+	a := &app{hostRoot: conf.Root}
 	flags := a.root().Flags
 	for _, f := range flags {
 		if err := f.PreParse(); err != nil { // sets the default
 			return settings.Settings{}, err
 		}
 	}
-	if err := a.useConfig(h, flags); err != nil {
+	if err := a.useConfig(conf, flags); err != nil {
 		return settings.Settings{}, err
 	}
 	return a.startSettings(t)
 }
 
-// settingsFindings returns what is wrong with the settings besides their form.
+// settingsFindings returns the problems of settings that are well-formed.
 func settingsFindings(s settings.Settings) []hostconf.Finding {
 	var all []hostconf.Finding
 	if s.Sources.Founding.Flag == "" && len(s.Sources.Hints) == 0 && len(s.Endpoints) == 0 {

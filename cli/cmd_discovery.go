@@ -65,16 +65,16 @@ EXIT CODES: 75 if the server does not answer now (also 5xx and 429), 78 if it de
 			&cli.StringFlag{Name: "secret-file", Destination: &cmd.token.SecretFile, Usage: "write the secret for discovery delete to this new `file` (mode 0600)"},
 			&cli.StringFlag{Name: "token-file", Destination: &cmd.token.TokenFile, Usage: "`file` with the secret that the service requires (its --new-token-file)"},
 		}, a.serviceTLSFlags(&cmd.token.TLS)...),
-		Action: a.trusting(cmd.run),
+		Action: a.withEnv(cmd.run),
 	})
 }
 
 // serviceTLSFlags are the TLS flags of commands that call a discovery service.
 func (a *app) serviceTLSFlags(files *etcdapi.TLSFiles) []cli.Flag {
 	return []cli.Flag{
-		a.text(&files.CA, "cacert", "", "CA `file` to verify an https server"),
-		a.text(&files.Cert, "cert", "", "client certificate `file`"),
-		a.text(&files.Key, "key", "", "key `file` of --cert"),
+		a.stringFlag(&files.CA, "cacert", "", "CA `file` to verify an https server"),
+		a.stringFlag(&files.Cert, "cert", "", "client certificate `file`"),
+		a.stringFlag(&files.Key, "key", "", "key `file` of --cert"),
 	}
 }
 
@@ -89,7 +89,7 @@ func (cmd *discoveryNewCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	if err := readable(cmd.stdout); err != nil {
+	if err := checkReader(cmd.stdout); err != nil {
 		return exit.WriteFailed(err)
 	}
 	token, err := cmd.token.Create(ctx, cmd.env)
@@ -128,7 +128,7 @@ EXAMPLE:
 EXIT CODES: 0 if the token was read, even if its cluster does not answer. 75 if the service
 does not answer, 78 if the token does not exist.`,
 		Flags:  []cli.Flag{a.formatFlag()},
-		Action: a.trusting(a.showToken),
+		Action: a.withEnv(a.showToken),
 	})
 }
 
@@ -137,12 +137,12 @@ func (a *app) showToken(ctx context.Context, c *cli.Command) error {
 	if !known {
 		return exit.Usagef("-o=%s is not text or json", a.common.format)
 	}
-	w, err := a.openToken(c)
+	h, err := a.openToken(c)
 	if err != nil {
 		return err
 	}
-	defer w.Close()
-	r, err := tokens.Inspect(ctx, w)
+	defer h.Close()
+	r, err := tokens.Inspect(ctx, h)
 	if err != nil {
 		return err
 	}
@@ -175,7 +175,7 @@ EXAMPLE:
 EXIT CODES: 75 if the cluster has no quorum or a deletion failed, 78 if the token does not
 exist or the cluster denies access (credentials, TLS).`,
 		Flags:  []cli.Flag{a.formatFlag(), &cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print the registrations, but delete none"}},
-		Action: a.trusting(cmd.run),
+		Action: a.withEnv(cmd.run),
 	})
 }
 
@@ -184,12 +184,12 @@ func (cmd *discoveryGCCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	w, err := cmd.openToken(c)
+	h, err := cmd.openToken(c)
 	if err != nil {
 		return err
 	}
-	defer w.Close()
-	gone, err := tokens.CollectGarbage(ctx, w, cmd.dryRun)
+	defer h.Close()
+	gone, err := tokens.CollectGarbage(ctx, h, cmd.dryRun)
 	if gone != nil {
 		if err := gone.Write(cmd.stdout, asJSON); err != nil {
 			return exit.Unexpected(err)
@@ -222,7 +222,7 @@ does not exist.`,
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "secret-file", Destination: &cmd.secretFile, Usage: "`file` with the admin secret of the token (or set " + environ.DiscoverySecret + ")", Sources: a.variable("discovery-secret-file")},
 		}, a.serviceTLSFlags(&cmd.tls)...),
-		Action: a.trusting(cmd.run),
+		Action: a.withEnv(cmd.run),
 	})
 }
 

@@ -28,7 +28,7 @@ func discoveryServeCommand(a *app) *cli.Command {
 EXAMPLE:
    elastic-etcd discovery serve --listen=10.0.0.100:8087 --data=/var/lib/elastic-etcd-discovery.db`,
 		Flags:  slices.Concat(cmd.serviceFlags(), cmd.storeFlags(), cmd.limitFlags(), cmd.servingTLSFlags()),
-		Action: a.trusting(cmd.run),
+		Action: a.withEnv(cmd.run),
 	})
 }
 

@@ -29,7 +29,7 @@ func evictCommand(a *app) *cli.Command {
 		Description: `MEMBER is a name or an ID, as in elastic-etcd status. It runs on any host that reaches the
 cluster, also on one that is no member.
 
-It watches for -dead-after whether the member is dead, as a host does that joins. It refuses
+It watches for -dead-after whether the member is dead, as a joining host does. It refuses
 if the member is not dead: then run elastic-etcd leave on its host. It waits while the quorum
 would be at risk.
 
@@ -47,7 +47,7 @@ EXAMPLES:
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.changing(cmd.run),
+		Action: a.withWholeConfig(cmd.run),
 	})
 }
 
@@ -60,21 +60,21 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	w, err := cmd.connect(ctx, who)
+	h, err := cmd.connect(ctx, who)
 	if err != nil {
 		return err
 	}
-	defer w.Close()
+	defer h.Close()
 	if !cmd.dryRun {
-		plan, err := w.Run(ctx, joiner.RunEvict)
+		plan, err := h.Run(ctx, joiner.RunEvict)
 		if err != nil {
 			return err
 		}
-		return cmd.finish(w, plan)
+		return cmd.finish(h, plan)
 	}
-	ctx, cancel := context.WithTimeout(ctx, w.Settings.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, h.Settings.Timeout)
 	defer cancel()
-	plans, err := joiner.RehearseEvict(ctx, w.Settings.Policy, w)
+	plans, err := joiner.RehearseEvict(ctx, h.Settings.Policy, h)
 	if err != nil {
 		return exit.Unexpected(err)
 	}
@@ -82,12 +82,12 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 		return exit.Unexpected(err)
 	}
 	if last := plans[len(plans)-1]; last.Exit != joiner.ExitDone {
-		return w.Finish(last)
+		return h.Finish(last)
 	}
 	return nil
 }
 
-// connect connects to the cluster of this host, or to the one that the flags lead to.
+// connect connects to the cluster of this host, or to the one that the flags name.
 func (cmd *evictCmd) connect(ctx context.Context, who string) (*host.Host, error) {
 	s, err := cmd.observerSettings(ctx, cmd.options)
 	if err != nil {
@@ -96,8 +96,8 @@ func (cmd *evictCmd) connect(ctx context.Context, who string) (*host.Host, error
 	s.Etcd = etcdbin.Source{Given: true} // its version does not matter
 	hostname, _ := os.Hostname()
 	s.Policy.Evicts, s.Policy.Name = who, cmp.Or(s.Policy.Name, hostname)
-	// An own identity: the member of this host may hold an intent to join or to promote,
-	// and two runs must not share one.
+	// The run needs an identity of its own: the member of this host may hold an intent to join or to
+	// promote, and two runs must not share an intent.
 	s.Policy.Own, s.Policy.OwnName = []string{"evict-" + rand.Text()}, s.Policy.Name
 	return cmd.open(s)
 }

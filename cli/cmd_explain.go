@@ -24,8 +24,8 @@ func explainCommand(a *app) *cli.Command {
 		Name:      "explain",
 		Usage:     "print what this host decided earlier, and why",
 		UsageText: "elastic-etcd explain [--member NAME|ID] [--since TIME] [-o text|json|html] [FILE...]",
-		Description: `It lists the decisions of this host. With --member or a FILE it also shows what each one
-rested on, and which single fact would have changed it. It decides again on the same facts,
+		Description: `It lists the decisions of this host. With --member or a FILE it also shows the facts behind
+each one, and which single fact would have changed it. It decides again on the same facts,
 and warns if this version decides otherwise. It asks no other host and changes nothing.
 
 A member is removed by the host that takes its place, or by the one where leave or evict ran.
@@ -41,7 +41,7 @@ EXAMPLES:
 			&cli.StringFlag{Name: "o", Destination: &cmd.format, Value: "text", Usage: "`text|json|html`: output format"},
 			a.configFlag(),
 		},
-		Action: a.reading(cmd.run),
+		Action: a.withReadableConfig(cmd.run),
 	})
 }
 

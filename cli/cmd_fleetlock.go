@@ -33,7 +33,7 @@ EXAMPLE, in /etc/zincati/config.d/50-etcd.toml:
    updates.strategy = "fleet_lock"
    updates.fleet_lock.base_url = "http://127.0.0.1:8088/"`,
 		Flags:  []cli.Flag{&cli.StringFlag{Name: "listen", Destination: &cmd.listen, Usage: "loopback `address` and port", Value: "127.0.0.1:8088"}, a.unitFlag(), a.configFlag()},
-		Action: a.changing(cmd.run),
+		Action: a.withWholeConfig(cmd.run),
 	})
 }
 
@@ -57,7 +57,8 @@ func (cmd *fleetLockCmd) run(ctx context.Context, c *cli.Command) error {
 	return fleetlock.Serve(ctx, l, log, cmd.ofMember((*host.Host).MayReboot), cmd.ofMember((*host.Host).IsBack))
 }
 
-// ofMember connects to the cluster for each question: the settings and the members change.
+// ofMember returns a Question that connects to the cluster anew each time, because the settings and
+// the members change while the service runs.
 func (cmd *fleetLockCmd) ofMember(ask func(*host.Host, context.Context) (bool, joiner.Plan, error)) fleetlock.Question {
 	return func(ctx context.Context) (yes bool, plan joiner.Plan, err error) {
 		t, err := cmd.etcdUnit(ctx)
@@ -65,12 +66,12 @@ func (cmd *fleetLockCmd) ofMember(ask func(*host.Host, context.Context) (bool, j
 			return false, plan, err
 		}
 		defer t.Close()
-		w, err := cmd.openOwnMember(t, cmd.options.WithoutDeadAfter())
+		h, err := cmd.openOwnMember(t, cmd.options.WithoutDeadAfter())
 		if err != nil {
 			return false, plan, err
 		}
-		defer w.Close()
-		w.Settings.Policy.FleetLock = true
-		return ask(w, ctx)
+		defer h.Close()
+		h.Settings.Policy.FleetLock = true
+		return ask(h, ctx)
 	}
 }

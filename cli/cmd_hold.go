@@ -29,7 +29,7 @@ If etcd is not to stop after all, give up the hold with --release.
 EXAMPLE:
    elastic-etcd hold && systemctl reboot`,
 		Flags:  []cli.Flag{&cli.BoolFlag{Name: "release", Destination: &cmd.release, Usage: "give up the hold of this host"}, a.formatFlag(), a.unitFlag(), a.configFlag()},
-		Action: a.changing(cmd.run),
+		Action: a.withWholeConfig(cmd.run),
 	})
 }
 

@@ -28,7 +28,7 @@ EXAMPLE:
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.changing(func(ctx context.Context, c *cli.Command) error {
+		Action: a.withWholeConfig(func(ctx context.Context, c *cli.Command) error {
 			if err := noArguments(c); err != nil {
 				return err
 			}

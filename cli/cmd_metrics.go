@@ -34,7 +34,7 @@ func metricsCommand(a *app) *cli.Command {
 		Name:      "metrics",
 		Usage:     "print metrics of this host and its cluster for Prometheus",
 		UsageText: "elastic-etcd metrics [--metrics-dir DIRECTORY] [--unit UNIT] " + help.GlobalOptions,
-		Description: `It looks at the cluster once, as status does. With --metrics-dir it writes them to
+		Description: `It queries the cluster once, as status does. With --metrics-dir it writes the metrics to
 ` + statusMetricsFile + ` in that directory, for the textfile collector of node_exporter.
 Run it every minute, by elastic-etcd-metrics.timer.
 
@@ -50,7 +50,7 @@ EXIT CODES: 0 also if the cluster has no quorum or does not answer: the metrics 
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.reading(cmd.run),
+		Action: a.withReadableConfig(cmd.run),
 	})
 }
 
@@ -62,22 +62,22 @@ func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	w, err := cmd.openToLook(ctx, false)
+	h, err := cmd.openReadOnly(ctx, false)
 	if err != nil {
 		return err
 	}
-	defer w.Close()
-	if err := cmd.confineHost(w, rightsToMeasure(cmd.options, w.Settings, cmd.env, cmd.dir)); err != nil {
+	defer h.Close()
+	if err := cmd.confineHost(h, rightsForMetrics(cmd.options, h.Settings, cmd.env, cmd.dir)); err != nil {
 		return err
 	}
-	s, o, err := host.AwaitStatus(ctx, w.Settings.Policy, w.Observe)
+	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 	if err != nil {
 		return exit.Refused(err)
 	}
-	if denial, denied := joiner.ShutOut(w.Settings.Policy, o); denied {
-		w.Reporter.Log.Warnf("the metrics of the cluster are left out: %v", host.DeniedExit(denial))
+	if denial, denied := joiner.ShutOut(h.Settings.Policy, o); denied {
+		h.Reporter.Log.Warnf("the metrics of the cluster are left out: %v", host.DeniedExit(denial))
 	}
-	text, err := render.MetricsText(render.StatusMetrics(host.KnownStatus(w.Settings.Policy, o, s), exit.Code(host.StatusExit(w.Settings.Policy, o, s, host.ExitIfFragile)), time.Now()))
+	text, err := render.MetricsText(render.StatusMetrics(host.KnownStatus(h.Settings.Policy, o, s), exit.Code(host.StatusExit(h.Settings.Policy, o, s, host.ExitIfFragile)), time.Now()))
 	if err != nil {
 		return exit.Unexpected(err)
 	}
@@ -87,7 +87,7 @@ func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
 	return cmd.deliver("the metrics", text)
 }
 
-// writeMetrics replaces a file. node_exporter reads the old or the new one.
+// writeMetrics replaces a file atomically, so that node_exporter never reads a part of it.
 func writeMetrics(dir, name string, text []byte) error {
 	if _, err := atomicfile.Write(filepath.Join(dir, name), text, 0o644); err != nil {
 		return exit.WriteFailed(fmt.Errorf("metrics: %w", err))

@@ -36,7 +36,7 @@ EXAMPLE:
    elastic-etcd plan`,
 		Flags: []cli.Flag{
 			a.formatFlag(),
-			a.unitFlagSaying("plan for apply with this `unit`: its settings are the defaults of the flags"),
+			a.unitFlagWithUsage("plan for apply with this `unit`: its settings are the defaults of the flags"),
 			a.configFlag(),
 			tracked(&cmd.promotesGiven, &cli.BoolFlag{Name: "promotes", Destination: &cmd.promotes, Usage: "plan for apply --promotes: join as a learner"}),
 			&cli.BoolFlag{Name: "standby", Destination: &cmd.standby, Usage: "plan for apply --standby: wait for a place in a full cluster", Sources: a.variable("standby")},
@@ -44,7 +44,7 @@ EXAMPLE:
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			a.ignoresConfig = cmd.observation != ""
-			return a.reading(cmd.run)(ctx, c)
+			return a.withReadableConfig(cmd.run)(ctx, c)
 		},
 	})
 }
@@ -53,7 +53,7 @@ func (cmd *planCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	show, known := map[string]func(io.Writer, decisionlog.Report) error{"text": render.PlanText, "json": writeJSON}[cmd.common.format]
+	show, known := map[string]func(io.Writer, decisionlog.Report) error{"text": render.PlanText, "json": writeReportJSON}[cmd.common.format]
 	if !known {
 		return exit.Usagef("-o=%s is not text or json", cmd.common.format)
 	}
@@ -94,17 +94,17 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	if cmd.promotesGiven {
 		s.Policy.Promotes = cmd.promotes
 	}
-	w, err := cmd.open(s)
+	h, err := cmd.open(s)
 	if err != nil {
 		return decisionlog.Report{}, err
 	}
-	defer w.Close()
-	if err := cmd.confineHost(w, rightsToWatch()); err != nil {
+	defer h.Close()
+	if err := cmd.confineHost(h, rightsToWatch()); err != nil {
 		return decisionlog.Report{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
-	plans, o, err := joiner.Rehearse(ctx, s.Policy, w)
+	plans, o, err := joiner.Rehearse(ctx, s.Policy, h)
 	if err != nil {
 		return decisionlog.Report{}, exit.Unexpected(err)
 	}
@@ -120,4 +120,4 @@ func replay(file string) (decisionlog.Report, error) {
 	return decisionlog.NewReport(r.Policy, r.Observation, joiner.Foresee(r.Policy, r.Observation)), nil
 }
 
-func writeJSON(w io.Writer, r decisionlog.Report) error { return format.WriteJSON(w, r) }
+func writeReportJSON(w io.Writer, r decisionlog.Report) error { return format.WriteJSON(w, r) }

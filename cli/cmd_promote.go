@@ -46,8 +46,8 @@ EXAMPLE, in the unit of etcd:
 			&cli.BoolFlag{Name: "no-block", Destination: &cmd.noBlock, Usage: "continue in a separate unit"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
-			a.ignoresConfig = cmd.noBlock // that is for units, which have the configuration as variables
-			return a.changing(cmd.run)(ctx, c)
+			a.ignoresConfig = cmd.noBlock // it runs in a unit, which has the configuration as variables
+			return a.withWholeConfig(cmd.run)(ctx, c)
 		},
 	})
 }
@@ -88,8 +88,8 @@ func (cmd *promoteCmd) startBeside(ctx context.Context, t *target.Target) error 
 	err = t.Manager.StartBeside(ctx, generator.Beside{
 		Unit: unit, Name: name,
 		Description: "Make the etcd learner of " + unit + " a voter",
-		Command:     append([]string{binary}, blocking(cmd.args[1:])...),
-		Environment: ours(cmd.env),
+		Command:     append([]string{binary}, withoutNoBlock(cmd.args[1:])...),
+		Environment: envForUnit(cmd.env),
 		Again:       joiner.ExitNotNow,
 		Final:       []int{exit.CodeUsage, joiner.ExitNotConfigured, joiner.ExitNeedsHuman},
 	})
@@ -103,8 +103,8 @@ func (cmd *promoteCmd) startBeside(ctx context.Context, t *target.Target) error 
 	return nil
 }
 
-// blocking returns the command line without --no-block.
-func blocking(args []string) []string {
+// withoutNoBlock returns the command line without --no-block.
+func withoutNoBlock(args []string) []string {
 	return slices.DeleteFunc(slices.Clone(args), func(arg string) bool {
 		name, _, _ := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		return strings.HasPrefix(arg, "-") && name == "no-block"
@@ -127,10 +127,10 @@ func secretIn(args []string) string {
 	return ""
 }
 
-// ours returns the variables that the new process needs. Every user can read the
-// environment of a unit, so passwords are left out. They come from the EnvironmentFile=
-// of the unit or from --password-file.
-func ours(env []string) []string {
+// envForUnit returns the variables that the transient unit needs. Every user can read the
+// environment of a unit, so passwords are left out. They come from the EnvironmentFile= of etcd's
+// unit, or from --password-file.
+func envForUnit(env []string) []string {
 	return slices.DeleteFunc(slices.Clone(env), func(kv string) bool {
 		name, value, _ := strings.Cut(kv, "=")
 		return !strings.HasPrefix(name, environ.Prefix) || strings.HasSuffix(name, "_PASSWORD") ||

@@ -59,7 +59,7 @@ func recoverCollectCommand(a *app) *cli.Command {
 	cmd := &recoverCollectCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "collect",
-		Usage:     "print what the data of this host has, for recover plan",
+		Usage:     "describe the data of this host, as input for recover plan",
 		UsageText: "elastic-etcd recover collect [--out FILE] [--unit UNIT] " + help.GlobalOptions,
 		Description: `etcd has to be stopped. The data is only read. On a configured host no flag is needed.
 
@@ -71,7 +71,7 @@ EXAMPLES:
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.reading(cmd.run),
+		Action: a.withReadableConfig(cmd.run),
 	})
 }
 
@@ -154,7 +154,7 @@ func (cmd *recoverPlanCmd) run(_ context.Context, c *cli.Command) error {
 	return cmd.showPlan(plan)
 }
 
-// refuse also prints the refusal for programs.
+// refuse logs a refusal, and with -o json also prints it.
 func (cmd *recoverPlanCmd) refuse(r recovery.Refusal, asJSON bool) error {
 	if asJSON {
 		if err := format.WriteJSON(cmd.stdout, r); err != nil {
@@ -164,7 +164,7 @@ func (cmd *recoverPlanCmd) refuse(r recovery.Refusal, asJSON bool) error {
 	return cmd.refuseRecovery(r)
 }
 
-// showPlan writes the plan to its file first: the text says what to do with it.
+// showPlan writes the plan to its file, and then prints the text, which refers to that file.
 func (cmd *recoverPlanCmd) showPlan(plan recovery.Plan) error {
 	file := cmd.out
 	if file == "" {
@@ -189,7 +189,7 @@ func recoverApplyCommand(a *app) *cli.Command {
 	cmd := &recoverApplyCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "apply",
-		Usage:     "make this host the cluster, as a plan says",
+		Usage:     "carry out a recovery plan on this host",
 		UsageText: "elastic-etcd recover apply PLAN [--confirm ID] [--unit UNIT] " + help.GlobalOptions,
 		Description: `On the host that the plan has chosen, it copies the data, starts etcd as a cluster of one,
 and waits until that serves. On another host of the plan it archives the data, so that the
@@ -209,7 +209,7 @@ EXAMPLE:
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.changing(cmd.run),
+		Action: a.withWholeConfig(cmd.run),
 	})
 }
 
@@ -247,9 +247,9 @@ func (a *app) openRecovery(ctx context.Context, c *cli.Command) (*disaster.Recov
 	s, err := a.startSettings(t)
 	if err == nil {
 		s.Etcd = etcdbin.Source{Given: true} // the start of etcd checks its version
-		var w *host.Host
-		if w, err = a.open(s); err == nil {
-			return disaster.NewRecovery(w, t, a.host, plan), nil
+		var h *host.Host
+		if h, err = a.open(s); err == nil {
+			return disaster.NewRecovery(h, t, a.host, plan), nil
 		}
 	}
 	t.Close()
@@ -270,7 +270,7 @@ EXAMPLE:
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.changing(a.verifyRecovery),
+		Action: a.withWholeConfig(a.verifyRecovery),
 	})
 }
 

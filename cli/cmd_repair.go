@@ -39,7 +39,7 @@ EXAMPLE:
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.changing(cmd.run),
+		Action: a.withWholeConfig(cmd.run),
 	})
 }
 
@@ -61,20 +61,20 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	s.Policy.Consents = cmd.yes
-	w, err := cmd.open(s)
+	h, err := cmd.open(s)
 	if err != nil {
 		return err
 	}
-	defer w.Close()
-	plan, err := w.Run(ctx, joiner.RunRepair)
+	defer h.Close()
+	plan, err := h.Run(ctx, joiner.RunRepair)
 	if err != nil {
 		return err
 	}
 	if plan.Reason != joiner.RepairUnasked {
-		return cmd.finish(w, plan)
+		return cmd.finish(h, plan)
 	}
-	if err := show(cmd.stdout, joiner.RepairSteps(s.Policy, w.Last)); err != nil {
+	if err := show(cmd.stdout, joiner.RepairSteps(s.Policy, h.Last)); err != nil {
 		return exit.Unexpected(err)
 	}
-	return w.Finish(plan)
+	return h.Finish(plan)
 }

@@ -26,7 +26,7 @@ func restoreCommand(a *app) *cli.Command {
 		UsageText: "elastic-etcd restore [--yes] [-o text|json] [--unit UNIT] " + help.GlobalOptions + " FILE",
 		Description: `Use it if the data of all members is lost. Stop etcd on all hosts first. It makes the data of a
 new cluster with this host as its only member, and calls etcdutl for that. It prints how the other
-hosts join. Of a directory, it restores the newest snapshot.
+hosts join. If FILE is a directory, it restores the newest snapshot in it.
 
 The cluster gets a new ID. Its revision, raft index and raft term begin above all that clients have
 seen. So a watch from an old revision ends with "compacted", and no client needs a restart. An alarm
@@ -35,7 +35,7 @@ NOSPACE or CORRUPT in the snapshot remains, and the command says how to clear it
 It refuses if
 - an etcd of the former cluster runs, here or on another host,
 - this host has data, and --yes is not given: the data is renamed to *.removed-TIME, never deleted,
-- the snapshot is damaged, or of a newer etcd than this host has, or
+- the snapshot is damaged, or from a newer etcd than this host has, or
 - there is no etcdutl, or one that is too old.
 
 EXAMPLE:
@@ -43,12 +43,12 @@ EXAMPLE:
 		Flags: []cli.Flag{
 			a.formatFlag(),
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive the data that this host has"},
-			tracked(&cmd.bumpGiven, &cli.IntFlag{Name: "bump-revision", Destination: &cmd.bump, DefaultText: "up to the microseconds since 2020", Usage: "`number` of revisions to skip; 0: clients may see older data under a revision that they know"}),
+			tracked(&cmd.bumpGiven, &cli.IntFlag{Name: "bump-revision", Destination: &cmd.bump, DefaultText: "up to the microseconds since 2020", Usage: "`number` of revisions to skip; 0 reuses revision numbers, so clients may keep stale data"}),
 			&cli.StringFlag{Name: "etcdutl", Destination: &cmd.etcdutl, Usage: "etcdutl `file` to call (default: the one in PATH)", Sources: a.variable("etcdutl")},
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.changing(cmd.run),
+		Action: a.withWholeConfig(cmd.run),
 	})
 }
 
@@ -69,16 +69,16 @@ func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	s.Policy.Consents = cmd.yes
 	s.Policy.ClientURLs = t.OwnClientURLs(s, cmd.options.Given.ClientPort)
-	w, err := cmd.open(s)
+	h, err := cmd.open(s)
 	if err != nil {
 		return err
 	}
-	defer w.Close()
-	plan, err := r.Run(ctx, w)
+	defer h.Close()
+	plan, err := r.Run(ctx, h)
 	if err != nil {
 		return err
 	}
-	return cmd.finish(w, plan)
+	return cmd.finish(h, plan)
 }
 
 // prepare checks the arguments, etcdutl and the snapshot.

@@ -20,7 +20,7 @@ type printCmd struct {
 	export           bool
 }
 
-// flags are those that no other command inherits.
+// flags returns the flags of the root command that no other command inherits.
 func (cmd *printCmd) flags() []cli.Flag {
 	return help.Group("Output",
 		&cli.StringFlag{Name: "o", Destination: &cmd.format, Value: "env", Usage: "`env|dropin|flags|json`: output format", Local: true},
@@ -29,8 +29,7 @@ func (cmd *printCmd) flags() []cli.Flag {
 	)
 }
 
-// run decides, changes the membership if
-// needed, and prints the configuration.
+// run decides, changes the membership if needed, and prints the configuration.
 func (cmd *printCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
@@ -43,28 +42,28 @@ func (cmd *printCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	if err := cmd.printableAtAll(out, s); err != nil {
+	if err := cmd.checkOutput(out, s); err != nil {
 		return err
 	}
-	w, err := cmd.open(s)
+	h, err := cmd.open(s)
 	if err != nil {
 		return err
 	}
-	defer w.Close()
-	if err := cmd.confineHost(w, rightsToStart(s)); err != nil {
+	defer h.Close()
+	if err := cmd.confineHost(h, rightsToStart(s)); err != nil {
 		return err
 	}
-	w.Deliverable = func() error { return readable(cmd.stdout) }
-	return cmd.print(ctx, w, out)
+	h.Deliverable = func() error { return checkReader(cmd.stdout) }
+	return cmd.print(ctx, h, out)
 }
 
-func (cmd *printCmd) print(ctx context.Context, w *host.Host, out output) error {
-	plan, err := w.Start(ctx)
+func (cmd *printCmd) print(ctx context.Context, h *host.Host, out output) error {
+	plan, err := h.Start(ctx)
 	if err != nil {
 		return err
 	}
 	if plan.Step != joiner.StepEmit {
-		return w.Finish(plan)
+		return h.Finish(plan)
 	}
 	artefact, err := unitfile.Render(out.format, *plan.Config, out.options)
 	if err != nil {
@@ -73,8 +72,8 @@ func (cmd *printCmd) print(ctx context.Context, w *host.Host, out output) error 
 	if err := cmd.deliver("the configuration", artefact); err != nil {
 		return err
 	}
-	w.Settle(ctx, plan)
-	return w.Finish(plan)
+	h.Settle(ctx, plan)
+	return h.Finish(plan)
 }
 
 // output is the format of the configuration.
@@ -95,9 +94,9 @@ func (cmd *printCmd) output() (output, error) {
 	return output{format, unitfile.Options{Export: cmd.export, Requires: requires == "yes"}}, nil
 }
 
-// printableAtAll fails before any change if the configuration cannot be printed, or if
-// the environment would override it.
-func (cmd *printCmd) printableAtAll(out output, s settings.Settings) error {
+// checkOutput fails before anything is changed if the configuration could not be printed, or if the
+// environment would override it.
+func (cmd *printCmd) checkOutput(out output, s settings.Settings) error {
 	if _, err := unitfile.Render(out.format, s.FounderConfig(), out.options); err != nil {
 		return exit.With(exit.CodeUsage, err)
 	}

@@ -61,8 +61,59 @@ snapshot stays.`,
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.reading(cmd.run),
+		Action: a.withReadableConfig(cmd.run),
 	})
+}
+
+func (cmd *snapshotSaveCmd) run(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	asJSON, err := cmd.wantsJSON()
+	if err != nil {
+		return err
+	}
+	to := backup.Store{Dir: cmd.dir, Keep: cmd.keep}
+	if to.Keep < 1 {
+		return exit.Usagef("--keep=%d must be at least 1", to.Keep)
+	}
+	program, err := backup.TrustedProgram("--run", cmd.program)
+	if err != nil {
+		return err
+	}
+	h, err := cmd.openReadOnly(ctx, false)
+	if err != nil {
+		return err
+	}
+	defer h.Close()
+	if program == "" { // a program may need any right
+		if err := cmd.confineHost(h, rightsToWatch().AlsoWriting(to.Dir)); err != nil {
+			return err
+		}
+	}
+	to.Meter = cmd.meter(h.Reporter.Log)
+	saved, err := h.SaveSnapshot(ctx, to)
+	if err != nil {
+		return err
+	}
+	if err := cmd.print(saved, asJSON); err != nil {
+		return err
+	}
+	if program == "" {
+		return nil
+	}
+	if err := backup.RunProgram(ctx, program, saved.File, cmd.env, cmd.stderr); err != nil {
+		return exit.NotNow(fmt.Errorf("%s is saved, but %s failed: %w", saved.File, program, err))
+	}
+	return nil
+}
+
+// print prints the path, for scripts.
+func (cmd *snapshotSaveCmd) print(s backup.Snapshot, asJSON bool) error {
+	if asJSON {
+		return cmd.showSnapshot(s, true)
+	}
+	return cmd.deliver("the path of the snapshot", []byte(s.File+"\n"))
 }
 
 func snapshotCheckCommand(a *app) *cli.Command {
@@ -71,12 +122,12 @@ func snapshotCheckCommand(a *app) *cli.Command {
 		Usage:     "check that a snapshot is complete, and show what is in it",
 		UsageText: "elastic-etcd snapshot check [-o text|json] FILE",
 		Description: `It compares the content with the hash at the end of the file, and reads every page of the
-database. Of a directory, it checks the newest snapshot.
+database. If FILE is a directory, it checks the newest snapshot in it.
 
 EXAMPLE:
    elastic-etcd snapshot check /var/backups/etcd
 
-EXIT CODES: 78 if the file is damaged, or no snapshot.`,
+EXIT CODES: 78 if the file is damaged, or is not a snapshot.`,
 		Flags:  []cli.Flag{a.formatFlag()},
 		Action: a.checkSnapshot,
 	})
@@ -101,57 +152,6 @@ func (a *app) checkSnapshot(_ context.Context, c *cli.Command) error {
 	}
 	f.Close()
 	return a.showSnapshot(s, asJSON)
-}
-
-func (cmd *snapshotSaveCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
-	asJSON, err := cmd.wantsJSON()
-	if err != nil {
-		return err
-	}
-	to := backup.Store{Dir: cmd.dir, Keep: cmd.keep}
-	if to.Keep < 1 {
-		return exit.Usagef("--keep=%d is not a number from 1", to.Keep)
-	}
-	program, err := backup.TrustedProgram("--run", cmd.program)
-	if err != nil {
-		return err
-	}
-	w, err := cmd.openToLook(ctx, false)
-	if err != nil {
-		return err
-	}
-	defer w.Close()
-	if program == "" { // which may need any right
-		if err := cmd.confineHost(w, rightsToWatch().AlsoWriting(to.Dir)); err != nil {
-			return err
-		}
-	}
-	to.Meter = cmd.meter(w.Reporter.Log)
-	saved, err := w.SaveSnapshot(ctx, to)
-	if err != nil {
-		return err
-	}
-	if err := cmd.print(saved, asJSON); err != nil {
-		return err
-	}
-	if program == "" {
-		return nil
-	}
-	if err := backup.RunProgram(ctx, program, saved.File, cmd.env, cmd.stderr); err != nil {
-		return exit.NotNow(fmt.Errorf("%s is saved, but %s failed: %w", saved.File, program, err))
-	}
-	return nil
-}
-
-// print prints the path, for scripts.
-func (cmd *snapshotSaveCmd) print(s backup.Snapshot, asJSON bool) error {
-	if asJSON {
-		return cmd.showSnapshot(s, true)
-	}
-	return cmd.deliver("the path of the snapshot", []byte(s.File+"\n"))
 }
 
 func (a *app) showSnapshot(s backup.Snapshot, asJSON bool) error {

@@ -46,17 +46,17 @@ EXIT CODES:
 --can-stop is an answer, not a lock. Where several hosts may reboot, use elastic-etcd hold.`,
 		Flags: []cli.Flag{
 			a.formatFlag(),
-			&cli.BoolFlag{Name: "watch", Destination: &cmd.watching, Usage: "look again and again, and show how a change of the members goes on"},
+			&cli.BoolFlag{Name: "watch", Destination: &cmd.watching, Usage: "refresh continuously, and show the progress of a membership change"},
 			&cli.BoolFlag{Name: "defects", Destination: &cmd.defects, Usage: "describe the known defects of the etcd that members run"},
 			a.unitFlag(),
 			a.configFlag(),
 			&cli.BoolFlag{Name: "can-stop", Destination: &cmd.canStop, Usage: "exit with 0 only if the etcd of this host may stop and leave a healthy quorum"},
 		},
-		Action: a.reading(cmd.run),
+		Action: a.withReadableConfig(cmd.run),
 	})
 }
 
-// statusFormat prints the status at a time.
+// statusFormat prints a status in one of the formats of -o.
 type statusFormat func(w io.Writer, s joiner.Status, now time.Time) error
 
 func (cmd *statusCmd) run(ctx context.Context, c *cli.Command) error {
@@ -71,16 +71,16 @@ func (cmd *statusCmd) run(ctx context.Context, c *cli.Command) error {
 	if !known {
 		return exit.Usagef("-o=%s is not text or json", cmd.common.format)
 	}
-	w, err := cmd.openToLook(ctx, cmd.canStop) // the members that the data knows confirm that answer
+	h, err := cmd.openReadOnly(ctx, cmd.canStop) // --can-stop asks the members that the data dir lists
 	if err != nil {
 		return err
 	}
-	defer w.Close()
-	needs := rightsToLook(cmd.options, w.Settings, cmd.env)
+	defer h.Close()
+	needs := rightsToInspect(cmd.options, h.Settings, cmd.env)
 	if cmd.watching {
 		needs = rightsToWatch()
 	}
-	if err := cmd.confineHost(w, needs); err != nil {
+	if err := cmd.confineHost(h, needs); err != nil {
 		return err
 	}
 	ends := host.ExitIfFragile
@@ -88,23 +88,23 @@ func (cmd *statusCmd) run(ctx context.Context, c *cli.Command) error {
 		ends = host.ExitUnlessCanStop
 	}
 	if cmd.watching {
-		return cmd.watch(ctx, w, show, ends)
+		return cmd.watch(ctx, h, show, ends)
 	}
-	return cmd.once(ctx, w, show, ends)
+	return cmd.once(ctx, h, show, ends)
 }
 
-func (cmd *statusCmd) once(ctx context.Context, w *host.Host, show statusFormat, ends func(joiner.Status) error) error {
-	s, o, err := host.AwaitStatus(ctx, w.Settings.Policy, w.Observe)
+func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat, ends func(joiner.Status) error) error {
+	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 	if err != nil {
 		return exit.Refused(err)
 	}
-	if host.KnownStatus(w.Settings.Policy, o, s).Voters > 0 && !host.WaitingCannotHelp(w.Settings.Policy, o, s) { // a cluster was found
+	if host.KnownStatus(h.Settings.Policy, o, s).Voters > 0 && !host.WaitingCannotHelp(h.Settings.Policy, o, s) { // a cluster was found
 		if err := cmd.print(s, show); err != nil {
 			return exit.Unexpected(err)
 		}
 	}
-	end := host.StatusExit(w.Settings.Policy, o, s, ends)
-	if f := (*exit.Error)(nil); w.Reporter.Configured && errors.As(end, &f) && f.Err != nil {
+	end := host.StatusExit(h.Settings.Policy, o, s, ends)
+	if f := (*exit.Error)(nil); h.Reporter.Configured && errors.As(end, &f) && f.Err != nil {
 		f.Err = errors.New(environ.InFile(f.Err.Error(), f.HintFlags))
 	}
 	return end
@@ -122,16 +122,16 @@ func (cmd *statusCmd) print(s joiner.Status, show statusFormat) error {
 }
 
 // watch shows the status until a signal ends it.
-func (cmd *statusCmd) watch(ctx context.Context, w *host.Host, show statusFormat, ends func(joiner.Status) error) error {
-	p := &w.Settings.Policy
+func (cmd *statusCmd) watch(ctx context.Context, h *host.Host, show statusFormat, ends func(joiner.Status) error) error {
+	p := &h.Settings.Policy
 	if p.DeadAfter = joiner.Duration(cmd.options.DeadAfter); p.DeadAfter <= 0 {
 		return exit.Usagef("-dead-after=%s must be longer than zero", p.DeadAfter).About("dead-after")
 	}
 	scr := render.NewScreen(cmd.stdout, cmd.env)
 	if _, terminal := render.TerminalSize(cmd.stderr); terminal && cmd.logOptions.Dir == "" {
-		w.Reporter.Log.SetOutput(io.Discard) // the log would be in the middle of the screen
+		h.Reporter.Log.SetOutput(io.Discard) // the log would be in the middle of the screen
 	}
-	return host.Watch(ctx, *p, w.Observe, ends, func(s joiner.Status, end error) error {
+	return host.Watch(ctx, *p, h.Observe, ends, func(s joiner.Status, end error) error {
 		if cmd.common.format == "json" {
 			return cmd.print(s, show)
 		}

@@ -30,7 +30,7 @@ func upgradeCheckCommand(a *app) *cli.Command {
 what to run next. It ends with 0 if
 - the version fits the cluster: the same minor or the next one, or an older one that etcd's own
   downgrade has prepared,
-- all members tell their version, and none has a known defect that harms the upgrade,
+- all members report their version, and none has a known defect that harms the upgrade,
 - no other host stops its etcd or changes the members,
 - all other members are healthy, and
 - they keep a quorum. A cluster of one or two is down until the etcd is back.
@@ -43,7 +43,7 @@ EXAMPLE:
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.reading(cmd.run),
+		Action: a.withReadableConfig(cmd.run),
 	})
 }
 
@@ -55,12 +55,12 @@ func (cmd *upgradeCheckCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	w, err := cmd.connect(ctx)
+	h, err := cmd.connect(ctx)
 	if err != nil {
 		return err
 	}
-	defer w.Close()
-	plan, err := w.CheckUpgrade(ctx)
+	defer h.Close()
+	plan, err := h.CheckUpgrade(ctx)
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (cmd *upgradeCheckCmd) run(ctx context.Context, c *cli.Command) error {
 		return exit.Unexpected(fmt.Errorf("write the answer: %w", err))
 	}
 	if plan.Exit != joiner.ExitDone {
-		return w.Finish(plan)
+		return h.Finish(plan)
 	}
 	return nil
 }

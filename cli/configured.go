@@ -16,14 +16,15 @@ import (
 	"github.com/sttts/elastic-etcd/internal/target"
 )
 
-// dropUntrustedEnv leaves only the variables that root may obey.
+// dropUntrustedEnv rejects or drops the variables that a user other than root could have set for a
+// process of root.
 func (a *app) dropUntrustedEnv(ctx context.Context) (err error) {
 	a.env, err = target.DropUntrustedEnv(ctx, a.env)
 	return err
 }
 
-// trusting wraps a command that obeys variables, but does not read the configuration of the host.
-func (a *app) trusting(action cli.ActionFunc) cli.ActionFunc {
+// withEnv wraps a command that reads variables, but not the configuration of the host.
+func (a *app) withEnv(action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
 		if err := a.dropUntrustedEnv(ctx); err != nil {
 			return err
@@ -33,28 +34,33 @@ func (a *app) trusting(action cli.ActionFunc) cli.ActionFunc {
 	}
 }
 
-// reading wraps a command that changes nothing. It works without files that the user
-// cannot read.
-func (a *app) reading(action cli.ActionFunc) cli.ActionFunc { return a.configured(action, false) }
+// withReadableConfig wraps a command that changes neither members nor data. It goes on without the
+// configuration files that the user cannot read.
+func (a *app) withReadableConfig(action cli.ActionFunc) cli.ActionFunc {
+	return a.withConfig(action, false)
+}
 
-// changing wraps a command that needs the whole configuration.
-func (a *app) changing(action cli.ActionFunc) cli.ActionFunc { return a.configured(action, true) }
+// withWholeConfig wraps a command that may change members or data, and so must not run on a part of
+// the configuration.
+func (a *app) withWholeConfig(action cli.ActionFunc) cli.ActionFunc {
+	return a.withConfig(action, true)
+}
 
-// configured runs a command with the configuration of this host, if that applies to it.
-func (a *app) configured(action cli.ActionFunc, changes bool) cli.ActionFunc {
-	return a.trusting(func(ctx context.Context, c *cli.Command) error {
-		h, err := a.readConfig(changes)
+// withConfig runs a command with the configuration of this host, if that applies to it.
+func (a *app) withConfig(action cli.ActionFunc, changes bool) cli.ActionFunc {
+	return a.withEnv(func(ctx context.Context, c *cli.Command) error {
+		conf, err := a.readConfig(changes)
 		switch {
 		case err != nil:
 			return err
-		case h == nil:
+		case conf == nil:
 			return action(ctx, c)
 		}
-		a.showMistakes(h)
-		if err = a.useConfig(h, slices.Concat(c.Root().Flags, c.Flags)); err == nil {
+		a.showMistakes(conf)
+		if err = a.useConfig(conf, slices.Concat(c.Root().Flags, c.Flags)); err == nil {
 			err = action(ctx, c)
 		}
-		return h.Locate(err)
+		return conf.Locate(err)
 	})
 }
 
@@ -66,24 +72,24 @@ func (a *app) readConfig(changes bool) (*hostconf.Config, error) {
 	case use == "no" || a.ignoresConfig:
 		return nil, nil
 	}
-	h, err := hostconf.Read(a.hostRoot)
+	conf, err := hostconf.Read(a.hostRoot)
 	switch {
-	case h == nil || !a.isAboutHost(h):
+	case conf == nil || !a.isAboutHost(conf):
 		return nil, nil
 	case err != nil && (changes || !hostconf.OnlyUnreadable(err)):
 		return nil, exit.Refused(fmt.Errorf("the configuration of this host has mistakes, and elastic-etcd check-config lists them: %s", format.OneLine(err)))
 	case err != nil:
 		a.complain("not read: " + format.OneLine(err) + ": run this as root, or give the flags")
 	}
-	h.UnitGiven, h.ForChange = a.common.unitGiven, changes
-	return h, nil
+	conf.UnitGiven, conf.ForChange = a.common.unitGiven, changes
+	return conf, nil
 }
 
-// isAboutHost reports whether the command line is about the etcd of this host. With another
-// unit, or another cluster and no unit, it is not.
-func (a *app) isAboutHost(h *hostconf.Config) bool {
+// isAboutHost reports whether the command line is about the etcd of this host. It is not if it
+// names another unit, or if it names a cluster and no unit.
+func (a *app) isAboutHost(conf *hostconf.Config) bool {
 	if a.common.unitGiven {
-		return a.common.unit == h.Unit
+		return a.common.unit == conf.Unit
 	}
 	return !a.options.Given.Source
 }
@@ -91,9 +97,9 @@ func (a *app) isAboutHost(h *hostconf.Config) bool {
 // useConfig gives the flags that are not set yet their values from the configuration. It does so
 // by adding variables behind those of the environment, so the order is: flag, environment, kernel
 // command line, files. A source on the command line replaces all those of the configuration.
-func (a *app) useConfig(h *hostconf.Config, flags []cli.Flag) error {
-	h.Overridden = help.FlagNames(slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool { return !f.IsSet() }))
-	configured := h.Variables()
+func (a *app) useConfig(conf *hostconf.Config, flags []cli.Flag) error {
+	conf.Overridden = help.FlagNames(slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool { return !f.IsSet() }))
+	configured := conf.Variables()
 	if a.options.Given.Source {
 		sources := help.Variables(&cli.Command{Flags: slices.Concat(new(app).sourceFlags(), new(app).etcd3Flags())})
 		configured = slices.DeleteFunc(configured, func(kv string) bool {
@@ -101,22 +107,22 @@ func (a *app) useConfig(h *hostconf.Config, flags []cli.Flag) error {
 			return slices.Contains(sources, name)
 		})
 	}
-	a.host, a.env = h, slices.Concat(a.env, configured)
+	a.host, a.env = conf, slices.Concat(a.env, configured)
 	return readVariables(flags)
 }
 
-// showMistakes prints the settings that have no effect. Without them, a command may only
-// say that a setting is missing.
-func (a *app) showMistakes(h *hostconf.Config) {
-	for _, f := range h.Mistakes(nil, known()) {
+// showMistakes prints the settings that have no effect. Otherwise a command might only report that
+// a setting is missing, although the user has written it with a typo.
+func (a *app) showMistakes(conf *hostconf.Config) {
+	for _, f := range conf.Mistakes(nil, knownNames()) {
 		if hostconf.Misleads(f) {
 			a.complain(f.String())
 		}
 	}
 }
 
-func (a *app) showTypos(h *hostconf.Config) {
-	for _, message := range hostconf.Typos(a.env, h, variables) {
+func (a *app) showTypos(conf *hostconf.Config) {
+	for _, message := range hostconf.Typos(a.env, conf, variables) {
 		a.complain(message)
 	}
 }
@@ -126,8 +132,8 @@ func variables() []string {
 	return append([]string{environ.Password, environ.DiscoverySecret}, help.Variables(new(app).root())...)
 }
 
-// known returns the names that the configuration of a host may use.
-func known() hostconf.Names {
+// knownNames returns the names that the configuration of a host may use.
+func knownNames() hostconf.Names {
 	a := new(app)
 	return hostconf.Names{Variables: variables(), KernelFlags: help.FlagNames(slices.Concat(a.decisionFlags(), a.loggingFlags(), applyCommand(a).Flags))}
 }

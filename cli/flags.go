@@ -15,20 +15,21 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// text, number, yesNo and span return a flag that a variable of the same name sets, too.
-func (a *app) text(to *string, name, value, usage string) *cli.StringFlag {
+// stringFlag returns a flag that its variable can set, too. So do intFlag, boolFlag and
+// durationFlag.
+func (a *app) stringFlag(to *string, name, value, usage string) *cli.StringFlag {
 	return &cli.StringFlag{Name: name, Destination: to, Value: value, Usage: usage, Sources: a.variable(name)}
 }
 
-func (a *app) number(to *int, name string, value int, usage string) *cli.IntFlag {
+func (a *app) intFlag(to *int, name string, value int, usage string) *cli.IntFlag {
 	return &cli.IntFlag{Name: name, Destination: to, Value: value, Usage: usage, Sources: a.variable(name)}
 }
 
-func (a *app) yesNo(to *bool, name string, value bool, usage string) *cli.BoolFlag {
+func (a *app) boolFlag(to *bool, name string, value bool, usage string) *cli.BoolFlag {
 	return &cli.BoolFlag{Name: name, Destination: to, Value: value, Usage: usage, Sources: a.variable(name)}
 }
 
-func (a *app) span(to *time.Duration, name string, value time.Duration, usage string) *cli.DurationFlag {
+func (a *app) durationFlag(to *time.Duration, name string, value time.Duration, usage string) *cli.DurationFlag {
 	return &cli.DurationFlag{Name: name, Destination: to, Value: value, Usage: usage, Sources: a.variable(name)}
 }
 
@@ -47,27 +48,27 @@ func (a *app) decisionFlags() []cli.Flag {
 func (a *app) hostFlags() []cli.Flag {
 	o := &a.options
 	return help.Group("This host",
-		tracked(&o.Given.Name, a.text(&o.Name, "name", "", "`name` of this member, unique in the cluster")),
-		tracked(&o.Given.PeerURLs, a.text(&o.PeerURLs, "initial-advertise-peer-urls", settings.DefaultPeerURL, "peer `URLs` of this host, comma-separated")),
-		tracked(&o.Given.DataDir, a.text(&o.DataDir, "data-dir", "", "data `directory` of etcd (default: NAME.etcd)")),
-		tracked(&o.Given.WALDir, a.text(&o.WALDir, "wal-dir", "", "WAL `directory` of etcd, if it is not in the data directory")),
-		a.text(&o.DataCheck, "data-check", "refuse", "`refuse|warn`: what to do if the data looks damaged; warn starts etcd as the member that it was, and etcd decides"),
-		a.text(&o.EtcdBinary, "etcd-binary", "", "etcd `file` to ask for its version (default: the program of the unit, or etcd or etcd2 in PATH)"),
-		a.text(&o.EtcdVersion, "etcd-version", "", "`version` of this host's etcd; any: join without knowing it"),
-		a.text(&o.Landlock, "landlock", "auto", "`auto|yes|no`: let the kernel refuse what the command does not need; auto: unless system calls are filtered already"),
+		tracked(&o.Given.Name, a.stringFlag(&o.Name, "name", "", "`name` of this member, unique in the cluster")),
+		tracked(&o.Given.PeerURLs, a.stringFlag(&o.PeerURLs, "initial-advertise-peer-urls", settings.DefaultPeerURL, "peer `URLs` of this host, comma-separated")),
+		tracked(&o.Given.DataDir, a.stringFlag(&o.DataDir, "data-dir", "", "data `directory` of etcd (default: NAME.etcd)")),
+		tracked(&o.Given.WALDir, a.stringFlag(&o.WALDir, "wal-dir", "", "WAL `directory` of etcd, if it is not in the data directory")),
+		a.stringFlag(&o.DataCheck, "data-check", "refuse", "`refuse|warn`: what to do if the data looks damaged; warn starts etcd as the member that it was, and etcd decides"),
+		a.stringFlag(&o.EtcdBinary, "etcd-binary", "", "etcd `file` to ask for its version (default: the program of the unit, or etcd or etcd2 in PATH)"),
+		a.stringFlag(&o.EtcdVersion, "etcd-version", "", "`version` of this host's etcd; any: join without knowing it"),
+		a.stringFlag(&o.Landlock, "landlock", "auto", "`auto|yes|no`: let the kernel refuse what the command does not need; auto: unless system calls are filtered already"),
 	)
 }
 
 func (a *app) membershipFlags() []cli.Flag {
 	o := &a.options
 	return help.Group("Membership",
-		a.text(&o.Strategy, "join-strategy", string(joiner.Replace), "`prepare|add|replace|prune`: what this host may change to join"),
-		a.number(&o.ClusterSize, "cluster-size", joiner.SizeOfDiscovery, "maximum `number` of voters (-1: the size of the discovery token, 0: no limit)"),
-		a.text(&o.Learner, "learner", string(joiner.LearnerAuto), "`auto|always|never`: join as a learner first; auto does if elastic-etcd promote follows, and for the second member"),
-		a.text(&o.StaleData, "stale-data", "archive", "`archive|refuse`: what to do with the data of a member that the cluster removed"),
-		a.text(&o.Unrelated, "unrelated", "", "`list` of cluster IDs and URLs, comma-separated, that have nothing to do with this cluster, though they are at its addresses"),
-		a.span(&o.DeadAfter, "dead-after", time.Minute, "how long a member must be silent and stalled to be dead"),
-		a.span(&o.Timeout, "timeout", 5*time.Minute, "total time to wait for others"),
+		a.stringFlag(&o.Strategy, "join-strategy", string(joiner.Replace), "`prepare|add|replace|prune`: what this host may change to join"),
+		a.intFlag(&o.ClusterSize, "cluster-size", joiner.SizeOfDiscovery, "maximum `number` of voters (-1: the size of the discovery token, 0: no limit)"),
+		a.stringFlag(&o.Learner, "learner", string(joiner.LearnerAuto), "`auto|always|never`: join as a learner first; auto does if elastic-etcd promote follows, and for the second member"),
+		a.stringFlag(&o.StaleData, "stale-data", "archive", "`archive|refuse`: what to do with the data of a member that the cluster removed"),
+		a.stringFlag(&o.Unrelated, "unrelated", "", "`list` of cluster IDs and URLs, comma-separated, that have nothing to do with this cluster, though they are at its addresses"),
+		a.durationFlag(&o.DeadAfter, "dead-after", time.Minute, "how long a member must be silent and stalled to be dead"),
+		a.durationFlag(&o.Timeout, "timeout", 5*time.Minute, "total time to wait for others"),
 	)
 }
 
@@ -75,14 +76,14 @@ func (a *app) membershipFlags() []cli.Flag {
 func (a *app) accessFlags() []cli.Flag {
 	o := &a.options
 	return help.Group("TLS and authentication",
-		a.text(&o.Client.CA, "cacert", "", "CA `file` to verify https client URLs and the discovery service"),
-		a.text(&o.Client.Cert, "cert", "", "client certificate `file` for https client URLs and the discovery service"),
-		a.text(&o.Client.Key, "key", "", "key `file` of -cert"),
-		a.text(&o.Peer.CA, "peer-trusted-ca-file", "", "CA `file` to verify https peer URLs (default: -cacert)"),
-		a.text(&o.Peer.Cert, "peer-cert-file", "", "client certificate `file` for https peer URLs (default: -cert)"),
-		a.text(&o.Peer.Key, "peer-key-file", "", "key `file` of -peer-cert-file (default: -key)"),
-		a.text(&o.Login.User, "user", "", "`name` of an etcd user with the role root, if the cluster has authentication enabled"),
-		a.text(&o.Login.PasswordFile, "password-file", "", "`file` with the password of -user (or set ELASTIC_ETCD_PASSWORD)"),
+		a.stringFlag(&o.Client.CA, "cacert", "", "CA `file` to verify https client URLs and the discovery service"),
+		a.stringFlag(&o.Client.Cert, "cert", "", "client certificate `file` for https client URLs and the discovery service"),
+		a.stringFlag(&o.Client.Key, "key", "", "key `file` of -cert"),
+		a.stringFlag(&o.Peer.CA, "peer-trusted-ca-file", "", "CA `file` to verify https peer URLs (default: -cacert)"),
+		a.stringFlag(&o.Peer.Cert, "peer-cert-file", "", "client certificate `file` for https peer URLs (default: -cert)"),
+		a.stringFlag(&o.Peer.Key, "peer-key-file", "", "key `file` of -peer-cert-file (default: -key)"),
+		a.stringFlag(&o.Login.User, "user", "", "`name` of an etcd user with the role root, if the cluster has authentication enabled"),
+		a.stringFlag(&o.Login.PasswordFile, "password-file", "", "`file` with the password of -user (or set ELASTIC_ETCD_PASSWORD)"),
 	)
 }
 
@@ -92,7 +93,7 @@ func (a *app) loggingFlags() []cli.Flag {
 	o := &a.logOptions
 	return help.Group("Log",
 		&cli.IntFlag{Name: "v", Destination: &o.Verbosity, Usage: "log `level`: 0 decisions, 2 observations, 6 everything"},
-		a.text(&a.options.HistoryDir, "history-dir", decisionlog.DefaultDir, "keep decisions in this `directory`, for explain; no: keep none. Only root uses the default"),
+		a.stringFlag(&a.options.HistoryDir, "history-dir", decisionlog.DefaultDir, "keep decisions in this `directory`, for explain; no: keep none. Only root uses the default"),
 		&cli.StringFlag{Name: "log_dir", Destination: &o.Dir, Usage: "also write the log to elastic-etcd.log in this `directory`"},
 		&cli.StringFlag{Name: "stderrthreshold", Destination: &o.StderrThreshold, Value: "INFO", Hidden: true},
 		&cli.BoolFlag{Name: "logtostderr", Destination: &o.ToStderr, Hidden: true},
@@ -107,16 +108,16 @@ func (a *app) loggingFlags() []cli.Flag {
 func (a *app) sourceFlags() []cli.Flag {
 	o, given := &a.options.Sources, &a.options.Given
 	return help.Group("Where to find the cluster",
-		tracked(&given.Source, a.text(&o.DiscoveryURL, "discovery", "", "discovery `URL` of the cluster, as elastic-etcd discovery new prints it")),
-		tracked(&given.Source, a.text(&o.Endpoints, "endpoints", "", "client `URLs` of running members, comma-separated")),
-		tracked(&given.Source, a.text(&o.InitialCluster, "initial-cluster", "", "members as `name=url[,name=url...]`: where to look, and who founds with -initial-cluster-state=new")),
-		a.text(&o.InitialClusterState, "initial-cluster-state", joiner.StateExisting, "`new|existing`: with new, the listed members may found the cluster, if it never existed"),
-		a.text(&o.InitialClusterToken, "initial-cluster-token", settings.DefaultClusterToken, "`token` of a cluster that a list founds, the same on all hosts"),
-		tracked(&given.Source, a.text(&o.SRVDomain, "discovery-srv", "", "`domain` with the DNS SRV records of etcd (_etcd-server-ssl._tcp, _etcd-server._tcp, and those of clients)")),
-		a.text(&o.SRVName, "discovery-srv-name", "", "`suffix` of the service names in these records"),
-		a.text(&o.SRVServer, "discovery-srv-server", "", "`host:port` of the DNS server for these records (default: the servers of the system)"),
-		tracked(&given.Source, a.text(&o.Command, "discovery-command", "", "`command` that prints peer addresses of members: address (port 2380), host:port or URL; run without a shell")),
-		tracked(&given.ClientPort, a.number(&o.ClientPort, "client-port", 2379, "client `port` of members of which only the peer URL is known")),
+		tracked(&given.Source, a.stringFlag(&o.DiscoveryURL, "discovery", "", "discovery `URL` of the cluster, as elastic-etcd discovery new prints it")),
+		tracked(&given.Source, a.stringFlag(&o.Endpoints, "endpoints", "", "client `URLs` of running members, comma-separated")),
+		tracked(&given.Source, a.stringFlag(&o.InitialCluster, "initial-cluster", "", "members as `name=url[,name=url...]`: where to look, and who founds with -initial-cluster-state=new")),
+		a.stringFlag(&o.InitialClusterState, "initial-cluster-state", joiner.StateExisting, "`new|existing`: with new, the listed members may found the cluster, if it never existed"),
+		a.stringFlag(&o.InitialClusterToken, "initial-cluster-token", settings.DefaultClusterToken, "`token` of a cluster that a list founds, the same on all hosts"),
+		tracked(&given.Source, a.stringFlag(&o.SRVDomain, "discovery-srv", "", "`domain` with the DNS SRV records of etcd (_etcd-server-ssl._tcp, _etcd-server._tcp, and those of clients)")),
+		a.stringFlag(&o.SRVName, "discovery-srv-name", "", "`suffix` of the service names in these records"),
+		a.stringFlag(&o.SRVServer, "discovery-srv-server", "", "`host:port` of the DNS server for these records (default: the servers of the system)"),
+		tracked(&given.Source, a.stringFlag(&o.Command, "discovery-command", "", "`command` that prints peer addresses of members: address (port 2380), host:port or URL; run without a shell")),
+		tracked(&given.ClientPort, a.intFlag(&o.ClientPort, "client-port", 2379, "client `port` of members of which only the peer URL is known")),
 	)
 }
 
@@ -124,21 +125,21 @@ func (a *app) sourceFlags() []cli.Flag {
 func (a *app) etcd3Flags() []cli.Flag {
 	o, given := &a.options.Sources, &a.options.Given
 	return help.Group("Discovery token in an etcd 3",
-		tracked(&given.Source, a.text(&o.V3.Token, "discovery-token", "", "`token` of the cluster, for the discovery protocol of etcd 3.6 and later")),
-		a.text(&o.V3Endpoints, "discovery-endpoints", "", "client `URLs` of the etcd with the token, comma-separated"),
-		a.text(&o.V3.CA, "discovery-cacert", "", "CA `file` to verify https discovery endpoints"),
-		a.text(&o.V3.Cert, "discovery-cert", "", "client certificate `file` for discovery endpoints"),
-		a.text(&o.V3.Key, "discovery-key", "", "key `file` of -discovery-cert"),
-		a.text(&o.V3.User, "discovery-user", "", "`name` of a user of the etcd with the token"),
-		a.text(&o.V3PasswordFile, "discovery-password-file", "", "`file` with the password of -discovery-user (or set ELASTIC_ETCD_DISCOVERY_PASSWORD)"),
+		tracked(&given.Source, a.stringFlag(&o.V3.Token, "discovery-token", "", "`token` of the cluster, for the discovery protocol of etcd 3.6 and later")),
+		a.stringFlag(&o.V3Endpoints, "discovery-endpoints", "", "client `URLs` of the etcd with the token, comma-separated"),
+		a.stringFlag(&o.V3.CA, "discovery-cacert", "", "CA `file` to verify https discovery endpoints"),
+		a.stringFlag(&o.V3.Cert, "discovery-cert", "", "client certificate `file` for discovery endpoints"),
+		a.stringFlag(&o.V3.Key, "discovery-key", "", "key `file` of -discovery-cert"),
+		a.stringFlag(&o.V3.User, "discovery-user", "", "`name` of a user of the etcd with the token"),
+		a.stringFlag(&o.V3PasswordFile, "discovery-password-file", "", "`file` with the password of -discovery-user (or set ELASTIC_ETCD_DISCOVERY_PASSWORD)"),
 		// Hidden, because other users can read command lines. It works, because etcd has it.
 		&cli.StringFlag{Name: "discovery-password", Destination: &o.V3.Password, Sources: a.variable("discovery-password"), Hidden: true},
-		a.yesNo(&o.V3.InsecureTransport, "discovery-insecure-transport", true, "use no TLS for endpoints without a scheme, unless TLS files are given"),
-		a.yesNo(&o.V3.InsecureSkipVerify, "discovery-insecure-skip-tls-verify", false, "accept any server certificate of discovery endpoints"),
-		a.span(&o.V3.DialTimeout, "discovery-dial-timeout", 2*time.Second, "time limit to connect to an endpoint"),
-		a.span(&o.V3.RequestTimeout, "discovery-request-timeout", 5*time.Second, "time limit of a request"),
-		a.span(&o.V3.KeepAliveTime, "discovery-keepalive-time", 2*time.Second, "silence after which a connection is probed"),
-		a.span(&o.V3.KeepAliveTimeout, "discovery-keepalive-timeout", 6*time.Second, "time limit for the answer to a probe"),
+		a.boolFlag(&o.V3.InsecureTransport, "discovery-insecure-transport", true, "use no TLS for endpoints without a scheme, unless TLS files are given"),
+		a.boolFlag(&o.V3.InsecureSkipVerify, "discovery-insecure-skip-tls-verify", false, "accept any server certificate of discovery endpoints"),
+		a.durationFlag(&o.V3.DialTimeout, "discovery-dial-timeout", 2*time.Second, "time limit to connect to an endpoint"),
+		a.durationFlag(&o.V3.RequestTimeout, "discovery-request-timeout", 5*time.Second, "time limit of a request"),
+		a.durationFlag(&o.V3.KeepAliveTime, "discovery-keepalive-time", 2*time.Second, "silence after which a connection is probed"),
+		a.durationFlag(&o.V3.KeepAliveTimeout, "discovery-keepalive-timeout", 6*time.Second, "time limit for the answer to a probe"),
 	)
 }
 
@@ -152,16 +153,16 @@ type commonOptions struct {
 
 // configFlag is a flag of every command that reads the configuration of the host.
 func (a *app) configFlag() cli.Flag {
-	return a.text(&a.common.config, "config", "yes", "`yes|no`: read the defaults of all flags from the configuration of this host")
+	return a.stringFlag(&a.common.config, "config", "yes", "`yes|no`: read the defaults of all flags from the configuration of this host")
 }
 
 // unitFlag is a flag of the commands for a host whose etcd runs in a unit.
 func (a *app) unitFlag() cli.Flag {
-	return a.unitFlagSaying("`unit` that runs etcd: its settings are the defaults of the flags")
+	return a.unitFlagWithUsage("`unit` that runs etcd: its settings are the defaults of the flags")
 }
 
-func (a *app) unitFlagSaying(usage string) cli.Flag {
-	return tracked(&a.common.unitGiven, a.text(&a.common.unit, "unit", "", usage))
+func (a *app) unitFlagWithUsage(usage string) cli.Flag {
+	return tracked(&a.common.unitGiven, a.stringFlag(&a.common.unit, "unit", "", usage))
 }
 
 // formatFlag selects output for people or for programs. docs/json.md documents the JSON.
@@ -169,7 +170,7 @@ func (a *app) formatFlag() cli.Flag {
 	return &cli.StringFlag{Name: "o", Destination: &a.common.format, Value: "text", Usage: "`text|json`: output format"}
 }
 
-// wantsJSON reads formatFlag.
+// wantsJSON reports whether formatFlag selects JSON, and rejects an unknown format.
 func (a *app) wantsJSON() (bool, error) {
 	chosen := a.common.format
 	if chosen != "text" && chosen != "json" {

@@ -18,29 +18,30 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// gates reports whether this run decides in an ExecCondition= whether etcd starts. A bad
-// flag is a refusal too, so this does not depend on the flag library. A later --gate=false,
-// as from the kernel command line, changes nothing: systemd would take a refusal for success.
-func (a *app) gates() bool {
+// isGate reports whether this run is the ExecCondition= that decides whether etcd starts. It reads
+// the raw arguments, because a command line that the flag library rejects must keep etcd down too.
+// A later --gate=false, as from the kernel command line, is ignored: systemd would then take a
+// refusal for a skipped unit and not for a failure.
+func (a *app) isGate() bool {
 	return slices.ContainsFunc(a.args, setsGate) || len(a.args) > 1 && a.args[1] == "refuse"
 }
 
-// setsGate reports whether an argument is --gate in any spelling. A value that is not false
-// counts, also a wrong one.
+// setsGate reports whether an argument is --gate in any spelling. Every value but false counts,
+// even an invalid one.
 func setsGate(arg string) bool {
 	name, value, _ := strings.Cut(strings.TrimSpace(arg), "=")
 	on, err := strconv.ParseBool(value)
 	return (name == "--gate" || name == "-gate") && (on || err != nil)
 }
 
-// tell shows why a run failed, unless the reporter has done so.
-func (a *app) tell(f *exit.Error) {
+// reportFailure prints why a run failed, unless that is in the log already.
+func (a *app) reportFailure(f *exit.Error) {
 	if f.Err == nil {
 		return
 	}
 	if logging.UnderJournal() {
 		plan := a.refusal(f)
-		if a.gates() { // an ExecStartPost= must not change the status of a running etcd
+		if a.isGate() { // an ExecStartPost= must not change the status of a running etcd
 			logging.NotifyEnd(plan)
 		}
 		if logging.JournalDecision(plan, "") {
@@ -50,13 +51,14 @@ func (a *app) tell(f *exit.Error) {
 	a.complain(strings.TrimSuffix(f.Error(), "\n"))
 }
 
-// refusal returns a failure that no rule decided. In a gate it is about the configuration.
+// refusal turns an error into a plan for the journal. In a gate, an error that no rule decided is a
+// mistake in the configuration, and the hint says so.
 func (a *app) refusal(f *exit.Error) joiner.Plan {
 	plan := joiner.Plan{Step: joiner.StepRefuse, Text: strings.TrimSpace(f.Error()), Exit: f.Code}
 	switch {
 	case f.Code == exit.CodeGate:
 		plan.Exit = joiner.ExitNotNow
-	case a.gates():
+	case a.isGate():
 		plan.Hint = "correct the configuration: elastic-etcd check-config finds mistakes; then run systemctl daemon-reload && systemctl start " + cmp.Or(generator.OwnUnit(), "etcd")
 	}
 	return plan

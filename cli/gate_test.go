@@ -39,7 +39,7 @@ func TestGateSpellings(t *testing.T) {
 		"--gate=yes": true, "--no-such-flag --gate=true": true, "--gate --gate=false": true,
 		"": false, "--gate=false": false, "-gate=0": false, "--gateway": false, "--name=gate": false, "--name gate": false,
 	} {
-		if got := (&app{args: strings.Fields("elastic-etcd apply " + flags)}).gates(); got != want {
+		if got := (&app{args: strings.Fields("elastic-etcd apply " + flags)}).isGate(); got != want {
 			t.Errorf("apply %s: a gate: %t, want %t", flags, got, want)
 		}
 	}

@@ -23,7 +23,7 @@ import (
 // command does not need, and prints what the kernel refuses.
 func intrude() int {
 	a := &app{args: os.Args, env: os.Environ(), stdout: io.Discard, stderr: os.Stderr}
-	a.keepOnly = func(r sandbox.Rights) error {
+	a.restrict = func(r sandbox.Rights) error {
 		if err := sandbox.Restrict(r); err != nil {
 			fmt.Println(err)
 		}

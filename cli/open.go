@@ -24,7 +24,7 @@ func (a *app) open(s settings.Settings) (*host.Host, error) {
 	}
 	r := logging.NewReporter(log)
 	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), log)
-	if h, _ := hostconf.Read(a.hostRoot); h != nil {
+	if conf, _ := hostconf.Read(a.hostRoot); conf != nil {
 		r.Configured = true
 	}
 	return host.New(s, r)
@@ -40,7 +40,7 @@ func (a *app) etcdUnit(ctx context.Context) (*target.Target, error) {
 }
 
 // startSettings returns the settings for the next start of etcd. On a configured host, the
-// generator sees to it that elastic-etcd promote follows that start.
+// generator makes elastic-etcd promote follow that start, so the host can join as a learner.
 func (a *app) startSettings(t *target.Target) (settings.Settings, error) {
 	s, err := t.StartSettings(a.options, a.env, a.hostRoot)
 	s.Policy.Promotes = a.host != nil
@@ -58,9 +58,9 @@ func (a *app) observerSettings(ctx context.Context, o settings.Options) (setting
 	return t.ObserverSettings(o, a.env, a.hostRoot)
 }
 
-// openToLook connects a command that changes nothing. Unless it needs this host's data, it goes
-// on without data that the user cannot read.
-func (a *app) openToLook(ctx context.Context, needsData bool) (*host.Host, error) {
+// openReadOnly connects a command that changes nothing. Unless needsData is set, it goes on if the
+// user may not read the data directory.
+func (a *app) openReadOnly(ctx context.Context, needsData bool) (*host.Host, error) {
 	s, err := a.observerSettings(ctx, a.options.WithoutDeadAfter())
 	if err != nil {
 		return nil, err
@@ -89,17 +89,17 @@ func (a *app) changeOwnMember(ctx context.Context, o settings.Options, decide ho
 	if _, err := a.wantsJSON(); err != nil {
 		return err
 	}
-	w, err := a.openOwnMember(t, o)
+	h, err := a.openOwnMember(t, o)
 	if err != nil {
 		return err
 	}
-	defer w.Close()
-	if err := a.confineHost(w, rightsOfMember(w.Settings)); err != nil {
+	defer h.Close()
+	if err := a.confineHost(h, rightsOfMember(h.Settings)); err != nil {
 		return err
 	}
-	plan, err := w.RunAsMember(ctx, t, decide)
+	plan, err := h.RunAsMember(ctx, t, decide)
 	if err != nil {
 		return err
 	}
-	return a.finish(w, plan)
+	return a.finish(h, plan)
 }

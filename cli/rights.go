@@ -16,8 +16,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/target"
 )
 
-// rightsToWatch returns what a command needs that changes nothing on this host, and may wait
-// for hours. It reads all files: meanwhile resolv.conf, certificates and etcd are replaced.
+// rightsToWatch returns what a command needs that changes nothing on this host, and may wait for
+// hours. It may read all files, because resolv.conf, certificates and etcd can be replaced
+// meanwhile, and a Landlock rule for a file does not cover its replacement.
 func rightsToWatch() sandbox.Rights {
 	return sandbox.Rights{Reads: []string{sandbox.Everywhere}, Connects: true}
 }
@@ -42,8 +43,8 @@ func rightsToApply(s settings.Settings, t *target.Target, metricsDir string) san
 	return rightsToStart(s).AlsoWriting(generator.RuntimeDir, t.DropIn, t.EnvFile, metricsDir)
 }
 
-// rightsToLook returns what a command needs that changes nothing, and ends within seconds.
-func rightsToLook(o settings.Options, s settings.Settings, env environ.Vars) sandbox.Rights {
+// rightsToInspect returns what a command needs that changes nothing, and ends within seconds.
+func rightsToInspect(o settings.Options, s settings.Settings, env environ.Vars) sandbox.Rights {
 	reads := append(sandbox.SystemFiles(env), s.OwnCerts.CA, s.OwnCerts.Cert, s.OwnCerts.Key)
 	if s.Policy.DataDir != "" {
 		reads = append(reads, datadir.Paths(s.Policy.DataDir, s.Policy.WALDir)...)
@@ -51,15 +52,16 @@ func rightsToLook(o settings.Options, s settings.Settings, env environ.Vars) san
 	return sandbox.Rights{Reads: sandbox.Distinct(append(reads, o.Files()...)...), Connects: true}
 }
 
-// rightsToMeasure returns what the command metrics needs. It reads what it writes.
-func rightsToMeasure(o settings.Options, s settings.Settings, env environ.Vars, dir string) sandbox.Rights {
-	r := rightsToLook(o, s, env).AlsoWriting(dir)
+// rightsForMetrics returns what the command metrics needs. It also reads the directory that it
+// writes to.
+func rightsForMetrics(o settings.Options, s settings.Settings, env environ.Vars, dir string) sandbox.Rights {
+	r := rightsToInspect(o, s, env).AlsoWriting(dir)
 	r.Reads = sandbox.Distinct(append(r.Reads, dir)...)
 	return r
 }
 
-// rightsToServe returns what the discovery service needs once its file is open: its
-// certificate, which is renewed. With an etcd as its store it resolves names, and reads all
+// rightsToServe returns what the discovery service needs once its database is open: it rereads its
+// certificate after a renewal. If its store is an etcd, it also resolves names, and may read all
 // files.
 func rightsToServe(o serve.Options) sandbox.Rights {
 	if o.Endpoints != "" {
@@ -74,30 +76,32 @@ func rightsToServe(o serve.Options) sandbox.Rights {
 	return sandbox.Rights{Reads: sandbox.Distinct(reads...)}
 }
 
-// confine takes all rights but these from the process of a command. It does nothing if the
-// command starts programs that may need others. A failure is no reason to stop.
+// confine limits the process to these rights. It does nothing with -discovery-command, whose
+// program may need others. If the kernel fails to apply the limits, the command goes on without
+// them.
 func (a *app) confine(log *logrus.Logger, r sandbox.Rights) error {
 	mode := a.options.Landlock
 	if err := settings.CheckLandlock(mode); err != nil {
 		return err
 	}
 	switch {
-	case a.keepOnly == nil, mode == "no", a.options.Sources.Command != "", mode == "auto" && sandbox.SeccompFiltered():
+	case a.restrict == nil, mode == "no", a.options.Sources.Command != "", mode == "auto" && sandbox.SeccompFiltered():
 		return nil
 	case !r.Reachable():
 		log.Debug("the kernel does not confine this process: a file system does not answer")
 		return nil
 	}
-	if err := a.keepOnly(r); err != nil {
+	if err := a.restrict(r); err != nil {
 		log.Debugf("the kernel does not confine this process: %v", err)
 	}
 	return nil
 }
 
-// confineHost confines a command that may ask etcd for its version.
-func (a *app) confineHost(w *host.Host, r sandbox.Rights) error {
-	if !w.Etcd.Confinable() {
+// confineHost is confine for a command that may run etcd to ask for its version. It does nothing if
+// that program is a script or a launcher.
+func (a *app) confineHost(h *host.Host, r sandbox.Rights) error {
+	if !h.Etcd.Confinable() {
 		return nil
 	}
-	return a.confine(w.Reporter.Log, r)
+	return a.confine(h.Reporter.Log, r)
 }

@@ -40,7 +40,7 @@ func TestRights(t *testing.T) {
 		}
 	}
 	flags := parsed(t, "-discovery-key=/keys/d.pem").options
-	look := rightsToLook(flags, separate, environ.Vars{"SSL_CERT_DIR=/a:/b"})
+	look := rightsToInspect(flags, separate, environ.Vars{"SSL_CERT_DIR=/a:/b"})
 	for _, file := range []string{"/srv/etcd/member/snap", "/ssd/wal", "/etc/etcd/own.pem", "/keys/d.pem", "/etc/resolv.conf", "/a", "/b"} {
 		if !slices.Contains(look.Reads, file) {
 			t.Errorf("status does not read %s: %q", file, look.Reads)

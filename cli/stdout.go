@@ -44,15 +44,15 @@ func (w helpWriter) Write(b []byte) (int, error) {
 // errClosed means that nothing reads standard output.
 var errClosed = fmt.Errorf("standard output is closed: %w", syscall.EPIPE)
 
-// readable reports why standard output has no reader.
-func readable(stdout io.Writer) error {
+// checkReader returns an error if nothing reads standard output.
+func checkReader(stdout io.Writer) error {
 	f, isFile := stdout.(*os.File)
 	if !isFile {
 		return nil
 	}
 	fds := []unix.PollFd{{Fd: int32(f.Fd()), Events: unix.POLLOUT}}
 	if _, err := unix.Poll(fds, 0); err != nil {
-		return nil // the write itself will tell
+		return nil // the write itself will report any problem
 	}
 	if fds[0].Revents&(unix.POLLERR|unix.POLLHUP|unix.POLLNVAL) != 0 || wasClosed(f) {
 		return errClosed
@@ -78,7 +78,7 @@ func wasClosed(f *os.File) bool {
 
 // deliver writes the result and waits until it is on disk.
 func (a *app) deliver(what string, b []byte) error {
-	err := readable(a.stdout)
+	err := checkReader(a.stdout)
 	if err == nil {
 		_, err = a.stdout.Write(b)
 	}
@@ -93,20 +93,20 @@ func (a *app) deliver(what string, b []byte) error {
 	return exit.WriteFailed(fmt.Errorf("write %s: %w", what, err))
 }
 
-// finish ends a command that takes steps, as host.finish does. With -o json it prints
-// them. The last one says how the run ended.
-func (a *app) finish(w *host.Host, plan joiner.Plan) error {
-	end := w.Finish(plan)
+// finish ends a command that takes steps, as Host.Finish does. With -o json it also prints the
+// steps, of which the last says how the run ended.
+func (a *app) finish(h *host.Host, plan joiner.Plan) error {
+	end := h.Finish(plan)
 	if a.common.format != "json" {
 		return end
 	}
-	if err := render.StepsJSON(a.stdout, append(w.Taken, plan)); err != nil {
+	if err := render.StepsJSON(a.stdout, append(h.Taken, plan)); err != nil {
 		return exit.Unexpected(fmt.Errorf("write the steps: %w", err))
 	}
 	return end
 }
 
-// stepsFormat returns the function that prints steps as -o says.
+// stepsFormat returns the function that prints steps in the format of -o.
 func (a *app) stepsFormat() (func(io.Writer, []joiner.Plan) error, error) {
 	asJSON, err := a.wantsJSON()
 	if asJSON {

@@ -1,10 +1,14 @@
 package cli
 
 import (
+	"errors"
+	"fmt"
+	"io"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/discovery/server"
@@ -53,4 +57,91 @@ func discoveryService(t *testing.T) (url string) {
 	s := httptest.NewServer(service)
 	t.Cleanup(s.Close)
 	return s.URL
+}
+
+// open opens a file for a test.
+func open(t *testing.T, path string, flags int) *os.File {
+	t.Helper()
+	f, err := os.OpenFile(path, flags, 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { f.Close() })
+	return f
+}
+
+// TestStdoutWithoutReader: without a reader, the run ends before it changes the
+// membership.
+func TestStdoutWithoutReader(t *testing.T) {
+	pipe := func(reader bool) *os.File {
+		r, w, err := os.Pipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { r.Close(); w.Close() })
+		if !reader {
+			r.Close()
+		}
+		return w
+	}
+	closed := open(t, os.DevNull, os.O_WRONLY)
+	closed.Close()
+	for name, c := range map[string]struct {
+		stdout io.Writer
+		good   bool
+	}{
+		"a file":                         {open(t, filepath.Join(t.TempDir(), "out"), os.O_CREATE|os.O_WRONLY), true},
+		"a buffer":                       {&strings.Builder{}, true},
+		"a pipe":                         {pipe(true), true},
+		"a shell's >/dev/null":           {open(t, os.DevNull, os.O_WRONLY), true},
+		"a pipe without a reader":        {pipe(false), false},
+		"what Go puts for a closed one":  {open(t, os.DevNull, os.O_RDWR), false},
+		"a file that is open to be read": {open(t, "stdout_test.go", os.O_RDONLY), false},
+		"a descriptor that is closed":    {closed, false},
+	} {
+		err := checkReader(c.stdout)
+		if (err == nil) != c.good || err != nil && !exit.Temporary(err) {
+			t.Errorf("%s: %v", name, err)
+		}
+		var f *exit.Error
+		if err := (&app{stdout: c.stdout}).deliver("it", []byte("x")); c.good && err != nil || !c.good && (!errors.As(err, &f) || f.Code != joiner.ExitNotNow) {
+			t.Errorf("%s, when it is written: %v", name, err)
+		}
+	}
+}
+
+// TestUndelivered: a full disk is not a wrong configuration.
+func TestUndelivered(t *testing.T) {
+	for err, want := range map[error]int{
+		syscall.ENOSPC: joiner.ExitNotNow, syscall.EDQUOT: joiner.ExitNotNow, syscall.EIO: joiner.ExitNotNow, syscall.EROFS: joiner.ExitNotNow,
+		syscall.EACCES: joiner.ExitNeedsHuman, syscall.EISDIR: joiner.ExitNeedsHuman, syscall.ENOTDIR: joiner.ExitNeedsHuman,
+	} {
+		if got := exit.WriteFailed(fmt.Errorf("write /x: %w", &os.PathError{Op: "write", Path: "/x", Err: err})); got.Code != want {
+			t.Errorf("%v: code %d, want %d", err, got.Code, want)
+		}
+	}
+	if full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0); err == nil {
+		defer full.Close()
+		var f *exit.Error
+		if err := (&app{stdout: full}).deliver("it", []byte("x")); !errors.As(err, &f) || f.Code != joiner.ExitNotNow {
+			t.Errorf("/dev/full: %v", err)
+		}
+	}
+}
+
+// TestPlaceOfOthers: root does not write where another user could place a link.
+func TestPlaceOfOthers(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.Mkdir(filepath.Join(dir, "theirs"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Chmod(filepath.Join(dir, "theirs"), 0o777); err != nil {
+		t.Fatal(err)
+	}
+	for flag, path := range map[string]string{"--env-file": dir + "/theirs/env", "--runtime-dir": dir + "/theirs"} {
+		code, _, said := elastic(t, nil, "apply", "-name=n1", "--no-reload", flag+"="+path)
+		if code != joiner.ExitNeedsHuman || !strings.Contains(said, dir+"/theirs can be written by users other than its owner") {
+			t.Errorf("%s: code %d, %s", flag, code, said)
+		}
+	}
 }

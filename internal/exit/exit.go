@@ -12,8 +12,10 @@ import (
 
 // The exit codes besides those of a joiner.Plan. docs/exit-codes.md lists them all.
 const (
+	// CodeUnexpected is for an error for which there is no advice.
 	CodeUnexpected = 1
-	CodeUsage      = 2
+	// CodeUsage is for a mistake in the command line or the configuration.
+	CodeUsage = 2
 	// CodeFragile means that the cluster has a quorum, and loses it with the next voter that fails.
 	CodeFragile = 3
 	// CodeGate makes an ExecCondition= fail the unit instead of skipping it, so that Restart=
@@ -33,25 +35,27 @@ type Error struct {
 	HintFlags []string
 }
 
-func (f *Error) Error() string {
-	if f.Err == nil {
-		return fmt.Sprintf("exit code %d", f.Code)
+// Error returns the message, or the exit code if there is none.
+func (e *Error) Error() string {
+	if e.Err == nil {
+		return fmt.Sprintf("exit code %d", e.Code)
 	}
-	return f.Err.Error()
+	return e.Err.Error()
 }
 
-func (f *Error) Unwrap() error { return f.Err }
+// Unwrap returns Err.
+func (e *Error) Unwrap() error { return e.Err }
 
 // About records which flags have wrong values, the likeliest first.
-func (f *Error) About(flags ...string) *Error {
-	f.Flags = flags
-	return f
+func (e *Error) About(flags ...string) *Error {
+	e.Flags = flags
+	return e
 }
 
 // WithHintFlags records which flags the message advises to pass.
-func (f *Error) WithHintFlags(flags []string) *Error {
-	f.HintFlags = flags
-	return f
+func (e *Error) WithHintFlags(flags []string) *Error {
+	e.HintFlags = flags
+	return e
 }
 
 // With returns an error with any exit code, such as that of a plan.
@@ -89,8 +93,8 @@ func Code(err error) int {
 	if err == nil {
 		return joiner.ExitDone
 	}
-	if f, classified := errors.AsType[*Error](err); classified {
-		return f.Code
+	if e, classified := errors.AsType[*Error](err); classified {
+		return e.Code
 	}
 	return CodeUsage
 }

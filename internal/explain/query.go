@@ -1,4 +1,4 @@
-// Package explain shows earlier decisions of a host, what they rested on, and whether this version
+// Package explain shows earlier decisions of a host, the facts behind them, and whether this version
 // would decide the same.
 package explain
 

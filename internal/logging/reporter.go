@@ -18,15 +18,15 @@ const heartbeat = 10 * time.Second
 type Reporter struct {
 	Log     *logrus.Logger
 	History *decisionlog.Recorder
-	reason  joiner.Reason // of the last line
-	at      time.Time     // time of the last line
-	cause   joiner.Cause  // of the last failure
-	Until   time.Time     // the deadline of the run; zero if it has none
-	hinted  bool          // the hint of this reason was logged
-
+	Until   time.Time // the deadline of the run; zero if it has none
 	// Configured reports that this host has a configuration file. Hints then also name the
 	// variables that stand for their flags there.
 	Configured bool
+
+	reason joiner.Reason // of the last line
+	at     time.Time     // time of the last line
+	cause  joiner.Cause  // of the last failure
+	hinted bool          // the hint of this reason was logged
 }
 
 // NewReporter returns a Reporter that writes to log and keeps no history.

@@ -132,7 +132,7 @@ func condition(s joiner.Status, m joiner.Member) string {
 // manyUnapplied is a fifth of the backlog at which etcd refuses writes.
 const manyUnapplied = 1000
 
-// answering returns what this host sees.
+// answering says whether a member answers this host.
 func answering(s joiner.Status, m joiner.Member) string {
 	switch h := m.Health; {
 	case h.Reached != "" && s.Quorum && s.Cluster.ProgressUnknown != "" && !h.QuorumConfirmed:
@@ -151,7 +151,7 @@ func answering(s joiner.Status, m joiner.Member) string {
 	return "not answering"
 }
 
-// logText returns what the leader sees.
+// logText describes the replication of a member, as the leader sees it.
 func logText(s joiner.Status, m joiner.Member) string {
 	lag, known := s.Lag(m)
 	switch state, behind := logState(m.Health), format.Count(lag, "entry", "entries")+" behind"; {
@@ -211,7 +211,7 @@ func certificateLine(s joiner.Status, now time.Time) string {
 	return "the peer certificate of this host: " + validity(s.CertificateEnds, now)
 }
 
-// validity returns the whole days that are left of a certificate.
+// validity says how many whole days are left until a certificate expires.
 func validity(ends, now time.Time) string {
 	switch left := ends.Sub(now); {
 	case ends.IsZero():
@@ -259,15 +259,15 @@ func operations(list []joiner.Operation) string {
 	return strings.Join(texts, ", ")
 }
 
-// unfinishedLine names a host that died during its join, or the places that a join left
-// free.
-func unfinishedLine(c joiner.Cluster) string {
+// pendingJoinLine names a host that died during its join, or says that the cluster is still smaller
+// than the last join intended.
+func pendingJoinLine(c joiner.Cluster) string {
 	b := c.ActivePendingJoin()
 	if b == nil {
 		return ""
 	}
 	if c.Arrived() {
-		return fmt.Sprintf("places are free for hosts without -cluster-size: when %q joined, the cluster was to have %s", b.Name, format.Count(b.Size, "member", "members"))
+		return fmt.Sprintf("the cluster is below its target size of %d, recorded when %q joined: new hosts can join without -cluster-size", b.Size, b.Name)
 	}
 	return fmt.Sprintf("the join of %q is not complete: the next host that joins completes it", b.Name)
 }
@@ -281,7 +281,7 @@ func intentLine(c joiner.Cluster) string {
 	case held && (i == nil || i.Purpose == joiner.ToStop):
 		return fmt.Sprintf("%q has a hold: no other host may stop until its etcd has started again, or it runs elastic-etcd hold --release", holder.Name)
 	case i == nil:
-		return unfinishedLine(c)
+		return pendingJoinLine(c)
 	case i.Unclear != "":
 		return "cannot read if a host is changing the membership: " + i.Unclear
 	case i.Left <= 0:
@@ -294,8 +294,8 @@ func intentLine(c joiner.Cluster) string {
 	return fmt.Sprintf("%q is changing the membership (%s), for %s at most", i.Name, i.Purpose, i.Left.Round())
 }
 
-// learnerLine says how a learner that is left over becomes a voter. While a host changes the
-// membership, it may do that by itself.
+// learnerLine says how to promote a learner that has caught up. It is empty while a host changes
+// the membership, because that host may be about to promote it.
 func learnerLine(s joiner.Status) string {
 	i := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.Learner && m.Health.Following })
 	if by := s.Cluster.Intent; i < 0 || !s.Quorum || by != nil && by.Left > 0 {

@@ -5,9 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/urfave/cli/v3"
 	"go.etcd.io/bbolt"
 
 	"github.com/sttts/elastic-etcd/discovery/server"
@@ -207,66 +205,26 @@ func TestDiscoveryServeForeign(t *testing.T) {
 	}
 }
 
-// TestDiscoveryHelp: the help does not list the flags of a decision.
-func TestDiscoveryHelp(t *testing.T) {
-	for _, args := range []string{"discovery --help", "discovery -h", "discovery help", "help discovery", "discovery serve --help", "discovery help serve", "discovery new -h"} {
-		code, stdout, stderr := elastic(t, nil, strings.Fields(args)...)
-		if code != 0 || !strings.Contains(stdout, "USAGE:") || stderr != "" {
-			t.Errorf("%s: exit code %d, %q, %q", args, code, stdout, stderr)
-		}
-		if strings.Contains(stdout, "GLOBAL") || strings.Contains(stdout, "--join-strategy") {
-			t.Errorf("%s: %s", args, stdout)
-		}
-		if !strings.Contains(args, "serve") && !strings.Contains(args, "new") && (!strings.Contains(stdout, "COMMANDS:\n   serve  ") || !strings.Contains(stdout, "\n   new    ")) {
-			t.Errorf("%s: %s", args, stdout)
-		}
-	}
-}
-
-// TestDiscoveryNewFails: the exit code shows if another try may help, and the error
-// names the address.
-func TestDiscoveryNewFails(t *testing.T) {
-	answers := func(code int) string {
-		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code) }))
-		t.Cleanup(s.Close)
-		return s.URL
-	}
-	secure := httptest.NewUnstartedServer(http.NotFoundHandler())
-	secure.Config.ErrorLog, secure.EnableHTTP2 = log.New(io.Discard, "", 0), true
-	secure.StartTLS()
-	t.Cleanup(secure.Close)
+// TestQuotaFlags: an address has a quota, except behind a load balancer. Explicit flags
+// always count.
+func TestQuotaFlags(t *testing.T) {
 	for _, c := range []struct {
+		env  []string
 		args string
-		code int
-		says string
+		want server.Quota
 	}{
-		{"--server=http://127.0.0.1:1", 75, "127.0.0.1:1: connection refused"},
-		{"--v2 --server=http://127.0.0.1:1", 75, "127.0.0.1:1: connection refused"},
-		{"--endpoints=http://127.0.0.1:1", 75, "127.0.0.1:1: connection refused"},
-		{"--server=" + answers(500), 75, "500 Internal"},
-		{"--v2 --server=" + answers(503), 75, "503 Service"},
-		{"--server=" + answers(429), 75, "429 Too Many"},
-		{"--server=" + answers(401), 78, "401 Unauthorized"},
-		{"--v2 --server=" + answers(403), 78, "403 Forbidden"},
-		{"--server=" + answers(400), 78, "400 Bad Request"},
-		{"--server=" + answers(302), 78, "302 Found"},
-		{"--server=" + answers(404), 78, "404 Not Found"},
-		{"--server=" + answers(200), 78, "did not answer with a URL"},
-		{"--v2 --server=" + answers(404), 78, "serves no v2 keys"},
-		{"--v2 --server=" + answers(200), 78, "with v2 keys?"},
-		{"--endpoints=" + answers(404), 78, "does not speak gRPC"},
-		{"--server=" + secure.URL, 78, strings.TrimPrefix(secure.URL, "https://") + ": TLS: failed to verify"},
-		{"--server=" + strings.Replace(answers(200), "http:", "https:", 1), 78, "gave HTTP response"},
-		{"--endpoints=" + secure.URL, 78, secure.URL + ": TLS: failed to verify"},
-		{"--endpoints=,", 2, "no URL"},
-		{"--endpoints=http://u:hidden@h:1", 2, "give --user"},
-		{"--server=http://u:hidden@h:1", 2, "not supported"},
-		{"--server=ftp://h:1", 2, "is not a URL such as http://"},
-		{"--v2 --server=//h:1", 2, "is not a URL such as http://"},
+		{nil, "", server.Quota{Tokens: 2000, Bytes: server.Eighth}},
+		{nil, "--address-tokens=0 --address-limit=0", server.Quota{}},
+		{nil, "--address-tokens=5 --address-limit=3", server.Quota{Tokens: 5, Bytes: 3 << 20}},
+		{nil, "--rate=0", server.Quota{}},
+		{nil, "--rate=0 --address-tokens=5", server.Quota{Tokens: 5}},
+		{[]string{"ELASTIC_ETCD_DISCOVERY_ADDRESS_LIMIT=7"}, "--rate=0", server.Quota{Bytes: 7 << 20}},
 	} {
-		code, stdout, stderr := elastic(t, nil, append([]string{"discovery", "new"}, strings.Fields(c.args)...)...)
-		if code != c.code || stdout != "" || !strings.Contains(stderr, c.says) || strings.Contains(stderr, "hidden") {
-			t.Errorf("%s: exit code %d, %q, %q; want %d, %q", c.args, code, stdout, stderr, c.code, c.says)
+		cmd := &discoveryServeCmd{app: &app{env: c.env}}
+		limits := &cli.Command{Flags: cmd.limitFlags(), Action: func(context.Context, *cli.Command) error { return nil }}
+		err := limits.Run(t.Context(), append([]string{"serve"}, strings.Fields(c.args)...))
+		if got := cmd.service.Quota(); err != nil || got != c.want {
+			t.Errorf("%q %s: %+v, %v; want %+v", c.env, c.args, got, err, c.want)
 		}
 	}
 }

@@ -160,3 +160,42 @@ func TestNoSecretShown(t *testing.T) {
 		}
 	}
 }
+
+// TestDataCheckConfigured follows the hint of a refusal: it sets the variable in the configuration
+// of the host.
+func TestDataCheckConfigured(t *testing.T) {
+	dir := realData(t)
+	if err := os.Truncate(filepath.Join(dir, "member/snap/db"), 4096); err != nil {
+		t.Fatal(err)
+	}
+	conf := "ETCD_NAME=n3\nETCD_DATA_DIR=" + dir + "\nELASTIC_ETCD_ENDPOINTS=http://127.0.0.1:1\nELASTIC_ETCD_ETCD_VERSION=3.6.16\n"
+	for setting, want := range map[string]struct {
+		code int
+		says string
+	}{
+		"":                               {78, "ELASTIC_ETCD_DATA_CHECK=warn"},
+		"ELASTIC_ETCD_DATA_CHECK=warn\n": {0, "etcd decides whether it starts"},
+		"ELASTIC_ETCD_DATA_CHECK=no\n":   {exit.CodeUsage, "is not refuse or warn"},
+	} {
+		code, stdout, stderr := onHost(t, configuredHost(t, map[string]string{confFile: conf + setting}), nil, "plan")
+		if said := strings.Join(strings.Fields(stdout+stderr), " "); code != want.code || !strings.Contains(said, want.says) {
+			t.Errorf("with %q: exit code %d, %s", setting, code, said)
+		}
+	}
+}
+
+// TestTypoInEnvironment: a mistyped variable is named, also where nothing else is wrong.
+// Variables of other programs, and those that a file of the host sets, are not.
+func TestTypoInEnvironment(t *testing.T) {
+	const says = "elastic-etcd: environment: ELASTIC_ETCD_DISCOVRY is not a variable of elastic-etcd: did you mean ELASTIC_ETCD_DISCOVERY?\n"
+	env := environ.Vars{"ELASTIC_ETCD_DISCOVRY=http://127.0.0.1:1/x", "ELASTIC_ETCD_CHAOS_ROUNDS=3", "ETCD_NAM=x", "ELASTIC_ETCD_" + strings.Repeat("X", 1<<20) + "=x"}
+	for _, line := range []string{"-name=a", "status", "plan -name=a", "explain testdata/removal.json"} {
+		if _, _, stderr := onHost(t, t.TempDir(), env, line); strings.Count(stderr, "environment: ") != 1 || !strings.HasPrefix(stderr, says) {
+			t.Errorf("%s: %.300s", line, stderr)
+		}
+	}
+	root := configuredHost(t, map[string]string{"proc/cmdline": "", confFile: "ELASTIC_ETCD_DISCOVRY=http://127.0.0.1:1/x\n"})
+	if _, _, stderr := onHost(t, root, env, "apply -name=a --root="+root); strings.Contains(stderr, "environment: ") || !strings.Contains(stderr, ":1: ELASTIC_ETCD_DISCOVRY") {
+		t.Errorf("apply: %s", stderr)
+	}
+}

@@ -29,7 +29,7 @@ func TestSnapshotUsage(t *testing.T) {
 		{"snapshot check " + file, 78, "is not a complete snapshot: it does not end with a hash"},
 		{"snapshot check " + dir, 78, "name the snapshot itself"},
 		{"snapshot check " + dir + "/none", 78, "no such file"},
-		{"snapshot save --keep=0", 2, "--keep=0 is not a number from 1"},
+		{"snapshot save --keep=0", 2, "--keep=0 must be at least 1"},
 		{"snapshot save --run=/none", 78, "no such file"},
 		{"snapshot save " + dir, 2, "takes no argument"},
 		{"snapshot save --dir", 2, "a value is missing after --dir (see elastic-etcd snapshot save --help)"},
