@@ -47,7 +47,7 @@ func lazyPage(c *cli.Command, layOut func(as *cli.Command) string) string {
 }
 
 // Documented returns the subcommands that are meant for people, which are those with a usage text.
-// Hidden cannot be used for that, because Install sets it on all subcommands.
+// Hidden cannot be used for that, because install sets it on all subcommands.
 func Documented(c *cli.Command) []*cli.Command {
 	return slices.DeleteFunc(slices.Clone(c.Commands), func(sub *cli.Command) bool { return sub.Usage == "" })
 }

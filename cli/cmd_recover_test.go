@@ -150,7 +150,7 @@ func TestNoRecoverPlan(t *testing.T) {
 	}
 	for args, says := range map[string]string{
 		"":                       "give the files that elastic-etcd recover collect wrote",
-		"recover_test.go":        "recover_test.go was not written by elastic-etcd recover collect",
+		"cmd_recover_test.go":    "cmd_recover_test.go was not written by elastic-etcd recover collect",
 		"no-file.json":           "no such file",
 		"-o=yaml " + n3:          "-o=yaml is not text or json",
 		"--dead=n1 " + n3:        "there is no flag",
