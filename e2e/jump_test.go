@@ -91,6 +91,25 @@ func TestRestoreJumps(t *testing.T) {
 	}
 }
 
+// TestJoinIdleAfterJump: the etcd of a new member starts although nobody writes to the cluster.
+// Under systemd, promote runs only after that. A start hangs if its request to publish arrives as
+// part of the raft snapshot, which is the rule with etcd 3.6.
+func TestJoinIdleAfterJump(t *testing.T) {
+	t.Parallel()
+	d := smallDisaster(t, "3.6")
+	h := d.hosts[0]
+	d.ok(d.lab.Elastic(d.save(h, d.snapshot)...))
+	d.restoredAgain()
+	d.list = []string{"-endpoints=" + h.ClientURL(), "-cluster-size=2"}
+	fresh := d.lab.Host(h.Version)
+	d.boot("join-listed", fresh)
+	// The intent expires after two minutes, and that is an entry too.
+	d.lab.WaitForWithin(90*time.Second, "the new member to serve clients", func(ctx context.Context) error {
+		_, err := fresh.Client().Get(ctx, counter, clientv3.WithSerializable())
+		return err
+	})
+}
+
 // TestRestoreBump: a number that the operator gives is the jump of the revision. The index and the
 // term jump in any case.
 func TestRestoreBump(t *testing.T) {

@@ -59,6 +59,7 @@ type Members interface {
 	Copies(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
 	V2Data(ctx context.Context, cluster joiner.ID) joiner.V2Data
 	Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID) (*etcdapi.Stream, error)
+	Stir(ctx context.Context, cluster joiner.ID) error
 	Close()
 }
 

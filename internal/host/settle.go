@@ -9,8 +9,8 @@ import (
 )
 
 // Settle does the follow-up work of a decision: it logs warnings, marks the founder record as spent
-// once etcd has written data, and registers a member that has joined. A failure here does not
-// change the decision.
+// once etcd has written data, registers a member that has joined, and helps it start. A failure
+// here does not change the decision.
 func (h *Host) Settle(ctx context.Context, plan joiner.Plan) {
 	for _, warning := range joiner.Warnings(h.Settings.Policy, h.Last) {
 		h.Reporter.Log.Warn(warning)
@@ -21,6 +21,20 @@ func (h *Host) Settle(ctx context.Context, plan joiner.Plan) {
 		}
 	}
 	h.announce(ctx, plan)
+	h.stir(ctx, plan)
+}
+
+// stir keeps the etcd of a new member from hanging in an idle cluster, and warns if it cannot.
+func (h *Host) stir(ctx context.Context, plan joiner.Plan) {
+	cluster, needs := h.Last.NeedsEntries(plan)
+	if !needs {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	if err := h.API.Stir(ctx, cluster); err != nil {
+		h.Reporter.Log.Warnf("if etcd hangs with \"too many requests\", write any key in the cluster: %v", err)
+	}
 }
 
 // announce registers this host's member with the discovery service, and warns if that fails.
