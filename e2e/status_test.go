@@ -329,7 +329,8 @@ func TestStatusElsewhere(t *testing.T) {
 				}
 			}
 			lab.WaitFor("a status that reads the intent, too", func(context.Context) error { // a login at etcd 2.3 is slow
-				if r := look(as(t, cluster.Root)...); r.Code != 0 || !strings.Contains(r.Stdout, "\n\n3 of 3 voters healthy: one may fail\n") {
+				if r := look(as(t, cluster.Root)...); r.Code != 0 || !strings.Contains(r.Stdout, "\n3 of 3 voters healthy: one may fail\n") ||
+					strings.Contains(r.Stdout, "cannot coordinate") {
 					return errors.New(r.String())
 				}
 				return nil
