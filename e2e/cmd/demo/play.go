@@ -21,7 +21,7 @@ type stage struct {
 func newStage(t cluster.T, verbose bool) *stage {
 	binary, err := etcds.Binary(version)
 	if err != nil {
-		t.Fatalf("%w", err)
+		t.Fatalf("%v", err)
 	}
 	return &stage{T: t, verbose: verbose, lab: cluster.New(t), binary: binary}
 }
