@@ -23,6 +23,9 @@ func CanRunPatroni() error {
 	if postgresDir() == "" || exec.Command(python, "-c", "import patroni, etcd").Run() != nil {
 		return errors.New("it needs Debian's packages patroni, python3-etcd and postgresql")
 	}
+	if _, err := exec.LookPath("setpriv"); err != nil && os.Geteuid() == 0 {
+		return errors.New("root needs setpriv from util-linux, because PostgreSQL does not run as root")
+	}
 	return nil
 }
 
