@@ -30,6 +30,7 @@ type Config struct {
 	Files []string          // in the order for systemd
 	Vars  map[string]string // variables of all files; the last value counts
 	Lines []Assignment      // of all files, in their order
+	Slips []Slip            // lines that are valid, but hardly mean what systemd reads
 }
 
 // Assignment is one line of the configuration.
@@ -51,10 +52,8 @@ func ReadConfig(root string) (Config, error) {
 	files, err := configFiles(root)
 	errs := []error{err}
 	for _, file := range files {
-		lines, err := readConfigFile(filepath.Join(root, file))
-		errs = append(errs, onlyRootsConfig(root, file), err)
+		errs = append(errs, onlyRootsConfig(root, file), c.read(filepath.Join(root, file)))
 		c.Files = append(c.Files, "/"+file)
-		c.Lines = append(c.Lines, lines...)
 	}
 	for _, l := range c.Lines {
 		c.Vars[l.Name] = l.Value
@@ -141,14 +140,13 @@ var assigned = regexp.MustCompile(`^(ELASTIC_ETCD_[A-Z0-9_]+|ETCD_[A-Z0-9_]+)=`)
 // maxLine bounds a line of the configuration, in bytes.
 const maxLine = 64 << 10
 
-// readConfigFile reads NAME=value lines. Only variables of elastic-etcd and etcd are
+// read adds the NAME=value lines of a file. Only variables of elastic-etcd and etcd are
 // allowed, because a misspelled name would have no effect.
-func readConfigFile(path string) ([]Assignment, error) {
+func (c *Config) read(path string) error {
 	content, err := boundedfile.Read(path)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var set []Assignment
 	var errs []error
 	lines := bufio.NewScanner(bytes.NewReader(content))
 	lines.Buffer(nil, maxLine)
@@ -159,13 +157,27 @@ func readConfigFile(path string) ([]Assignment, error) {
 			continue
 		}
 		for _, v := range found {
-			set = append(set, Assignment{path, n, v.name, v.value})
+			c.Lines = append(c.Lines, Assignment{path, n, v.name, v.value})
 		}
 	}
 	if err := lines.Err(); err != nil {
 		errs = append(errs, fmt.Errorf("%s: %w", path, err))
 	}
-	return set, errors.Join(errs...)
+	if len(errs) == 0 { // or a line would be named twice
+		c.Slips = addSlips(c.Slips, path, string(content))
+	}
+	return errors.Join(errs...)
+}
+
+// slipped returns an error for each slip that is beyond doubt.
+func (c Config) slipped() error {
+	var errs []error
+	for _, s := range c.Slips {
+		if !s.Doubtful {
+			errs = append(errs, s)
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // readLine reads the assignment of a line, if there is one. An assignment must not
@@ -210,6 +222,9 @@ func checkLine(line string, found []variable) error {
 func notAssignment(line string) error {
 	if strings.HasPrefix(line, "\ufeff") {
 		return errors.New("the file starts with a byte order mark: save it as UTF-8 without BOM")
+	}
+	if strings.HasPrefix(line, "export ") {
+		return errors.New(`systemd ignores a line with "export": remove that word`)
 	}
 	return errors.New("the line is not ELASTIC_ETCD_NAME=value or ETCD_NAME=value on one line")
 }

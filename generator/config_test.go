@@ -35,7 +35,7 @@ func TestConfigLines(t *testing.T) {
 		{"\vETCD_X=a", "", "on one line"},
 		{"\u00a0ETCD_X=a", "", "on one line"},
 		{"\ufeffETCD_X=a", "", "byte order mark"},
-		{"export ETCD_X=a", "", "on one line"},
+		{"export ETCD_X=a", "", "remove that word"},
 		{"PATH=/x", "", "on one line"},
 		{"ETCD_X=a\xff", "", "not UTF-8"},
 		{"ETCD_X=\ufdd0", "", "not UTF-8"},

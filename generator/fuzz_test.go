@@ -102,9 +102,10 @@ func FuzzConfigFile(f *testing.F) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		lines, err := readConfigFile(path)
+		var config Config
+		err := config.read(path)
 		vars := map[string]string{}
-		for _, l := range lines {
+		for _, l := range config.Lines {
 			vars[l.Name] = l.Value
 		}
 		for name := range vars {
@@ -162,7 +163,7 @@ func FuzzWiring(f *testing.F) {
 			}
 			return
 		}
-		want := []string{"Unit Wants", "Unit After", "Unit Before", "Service NotifyAccess", "Service Restart", "Service RestartSec", "Service EnvironmentFile", "Service ExecCondition", "Service ExecStartPost"}
+		want := []string{"Unit Wants", "Unit After", "Unit Before", "Unit StartLimitIntervalSec", "Service NotifyAccess", "Service Restart", "Service RestartSec", "Service EnvironmentFile", "Service ExecCondition", "Service ExecStartPost"}
 		if !slices.Equal(lines, want) || strings.Count(string(content), "\n") != len(want)+4 {
 			t.Errorf("%s", content)
 		}

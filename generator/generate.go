@@ -24,7 +24,8 @@ type Host struct {
 // without a configuration, in the initrd, or if the kernel command line disables it.
 //
 // A bad or unreadable configuration is an error, and so is a missing unit. Then the
-// drop-in keeps etcd down: etcd must not start with its defaults.
+// drop-in keeps etcd down: etcd must not start with its defaults. A Slip is an error too, but
+// the unit is wired, so that a member with data resumes.
 func Generate(h Host, normal string, others ...string) error {
 	initrd, _ := exists(filepath.Join(h.Root, "/etc/initrd-release"))
 	if initrd || slices.Contains(h.Environ, "SYSTEMD_IN_INITRD=1") {
@@ -45,14 +46,15 @@ func Generate(h Host, normal string, others ...string) error {
 	j := job{host: h, config: config, cmdline: cmdline, normal: normal}
 	j.unit, j.named = UnitOf(config, cmdline)
 	if bad := errors.Join(lineErr, fileErr, CheckUnit(j.unit)); bad != nil {
+		bad = errors.Join(config.slipped(), bad)
 		return errors.Join(bad, j.refuse(bad))
 	}
 	file, err := h.finds(j.unit, append([]string{normal}, others...))
 	if file != "" {
 		j.patient = !h.hasStartTimeout(j.unit, file)
-		return j.wire()
+		return errors.Join(config.slipped(), j.wire())
 	}
-	return errors.Join(j.wire(), j.refuseOthers(err))
+	return errors.Join(config.slipped(), j.wire(), j.refuseOthers(err))
 }
 
 // UnitOf returns the unit to configure, and whether the configuration names it.

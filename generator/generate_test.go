@@ -51,6 +51,7 @@ const head = `[Unit]
 Wants=network-online.target
 After=network-online.target
 Before=elastic-etcd-hold.service
+StartLimitIntervalSec=0
 RequiresMountsFor="/var/lib/etcd"
 
 [Service]

@@ -45,6 +45,8 @@ func (w Wiring) render() ([]byte, error) {
 // 1 to 254 still keeps etcd down after a refusal. systemd would retry a failed
 // ExecStartPre= in any case.
 //
+// Each "not now" counts as a start. A start limit of the unit would end the tries for good.
+//
 // An empty data dir looks like a lost disk, and the member would be replaced. So etcd waits
 // until its disks are mounted.
 //
@@ -60,6 +62,7 @@ func (w Wiring) wired() ([]byte, error) {
 		unit.NewUnitOption("Unit", "Wants", "network-online.target"),
 		unit.NewUnitOption("Unit", "After", "network-online.target"),
 		unit.NewUnitOption("Unit", "Before", "elastic-etcd-hold.service"), // whatever the name of etcd's unit is
+		unit.NewUnitOption("Unit", "StartLimitIntervalSec", "0"),
 	}
 	for _, dir := range w.Dirs {
 		if !cannotStand(dir) {

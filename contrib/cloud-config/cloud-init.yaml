@@ -37,6 +37,7 @@ write_files:
       Wants=network-online.target
       After=network-online.target
       RequiresMountsFor=/var/lib/etcd
+      StartLimitIntervalSec=0
       [Service]
       NotifyAccess=all
       EnvironmentFile=-/etc/elastic-etcd/elastic-etcd.conf

@@ -143,5 +143,14 @@ func (c *Config) Mistakes(err error, known Names) []Finding {
 	for _, err := range unjoin(err) {
 		all = append(all, Finding{Text: err.Error()})
 	}
-	return slices.Concat(all, checkNames(c.files.Lines, known.Variables), checkKernel(c.kernel, known.KernelFlags))
+	return slices.Concat(all, OfSlips(c.files.Slips), checkNames(c.files.Lines, known.Variables), checkKernel(c.kernel, known.KernelFlags))
+}
+
+// OfSlips returns a finding for each slip. A doubtful one is a warning.
+func OfSlips(slips []generator.Slip) []Finding {
+	var all []Finding
+	for _, s := range slips {
+		all = append(all, Finding{Place: fmt.Sprintf("%s:%d", s.File, s.Line), Text: s.Name + " " + s.Why, Warning: s.Doubtful})
+	}
+	return all
 }
