@@ -26,6 +26,10 @@ contents:
   - src: ${STAGE}/usr/lib/systemd/system/
     dst: /usr/lib/systemd/system
     expand: true
+  - dst: /usr/lib/systemd/system/libpod-.scope.d
+    type: dir
+    file_info:
+      mode: 0755
   - src: ${STAGE}/usr/share/elastic-etcd/
     dst: /usr/share/elastic-etcd
     type: tree

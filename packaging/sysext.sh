@@ -46,7 +46,8 @@ pack() { # name version arch: packs the directory $work/name
 
 for arch in ${ARCHES:-amd64 arm64}; do
     install -D -m 0755 "$dist/elastic-etcd-$version-linux-$arch" "$work/elastic-etcd/usr/bin/elastic-etcd"
-    install -D -m 0644 -t "$work/elastic-etcd/usr/lib/systemd/system" contrib/systemd/usr/lib/systemd/system/*
+    install -D -m 0644 -t "$work/elastic-etcd/usr/lib/systemd/system" contrib/systemd/usr/lib/systemd/system/elastic-etcd*
+    install -D -m 0644 -t "$work/elastic-etcd/usr/lib/systemd/system/libpod-.scope.d" contrib/systemd/usr/lib/systemd/system/libpod-.scope.d/*
     pack elastic-etcd "$version" "$arch"
 
     programs=${ETCD:-$work/$arch}

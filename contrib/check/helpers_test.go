@@ -42,6 +42,7 @@ const (
 	saveFile      = "systemd/usr/lib/systemd/system/elastic-etcd-snapshot.service"
 	dailyFile     = "systemd/usr/lib/systemd/system/elastic-etcd-snapshot.timer"
 	holdFile      = "systemd/usr/lib/systemd/system/elastic-etcd-hold.service"
+	podmanOrder   = "systemd/usr/lib/systemd/system/libpod-.scope.d/10-elastic-etcd-hold.conf"
 	fleetLockFile = "systemd/usr/lib/systemd/system/elastic-etcd-fleetlock.service"
 	dropInFile    = "systemd/etc/systemd/system/etcd.service.d/10-elastic-etcd.conf"
 	exampleFile   = "systemd/usr/share/elastic-etcd/elastic-etcd.conf.example"
@@ -51,7 +52,7 @@ const (
 
 // TestNoFileUnchecked fails if a file is in none of the lists here.
 func TestNoFileUnchecked(t *testing.T) {
-	checked := []string{"README.md", coreosFile, cloudInitFile, flatcarFile, fcosFile, tlsInitFile, tlsButaneFile, sysextFile, updateFile, etcdTransfer, etcdQuadlet, serverQuadlet, oneshotFile, discoveryFile, socketFile, metricsFile, timerFile, saveFile, dailyFile, holdFile, fleetLockFile, dropInFile, exampleFile, alertsFile, dashboardFile}
+	checked := []string{"README.md", coreosFile, cloudInitFile, flatcarFile, fcosFile, tlsInitFile, tlsButaneFile, sysextFile, updateFile, etcdTransfer, etcdQuadlet, serverQuadlet, oneshotFile, discoveryFile, socketFile, metricsFile, timerFile, saveFile, dailyFile, holdFile, podmanOrder, fleetLockFile, dropInFile, exampleFile, alertsFile, dashboardFile}
 	var found []string
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
