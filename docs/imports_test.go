@@ -73,9 +73,9 @@ func TestImports(t *testing.T) {
 
 // floors order the packages below internal/, the lowest first, as docs/architecture.md shows them.
 var floors = [][]string{
-	{"atomicfile", "environ", "etcdctl", "format", "jump", "pause", "progress", "reasons", "temporary"},
+	{"account", "atomicfile", "environ", "etcdctl", "format", "jump", "pause", "progress", "reasons", "temporary"},
 	{"exit"},
-	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "sandbox"},
+	{"backup", "decisionlog", "etcdbin", "etcdconf", "fleetlock", "help", "sandbox"},
 	{"hostconf", "logging", "render", "settings"},
 	{"explain", "serve", "target"},
 	{"host"},

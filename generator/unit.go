@@ -16,7 +16,12 @@ type Unit struct {
 	EnvironmentFiles []string          // in the order in which systemd reads them
 	Command          []string          // of the first ExecStart=, unexpanded; starts with the path of the program
 	WorkingDirectory string
+	File             string // the unit file
 	DropIns          []string
+	User, Group      string   // "" for root, and for the user's own group
+	Groups           []string // SupplementaryGroups=
+	DynamicUser      bool
+	Stale            bool // a file of the unit has changed since systemd read it
 	Wired            bool // it calls elastic-etcd before each start
 	Deciding         bool // systemd runs its ExecCondition= now
 
@@ -45,6 +50,12 @@ func readUnit(name string, props map[string]any) Unit {
 	}
 	u.Deciding = props["SubState"] == "condition"
 	u.WorkingDirectory, _ = props["WorkingDirectory"].(string)
+	u.User, _ = props["User"].(string)
+	u.Group, _ = props["Group"].(string)
+	u.Groups, _ = props["SupplementaryGroups"].([]string)
+	u.DynamicUser, _ = props["DynamicUser"].(bool)
+	u.Stale, _ = props["NeedDaemonReload"].(bool)
+	u.File, _ = props["FragmentPath"].(string)
 	u.DropIns, _ = props["DropInPaths"].([]string)
 	requires, _ := props["Requires"].([]string)
 	u.Wired = slices.Contains(requires, "elastic-etcd.service") || calls(props["ExecCondition"]) || calls(props["ExecStartPre"]) ||

@@ -45,12 +45,18 @@ type Options struct {
 	// EnvironmentFile is the path of a file with the variables, instead of Environment=
 	// lines (DropIn). It is read last, so it overrides other files of the unit.
 	EnvironmentFile string
+	// ConfigFile is the path of a configuration file that has the settings. Only its variable is
+	// set (Env, DropIn).
+	ConfigFile string
 }
 
 // Render returns the configuration in a format. The same input gives the same bytes.
 // The error names the first value that the format cannot carry.
 func Render(f Format, c joiner.EtcdConfig, o Options) ([]byte, error) {
 	settings := c.Settings()
+	if o.ConfigFile != "" {
+		settings = []joiner.Setting{{Flag: "config-file", Value: o.ConfigFile}}
+	}
 	for _, s := range settings {
 		if err := carries(f, s); err != nil {
 			return nil, err

@@ -245,7 +245,7 @@ func TestUnitIsNotStopped(t *testing.T) {
 	} {
 		h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: c.ours}}}
 		unit := generator.Unit{Command: []string{"/usr/bin/etcd", "--data-dir=" + c.unit}}
-		if err := h.awaitRemoval(t.Context(), &target.Target{Unit: unit}); err == nil || !strings.Contains(err.Error(), c.says) {
+		if err := h.awaitRemoval(t.Context(), target.Of(unit)); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%q, %q: %v, want %s", c.unit, c.ours, err, c.says)
 		}
 	}

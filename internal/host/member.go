@@ -48,7 +48,7 @@ func (h *Host) stopRemoved(ctx context.Context, t *target.Target) {
 // awaitRemoval waits until etcd has written its removal to disk, or has exited.
 func (h *Host) awaitRemoval(ctx context.Context, t *target.Target) error {
 	p := h.Settings.Policy
-	if unitDir := t.Path("data-dir"); unitDir != "" && unitDir != p.DataDir {
+	if unitDir := t.Etcd.Path("data-dir"); unitDir != "" && unitDir != p.DataDir {
 		return fmt.Errorf("its data dir is %q, not %q", unitDir, p.DataDir)
 	}
 	limited, cancel := context.WithTimeout(ctx, removalTimeout)

@@ -2,13 +2,11 @@ package target
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"net/url"
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/environ"
@@ -21,48 +19,25 @@ import (
 
 // Complete fills in the options for which no flag was given with what the unit sets for etcd.
 func (t *Target) Complete(o settings.Options) (settings.Options, error) {
+	if err := t.Etcd.Unread; err != nil {
+		return o, exit.Refused(err)
+	}
 	if err := t.checkTrusted(o); err != nil {
 		return o, err
 	}
-	if name := t.setting("name"); name != "" && !o.Given.Name {
+	if name := t.Etcd.Get("name"); name != "" && !o.Given.Name {
 		o.Name = currentHostname(name)
 	}
-	if urls := t.setting("initial-advertise-peer-urls"); urls != "" && !o.Given.PeerURLs {
+	if urls := t.Etcd.Get("initial-advertise-peer-urls"); urls != "" && !o.Given.PeerURLs {
 		o.PeerURLs, o.Given.PeerURLs = urls, true
 	}
-	if dir := t.Path("data-dir"); dir != "" && !o.Given.DataDir {
+	if dir := t.Etcd.Path("data-dir"); dir != "" && !o.Given.DataDir {
 		o.DataDir = dir
 	}
-	if dir := t.Path("wal-dir"); dir != "" && !o.Given.WALDir {
+	if dir := t.Etcd.Path("wal-dir"); dir != "" && !o.Given.WALDir {
 		o.WALDir = dir
 	}
 	return o, nil
-}
-
-// setting returns the value that the unit gives to a flag of etcd, "" for none.
-func (t *Target) setting(flag string) string { return t.Unit.Setting(flag, t.EnvFile) }
-
-// checkTrusted rejects settings of the unit that a non-root user may have written, unless a flag
-// overrides them. They could make root write files, or read keys, at paths of that user's choice.
-func (t *Target) checkTrusted(o settings.Options) error {
-	var names []string
-	for _, flag := range []struct {
-		name       string
-		overridden bool
-	}{{"name", o.Given.Name}, {"initial-advertise-peer-urls", o.Given.PeerURLs}, {"data-dir", o.Given.DataDir}, {"wal-dir", o.Given.WALDir}} {
-		if !flag.overridden {
-			names = append(names, flag.name)
-		}
-	}
-	if o.Peer == (etcdapi.TLSFiles{}) { // one flag replaces all three, see withPeerFiles
-		names = append(names, "peer-trusted-ca-file", "peer-cert-file", "peer-key-file")
-	}
-	set := t.Unit.Distrusted(names, t.EnvFile)
-	if len(set) == 0 {
-		return nil
-	}
-	return exit.Refused(fmt.Errorf("etcd's --%s refused: a user other than root may have set it: %s, or give elastic-etcd -%s",
-		strings.Join(set, ", --"), remedies(t.Unit.Strangers()), strings.Join(set, ", -")))
 }
 
 // StartSettings returns the settings with which the unit would start etcd.
@@ -70,7 +45,7 @@ func (t *Target) StartSettings(o settings.Options, env environ.Vars, root string
 	if o, err = t.Complete(o); err != nil {
 		return s, err
 	}
-	if err := t.Unit.CheckFile(t.EnvFile); err != nil { // the name may be in that file
+	if err := t.check(); err != nil {
 		return s, exit.Refused(err)
 	}
 	if s, err = settings.Read(o, env, root); err != nil {
@@ -78,9 +53,6 @@ func (t *Target) StartSettings(o settings.Options, env environ.Vars, root string
 	}
 	s = t.withEtcd(t.withPeerFiles(s))
 	s.Policy.Unit = t.Name
-	if err := t.check(s.FounderConfig()); err != nil {
-		return s, exit.Refused(err)
-	}
 	return s, nil
 }
 
@@ -93,7 +65,7 @@ func (t *Target) MemberSettings(o settings.Options, env environ.Vars, root strin
 	if s, err = settings.Read(o, env, root); err != nil {
 		return s, err
 	}
-	s.Policy.Unit, s.Policy.DataDirOfUnit = t.Name, t.setting("data-dir") != ""
+	s.Policy.Unit, s.Policy.DataDirOfUnit = t.Name, t.Etcd.Get("data-dir") != ""
 	s.Etcd = etcdbin.Source{Given: true} // etcd runs already
 	s.Thorough = true                    // the decision needs to know all learners and possible leaders
 	return s, nil
@@ -143,20 +115,11 @@ func (t *Target) withPeerFiles(s settings.Settings) settings.Settings {
 	if s.OwnCerts != (preflight.Files{}) {
 		return s
 	}
-	s.OwnCerts = preflight.Files{CA: t.Path("peer-trusted-ca-file"), Cert: t.Path("peer-cert-file"), Key: t.Path("peer-key-file")}
+	s.OwnCerts = preflight.Files{CA: t.Etcd.Path("peer-trusted-ca-file"), Cert: t.Etcd.Path("peer-cert-file"), Key: t.Etcd.Path("peer-key-file")}
 	if files := etcdapi.TLSFiles(s.OwnCerts); files.Cert != "" && files.Check() == nil {
 		s.Peer = files
 	}
 	return s
-}
-
-// Path returns the path that the unit sets for a flag of etcd, or "" if it sets none.
-func (t *Target) Path(flag string) string {
-	value := t.setting(flag)
-	if value == "" {
-		return ""
-	}
-	return t.Unit.Path(value)
 }
 
 // withEtcd selects the etcd binary that the unit starts, unless a flag names one, because the etcd
@@ -165,7 +128,7 @@ func (t *Target) withEtcd(s settings.Settings) settings.Settings {
 	if program := t.Unit.Program(); !s.Etcd.Given && s.Etcd.Binary == "" && program != "" {
 		s.Etcd.Binary, s.Etcd.Unit = program, t.Name
 	}
-	s.Policy.DropsV2 = s.Policy.DropsV2 || t.Unit.Setting("v2-deprecation", t.EnvFile) == settings.SkipV2Check
+	s.Policy.DropsV2 = s.Policy.DropsV2 || t.Etcd.Get("v2-deprecation") == settings.SkipV2Check
 	return s
 }
 
@@ -173,7 +136,7 @@ func (t *Target) withEtcd(s settings.Settings) settings.Settings {
 // them from the unit, or else from the one endpoint on this host, or else from -client-port if
 // portGiven is set.
 func (t *Target) OwnClientURLs(s settings.Settings, portGiven bool) []string {
-	if urls := settings.SplitList(t.setting("advertise-client-urls")); len(urls) > 0 {
+	if urls := settings.SplitList(t.Etcd.Get("advertise-client-urls")); len(urls) > 0 {
 		return urls
 	}
 	peer, err := url.Parse(s.Policy.PeerURLs[0])

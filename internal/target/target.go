@@ -12,9 +12,9 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Target is the systemd unit that runs etcd on this host. The zero value stands for no unit, and
@@ -22,10 +22,12 @@ import (
 type Target struct {
 	Name    string // empty if there is no unit
 	Unit    generator.Unit
+	Etcd    etcdconf.Config    // what the unit sets for etcd
 	Manager *generator.Manager // nil without a connection to systemd
 
-	DropIn  string // the path of the drop-in
-	EnvFile string // the path of the environment file, for when a drop-in is not enough
+	DropIn  string         // the path of the drop-in
+	EnvFile string         // the path of the environment file, for when a drop-in is not enough
+	Files   etcdconf.Files // for an etcd with a configuration file
 
 	Gates    bool          // this process is an ExecCondition= of the unit
 	HostRoot string        // the root directory of the host's configuration
@@ -53,6 +55,7 @@ func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 		Name:    name,
 		DropIn:  generator.DropInPath(filepath.Join(root, o.RuntimeDir), name, generator.DropInName),
 		EnvFile: o.EnvFile, envFileGiven: o.EnvFile != "",
+		Files:  etcdconf.FilesOf(root, name),
 		reload: root == "" && !o.NoReload,
 	}
 	if t.EnvFile == "" {
@@ -103,9 +106,19 @@ func Configured(ctx context.Context, conf *hostconf.Config) (*Target, error) {
 	if t.Manager == nil {
 		t.Name = ""
 	}
-	t.Unit = conf.AddTo(t.Unit)
+	t.use(conf.AddTo(t.Unit))
 	return t, nil
 }
+
+// Of returns the target for a unit that has been read already.
+func Of(u generator.Unit) *Target {
+	t := &Target{Name: u.Name}
+	t.use(u)
+	return t
+}
+
+// use makes u the unit, and reads etcd's settings from it.
+func (t *Target) use(u generator.Unit) { t.Unit, t.Etcd = u, etcdconf.OfUnit(u, t.EnvFile) }
 
 // load connects to systemd and reads the unit. This happens before any change to the cluster, so
 // that the membership stays as it is if systemd cannot be reached.
@@ -117,9 +130,11 @@ func (t *Target) load(ctx context.Context) (err error) {
 	case err != nil:
 		return err
 	}
-	if t.Unit, err = t.Manager.Unit(ctx, t.Name); err != nil {
+	unit, err := t.Manager.Unit(ctx, t.Name)
+	if err != nil {
 		return err
 	}
+	t.use(unit)
 	if !t.Unit.Loaded {
 		return fmt.Errorf("there is no unit %s: give --unit=UNIT", t.Name)
 	}
@@ -151,11 +166,10 @@ func (t *Target) StartsEtcd() bool {
 	return t.Gates && t.Unit.Deciding && slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(t.Unit.Program()))
 }
 
-// check returns an error if the unit conflicts with the configuration c. Without systemd
-// there is nothing to check.
-func (t *Target) check(c joiner.EtcdConfig) error {
+// check returns an error if etcd must not start with the settings of the unit.
+func (t *Target) check() error {
 	if t.Manager == nil {
-		return nil
+		return t.Etcd.Check()
 	}
-	return t.Unit.Check(c, t.EnvFile)
+	return errors.Join(t.Unit.CheckComments(t.EnvFile), t.Etcd.Check())
 }

@@ -21,7 +21,7 @@ import (
 func TestPeerURLsOfUnit(t *testing.T) {
 	for value, want := range map[string]bool{"": false, "http://10.0.0.1:2380": true, settings.DefaultPeerURL: true} {
 		unit := generator.Unit{Environment: map[string]string{"ETCD_INITIAL_ADVERTISE_PEER_URLS": value}}
-		o, err := (&Target{Unit: unit}).Complete(settings.Options{PeerURLs: settings.DefaultPeerURL})
+		o, err := Of(unit).Complete(settings.Options{PeerURLs: settings.DefaultPeerURL})
 		if err != nil || o.Given != (settings.Given{PeerURLs: want}) || o.PeerURLs != cmp.Or(value, settings.DefaultPeerURL) {
 			t.Errorf("%q: %q, given %+v, %v", value, o.PeerURLs, o.Given, err)
 		}
@@ -115,7 +115,7 @@ func TestPeerFilesOfTheUnit(t *testing.T) {
 		{"the unit", unit, settings.Settings{}, "/srv/peer.pem", ""},
 		{"the flags", unit, flags, "/flag.pem", "/flag.pem"},
 	} {
-		got := (&Target{Unit: c.unit}).withPeerFiles(c.given)
+		got := Of(c.unit).withPeerFiles(c.given)
 		if got.OwnCerts.Cert != c.own || got.Peer.Cert != c.peer {
 			t.Errorf("%s: own %+v, peer %+v", c.name, got.OwnCerts, got.Peer)
 		}

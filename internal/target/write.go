@@ -3,35 +3,39 @@ package target
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// Write writes the drop-in that passes c to etcd, and reloads systemd unless it has read that
-// drop-in already.
-//
-// Variables from an EnvironmentFile= override those of a drop-in. If the unit has such a file, the
-// variables go into a file of our own, which wins because systemd reads it later.
+// Write writes the drop-ins that pass c to etcd, and reloads systemd unless it has read them
+// already.
 func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(string, ...any)) error {
-	options := unitfile.Options{}
-	if overridden := t.Unit.Beaten(c, t.EnvFile); len(overridden) > 0 {
-		logf("an EnvironmentFile= of %s sets %s and overrides a drop-in: writing the variables to %s", t.Name, overridden, t.EnvFile)
-		options.EnvironmentFile = t.EnvFile
-	}
-	if t.envFileGiven || t.Unit.Outranked() {
-		options.EnvironmentFile = t.EnvFile
-	}
-	if err := t.writeEnv(c, options); err != nil {
-		return err
-	}
-	dropIn, err := unitfile.Render(unitfile.DropIn, c, options)
+	d, err := t.Etcd.Deliver(c, t.Files)
 	if err != nil {
 		return exit.Refused(err)
+	}
+	options, err := t.writeSettings(d, logf)
+	if err != nil {
+		return err
+	}
+	dropIn, err := unitfile.Render(unitfile.DropIn, d.Variables, options)
+	if err != nil {
+		return exit.Refused(err)
+	}
+	if t.Etcd.File != "" && d.Merged == nil { // etcd keeps the operator's file, which the drop-in would unset
+		dropIn = []byte("[Service]\n")
 	}
 	changed, err := atomicfile.Write(t.DropIn, dropIn, 0o644)
 	if err != nil {
@@ -39,10 +43,12 @@ func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(strin
 	}
 	if changed {
 		logf("wrote %s", t.DropIn)
-	} else if t.Unit.Has(c, t.DropIn, options.EnvironmentFile) {
-		return nil
 	}
-	if !t.reload {
+	loaded, err := t.writeCommand(d.Command, dropIn, logf)
+	if err != nil {
+		return exit.WriteFailed(err)
+	}
+	if !t.reload || !changed && loaded && t.Unit.Has(d.Variables, t.DropIn, options.EnvironmentFile) {
 		return nil
 	}
 	if err := t.Reloadable(); err != nil {
@@ -51,19 +57,74 @@ func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(strin
 	return reloadWithRetry(ctx, t.Manager.Reload, t.Patience, logf)
 }
 
-// writeEnv writes the environment file, if options call for one.
-func (t *Target) writeEnv(c joiner.EtcdConfig, options unitfile.Options) error {
-	if options.EnvironmentFile == "" {
-		return nil
+// writeSettings writes the files that the drop-in refers to, and returns its options.
+//
+// Variables from an EnvironmentFile= override those of a drop-in. If the unit has such a file, the
+// variables go into a file of our own, which wins because systemd reads it later.
+func (t *Target) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (o unitfile.Options, err error) {
+	overridden := t.Unit.Beaten(d.Variables, t.EnvFile)
+	switch {
+	case d.Merged != nil:
+		o = unitfile.Options{EnvironmentFile: t.Files.Pointer, ConfigFile: t.Files.Merged}
+		if err := t.writeMerged(d.Merged); err != nil {
+			return o, exit.WriteFailed(err)
+		}
+	case len(overridden) > 0:
+		logf("an EnvironmentFile= of %s sets %s and overrides a drop-in: writing the variables to %s", t.Name, overridden, t.EnvFile)
+		o.EnvironmentFile = t.EnvFile
+	case t.envFileGiven || t.Unit.Outranked() || d.Command != "":
+		o.EnvironmentFile = t.EnvFile
+	default:
+		return o, nil
 	}
-	env, err := unitfile.Render(unitfile.Env, c, unitfile.Options{})
+	env, err := unitfile.Render(unitfile.Env, d.Variables, o)
 	if err != nil {
-		return exit.Refused(err)
+		return o, exit.Refused(err)
 	}
-	if _, err := atomicfile.Write(t.EnvFile, env, 0o600); err != nil {
-		return exit.WriteFailed(err)
+	if _, err := atomicfile.Write(o.EnvironmentFile, env, 0o600); err != nil {
+		return o, exit.WriteFailed(err)
 	}
-	return nil
+	return o, nil
+}
+
+// writeMerged writes the copy of etcd's configuration file for etcd's user alone: it may hold
+// passwords. A user that systemd makes at the start can read the copy as it could the original.
+func (t *Target) writeMerged(content []byte) error {
+	if _, err := atomicfile.Write(t.Files.Merged, content, 0o400); err != nil {
+		return err
+	}
+	user, err := t.Etcd.User.Account()
+	if err == nil && !t.Etcd.User.Dynamic {
+		return errors.Join(os.Chmod(t.Files.Merged, 0o400), os.Chown(t.Files.Merged, user.UID, user.GID))
+	}
+	var original syscall.Stat_t
+	if err := syscall.Stat(t.Etcd.File, &original); err != nil {
+		return fmt.Errorf("%s: %w", t.Etcd.File, err)
+	}
+	return errors.Join(os.Chown(t.Files.Merged, 0, int(original.Gid)), os.Chmod(t.Files.Merged, fs.FileMode(original.Mode&0o444)))
+}
+
+// commandDropIn returns the path of the drop-in that replaces the unit's command.
+func (t *Target) commandDropIn() string {
+	return filepath.Join(filepath.Dir(t.DropIn), etcdconf.CommandName)
+}
+
+// writeCommand writes or removes that drop-in, and reports whether systemd has it as it is now.
+// It repeats the other drop-in, because the command without its variables would found a cluster.
+func (t *Target) writeCommand(command string, dropIn []byte, logf func(string, ...any)) (loaded bool, err error) {
+	path := t.commandDropIn()
+	listed := slices.Contains(t.Unit.DropIns, path)
+	if command == "" {
+		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+			return false, err
+		}
+		return !listed, nil
+	}
+	changed, err := atomicfile.Write(path, fmt.Appendf(nil, "%s\nExecStart=\nExecStart=%s\n", strings.TrimSpace(string(dropIn)), command), 0o644)
+	if changed {
+		logf("flags in ExecStart= of %s would override the decision: wrote the command without them to %s", t.Name, path)
+	}
+	return listed && !changed && !t.Unit.Stale, err
 }
 
 // maxConfigSize is an upper bound for the configuration, in bytes.
@@ -72,7 +133,11 @@ const maxConfigSize = 64 << 10
 // Deliverable checks that Write could configure the unit. It is called before the cluster is
 // changed.
 func (t *Target) Deliverable(c joiner.EtcdConfig) error {
-	if err := errors.Join(t.Reloadable(), t.Unit.CheckShell(c), t.Unit.CheckContainer(c)); err != nil {
+	if err := errors.Join(t.Reloadable(), t.Etcd.Reaches(c)); err != nil {
+		return err
+	}
+	d, err := t.Etcd.Deliver(c, t.Files)
+	if err != nil {
 		return err
 	}
 	if t.Manager != nil && t.reload {
@@ -83,7 +148,10 @@ func (t *Target) Deliverable(c joiner.EtcdConfig) error {
 	if err := atomicfile.CanWrite(t.DropIn, maxConfigSize); err != nil {
 		return err
 	}
-	if t.envFileGiven || t.Unit.Outranked() || t.Unit.Beats(c, t.EnvFile) {
+	switch {
+	case d.Merged != nil:
+		return atomicfile.CanWrite(t.Files.Merged, maxConfigSize+len(d.Merged))
+	case t.envFileGiven || t.Unit.Outranked() || t.Unit.Beats(c, t.EnvFile) || d.Command != "":
 		return atomicfile.CanWrite(t.EnvFile, maxConfigSize)
 	}
 	return nil

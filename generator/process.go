@@ -1,0 +1,45 @@
+package generator
+
+import "slices"
+
+// Process is what systemd would start for a unit.
+type Process struct {
+	Words   []string          // the command, with its variables expanded
+	Environ map[string]string // its variables
+	Files   map[string]string // for each variable that an EnvironmentFile= sets, that file
+}
+
+// Process returns what systemd would start if the unit did not have these environment files.
+func (u Unit) Process(ownFiles ...string) Process {
+	u.EnvironmentFiles = slices.DeleteFunc(slices.Clone(u.EnvironmentFiles), func(file string) bool { return slices.Contains(ownFiles, file) })
+	p := Process{Environ: u.environment(""), Files: map[string]string{}}
+	for _, file := range u.files("") {
+		for name := range readEnvFile(file, u.joined) {
+			p.Files[name] = file
+		}
+	}
+	p.Words = u.words(p.Environ)
+	return p
+}
+
+// OnlyRoots returns the unit without the environment files that other users than root can change.
+func (u Unit) OnlyRoots() Unit { return u.trusted() }
+
+// Expand returns the words that systemd makes of one word of a command.
+func (p Process) Expand(word string) []string { return Unit{Command: []string{word}}.words(p.Environ) }
+
+// Engine returns the program by which the unit runs a container, "" if it does not.
+func (u Unit) Engine() string {
+	engine, _ := u.container(u.environment(""))
+	return engine
+}
+
+// FromImage returns the words of a command from the image of etcd on, or all if it names none.
+func FromImage(words []string) []string { return ofEtcd(words) }
+
+// Split returns the words of a text. Quotes keep white space, and a backslash the next character.
+func Split(text string) []string { return split(text) }
+
+// CheckComments returns an error if versions of systemd read etcd's settings differently from the
+// unit's environment files.
+func (u Unit) CheckComments(ownFile string) error { return u.checkComments(ownFile) }

@@ -1,0 +1,135 @@
+// Package account resolves the user of a unit, and lets root use files with that user's rights.
+package account
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/user"
+	"runtime"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// Account is a user with its groups. The zero value is root.
+type Account struct {
+	UID, GID int
+	Groups   []int
+}
+
+// Lookup returns the account that systemd uses for User=, Group= and SupplementaryGroups=.
+func Lookup(name, group string, supplementary []string) (a Account, err error) {
+	if name != "" {
+		if a, err = ofUser(name); err != nil {
+			return a, err
+		}
+	}
+	if group != "" {
+		if a.GID, err = groupID(group); err != nil {
+			return a, err
+		}
+	}
+	for _, group := range supplementary {
+		gid, err := groupID(group)
+		if err != nil {
+			return a, err
+		}
+		a.Groups = append(a.Groups, gid)
+	}
+	return a, nil
+}
+
+func ofUser(name string) (Account, error) {
+	u, err := user.Lookup(name)
+	if err != nil {
+		u, err = user.LookupId(name)
+	}
+	if err != nil {
+		if fields := getent("passwd", name); len(fields) > 3 {
+			u, err = &user.User{Username: fields[0], Uid: fields[2], Gid: fields[3]}, nil
+		}
+	}
+	if err != nil {
+		return Account{}, fmt.Errorf("there is no user %q", name)
+	}
+	groups, _ := u.GroupIds() // without /etc/group, the user has only its own group
+	a := Account{UID: id(u.Uid), GID: id(u.Gid)}
+	for _, gid := range groups {
+		a.Groups = append(a.Groups, id(gid))
+	}
+	return a, nil
+}
+
+func groupID(name string) (int, error) {
+	if gid, err := strconv.Atoi(name); err == nil {
+		return gid, nil
+	}
+	if g, err := user.LookupGroup(name); err == nil {
+		return id(g.Gid), nil
+	}
+	if fields := getent("group", name); len(fields) > 2 {
+		return id(fields[2]), nil
+	}
+	return 0, fmt.Errorf("there is no group %q", name)
+}
+
+// nobody stands in for an ID that is not a number, so that it is not taken for root's.
+const nobody = 65534
+
+func id(text string) int {
+	n, err := strconv.Atoi(text)
+	if err != nil {
+		return nobody
+	}
+	return n
+}
+
+// getent returns the fields of an entry that only the C library finds, nil for none. Flatcar and
+// Fedora CoreOS keep their system users below /usr, and a static binary reads only /etc.
+func getent(database, key string) []string {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, "/usr/bin/getent", database, "--", key).Output()
+	if err != nil {
+		return nil
+	}
+	return strings.Split(strings.TrimSpace(string(out)), ":")
+}
+
+// Do runs f with the account's rights to files, so that the kernel judges modes, ACLs and links.
+// f must not hand its work to another goroutine. Only root can take another user's rights: for
+// others, f runs with their own.
+func (a Account) Do(f func() error) error {
+	if os.Geteuid() != 0 || a.UID == 0 {
+		return f()
+	}
+	done := make(chan error)
+	go func() {
+		runtime.LockOSThread() // never unlocked, so the thread ends with this goroutine
+		if err := a.takeOnThread(); err != nil {
+			done <- fmt.Errorf("act as user %d: %w", a.UID, err)
+			return
+		}
+		done <- f()
+	}()
+	return <-done
+}
+
+// takeOnThread changes the IDs of this thread alone. Package syscall would change all threads.
+func (a Account) takeOnThread() error {
+	if err := unix.Setgroups(a.Groups); err != nil {
+		return err
+	}
+	_ = unix.Setfsgid(a.GID) // these calls report no errors: the IDs are read back
+	_ = unix.Setfsuid(a.UID)
+	uid, _ := unix.SetfsuidRetUid(-1)
+	gid, _ := unix.SetfsgidRetGid(-1)
+	if uid != a.UID || gid != a.GID {
+		return unix.EPERM
+	}
+	return nil
+}

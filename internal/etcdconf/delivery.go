@@ -1,0 +1,125 @@
+package etcdconf
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/unitfile"
+)
+
+var (
+	// bootstrap are the settings by which etcd would find or found a cluster itself.
+	bootstrap = []string{
+		"initial-cluster", "initial-cluster-state", "initial-cluster-token", "force-new-cluster", "proxy",
+		"discovery", "discovery-srv", "discovery-srv-name", "discovery-proxy", "discovery-fallback", "discovery-token", "discovery-endpoints",
+	}
+	// decided are the settings that a decision replaces or removes.
+	decided = append([]string{"name", "data-dir", "wal-dir", "initial-advertise-peer-urls"}, bootstrap...)
+)
+
+// Files are the paths that hold a decision for an etcd with a configuration file.
+type Files struct {
+	Merged  string // the copy of that file
+	Pointer string // the environment file that sets ETCD_CONFIG_FILE to the copy
+}
+
+// FilesOf returns the paths for a unit, below a root directory.
+func FilesOf(root, unit string) Files {
+	base := filepath.Join(root, "/run/elastic-etcd", unit)
+	return Files{Merged: base + ".yml", Pointer: base + ".yml.env"}
+}
+
+// Delivery is what must be written so that etcd starts with a decision.
+type Delivery struct {
+	// Variables is the part of the decision that etcd gets as variables.
+	Variables joiner.EtcdConfig
+	// Merged is the content of Files.Merged, nil if etcd gets variables.
+	Merged []byte
+	// Command is the value of ExecStart= that replaces the unit's own, "" if that stays.
+	Command string
+}
+
+// Deliver returns how a decision gets to etcd. Where Reaches fails, etcd gets as much of it as does
+// no harm, which is enough to resume.
+func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err error) {
+	reaches := c.Reaches(d) == nil
+	if reaches && len(c.inTheWay()) > 0 {
+		if out.Command, err = c.command(files.Merged); err != nil {
+			return out, err
+		}
+	}
+	switch {
+	case c.File != "" && reaches:
+		out.Merged, err = c.Merged(d)
+	case c.File != "": // etcd reads no variables
+	case out.Command == "":
+		out.Variables = c.withoutFlags(d)
+	default:
+		out.Variables = d
+	}
+	return out, err
+}
+
+// withoutFlags drops the settings that stay on etcd's command line: their variables would end etcd.
+func (c Config) withoutFlags(d joiner.EtcdConfig) joiner.EtcdConfig {
+	for flag := range c.flags {
+		switch flag {
+		case "name":
+			d.Name = ""
+		case "data-dir":
+			d.DataDir = ""
+		case "wal-dir":
+			d.WALDir = ""
+		case "initial-advertise-peer-urls":
+			d.InitialAdvertisePeerURLs = nil
+		case "initial-cluster-state":
+			d.InitialClusterState = ""
+		}
+	}
+	return d
+}
+
+// inTheWay returns the flags of etcd's command line that would beat a decision.
+func (c Config) inTheWay() []string {
+	all := decided
+	if c.File != "" {
+		all = []string{"config-file"}
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(flag string) bool {
+		value, set := c.flags[flag]
+		obeys := c.Launch == Shell && value == c.process.Environ[unitfile.Variable(flag)] && strings.Contains(c.unit.Command[2], unitfile.Variable(flag))
+		return !set || obeys
+	})
+}
+
+// rewrites reports whether the flags that are in the way can be taken off the command line.
+func (c Config) rewrites() bool { return c.checkCommand() == nil }
+
+// checkCommand returns an error if flags are in the way, and the command cannot be replaced.
+func (c Config) checkCommand() error {
+	flags := c.inTheWay()
+	if len(flags) == 0 {
+		return nil
+	}
+	if _, err := c.command(""); err != nil {
+		return fmt.Errorf("%s sets --%s in ExecStart=, and elastic-etcd cannot replace that command, because %w: remove the flags there, and write the settings that etcd needs as variables, such as ETCD_NAME=n1 or ETCD_CONFIG_FILE=FILE",
+			c.unit.Name, strings.Join(flags, " --"), err)
+	}
+	return nil
+}
+
+// Check returns an error if etcd must not start with these settings, whatever the decision is.
+func (c Config) Check() error {
+	switch value, forced := c.flags["force-new-cluster"]; {
+	case c.Unread != nil:
+		return c.Unread
+	case forced && value != "false" && c.File == "":
+		return fmt.Errorf("%s sets --force-new-cluster in ExecStart=, so its etcd would leave the other members behind: remove it there (elastic-etcd recover mends a lost quorum)", c.unit.Name)
+	case c.Get("force-new-cluster") == "true" && c.File != "":
+		return fmt.Errorf("%s sets force-new-cluster, so etcd would leave the other members behind: remove it there (elastic-etcd recover mends a lost quorum)", c.File)
+	}
+	return nil
+}
