@@ -115,7 +115,7 @@ func (a *app) root() *cli.Command {
 		Flags:       slices.Concat(a.decisionFlags(), decide.flags(), a.loggingFlags()),
 		Action:      a.withEnv(decide.run),
 		Commands: []*cli.Command{
-			statusCommand(a), planCommand(a), explainCommand(a), checkConfigCommand(a), metricsCommand(a),
+			statusCommand(a), planCommand(a), explainCommand(a), adoptCommand(a), checkConfigCommand(a), metricsCommand(a),
 			holdCommand(a), upgradeCheckCommand(a), leaveCommand(a), evictCommand(a), repairCommand(a),
 			snapshotCommand(a), restoreCommand(a), recoverCommand(a), discoveryCommand(a),
 			applyCommand(a), promoteCommand(a), fleetLockCommand(a), generatorCommand(a), refuseCommand(a),

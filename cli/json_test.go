@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/discovery/server"
+	"github.com/sttts/elastic-etcd/internal/adopt"
 	"github.com/sttts/elastic-etcd/internal/backup"
 	"github.com/sttts/elastic-etcd/internal/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/explain"
@@ -53,7 +54,7 @@ func TestJSONEverywhere(t *testing.T) {
 // TestJSONKeys: docs/json.md has every key of the objects that it describes.
 func TestJSONKeys(t *testing.T) {
 	page := jsonPage(t)
-	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, hostconf.ReportJSON{}, hostconf.FindingJSON{}} {
+	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, hostconf.ReportJSON{}, hostconf.FindingJSON{}, adopt.Report{}} {
 		of := reflect.TypeOf(v)
 		for i := range of.NumField() {
 			field := of.Field(i)

@@ -78,8 +78,8 @@ var floors = [][]string{
 	{"backup", "decisionlog", "etcdbin", "etcdconf", "fleetlock", "help", "sandbox"},
 	{"hostconf", "logging", "render", "settings"},
 	{"explain", "serve", "target"},
-	{"host"},
-	{"disaster", "tokens"},
+	{"configure", "host"},
+	{"adopt", "disaster", "tokens"},
 }
 
 // TestFloors: a package below internal/ imports only lower floors, and a public one only the

@@ -1,0 +1,177 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/adopt"
+	"github.com/sttts/elastic-etcd/internal/configure"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/target"
+)
+
+type adoptCmd struct {
+	*app
+	yes bool
+}
+
+func adoptCommand(a *app) *cli.Command {
+	cmd := &adoptCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "adopt",
+		Usage:     "configure this host for the etcd that runs on it",
+		UsageText: "elastic-etcd adopt [--yes] [--unit UNIT] [-o text|json] " + help.GlobalOptions,
+		Description: `It takes the members and their number from the cluster, and the certificates from etcd's
+settings. It shows /etc/elastic-etcd/elastic-etcd.conf, and with --yes writes it and reloads
+systemd. It restarts nothing and overwrites nothing. The file keeps the global options that
+are given.
+
+EXAMPLES:
+   elastic-etcd adopt
+   elastic-etcd adopt --yes -user=root -password-file=/etc/elastic-etcd/password
+
+EXIT CODES:
+    0   the file is shown or written, or an earlier run has written it
+   75   etcd does not run, or its cluster has no quorum
+   78   the host has another configuration, access is denied, or etcd would not start`,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "write the configuration"},
+			a.unitFlagWithUsage("`unit` that runs etcd (default: the one that does)"),
+			a.formatFlag(),
+		},
+		Action: a.withEnv(cmd.run),
+	})
+}
+
+func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	asJSON, err := cmd.wantsJSON()
+	if err != nil {
+		return err
+	}
+	given, err := adopt.Keep(cmd.givenFlags(c))
+	if err != nil {
+		return err
+	}
+	if os.Geteuid() != 0 {
+		return exit.Refused(errors.New("adopt reads etcd's data and keys: run it as root"))
+	}
+	do := cmd.first
+	if conf, _ := hostconf.Read(""); conf != nil {
+		do = cmd.again
+	}
+	report, err := do(ctx, given)
+	if err != nil {
+		return err
+	}
+	if err := report.Write(cmd.stdout, asJSON); err != nil {
+		return exit.Unexpected(fmt.Errorf("write the report: %w", err))
+	}
+	return nil
+}
+
+// givenFlags returns the flags that the command line or a variable sets, of those that a
+// configuration can have.
+func (cmd *adoptCmd) givenFlags(c *cli.Command) adopt.Flags {
+	given := adopt.Flags{}
+	for _, f := range slices.Concat(c.Root().Flags, c.Flags) {
+		if local, is := f.(cli.LocalFlag); f.IsSet() && help.Variable(f) != "" && (!is || !local.IsLocal()) {
+			given[f.Names()[0]] = fmt.Sprint(f.Get())
+		}
+	}
+	return given
+}
+
+// first adopts a host without a configuration.
+func (cmd *adoptCmd) first(ctx context.Context, given adopt.Flags) (none adopt.Report, err error) {
+	t, err := adopt.Unit(ctx, cmd.common.unit)
+	if err != nil {
+		return none, err
+	}
+	defer t.Close()
+	proposal, err := adopt.Propose(ctx, t, given, cmd.options, cmd.env)
+	if err != nil {
+		return none, err
+	}
+	change, err := configure.Prepare(t, proposal.File)
+	if err != nil {
+		return none, err
+	}
+	report, draft := proposal.Report(t.Name, change), proposal.File.Draft()
+	unwired := t.CheckWiring(draft) // the change mends that
+	warnings, err := sortFindings(slices.DeleteFunc(findings(ctx, draft, nil), func(f hostconf.Finding) bool { return slices.Contains(unwired, f) }))
+	if report.Warnings = append(report.Warnings, warnings...); err != nil || !cmd.yes {
+		return report, err
+	}
+	report.State = adopt.Written
+	return report, change.Install(ctx, func(ctx context.Context) error {
+		_, err := checkHost(ctx)
+		return err
+	})
+}
+
+// again checks a host that has a configuration. It completes a run that was killed before its reload.
+func (cmd *adoptCmd) again(ctx context.Context, given adopt.Flags) (adopt.Report, error) {
+	conf, _ := hostconf.Read("") // checkHost reports its mistakes
+	report, err := adopt.Again(conf, given)
+	if err != nil {
+		return report, err
+	}
+	t, err := target.Named(ctx, conf.Unit)
+	if err != nil {
+		return report, err
+	}
+	defer t.Close()
+	if cmd.yes && !t.Unit.Wired {
+		if err := t.Reload(ctx); err != nil {
+			return report, err
+		}
+	}
+	report.Warnings, err = checkHost(ctx)
+	return report, err
+}
+
+// checkHost checks the configuration of this host as check-config does.
+func checkHost(ctx context.Context) (warnings []string, err error) {
+	conf, err := hostconf.Read("")
+	if conf == nil {
+		return nil, exit.Refused(errors.New("the kernel command line switches elastic-etcd off: remove elastic_etcd=no there"))
+	}
+	return sortFindings(findings(ctx, conf, err))
+}
+
+// sortFindings returns the warnings, and the mistakes as an error.
+func sortFindings(all []hostconf.Finding) (warnings []string, err error) {
+	var mistakes []string
+	for _, f := range all {
+		if f.Warning {
+			f.Warning = false // the report has its own prefix
+			warnings = append(warnings, f.String())
+		} else {
+			mistakes = append(mistakes, f.String())
+		}
+	}
+	if len(mistakes) > 0 {
+		return nil, exit.Refused(fmt.Errorf("the configuration does not pass check-config: %s", strings.Join(mistakes, "; ")))
+	}
+	return warnings, nil
+}
+
+// findings returns what is wrong with a configuration, which was read with the error err.
+func findings(ctx context.Context, conf *hostconf.Config, err error) []hostconf.Finding {
+	all := conf.Mistakes(err, knownNames())
+	if slices.ContainsFunc(all, hostconf.IsMistake) {
+		return all
+	}
+	return append(all, checkSettings(ctx, conf)...)
+}

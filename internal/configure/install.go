@@ -1,0 +1,151 @@
+package configure
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/target"
+)
+
+// GeneratorLink is where a host without the package gets its generator. It is below /etc, because
+// /usr is read-only on Flatcar and Fedora CoreOS.
+const GeneratorLink = "/etc/systemd/system-generators/" + generator.Name
+
+// Change is what a host gets.
+type Change struct {
+	Text   string // of Path
+	Binary string // the target of GeneratorLink; empty if the host needs none
+
+	unit *target.Target
+}
+
+// Prepare returns the change that configures a unit with a file. It changes nothing.
+func Prepare(t *target.Target, f File) (c Change, err error) {
+	c.unit = t
+	if c.Text, err = f.Text(); err != nil {
+		return c, err
+	}
+	if _, err := os.Lstat(Path); !errors.Is(err, fs.ErrNotExist) {
+		return c, exit.Refused(fmt.Errorf("%s is in the way, and is not overwritten: move it away", Path))
+	}
+	if err := onlyRoots(Path); err != nil {
+		return c, err
+	}
+	if t.Unit.Wired || hasGenerator() {
+		return c, nil
+	}
+	if c.Binary, err = os.Executable(); err != nil {
+		return c, exit.Unexpected(err)
+	}
+	if !lasts(c.Binary) {
+		return c, exit.Refused(fmt.Errorf("elastic-etcd is not installed, and systemd will run it at each boot: install the package, or run install -D %s /opt/bin/elastic-etcd and use that file", format.ShellWord(c.Binary)))
+	}
+	return c, onlyRoots(c.Binary)
+}
+
+func hasGenerator() bool {
+	return slices.ContainsFunc([]string{"/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"}, func(dir string) bool {
+		_, err := os.Lstat(filepath.Join(dir, "systemd/system-generators", generator.Name))
+		return err == nil
+	})
+}
+
+// lasts reports whether a program is at a place for programs, and so is there at the next boot.
+func lasts(program string) bool {
+	return slices.ContainsFunc([]string{"/usr/", "/opt/", "/var/opt/", "/var/usrlocal/", "/bin/", "/sbin/"}, func(dir string) bool {
+		return strings.HasPrefix(program, dir)
+	})
+}
+
+// onlyRoots refuses a path that another user can change, because root obeys what is there.
+func onlyRoots(path string) error {
+	if c, is := errors.AsType[*boundedfile.Changeable](boundedfile.OnlyRoot("/", path)); is {
+		return exit.Refused(fmt.Errorf("root must be the only one who can change %s, but %w: %s", path, c, c.Mend))
+	}
+	return nil
+}
+
+// Install makes the change, reloads systemd and calls check. If anything fails, it removes what it
+// has made, because a wrong configuration keeps etcd down at its next start.
+func (c Change) Install(ctx context.Context, check func(context.Context) error) error {
+	made := missing(filepath.Dir(Path), Path, filepath.Dir(GeneratorLink), GeneratorLink)
+	err := c.write()
+	if err == nil {
+		err = c.unit.Reload(ctx)
+	}
+	if err == nil {
+		err = check(ctx)
+	}
+	if err == nil {
+		return nil
+	}
+	if stuck := c.remove(made); stuck != nil {
+		return exit.Refused(fmt.Errorf("%w; the change could not be taken back (%w): run %s", err, stuck, Undo(c.unit.Name, c.Binary != "")))
+	}
+	return exit.With(exit.Code(err), fmt.Errorf("%w; this host is as it was", err))
+}
+
+func missing(paths ...string) []string {
+	return slices.DeleteFunc(paths, func(path string) bool {
+		_, err := os.Lstat(path)
+		return !errors.Is(err, fs.ErrNotExist)
+	})
+}
+
+func (c Change) write() error {
+	if c.Binary != "" {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(GeneratorLink), 0o755), os.Symlink(c.Binary, GeneratorLink)); err != nil {
+			return exit.WriteFailed(err)
+		}
+	}
+	if _, err := atomicfile.Write(Path, []byte(c.Text), 0o644); err != nil {
+		return exit.WriteFailed(err)
+	}
+	return nil
+}
+
+// remove deletes files and empty directories, the last one first, and reloads systemd. It has a
+// connection of its own, because a signal may have ended that of the command.
+func (c Change) remove(made []string) error {
+	removed := false
+	for _, path := range slices.Backward(made) {
+		if _, err := os.Lstat(path); err != nil {
+			continue
+		}
+		if err := os.Remove(path); err != nil {
+			return err
+		}
+		removed = true
+	}
+	if !removed {
+		return nil
+	}
+	t, err := target.Named(context.Background(), c.unit.Name)
+	if err != nil {
+		return err
+	}
+	defer t.Close()
+	return t.Reload(context.Background())
+}
+
+// Undo returns the command that takes a change back, also after starts of etcd have left their
+// drop-ins. linked says whether the change has made GeneratorLink.
+func Undo(unit string, linked bool) string {
+	words := []string{"rm", "-f", Path}
+	if linked {
+		words = append(words, GeneratorLink)
+	}
+	dropIns := filepath.Dir(generator.DropInPath(generator.RuntimeDir, unit, generator.DropInName))
+	return strings.Join(append(words, format.ShellWord(dropIns)+"/*elastic-etcd*", "&& systemctl daemon-reload"), " ")
+}

@@ -1,0 +1,7 @@
+package joiner
+
+// BlocksRejoin returns the refusal that a member of cluster c would get if it lost its data, and
+// nothing else changed.
+func BlocksRejoin(p Policy, o Observation, c Cluster) (Plan, bool) {
+	return planned(joining{p, o, c}.clearToJoin())
+}
