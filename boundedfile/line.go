@@ -3,6 +3,7 @@ package boundedfile
 import (
 	"fmt"
 	"strings"
+	"unicode"
 )
 
 // maxLine is the largest size of a password file, in bytes.
@@ -17,10 +18,26 @@ func Line(path string) (string, error) {
 		return "", err
 	case len(text) > maxLine:
 		return "", fmt.Errorf("%s is longer than %d bytes", path, maxLine)
+	case strings.HasPrefix(string(text), "\xff\xfe"), strings.HasPrefix(string(text), "\xfe\xff"):
+		return "", fmt.Errorf("%s starts with the byte order mark of UTF-16: save it as UTF-8 without BOM", path)
 	}
 	line, rest, _ := strings.Cut(string(text), "\n")
 	if strings.TrimSpace(rest) != "" {
 		return "", fmt.Errorf("%s has more than one line", path)
 	}
 	return strings.TrimSuffix(line, "\r"), nil
+}
+
+// Unseen describes what a line has that its author does not see in an editor, or returns "". It
+// may still be meant, so Line keeps it.
+func Unseen(line string) string {
+	switch {
+	case strings.HasPrefix(line, "\ufeff"):
+		return "starts with a byte order mark"
+	case strings.TrimRightFunc(line, unicode.IsSpace) != line:
+		return "ends with a blank"
+	case strings.TrimSpace(line) != line:
+		return "starts with a blank"
+	}
+	return ""
 }

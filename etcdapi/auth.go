@@ -61,8 +61,11 @@ var (
 	errWantsUser = authError{reason: joiner.AuthRequired, err: errors.New("the cluster has auth on, and no user is given")}
 )
 
-func errWrongPassword(user, what string) error {
-	return authError{reason: joiner.AuthFailed, err: fmt.Errorf("user %q %s", user, what), password: true}
+func errWrongPassword(as Credentials, what string) error {
+	if unseen := boundedfile.Unseen(as.Password); unseen != "" && as.File != "" {
+		what += fmt.Sprintf(" (%s %s, which counts as a part of the password)", as.File, unseen)
+	}
+	return authError{reason: joiner.AuthFailed, err: fmt.Errorf("user %q %s", as.User, what), password: true}
 }
 
 // wrongPassword reports whether another password may help.
@@ -180,7 +183,7 @@ func (c v2Client) admits(ctx context.Context, as Credentials) error {
 	case res.StatusCode != http.StatusUnauthorized:
 		return nil
 	case as.given():
-		return errWrongPassword(as.User, "has another password or does not have the role root")
+		return errWrongPassword(as, "has another password or does not have the role root")
 	}
 	return errWantsUser
 }

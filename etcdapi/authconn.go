@@ -134,7 +134,7 @@ func (c *authConn) login(ctx context.Context, as Credentials) (string, error) {
 	case said(err, rpctypes.ErrGRPCAuthNotEnabled):
 		return "", nil
 	case strings.Contains(rpctypes.ErrorDesc(err), "authentication failed"): // etcd also says this for a user without a password
-		return "", errWrongPassword(as.User, "is unknown or its password is wrong")
+		return "", errWrongPassword(as, "is unknown or its password is wrong")
 	}
 	return "", fmt.Errorf("authenticate as %q: %w", as.User, cause(ctx, err))
 }
