@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"syscall"
 	"time"
 )
 
@@ -21,7 +20,7 @@ const patience = 5 * time.Second
 // closed in time is an error (os.ErrDeadlineExceeded), and so is more than Limit bytes.
 // Errors name the path.
 func Read(path string) ([]byte, error) {
-	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a FIFO without a writer would block
+	f, err := open(path)
 	if err != nil {
 		return nil, err
 	}
