@@ -184,7 +184,7 @@ func (c Config) slipped() error {
 // continue on the next line, because systemd would read the next line differently.
 func readLine(line string) ([]variable, error) {
 	if strings.Contains(line, "\x00") {
-		return nil, errors.New("the line has a NUL byte, so systemd would ignore the whole file")
+		return nil, errors.New("the line has a NUL byte, so systemd would ignore the whole file: save it as UTF-8, not as UTF-16")
 	}
 	line = strings.TrimRight(line, "\r")
 	var p envParser
@@ -222,6 +222,9 @@ func checkLine(line string, found []variable) error {
 func notAssignment(line string) error {
 	if strings.HasPrefix(line, "\ufeff") {
 		return errors.New("the file starts with a byte order mark: save it as UTF-8 without BOM")
+	}
+	if strings.Contains(line, "\r") {
+		return errors.New("a carriage return ends a line here: save the file with line feeds, and keep each NAME=value on one line")
 	}
 	if strings.HasPrefix(line, "export ") {
 		return errors.New(`systemd ignores a line with "export": remove that word`)

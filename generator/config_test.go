@@ -29,7 +29,7 @@ func TestConfigLines(t *testing.T) {
 		{`ETCD_X=a\`, "", "on one line"},
 		{"ETCD_X=a\\\r", "", "on one line"},
 		{"ETCD_X=a\rETCD_Y=b", "", "on one line"},
-		{"ETCD_X=a\rb", "", "on one line"},
+		{"ETCD_X=a\rb", "", "carriage return"},
 		{"# a\rETCD_X=b", "", "on one line"},
 		{"ETCD_X =a", "", "on one line"},
 		{"\vETCD_X=a", "", "on one line"},
