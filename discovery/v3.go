@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/certfile"
 	"github.com/sttts/elastic-etcd/discovery/registry"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -268,6 +269,9 @@ func (v *V3) overDates(err error) bool {
 func (v *V3) reason(err error) string {
 	if v.overDates(err) {
 		return v3Reason(err) + "; " + v.dates.Wrong()
+	}
+	if unseen := boundedfile.Unseen(v.c.Password); unseen != "" && errors.Is(err, rpctypes.ErrAuthFailed) {
+		return v3Reason(err) + "; the password " + unseen
 	}
 	return v3Reason(err)
 }

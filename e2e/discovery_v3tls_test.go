@@ -27,6 +27,7 @@ func TestSourcesV3Secure(t *testing.T) {
 		"certificate required":  append(token, "-discovery-cacert="+certs.CA),
 		"permission denied":     files, // as the user in the certificate
 		"authentication failed": append(files, "-discovery-user=root:wrong"),
+		"ends with a blank":     append(files, "-discovery-user=root", "-discovery-password-file="+passwordFile(t, cluster.User{Name: "root", Password: cluster.Root.Password + " "})),
 		"etcd refuses":          append(files, "-discovery-user="+cluster.Reader.Name, "-discovery-password-file="+passwordFile(t, cluster.Reader)),
 	} {
 		r := s.ask(hosts[0], append([]string{"-timeout=5s"}, flags...)...).Wait()
