@@ -73,7 +73,7 @@ func TestImports(t *testing.T) {
 
 // floors order the packages below internal/, the lowest first, as docs/architecture.md shows them.
 var floors = [][]string{
-	{"account", "atomicfile", "environ", "etcdctl", "format", "jump", "pause", "progress", "reasons", "temporary"},
+	{"account", "atomicfile", "environ", "etcdctl", "format", "jump", "launch", "pause", "progress", "reasons", "temporary"},
 	{"exit"},
 	{"backup", "decisionlog", "etcdbin", "etcdconf", "fleetlock", "help", "sandbox"},
 	{"hostconf", "logging", "render", "settings"},

@@ -2,6 +2,7 @@ package etcdconf
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -40,13 +41,15 @@ type Delivery struct {
 	Merged []byte
 	// Command is the value of ExecStart= that replaces the unit's own, "" if that stays.
 	Command string
+	// OwnFile is the content of the environment file, if a script or a container reads it.
+	OwnFile []byte
 }
 
 // Deliver returns how a decision gets to etcd. Where Reaches fails, etcd gets as much of it as does
 // no harm, which is enough to resume.
 func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err error) {
 	reaches := c.Reaches(d) == nil
-	if reaches && len(c.inTheWay()) > 0 {
+	if reaches && len(c.inTheWay()) > 0 && c.rewrites() {
 		if out.Command, err = c.command(files.Merged); err != nil {
 			return out, err
 		}
@@ -55,17 +58,20 @@ func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err err
 	case c.File != "" && reaches:
 		out.Merged, err = c.Merged(d)
 	case c.File != "": // etcd reads no variables
-	case out.Command == "":
-		out.Variables = c.withoutFlags(d)
-	default:
+	case out.Command != "":
 		out.Variables = d
+	case c.Launch == Direct:
+		out.Variables = withoutFlags(d, slices.Collect(maps.Keys(c.flags)))
+	default:
+		out.Variables = c.variablesFor(d)
 	}
+	out.OwnFile = c.ownFile(out.Variables)
 	return out, err
 }
 
 // withoutFlags drops the settings that stay on etcd's command line: their variables would end etcd.
-func (c Config) withoutFlags(d joiner.EtcdConfig) joiner.EtcdConfig {
-	for flag := range c.flags {
+func withoutFlags(d joiner.EtcdConfig, flags []string) joiner.EtcdConfig {
+	for _, flag := range flags {
 		switch flag {
 		case "name":
 			d.Name = ""
@@ -77,6 +83,8 @@ func (c Config) withoutFlags(d joiner.EtcdConfig) joiner.EtcdConfig {
 			d.InitialAdvertisePeerURLs = nil
 		case "initial-cluster-state":
 			d.InitialClusterState = ""
+		case "initial-cluster-token":
+			d.InitialClusterToken = ""
 		}
 	}
 	return d
@@ -117,7 +125,7 @@ func (c Config) Check() error {
 	case c.Unread != nil:
 		return c.Unread
 	case forced && value != "false" && c.File == "":
-		return fmt.Errorf("%s sets --force-new-cluster in ExecStart=, so its etcd would leave the other members behind: remove it there (elastic-etcd recover mends a lost quorum)", c.unit.Name)
+		return fmt.Errorf("%s sets --force-new-cluster in %s, so its etcd would leave the other members behind: remove it there (elastic-etcd recover mends a lost quorum)", c.unit.Name, c.start.At)
 	case c.Get("force-new-cluster") == "true" && c.File != "":
 		return fmt.Errorf("%s sets force-new-cluster, so etcd would leave the other members behind: remove it there (elastic-etcd recover mends a lost quorum)", c.File)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/account"
+	"github.com/sttts/elastic-etcd/internal/launch"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
@@ -53,28 +54,42 @@ type Config struct {
 	File string
 	// Unread says why that file could not be read. Then no setting is known.
 	Unread error
+	// Vouched is the operator's word that a wrapper which cannot be followed passes variables on.
+	Vouched bool
 
 	unit     generator.Unit
 	process  generator.Process
 	values   map[string]Value  // by the name of the flag
 	flags    map[string]string // on etcd's command line, even if it ignores them
 	document document          // the content of File
+
+	files                 *files
+	start                 launch.Start // one way in which the unit starts etcd
+	program, imageVersion string
+	strangers             []error
 }
 
 // OfUnit returns the settings that a unit gives its etcd. They leave out the environment file
 // ownFile, which holds an earlier decision.
 func OfUnit(u generator.Unit, ownFile string) Config {
 	u = withOwnCommand(u)
-	c := ofProcess(u, u.Process(ownFile, FilesOf("", u.Name).Pointer))
-	roots := ofProcess(u, u.OnlyRoots().Process(ownFile, FilesOf("", u.Name).Pointer))
+	own := cmp.Or(ownFile, "/run/elastic-etcd/"+u.Name+".env")
+	c := ofProcess(u, u.Process(ownFile, FilesOf("", u.Name).Pointer), files{own: own})
+	roots := ofProcess(u, u.OnlyRoots().Process(ownFile, FilesOf("", u.Name).Pointer), files{own: own, onlyRoots: true})
 	for _, flag := range slices.Concat(c.Flags(), roots.Flags()) {
-		if v := c.values[flag]; v.Text != roots.Get(flag) {
+		if v := c.values[flag]; v.Text != roots.Get(flag) || c.Path(flag) != roots.Path(flag) {
 			v.Untrusted = true
 			c.values[flag] = v
 		}
 	}
+	c.User, c.strangers = roots.runsAs(), roots.files.strangers
+	c.program, c.imageVersion = roots.start.Program, roots.start.Container.Version()
 	if file := c.values["config-file"]; file.Text != "" {
-		c.readFile(u.Path(file.Text), file.Untrusted)
+		withFile := c
+		withFile.readFile(c.Path("config-file"), file.Untrusted)
+		if withFile.Unread == nil || !c.Launch.indirect() { // a script may write the file, and an image may have it
+			return withFile
+		}
 	}
 	return c
 }
@@ -89,19 +104,10 @@ func OfFile(path string) Config {
 }
 
 // ofProcess reads flags and variables.
-func ofProcess(u generator.Unit, p generator.Process) Config {
-	c := Config{User: User{u.User, u.Group, u.Groups, u.DynamicUser}, unit: u, process: p, values: map[string]Value{}, flags: map[string]string{}}
-	for name, text := range p.Environ {
-		if flag, is := flagOf(name); is {
-			c.values[flag] = Value{Text: text, From: Variable, Place: cmp.Or(p.Files[name], "Environment= of "+u.Name)}
-		}
-	}
-	var arguments []string
-	c.Launch, arguments = launchOf(u, p)
-	for _, a := range parseFlags(arguments) {
-		c.flags[a.name] = a.value
-		c.values[a.name] = Value{Text: a.value, From: Flag, Place: "ExecStart= of " + u.Name}
-	}
+func ofProcess(u generator.Unit, p generator.Process, f files) Config {
+	f.user = User{u.User, u.Group, u.Groups, u.DynamicUser}
+	c := Config{User: f.user, unit: u, process: p, files: &f, flags: map[string]string{}}
+	c.readStarts()
 	return c
 }
 
@@ -121,8 +127,11 @@ func (c Config) Lookup(flag string) (Value, bool) {
 // Get returns the text of a setting, "" if there is none.
 func (c Config) Get(flag string) string { return c.values[flag].Text }
 
-// Path returns a setting as a path that does not depend on the unit's working directory.
-func (c Config) Path(flag string) string { return c.unit.Path(c.Get(flag)) }
+// Path returns a setting as a path on the host that does not depend on a working directory.
+func (c Config) Path(flag string) string {
+	path, _ := c.onHost(c.start, c.Get(flag))
+	return path
+}
 
 // Flags returns the names of all settings, sorted.
 func (c Config) Flags() []string { return slices.Sorted(maps.Keys(c.values)) }
@@ -130,11 +139,11 @@ func (c Config) Flags() []string { return slices.Sorted(maps.Keys(c.values)) }
 // Clashes returns the flags whose variable is set too, even to the same or an empty value. etcd 3.4
 // and later end on them. Those that a decision replaces are left out.
 func (c Config) Clashes() []string {
-	if c.File != "" || c.Launch == Container {
+	if c.File != "" || c.Launch == Container || c.start.Opaque {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.flags)), func(flag string) bool {
-		_, set := c.process.Environ[unitfile.Variable(flag)]
+		_, set := c.start.Env[unitfile.Variable(flag)]
 		return !set || c.rewrites() && slices.Contains(decided, flag)
 	})
 }

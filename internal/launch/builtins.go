@@ -1,0 +1,217 @@
+package launch
+
+import (
+	"errors"
+	"io/fs"
+	"slices"
+	"strconv"
+	"strings"
+
+	"mvdan.cc/sh/v3/syntax"
+)
+
+// call follows a simple command.
+func (b block) call(s state, c *syntax.CallExpr) []state {
+	words := b.fields(&s, c.Args)
+	outer := s.vars
+	for _, a := range c.Assigns {
+		b.assign(&s, a, len(words) > 0)
+	}
+	if len(words) == 0 {
+		return s.end(either)
+	}
+	after := b.invoke(s, words)
+	for i := range after { // NAME=value before a command holds only for that command
+		for _, a := range c.Assigns {
+			after[i].unset(a.Name.Value)
+			if v, set := outer[a.Name.Value]; set {
+				after[i].vars[a.Name.Value] = v
+			}
+		}
+	}
+	return after
+}
+
+// invoke follows a function, a builtin or a program.
+func (r *reader) invoke(s state, words []string) []state {
+	name, args := words[0], words[1:]
+	if f, defined := s.funcs[name]; defined {
+		return r.nested(s, args, func(s state) []state { return block{r, f.file}.stmt(s, f.body) })
+	}
+	switch name {
+	case "exec":
+		return r.exec(s, args)
+	case ".", "source":
+		return r.source(s, args)
+	case "eval":
+		return r.eval(s, strings.Join(args, " "))
+	case "test":
+		return s.end(r.testCommand(&s, args))
+	case "[":
+		return s.end(r.testCommand(&s, args[:max(0, len(args)-1)]))
+	}
+	if result, isBuiltin := s.builtin(name, args); isBuiltin {
+		return s.end(result)
+	}
+	return r.spawn(s, words)
+}
+
+// builtin follows a builtin that changes only the shell itself.
+func (s *state) builtin(name string, args []string) (result status, isBuiltin bool) {
+	first := strings.Join(args[:min(1, len(args))], "")
+	switch name {
+	case ":", "true":
+	case "false":
+		return failed, true
+	case "break", "continue", "return", "exit":
+		s.flow = map[string]flow{"break": broke, "continue": continued, "return": returned, "exit": exited}[name]
+		if first == "" {
+			return s.status, true
+		}
+		return compare(first, "=", "0"), true
+	case "cd":
+		s.dir = s.abs(strings.Join(args[max(0, len(args)-1):], ""))
+	case "set":
+		s.options(args)
+	case "shift":
+		n, err := strconv.Atoi(first)
+		if err != nil || n < 0 {
+			n = 1
+		}
+		s.args = slices.Concat(s.args[:1], s.args[min(1+n, len(s.args)):])
+	case "unset":
+		s.unsetAll(args)
+	case "read", "getopts":
+		for _, arg := range slices.DeleteFunc(slices.Clone(args), func(a string) bool { return !syntax.ValidName(a) }) {
+			_ = s.Set(arg, text(Unknown))
+		}
+		return either, true
+	default:
+		return either, false
+	}
+	return succeeded, true
+}
+
+func (s *state) unsetAll(names []string) {
+	for _, name := range names {
+		if !Known(name) {
+			s.doubtf("unsets variables that only a run would show")
+		}
+		if s.vars[name].inherited {
+			s.barrier = &Barrier{What: "unset", Mend: "remove it", At: s.at}
+		}
+		s.unset(name)
+	}
+}
+
+// options follows the arguments of set.
+func (s *state) options(args []string) {
+	for i := 0; i < len(args); i++ {
+		switch arg := args[i]; {
+		case arg == "--":
+			s.args = slices.Concat(s.args[:1], args[i+1:])
+			return
+		case !strings.HasPrefix(arg, "-") && !strings.HasPrefix(arg, "+"):
+			s.args = slices.Concat(s.args[:1], args[i:])
+			return
+		default:
+			all := strings.Contains(arg, "a")
+			if strings.HasSuffix(arg, "o") && i+1 < len(args) {
+				i++
+				all = all || args[i] == "allexport"
+			}
+			if all {
+				s.allExport = arg[0] == '-'
+			}
+		}
+	}
+}
+
+// declare follows export, local, declare and readonly. A local variable counts as a global one.
+func (b block) declare(s state, c *syntax.DeclClause) []state {
+	export := c.Variant.Value == "export"
+	for _, a := range c.Args {
+		switch {
+		case !a.Naked:
+			b.assign(&s, a, export)
+		case a.Name != nil:
+			s.declareWord(a.Name.Value, export)
+		default:
+			for _, word := range b.fields(&s, []*syntax.Word{a.Value}) {
+				export = export || strings.HasPrefix(word, "-") && strings.Contains(word, "x")
+				s.declareWord(word, export)
+			}
+		}
+	}
+	return s.end(succeeded)
+}
+
+func (s *state) declareWord(word string, export bool) {
+	name, value, assigned := strings.Cut(word, "=")
+	v := s.vars[name]
+	switch {
+	case !Known(name) || word == "-n":
+		s.doubtf("sets variables that only a run would show")
+	case !syntax.ValidName(name):
+	case assigned:
+		v.Variable = text(value)
+		v.Exported = export
+		_ = s.Set(name, v.Variable)
+	case export:
+		v.Exported = true
+		s.vars = with(s.vars, name, v)
+	}
+}
+
+// nested follows a function or a sourced file, which have their own arguments and may return.
+func (r *reader) nested(s state, args []string, body func(state) []state) []state {
+	outer := s.args
+	s.args = slices.Concat(outer[:1], args)
+	after := resume(body(s), returned)
+	for i := range after {
+		after[i].args = outer
+	}
+	return after
+}
+
+func (r *reader) source(s state, args []string) []state {
+	if len(args) == 0 {
+		return s.end(failed)
+	}
+	content, err := r.file(&s, args[0])
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return s.end(failed)
+	case err != nil || !Known(content):
+		s.doubtf("reads %s, whose content is unknown", printable(args[0]))
+		return s.end(either)
+	}
+	file := s.abs(args[0])
+	if args = args[1:]; len(args) == 0 {
+		args = s.args[1:]
+	}
+	return r.nested(s, args, func(s state) []state { return r.script(s, content, file) })
+}
+
+func (r *reader) eval(s state, source string) []state {
+	if !Known(source) {
+		s.doubtf("evaluates text that only a run would show")
+		return s.end(either)
+	}
+	return r.script(s, source, "")
+}
+
+func (r *reader) exec(s state, args []string) []state {
+	options, command := parseOptions(args, takesValue("-a"))
+	if len(command) == 0 { // it only redirects
+		return s.end(succeeded)
+	}
+	if options.has("-c") {
+		s.drop("exec -c", "remove -c")
+	}
+	after := r.spawn(s, command)
+	for i := range after {
+		after[i].flow = exited
+	}
+	return after
+}

@@ -1,0 +1,101 @@
+package launch
+
+import (
+	"cmp"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// Container is a container that a command runs or creates.
+type Container struct {
+	Engine   string // docker, podman or nerdctl
+	Verb     string // run or create
+	Image    string
+	At       Place
+	Mounts   []Mount
+	EnvFiles []string
+}
+
+// Mount is a directory or file of the host in a container.
+type Mount struct {
+	Source string // has Unknown in it for a volume whose place is unknown
+	Target string
+}
+
+// HostPath returns where an absolute path of the container is on the host. It is not visible there
+// if no mount has it. A nil container stands for the host.
+func (c *Container) HostPath(path string) (onHost string, visible bool) {
+	if c == nil {
+		return path, true
+	}
+	longest := -1
+	for _, m := range c.Mounts {
+		if below, err := filepath.Rel(m.Target, path); err == nil && filepath.IsLocal(below) && len(m.Target) > longest {
+			onHost, longest = filepath.Join(m.Source, below), len(m.Target)
+		}
+	}
+	return onHost, longest >= 0
+}
+
+// release matches an image of etcd whose tag names one release. The tags of registry.k8s.io end with
+// a build number. A tag such as v3.5 moves, and a digest beats the tag.
+var release = regexp.MustCompile(`(?:^|/)etcd:v?(\d+\.\d+\.\d+)(?:-(?:\d+|amd64|arm64))?$`)
+
+// Version returns the release of etcd that the tag of the image names, "" for none.
+func (c *Container) Version() string {
+	if c == nil {
+		return ""
+	}
+	if found := release.FindStringSubmatch(c.Image); found != nil {
+		return found[1]
+	}
+	return ""
+}
+
+func (r *reader) mounts(host *state, engine string, o options) (mounts []Mount) {
+	add := func(source, target string) {
+		switch {
+		case strings.HasPrefix(source, "/") || strings.HasPrefix(source, "."):
+			source = host.abs(source)
+		case source != "":
+			source = r.volume(host, engine, source)
+		default: // it goes with the container
+			return
+		}
+		mounts = append(mounts, Mount{Source: source, Target: filepath.Clean(target)})
+	}
+	for _, volume := range o.values("-v", "--volume") {
+		if parts := strings.Split(volume, ":"); len(parts) > 1 {
+			add(parts[0], parts[1])
+		}
+	}
+	for _, mount := range o.values("--mount") {
+		keys := map[string]string{}
+		for field := range strings.SplitSeq(mount, ",") {
+			key, value, _ := strings.Cut(field, "=")
+			keys[key] = value
+		}
+		add(cmp.Or(keys["source"], keys["src"]), cmp.Or(keys["target"], keys["destination"], keys["dst"]))
+	}
+	if o.has("--volumes-from") {
+		mounts = append(mounts, Mount{Source: "/" + Unknown, Target: "/"})
+	}
+	return mounts
+}
+
+// volume returns the directory of a named volume, if the engine keeps its volumes where expected.
+func (r *reader) volume(host *state, engine, name string) string {
+	var docker struct {
+		Root string `json:"data-root"`
+	}
+	_ = json.Unmarshal([]byte(r.content(host, "/etc/docker/daemon.json")), &docker) // it need not exist
+	root := map[string]string{"docker": cmp.Or(docker.Root, "/var/lib/docker"), "podman": "/var/lib/containers/storage"}[engine]
+	dir := filepath.Join(root, "volumes", name, "_data")
+	if _, err := os.Stat(dir); root == "" || err != nil {
+		return "/" + Unknown
+	}
+	return dir
+}

@@ -1,0 +1,135 @@
+package launch
+
+import (
+	"errors"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+)
+
+// switches are the options of docker, podman and nerdctl that take no value.
+var switches = strings.Fields(`-D -P -d -i -q -t --debug --detach --disable-content-trust --env-host --help
+	--http-proxy --init --insecure-registry --interactive --no-healthcheck --no-hostname --no-hosts --oom-kill-disable
+	--passwd --privileged --publish-all --quiet --read-only --read-only-tmpfs --remote --replace --rm --rmi --rootfs
+	--sig-proxy --syslog --tls --tls-verify --tlsverify --transient-store --tty --unsetenv-all --use-api-socket`)
+
+func isNoSwitch(name string) bool { return !slices.Contains(switches, name) }
+
+// engine follows docker, podman or nerdctl.
+func (r *reader) engine(s state, engine string, args []string) []state {
+	s.print(Unknown + "\n")
+	_, args = parseOptions(args, isNoSwitch)
+	if len(args) > 0 && args[0] == "container" {
+		args = args[1:]
+	}
+	if len(args) == 0 {
+		return s.end(either)
+	}
+	switch verb := args[0]; {
+	case verb == "run" || verb == "create":
+		return r.container(s, &Container{Engine: engine, Verb: verb, At: s.at}, args[1:])
+	case (verb == "start" || verb == "restart") && !s.created:
+		r.opaque(s, engine, args, "uses "+engine+" "+verb+", and a container keeps the variables with which it was created")
+	case verb == "compose" && slices.ContainsFunc(args, takesValue("up", "run", "start")):
+		r.opaque(s, engine, args, "uses "+engine+" compose, which passes on only the variables that its file names under environment:")
+	}
+	return s.end(either)
+}
+
+// opaque records the start of a container whose settings stand elsewhere.
+func (r *reader) opaque(s state, engine string, args []string, why string) {
+	start := Start{Opaque: true, At: s.at, Container: &Container{Engine: engine, Verb: args[0], At: s.at}, Doubt: s.at.String() + " " + why}
+	if strings.Contains(strings.Join(args, " "), "etcd") {
+		r.starts = append(r.starts, start)
+	} else {
+		r.guesses = append(r.guesses, start)
+	}
+}
+
+// container follows run or create into the container.
+func (r *reader) container(host state, c *Container, args []string) []state {
+	options, args := parseOptions(args, isNoSwitch)
+	if len(args) == 0 {
+		return host.end(either)
+	}
+	c.Image, c.Mounts = args[0], r.mounts(&host, c.Engine, options)
+	c.EnvFiles = options.values("--env-file")
+	s := host
+	s.container, s.dir, s.user = c, path.Join("/", options.last("-w", "--workdir")), options.last("-u", "--user")
+	r.containerEnv(&s, &host, options)
+	if args[0] == Unknown && len(args) > 1 && !etcdName.MatchString(path.Base(args[1])) {
+		s.doubtf("gives %s options that only a run would show", c.Engine)
+	}
+	command := args[1:]
+	if entrypoint := options.last("--entrypoint"); entrypoint != "" {
+		command = append([]string{strings.Trim(entrypoint, `[]"`)}, command...)
+	} else if len(command) == 0 || strings.HasPrefix(command[0], "-") { // the image names the program
+		if !strings.Contains(c.Image, "etcd") {
+			r.guesses = append(r.guesses, s.start("", command))
+			host.created = true
+			return host.end(either)
+		}
+		command = append([]string{"etcd"}, command...)
+	}
+	found := len(r.starts)
+	after := r.run(s, command)
+	if len(r.starts) == found && !strings.HasPrefix(path.Base(command[0]), "etcd") {
+		s.doubtf("runs %s in a container, which cannot be followed", printable(command[0]))
+		r.guesses = append(r.guesses, s.start("", nil))
+	}
+	return after
+}
+
+// containerEnv gives s the variables of a container. Options beat files, whatever their order.
+func (r *reader) containerEnv(s, host *state, o options) {
+	s.vars = map[string]variable{}
+	if o.has("--env-host") {
+		s.vars = maps.Clone(host.vars)
+	}
+	for _, file := range o.values("--env-file") {
+		content, err := r.file(host, file)
+		if errors.Is(err, fs.ErrNotExist) {
+			s.doubtf("reads %s, which does not exist", file)
+		} else if err != nil {
+			s.doubtf("reads %s, whose content is unknown", printable(file))
+		}
+		_, generated := host.written[host.abs(file)]
+		for i, line := range strings.Split(strings.TrimPrefix(content, "\uFEFF"), "\n") {
+			at := Place{host.abs(file), i + 1}
+			if generated {
+				at = host.at
+			}
+			// The engines know neither quotes nor comments after a value.
+			if line = strings.TrimLeft(strings.TrimSuffix(line, "\r"), " \t"); line != "" && line[0] != '#' {
+				s.pass(host, line, at, generated)
+			}
+		}
+	}
+	for _, entry := range o.values("-e", "--env") {
+		s.pass(host, entry, host.at, true)
+	}
+}
+
+// pass sets a variable of a container by NAME=value, or by NAME from the host. If the entry may be
+// an expansion, the value of the host counts as passed on.
+func (s *state) pass(host *state, entry string, at Place, expanded bool) {
+	name, value, assigned := strings.Cut(entry, "=")
+	prefix, wildcard := strings.CutSuffix(name, "*")
+	outside, set := host.vars[name]
+	switch {
+	case !Known(name):
+		s.doubtf("gives %s variables that only a run would show", s.container.Engine)
+	case set && (!assigned || expanded && value == outside.Str):
+		s.vars[name] = outside
+	case assigned:
+		s.vars[name] = variable{Variable: exported(value), at: at}
+	case wildcard && s.container.Engine == "podman": // the others take the star literally
+		for name, v := range host.vars {
+			if strings.HasPrefix(name, prefix) {
+				s.vars[name] = v
+			}
+		}
+	}
+}

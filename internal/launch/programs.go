@@ -1,0 +1,247 @@
+package launch
+
+import (
+	"cmp"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	shells  = []string{"sh", "bash", "dash", "ash", "ksh"}
+	engines = []string{"docker", "podman", "nerdctl"}
+	// transparent programs start a command among their arguments with the environment as it is.
+	transparent = strings.Fields(`catatonit cgexec choom chrt command dumb-init flock ionice nice nohup numactl
+		prlimit runcon sdnotify-proxy setsid stdbuf strace systemd-cat systemd-inhibit taskset time timeout tini`)
+	// switching programs do the same as another user.
+	switching = []string{"chpst", "gosu", "setpriv", "setuidgid", "su-exec"}
+	// etcdName matches the server, also with a version or an architecture in its name.
+	etcdName = regexp.MustCompile(`^etcd([-_.]?(v?\d.*|server|bin|real|amd64|arm64|linux.*))?$`)
+)
+
+// spawn follows a program in a child of s.
+func (r *reader) spawn(s state, words []string) []state {
+	return r.apart(s, func(s state) []state { return r.run(s, words) })
+}
+
+// run follows a program that replaces the process s.
+func (r *reader) run(s state, words []string) []state {
+	if len(words) == 0 || !r.enter() {
+		return s.end(either)
+	}
+	defer r.leave()
+	s.vars, s.funcs, s.allExport = s.environ(), nil, false
+	name, args := filepath.Base(words[0]), words[1:]
+	switch {
+	case slices.Contains(shells, name):
+		return r.shell(s, words)
+	case slices.Contains(engines, name):
+		return r.engine(s, name, args)
+	case name == "docker-compose" || name == "podman-compose":
+		return r.engine(s, strings.TrimSuffix(name, "-compose"), append([]string{"compose"}, args...))
+	case name == "env":
+		return r.env(s, args)
+	case name == "sudo":
+		return r.sudo(s, args)
+	case name == "su" || name == "runuser":
+		return r.su(s, name, args)
+	case slices.Contains(switching, name):
+		return r.switchUser(s, name, args)
+	case slices.Contains(transparent, name) && !(name == "command" && slices.Contains(args, "-v")):
+		return r.run(s, s.commandIn(args))
+	}
+	if output, known := r.utility(&s, name, args); known {
+		s.print(output)
+		return s.end(either)
+	}
+	return r.program(s, words)
+}
+
+// program follows a script, or records the start of etcd.
+func (r *reader) program(s state, words []string) []state {
+	path := s.lookPath(words[0])
+	if interpreter := interpreterOf(path); len(interpreter) > 0 {
+		if s.container != nil {
+			path = words[0]
+		}
+		return r.run(s, slices.Concat(interpreter, []string{path}, words[1:]))
+	}
+	target, _ := filepath.EvalSymlinks(path)
+	isEtcd := etcdName.MatchString(filepath.Base(words[0])) || etcdName.MatchString(filepath.Base(target))
+	if isEtcd && !slices.Contains(words, "--version") && !slices.Contains(words, "-version") {
+		r.starts = append(r.starts, s.start(path, words[1:]))
+		s.created = s.created || s.container != nil
+	}
+	s.print(Unknown + "\n")
+	return s.end(either)
+}
+
+func (s *state) start(program string, args []string) Start {
+	if s.container != nil {
+		program = ""
+	}
+	for i, arg := range args {
+		isValue := i > 0 && strings.HasPrefix(args[i-1], "-") && !strings.Contains(args[i-1], "=")
+		if name, _, _ := strings.Cut(arg, "="); !Known(name) && !isValue {
+			s.doubtf("gives etcd arguments that only a run would show")
+		}
+	}
+	env := map[string]Value{}
+	for name, v := range s.environ() {
+		env[name] = Value{Text: v.Str, At: v.at, Inherited: v.inherited}
+	}
+	return Start{Program: program, Args: args, At: s.at, Env: env, Dir: s.dir, User: s.user, Container: s.container, Barrier: s.barrier, Doubt: s.doubt}
+}
+
+// systemPath is the PATH of a service.
+const systemPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+// lookPath returns the file of a program on the host, "" if it is unknown.
+func (s *state) lookPath(name string) string {
+	if strings.Contains(name, "/") {
+		if path, visible := s.container.HostPath(s.abs(name)); visible && Known(path) {
+			return path
+		}
+		return ""
+	}
+	for _, dir := range filepath.SplitList(s.vars["PATH"].Str + ":" + systemPath) {
+		if path := filepath.Join(dir, name); s.container == nil && filepath.IsAbs(path) && executable(path) {
+			return path
+		}
+	}
+	return ""
+}
+
+func executable(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
+}
+
+// interpreterOf returns the words of a script's #! line, nil for any other file.
+func interpreterOf(path string) []string {
+	if !executable(path) {
+		return nil
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	head, _ := io.ReadAll(io.LimitReader(f, 256))
+	line, _, _ := strings.Cut(string(head), "\n")
+	if line, isScript := strings.CutPrefix(line, "#!"); isScript {
+		return strings.Fields(line)
+	}
+	return nil
+}
+
+// commandIn returns the command among the arguments of a program such as nice, whatever its options
+// are. In "systemd-cat -t etcd etcd" the first is a name.
+func (s *state) commandIn(args []string) []string {
+	isCommand := func(word string) bool {
+		name := filepath.Base(word)
+		if strings.HasPrefix(word, "-") {
+			return false
+		}
+		if _, err := os.Stat(s.abs(word)); strings.Contains(word, "/") && s.container == nil && err == nil {
+			return executable(s.abs(word))
+		}
+		return etcdName.MatchString(name) || slices.Contains(slices.Concat(shells, engines), name) || executable(s.lookPath(word))
+	}
+	for i, word := range args {
+		isName := word == "etcd" && slices.ContainsFunc(args[i+1:], func(later string) bool { return filepath.Base(later) == "etcd" && isCommand(later) })
+		if isCommand(word) && !isName {
+			return args[i:]
+		}
+	}
+	return nil
+}
+
+func (r *reader) shell(s state, words []string) []state {
+	options, args := parseOptions(words[1:], takesValue("-o", "-O"))
+	s.allExport = options.has("-a") || slices.Contains(options.values("-o"), "allexport")
+	if len(args) == 0 {
+		return s.end(either)
+	}
+	if options.has("-c") {
+		if s.args = args[1:]; len(s.args) == 0 {
+			s.args = words[:1]
+		}
+		return r.script(s, args[0], "")
+	}
+	content, err := r.file(&s, args[0])
+	if err != nil {
+		r.problem = cmp.Or(r.problem, err)
+		return s.end(either)
+	}
+	s.args = args
+	return r.script(s, content, s.abs(args[0]))
+}
+
+func (r *reader) env(s state, args []string) []state {
+	options, args := parseOptions(args, takesValue("-u", "--unset", "-C", "--chdir"))
+	if options.has("-i", "--ignore-environment", "-") {
+		s.drop("env -i", "remove -i")
+	}
+	s.unsetAll(options.values("-u", "--unset"))
+	s.dir = s.abs(options.last("-C", "--chdir"))
+	if args = s.assignments(args); len(args) > 0 {
+		return r.run(s, args)
+	}
+	s.print(s.listing())
+	return s.end(succeeded)
+}
+
+// assignments follows the words NAME=value before a command, and returns the command.
+func (s *state) assignments(args []string) []string {
+	for ; len(args) > 0 && (strings.Contains(args[0], "=") || args[0] == Unknown); args = args[1:] {
+		s.declareWord(args[0], true)
+	}
+	return args
+}
+
+func (r *reader) sudo(s state, args []string) []state {
+	options, args := parseOptions(args, takesValue("-u", "--user", "-g", "--group", "-C", "-D", "-h", "-p", "-R", "-T", "-U"))
+	kept := options.values("-E", "--preserve-env")
+	switch {
+	case options.has("-i", "--login"):
+		s.drop("sudo -i", "replace -i by --preserve-env")
+	case !slices.Contains(kept, ""):
+		s.drop("sudo", "add --preserve-env after sudo", strings.Split(strings.Join(kept, ","), ",")...)
+	}
+	s.user = cmp.Or(options.last("-u", "--user"), "root")
+	args = s.assignments(args)
+	return r.run(s, args)
+}
+
+// switchUser follows setpriv, gosu and the like.
+func (r *reader) switchUser(s state, name string, args []string) []state {
+	options, args := parseOptions(args, takesValue("-u", "--reuid", "--regid", "--groups"))
+	if options.has("--reset-env") {
+		s.drop(name+" --reset-env", "remove --reset-env")
+	}
+	if s.user = options.last("-u", "--reuid"); name != "setpriv" && name != "chpst" && len(args) > 0 {
+		s.user, args = args[0], args[1:]
+	}
+	return r.run(s, s.commandIn(args))
+}
+
+// su follows su and runuser, whose options may also follow the user.
+func (r *reader) su(s state, name string, args []string) []state {
+	valued := takesValue("-c", "--command", "-u", "--user", "-g", "--group", "-G", "-s", "--shell", "-w")
+	options, args := parseOptions(args, valued)
+	if s.user = options.last("-u", "--user"); s.user != "" {
+		return r.run(s, args)
+	}
+	if s.user = "root"; len(args) > 0 {
+		more, _ := parseOptions(args[1:], valued)
+		s.user, options = args[0], append(options, more...)
+	}
+	if options.has("-", "-l", "--login") {
+		s.drop(name+" with a login shell", "remove its option -, -l or --login", strings.Split(options.last("-w"), ",")...)
+	}
+	return r.run(s, []string{"sh", "-c", options.last("-c", "--command")})
+}

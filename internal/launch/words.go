@@ -1,0 +1,134 @@
+package launch
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"mvdan.cc/sh/v3/expand"
+	"mvdan.cc/sh/v3/syntax"
+)
+
+// config returns how words are expanded in s.
+func (b block) config(s *state) *expand.Config {
+	return &expand.Config{
+		Env:      s,
+		ReadDir2: os.ReadDir,
+		CmdSubst: func(w io.Writer, c *syntax.CmdSubst) error {
+			_, err := io.WriteString(w, b.output(*s, c.Stmts))
+			return err
+		},
+		ProcSubst: func(p *syntax.ProcSubst) (string, error) {
+			path := fmt.Sprintf("/dev/fd/%d", p.Pos().Offset())
+			s.written = with(s.written, path, b.output(*s, p.Stmts))
+			return path, nil
+		},
+	}
+}
+
+// output returns what statements print, Unknown if that depends on the branch.
+func (b block) output(s state, stmts []*syntax.Stmt) string {
+	if len(stmts) == 1 && stmts[0].Cmd == nil && len(stmts[0].Redirs) == 1 { // $(<file)
+		return b.content(&s, b.literal(&s, stmts[0].Redirs[0].Word))
+	}
+	s.capture, s.out = true, ""
+	after := b.list([]state{s}, stmts)
+	if len(after) == 0 || slices.ContainsFunc(after, func(a state) bool { return a.out != after[0].out }) {
+		return Unknown
+	}
+	return after[0].out
+}
+
+// content returns the text of a file, or Unknown.
+func (r *reader) content(s *state, path string) string {
+	content, err := r.file(s, path)
+	if err != nil {
+		return Unknown
+	}
+	return content
+}
+
+// guarded returns the result of an expansion, or unknown if it fails. The library panics on some
+// forms that it does not support.
+func guarded[T any](unknown T, expansion func() (T, error)) (result T) {
+	defer func() {
+		if recover() != nil {
+			result = unknown
+		}
+	}()
+	result, err := expansion()
+	if err != nil {
+		return unknown
+	}
+	return result
+}
+
+func (b block) expanded(s *state, word *syntax.Word, how func(*expand.Config, *syntax.Word) (string, error)) string {
+	if word == nil {
+		return ""
+	}
+	if counts(word) {
+		return Unknown
+	}
+	return guarded(Unknown, func() (string, error) { return how(b.config(s), word) })
+}
+
+func (b block) literal(s *state, word *syntax.Word) string {
+	return b.expanded(s, word, expand.Literal)
+}
+
+func (b block) fields(s *state, words []*syntax.Word) (fields []string) {
+	for _, word := range words {
+		if counts(word) {
+			fields = append(fields, Unknown)
+			continue
+		}
+		fields = append(fields, guarded([]string{Unknown}, func() ([]string, error) { return expand.Fields(b.config(s), word) })...)
+	}
+	return fields
+}
+
+// counts reports whether a word has arithmetic or a range such as {1..60}. Loops count their tries
+// with those, and following each try would show nothing new.
+func counts(word *syntax.Word) bool {
+	return slices.ContainsFunc(word.Parts, func(part syntax.WordPart) bool {
+		switch p := part.(type) {
+		case *syntax.ArithmExp:
+			return true
+		case *syntax.DblQuoted:
+			return counts(&syntax.Word{Parts: p.Parts})
+		case *syntax.Lit:
+			return strings.Contains(p.Value, "{") && strings.Contains(p.Value, "..")
+		}
+		return false
+	})
+}
+
+// assign follows NAME=value, NAME+=value and their forms for arrays.
+func (b block) assign(s *state, a *syntax.Assign, export bool) {
+	old := s.Get(a.Name.Value)
+	v := text(b.literal(s, a.Value))
+	switch {
+	case a.Index != nil:
+		v = expand.Variable{Set: true, Kind: expand.Indexed, List: []string{Unknown}}
+	case a.Array != nil:
+		v = expand.Variable{Set: true, Kind: expand.Indexed, List: []string{}}
+		if a.Append {
+			v.List = append(v.List, old.List...)
+		}
+		for _, element := range a.Array.Elems {
+			if element.Value != nil {
+				v.List = append(v.List, b.fields(s, []*syntax.Word{element.Value})...)
+			}
+		}
+	case a.Append:
+		v.Str = old.Str + v.Str
+	}
+	v.Exported = export
+	_ = s.Set(a.Name.Value, v)
+}
+
+// printable shows the unknown parts of a value.
+func printable(value string) string { return strings.ReplaceAll(value, Unknown, "$(...)") }
