@@ -95,6 +95,9 @@ func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 		return none, err
 	}
 	defer t.Close()
+	if err := t.UseFile(cmd.common.etcdFile); err != nil {
+		return none, err
+	}
 	if t.Gates, t.HostRoot = cmd.isGate(), cmd.hostRoot; t.Gates {
 		if err := t.Reloadable(); err != nil && t.Unit.KeptDown() { // forgetRefusal reloads systemd
 			return none, err

@@ -77,7 +77,7 @@ func checkSettings(ctx context.Context, conf *hostconf.Config) []hostconf.Findin
 		return []hostconf.Finding{{Text: err.Error()}}
 	}
 	defer t.Close()
-	all := slices.Concat(t.CheckWiring(conf), t.CheckDefaultUnit(ctx, conf))
+	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf))
 	s, err := configuredSettings(conf, t)
 	if err == nil {
 		all = append(all, settingsFindings(s)...)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/urfave/cli/v3"
@@ -9,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
@@ -23,7 +25,7 @@ type printCmd struct {
 // flags returns the flags of the root command that no other command inherits.
 func (cmd *printCmd) flags() []cli.Flag {
 	return help.Group("Output",
-		&cli.StringFlag{Name: "o", Destination: &cmd.format, Value: "env", Usage: "`env|dropin|flags|json`: output format", Local: true},
+		&cli.StringFlag{Name: "o", Destination: &cmd.format, Value: "env", Usage: "`env|dropin|flags|json|yaml`: output format; yaml is -config-file with the decision in it", Local: true},
 		&cli.BoolFlag{Name: "export", Destination: &cmd.export, Usage: "with -o env: put export before each line", Sources: cmd.variable("export"), Local: true},
 		&cli.StringFlag{Name: "requires", Destination: &cmd.requires, Value: "yes", Usage: "`yes|no`: with -o dropin: require elastic-etcd.service", Sources: cmd.variable("requires"), Local: true},
 	)
@@ -38,7 +40,7 @@ func (cmd *printCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	s, err := settings.Read(cmd.options, cmd.env, cmd.hostRoot)
+	s, err := out.etcd.StartSettings(cmd.options, cmd.env, cmd.hostRoot)
 	if err != nil {
 		return err
 	}
@@ -65,7 +67,7 @@ func (cmd *printCmd) print(ctx context.Context, h *host.Host, out output) error 
 	if plan.Step != joiner.StepEmit {
 		return h.Finish(plan)
 	}
-	artefact, err := unitfile.Render(out.format, *plan.Config, out.options)
+	artefact, err := out.render(*plan.Config)
 	if err != nil {
 		return exit.Refused(err)
 	}
@@ -76,28 +78,47 @@ func (cmd *printCmd) print(ctx context.Context, h *host.Host, out output) error 
 	return h.Finish(plan)
 }
 
+// formatYAML is etcd's configuration file with the decision in it.
+const formatYAML unitfile.Format = "yaml"
+
 // output is the format of the configuration.
 type output struct {
 	format  unitfile.Format
 	options unitfile.Options
+	etcd    *target.Target // has the settings of the configuration file, for formatYAML
+}
+
+func (o output) render(c joiner.EtcdConfig) ([]byte, error) {
+	if o.format != formatYAML {
+		return unitfile.Render(o.format, c, o.options)
+	}
+	if _, err := unitfile.Render(unitfile.JSON, c, o.options); err != nil { // the same values are refused
+		return nil, err
+	}
+	return o.etcd.Etcd.Merged(c)
 }
 
 func (cmd *printCmd) output() (output, error) {
-	format, err := unitfile.ParseFormat(cmd.format)
-	if err != nil {
-		return output{}, exit.Usagef("-o: %w", err)
+	requires, file := cmd.requires, cmd.common.etcdFile
+	if unitfile.Format(cmd.format) == formatYAML {
+		return output{format: formatYAML, etcd: target.OfFile(cmp.Or(file, cmd.env.Get("ETCD_CONFIG_FILE")))}, nil
 	}
-	requires := cmd.requires
-	if requires != "yes" && requires != "no" {
+	format, err := unitfile.ParseFormat(cmd.format)
+	switch {
+	case err != nil:
+		return output{}, exit.Usagef("-o: %w, %s", err, formatYAML)
+	case file != "":
+		return output{}, exit.Usagef("an etcd with -config-file reads nothing else: give -o yaml, and start etcd with the file that it prints")
+	case requires != "yes" && requires != "no":
 		return output{}, exit.Usagef("-requires=%s is not yes or no", requires)
 	}
-	return output{format, unitfile.Options{Export: cmd.export, Requires: requires == "yes"}}, nil
+	return output{format, unitfile.Options{Export: cmd.export, Requires: requires == "yes"}, target.OfFile("")}, nil
 }
 
 // checkOutput fails before anything is changed if the configuration could not be printed, or if the
 // environment would override it.
 func (cmd *printCmd) checkOutput(out output, s settings.Settings) error {
-	if _, err := unitfile.Render(out.format, s.FounderConfig(), out.options); err != nil {
+	if _, err := out.render(s.FounderConfig()); err != nil {
 		return exit.With(exit.CodeUsage, err)
 	}
 	if err := unitfile.Conflicts(out.format, cmd.env, s.FounderConfig()); err != nil {

@@ -52,6 +52,7 @@ func (a *app) hostFlags() []cli.Flag {
 		tracked(&o.Given.PeerURLs, a.stringFlag(&o.PeerURLs, "initial-advertise-peer-urls", settings.DefaultPeerURL, "peer `URLs` of this host, comma-separated")),
 		tracked(&o.Given.DataDir, a.stringFlag(&o.DataDir, "data-dir", "", "data `directory` of etcd (default: NAME.etcd)")),
 		tracked(&o.Given.WALDir, a.stringFlag(&o.WALDir, "wal-dir", "", "WAL `directory` of etcd, if it is not in the data directory")),
+		a.stringFlag(&a.common.etcdFile, "config-file", "", "etcd's YAML `file`, on a host without systemd: its settings are the defaults of the flags (default: ETCD_CONFIG_FILE)"),
 		a.stringFlag(&o.DataCheck, "data-check", "refuse", "`refuse|warn`: what to do if the data looks damaged; warn starts etcd as the member that it was, and etcd decides"),
 		a.stringFlag(&o.EtcdBinary, "etcd-binary", "", "etcd `file` to ask for its version (default: the program of the unit, or etcd or etcd2 in PATH)"),
 		a.stringFlag(&o.EtcdVersion, "etcd-version", "", "`version` of this host's etcd; any: join without knowing it"),
@@ -148,6 +149,7 @@ type commonOptions struct {
 	unit      string
 	unitGiven bool
 	config    string
+	etcdFile  string // -config-file
 	format    string
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/sirupsen/logrus"
@@ -31,12 +32,34 @@ func (a *app) open(s settings.Settings) (*host.Host, error) {
 }
 
 // etcdUnit returns the unit that runs etcd. It asks systemd only if --unit or the configuration of
-// the host names one.
-func (a *app) etcdUnit(ctx context.Context) (*target.Target, error) {
-	if a.host != nil {
-		return target.Configured(ctx, a.host)
+// the host names one. Without a unit, etcd's configuration file stands in for it.
+func (a *app) etcdUnit(ctx context.Context) (t *target.Target, err error) {
+	switch {
+	case a.host != nil:
+		t, err = target.Configured(ctx, a.host)
+	case a.common.unit == "":
+		return a.etcdWithoutUnit(), nil
+	default:
+		t, err = target.Named(ctx, a.common.unit)
 	}
-	return target.Named(ctx, a.common.unit)
+	if err != nil {
+		return nil, err
+	}
+	if err := t.UseFile(a.common.etcdFile); err != nil {
+		t.Close()
+		return nil, err
+	}
+	return t, nil
+}
+
+// etcdWithoutUnit returns the settings of an etcd that a script starts. ETCD_CONFIG_FILE may be meant
+// for an etcd in a container, so it counts only if it can be read.
+func (a *app) etcdWithoutUnit() *target.Target {
+	t := target.OfFile(cmp.Or(a.common.etcdFile, a.env.Get("ETCD_CONFIG_FILE")))
+	if a.common.etcdFile == "" && t.Etcd.Unread != nil {
+		return target.OfFile("")
+	}
+	return t
 }
 
 // startSettings returns the settings for the next start of etcd. On a configured host, the

@@ -45,7 +45,7 @@ func rightsToApply(s settings.Settings, t *target.Target, metricsDir string) san
 
 // rightsToInspect returns what a command needs that changes nothing, and ends within seconds.
 func rightsToInspect(o settings.Options, s settings.Settings, env environ.Vars) sandbox.Rights {
-	reads := append(sandbox.SystemFiles(env), s.OwnCerts.CA, s.OwnCerts.Cert, s.OwnCerts.Key)
+	reads := append(sandbox.SystemFiles(env), s.OwnCerts.CA, s.OwnCerts.Cert, s.OwnCerts.Key, s.Client.CA, s.Client.Cert, s.Client.Key)
 	if s.Policy.DataDir != "" {
 		reads = append(reads, datadir.Paths(s.Policy.DataDir, s.Policy.WALDir)...)
 	}

@@ -126,7 +126,7 @@ func TestSystemdNoStorm(t *testing.T) {
 		unreachable := []string{"ELASTIC_ETCD_DISCOVERY=", "ELASTIC_ETCD_ENDPOINTS=http://127.0.0.1:1", "ELASTIC_ETCD_TIMEOUT=100ms", "ELASTIC_ETCD_DEAD_AFTER=50ms"}
 		final, retried := f.host("", unreachable...), f.host("", unreachable...)
 		final.Write("/etc/systemd/system/etcd.service", hasty, 0o644)
-		final.Write("/etc/default/etcd", "DAEMON_ARGS=--name=fixed\n", 0o644)
+		final.Write("/etc/default/etcd", "DAEMON_ARGS=--force-new-cluster\n", 0o644)
 		retried.Write("/etc/systemd/system/etcd.service", hasty, 0o644)
 		final.Boot()
 		final.WaitFor("etcd to be refused", "etcd.service", func() error { return refused(final) })
@@ -136,7 +136,7 @@ func TestSystemdNoStorm(t *testing.T) {
 		if state, restarts := show(final, "ActiveState"), show(final, "NRestarts"); state != "failed" || restarts != "0" {
 			f.Fatalf("the unit with a final failure is %s after %s restarts", state, restarts)
 		}
-		f.says(final, "--name")
+		f.says(final, "--force-new-cluster")
 	})
 }
 

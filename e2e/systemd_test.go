@@ -482,13 +482,13 @@ func (f *fleet) environmentFileIsOutdone(m *machine.Machine) {
 	}
 }
 
-// flagsAreRefused checks that apply refuses if etcd's command line has the flag,
-// because it cannot override that.
+// flagsAreRefused checks that apply refuses a command line on which etcd would drop the other
+// members.
 func (f *fleet) flagsAreRefused(m *machine.Machine) {
 	f.Helper()
-	m.Shell("systemctl stop etcd; rm /etc/default/etcd; echo 'DAEMON_ARGS=\"--name fixed\"' >/etc/default/etcd; systemctl daemon-reload")
+	m.Shell("systemctl stop etcd; rm /etc/default/etcd; echo 'DAEMON_ARGS=\"--force-new-cluster\"' >/etc/default/etcd; systemctl daemon-reload")
 	out, err := m.Try(f.apply("-name=ours", "-data-dir=/var/lib/etcd/three")...)
-	if err == nil || !strings.Contains(out, "--name") || !strings.Contains(err.Error(), "exit status 78") {
+	if err == nil || !strings.Contains(out, "--force-new-cluster") || !strings.Contains(err.Error(), "exit status 78") {
 		f.Fatalf("apply went on: %s, %v", out, err)
 	}
 	if _, err := m.Try("test", "-e", "/var/lib/etcd/three"); err == nil {

@@ -29,6 +29,9 @@ func Conflicts(f Format, environ []string, c joiner.EtcdConfig) error {
 	}
 	slices.Sort(bad)
 	names := strings.Join(slices.Compact(bad), " ")
+	if slices.Contains(bad, "ETCD_CONFIG_FILE") {
+		return fmt.Errorf("etcd would also read %s from the environment: give -o yaml, and start etcd with the file that it prints, or unset %s", names, names)
+	}
 	return fmt.Errorf("etcd would also read %s from the environment: unset %s", names, names)
 }
 

@@ -22,6 +22,20 @@ func (t *Target) CheckWiring(conf *hostconf.Config) []hostconf.Finding {
 	return nil
 }
 
+// CheckIgnored warns of the variables of etcd in the configuration if etcd reads only its own file.
+func (t *Target) CheckIgnored(conf *hostconf.Config) []hostconf.Finding {
+	if t.Etcd.File == "" {
+		return nil
+	}
+	var all []hostconf.Finding
+	for _, l := range conf.EtcdLines() {
+		if l.Name != "ETCD_CONFIG_FILE" {
+			all = append(all, hostconf.Finding{Place: fmt.Sprintf("%s:%d", l.File, l.Line), Warning: true, Text: l.Name + " has no effect, because etcd reads only " + t.Etcd.File + ": move the setting there"})
+		}
+	}
+	return all
+}
+
 // CheckDefaultUnit warns if another unit is configured and etcd.service starts at boot, too.
 func (t *Target) CheckDefaultUnit(ctx context.Context, conf *hostconf.Config) []hostconf.Finding {
 	if t.Manager == nil || conf.Unit == generator.DefaultUnit {

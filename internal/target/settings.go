@@ -2,6 +2,8 @@ package target
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"net"
 	"net/url"
 	"os"
@@ -37,7 +39,7 @@ func (t *Target) Complete(o settings.Options) (settings.Options, error) {
 	if dir := t.Etcd.Path("wal-dir"); dir != "" && !o.Given.WALDir {
 		o.WALDir = dir
 	}
-	return o, nil
+	return t.withListOfFile(o), nil
 }
 
 // StartSettings returns the settings with which the unit would start etcd.
@@ -53,7 +55,7 @@ func (t *Target) StartSettings(o settings.Options, env environ.Vars, root string
 	}
 	s = t.withEtcd(t.withPeerFiles(s))
 	s.Policy.Unit = t.Name
-	return s, nil
+	return t.withClientFiles(s), nil
 }
 
 // MemberSettings returns the settings for a command that acts on this host's member while its etcd
@@ -68,16 +70,22 @@ func (t *Target) MemberSettings(o settings.Options, env environ.Vars, root strin
 	s.Policy.Unit, s.Policy.DataDirOfUnit = t.Name, t.Etcd.Get("data-dir") != ""
 	s.Etcd = etcdbin.Source{Given: true} // etcd runs already
 	s.Thorough = true                    // the decision needs to know all learners and possible leaders
-	return s, nil
+	return t.withClientFiles(s), nil
 }
 
 // ObserverSettings returns the settings for a read-only command, which may run on any host that can
 // reach the cluster.
 func (t *Target) ObserverSettings(o settings.Options, env environ.Vars, root string) (s settings.Settings, err error) {
+	if errors.Is(t.Etcd.Unread, fs.ErrPermission) && o.Given.Source { // an ordinary user can still ask the cluster
+		s, err = settings.ReadUnnamed(o, env, root)
+		s.Policy.Unit, s.Policy.DataDir, s.NoDataDir = t.Name, "", t.Etcd.Unread.Error()+": run this command with sudo"
+		return s.ReadOnly(), err
+	}
 	if o, err = t.Complete(o); err != nil {
 		return s, err
 	}
 	s, err = settings.ReadUnnamed(o, env, root)
+	s = t.withClientFiles(s)
 	s.Policy.Unit = t.Name
 	return t.withKnownDataDir(t.withPeerFiles(t.withEtcd(s)), o.DataDir != "").ReadOnly(), err
 }

@@ -137,7 +137,7 @@ func (t *Target) Deliverable(c joiner.EtcdConfig) error {
 		return err
 	}
 	d, err := t.Etcd.Deliver(c, t.Files)
-	if err != nil {
+	if err = errors.Join(err, t.checkMounted(c)); err != nil {
 		return err
 	}
 	if t.Manager != nil && t.reload {

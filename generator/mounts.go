@@ -1,0 +1,36 @@
+package generator
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"github.com/coreos/go-systemd/v22/unit"
+)
+
+// Unmounted returns a mount point at or above dir that systemd knows and has not mounted, "" if
+// there is none.
+func (m *Manager) Unmounted(ctx context.Context, dir string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
+	defer cancel()
+	points := map[string]string{}
+	var names []string
+	for ; filepath.IsAbs(dir) && dir != "/"; dir = filepath.Dir(dir) {
+		if name := unit.UnitNamePathEscape(dir) + ".mount"; len(name) < 256 {
+			points[name], names = dir, append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return "", nil
+	}
+	mounts, err := m.conn.ListUnitsByNamesContext(ctx, names)
+	if err != nil {
+		return "", fmt.Errorf("ask systemd about mounts: %w", err)
+	}
+	for _, mount := range mounts {
+		if mount.LoadState == "loaded" && mount.ActiveState != "active" {
+			return points[mount.Name], nil
+		}
+	}
+	return "", nil
+}

@@ -1,0 +1,32 @@
+package target
+
+import (
+	"context"
+	"fmt"
+	"syscall"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// notMounted is the error for a disk that may still come. It is temporary.
+type notMounted struct{ dir, point string }
+
+func (e notMounted) Error() string {
+	return fmt.Sprintf("%s is on the disk at %s, which is not mounted: mount it, or take it out of /etc/fstab if it is lost", e.dir, e.point)
+}
+
+func (notMounted) Unwrap() error { return syscall.EAGAIN }
+
+// checkMounted returns an error while a disk of etcd is missing, because its empty mount point looks
+// like lost data. The generator orders the unit only after the directories of our own configuration.
+func (t *Target) checkMounted(c joiner.EtcdConfig) error {
+	if t.Manager == nil {
+		return nil
+	}
+	for _, dir := range []string{c.DataDir, c.WALDir} {
+		if point, _ := t.Manager.Unmounted(context.Background(), dir); point != "" { // without an answer, there is no evidence
+			return notMounted{dir, point}
+		}
+	}
+	return nil
+}
