@@ -119,7 +119,9 @@ func syncDir(root *os.Root, name string) error {
 }
 
 // makeDir opens a directory. It creates missing directories, as etcd does.
-func makeDir(dir string) (*os.Root, error) {
+func makeDir(dir string) (*os.Root, error) { return inherited.makeDir(dir) }
+
+func (o *Owner) makeDir(dir string) (*os.Root, error) {
 	root, err := openDir(dir)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return root, err
@@ -128,18 +130,20 @@ func makeDir(dir string) (*os.Root, error) {
 	if err != nil {
 		return nil, err
 	}
-	above, err := makeDir(filepath.Dir(dir))
+	above, err := o.makeDir(filepath.Dir(dir))
 	if err != nil {
 		return nil, err
 	}
 	defer above.Close()
-	if err := mkdirIn(above, filepath.Base(dir)); err != nil {
+	if err := o.mkdirIn(above, filepath.Base(dir)); err != nil {
 		return nil, err
 	}
 	return openDir(dir)
 }
 
-func mkdirIn(root *os.Root, name string) error {
+func mkdirIn(root *os.Root, name string) error { return inherited.mkdirIn(root, name) }
+
+func (o *Owner) mkdirIn(root *os.Root, name string) error {
 	err := root.Mkdir(name, dirMode)
 	if errors.Is(err, fs.ErrExist) {
 		return nil
@@ -151,23 +155,8 @@ func mkdirIn(root *os.Root, name string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(own(root, path.Dir(name), dir), dir.Close(), syncDir(root, path.Dir(name)))
+	return errors.Join(o.own(root, path.Dir(name), dir), dir.Close(), syncDir(root, path.Dir(name)))
 }
 
-// own gives a new file or directory to the owner of its parent directory. root creates
-// it, but etcd seldom runs as root. It uses the open file, because the name may have
-// been replaced.
-func own(root *os.Root, dir string, f *os.File) error {
-	if os.Geteuid() != 0 {
-		return nil
-	}
-	info, err := root.Stat(dir)
-	if err != nil {
-		return err
-	}
-	s, ok := info.Sys().(*syscall.Stat_t)
-	if !ok {
-		return nil
-	}
-	return f.Chown(int(s.Uid), int(s.Gid))
-}
+// own gives a new file or directory to the owner of its parent directory.
+func own(root *os.Root, dir string, f *os.File) error { return inherited.own(root, dir, f) }

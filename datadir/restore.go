@@ -65,6 +65,7 @@ type Site struct {
 	data, wal *scratch // wal is nil if it is below the data dir
 	dataDir   string
 	walDir    string
+	owner     *Owner
 }
 
 // scratch is one of these directories.
@@ -242,11 +243,11 @@ func (s *Site) Place(member, wal string) error {
 		case d.State != joiner.DiskFresh:
 			return fmt.Errorf("%q has the data of a member", s.dataDir)
 		}
-		if err := s.data.hand(member); err != nil {
+		if err := s.data.hand(member, s.owner); err != nil {
 			return err
 		}
 		if s.wal != nil {
-			if err := s.wal.hand(wal); err != nil {
+			if err := s.wal.hand(wal, s.owner); err != nil {
 				return err
 			}
 		}
@@ -257,13 +258,8 @@ func (s *Site) Place(member, wal string) error {
 	})
 }
 
-// hand gives all files below a directory to the owner of the parent, and syncs them.
-func (s *scratch) hand(name string) error {
-	above, err := s.parent.Stat(".")
-	if err != nil {
-		return err
-	}
-	owner, known := above.Sys().(*syscall.Stat_t)
+// hand gives all files below a directory to an owner, or else to that of the parent, and syncs them.
+func (s *scratch) hand(name string, to *Owner) error {
 	return fs.WalkDir(s.root.FS(), filepath.ToSlash(name), func(path string, _ fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -272,8 +268,8 @@ func (s *scratch) hand(name string) error {
 		if err != nil {
 			return err
 		}
-		if err = f.Sync(); err == nil && known && os.Geteuid() == 0 {
-			err = f.Chown(int(owner.Uid), int(owner.Gid))
+		if err = f.Sync(); err == nil {
+			err = to.own(s.parent, ".", f)
 		}
 		return errors.Join(err, f.Close())
 	})

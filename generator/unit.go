@@ -21,6 +21,7 @@ type Unit struct {
 	User, Group      string   // "" for root, and for the user's own group
 	Groups           []string // SupplementaryGroups=
 	DynamicUser      bool
+	Execution        Execution
 	Stale            bool // a file of the unit has changed since systemd read it
 	Wired            bool // it calls elastic-etcd before each start
 	Deciding         bool // systemd runs its ExecCondition= now
@@ -54,6 +55,7 @@ func readUnit(name string, props map[string]any) Unit {
 	u.Group, _ = props["Group"].(string)
 	u.Groups, _ = props["SupplementaryGroups"].([]string)
 	u.DynamicUser, _ = props["DynamicUser"].(bool)
+	u.Execution = readExecution(props)
 	u.Stale, _ = props["NeedDaemonReload"].(bool)
 	u.File, _ = props["FragmentPath"].(string)
 	u.DropIns, _ = props["DropInPaths"].([]string)

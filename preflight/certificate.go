@@ -23,27 +23,58 @@ type Files struct {
 	CA, Cert, Key string
 }
 
-// Certificate returns the faults of the peer certificate for these URLs at this time, and
-// when it stops being valid. Peers use the certificate both as server and as client. It
-// checks nothing if no URL is https or no file is known.
+// Peer is how an etcd uses certificates with its peers.
+type Peer struct {
+	Files
+	// ClientCert and ClientKey are the pair with which it calls its peers, if that is another one.
+	ClientCert, ClientKey string
+	// Anonymous reports that peers ask for no certificate when it calls them.
+	Anonymous bool
+}
+
+// Certificate is Peer.Check for a certificate that peers use both as server and as client.
 func Certificate(f Files, urls []string, now time.Time) (faults []joiner.Fault, ends time.Time) {
+	return Peer{Files: f}.Check(urls, now)
+}
+
+// Check returns the faults of the peer certificates for these URLs at this time, and when the
+// first stops being valid. It checks nothing if no URL is https or no file is known.
+func (p Peer) Check(urls []string, now time.Time) (faults []joiner.Fault, ends time.Time) {
 	hosts := secureHosts(urls)
-	if len(hosts) == 0 || f == (Files{}) {
+	if len(hosts) == 0 || p.Files == (Files{}) {
 		return nil, ends
 	}
-	roots, faults := f.roots()
-	if f.Cert == "" && f.Key == "" {
+	roots, faults := p.roots()
+	caller := Files{Cert: p.ClientCert, Key: p.ClientKey}
+	uses := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	if caller == (Files{}) && !p.Anonymous {
+		uses = append(uses, x509.ExtKeyUsageClientAuth)
+	}
+	more, ends := p.pair(roots, hosts, uses, now)
+	faults = append(faults, more...)
+	if p.Anonymous {
 		return faults, ends
 	}
-	chain, more := f.chain()
-	faults = append(faults, more...)
+	more, callerEnds := caller.pair(roots, nil, []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}, now)
+	if !callerEnds.IsZero() && callerEnds.Before(ends) {
+		ends = callerEnds
+	}
+	return append(faults, more...), ends
+}
+
+// pair checks one certificate with its key.
+func (f Files) pair(roots *x509.CertPool, hosts []string, uses []x509.ExtKeyUsage, now time.Time) (faults []joiner.Fault, ends time.Time) {
+	if f.Cert == "" && f.Key == "" {
+		return nil, ends
+	}
+	chain, faults := f.chain()
 	if len(chain) == 0 {
 		return faults, ends
 	}
 	if err := certfile.InDate(chain[0], now); err != nil {
 		faults = append(faults, joiner.Fault{What: f.Cert, Wrong: err.Error(), Dated: true})
 	}
-	for _, check := range []error{names(chain[0], hosts), usage(chain[0]), signed(chain, roots, now)} {
+	for _, check := range []error{names(chain[0], hosts), usage(chain[0], uses), signed(chain, roots, now)} {
 		if check != nil {
 			faults = append(faults, joiner.Fault{What: f.Cert, Wrong: check.Error()})
 		}
@@ -127,16 +158,17 @@ func names(cert *x509.Certificate, hosts []string) error {
 	return nil
 }
 
-// usage checks that the certificate may be used by servers and by clients.
-func usage(cert *x509.Certificate) error {
+// usage checks that the certificate allows these uses.
+func usage(cert *x509.Certificate, uses []x509.ExtKeyUsage) error {
 	has := func(u x509.ExtKeyUsage) bool { return slices.Contains(cert.ExtKeyUsage, u) }
+	lacks := func(u x509.ExtKeyUsage) bool { return slices.Contains(uses, u) && !has(u) }
 	limited := len(cert.ExtKeyUsage)+len(cert.UnknownExtKeyUsage) > 0
 	switch {
 	case !limited, has(x509.ExtKeyUsageAny):
 		return nil
-	case !has(x509.ExtKeyUsageServerAuth):
+	case lacks(x509.ExtKeyUsageServerAuth):
 		return errors.New("does not allow server use (extended key usage serverAuth)")
-	case !has(x509.ExtKeyUsageClientAuth):
+	case lacks(x509.ExtKeyUsageClientAuth):
 		return errors.New("does not allow client use (extended key usage clientAuth), which etcd peers need")
 	}
 	return nil

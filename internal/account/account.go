@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"os/user"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -29,6 +30,7 @@ func Lookup(name, group string, supplementary []string) (a Account, err error) {
 		}
 	}
 	if group != "" {
+		a.Groups = slices.DeleteFunc(a.Groups, func(gid int) bool { return gid == a.GID })
 		if a.GID, err = groupID(group); err != nil {
 			return a, err
 		}
@@ -56,9 +58,11 @@ func ofUser(name string) (Account, error) {
 	if err != nil {
 		return Account{}, fmt.Errorf("there is no user %q", name)
 	}
-	groups, _ := u.GroupIds() // without /etc/group, the user has only its own group
+	groups, _ := u.GroupIds()                                                                 // without /etc/group, the user has only its own group
+	groups = append(groups, strings.Fields(output("/usr/bin/id", "-G", "--", u.Username))...) // see getent
+	slices.Sort(groups)
 	a := Account{UID: id(u.Uid), GID: id(u.Gid)}
-	for _, gid := range groups {
+	for _, gid := range slices.Compact(groups) {
 		a.Groups = append(a.Groups, id(gid))
 	}
 	return a, nil
@@ -88,16 +92,21 @@ func id(text string) int {
 	return n
 }
 
-// getent returns the fields of an entry that only the C library finds, nil for none. Flatcar and
+// getent returns the fields of an entry that only the C library finds, if any. Flatcar and
 // Fedora CoreOS keep their system users below /usr, and a static binary reads only /etc.
 func getent(database, key string) []string {
+	return strings.Split(output("/usr/bin/getent", database, "--", key), ":")
+}
+
+// output returns what a program prints, "" if it fails.
+func output(program string, args ...string) string {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, "/usr/bin/getent", database, "--", key).Output()
+	out, err := exec.CommandContext(ctx, program, args...).Output()
 	if err != nil {
-		return nil
+		return ""
 	}
-	return strings.Split(strings.TrimSpace(string(out)), ":")
+	return strings.TrimSpace(string(out))
 }
 
 // Do runs f with the account's rights to files, so that the kernel judges modes, ACLs and links.

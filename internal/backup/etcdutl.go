@@ -22,6 +22,7 @@ import (
 // Etcdutl is etcd's tool for offline data. It is run as a program, because linking its code would
 // double the size of this binary.
 type Etcdutl struct {
+	Owner   *datadir.Owner // of the restored data
 	path    string
 	version joiner.Version
 	Meter   *progress.Meter // shows the progress of Restore
@@ -77,7 +78,7 @@ func (u Etcdutl) CheckVersion(data joiner.Version) error {
 // skip. etcdutl gets open files instead of paths, because the etcd user could replace the parent
 // directories while it runs.
 func (u Etcdutl) Restore(ctx context.Context, snapshot *os.File, c joiner.EtcdConfig, former, members []joiner.ID, bump int64) (done datadir.Finished, err error) {
-	site, err := datadir.NewSite(c.DataDir, c.WALDir)
+	site, err := u.Owner.NewSite(c.DataDir, c.WALDir)
 	if err != nil {
 		return done, err
 	}

@@ -119,6 +119,14 @@ func (p *Program) checkRunnable(path string) error {
 // Confinable reports whether a sandboxed process can still find out the version.
 func (p *Program) Confinable() bool { return p.Given || isEtcd(p.path()) }
 
+// Itself returns the binary if it is etcd and no script, and "" otherwise.
+func (p *Program) Itself() string {
+	if path := p.path(); !p.Given && isEtcd(path) {
+		return path
+	}
+	return ""
+}
+
 // isEtcd reports whether a program is etcd itself, and not a script or a launcher, which could need
 // any access right to start etcd.
 func isEtcd(program string) bool {

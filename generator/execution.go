@@ -1,0 +1,98 @@
+package generator
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Execution is what a unit does around its ExecStart=: see systemd.exec(5).
+type Execution struct {
+	Before     [][]string // the ExecStartPre= commands, without those of elastic-etcd
+	Privileged bool       // the permissions of files do not bind the process
+	OwnRoot    bool       // RootDirectory= or RootImage=
+	OwnNetwork bool       // it has a network namespace of its own
+
+	Managed  []string // StateDirectory= and the like, which systemd makes and gives to the user
+	Mounted  []string // where the process sees other files than the host has
+	Hidden   []string // ProtectHome= and InaccessiblePaths=
+	ReadOnly bool     // ProtectSystem=strict
+	Writable []string // the exceptions from that
+}
+
+var managedBelow = [][2]string{{"StateDirectory", "/var/lib"}, {"RuntimeDirectory", "/run"}, {"LogsDirectory", "/var/log"}, {"CacheDirectory", "/var/cache"}}
+
+var homes = []string{"/home", "/root", "/run/user"}
+
+func readExecution(props map[string]any) (e Execution) {
+	for _, c := range rows(props["ExecStartPre"]) {
+		if len(c) > 1 && len(command(c)) > 0 && !calls([][]any{c}) {
+			e.Before = append(e.Before, command(c))
+		}
+	}
+	e.Privileged = isPrivileged(props)
+	e.OwnRoot = isSet(props["RootDirectory"]) || isSet(props["RootImage"])
+	e.OwnNetwork = props["PrivateNetwork"] == true || isSet(props["NetworkNamespacePath"])
+	for _, kind := range managedBelow {
+		for _, name := range paths(props[kind[0]]) {
+			e.Managed = append(e.Managed, filepath.Join(kind[1], name))
+		}
+	}
+	e.Mounted = slices.Concat(column(props["BindPaths"], 1), column(props["BindReadOnlyPaths"], 1), column(props["MountImages"], 1), column(props["TemporaryFileSystem"], 0))
+	if props["PrivateTmp"] == true {
+		e.Mounted = append(e.Mounted, "/tmp", "/var/tmp")
+	}
+	e.Hidden, e.Writable = paths(props["InaccessiblePaths"]), paths(props["ReadWritePaths"])
+	if props["ProtectHome"] == "yes" || props["ProtectHome"] == "tmpfs" {
+		e.Hidden = append(e.Hidden, homes...)
+	}
+	if e.ReadOnly = props["ProtectSystem"] == "strict"; e.ReadOnly && props["ProtectHome"] == "no" {
+		e.Writable = append(e.Writable, homes...)
+	}
+	return e
+}
+
+// isPrivileged reports whether ExecStart= has the prefix + or !, or a capability that overrides
+// permissions.
+func isPrivileged(props map[string]any) bool {
+	const dacOverride, dacReadSearch = 1 << 1, 1 << 2
+	if caps, _ := props["AmbientCapabilities"].(uint64); caps&(dacOverride|dacReadSearch) != 0 {
+		return true
+	}
+	return slices.ContainsFunc(rows(props["ExecStartEx"]), func(c []any) bool {
+		if len(c) < 3 {
+			return false
+		}
+		flags, _ := c[2].([]string)
+		return slices.Contains(flags, "privileged") || slices.Contains(flags, "no-setuid")
+	})
+}
+
+func isSet(prop any) bool {
+	text, _ := prop.(string)
+	return text != ""
+}
+
+func rows(prop any) [][]any {
+	list, _ := prop.([][]any)
+	return list
+}
+
+// column returns one field of each row.
+func column(prop any, i int) (fields []string) {
+	for _, row := range rows(prop) {
+		if i < len(row) && isSet(row[i]) {
+			fields = append(fields, row[i].(string))
+		}
+	}
+	return fields
+}
+
+// paths returns a list of paths without the prefixes - and +.
+func paths(prop any) (list []string) {
+	words, _ := prop.([]string)
+	for _, word := range words {
+		list = append(list, strings.TrimLeft(word, "-+"))
+	}
+	return list
+}

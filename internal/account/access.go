@@ -1,0 +1,124 @@
+package account
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// Right is what a process wants to do, as the bits of a file's mode.
+type Right uint16
+
+// The rights. Creating a file in a directory takes Write|Search.
+const (
+	Search Right = 1 << iota
+	Write
+	Read
+)
+
+// Denial says which file or directory keeps a user out.
+type Denial struct {
+	Path     string // without links
+	Right    Right  // Search alone for a directory on the way
+	UID, GID uint32
+	Mode     fs.FileMode
+}
+
+// maxLinks is the kernel's bound for the links in one path.
+const maxLinks = 40
+
+// Denied returns what keeps the user from an absolute path, or nil if nothing does. The error is
+// the one that this process gets for the path, so fs.ErrPermission says nothing about the user.
+// Unlike Do, it needs no root, writes nothing, and names the directory that is in the way.
+func (a Account) Denied(path string, want Right) (*Denial, error) {
+	at, rest := "/", strings.Split(path, "/")
+	for links := 0; len(rest) > 0; {
+		name := rest[0]
+		if rest = rest[1:]; name == "" {
+			continue
+		}
+		if info, err := os.Stat(at); err == nil && !info.IsDir() {
+			return nil, &fs.PathError{Op: "open", Path: path, Err: syscall.ENOTDIR}
+		}
+		if d, err := a.deniedAt(at, Search); d != nil || err != nil {
+			return d, err
+		}
+		next := filepath.Join(at, name)
+		target, err := os.Readlink(next)
+		if err != nil { // no link; deniedAt reports a missing file
+			at = next
+			continue
+		}
+		if links++; links > maxLinks {
+			return nil, &fs.PathError{Op: "open", Path: path, Err: syscall.ELOOP}
+		}
+		if rest = append(strings.Split(target, "/"), rest...); filepath.IsAbs(target) {
+			at = "/"
+		}
+	}
+	return a.deniedAt(at, want)
+}
+
+// deniedAt judges one file, whatever the directories above it allow.
+func (a Account) deniedAt(path string, want Right) (*Denial, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	s, known := info.Sys().(*syscall.Stat_t)
+	if !known || a.UID == 0 || a.may(want, s.Uid, s.Gid, info.Mode(), aclOf(path)) || serverDecides(path) {
+		return nil, nil
+	}
+	return &Denial{Path: path, Right: want, UID: s.Uid, GID: s.Gid, Mode: info.Mode()}, nil
+}
+
+// The kinds of entries in an access control list that the mode does not show, from linux/posix_acl.h.
+const (
+	aclUser        = 0x02
+	aclOwningGroup = 0x04
+	aclGroup       = 0x08
+)
+
+type aclEntry struct {
+	Tag    uint16
+	Rights Right
+	ID     uint32
+}
+
+// may is the check of acl(5). With a list, the group bits of the mode are its mask, and Linux
+// ignores the list if they are all clear.
+func (a Account) may(want Right, uid, gid uint32, mode fs.FileMode, acl []aclEntry) bool {
+	owner, mask, other := Right(mode>>6&7), Right(mode>>3&7), Right(mode&7)
+	if a.UID == int(uid) {
+		return owner&want == want
+	}
+	if len(acl) == 0 || mask == 0 {
+		acl = []aclEntry{{Tag: aclOwningGroup, Rights: mask}}
+	}
+	for _, e := range acl { // sorted by tag, so users come first
+		granted := e.Rights&mask&want == want
+		switch {
+		case e.Tag == aclUser && int(e.ID) == a.UID:
+			return granted
+		case e.Tag == aclOwningGroup && a.in(gid), e.Tag == aclGroup && a.in(e.ID):
+			if granted {
+				return true
+			}
+			other = 0
+		}
+	}
+	return other&want == want
+}
+
+// String describes the owner and the mode of the file.
+func (d Denial) String() string {
+	return fmt.Sprintf("owner %d:%d, mode %04o", d.UID, d.GID, d.Mode.Perm())
+}
+
+func (a Account) in(group uint32) bool {
+	return int(group) == a.GID || slices.Contains(a.Groups, int(group))
+}

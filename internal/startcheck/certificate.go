@@ -1,0 +1,42 @@
+package startcheck
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/preflight"
+)
+
+// Certificate returns why members would reject the peer certificates of e at these URLs, and when
+// the first stops being valid. own are the files that are known for it, from flags or the unit.
+func (e Etcd) Certificate(own preflight.Files, urls []string, version joiner.Version, now time.Time) ([]joiner.Fault, time.Time) {
+	c := check{Etcd: e}
+	p := preflight.Peer{Files: own}
+	if cert := e.path("peer-client-cert-file"); cert != "" {
+		p.ClientCert, p.ClientKey = cert, e.path("peer-client-key-file")
+		if server := e.path("peer-cert-file"); server != "" { // own may be the pair for calls
+			p.Cert, p.Key = server, e.path("peer-key-file")
+		}
+	}
+	p.Anonymous = c.lacks("peer-trusted-ca-file") && !c.mayBeOn("peer-client-cert-auth") && c.given("peer-cert-file")
+	faults, ends := p.Check(urls, now)
+	return slices.DeleteFunc(faults, func(f joiner.Fault) bool { return e.comesLater(f.What) }), ends
+}
+
+// path returns the file that a flag names, if root may read it on that word.
+func (e Etcd) path(flag string) string {
+	if s := e.settings[flag]; s.Text != "" && !s.Untrusted {
+		return e.process.abs(s.Text)
+	}
+	return ""
+}
+
+// comesLater reports whether a file is missing here, but may be there for etcd.
+func (e Etcd) comesLater(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist) && (e.unsure || !e.process.sees(path))
+}

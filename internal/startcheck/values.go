@@ -1,0 +1,57 @@
+package startcheck
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"go.uber.org/zap/zapcore"
+)
+
+// values checks settings that etcd parses and then rejects.
+func (c *check) values() {
+	c.timing()
+	if mode := c.text("auto-compaction-mode"); !slices.Contains([]string{"", "periodic", "revision"}, mode) {
+		c.failf("auto-compaction-mode", "is %q: write periodic or revision", mode)
+	}
+	if retention := c.text("auto-compaction-retention"); retention != "" {
+		_, notNumber := strconv.Atoi(retention)
+		if _, err := time.ParseDuration(retention); err != nil && notNumber != nil {
+			c.failf("auto-compaction-retention", "is %q: write a number, or a duration such as 24h", retention)
+		}
+	}
+	if _, err := zapcore.ParseLevel(strings.ToLower(c.text("log-level"))); err != nil && c.since(5) {
+		c.failf("log-level", "is %q: write debug, info, warn or error", c.text("log-level"))
+	}
+	if logger := c.text("logger"); logger != "" && logger != "zap" && c.since(5) {
+		c.failf("logger", "is %q, but etcd %s has only zap: remove it", logger, c.version)
+	}
+}
+
+// timing checks the two intervals of raft, in milliseconds.
+func (c *check) timing() {
+	const beatsPerElection, longestElection = 5, 50000
+	beat, beatKnown := c.number("heartbeat-interval", 100)
+	election, electionKnown := c.number("election-timeout", 1000)
+	switch {
+	case beatKnown && beat == 0:
+		c.failf("heartbeat-interval", "must be above 0")
+	case electionKnown && election > longestElection:
+		c.failf("election-timeout", "is %d ms, and etcd takes at most %d", election, longestElection)
+	case beatKnown && electionKnown && election < beatsPerElection*beat:
+		flag := "election-timeout"
+		if !c.given(flag) {
+			flag = "heartbeat-interval"
+		}
+		c.failf(flag, "does not fit: the election-timeout (%d ms) must be at least %d times the heartbeat-interval (%d ms)", election, beatsPerElection, beat)
+	}
+}
+
+func (c *check) number(flag string, byDefault uint64) (n uint64, known bool) {
+	if c.lacks(flag) {
+		return byDefault, true
+	}
+	n, err := strconv.ParseUint(c.text(flag), 0, 32)
+	return n, err == nil
+}
