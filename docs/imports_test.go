@@ -74,8 +74,8 @@ func TestImports(t *testing.T) {
 // floors order the packages below internal/, the lowest first, as docs/architecture.md shows them.
 var floors = [][]string{
 	{"account", "atomicfile", "environ", "etcdctl", "format", "jump", "launch", "pause", "progress", "reasons", "temporary"},
-	{"exit"},
-	{"backup", "decisionlog", "etcdbin", "etcdconf", "fleetlock", "help", "sandbox"},
+	{"etcdconf", "exit"},
+	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "sandbox", "startcheck"},
 	{"hostconf", "logging", "render", "settings"},
 	{"explain", "serve", "target"},
 	{"configure", "host"},

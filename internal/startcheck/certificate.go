@@ -1,6 +1,7 @@
 package startcheck
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -14,9 +15,9 @@ import (
 // Certificate returns why members would reject the peer certificates of e at these URLs, and when
 // the first stops being valid. own are the files that are known for it, from flags or the unit.
 func (e Etcd) Certificate(own preflight.Files, urls []string, version joiner.Version, now time.Time) ([]joiner.Fault, time.Time) {
-	c := check{Etcd: e}
+	c := check{Etcd: e, version: version}
 	p := preflight.Peer{Files: own}
-	if cert := e.path("peer-client-cert-file"); cert != "" {
+	if cert := e.path("peer-client-cert-file"); cert != "" && !c.is34() {
 		p.ClientCert, p.ClientKey = cert, e.path("peer-client-key-file")
 		if server := e.path("peer-cert-file"); server != "" { // own may be the pair for calls
 			p.Cert, p.Key = server, e.path("peer-key-file")
@@ -30,12 +31,13 @@ func (e Etcd) Certificate(own preflight.Files, urls []string, version joiner.Ver
 // path returns the file that a flag names, if root may read it on that word.
 func (e Etcd) path(flag string) string {
 	if s := e.settings[flag]; s.Text != "" && !s.Untrusted {
-		return e.process.abs(s.Text)
+		return cmp.Or(s.onHost, s.Text)
 	}
 	return ""
 }
 
-// comesLater reports whether a file is missing here, but may be there for etcd.
+// comesLater reports whether a file is missing here, but may be there for etcd. If it is not,
+// Check reports it.
 func (e Etcd) comesLater(path string) bool {
 	_, err := os.Stat(path)
 	return errors.Is(err, fs.ErrNotExist) && (e.unsure || !e.process.sees(path))

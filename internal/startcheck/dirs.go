@@ -77,7 +77,7 @@ func (c *check) ownIfAny(flag, named, path string) bool {
 
 // nearest returns the path itself or its nearest parent that exists.
 func nearest(path string) string {
-	for path != "/" {
+	for path != filepath.Dir(path) {
 		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
 			break
 		}

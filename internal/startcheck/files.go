@@ -17,7 +17,17 @@ import (
 
 // read checks the file that a flag names. It returns the content if both etcd and this process can
 // read it.
-func (c *check) read(flag string) (content []byte, ok bool) { return c.readAt(flag, c.text(flag)) }
+func (c *check) read(flag string) (content []byte, ok bool) {
+	if !c.inContainer {
+		return c.readAt(flag, c.text(flag))
+	}
+	if path := c.settings[flag].onHost; path != "" { // the container has its own users, and resolves links itself
+		if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) && nearest(path) == filepath.Dir(path) {
+			c.failAt(flag, path, "does not exist", true)
+		}
+	}
+	return nil, false
+}
 
 func (c *check) readAt(flag, value string) (content []byte, ok bool) {
 	path := c.process.abs(value)
@@ -74,7 +84,7 @@ func (c *check) usableFor(flag, named, path string, want account.Right) bool {
 func (c *check) failAt(flag, path, wrong string, passing bool) {
 	p := Problem{Text: fmt.Sprintf("names %s, which %s", path, wrong), Passing: passing, Doubt: c.process.prepares(path)}
 	if p.Doubt {
-		p.Text += " (unless an ExecStartPre= sees to that)"
+		p.Text += " (unless a command of the unit sees to that)"
 	}
 	c.report(flag, p)
 }

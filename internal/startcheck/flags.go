@@ -19,8 +19,8 @@ const parseTimeout = 10 * time.Second
 
 // The errors of Go's package flag.
 var (
-	unknownFlag = regexp.MustCompile(`^flag provided but not defined: -(\S+)`)
-	badValue    = regexp.MustCompile(`^invalid (?:boolean )?value (".*") for (?:flag )?-(\S+): (.*)`)
+	unknownFlag = regexp.MustCompile(`(?m)^flag provided but not defined: -(\S+)`)
+	badValue    = regexp.MustCompile(`(?m)^invalid (?:boolean )?value (".*") for (?:flag )?-(\S+): (.*)`)
 	flagName    = regexp.MustCompile(`^[a-zA-Z][\w-]*$`)
 )
 
@@ -44,7 +44,7 @@ func (c *check) parseFlags(ctx context.Context, program string) {
 	}
 }
 
-// ask returns the first line that etcd writes to standard error.
+// ask returns what etcd writes to standard error.
 func (c *check) ask(ctx context.Context, program string, flags []string) string {
 	args := []string{"--version"}
 	for _, flag := range flags {
@@ -55,13 +55,12 @@ func (c *check) ask(ctx context.Context, program string, flags []string) string 
 	cmd.Env, cmd.Stderr, cmd.WaitDelay = []string{}, &stderr, time.Second
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: boundedfile.AsNobody(program)}
 	_ = cmd.Run() // any other failure says nothing about the flags
-	line, _, _ := strings.Cut(stderr.String(), "\n")
-	return line
+	return stderr.String()
 }
 
 // rejected handles a complaint of etcd, and returns the flag that it is about, or "".
-func (c *check) rejected(line string) string {
-	if m := unknownFlag.FindStringSubmatch(line); m != nil {
+func (c *check) rejected(stderr string) string {
+	if m := unknownFlag.FindStringSubmatch(stderr); m != nil {
 		if c.settings[m[1]].From == etcdconf.Flag { // etcd ignores an unknown variable or key
 			c.report(m[1], Problem{Text: "is not a flag of this etcd: remove it"})
 		}
@@ -70,7 +69,7 @@ func (c *check) rejected(line string) string {
 		}
 		return m[1]
 	}
-	m := badValue.FindStringSubmatch(line)
+	m := badValue.FindStringSubmatch(stderr)
 	if m == nil {
 		return ""
 	}

@@ -18,7 +18,7 @@ import (
 type process struct {
 	generator.Execution
 	user    *etcdconf.User // nil if unknown
-	dir     string         // the working directory, "" for ours
+	dir     string         // the working directory, "" if unknown
 	command []string
 }
 
@@ -58,11 +58,13 @@ func (p process) sees(path string) bool {
 
 // shares is sees, but for what the commands of the unit may do.
 func (p process) shares(path string) bool {
-	return !p.OwnRoot && !belowAny(path, p.Mounted) && !belowAny(path, []string{"/run/credentials", "/proc", "/dev"})
+	return filepath.IsAbs(path) && !p.OwnRoot && !belowAny(path, p.Mounted) && !belowAny(path, []string{"/run/credentials", "/proc", "/dev"})
 }
 
 // plainTools change no path that is not among their arguments.
 var plainTools = strings.Fields("chgrp chmod chown cp echo install ln mkdir mv restorecon rm setfacl sleep test touch true")
+
+var engines = []string{"docker", "nerdctl", "podman"}
 
 // prepares reports whether a command of the unit may create a path, or change who can use it.
 func (p process) prepares(path string) bool {
@@ -81,16 +83,19 @@ func (p process) prepares(path string) bool {
 
 // runsOthers reports whether the unit runs a command that may do anything.
 func (p process) runsOthers() bool {
-	return slices.ContainsFunc(p.Before, func(command []string) bool { return !slices.Contains(plainTools, filepath.Base(command[0])) })
+	return slices.ContainsFunc(p.Before, func(command []string) bool {
+		cleansUp := len(command) > 1 && slices.Contains(engines, filepath.Base(command[0])) && slices.Contains([]string{"kill", "pull", "rm", "stop"}, command[1])
+		return !cleansUp && !slices.Contains(plainTools, filepath.Base(command[0]))
+	})
 }
 
-// abs returns the path that etcd opens for a value. It is not cleaned, because .. follows links.
+// abs returns the path that etcd opens for a value. It stays relative if the working directory is
+// unknown. It is not cleaned, because .. follows links.
 func (p process) abs(path string) string {
-	if filepath.IsAbs(path) {
+	if filepath.IsAbs(path) || !filepath.IsAbs(p.dir) {
 		return path
 	}
-	dir, _ := filepath.Abs(p.dir)
-	return strings.TrimSuffix(dir, "/") + "/" + path
+	return strings.TrimSuffix(p.dir, "/") + "/" + path
 }
 
 // below reports whether path is dir, or lies in it.

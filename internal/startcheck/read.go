@@ -15,21 +15,22 @@ import (
 // Of returns the etcd that a unit starts with these settings. Without a unit, conf has what the
 // environment or a configuration file shows, and u is the zero Unit.
 func Of(u generator.Unit, conf etcdconf.Config) Etcd {
-	e := Etcd{settings: settingsOf(conf), fromFile: conf.File != "", clashing: conf.Clashes()}
-	switch conf.Launch {
-	case etcdconf.NoUnit:
-		e.partial = !e.fromFile
+	e := Etcd{settings: settingsOf(conf), fromFile: conf.File != "", partial: !conf.Whole(), clashing: conf.Clashes()}
+	if conf.Launch == etcdconf.NoUnit {
 		return e
-	case etcdconf.Container:
-		e.partial, e.process.OwnRoot, e.process.OwnNetwork = true, true, true
-		return e
-	case etcdconf.Script:
-		e.partial, e.unsure = !e.fromFile, !onlyExecs(u.Command[0])
-	default:
-		e.unsure = !plainCommand(u.Command)
 	}
-	e.process = process{Execution: u.Execution, dir: u.Path("."), command: u.Command}
-	if !u.Execution.Privileged && !u.Execution.OwnRoot {
+	e.process = process{Execution: u.Execution, dir: conf.Dir(), command: u.Command}
+	program := filepath.Base(u.Command[0])
+	switch e.unsure = !conf.Followed(); {
+	case conf.Launch == etcdconf.Container:
+		e.inContainer, e.process.OwnRoot, e.process.OwnNetwork = true, true, true
+	case conf.Launch != etcdconf.Script && !strings.HasPrefix(program, "etcd") && !slices.Contains(launchers, program):
+		e.unsure = true
+	}
+	if (conf.Launch == etcdconf.Script || e.inContainer) && !slices.Contains(engines, program) && !onlyStarts(u.Command[0]) {
+		e.process.Before = append(slices.Clip(e.process.Before), u.Command[:1])
+	}
+	if !e.process.Privileged && !e.process.OwnRoot {
 		user := conf.User
 		if user.Dynamic {
 			user.Name = cmp.Or(user.Name, strings.TrimSuffix(u.Name, ".service"))
@@ -48,35 +49,24 @@ func settingsOf(conf etcdconf.Config) map[string]setting {
 	all := map[string]setting{}
 	for _, flag := range conf.Flags() {
 		v, _ := conf.Lookup(flag)
-		all[flag] = setting{Value: v, opaque: replaced.MatchString(flag) || misread && v.From == etcdconf.Flag && v.Text == "true"}
+		all[flag] = setting{Value: v, onHost: conf.OnHost(flag), opaque: replaced.MatchString(flag) || misread && v.From == etcdconf.Flag && v.Text == "true"}
 	}
 	return all
 }
 
-// launchers leave etcd's user, files and addresses as they are.
-var launchers = strings.Fields("etcd etcd2 bash chrt dash env ionice nice numactl sh taskset")
+// launchers leave etcd's files and addresses as they are.
+var launchers = strings.Fields("bash chrt dash env ionice nice numactl runuser setpriv sh sudo taskset")
 
-// changesSettings matches a command that sets a variable of etcd, or computes an argument.
-var changesSettings = regexp.MustCompile(`ETCD_\w+=|\benv\s+-|etcd2?\s.*(\$\(|\$\{\w+[^\w}]|[*~<>` + "`])")
+// idleLine matches a line of a script that changes no file.
+var idleLine = regexp.MustCompile(`^\s*(#.*|(set|export|cd|source|\.)\s[^;&|>]*|\w+=[^;&|>]*)?$`)
 
-// plainCommand reports whether etcd gets the settings that the unit shows.
-func plainCommand(words []string) bool {
-	name := filepath.Base(words[0])
-	return strings.HasPrefix(name, "etcd") || slices.Contains(launchers, name) && !changesSettings.MatchString(strings.Join(words, " "))
-}
-
-var (
-	idleLine = regexp.MustCompile(`^\s*(#.*|set\s.*)?$`)
-	execLine = regexp.MustCompile(`^\s*(exec\s+)?(\S*/)?etcd\s*("\$@"|\$@)?\s*$`)
-)
-
-// onlyExecs reports whether a program is a script that does nothing but start etcd, or is etcd
-// under a name such as etcd-v3.6.
-func onlyExecs(program string) bool {
+// onlyStarts reports whether a program is a script with one command, which is then the start of
+// etcd, or is etcd under a name such as etcd-v3.6.
+func onlyStarts(program string) bool {
 	text, err := boundedfile.Read(program)
 	if err != nil { // too large for a script
 		return strings.HasPrefix(filepath.Base(program), "etcd")
 	}
-	lines := slices.DeleteFunc(strings.Split(string(text), "\n"), idleLine.MatchString)
-	return len(lines) == 1 && execLine.MatchString(lines[0])
+	lines := slices.DeleteFunc(strings.Split(strings.ReplaceAll(string(text), "\\\n", " "), "\n"), idleLine.MatchString)
+	return len(lines) == 1 && !strings.ContainsAny(lines[0], ";&")
 }

@@ -21,17 +21,19 @@ import (
 type Etcd struct {
 	DataDir, WALDir string
 
-	settings map[string]setting // by the name of the flag
-	fromFile bool               // they stand in a --config-file, which has rules of its own
-	partial  bool               // whatever starts etcd may add others
-	unsure   bool               // a script starts etcd, and may change anything
-	clashing []string           // the flags that are also set by a variable
-	process  process
+	settings    map[string]setting // by the name of the flag
+	fromFile    bool               // they stand in a --config-file, which has rules of its own
+	partial     bool               // whatever starts etcd may add others
+	unsure      bool               // a wrapper that is not understood may change anything
+	clashing    []string           // the flags that are also set by a variable
+	inContainer bool
+	process     process
 }
 
 type setting struct {
 	etcdconf.Value
-	opaque bool // Text is not what etcd gets
+	onHost string // Text as a path, "" if the host does not have it
+	opaque bool   // Text is not what etcd gets
 }
 
 // Problem is one cause for which etcd would not work.
@@ -123,6 +125,8 @@ func (c *check) mayBeOn(flag string) bool {
 
 // since reports whether etcd is known to be of this minor or a later one.
 func (c *check) since(minor int64) bool { return c.version.Major == 3 && c.version.Minor >= minor }
+
+func (c *check) is34() bool { return c.since(4) && !c.since(5) }
 
 // newestKnown is the last minor that the rules were compared with. A later one may accept more.
 const newestKnown = 7

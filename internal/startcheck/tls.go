@@ -35,7 +35,9 @@ func (c *check) side(prefix, listener string) {
 		return
 	}
 	c.pair(cert, key)
-	c.pair(prefix+"client-cert-file", prefix+"client-key-file")
+	if !c.is34() { // it has no pair for calls
+		c.pair(prefix+"client-cert-file", prefix+"client-key-file")
+	}
 	c.authorities(prefix + "trusted-ca-file")
 	if prefix != "" && c.text("peer-cert-allowed-cn") != "" && c.text("peer-cert-allowed-hostname") != "" {
 		c.failf("peer-cert-allowed-cn", "and peer-cert-allowed-hostname exclude each other: remove one")

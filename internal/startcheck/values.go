@@ -21,8 +21,9 @@ func (c *check) values() {
 			c.failf("auto-compaction-retention", "is %q: write a number, or a duration such as 24h", retention)
 		}
 	}
-	if _, err := zapcore.ParseLevel(strings.ToLower(c.text("log-level"))); err != nil && c.since(5) {
-		c.failf("log-level", "is %q: write debug, info, warn or error", c.text("log-level"))
+	level := c.text("log-level")
+	if _, err := zapcore.ParseLevel(level); err != nil || c.is34() && level != strings.ToLower(level) {
+		c.failf("log-level", "is %q: write debug, info, warn or error", level)
 	}
 	if logger := c.text("logger"); logger != "" && logger != "zap" && c.since(5) {
 		c.failf("logger", "is %q, but etcd %s has only zap: remove it", logger, c.version)
