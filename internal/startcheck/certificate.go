@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -40,5 +41,5 @@ func (e Etcd) path(flag string) string {
 // Check reports it.
 func (e Etcd) comesLater(path string) bool {
 	_, err := os.Stat(path)
-	return errors.Is(err, fs.ErrNotExist) && (e.unsure || !e.process.sees(path))
+	return errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(path) && (e.unsure || !e.process.sees(path))
 }

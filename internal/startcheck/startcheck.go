@@ -1,5 +1,5 @@
 // Package startcheck finds what would keep etcd from starting, or from answering once it runs. It
-// is never stricter than etcd: what it cannot know is no problem, and TestStartCheck in e2e compares
+// is never stricter than etcd: what it cannot know is no problem, and e2e/startcheck compares
 // each rule with real servers.
 package startcheck
 
@@ -38,10 +38,10 @@ type setting struct {
 
 // Problem is one cause for which etcd would not work.
 type Problem struct {
-	Place   string
-	Text    string // what is wrong, and what to do
-	Passing bool   // it may go away by itself, as a file may still be delivered
-	Doubt   bool   // etcd may start all the same
+	Flag, Place string // the setting, and where it stands
+	Text        string // what is wrong, and what to do
+	Passing     bool   // it may go away by itself, as a file may still be delivered
+	Doubt       bool   // etcd may start all the same
 }
 
 // Program is the etcd binary.
@@ -145,6 +145,6 @@ func (c *check) report(flag string, p Problem) {
 	case c.fromFile:
 		name = flag
 	}
-	p.Place, p.Text, p.Doubt = s.Place, name+" "+p.Text, p.Doubt || c.unsure
+	p.Flag, p.Place, p.Text, p.Doubt = flag, s.Place, name+" "+p.Text, p.Doubt || c.unsure
 	c.problems = append(c.problems, p)
 }
