@@ -92,27 +92,25 @@ func (a *adoption) locate() (err error) {
 func (a *adoption) takeMembers(c joiner.Cluster) {
 	var urls []string
 	for _, m := range c.Members {
-		urls = append(urls, endpointOf(m)...)
+		urls = append(urls, endpointOf(m))
 	}
 	slices.Sort(urls)
-	endpoints := strings.Join(union(settings.SplitList(a.flags["endpoints"]), urls), ",")
+	endpoints := strings.Join(union(settings.SplitList(a.flags["endpoints"]), nonEmpty(urls...)), ",")
 	a.flags["endpoints"], a.options.Sources.Endpoints = endpoints, endpoints
 	if a.flags["cluster-size"] == "" {
 		a.flags["cluster-size"], a.options.ClusterSize = strconv.Itoa(len(c.Members)), len(c.Members)
 	}
 }
 
-// endpointOf returns a client URL of a member, or none. Many members also advertise a loopback
-// address, which leads elsewhere on another host.
-func endpointOf(m joiner.Member) []string {
-	urls := nonEmpty(append([]string{m.Health.Reached}, m.ClientURLs...)...)
-	if slices.Contains(m.ClientURLs, m.Health.Reached) || len(urls) > 1 && m.Health.Reached == "" {
-		urls = m.ClientURLs // the order in which they answered must not matter
+// endpointOf returns a client URL of a member, "" if it has none. Many members also advertise a
+// loopback address, which leads elsewhere on another host.
+func endpointOf(m joiner.Member) string {
+	for _, url := range nonEmpty(append([]string{m.Health.Reached}, m.ClientURLs...)...) {
+		if !joiner.Loopback(url) {
+			return url
+		}
 	}
-	if i := slices.IndexFunc(urls, func(url string) bool { return !joiner.Loopback(url) }); i >= 0 {
-		return urls[i : i+1]
-	}
-	return nonEmpty(m.Health.Reached)
+	return m.Health.Reached
 }
 
 // takeIdentity sets the name and the peer URLs that the member has, if etcd's settings say otherwise.

@@ -2,7 +2,6 @@ package adopt
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -24,8 +23,7 @@ func Again(conf *hostconf.Config, given Flags) (Report, error) {
 	if lines := lacking(conf.Variables(), given); len(lines) > 0 {
 		return Report{}, exit.Refused(fmt.Errorf("this host was adopted with other settings, which adopt does not overwrite: set %s in %s, and run systemctl daemon-reload", strings.Join(lines, " and "), configure.Path))
 	}
-	_, err := os.Readlink(configure.GeneratorLink)
-	return Report{State: Unchanged, Unit: conf.Unit, File: configure.Path, Text: string(text), Undo: configure.Undo(conf.Unit, err == nil)}, nil
+	return Report{State: Unchanged, Unit: conf.Unit, File: configure.Path, Text: string(text), Undo: configure.Undo(conf.Unit, string(text))}, nil
 }
 
 func sourceOf(conf *hostconf.Config) string {

@@ -40,7 +40,7 @@ func (p Proposal) Report(unit string, c configure.Change) Report {
 		State: Proposed, Unit: unit,
 		Cluster: &p.Cluster.ID, Member: &p.Self.Name, Size: format.OrNull(len(p.Cluster.Members)),
 		File: configure.Path, Text: c.Text, Generator: format.OrNull(c.Binary),
-		Warnings: p.Warnings, Undo: configure.Undo(unit, c.Binary != ""),
+		Warnings: p.Warnings, Undo: configure.Undo(unit, c.Text),
 	}
 }
 
@@ -59,7 +59,7 @@ func (r Report) Write(w io.Writer, asJSON bool) error {
 	}
 	b.WriteString("\n")
 	if r.Generator != nil {
-		fmt.Fprintf(&b, "This host lacks the generator, so the change includes a link %s to %s.\n", configure.GeneratorLink, *r.Generator)
+		fmt.Fprintf(&b, "This host has no generator of elastic-etcd, so that link makes %s one.\n", *r.Generator)
 	}
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(&b, "warning: %s\n", format.Printable(warning))

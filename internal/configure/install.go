@@ -51,8 +51,12 @@ func Prepare(t *target.Target, f File) (c Change, err error) {
 	if !lasts(c.Binary) {
 		return c, exit.Refused(fmt.Errorf("elastic-etcd is not installed, and systemd will run it at each boot: install the package, or run install -D %s /opt/bin/elastic-etcd and use that file", format.ShellWord(c.Binary)))
 	}
+	c.Text += linkNote
 	return c, onlyRoots(c.Binary)
 }
+
+// linkNote tells the link of a change from one that the administrator has made.
+const linkNote = "# It has also made the link " + GeneratorLink + ".\n"
 
 func hasGenerator() bool {
 	return slices.ContainsFunc([]string{"/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"}, func(dir string) bool {
@@ -91,7 +95,7 @@ func (c Change) Install(ctx context.Context, check func(context.Context) error) 
 		return nil
 	}
 	if stuck := c.remove(made); stuck != nil {
-		return exit.Refused(fmt.Errorf("%w; the change could not be taken back (%w): run %s", err, stuck, Undo(c.unit.Name, c.Binary != "")))
+		return exit.Refused(fmt.Errorf("%w; the change could not be taken back (%w): run %s", err, stuck, Undo(c.unit.Name, c.Text)))
 	}
 	return exit.With(exit.Code(err), fmt.Errorf("%w; this host is as it was", err))
 }
@@ -140,10 +144,10 @@ func (c Change) remove(made []string) error {
 }
 
 // Undo returns the command that takes a change back, also after starts of etcd have left their
-// drop-ins. linked says whether the change has made GeneratorLink.
-func Undo(unit string, linked bool) string {
+// drop-ins. text is that of its file.
+func Undo(unit, text string) string {
 	words := []string{"rm", "-f", Path}
-	if linked {
+	if strings.Contains(text, linkNote) {
 		words = append(words, GeneratorLink)
 	}
 	dropIns := filepath.Dir(generator.DropInPath(generator.RuntimeDir, unit, generator.DropInName))
