@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -36,8 +37,9 @@ func (f *fleet) asAnsible(m *machine.Machine) {
 // hasRole copies the role and its playbook to a machine that has not booted.
 func (f *fleet) hasRole(m *machine.Machine) {
 	f.Helper()
-	for _, file := range []string{"defaults/main.yml", "handlers/main.yml", "meta/main.yml", "meta/argument_specs.yml", "tasks/main.yml", "tasks/package.yml", "templates/elastic-etcd.conf.j2"} {
-		m.Copy("../contrib/ansible/roles/elastic_etcd/"+file, "/root/roles/elastic_etcd/"+file)
+	files, _ := filepath.Glob("../contrib/ansible/roles/elastic_etcd/*/*")
+	for _, file := range files {
+		m.Copy(file, "/root"+strings.TrimPrefix(file, "../contrib/ansible"))
 	}
 	m.Copy("../contrib/ansible/etcd.yml", "/root/etcd.yml")
 }
@@ -73,8 +75,8 @@ func (f *fleet) wantPlayed(m *machine.Machine, token string, succeeds bool, says
 	}
 }
 
-// adoptedByRole brings a member of a running cluster under elastic-etcd, as
-// docs/install.md says.
+// adoptedByRole brings a member of a running cluster under elastic-etcd, with endpoints instead of
+// the inventory.
 func (f *fleet) adoptedByRole(m *machine.Machine, urls string) {
 	f.Helper()
 	f.typed(m, "ansible-playbook -c local -i "+m.Name+", -e ansible_python_interpreter=/usr/bin/python3 -e elastic_etcd_address="+m.Addr+

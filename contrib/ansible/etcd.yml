@@ -1,5 +1,5 @@
 ---
-# An etcd cluster: ansible-playbook -i n1,n2,n3 -e elastic_etcd_discovery=URL etcd.yml
+# An etcd cluster: ansible-playbook -i n1,n2,n3, etcd.yml
 - name: Run etcd
   hosts: all
   become: true

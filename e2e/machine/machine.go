@@ -149,6 +149,15 @@ func (m *Machine) command(argv ...string) *exec.Cmd {
 	return nsenter(m.pid, "-m", "-u", "-i", "-n", "-p", "-C", "-r", "-w").command(argv...)
 }
 
+// Login returns the words that run the command after them on the machine, as ssh would. It is nil
+// while the machine is off.
+func (m *Machine) Login() []string {
+	if m.outer == nil {
+		return nil
+	}
+	return m.command("env", "-i", "HOME=/root", "PATH=/usr/sbin:/usr/bin:/sbin:/bin").Args
+}
+
 // place returns where a new file of a machine goes, without an old one.
 func (m *Machine) place(path string) string {
 	m.site.t.Helper()

@@ -1,5 +1,9 @@
 ---
-# The URL of the cluster, from "elastic-etcd discovery new".
+# The group of the inventory that has all members of the cluster, and no other host.
+elastic_etcd_group: "{{ 'etcd' if 'etcd' in groups else 'all' }}"
+
+# The URL of the cluster, from "elastic-etcd discovery new". With it, or with another source of
+# members in elastic_etcd_settings, the role does not use the inventory and adopts nothing.
 elastic_etcd_discovery: ""
 
 # Where this host serves clients and members. The names and URLs of etcd follow from it.
@@ -14,7 +18,7 @@ elastic_etcd_settings: {}
 elastic_etcd_repository: ""
 
 # Packages to install, in this order: names, or files of the host that end with .deb or .rpm.
-# [] installs nothing.
+# [] installs nothing. An adopted host keeps its own etcd, and skips the names etcd and etcd-server.
 elastic_etcd_packages:
   - elastic-etcd
   - "{{ 'etcd-server' if ansible_facts['os_family'] == 'Debian' else 'etcd' }}"
@@ -22,6 +26,9 @@ elastic_etcd_packages:
 # After a change of the settings, etcd restarts if "elastic-etcd status --can-stop" ends with
 # one of these codes. A cluster of one or two needs [0, 3], and then stops for a moment.
 elastic_etcd_restart_if: [0]
+
+# How many seconds a play waits for etcd. Founders first watch for other members for a minute.
+elastic_etcd_start_timeout: 300
 
 # The unit that runs etcd.
 elastic_etcd_unit: etcd.service

@@ -21,4 +21,4 @@
   delay: 10
   throttle: 1
   changed_when: true
-  when: elastic_etcd_before.status.ActiveState not in ['inactive', 'failed']
+  when: elastic_etcd_before.runs and not elastic_etcd_founds | default(false)

@@ -3,6 +3,9 @@ argument_specs:
   main:
     short_description: Run etcd with elastic-etcd
     options:
+      elastic_etcd_group:
+        type: str
+        description: The group of the inventory that has the members
       elastic_etcd_discovery:
         type: str
         description: The URL of the cluster, from "elastic-etcd discovery new"
@@ -27,6 +30,9 @@ argument_specs:
         type: list
         elements: int
         description: Exit codes of "elastic-etcd status --can-stop" with which etcd restarts
+      elastic_etcd_start_timeout:
+        type: int
+        description: How many seconds a play waits for etcd
       elastic_etcd_unit:
         type: str
         description: The unit that runs etcd

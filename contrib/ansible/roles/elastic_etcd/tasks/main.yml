@@ -4,23 +4,13 @@
     that: elastic_etcd_packages | select('search', '://') | length == 0
     fail_msg: Download the package with ansible.builtin.get_url and its checksum, and give the path of the file.
 
-- name: Create the directory of the configuration
-  ansible.builtin.file:
-    path: /etc/elastic-etcd
-    state: directory
-    owner: root
-    group: root
-    mode: "0755"
+- name: Look at the host
+  ansible.builtin.import_tasks: survey.yml
 
 # Before the packages: so the first etcd that starts is a configured one.
-- name: Configure elastic-etcd
-  ansible.builtin.template:
-    src: elastic-etcd.conf.j2
-    dest: /etc/elastic-etcd/elastic-etcd.conf
-    owner: root
-    group: root
-    mode: "0600"
-  notify: Restart etcd
+- name: Configure the host
+  ansible.builtin.include_tasks: configure.yml
+  when: not elastic_etcd_adopts and not elastic_etcd_stopped
 
 - name: Use the repository on Debian
   ansible.builtin.get_url:
@@ -44,7 +34,7 @@
 # without elastic-etcd, which founds a cluster of its own.
 - name: Install the packages
   ansible.builtin.include_tasks: package.yml
-  loop: "{{ elastic_etcd_packages }}"
+  loop: "{{ elastic_etcd_packages | reject('in', ['etcd', 'etcd-server'] if elastic_etcd_adopts else []) | list }}"
 
 # package_facts would read the list of rpm instead if the host has both.
 - name: Ask whether Debian's etcd-server is installed
@@ -61,6 +51,14 @@
     selection: hold
   when: elastic_etcd_debian.stdout | default('') == 'installed'
 
+- name: Configure a host whose etcd is installed and stopped
+  ansible.builtin.include_tasks: stopped.yml
+  when: elastic_etcd_stopped
+
+- name: Adopt the etcd of the host
+  ansible.builtin.include_tasks: adopt.yml
+  when: elastic_etcd_adopts
+
 - name: Read the configuration into the units
   ansible.builtin.systemd:
     daemon_reload: true
@@ -69,30 +67,9 @@
   ansible.builtin.command: elastic-etcd check-config
   changed_when: false
 
-- name: Ask whether etcd runs
-  ansible.builtin.systemd:
-    name: "{{ elastic_etcd_unit }}"
-  register: elastic_etcd_before
+- name: Decide whether this play founds the cluster
+  ansible.builtin.include_tasks: founding.yml
+  when: elastic_etcd_by_inventory and not elastic_etcd_before.has_run
 
-# A founder waits for the others. With no_block it does not matter how many hosts Ansible
-# serves at once.
-- name: Start etcd
-  ansible.builtin.systemd:
-    name: "{{ elastic_etcd_unit }}"
-    enabled: true
-    state: started
-    no_block: true
-
-- name: Wait for etcd
-  ansible.builtin.systemd:
-    name: "{{ elastic_etcd_unit }}"
-  register: elastic_etcd_state
-  until: elastic_etcd_state.status.ActiveState in ['active', 'failed']
-  retries: 100
-  delay: 3
-  failed_when: false
-
-- name: Ask why etcd does not run
-  ansible.builtin.command: systemctl status --no-pager --full {{ elastic_etcd_unit | quote }}
-  when: elastic_etcd_state.status.ActiveState != 'active'
-  changed_when: false
+- name: Run etcd
+  ansible.builtin.import_tasks: start.yml

@@ -1,0 +1,39 @@
+---
+- name: Create the directories of the configuration
+  ansible.builtin.file:
+    path: "{{ elastic_etcd_piece | dirname if elastic_etcd_by_inventory else '/etc/elastic-etcd' }}"
+    state: directory
+    owner: root
+    group: root
+    mode: "0755"
+
+- name: Configure elastic-etcd
+  ansible.builtin.template:
+    src: elastic-etcd.conf.j2
+    dest: /etc/elastic-etcd/elastic-etcd.conf
+    owner: root
+    group: root
+    mode: "0600"
+  vars:
+    elastic_etcd_lines: "{{ elastic_etcd_configured }}"
+  notify: Restart etcd
+
+# A file of its own, because only the next start needs it: a new member restarts no other.
+- name: List the members
+  ansible.builtin.template:
+    src: elastic-etcd.conf.j2
+    dest: "{{ elastic_etcd_piece }}"
+    owner: root
+    group: root
+    mode: "0600"
+  vars:
+    elastic_etcd_lines:
+      ELASTIC_ETCD_INITIAL_CLUSTER: "{{ lookup('ansible.builtin.template', 'members.j2') | trim }}"
+      ELASTIC_ETCD_CLUSTER_SIZE: "{{ elastic_etcd_settings.ELASTIC_ETCD_CLUSTER_SIZE | default(elastic_etcd_members | length) }}"
+  when: elastic_etcd_by_inventory
+
+- name: Forget the inventory
+  ansible.builtin.file:
+    path: "{{ elastic_etcd_piece }}"
+    state: absent
+  when: not elastic_etcd_by_inventory and elastic_etcd_before.has_piece

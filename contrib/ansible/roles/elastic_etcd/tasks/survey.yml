@@ -1,0 +1,65 @@
+---
+# elastic-etcd may not be installed yet, so a shell has to do.
+- name: Ask what the host has
+  ansible.builtin.shell: |
+    unit={{ elastic_etcd_unit | quote }} conf=/etc/elastic-etcd/elastic-etcd.conf
+    is() { if "$@" 2>/dev/null; then echo true; else echo false; fi; }
+    value() { sed -n "s/^$1=\"\{0,1\}\([^\"]*\).*/\1/p" "$2" 2>/dev/null; }
+    state=$(systemctl show --value -p ActiveState "$unit") || exit
+    config=none
+    [ ! -e $conf ] || config=other
+    ! grep -qsx '# Written by Ansible.' $conf || config=role
+    cat <<END
+    config: $config
+    installed: $(is [ "$(systemctl show --value -p LoadState "$unit")" = loaded ])
+    runs: $(is [ "$state" != inactive -a "$state" != failed ])
+    any_etcd_runs: $(is grep -qx etcd /proc/[0-9]*/comm)
+    has_run: $(is [ "$state" = active -o $config = other -o -e {{ elastic_etcd_mark }} ])
+    may_found: $(is [ -e {{ elastic_etcd_founding_piece }} ])
+    has_piece: $(is [ -e {{ elastic_etcd_piece }} ])
+    size: "$(value ELASTIC_ETCD_CLUSTER_SIZE $conf)"
+    members: "$(value ELASTIC_ETCD_INITIAL_CLUSTER {{ elastic_etcd_piece }})"
+    END
+  register: elastic_etcd_survey
+  changed_when: false
+  check_mode: false
+
+- name: Note what the host has
+  ansible.builtin.set_fact:
+    elastic_etcd_before: "{{ elastic_etcd_survey.stdout | from_yaml }}"
+    elastic_etcd_founds: false
+    elastic_etcd_blank: false
+
+- name: Use the inventory
+  when: elastic_etcd_by_inventory
+  block:
+    - name: Refuse an inventory that does not say who the members are
+      ansible.builtin.assert:
+        that:
+          - inventory_hostname in elastic_etcd_members
+          - elastic_etcd_group != 'all' or ansible_limit is defined or elastic_etcd_members | difference(ansible_play_hosts_all) == []
+        fail_msg: >-
+          The group "{{ elastic_etcd_group }}" is not that of this play's hosts.
+          Set elastic_etcd_group to the group that has all members of the cluster, and no other host.
+        quiet: true
+
+    - name: Refuse a host whose etcd runs in another unit
+      ansible.builtin.fail:
+        msg: An etcd runs on this host, but not in {{ elastic_etcd_unit }}. Set elastic_etcd_unit to its unit.
+      when: elastic_etcd_before.config == 'none' and elastic_etcd_before.any_etcd_runs and not elastic_etcd_before.runs
+
+    # The defaults of a role are not among the hostvars of other hosts.
+    - name: Tell the other hosts where this one is
+      ansible.builtin.set_fact:
+        elastic_etcd_entries: "{{ [elastic_etcd_name] | product(elastic_etcd_urls.split(',')) | map('join', '=') | list }}"
+      vars:
+        elastic_etcd_name: "{{ elastic_etcd_configured.ELASTIC_ETCD_NAME | default(elastic_etcd_configured.ETCD_NAME) }}"
+        elastic_etcd_urls: >-
+          {{ elastic_etcd_configured.ELASTIC_ETCD_INITIAL_ADVERTISE_PEER_URLS | default(elastic_etcd_configured.ETCD_INITIAL_ADVERTISE_PEER_URLS) }}
+      when: not elastic_etcd_adopts or elastic_etcd_address is defined
+
+- name: Take back the permission to found that an interrupted play has left
+  ansible.builtin.file:
+    path: "{{ elastic_etcd_founding_piece }}"
+    state: absent
+  when: elastic_etcd_before.may_found

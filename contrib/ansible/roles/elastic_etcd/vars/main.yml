@@ -1,0 +1,38 @@
+---
+# What follows from the settings and from survey.yml. None of this is meant to be set.
+
+elastic_etcd_sources:
+  - ELASTIC_ETCD_DISCOVERY
+  - ELASTIC_ETCD_DISCOVERY_COMMAND
+  - ELASTIC_ETCD_DISCOVERY_SRV
+  - ELASTIC_ETCD_DISCOVERY_TOKEN
+  - ELASTIC_ETCD_ENDPOINTS
+  - ELASTIC_ETCD_INITIAL_CLUSTER
+elastic_etcd_by_inventory: >-
+  {{ not elastic_etcd_discovery and elastic_etcd_settings | dict2items | selectattr('key', 'in', elastic_etcd_sources) | selectattr('value') | list == [] }}
+
+# All of the group, also those that --limit or serial leaves out, or that cannot be reached.
+elastic_etcd_members: "{{ groups[elastic_etcd_group] | default([]) }}"
+
+# etcd has settings of its own, which the role leaves as they are.
+elastic_etcd_adopts: >-
+  {{ elastic_etcd_by_inventory and (elastic_etcd_before.config == 'other' or elastic_etcd_before.config == 'none' and elastic_etcd_before.runs) }}
+# It may have such settings, and only its data can tell.
+elastic_etcd_stopped: >-
+  {{ elastic_etcd_by_inventory and elastic_etcd_before.config == 'none' and elastic_etcd_before.installed and not elastic_etcd_before.runs }}
+
+elastic_etcd_url: "{{ elastic_etcd_scheme }}://{{ '[' ~ elastic_etcd_address ~ ']' if ':' in elastic_etcd_address else elastic_etcd_address }}"
+elastic_etcd_derived:
+  ELASTIC_ETCD_DISCOVERY: "{{ elastic_etcd_discovery }}"
+  ELASTIC_ETCD_UNIT: "{{ elastic_etcd_unit }}"
+  ETCD_NAME: "{{ inventory_hostname if inventory_hostname is match('[0-9.]+$') else inventory_hostname_short }}"
+  ETCD_INITIAL_ADVERTISE_PEER_URLS: "{{ elastic_etcd_url }}:2380"
+  ETCD_LISTEN_PEER_URLS: "{{ elastic_etcd_url }}:2380"
+  ETCD_ADVERTISE_CLIENT_URLS: "{{ elastic_etcd_url }}:2379"
+  ETCD_LISTEN_CLIENT_URLS: "{{ elastic_etcd_url }}:2379,{{ elastic_etcd_scheme }}://127.0.0.1:2379"
+elastic_etcd_configured: "{{ elastic_etcd_derived | ansible.builtin.combine(elastic_etcd_settings) }}"
+
+elastic_etcd_piece: /etc/elastic-etcd/elastic-etcd.conf.d/10-ansible.conf
+# Below /run, so that a reboot ends the permission to found.
+elastic_etcd_founding_piece: /run/elastic-etcd/elastic-etcd.conf.d/90-ansible-founding.conf
+elastic_etcd_mark: /etc/elastic-etcd/has-run
