@@ -80,7 +80,7 @@ func checkSettings(ctx context.Context, conf *hostconf.Config) []hostconf.Findin
 	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf))
 	s, err := configuredSettings(conf, t)
 	if err == nil {
-		all = append(all, settingsFindings(s)...)
+		all = slices.Concat(all, settingsFindings(s), t.CheckReach(s))
 		var h *host.Host
 		if h, err = host.New(s, logging.NewReporter(nil)); err == nil { // reads the TLS files
 			h.Close()

@@ -133,8 +133,12 @@ func (t *Target) withPeerFiles(s settings.Settings) settings.Settings {
 // withEtcd selects the etcd binary that the unit starts, unless a flag names one, because the etcd
 // in PATH may be a different one.
 func (t *Target) withEtcd(s settings.Settings) settings.Settings {
-	if program := t.Unit.Program(); !s.Etcd.Given && s.Etcd.Binary == "" && program != "" {
-		s.Etcd.Binary, s.Etcd.Unit = program, t.Name
+	switch tagged, err := etcdapi.ParseRelease(t.Etcd.ImageVersion()); {
+	case s.Etcd.Given || s.Etcd.Binary != "":
+	case err == nil:
+		s.Etcd.Given, s.Etcd.Version = true, tagged
+	case t.Etcd.Program() != "":
+		s.Etcd.Binary, s.Etcd.Unit = t.Etcd.Program(), t.Name
 	}
 	s.Policy.DropsV2 = s.Policy.DropsV2 || t.Etcd.Get("v2-deprecation") == settings.SkipV2Check
 	return s

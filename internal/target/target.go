@@ -12,6 +12,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
@@ -95,7 +96,7 @@ func Named(ctx context.Context, name string) (*Target, error) {
 // configuration files stand in for what the unit would set. That is an error only if the unit was
 // named explicitly, or if systemd runs and the command changes something.
 func Configured(ctx context.Context, conf *hostconf.Config) (*Target, error) {
-	t := &Target{Name: conf.Unit}
+	t := &Target{Name: conf.Unit, EnvFile: conf.Variables().Get(environ.OfFlag("env-file"))}
 	if conf.Root == "" {
 		if err := t.load(ctx); err != nil && (conf.UnitGiven || conf.ForChange && systemdRuns()) {
 			t.Close()

@@ -50,7 +50,7 @@ func (t *Target) untrusted(flag string) bool {
 
 // strangers has an error for each file of etcd's settings that another user can change.
 func (t *Target) strangers() []error {
-	all := t.Unit.Strangers()
+	all := slices.Concat(t.Unit.Strangers(), t.Etcd.Strangers())
 	if t.Etcd.File != "" {
 		if err := boundedfile.OnlyRoot("/", t.Etcd.File); err != nil {
 			all = append(all, err)

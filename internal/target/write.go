@@ -72,7 +72,7 @@ func (t *Target) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (
 	case len(overridden) > 0:
 		logf("an EnvironmentFile= of %s sets %s and overrides a drop-in: writing the variables to %s", t.Name, overridden, t.EnvFile)
 		o.EnvironmentFile = t.EnvFile
-	case t.envFileGiven || t.Unit.Outranked() || d.Command != "":
+	case t.envFileGiven || t.Unit.Outranked() || d.Command != "" || d.OwnFile != nil:
 		o.EnvironmentFile = t.EnvFile
 	default:
 		return o, nil
@@ -81,7 +81,11 @@ func (t *Target) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (
 	if err != nil {
 		return o, exit.Refused(err)
 	}
-	if _, err := atomicfile.Write(o.EnvironmentFile, env, 0o600); err != nil {
+	mode := fs.FileMode(0o600)
+	if d.OwnFile != nil && d.Merged == nil { // it is read by the unit's user, and has what a drop-in would show
+		env, mode = d.OwnFile, 0o644
+	}
+	if _, err := atomicfile.Write(o.EnvironmentFile, env, mode); err != nil {
 		return o, exit.WriteFailed(err)
 	}
 	return o, nil
@@ -151,7 +155,7 @@ func (t *Target) Deliverable(c joiner.EtcdConfig) error {
 	switch {
 	case d.Merged != nil:
 		return atomicfile.CanWrite(t.Files.Merged, maxConfigSize+len(d.Merged))
-	case t.envFileGiven || t.Unit.Outranked() || t.Unit.Beats(c, t.EnvFile) || d.Command != "":
+	case t.envFileGiven || t.Unit.Outranked() || t.Unit.Beats(c, t.EnvFile) || d.Command != "" || d.OwnFile != nil:
 		return atomicfile.CanWrite(t.EnvFile, maxConfigSize)
 	}
 	return nil

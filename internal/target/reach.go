@@ -1,0 +1,24 @@
+package target
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/settings"
+)
+
+// CheckReach returns a finding if a decision would not reach etcd. For a host with data it is a
+// warning, because that host resumes.
+func (t *Target) CheckReach(s settings.Settings) []hostconf.Finding {
+	err := t.Etcd.Reaches(s.FounderConfig())
+	if err == nil {
+		return nil
+	}
+	if _, statErr := os.Stat(filepath.Join(s.Policy.DataDir, "member")); errors.Is(statErr, fs.ErrNotExist) {
+		return []hostconf.Finding{{Text: err.Error()}}
+	}
+	return []hostconf.Finding{{Text: "this host could not join again if it lost its data: " + err.Error(), Warning: true}}
+}
