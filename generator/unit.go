@@ -15,6 +15,7 @@ type Unit struct {
 	Environment      map[string]string // of Environment= lines
 	EnvironmentFiles []string          // in the order in which systemd reads them
 	Command          []string          // of the first ExecStart=, unexpanded; starts with the path of the program
+	Before           [][]string        // the commands of ExecStartPre=, in the same form
 	WorkingDirectory string
 	File             string // the unit file
 	DropIns          []string
@@ -76,6 +77,12 @@ func readUnit(name string, props map[string]any) Unit {
 	commands, _ := props["ExecStart"].([][]any)
 	if len(commands) > 0 && len(commands[0]) > 1 {
 		u.Command = command(commands[0])
+	}
+	before, _ := props["ExecStartPre"].([][]any)
+	for _, c := range before {
+		if len(c) > 1 {
+			u.Before = append(u.Before, command(c))
+		}
 	}
 	return u
 }

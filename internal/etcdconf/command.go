@@ -13,12 +13,10 @@ func (c Config) command(merged string) (string, error) {
 	if c.Launch != Direct && c.Launch != Shell { // without its flags, an etcd that gets no variables would lose its data dir
 		return "", errors.New("it does not start etcd itself")
 	}
-	own, err := readExecStart(c.unit)
+	own, err := c.loadedCommand()
 	switch {
 	case err != nil:
 		return "", err
-	case !slices.Equal(own.words[1:], c.unit.Command[1:]):
-		return "", errors.New("its files differ from what systemd has loaded (run systemctl daemon-reload)")
 	case c.Launch != Shell:
 		own.words = c.without(own.words, c.inTheWay())
 	case c.File != "" && strings.Count(own.words[2], c.flags["config-file"]) == 1:
@@ -27,6 +25,51 @@ func (c Config) command(merged string) (string, error) {
 		return "", errors.New("a shell passes them")
 	}
 	return own.line()
+}
+
+// loadedCommand returns the command as the unit's files have it, if systemd has loaded those.
+func (c Config) loadedCommand() (execStart, error) {
+	own, err := readExecStart(c.unit)
+	if err == nil && !slices.Equal(own.words[1:], c.unit.Command[1:]) {
+		err = errors.New("its files differ from what systemd has loaded (run systemctl daemon-reload)")
+	}
+	return own, err
+}
+
+// forwarded returns the flags that ExecStart= gives to a script, and the script to etcd, as with
+// Flatcar's etcd-wrapper.
+func (c Config) forwarded() (flags []string) {
+	if c.start.At.File == "" || c.start.Opaque {
+		return nil
+	}
+	_, arguments := launchOf(c.unit, c.process)
+	for _, a := range parseFlags(arguments) {
+		if value, set := c.flags[a.name]; set && value == a.value {
+			flags = append(flags, a.name)
+		}
+	}
+	return flags
+}
+
+// withoutForwarded returns the settings of a unit that hands its script no flags by which etcd
+// would find a cluster itself, and the ExecStart= of that unit: "" if the command stays. Names and
+// paths stay, because the script may need them.
+func (c Config) withoutForwarded() (Config, string) {
+	flags := slices.DeleteFunc(c.forwarded(), func(flag string) bool { return !slices.Contains(bootstrap, flag) })
+	if len(flags) == 0 || c.File != "" {
+		return c, ""
+	}
+	own, err := c.loadedCommand()
+	if err != nil {
+		return c, ""
+	}
+	own.words = c.without(own.words, flags)
+	line, err := own.line()
+	if err != nil {
+		return c, ""
+	}
+	c.unit.Command = own.words
+	return c, line
 }
 
 // without returns the words of a command without some flags of etcd. Variables stay unexpanded,

@@ -54,7 +54,9 @@ func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err err
 			return out, err
 		}
 	}
-	switch {
+	switch stripped, command := c.withoutForwarded(); {
+	case command != "" && reaches:
+		out.Command, out.Variables = command, stripped.variablesFor(d)
 	case c.File != "" && reaches:
 		out.Merged, err = c.Merged(d)
 	case c.File != "": // etcd reads no variables

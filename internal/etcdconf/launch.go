@@ -102,6 +102,9 @@ func (c Config) follow(environ map[string]string, own []byte) []launch.Start {
 	p.Words = expand(c.unit.Command)
 	service := launch.Service{Command: p.Words, Env: environ, Dir: c.unit.Path(".")}
 	service.Read = func(path string) ([]byte, error) { return c.files.read(path, own) }
+	for _, command := range c.unit.Before {
+		service.Before = append(service.Before, expand(command))
+	}
 	starts := launch.Follow(service)
 	for i, s := range starts {
 		if !s.Opaque {

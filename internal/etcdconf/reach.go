@@ -28,6 +28,7 @@ func (c Config) Reaches(d joiner.EtcdConfig) error {
 	case c.Launch == Direct && !c.rewrites():
 		return c.checkCommand()
 	}
+	c, _ = c.withoutForwarded()
 	join := d
 	join.InitialClusterState = joiner.StateExisting
 	join.InitialCluster = append(slices.Clone(d.InitialCluster), joiner.Peer{Name: "other", URLs: []string{"http://other.invalid:2380"}})
@@ -61,7 +62,7 @@ func (c Config) reachesFile() error {
 		switch got := c.settingsOf(s)["config-file"]; {
 		case got.Text == merged, got.From == Flag && !c.Launch.indirect():
 		case got.From == Flag:
-			found.add(fmt.Sprintf("remove --config-file from %s, and add %s=%s to /etc/elastic-etcd/elastic-etcd.conf", s.At, variable, c.File), "")
+			found.add(fmt.Sprintf("remove --config-file from %s, and add %s=%s to /etc/elastic-etcd/elastic-etcd.conf", c.placeOfFlag(s, "config-file"), variable, c.File), "")
 		case got.From == Variable:
 			found.add(fmt.Sprintf("move %s from %s to /etc/elastic-etcd/elastic-etcd.conf", variable, s.Env[variable].At), "")
 		default:
@@ -139,21 +140,21 @@ func (c Config) compare(s launch.Start, d joiner.EtcdConfig, found *obstacles) {
 		isDir := want.Flag == "data-dir" || want.Flag == "wal-dir"
 		switch kept := slices.Contains(identity, want.Flag); {
 		case v.From == Flag && twice && !kept: // etcd ends on that
-			found.remove(s, v, want.Flag)
+			c.remove(s, v, want.Flag, found)
 		case kept && !launch.Known(v.Text):
 			found.doubt = cmp.Or(found.doubt, fmt.Sprintf("%s sets %s to a value that only a run would show", v.Place, want.Flag))
 		case isDir && s.Container != nil:
 			c.compareMounted(s, v.Text, want, found)
 		case isDir && c.sameDir(s, v.Text, want.Value), !isDir && sameList(v.Text, want.Value):
 		case v.From == Flag, v.From == Variable && s.Container == nil:
-			found.remove(s, v, want.Flag)
+			c.remove(s, v, want.Flag, found)
 		default:
 			found.lacks(s, variable)
 		}
 	}
 	for _, flag := range slices.Sorted(maps.Keys(overriding)) {
 		if v := got[flag]; v.Text != "" && v.Text != overriding[flag] {
-			found.remove(s, v, flag)
+			c.remove(s, v, flag, found)
 		}
 	}
 }
@@ -218,26 +219,33 @@ func (o *obstacles) add(sentence, word string) {
 }
 
 // remove records a flag or an assignment that beats the decision.
-func (o *obstacles) remove(s launch.Start, v Value, flag string) {
+func (c Config) remove(s launch.Start, v Value, flag string, found *obstacles) {
 	variable := unitfile.Variable(flag)
 	switch {
 	case v.From == Variable:
-		o.add("remove … from "+s.Env[variable].At.String(), variable)
+		found.add("remove … from "+s.Env[variable].At.String(), variable)
 	case flag == "config-file":
-		o.add("remove --config-file from "+s.At.String()+", and write the settings of that file as variables, such as ETCD_NAME=n1", "")
+		found.add("remove --config-file from "+c.placeOfFlag(s, flag)+", and write the settings of that file as variables, such as ETCD_NAME=n1", "")
 	default:
-		o.add("remove … from "+s.At.String(), "--"+flag)
-		if s.Container != nil && !slices.Contains(slices.Collect(maps.Keys(overriding)), flag) && !s.Env[variable].Inherited {
-			o.lacks(s, variable)
+		found.add("remove … from "+c.placeOfFlag(s, flag), "--"+flag)
+		if _, unwanted := overriding[flag]; s.Container != nil && !unwanted && s.Barrier == nil && !s.Env[variable].Inherited {
+			found.lacks(s, variable)
 		}
 	}
+}
+
+func (c Config) placeOfFlag(s launch.Start, flag string) string {
+	if slices.Contains(c.forwarded(), flag) {
+		return "ExecStart="
+	}
+	return s.At.String()
 }
 
 // lacks records a variable that does not get through. If the way is in doubt, it may after all.
 func (o *obstacles) lacks(s launch.Start, variable string) {
 	switch c := s.Container; {
 	case s.Doubt != "":
-	case s.Barrier != nil:
+	case s.Barrier != nil && (s.Barrier.Only == "" || s.Barrier.Only == variable):
 		o.add(fmt.Sprintf("%s in %s drops variables: %s", s.Barrier.What, s.Barrier.At, s.Barrier.Mend), "")
 	case c == nil:
 		o.add("export … before "+s.At.String(), variable)

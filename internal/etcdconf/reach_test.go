@@ -3,6 +3,7 @@ package etcdconf
 import (
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -43,6 +44,7 @@ var firstStart = joiner.EtcdConfig{
 type wrapped struct {
 	command string // if empty, the script
 	script  string
+	before  string
 	env     map[string]string
 }
 
@@ -61,6 +63,9 @@ func (w wrapped) config(t *testing.T) (c Config, dir string) {
 	u := generator.Unit{Name: "etcd.service", Command: generator.Split(fill(w.command)), Environment: map[string]string{}}
 	if w.command == "" {
 		u.Command = []string{dir + "/wrapper"}
+	}
+	if w.before != "" {
+		u.Before = [][]string{generator.Split(fill(w.before))}
 	}
 	for name, value := range w.env {
 		u.Environment[name] = fill(value)
@@ -82,6 +87,8 @@ func TestDecisionReaches(t *testing.T) {
 		{command: "/usr/bin/docker run --env-file=@/etcd.env " + both + image},
 		{command: "/usr/bin/docker run --env-file=@/etcd.env --env-file=@/own.env" + image},
 		{command: "/usr/bin/docker run --env-file=@/etcd.env -e ETCD_INITIAL_CLUSTER -e ETCD_INITIAL_CLUSTER_STATE=${ETCD_INITIAL_CLUSTER_STATE}" + image},
+		{command: "/usr/bin/docker run --env-file=@/made" + image, before: `/bin/sh -c "env | grep ^ETCD_ >@/made"`},
+		{command: "/usr/bin/podman start -a etcd", before: "/usr/bin/podman create --name etcd --env=ETCD_*" + image},
 		{script: `exec /usr/bin/etcd "$@"`},
 		{script: `etcd --version; until curl -s http://gateway; do sleep 1; n=$((n+1)); done; etcd & wait`},
 		{script: `exec "$(dirname "$0")/inner" --log-level warn`},
@@ -125,10 +132,11 @@ func TestDecisionDoesNotReach(t *testing.T) {
 		{wrapped{script: "export $(grep -v '^#' @/etcd.env | xargs)\n@/inner"}, "remove ETCD_INITIAL_CLUSTER ETCD_INITIAL_CLUSTER_STATE from @/wrapper:2"},
 		{wrapped{script: "if [ ! -d /var/lib/etcd/member ]; then\nexport ETCD_INITIAL_CLUSTER_STATE=new\nfi\nexec etcd"}, "remove ETCD_INITIAL_CLUSTER_STATE from @/wrapper:3"},
 		{wrapped{script: "exec @/inner --name n2 --initial-cluster n1=http://$(hostname -i):2380"}, "remove --name --initial-cluster from @/inner:2"},
+		{wrapped{command: "@/inner --initial-cluster=n1=x"}, "remove --initial-cluster from ExecStart="}, // the unit has no file
 		{wrapped{script: "exec etcd --initial-cluster-state existing"}, "remove --initial-cluster-state from @/wrapper:2"},
 		{wrapped{script: "exec etcd --config-file @/etcd.yml"}, "remove --config-file from @/wrapper:2, and add ETCD_CONFIG_FILE=@/etcd.yml to"},
 		{wrapped{script: "ETCD_CONFIG_FILE=@/etcd.yml etcd"}, "move ETCD_CONFIG_FILE from @/wrapper:2"},
-		{wrapped{script: "unset ETCD_INITIAL_CLUSTER\netcd"}, "unset in @/wrapper:2 drops variables"},
+		{wrapped{script: "unset ETCD_INITIAL_CLUSTER\netcd"}, "unset ETCD_INITIAL_CLUSTER in @/wrapper:2 drops variables"},
 		{wrapped{command: "/usr/bin/env -i /usr/bin/etcd"}, "env -i in ExecStart= drops variables: remove -i"},
 		{wrapped{script: "sudo -u etcd etcd"}, "sudo in @/wrapper:2 drops variables: add --preserve-env"},
 		{wrapped{script: "su - etcd -c etcd"}, "su with a login shell"},
@@ -175,6 +183,18 @@ func TestSettingsBehindWrappers(t *testing.T) {
 		if d, err := c.Deliver(resume, Files{}); err != nil || d.Variables.DataDir != tt.delivered {
 			t.Errorf("%+v: a resume gets %+v, %v", tt.wrapped, d.Variables, err)
 		}
+	}
+}
+
+// TestForwardedFlags: flags that a script only hands on are taken out of ExecStart=.
+func TestForwardedFlags(t *testing.T) {
+	_, dir := wrapped{script: flatcar}.config(t)
+	line := dir + "/wrapper --name=n1 --initial-cluster n1=http://10.0.0.1:2380 --initial-cluster-state=new"
+	u := unitWith(t, line, strings.Fields(line)...)
+	u.Environment["ETCD_DATA_DIR"] = "/var/lib/etcd"
+	d, err := OfUnit(u, "").Deliver(firstStart, Files{})
+	if err != nil || d.Command != dir+`/wrapper "--name=n1"` || !reflect.DeepEqual(d.Variables, firstStart) {
+		t.Errorf("%+v, %v", d, err)
 	}
 }
 

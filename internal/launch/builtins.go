@@ -97,8 +97,8 @@ func (s *state) unsetAll(names []string) {
 		if !Known(name) {
 			s.doubtf("unsets variables that only a run would show")
 		}
-		if s.vars[name].inherited {
-			s.barrier = &Barrier{What: "unset", Mend: "remove it", At: s.at}
+		if s.vars[name].inherited && (s.barrier == nil || s.barrier.Only != "") {
+			s.barrier = &Barrier{What: "unset " + name, Mend: "remove it", Only: name, At: s.at}
 		}
 		s.unset(name)
 	}

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"strconv"
+	"strings"
 
 	"mvdan.cc/sh/v3/expand"
 	"mvdan.cc/sh/v3/syntax"
@@ -87,8 +88,11 @@ func (r *reader) unary(s *state, op, operand string) status {
 	return either
 }
 
-// exists reports whether a regular file exists. Directories come and go with etcd's data.
+// exists reports whether a regular file exists. What belongs to etcd's data comes and goes.
 func (r *reader) exists(s *state, path string) status {
+	if strings.Contains(s.abs(path)+"/", "/member/") {
+		return either
+	}
 	_, err := r.file(s, path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return failed

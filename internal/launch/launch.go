@@ -64,6 +64,7 @@ type Start struct {
 // Barrier is a command that drops variables.
 type Barrier struct {
 	What, Mend string
+	Only       string // the one variable that it drops; "" for all
 	At         Place
 }
 
@@ -103,7 +104,8 @@ const (
 	maxSteps  = 50_000
 	maxStates = 128
 	maxDepth  = 200
-	maxValue  = 1 << 20
+	maxValue  = 128 << 10 // the longest variable that the kernel passes on
+	maxWords  = 1000
 )
 
 // reader collects what it finds while it follows a service.

@@ -87,6 +87,9 @@ func (b block) fields(s *state, words []*syntax.Word) (fields []string) {
 		}
 		fields = append(fields, guarded([]string{Unknown}, func() ([]string, error) { return expand.Fields(b.config(s), word) })...)
 	}
+	if len(fields) > maxWords {
+		return []string{Unknown}
+	}
 	return fields
 }
 
