@@ -46,6 +46,8 @@ type app struct {
 	options    settings.Options
 	logOptions logging.Options
 	common     commonOptions
+	// wrapperPassesEnv is about the unit, not about the cluster: see etcdconf.Config.Vouched.
+	wrapperPassesEnv bool
 
 	// host is the configuration of the host, once it has been added to env and the flags.
 	host *hostconf.Config

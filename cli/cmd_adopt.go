@@ -99,6 +99,7 @@ func (cmd *adoptCmd) first(ctx context.Context, given adopt.Flags) (none adopt.R
 		return none, err
 	}
 	defer t.Close()
+	t.Etcd.Vouched = cmd.wrapperPassesEnv
 	proposal, err := adopt.Propose(ctx, t, given, cmd.options, cmd.env)
 	if err != nil {
 		return none, err

@@ -65,6 +65,7 @@ func (a *app) etcdWithoutUnit() *target.Target {
 // startSettings returns the settings for the next start of etcd. On a configured host, the
 // generator makes elastic-etcd promote follow that start, so the host can join as a learner.
 func (a *app) startSettings(t *target.Target) (settings.Settings, error) {
+	t.Etcd.Vouched = a.wrapperPassesEnv
 	s, err := t.StartSettings(a.options, a.env, a.hostRoot)
 	s.Policy.Promotes = a.host != nil
 	return s, err

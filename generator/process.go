@@ -28,15 +28,6 @@ func (u Unit) OnlyRoots() Unit { return u.trusted() }
 // Expand returns the words that systemd makes of one word of a command.
 func (p Process) Expand(word string) []string { return Unit{Command: []string{word}}.words(p.Environ) }
 
-// Engine returns the program by which the unit runs a container, "" if it does not.
-func (u Unit) Engine() string {
-	engine, _ := u.container(u.environment(""))
-	return engine
-}
-
-// FromImage returns the words of a command from the image of etcd on, or all if it names none.
-func FromImage(words []string) []string { return ofEtcd(words) }
-
 // Split returns the words of a text. Quotes keep white space, and a backslash the next character.
 func Split(text string) []string { return split(text) }
 
