@@ -26,7 +26,8 @@ func checkConfigCommand(a *app) *cli.Command {
 		UsageText: "elastic-etcd check-config [-o text|json]",
 		Description: `It reads the files in /etc/elastic-etcd and the kernel command line, as the generator does,
 and asks systemd about the unit of etcd. It prints a line for each mistake: the place, what is
-wrong, and what to do. It sends nothing over the network.
+wrong, and what to do. It uses the network only if etcd has peer TLS, to see whether the
+running members accept its certificate.
 
 EXAMPLE:
    elastic-etcd check-config && systemctl restart etcd
@@ -88,6 +89,9 @@ func checkSettings(ctx context.Context, conf *hostconf.Config) []hostconf.Findin
 	}
 	if err != nil {
 		all = append(all, hostconf.Finding{Text: conf.Locate(err).Error()})
+	}
+	if !slices.ContainsFunc(all, hostconf.IsMistake) {
+		all = append(all, peerFindings(ctx, s)...)
 	}
 	return all
 }

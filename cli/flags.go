@@ -84,6 +84,7 @@ func (a *app) accessFlags() []cli.Flag {
 		a.stringFlag(&o.Peer.CA, "peer-trusted-ca-file", "", "CA `file` to verify https peer URLs (default: -cacert)"),
 		a.stringFlag(&o.Peer.Cert, "peer-cert-file", "", "client certificate `file` for https peer URLs (default: -cert)"),
 		a.stringFlag(&o.Peer.Key, "peer-key-file", "", "key `file` of -peer-cert-file (default: -key)"),
+		a.boolFlag(&o.PeerAutoTLS, "peer-auto-tls", false, "accept the self-signed certificates of etcd's --peer-auto-tls at peer URLs; their answers count as unverified"),
 		a.stringFlag(&o.Login.User, "user", "", "`name` of an etcd user with the role root, if the cluster has authentication enabled"),
 		a.stringFlag(&o.Login.PasswordFile, "password-file", "", "`file` with the password of -user (or set ELASTIC_ETCD_PASSWORD)"),
 	)

@@ -77,7 +77,7 @@ func TestPeerCertificate(t *testing.T) {
 			s.want(s.elastic(hosts[0], append(client, "-peer-cert-file="+elsewhere.Cert, "-peer-key-file="+elsewhere.Key)...), 78, "peer-certificate")
 			s.foundWith(client, hosts...) // the token must be unchanged
 			fresh := lab.Host(version)
-			good := lab.Certs("peer", fresh.Addr)
+			good := lab.Certs("peer", fresh.Addr, "127.0.0.1") // the source address of all hosts here
 			peer := func(ca, cert, key string) []string {
 				return append([]string{"-cluster-size=4", "-peer-trusted-ca-file=" + ca, "-peer-cert-file=" + cert, "-peer-key-file=" + key}, client...)
 			}

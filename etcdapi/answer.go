@@ -39,6 +39,7 @@ type answer struct {
 	brief  bool                   // only a member list is wanted, see askBriefly
 	// certificateEnds is zero for plain http.
 	certificateEnds time.Time
+	autoTLS         bool // a peer port with the certificate of --peer-auto-tls
 	versions
 }
 

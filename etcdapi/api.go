@@ -45,6 +45,8 @@ type Config struct {
 	// Client are the TLS files for client ports, Peer those for peer ports. A zero Peer
 	// means the same files as Client.
 	Client, Peer TLSFiles
+	// PeerAutoTLS reports that the members have --peer-auto-tls. Peer is then not used.
+	PeerAutoTLS bool
 	// As are the credentials for clusters with auth on.
 	As Credentials
 	// Own are this host's own peer URLs. They are asked too, in order to detect an etcd
@@ -149,6 +151,9 @@ func New(cfg Config) (*API, error) {
 	}
 	a.life, a.end = context.WithCancel(context.Background())
 	a.conns = conns{tls: clientTLS, as: cfg.As, certified: commonNameOf(clientTLS), checkPasswordAllowed: a.checkPasswordAllowed, resolved: resolved, open: map[string]connection{}}
+	if cfg.takesAutoTLSPeers() {
+		acceptAutoTLS(a.peer.Transport.(*http.Transport))
+	}
 	a.defaults(cfg)
 	if err := a.addEndpoints(cfg.Endpoints); err != nil {
 		return nil, err
@@ -157,7 +162,10 @@ func New(cfg Config) (*API, error) {
 }
 
 func (cfg Config) peerFiles() TLSFiles {
-	if cfg.Peer != (TLSFiles{}) {
+	switch {
+	case cfg.PeerAutoTLS:
+		return TLSFiles{}
+	case cfg.Peer != TLSFiles{}:
 		return cfg.Peer
 	}
 	return cfg.Client

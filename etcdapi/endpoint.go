@@ -49,6 +49,12 @@ func parseEndpoint(p port, raw string) (endpoint, error) {
 // %25.
 func origin(scheme, host string) string { return (&url.URL{Scheme: scheme, Host: host}).String() }
 
+// address returns host:port.
+func (c endpoint) address() string {
+	_, address, _ := strings.Cut(c.url, "://")
+	return address
+}
+
 // sameHost reports whether an endpoint is on the host of one of the others.
 func (c endpoint) sameHost(others []endpoint) bool {
 	return slices.ContainsFunc(others, func(o endpoint) bool { return host(o.url) == host(c.url) })

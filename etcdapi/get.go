@@ -39,9 +39,10 @@ func newHTTPClient(config *tls.Config, p port, d *dialed) *http.Client {
 
 // reply is a complete HTTP response with status 200.
 type reply struct {
-	header http.Header
-	body   []byte
-	ends   time.Time // of the certificate of the server, see certificateEnds
+	header  http.Header
+	body    []byte
+	ends    time.Time // of the certificate of the server, see certificateEnds
+	autoTLS bool      // that certificate is one of --auto-tls or --peer-auto-tls
 }
 
 // statusError is a complete HTTP response with another status.
@@ -87,7 +88,7 @@ func roundTrip(ctx context.Context, c *http.Client, url string) (reply, error) {
 	case res.StatusCode != http.StatusOK:
 		return reply{}, statusFailure(res, body)
 	}
-	return reply{res.Header, body, certificateEnds(res.TLS)}, nil
+	return reply{res.Header, body, certificateEnds(res.TLS), showsAutoTLS(res.TLS)}, nil
 }
 
 // statusFailure detects a Go server that expects TLS on this port.

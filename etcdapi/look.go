@@ -33,6 +33,8 @@ type Where struct {
 	// Peers and Clients are URLs from the operator or from a source that the operator
 	// gave.
 	Peers, Clients []string
+	// OwnClients are client URLs of this host's own etcd. They identify no cluster.
+	OwnClients []string
 	// Spelled are those URLs that the operator wrote out with their scheme.
 	Spelled []string
 	// Data is the cluster in this host's data dir, 0 for none. Self is the member of that
@@ -50,6 +52,8 @@ type Where struct {
 	Resumes bool
 	// Discovery has the founders of this host's token.
 	Discovery joiner.Discovery
+
+	outdated bool // see sourcesOutdated
 }
 
 // Look asks all known addresses in parallel:
@@ -71,10 +75,25 @@ func (a *API) Look(ctx context.Context, where Where) Snapshot {
 	})
 	a.remember(l, seen)
 	a.listen(l)
-	s := Snapshot{Clusters: l.clusters(), Disputes: l.disputes, Views: l.views(), Recoveries: l.recoveries(ctx), Contacts: len(l.depths), Named: len(l.named)}
+	answers := l.withKnown(ctx)
+	if l.sourcesOutdated(answers[len(l.answers):]) {
+		where.outdated = true
+		return a.Look(ctx, where)
+	}
+	s := Snapshot{Clusters: l.clusters(), Disputes: l.disputes, Views: l.views(), Recoveries: l.recoveries(ctx, answers), Contacts: len(l.depths), Named: len(l.named)}
 	s.Failures = l.failures(s.Clusters)
 	a.updateLedgers(l, s.Clusters)
 	return s
+}
+
+// sourcesOutdated reports whether the sources lead to no cluster, while a member to which only the
+// data leads lists this host. The hosts in the sources were replaced then, and the data stands in for
+// them. It does not for a removed member, which would give up its data and then find no cluster.
+func (l *probe) sourcesOutdated(byData []answer) bool {
+	return len(l.beliefs) == 0 && !l.where.outdated && !l.where.Restores && slices.ContainsFunc(byData, func(ans answer) bool {
+		_, listed := memberOf(ans.list, l.where.Self)
+		return listed && ans.cluster == l.where.Data
+	})
 }
 
 // updateLedgers records this probe, and adds to each member for how long it has been silent or stalled.
@@ -221,7 +240,10 @@ func (l *probe) failures(clusters []joiner.Cluster) []joiner.Failure {
 	for _, ans := range l.answers {
 		if err := overDates(l.failure(ans, clusters), l.api.dates[ans.port]); err != nil {
 			f := joiner.Failure{URL: ans.url, Error: err.Error(), Denied: l.denied(ans, err), Of: l.listing(ans.endpoint), For: l.guessedFor(ans.endpoint)}
-			f.Dated = f.Denied == joiner.TLSFailed && certfile.OutOfDate(err)
+			if failsByAutoTLS(err) {
+				f.AutoTLS = string(ans.port)
+			}
+			f.Dated = f.Denied == joiner.TLSFailed && f.AutoTLS == "" && certfile.OutOfDate(err)
 			f.Rotates = f.Denied == joiner.AuthFailed && l.api.rotates(err)
 			f.Named = l.known(ans.endpoint) || slices.ContainsFunc(f.Of, l.api.isNamed)
 			list = append(list, f)

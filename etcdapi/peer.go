@@ -22,7 +22,7 @@ func (a *API) askPeer(ctx context.Context, c endpoint) answer {
 		ans.err = fmt.Errorf("GET %s: %w", where, err)
 		return ans
 	}
-	ans.cluster, ans.list, ans.certificateEnds = cluster, list, r.ends
+	ans.cluster, ans.list, ans.certificateEnds, ans.autoTLS = cluster, list, r.ends, r.autoTLS
 	a.hear(ans) // at once: it may freeze again before the next answer
 	if r, err := get(ctx, a.peer, c.url+"/version"); err == nil {
 		ans.versions, _ = parseVersions(r.body) // the answer counts without a version too

@@ -100,10 +100,10 @@ func (l *probe) seed(where Where) {
 		l.guess([]endpoint{c})
 	}
 	l.guessPeers()
-	for _, c := range l.api.remembered() {
+	for _, c := range append(l.api.remembered(), parseEndpoints(clientPort, where.OwnClients)...) {
 		l.ask(c, 0)
 	}
-	if l.api.thorough || len(l.named)+len(where.Registered) == 0 {
+	if l.api.thorough || where.outdated || len(l.named)+len(where.Registered) == 0 {
 		l.askKnown()
 	}
 }
@@ -130,10 +130,10 @@ func (l *probe) askNamed(list []endpoint) {
 // guess asks the likely client ports of these peers.
 func (l *probe) guess(peers []endpoint) {
 	for _, peer := range peers {
-		if l.refusesPlain(peer) {
+		guess := l.api.guess(peer)
+		if l.refusesPlain(peer) && !(l.named[peer] && l.api.verifies(guess)) { // only the clients may have TLS
 			continue
 		}
-		guess := l.api.guess(peer)
 		l.guesses[guess] = append(l.guesses[guess], peer)
 		l.ask(guess, 0)
 	}

@@ -28,14 +28,20 @@ func (l *probe) confirmed(ans answer) bool {
 }
 
 func (l *probe) guessedRight(ans answer) bool {
-	return slices.ContainsFunc(l.guesses[ans.endpoint], func(peer endpoint) bool { return slices.Contains(ans.learns(), peer) })
+	return slices.ContainsFunc(l.guesses[ans.endpoint], ans.lists)
+}
+
+// lists reports whether the answer has a member at this address. The scheme does not count: for a
+// bare address it is a guess, too.
+func (a answer) lists(c endpoint) bool {
+	return slices.ContainsFunc(a.learns(), func(listed endpoint) bool { return listed.port == c.port && listed.address() == c.address() })
 }
 
 // byName reports whether the operator gave the endpoint, or the peer port from which it
 // was guessed.
 func (l *probe) byName(ans answer) bool {
 	return l.named[ans.endpoint] || slices.ContainsFunc(l.guesses[ans.endpoint], func(peer endpoint) bool {
-		return l.named[peer] && slices.Contains(ans.learns(), peer)
+		return l.named[peer] && ans.lists(peer)
 	})
 }
 

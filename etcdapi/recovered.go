@@ -70,15 +70,20 @@ func (a answer) bars() []joiner.ID {
 	return a.mark.Barred
 }
 
-// recoveries returns the marks with the members that gave them, and then those that could not be read.
-// If no certain list has this host's member, it also asks the members to which only the data leads.
-func (l *probe) recoveries(ctx context.Context) []joiner.Recovery {
+// withKnown returns the answers. If no certain list has this host's member, it also asks the members
+// to which only the data leads, and appends their answers.
+func (l *probe) withKnown(ctx context.Context) []answer {
 	answers := slices.Clone(l.answers)
 	own := l.beliefs[l.where.Data]
 	if _, listed := memberOf(own.Members, l.where.Self); !listed || !own.Certain() {
 		answers = l.askMore(ctx, answers, l.onlyKnown())
 	}
-	if l.where.Self == 0 || own.Certain() {
+	return answers
+}
+
+// recoveries returns the marks with the members that gave them, and then those that could not be read.
+func (l *probe) recoveries(ctx context.Context, answers []answer) []joiner.Recovery {
+	if l.where.Self == 0 || l.beliefs[l.where.Data].Certain() {
 		return l.marks(answers)
 	}
 	answers, unread := l.lockedOut(ctx, answers)

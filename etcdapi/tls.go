@@ -41,6 +41,7 @@ func (f TLSFiles) loadCA(c *tls.Config) error {
 	if err := certfile.AddCAs(c.RootCAs, f.CA); err != nil {
 		return fmt.Errorf("read CA: %w", err)
 	}
+	pinAutoTLS(c, f.CA)
 	return nil
 }
 
@@ -67,5 +68,16 @@ func (f TLSFiles) loadCert(c *tls.Config) (*certfile.Dates, error) {
 // Check returns an error if the files cannot be used.
 func (f TLSFiles) Check() error {
 	_, err := f.Load()
+	return err
+}
+
+// verifyServer is the check of crypto/tls, for a client that makes exceptions. Without roots it
+// uses the system's CAs.
+func verifyServer(chain []*x509.Certificate, host string, roots *x509.CertPool) error {
+	between := x509.NewCertPool()
+	for _, cert := range chain[1:] {
+		between.AddCert(cert)
+	}
+	_, err := chain[0].Verify(x509.VerifyOptions{DNSName: host, Roots: roots, Intermediates: between})
 	return err
 }

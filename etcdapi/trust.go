@@ -299,10 +299,11 @@ func (a *API) refusesPlain(c endpoint) bool {
 }
 
 // mayLearn reports whether an endpoint from an answer may be asked. If only the peers
-// use TLS, a plain client port counts if a verified peer lists it.
+// use TLS, a plain client port counts if a verified peer lists it. With
+// --peer-auto-tls there is no such peer.
 func (l *probe) mayLearn(c endpoint, from answer) bool {
 	plain := c.port == clientPort && strings.HasPrefix(c.url, "http://") && !l.spelled[c]
-	return !plain || !l.api.secured[peerPort] || l.api.verifies(from.endpoint)
+	return !plain || !l.api.secured[peerPort] || l.api.verifies(from.endpoint) || from.autoTLS
 }
 
 // remoteEndpoints returns the addresses of members, without loopback addresses of members

@@ -49,6 +49,7 @@ var caseWords = map[string]func(*scene, args){
 	"snapshot":     (*scene).readSnapshot,
 	"failure":      (*scene).readFailure,
 	"certificate":  each(func(o *Observation) *[]Fault { return &o.Preflight.Certificate }),
+	"peer":         each(func(o *Observation) *[]PeerAnswer { return &o.Preflight.Peers }),
 	"unresolved":   each(func(o *Observation) *[]Fault { return &o.Preflight.Unresolved }),
 	"preflight":    func(s *scene, a args) { s.set(&s.obs.Preflight, a...) },
 }

@@ -29,7 +29,7 @@ func (f Failure) answer(p Policy, text string) *Plan {
 	case f.Rotates && p.Standby:
 		return wait(f.Denied, text, advise("write the new password to %s: it is read again", flagPasswordFile))
 	}
-	return refuse(f.Denied, text, deniedHint(f.Denied))
+	return refuse(f.Denied, text, f.hint())
 }
 
 // hidden returns the plan of a host from which a running server hides the members, or nil.
@@ -38,7 +38,29 @@ func (o Observation) hidden(p Policy) *Plan {
 	if !found {
 		return nil
 	}
-	return f.answer(p, fmt.Sprintf("%s: %s", f.URL, f.Error))
+	return f.answer(p, f.text())
+}
+
+// text describes the failure.
+func (f Failure) text() string {
+	switch f.AutoTLS {
+	case "":
+		return fmt.Sprintf("%s: %s", f.URL, f.Error)
+	case "peer":
+		return fmt.Sprintf("%s shows a self-signed certificate, as etcd makes it with --peer-auto-tls: %s", f.URL, f.Error)
+	}
+	return fmt.Sprintf("%s shows a self-signed certificate, as etcd makes it with --auto-tls: %s", f.URL, f.Error)
+}
+
+// hint says what to do about a denial.
+func (f Failure) hint() advice {
+	switch f.AutoTLS {
+	case "":
+		return deniedHint(f.Denied)
+	case "peer":
+		return advise("pass %s, as to etcd: answers of peer ports then count like those over plain http", flagPeerAutoTLS)
+	}
+	return advise("there is no CA, so copy the file fixtures/client/cert.pem from the data dir of every member into one file, and pass %s=FILE; add that of each later member, or give the members certificates of a CA (docs/tls-and-auth.md)", flagCACert)
 }
 
 // nameDenied replaces a wait for servers if they run and deny access to this host.
@@ -71,7 +93,7 @@ func (c Cluster) rejectsLogin() bool { return c.deniesIntent() && c.NoIntent == 
 func ShutOut(p Policy, o Observation) (Plan, bool) { return planned(o.shutOut(p)) }
 
 func (o Observation) shutOut(p Policy) *Plan {
-	switch c, quorate, _ := o.shown(); {
+	switch c, quorate, _ := o.shown(p); {
 	case !quorate:
 		return o.hidden(p)
 	case c.rejectsLogin():
@@ -82,7 +104,7 @@ func (o Observation) shutOut(p Policy) *Plan {
 
 // NotRoot is ShutOut for a command that needs the role root in order to do something.
 func NotRoot(p Policy, o Observation, what string) (Plan, bool) {
-	c, _, _ := o.shown()
+	c, _, _ := o.shown(p)
 	return planned(cmp.Or(o.shutOut(p), c.denial(p, what)))
 }
 
@@ -113,7 +135,7 @@ func (f Failure) like(kind Failure) bool {
 // access, and a hint. Failures that can disappear by themselves are not reported.
 func (o Observation) AccessDenied() (f Failure, hint string, found bool) {
 	f, found = o.denied()
-	return f, deniedHint(f.Denied).text, found && !f.Dated
+	return f, f.hint().text, found && !f.Dated
 }
 
 // isDenied reports whether a failed address belongs to this host's cluster. A

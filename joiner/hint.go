@@ -38,6 +38,7 @@ const (
 	flagLearner           ownFlag = "learner"
 	flagName              ownFlag = "name"
 	flagPasswordFile      ownFlag = "password-file"
+	flagPeerAutoTLS       ownFlag = "peer-auto-tls"
 	flagPeerCertFile      ownFlag = "peer-cert-file"
 	flagPeerKeyFile       ownFlag = "peer-key-file"
 	flagPeerTrustedCAFile ownFlag = "peer-trusted-ca-file"

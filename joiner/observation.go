@@ -322,6 +322,9 @@ type Failure struct {
 	// Dated reports that TLS failed only because of a date. A new certificate or a
 	// corrected clock resolves it.
 	Dated bool `json:"dated,omitempty"`
+	// AutoTLS is "client" or "peer" if TLS failed because this port shows the self-signed
+	// certificate of etcd's --auto-tls or --peer-auto-tls.
+	AutoTLS string `json:"auto_tls,omitempty"`
 	// Rotates reports that the password was accepted earlier and comes from a file.
 	// After a rotation, the file will have the new one.
 	Rotates bool `json:"rotates,omitempty"`

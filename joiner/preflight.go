@@ -18,6 +18,9 @@ type Preflight struct {
 	Certificate []Fault `json:"certificate,omitempty"`
 	// CertificateEnds is when that certificate stops being valid, or zero.
 	CertificateEnds time.Time `json:"certificate_ends,omitzero"`
+	// Peers lists what the peer ports of the running members say to this host's etcd. Only a host
+	// without data asks them.
+	Peers []PeerAnswer `json:"peers,omitempty"`
 	// Undeliverable explains why the decision cannot be passed to etcd, or is "".
 	Undeliverable string `json:"undeliverable,omitempty"`
 	// UndeliverableForGood reports that a retry does not help.
@@ -39,7 +42,7 @@ func (f Fault) String() string { return f.What + ": " + f.Wrong }
 // before the first change, as an etcd that is added and never starts costs the members
 // quorum.
 func (j joining) clearToJoin() *Plan {
-	return first(j.admitted, j.o.writable, j.o.roomy, j.o.deliverable, j.p.named, j.reachable, j.sameScheme, j.o.certified, j.o.resolved, j.dialable, j.noAlarm, j.listable, j.version, j.withoutV2)
+	return first(j.admitted, j.o.writable, j.o.roomy, j.o.deliverable, j.p.named, j.reachable, j.sameScheme, j.o.certified, j.o.resolved, j.dialable, j.welcome, j.noAlarm, j.listable, j.version, j.withoutV2)
 }
 
 // writable refuses if the data dir is read-only: etcd could never start.
@@ -210,6 +213,11 @@ func Warnings(p Policy, o Observation) []string {
 	for _, f := range slices.Concat(o.Preflight.Certificate, o.Preflight.Unresolved) {
 		list = append(list, "the other members may not reach or trust this host: "+f.String())
 	}
+	for _, a := range o.Preflight.Peers {
+		if a.Rejects {
+			list = append(list, a.String())
+		}
+	}
 	for _, warning := range []func(Policy) (string, bool){o.ageWarning, o.otherToken, o.otherURLs, o.renumbered, o.movedAway, o.listGiven, o.v2Warning} {
 		if text, warn := warning(p); warn {
 			list = append(list, text)
@@ -227,7 +235,7 @@ func Warnings(p Policy, o Observation) []string {
 		list = append(list, fmt.Sprintf("%s: later hosts may not find this member, and may find removed members (elastic-etcd discovery gc)", d.failure()))
 	}
 	if f, found := o.denied(); found && len(o.Clusters) == 0 {
-		list = append(list, fmt.Sprintf("cannot read the cluster (%s): %s: %s", f.Denied, f.URL, f.Error))
+		list = append(list, fmt.Sprintf("cannot read the cluster (%s): %s", f.Denied, f.text()))
 	}
 	return list
 }

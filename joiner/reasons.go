@@ -46,7 +46,7 @@ const (
 	URLsInUse Reason = "urls-in-use"
 	// Another member holds a peer URL of this host.
 	URLsHeld Reason = "urls-held"
-	// A member or another founder is listed at an address that other hosts cannot reach.
+	// A member or another founder is listed at an address that other hosts cannot reach, or no peer port answers this host.
 	MemberUndialable Reason = "member-undialable"
 	// The peer URL of a member contains a comma, a quote or white space, which --initial-cluster cannot represent.
 	MemberUnlistable Reason = "member-unlistable"

@@ -55,7 +55,7 @@ const (
 // StatusOf returns the status of this host's cluster: the cluster of its data, or else
 // of its sources. ok is false if none is found.
 func StatusOf(p Policy, o Observation) (s Status, ok bool) {
-	if s.Cluster, s.Quorum, ok = o.shown(); !ok {
+	if s.Cluster, s.Quorum, ok = o.shown(p); !ok {
 		return Status{CertificateEnds: o.Preflight.CertificateEnds}, false
 	}
 	c := s.Cluster
@@ -89,7 +89,7 @@ func (s Status) taking() int {
 }
 
 // shown returns the cluster to show. The cluster of the data comes first.
-func (o Observation) shown() (c Cluster, proven, ok bool) {
+func (o Observation) shown(p Policy) (c Cluster, proven, ok bool) {
 	if o.Disk.State == DiskData {
 		if c, ok = o.cluster(o.Disk.ClusterID); ok {
 			return c, true, true
@@ -101,8 +101,21 @@ func (o Observation) shown() (c Cluster, proven, ok bool) {
 	if own, several := o.ours(); own != nil {
 		return *own, true, !several
 	}
+	if c, ok = o.runsHere(p); ok {
+		return c, true, true
+	}
 	c, ok = o.unproven(o.told())
 	return c, false, ok
+}
+
+// runsHere returns the cluster with a member at this host's peer URLs. It stands in for the data
+// dir if this user may not read that. The sources may name only hosts that were replaced.
+func (o Observation) runsHere(p Policy) (Cluster, bool) {
+	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool { return c.lists(p.PeerURLs) })
+	if i < 0 || o.Disk.Unread == "" || !p.Announces {
+		return Cluster{}, false
+	}
+	return o.Clusters[i], true
 }
 
 // told returns the cluster of the views with the strongest source, or zero if they show

@@ -37,6 +37,7 @@ type Host struct {
 	registered   chan struct{}     // signals new registrations; see watchRegistrations
 	probes       int               // the number of observations so far
 	resumes      bool              // this run only decides whether etcd may start; see Start
+	knocked      knocks            // see knock
 	snapshotAt   time.Time         // when a snapshot before a removal was last attempted
 	snapshotOf   joiner.ID         // the cluster of that snapshot
 }
@@ -60,6 +61,7 @@ type Members interface {
 	V2Data(ctx context.Context, cluster joiner.ID) joiner.V2Data
 	Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID) (*etcdapi.Stream, error)
 	Stir(ctx context.Context, cluster joiner.ID) error
+	Knock(ctx context.Context, as etcdapi.PeerDialer, members []joiner.Member) []joiner.PeerAnswer
 	Close()
 }
 
@@ -71,7 +73,7 @@ func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
 	if h.Sources, err = s.Sources.Connect(); err != nil {
 		return nil, err
 	}
-	h.API, err = etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, ClientPort: s.ClientPort, Client: s.Client, Peer: s.Peer, As: s.Credentials, Own: s.Policy.PeerURLs, Thorough: s.Thorough})
+	h.API, err = etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, ClientPort: s.ClientPort, Client: s.Client, Peer: s.Peer, PeerAutoTLS: s.PeerAutoTLS, As: s.Credentials, Own: s.Policy.PeerURLs, Thorough: s.Thorough})
 	if err != nil {
 		return nil, exit.Usagef("%w", err)
 	}

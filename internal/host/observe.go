@@ -32,6 +32,9 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 	h.probes++
 	at.Data, at.Self, at.Known, at.Resumes = o.Disk.ClusterID, o.Disk.MemberID, o.Disk.Members, h.resumes
 	at.Restore, at.Running = o.Disk.Restore, o.Disk.Running
+	if o.Disk.Unread != "" { // the running etcd knows the members, too
+		at.OwnClients = h.Settings.OwnClientURLs
+	}
 	if r := h.Settings.Policy.Restore; r != nil { // this host's data may come from an earlier restore
 		at.Data, at.Self = cmp.Or(r.Cluster, at.Data), cmp.Or(r.Member, at.Self)
 		at.Known, at.Restores = h.Settings.Policy.FormerMembers(o.Disk), true
@@ -43,6 +46,7 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 	o.Disputes, o.Recoveries = probed.Disputes, probed.Recoveries
 	o.Clusters, o.Views, o.Failures, o.Contacts, o.Named = probed.Clusters, probed.Views, probed.Failures, probed.Contacts, probed.Named
 	o.Preflight = <-selfCheck
+	o.Preflight.Peers = h.knockToJoin(ctx, o)
 	o.EtcdMissing, o.EtcdLate = h.Etcd.Missing(o.EtcdRelease), h.Etcd.TemporaryError()
 	if !o.Disk.Running { // otherwise no etcd is about to start
 		h.addV2Data(ctx, &o)

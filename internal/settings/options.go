@@ -30,8 +30,12 @@ type Options struct {
 	DeadAfter, Timeout   time.Duration
 
 	Client, Peer etcdapi.TLSFiles // for the client ports and the peer ports of the members
+	PeerAutoTLS  bool
 	Login        Login
 	HistoryDir   string
+
+	// OwnClientURLs are the client URLs that this host's etcd advertises, if its unit is known.
+	OwnClientURLs []string
 
 	Given Given
 }

@@ -22,9 +22,12 @@ type Settings struct {
 	Sources         Sources
 	Endpoints       []string // client URLs from -endpoints
 	ClientPort      int
-	Client          etcdapi.TLSFiles // for requests to client ports
-	Peer            etcdapi.TLSFiles // for requests to peer ports
-	OwnCerts        preflight.Files  // the TLS files that this host's etcd presents to its peers
+	Client          etcdapi.TLSFiles    // for requests to client ports
+	Peer            etcdapi.TLSFiles    // for requests to peer ports
+	OwnCerts        preflight.Files     // the TLS files that this host's etcd presents to its peers
+	PeerAutoTLS     bool                // the peer ports have self-signed certificates
+	Dialer          *etcdapi.PeerDialer // how this host's etcd connects to its peers; nil unless it is about to start
+	OwnClientURLs   []string            // what it advertises to clients, if known
 	Credentials     etcdapi.Credentials
 	Etcd            etcdbin.Source // how to find the version of this host's etcd
 	Snapshots       backup.Store   // where a snapshot is saved before a member is removed
@@ -48,17 +51,19 @@ func Read(o Options, env environ.Vars, root string) (Settings, error) {
 // default data dir.
 func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	s := Settings{
-		Endpoints:  SplitList(o.Sources.Endpoints),
-		ClientPort: o.Sources.ClientPort,
-		Client:     o.Client,
-		Peer:       o.Peer,
-		Timeout:    o.Timeout,
-		HistoryDir: o.HistoryDir,
+		Endpoints:     o.endpoints(),
+		ClientPort:    o.Sources.ClientPort,
+		Client:        o.Client,
+		Peer:          o.peerFiles(),
+		PeerAutoTLS:   o.PeerAutoTLS,
+		OwnClientURLs: o.OwnClientURLs,
+		Timeout:       o.Timeout,
+		HistoryDir:    o.HistoryDir,
 	}
 	if s.ClientPort < 1 || s.ClientPort > 65535 {
 		return s, exit.Usagef("-client-port=%d is not a port (1 to 65535)", s.ClientPort).About("client-port")
 	}
-	s.OwnCerts = preflight.Files(s.Peer)
+	s.OwnCerts = preflight.Files(o.Peer)
 	err := CheckLandlock(o.Landlock)
 	if err != nil {
 		return s, err

@@ -147,8 +147,7 @@ func readCommand(o SourceOptions, s Settings) (*source, error) {
 	if line == "" {
 		return nil, nil
 	}
-	scheme, _, _ := strings.Cut(s.Policy.PeerURLs[0], "://")
-	command, err := discovery.NewCommand(line, scheme)
+	command, err := discovery.NewCommand(line, s.peerScheme())
 	if err != nil {
 		return nil, exit.Usagef("-discovery-command: %w", err).About("discovery-command")
 	}

@@ -39,6 +39,7 @@ func (t *Target) Complete(o settings.Options) (settings.Options, error) {
 	if dir := t.Etcd.Path("wal-dir"); dir != "" && !o.Given.WALDir {
 		o.WALDir = dir
 	}
+	o.OwnClientURLs = settings.SplitList(t.Etcd.Get("advertise-client-urls"))
 	return t.withListOfFile(o), nil
 }
 
@@ -53,7 +54,8 @@ func (t *Target) StartSettings(o settings.Options, env environ.Vars, root string
 	if s, err = settings.Read(o, env, root); err != nil {
 		return s, err
 	}
-	s = t.withEtcd(t.withPeerFiles(s))
+	s = t.withEtcd(t.withPeerAccess(t.withPeerFiles(s), o))
+	s.Dialer = t.dialer(s, o)
 	s.Policy.Unit = t.Name
 	return t.withClientFiles(s), nil
 }
@@ -70,7 +72,7 @@ func (t *Target) MemberSettings(o settings.Options, env environ.Vars, root strin
 	s.Policy.Unit, s.Policy.DataDirOfUnit = t.Name, t.Etcd.Get("data-dir") != ""
 	s.Etcd = etcdbin.Source{Given: true} // etcd runs already
 	s.Thorough = true                    // the decision needs to know all learners and possible leaders
-	return t.withClientFiles(s), nil
+	return t.withClientFiles(t.withPeerAccess(s, o)), nil
 }
 
 // ObserverSettings returns the settings for a read-only command, which may run on any host that can
@@ -85,7 +87,7 @@ func (t *Target) ObserverSettings(o settings.Options, env environ.Vars, root str
 		return s, err
 	}
 	s, err = settings.ReadUnnamed(o, env, root)
-	s = t.withClientFiles(s)
+	s = t.withClientFiles(t.withPeerAccess(s, o))
 	s.Policy.Unit = t.Name
 	return t.withKnownDataDir(t.withPeerFiles(t.withEtcd(s)), o.DataDir != "").ReadOnly(), err
 }
@@ -116,17 +118,12 @@ func (t *Target) withKnownDataDir(s settings.Settings, given bool) settings.Sett
 	return s
 }
 
-// withPeerFiles takes the peer TLS files from the unit, unless flags name them. The certificate is
-// always checked, but is used for requests to peers only if it is valid, because an invalid one
-// must not keep this host from resuming.
+// withPeerFiles takes the peer TLS files to check from the unit, unless flags name them.
 func (t *Target) withPeerFiles(s settings.Settings) settings.Settings {
 	if s.OwnCerts != (preflight.Files{}) {
 		return s
 	}
 	s.OwnCerts = preflight.Files{CA: t.Etcd.Path("peer-trusted-ca-file"), Cert: t.Etcd.Path("peer-cert-file"), Key: t.Etcd.Path("peer-key-file")}
-	if files := etcdapi.TLSFiles(s.OwnCerts); files.Cert != "" && files.Check() == nil {
-		s.Peer = files
-	}
 	return s
 }
 

@@ -1,0 +1,40 @@
+package cli
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/settings"
+)
+
+// peerCheckTimeout bounds the only part of check-config that uses the network.
+const peerCheckTimeout = 10 * time.Second
+
+// peerFindings shows etcd's peer certificate to the members that run. Without a certificate it
+// sends nothing, and without a cluster it finds nothing: that may be yet to be founded.
+func peerFindings(ctx context.Context, s settings.Settings) (all []hostconf.Finding) {
+	if s.Dialer == nil || s.Dialer.Cert == "" && !s.Dialer.AutoTLS {
+		return nil
+	}
+	s.Etcd, s.SkipsDeniedData = etcdbin.Source{Given: true}, true // its version does not matter
+	quiet := logrus.New()
+	quiet.SetOutput(io.Discard)
+	h, err := host.New(s, logging.NewReporter(quiet))
+	if err != nil {
+		return nil // checkSettings has reported it
+	}
+	defer h.Close()
+	ctx, cancel := context.WithTimeout(ctx, peerCheckTimeout)
+	defer cancel()
+	for _, a := range h.CheckPeers(ctx) {
+		all = append(all, hostconf.Finding{Place: a.Certificate, Text: a.String(), Warning: !a.Rejects})
+	}
+	return all
+}

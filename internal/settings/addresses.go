@@ -1,0 +1,60 @@
+package settings
+
+import (
+	"cmp"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+)
+
+// endpoints returns -endpoints as URLs. A bare address gets -client-port if it has no port, and
+// https if client TLS files are given or this host's etcd advertises https.
+func (o Options) endpoints() []string {
+	secure := func(u string) bool { return strings.HasPrefix(u, "https://") }
+	scheme := "http://"
+	if o.Client != (etcdapi.TLSFiles{}) || slices.ContainsFunc(o.OwnClientURLs, secure) {
+		scheme = "https://"
+	}
+	list := SplitList(o.Sources.Endpoints)
+	for i, address := range list {
+		if !strings.Contains(address, "://") {
+			list[i] = scheme + withPort(address, o.Sources.ClientPort)
+		}
+	}
+	return list
+}
+
+// withPort adds a port to an IP address or a host name. It leaves anything else as it is.
+func withPort(address string, port int) string {
+	if ip, err := netip.ParseAddr(strings.Trim(address, "[]")); err == nil {
+		return net.JoinHostPort(ip.String(), strconv.Itoa(port))
+	}
+	if strings.ContainsAny(address, ":/@") {
+		return address
+	}
+	return net.JoinHostPort(address, strconv.Itoa(port))
+}
+
+// peerScheme returns the scheme of a bare peer address: that of this host's peer URL or, on a host
+// that has none, https if anything is set for TLS.
+func (s Settings) peerScheme() string {
+	if !s.Policy.Announces && (s.Client != etcdapi.TLSFiles{} || s.Peer != etcdapi.TLSFiles{} || s.PeerAutoTLS) {
+		return "https"
+	}
+	scheme, _, _ := strings.Cut(s.Policy.PeerURLs[0], "://")
+	return scheme
+}
+
+// peerFiles returns the files for requests to peer ports. If a certificate is given for them and no
+// CA, -cacert verifies them.
+func (o Options) peerFiles() etcdapi.TLSFiles {
+	files := o.Peer
+	if files.Cert != "" {
+		files.CA = cmp.Or(files.CA, o.Client.CA)
+	}
+	return files
+}

@@ -1,0 +1,47 @@
+package target
+
+import (
+	"crypto/tls"
+	"net"
+	"reflect"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// TestDialer: what etcd's settings say beats the flags, and -cert is no guess for a peer certificate.
+func TestDialer(t *testing.T) {
+	type env = map[string]string
+	type dialer = etcdapi.PeerDialer
+	files := func(name string) etcdapi.TLSFiles { return etcdapi.TLSFiles{Cert: name + ".pem", Key: name + ".key"} }
+	for name, c := range map[string]struct {
+		etcd  env
+		flags settings.Options
+		want  dialer
+	}{
+		"only -cert":          {nil, settings.Options{Client: files("/root")}, dialer{}},
+		"only the flags":      {nil, settings.Options{Peer: files("/flag")}, dialer{TLSFiles: files("/flag")}},
+		"-peer-auto-tls":      {nil, settings.Options{PeerAutoTLS: true}, dialer{AutoTLS: true}},
+		"etcd's own auto TLS": {env{"ETCD_PEER_AUTO_TLS": "true"}, settings.Options{}, dialer{AutoTLS: true}},
+		"a certificate beats auto TLS and the flags": {
+			env{"ETCD_PEER_AUTO_TLS": "true", "ETCD_PEER_CERT_FILE": "/peer.pem", "ETCD_PEER_KEY_FILE": "/peer.key", "ETCD_PEER_CERT_ALLOWED_CN": "etcd"},
+			settings.Options{Peer: files("/flag")}, dialer{TLSFiles: files("/peer"), AllowedCNs: []string{"etcd"}},
+		},
+		"a certificate for dialing": {
+			env{"ETCD_PEER_CERT_FILE": "/peer.pem", "ETCD_PEER_KEY_FILE": "/peer.key", "ETCD_PEER_CLIENT_CERT_FILE": "/dial.pem", "ETCD_PEER_CLIENT_KEY_FILE": "/dial.key"},
+			settings.Options{}, dialer{TLSFiles: files("/dial")},
+		},
+		"version and source address": {
+			env{"ETCD_TLS_MAX_VERSION": "TLS1.2", "ETCD_FEATURE_GATES": "LeaseCheckpoint=true,SetMemberLocalAddr=true"},
+			settings.Options{}, dialer{MaxVersion: tls.VersionTLS12, From: net.ParseIP("10.0.0.1")},
+		},
+	} {
+		s := settings.Settings{Policy: joiner.Policy{PeerURLs: []string{"https://10.0.0.1:2380"}}}
+		if got := *Of(generator.Unit{Environment: c.etcd}).dialer(s, c.flags); !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package joiner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// PeerAnswer is what the peer port of a member did with a request that was made as this host's
+// etcd would make it.
+type PeerAnswer struct {
+	Member ID     `json:"member"`
+	URL    string `json:"url"`
+	// Error is "" if the member answered. Otherwise it has the likely cause.
+	Error string `json:"error,omitempty"`
+	// Rejects reports that TLS failed. Any other error is silence.
+	Rejects bool `json:"rejects,omitempty"`
+	// Dated has the same meaning as in Fault.
+	Dated bool `json:"dated,omitempty"`
+	// Certificate is the file that was shown to a member that rejects, or "" for none.
+	Certificate string `json:"certificate,omitempty"`
+}
+
+func (a PeerAnswer) String() string {
+	if !a.Rejects {
+		return fmt.Sprintf("no answer at %s: %s", a.URL, a.Error)
+	}
+	return fmt.Sprintf("TLS to %s fails with this host's peer certificate %s: %s", a.URL, cmp.Or(a.Certificate, "of --peer-auto-tls"), a.Error)
+}
+
+// Peers returns the members of this host's cluster that are known to run, without its own. What
+// answers at the address of any other member may be a stranger, and must not block its removal.
+func (o Observation) Peers(p Policy) []Member {
+	c, several := o.ours()
+	if o.Disk.State == DiskData {
+		own, _ := o.cluster(o.Disk.ClusterID)
+		c, several = &own, false
+	}
+	if c == nil || several {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool {
+		runs := m.Health.Reached != "" || m.Health.Following && m.Health.Unclear != ""
+		return !runs || !m.Started() || m.ID == o.Disk.MemberID || overlap(m.PeerURLs, p.PeerURLs)
+	})
+}
+
+// welcome refuses if a running member rejects this host's etcd at its peer port, and waits if none
+// answers there. Only a host that wants to join depends on it.
+func (j joining) welcome() *Plan {
+	var silent []PeerAnswer
+	peers := j.o.Peers(j.p)
+	for _, a := range j.o.Preflight.Peers {
+		m, runs := memberIn(peers, a.Member)
+		switch text := fmt.Sprintf("this host's etcd could not connect to member %s: %s", describe(m), a); {
+		case !runs || a.Error == "":
+		case !a.Rejects:
+			silent = append(silent, a)
+		case a.Dated:
+			return notNow(PeerCertificate, text, "renew the certificate, or correct the clock of this host or of that member")
+		default:
+			return refuse(PeerCertificate, text, `give etcd a peer certificate like those of the members; the log of that member has the exact cause, after "rejected connection"`)
+		}
+	}
+	if len(silent) == 0 || len(silent) < len(peers) {
+		return nil
+	}
+	return wait(MemberUndialable, fmt.Sprintf("no member answers this host at its peer port, so this host's etcd could not start: %s", silent[0]),
+		"open the peer ports of the members for this host, in their firewalls and in --listen-peer-urls")
+}
