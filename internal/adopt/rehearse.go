@@ -25,7 +25,6 @@ func (a *adoption) rehearse(ctx context.Context, c joiner.Cluster) error {
 		return err
 	}
 	defer h.Close()
-	h.Deliverable = func() error { return a.unit.Etcd.Reaches(s.FounderConfig()) }
 	seen, err := h.Observe(ctx)
 	if err != nil {
 		return exit.Refused(err)
