@@ -1,0 +1,41 @@
+package machine
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"runtime"
+)
+
+// Start runs a program of this machine on the network, which costs less than a machine. It
+// may listen at addr, which no machine has. Its connections come from the first such address.
+func (s *Site) Start(addr string, argv ...string) {
+	s.t.Helper()
+	s.must(s.net.run("ip addr add " + addr + "/24 dev switch"))
+	var out bytes.Buffer
+	cmd := nsenter(s.net.holder.Process.Pid, "-n").command(argv...)
+	cmd.Stdout, cmd.Stderr = &out, &out
+	s.must(s.starter.start(cmd))
+	s.t.Cleanup(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+		s.t.Logf("%s: processor time: %s", addr, cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())
+		if cmd.ProcessState.Exited() { // not by the signal
+			s.t.Logf("%s ended with\n%s", addr, out.Bytes()[max(0, out.Len()-2000):])
+		}
+	})
+}
+
+// Dial connects this process to a TCP port on the network. It needs an address of Start or Listen.
+func (s *Site) Dial(ctx context.Context, addr string) (conn net.Conn, err error) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		runtime.LockOSThread() // the thread ends with the goroutine
+		if err = s.net.enter(); err == nil {
+			conn, err = new(net.Dialer).DialContext(ctx, "tcp", addr)
+		}
+	}()
+	<-done
+	return conn, err
+}
