@@ -78,7 +78,7 @@ func checkSettings(ctx context.Context, conf *hostconf.Config) []hostconf.Findin
 		return []hostconf.Finding{{Text: err.Error()}}
 	}
 	defer t.Close()
-	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf))
+	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf), t.CheckSlips(conf), checkPasswordFiles(conf))
 	s, err := configuredSettings(conf, t)
 	if err == nil {
 		all = slices.Concat(all, settingsFindings(s), t.CheckReach(s))
@@ -116,6 +116,9 @@ func settingsFindings(s settings.Settings) []hostconf.Finding {
 	var all []hostconf.Finding
 	if s.Sources.Founding.Flag == "" && len(s.Sources.Hints) == 0 && len(s.Endpoints) == 0 {
 		all = append(all, hostconf.Finding{Text: "no setting says where the cluster is: set ELASTIC_ETCD_DISCOVERY=URL, which elastic-etcd discovery new prints"})
+	}
+	if m := s.LastStart.Moved; m != nil {
+		all = append(all, hostconf.Finding{Text: m.Text(s.Policy) + ": correct the setting, or move the data before the next start", Warning: true})
 	}
 	if s.Policy.Defaulted {
 		all = append(all, hostconf.Finding{Text: "this host has no peer URL for the other hosts: set ETCD_INITIAL_ADVERTISE_PEER_URLS=http://ADDRESS:2380", Warning: true})

@@ -68,6 +68,8 @@ func (a *app) startSettings(t *target.Target) (settings.Settings, error) {
 	t.Etcd.Vouched = a.wrapperPassesEnv
 	s, err := t.StartSettings(a.options, a.env, a.hostRoot)
 	s.Policy.Promotes = a.host != nil
+	conf, _ := hostconf.Read(a.hostRoot)
+	s.Slips, s.LastStart = t.Slips(conf), t.LastStart(s)
 	return s, err
 }
 

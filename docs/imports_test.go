@@ -75,7 +75,7 @@ func TestImports(t *testing.T) {
 var floors = [][]string{
 	{"account", "atomicfile", "environ", "etcdctl", "format", "jump", "launch", "pause", "progress", "reasons", "temporary"},
 	{"etcdconf", "exit"},
-	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "sandbox", "startcheck"},
+	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "laststart", "sandbox", "startcheck"},
 	{"hostconf", "logging", "render", "settings"},
 	{"explain", "serve", "target"},
 	{"configure", "host"},

@@ -29,6 +29,7 @@ var caseWords = map[string]func(*scene, args){
 	"damaged":      disk(DiskDamaged),
 	"knows":        (*scene).readKnows,
 	"record":       (*scene).readRecord,
+	"moved":        (*scene).readMoved,
 	"recovery":     (*scene).readRecovery,
 	"token":        foundBy(KindV2, ""),
 	"list":         foundBy(KindStatic, "-initial-cluster"),
@@ -253,4 +254,9 @@ func each[T any](list func(*Observation) *[]T) func(*scene, args) {
 		s.set(&v, a...)
 		*list(&s.obs) = append(*list(&s.obs), v)
 	}
+}
+
+func (s *scene) readMoved(a args) {
+	s.obs.Disk.Moved = &Moved{}
+	s.set(s.obs.Disk.Moved, a...)
 }

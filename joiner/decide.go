@@ -26,6 +26,8 @@ func decide(p Policy, o Observation) *Plan {
 		return o.damaged(p)
 	case o.Disk.State == DiskData:
 		return o.despiteDamage(p, o.startable(p, withData(p, o)))
+	case o.Disk.Moved != nil:
+		return o.Disk.Moved.refusal(p)
 	}
 	switch c, several := o.ours(); {
 	case several:

@@ -145,6 +145,8 @@ type Disk struct {
 	// Unread explains why the data dir was not read, or is "". Only commands that change
 	// nothing go on without it.
 	Unread string `json:"unread,omitempty"`
+	// Moved is where the data was at the last start, if that was at other paths.
+	Moved *Moved `json:"moved,omitempty"`
 	// Restored reports that elastic-etcd restored the data from a snapshot.
 	Restored bool `json:"restored,omitempty"`
 	// Restore is the mark of that restore: which clusters and members it left behind.

@@ -21,6 +21,8 @@ type Preflight struct {
 	// Peers lists what the peer ports of the running members say to this host's etcd. Only a host
 	// without data asks them.
 	Peers []PeerAnswer `json:"peers,omitempty"`
+	// Slips describes the lines of the settings that do not mean what they seem to.
+	Slips []string `json:"slips,omitempty"`
 	// Undeliverable explains why the decision cannot be passed to etcd, or is "".
 	Undeliverable string `json:"undeliverable,omitempty"`
 	// UndeliverableForGood reports that a retry does not help.
@@ -42,7 +44,7 @@ func (f Fault) String() string { return f.What + ": " + f.Wrong }
 // before the first change, as an etcd that is added and never starts costs the members
 // quorum.
 func (j joining) clearToJoin() *Plan {
-	return first(j.admitted, j.o.writable, j.o.roomy, j.o.deliverable, j.p.named, j.reachable, j.sameScheme, j.o.certified, j.o.resolved, j.dialable, j.welcome, j.noAlarm, j.listable, j.version, j.withoutV2)
+	return first(j.o.asMeant, j.admitted, j.o.writable, j.o.roomy, j.o.deliverable, j.p.named, j.reachable, j.sameScheme, j.o.certified, j.o.resolved, j.dialable, j.welcome, j.noAlarm, j.listable, j.version, j.withoutV2)
 }
 
 // writable refuses if the data dir is read-only: etcd could never start.
@@ -138,7 +140,7 @@ func (f founding) registrable() *Plan {
 	for _, p := range f.list.peers {
 		others = append(others, p.URLs...)
 	}
-	return first(f.o.writable, f.o.roomy, f.o.deliverable,
+	return first(f.o.asMeant, f.o.writable, f.o.roomy, f.o.deliverable,
 		f.given, f.named,
 		func() *Plan { return reachable(f.p, others) },
 		func() *Plan { return sameScheme(f.p, others, "http", "https") },
@@ -206,7 +208,7 @@ func faults(list []Fault) string {
 // Warnings returns problems that do not stop the decision. A host with data resumes
 // despite them.
 func Warnings(p Policy, o Observation) []string {
-	list := o.dataWarnings(p)
+	list := slices.Concat(o.dataWarnings(p), o.Preflight.Slips)
 	if own, bad := find(p.PeerURLs, local); bad && !o.onOneMachine(p) {
 		list = append(list, fmt.Sprintf("this host advertises %s: other hosts cannot reach this address", own))
 	}

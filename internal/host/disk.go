@@ -35,6 +35,7 @@ func (h *Host) ReadDisk() (joiner.Disk, error) {
 			return joiner.Disk{State: joiner.DiskFresh, Unread: err.Error()}, nil
 		}
 	}
+	d.Moved = h.Settings.LastStart.Moved
 	return d, err
 }
 

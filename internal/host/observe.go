@@ -98,6 +98,7 @@ func (h *Host) startPreflight(ctx context.Context) <-chan joiner.Preflight {
 	found := make(chan joiner.Preflight, 1)
 	go func() {
 		f := joiner.Preflight{
+			Slips:      h.Settings.Slips,
 			Unresolved: preflight.Unresolved(ctx, net.DefaultResolver, h.Settings.Policy.PeerURLs),
 		}
 		f.Certificate, f.CertificateEnds = preflight.Certificate(h.Settings.OwnCerts, h.Settings.Policy.PeerURLs, time.Now())

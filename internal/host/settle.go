@@ -9,8 +9,8 @@ import (
 )
 
 // Settle does the follow-up work of a decision: it logs warnings, marks the founder record as spent
-// once etcd has written data, registers a member that has joined, and helps it start. A failure
-// here does not change the decision.
+// once etcd has written data, records the start, registers a member that has joined, and helps it
+// start. A failure here does not change the decision.
 func (h *Host) Settle(ctx context.Context, plan joiner.Plan) {
 	for _, warning := range joiner.Warnings(h.Settings.Policy, h.Last) {
 		h.Reporter.Log.Warn(warning)
@@ -19,6 +19,9 @@ func (h *Host) Settle(ctx context.Context, plan joiner.Plan) {
 		if err := datadir.MarkSpent(h.Settings.Policy.DataDir); err != nil {
 			h.Reporter.Log.Warnf("%v", err)
 		}
+	}
+	if err := h.Settings.LastStart.Save(h.Last.Disk.State == joiner.DiskData); err != nil {
+		h.Reporter.Log.Warnf("this start is not recorded, so a wrong data dir would look like a lost disk: %v", err)
 	}
 	h.announce(ctx, plan)
 	h.stir(ctx, plan)

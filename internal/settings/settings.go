@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/laststart"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/preflight"
 )
@@ -33,9 +34,11 @@ type Settings struct {
 	Snapshots       backup.Store   // where a snapshot is saved before a member is removed
 	Timeout         time.Duration
 	HistoryDir      string
-	Thorough        bool   // wait for every address to answer
-	NoDataDir       string // why the data dir is unknown, if this host should have one
-	SkipsDeniedData bool   // continue without the data dir if this user may not read it
+	LastStart       laststart.Memory
+	Slips           []string // mistyped lines in the files of the unit
+	Thorough        bool     // wait for every address to answer
+	NoDataDir       string   // why the data dir is unknown, if this host should have one
+	SkipsDeniedData bool     // continue without the data dir if this user may not read it
 }
 
 // Read validates the options of a host that is a member or wants to join. root is the directory

@@ -1,0 +1,48 @@
+package target
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/laststart"
+	"github.com/sttts/elastic-etcd/internal/settings"
+)
+
+// slips returns the mistyped lines in the files of the unit. The configuration, which may be nil,
+// counts even if it is read by another unit, such as elastic-etcd.service.
+func (t *Target) slips(conf *hostconf.Config) []generator.Slip {
+	u := t.Unit
+	if conf != nil && conf.Unit == t.Name {
+		u = conf.AddTo(u)
+	}
+	return u.Slips(cmp.Or(t.EnvFile, "/run/elastic-etcd/"+t.Name+".env")) // our own file repeats their values
+}
+
+// Slips describes the lines that are mistyped beyond doubt.
+func (t *Target) Slips(conf *hostconf.Config) []string {
+	var texts []string
+	for _, s := range t.slips(conf) {
+		if !s.Doubtful {
+			texts = append(texts, s.Error())
+		}
+	}
+	return texts
+}
+
+// CheckSlips returns a finding for each mistyped line that conf does not report itself.
+func (t *Target) CheckSlips(conf *hostconf.Config) []hostconf.Finding {
+	own := conf.AddTo(generator.Unit{}).EnvironmentFiles
+	return hostconf.OfSlips(slices.DeleteFunc(t.slips(conf), func(s generator.Slip) bool { return slices.Contains(own, s.File) }))
+}
+
+// LastStart returns what this host remembers of the last start of its member.
+func (t *Target) LastStart(s settings.Settings) laststart.Memory {
+	unit := t.Name
+	if t.Manager == nil { // with --root, the name may stand for the units of many hosts
+		unit = ""
+	}
+	return laststart.Recall(decisionlog.Dir(s.HistoryDir), unit, s.Policy)
+}

@@ -1,0 +1,44 @@
+package joiner
+
+import (
+	"fmt"
+	"strings"
+)
+
+// These rules keep a mistake in a setting from changing the membership. Neither keeps a host with
+// data from resuming.
+
+// Moved is where this host had its data at its last start, if the settings name other paths now.
+type Moved struct {
+	DataDir string `json:"data_dir"`
+	WALDir  string `json:"wal_dir,omitempty"`
+	File    string `json:"file"` // the record of that start
+}
+
+// Text says that the data is not where it was.
+func (m Moved) Text(p Policy) string {
+	return fmt.Sprintf("this host has no data in %s, but at its last start it used %s", dirs(p.DataDir, p.WALDir), dirs(m.DataDir, m.WALDir))
+}
+
+// refusal keeps the empty directory from being taken for a lost disk, for which a healthy member
+// would be removed.
+func (m Moved) refusal(p Policy) *Plan {
+	return refuse(DataElsewhere, m.Text(p),
+		advise("correct the setting (%s, %s), or move the data to the new path while etcd is stopped; to go on without that data, run: rm %s", flagDataDir, flagWALDir, shellWord(m.File)))
+}
+
+func dirs(dataDir, walDir string) string {
+	if walDir == "" {
+		return fmt.Sprintf("%q", dataDir)
+	}
+	return fmt.Sprintf("%q with the WAL dir %q", dataDir, walDir)
+}
+
+// asMeant refuses to make a member from settings that their author did not mean.
+func (o Observation) asMeant() *Plan {
+	if len(o.Preflight.Slips) == 0 {
+		return nil
+	}
+	return refuse(AnswerUndeliverable, "etcd would not get the settings that were meant: "+strings.Join(o.Preflight.Slips, "; "),
+		"correct that line, and run systemctl daemon-reload")
+}
