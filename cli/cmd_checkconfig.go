@@ -9,14 +9,15 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
 	"github.com/sttts/elastic-etcd/internal/logging"
 	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/startcheck"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/preflight"
 )
 
 func checkConfigCommand(a *app) *cli.Command {
@@ -81,7 +82,7 @@ func checkSettings(ctx context.Context, conf *hostconf.Config) []hostconf.Findin
 	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf), t.CheckSlips(conf), checkPasswordFiles(conf))
 	s, err := configuredSettings(conf, t)
 	if err == nil {
-		all = slices.Concat(all, settingsFindings(s), t.CheckReach(s))
+		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s))
 		var h *host.Host
 		if h, err = host.New(s, logging.NewReporter(nil)); err == nil { // reads the TLS files
 			h.Close()
@@ -123,7 +124,17 @@ func settingsFindings(s settings.Settings) []hostconf.Finding {
 	if s.Policy.Defaulted {
 		all = append(all, hostconf.Finding{Text: "this host has no peer URL for the other hosts: set ETCD_INITIAL_ADVERTISE_PEER_URLS=http://ADDRESS:2380", Warning: true})
 	}
-	faults, _ := preflight.Certificate(s.OwnCerts, s.Policy.PeerURLs, time.Now())
+	return all
+}
+
+// etcdFindings returns what would keep etcd from starting, or the members from trusting it.
+func etcdFindings(ctx context.Context, conf *hostconf.Config, s settings.Settings) (all []hostconf.Finding) {
+	etcd := etcdbin.Program{Source: s.Etcd}
+	release, _ := etcd.Release(ctx) // without it, only the rules of all versions apply
+	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: etcd.Itself(), Version: release.Version}) {
+		all = append(all, hostconf.Finding{Place: conf.LineAt(p.Place, p.Flag), Text: p.Text, Warning: p.Doubt})
+	}
+	faults, _ := s.Next.Certificate(s.OwnCerts, s.Policy.PeerURLs, release.Version, time.Now())
 	for _, fault := range faults {
 		all = append(all, hostconf.Finding{Place: fault.What, Text: fault.Wrong})
 	}

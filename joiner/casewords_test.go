@@ -51,6 +51,7 @@ var caseWords = map[string]func(*scene, args){
 	"failure":      (*scene).readFailure,
 	"certificate":  each(func(o *Observation) *[]Fault { return &o.Preflight.Certificate }),
 	"peer":         each(func(o *Observation) *[]PeerAnswer { return &o.Preflight.Peers }),
+	"unstartable":  each(func(o *Observation) *[]Fault { return &o.Preflight.Unstartable }),
 	"unresolved":   each(func(o *Observation) *[]Fault { return &o.Preflight.Unresolved }),
 	"preflight":    func(s *scene, a args) { s.set(&s.obs.Preflight, a...) },
 }

@@ -302,6 +302,9 @@ func moved(p Policy, o Observation, c Cluster, m Member) *Plan {
 		if plan := (joining{p, o, c}).mayMove(); plan != nil {
 			return plan
 		}
+		if len(o.Preflight.Unstartable) > 0 { // whether it starts is for etcd to say
+			return resume(p, o, ResumeUnconfirmed, text+", and these peer URLs stay for now, as this host's etcd may fail to start")
+		}
 		if plan := c.ensureIntent(p, Intent{Purpose: ToRepair}); plan != nil {
 			return plan
 		}

@@ -23,6 +23,8 @@ type Preflight struct {
 	Peers []PeerAnswer `json:"peers,omitempty"`
 	// Slips describes the lines of the settings that do not mean what they seem to.
 	Slips []string `json:"slips,omitempty"`
+	// Unstartable lists the files and settings on which this host's etcd would fail.
+	Unstartable []Fault `json:"unstartable,omitempty"`
 	// Undeliverable explains why the decision cannot be passed to etcd, or is "".
 	Undeliverable string `json:"undeliverable,omitempty"`
 	// UndeliverableForGood reports that a retry does not help.
@@ -36,6 +38,8 @@ type Fault struct {
 	// Dated reports that only a date is wrong. Time, a new certificate or a corrected
 	// clock resolves it.
 	Dated bool `json:"dated,omitempty"`
+	// Passing reports that the problem may go away by itself, as a file may still be delivered.
+	Passing bool `json:"passing,omitempty"`
 }
 
 func (f Fault) String() string { return f.What + ": " + f.Wrong }
@@ -44,7 +48,7 @@ func (f Fault) String() string { return f.What + ": " + f.Wrong }
 // before the first change, as an etcd that is added and never starts costs the members
 // quorum.
 func (j joining) clearToJoin() *Plan {
-	return first(j.o.asMeant, j.admitted, j.o.writable, j.o.roomy, j.o.deliverable, j.p.named, j.reachable, j.sameScheme, j.o.certified, j.o.resolved, j.dialable, j.welcome, j.noAlarm, j.listable, j.version, j.withoutV2)
+	return first(j.o.asMeant, j.admitted, j.o.writable, j.o.roomy, j.o.deliverable, j.p.named, j.reachable, j.sameScheme, j.o.certified, j.o.launchable, j.o.resolved, j.dialable, j.welcome, j.noAlarm, j.listable, j.version, j.withoutV2)
 }
 
 // writable refuses if the data dir is read-only: etcd could never start.
@@ -75,6 +79,20 @@ func (o Observation) deliverable() *Plan {
 		return refuse(AnswerUndeliverable, text, "correct what this line names; or choose a writable output file, or a standard output that a program reads")
 	}
 	return notNow(AnswerUndeliverable, text, "free disk space there, or make it writable")
+}
+
+// launchable refuses if etcd would fail on its files or settings. The member would be added
+// and never start.
+func (o Observation) launchable() *Plan {
+	found := o.Preflight.Unstartable
+	if len(found) == 0 {
+		return nil
+	}
+	text := "etcd could not start on this host: " + faults(found)
+	if slices.ContainsFunc(found, func(f Fault) bool { return !f.Passing }) {
+		return refuse(AnswerUndeliverable, text, "correct what this line names")
+	}
+	return notNow(AnswerUndeliverable, text, "provide what this line names, or correct the setting")
 }
 
 // mayMove returns a refusal if the peer URLs of this host's member must not be updated.
@@ -144,7 +162,7 @@ func (f founding) registrable() *Plan {
 		f.given, f.named,
 		func() *Plan { return reachable(f.p, others) },
 		func() *Plan { return sameScheme(f.p, others, "http", "https") },
-		f.o.certified, f.o.resolved, f.dialable)
+		f.o.certified, f.o.launchable, f.o.resolved, f.dialable)
 }
 
 // others returns the peer URLs of the started members other than this host.
@@ -211,6 +229,9 @@ func Warnings(p Policy, o Observation) []string {
 	list := slices.Concat(o.dataWarnings(p), o.Preflight.Slips)
 	if own, bad := find(p.PeerURLs, local); bad && !o.onOneMachine(p) {
 		list = append(list, fmt.Sprintf("this host advertises %s: other hosts cannot reach this address", own))
+	}
+	for _, f := range o.Preflight.Unstartable {
+		list = append(list, "etcd may fail to start: "+f.String())
 	}
 	for _, f := range slices.Concat(o.Preflight.Certificate, o.Preflight.Unresolved) {
 		list = append(list, "the other members may not reach or trust this host: "+f.String())

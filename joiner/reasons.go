@@ -22,7 +22,7 @@ const (
 	DataReadOnly Reason = "data-read-only"
 	// There is no room for etcd's first WAL file, which takes 64 MB.
 	DataNoSpace Reason = "data-no-space"
-	// The decision could not be passed to etcd, so nothing is changed.
+	// The decision could not be passed to etcd, or etcd could not start with it, so nothing is changed.
 	AnswerUndeliverable Reason = "answer-undeliverable"
 	// A step failed until the time was up (75), or in a way that no retry can fix (78).
 	StepFailed Reason = "step-failed"

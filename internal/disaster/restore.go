@@ -40,6 +40,7 @@ func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err e
 	}
 	h.Reporter.Log.Info(plan.Text)
 	bump := r.bump()
+	r.Etcdutl.Owner = h.Settings.Next.Owner()
 	done, err := r.Etcdutl.Restore(ctx, r.File, *plan.Config, former, snap.MemberIDs(), bump)
 	if err != nil {
 		return plan, notRestored(err)

@@ -69,6 +69,9 @@ func (h *Host) add(ctx context.Context, plan joiner.Plan) error {
 	if err := h.recheckEtcdVersion(ctx); err != nil {
 		return err
 	}
+	if err := h.makeDirs(); err != nil {
+		return err
+	}
 	return h.API.Add(ctx, plan.Cluster, h.Settings.Policy.PeerURLs, plan.Learner, conditionsOf(plan))
 }
 
@@ -86,6 +89,9 @@ func (h *Host) recheckEtcdVersion(ctx context.Context) error {
 // because the host that takes the place must be able to join.
 func (h *Host) remove(ctx context.Context, plan joiner.Plan) error {
 	if err := h.recheckEtcdVersion(ctx); err != nil {
+		return err
+	}
+	if err := h.makeDirs(); err != nil {
 		return err
 	}
 	if err := h.API.Remove(ctx, plan.Cluster, *plan.Member, conditionsOf(plan)); err != nil {

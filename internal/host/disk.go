@@ -49,7 +49,7 @@ func (h *Host) writeFounderRecord(e joiner.Entry) error {
 		Token: h.Last.Discovery.Token, MemberID: id,
 		WALMarker: h.Last.EtcdVersion.Major >= 3, // etcd 2 would read the marker as a WAL
 	}
-	if err := datadir.WriteRecord(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, r); err != nil {
+	if err := h.Settings.Next.Owner().WriteRecord(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, r); err != nil {
 		return recordFailed(err)
 	}
 	if h.Last.Discovery.Listed() {

@@ -38,6 +38,7 @@ type Host struct {
 	probes       int               // the number of observations so far
 	resumes      bool              // this run only decides whether etcd may start; see Start
 	knocked      knocks            // see knock
+	startCheck   startCheck        // see unstartable
 	snapshotAt   time.Time         // when a snapshot before a removal was last attempted
 	snapshotOf   joiner.ID         // the cluster of that snapshot
 }
@@ -112,7 +113,13 @@ func (h *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
 // whether etcd may resume with it, so probes need not wait for every member.
 func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
 	h.resumes = true
-	return h.Run(ctx, joiner.Run)
+	plan, err := h.Run(ctx, joiner.Run)
+	if err == nil && plan.Step == joiner.StepEmit && h.Last.Disk.State == joiner.DiskFresh {
+		if err := h.makeDirs(); err != nil { // for a member that was added by hand
+			h.Reporter.Log.Warn(err)
+		}
+	}
+	return plan, err
 }
 
 // Finish logs how the run ended, and returns an error with the plan's exit code, or nil on success.

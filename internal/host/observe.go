@@ -27,7 +27,7 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 	o.Discovery, o.Hints = h.querySources(ctx, o.Disk)
 	o.Discovery = o.Discovery.After(h.Last.Discovery)
 	h.warnOfHints(o.Hints)
-	selfCheck := h.startPreflight(ctx)
+	selfCheck := h.startPreflight(ctx, o)
 	at := Where(o.Discovery, o.Hints, h.probes)
 	h.probes++
 	at.Data, at.Self, at.Known, at.Resumes = o.Disk.ClusterID, o.Disk.MemberID, o.Disk.Members, h.resumes
@@ -94,14 +94,15 @@ func (h *Host) warnOfHints(hints []joiner.Hint) {
 }
 
 // startPreflight checks the settings of this host in the background, while the members are probed.
-func (h *Host) startPreflight(ctx context.Context) <-chan joiner.Preflight {
+func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan joiner.Preflight {
 	found := make(chan joiner.Preflight, 1)
 	go func() {
 		f := joiner.Preflight{
 			Slips:      h.Settings.Slips,
 			Unresolved: preflight.Unresolved(ctx, net.DefaultResolver, h.Settings.Policy.PeerURLs),
 		}
-		f.Certificate, f.CertificateEnds = preflight.Certificate(h.Settings.OwnCerts, h.Settings.Policy.PeerURLs, time.Now())
+		f.Certificate, f.CertificateEnds = h.Settings.Next.Certificate(h.Settings.OwnCerts, h.Settings.Policy.PeerURLs, o.EtcdVersion, time.Now())
+		f.Unstartable = h.unstartable(ctx, o)
 		f.Undeliverable, f.UndeliverableForGood = h.undeliverable()
 		found <- f
 	}()

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/laststart"
+	"github.com/sttts/elastic-etcd/internal/startcheck"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/preflight"
 )
@@ -29,6 +30,7 @@ type Settings struct {
 	PeerAutoTLS     bool                // the peer ports have self-signed certificates
 	Dialer          *etcdapi.PeerDialer // how this host's etcd connects to its peers; nil unless it is about to start
 	OwnClientURLs   []string            // what it advertises to clients, if known
+	Next            startcheck.Etcd     // the etcd that starts after the decision; zero if none does
 	Credentials     etcdapi.Credentials
 	Etcd            etcdbin.Source // how to find the version of this host's etcd
 	Snapshots       backup.Store   // where a snapshot is saved before a member is removed

@@ -56,7 +56,7 @@ func (t *Target) StartSettings(o settings.Options, env environ.Vars, root string
 	}
 	s = t.withEtcd(t.withPeerAccess(t.withPeerFiles(s), o))
 	s.Dialer = t.dialer(s, o)
-	s.Policy.Unit = t.Name
+	s.Policy.Unit, s.Next = t.Name, t.next(s.Policy, env)
 	return t.withClientFiles(s), nil
 }
 
