@@ -147,7 +147,7 @@ func (e *example) boot(h *cluster.Host) *cluster.Running {
 // adopted returns the configuration of a host that has endpoints and no token.
 func (e *example) adopted(h *cluster.Host) []string {
 	e.Helper()
-	return append(strings.Fields(page.After(e, "docs/operations.md", "## Adopt an existing cluster").Text),
+	return append(strings.Fields(page.After(e, "docs/operations.md", "### Write the settings by hand").Text),
 		"ELASTIC_ETCD_NAME="+h.Name, "ELASTIC_ETCD_DATA_DIR=/var/lib/etcd", "ELASTIC_ETCD_INITIAL_ADVERTISE_PEER_URLS="+h.PeerURL())
 }
 

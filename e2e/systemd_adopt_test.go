@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/machine"
 )
 
@@ -36,7 +37,7 @@ func TestSystemdAdopt(t *testing.T) {
 		if h == hosts[1] && noAnsible == nil {
 			f.adoptedByRole(h, strings.Join(urls, ","))
 		} else {
-			f.adopted(h, strings.Join(urls, ","), h == hosts[0])
+			f.adopted(h)
 		}
 		f.wantHealthy(hosts)
 		if log := h.Run("journalctl", "--no-pager", "-u", "etcd.service"); !strings.Contains(log, " and has its data") {
@@ -49,16 +50,18 @@ func TestSystemdAdopt(t *testing.T) {
 }
 
 // adopted types the commands of docs/operations.md.
-func (f *fleet) adopted(m *machine.Machine, urls string, hasFlags bool) {
+func (f *fleet) adopted(m *machine.Machine) {
 	f.Helper()
-	m.Shell("mkdir -p /etc/elastic-etcd && printf 'ELASTIC_ETCD_ENDPOINTS=" + urls + "\\nELASTIC_ETCD_CLUSTER_SIZE=3\\n' >" + configFile)
-	m.Run("systemctl", "daemon-reload")
-	if hasFlags {
-		f.flagsBecomeVariables(m)
+	started := show(m, "InvocationID")
+	shown := page.Pasted(f, "docs/operations.md", "# elastic-etcd adopt\n")
+	shown.Check(f, strings.NewReplacer("10.99.0.2", "10.0.0.1", "10.99.0.3", "10.0.0.2", "10.99.0.4", "10.0.0.3", `"`+m.Name+`"`, `"n3"`).Replace(m.Shell(shown.Commands[0])))
+	f.typed(m, "test -e /etc/elastic-etcd", "1", "")
+	f.typed(m, "elastic-etcd adopt --yes", "0", "etcd was not restarted")
+	f.typed(m, "elastic-etcd adopt | grep system-generators", "1", "") // the undo keeps a generator that was there
+	if show(m, "InvocationID") != started {
+		f.Errorf("%s: adopt has restarted etcd", m.Name)
 	}
-	f.typed(m, "elastic-etcd check-config", "0", "is valid")
-	f.typed(m, "elastic-etcd plan", "0", "resume-running")
-	f.typed(m, "systemctl restart etcd.service", "0", "")
+	f.follow(m, "docs/operations.md", "To try it now")
 }
 
 // setsFlags makes the unit of a host start etcd with flags, as many playbooks do.
@@ -66,14 +69,6 @@ func (f *fleet) setsFlags(m *machine.Machine) {
 	f.Helper()
 	unit := strings.Replace(etcdUnit, "Environment=ETCD_NAME=%H ETCD_DATA_DIR=/var/lib/etcd/default\n", "", 1)
 	m.Write("/etc/systemd/system/etcd.service", strings.Replace(unit, "$DAEMON_ARGS", "--name="+m.Name+" --data-dir=/var/lib/etcd/default", 1), 0o644)
-}
-
-// flagsBecomeVariables does what check-config says about such a unit.
-func (f *fleet) flagsBecomeVariables(m *machine.Machine) {
-	f.Helper()
-	variables := "ETCD_NAME=" + m.Name + " ETCD_DATA_DIR=/var/lib/etcd/default"
-	f.typed(m, "elastic-etcd check-config", "78", "remove them there, and set "+variables+" instead")
-	m.Shell("sed -i 's/ --name=.*//' /etc/systemd/system/etcd.service && printf '%s\\n' " + variables + " >>/etc/default/etcd && systemctl daemon-reload")
 }
 
 // givesUp removes elastic-etcd from an adopted host, whose /etc/default/etcd still has all
