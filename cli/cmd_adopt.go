@@ -167,12 +167,3 @@ func sortFindings(all []hostconf.Finding) (warnings []string, err error) {
 	}
 	return warnings, nil
 }
-
-// findings returns what is wrong with a configuration, which was read with the error err.
-func findings(ctx context.Context, conf *hostconf.Config, err error) []hostconf.Finding {
-	all := conf.Mistakes(err, knownNames())
-	if slices.ContainsFunc(all, hostconf.IsMistake) {
-		return all
-	}
-	return append(all, checkSettings(ctx, conf)...)
-}

@@ -54,10 +54,7 @@ func (a *app) checkConfig(ctx context.Context, c *cli.Command) error {
 	if conf == nil {
 		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: write /etc/elastic-etcd/elastic-etcd.conf, as in /usr/share/elastic-etcd/elastic-etcd.conf.example"))
 	}
-	all := conf.Mistakes(err, knownNames())
-	if !slices.ContainsFunc(all, hostconf.IsMistake) {
-		all = append(all, checkSettings(ctx, conf)...)
-	}
+	all := findings(ctx, conf, err)
 	write := conf.WriteFindings
 	if asJSON {
 		write = conf.WriteFindingsJSON
@@ -69,6 +66,15 @@ func (a *app) checkConfig(ctx context.Context, c *cli.Command) error {
 		return exit.Silently(joiner.ExitNeedsHuman)
 	}
 	return nil
+}
+
+// findings returns what is wrong with a configuration, which was read with the error err.
+func findings(ctx context.Context, conf *hostconf.Config, err error) []hostconf.Finding {
+	all := conf.Mistakes(err, knownNames())
+	if slices.ContainsFunc(all, hostconf.IsMistake) {
+		return all
+	}
+	return append(all, checkSettings(ctx, conf)...)
 }
 
 // checkSettings reads the configuration as the next start of etcd does, without the environment
