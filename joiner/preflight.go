@@ -76,9 +76,9 @@ func (o Observation) deliverable() *Plan {
 	}
 	text := "cannot pass the decision to etcd: " + o.Preflight.Undeliverable
 	if o.Preflight.UndeliverableForGood {
-		return refuse(AnswerUndeliverable, text, "correct what this line names; or choose a writable output file, or a standard output that a program reads")
+		return refuse(AnswerUndeliverable, text, "correct what this line names")
 	}
-	return notNow(AnswerUndeliverable, text, "free disk space there, or make it writable")
+	return notNow(AnswerUndeliverable, text, "give that place a disk that is mounted, writable and not full")
 }
 
 // launchable refuses if etcd would fail on its files or settings. The member would be added
