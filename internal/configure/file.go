@@ -41,7 +41,9 @@ type File struct {
 }
 
 // Header returns the first line of a file that a command has written.
-func Header(by string) string { return "# Written by elastic-etcd " + by + ". You may edit it.\n" }
+func Header(by string) string {
+	return "# Written by the command " + by + " of elastic-etcd. You may edit it.\n"
+}
 
 // Text returns the file, or an error if a value does not fit on a line.
 func (f File) Text() (string, error) {
