@@ -77,11 +77,16 @@ func (f *fleet) mistakeIsMended(m *machine.Machine) {
 	f.wantEnviron(m, "etcd.service", "ETCD_NAME="+m.Name, "ETCD_INITIAL_CLUSTER_STATE=new")
 }
 
+// stopAndForget lets the next start use another data dir.
+func stopAndForget(m *machine.Machine) {
+	m.Shell("systemctl stop etcd.service && rm /var/lib/elastic-etcd/history/starts/etcd.service.json")
+}
+
 // configuredValuesArrive checks that etcd gets unusual values unchanged. apply also
 // reads them, for the data dir.
 func (f *fleet) configuredValuesArrive(m *machine.Machine) {
 	f.Helper()
-	m.Run("systemctl", "stop", "etcd.service")
+	stopAndForget(m)
 	put(m, configFile, "ELASTIC_ETCD_DISCOVERY="+f.token(1)+"\nELASTIC_ETCD_DEAD_AFTER=1s\n"+
 		`ELASTIC_ETCD_NAME="50%h \"x\" \\n \$HOME 'ö' `+"\\`id\\`\"\n"+
 		`ETCD_DATA_DIR="/var/lib/etcd/%n \"d\" \$x \\t"`+"\n")
@@ -95,7 +100,7 @@ func (f *fleet) configuredValuesArrive(m *machine.Machine) {
 // gives the machine its own command line.
 func (f *fleet) kernelBeatsFile(m *machine.Machine) {
 	f.Helper()
-	m.Run("systemctl", "stop", "etcd.service")
+	stopAndForget(m)
 	put(m, "/run/cmdline", "ro elastic_etcd.name=kernel elastic-etcd.data_dir=/var/lib/etcd/kernel elastic_etcd.discovery="+f.token(1)+"\n")
 	m.Shell("mount --bind /run/cmdline /proc/cmdline && systemctl daemon-reload")
 	// etcd's unit sets ETCD_DATA_DIR in a file. The command line must take precedence.

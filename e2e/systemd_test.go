@@ -414,8 +414,9 @@ func (f *fleet) start(m *machine.Machine) {
 	}
 }
 
+// apply founds a new cluster each time. With a history, the host would miss its earlier data.
 func (f *fleet) apply(more ...string) []string {
-	return append([]string{"elastic-etcd", "apply", "-discovery=" + f.token(1), "-timeout=20s", "-dead-after=1s"}, more...)
+	return append([]string{"elastic-etcd", "apply", "-discovery=" + f.token(1), "-timeout=20s", "-dead-after=1s", "-history-dir=no"}, more...)
 }
 
 // awkwardValuesArrive checks that etcd gets unusual values unchanged.
