@@ -149,7 +149,7 @@ var habits = sync.OnceValue(func() []habit {
 		{re(`[\x{a0}\x{200b}\x{202f}\x{feff}]`), true, true, "has an invisible character, such as a no-break space: type the line anew"},
 		{re("\\$\\(|`"), true, false, "has a command in its value, which systemd does not run: write its result" + orQuote},
 		{re(`\$[{A-Za-z_]`), true, false, "has a variable in its value, which systemd does not expand: write the value itself" + orQuote},
-		{re(`%[bhHilmnNpqSt]\b`), true, false, "has a specifier such as %H, which systemd expands only in a unit: write the value itself" + orQuote},
+		{re(`%[Hilmq]\b|^\s*%[hS]/`), true, false, "has a specifier such as %H, which systemd expands only in a unit: write the value itself" + orQuote},
 		{re(`^\s*~[\w-]*(/|\s*$)`), true, false, `starts with "~", which systemd does not expand: write the whole path` + orQuote},
 		{re(`\{\{.*\}\}`), true, false, "has a template that was not filled in: write the value itself" + orQuote},
 		{re(`[ \t]\w*ETCD_\w+=`), false, false, "is followed by another variable, which systemd takes as a part of the value: give each a line of its own"},

@@ -34,6 +34,8 @@ func TestSlips(t *testing.T) {
 		`ETCD_NAME="a # b"`:                                  "",
 		"ETCD_NAME='$a `b` %H # c;'":                         "",
 		`ETCD_NAME=\$a\ \#b`:                                 "",
+		`ETCD_NAME="50%h %n"`:                                "",
+		"ETCD_DATA_DIR=%S/etcd":                              "a specifier",
 		"ETCD_NAME=a#b":                                      "",
 		"ETCD_NAME = öre ":                                   "",
 		"ETCD_DATA_DIR=/srv/my etcd~":                        "",
