@@ -85,8 +85,9 @@ func checkSettings(ctx context.Context, conf *hostconf.Config) []hostconf.Findin
 		return []hostconf.Finding{{Text: err.Error()}}
 	}
 	defer t.Close()
-	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf), t.CheckSlips(conf), checkPasswordFiles(conf))
+	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf), t.CheckSlips(conf))
 	s, err := configuredSettings(conf, t)
+	all = append(all, checkPasswordFiles(conf)...) // after the settings, which say with whose rights a file is read
 	if err == nil {
 		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s))
 		var h *host.Host

@@ -55,6 +55,7 @@ func Read(o Options, env environ.Vars, root string) (Settings, error) {
 // ReadUnnamed is like Read, for a command that needs no member name. Without a name there is no
 // default data dir.
 func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
+	o.guardFiles()
 	s := Settings{
 		Endpoints:     o.endpoints(),
 		ClientPort:    o.Sources.ClientPort,
