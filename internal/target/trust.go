@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/account"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/settings"
 )
 
@@ -36,11 +37,20 @@ func (t *Target) checkTrusted(o settings.Options) error {
 	for _, dir := range t.untrustedDirs(o) {
 		// An etcd that runs as root has data that is root's, and must still resume.
 		if err := checkDirOf(user, dir.path); err != nil && (runsEtcd || !holdsMember(dir.path)) {
-			return exit.Refused(fmt.Errorf("etcd's --%s refused: a user other than root may have set it, and %w: give the directory to user %d, or give elastic-etcd -%s; or mend this: %s",
-				dir.flag, err, user.UID, dir.flag, remedies(t.strangers())))
+			return exit.Refused(fmt.Errorf("etcd's --%s refused: a user other than root may have set it, and %w: %s, or give elastic-etcd -%s; or mend this: %s",
+				dir.flag, err, handOver(user, dir.path), dir.flag, remedies(t.strangers())))
 		}
 	}
 	return nil
+}
+
+// handOver says how a directory becomes the user's. One that is missing, as on a new disk, is made:
+// its parent, such as /data, may hold the data of others.
+func handOver(user account.Account, path string) string {
+	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Sprintf("give the directory to user %d", user.UID)
+	}
+	return fmt.Sprintf("if the path is right and its disk is mounted, run install -d -o %d -g %d -m 700 %s", user.UID, user.GID, format.ShellWord(path))
 }
 
 func (t *Target) untrusted(flag string) bool {

@@ -73,6 +73,24 @@ func TestDirectoriesOfAnotherUser(t *testing.T) {
 	}
 }
 
+// After the loss of a disk, the printed command makes the data dir, and its parent stays root's.
+func TestMissingDirectoryBelowRoots(t *testing.T) {
+	dir := packagedHost(t)
+	const line = "data-dir: @/roots/my etcd"
+	_, err := complete(t, dir, "nobody", line)
+	if err == nil {
+		t.Fatal("not refused")
+	}
+	_, command, _ := strings.Cut(err.Error(), ", run ")
+	command, _, _ = strings.Cut(command, ", or ")
+	if out, err := exec.Command("sh", "-ec", command).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v: %s", command, err, out)
+	}
+	if _, err := complete(t, dir, "nobody", line); err != nil {
+		t.Errorf("after %q: %v", command, err)
+	}
+}
+
 // A key is read with the rights of the user who chose it, even if it becomes a link later.
 func TestKeyOfAnotherUser(t *testing.T) {
 	for _, user := range []string{"nobody", ""} {
