@@ -21,8 +21,8 @@ import (
 
 // Complete fills in the options for which no flag was given with what the unit sets for etcd.
 func (t *Target) Complete(o settings.Options) (settings.Options, error) {
-	if err := t.Etcd.Unread; err != nil {
-		return o, exit.Refused(err)
+	if t.Etcd.Unread != nil {
+		return o, exit.Refused(t.unread())
 	}
 	if err := t.checkTrusted(o); err != nil {
 		return o, err

@@ -2,10 +2,12 @@ package target
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
 	"github.com/sttts/elastic-etcd/internal/laststart"
 	"github.com/sttts/elastic-etcd/internal/settings"
@@ -18,7 +20,19 @@ func (t *Target) slips(conf *hostconf.Config) []generator.Slip {
 	if conf != nil && conf.Unit == t.Name {
 		u = conf.AddTo(u)
 	}
+	pointer := etcdconf.FilesOf("", u.Name).Pointer // it overrides the line with ETCD_CONFIG_FILE
+	u.EnvironmentFiles = slices.DeleteFunc(slices.Clone(u.EnvironmentFiles), func(file string) bool { return file == pointer })
 	return u.Slips(cmp.Or(t.EnvFile, "/run/elastic-etcd/"+t.Name+".env")) // our own file repeats their values
+}
+
+// unread returns why etcd's configuration file cannot be read, with the line if its path is mistyped.
+func (t *Target) unread() error {
+	for _, s := range t.slips(nil) {
+		if s.Name == "ETCD_CONFIG_FILE" {
+			return fmt.Errorf("%w: %w", t.Etcd.Unread, s)
+		}
+	}
+	return t.Etcd.Unread
 }
 
 // Slips describes the lines that are mistyped beyond doubt.
