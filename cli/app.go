@@ -103,7 +103,7 @@ func multiCall(args []string) []string {
 
 // mainFlags are the global flags that most users need, and that --help shows.
 var mainFlags = []string{
-	"name", "initial-advertise-peer-urls", "data-dir", "discovery", "endpoints", "initial-cluster", "initial-cluster-state", "client-port",
+	"secret-file", "hosts", "address", "new", "name", "initial-advertise-peer-urls", "data-dir", "discovery", "endpoints", "initial-cluster", "initial-cluster-state", "client-port",
 	"join-strategy", "cluster-size", "dead-after", "timeout", "cacert", "cert", "key", "user", "password-file", "o", "v",
 }
 
@@ -119,7 +119,7 @@ func (a *app) root() *cli.Command {
 		Commands: []*cli.Command{
 			statusCommand(a), planCommand(a), explainCommand(a), adoptCommand(a), checkConfigCommand(a), metricsCommand(a),
 			holdCommand(a), upgradeCheckCommand(a), leaveCommand(a), evictCommand(a), repairCommand(a),
-			snapshotCommand(a), restoreCommand(a), recoverCommand(a), discoveryCommand(a),
+			secretCommand(a), snapshotCommand(a), restoreCommand(a), recoverCommand(a), discoveryCommand(a),
 			applyCommand(a), promoteCommand(a), fleetLockCommand(a), generatorCommand(a), refuseCommand(a),
 			completionCommand(a), completeCommand(a), versionCommand(a),
 		},

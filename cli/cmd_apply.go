@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/hostconf"
 	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -104,7 +105,7 @@ func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 		}
 		cmd.forgetRefusal(ctx)
 	}
-	s, err := cmd.startSettings(t)
+	s, err := renewedSettings(func() (settings.Settings, error) { return cmd.startSettings(t) })
 	if err != nil {
 		return none, err
 	}
@@ -131,6 +132,10 @@ func (cmd *applyCmd) configure(ctx context.Context, h *host.Host, t *target.Targ
 		return plan, err
 	}
 	if plan.Step == joiner.StepEmit {
+		if _, err := renew(h.Settings); err != nil { // a spare may have waited for months
+			return plan, err
+		}
+		t.Etcd.Release = h.Last.EtcdRelease
 		t.Patience = max(h.Settings.Timeout-time.Since(start), target.ShortestPatience)
 		if err := t.Write(ctx, *plan.Config, h.Reporter.Log.Infof); err != nil {
 			return plan, err

@@ -122,8 +122,11 @@ func configuredSettings(conf *hostconf.Config, t *target.Target) (settings.Setti
 // settingsFindings returns the problems of settings that are well-formed.
 func settingsFindings(s settings.Settings) []hostconf.Finding {
 	var all []hostconf.Finding
+	for _, text := range s.Warnings {
+		all = append(all, hostconf.Finding{Text: text})
+	}
 	if s.Sources.Founding.Flag == "" && len(s.Sources.Hints) == 0 && len(s.Endpoints) == 0 {
-		all = append(all, hostconf.Finding{Text: "no setting says where the cluster is: set ELASTIC_ETCD_DISCOVERY=URL, which elastic-etcd discovery new prints"})
+		all = append(all, hostconf.Finding{Text: "no setting says where the cluster is: set ELASTIC_ETCD_HOSTS, or ELASTIC_ETCD_DISCOVERY=URL, which elastic-etcd discovery new prints"})
 	}
 	if m := s.LastStart.Moved; m != nil {
 		all = append(all, hostconf.Finding{Text: m.Text(s.Policy) + ": correct the setting, or move the data before the next start", Warning: true})

@@ -40,7 +40,7 @@ func (cmd *printCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	s, err := out.etcd.StartSettings(cmd.options, cmd.env, cmd.hostRoot)
+	s, err := renewedSettings(func() (settings.Settings, error) { return out.etcd.StartSettings(cmd.options, cmd.env, cmd.hostRoot) })
 	if err != nil {
 		return err
 	}
@@ -67,6 +67,10 @@ func (cmd *printCmd) print(ctx context.Context, h *host.Host, out output) error 
 	if plan.Step != joiner.StepEmit {
 		return h.Finish(plan)
 	}
+	if _, err := renew(h.Settings); err != nil {
+		return err
+	}
+	out.etcd.Etcd.Release = h.Last.EtcdRelease
 	artefact, err := out.render(*plan.Config)
 	if err != nil {
 		return exit.Refused(err)
@@ -89,11 +93,15 @@ type output struct {
 }
 
 func (o output) render(c joiner.EtcdConfig) ([]byte, error) {
-	if o.format != formatYAML {
+	nested := o.format == unitfile.JSON && len(c.More) > 0 // a file has the TLS settings in sections
+	if o.format != formatYAML && !nested {
 		return unitfile.Render(o.format, c, o.options)
 	}
 	if _, err := unitfile.Render(unitfile.JSON, c, o.options); err != nil { // the same values are refused
 		return nil, err
+	}
+	if nested {
+		return o.etcd.Etcd.MergedJSON(c)
 	}
 	return o.etcd.Etcd.Merged(c)
 }

@@ -102,6 +102,7 @@ func (a *app) useConfig(conf *hostconf.Config, flags []cli.Flag) error {
 	configured := conf.Variables()
 	if a.options.Given.Source {
 		sources := help.Variables(&cli.Command{Flags: slices.Concat(new(app).sourceFlags(), new(app).etcd3Flags())})
+		sources = append(sources, environ.OfFlag("hosts"))
 		configured = slices.DeleteFunc(configured, func(kv string) bool {
 			name, _, _ := strings.Cut(kv, "=")
 			return slices.Contains(sources, name)

@@ -42,7 +42,20 @@ func tracked[T, C any, V cli.ValueCreator[T, C]](set *bool, f *cli.FlagBase[T, C
 // decisionFlags are the flags that a decision depends on. Many have the names, defaults
 // and variables of the tool of 2016.
 func (a *app) decisionFlags() []cli.Flag {
-	return slices.Concat(a.hostFlags(), a.sourceFlags(), a.membershipFlags(), a.accessFlags(), a.etcd3Flags())
+	return slices.Concat(a.fleetFlags(), a.hostFlags(), a.sourceFlags(), a.membershipFlags(), a.accessFlags(), a.etcd3Flags())
+}
+
+// fleetFlags can be the same on all hosts. Each derives its name, URLs and certificates from them.
+func (a *app) fleetFlags() []cli.Flag {
+	o := &a.options.Fleet
+	return help.Group("The same on all hosts",
+		a.stringFlag(&o.SecretFile, "secret-file", "", "`file` with the cluster's secret, from which this host signs its certificates"),
+		tracked(&a.options.Given.Source, a.stringFlag(&o.Hosts, "hosts", "", "`list` of the hosts, comma-separated: ADDRESS, NAME=ADDRESS or DNS names; their number is the default size")),
+		a.stringFlag(&o.Address, "address", "", "`address`, subnet or interface of this host (default: the one in -hosts, or on the route to them)"),
+		&cli.BoolFlag{Name: "new", Destination: &o.New, Usage: "let the listed hosts found the cluster, if it never existed"},
+		a.stringFlag(&o.TLSDir, "tls-dir", "", "`directory` for the certificates from the secret (default: /var/lib/elastic-etcd/tls for a unit, else DATA-DIR.tls)"),
+		a.durationFlag(&o.CertLifetime, "cert-lifetime", 365*24*time.Hour, "how long these certificates are valid; they are renewed after half of it"),
+	)
 }
 
 func (a *app) hostFlags() []cli.Flag {
@@ -65,7 +78,7 @@ func (a *app) membershipFlags() []cli.Flag {
 	o := &a.options
 	return help.Group("Membership",
 		a.stringFlag(&o.Strategy, "join-strategy", string(joiner.Replace), "`prepare|add|replace|prune`: what this host may change to join"),
-		a.intFlag(&o.ClusterSize, "cluster-size", joiner.SizeOfDiscovery, "maximum `number` of voters (-1: the size of the discovery token, 0: no limit)"),
+		tracked(&o.Given.ClusterSize, a.intFlag(&o.ClusterSize, "cluster-size", joiner.SizeOfDiscovery, "maximum `number` of voters (-1: the size of the discovery token, 0: no limit)")),
 		a.stringFlag(&o.Learner, "learner", string(joiner.LearnerAuto), "`auto|always|never`: join as a learner first; auto does if elastic-etcd promote follows, and for the second member"),
 		a.stringFlag(&o.StaleData, "stale-data", "archive", "`archive|refuse`: what to do with the data of a member that the cluster removed"),
 		a.stringFlag(&o.Unrelated, "unrelated", "", "`list` of cluster IDs and URLs, comma-separated, that have nothing to do with this cluster, though they are at its addresses"),

@@ -23,6 +23,9 @@ func (a *app) open(s settings.Settings) (*host.Host, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, warning := range s.Warnings {
+		log.Warn(warning)
+	}
 	r := logging.NewReporter(log)
 	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), log)
 	if conf, _ := hostconf.Read(a.hostRoot); conf != nil {

@@ -31,6 +31,9 @@ func rightsOfMember(s settings.Settings) sandbox.Rights {
 // rightsToStart returns what a decision about the start of etcd needs.
 func rightsToStart(s settings.Settings) sandbox.Rights {
 	r := rightsOfMember(s).AlsoWriting(datadir.Paths(s.Policy.DataDir, s.Policy.WALDir)...)
+	if s.Certs != nil {
+		r = r.AlsoWriting(string(s.Certs.Dir))
+	}
 	if s.Policy.WALDir != "" {
 		r = r.AlsoWriting(filepath.Dir(s.Policy.WALDir)) // for its archive
 	}

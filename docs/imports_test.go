@@ -73,8 +73,8 @@ func TestImports(t *testing.T) {
 
 // floors order the packages below internal/, the lowest first, as docs/architecture.md shows them.
 var floors = [][]string{
-	{"account", "atomicfile", "environ", "etcdctl", "format", "jump", "launch", "pause", "progress", "reasons", "temporary"},
-	{"etcdconf", "exit"},
+	{"account", "address", "atomicfile", "environ", "etcdctl", "format", "jump", "launch", "pause", "progress", "reasons", "secret", "temporary"},
+	{"etcdconf", "exit", "hostcerts"},
 	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "laststart", "sandbox", "startcheck"},
 	{"hostconf", "logging", "render", "settings"},
 	{"explain", "serve", "target"},

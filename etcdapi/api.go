@@ -7,6 +7,7 @@ package etcdapi
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net/http"
 	"sync"
@@ -45,6 +46,9 @@ type Config struct {
 	// Client are the TLS files for client ports, Peer those for peer ports. A zero Peer
 	// means the same files as Client.
 	Client, Peer TLSFiles
+	// ClientTLS and PeerTLS, if set, are used instead of reading Client and Peer, for certificates
+	// that are signed in memory. The files must be named all the same: they appear in messages.
+	ClientTLS, PeerTLS *tls.Config
 	// PeerAutoTLS reports that the members have --peer-auto-tls. Peer is then not used.
 	PeerAutoTLS bool
 	// As are the credentials for clusters with auth on.
@@ -113,11 +117,11 @@ type API struct {
 // New creates an API. It reads the TLS files and checks the endpoints. Errors name the
 // file or the endpoint. New opens no connection.
 func New(cfg Config) (*API, error) {
-	clientTLS, clientDates, err := cfg.Client.load()
+	clientTLS, clientDates, err := cfg.Client.loadUnless(cfg.ClientTLS)
 	if err != nil {
 		return nil, fmt.Errorf("TLS to client ports: %w", err)
 	}
-	peerTLS, peerDates, err := cfg.peerFiles().load()
+	peerTLS, peerDates, err := cfg.peerFiles().loadUnless(cfg.PeerTLS)
 	if err != nil {
 		return nil, fmt.Errorf("TLS to peer ports: %w", err)
 	}
@@ -159,6 +163,14 @@ func New(cfg Config) (*API, error) {
 		return nil, err
 	}
 	return a, nil
+}
+
+// loadUnless reads the files unless there is a configuration already.
+func (f TLSFiles) loadUnless(given *tls.Config) (*tls.Config, *certfile.Dates, error) {
+	if given != nil {
+		return given.Clone(), nil, nil
+	}
+	return f.load()
 }
 
 func (cfg Config) peerFiles() TLSFiles {

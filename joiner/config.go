@@ -23,6 +23,9 @@ type EtcdConfig struct {
 	InitialCluster           []Peer // empty when etcd resumes from its data dir
 	InitialClusterState      string // StateNew or StateExisting
 	InitialClusterToken      string // only when founding
+	// More are settings that follow from this host's address and the cluster's secret. No decision
+	// depends on them.
+	More []Setting `json:"-"`
 }
 
 // Peer is one "name=url[,name=url]" entry of an initial cluster.
@@ -55,6 +58,7 @@ func (c EtcdConfig) Settings() []Setting {
 		{"initial-cluster-state", c.InitialClusterState},
 		{"initial-cluster-token", c.InitialClusterToken},
 	}
+	all = append(all, c.More...)
 	set := all[:0]
 	for _, s := range all {
 		if s.Value != "" {

@@ -14,18 +14,20 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/account"
 	"github.com/sttts/elastic-etcd/internal/launch"
+	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
 // Source is the form in which etcd gets a setting.
 type Source int
 
-// The sources. Default is for a value that etcd derives.
+// The sources. Default is for a value that etcd derives, and Derived for one that elastic-etcd does.
 const (
 	Default Source = iota
 	Variable
 	Flag
 	YAML
+	Derived
 )
 
 // Value is one setting of etcd.
@@ -56,6 +58,8 @@ type Config struct {
 	Unread error
 	// Vouched is the operator's word that a wrapper which cannot be followed passes variables on.
 	Vouched bool
+	// Release is that of etcd, if it is known. One key of the configuration file depends on it.
+	Release joiner.Release
 
 	unit     generator.Unit
 	process  generator.Process

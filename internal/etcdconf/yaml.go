@@ -12,7 +12,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/account"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // document is a mapping of a configuration file. etcd converts the file to JSON, and decodes that.
@@ -178,32 +177,4 @@ func checkType(flag string, raw json.RawMessage) error {
 		return errors.New("etcd wants true or false here, without quotes")
 	}
 	return nil
-}
-
-// Merged returns the configuration file with a decision in place of the settings by which etcd
-// would find a cluster itself. Other keys keep their values, even those that no etcd knows.
-func (c Config) Merged(d joiner.EtcdConfig) ([]byte, error) {
-	if c.Unread != nil {
-		return nil, c.Unread
-	}
-	merged := document{}
-	for key, raw := range c.document {
-		if lower := strings.ToLower(key); !slices.Contains(bootstrap, lower) && lower != "discovery-config" {
-			merged[key] = raw
-		}
-	}
-	for _, s := range d.Settings() {
-		if err := merged.set(s); err != nil {
-			return nil, err
-		}
-	}
-	return yaml.Marshal(merged)
-}
-
-// set replaces a setting in all its spellings.
-func (d document) set(s joiner.Setting) error {
-	raw, err := json.Marshal(s.Value)
-	maps.DeleteFunc(d, func(key string, _ json.RawMessage) bool { return strings.EqualFold(key, s.Flag) })
-	d[s.Flag] = raw
-	return err
 }

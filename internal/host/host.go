@@ -74,7 +74,7 @@ func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
 	if h.Sources, err = s.Sources.Connect(); err != nil {
 		return nil, err
 	}
-	h.API, err = etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, ClientPort: s.ClientPort, Client: s.Client, Peer: s.Peer, PeerAutoTLS: s.PeerAutoTLS, As: s.Credentials, Own: s.Policy.PeerURLs, Thorough: s.Thorough})
+	h.API, err = etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, ClientPort: s.ClientPort, Client: s.Client, Peer: s.Peer, ClientTLS: s.ClientTLS, PeerTLS: s.PeerTLS, PeerAutoTLS: s.PeerAutoTLS, As: s.Credentials, Own: s.Policy.PeerURLs, Thorough: s.Thorough})
 	if err != nil {
 		return nil, exit.Usagef("%w", err)
 	}
@@ -114,6 +114,9 @@ func (h *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
 func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
 	h.resumes = true
 	plan, err := h.Run(ctx, joiner.Run)
+	if err == nil && plan.Step == joiner.StepEmit {
+		plan.Config.More = h.Settings.Derived
+	}
 	if err == nil && plan.Step == joiner.StepEmit && h.Last.Disk.State == joiner.DiskFresh {
 		if err := h.makeDirs(); err != nil { // for a member that was added by hand
 			h.Reporter.Log.Warn(err)

@@ -16,7 +16,7 @@ import (
 func (o Options) endpoints() []string {
 	secure := func(u string) bool { return strings.HasPrefix(u, "https://") }
 	scheme := "http://"
-	if o.Client != (etcdapi.TLSFiles{}) || slices.ContainsFunc(o.OwnClientURLs, secure) {
+	if o.Client != (etcdapi.TLSFiles{}) || o.Fleet.SecretFile != "" || slices.ContainsFunc(o.OwnClientURLs, secure) {
 		scheme = "https://"
 	}
 	list := SplitList(o.Sources.Endpoints)
@@ -42,7 +42,7 @@ func withPort(address string, port int) string {
 // peerScheme returns the scheme of a bare peer address: that of this host's peer URL or, on a host
 // that has none, https if anything is set for TLS.
 func (s Settings) peerScheme() string {
-	if !s.Policy.Announces && (s.Client != etcdapi.TLSFiles{} || s.Peer != etcdapi.TLSFiles{} || s.PeerAutoTLS) {
+	if !s.Policy.Announces && (s.Secret || s.Client != etcdapi.TLSFiles{} || s.Peer != etcdapi.TLSFiles{} || s.PeerAutoTLS) {
 		return "https"
 	}
 	scheme, _, _ := strings.Cut(s.Policy.PeerURLs[0], "://")

@@ -23,6 +23,7 @@ type Options struct {
 	Landlock                string
 
 	Sources SourceOptions
+	Fleet   FleetOptions
 
 	Strategy, Learner    string
 	ClusterSize          int
@@ -43,7 +44,7 @@ type Options struct {
 // Given records which flags were set explicitly, for those where that matters even if the value is
 // the default.
 type Given struct {
-	Name, PeerURLs, DataDir, WALDir, ClientPort bool
+	Name, PeerURLs, DataDir, WALDir, ClientPort, ClusterSize bool
 	// Source is true for any flag that says where the cluster is.
 	Source bool
 }
@@ -61,6 +62,18 @@ type SourceOptions struct {
 	V3                          discovery.V3Config
 	V3Endpoints, V3PasswordFile string
 }
+
+// FleetOptions are the flags that are the same on all hosts, and from which each derives its own
+// name, URLs and certificates. Package target does that.
+type FleetOptions struct {
+	SecretFile, Address, Hosts string
+	New                        bool
+	TLSDir                     string
+	CertLifetime               time.Duration
+}
+
+// Given reports whether anything is to be derived.
+func (f FleetOptions) Given() bool { return f.SecretFile != "" || f.Address != "" || f.Hosts != "" }
 
 // Login is the user of an etcd with auth enabled. User is NAME or, as for etcdctl, NAME:PASSWORD.
 type Login struct{ User, PasswordFile string }

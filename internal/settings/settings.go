@@ -3,6 +3,7 @@
 package settings
 
 import (
+	"crypto/tls"
 	"os"
 	"path/filepath"
 	"time"
@@ -12,7 +13,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/hostcerts"
 	"github.com/sttts/elastic-etcd/internal/laststart"
+	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/startcheck"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/preflight"
@@ -20,27 +23,33 @@ import (
 
 // Settings are the validated Options.
 type Settings struct {
-	Policy          joiner.Policy
-	Sources         Sources
-	Endpoints       []string // client URLs from -endpoints
-	ClientPort      int
-	Client          etcdapi.TLSFiles    // for requests to client ports
-	Peer            etcdapi.TLSFiles    // for requests to peer ports
-	OwnCerts        preflight.Files     // the TLS files that this host's etcd presents to its peers
-	PeerAutoTLS     bool                // the peer ports have self-signed certificates
-	Dialer          *etcdapi.PeerDialer // how this host's etcd connects to its peers; nil unless it is about to start
-	OwnClientURLs   []string            // what it advertises to clients, if known
-	Next            startcheck.Etcd     // the etcd that starts after the decision; zero if none does
-	Credentials     etcdapi.Credentials
-	Etcd            etcdbin.Source // how to find the version of this host's etcd
-	Snapshots       backup.Store   // where a snapshot is saved before a member is removed
-	Timeout         time.Duration
-	HistoryDir      string
-	LastStart       laststart.Memory
-	Slips           []string // mistyped lines in the files of the unit
-	Thorough        bool     // wait for every address to answer
-	NoDataDir       string   // why the data dir is unknown, if this host should have one
-	SkipsDeniedData bool     // continue without the data dir if this user may not read it
+	Policy             joiner.Policy
+	Sources            Sources
+	Endpoints          []string // client URLs from -endpoints
+	ClientPort         int
+	Client             etcdapi.TLSFiles    // for requests to client ports
+	Peer               etcdapi.TLSFiles    // for requests to peer ports
+	OwnCerts           preflight.Files     // the TLS files that this host's etcd presents to its peers
+	PeerAutoTLS        bool                // the peer ports have self-signed certificates
+	Dialer             *etcdapi.PeerDialer // how this host's etcd connects to its peers; nil unless it is about to start
+	OwnClientURLs      []string            // what it advertises to clients, if known
+	Next               startcheck.Etcd     // the etcd that starts after the decision; zero if none does
+	Secret             bool                // -secret-file is given
+	CAs                secret.CAs          // of that file; nil without one, or if it cannot be used
+	Certs              *hostcerts.Host     // what this host signs for its etcd; nil without CAs, and on a host that is no member
+	ClientTLS, PeerTLS *tls.Config         // signed in memory; if nil, Client and Peer are read
+	Derived            []joiner.Setting    // the settings of etcd that follow from the address and the secret
+	Warnings           []string            // mistakes in spite of which a host with data starts
+	Credentials        etcdapi.Credentials
+	Etcd               etcdbin.Source // how to find the version of this host's etcd
+	Snapshots          backup.Store   // where a snapshot is saved before a member is removed
+	Timeout            time.Duration
+	HistoryDir         string
+	LastStart          laststart.Memory
+	Slips              []string // mistyped lines in the files of the unit
+	Thorough           bool     // wait for every address to answer
+	NoDataDir          string   // why the data dir is unknown, if this host should have one
+	SkipsDeniedData    bool     // continue without the data dir if this user may not read it
 }
 
 // Read validates the options of a host that is a member or wants to join. root is the directory
@@ -63,6 +72,7 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 		Peer:          o.peerFiles(),
 		PeerAutoTLS:   o.PeerAutoTLS,
 		OwnClientURLs: o.OwnClientURLs,
+		Secret:        o.Fleet.SecretFile != "",
 		Timeout:       o.Timeout,
 		HistoryDir:    o.HistoryDir,
 	}
@@ -131,6 +141,7 @@ func (s Settings) FounderConfig() joiner.EtcdConfig {
 		InitialCluster:           []joiner.Peer{{Name: p.Name, URLs: p.PeerURLs}},
 		InitialClusterState:      joiner.StateNew,
 		InitialClusterToken:      s.Sources.Founding.Token,
+		More:                     s.Derived,
 	}
 }
 

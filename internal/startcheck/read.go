@@ -49,7 +49,7 @@ func settingsOf(conf etcdconf.Config) map[string]setting {
 	all := map[string]setting{}
 	for _, flag := range conf.Flags() {
 		v, _ := conf.Lookup(flag)
-		all[flag] = setting{Value: v, onHost: conf.OnHost(flag), opaque: replaced.MatchString(flag) || misread && v.From == etcdconf.Flag && v.Text == "true"}
+		all[flag] = setting{Value: v, onHost: conf.OnHost(flag), opaque: replaced.MatchString(flag) || v.From == etcdconf.Derived || misread && v.From == etcdconf.Flag && v.Text == "true"}
 	}
 	return all
 }

@@ -1,9 +1,6 @@
 package target
 
 import (
-	"strings"
-
-	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/startcheck"
@@ -15,12 +12,7 @@ import (
 func (t *Target) next(p joiner.Policy, env environ.Vars) startcheck.Etcd {
 	conf := t.Etcd
 	if t.Name == "" && len(conf.Flags()) == 0 {
-		u := generator.Unit{Environment: map[string]string{}}
-		for _, kv := range env {
-			name, value, _ := strings.Cut(kv, "=")
-			u.Environment[name] = value
-		}
-		conf = etcdconf.OfUnit(u, "")
+		conf = etcdconf.OfEnviron(env)
 	}
 	e := startcheck.Of(t.Unit, conf)
 	e.DataDir, e.WALDir = p.DataDir, p.WALDir

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 
@@ -21,10 +22,19 @@ import (
 
 // Complete fills in the options for which no flag was given with what the unit sets for etcd.
 func (t *Target) Complete(o settings.Options) (settings.Options, error) {
+	return t.complete(o, nil, true)
+}
+
+// complete is Complete for a host that must be a member, or else for any host.
+func (t *Target) complete(o settings.Options, env environ.Vars, member bool) (settings.Options, error) {
 	if t.Etcd.Unread != nil {
 		return o, exit.Refused(t.unread())
 	}
 	if err := t.checkTrusted(o); err != nil {
+		return o, err
+	}
+	o, err := t.derive(o, env, member)
+	if err != nil {
 		return o, err
 	}
 	if name := t.Etcd.Get("name"); name != "" && !o.Given.Name {
@@ -45,25 +55,49 @@ func (t *Target) Complete(o settings.Options) (settings.Options, error) {
 
 // StartSettings returns the settings with which the unit would start etcd.
 func (t *Target) StartSettings(o settings.Options, env environ.Vars, root string) (s settings.Settings, err error) {
-	if o, err = t.Complete(o); err != nil {
+	if o, err = t.complete(o, env, true); err != nil {
 		return s, err
 	}
 	if err := t.check(); err != nil {
 		return s, exit.Refused(err)
 	}
-	if s, err = settings.Read(o, env, root); err != nil {
+	if s, err = readToStart(o, env, root); err != nil {
 		return s, err
 	}
 	s = t.withEtcd(t.withPeerAccess(t.withPeerFiles(s), o))
 	s.Dialer = t.dialer(s, o)
+	if s, err = t.withSecretToStart(s, o); err != nil {
+		return s, err
+	}
 	s.Policy.Unit, s.Next = t.Name, t.next(s.Policy, env)
 	return t.withClientFiles(s), nil
+}
+
+// readToStart is settings.Read, except that a host with data starts without its password: it needs
+// none to resume.
+func readToStart(o settings.Options, env environ.Vars, root string) (settings.Settings, error) {
+	s, err := settings.Read(o, env, root)
+	if _, bad := o.Login.Credentials(env); bad == nil || o.Login.PasswordFile == "" || !hasData(o.DataDirOrDefault()) {
+		return s, err
+	}
+	o.Login = settings.Login{}
+	s, again := settings.Read(o, env, root)
+	if again != nil {
+		return s, err
+	}
+	s.Warnings = append(s.Warnings, err.Error())
+	return s, nil
+}
+
+func hasData(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, "member", "snap"))
+	return dir != "" && err == nil
 }
 
 // MemberSettings returns the settings for a command that acts on this host's member while its etcd
 // runs.
 func (t *Target) MemberSettings(o settings.Options, env environ.Vars, root string) (s settings.Settings, err error) {
-	if o, err = t.Complete(o); err != nil {
+	if o, err = t.complete(o, env, true); err != nil {
 		return s, err
 	}
 	if s, err = settings.Read(o, env, root); err != nil {
@@ -72,22 +106,25 @@ func (t *Target) MemberSettings(o settings.Options, env environ.Vars, root strin
 	s.Policy.Unit, s.Policy.DataDirOfUnit = t.Name, t.Etcd.Get("data-dir") != ""
 	s.Etcd = etcdbin.Source{Given: true} // etcd runs already
 	s.Thorough = true                    // the decision needs to know all learners and possible leaders
-	return t.withClientFiles(t.withPeerAccess(s, o)), nil
+	s, err = t.withSecret(t.withPeerAccess(s, o), o)
+	return t.withClientFiles(s), err
 }
 
 // ObserverSettings returns the settings for a read-only command, which may run on any host that can
 // reach the cluster.
 func (t *Target) ObserverSettings(o settings.Options, env environ.Vars, root string) (s settings.Settings, err error) {
-	if errors.Is(t.Etcd.Unread, fs.ErrPermission) && o.Given.Source { // an ordinary user can still ask the cluster
+	if errors.Is(t.Etcd.Unread, fs.ErrPermission) && o.Given.Source && !o.Fleet.Given() { // an ordinary user can still ask the cluster
 		s, err = settings.ReadUnnamed(o, env, root)
 		s.Policy.Unit, s.Policy.DataDir, s.NoDataDir = t.Name, "", t.Etcd.Unread.Error()+": run this command with sudo"
 		return s.ReadOnly(), err
 	}
-	if o, err = t.Complete(o); err != nil {
+	if o, err = t.complete(o, env, false); err != nil {
 		return s, err
 	}
-	s, err = settings.ReadUnnamed(o, env, root)
-	s = t.withClientFiles(t.withPeerAccess(s, o))
+	if s, err = settings.ReadUnnamed(o, env, root); err == nil {
+		s, err = t.withSecret(t.withPeerAccess(s, o), o)
+	}
+	s = t.withClientFiles(s)
 	s.Policy.Unit = t.Name
 	return t.withKnownDataDir(t.withPeerFiles(t.withEtcd(s)), o.DataDir != "").ReadOnly(), err
 }

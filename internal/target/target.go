@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/hostcerts"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
 )
 
@@ -34,9 +35,11 @@ type Target struct {
 	HostRoot string        // the root directory of the host's configuration
 	Patience time.Duration // how long a reload may be retried
 
-	envFileGiven bool // --env-file was given
-	unitUnknown  bool // systemd runs, but could not be asked about the unit
-	reload       bool // reload systemd after writing the drop-in
+	certsDir     hostcerts.Dir // "" if the certificates lie beside the data dir
+	fleet        fleet         // see derive
+	envFileGiven bool          // --env-file was given
+	unitUnknown  bool          // systemd runs, but could not be asked about the unit
+	reload       bool          // reload systemd after writing the drop-in
 }
 
 // ApplyOptions say where the apply command writes the configuration of a unit.
@@ -56,8 +59,9 @@ func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 		Name:    name,
 		DropIn:  generator.DropInPath(filepath.Join(root, o.RuntimeDir), name, generator.DropInName),
 		EnvFile: o.EnvFile, envFileGiven: o.EnvFile != "",
-		Files:  etcdconf.FilesOf(root, name),
-		reload: root == "" && !o.NoReload,
+		certsDir: certsDirOf(root, name),
+		Files:    etcdconf.FilesOf(root, name),
+		reload:   root == "" && !o.NoReload,
 	}
 	if t.EnvFile == "" {
 		t.EnvFile = filepath.Join(root, "/run/elastic-etcd", name+".env")
@@ -85,7 +89,7 @@ func Named(ctx context.Context, name string) (*Target, error) {
 	if err := generator.CheckUnit(name); err != nil {
 		return nil, exit.Usagef("--unit: %w", err)
 	}
-	t := &Target{Name: name}
+	t := &Target{Name: name, certsDir: certsDirOf("", name)}
 	if err := t.load(ctx); err != nil {
 		return nil, exit.Unexpected(err)
 	}
@@ -96,7 +100,7 @@ func Named(ctx context.Context, name string) (*Target, error) {
 // configuration files stand in for what the unit would set. That is an error only if the unit was
 // named explicitly, or if systemd runs and the command changes something.
 func Configured(ctx context.Context, conf *hostconf.Config) (*Target, error) {
-	t := &Target{Name: conf.Unit, EnvFile: conf.Variables().Get(environ.OfFlag("env-file"))}
+	t := &Target{certsDir: certsDirOf(conf.Root, conf.Unit), Name: conf.Unit, EnvFile: conf.Variables().Get(environ.OfFlag("env-file"))}
 	if conf.Root == "" {
 		if err := t.load(ctx); err != nil && (conf.UnitGiven || conf.ForChange && systemdRuns()) {
 			t.Close()

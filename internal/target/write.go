@@ -72,7 +72,7 @@ func (t *Target) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (
 	case len(overridden) > 0:
 		logf("an EnvironmentFile= of %s sets %s and overrides a drop-in: writing the variables to %s", t.Name, overridden, t.EnvFile)
 		o.EnvironmentFile = t.EnvFile
-	case t.envFileGiven || t.Unit.Outranked() || d.Command != "" || d.OwnFile != nil:
+	case t.envFileGiven || t.Unit.Outranked() || d.Command != "" || len(d.Variables.More) > 0 || d.OwnFile != nil:
 		o.EnvironmentFile = t.EnvFile
 	default:
 		return o, nil
@@ -155,7 +155,7 @@ func (t *Target) Deliverable(c joiner.EtcdConfig) error {
 	switch {
 	case d.Merged != nil:
 		return atomicfile.CanWrite(t.Files.Merged, maxConfigSize+len(d.Merged))
-	case t.envFileGiven || t.Unit.Outranked() || t.Unit.Beats(c, t.EnvFile) || d.Command != "" || d.OwnFile != nil:
+	case t.envFileGiven || t.Unit.Outranked() || t.Unit.Beats(c, t.EnvFile) || d.Command != "" || len(d.Variables.More) > 0 || d.OwnFile != nil:
 		return atomicfile.CanWrite(t.EnvFile, maxConfigSize)
 	}
 	return nil

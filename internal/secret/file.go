@@ -1,0 +1,89 @@
+package secret
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"unicode"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+)
+
+// maxSecrets is enough for a rotation: the old one and the new one.
+const maxSecrets = 2
+
+// ReadFile returns the CAs of the secrets in a file, in its order.
+func ReadFile(path string) (CAs, error) {
+	if Resembles(path) {
+		return nil, errors.New("this is the secret itself, which other users can see in a command line or a variable: give the file that holds it")
+	}
+	text, err := boundedfile.Read(path)
+	if err != nil {
+		return nil, err
+	}
+	return ParseFile(path, text)
+}
+
+// ParseFile reads the content of a secret file: a secret on each line, as editors, shells and vaults
+// leave it. name is for messages.
+func ParseFile(name string, content []byte) (all CAs, err error) {
+	text := string(content)
+	if strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") { // UTF-16, from PowerShell's ">"
+		text = strings.ReplaceAll(text[2:], "\x00", "")
+	}
+	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
+	for n, line := range lines {
+		line, _, _ = strings.Cut(line, "#")
+		if line = strings.Map(withoutWrapping, line); line == "" {
+			continue
+		}
+		s, err := Parse(line)
+		if err != nil {
+			return nil, fmt.Errorf("%s:%d: %w", name, n+1, err)
+		}
+		ca, err := s.CA()
+		if err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(all, func(other *CA) bool { return other.ID == ca.ID }) {
+			all = append(all, ca)
+		}
+	}
+	switch {
+	case len(all) == 0:
+		return nil, fmt.Errorf("%s has no secret: elastic-etcd secret new makes one", name)
+	case len(all) > maxSecrets:
+		return nil, fmt.Errorf("%s has %d secrets: it holds one, and two during a rotation", name, len(all))
+	}
+	return all, nil
+}
+
+// withoutWrapping drops blanks, quotes and invisible marks such as a BOM. No secret has them.
+func withoutWrapping(r rune) rune {
+	if unicode.IsSpace(r) || unicode.In(r, unicode.Cf, unicode.Quotation_Mark) || r == '`' {
+		return -1
+	}
+	return r
+}
+
+// ErrExposed is in the error for a secret file that other users can read.
+var ErrExposed = errors.New("other users can read the secret")
+
+// CheckPrivate returns an error if users other than root and its owner can read a secret file.
+func CheckPrivate(path string) error {
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() { // a pipe has one reader
+		return nil
+	}
+	others := info.Mode().Perm() & 0o044
+	if info.Sys().(*syscall.Stat_t).Gid == 0 { // as the credentials of systemd have it
+		others &^= 0o040
+	}
+	if others != 0 {
+		return fmt.Errorf("%w in %s (mode %04o), and so own the cluster", ErrExposed, path, info.Mode().Perm())
+	}
+	return nil
+}

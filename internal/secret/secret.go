@@ -1,0 +1,81 @@
+// Package secret is the one secret of a cluster, and the CA that follows from it. Every host derives
+// the same CA and signs its own certificates, so there is no signing service.
+//
+// The text of a secret and the derivation are stored formats, which docs/trust.md specifies.
+package secret
+
+import (
+	"bytes"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base32"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+const (
+	family      = "elastic-etcd-"
+	prefix      = family + "1-"
+	keySize     = 32
+	checksumLen = 3 // bytes; with them, the text needs no padding
+)
+
+// encoding has neither capitals nor the digits that look like letters.
+var encoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
+
+// Secret is 256 random bits. They are behind a function, so that neither a log nor JSON can show them.
+type Secret struct{ key func() []byte }
+
+// New returns a new secret.
+func New() Secret {
+	key := make([]byte, keySize)
+	rand.Read(key)
+	return of(key)
+}
+
+func of(key []byte) Secret { return Secret{func() []byte { return key }} }
+
+// Reveal returns the line that a secret file holds.
+func (s Secret) Reveal() string {
+	return prefix + encoding.EncodeToString(slices.Concat(s.key(), checksum(s.key())))
+}
+
+func checksum(key []byte) []byte {
+	sum := sha256.Sum256(slices.Concat([]byte(prefix), key))
+	return sum[:checksumLen]
+}
+
+// Resembles reports whether a text has a secret in it, as when one is given in place of its file.
+func Resembles(text string) bool {
+	_, rest, found := strings.Cut(text, prefix)
+	return found && len(rest) > keySize && !strings.ContainsAny(rest[:keySize], "/.-")
+}
+
+// Parse reads the text of a secret. Its errors never quote it.
+func Parse(text string) (Secret, error) {
+	text = strings.ToLower(text)
+	encoded, known := strings.CutPrefix(text, prefix)
+	want := encoding.EncodedLen(keySize + checksumLen)
+	switch {
+	case !known && laterFormat(text):
+		return Secret{}, errors.New("the secret has a typing error in its prefix, or the format of a later elastic-etcd")
+	case !known && len(text) > want && len(text) < want+2*len(prefix):
+		return Secret{}, errors.New("the secret has a typing error: it must begin with " + prefix)
+	case !known:
+		return Secret{}, errors.New("this is not a secret, which begins with " + prefix + ": elastic-etcd secret new makes one")
+	case len(encoded) != want:
+		return Secret{}, fmt.Errorf("the secret has a typing error or is cut: it has %d characters instead of %d", len([]rune(text)), len(prefix)+want)
+	}
+	raw, err := encoding.DecodeString(encoded)
+	if err != nil || len(raw) != keySize+checksumLen || !bytes.Equal(raw[keySize:], checksum(raw[:keySize])) {
+		return Secret{}, errors.New("the secret has a typing error: its checksum does not match")
+	}
+	return of(raw[:keySize]), nil
+}
+
+func laterFormat(text string) bool {
+	rest, is := strings.CutPrefix(text, family)
+	return is && len(rest) > 1 && rest[0] >= '2' && rest[0] <= '9' && rest[1] == '-'
+}
