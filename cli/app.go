@@ -118,7 +118,7 @@ func (a *app) root() *cli.Command {
 		Action:      a.withEnv(decide.run),
 		Commands: []*cli.Command{
 			statusCommand(a), planCommand(a), explainCommand(a), adoptCommand(a), checkConfigCommand(a), metricsCommand(a),
-			holdCommand(a), upgradeCheckCommand(a), leaveCommand(a), evictCommand(a), repairCommand(a),
+			maintainCommand(a), holdCommand(a), upgradeCheckCommand(a), leaveCommand(a), evictCommand(a), repairCommand(a),
 			secretCommand(a), snapshotCommand(a), restoreCommand(a), recoverCommand(a), discoveryCommand(a),
 			applyCommand(a), promoteCommand(a), fleetLockCommand(a), generatorCommand(a), refuseCommand(a),
 			completionCommand(a), completeCommand(a), versionCommand(a),

@@ -14,7 +14,9 @@ func secretCommand(a *app) *cli.Command {
 		Name:      "secret",
 		Usage:     "make the secret of a cluster",
 		UsageText: "elastic-etcd secret COMMAND",
-		Action:    needsCommand,
+		Description: `EXAMPLE:
+   elastic-etcd secret new >etcd.secret`,
+		Action: needsCommand,
 		Commands: []*cli.Command{a.command(&cli.Command{
 			Name:      "new",
 			Usage:     "print a new secret",

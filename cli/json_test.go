@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/explain"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/maintain"
 	"github.com/sttts/elastic-etcd/internal/render"
 	"github.com/sttts/elastic-etcd/internal/tokens"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -27,6 +28,7 @@ var printsNoJSON = []string{
 	"fleetlock",                    // a log
 	"metrics",                      // for Prometheus
 	"discovery", "serve", "delete", // a log, or nothing
+	"secret",                       // a line for a file
 	"snapshot",                     // its commands do
 	"recover", "collect", "verify", // plan does, collect always prints JSON, and the exit code of verify says all
 }
@@ -38,7 +40,7 @@ func TestJSONEverywhere(t *testing.T) {
 	var check func(name string, c *cli.Command)
 	check = func(name string, c *cli.Command) {
 		formats := slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), "o") })
-		if formats == slices.Contains(printsNoJSON, c.Name) {
+		if formats == (slices.Contains(printsNoJSON, c.Name) || strings.HasPrefix(name, "elastic-etcd secret ")) {
 			t.Errorf("%s: -o is there: %v", name, formats)
 		}
 		if formats && !strings.Contains(page, "\n| `"+name+"` | ") {
@@ -54,7 +56,7 @@ func TestJSONEverywhere(t *testing.T) {
 // TestJSONKeys: docs/json.md has every key of the objects that it describes.
 func TestJSONKeys(t *testing.T) {
 	page := jsonPage(t)
-	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, hostconf.ReportJSON{}, hostconf.FindingJSON{}, adopt.Report{}} {
+	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, hostconf.ReportJSON{}, hostconf.FindingJSON{}, adopt.Report{}, maintain.Report{}, maintain.Deed{}} {
 		of := reflect.TypeOf(v)
 		for i := range of.NumField() {
 			field := of.Field(i)

@@ -28,12 +28,17 @@ func rightsOfMember(s settings.Settings) sandbox.Rights {
 	return rightsToWatch().AlsoWriting(s.Snapshots.Dir, decisionlog.Dir(s.HistoryDir))
 }
 
+// rightsToMaintain returns what a command needs that also renews the certificates.
+func rightsToMaintain(s settings.Settings) sandbox.Rights {
+	if s.Certs == nil {
+		return rightsOfMember(s)
+	}
+	return rightsOfMember(s).AlsoWriting(string(s.Certs.Dir))
+}
+
 // rightsToStart returns what a decision about the start of etcd needs.
 func rightsToStart(s settings.Settings) sandbox.Rights {
-	r := rightsOfMember(s).AlsoWriting(datadir.Paths(s.Policy.DataDir, s.Policy.WALDir)...)
-	if s.Certs != nil {
-		r = r.AlsoWriting(string(s.Certs.Dir))
-	}
+	r := rightsToMaintain(s).AlsoWriting(datadir.Paths(s.Policy.DataDir, s.Policy.WALDir)...)
 	if s.Policy.WALDir != "" {
 		r = r.AlsoWriting(filepath.Dir(s.Policy.WALDir)) // for its archive
 	}

@@ -79,7 +79,7 @@ var floors = [][]string{
 	{"hostconf", "logging", "render", "settings"},
 	{"explain", "serve", "target"},
 	{"configure", "host"},
-	{"adopt", "disaster", "tokens"},
+	{"adopt", "disaster", "maintain", "tokens"},
 }
 
 // TestFloors: a package below internal/ imports only lower floors, and a public one only the

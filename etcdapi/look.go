@@ -243,6 +243,9 @@ func (l *probe) failures(clusters []joiner.Cluster) []joiner.Failure {
 			if failsByAutoTLS(err) {
 				f.AutoTLS = string(ans.port)
 			}
+			if f.Secret = foreignSecret(err); f.Secret != "" {
+				f.Error += fmt.Sprintf(": it has the secret %s, so this host has no secret or that of another cluster", f.Secret)
+			}
 			f.Dated = f.Denied == joiner.TLSFailed && f.AutoTLS == "" && certfile.OutOfDate(err)
 			f.Rotates = f.Denied == joiner.AuthFailed && l.api.rotates(err)
 			f.Named = l.known(ans.endpoint) || slices.ContainsFunc(f.Of, l.api.isNamed)

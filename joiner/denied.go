@@ -54,6 +54,9 @@ func (f Failure) text() string {
 
 // hint says what to do about a denial.
 func (f Failure) hint() advice {
+	if f.Secret != "" {
+		return advise("pass the file with the secret %s, which is that of these members, as %s; or name the hosts of your cluster", f.Secret, flagSecretFile)
+	}
 	switch f.AutoTLS {
 	case "":
 		return deniedHint(f.Denied)

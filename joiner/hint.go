@@ -43,6 +43,7 @@ const (
 	flagPeerKeyFile       ownFlag = "peer-key-file"
 	flagPeerTrustedCAFile ownFlag = "peer-trusted-ca-file"
 	flagPeerURLs          ownFlag = "initial-advertise-peer-urls"
+	flagSecretFile        ownFlag = "secret-file"
 	flagTimeout           ownFlag = "timeout"
 	flagUnrelated         ownFlag = "unrelated"
 	flagUser              ownFlag = "user"

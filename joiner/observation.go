@@ -327,6 +327,9 @@ type Failure struct {
 	// AutoTLS is "client" or "peer" if TLS failed because this port shows the self-signed
 	// certificate of etcd's --auto-tls or --peer-auto-tls.
 	AutoTLS string `json:"auto_tls,omitempty"`
+	// Secret is the ID of the secret that has signed the server's certificate, if TLS failed because
+	// this host does not have that secret.
+	Secret string `json:"secret,omitempty"`
 	// Rotates reports that the password was accepted earlier and comes from a file.
 	// After a rotation, the file will have the new one.
 	Rotates bool `json:"rotates,omitempty"`

@@ -37,6 +37,8 @@ const (
 	oneshotFile   = "systemd/usr/lib/systemd/system/elastic-etcd.service"
 	discoveryFile = "systemd/usr/lib/systemd/system/elastic-etcd-discovery.service"
 	socketFile    = "systemd/usr/lib/systemd/system/elastic-etcd-discovery.socket"
+	maintainFile  = "systemd/usr/lib/systemd/system/elastic-etcd-maintain.service"
+	upkeepTimer   = "systemd/usr/lib/systemd/system/elastic-etcd-maintain.timer"
 	metricsFile   = "systemd/usr/lib/systemd/system/elastic-etcd-metrics.service"
 	timerFile     = "systemd/usr/lib/systemd/system/elastic-etcd-metrics.timer"
 	saveFile      = "systemd/usr/lib/systemd/system/elastic-etcd-snapshot.service"
@@ -52,7 +54,7 @@ const (
 
 // TestNoFileUnchecked fails if a file is in none of the lists here.
 func TestNoFileUnchecked(t *testing.T) {
-	checked := []string{"README.md", coreosFile, cloudInitFile, flatcarFile, fcosFile, tlsInitFile, tlsButaneFile, sysextFile, updateFile, etcdTransfer, etcdQuadlet, serverQuadlet, oneshotFile, discoveryFile, socketFile, metricsFile, timerFile, saveFile, dailyFile, holdFile, podmanOrder, fleetLockFile, dropInFile, exampleFile, alertsFile, dashboardFile}
+	checked := []string{"README.md", coreosFile, cloudInitFile, flatcarFile, fcosFile, tlsInitFile, tlsButaneFile, sysextFile, updateFile, etcdTransfer, etcdQuadlet, serverQuadlet, oneshotFile, discoveryFile, socketFile, maintainFile, upkeepTimer, metricsFile, timerFile, saveFile, dailyFile, holdFile, podmanOrder, fleetLockFile, dropInFile, exampleFile, alertsFile, dashboardFile}
 	var found []string
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {

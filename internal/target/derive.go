@@ -168,9 +168,6 @@ func (t *Target) findAddress(o settings.Options, explicit, hosts []address.Host)
 	switch t.fleet.machine = m; {
 	case err == nil:
 		return nil
-	case m.Locals == nil && m.Before.IsValid(): // a sandbox hides the interfaces
-		t.fleet.address = m.Before
-		return nil
 	case errors.Is(err, address.ErrNone):
 		return exit.NotNow(err).About("address")
 	}

@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/maintain"
+)
+
+type maintainCmd struct {
+	*app
+	dryRun bool
+}
+
+func maintainCommand(a *app) *cli.Command {
+	cmd := &maintainCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "maintain",
+		Usage:     "do the upkeep of this host's etcd that is due",
+		UsageText: "elastic-etcd maintain [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		Description: `elastic-etcd-maintain.timer runs it every minute. It renews the certificates from the secret
+after half of their lifetime, which needs no quorum and no restart.
+
+EXAMPLE:
+   elastic-etcd maintain --dry-run
+
+EXIT CODES:
+    0   nothing was due, or it is done
+   75   something is due and must wait: the next run tries again
+   78   something needs a human`,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print what is due, and change nothing"},
+			a.formatFlag(), a.unitFlag(), a.configFlag(),
+		},
+		Action: a.withWholeConfig(cmd.run),
+	})
+}
+
+func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	asJSON, err := cmd.wantsJSON()
+	if err != nil {
+		return err
+	}
+	t, err := cmd.etcdUnit(ctx)
+	if err != nil {
+		return err
+	}
+	defer t.Close()
+	h, err := cmd.openOwnMember(t, cmd.options)
+	if err != nil {
+		return err
+	}
+	defer h.Close()
+	if err := cmd.confineHost(h, rightsToMaintain(h.Settings)); err != nil {
+		return err
+	}
+	run := maintain.Run{Host: h, DryRun: cmd.dryRun}
+	report, failed := run.All(ctx)
+	if len(report.Done) == 0 && !asJSON && (failed != nil || logging.UnderJournal()) { // no line every minute
+		return failed
+	}
+	if err := report.Write(cmd.stdout, asJSON); err != nil {
+		return exit.Unexpected(fmt.Errorf("write the report: %w", err))
+	}
+	return failed
+}

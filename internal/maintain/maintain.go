@@ -1,0 +1,68 @@
+// Package maintain does the upkeep of this host's member. Each chore looks whether it is due, and
+// nearly always finds that it is not.
+package maintain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// chore is one kind of upkeep. It reports what it does by Run.Did, and changes nothing in a dry run.
+type chore struct {
+	name string
+	do   func(context.Context, *Run) error
+}
+
+// chores run in this order. The failure of one does not keep the next from running.
+var chores = []chore{
+	{"certificates", renewCertificates},
+}
+
+// Run is one run of all chores.
+type Run struct {
+	Host   *host.Host
+	DryRun bool
+
+	report Report
+	chore  string // the one that runs
+	// look returns what the chores that need the cluster see of it. They share one observation.
+	look func() (joiner.Observation, error)
+}
+
+// All runs the chores. The error has the exit code of the worst failure.
+func (r *Run) All(ctx context.Context) (Report, error) {
+	r.report = Report{DryRun: r.DryRun, Done: []Deed{}}
+	r.look = sync.OnceValues(func() (joiner.Observation, error) { return r.Host.Observe(ctx) })
+	var failures []error
+	code := joiner.ExitNotNow
+	for _, c := range chores {
+		r.chore = c.name
+		err := c.do(ctx, r)
+		if err == nil {
+			continue
+		}
+		failures = append(failures, fmt.Errorf("%s: %w", c.name, err))
+		if _, classified := errors.AsType[*exit.Error](err); !classified {
+			err = exit.Unexpected(err)
+		}
+		if code == joiner.ExitNotNow {
+			code = exit.Code(err)
+		}
+	}
+	if len(failures) > 0 {
+		return r.report, exit.With(code, errors.Join(failures...))
+	}
+	return r.report, nil
+}
+
+// Did records what a chore has done, or would do in a dry run. The text begins with a verb, as in
+// "renew member.pem".
+func (r *Run) Did(format string, args ...any) {
+	r.report.Done = append(r.report.Done, Deed{r.chore, fmt.Sprintf(format, args...)})
+}

@@ -1,0 +1,41 @@
+package maintain
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/format"
+)
+
+// Report is the output of maintain.
+type Report struct {
+	DryRun bool   `json:"dry_run"`
+	Done   []Deed `json:"done"`
+}
+
+// Deed is one thing that a chore has done.
+type Deed struct {
+	Chore string `json:"chore"`
+	Text  string `json:"text"`
+}
+
+// Write prints the report as text, or as JSON.
+func (r Report) Write(w io.Writer, asJSON bool) error {
+	if asJSON {
+		return format.WriteJSON(w, r)
+	}
+	var b strings.Builder
+	lead := "done:"
+	if r.DryRun {
+		lead = "would"
+	}
+	for _, d := range r.Done {
+		fmt.Fprintln(&b, lead, format.Printable(d.Text))
+	}
+	if len(r.Done) == 0 {
+		b.WriteString("nothing to do\n")
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
