@@ -59,7 +59,7 @@ func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	given, err := adopt.Keep(cmd.givenFlags(c))
+	given, err := adopt.Keep(givenFlags(c))
 	if err != nil {
 		return err
 	}
@@ -82,8 +82,8 @@ func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command) error {
 
 // givenFlags returns the flags that the command line or a variable sets, of those that a
 // configuration can have.
-func (cmd *adoptCmd) givenFlags(c *cli.Command) adopt.Flags {
-	given := adopt.Flags{}
+func givenFlags(c *cli.Command) configure.Flags {
+	given := configure.Flags{}
 	for _, f := range slices.Concat(c.Root().Flags, c.Flags) {
 		if local, is := f.(cli.LocalFlag); f.IsSet() && help.Variable(f) != "" && (!is || !local.IsLocal()) {
 			given[f.Names()[0]] = fmt.Sprint(f.Get())
@@ -108,9 +108,8 @@ func (cmd *adoptCmd) first(ctx context.Context, given adopt.Flags) (none adopt.R
 	if err != nil {
 		return none, err
 	}
-	report, draft := proposal.Report(t.Name, change), proposal.File.Draft()
-	unwired := t.CheckWiring(draft) // the change mends that
-	warnings, err := sortFindings(slices.DeleteFunc(findings(ctx, draft, nil), func(f hostconf.Finding) bool { return slices.Contains(unwired, f) }))
+	report := proposal.Report(t.Name, change)
+	warnings, err := checkDraft(ctx, proposal.File.Draft(), t)
 	if report.Warnings = append(report.Warnings, warnings...); err != nil || !cmd.yes {
 		return report, err
 	}

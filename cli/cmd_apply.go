@@ -105,10 +105,11 @@ func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 		}
 		cmd.forgetRefusal(ctx)
 	}
-	s, err := renewedSettings(func() (settings.Settings, error) { return cmd.startSettings(t) })
+	s, err := renewedSettings(func() (settings.Settings, error) { return cmd.markedSettings(t) })
 	if err != nil {
 		return none, err
 	}
+	cmd.spendMark(s)
 	s.Policy.Standby, s.Policy.Promotes, s.Policy.StartsEtcd = cmd.standby, cmd.promotes, t.StartsEtcd()
 	h, err := cmd.open(s)
 	if err != nil {

@@ -86,7 +86,7 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 		return decisionlog.Report{}, err
 	}
 	defer t.Close()
-	s, err := cmd.startSettings(t)
+	s, err := cmd.markedSettings(t)
 	if err != nil {
 		return decisionlog.Report{}, err
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/hostconf"
 	"github.com/sttts/elastic-etcd/internal/maintain"
 	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/setup"
 	"github.com/sttts/elastic-etcd/internal/tokens"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -56,7 +57,7 @@ func TestJSONEverywhere(t *testing.T) {
 // TestJSONKeys: docs/json.md has every key of the objects that it describes.
 func TestJSONKeys(t *testing.T) {
 	page := jsonPage(t)
-	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, hostconf.ReportJSON{}, hostconf.FindingJSON{}, adopt.Report{}, maintain.Report{}, maintain.Deed{}} {
+	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, hostconf.ReportJSON{}, hostconf.FindingJSON{}, adopt.Report{}, setup.Report{}, setup.Change{}, maintain.Report{}, maintain.Deed{}} {
 		of := reflect.TypeOf(v)
 		for i := range of.NumField() {
 			field := of.Field(i)

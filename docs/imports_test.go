@@ -74,12 +74,12 @@ func TestImports(t *testing.T) {
 // floors order the packages below internal/, the lowest first, as docs/architecture.md shows them.
 var floors = [][]string{
 	{"account", "address", "atomicfile", "environ", "etcdctl", "format", "jump", "launch", "pause", "progress", "reasons", "secret", "temporary"},
-	{"etcdconf", "exit", "hostcerts"},
+	{"etcdconf", "exit", "newmark", "hostcerts"},
 	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "laststart", "sandbox", "startcheck"},
 	{"hostconf", "logging", "render", "settings"},
 	{"explain", "serve", "target"},
 	{"configure", "host"},
-	{"adopt", "disaster", "maintain", "tokens"},
+	{"adopt", "disaster", "setup", "maintain", "tokens"},
 }
 
 // TestFloors: a package below internal/ imports only lower floors, and a public one only the

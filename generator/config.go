@@ -147,6 +147,28 @@ func (c *Config) read(path string) error {
 	if err != nil {
 		return err
 	}
+	return c.parse(path, content)
+}
+
+// DraftConfig returns the configuration that this host would have with this text as its main file
+// at path. Files does not list that, because it is not written yet.
+func DraftConfig(path, text string) (Config, error) {
+	c := Config{Vars: map[string]string{}}
+	files, err := configFiles("/")
+	errs := []error{err, c.parse(path, []byte(text))}
+	for _, file := range files {
+		if filepath.Base(filepath.Dir(file)) == ConfigName+".d" {
+			errs = append(errs, onlyRootsConfig("/", file), c.read("/"+file))
+			c.Files = append(c.Files, "/"+file)
+		}
+	}
+	for _, l := range c.Lines {
+		c.Vars[l.Name] = l.Value
+	}
+	return c, errors.Join(errs...)
+}
+
+func (c *Config) parse(path string, content []byte) error {
 	var errs []error
 	lines := bufio.NewScanner(bytes.NewReader(content))
 	lines.Buffer(nil, maxLine)

@@ -189,3 +189,6 @@ func ParseLearnerMode(s string) (LearnerMode, error) {
 	}
 	return "", fmt.Errorf("%q is not one of auto, always, never", s)
 }
+
+// MoveAway returns the command that moves the data of this host aside, for messages outside of plans.
+func (p Policy) MoveAway(suffix string) string { return p.moveAway(suffix) }

@@ -54,6 +54,7 @@ type Log struct {
 	runs     int  // of all segments
 	changes  changes
 	v2       v2Requests
+	stored   bool // see Stored
 	tail     Mark // the last entry
 	vote     uint64
 	end      end
@@ -136,6 +137,7 @@ func (l *Log) add(s *segment, r record, d *decoder) error {
 		}
 		l.changes.add(e, l.Commit)
 		l.v2.add(e)
+		l.stored = l.stored || stores(e)
 		l.tail = Mark{e.index, e.term}
 		return l.entry(s, e.index)
 	case kindState:

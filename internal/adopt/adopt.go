@@ -63,7 +63,7 @@ func Propose(ctx context.Context, t *target.Target, given Flags, o settings.Opti
 		return Proposal{}, err
 	}
 	a.warnOfCluster(status, self)
-	return Proposal{configure.File{By: command, Variables: a.flags.variables()}, c, self, a.warnings}, nil
+	return Proposal{configure.File{By: command, Variables: a.flags.Variables()}, c, self, a.warnings}, nil
 }
 
 // learn sets a flag in the configuration, unless it was given.

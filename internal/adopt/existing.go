@@ -35,7 +35,7 @@ func sourceOf(conf *hostconf.Config) string {
 
 // lacking returns the lines that a configuration would need to have these flags.
 func lacking(has environ.Vars, given Flags) (lines []string) {
-	for _, flag := range given.names() {
+	for _, flag := range given.Names() {
 		want := configure.Variable{Name: environ.OfFlag(flag), Value: given[flag]}
 		got := has.Get(want.Name)
 		if flag == "endpoints" { // adopt has added those of the members

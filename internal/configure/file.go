@@ -1,10 +1,11 @@
-// Package configure gives a host its first configuration. It writes the file and reloads systemd,
+// Package configure gives a host its configuration. It writes the file and reloads systemd,
 // and takes both back if the result does not pass a check.
 package configure
 
 import (
-	"fmt"
+	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -38,6 +39,10 @@ func (v Variable) String() string {
 type File struct {
 	By        string // the command that writes it
 	Variables []Variable
+	// Earlier is the text that the same command has written before, with the operator's edits. Its
+	// lines stay, but for those that set one of Variables or of Drop.
+	Earlier string
+	Drop    []string
 }
 
 // Header returns the first line of a file that a command has written.
@@ -47,15 +52,25 @@ func Header(by string) string {
 
 // Text returns the file, or an error if a value does not fit on a line.
 func (f File) Text() (string, error) {
-	var b strings.Builder
-	b.WriteString(Header(f.By))
+	lines := strings.Split(strings.TrimSuffix(cmp.Or(f.Earlier, Header(f.By)), "\n"), "\n")
+	for _, name := range f.Drop {
+		lines = slices.DeleteFunc(lines, sets(name))
+	}
 	for _, v := range f.Variables {
 		if !utf8.ValidString(v.Value) || strings.ContainsFunc(v.Value, unicode.IsControl) {
 			return "", exit.Usagef("%s=%q: a value of the configuration must be UTF-8 without control characters", v.Name, v.Value)
 		}
-		fmt.Fprintln(&b, v)
+		at := slices.IndexFunc(lines, sets(v.Name))
+		if at < 0 {
+			at = len(lines)
+		}
+		lines = slices.Insert(slices.DeleteFunc(lines, sets(v.Name)), at, v.String())
 	}
-	return b.String(), nil
+	return strings.Join(lines, "\n") + "\n", nil
+}
+
+func sets(name string) func(line string) bool {
+	return func(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), name+"=") }
 }
 
 // Draft returns the configuration that the host would have with this file.

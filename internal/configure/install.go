@@ -27,16 +27,17 @@ type Change struct {
 	Text   string // of Path
 	Binary string // the target of GeneratorLink; empty if the host needs none
 
-	unit *target.Target
+	unit    *target.Target
+	earlier string // the text that Path has, if the change replaces it
 }
 
 // Prepare returns the change that configures a unit with a file. It changes nothing.
 func Prepare(t *target.Target, f File) (c Change, err error) {
-	c.unit = t
+	c.unit, c.earlier = t, f.Earlier
 	if c.Text, err = f.Text(); err != nil {
 		return c, err
 	}
-	if _, err := os.Lstat(Path); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Lstat(Path); !errors.Is(err, fs.ErrNotExist) && f.Earlier == "" {
 		return c, exit.Refused(fmt.Errorf("%s is in the way, and is not overwritten: move it away", Path))
 	}
 	if err := onlyRoots(Path); err != nil {
@@ -119,10 +120,17 @@ func (c Change) write() error {
 	return nil
 }
 
-// remove deletes files and empty directories, the last one first, and reloads systemd. It has a
-// connection of its own, because a signal may have ended that of the command.
+// remove restores the earlier file, deletes files and empty directories, the last one first, and
+// reloads systemd. It has a connection of its own, because a signal
+// may have ended that of the command.
 func (c Change) remove(made []string) error {
 	removed := false
+	if c.earlier != "" {
+		var err error
+		if removed, err = atomicfile.Write(Path, []byte(c.earlier), 0o644); err != nil {
+			return err
+		}
+	}
 	for _, path := range slices.Backward(made) {
 		if _, err := os.Lstat(path); err != nil {
 			continue

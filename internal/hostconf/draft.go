@@ -15,3 +15,16 @@ func Draft(lines []generator.Assignment) *Config {
 
 // Files returns the files of the configuration, in the order in which they are read.
 func (c *Config) Files() []string { return c.files.Files }
+
+// DraftText is Draft for the text of the main file at path. The other files and the kernel command
+// line count, as they do for Read.
+func DraftText(path, text string) (c *Config, err error) {
+	c = &Config{}
+	c.kernel, _ = generator.ReadCmdline("") // Read reports its mistakes
+	c.files, err = generator.DraftConfig(path, text)
+	c.Unit, _ = generator.UnitOf(c.files, c.kernel)
+	return c, err
+}
+
+// Place returns the line that decides the value of a flag, "" if no file sets it.
+func (c *Config) Place(flag string) string { return c.place([]string{flag}) }

@@ -1,0 +1,169 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/setup"
+	"github.com/sttts/elastic-etcd/internal/target"
+)
+
+type setupCmd struct {
+	*app
+	dryRun, noBlock bool
+}
+
+func setupCommand(a *app) *cli.Command {
+	cmd := &setupCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "setup",
+		Usage:     "make this host a member of a cluster with mutual TLS and auth",
+		UsageText: "elastic-etcd setup --secret-file FILE --hosts LIST [--new] [--dry-run] [--no-block] [--unit UNIT] [-o text|json] " + help.GlobalOptions,
+		Description: `It installs the secret for root alone, writes and checks /etc/elastic-etcd/elastic-etcd.conf,
+enables and starts etcd and the timer that renews its certificates, and says what etcd waits
+for. Run the same line on each host, in any order. Only the hosts that found the cluster get
+--new, which holds until the host is a member. The file keeps the other global options.
+
+It archives the empty cluster that Debian's package starts, and refuses any other data.
+Another run updates the file, and never restarts an etcd that serves. Ctrl-C ends only the wait.
+
+EXAMPLES:
+   elastic-etcd setup --secret-file etcd.secret --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --new
+   elastic-etcd setup --secret-file - --hosts 10.0.0.1,10.0.0.2,10.0.0.3 <etcd.secret
+
+EXIT CODES:
+    0   etcd serves; with --no-block, it is starting
+   75   the host is set up, but etcd does not serve after -dead-after and -timeout, and goes on
+   78   the host has other data, another configuration or another secret, or etcd was refused`,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "show the changes, and make none"},
+			&cli.BoolFlag{Name: "no-block", Destination: &cmd.noBlock, Usage: "do not wait for etcd, as in user data or a playbook"},
+			a.unitFlagWithUsage("`unit` that runs etcd (default: etcd.service)"),
+			a.formatFlag(),
+		},
+		Action: a.withEnv(cmd.run),
+	})
+}
+
+func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	asJSON, err := cmd.wantsJSON()
+	if err != nil {
+		return err
+	}
+	request := setup.Request{Flags: givenFlags(c), New: cmd.options.Fleet.New, DryRun: cmd.dryRun}
+	if request.Secret, err = cmd.readSecret(); err != nil {
+		return err
+	}
+	if os.Geteuid() != 0 {
+		return exit.Refused(errors.New("setup configures this host: run it as root"))
+	}
+	checker := &setupChecker{}
+	report, err := setup.Run(ctx, request, checker)
+	if err != nil {
+		return err
+	}
+	var unwritten error
+	if !asJSON {
+		unwritten = report.WriteText(cmd.stdout)
+	}
+	if !cmd.dryRun && !cmd.noBlock {
+		err = cmd.wait(ctx, report.Unit, checker.settings)
+		report.Serves = err == nil
+	}
+	if asJSON {
+		unwritten = report.WriteJSON(cmd.stdout)
+	} else if report.Serves {
+		fmt.Fprintln(cmd.stdout, "etcd serves. elastic-etcd status shows the cluster.")
+	}
+	if err == nil && unwritten != nil {
+		return exit.Unexpected(fmt.Errorf("write the report: %w", unwritten))
+	}
+	return err
+}
+
+// maxSecretInput bounds what is read of a pipe, in bytes.
+const maxSecretInput = 64 << 10
+
+// readSecret reads -secret-file once, so it may be a pipe. It returns nil without the flag.
+func (cmd *setupCmd) readSecret() (secret.CAs, error) {
+	path := cmd.options.Fleet.SecretFile
+	if path == "" {
+		return nil, nil
+	}
+	cas, err := readSecretOnce(path)
+	if err != nil {
+		return nil, exit.Usagef("--secret-file: %w", err)
+	}
+	if err := secret.CheckPrivate(path); err != nil {
+		cmd.complain(fmt.Sprintf("warning: %v: this host gets a copy for root alone", err))
+	}
+	return cas, nil
+}
+
+func readSecretOnce(path string) (secret.CAs, error) {
+	in, name := os.Stdin, "standard input"
+	if path != "-" {
+		if info, err := os.Stat(path); err != nil || info.Mode().IsRegular() || info.IsDir() {
+			return secret.ReadFile(path)
+		}
+		f, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		in, name = f, path
+	}
+	text, err := io.ReadAll(io.LimitReader(in, maxSecretInput))
+	if err != nil {
+		return nil, err
+	}
+	return secret.ParseFile(name, text)
+}
+
+func (cmd *setupCmd) wait(ctx context.Context, unit string, s settings.Settings) error {
+	_, terminal := render.TerminalSize(cmd.stderr)
+	w := setup.Watch{Unit: unit, DeadAfter: time.Duration(s.Policy.DeadAfter), Timeout: s.Timeout, Out: cmd.stderr, Terminal: terminal && cmd.env.Get("TERM") != "dumb"}
+	return w.Wait(ctx)
+}
+
+// setupChecker checks as check-config does, and remembers the settings that it has read.
+type setupChecker struct{ settings settings.Settings }
+
+func (c *setupChecker) Settings(ctx context.Context, draft *hostconf.Config) (settings.Settings, error) {
+	t, err := target.Configured(ctx, draft)
+	if err != nil {
+		return settings.Settings{}, err
+	}
+	defer t.Close()
+	c.settings, err = configuredSettings(draft, t)
+	return c.settings, err
+}
+
+func (*setupChecker) Draft(ctx context.Context, draft *hostconf.Config, t *target.Target) ([]string, error) {
+	return checkDraft(ctx, draft, t)
+}
+
+func (*setupChecker) Host(ctx context.Context) ([]string, error) { return checkHost(ctx) }
+
+// checkDraft checks a configuration that is not written yet. That the unit does not call
+// elastic-etcd is no mistake then.
+func checkDraft(ctx context.Context, draft *hostconf.Config, t *target.Target) (warnings []string, err error) {
+	unwired := t.CheckWiring(draft)
+	return sortFindings(slices.DeleteFunc(findings(ctx, draft, nil), func(f hostconf.Finding) bool { return slices.Contains(unwired, f) }))
+}

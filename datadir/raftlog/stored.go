@@ -1,0 +1,29 @@
+package raftlog
+
+import "slices"
+
+// Stored reports whether any entry may have stored something for a client, or changed the members
+// after the first one was added.
+func (l *Log) Stored() bool { return l.stored }
+
+// idleFields are the fields of an etcdserverpb.InternalRaftRequest that store nothing for a client.
+var idleFields = []uint64{
+	1, 100, // the ID and the header
+	3, 7, 10, // range, compaction and alarm, which each health check sends
+	1012, 1013, 1102, 1106, 1107, 1201, // a login, and questions about users and roles
+	1300, 1301, 1302, // the cluster's version, a member's attributes, the state of a downgrade
+}
+
+// stores reports whether an entry is anything but what an idle cluster of one logs. A request that
+// is not known counts as one that stores.
+func stores(e entry) bool {
+	if e.kind != entryNormal {
+		return e.index != 1
+	}
+	if r, is := parseV2Request(e); is || r.method == "PUT" { // parseV2Request leaves out etcd's own
+		return is && r.method != "QGET" && r.method != "SYNC"
+	}
+	other := false
+	err := fields(e.data, func(f field) { other = other || !slices.Contains(idleFields, f.number) })
+	return other || err != nil
+}

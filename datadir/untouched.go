@@ -1,0 +1,87 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir/bolt"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// packageSuffix names the archive of the cluster that a package has started.
+const packageSuffix = ".package-"
+
+// Untouched returns nil if the data is proven to be that of a cluster of one in which nothing was
+// ever stored, and otherwise what speaks against it. The proof is the whole log from its first
+// entry, and a database that agrees. While an etcd runs, the answer may be outdated at once.
+func Untouched(dataDir, walDir string) error {
+	p, err := openPlace(dataDir, walDir)
+	if err != nil {
+		return err
+	}
+	defer p.close()
+	segments, err := p.segments()
+	if err != nil {
+		return err
+	}
+	if err := p.emptyDatabase(); err != nil {
+		return err
+	}
+	i := &inspection{p: p}
+	i.db.version = joiner.Version{Major: 3, Minor: 5} // its rules take a record that etcd is writing
+	if err := i.read(segments); err != nil {
+		return err
+	}
+	if _, err := i.log.OpenAt(i.mark); err != nil || !i.log.Whole() || i.log.First() != 0 || p.otherLog() {
+		return errors.New("its log does not show its whole history")
+	}
+	if i.log.Stored() {
+		return errors.New("its log has writes of clients, or changes of the members")
+	}
+	return nil
+}
+
+// emptyDatabase returns an error if the database has, or ever had, anything of a client.
+func (p *place) emptyDatabase() error {
+	f, info, err := p.openSnap("db")
+	if err != nil {
+		return wrap("data dir", err)
+	}
+	defer f.Close()
+	file, err := bolt.OpenCut(f, info.Size(), maxBackend)
+	if err != nil {
+		return fmt.Errorf("its database cannot be read: %w", err)
+	}
+	for _, b := range []struct{ bucket, holds string }{
+		{"key", "keys"}, {"lease", "leases"}, {"authUsers", "users"}, {"authRoles", "roles"}, {"members_removed", "former members"},
+	} {
+		switch last, err := file.LastKey(b.bucket); {
+		case err != nil:
+			return fmt.Errorf("its database cannot be read: %w", err)
+		case last != nil:
+			return errors.New("it has " + b.holds)
+		}
+	}
+	if revision, err := revisionOf(file); err != nil || revision > 1 {
+		return errors.New("it has had keys")
+	}
+	return nil
+}
+
+// ArchiveUntouched is Archive for data that Untouched accepts, which it checks once no etcd runs.
+// member/ becomes member.package-<UTC time>.
+func ArchiveUntouched(dataDir, walDir string, now time.Time) ([]string, error) {
+	_, dirs, err := idle(dataDir, walDir)
+	if err != nil {
+		return nil, err
+	}
+	if err := Untouched(dataDir, walDir); err != nil {
+		return nil, fmt.Errorf("archive %q: %w", dataDir, err)
+	}
+	moves, err := aside(dirs, packageSuffix+now.UTC().Format(stampFormat))
+	if err != nil {
+		return nil, err
+	}
+	return moveAll(moves)
+}

@@ -1,0 +1,100 @@
+package generator
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// State is how far systemd is with a unit.
+type State struct {
+	Load, Active, Sub string    // as in systemctl list-units
+	File              string    // as systemctl is-enabled prints it
+	Status            string    // the line "Status:" of systemctl status
+	Queued            bool      // it has a job, which may wait for other units
+	Decision          time.Time // when its last ExecCondition= began
+}
+
+// Masked reports whether the unit is masked, for good or until the next boot.
+func (s State) Masked() bool { return s.Load == "masked" }
+
+// State returns the state of a unit of any type.
+func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
+	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
+	defer cancel()
+	props, err := m.conn.GetAllPropertiesContext(ctx, unit)
+	if err != nil {
+		return s, fmt.Errorf("ask systemd about %s: %w", unit, err)
+	}
+	s.Load, _ = props["LoadState"].(string)
+	s.Active, _ = props["ActiveState"].(string)
+	s.Sub, _ = props["SubState"].(string)
+	s.File, _ = props["UnitFileState"].(string)
+	s.Status, _ = props["StatusText"].(string)
+	job, _ := props["Job"].([]any)
+	id, _ := first(job).(uint32)
+	s.Queued = id != 0
+	const startedAt = 3 // after the path, the arguments and "ignore failure"
+	conditions, _ := props["ExecCondition"].([][]any)
+	for _, c := range conditions {
+		if len(c) > startedAt {
+			if usec, _ := c[startedAt].(uint64); usec != 0 {
+				s.Decision = time.UnixMicro(int64(usec))
+			}
+		}
+	}
+	return s, nil
+}
+
+// Enable makes units start at boot, like systemctl enable without its reload.
+func (m *Manager) Enable(ctx context.Context, units ...string) error {
+	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
+	defer cancel()
+	if _, _, err := m.conn.EnableUnitFilesContext(ctx, units, false, false); err != nil {
+		return fmt.Errorf("enable %s: %w", strings.Join(units, " and "), err)
+	}
+	return nil
+}
+
+// SetMasked masks or unmasks a unit, without a reload. runtime selects the mask below /run.
+func (m *Manager) SetMasked(ctx context.Context, unit string, masked, runtime bool) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
+	defer cancel()
+	if masked {
+		_, err = m.conn.MaskUnitFilesContext(ctx, []string{unit}, runtime, false)
+	} else {
+		_, err = m.conn.UnmaskUnitFilesContext(ctx, []string{unit}, runtime)
+	}
+	if err != nil {
+		return fmt.Errorf("change the mask of %s: %w", unit, err)
+	}
+	return nil
+}
+
+// Restart requests the start of a unit, after its stop if it is up, and does not wait for it.
+func (m *Manager) Restart(ctx context.Context, unit string) error {
+	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
+	defer cancel()
+	if _, err := m.conn.RestartUnitContext(ctx, unit, "replace", nil); err != nil {
+		return fmt.Errorf("start %s: %w", unit, err)
+	}
+	return nil
+}
+
+// StopAndWait stops a unit, like systemctl stop.
+func (m *Manager) StopAndWait(ctx context.Context, unit string) error {
+	done := make(chan string, 1)
+	if _, err := m.conn.StopUnitContext(ctx, unit, "replace", done); err != nil {
+		return fmt.Errorf("stop %s: %w", unit, err)
+	}
+	select {
+	case result := <-done:
+		if result != "done" {
+			return fmt.Errorf("stop %s: systemd says %q", unit, result)
+		}
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("stop %s: %w", unit, context.Cause(ctx))
+	}
+}

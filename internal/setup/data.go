@@ -1,0 +1,102 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/hostcerts"
+	"github.com/sttts/elastic-etcd/internal/newmark"
+	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// data is what setup finds in etcd's directories.
+type data struct {
+	dir, walDir string
+	packaged    bool // the untouched cluster of one that a package has started
+	member      bool // of the cluster that this host was set up for
+}
+
+// readData returns an error for data that is neither a package's nor from an earlier setup.
+func (r *run) readData(s settings.Settings) (data, error) {
+	d := data{dir: s.Policy.DataDir, walDir: s.Policy.WALDir}
+	disk, err := datadir.Read(d.dir, d.walDir)
+	if err != nil {
+		return d, exit.Refused(err)
+	}
+	if disk.State == joiner.DiskFresh {
+		return d, nil
+	}
+	why := errors.New("it is not the cluster of one that a package starts")
+	switch {
+	case likePackaged(disk):
+		why = datadir.Untouched(d.dir, d.walDir)
+	case r.file.Earlier != "" || signedHere(s):
+		d.member = newmark.Spent(disk)
+		return d, nil
+	}
+	if why != nil {
+		return d, exit.Refused(fmt.Errorf("%q has the data of an etcd, and setup leaves it alone, because %w: to keep that cluster, run elastic-etcd adopt; to give it up, run: systemctl stop %s && %s",
+			d.dir, why, format.ShellWord(r.unit), s.Policy.MoveAway("old")))
+	}
+	d.packaged = true
+	return d, nil
+}
+
+// likePackaged reports whether the only member is at a plain loopback URL, as with etcd's defaults.
+// A running etcd does not tell its members, and its WAL says whether it ever had others.
+func likePackaged(d joiner.Disk) bool {
+	return d.State == joiner.DiskData && len(d.Members) == 1 && !slices.ContainsFunc(d.Members[0].PeerURLs, func(url string) bool {
+		return !strings.HasPrefix(url, "http://") || !joiner.Loopback(url)
+	})
+}
+
+// signedHere reports whether this host has run with the secret before, and only lost its configuration.
+func signedHere(s settings.Settings) bool {
+	return s.Certs != nil && s.Certs.Dir.Certificate(hostcerts.MemberFile) != nil && s.Certs.CheckSecret() == nil
+}
+
+// archive stops the cluster of a package, and renames its data. If a client has written to it in the
+// meantime, the data stays.
+func (r *run) archive(ctx context.Context, d data) error {
+	if !d.packaged {
+		return nil
+	}
+	if r.DryRun {
+		r.note(Archive, d.dir)
+		return nil
+	}
+	if err := r.systemd.StopAndWait(ctx, r.unit); err != nil {
+		return exit.Unexpected(err)
+	}
+	archives, err := datadir.ArchiveUntouched(d.dir, d.walDir, time.Now())
+	if err != nil {
+		return exit.Refused(fmt.Errorf("%w; %s is stopped, and systemctl start %[2]s starts it again", err, format.ShellWord(r.unit)))
+	}
+	for _, path := range archives {
+		r.note(Archive, path)
+	}
+	return nil
+}
+
+// markNew keeps --new for the starts until this host has data. A run without it takes it back.
+func (r *run) markNew(d data) (err error) {
+	mark := newmark.Of("", r.unit)
+	switch wanted := r.New && !d.member; {
+	case wanted && !mark.Allows(r.founders) && r.note(AllowFounding, string(mark)):
+		err = mark.Set(r.founders)
+	case !wanted && mark.Exists() && r.note(ForbidFounding, string(mark)):
+		err = mark.Remove()
+	}
+	if err != nil {
+		return exit.WriteFailed(err)
+	}
+	return nil
+}

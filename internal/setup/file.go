@@ -1,0 +1,147 @@
+package setup
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/address"
+	"github.com/sttts/elastic-etcd/internal/configure"
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// sourceFlags say where the cluster is. One that is given replaces all those of an earlier run.
+var sourceFlags = []string{"hosts", "discovery", "discovery-token", "endpoints", "initial-cluster", "discovery-srv", "discovery-command"}
+
+// compose makes the file from the flags, and from the file of an earlier run.
+func (r *run) compose() (err error) {
+	earlier, err := earlierText()
+	if err != nil {
+		return err
+	}
+	if r.Flags, err = r.Flags.Kept(); err != nil {
+		return err
+	}
+	if r.Flags["initial-cluster-state"] == joiner.StateNew { // which must not be kept
+		r.New = true
+		delete(r.Flags, "initial-cluster-state")
+	}
+	r.Flags["secret-file"] = SecretPath
+	r.file = configure.File{By: command, Earlier: earlier, Variables: r.Flags.Variables(), Drop: outdated(r.Flags, earlier)}
+	draft, err := r.draft(SecretPath)
+	if err != nil {
+		return err
+	}
+	r.unit = draft.Unit
+	return cmp.Or(r.checkOverridden(draft), r.checkSource(draft.Variables()), r.checkSecret())
+}
+
+// earlierText returns the file of an earlier run, "" if there is none. Another main file is an error.
+func earlierText() (string, error) {
+	conf, _ := hostconf.Read("") // the draft has the same mistakes, unless the flags mend them
+	if conf == nil || len(conf.Files()) == 0 || filepath.Base(filepath.Dir(conf.Files()[0])) == generator.ConfigName+".d" {
+		return "", nil
+	}
+	file := conf.Files()[0]
+	if text, _ := boundedfile.Read(file); file == configure.Path && strings.HasPrefix(string(text), configure.Header(command)) {
+		return string(text), nil
+	}
+	return "", exit.Refused(fmt.Errorf(`this host has a configuration already (%s), which setup does not overwrite: for a cluster that runs, see "Move a cluster onto a secret" in the manual; otherwise move the file away`, file))
+}
+
+// outdated returns the variables of an earlier file that the flags replace without setting them.
+func outdated(given configure.Flags, earlier string) (names []string) {
+	conf, _ := hostconf.DraftText(configure.Path, earlier)
+	had := func(flag string) string { return conf.Variables().Get(environ.OfFlag(flag)) }
+	drop := slices.DeleteFunc(given.Names(), func(flag string) bool { return given[flag] != "" })
+	if slices.ContainsFunc(sourceFlags, func(flag string) bool { return given[flag] != "" && given[flag] != had(flag) }) {
+		drop = append(drop, sourceFlags...)
+		if hosts, _ := address.ParseHosts(had("hosts")); had("cluster-size") == strconv.Itoa(len(hosts)) { // it followed from the list
+			drop = append(drop, "cluster-size")
+		}
+	}
+	if given["unit"] == generator.DefaultUnit {
+		names = append(names, environ.OfFlag("unit"))
+	}
+	for _, flag := range drop {
+		if given[flag] == "" {
+			names = append(names, environ.OfFlag(flag))
+		}
+	}
+	return names
+}
+
+// draft returns the configuration that the host would have, with its secret at a path.
+func (r *run) draft(secretPath string) (*hostconf.Config, error) {
+	f := r.file
+	f.Variables = append(slices.Clone(f.Variables), configure.Variable{Name: environ.OfFlag("secret-file"), Value: secretPath})
+	text, err := f.Text()
+	if err != nil {
+		return nil, err
+	}
+	conf, err := hostconf.DraftText(configure.Path, text)
+	if err != nil {
+		return nil, exit.Refused(err)
+	}
+	return conf, nil
+}
+
+// checkOverridden refuses a flag that would have no effect.
+func (r *run) checkOverridden(draft *hostconf.Config) error {
+	for _, flag := range slices.Sorted(maps.Keys(r.Flags)) {
+		name := environ.OfFlag(flag)
+		if r.Flags[flag] == "" || draft.Variables().Get(name) == r.Flags[flag] {
+			continue
+		}
+		place := draft.Place(flag)
+		if place == "" || strings.HasPrefix(place, configure.Path+":") {
+			place = "the kernel command line"
+		}
+		return exit.Refused(fmt.Errorf("%s sets another value for --%s, and would win: remove %s there", place, flag, name))
+	}
+	return nil
+}
+
+// checkSource refuses a host that could not find its cluster, and a --new without founders.
+func (r *run) checkSource(has environ.Vars) error {
+	set := func(flag string) bool { return has.Get(environ.OfFlag(flag)) != "" }
+	r.founders = cmp.Or(has.Get(environ.OfFlag("hosts")), has.Get(environ.OfFlag("initial-cluster")), has.Get(environ.OfFlag("discovery-srv")))
+	switch {
+	case !slices.ContainsFunc(sourceFlags, set):
+		return exit.Usagef("setup needs to know where the cluster is: give --hosts=ADDRESS,ADDRESS,ADDRESS, or a token with --discovery=URL")
+	case set("discovery") || set("discovery-token"): // a token knows whether its cluster is new
+		r.New = false
+	case r.New && r.founders == "":
+		return exit.Usagef("--new needs the founders: give --hosts=ADDRESS,ADDRESS,ADDRESS")
+	}
+	return nil
+}
+
+// retention is how much history etcd keeps. Without a limit, any cluster fills its quota in the end.
+const retention = "1h"
+
+// complete adds the settings that setup chooses, unless the operator has.
+func (r *run) complete(s settings.Settings, t *target.Target, draft *hostconf.Config) {
+	add := func(flag, value string) {
+		if name := environ.OfFlag(flag); draft.Variables().Get(name) == "" {
+			r.file.Variables = append(r.file.Variables, configure.Variable{Name: name, Value: value})
+		}
+	}
+	if s.Policy.Size > 0 {
+		add("cluster-size", strconv.Itoa(s.Policy.Size))
+	}
+	if t.Etcd.Explicit("auto-compaction-retention") == "" {
+		r.file.Variables = append(r.file.Variables, configure.Variable{Name: "ETCD_AUTO_COMPACTION_RETENTION", Value: retention})
+	}
+}

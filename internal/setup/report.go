@@ -1,0 +1,96 @@
+package setup
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/format"
+)
+
+// Action is a kind of change.
+type Action string
+
+// The actions, in the order in which a run takes them.
+const (
+	Unmask         Action = "unmask"
+	InstallSecret  Action = "install-secret"
+	Write          Action = "write"
+	Archive        Action = "archive"
+	AllowFounding  Action = "allow-founding"
+	ForbidFounding Action = "forbid-founding"
+	Enable         Action = "enable"
+	Start          Action = "start"
+)
+
+// wording has the line of each action, when it is done and in a dry run.
+var wording = map[Action][2]string{
+	Unmask:         {"Unmasked %s.", "Would unmask %s."},
+	InstallSecret:  {"Installed the secret as %s, for root alone.", "Would install the secret as %s, for root alone."},
+	Write:          {"Wrote %s:", "Would write %s:"},
+	Archive:        {"Archived the empty cluster of etcd's package as %s.", "Would stop the empty cluster of etcd's package, and archive it in %s."},
+	AllowFounding:  {"This host may found the cluster, until it is a member (%s).", "Would let this host found the cluster, until it is a member (%s)."},
+	ForbidFounding: {"This host may not found a cluster any more (removed %s).", "Would keep this host from founding a cluster (remove %s)."},
+	Enable:         {"Enabled %s.", "Would enable %s."},
+	Start:          {"Started %s.", "Would start %s."},
+}
+
+// Change is an action, with its file or unit.
+type Change struct {
+	Action Action `json:"action"`
+	What   string `json:"what"`
+}
+
+// Report is the output of setup. docs/json.md explains the keys.
+type Report struct {
+	Changed  bool     `json:"changed"`
+	DryRun   bool     `json:"dry_run"`
+	Unit     string   `json:"unit"`
+	Member   *string  `json:"member"`
+	PeerURLs []string `json:"peer_urls"`
+	File     string   `json:"file"`
+	Text     string   `json:"text"`
+	Changes  []Change `json:"changes"`
+	Warnings []string `json:"warnings"`
+	Serves   bool     `json:"serves"`
+}
+
+func (r Report) did(action Action) bool {
+	return slices.ContainsFunc(r.Changes, func(c Change) bool { return c.Action == action })
+}
+
+// WriteJSON prints the report for programs.
+func (r Report) WriteJSON(w io.Writer) error {
+	r.Changed = len(r.Changes) > 0
+	r.PeerURLs, r.Changes, r.Warnings = format.NotNull(r.PeerURLs), append([]Change{}, r.Changes...), format.NotNull(r.Warnings)
+	return format.WriteJSON(w, r)
+}
+
+// WriteText prints the changes and the warnings.
+func (r Report) WriteText(w io.Writer) error {
+	var b strings.Builder
+	if r.Member != nil {
+		fmt.Fprintf(&b, "This host is %q at %s.\n", *r.Member, strings.Join(r.PeerURLs, ","))
+	}
+	for _, c := range r.Changes {
+		line := wording[c.Action][0]
+		if r.DryRun {
+			line = wording[c.Action][1]
+		}
+		fmt.Fprintf(&b, line+"\n", c.What)
+		if c.Action == Write {
+			for line := range strings.Lines(r.Text) {
+				b.WriteString("    " + line)
+			}
+		}
+	}
+	for _, warning := range r.Warnings {
+		fmt.Fprintf(&b, "warning: %s\n", format.Printable(warning))
+	}
+	if r.DryRun || len(r.Changes) == 0 {
+		b.WriteString("Nothing was changed.\n")
+	}
+	_, err := io.WriteString(w, format.PrintableLines(b.String()))
+	return err
+}

@@ -1,0 +1,93 @@
+package setup
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/sttts/elastic-etcd/internal/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/secret"
+)
+
+// SecretPath is where a host keeps its copy of the secret.
+const SecretPath = "/etc/elastic-etcd/secret"
+
+// checkSecret refuses to replace the installed secret. During a rotation that file has two, and
+// either of them is the same cluster's.
+func (r *run) checkSecret() error {
+	installed, err := secret.ReadFile(SecretPath)
+	switch missing := errors.Is(err, fs.ErrNotExist); {
+	case missing && r.Secret == nil:
+		return exit.Usagef("setup needs the secret of the cluster: give --secret-file=FILE; for a new cluster, elastic-etcd secret new prints one")
+	case missing:
+		return nil
+	case err != nil:
+		return exit.Refused(fmt.Errorf("the installed secret is not overwritten, and cannot be read: %w; move %s away", err, SecretPath))
+	}
+	for _, ca := range r.Secret {
+		if !slices.ContainsFunc(installed, func(have *secret.CA) bool { return have.ID == ca.ID }) {
+			return exit.Refused(fmt.Errorf(`this host has another secret in %s, and with this one it would lose its cluster: to change the secret of a cluster, see "Rotate the secret" in the manual; if this host never was a member, and the first secret was the wrong one, run: systemctl stop %s && mv %[1]s %[1]s.wrong`,
+				SecretPath, format.ShellWord(r.unit)))
+		}
+	}
+	r.Secret = nil
+	return nil
+}
+
+// secretStandIn returns a private file with the secret, for the checks before it is installed.
+func (r *run) secretStandIn() (path string, remove func(), err error) {
+	cas := r.Secret
+	if cas == nil {
+		if cas, err = secret.ReadFile(SecretPath); err != nil {
+			return "", nil, exit.Refused(err)
+		}
+	}
+	dir, err := os.MkdirTemp("/run", "elastic-etcd-setup-")
+	if err != nil {
+		return "", nil, exit.WriteFailed(err)
+	}
+	path, remove = filepath.Join(dir, "secret"), func() { os.RemoveAll(dir) }
+	if err := os.WriteFile(path, textOf(cas), 0o600); err != nil {
+		remove()
+		return "", nil, exit.WriteFailed(err)
+	}
+	return path, remove, nil
+}
+
+func textOf(cas secret.CAs) []byte {
+	var b strings.Builder
+	for _, ca := range cas {
+		b.WriteString(ca.Secret().Reveal() + "\n")
+	}
+	return []byte(b.String())
+}
+
+// installSecret makes SecretPath a file of root alone. takeBack removes a file that it has made.
+func (r *run) installSecret() (takeBack func(), err error) {
+	takeBack = func() {}
+	if r.Secret == nil && rootsAlone(SecretPath) || !r.note(InstallSecret, SecretPath) {
+		return takeBack, nil
+	}
+	if r.Secret == nil { // user data has put it there
+		err = errors.Join(os.Chown(SecretPath, 0, 0), os.Chmod(SecretPath, 0o600))
+	} else {
+		takeBack = func() { os.Remove(SecretPath) }
+		_, err = atomicfile.Write(SecretPath, textOf(r.Secret), 0o600)
+	}
+	if err != nil {
+		return takeBack, exit.WriteFailed(err)
+	}
+	return takeBack, nil
+}
+
+func rootsAlone(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().Perm()&0o077 == 0 && info.Sys().(*syscall.Stat_t).Uid == 0
+}

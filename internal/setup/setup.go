@@ -1,0 +1,167 @@
+// Package setup makes a host with an installed etcd a host of a cluster that has a secret. It first
+// finds all changes and checks their result, then makes them, and then watches etcd start.
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/configure"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/target"
+)
+
+// command names the author of the configuration.
+const command = "setup"
+
+// Request is a command line of setup.
+type Request struct {
+	Flags  configure.Flags // the global flags that were given
+	Secret secret.CAs      // nil for the installed one
+	New    bool
+	DryRun bool
+}
+
+// Checker reads a configuration as a start of etcd does. The command line implements it, because it
+// knows the flags.
+type Checker interface {
+	// Settings returns what a draft means for the etcd of its unit.
+	Settings(ctx context.Context, draft *hostconf.Config) (settings.Settings, error)
+	// Draft checks a configuration that is not written yet, and Host the one of this host.
+	Draft(ctx context.Context, draft *hostconf.Config, t *target.Target) (warnings []string, err error)
+	Host(ctx context.Context) (warnings []string, err error)
+}
+
+// run is one run of setup. Its steps add to the report what they do, or in a dry run would do.
+type run struct {
+	Request
+	check    Checker
+	systemd  *generator.Manager
+	unit     string
+	file     configure.File
+	founders string // the list that --new is about
+	report   Report
+}
+
+// Run sets this host up, and requests the start of etcd. If it refuses, the host is as it was.
+func Run(ctx context.Context, req Request, check Checker) (Report, error) {
+	if !generator.Booted() {
+		return Report{}, exit.Refused(errors.New("setup configures a unit of systemd, and systemd does not run this host: start etcd with what elastic-etcd -o flags prints for the same flags"))
+	}
+	m, err := generator.Connect(ctx)
+	if err != nil {
+		return Report{}, exit.Unexpected(err)
+	}
+	defer m.Close()
+	r := &run{Request: req, check: check, systemd: m}
+	if err := r.compose(); err != nil {
+		return Report{}, err
+	}
+	r.report.Unit, r.report.File, r.report.DryRun = r.unit, configure.Path, r.DryRun
+	err = r.unmasked(ctx, r.steps)
+	return r.report, err
+}
+
+func (r *run) steps(ctx context.Context) error {
+	t, err := target.Named(ctx, r.unit)
+	if err != nil {
+		return err
+	}
+	defer t.Close()
+	s, err := r.rehearse(ctx, t)
+	if err != nil {
+		return err
+	}
+	data, err := r.readData(s)
+	if err != nil {
+		return err
+	}
+	if err := r.configure(ctx, t, data); err != nil {
+		return err
+	}
+	if err := r.markNew(data); err != nil {
+		return err
+	}
+	return r.start(ctx, data)
+}
+
+// rehearse completes the file, and checks it as if it and the secret were installed.
+func (r *run) rehearse(ctx context.Context, t *target.Target) (s settings.Settings, err error) {
+	standIn, remove, err := r.secretStandIn()
+	if err != nil {
+		return s, err
+	}
+	defer remove()
+	draft, err := r.draft(standIn)
+	if err != nil {
+		return s, err
+	}
+	if s, err = r.check.Settings(ctx, draft); err != nil {
+		return s, err
+	}
+	r.complete(s, t, draft)
+	r.report.Member, r.report.PeerURLs = format.OrNull(s.Policy.Name), s.Policy.PeerURLs
+	if _, err := r.readData(s); err != nil { // the likelier cause of what the check would find
+		return s, err
+	}
+	if draft, err = r.draft(standIn); err != nil {
+		return s, err
+	}
+	warnings, err := r.check.Draft(ctx, draft, t)
+	r.warn(warnings...)
+	return s, err
+}
+
+// configure installs the secret and the file, and archives the cluster of a package. The file comes
+// before the archive: after a crash in between, it keeps etcd from starting that cluster again.
+func (r *run) configure(ctx context.Context, t *target.Target, data data) error {
+	change, err := configure.Prepare(t, r.file)
+	if err != nil {
+		return err
+	}
+	r.report.Text = change.Text
+	takeBack, err := r.installSecret()
+	if err != nil {
+		return err
+	}
+	if change.Text == r.file.Earlier && t.Unit.Wired {
+		return r.archive(ctx, data)
+	}
+	if !r.note(Write, configure.Path) {
+		return r.archive(ctx, data)
+	}
+	err = change.Install(ctx, func(ctx context.Context) error {
+		warnings, err := r.check.Host(ctx)
+		if r.warn(warnings...); err != nil {
+			return err
+		}
+		return r.archive(ctx, data)
+	})
+	if err != nil {
+		takeBack()
+	}
+	return err
+}
+
+// note adds a change to the report, and reports whether it is to be made.
+func (r *run) note(action Action, what string) bool {
+	r.report.Changes = append(r.report.Changes, Change{action, what})
+	return !r.DryRun
+}
+
+func (r *run) warn(warnings ...string) {
+	for _, w := range warnings {
+		if !slices.Contains(r.report.Warnings, w) {
+			r.report.Warnings = append(r.report.Warnings, w)
+		}
+	}
+}
+
+func (r *run) warnf(format string, args ...any) { r.warn(fmt.Sprintf(format, args...)) }

@@ -1,0 +1,111 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/target"
+)
+
+// timer renews the certificates.
+const timer = "elastic-etcd-maintain.timer"
+
+// unmasked runs the steps with a unit that is not masked. Operators mask it so that its package
+// starts no cluster, and systemd tells nothing of such a unit. If the steps refuse, the mask is back.
+func (r *run) unmasked(ctx context.Context, steps func(context.Context) error) error {
+	state, err := r.systemd.State(ctx, r.unit)
+	switch {
+	case err != nil:
+		return exit.Unexpected(err)
+	case !state.Masked():
+		return r.ifInstalled(ctx, steps)
+	case !r.note(Unmask, r.unit):
+		r.report.Text, err = r.file.Text()
+		r.warnf("systemd tells nothing of a masked unit, so neither the data nor the configuration was checked, and more would change")
+		return err
+	}
+	runtime := state.File == "masked-runtime"
+	if err = r.setMasked(ctx, false, runtime); err == nil {
+		err = r.ifInstalled(ctx, steps)
+	}
+	if err != nil && !r.report.did(Write) {
+		if stuck := r.setMasked(context.WithoutCancel(ctx), true, runtime); stuck != nil {
+			return exit.With(exit.Code(err), fmt.Errorf("%w; %s is not masked any more: %w", err, r.unit, stuck))
+		}
+	}
+	return err
+}
+
+func (r *run) setMasked(ctx context.Context, masked, runtime bool) error {
+	if err := r.systemd.SetMasked(ctx, r.unit, masked, runtime); err != nil {
+		return exit.Unexpected(err)
+	}
+	return r.reload(ctx)
+}
+
+func (r *run) reload(ctx context.Context) error {
+	return (&target.Target{Manager: r.systemd}).Reload(ctx)
+}
+
+func (r *run) ifInstalled(ctx context.Context, steps func(context.Context) error) error {
+	state, err := r.systemd.State(ctx, r.unit)
+	if err != nil {
+		return exit.Unexpected(err)
+	}
+	if state.Load == "not-found" {
+		return exit.Refused(fmt.Errorf("there is no unit %s: install etcd (apt install etcd-server, or dnf install etcd), or give --unit=UNIT", r.unit))
+	}
+	return steps(ctx)
+}
+
+// start enables etcd and the timer, and requests their start. It never restarts an etcd that serves.
+func (r *run) start(ctx context.Context, d data) error {
+	changed := len(r.report.Changes) > 0
+	etcd, err := r.systemd.State(ctx, r.unit)
+	maintain, timerErr := r.systemd.State(ctx, timer)
+	if err := errors.Join(err, timerErr); err != nil {
+		return exit.Unexpected(err)
+	}
+	if err := r.enable(ctx, etcd, maintain); err != nil {
+		return err
+	}
+	if maintain.Load != "loaded" {
+		r.warnf("%s is %s, so only a start of etcd renews the certificates: install the package of elastic-etcd, or run elastic-etcd maintain every day", timer, maintain.Load)
+	} else if maintain.Active != "active" && r.note(Start, timer) {
+		err = r.systemd.Restart(ctx, timer)
+	}
+	switch {
+	case d.member && etcd.Active == "active":
+		if r.report.did(Write) {
+			r.warnf("etcd was not restarted, and gets the new settings at its next start: elastic-etcd hold && systemctl restart %s", format.ShellWord(r.unit))
+		}
+	case etcd.Active == "activating" && !changed:
+	case r.note(Start, r.unit):
+		err = errors.Join(err, r.systemd.Restart(ctx, r.unit))
+	}
+	if err != nil {
+		return exit.Unexpected(err)
+	}
+	return nil
+}
+
+func (r *run) enable(ctx context.Context, etcd, maintain generator.State) error {
+	var units []string
+	for i, state := range []generator.State{etcd, maintain} {
+		unit := []string{r.unit, timer}[i]
+		if (state.File == "disabled" || state.File == "enabled-runtime") && r.note(Enable, unit) {
+			units = append(units, unit)
+		}
+	}
+	if len(units) == 0 {
+		return nil
+	}
+	if err := r.systemd.Enable(ctx, units...); err != nil {
+		return exit.Unexpected(err)
+	}
+	return r.reload(ctx)
+}

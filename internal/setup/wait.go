@@ -1,0 +1,122 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const (
+	poll = 200 * time.Millisecond
+	// heartbeat is how often the same wait is printed again, where a line cannot be rewritten.
+	heartbeat = 10 * time.Second
+	// promotion bounds the wait for promote. etcd serves meanwhile, so it is no failure if it passes.
+	promotion = 30 * time.Second
+)
+
+// Watch follows the start of etcd, and says what it waits for. It changes nothing, so it may end at
+// any time.
+type Watch struct {
+	Unit               string
+	DeadAfter, Timeout time.Duration // of the host's configuration
+	Out                io.Writer
+	Terminal           bool // Out can rewrite a line
+
+	topic, line string // what was printed last
+	at          time.Time
+}
+
+// Wait returns nil once etcd serves, and its member is a voter.
+func (w *Watch) Wait(ctx context.Context) error {
+	defer w.say("", "")
+	m, err := generator.Connect(ctx)
+	if err != nil {
+		return exit.Unexpected(err)
+	}
+	defer m.Close()
+	for end := time.Now().Add(w.DeadAfter + w.Timeout); ; pause.For(ctx, poll) {
+		state, err := m.State(ctx, w.Unit)
+		switch {
+		case ctx.Err() != nil || time.Now().After(end):
+			return exit.NotNow(fmt.Errorf("etcd does not serve yet, and goes on trying: systemctl status %s shows what it waits for", format.ShellWord(w.Unit)))
+		case err != nil: // systemd drops requests while it reloads
+		case state.Active == "active" && !state.Queued:
+			w.awaitPromotion(ctx, m)
+			return nil
+		case (state.Active == "failed" || state.Active == "inactive") && !state.Queued:
+			why := cmp.Or(state.Status, "it is "+state.Active)
+			return exit.Refused(errors.New("this host is set up, but etcd did not start: " + why + "; journalctl -u " + format.ShellWord(w.Unit) + " has the log"))
+		default:
+			w.say(w.describe(state, time.Now()))
+		}
+	}
+}
+
+// awaitPromotion waits for the unit that makes a learner a voter, and switches auth on.
+func (w *Watch) awaitPromotion(ctx context.Context, m *generator.Manager) {
+	unit := generator.BesideName("elastic-etcd-promote", w.Unit)
+	for start := time.Now(); time.Since(start) < promotion; pause.For(ctx, poll) {
+		state, err := m.State(ctx, unit)
+		if err != nil || state.Active != "active" && state.Active != "activating" && !state.Queued {
+			return
+		}
+		if time.Since(start) > time.Second {
+			w.say("promote", "etcd runs, and its member is catching up")
+		}
+	}
+	w.say("later", "That goes on in "+unit+".")
+}
+
+// waiting matches the status of a decision that waits. Its time is that of one try, which systemd repeats.
+var waiting = regexp.MustCompile(`^waiting \(([a-z0-9-]+)\): (.*?)(?:, [0-9hms]+ left)?(; what to do: .*)?$`)
+
+// describe returns what a start waits for, and a topic that stays the same during that wait.
+func (w *Watch) describe(s generator.State, now time.Time) (topic, line string) {
+	found := waiting.FindStringSubmatch(s.Status)
+	switch {
+	case s.Sub == "condition" && found != nil && joiner.Reason(found[1]) == joiner.FounderWatch:
+		left := max(w.DeadAfter-now.Sub(s.Decision), 0).Round(time.Second)
+		return found[1], fmt.Sprintf("Making sure that the cluster does not exist yet: founding it in %s", left)
+	case s.Sub == "condition" && found != nil:
+		return found[1], "Waiting: " + found[2] + found[3]
+	case s.Sub == "start":
+		return s.Sub, "etcd runs, and waits for a majority of the members: a new cluster needs the same command on its other hosts"
+	case strings.HasPrefix(s.Sub, "auto-restart"):
+		return s.Sub, "systemd tries again: " + cmp.Or(s.Status, "etcd has ended, and journalctl -u "+format.ShellWord(w.Unit)+" says why")
+	case s.Sub == "dead":
+		return s.Sub, "Waiting for the network and the disks"
+	}
+	return w.topic, w.line
+}
+
+// terminalWidth is what any terminal shows in one line, which only then can be rewritten.
+const terminalWidth = 79
+
+// say prints a line if its topic is new, and then keeps it current.
+func (w *Watch) say(topic, line string) {
+	line = format.Printable(line)
+	open := w.Terminal && w.line != "" && len(w.line) <= terminalWidth
+	switch same := topic == w.topic; {
+	case same && line == w.line, same && !open && time.Since(w.at) < heartbeat:
+		return
+	case same && open:
+		fmt.Fprint(w.Out, "\r\x1b[K")
+	case open:
+		fmt.Fprintln(w.Out)
+	}
+	w.topic, w.line, w.at = topic, line, time.Now()
+	if fmt.Fprint(w.Out, line); line != "" && (!w.Terminal || len(line) > terminalWidth) {
+		fmt.Fprintln(w.Out)
+	}
+}
