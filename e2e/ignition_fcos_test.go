@@ -10,31 +10,62 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/machine"
 )
 
-// TestFedoraCoreOS boots three hosts with the disks that Ignition creates from contrib's
-// files, with TLS and auth. podman runs their etcds, which found a cluster. One host at a time
-// may reboot.
+// TestFedoraCoreOS boots three hosts with the one disk that Ignition creates from contrib's file.
+// podman runs their etcds, which found a secure cluster. One host at a time may reboot.
 func TestFedoraCoreOS(t *testing.T) {
 	f := newFleet(t, machine.Root(t, "trixie"))
-	s := f.secure()
-	var hosts []*machine.Machine
-	for range 3 {
-		m := f.Machine()
-		f.asPodman(m)
-		s.disk(m, s.ignition("fcos.bu"))
-		m.Write("/usr/bin/ip", "#!/bin/sh\necho 192.0.2.1 dev eth0 src "+m.Addr+" uid 0\n", 0o755) // the root has none
-		m.Boot()
-		hosts = append(hosts, m)
-	}
-	for _, m := range hosts { // until now, podman could not pull the image
-		login(m, "tar -C /srv/etcd -c . | podman import - quay.io/coreos/etcd:v3.6.16")
-		login(m, "systemctl restart --no-block etcd")
+	dir, secret := f.withSecret()
+	disk := f.ignite(dir, f.example("ignition/fcos.bu", f.token(3)), f.elastic)
+	hosts := []*machine.Machine{f.Machine(), f.Machine(), f.Machine()}
+	for _, m := range hosts {
+		m.CopyTree(disk)
+		f.bootWithImage(m)
 	}
 	for _, m := range hosts {
 		waitActive(m)
 	}
-	enableAuth(hosts[0], "/etc/ssl/certs/etcd")
+	f.wantWhatSecretGives(hosts[0], hostTLSDir, secret)
+	f.wantContained(hosts[0], "podman", "systemd-etcd", hostTLSDir)
 	f.wantReboot(hosts[0], "200")
 	f.wantReboot(hosts[1], "409")
+}
+
+// TestSecuredFedoraCoreOS boots a host with certificates of its own instead of a secret.
+func TestSecuredFedoraCoreOS(t *testing.T) {
+	f := newFleet(t, machine.Root(t, "trixie"))
+	s, m := f.secure(), f.Machine()
+	s.token = f.token(1)
+	s.disk(m, s.ignition("fcos.bu"))
+	f.bootWithImage(m)
+	waitActive(m)
+	enableAuth(m, "/etc/ssl/certs/etcd")
+	wantVoters(m, 1)
+}
+
+// TestSecuredQuadlet runs contrib's quadlet on a host with the package and a secret.
+func TestSecuredQuadlet(t *testing.T) {
+	f := newFleet(t, machine.Root(t, "trixie"))
+	_, secret := f.withSecret()
+	m := f.Machine()
+	m.Copy(f.elastic, "/usr/bin/elastic-etcd")
+	m.Link("/usr/bin/elastic-etcd", "/etc/systemd/system-generators/elastic-etcd-generator")
+	hasMaintain(m)
+	m.Copy("../contrib/quadlet/etcd.container", "/etc/containers/systemd/etcd.container")
+	m.Write("/etc/elastic-etcd/secret", secret, 0o600)
+	m.Write(configFile, "ELASTIC_ETCD_DISCOVERY="+f.token(1)+"\nELASTIC_ETCD_SECRET_FILE=/etc/elastic-etcd/secret\n", 0o644)
+	f.bootWithImage(m)
+	m.Run("systemctl", "enable", "--now", "elastic-etcd-maintain.timer")
+	waitActive(m)
+	f.wantWhatSecretGives(m, hostTLSDir, secret)
+	f.wantContained(m, "podman", "systemd-etcd", hostTLSDir)
+}
+
+// bootWithImage boots a host with podman, and gives it the image that it cannot pull.
+func (f *fleet) bootWithImage(m *machine.Machine) {
+	f.Helper()
+	f.asPodman(m)
+	m.Boot()
+	login(m, "tar -C /srv/etcd -c . | podman import - quay.io/coreos/etcd:v3.6.16 && systemctl restart --no-block etcd")
 }
 
 // wantReboot asks elastic-etcd-fleetlock.service as Zincati does, and waits for an answer.

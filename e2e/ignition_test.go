@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -13,11 +14,12 @@ import (
 )
 
 // TestIgnition boots three hosts with the disks that Ignition creates from contrib's
-// Flatcar file. They found a cluster. One host reboots, and one is lost and replaced. Until
+// Flatcar file. They found a secure cluster. One host reboots, and one is lost and replaced. Until
 // then, no other one goes down. The test uses its own etcd unit instead of the distribution's.
 func TestIgnition(t *testing.T) {
 	f := newFleet(t, "/")
-	disk := f.ignite("flatcar.bu", f.token(3))
+	dir, secret := f.withSecret()
+	disk := f.ignite(dir, f.example("ignition/flatcar.bu", f.token(3)), f.elastic)
 	hosts := []*machine.Machine{f.flatcar(disk), f.flatcar(disk), f.flatcar(disk)}
 	for _, h := range hosts {
 		h.Boot()
@@ -25,7 +27,8 @@ func TestIgnition(t *testing.T) {
 	for _, h := range hosts {
 		waitMember(h)
 	}
-	f.wantMembers(hosts[0], hosts...)
+	wantVoters(hosts[0], 3)
+	f.wantWhatSecretGives(hosts[0], flatcarTLSDir, secret)
 	hosts[0].Reboot()
 	waitMember(hosts[0])
 	hosts[1].PowerOff()
@@ -37,8 +40,10 @@ func TestIgnition(t *testing.T) {
 	hosts[0].WaitOff()
 	hosts[0].Boot()
 	waitMember(hosts[0])
-	f.wantMembers(fresh, hosts[0], hosts[2], fresh)
+	wantVoters(fresh, 3)
 }
+
+const flatcarTLSDir = "/etc/ssl/certs/elastic-etcd"
 
 func waitMember(m *machine.Machine) {
 	m.WaitFor("etcd to be active", "etcd-member.service", func() error {
@@ -47,18 +52,23 @@ func waitMember(m *machine.Machine) {
 	})
 }
 
-// ignite creates the files of a host from a file in contrib/ignition, with the real parsers.
-func (f *fleet) ignite(file, token string) string {
+// ignite creates the files of a host from the text of a Butane file, with the real parsers. dir has
+// its local files, and download stands in for what it fetches.
+func (f *fleet) ignite(dir, text, download string) (disk string) {
 	f.Helper()
-	dir := f.TempDir()
-	// The default of -dead-after is a minute, which is too long here.
-	filled := strings.Replace(f.filled("ignition/"+file, token), "ELASTIC_ETCD_DISCOVERY=", "ELASTIC_ETCD_DEAD_AFTER=3s\n          ELASTIC_ETCD_DISCOVERY=", 1)
-	bu := filepath.Join(dir, file)
-	if err := os.WriteFile(bu, []byte(filled), 0o644); err != nil {
+	work := f.TempDir()
+	if err := os.WriteFile(work+"/host.bu", []byte(text), 0o644); err != nil {
 		f.Fatal(err)
 	}
-	f.pipe(bu, "../contrib/check", "go", "run", "./cmd/ignite", filepath.Join(dir, "disk"), f.elastic)
-	return filepath.Join(dir, "disk")
+	f.pipe(os.DevNull, "../contrib/check", "go", "build", "-o", work, "./cmd/ignite")
+	f.pipe(work+"/host.bu", dir, work+"/ignite", work+"/disk", download)
+	return work + "/disk"
+}
+
+// example is filled, for a test in a hurry: the default of -dead-after is a minute.
+func (f *fleet) example(file, token string) string {
+	f.Helper()
+	return regexp.MustCompile(`(?m)^( +)ELASTIC_ETCD_DISCOVERY=`).ReplaceAllString(f.filled(file, token), "${1}ELASTIC_ETCD_DEAD_AFTER=3s\n$0")
 }
 
 // filled returns a file of contrib as it is in a release, with a token.
@@ -104,4 +114,16 @@ func (f *fleet) flatcar(disk string) *machine.Machine {
 	m.Write("/usr/lib/systemd/system/etcd-member.service", etcdUnit, 0o644)
 	m.CopyTree(disk)
 	return m
+}
+
+// hasFlatcarUser adds the user etcd, with the ID that it has on Flatcar, to the users of a root.
+func (f *fleet) hasFlatcarUser(m *machine.Machine, root string) {
+	f.Helper()
+	for file, line := range map[string]string{"/etc/passwd": "etcd:x:232:232::/var/lib/etcd:/usr/sbin/nologin\n", "/etc/group": "etcd:x:232:\n"} {
+		others, err := os.ReadFile(root + file)
+		if err != nil {
+			f.Fatal(err)
+		}
+		m.Write(file, line+string(others), 0o644)
+	}
 }

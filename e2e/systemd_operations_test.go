@@ -239,9 +239,6 @@ func TestOperationsAlone(t *testing.T) {
 	m.Run("mkdir", "-p", "/etc/elastic-etcd") // as the package does
 	f.follow(m, "docs/systemd.md", "## Make a token", "10.0.0.100", m.Addr)
 	f.wantIn(f.follow(f.disco, "docs/systemd.md", "Then ask it for a token", "discovery.example.org", m.Addr), m.Addr+":8087/")
-
-	m.Shell("ip link add six type veth; ip link set six up; ip addr add fd00::5/64 dev six nodad; ip -6 route add default dev six")
-	f.typed(m, page.After(f, "docs/install.md", "**Without IPv4,**").Script()+`; echo "$address"`, "0", "[fd00::5]\n")
 }
 
 // TestOperationsApt upgrades a package of etcd that is on hold. It must stay on hold.

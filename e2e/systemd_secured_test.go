@@ -9,12 +9,15 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/tools/txtar"
+
 	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/machine"
+	"github.com/sttts/elastic-etcd/e2e/need"
 )
 
-// TestSecured makes three hosts with TLS and auth, by the examples for Ignition, cloud-init
+// TestSecured makes three hosts with certificates of their own, by the examples for Ignition, cloud-init
 // and Ansible. They found one cluster. Once auth is on, each host still gets its status.
 func TestSecured(t *testing.T) {
 	f := newFleet(t, "/")
@@ -28,7 +31,7 @@ func TestSecured(t *testing.T) {
 	for _, m := range hosts {
 		m.Boot()
 	}
-	hosts[1].Shell("cloud-init init --local; cloud-init init; cloud-init modules --mode=config; cloud-init modules --mode=final")
+	hosts[1].Shell(runCloudInit)
 	played := login(hosts[2], "ansible-playbook -c local -i "+hosts[2].Name+", -e ansible_python_interpreter=/usr/bin/python3 -e elastic_etcd_address="+hosts[2].Addr+
 		" -e elastic_etcd_discovery="+s.token+` -e '{"elastic_etcd_packages": ["/root/etcd-server.deb"]}' /root/tls-and-auth.yml`)
 	if !strings.Contains(played, "failed=0") {
@@ -43,6 +46,72 @@ func TestSecured(t *testing.T) {
 		if said, err := m.Try("elastic-etcd", "check-config"); err != nil || strings.Contains(said, "warning") {
 			t.Errorf("%v\n%s", err, said)
 		}
+	}
+}
+
+// TestSecuredBySecret founds a cluster from the examples for cloud-init and Flatcar as they are.
+// docker runs the etcd of Flatcar.
+func TestSecuredBySecret(t *testing.T) {
+	need.Programs(t, "the examples", "cloud-init", "dockerd", "/usr/bin/docker")
+	f := newFleet(t, "/")
+	s := f.secure()
+	dir, secret := f.withSecret()
+	userData := "cp " + dir + "/etcd.secret .\n(" + s.followed("cloud-init.yaml", "cloud-config/cloud-init.yaml") + ")"
+	flatcar := f.flatcarWithDocker(f.ignite(dir, f.example("ignition/flatcar.bu", s.token), f.elastic))
+	others := []*machine.Machine{s.withUserData(userData), s.withUserData(userData)}
+	for _, m := range others {
+		m.Boot()
+		m.Shell(runCloudInit)
+	}
+	wantVoters(flatcar, 3)
+	f.wantWhatSecretGives(others[0], hostTLSDir, secret)
+	f.wantWhatSecretGives(flatcar, flatcarTLSDir, secret)
+	f.wantContained(flatcar, "/usr/bin/docker --host=unix:///run/docker.sock", "etcd-member", flatcarTLSDir)
+}
+
+// flatcarWithDocker boots a disk with the unit and the wrapper of the gallery's Flatcar.
+func (f *fleet) flatcarWithDocker(disk string) *machine.Machine {
+	f.Helper()
+	gallery, err := txtar.ParseFile("testdata/gallery/flatcar.txtar")
+	if err != nil {
+		f.Fatal(err)
+	}
+	m := f.Machine()
+	for _, file := range gallery.Files {
+		if path := strings.Fields(file.Name)[0]; strings.HasPrefix(path, "/usr/") {
+			m.Write(path, string(file.Data), 0o755)
+		}
+	}
+	m.Write("/etc/docker/daemon.json", `{"bridge": "none", "iptables": false, "ip-forward": false, "storage-driver": "vfs"}`, 0o644)
+	m.Copy(f.etcd, "/root/image/usr/local/bin/etcd")
+	m.Copy(f.elastic, "/usr/bin/elastic-etcd") // for the queries of the test
+	f.hasFlatcarUser(m, "/")
+	m.CopyTree(disk)
+	m.Boot()
+	m.Shell("systemctl enable --now docker.socket\ntar -C /root/image -c . | /usr/bin/docker --host=unix:///run/docker.sock import - localhost/etcd:v3.6.16")
+	return m
+}
+
+// wantContained checks the etcd in a container: it serves a certificate that the timer renews, and
+// can read neither the secret nor the admin's key.
+func (f *fleet) wantContained(m *machine.Machine, engine, container, tlsDir string) {
+	f.Helper()
+	pid := strings.TrimSpace(m.Shell(engine + " inspect --format '{{.State.Pid}}' " + container))
+	read := func(file string) string {
+		said, _ := m.Try("sh", "-c", `id=$(stat -c %u /proc/$0) && cd /proc/$0/root && setpriv --reuid=$id --regid=$id --clear-groups cat ".$1"`, pid, file)
+		return said
+	}
+	if said := read(tlsDir + "/member-key.pem"); !strings.Contains(said, "PRIVATE KEY") {
+		f.Errorf("etcd cannot read its key: %s", said)
+	}
+	if strings.Contains(read(tlsDir+"/admin-key.pem"), "PRIVATE KEY") || strings.Contains(read("/etc/elastic-etcd/secret"), "elastic-etcd-1-") {
+		f.Error("etcd can read the admin's key or the secret")
+	}
+	before := read(tlsDir + "/member.pem")
+	m.Shell("rm " + tlsDir + "/member.pem && systemctl start elastic-etcd-maintain.service")
+	served := m.Shell("curl -sS -o /dev/null -w '%{certs}' --cacert " + tlsDir + "/ca.pem --cert " + tlsDir + "/admin.pem --key " + tlsDir + "/admin-key.pem https://" + m.Addr + ":2379/version")
+	if renewed := m.Run("cat", tlsDir+"/member.pem"); renewed == before || !strings.Contains(served, renewed) {
+		f.Errorf("etcd does not serve the renewed certificate\n%s\nbut\n%s", renewed, served)
 	}
 }
 
@@ -89,11 +158,7 @@ func (s *secured) host(unit, script string) *machine.Machine {
 	m.Copy(s.elastic, "/usr/bin/elastic-etcd")
 	m.Write("/usr/lib/systemd/system/"+unit, strings.Replace(etcdUnit, "User=nobody", "User=etcd", 1), 0o644)
 	s.quickly(m)
-	passwd, err := os.ReadFile("/etc/passwd")
-	if err != nil {
-		s.Fatal(err)
-	}
-	m.Write("/etc/passwd", string(passwd)+"etcd:x:232:65534::/var/lib/etcd:/usr/sbin/nologin\n", 0o644) // the ID is that of Flatcar
+	s.hasFlatcarUser(m, "/")
 	return m
 }
 
@@ -102,17 +167,26 @@ func (s *secured) host(unit, script string) *machine.Machine {
 func (s *secured) ignition(file string) string {
 	s.Helper()
 	s.pipe(os.DevNull, "../contrib/check", "go", "build", "-o", s.dir+"/ignite", "./cmd/ignite")
-	return s.example(file, "ignition/"+file) +
+	return s.written(file, "ignition/"+file) +
 		`printf '#!/bin/sh\nfor file; do :; done\n[ ! -f "$file" ] || exec <"$file"\nexec ignite\n' >butane; chmod +x butane` + "\n" +
-		strings.ReplaceAll(s.example("tls-and-auth.bu", "ignition/tls-and-auth.bu"), "flatcar.bu >", file+" >") + "ignite disk " + s.elastic + " <n1.ign"
+		strings.ReplaceAll(s.followed("tls-and-auth.bu", "ignition/tls-and-auth.bu"), "flatcar.bu |", file+" |") + "ignite disk " + s.elastic + " <n1.ign"
 }
 
 func (s *secured) byCloudInit() *machine.Machine {
 	s.Helper()
-	m := s.host("etcd.service", s.example("cloud-init.yaml", "cloud-config/cloud-init.yaml")+s.example("tls-and-auth.yaml", "cloud-config/tls-and-auth.yaml")+`
+	return s.withUserData(s.written("cloud-init.yaml", "cloud-config/cloud-init.yaml") + s.followed("tls-and-auth.yaml", "cloud-config/tls-and-auth.yaml") + "mv n1.mime user-data")
+}
+
+// runCloudInit does what the units of cloud-init do at a boot.
+const runCloudInit = "cloud-init init --local; cloud-init init; cloud-init modules --mode=config; cloud-init modules --mode=final"
+
+// withUserData creates a host for cloud-init. The script makes the file user-data.
+func (s *secured) withUserData(script string) *machine.Machine {
+	s.Helper()
+	m := s.host("etcd.service", script+`
 		seed=disk/var/lib/cloud/seed/nocloud
 		mkdir -p $seed disk/etc/cloud/cloud.cfg.d
-		mv n1.mime $seed/user-data
+		mv user-data $seed
 		echo "instance-id: n1" >$seed/meta-data
 		cat >disk/etc/cloud/cloud.cfg.d/99-test.cfg <<EOF
 datasource_list: [NoCloud]
@@ -138,13 +212,17 @@ func (s *secured) byAnsible() *machine.Machine {
 	return m
 }
 
-// example is a script that writes an example, as it is in a release, to a file. It runs the
-// commands in the comment of the example.
-func (s *secured) example(name, file string) string {
+// written is a script that writes an example, as it is in a release, to a file.
+func (s *secured) written(name, file string) string {
 	s.Helper()
-	text := s.filled(file, s.token)
-	script := "cat >" + name + " <<'EXAMPLE'\n" + text + "EXAMPLE\n"
-	for _, line := range regexp.MustCompile(`(?m)^#   (.*\n)`).FindAllStringSubmatch(text, -1) {
+	return "cat >" + name + " <<'EXAMPLE'\n" + s.example(file, s.token) + "EXAMPLE\n"
+}
+
+// followed is written, and then runs the commands in the comment of the example.
+func (s *secured) followed(name, file string) string {
+	s.Helper()
+	script := s.written(name, file)
+	for _, line := range regexp.MustCompile(`(?m)^#   (.*\n)`).FindAllStringSubmatch(script, -1) {
 		script += line[1]
 	}
 	return script
@@ -154,6 +232,6 @@ func (s *secured) example(name, file string) string {
 func enableAuth(m *machine.Machine, certs string) {
 	for _, request := range []string{`user/add {"name": "root", "password": "secret"}`, `role/add {"name": "root"}`, `user/grant {"user": "root", "role": "root"}`, `enable {}`} {
 		path, body, _ := strings.Cut(request, " ")
-		m.Run("curl", "-fsS", "--cacert", certs+"/ca.pem", "--cert", certs+"/host.pem", "--key", certs+"/host-key.pem", "https://127.0.0.1:2379/v3/auth/"+path, "-d", body)
+		m.Run("curl", "-fsS", "--cacert", certs+"/ca.pem", "--cert", certs+"/host.pem", "--key", certs+"/host-key.pem", "https://"+m.Addr+":2379/v3/auth/"+path, "-d", body)
 	}
 }

@@ -49,12 +49,14 @@ func (f *fleet) copied(images string) {
 // ignited boots a host with the disk that Ignition creates from contrib's file.
 func (f *fleet) ignited(images string) {
 	f.Helper()
-	bu := images + "/flatcar-sysext.bu"
-	f.command("sed", "-i", "s|@DISCOVERY_URL@|"+f.token(1)+"|; s|"+imagesURL+"|https://packages.example.org|", bu)
-	disk := f.TempDir()
-	f.pipe(bu, "../contrib/check", "go", "run", "./cmd/ignite", disk, images)
+	text, err := os.ReadFile(images + "/flatcar-sysext.bu")
+	if err != nil {
+		f.Fatal(err)
+	}
+	dir, secret := f.withSecret()
+	disk := f.ignite(dir, strings.NewReplacer("@DISCOVERY_URL@", f.token(1), imagesURL, "https://packages.example.org").Replace(string(text)), images)
 	m := f.extensible()
-	m.Write("/usr/bin/ip", "#!/bin/sh\necho 192.0.2.1 dev eth0 src "+m.Addr+" uid 0\n", 0o755) // the root has none
+	f.hasFlatcarUser(m, machine.Root(f, "trixie"))
 	m.CopyTree(disk)
 	m.Boot()
 	waitActive(m)
@@ -62,6 +64,7 @@ func (f *fleet) ignited(images string) {
 		_, err := m.Try("systemctl", "is-active", "elastic-etcd-hold.service")
 		return err
 	})
+	f.wantWhatSecretGives(m, hostTLSDir, secret)
 }
 
 // updated installs the images with the commands of docs/install.md. With forged checksums

@@ -96,13 +96,28 @@ func TestCloudInitSchema(t *testing.T) {
 
 func TestCloudInitUnits(t *testing.T) {
 	files := hostFiles(t, cloudInitFile)
-	if want := "ELASTIC_ETCD_DISCOVERY=" + token + "\n"; files["/etc/elastic-etcd/elastic-etcd.conf"] != want {
-		t.Errorf("elastic-etcd.conf is %q, not %q", files["/etc/elastic-etcd/elastic-etcd.conf"], want)
+	if want := "ELASTIC_ETCD_DISCOVERY=" + token + "\n"; !strings.HasPrefix(files["/etc/elastic-etcd/elastic-etcd.conf"], want) {
+		t.Errorf("elastic-etcd.conf is %q, without %q", files["/etc/elastic-etcd/elastic-etcd.conf"], want)
 	}
 	verify(t, map[string]string{
 		"etcd.service":                        debianEtcd,
 		"etcd.service.d/10-elastic-etcd.conf": files["/etc/systemd/system/etcd.service.d/10-elastic-etcd.conf"],
-	}, "/usr/bin/etcd", "/usr/local/bin/elastic-etcd", "/usr/local/sbin/elastic-etcd-address", "/usr/local/sbin/elastic-etcd-fetch")
+		"elastic-etcd-maintain.service":       files["/etc/systemd/system/elastic-etcd-maintain.service"],
+		"elastic-etcd-maintain.timer":         files["/etc/systemd/system/elastic-etcd-maintain.timer"],
+	}, "/usr/bin/etcd", "/usr/local/bin/elastic-etcd", "/usr/local/sbin/elastic-etcd-fetch")
+}
+
+// TestCloudInitSecret runs the command in the comment, with the two lines of a rotation.
+func TestCloudInitSecret(t *testing.T) {
+	const secrets = "# old\nelastic-etcd-1-old\n\"elastic-etcd-1-new\"\n"
+	dir, text := t.TempDir(), filled(t, cloudInitFile)
+	write(t, dir+"/cloud-init.yaml", 0o644, text)
+	write(t, dir+"/etcd.secret", 0o600, secrets)
+	shell(t, `cd "$0" && sed -n 's/^#   //p' cloud-init.yaml | sh -e`, dir)
+	userData := bytesOf(t, dir+"/user-data")
+	if got := cloudConfigFiles(t, userData)["/etc/elastic-etcd/secret"]; got != secrets || strings.Count(userData, "elastic-etcd-1-new") != 1 {
+		t.Errorf("the host gets the secret %q from\n%s", got, userData)
+	}
 }
 
 // TestCloudInitRuns runs the commands. None may wait for the network: a reboot meanwhile would
@@ -131,7 +146,7 @@ func TestCloudInitRuns(t *testing.T) {
 		stdout, stderr, _ := run(t, cmd)
 		got += stdout + stderr
 	}
-	if want := "hold etcd-server\ndaemon-reload\nenable etcd.service\nrestart --no-block etcd.service\n"; got != want {
+	if want := "hold etcd-server\ndaemon-reload\nenable etcd.service elastic-etcd-maintain.timer\nrestart --no-block etcd.service elastic-etcd-maintain.timer\n"; got != want {
 		t.Errorf("apt-mark and systemctl are called with %q", got)
 	}
 }

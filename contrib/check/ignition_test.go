@@ -20,7 +20,7 @@ import (
 // translate runs butane --strict, and then Ignition's validation of the result.
 func translate(t *testing.T, text string) types.Config {
 	t.Helper()
-	raw, report, err := butane.TranslateBytes([]byte(text), common.TranslateBytesOptions{Raw: true})
+	raw, report, err := butane.TranslateBytes([]byte(text), besideSecret(t))
 	if err != nil || len(report.Entries) != 0 {
 		t.Fatalf("butane: %v\n%v", err, report.String())
 	}
@@ -29,6 +29,13 @@ func translate(t *testing.T, text string) types.Config {
 		t.Fatalf("ignition: %v\n%v\n%s", err, report.String(), raw)
 	}
 	return c
+}
+
+// besideSecret is --files-dir with a directory that has the file etcd.secret.
+func besideSecret(t *testing.T) common.TranslateBytesOptions {
+	t.Helper()
+	file := write(t, t.TempDir()+"/etcd.secret", 0o600, "the secret\n")
+	return common.TranslateBytesOptions{Raw: true, TranslateOptions: common.TranslateOptions{FilesDir: filepath.Dir(file)}}
 }
 
 // ignitionFiles returns the files whose content is in the configuration.
@@ -88,7 +95,7 @@ func TestIgnitionFetch(t *testing.T) {
 // TestIgnitionUnfilled: without a checksum, butane refuses the file.
 func TestIgnitionUnfilled(t *testing.T) {
 	for _, file := range []string{flatcarFile, fcosFile} {
-		_, report, err := butane.TranslateBytes([]byte(read(t, file)), common.TranslateBytesOptions{Raw: true})
+		_, report, err := butane.TranslateBytes([]byte(read(t, file)), besideSecret(t))
 		if err == nil || !strings.Contains(report.String(), "hash") {
 			t.Errorf("%s: a file without a checksum is translated: %v %v", file, err, report.String())
 		}
@@ -115,14 +122,20 @@ func TestFlatcarUnits(t *testing.T) {
 		t.Fatalf("no drop-in: %v", units)
 	}
 	units["etcd-member.service"] = flatcarEtcdMember
-	verify(t, units, "/usr/lib/flatcar/etcd-wrapper", "/opt/bin/elastic-etcd", "/opt/bin/elastic-etcd-address", "/bin/true")
+	verify(t, units, "/usr/lib/flatcar/etcd-wrapper", "/opt/bin/elastic-etcd", "/bin/true")
 }
+
+// A container has the certificates, without the admin's key.
+const (
+	tlsVolume = "/var/lib/elastic-etcd/tls:/var/lib/elastic-etcd/tls:ro,z"
+	adminMask = "mask=/var/lib/elastic-etcd/tls/admin-key.pem"
+)
 
 // TestQuadlet: podman generates the unit, and systemd accepts it with the drop-in.
 func TestQuadlet(t *testing.T) {
 	config := translate(t, filled(t, fcosFile))
 	text, start := generated(t, "etcd", ignitionFiles(t, config)["/etc/containers/systemd/etcd.container"])
-	for _, want := range []string{" --env=ETCD_* ", " --sdnotify container ", " -v /var/lib/etcd:/var/lib/etcd:Z ", " quay.io/coreos/etcd:v3.6.16 /usr/local/bin/etcd"} {
+	for _, want := range []string{" --env=ETCD_* ", " --sdnotify container ", " -v /var/lib/etcd:/var/lib/etcd:Z ", tlsVolume, adminMask, " quay.io/coreos/etcd:v3.6.16 /usr/local/bin/etcd"} {
 		if !strings.Contains(strings.ReplaceAll(start, "=container", " container")+" ", want) {
 			t.Errorf("no %q in %s", want, start)
 		}
@@ -132,7 +145,7 @@ func TestQuadlet(t *testing.T) {
 		t.Fatalf("not only a drop-in: %v", units)
 	}
 	units["etcd.service"] = text
-	verify(t, units, "/usr/bin/podman", "/bin/rm", "/usr/local/bin/elastic-etcd", "/usr/local/bin/elastic-etcd-address")
+	verify(t, units, "/usr/bin/podman", "/bin/rm", "/usr/local/bin/elastic-etcd")
 }
 
 // generated returns the unit that podman generates from a container, and its command.
@@ -158,7 +171,7 @@ func generated(t *testing.T, name, text string) (unit, start string) {
 // TestQuadlets: podman generates the units, and systemd accepts them.
 func TestQuadlets(t *testing.T) {
 	for file, want := range map[string][]string{
-		etcdQuadlet:   {"--env=ETCD_*", "/var/lib/etcd:/var/lib/etcd:Z", "quay.io/coreos/etcd:v3.6.16 /usr/local/bin/etcd"},
+		etcdQuadlet:   {"--env=ETCD_*", "/var/lib/etcd:/var/lib/etcd:Z", tlsVolume, adminMask, "quay.io/coreos/etcd:v3.6.16 /usr/local/bin/etcd"},
 		serverQuadlet: {"--read-only", "--cap-drop", "elastic-etcd-discovery:/data", "localhost/elastic-etcd:latest discovery serve"},
 	} {
 		name := strings.TrimSuffix(filepath.Base(file), ".container")
@@ -168,7 +181,7 @@ func TestQuadlets(t *testing.T) {
 				t.Errorf("%s: no %q in %s", file, part, start)
 			}
 		}
-		verify(t, map[string]string{name + ".service": unit}, "/usr/bin/podman", "/bin/rm")
+		verify(t, map[string]string{name + ".service": unit}, "/usr/bin/podman", "/bin/rm", "/bin/mkdir")
 	}
 }
 

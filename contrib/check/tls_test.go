@@ -16,16 +16,14 @@ func TestTLSAndAuth(t *testing.T) {
 		shell(t, `cd "$0" && `+documented(t, "docs/tls-and-auth.md", start), dir)
 	}
 	write(t, dir+"/password", 0o600, "secret")
-	write(t, dir+"/tls.bu", 0o644, strings.ReplaceAll(read(t, tlsButaneFile), "@HOST@", "n1"))
+	write(t, dir+"/tls.bu", 0o644, strings.NewReplacer("@HOST@", "n1", "@ADDRESS@", "127.0.0.1").Replace(read(t, tlsButaneFile)))
 	write(t, dir+"/binary", 0o755, "hello world\n") // has the checksum sumAMD64
 	shell(t, `go build -o "$0/ignite" ./cmd/ignite && cd ../.. && go build -o "$0/elastic-etcd" .`, dir)
 	for _, file := range []string{flatcarFile, fcosFile} {
 		t.Run(file, func(t *testing.T) {
 			root := newRoot(t)
 			write(t, dir+"/etcd.bu", 0o644, filled(t, file))
-			shell(t, `cd "$0" && ./ignite <etcd.bu >etcd.ign && ./ignite "$1" binary <tls.bu && cp elastic-etcd "$1/usr/bin"`, dir, root)
-			// At boot, the host finds its address.
-			write(t, root+"/run/elastic-etcd/elastic-etcd.conf.d/address.conf", 0o644, "ETCD_NAME=n1\nETCD_INITIAL_ADVERTISE_PEER_URLS=https://10.0.0.1:2380\n")
+			shell(t, `cd "$0" && grep -vi secret etcd.bu | ./ignite >etcd.ign && ./ignite "$1" binary <tls.bu && cp elastic-etcd "$1/usr/bin"`, dir, root)
 			stdout, stderr, code := chroot(t, root, "/usr/bin/elastic-etcd", "check-config")
 			if code != 0 || strings.Contains(stdout, "warning") {
 				t.Errorf("check-config: %d\n%s%s", code, stdout, stderr)
@@ -41,6 +39,8 @@ func TestSameSettings(t *testing.T) {
 		for _, m := range regexp.MustCompile(`(?m)^ +((?:ELASTIC_)?ETCD_\w+)(?:=|: )"?([^"\n]*)"?$`).FindAllStringSubmatch(read(t, file), -1) {
 			all[m[1]] = strings.Replace(m[2], "/etc/ssl/certs/etcd/", "/etc/etcd/", 1)
 		}
+		delete(all, "ELASTIC_ETCD_ADDRESS")           // Ansible has it in the inventory
+		delete(all, "ETCD_AUTO_COMPACTION_RETENTION") // the others have it in the file that they add to
 		return all
 	}
 	want := settings(tlsButaneFile)

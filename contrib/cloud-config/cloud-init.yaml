@@ -1,33 +1,31 @@
 #cloud-config
 #
 # For Debian, Fedora and similar distributions with cloud-init and etcd.service. All
-# hosts use the same file: each finds its name and address at boot. Replace
-# @DISCOVERY_URL@ with the URL that "elastic-etcd discovery new" prints. In the files of
-# a release, the version and the checksums are filled in.
+# hosts use the same file: each finds its address at boot, and signs its own certificates.
+# In the files of a release, the version and the checksums are filled in. Replace
+# @DISCOVERY_URL@ with the URL that "elastic-etcd discovery new" prints. Then put in
+# etcd.secret, the output of "elastic-etcd secret new":
+#
+#   umask 077
+#   awk '$1 != "@SECRET@" { print; next } { while ((getline <"etcd.secret") > 0) print "      " $0 }' cloud-init.yaml >user-data
+#
+# Whoever can read the user data then owns the cluster. docs/install.md says how hosts
+# fetch the secret from a secret store instead.
 
 write_files:
   - path: /etc/elastic-etcd/elastic-etcd.conf
     content: |
       ELASTIC_ETCD_DISCOVERY=@DISCOVERY_URL@
+      ELASTIC_ETCD_SECRET_FILE=/etc/elastic-etcd/secret
+      # On a host with several networks, name that of etcd:
+      #ELASTIC_ETCD_ADDRESS=10.0.0.0/24
+      ETCD_AUTO_COMPACTION_RETENTION=1h
 
-  - path: /usr/local/sbin/elastic-etcd-address
-    permissions: "0755"
+  # cloud-init logs commands, but not the content of files.
+  - path: /etc/elastic-etcd/secret
+    permissions: "0600"
     content: |
-      #!/bin/sh
-      # The address of etcd is that of the default route. It may change with a reboot.
-      # Without a route yet, the exit code is 255: try again.
-      set -eu
-      address=$(ip -4 route get 192.0.2.1 | sed -n 's/.* src \([0-9.]*\).*/\1/p')
-      if [ -z "$address" ]; then exit 255; fi
-      s=${ETCD_CERT_FILE:+s} # https, if etcd has a certificate
-      mkdir -p /run/elastic-etcd
-      cat >/run/elastic-etcd/address.conf <<EOF
-      ETCD_NAME=$(uname -n)
-      ETCD_INITIAL_ADVERTISE_PEER_URLS=http$s://$address:2380
-      ETCD_LISTEN_PEER_URLS=http$s://$address:2380
-      ETCD_ADVERTISE_CLIENT_URLS=http$s://$address:2379
-      ETCD_LISTEN_CLIENT_URLS=http$s://$address:2379,http$s://127.0.0.1:2379
-      EOF
+      @SECRET@
 
   # This file must exist before the package is installed. Debian starts etcd at once,
   # which would found a new cluster.
@@ -41,14 +39,36 @@ write_files:
       [Service]
       NotifyAccess=all
       EnvironmentFile=-/etc/elastic-etcd/elastic-etcd.conf
-      EnvironmentFile=-/run/elastic-etcd/address.conf
       ExecCondition=+/usr/local/sbin/elastic-etcd-fetch
-      ExecCondition=+/usr/local/sbin/elastic-etcd-address
       ExecCondition=+/usr/local/bin/elastic-etcd apply --gate --promotes --unit=%n
       ExecStartPost=-+/usr/local/bin/elastic-etcd promote --no-block --unit=%n
       Restart=on-failure
       RestartSec=5s
       TimeoutStartSec=10min
+
+  # These renew the certificates.
+  - path: /etc/systemd/system/elastic-etcd-maintain.service
+    content: |
+      [Unit]
+      Description=Upkeep of this host's etcd
+      [Service]
+      Type=oneshot
+      Environment=ELASTIC_ETCD_UNIT=etcd.service
+      EnvironmentFile=/etc/elastic-etcd/elastic-etcd.conf
+      ExecStart=/usr/local/bin/elastic-etcd maintain
+      SuccessExitStatus=75
+      TimeoutStartSec=10min
+  - path: /etc/systemd/system/elastic-etcd-maintain.timer
+    content: |
+      [Unit]
+      Description=Upkeep of this host's etcd every minute
+      [Timer]
+      OnActiveSec=30s
+      OnUnitInactiveSec=50s
+      RandomizedDelaySec=10s
+      AccuracySec=1s
+      [Install]
+      WantedBy=timers.target
 
   - path: /usr/local/sbin/elastic-etcd-fetch
     permissions: "0755"
@@ -78,11 +98,10 @@ write_files:
 # On Fedora, etcd-server is called etcd.
 packages:
   - curl
-  - iproute2
   - etcd-server
 
-# Runs once in the life of the host. Afterwards the unit is enabled.
+# Runs once in the life of the host. Afterwards the units are enabled.
 runcmd:
   # On Debian, an upgrade of the package would restart etcd at any time: see docs/systemd.md.
   - [sh, -c, "apt-mark hold etcd-server || :"]
-  - [sh, -c, "systemctl daemon-reload && systemctl enable etcd.service && systemctl restart --no-block etcd.service"]
+  - [sh, -c, "systemctl daemon-reload && systemctl enable etcd.service elastic-etcd-maintain.timer && systemctl restart --no-block etcd.service elastic-etcd-maintain.timer"]

@@ -1,13 +1,17 @@
 #cloud-config
 #
-# TLS for cloud-init.yaml, and the password that elastic-etcd needs once authentication is on.
+# For sites that allow no CA key on hosts: cloud-init.yaml with certificates of your own instead
+# of the secret, and the password that elastic-etcd needs once authentication is on.
 # docs/tls-and-auth.md says how to make the certificates, and how to switch authentication on
 # afterwards. For each host:
 #
-#   host=n1
-#   sed "s|@CA@|$(base64 -w0 ca.pem)|; s|@CERT@|$(base64 -w0 $host/host.pem)|
-#       s|@KEY@|$(base64 -w0 $host/host-key.pem)|; s|@PASSWORD@|$(base64 -w0 password)|" tls-and-auth.yaml >$host.yaml
-#   cloud-init devel make-mime -a cloud-init.yaml:cloud-config -a $host.yaml:cloud-config >$host.mime
+#   host=n1 address=10.0.0.1
+#   grep -v SECRET cloud-init.yaml >etcd.yaml
+#   sed -f - tls-and-auth.yaml >$host.yaml <<END
+#   s|@ADDRESS@|$address|; s|@CA@|$(base64 -w0 ca.pem)|; s|@CERT@|$(base64 -w0 $host/host.pem)|
+#   s|@KEY@|$(base64 -w0 $host/host-key.pem)|; s|@PASSWORD@|$(base64 -w0 password)|
+#   END
+#   cloud-init devel make-mime -a etcd.yaml:cloud-config -a $host.yaml:cloud-config >$host.mime
 merge_how: list(append)+dict(recurse_list)+str()
 
 write_files:
@@ -30,6 +34,7 @@ write_files:
   - path: /etc/elastic-etcd/elastic-etcd.conf
     append: true
     content: |
+      ELASTIC_ETCD_ADDRESS=@ADDRESS@
       ELASTIC_ETCD_CACERT=/etc/etcd/ca.pem
       ELASTIC_ETCD_CERT=/etc/etcd/host.pem
       ELASTIC_ETCD_KEY=/etc/etcd/host-key.pem

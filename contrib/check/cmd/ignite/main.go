@@ -50,11 +50,7 @@ func ignite(raw []byte, dir, binary string) error {
 		return err
 	}
 	for _, d := range c.Storage.Directories {
-		mode := os.FileMode(0o755)
-		if d.Mode != nil {
-			mode = os.FileMode(*d.Mode)
-		}
-		if err := os.MkdirAll(filepath.Join(dir, d.Path), mode); err != nil {
+		if err := makeDirectory(d, dir); err != nil {
 			return err
 		}
 	}
@@ -107,6 +103,18 @@ func parse(raw []byte) (types.Config, error) {
 		c = latest.Merge(c, other)
 	}
 	return c, nil
+}
+
+func makeDirectory(d types.Directory, dir string) error {
+	path := filepath.Join(dir, d.Path)
+	err := os.MkdirAll(path, 0o755)
+	if err == nil && d.Mode != nil {
+		err = os.Chmod(path, os.FileMode(*d.Mode))
+	}
+	if err != nil || d.User.ID == nil {
+		return err
+	}
+	return os.Chown(path, *d.User.ID, -1)
 }
 
 func writeFile(f types.File, dir, binary string) error {
@@ -179,7 +187,11 @@ func writeUnit(u types.Unit, dir string) error {
 	if u.Enabled == nil || !*u.Enabled {
 		return nil
 	}
-	return link(filepath.Join("..", u.Name), filepath.Join(dir, "multi-user.target.wants", u.Name))
+	target := "multi-user.target"
+	if strings.HasSuffix(u.Name, ".timer") {
+		target = "timers.target"
+	}
+	return link(filepath.Join("..", u.Name), filepath.Join(dir, target+".wants", u.Name))
 }
 
 func link(target, path string) error {

@@ -1,0 +1,62 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/e2e/machine"
+)
+
+// hostTLSDir is where a host keeps what it signs with the secret.
+const hostTLSDir = "/var/lib/elastic-etcd/tls"
+
+// withSecret returns a new directory that has the file etcd.secret, and the secret.
+func (f *fleet) withSecret() (dir, secret string) {
+	f.Helper()
+	dir = f.TempDir()
+	secret = f.pipe(os.DevNull, dir, f.elastic, "secret", "new")
+	if err := os.WriteFile(filepath.Join(dir, "etcd.secret"), []byte(secret), 0o600); err != nil {
+		f.Fatal(err)
+	}
+	return dir, strings.TrimSpace(secret)
+}
+
+// wantVoters waits until a host, by its own configuration, sees that many healthy voters and no other.
+func wantVoters(m *machine.Machine, n int) {
+	m.WaitFor(fmt.Sprintf("%d healthy voters", n), "etcd*", func() error {
+		var s clusterStatus
+		out, _ := m.Try("sh", "-c", "elastic-etcd status -o json 2>/dev/null")
+		if err := json.Unmarshal([]byte(out), &s); err != nil || s.Voters != n || s.Healthy != n {
+			return fmt.Errorf("the status is %s", out)
+		}
+		return nil
+	})
+}
+
+// wantWhatSecretGives checks a member that an example has set up with a secret.
+func (f *fleet) wantWhatSecretGives(m *machine.Machine, tlsDir, secret string) {
+	f.Helper()
+	curl := "curl -sS --cacert " + tlsDir + "/ca.pem https://" + m.Addr + ":2379"
+	if said, err := m.Try("sh", "-c", curl+"/version"); err == nil {
+		f.Errorf("%s answers a client without a certificate: %s", m.Name, said)
+	}
+	m.Shell("systemctl is-active elastic-etcd-maintain.timer && systemctl start elastic-etcd-maintain.service")
+	logs := m.Shell("journalctl -o export; cat /var/log/cloud-init*.log /proc/[0-9]*/environ /proc/[0-9]*/cmdline 2>/dev/null || true")
+	open := m.Shell("find /etc/elastic-etcd /run/elastic-etcd /run/cloud-init /var/lib/cloud /var/lib/elastic-etcd -type f -perm /044 -exec cat {} + 2>/dev/null || true")
+	if strings.Contains(logs+open, secret) {
+		f.Errorf("%s has the secret in a log, a process, or a file that others can read", m.Name)
+	}
+	if !strings.Contains(logs, "\x00ETCD_AUTO_COMPACTION_RETENTION=1h\x00") {
+		f.Errorf("the etcd of %s does not compact", m.Name)
+	}
+}
+
+// hasMaintain installs the units that renew certificates, as the package does.
+func hasMaintain(m *machine.Machine) {
+	for _, unit := range []string{"elastic-etcd-maintain.service", "elastic-etcd-maintain.timer"} {
+		m.Copy("../contrib/systemd/usr/lib/systemd/system/"+unit, "/usr/lib/systemd/system/"+unit)
+	}
+}
