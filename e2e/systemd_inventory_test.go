@@ -12,27 +12,37 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/need"
 )
 
-// TestSystemdInventory lets the role found a cluster from its inventory. A wiped host founds no
-// second one while the other is unreachable. Plays are slow, so the tour has the other cases.
+// TestSystemdInventory lets the role found a cluster from its inventory and a secret. A wiped host
+// founds no second one while the other is unreachable. Plays are slow, so the tour has the other cases.
 func TestSystemdInventory(t *testing.T) {
 	need.Programs(t, "the role for Ansible", "ansible-playbook")
 	f := newFleet(t, "/")
 	a, b := f.booted(), f.booted()
 	inv := inventory{f, []*machine.Machine{a, b}}
 
-	inv.play(true)
-	f.wantHealthy(inv.hosts)
+	dir, secret := f.withSecret()
+	if strings.Contains(inv.play(true, secretIn(dir), "--diff", "-vvv"), secret) {
+		t.Error("the play has printed the secret")
+	}
+	wantVoters(a, 2)
+	f.wantWhatSecretGives(a, hostTLSDir, secret)
 	f.typed(a, "grep -rs STATE=new /etc/elastic-etcd /run/elastic-etcd/*.conf.d", "1", "")
 
 	b.PowerOff()
 	a.Shell("systemctl stop etcd && rm -rf /etc/elastic-etcd /var/lib/etcd && systemctl daemon-reload")
-	inv.wantNoFounding(a)
+	inv.wantNoFounding(a, secretIn(dir))
+}
+
+// secretIn is the argument of docs/install.md that gives a play the file etcd.secret of a directory.
+func secretIn(dir string) string {
+	return `--extra-vars=elastic_etcd_secret="{{ lookup('file', '` + dir + `/etcd.secret') }}"`
 }
 
 // booted returns a host with the packages and nothing else.
 func (f *fleet) booted() *machine.Machine {
 	f.Helper()
 	m := f.install()
+	hasMaintain(m)
 	m.Write("/etc/resolv.conf", "", 0o644)
 	m.Boot()
 	return m

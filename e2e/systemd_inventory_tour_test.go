@@ -77,6 +77,23 @@ func TestInventoryFoundsOnce(t *testing.T) {
 	f.wantHealthy(inv.hosts)
 	inv.wantUnchanged()
 	inv.wantUnchanged(limit)
+
+	dir, _ := f.withSecret()
+	f.wantIn(inv.play(false, secretIn(dir)), "First move the cluster onto the secret")
+	f.typed(inv.hosts[0], "grep -r -e https -e elastic-etcd-1- /etc/elastic-etcd", "1", "")
+}
+
+// TestInventoryKeepsSecret: a play changes nothing with the same secret, and fails with another or none.
+func TestInventoryKeepsSecret(t *testing.T) {
+	need.Programs(t, "the role for Ansible", "ansible-playbook")
+	f := newFleet(t, "/")
+	inv := inventory{f, []*machine.Machine{f.booted()}}
+	own, _ := f.withSecret()
+	other, _ := f.withSecret()
+	inv.play(true, secretIn(own))
+	f.wantIn(inv.play(false, secretIn(other)), "is from another cluster")
+	f.wantIn(inv.play(false), "would lose TLS")
+	inv.wantUnchanged(secretIn(own))
 }
 
 func (inv inventory) wantUnchanged(args ...string) {

@@ -1,5 +1,6 @@
 ---
-# etcd.yml with TLS, and with the password that elastic-etcd needs once authentication is on.
+# For sites that allow no CA key on hosts: etcd.yml with certificates of your own instead of
+# elastic_etcd_secret, and with the password that elastic-etcd needs once authentication is on.
 # docs/tls-and-auth.md says how to make the certificates, and how to switch authentication on
 # afterwards. Make them in this directory, with the host names of the inventory.
 - name: Run etcd with TLS, ready for authentication
@@ -22,6 +23,7 @@
       ETCD_PEER_KEY_FILE: /etc/etcd/host-key.pem
       ETCD_PEER_CLIENT_CERT_AUTH: "true"
       ETCD_PEER_CERT_ALLOWED_CN: etcd-member
+      ETCD_AUTO_COMPACTION_RETENTION: 1h
   pre_tasks:
     # Before the package is installed, which starts etcd.
     - name: Create the user of etcd

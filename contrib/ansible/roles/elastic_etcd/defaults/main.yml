@@ -1,4 +1,8 @@
 ---
+# The output of "elastic-etcd secret new", best from a vault. With it the cluster has mutual TLS,
+# auth, certificates that renew themselves, and one hour of auto-compaction.
+elastic_etcd_secret: ""
+
 # The group of the inventory that has all members of the cluster, and no other host.
 elastic_etcd_group: "{{ 'etcd' if 'etcd' in groups else 'all' }}"
 
@@ -8,7 +12,7 @@ elastic_etcd_discovery: ""
 
 # Where this host serves clients and members. The names and URLs of etcd follow from it.
 elastic_etcd_address: "{{ ansible_facts['default_ipv4']['address'] }}"
-elastic_etcd_scheme: http
+elastic_etcd_scheme: "{{ 'https' if elastic_etcd_secret else 'http' }}"
 
 # More settings for /etc/elastic-etcd/elastic-etcd.conf, as NAME: value. They replace those
 # that the role sets.

@@ -3,6 +3,10 @@ argument_specs:
   main:
     short_description: Run etcd with elastic-etcd
     options:
+      elastic_etcd_secret:
+        type: str
+        no_log: true
+        description: The secret of the cluster, from "elastic-etcd secret new"
       elastic_etcd_group:
         type: str
         description: The group of the inventory that has the members

@@ -7,6 +7,17 @@
 - name: Look at the host
   ansible.builtin.import_tasks: survey.yml
 
+- name: Refuse to take the secret from a host
+  ansible.builtin.fail:
+    msg: This host has a secret, and would lose TLS without it. Set elastic_etcd_secret.
+  when:
+    - elastic_etcd_before.secret_file != '' and not elastic_etcd_adopts
+    - not elastic_etcd_has_secret and 'ELASTIC_ETCD_SECRET_FILE' not in elastic_etcd_settings
+
+- name: Give the host the secret
+  ansible.builtin.include_tasks: secret.yml
+  when: elastic_etcd_has_secret
+
 # Before the packages: so the first etcd that starts is a configured one.
 - name: Configure the host
   ansible.builtin.include_tasks: configure.yml
@@ -66,6 +77,13 @@
 - name: Check the configuration
   ansible.builtin.command: elastic-etcd check-config
   changed_when: false
+
+- name: Renew the certificates
+  ansible.builtin.systemd:
+    name: elastic-etcd-maintain.timer
+    enabled: true
+    state: started
+  when: elastic_etcd_has_secret
 
 - name: Decide whether this play founds the cluster
   ansible.builtin.include_tasks: founding.yml

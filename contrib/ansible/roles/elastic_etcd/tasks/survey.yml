@@ -1,10 +1,11 @@
 ---
 # elastic-etcd may not be installed yet, so a shell has to do.
-- name: Ask what the host has
+- name: Ask what the host has # noqa risky-shell-pipe
   ansible.builtin.shell: |
     unit={{ elastic_etcd_unit | quote }} conf=/etc/elastic-etcd/elastic-etcd.conf
     is() { if "$@" 2>/dev/null; then echo true; else echo false; fi; }
     value() { sed -n "s/^$1=\"\{0,1\}\([^\"]*\).*/\1/p" "$2" 2>/dev/null; }
+    secrets() { grep -osi '{{ elastic_etcd_secret_pattern }}' {{ elastic_etcd_secret_file }} | tr A-Z a-z; }
     state=$(systemctl show --value -p ActiveState "$unit") || exit
     config=none
     [ ! -e $conf ] || config=other
@@ -19,6 +20,9 @@
     has_piece: $(is [ -e {{ elastic_etcd_piece }} ])
     size: "$(value ELASTIC_ETCD_CLUSTER_SIZE $conf)"
     members: "$(value ELASTIC_ETCD_INITIAL_CLUSTER {{ elastic_etcd_piece }})"
+    has_data: $(is [ -n "$(ls -d /var/lib/etcd/member /var/lib/etcd/*/member 2>/dev/null)" ])
+    secret_file: "$(value ELASTIC_ETCD_SECRET_FILE $conf)"
+    secret_hashes: [$(secrets | while read -r one; do printf %s "$one" | sha256sum | sed 's/ .*/",/; s/^/"/'; done | tr -d '\n')]
     END
   register: elastic_etcd_survey
   changed_when: false

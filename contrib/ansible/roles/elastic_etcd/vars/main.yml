@@ -30,7 +30,18 @@ elastic_etcd_derived:
   ETCD_LISTEN_PEER_URLS: "{{ elastic_etcd_url }}:2380"
   ETCD_ADVERTISE_CLIENT_URLS: "{{ elastic_etcd_url }}:2379"
   ETCD_LISTEN_CLIENT_URLS: "{{ elastic_etcd_url }}:2379,{{ elastic_etcd_scheme }}://127.0.0.1:2379"
-elastic_etcd_configured: "{{ elastic_etcd_derived | ansible.builtin.combine(elastic_etcd_settings) }}"
+elastic_etcd_secured:
+  ELASTIC_ETCD_SECRET_FILE: "{{ elastic_etcd_secret_file }}"
+  ELASTIC_ETCD_ADDRESS: "{{ elastic_etcd_address }}"
+  ETCD_AUTO_COMPACTION_RETENTION: 1h
+elastic_etcd_configured: >-
+  {{ elastic_etcd_derived | ansible.builtin.combine(elastic_etcd_secured if elastic_etcd_has_secret else {}, elastic_etcd_settings) }}
+
+# Conditions and messages use these, so that none can show the secret.
+elastic_etcd_has_secret: "{{ elastic_etcd_secret | length > 0 }}"
+elastic_etcd_secret_pattern: elastic-etcd-[0-9]-[a-z2-7]*
+elastic_etcd_secret_hashes: "{{ elastic_etcd_secret | lower | regex_findall(elastic_etcd_secret_pattern) | map('hash', 'sha256') | list }}"
+elastic_etcd_secret_file: /etc/elastic-etcd/secret
 
 elastic_etcd_piece: /etc/elastic-etcd/elastic-etcd.conf.d/10-ansible.conf
 # Below /run, so that a reboot ends the permission to found.

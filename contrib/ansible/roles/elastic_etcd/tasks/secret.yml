@@ -1,0 +1,35 @@
+---
+# A member that starts with another secret, or with its first, is cut off from its cluster.
+- name: Refuse a secret that a member does not have yet
+  ansible.builtin.fail:
+    msg: >-
+      etcd has run on this host, and {{ elastic_etcd_secret_file }} does not have the secret of elastic_etcd_secret.
+      {% if elastic_etcd_before.secret_hashes %}
+      That has a typing error, or is from another cluster. For a rotation, give both secrets, each on a line.
+      {% else %}
+      First move the cluster onto the secret, as docs/tls-and-auth.md says.
+      Where etcd has run only because its package has started it, stop it and move its data away.
+      {% endif %}
+  when:
+    - elastic_etcd_before.has_run or elastic_etcd_before.has_data
+    - elastic_etcd_before.secret_hashes | intersect(elastic_etcd_secret_hashes) == []
+
+- name: Create the directory of the secret
+  ansible.builtin.file:
+    path: "{{ elastic_etcd_secret_file | dirname }}"
+    state: directory
+    owner: root
+    group: root
+    mode: "0755"
+
+# etcd reads the CAs that it trusts only when it starts.
+- name: Install the secret
+  ansible.builtin.copy:
+    content: "{{ elastic_etcd_secret | trim }}\n"
+    dest: "{{ elastic_etcd_secret_file }}"
+    owner: root
+    group: root
+    mode: "0600"
+  no_log: true
+  diff: false
+  notify: "{{ ['Restart etcd'] if elastic_etcd_before.secret_hashes != elastic_etcd_secret_hashes else [] }}"
