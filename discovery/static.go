@@ -14,17 +14,15 @@ const maxListed = joiner.MaxDiscoverySize
 
 // Static is a list from the administrator, as in etcd's --initial-cluster.
 type Static struct {
-	token string
-	peers []joiner.Peer
+	source string // names its flag in messages
+	token  string
+	peers  []joiner.Peer
 }
-
-// staticSource names the flag in messages.
-const staticSource = "-initial-cluster"
 
 // NewStatic reads name=url[,name=url...]. Several URLs with one name are one member, as
 // in etcd (client/pkg/types/urlsmap.go).
 func NewStatic(list, token string) (*Static, error) {
-	s := &Static{token: token}
+	s := &Static{source: "-initial-cluster", token: token}
 	for _, pair := range strings.Split(list, ",") {
 		name, url, found := strings.Cut(strings.TrimSpace(pair), "=")
 		if !found || name == "" || url == "" {
@@ -36,6 +34,9 @@ func NewStatic(list, token string) (*Static, error) {
 	}
 	return s, s.check()
 }
+
+// FromHosts makes messages name --hosts, from which the list was derived.
+func (s *Static) FromHosts() { s.source = joiner.SourceHosts }
 
 func (s *Static) put(name, url string) {
 	for i := range s.peers {
@@ -67,7 +68,7 @@ func (s *Static) check() error {
 
 // Hint returns the URLs of the listed members.
 func (s *Static) Hint(context.Context) joiner.Hint {
-	h := joiner.Hint{Source: staticSource, Spelled: true}
+	h := joiner.Hint{Source: s.source, Spelled: true}
 	for _, p := range s.peers {
 		h.PeerURLs = append(h.PeerURLs, p.URLs...)
 	}
@@ -76,7 +77,7 @@ func (s *Static) Hint(context.Context) joiner.Hint {
 
 // Look returns the listed members as founders. It trusts the administrator.
 func (s *Static) Look(context.Context) joiner.Discovery {
-	d := joiner.Discovery{Kind: joiner.KindStatic, Source: staticSource, Token: s.token, Size: len(s.peers)}
+	d := joiner.Discovery{Kind: joiner.KindStatic, Source: s.source, Token: s.token, Size: len(s.peers)}
 	for _, p := range s.peers {
 		d.Entries = append(d.Entries, joiner.Registration(p.Name, p.URLs, s.token))
 	}
@@ -85,5 +86,5 @@ func (s *Static) Look(context.Context) joiner.Discovery {
 
 // Register returns an error: a list holds no registrations.
 func (s *Static) Register(context.Context, joiner.Entry) error {
-	return errors.New(staticSource + " holds no registrations")
+	return errors.New(s.source + " holds no registrations")
 }

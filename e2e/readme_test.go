@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestReadme runs "Three machines from nothing" as it stands in the README. Then it types
+// TestReadme runs "A boot script" as it stands in docs/systemd.md. Then it types
 // the examples of other pages on this cluster, and compares what they print.
 func TestReadme(t *testing.T) {
 	t.Parallel()
@@ -51,7 +51,7 @@ func newExample(t *testing.T) *example {
 }
 
 func (e *example) makeToken() {
-	readme := page.Pasted(e, "README.md", "discovery serve")
+	readme := page.Pasted(e, "docs/systemd.md", "discovery serve")
 	if same := page.Pasted(e, "docs/discovery.md", "discovery serve"); same.Text != readme.Text {
 		e.Errorf("%s differs from %s", same.Place, readme.Place)
 	}
@@ -137,10 +137,10 @@ func (e *example) lead(h *cluster.Host, others ...*cluster.Host) {
 	})
 }
 
-// boot starts the script of the README with the name and the address of a host.
+// boot starts the boot script with the name and the address of a host.
 func (e *example) boot(h *cluster.Host) *cluster.Running {
 	e.Helper()
-	script := page.After(e, "README.md", "Run this script on every machine").Text
+	script := page.After(e, "docs/systemd.md", "Run this script on every machine").Text
 	return h.BootScript(e.local(h, strings.NewReplacer("=n1", "="+h.Name, "10.0.0.1", h.Addr).Replace(script)))
 }
 

@@ -13,7 +13,7 @@ type State struct {
 	File              string    // as systemctl is-enabled prints it
 	Status            string    // the line "Status:" of systemctl status
 	Queued            bool      // it has a job, which may wait for other units
-	Decision          time.Time // when its last ExecCondition= began
+	Since             time.Time // when it entered this state
 }
 
 // Masked reports whether the unit is masked, for good or until the next boot.
@@ -35,15 +35,8 @@ func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
 	job, _ := props["Job"].([]any)
 	id, _ := first(job).(uint32)
 	s.Queued = id != 0
-	const startedAt = 3 // after the path, the arguments and "ignore failure"
-	conditions, _ := props["ExecCondition"].([][]any)
-	for _, c := range conditions {
-		if len(c) > startedAt {
-			if usec, _ := c[startedAt].(uint64); usec != 0 {
-				s.Decision = time.UnixMicro(int64(usec))
-			}
-		}
-	}
+	since, _ := props["StateChangeTimestamp"].(uint64)
+	s.Since = time.UnixMicro(int64(since))
 	return s, nil
 }
 

@@ -355,6 +355,17 @@ const (
 // own record proves that its etcd never ran.
 func (d Discovery) Listed() bool { return d.Kind == KindStatic || d.Kind == KindSRV }
 
+// SourceHosts is the Source of a list that was derived from --hosts.
+const SourceHosts = "--hosts"
+
+// stopFounding says how to keep a list from founding. lead goes before the flag of a list of URLs.
+func (d Discovery) stopFounding(lead string) advice {
+	if d.Source == SourceHosts {
+		return advise("leave out --new") // it has no variable
+	}
+	return advise("%s%s=existing", lead, flagClusterState)
+}
+
 // Name returns the source for messages, with a shortened token.
 func (d Discovery) Name() string {
 	if d.Source != "" {
@@ -407,7 +418,7 @@ func (f founding) heard() *Plan {
 		return nil
 	}
 	return wait(ClusterUnreachable, fmt.Sprintf("%s: %s, but members of a cluster answered earlier in this run: this host waits for them%s", f.list.source, f.list.place(), f.o.failure()),
-		advise("start the other members, and pass %s=existing; if that was another etcd, and this cluster is new, try again", flagClusterState))
+		advise("start the other members, and %s; if that was another etcd, and this cluster is new, try again", f.o.Discovery.stopFounding("pass ")))
 }
 
 // silent watches for the whole of -dead-after before a founder without a record founds.
@@ -420,7 +431,7 @@ func (f founding) silent() *Plan {
 	}
 	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
 		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s", f.list.source, f.list.place(), f.p.DeadAfter, f.o.failure())}
-	return plan.withHint(advise("if the cluster has run before, start the other members first, and pass %s=existing; if it is new, try again, or give more time (%s)", flagClusterState, flagTimeout))
+	return plan.withHint(advise("if the cluster has run before, start the other members first, and %s; if it is new, try again, or give more time (%s)", f.o.Discovery.stopFounding("pass "), flagTimeout))
 }
 
 // mayHaveOthers reports whether the cluster of a static list may have other members. One that
@@ -435,7 +446,11 @@ func (o Observation) listGiven(p Policy) (text string, warn bool) {
 	if !o.Discovery.Listed() || !o.mayHaveOthers(p) {
 		return "", false
 	}
-	return fmt.Sprintf("%s can found a cluster, as -initial-cluster-state=new is set: set it to existing once the cluster is running. Otherwise a founder that loses its disk, and reaches no other member during -dead-after, founds a second cluster without the acknowledged writes", o.Discovery.Name()), true
+	mend := "-initial-cluster-state=new is set: set it to existing once the cluster is running"
+	if o.Discovery.Source == SourceHosts {
+		mend = "--new is given: leave it out once the cluster is running (after setup, that happens by itself)"
+	}
+	return fmt.Sprintf("%s can found a cluster, as %s. Otherwise a founder that loses its disk, and reaches no other member during -dead-after, founds a second cluster without the acknowledged writes", o.Discovery.Name(), mend), true
 }
 
 // notListed handles a host that is missing in a static list.

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/hostcerts"
 	"github.com/sttts/elastic-etcd/internal/newmark"
 	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -24,9 +26,39 @@ type data struct {
 	member      bool // of the cluster that this host was set up for
 }
 
-// readData returns an error for data that is neither a package's nor from an earlier setup.
-func (r *run) readData(s settings.Settings) (data, error) {
-	d := data{dir: s.Policy.DataDir, walDir: s.Policy.WALDir}
+// findData returns an error for data that is neither a package's nor from an earlier setup.
+func (r *run) findData(ctx context.Context, s settings.Settings, t *target.Target) (data, error) {
+	ours := r.file.Earlier != "" || signedHere(s)
+	if before := placeOf(t); !ours && before.DataDir != s.Policy.DataDir { // a start would leave that cluster behind
+		if _, err := r.readData(before, false); err != nil {
+			return data{}, err
+		}
+	}
+	d, err := r.readData(s.Policy, ours)
+	if err != nil || !ours || d.packaged {
+		return d, err
+	}
+	state, err := r.systemd.State(ctx, r.unit)
+	if err != nil {
+		return d, exit.Unexpected(err)
+	}
+	if state.Active == "active" { // even if the flags name another data dir
+		d.member = true
+	} else if mark := newmark.Of("", r.unit); d.member && mark.Exists() && !mark.Allows(r.founders) {
+		r.warnf("etcd has begun a cluster with the former hosts, and goes on with them. If that never served, run: systemctl stop %s && %s, and then this command again", format.ShellWord(r.unit), s.Policy.MoveAway("old"))
+	}
+	return d, nil
+}
+
+// placeOf returns where the unit's etcd has its data without elastic-etcd.
+func placeOf(t *target.Target) joiner.Policy {
+	byDefault := t.Unit.Path(cmp.Or(t.Etcd.Get("name"), "default") + ".etcd")
+	return joiner.Policy{DataDir: cmp.Or(t.Etcd.Path("data-dir"), byDefault), WALDir: t.Etcd.Path("wal-dir")}
+}
+
+// readData reads the directories of p. ours reports that this host was set up before.
+func (r *run) readData(p joiner.Policy, ours bool) (data, error) {
+	d := data{dir: p.DataDir, walDir: p.WALDir}
 	disk, err := datadir.Read(d.dir, d.walDir)
 	if err != nil {
 		return d, exit.Refused(err)
@@ -38,20 +70,19 @@ func (r *run) readData(s settings.Settings) (data, error) {
 	switch {
 	case likePackaged(disk):
 		why = datadir.Untouched(d.dir, d.walDir)
-	case r.file.Earlier != "" || signedHere(s):
+	case ours:
 		d.member = newmark.Spent(disk)
 		return d, nil
 	}
 	if why != nil {
 		return d, exit.Refused(fmt.Errorf("%q has the data of an etcd, and setup leaves it alone, because %w: to keep that cluster, run elastic-etcd adopt; to give it up, run: systemctl stop %s && %s",
-			d.dir, why, format.ShellWord(r.unit), s.Policy.MoveAway("old")))
+			d.dir, why, format.ShellWord(r.unit), p.MoveAway("old")))
 	}
 	d.packaged = true
 	return d, nil
 }
 
 // likePackaged reports whether the only member is at a plain loopback URL, as with etcd's defaults.
-// A running etcd does not tell its members, and its WAL says whether it ever had others.
 func likePackaged(d joiner.Disk) bool {
 	return d.State == joiner.DiskData && len(d.Members) == 1 && !slices.ContainsFunc(d.Members[0].PeerURLs, func(url string) bool {
 		return !strings.HasPrefix(url, "http://") || !joiner.Loopback(url)

@@ -75,11 +75,7 @@ func (r *run) steps(ctx context.Context) error {
 		return err
 	}
 	defer t.Close()
-	s, err := r.rehearse(ctx, t)
-	if err != nil {
-		return err
-	}
-	data, err := r.readData(s)
+	data, err := r.rehearse(ctx, t)
 	if err != nil {
 		return err
 	}
@@ -92,31 +88,32 @@ func (r *run) steps(ctx context.Context) error {
 	return r.start(ctx, data)
 }
 
-// rehearse completes the file, and checks it as if it and the secret were installed.
-func (r *run) rehearse(ctx context.Context, t *target.Target) (s settings.Settings, err error) {
+// rehearse completes the file, and checks it and the data as if it and the secret were installed.
+func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error) {
 	standIn, remove, err := r.secretStandIn()
 	if err != nil {
-		return s, err
+		return d, err
 	}
 	defer remove()
 	draft, err := r.draft(standIn)
 	if err != nil {
-		return s, err
+		return d, err
 	}
-	if s, err = r.check.Settings(ctx, draft); err != nil {
-		return s, err
+	s, err := r.check.Settings(ctx, draft)
+	if err != nil {
+		return d, err
 	}
 	r.complete(s, t, draft)
 	r.report.Member, r.report.PeerURLs = format.OrNull(s.Policy.Name), s.Policy.PeerURLs
-	if _, err := r.readData(s); err != nil { // the likelier cause of what the check would find
-		return s, err
+	if d, err = r.findData(ctx, s, t); err != nil {
+		return d, err
 	}
 	if draft, err = r.draft(standIn); err != nil {
-		return s, err
+		return d, err
 	}
 	warnings, err := r.check.Draft(ctx, draft, t)
 	r.warn(warnings...)
-	return s, err
+	return d, err
 }
 
 // configure installs the secret and the file, and archives the cluster of a package. The file comes
@@ -131,10 +128,7 @@ func (r *run) configure(ctx context.Context, t *target.Target, data data) error 
 	if err != nil {
 		return err
 	}
-	if change.Text == r.file.Earlier && t.Unit.Wired {
-		return r.archive(ctx, data)
-	}
-	if !r.note(Write, configure.Path) {
+	if change.Text == r.file.Earlier && t.Unit.Wired || !r.note(Write, configure.Path) {
 		return r.archive(ctx, data)
 	}
 	err = change.Install(ctx, func(ctx context.Context) error {

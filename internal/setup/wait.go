@@ -21,6 +21,8 @@ const (
 	poll = 200 * time.Millisecond
 	// heartbeat is how often the same wait is printed again, where a line cannot be rewritten.
 	heartbeat = 10 * time.Second
+	// election is how long etcd may take to be ready although no member is missing.
+	election = 3 * time.Second
 	// promotion bounds the wait for promote. etcd serves meanwhile, so it is no failure if it passes.
 	promotion = 30 * time.Second
 )
@@ -86,12 +88,12 @@ func (w *Watch) describe(s generator.State, now time.Time) (topic, line string) 
 	found := waiting.FindStringSubmatch(s.Status)
 	switch {
 	case s.Sub == "condition" && found != nil && joiner.Reason(found[1]) == joiner.FounderWatch:
-		left := max(w.DeadAfter-now.Sub(s.Decision), 0).Round(time.Second)
+		left := max(w.DeadAfter-now.Sub(s.Since), 0).Round(time.Second)
 		return found[1], fmt.Sprintf("Making sure that the cluster does not exist yet: founding it in %s", left)
 	case s.Sub == "condition" && found != nil:
 		return found[1], "Waiting: " + found[2] + found[3]
-	case s.Sub == "start":
-		return s.Sub, "etcd runs, and waits for a majority of the members: a new cluster needs the same command on its other hosts"
+	case s.Sub == "start" && now.Sub(s.Since) > election:
+		return s.Sub, "etcd runs, and waits for most of the members: run setup on the other hosts"
 	case strings.HasPrefix(s.Sub, "auto-restart"):
 		return s.Sub, "systemd tries again: " + cmp.Or(s.Status, "etcd has ended, and journalctl -u "+format.ShellWord(w.Unit)+" says why")
 	case s.Sub == "dead":

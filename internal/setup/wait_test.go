@@ -1,0 +1,28 @@
+package setup
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/generator"
+)
+
+// TestCountdown: a terminal shows one line that counts down, and a log is not flooded.
+func TestCountdown(t *testing.T) {
+	const line = "Making sure that the cluster does not exist yet: founding it in "
+	state := generator.State{Sub: "condition", Since: time.Now(), Status: "waiting (founder-watch): watching, 4m59s left; what to do: wait"}
+	for terminal, want := range map[bool]string{
+		true:  line + "1m0s\r\x1b[K" + line + "59s\n",
+		false: line + "1m0s\n",
+	} {
+		var out strings.Builder
+		w := Watch{DeadAfter: time.Minute, Out: &out, Terminal: terminal}
+		for _, after := range []time.Duration{0, poll, time.Second} {
+			w.say(w.describe(state, state.Since.Add(after)))
+		}
+		if w.say("", ""); out.String() != want {
+			t.Errorf("terminal %v: got %q, want %q", terminal, out.String(), want)
+		}
+	}
+}
