@@ -100,3 +100,25 @@ func TestFetch(t *testing.T) {
 		}
 	}
 }
+
+// TestSecretStore runs the lines of docs/install.md that fetch the secret. A store that fails leaves
+// none, and the next start tries again.
+func TestSecretStore(t *testing.T) {
+	const start = "secret=/etc/elastic-etcd/secret\n"
+	_, lines, _ := strings.Cut(read(t, "../docs/install.md"), "```sh\n"+start)
+	lines, _, _ = strings.Cut(lines, "```")
+	dir := t.TempDir()
+	fetch := func(store string) int {
+		write(t, dir+"/aws", 0o755, "#!/bin/sh\n"+store)
+		cmd := exec.Command("/bin/sh", "-euc", "secret="+dir+"/secret\n"+lines)
+		cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
+		_, _, code := run(t, cmd)
+		return code
+	}
+	if codes := [...]int{fetch("echo half; exit 1"), fetch("echo whole"), fetch("exit 1")}; codes != [...]int{255, 0, 0} {
+		t.Errorf("three starts end with %v", codes)
+	}
+	if info, err := os.Stat(dir + "/secret"); err != nil || info.Mode().Perm() != 0o600 || bytesOf(t, dir+"/secret") != "whole\n" {
+		t.Errorf("the secret is not there for root alone: %v, %v", info, err)
+	}
+}
