@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -31,7 +32,8 @@ func promoteCommand(a *app) *cli.Command {
 		UsageText: "elastic-etcd promote [-o text|json] [--unit UNIT [--no-block]] " + help.GlobalOptions,
 		Description: `Run it while etcd runs. It waits until the learner has caught up, removes the dead member
 that it replaces, and promotes it. Then other hosts may change the membership. It can be
-interrupted and run again. For a voter there is nothing to do.
+interrupted and run again. For a voter there is nothing to do. On a host that has founded
+a cluster with a secret, it then switches auth on.
 
 With --no-block it continues in the unit elastic-etcd-promote-UNIT, and exits with 0 once
 that is started. So in an ExecStartPost=-+, neither a failure nor a large snapshot affects
@@ -57,7 +59,7 @@ func (cmd *promoteCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	if !cmd.noBlock {
-		return cmd.changeOwnMember(ctx, cmd.options, joiner.RunPromotion)
+		return cmd.withOwnMember(ctx, cmd.options, func(h *host.Host, t *target.Target) error { return cmd.promote(ctx, h, t) })
 	}
 	if flag := secretIn(cmd.args); flag != "" {
 		return exit.Usagef("--no-block starts a unit with this command line, which every user can read: move the password of %s to a file (-password-file), or to a variable in an EnvironmentFile= of the unit", flag)
@@ -71,6 +73,25 @@ func (cmd *promoteCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	defer t.Close()
 	return cmd.startBeside(ctx, t)
+}
+
+// promote completes a start: that of a learner, and that of a cluster which is to get auth.
+func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *target.Target) error {
+	rights := rightsOfMember(h.Settings)
+	if h.AuthPending() {
+		rights = rights.AlsoWriting(string(h.Settings.Certs.Dir))
+	}
+	if err := cmd.confineHost(h, rights); err != nil {
+		return err
+	}
+	plan, err := h.RunAsMember(ctx, t, joiner.RunPromotion)
+	if err == nil && plan.Exit == joiner.ExitDone {
+		err = h.AwaitAuth(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return cmd.finish(h, plan)
 }
 
 // startBeside runs the same command line in a transient unit.

@@ -53,6 +53,7 @@ func (a *app) fleetFlags() []cli.Flag {
 		tracked(&a.options.Given.Source, a.stringFlag(&o.Hosts, "hosts", "", "`list` of the hosts, comma-separated: ADDRESS, NAME=ADDRESS or DNS names; their number is the default size")),
 		a.stringFlag(&o.Address, "address", "", "`address`, subnet or interface of this host (default: the one in -hosts, or on the route to them)"),
 		&cli.BoolFlag{Name: "new", Destination: &o.New, Usage: "let the listed hosts found the cluster, if it never existed"},
+		a.stringFlag(&a.options.Auth, "auth", "yes", "`yes|no`: switch auth on in a cluster that the secret founds; no keeps mutual TLS alone"),
 		a.stringFlag(&o.TLSDir, "tls-dir", "", "`directory` for the certificates from the secret (default: /var/lib/elastic-etcd/tls for a unit, else DATA-DIR.tls)"),
 		a.durationFlag(&o.CertLifetime, "cert-lifetime", 365*24*time.Hour, "how long these certificates are valid; they are renewed after half of it"),
 	)

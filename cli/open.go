@@ -110,6 +110,20 @@ func (a *app) openOwnMember(t *target.Target, o settings.Options) (*host.Host, e
 
 // changeOwnMember runs a decision about this host's member. It prints no configuration.
 func (a *app) changeOwnMember(ctx context.Context, o settings.Options, decide host.Decision) error {
+	return a.withOwnMember(ctx, o, func(h *host.Host, t *target.Target) error {
+		if err := a.confineHost(h, rightsOfMember(h.Settings)); err != nil {
+			return err
+		}
+		plan, err := h.RunAsMember(ctx, t, decide)
+		if err != nil {
+			return err
+		}
+		return a.finish(h, plan)
+	})
+}
+
+// withOwnMember connects to the cluster of this host's member, for as long as the work takes.
+func (a *app) withOwnMember(ctx context.Context, o settings.Options, work func(*host.Host, *target.Target) error) error {
 	t, err := a.etcdUnit(ctx)
 	if err != nil {
 		return err
@@ -123,12 +137,5 @@ func (a *app) changeOwnMember(ctx context.Context, o settings.Options, decide ho
 		return err
 	}
 	defer h.Close()
-	if err := a.confineHost(h, rightsOfMember(h.Settings)); err != nil {
-		return err
-	}
-	plan, err := h.RunAsMember(ctx, t, decide)
-	if err != nil {
-		return err
-	}
-	return a.finish(h, plan)
+	return work(h, t)
 }

@@ -1,19 +1,21 @@
 package joiner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 )
 
-// Defect is a known defect of etcd releases in changes of the membership or in
-// upgrades. docs/defects.md shows the table.
+// Defect is a known defect of etcd releases in changes of the membership, in
+// upgrades, or in the rights of clients. docs/defects.md shows the table.
 type Defect struct {
 	Name       string
 	During     []Operation
 	Affected   []Releases
 	Effect     string // what happens
 	Upstream   []int  // issues and pull requests of etcd-io/etcd
+	Advisory   string // the CVE of a defect that has no issue
 	Workaround string // how to avoid it
 	Handling   string // what elastic-etcd does about it
 }
@@ -30,6 +32,7 @@ const (
 	DuringUpgrade Operation = "upgrade"
 	DuringRemove  Operation = "remove"
 	DuringRecover Operation = "recover"
+	DuringAccess  Operation = "access" // of an application, with auth on
 )
 
 // Releases is a range of patch levels of one minor, from From up to but not including
@@ -72,18 +75,18 @@ func (d Defect) Fixed() []string {
 	return list
 }
 
-// Numbers returns the upstream issues, such as "etcd#19557, etcd#20793".
+// Numbers returns the upstream issues, such as "etcd#19557, etcd#20793", or the advisory.
 func (d Defect) Numbers() string {
 	list := make([]string, len(d.Upstream))
 	for i, n := range d.Upstream {
 		list[i] = fmt.Sprintf("etcd#%d", n)
 	}
-	return strings.Join(list, ", ")
+	return cmp.Or(d.Advisory, strings.Join(list, ", "))
 }
 
 // Defects returns all known defects.
 func Defects() []Defect {
-	return []Defect{promotionLost(), promotionReplayed(), unstartedPromoted(), membersReturn(), updateForgets(), addsRefused(), peerStaysLost(), removalPanics(), forcedLearners()}
+	return []Defect{promotionLost(), promotionReplayed(), unstartedPromoted(), membersReturn(), updateForgets(), addsRefused(), peerStaysLost(), removalPanics(), forcedLearners(), nestedUnchecked()}
 }
 
 func promotionLost() Defect {
@@ -182,6 +185,18 @@ func forcedLearners() Defect {
 		Upstream:   []int{20896},
 		Workaround: "remove the learners before or after the recovery: etcdctl member remove ID",
 		Handling:   "nothing: it never starts etcd with this flag",
+	}
+}
+
+func nestedUnchecked() Defect {
+	return Defect{
+		Name: "nested-txn-unchecked", During: []Operation{DuringAccess},
+		Affected:   []Releases{{Version{3, 4}, 0, 42}, {Version{3, 5}, 0, 28}, {Version{3, 6}, 0, 9}},
+		Effect:     "etcd checks no permission inside a nested transaction, so a client can read and write all keys",
+		Upstream:   []int{},
+		Advisory:   "CVE-2026-33343",
+		Workaround: "upgrade etcd, or give certificates only to applications that may see all keys",
+		Handling:   "client add warns",
 	}
 }
 

@@ -22,7 +22,7 @@ func defectsTable() string {
 	var b strings.Builder
 	b.WriteString("| defect | during | affected | fixed in | what happens | upstream | what to do | what elastic-etcd does |\n|---|---|---|---|---|---|---|---|\n")
 	for _, d := range Defects() {
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s | %s | %s |\n", d.Name, listOf(d.During), listOf(d.Affected), fixedIn(d), d.Effect, links(d.Upstream), d.Workaround, d.Handling)
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s | %s | %s |\n", d.Name, listOf(d.During), listOf(d.Affected), fixedIn(d), d.Effect, links(d.Upstream)+d.Advisory, d.Workaround, d.Handling)
 	}
 	return b.String()
 }

@@ -15,7 +15,7 @@ import (
 // command does. If auth is enabled and the command has neither a user nor a certificate, the
 // operator has to log in as root.
 func etcdctlAccess(s settings.Settings, endpoint string, authEnabled bool) etcdctl.Access {
-	a := etcdctl.Access{Endpoint: endpoint, User: s.Credentials.User}
+	a := etcdctl.Access{Endpoint: endpoint, User: s.Credentials.User, ByVariables: s.CAs != nil}
 	if !strings.HasPrefix(endpoint, "http://") {
 		a.CA, a.Cert, a.Key = s.Client.CA, s.Client.Cert, s.Client.Key
 	}

@@ -4,6 +4,7 @@ package etcdctl
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -11,24 +12,41 @@ import (
 type Access struct {
 	Endpoint      string // "" if it is not known: etcdctl's default could lead to another cluster
 	CA, Cert, Key string
-	User          string // etcdctl asks for the password
+	User          string // etcdctl asks for the password, unless a file has it
+	PasswordFile  string // needs ByVariables
+	// ByVariables gives the settings as variables. etcdctl ends on a flag whose variable is set, as
+	// they are after elastic-etcd client env.
+	ByVariables bool
 }
+
+// flags returns the names and values of those that are given.
+func (a Access) flags() [][2]string {
+	all := [][2]string{{"endpoints", a.Endpoint}, {"cacert", a.CA}, {"cert", a.Cert}, {"key", a.Key}, {"user", a.User}}
+	return slices.DeleteFunc(all, func(f [2]string) bool { return f[1] == "" })
+}
+
+const askURL = `"${URL:?set URL to the client URL of this etcd}"`
 
 // Command returns a command line for a shell.
 func (a Access) Command(args string) string {
+	if a.ByVariables {
+		words := a.assignments()
+		if a.Endpoint == "" {
+			words = append(words, "ETCDCTL_ENDPOINTS="+askURL)
+		}
+		return strings.Join(append(words, "etcdctl", args), " ")
+	}
 	words := []string{"etcdctl"}
 	if a.Endpoint == "" {
-		words = append(words, `--endpoints="${URL:?set URL to the client URL of this etcd}"`)
+		words = append(words, "--endpoints="+askURL)
 	}
-	for _, f := range [][2]string{{"endpoints", a.Endpoint}, {"cacert", a.CA}, {"cert", a.Cert}, {"key", a.Key}, {"user", a.User}} {
-		if f[1] != "" {
-			words = append(words, "--"+f[0]+"="+quote(f[1]))
-		}
+	for _, f := range a.flags() {
+		words = append(words, "--"+f[0]+"="+quote(f[1]))
 	}
 	return strings.Join(append(words, args), " ")
 }
 
-var plain = regexp.MustCompile(`^[A-Za-z0-9._:@/-]+$`)
+var plain = regexp.MustCompile(`^[A-Za-z0-9._:@/,-]+$`)
 
 func quote(word string) string {
 	if plain.MatchString(word) {

@@ -121,6 +121,7 @@ func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
 		if err := h.makeDirs(); err != nil { // for a member that was added by hand
 			h.Reporter.Log.Warn(err)
 		}
+		return plan, h.noteFounding(*plan.Config)
 	}
 	return plan, err
 }

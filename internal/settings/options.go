@@ -20,6 +20,7 @@ type Options struct {
 	DataDir, WALDir         string
 	DataCheck               string
 	EtcdBinary, EtcdVersion string
+	Auth                    string
 	Landlock                string
 
 	Sources SourceOptions

@@ -49,6 +49,7 @@ type Settings struct {
 	Slips              []string // mistyped lines in the files of the unit
 	Thorough           bool     // wait for every address to answer
 	NoDataDir          string   // why the data dir is unknown, if this host should have one
+	DeclinesAuth       bool     // --auth=no
 	SkipsDeniedData    bool     // continue without the data dir if this user may not read it
 }
 
@@ -78,6 +79,9 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	}
 	if s.ClientPort < 1 || s.ClientPort > 65535 {
 		return s, exit.Usagef("-client-port=%d is not a port (1 to 65535)", s.ClientPort).About("client-port")
+	}
+	if s.DeclinesAuth = o.Auth == "no"; !s.DeclinesAuth && o.Auth != "yes" && o.Auth != "" {
+		return s, exit.Usagef("--auth=%s is not yes or no", o.Auth).About("auth")
 	}
 	s.OwnCerts = preflight.Files(o.Peer)
 	err := CheckLandlock(o.Landlock)

@@ -1,0 +1,272 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/access"
+	"github.com/sttts/elastic-etcd/internal/etcdctl"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/hostcerts"
+)
+
+type clientCmd struct {
+	*app
+	prefixes          []string
+	out               string
+	readOnly, replace bool
+}
+
+func clientCommand(a *app) *cli.Command {
+	cmd := &clientCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "client",
+		Usage:     "give an application its login and certificate",
+		UsageText: "elastic-etcd client COMMAND [options]",
+		Description: `These commands need the cluster's secret. Run them as root on a member, or anywhere with
+--secret-file and --hosts.
+
+EXAMPLE:
+   elastic-etcd client add patroni --prefix /service/ --out patroni/`,
+		Commands: []*cli.Command{cmd.addCommand(), cmd.renewCommand(), cmd.listCommand(), cmd.removeCommand(), cmd.envCommand()},
+		Action:   needsCommand,
+	})
+}
+
+func (cmd *clientCmd) outFlag() cli.Flag {
+	return &cli.StringFlag{Name: "out", Destination: &cmd.out, Usage: "`directory` for the files of the client"}
+}
+
+func (cmd *clientCmd) addCommand() *cli.Command {
+	return cmd.command(&cli.Command{
+		Name:      "add",
+		Usage:     "make a role, a user, a password and a certificate, and print how to use them",
+		UsageText: "elastic-etcd client add NAME --prefix PREFIX --out DIR [options] " + help.GlobalOptions,
+		Description: `It writes ca.pem, client.pem, client-key.pem and password, and prints the lines for Patroni
+and for etcdctl. The certificate is valid for ten years. Run again, it prints the same lines.
+
+EXAMPLE:
+   elastic-etcd client add patroni --prefix /service/ --out patroni/`,
+		Flags: []cli.Flag{
+			&cli.StringSliceFlag{Name: "prefix", Destination: &cmd.prefixes, Usage: "the client may use the keys with this `prefix`; can be repeated"},
+			cmd.outFlag(),
+			&cli.BoolFlag{Name: "read-only", Destination: &cmd.readOnly, Usage: "let it read and watch these keys, but not write them"},
+			&cli.BoolFlag{Name: "replace", Destination: &cmd.replace, Usage: "give a client that exists these rights instead, and a new password unless --out has its own"},
+			cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag(),
+		},
+		DisableSliceFlagSeparator: true, // a key may have a comma
+		Action:                    cmd.withWholeConfig(cmd.add),
+	})
+}
+
+func (cmd *clientCmd) add(ctx context.Context, c *cli.Command) error {
+	name, err := cmd.name(c)
+	if err != nil {
+		return err
+	}
+	client, err := access.NewClientOf(name, cmd.prefixes, cmd.readOnly)
+	if err != nil {
+		return err
+	}
+	return cmd.issue(ctx, name, func(h *host.Host, cluster *access.Cluster, out access.Out) (access.Issued, error) {
+		return cluster.Add(ctx, access.Addition{Client: client, Out: out, Replace: cmd.replace, Wish: h.AuthWish(access.NewClient)})
+	})
+}
+
+func (cmd *clientCmd) renewCommand() *cli.Command {
+	return cmd.command(&cli.Command{
+		Name:      "renew",
+		Usage:     "write a client's CA file and certificate anew, and keep its password",
+		UsageText: "elastic-etcd client renew NAME --out DIR [options] " + help.GlobalOptions,
+		Description: `The CA file gets all secrets of the secret file, and the certificate is signed with the one
+that the members sign with. A key in the directory is kept. A rotation of the secret needs this.
+
+EXAMPLE:
+   elastic-etcd client renew patroni --out patroni/`,
+		Flags:  []cli.Flag{cmd.outFlag(), cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag()},
+		Action: cmd.withWholeConfig(cmd.renew),
+	})
+}
+
+func (cmd *clientCmd) renew(ctx context.Context, c *cli.Command) error {
+	name, err := cmd.name(c)
+	if err != nil {
+		return err
+	}
+	return cmd.issue(ctx, name, func(_ *host.Host, cluster *access.Cluster, out access.Out) (access.Issued, error) {
+		return cluster.Renew(ctx, name, out)
+	})
+}
+
+// name returns the argument. It also rejects a wrong -o, before anything is changed.
+func (cmd *clientCmd) name(c *cli.Command) (string, error) {
+	name, err := argument(c, "NAME")
+	if err == nil {
+		_, err = cmd.wantsJSON()
+	}
+	if err != nil {
+		return "", err
+	}
+	return name, access.CheckReserved(name)
+}
+
+// issue lets write fill --out, and prints the result.
+func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.Host, *access.Cluster, access.Out) (access.Issued, error)) error {
+	out, err := access.OpenOut(cmd.out, name)
+	if err != nil {
+		return err
+	}
+	return cmd.asAdmin(ctx, string(out), func(h *host.Host, cluster *access.Cluster) error {
+		issued, err := write(h, cluster, out)
+		if err != nil {
+			return err
+		}
+		h.ReportAuth(cluster, issued.Auth)
+		for _, warning := range cluster.Warnings(issued.Auth) {
+			h.Reporter.Log.Warn(warning)
+		}
+		if cmd.common.format == "json" {
+			return cmd.writeJSON("", "the client", issued.JSON())
+		}
+		return cmd.deliver("the client", []byte(issued.Text()))
+	})
+}
+
+func (cmd *clientCmd) listCommand() *cli.Command {
+	return cmd.command(&cli.Command{
+		Name:      "list",
+		Usage:     "print the clients and their rights",
+		UsageText: "elastic-etcd client list [options] " + help.GlobalOptions,
+		Description: `It lists all users of etcd but root, also those that etcdctl has added.
+
+EXAMPLE:
+   elastic-etcd client list`,
+		Flags:  []cli.Flag{cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag()},
+		Action: cmd.withReadableConfig(cmd.list),
+	})
+}
+
+func (cmd *clientCmd) list(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	asJSON, err := cmd.wantsJSON()
+	if err != nil {
+		return err
+	}
+	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *access.Cluster) error {
+		all, err := cluster.List(ctx)
+		if err != nil {
+			return err
+		}
+		if asJSON {
+			return cmd.writeJSON("", "the clients", all)
+		}
+		if !all.Auth {
+			h.Reporter.Log.Warn(access.AuthIsOff)
+		}
+		var b bytes.Buffer
+		t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+		format.Row(t, "CLIENT", "RIGHTS")
+		for _, client := range all.Clients {
+			format.Row(t, client.Name, client.Describe())
+		}
+		t.Flush()
+		return cmd.show("the clients", b.Bytes())
+	})
+}
+
+func (cmd *clientCmd) removeCommand() *cli.Command {
+	return cmd.command(&cli.Command{
+		Name:      "remove",
+		Usage:     "delete the user and the role of a client",
+		UsageText: "elastic-etcd client remove NAME [options] " + help.GlobalOptions,
+		Description: `Its keys stay. Its certificate stays valid until the secret is rotated, but has no rights
+without a login.
+
+EXAMPLE:
+   elastic-etcd client remove patroni`,
+		Flags:  []cli.Flag{cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag()},
+		Action: cmd.withWholeConfig(cmd.remove),
+	})
+}
+
+func (cmd *clientCmd) remove(ctx context.Context, c *cli.Command) error {
+	name, err := cmd.name(c)
+	if err != nil {
+		return err
+	}
+	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *access.Cluster) error {
+		removal, err := cluster.Remove(ctx, name)
+		switch {
+		case err != nil:
+			return err
+		case removal.Auth:
+			h.Reporter.Log.Infof("client %s is removed, and its keys stay. Its certificate stays valid until the secret is rotated, but has no rights", name)
+		default:
+			h.Reporter.Log.Warnf("client %s is removed, but its certificate stays valid: %s", name, access.AuthIsOff)
+		}
+		if cmd.common.format == "json" {
+			return cmd.writeJSON("", "the removal", removal)
+		}
+		return nil
+	})
+}
+
+func (cmd *clientCmd) envCommand() *cli.Command {
+	return cmd.command(&cli.Command{
+		Name:      "env",
+		Usage:     "print the variables with which etcdctl is root at this host's member",
+		UsageText: "elastic-etcd client env [options] " + help.GlobalOptions,
+		Description: `They name the admin's files, and contain nothing secret. No member is asked.
+
+EXAMPLE:
+   eval "$(elastic-etcd client env)"; etcdctl get --prefix /`,
+		Flags:  []cli.Flag{cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag()},
+		Action: cmd.withReadableConfig(cmd.printEnv),
+	})
+}
+
+func (cmd *clientCmd) printEnv(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	asJSON, err := cmd.wantsJSON()
+	if err != nil {
+		return err
+	}
+	admin, err := cmd.adminAccess(ctx)
+	switch {
+	case err != nil:
+		return err
+	case asJSON:
+		return cmd.writeJSON("", "the variables", admin.Variables())
+	}
+	return cmd.show("the variables", []byte(admin.Exports()))
+}
+
+func (cmd *clientCmd) adminAccess(ctx context.Context) (none etcdctl.Access, err error) {
+	s, err := cmd.observerSettings(ctx, cmd.options.WithoutDeadAfter())
+	switch {
+	case err != nil:
+		return none, err
+	case s.CAs == nil:
+		return none, errNoSecret()
+	case s.Certs == nil || len(s.OwnClientURLs) == 0:
+		return none, exit.Usagef("only a member has the admin's files: run this on one, with the flags of its start, such as -data-dir")
+	}
+	dir := s.Certs.Dir
+	if _, err := boundedfile.Read(dir.Path(hostcerts.AdminKeyFile)); err != nil {
+		return none, exit.Refused(fmt.Errorf("%w: run this as root, on a member whose etcd has started", err))
+	}
+	return etcdctl.Access{Endpoint: strings.Join(s.OwnClientURLs, ","), CA: dir.Path(hostcerts.CAFile), Cert: dir.Path(hostcerts.AdminFile), Key: dir.Path(hostcerts.AdminKeyFile)}, nil
+}

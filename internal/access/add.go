@@ -1,0 +1,163 @@
+package access
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+)
+
+// Addition is a client to add.
+type Addition struct {
+	Client  Client
+	Out     Out
+	Replace bool // take over a user of that name
+	Wish    Wish
+}
+
+// Add makes the files first, then the role and the user: a password that the cluster knows is never
+// lost, and the same call completes one that was cut short.
+func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
+	var kept bool
+	err := retry(ctx, "read the users", func(ctx context.Context) (err error) {
+		kept, err = c.checkAddition(ctx, a)
+		return err
+	})
+	if err != nil {
+		return Issued{}, err
+	}
+	password := a.Out.password()
+	if !kept {
+		password = rand.Text()
+	}
+	auth, err := c.SettleAuth(ctx, a.Wish)
+	if err != nil {
+		return Issued{}, err
+	}
+	issued, err := c.issue(a.Client, a.Out, password, auth)
+	if err != nil {
+		return Issued{}, err
+	}
+	return issued, retry(ctx, "add the client", func(ctx context.Context) error {
+		if err := c.grant(ctx, a.Client); err != nil {
+			return err
+		}
+		if !kept {
+			if err := c.setPassword(ctx, a.Client.Name, password); err != nil {
+				return err
+			}
+		}
+		_, err := c.client.UserGrantRole(ctx, a.Client.Name, a.Client.Name)
+		return err
+	})
+}
+
+// checkAddition refuses to change what another application may rely on. kept reports that the user
+// exists, and has the password in the directory.
+func (c *Cluster) checkAddition(ctx context.Context, a Addition) (kept bool, err error) {
+	name := a.Client.Name
+	user, err := c.user(ctx, name)
+	if err != nil {
+		return false, err
+	}
+	rights, err := c.rightsOf(ctx, name)
+	if err != nil {
+		return false, err
+	}
+	other, err := c.otherHolder(ctx, name)
+	if err != nil {
+		return false, err
+	}
+	if user != nil {
+		if kept, err = c.accepts(ctx, name, a.Out.password()); err != nil {
+			return false, err
+		}
+	}
+	if why := obstacle(a, present{user, rights, other, kept}); why != "" {
+		return false, exit.Refused(fmt.Errorf("nothing is changed: %s", why))
+	}
+	return kept, nil
+}
+
+// present is what a cluster has under the name of a client.
+type present struct {
+	user        *Client
+	rights      []Right // of the role
+	otherHolder string  // of the role
+	password    bool    // the user has the one in the directory
+}
+
+// obstacle returns why a client cannot be added, or "".
+func obstacle(a Addition, p present) string {
+	name, has := a.Client.Name, Client{Rights: p.rights}
+	switch {
+	case p.otherHolder != "":
+		return fmt.Sprintf("the user %q has a role named %s: choose another name", p.otherHolder, name)
+	case p.user != nil && slices.ContainsFunc(p.user.Roles, func(role string) bool { return role != name }):
+		return fmt.Sprintf("the user %s exists with the roles %q, which client add has not made: choose another name. For a certificate alone, run: %s", name, p.user.Roles, a.renewal())
+	case a.Replace:
+		return ""
+	case p.user != nil && !p.password:
+		return fmt.Sprintf("the client %s exists, and %s does not have its password. --replace gives it a new one, and locks out what uses the old one. For a new certificate alone, run: %s", name, a.Out, a.renewal())
+	case len(beyond(p.rights, a.Client.Rights)) > 0 || p.user != nil && len(beyond(a.Client.Rights, p.rights)) > 0:
+		return fmt.Sprintf("%s exists with other rights (%s): --replace gives it these instead", name, has.Describe())
+	}
+	return ""
+}
+
+func (a Addition) renewal() string {
+	return fmt.Sprintf("elastic-etcd client renew %s --out %s", a.Client.Name, format.ShellWord(string(a.Out)))
+}
+
+// accepts tries a login. While auth is off, etcd checks no password.
+func (c *Cluster) accepts(ctx context.Context, name, password string) (bool, error) {
+	if password == "" {
+		return false, nil
+	}
+	_, err := c.client.Authenticate(ctx, name, password)
+	return !is(err, rpctypes.ErrAuthFailed), unless(err, rpctypes.ErrAuthFailed, rpctypes.ErrAuthNotEnabled)
+}
+
+func (c *Cluster) setPassword(ctx context.Context, name, password string) error {
+	_, err := c.client.UserAdd(ctx, name, password)
+	if is(err, rpctypes.ErrUserAlreadyExist) {
+		_, err = c.client.UserChangePassword(ctx, name, password)
+	}
+	return err
+}
+
+// Renew writes the CAs and a certificate for a user. Password and rights stay.
+func (c *Cluster) Renew(ctx context.Context, name string, out Out) (Issued, error) {
+	var user *Client
+	var auth Auth
+	err := retry(ctx, "read the user", func(ctx context.Context) (err error) {
+		if user, err = c.user(ctx, name); err == nil {
+			auth.On, err = c.authIsOn(ctx)
+		}
+		return err
+	})
+	switch {
+	case err != nil:
+		return Issued{}, err
+	case user == nil:
+		return Issued{}, errNoClient(name)
+	}
+	return c.issue(*user, out, out.password(), auth)
+}
+
+// issue signs with the CA of a member's own certificate. During a rotation, that is one which all
+// members accept.
+func (c *Cluster) issue(client Client, out Out, password string, auth Auth) (Issued, error) {
+	signer := c.signer.Load()
+	cert, err := out.write(client.Name, password, c.cas, signer, time.Now())
+	if err != nil {
+		return Issued{}, exit.WriteFailed(err)
+	}
+	return Issued{Client: client, Out: out, Password: password, Endpoints: Endpoints(c.Status.Cluster), Auth: auth, Secret: signer.ID, Ends: cert.NotAfter}, nil
+}

@@ -1,0 +1,133 @@
+// Package access decides who may use a cluster that has a secret. It switches etcd's auth on, and
+// gives applications a user, a role and a certificate.
+package access
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Cluster is a connection to one voter, as etcd's user root.
+type Cluster struct {
+	Status joiner.Status
+
+	cas    secret.CAs
+	client *clientv3.Client
+	signer atomic.Pointer[secret.CA] // of the voter's certificate
+}
+
+// Dial connects to a cluster that has a quorum. The caller must call Close.
+func Dial(s joiner.Status, cas secret.CAs) (*Cluster, error) {
+	url := voterURL(s.Cluster)
+	if url == "" {
+		return nil, exit.Refused(fmt.Errorf("no voter of cluster %s answers at an https client URL: elastic-etcd status shows how far the move onto the secret is", s.Cluster.ID))
+	}
+	c := &Cluster{Status: s, cas: cas}
+	config := cas.ClientTLS(secret.Admin())
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		c.signer.Store(cas.SignerOf(state.PeerCertificates[0]))
+		return nil
+	}
+	var err error
+	c.client, err = clientv3.New(clientv3.Config{Endpoints: []string{url}, TLS: config, Logger: zap.NewNop(), DialOptions: []grpc.DialOption{grpc.WithNoProxy()}})
+	if err != nil {
+		return nil, exit.NotNow(fmt.Errorf("connect to %s: %w", url, err))
+	}
+	return c, nil
+}
+
+// Close closes the connection.
+func (c *Cluster) Close() { c.client.Close() }
+
+// voterURL returns a client URL of a voter that answers, the leader's if possible.
+func voterURL(c joiner.Cluster) (url string) {
+	for _, m := range c.Members {
+		urls := secureURLs(m)
+		if m.Learner || m.Health.Reached == "" || len(urls) == 0 || url != "" && m.ID != c.Leader {
+			continue
+		}
+		url = urls[max(0, slices.Index(urls, m.Health.Reached))]
+	}
+	return url
+}
+
+func secureURLs(m joiner.Member) []string {
+	return slices.DeleteFunc(slices.Clone(m.ClientURLs), func(url string) bool { return !strings.HasPrefix(url, "https://") })
+}
+
+// Endpoints returns the https client URLs of the voters. A learner serves no application.
+func Endpoints(c joiner.Cluster) (urls []string) {
+	for _, m := range c.Members {
+		if !m.Learner {
+			urls = append(urls, secureURLs(m)...)
+		}
+	}
+	slices.Sort(urls)
+	return urls
+}
+
+const (
+	attempts       = 4
+	attemptTimeout = 5 * time.Second
+)
+
+// retry repeats work that can be repeated, because an election or another host's change of the users
+// fails a request. An error with an exit code is final.
+func retry(ctx context.Context, what string, work func(context.Context) error) error {
+	for attempt := 1; ; attempt++ {
+		limited, cancel := context.WithTimeout(ctx, attemptTimeout)
+		err := work(limited)
+		cancel()
+		switch {
+		case err == nil || errors.As(err, new(*exit.Error)):
+			return err
+		case attempt < attempts && pause.For(ctx, 250*time.Millisecond):
+		case is(err, rpctypes.ErrPermissionDenied, rpctypes.ErrUserEmpty):
+			return exit.Refused(fmt.Errorf("%s: %w: the member does not take the admin's certificate for the user root, which needs etcd's --client-cert-auth", what, err))
+		default:
+			return exit.NotNow(fmt.Errorf("%s: %w: run the command again", what, err))
+		}
+	}
+}
+
+// is reports whether etcd answered with one of these errors.
+func is(err error, known ...error) bool {
+	return err != nil && slices.ContainsFunc(known, func(k error) bool { return errors.Is(rpctypes.Error(err), k) })
+}
+
+// unless drops an error which says that the work is done already.
+func unless(err error, known ...error) error {
+	if is(err, known...) {
+		return nil
+	}
+	return err
+}
+
+// authIsOn asks etcd. 3.4 tells only in its answer to a login.
+func (c *Cluster) authIsOn(ctx context.Context) (bool, error) {
+	answer, err := pb.NewAuthClient(c.client.ActiveConnection()).AuthStatus(ctx, &pb.AuthStatusRequest{})
+	if status.Code(err) != codes.Unimplemented {
+		return answer.GetEnabled(), err
+	}
+	_, err = c.client.Authenticate(ctx, secret.MemberName, "") // never a user
+	return !is(err, rpctypes.ErrAuthNotEnabled), unless(err, rpctypes.ErrAuthNotEnabled, rpctypes.ErrAuthFailed)
+}

@@ -1,0 +1,52 @@
+package access
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/atomicfile"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Founding is a file beside the certificates of a founder, which has the ID of the cluster until auth
+// is settled there. Nothing in a cluster shows whether it is older than its secret. The ID keeps the
+// file from counting for a cluster that this host joins or restores later.
+//
+// It is "" on a host that is no member.
+type Founding string
+
+// FoundingIn returns the file in a directory of certificates.
+func FoundingIn(dir string) Founding { return Founding(filepath.Join(dir, "auth-due")) }
+
+// Note writes the file if etcd founds a cluster with this configuration.
+func (f Founding) Note(c joiner.EtcdConfig) error {
+	if f == "" || c.InitialClusterState != joiner.StateNew || len(c.InitialCluster) == 0 {
+		return nil
+	}
+	var founders []joiner.ID
+	for _, p := range c.InitialCluster {
+		founders = append(founders, joiner.FounderID(p.URLs, c.InitialClusterToken))
+	}
+	_, err := atomicfile.Write(string(f), []byte(joiner.FoundingID(founders).String()+"\n"), 0o644)
+	return err
+}
+
+// Pending reports whether the file names a cluster. If not, a routine has no need to ask one.
+func (f Founding) Pending() bool { return f.cluster() != "" }
+
+func (f Founding) cluster() string {
+	text, _ := boundedfile.Read(string(f))
+	return strings.TrimSpace(string(text))
+}
+
+// Forget removes the file.
+func (f Founding) Forget() error {
+	if err := os.Remove(string(f)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

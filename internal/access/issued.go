@@ -1,0 +1,107 @@
+package access
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/etcdctl"
+	"github.com/sttts/elastic-etcd/internal/format"
+)
+
+// Issued is what an application needs to use a cluster.
+type Issued struct {
+	Client    Client
+	Out       Out
+	Password  string // "" if the directory does not have it
+	Endpoints []string
+	Auth      Auth
+	Secret    string // the ID of the one that has signed the certificate
+	Ends      time.Time
+}
+
+// Text returns the lines for Patroni and for etcdctl.
+func (i Issued) Text() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "# client %s: %s\n", i.Client.Name, i.Client.Describe())
+	fmt.Fprintf(&b, "# Its files are in %s. Copy them to that path on the application's hosts,\n", i.Out)
+	if patroni := i.patroni(); patroni != "" {
+		fmt.Fprintf(&b, "# and give them to its user: chown -R postgres %s\n\n# For patroni.yml:\n%s", format.ShellWord(string(i.Out)), patroni)
+	} else {
+		b.WriteString("# and give them to its user.\n")
+	}
+	fmt.Fprintf(&b, "\n# For etcdctl:\n%s\n", i.etcdctl())
+	return b.String()
+}
+
+// defaultNamespace is where Patroni keeps its keys.
+const defaultNamespace = "/service/"
+
+// patroni returns the lines for patroni.yml, or "" for a client with which Patroni cannot work.
+//
+// Without use_proxies, Patroni before 4.1.1 lists the members before it logs in, which etcd refuses
+// since 3.4.42, 3.5.28 and 3.6.9. It is printed for an older etcd too, or its update would stop Patroni.
+func (i Issued) patroni() string {
+	usable := slices.DeleteFunc(slices.Clone(i.Client.Rights), func(r Right) bool {
+		return !r.Prefix || r.Access != readWrite || !strings.HasPrefix(r.Key, "/") || strings.Contains(r.Key, "//")
+	})
+	if len(usable) == 0 || i.Password == "" {
+		return ""
+	}
+	var b strings.Builder
+	if !slices.ContainsFunc(usable, func(r Right) bool { return strings.HasPrefix(defaultNamespace, r.Key) }) {
+		fmt.Fprintf(&b, "namespace: %s\n", yamlString(usable[0].Key))
+	}
+	hosts := strings.ReplaceAll(strings.Join(i.Endpoints, ","), "https://", "")
+	fmt.Fprintf(&b, "etcd3:\n  hosts: %s\n  protocol: https\n", yamlString(hosts))
+	b.WriteString("  use_proxies: true  # Patroni before 4.1.1 needs it, and then uses these hosts alone\n")
+	for _, line := range [][2]string{{"cacert", i.Out.path(caFile)}, {"cert", i.Out.path(certFile)}, {"key", i.Out.path(keyFile)}, {"username", i.Client.Name}, {"password", i.Password}} {
+		fmt.Fprintf(&b, "  %s: %s\n", line[0], yamlString(line[1]))
+	}
+	return b.String()
+}
+
+// yamlString quotes always, since YAML takes a name such as no or 1 for something else. Go's escapes are YAML's too.
+func yamlString(s string) string { return strconv.Quote(s) }
+
+// etcdctl returns a command that reads the client's keys.
+func (i Issued) etcdctl() string {
+	a := etcdctl.Access{Endpoint: strings.Join(i.Endpoints, ","), CA: i.Out.path(caFile), Cert: i.Out.path(certFile), Key: i.Out.path(keyFile), User: i.Client.Name, ByVariables: true}
+	if i.Password != "" {
+		a.PasswordFile = i.Out.path(passwordFile)
+	}
+	if n := slices.IndexFunc(i.Client.Rights, func(r Right) bool { return r.Prefix }); n >= 0 {
+		return a.Command("get --prefix -- " + format.ShellWord(i.Client.Rights[n].Key))
+	}
+	return a.Command("endpoint health")
+}
+
+// IssuedJSON is the output of client add -o json, which docs/json.md documents.
+type IssuedJSON struct {
+	Client
+	Auth         bool      `json:"auth"`
+	Endpoints    []string  `json:"endpoints"`
+	CA           string    `json:"cacert"`
+	Cert         string    `json:"cert"`
+	Key          string    `json:"key"`
+	PasswordFile *string   `json:"password_file"`
+	Secret       string    `json:"signed_by"`
+	Ends         time.Time `json:"certificate_ends"`
+	Patroni      *string   `json:"patroni"`
+	Etcdctl      string    `json:"etcdctl"`
+}
+
+// JSON returns the same for programs.
+func (i Issued) JSON() IssuedJSON {
+	doc := IssuedJSON{
+		Client: i.Client, Auth: i.Auth.On, Endpoints: i.Endpoints,
+		CA: i.Out.path(caFile), Cert: i.Out.path(certFile), Key: i.Out.path(keyFile),
+		Secret: i.Secret, Ends: i.Ends, Patroni: format.OrNull(i.patroni()), Etcdctl: i.etcdctl(),
+	}
+	if i.Password != "" {
+		doc.PasswordFile = new(i.Out.path(passwordFile))
+	}
+	return doc
+}

@@ -1,0 +1,93 @@
+package host
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/sttts/elastic-etcd/internal/access"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func (h *Host) founding() access.Founding {
+	if h.Settings.Certs == nil {
+		return ""
+	}
+	return access.FoundingIn(string(h.Settings.Certs.Dir))
+}
+
+// noteFounding makes auth due in a cluster that the etcd of this host is about to found.
+func (h *Host) noteFounding(c joiner.EtcdConfig) error {
+	if err := h.founding().Note(c); err != nil {
+		return exit.WriteFailed(fmt.Errorf("record that auth is due: %w", err))
+	}
+	return nil
+}
+
+// AuthWish returns what this host knows and wants about auth.
+func (h *Host) AuthWish(o access.Occasion) access.Wish {
+	return access.Wish{Occasion: o, Declined: h.Settings.DeclinesAuth, Founding: h.founding()}
+}
+
+// AuthPending reports whether this host is a founder that has not seen auth settled. It asks no member.
+func (h *Host) AuthPending() bool { return h.founding().Pending() }
+
+// AwaitAuth switches auth on if that is due. Once that is done, it asks no member any more.
+func (h *Host) AwaitAuth(ctx context.Context) error {
+	if !h.AuthPending() {
+		return nil
+	}
+	cluster, err := h.DialAdmin(ctx)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	auth, err := h.SettleAuth(ctx, cluster)
+	h.ReportAuth(cluster, auth)
+	return err
+}
+
+// SettleAuth is the routine of a host on which auth is pending.
+func (h *Host) SettleAuth(ctx context.Context, cluster *access.Cluster) (access.Auth, error) {
+	auth, err := cluster.SettleAuth(ctx, h.AuthWish(access.Routine))
+	if err != nil {
+		return auth, err
+	}
+	if err := h.founding().Forget(); err != nil {
+		h.Reporter.Log.Warn(err) // the next run finds auth settled
+	}
+	return auth, nil
+}
+
+// ReportAuth logs that auth was switched on, if it was.
+func (h *Host) ReportAuth(cluster *access.Cluster, auth access.Auth) {
+	if auth.Switched {
+		h.Reporter.Log.Infof("auth is on in cluster %s: elastic-etcd client add gives an application its login", cluster.Status.Cluster.ID)
+	}
+}
+
+// DialAdmin connects to the cluster as etcd's user root. It waits a few seconds for a quorum.
+func (h *Host) DialAdmin(ctx context.Context) (*access.Cluster, error) {
+	limited, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	for {
+		o, err := h.Observe(ctx)
+		if err != nil {
+			return nil, exit.Refused(err)
+		}
+		cluster, err := h.AdminOf(o)
+		if exit.Code(err) != joiner.ExitNotNow || !pause.For(limited, RetryPause) {
+			return cluster, err
+		}
+	}
+}
+
+// AdminOf connects to the cluster of an observation, if that has a quorum and is this host's.
+func (h *Host) AdminOf(o joiner.Observation) (*access.Cluster, error) {
+	s, _ := joiner.StatusOf(h.Settings.Policy, o)
+	if err := StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
+		return nil, err
+	}
+	return access.Dial(s, h.Settings.CAs)
+}
