@@ -24,7 +24,8 @@ func maintainCommand(a *app) *cli.Command {
 		Usage:     "do the upkeep of this host's etcd that is due",
 		UsageText: "elastic-etcd maintain [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
 		Description: `elastic-etcd-maintain.timer runs it every minute. It renews the certificates from the secret
-after half of their lifetime, which needs no quorum and no restart.
+after half of their lifetime, which needs no quorum and no restart. In a cluster that a
+secret has founded, it switches auth on, once.
 
 EXAMPLE:
    elastic-etcd maintain --dry-run

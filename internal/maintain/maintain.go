@@ -22,6 +22,7 @@ type chore struct {
 // chores run in this order. The failure of one does not keep the next from running.
 var chores = []chore{
 	{"certificates", renewCertificates},
+	{"auth", switchAuthOn},
 }
 
 // Run is one run of all chores.
