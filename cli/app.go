@@ -117,9 +117,9 @@ func (a *app) root() *cli.Command {
 		Flags:       slices.Concat(a.decisionFlags(), decide.flags(), a.loggingFlags()),
 		Action:      a.withEnv(decide.run),
 		Commands: []*cli.Command{
-			setupCommand(a), statusCommand(a), planCommand(a), explainCommand(a), adoptCommand(a), checkConfigCommand(a), metricsCommand(a),
+			setupCommand(a), clientCommand(a), statusCommand(a), planCommand(a), explainCommand(a), adoptCommand(a), checkConfigCommand(a), metricsCommand(a),
 			maintainCommand(a), holdCommand(a), upgradeCheckCommand(a), leaveCommand(a), evictCommand(a), repairCommand(a),
-			secretCommand(a), snapshotCommand(a), restoreCommand(a), recoverCommand(a), discoveryCommand(a),
+			secretCommand(a), authCommand(a), snapshotCommand(a), restoreCommand(a), recoverCommand(a), discoveryCommand(a),
 			applyCommand(a), promoteCommand(a), fleetLockCommand(a), generatorCommand(a), refuseCommand(a),
 			completionCommand(a), completeCommand(a), versionCommand(a),
 		},

@@ -49,7 +49,7 @@ func (cmd *clientCmd) outFlag() cli.Flag {
 func (cmd *clientCmd) addCommand() *cli.Command {
 	return cmd.command(&cli.Command{
 		Name:      "add",
-		Usage:     "make a role, a user, a password and a certificate, and print how to use them",
+		Usage:     "make a login and a certificate, and print how to use them",
 		UsageText: "elastic-etcd client add NAME --prefix PREFIX --out DIR [options] " + help.GlobalOptions,
 		Description: `It writes ca.pem, client.pem, client-key.pem and password, and prints the lines for Patroni
 and for etcdctl. The certificate is valid for ten years. Run again, it prints the same lines.
@@ -207,13 +207,12 @@ func (cmd *clientCmd) remove(ctx context.Context, c *cli.Command) error {
 	}
 	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *access.Cluster) error {
 		removal, err := cluster.Remove(ctx, name)
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case removal.Auth:
-			h.Reporter.Log.Infof("client %s is removed, and its keys stay. Its certificate stays valid until the secret is rotated, but has no rights", name)
-		default:
-			h.Reporter.Log.Warnf("client %s is removed, but its certificate stays valid: %s", name, access.AuthIsOff)
+		}
+		h.Reporter.Log.Infof("client %s is removed, and its keys stay. Its certificate stays valid until the secret is rotated, but gives no right to any key while auth is on", name)
+		for _, warning := range cluster.Warnings(access.Auth{On: removal.Auth}) {
+			h.Reporter.Log.Warn(warning)
 		}
 		if cmd.common.format == "json" {
 			return cmd.writeJSON("", "the removal", removal)

@@ -77,11 +77,7 @@ func (cmd *promoteCmd) run(ctx context.Context, c *cli.Command) error {
 
 // promote completes a start: that of a learner, and that of a cluster which is to get auth.
 func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *target.Target) error {
-	rights := rightsOfMember(h.Settings)
-	if h.AuthPending() {
-		rights = rights.AlsoWriting(string(h.Settings.Certs.Dir))
-	}
-	if err := cmd.confineHost(h, rights); err != nil {
+	if err := cmd.confineHost(h, rightsToMaintain(h.Settings)); err != nil {
 		return err
 	}
 	plan, err := h.RunAsMember(ctx, t, joiner.RunPromotion)

@@ -77,6 +77,9 @@ func (cmd *statusCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	defer h.Close()
 	needs := rightsToInspect(cmd.options, h.Settings, cmd.env)
+	if h.AuthPending() {
+		needs.Reads = append(needs.Reads, string(h.Founding()))
+	}
 	if cmd.watching {
 		needs = rightsToWatch()
 	}
@@ -99,6 +102,7 @@ func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat,
 		return exit.Refused(err)
 	}
 	if host.KnownStatus(h.Settings.Policy, o, s).Voters > 0 && !host.WaitingCannotHelp(h.Settings.Policy, o, s) { // a cluster was found
+		s.Auth = h.AuthState(ctx, o)
 		if err := cmd.print(s, show); err != nil {
 			return exit.Unexpected(err)
 		}

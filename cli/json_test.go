@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/discovery/server"
+	"github.com/sttts/elastic-etcd/internal/access"
 	"github.com/sttts/elastic-etcd/internal/adopt"
 	"github.com/sttts/elastic-etcd/internal/backup"
 	"github.com/sttts/elastic-etcd/internal/decisionlog"
@@ -29,7 +30,9 @@ var printsNoJSON = []string{
 	"fleetlock",                    // a log
 	"metrics",                      // for Prometheus
 	"discovery", "serve", "delete", // a log, or nothing
-	"secret",                       // a line for a file
+	"secret",         // a line for a file
+	"auth", "enable", // a log
+	"client",                       // its commands do
 	"snapshot",                     // its commands do
 	"recover", "collect", "verify", // plan does, collect always prints JSON, and the exit code of verify says all
 }
@@ -57,7 +60,7 @@ func TestJSONEverywhere(t *testing.T) {
 // TestJSONKeys: docs/json.md has every key of the objects that it describes.
 func TestJSONKeys(t *testing.T) {
 	page := jsonPage(t)
-	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, hostconf.ReportJSON{}, hostconf.FindingJSON{}, adopt.Report{}, setup.Report{}, setup.Change{}, maintain.Report{}, maintain.Deed{}} {
+	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, hostconf.ReportJSON{}, hostconf.FindingJSON{}, adopt.Report{}, setup.Report{}, setup.Change{}, maintain.Report{}, maintain.Deed{}, access.IssuedJSON{}, access.Client{}, access.Right{}, access.Listing{}, access.Removal{}} {
 		of := reflect.TypeOf(v)
 		for i := range of.NumField() {
 			field := of.Field(i)

@@ -28,6 +28,7 @@ type clientSite struct {
 
 func newClientSite(t *testing.T, size int, version string) *clientSite {
 	t.Helper()
+	t.Parallel()
 	lab := cluster.New(t)
 	s := &clientSite{T: t, lab: lab, hosts: lab.Hosts(size, version)}
 	s.secret = s.newSecret("etcd.secret")

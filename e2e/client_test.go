@@ -64,7 +64,7 @@ func TestClientLife(t *testing.T) {
 	}
 
 	s.want(s.run(nil, client("remove", "app")...), 0, "certificate stays valid")
-	s.want(s.typed(h, app.Etcdctl), 1, "authentication failed")
+	s.want(s.typed(h, "! "+app.Etcdctl), 0, "authentication failed")
 	s.want(s.run(nil, client("remove", "app")...), 78, "no client")
 	if s.add(nil, "app", prefixes...); s.read(app.PasswordFile) == password {
 		t.Error("the password of a removed client is valid again")
@@ -156,7 +156,7 @@ func (s *clientSite) wantConfinedByGRPC(app application, defective bool) {
 		_, err = c.AuthDisable(ctx)
 		refused("switch auth off", err)
 
-		answer, err := c.Do(ctx, txn(txn(get)))
+		answer, err := c.Do(ctx, txn(clientv3.OpTxn(nil, []clientv3.Op{get, clientv3.OpPut("/beyond", "")}, nil)))
 		if !defective {
 			refused("nested transaction", err)
 		} else if err != nil || !strings.Contains(fmt.Sprint(answer.Txn().Responses), "hidden") {

@@ -192,11 +192,11 @@ func nestedUnchecked() Defect {
 	return Defect{
 		Name: "nested-txn-unchecked", During: []Operation{DuringAccess},
 		Affected:   []Releases{{Version{3, 4}, 0, 42}, {Version{3, 5}, 0, 28}, {Version{3, 6}, 0, 9}},
-		Effect:     "etcd checks no permission inside a nested transaction, so a client can read and write all keys",
+		Effect:     "etcd checks no permission inside a nested transaction, so every client that the port admits can read and write all keys, even without a login",
 		Upstream:   []int{},
 		Advisory:   "CVE-2026-33343",
 		Workaround: "upgrade etcd, or give certificates only to applications that may see all keys",
-		Handling:   "client add warns",
+		Handling:   "client add and client remove warn",
 	}
 }
 

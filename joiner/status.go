@@ -36,7 +36,19 @@ type Status struct {
 	CertificateEnds time.Time
 	// Newest is the highest log index that any member is known to have.
 	Newest uint64
+	// Auth is "" if it is unknown. Only a host with the cluster's secret asks.
+	Auth AuthState
 }
+
+// AuthState says whether the clients of a cluster have to log in.
+type AuthState string
+
+// The states of auth.
+const (
+	AuthOn  AuthState = "on"
+	AuthOff AuthState = "off"
+	AuthDue AuthState = "due" // off, until promote or maintain runs on this host
+)
 
 // OwnData is the relation of a data dir to a cluster.
 type OwnData string

@@ -49,13 +49,30 @@ type Patroni struct {
 // modules is a directory with another release of Patroni; "" means the installed one.
 func (l *Lab) StartPatroni(modules string, hosts ...*Host) *Patroni {
 	l.t.Helper()
+	var endpoints []string
+	for _, h := range hosts {
+		endpoints = append(endpoints, fmt.Sprintf("%s:%d", h.Addr, clientPort))
+	}
+	login := ""
+	if l.root != nil {
+		login = fmt.Sprintf(", username: %q, password: %q", l.root.Name, l.root.Password)
+	}
+	return l.StartPatroniWith(modules, func(string) string {
+		return fmt.Sprintf("etcd3: {hosts: %q%s}", strings.Join(endpoints, ","), login)
+	})
+}
+
+// StartPatroniWith starts a Patroni whose lines about etcd a function returns. The files that the
+// function writes below dir are given to Patroni's user.
+func (l *Lab) StartPatroniWith(modules string, etcd func(dir string) string) *Patroni {
+	l.t.Helper()
 	dir, err := os.MkdirTemp("/var/tmp", "elastic-etcd-patroni-") // the user nobody cannot enter the lab's directory
 	if err != nil {
 		l.t.Fatalf("start Patroni: %v", err)
 	}
 	p := &Patroni{dir: dir, addr: l.Addr()}
 	l.t.Cleanup(func() { p.remove(l.t) })
-	if err := p.install(modules, l.root, hosts); err != nil {
+	if err := p.install(modules, etcd(dir)); err != nil {
 		l.t.Fatalf("start Patroni: %v", err)
 	}
 	if p.Process, err = l.startProcess("patroni", l.nextRun("patroni"), p.command()); err != nil {
@@ -68,14 +85,14 @@ func (l *Lab) StartPatroni(modules string, hosts ...*Host) *Patroni {
 const patroniConfig = `scope: test
 name: first
 restapi: {listen: "%[1]s:8008", connect_address: "%[1]s:8008"}
-etcd3: {hosts: %[3]q%[4]s}
+%[3]s
 bootstrap:
   dcs: {ttl: 20, loop_wait: 2, retry_timeout: 5}
   initdb: [no-sync]
 postgresql:
   listen: %[1]s:5432
   connect_address: %[1]s:5432
-  bin_dir: %[5]q
+  bin_dir: %[4]q
   data_dir: %[2]s/data
   pgpass: %[2]s/pgpass
   pg_hba: [local all all trust, host all all 127.0.0.0/8 trust, host replication all 127.0.0.0/8 trust]
@@ -85,22 +102,14 @@ postgresql:
     replication: {username: replicator, password: test}
 `
 
-func (p *Patroni) install(modules string, user *User, hosts []*Host) error {
-	var endpoints []string
-	for _, h := range hosts {
-		endpoints = append(endpoints, fmt.Sprintf("%s:%d", h.Addr, clientPort))
-	}
-	login := ""
-	if user != nil {
-		login = fmt.Sprintf(", username: %q, password: %q", user.Name, user.Password)
-	}
-	config := fmt.Sprintf(patroniConfig, p.addr, p.dir, strings.Join(endpoints, ","), login, postgresDir())
+func (p *Patroni) install(modules, etcd string) error {
+	config := fmt.Sprintf(patroniConfig, p.addr, p.dir, etcd, postgresDir())
 	err := os.WriteFile(filepath.Join(p.dir, "patroni.yml"), []byte(config), 0o644)
 	if modules != "" { // python -m looks into its working directory first
 		err = errors.Join(err, os.CopyFS(filepath.Join(p.dir, "patroni"), os.DirFS(filepath.Join(modules, "patroni"))))
 	}
 	if os.Geteuid() == 0 {
-		err = errors.Join(err, os.Chown(p.dir, nobody, nobody))
+		err = errors.Join(err, exec.Command("chown", "-R", fmt.Sprintf("%d:%[1]d", nobody), p.dir).Run())
 	}
 	return err
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func (h *Host) founding() access.Founding {
+// Founding returns the file by which a founder knows that auth is due.
+func (h *Host) Founding() access.Founding {
 	if h.Settings.Certs == nil {
 		return ""
 	}
@@ -19,7 +20,7 @@ func (h *Host) founding() access.Founding {
 
 // noteFounding makes auth due in a cluster that the etcd of this host is about to found.
 func (h *Host) noteFounding(c joiner.EtcdConfig) error {
-	if err := h.founding().Note(c); err != nil {
+	if err := h.Founding().Note(c); err != nil {
 		return exit.WriteFailed(fmt.Errorf("record that auth is due: %w", err))
 	}
 	return nil
@@ -27,11 +28,11 @@ func (h *Host) noteFounding(c joiner.EtcdConfig) error {
 
 // AuthWish returns what this host knows and wants about auth.
 func (h *Host) AuthWish(o access.Occasion) access.Wish {
-	return access.Wish{Occasion: o, Declined: h.Settings.DeclinesAuth, Founding: h.founding()}
+	return access.Wish{Occasion: o, Declined: h.Settings.DeclinesAuth, Founding: h.Founding()}
 }
 
 // AuthPending reports whether this host is a founder that has not seen auth settled. It asks no member.
-func (h *Host) AuthPending() bool { return h.founding().Pending() }
+func (h *Host) AuthPending() bool { return h.Founding().Pending() }
 
 // AwaitAuth switches auth on if that is due. Once that is done, it asks no member any more.
 func (h *Host) AwaitAuth(ctx context.Context) error {
@@ -54,7 +55,7 @@ func (h *Host) SettleAuth(ctx context.Context, cluster *access.Cluster) (access.
 	if err != nil {
 		return auth, err
 	}
-	if err := h.founding().Forget(); err != nil {
+	if err := h.Founding().Forget(); err != nil {
 		h.Reporter.Log.Warn(err) // the next run finds auth settled
 	}
 	return auth, nil
@@ -90,4 +91,27 @@ func (h *Host) AdminOf(o joiner.Observation) (*access.Cluster, error) {
 		return nil, err
 	}
 	return access.Dial(s, h.Settings.CAs)
+}
+
+// AuthState returns "" without a secret, and if the cluster does not tell.
+func (h *Host) AuthState(ctx context.Context, o joiner.Observation) joiner.AuthState {
+	if h.Settings.CAs == nil {
+		return ""
+	}
+	cluster, err := h.AdminOf(o)
+	if err != nil {
+		return ""
+	}
+	defer cluster.Close()
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	switch on, due, err := cluster.AuthState(ctx, h.AuthWish(access.Routine)); {
+	case err != nil:
+		return ""
+	case on:
+		return joiner.AuthOn
+	case due:
+		return joiner.AuthDue
+	}
+	return joiner.AuthOff
 }

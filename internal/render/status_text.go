@@ -29,13 +29,18 @@ func writeStatus(w io.Writer, s joiner.Status, now time.Time, defects []string) 
 	fmt.Fprintf(&b, "%s\n\n", format.Printable(clusterLine(s)))
 	writeMembers(&b, s, now)
 	fmt.Fprintln(&b)
-	for _, line := range append(defects, dataLine(s), certificateLine(s, now), rolloutLine(s), intentLine(s.Cluster), learnerLine(s), verdictLine(s)) {
+	for _, line := range append(defects, dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), intentLine(s.Cluster), learnerLine(s), verdictLine(s)) {
 		if line != "" {
 			fmt.Fprintln(&b, format.Printable(line))
 		}
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+var authLines = map[joiner.AuthState]string{
+	joiner.AuthOff: "auth is off: every certificate from the secret may use all keys (see elastic-etcd auth enable --help)",
+	joiner.AuthDue: "auth is due and still off: run elastic-etcd maintain",
 }
 
 func clusterLine(s joiner.Status) string {
