@@ -24,7 +24,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-const secret = "open sesame"
+const rootPassword = "open sesame"
 
 // guard is a gRPC server with auth on. It implements what authConn uses.
 type guard struct {
@@ -36,7 +36,7 @@ type guard struct {
 	old    bool            // errors have the prefix of etcd 3.4's alarm API
 	valid  string          // the valid token
 	crowd  *sync.WaitGroup // the first calls wait here, so that all of them are refused together
-	other  string          // the valid password, if it is not the secret
+	other  string          // the valid password, if it is not rootPassword
 	denies func()          // runs when a password is rejected
 	logins int
 }
@@ -83,7 +83,7 @@ func (g *guard) login(ctx context.Context, req *pb.AuthenticateRequest, res *pb.
 	switch {
 	case g.off:
 		return rpctypes.ErrGRPCAuthNotEnabled
-	case req.Name != "root" || req.Password != cmp.Or(g.other, secret):
+	case req.Name != "root" || req.Password != cmp.Or(g.other, rootPassword):
 		g.denies()
 		return rpctypes.ErrGRPCAuthFailed
 	}
@@ -103,7 +103,7 @@ func call(ctx context.Context, c *authConn) error {
 }
 
 func TestAuthConn(t *testing.T) {
-	root, wrong := Credentials{User: "root", Password: secret}, Credentials{User: "root", Password: "a guess"}
+	root, wrong := Credentials{User: "root", Password: rootPassword}, Credentials{User: "root", Password: "a guess"}
 	for _, c := range []struct {
 		name   string
 		guard  *guard
@@ -132,7 +132,7 @@ func TestAuthConn(t *testing.T) {
 		if (err != nil) != c.fails || deniedBy(err) != c.reason || c.guard.count() != c.logins {
 			t.Errorf("%s: %v (%q) after %d logins, want %q after %d", c.name, err, deniedBy(err), c.guard.count(), c.reason, c.logins)
 		}
-		if err != nil && (strings.Contains(err.Error(), secret) || strings.Contains(err.Error(), wrong.Password)) {
+		if err != nil && (strings.Contains(err.Error(), rootPassword) || strings.Contains(err.Error(), wrong.Password)) {
 			t.Errorf("%s: the error has the password: %v", c.name, err)
 		}
 	}
@@ -142,7 +142,7 @@ func TestAuthConn(t *testing.T) {
 func TestAuthConnRenews(t *testing.T) {
 	const callers = 8
 	g := &guard{}
-	c := newAuthConn(g, Credentials{User: "root", Password: secret}, tells(true))
+	c := newAuthConn(g, Credentials{User: "root", Password: rootPassword}, tells(true))
 	for _, g.old = range []bool{false, true} {
 		g.crowd = &sync.WaitGroup{}
 		g.crowd.Add(callers)
@@ -166,7 +166,7 @@ func TestAuthConnRenews(t *testing.T) {
 // same moment.
 func TestPasswordIsReadAgain(t *testing.T) {
 	for _, inTime := range []bool{true, false} {
-		as := inFile(t, secret)
+		as := inFile(t, rootPassword)
 		change := func() { writeFile(t, as.File, "another\n") }
 		g := &guard{other: "another", denies: change}
 		if inTime {
@@ -186,7 +186,7 @@ func TestPasswordIsReadAgain(t *testing.T) {
 
 // An unreadable or empty file does not replace the password.
 func TestPasswordFileMakesNoSense(t *testing.T) {
-	as := inFile(t, secret)
+	as := inFile(t, rootPassword)
 	for _, text := range []string{"", "\n", "two\nlines\n"} {
 		writeFile(t, as.File, text)
 		if got := as.now(); got != as {
@@ -218,7 +218,7 @@ func writeFile(t *testing.T, path, text string) {
 // longer timeout.
 func TestAuthConnIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newAuthConn(&guard{hangs: true}, Credentials{User: "root", Password: secret}, tells(true))
+		c := newAuthConn(&guard{hangs: true}, Credentials{User: "root", Password: rootPassword}, tells(true))
 		start := time.Now()
 		var calls sync.WaitGroup
 		for _, patience := range []time.Duration{time.Hour, time.Second} {
@@ -237,9 +237,9 @@ func TestAuthConnIsBounded(t *testing.T) {
 }
 
 func TestCredentialsHideThePassword(t *testing.T) {
-	c := Config{As: Credentials{User: "root", Password: secret}}
+	c := Config{As: Credentials{User: "root", Password: rootPassword}}
 	for _, format := range []string{"%v", "%+v", "%#v", "%s"} {
-		if s := fmt.Sprintf(format, c); strings.Contains(s, secret) {
+		if s := fmt.Sprintf(format, c); strings.Contains(s, rootPassword) {
 			t.Errorf("%s: %s", format, s)
 		}
 	}

@@ -33,7 +33,7 @@ func locked(t *testing.T, guests bool) string {
 	everyone := func(*http.Request) bool { return true }
 	root := func(r *http.Request) bool {
 		user, password, _ := r.BasicAuth()
-		return user == "root" && password == secret
+		return user == "root" && password == rootPassword
 	}
 	answer("GET /version", `{"etcdserver":"2.3.8","etcdcluster":"2.3.0"}`, func(r *http.Request) bool { return r.Header.Get("Authorization") == "" })
 	answer("GET /v2/stats/self", `{"id":"1","leaderInfo":{"leader":"1"}}`, everyone)
@@ -55,8 +55,8 @@ func TestAuthOfEtcd2(t *testing.T) {
 		proven bool
 		bar    joiner.Reason
 	}{
-		{"root", false, Credentials{User: "root", Password: secret}, true, ""},
-		{"root among guests", true, Credentials{User: "root", Password: secret}, true, ""},
+		{"root", false, Credentials{User: "root", Password: rootPassword}, true, ""},
+		{"root among guests", true, Credentials{User: "root", Password: rootPassword}, true, ""},
 		{"a guest", true, Credentials{}, true, joiner.AuthRequired},
 		{"a wrong password among guests", true, Credentials{User: "root", Password: "a guess"}, true, joiner.AuthFailed},
 		{"no guest", false, Credentials{}, false, joiner.AuthRequired},
@@ -78,7 +78,7 @@ func TestAuthOfEtcd2(t *testing.T) {
 // if it comes from a file.
 func TestPasswordRotates(t *testing.T) {
 	for _, file := range []bool{true, false} {
-		was := inFile(t, secret)
+		was := inFile(t, rootPassword)
 		a, err := New(Config{Endpoints: []string{locked(t, false)}, As: was, ClientPort: 1, ProbeTimeout: patient})
 		if err != nil {
 			t.Fatal(err)
@@ -92,7 +92,7 @@ func TestPasswordRotates(t *testing.T) {
 		if rotates() {
 			t.Error("a password that was never valid rotates")
 		}
-		writeFile(t, was.File, secret+"\n")
+		writeFile(t, was.File, rootPassword+"\n")
 		if rotates() || barOf(a.Look(t.Context(), Where{})) != "" {
 			t.Error("the valid password is not used")
 		}

@@ -11,7 +11,7 @@ import (
 // withUser returns an API with a user.
 func withUser(t *testing.T, cfg Config) *API {
 	t.Helper()
-	cfg.As = Credentials{User: "root", Password: secret}
+	cfg.As = Credentials{User: "root", Password: rootPassword}
 	cfg.ClientPort, cfg.ProbeTimeout = 1, patient
 	a, err := New(cfg)
 	if err != nil {
