@@ -60,6 +60,9 @@ func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer h.Close()
+	if !cmd.dryRun { // promote may have come before etcd had data
+		cmd.spendMark(h.Settings)
+	}
 	if err := cmd.confineHost(h, rightsToMaintain(h.Settings)); err != nil {
 		return err
 	}

@@ -40,7 +40,10 @@ func (cmd *printCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	s, err := renewedSettings(func() (settings.Settings, error) { return out.etcd.StartSettings(cmd.options, cmd.env, cmd.hostRoot) })
+	s, err := renewedSettings(func() (settings.Settings, error) {
+		s, err := out.etcd.StartSettings(cmd.options, cmd.env, cmd.hostRoot)
+		return out.etcd.WithCompaction(s, cmd.options.Fleet.Compaction), err
+	})
 	if err != nil {
 		return err
 	}

@@ -54,6 +54,7 @@ func (a *app) fleetFlags() []cli.Flag {
 		a.stringFlag(&o.Address, "address", "", "`address`, subnet or interface of this host (default: the one in -hosts, or on the route to them)"),
 		&cli.BoolFlag{Name: "new", Destination: &o.New, Usage: "let the listed hosts found the cluster, if it never existed"},
 		a.stringFlag(&a.options.Auth, "auth", "yes", "`yes|no`: switch auth on in a cluster that the secret founds; no keeps mutual TLS alone"),
+		a.durationFlag(&o.Compaction, "auto-compaction", 0, "how long etcd keeps old revisions, unless its own settings say; setup sets an hour"),
 		a.stringFlag(&o.TLSDir, "tls-dir", "", "`directory` for the certificates from the secret (default: /var/lib/elastic-etcd/tls for a unit, else DATA-DIR.tls)"),
 		a.durationFlag(&o.CertLifetime, "cert-lifetime", 365*24*time.Hour, "how long these certificates are valid; they are renewed after half of it"),
 	)

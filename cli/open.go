@@ -73,7 +73,7 @@ func (a *app) startSettings(t *target.Target) (settings.Settings, error) {
 	s.Policy.Promotes = a.host != nil
 	conf, _ := hostconf.Read(a.hostRoot)
 	s.Slips, s.LastStart = t.Slips(conf), t.LastStart(s)
-	return s, err
+	return t.WithCompaction(s, a.options.Fleet.Compaction), err
 }
 
 // observerSettings returns the settings of a command that may run on any host that reaches the
@@ -137,5 +137,6 @@ func (a *app) withOwnMember(ctx context.Context, o settings.Options, work func(*
 		return err
 	}
 	defer h.Close()
+	a.spendMark(h.Settings) // promote follows each start
 	return work(h, t)
 }

@@ -30,7 +30,7 @@ func TestUntouched(t *testing.T) {
 				t.Fatal(err)
 			}
 			h.Stop()
-			h.Start()
+			h.Resume()
 			lab.WaitHealthy(1, h)
 			if _, err := datadir.ArchiveUntouched(h.DataDir, "", time.Now()); !errors.Is(err, datadir.ErrRunning) {
 				t.Errorf("while etcd runs: %v", err)

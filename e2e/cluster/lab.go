@@ -24,6 +24,9 @@ const (
 
 // Lab is the set of hosts of one test, on addresses of its own.
 type Lab struct {
+	// PatroniWrapper is a command that runs the Patroni of StartPatroni, as in another network.
+	PatroniWrapper []string
+
 	t        T
 	dir      string
 	subnet   *subnet

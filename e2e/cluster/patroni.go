@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -75,7 +76,7 @@ func (l *Lab) StartPatroniWith(modules string, etcd func(dir string) string) *Pa
 	if err := p.install(modules, etcd(dir)); err != nil {
 		l.t.Fatalf("start Patroni: %v", err)
 	}
-	if p.Process, err = l.startProcess("patroni", l.nextRun("patroni"), p.command()); err != nil {
+	if p.Process, err = l.startProcess("patroni", l.nextRun("patroni"), p.command(l.PatroniWrapper)); err != nil {
 		l.t.Fatalf("%v", err)
 	}
 	return p
@@ -114,12 +115,13 @@ func (p *Patroni) install(modules, etcd string) error {
 	return err
 }
 
-func (p *Patroni) command() *exec.Cmd {
+func (p *Patroni) command(wrapper []string) *exec.Cmd {
 	args := []string{python, "-m", "patroni", "patroni.yml"}
 	if os.Geteuid() == 0 {
 		id := strconv.Itoa(nobody)
 		args = append([]string{"setpriv", "--reuid=" + id, "--regid=" + id, "--clear-groups", "--pdeathsig=keep"}, args...)
 	}
+	args = slices.Concat(wrapper, args)
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Env = p.dir, environment([]string{"HOME=" + p.dir})
 	return cmd
@@ -145,7 +147,7 @@ func (p *Patroni) remove(t T) {
 
 // TryWrite commits a transaction that writes. The error has what PostgreSQL said.
 func (p *Patroni) TryWrite(ctx context.Context) error {
-	said, err := exec.CommandContext(ctx, filepath.Join(postgresDir(), "psql"), "--no-psqlrc", "--host="+p.addr, "--username=postgres",
+	said, err := exec.CommandContext(ctx, filepath.Join(postgresDir(), "psql"), "--no-psqlrc", "--host="+p.dir, "--username=postgres",
 		"--command=create table if not exists writes (at timestamp); insert into writes values (now())").CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("psql: %w: %s", err, said)

@@ -54,6 +54,7 @@ type Given struct {
 type SourceOptions struct {
 	DiscoveryURL, Endpoints, Command string
 	ClientPort                       int
+	fromHosts                        bool // InitialCluster is derived from --hosts
 
 	InitialCluster, InitialClusterState, InitialClusterToken string
 	SRVDomain, SRVName, SRVServer                            string
@@ -70,7 +71,7 @@ type FleetOptions struct {
 	SecretFile, Address, Hosts string
 	New                        bool
 	TLSDir                     string
-	CertLifetime               time.Duration
+	CertLifetime, Compaction   time.Duration
 }
 
 // Given reports whether anything is to be derived.

@@ -52,7 +52,7 @@ func readSources(o SourceOptions, s Settings) (Sources, error) {
 		}
 	}
 	if state == joiner.StateNew && all.Founding.Flag == "" {
-		return all, exit.Usagef("-initial-cluster-state=new needs the founders: give -initial-cluster or -discovery-srv").About("initial-cluster-state", "initial-cluster")
+		return all, exit.Usagef("-initial-cluster-state=new needs the founders: give -initial-cluster or -discovery-srv, or --hosts for --new").About("initial-cluster-state", "initial-cluster")
 	}
 	return all, nil
 }
@@ -65,6 +65,8 @@ func (s *Sources) add(src *source) error {
 	case !src.founds:
 		s.Hints = append(s.Hints, src.hint)
 		return nil
+	case s.Founding.Flag != "" && src.Flag == joiner.SourceHosts:
+		return exit.Usagef("%s and --hosts with --new would both found a cluster: leave out --new", s.Founding.Flag).About(strings.TrimPrefix(s.Founding.Flag, "-"))
 	case s.Founding.Flag != "":
 		return exit.Usagef("%s and %s would both found a cluster: give one of them (with -initial-cluster-state=existing, a list is only a hint)", s.Founding.Flag, src.Flag).
 			About(strings.TrimPrefix(s.Founding.Flag, "-"), strings.TrimPrefix(src.Flag, "-"))
@@ -114,8 +116,13 @@ func readStatic(o SourceOptions, _ Settings) (*source, error) {
 		return nil, exit.Usagef("-initial-cluster: %w", err).About("initial-cluster")
 	}
 	open := func() (discovery.Source, error) { return list, nil }
+	flag := "-initial-cluster"
+	if o.fromHosts {
+		flag = joiner.SourceHosts
+		list.FromHosts()
+	}
 	if isNew(o) {
-		return &source{FoundingSource{"-initial-cluster", token, open}, nil, true}, nil
+		return &source{FoundingSource{flag, token, open}, nil, true}, nil
 	}
 	return &source{hint: list}, nil
 }

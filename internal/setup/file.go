@@ -142,6 +142,6 @@ func (r *run) complete(s settings.Settings, t *target.Target, draft *hostconf.Co
 		add("cluster-size", strconv.Itoa(s.Policy.Size))
 	}
 	if t.Etcd.Explicit("auto-compaction-retention") == "" {
-		r.file.Variables = append(r.file.Variables, configure.Variable{Name: "ETCD_AUTO_COMPACTION_RETENTION", Value: retention})
+		add("auto-compaction", retention)
 	}
 }
