@@ -12,12 +12,12 @@ import (
 func secretCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "secret",
-		Usage:     "make the secret of a cluster",
+		Usage:     "make and rotate the secret of a cluster",
 		UsageText: "elastic-etcd secret COMMAND",
 		Description: `EXAMPLE:
    elastic-etcd secret new >etcd.secret`,
 		Action: needsCommand,
-		Commands: []*cli.Command{a.command(&cli.Command{
+		Commands: append([]*cli.Command{a.command(&cli.Command{
 			Name:      "new",
 			Usage:     "print a new secret",
 			UsageText: "elastic-etcd secret new",
@@ -27,7 +27,7 @@ is a file, only its owner can read it afterwards.
 EXAMPLE:
    elastic-etcd secret new >etcd.secret`,
 			Action: a.newSecret,
-		})},
+		})}, rotationCommands(a)...),
 	})
 }
 

@@ -74,7 +74,7 @@ func TestImports(t *testing.T) {
 // floors order the packages below internal/, the lowest first, as docs/architecture.md shows them.
 var floors = [][]string{
 	{"account", "address", "atomicfile", "environ", "etcdctl", "format", "jump", "launch", "pause", "progress", "reasons", "secret", "temporary"},
-	{"etcdconf", "exit", "newmark", "hostcerts"},
+	{"etcdconf", "exit", "newmark", "hostcerts", "rotation"},
 	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "laststart", "sandbox", "startcheck"},
 	{"hostconf", "logging", "render", "settings"},
 	{"explain", "serve", "target"},

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sttts/elastic-etcd/certfile"
@@ -79,6 +80,7 @@ type API struct {
 	probeTimeout time.Duration
 	verified     map[port]bool // ports for which the operator gave a CA
 	secured      map[port]bool // ports on which plain http is not asked
+	plain        atomic.Bool   // it is asked all the same: see Where.Plain
 	client, peer *http.Client
 	dates        map[port]*certfile.Dates // of this host's certificates, nil for none
 	conns        conns

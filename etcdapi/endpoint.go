@@ -98,7 +98,7 @@ func (a *API) guess(peer endpoint) endpoint {
 		return endpoint{}
 	}
 	scheme := a.clientScheme
-	if u.Scheme == "https" {
+	if u.Scheme == "https" || a.plain.Load() {
 		scheme = u.Scheme
 	}
 	return endpoint{clientPort, origin(scheme, net.JoinHostPort(u.Hostname(), strconv.Itoa(a.clientPort)))}

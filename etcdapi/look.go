@@ -35,6 +35,9 @@ type Where struct {
 	Peers, Clients []string
 	// OwnClients are client URLs of this host's own etcd. They identify no cluster.
 	OwnClients []string
+	// Plain makes this and later requests use http URLs although this host has TLS, for a cluster
+	// that is moving from http.
+	Plain bool
 	// Spelled are those URLs that the operator wrote out with their scheme.
 	Spelled []string
 	// Data is the cluster in this host's data dir, 0 for none. Self is the member of that
@@ -67,6 +70,9 @@ type Where struct {
 // first Look that finds one silent takes about one ProbeTimeout. Its only change to a cluster is one empty
 // log entry, which shows whose log follows.
 func (a *API) Look(ctx context.Context, where Where) Snapshot {
+	if where.Plain {
+		a.plain.Store(true)
+	}
 	a.recordOwn(where)
 	l := newProbe(ctx, a, where)
 	seen := a.timeProbe(func() {

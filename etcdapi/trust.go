@@ -177,7 +177,7 @@ func (a *API) checkPasswordAllowed(base string) error {
 	switch {
 	case slices.Contains(a.endpoints, c), a.verifies(c):
 		return nil
-	case a.clientScheme == "https" && !https:
+	case a.clientScheme == "https" && !https && !a.plain.Load():
 		return errPlainHTTP
 	}
 	a.mu.Lock()
@@ -295,7 +295,7 @@ func (l *probe) refusesPlain(c endpoint) bool { return l.api.refusesPlain(c) && 
 
 // refusesPlain reports whether a URL is plain http although this host has TLS.
 func (a *API) refusesPlain(c endpoint) bool {
-	return strings.HasPrefix(c.url, "http://") && a.secured[c.port]
+	return strings.HasPrefix(c.url, "http://") && a.secured[c.port] && !a.plain.Load()
 }
 
 // mayLearn reports whether an endpoint from an answer may be asked. If only the peers
@@ -303,7 +303,7 @@ func (a *API) refusesPlain(c endpoint) bool {
 // --peer-auto-tls there is no such peer.
 func (l *probe) mayLearn(c endpoint, from answer) bool {
 	plain := c.port == clientPort && strings.HasPrefix(c.url, "http://") && !l.spelled[c]
-	return !plain || !l.api.secured[peerPort] || l.api.verifies(from.endpoint) || from.autoTLS
+	return !plain || l.api.plain.Load() || !l.api.secured[peerPort] || l.api.verifies(from.endpoint) || from.autoTLS
 }
 
 // remoteEndpoints returns the addresses of members, without loopback addresses of members

@@ -38,6 +38,7 @@ type Host struct {
 	probes       int               // the number of observations so far
 	resumes      bool              // this run only decides whether etcd may start; see Start
 	knocked      knocks            // see knock
+	chosenAt     time.Time         // see signToJoin
 	startCheck   startCheck        // see unstartable
 	snapshotAt   time.Time         // when a snapshot before a removal was last attempted
 	snapshotOf   joiner.ID         // the cluster of that snapshot
@@ -116,6 +117,7 @@ func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
 	plan, err := h.Run(ctx, joiner.Run)
 	if err == nil && plan.Step == joiner.StepEmit {
 		plan.Config.More = h.Settings.Derived
+		h.chooseToStart(ctx)
 	}
 	if err == nil && plan.Step == joiner.StepEmit && h.Last.Disk.State == joiner.DiskFresh {
 		if err := h.makeDirs(); err != nil { // for a member that was added by hand

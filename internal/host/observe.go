@@ -31,7 +31,7 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 	at := Where(o.Discovery, o.Hints, h.probes)
 	h.probes++
 	at.Data, at.Self, at.Known, at.Resumes = o.Disk.ClusterID, o.Disk.MemberID, o.Disk.Members, h.resumes
-	at.Restore, at.Running = o.Disk.Restore, o.Disk.Running
+	at.Restore, at.Running, at.Plain = o.Disk.Restore, o.Disk.Running, h.leavesHTTP(o.Disk)
 	if o.Disk.Unread != "" { // the running etcd knows the members, too
 		at.OwnClients = h.Settings.OwnClientURLs
 	}
@@ -46,6 +46,7 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 	o.Disputes, o.Recoveries = probed.Disputes, probed.Recoveries
 	o.Clusters, o.Views, o.Failures, o.Contacts, o.Named = probed.Clusters, probed.Views, probed.Failures, probed.Contacts, probed.Named
 	o.Preflight = <-selfCheck
+	h.signToJoin(ctx, o)
 	o.Preflight.Peers = h.knockToJoin(ctx, o)
 	o.EtcdMissing, o.EtcdLate = h.Etcd.Missing(o.EtcdRelease), h.Etcd.TemporaryError()
 	if !o.Disk.Running { // otherwise no etcd is about to start

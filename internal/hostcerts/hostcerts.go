@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/account"
@@ -44,6 +45,13 @@ type Host struct {
 	// Signer is the CA to sign with. If nil, the CA of the present certificate goes on, or else the
 	// first: a change of the signer needs the consent of all members.
 	Signer *secret.CA
+	// After is the secret that Signer follows. The member's certificate names it from then on.
+	After string
+	// Drop are the secrets that leave the CA file. That the secret file has lost one is not enough:
+	// members may still sign with it.
+	Drop []string
+	// Before are etcd's settings from before the secret, for Starts.
+	Before map[string]string
 }
 
 // Renewal is a file that is written anew.
@@ -73,27 +81,31 @@ type identity struct {
 
 func (h Host) identities() []identity {
 	return []identity{
-		{MemberFile, MemberKeyFile, secret.Member(h.Names...), h.Names, &h.Owner},
+		{MemberFile, MemberKeyFile, secret.Member(h.Names...).After(h.former()), h.Names, &h.Owner},
 		{AdminFile, AdminKeyFile, secret.Admin(), nil, nil},
 	}
 }
 
-func (h Host) signer() *secret.CA {
+// signer returns nil while a certificate serves on whose secret the file has lost.
+func (h Host) signer(now time.Time) *secret.CA {
 	if h.Signer != nil {
 		return h.Signer
 	}
-	if cert := h.Dir.Certificate(MemberFile); cert != nil && h.CAs.SignerOf(cert) != nil {
-		return h.CAs.SignerOf(cert)
+	if id := h.Signs(now); id != "" {
+		return h.CAs.ByID(id)
 	}
 	return h.CAs[0]
 }
 
 // Due returns what Renew would write now. It changes nothing.
 func (h Host) Due(now time.Time) (due []Renewal) {
-	if !h.Dir.has(CAFile, h.CAs.PEM()) {
-		due = append(due, Renewal{CAFile, "it does not have the CA of " + h.CAs.String()})
+	if !h.Dir.has(CAFile, h.caFile()) {
+		due = append(due, Renewal{CAFile, "it is to have the CA of " + strings.Join(h.Trusted(), " and ")})
 	}
-	signer := h.signer()
+	signer := h.signer(now)
+	if signer == nil {
+		return due
+	}
 	for _, id := range h.identities() {
 		if why := h.outdated(id, h.Dir.key(id.keyFile), signer, now); why != "" {
 			due = append(due, Renewal{id.certFile, why})
@@ -113,6 +125,8 @@ func (h Host) outdated(id identity, key *ecdsa.PrivateKey, signer *secret.CA, no
 	switch {
 	case cert.CheckSignatureFrom(signer.Cert) != nil:
 		return "it is not signed by the secret " + signer.ID
+	case id.certFile == MemberFile && h.After != "" && h.After != secret.FormerOf(cert):
+		return "it follows the secret " + h.After
 	case lacks >= 0:
 		return "it does not name " + id.names[lacks]
 	case len(id.names) > 0 && addressIn(cert) != id.names[0]:
@@ -132,12 +146,12 @@ func (h Host) Renew(now time.Time) ([]Renewal, error) {
 		return nil, err
 	}
 	defer dir.close()
-	due, signer := h.Due(now), h.signer()
+	due, signer := h.Due(now), h.signer(now)
 	isDue := func(file string) bool {
 		return slices.ContainsFunc(due, func(r Renewal) bool { return r.File == file })
 	}
 	if isDue(CAFile) {
-		if err := dir.write(CAFile, h.CAs.PEM(), 0o644); err != nil {
+		if err := dir.write(CAFile, h.caFile(), 0o644); err != nil {
 			return nil, err
 		}
 	}

@@ -21,6 +21,7 @@ type chore struct {
 
 // chores run in this order. The failure of one does not keep the next from running.
 var chores = []chore{
+	{"rotation", followRotation},
 	{"certificates", renewCertificates},
 	{"auth", switchAuthOn},
 }

@@ -31,6 +31,7 @@ type statusJSONDoc struct {
 	NoProof   string            `json:"no_proof"`
 	Members   []memberJSON      `json:"members"`
 	Defects   []defectJSON      `json:"defects"`
+	Rotation  *rotationJSON     `json:"rotation"`
 }
 
 // rolloutJSON is an upgrade or a downgrade that is not complete.
@@ -63,26 +64,27 @@ type intentJSON struct {
 }
 
 type memberJSON struct {
-	ID         joiner.ID        `json:"id"`
-	Name       string           `json:"name"`
-	PeerURLs   []string         `json:"peer_urls"`
-	ClientURLs []string         `json:"client_urls"`
-	Role       string           `json:"role"`
-	Started    bool             `json:"started"`
-	Self       bool             `json:"self"`
-	Healthy    bool             `json:"healthy"`
-	Reached    *string          `json:"reached"`
-	Unclear    string           `json:"unclear"`
-	Refused    bool             `json:"refused"`
-	Following  *bool            `json:"following"`
-	Stalled    *joiner.Duration `json:"stalled"`
-	Lag        *uint64          `json:"lag"`
-	Unapplied  *uint64          `json:"unapplied"`
-	Version    *string          `json:"version"`
-	DBSize     *int64           `json:"db_size"`
-	DBInUse    *int64           `json:"db_in_use"`
-	Alarms     []string         `json:"alarms"`
-	CertEnds   *time.Time       `json:"certificate_ends"`
+	ID         joiner.ID          `json:"id"`
+	Name       string             `json:"name"`
+	PeerURLs   []string           `json:"peer_urls"`
+	ClientURLs []string           `json:"client_urls"`
+	Role       string             `json:"role"`
+	Started    bool               `json:"started"`
+	Self       bool               `json:"self"`
+	Healthy    bool               `json:"healthy"`
+	Reached    *string            `json:"reached"`
+	Unclear    string             `json:"unclear"`
+	Refused    bool               `json:"refused"`
+	Following  *bool              `json:"following"`
+	Stalled    *joiner.Duration   `json:"stalled"`
+	Lag        *uint64            `json:"lag"`
+	Unapplied  *uint64            `json:"unapplied"`
+	Version    *string            `json:"version"`
+	DBSize     *int64             `json:"db_size"`
+	DBInUse    *int64             `json:"db_in_use"`
+	Alarms     []string           `json:"alarms"`
+	CertEnds   *time.Time         `json:"certificate_ends"`
+	Secrets    *memberSecretsJSON `json:"secrets"`
 }
 
 // StatusJSON prints a status for scripts.

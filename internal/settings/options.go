@@ -70,6 +70,7 @@ type SourceOptions struct {
 type FleetOptions struct {
 	SecretFile, Address, Hosts string
 	New                        bool
+	CloseHTTP                  bool
 	TLSDir                     string
 	CertLifetime, Compaction   time.Duration
 }

@@ -39,6 +39,7 @@ type Settings struct {
 	Certs              *hostcerts.Host     // what this host signs for its etcd; nil without CAs, and on a host that is no member
 	ClientTLS, PeerTLS *tls.Config         // signed in memory; if nil, Client and Peer are read
 	Derived            []joiner.Setting    // the settings of etcd that follow from the address and the secret
+	OwnCAFiles         []string            // the files of etcd and of this command that have another CA beside the secret
 	Warnings           []string            // mistakes in spite of which a host with data starts
 	Credentials        etcdapi.Credentials
 	Etcd               etcdbin.Source // how to find the version of this host's etcd

@@ -27,6 +27,8 @@ type fleet struct {
 	address netip.Addr       // zero on a host that is no member
 	dir     hostcerts.Dir    // "" without a secret
 	derived []joiner.Setting // for etcd, besides the decision
+	starts  bool             // the settings are for a start of etcd
+	move    move
 }
 
 // derive turns --hosts, --address and --secret-file into a list, and into the settings of this
@@ -103,6 +105,9 @@ func initialCluster(hosts []address.Host, scheme string) string {
 
 // scheme returns https if etcd has a certificate for the client port (prefix "") or the peer port.
 func (t *Target) scheme(o settings.Options, prefix string) string {
+	if t.staysPlain(o, prefix) {
+		return "http"
+	}
 	if o.Fleet.SecretFile != "" || t.Etcd.Get(prefix+"cert-file") != "" || prefix != "" && o.Peer.Cert != "" || t.fleet.address == (netip.Addr{}) && o.Client.CA != "" {
 		return "https"
 	}
@@ -141,9 +146,12 @@ func (t *Target) deriveMember(o *settings.Options, hosts []address.Host) ([]addr
 	if i := slices.IndexFunc(hosts, func(h address.Host) bool { return h.Host == self.Host && h.Port == self.Port }); i >= 0 {
 		hosts[i].Name = o.Name
 	}
-	o.PeerURLs, o.Given.PeerURLs = cmp.Or(peerURLs, address.URL(t.scheme(*o, "peer-"), self.Host, self.Port)), true
 	t.fleet.dir = t.dirOfCerts(*o)
-	t.Etcd, t.fleet.derived = t.Etcd.With(append(t.listeners(*o, self), tlsSettings(t.fleet.dir)...))
+	t.planMove(*o, peerURLs)
+	o.PeerURLs = cmp.Or(peerURLs, t.fleet.move.held["initial-advertise-peer-urls"], address.URL(t.scheme(*o, "peer-"), self.Host, self.Port))
+	o.Given.PeerURLs = true
+	derived := append(t.listeners(*o, self), tlsSettings(t.fleet.dir)...)
+	t.Etcd, t.fleet.derived = t.Etcd.With(t.whileMoving(derived, *o, peerURLs != ""))
 	return hosts, nil
 }
 

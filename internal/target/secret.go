@@ -90,14 +90,16 @@ func (t *Target) withSecret(s settings.Settings, o settings.Options) (settings.S
 	if t.fleet.dir != "" {
 		certs := &hostcerts.Host{Dir: t.fleet.dir, CAs: cas, Names: t.certNames(s), Owner: t.keyOwner(s), Lifetime: o.Fleet.CertLifetime}
 		if err := certs.CheckSecret(); err != nil && hasData(s.Policy.DataDir) {
-			return s, exit.Refused(fmt.Errorf("%s: %w: put this cluster's secret there; to replace a lost secret on all hosts at once, remove %s", file, err, format.ShellWord(string(certs.Dir)))).About("secret-file")
+			return s, exit.Refused(fmt.Errorf("%s: %w: put this cluster's secret there, during a rotation together with the new one; to replace a lost secret on all hosts at once, remove %s", file, err, format.ShellWord(string(certs.Dir)))).About("secret-file")
 		}
-		s.Certs = certs
+		s.Certs, certs.Before = certs, t.before(s)
 	}
 	s.CAs = cas
 	if s, err = t.withIdentity(s, o); err != nil {
 		return s, err
 	}
+	t.withFallbacks(s, o)
+	s.OwnCAFiles = t.ownCAFiles(o)
 	return s, t.checkPrivate(file)
 }
 
@@ -150,6 +152,9 @@ func (t *Target) checkPrivate(file string) error {
 // it has, whatever is wrong with the secret.
 func (t *Target) withSecretToStart(s settings.Settings, o settings.Options) (settings.Settings, error) {
 	s, err := t.withSecret(s, o)
+	if early := t.fleet.move.early; early != "" {
+		s.Warnings = append(s.Warnings, early)
+	}
 	if err != nil {
 		if !hasData(s.Policy.DataDir) || s.CAs == nil && !t.fleet.dir.Usable(time.Now()) {
 			return s, err

@@ -55,6 +55,7 @@ func (t *Target) complete(o settings.Options, env environ.Vars, member bool) (se
 
 // StartSettings returns the settings with which the unit would start etcd.
 func (t *Target) StartSettings(o settings.Options, env environ.Vars, root string) (s settings.Settings, err error) {
+	t.fleet.starts = true
 	if o, err = t.complete(o, env, true); err != nil {
 		return s, err
 	}

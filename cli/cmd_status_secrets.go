@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/rotation"
+	"github.com/sttts/elastic-etcd/internal/rotation/ask"
+	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// secrets asks the members which secrets they trust and sign with. Without a secret it asks nobody.
+func (cmd *statusCmd) secrets(ctx context.Context, s settings.Settings, status joiner.Status) (found render.Secrets) {
+	if s.CAs == nil {
+		return found
+	}
+	found.Members = ask.Members(ctx, s.CAs, status.Cluster.Members)
+	if found.Progress = rotation.ProgressOf(s.CAs.IDs(), found.Members); found.Progress == nil {
+		return found
+	}
+	var at rotation.Place
+	if cmd.host == nil {
+		at.Flags = " --secret-file=" + format.ShellWord(cmd.options.Fleet.SecretFile)
+	} else if s.Policy.Unit != "" {
+		at.Unit = format.ShellWord(s.Policy.Unit)
+	}
+	for _, file := range s.OwnCAFiles {
+		at.CAFiles = append(at.CAFiles, format.ShellWord(file))
+	}
+	found.Advice = found.Progress.Advise(at)
+	return found
+}
+
+// withSecrets adds them to a format.
+func (cmd *statusCmd) withSecrets(show statusFormat, secrets render.Secrets) statusFormat {
+	if cmd.common.format == "json" {
+		return secrets.StatusJSON
+	}
+	return func(w io.Writer, s joiner.Status, now time.Time) error {
+		return errors.Join(show(w, s, now), secrets.WriteText(w))
+	}
+}

@@ -1,0 +1,122 @@
+package rotation
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Place is what the commands of an advice must know of this host. All are words for a shell.
+type Place struct {
+	Unit    string   // "" if a script starts etcd
+	Flags   string   // that say where the secret file is, each after a blank; "" on a configured host
+	CAFiles []string // those of etcd's own settings
+}
+
+// Advice is the next step, for people.
+type Advice struct {
+	Title    string
+	Text     []string
+	Commands []string // for each host, after Text
+}
+
+// Advise words the next step.
+func (p Progress) Advise(at Place) Advice {
+	var a Advice
+	switch p.Procedure {
+	case Rotation:
+		a = p.rotate(at)
+		a.Title = fmt.Sprintf("rotation from the secret %s to %s", p.Old, p.New)
+	case FromHTTP:
+		a = p.leaveHTTP(at)
+		a.Title = "move from http onto the secret " + p.New
+	case FromOwnCA:
+		a = p.leaveOwnCA(at)
+		a.Title = "move from the cluster's own CA onto the secret " + p.New
+	}
+	if silent := p.Members.where(func(m Member) bool { return !m.Answers }); len(silent) > 0 {
+		a.Text = slices.Insert(a.Text, 0, "first start or evict these members, as no step completes without them: "+list(silent))
+	}
+	return a
+}
+
+// rolling returns the advice for a step that ends with a restart of each member that is left.
+func (p Progress) rolling(at Place, text []string, commands ...string) Advice {
+	each := "on " + list(p.Left) + ", one host after the other"
+	if at.Unit != "" {
+		restart := "systemctl daemon-reload && elastic-etcd status --can-stop >/dev/null && systemctl restart " + at.Unit
+		return Advice{Text: append(text, "then run "+each+":"), Commands: append(commands, restart)}
+	}
+	if len(commands) > 0 {
+		each += ", each after this command:"
+	}
+	return Advice{Text: append(text, "then start etcd anew through elastic-etcd "+each), Commands: commands}
+}
+
+func (p Progress) rotate(at Place) Advice {
+	switch p.Next {
+	case Restore:
+		return Advice{Text: []string{fmt.Sprintf("next: put the secret %s back into this host's secret file, because members sign with it: %s", p.Old, list(p.Left))}}
+	case Trust:
+		return p.rolling(at, []string{fmt.Sprintf("next, step 1 of 3, trust both: give every host the secret file with both %s and %s", p.Old, p.New)})
+	case Sign:
+		a := Advice{Text: []string{
+			fmt.Sprintf("next, step 2 of 3, sign with %s: first give every application both CAs, which this prints: elastic-etcd secret ca%s", p.New, at.Flags),
+			"then run on every host, without a restart; left are " + list(p.Left) + ":",
+		}, Commands: []string{"elastic-etcd secret prefer " + p.New + at.Flags}}
+		if at.Flags != "" {
+			a.Text[1] = "then run this on every host, and after it elastic-etcd maintain with the flags of that host; left are " + list(p.Left) + ":"
+			return a
+		}
+		a.Commands = append(a.Commands, "elastic-etcd maintain")
+		return a
+	}
+	return p.rolling(at, []string{fmt.Sprintf("next, step 3 of 3, drop %s: first give every application a new certificate (elastic-etcd client renew), as its present one stops working", p.Old)},
+		"elastic-etcd secret drop "+p.Old+at.Flags)
+}
+
+func (p Progress) leaveHTTP(at Place) Advice {
+	if p.Next == Trust {
+		return p.rolling(at, []string{
+			"next, step 1 of 2, trust the secret: give every host the secret file and ELASTIC_ETCD_SECRET_FILE (--secret-file)",
+			"where etcd's settings have listen-client-urls, repeat each of its URLs with https://, on the same port",
+		})
+	}
+	if slices.ContainsFunc(p.Left, func(m Member) bool { return m.PlainPeers }) {
+		return p.rolling(at, []string{
+			"next, step 2 of 2, use https: remove " + strings.Join(PeerURLs, " and ") + " from the settings of etcd and elastic-etcd",
+			"applications keep http, unless you also " + closeHTTP,
+			"each restart takes -dead-after longer, because the member's peer URL changes",
+		})
+	}
+	return p.rolling(at, []string{"next, close http: first switch every application to https, with a certificate from elastic-etcd client add", closeHTTP})
+}
+
+const closeHTTP = "remove advertise-client-urls and listen-client-urls from etcd's settings, and set ELASTIC_ETCD_CLOSE_HTTP=true (--close-http)"
+
+func (p Progress) leaveOwnCA(at Place) Advice {
+	switch p.Next {
+	case Trust:
+		text := []string{"next, step 1 of 3, trust both: give every host the secret file and ELASTIC_ETCD_SECRET_FILE (--secret-file)"}
+		if len(p.Left.trusting(p.New)) > 0 {
+			text = append(text, "a member with the secret's CA still rejects its certificates: add the CA to both of its CA files, and remove peer-cert-allowed-cn and peer-cert-allowed-hostname from etcd's settings")
+		}
+		var commands []string
+		for _, file := range at.CAFiles {
+			commands = append(commands, "elastic-etcd secret ca"+at.Flags+" >>"+file)
+		}
+		if len(commands) == 0 {
+			text = append(text, "append what this prints to etcd's trusted-ca-file and peer-trusted-ca-file: elastic-etcd secret ca"+at.Flags)
+		}
+		return p.rolling(at, text, commands...)
+	case Sign:
+		return p.rolling(at, []string{
+			"next, step 2 of 3, sign with the secret: first add its CA to the CA file of every application; this prints it: elastic-etcd secret ca" + at.Flags,
+			"remove cert-file, key-file, peer-cert-file and peer-key-file from etcd's settings, and -cert, -key and -peer-cert-file, -peer-key-file from those of elastic-etcd",
+		})
+	}
+	return p.rolling(at, []string{
+		"next, step 3 of 3, drop the own CA: first give every application a new certificate (elastic-etcd client add), as its present one stops working",
+		"remove trusted-ca-file and peer-trusted-ca-file from etcd's settings, and -cacert and -peer-trusted-ca-file from those of elastic-etcd",
+	})
+}

@@ -1,0 +1,133 @@
+package rotation
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// members reads "TRUSTS/SIGNS[/AFTER]" for each member, with a letter for each secret and o for the
+// own CA. "down" does not answer, and a leading "http:" has http at both ports.
+func members(text string) (all Members) {
+	cas := func(letters string) (ids []string) {
+		for _, letter := range letters {
+			ids = append(ids, strings.Replace(string(letter), "o", OwnCA, 1))
+		}
+		return ids
+	}
+	for i, word := range strings.Fields(text) {
+		m := Member{Name: fmt.Sprint("n", i), Answers: word != "down"}
+		word, m.PlainPeers = strings.CutPrefix(word, "http:")
+		if parts := strings.Split(word+"//", "/"); m.Answers {
+			m.Trusts, m.Accepts, m.Signs, m.After = cas(parts[0]), cas(strings.ReplaceAll(parts[0], "o", "")), cas(parts[1]), parts[2]
+		}
+		m.PlainClients = m.PlainPeers
+		all = append(all, m)
+	}
+	return all
+}
+
+func TestChoose(t *testing.T) {
+	for _, c := range []struct{ name, file, signs, members, want string }{
+		{"the old one is first", "ab", "a", "ab/a ab/a", "a"},
+		{"one does not accept", "ba", "a", "ab/a a/a", "a waits"},
+		{"one is down", "ba", "a", "ab/b down", "a waits"},
+		{"all accept", "ba", "a", "ab/a ab/a", "b after a"},
+		{"the only member", "ba", "a", "", "b after a"},
+		{"it stays while one is down", "ba", "b", "ab/a down", "b"},
+		{"the others have dropped the old one", "ab", "a", "b/b b/b", "b after a waits"},
+		{"a new host before step 2", "ba", "", "ab/a ab/a down", "a waits"},
+		{"a new host after step 2", "ab", "", "ab/b/a ab/b/a down", "b after a waits"},
+		{"dropped during step 1", "b", "a", "ab/a a/a", "a keeps a waits"},
+		{"dropped during step 2", "b", "a", "ab/a ab/a", "b after a keeps a"},
+		{"dropped while one is down", "b", "b", "ab/b down", "b keeps a"},
+		{"dropped in time", "b", "b", "ab/b b/b", "b"},
+	} {
+		choice := Choose(Host{Secrets: strings.Split(c.file, ""), Trusts: []string{"a", "b"}, Signs: c.signs}, members(c.members))
+		got := choice.Signs
+		if choice.After != "" {
+			got += " after " + choice.After
+		}
+		if choice.Early != "" {
+			got += " keeps " + strings.Join(choice.Keeps, "")
+		}
+		if choice.Waits != "" {
+			got += " waits"
+		}
+		if got != c.want {
+			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+func TestChooseWithoutMembers(t *testing.T) {
+	c := Choose(Host{Secrets: []string{"b"}, Trusts: []string{"a", "b"}, Signs: "a", Alone: true}, nil)
+	if c.Signs != "a" || !slices.Equal(c.Keeps, []string{"a"}) {
+		t.Errorf("a host that can ask nobody has changed something: %+v", c)
+	}
+}
+
+func TestProgress(t *testing.T) {
+	for _, c := range []struct{ file, members, want string }{
+		{"a", "a/a a/a down", ""},
+		{"b", "b/b/a b/b/a", ""},
+		{"a", "a/ao a/ao", ""},
+		{"ab", "ab/a a/a", "rotation a>b trust [n1]"},
+		{"ba", "ab/a a/a", "rotation a>b trust [n1]"},
+		{"ab", "ab/a down", "rotation a>b trust [n1 (no answer)]"},
+		{"a", "a/a ab/a", "rotation a>b trust [n0]"},
+		{"ab", "ab/a ab/a", "rotation a>b sign [n0 n1]"},
+		{"ab", "ab/a ab/b/a", "rotation a>b sign [n0]"},
+		{"ba", "ab/b/a down", "rotation a>b sign [n1 (no answer)]"},
+		{"ba", "ab/b/a ab/b/a", "rotation a>b drop [n0 n1]"},
+		{"ba", "ab/b/a b/b/a", "rotation a>b drop [n0]"},
+		{"b", "b/b/a ab/b/a", "rotation a>b drop [n1]"},
+		{"b", "ab/b/a ab/a", "rotation a>b sign [n1]"},
+		{"b", "ab/a a/a", "rotation a>b restore [n0 n1]"},
+		{"a", "http:a/a http:", "from-http >a trust [n1]"},
+		{"a", "a/a http:a/a", "from-http >a sign [n1]"},
+		{"a", "oa/o o/o", "from-own-ca >a trust [n1]"},
+		{"a", "oa/o oa/a", "from-own-ca >a sign [n0]"},
+		{"a", "a/a oa/a", "from-own-ca >a drop [n1]"},
+	} {
+		var got string
+		if p := ProgressOf(strings.Split(c.file, ""), members(c.members)); p != nil {
+			got = fmt.Sprintf("%s %s>%s %s %v", p.Procedure, p.Old, p.New, p.Next, p.Left.Names())
+		}
+		if got != c.want {
+			t.Errorf("file %s, members %s: %q, want %q", c.file, c.members, got, c.want)
+		}
+	}
+}
+
+func TestHold(t *testing.T) {
+	plain := Settings{"listen-peer-urls": "x", "listen-client-urls": "x"}
+	own := Settings{"peer-cert-file": "x", "peer-trusted-ca-file": "x"}
+	for _, c := range []struct {
+		move          Move
+		members, want string
+	}{
+		{Move{Gone: plain, ClosesHTTP: true}, "http:a/a http:", "listen-client-urls listen-peer-urls early"},
+		{Move{Gone: plain}, "http:a/a down", "listen-client-urls listen-peer-urls early"},
+		{Move{Gone: plain, First: true}, "http:a/a http:a/a", "listen-client-urls listen-peer-urls early"},
+		{Move{Gone: plain}, "http:a/a http:a/a", "listen-client-urls"},
+		{Move{Gone: plain, First: true, ClosesHTTP: true}, "a/a down", ""},
+		{Move{Gone: own}, "oa/o o/o", "peer-cert-file peer-trusted-ca-file early"},
+		{Move{Gone: own}, "oa/o oa/a", "peer-trusted-ca-file early"},
+		{Move{Gone: own}, "oa/a down", "peer-trusted-ca-file early"},
+		{Move{Gone: Settings{"peer-trusted-ca-file": "x"}, OwnCertificate: true}, "oa/a oa/a", "peer-trusted-ca-file early"},
+		{Move{Gone: own}, "oa/a a/a", ""},
+	} {
+		c.move.Secrets = []string{"a"}
+		held, why := Hold(c.move, members(c.members))
+		got := slices.Sorted(maps.Keys(held))
+		if why != "" {
+			got = append(got, "early")
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%+v with %s: %q, want %s", c.move, c.members, got, c.want)
+		}
+	}
+}

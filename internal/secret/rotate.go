@@ -1,0 +1,98 @@
+package secret
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// IsID reports whether a text has the form of a secret's ID.
+func IsID(text string) bool { return len(text) == 8 && strings.Trim(text, "0123456789abcdef") == "" }
+
+// ByID returns the CA of a secret, nil if it is none of these.
+func (all CAs) ByID(id string) *CA {
+	if i := slices.IndexFunc(all, func(ca *CA) bool { return ca.ID == id }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+// IDs returns the IDs in the order of the file.
+func (all CAs) IDs() (ids []string) {
+	for _, ca := range all {
+		ids = append(ids, ca.ID)
+	}
+	return ids
+}
+
+// after begins the organizational unit that names the former secret of a member.
+const after = "after "
+
+// After notes the secret that a member signed with before. Nothing else shows which of two secrets
+// is the new one.
+func (s Subject) After(id string) Subject {
+	if id != "" {
+		s.name.OrganizationalUnit = []string{after + id}
+	}
+	return s
+}
+
+// FormerOf returns the note of After, "" for none.
+func FormerOf(cert *x509.Certificate) string {
+	for _, unit := range cert.Subject.OrganizationalUnit {
+		if id, is := strings.CutPrefix(unit, after); is && IsID(id) {
+			return id
+		}
+	}
+	return ""
+}
+
+// Preferring returns the secrets with one of them first.
+func (all CAs) Preferring(id string) (CAs, error) {
+	first := all.ByID(id)
+	if first == nil {
+		return nil, fmt.Errorf("it has the secret %s, and not %s: copy the file with both secrets to this host", all, id)
+	}
+	return append(CAs{first}, slices.DeleteFunc(slices.Clone(all), func(ca *CA) bool { return ca == first })...), nil
+}
+
+// Without returns the secrets but for one, which must not be the one that signs.
+func (all CAs) Without(id string) (CAs, error) {
+	if all[0].ID == id {
+		return nil, fmt.Errorf("the secret %s is its first, with which hosts sign, so it stays; for the next step, run: elastic-etcd status", id)
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(ca *CA) bool { return ca.ID == id }), nil
+}
+
+// Rewrite replaces the content of a secret file atomically. Its owner and mode stay, and so does a
+// link to it.
+func (all CAs) Rewrite(path string) error {
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return err
+	}
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() {
+		return errors.Join(err, fmt.Errorf("%s is no regular file: change the secret where it comes from", path))
+	}
+	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*.tmp")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name()) // after the rename there is nothing to remove
+	var text strings.Builder
+	for _, ca := range all {
+		text.WriteString(ca.secret.Reveal() + "\n")
+	}
+	_, err = f.WriteString(text.String())
+	owner := info.Sys().(*syscall.Stat_t)
+	if err = errors.Join(err, f.Chown(int(owner.Uid), int(owner.Gid)), f.Chmod(info.Mode().Perm()), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	return os.Rename(f.Name(), path)
+}
