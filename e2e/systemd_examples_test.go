@@ -40,9 +40,17 @@ func wantVoters(m *machine.Machine, n int) {
 func (f *fleet) wantWhatSecretGives(m *machine.Machine, tlsDir, secret string) {
 	f.Helper()
 	curl := "curl -sS --cacert " + tlsDir + "/ca.pem https://" + m.Addr + ":2379"
+	asMember := " --cert " + tlsDir + "/member.pem --key " + tlsDir + "/member-key.pem"
 	if said, err := m.Try("sh", "-c", curl+"/version"); err == nil {
 		f.Errorf("%s answers a client without a certificate: %s", m.Name, said)
 	}
+	m.WaitFor("auth to be on", "e*etcd*", func() error {
+		// Only with auth does the gateway reject a certificate that has a CN.
+		if said, _ := m.Try("sh", "-c", curl+`/v3/kv/range -d '{"key": "a2V5"}'`+asMember); !strings.Contains(said, "CommonName") {
+			return fmt.Errorf("etcd says %s", said)
+		}
+		return nil
+	})
 	m.Shell("systemctl is-active elastic-etcd-maintain.timer && systemctl start elastic-etcd-maintain.service")
 	logs := m.Shell("journalctl -o export; cat /var/log/cloud-init*.log /proc/[0-9]*/environ /proc/[0-9]*/cmdline 2>/dev/null || true")
 	open := m.Shell("find /etc/elastic-etcd /run/elastic-etcd /run/cloud-init /var/lib/cloud /var/lib/elastic-etcd -type f -perm /044 -exec cat {} + 2>/dev/null || true")
