@@ -1,5 +1,5 @@
 // Command demo shows the main use case with real etcd servers on loopback addresses: a
-// discovery service, a cluster of three that is founded with one URL, the loss of a
+// cluster of three with mutual TLS and auth from one secret, a client, the loss of a
 // member, and a new host that replaces it.
 package main
 

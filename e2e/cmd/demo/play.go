@@ -2,19 +2,25 @@ package main
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 )
 
-// stage has the lab of the demo and the discovery URL that all hosts share.
+// window is short for the demo. The default is a minute.
+const window = "--dead-after=5s"
+
+// stage has the lab of the demo, and the flags that all hosts share.
 type stage struct {
 	cluster.T
 	verbose bool
 	steps   int
 	lab     *cluster.Lab
-	token   string
+	shared  []string
 	binary  string // etcd
 }
 
@@ -28,95 +34,75 @@ func newStage(t cluster.T, verbose bool) *stage {
 
 func (s *stage) play() {
 	if !s.verbose {
-		fmt.Printf("etcd %s on loopback addresses. make demo V=1 shows each command and its log.\n\n", version)
+		fmt.Printf("etcd %s on loopback addresses. make demo V=1 shows each command and its log.\n", version)
 	}
-	s.discover()
-	hosts := s.found(s.lab.Hosts(3, version))
-	s.step("write a key")
-	s.command("etcdctl --endpoints=%s put city Heidelberg", hosts[0].ClientURL())
-	hosts[0].Put("city", "Heidelberg")
-	fresh := s.replace(hosts)
-	s.surplus()
-	s.read(fresh)
-	s.status(fresh)
+	fmt.Print("There is no systemd here, so each host runs what elastic-etcd setup would arrange.\n\n")
+	hosts := s.lab.Hosts(3, version)
+	s.shared = []string{"--secret-file=" + s.newSecret(), "--hosts=" + hosts[0].Addr + "," + hosts[1].Addr + "," + hosts[2].Addr, window}
+	s.step("boot three hosts with --new: after 5 s they found a cluster with mutual TLS and auth")
+	s.boot(hosts, "--new")
+	app := s.addClient()
+	s.write(app, hosts[0])
+	fresh := s.replace(hosts[1])
+	s.read(app, fresh)
+	s.status()
 }
 
-func (s *stage) discover() {
-	s.step("start a discovery service, and make a token for three hosts")
-	d := s.lab.StartDiscovery()
-	s.command("elastic-etcd discovery serve --listen %s --data discovery.db &", strings.TrimPrefix(d.URL, "http://"))
-	s.command("elastic-etcd discovery new --server %s --size 3", d.URL)
-	r := s.lab.Elastic("discovery", "new", "--server", d.URL, "--size", "3")
-	s.must(r)
-	s.token = strings.TrimSpace(r.Stdout)
+func (s *stage) newSecret() (file string) {
+	s.step("make a secret")
+	s.command("elastic-etcd secret new >etcd.secret")
+	file = filepath.Join(s.lab.Dir(), "etcd.secret")
+	r := s.lab.Elastic("secret", "new")
+	if err := os.WriteFile(file, []byte(r.Stdout), 0o600); err != nil || r.Code != 0 {
+		s.Fatalf("make a secret: exit code %d, %v", r.Code, err)
+	}
+	return file
 }
 
-// found boots three hosts at the same time.
-func (s *stage) found(hosts []*cluster.Host) []*cluster.Host {
-	s.step("boot %s, %s and %s at once: they found a cluster", hosts[0].Name, hosts[1].Name, hosts[2].Name)
+// flags returns the flags of a host. It needs --address only because all addresses are on one machine.
+func (s *stage) flags(h *cluster.Host) []string {
+	return slices.Concat(s.shared, []string{"--address=" + h.Addr, "--data-dir=" + h.DataDir})
+}
+
+// boot starts hosts at the same time, and returns when they are voters.
+func (s *stage) boot(hosts []*cluster.Host, more ...string) {
 	var runs []*cluster.Running
 	for _, h := range hosts {
-		s.showBoot(h)
-		runs = append(runs, h.ElasticStart(s.flags()...))
+		args := slices.Concat([]string{"-o=flags"}, s.flags(h), more)
+		s.command("FLAGS=$(elastic-etcd %s) && etcd $FLAGS &", strings.Join(args, " "))
+		runs = append(runs, s.lab.ElasticStart(cluster.Command{Args: append(args, "--etcd-binary="+s.binary)}))
 	}
 	for i, run := range runs {
 		r := run.Wait()
 		s.must(r)
-		hosts[i].StartWith(r.Stdout)
+		hosts[i].Launch(nil, strings.Fields(r.Stdout)...)
 	}
-	s.lab.WaitHealthy(len(hosts), hosts...)
-	return hosts
+	for _, h := range hosts {
+		s.elastic(append([]string{"promote"}, s.flags(h)...)...)
+	}
 }
 
-// replace kills one host and boots a new one.
-func (s *stage) replace(hosts []*cluster.Host) *cluster.Host {
-	victim, fresh := hosts[1], s.lab.Host(version)
-	s.step("lose %s for good", victim.Name)
+func (s *stage) elastic(args ...string) cluster.Result {
+	s.command("elastic-etcd %s", strings.Join(args, " "))
+	r := s.lab.Elastic(args...)
+	s.must(r)
+	return r
+}
+
+// replace kills a host, and boots one with another address.
+func (s *stage) replace(victim *cluster.Host) *cluster.Host {
+	fresh := s.lab.Host(version)
+	s.step("lose %s for good", victim.Addr)
 	s.command("kill -9 %d", victim.Etcd().Pid())
 	victim.Kill()
-	s.step("boot %s with the same token: it takes the place of %s", fresh.Name, victim.Name)
-	if s.verbose {
-		s.elastic("plan", fresh)
-	}
-	s.showBoot(fresh)
-	r := fresh.Elastic(s.flags()...)
-	s.must(r)
-	fresh.StartWith(r.Stdout)
-	s.lab.WaitHealthy(3, hosts[0], hosts[2], fresh)
-	s.elastic("promote", fresh) // lets the next host in
+	s.step("boot %s with the same flags, but without --new: after 5 s it takes that place", fresh.Addr)
+	s.boot([]*cluster.Host{fresh})
 	return fresh
 }
 
-func (s *stage) elastic(verb string, h *cluster.Host) {
-	s.command("elastic-etcd %s %s", verb, s.shown(h))
-	s.must(s.lab.Elastic(append(append([]string{verb}, h.IdentityFlags()...), s.flags()[1:]...)...))
-}
-
-// surplus boots a host for which the cluster has no place.
-func (s *stage) surplus() {
-	h := s.lab.Host(version)
-	s.step("boot %s: the cluster is full, so it starts no etcd (exit code 75)", h.Name)
-	s.showBoot(h)
-	r := h.Elastic(s.flags()...)
-	s.ran(r)
-	if r.Code != 75 {
-		s.Fatalf("want exit code 75 for a full cluster, got %s", r)
-	}
-}
-
-func (s *stage) read(h *cluster.Host) {
-	s.step("read the key from %s", h.Name)
-	s.command("etcdctl --endpoints=%s get city", h.ClientURL())
-	got := h.Get("city")
-	s.output(got)
-	if got != "Heidelberg" {
-		s.Fatalf("want the key that was written, got %q", got)
-	}
-}
-
-func (s *stage) status(h *cluster.Host) {
-	r := s.lab.Elastic("status", "-endpoints="+h.ClientURL())
-	fmt.Printf("\n$ elastic-etcd status -endpoints=%s\n", h.ClientURL())
+func (s *stage) status() {
+	r := s.lab.Elastic(append([]string{"status"}, s.shared...)...)
+	fmt.Print("\n$ elastic-etcd status --secret-file=etcd.secret --hosts=...\n")
 	if s.verbose {
 		fmt.Print(r.Stdout)
 	} else {
@@ -125,11 +111,6 @@ func (s *stage) status(h *cluster.Host) {
 	if r.Code != 0 {
 		s.Fatalf("want a healthy cluster, got %s", r)
 	}
-}
-
-// flags returns the flags of each host, without its identity.
-func (s *stage) flags() []string {
-	return []string{"-o=flags", "-discovery=" + s.token, "-etcd-binary=" + s.binary, window}
 }
 
 // must prints what elastic-etcd did, and fails if it failed.

@@ -46,15 +46,3 @@ func narrow(text string) string {
 	}
 	return b.String()
 }
-
-// window is short for the demo. The default is a minute.
-const window = "-dead-after=5s"
-
-// shown returns the arguments of a host as the demo prints them.
-func (s *stage) shown(h *cluster.Host) string {
-	return strings.Join(append(h.IdentityFlags(), "-discovery="+s.token, window), " ")
-}
-
-func (s *stage) showBoot(h *cluster.Host) {
-	s.command("FLAGS=$(elastic-etcd -o flags %s) && etcd $FLAGS ...", s.shown(h))
-}
