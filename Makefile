@@ -51,7 +51,7 @@ ROOTS ?= bullseye trixie sid
 rootfs: ## build small Debian roots with other versions of systemd for the tests (root only)
 	@for suite in $(ROOTS); do e2e/machine/mkroot.sh $$suite $(CACHE)/rootfs/$$suite || exit 1; done
 
-demo: ### found a cluster on real etcd, lose a member, replace it (V=1 shows the commands)
+demo: ### found a secure cluster, add a client, replace a lost host (V=1 shows the commands)
 	@echo "building elastic-etcd and etcd 3.6.16, which takes minutes once"
 	@while sleep 2; do printf .; done & trap "kill $$!" EXIT; \
 		$(MAKE) -s build && cd e2e && go run ./cmd/buildetcd 3.6.16 && go build -o ../bin/demo ./cmd/demo

@@ -31,7 +31,7 @@ func setupCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "setup",
 		Usage:     "make this host a member of a cluster with mutual TLS and auth",
-		UsageText: "elastic-etcd setup --secret-file FILE --hosts LIST [--new] [--dry-run] [--no-block] [--unit UNIT] [-o text|json] " + help.GlobalOptions,
+		UsageText: "elastic-etcd setup --secret-file FILE --hosts LIST [--new] [options] " + help.GlobalOptions,
 		Description: `It installs the secret for root alone, writes and checks /etc/elastic-etcd/elastic-etcd.conf,
 enables and starts etcd and the timer that renews its certificates, and says what etcd waits
 for. Run the same line on each host, in any order. Only the hosts that found the cluster get
@@ -42,7 +42,7 @@ Another run updates the file, and never restarts an etcd that serves. Ctrl-C end
 
 EXAMPLES:
    elastic-etcd setup --secret-file etcd.secret --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --new
-   elastic-etcd setup --secret-file - --hosts 10.0.0.1,10.0.0.2,10.0.0.3 <etcd.secret
+   cat etcd.secret | elastic-etcd setup --secret-file=- --hosts 10.0.0.1,10.0.0.2,10.0.0.3
 
 EXIT CODES:
     0   etcd serves; with --no-block, it is starting

@@ -57,7 +57,7 @@ func earlierText() (string, error) {
 	if text, _ := boundedfile.Read(file); file == configure.Path && strings.HasPrefix(string(text), configure.Header(command)) {
 		return string(text), nil
 	}
-	return "", exit.Refused(fmt.Errorf(`this host has a configuration already (%s), which setup does not overwrite: for a cluster that runs, see "Move a cluster onto a secret" in the manual; otherwise move the file away`, file))
+	return "", exit.Refused(fmt.Errorf(`this host has a configuration already (%s), which setup does not overwrite: for a cluster that runs, see "Move a running cluster onto a secret" in the manual; otherwise move the file away`, file))
 }
 
 // outdated returns the variables of an earlier file that the flags replace without setting them.
