@@ -29,8 +29,12 @@ EXAMPLE:
 			Name:      "prefer",
 			Usage:     "put a secret first in the secret file",
 			UsageText: "elastic-etcd secret prefer ID " + help.GlobalOptions,
-			Description: `This is the second step of a rotation: a host signs with the first secret, once every member
-accepts it. elastic-etcd status prints this command when it is due. Comments in the file are not kept.`,
+			Description: `This is the second step of a rotation: a host signs with the first secret, once every
+member accepts it. elastic-etcd status prints this command when it is due. Comments in the
+file are not kept.
+
+EXAMPLE:
+   elastic-etcd secret prefer c93b41f2`,
 			Flags:  []cli.Flag{a.configFlag()},
 			Action: a.withWholeConfig(a.editSecrets(secret.CAs.Preferring)),
 		}),
@@ -39,7 +43,10 @@ accepts it. elastic-etcd status prints this command when it is due. Comments in 
 			Usage:     "take the second secret out of the secret file",
 			UsageText: "elastic-etcd secret drop ID " + help.GlobalOptions,
 			Description: `This is the third step of a rotation. etcd trusts the secret until its next start.
-elastic-etcd status prints this command when it is due. Comments in the file are not kept.`,
+elastic-etcd status prints this command when it is due. Comments in the file are not kept.
+
+EXAMPLE:
+   elastic-etcd secret drop 5e1c07aa`,
 			Flags:  []cli.Flag{a.configFlag()},
 			Action: a.withWholeConfig(a.editSecrets(secret.CAs.Without)),
 		}),

@@ -473,3 +473,36 @@ func moveFromOwnCA(t *testing.T, version string, inFile bool) {
 		t.Fatal("the peer port admits an application")
 	}
 }
+
+// TestSecretBesideUnknownFlags adds a secret where a script gives etcd its URLs and certificates. The
+// output comes last on etcd's command line, and must not replace them.
+func TestSecretBesideUnknownFlags(t *testing.T) {
+	t.Parallel()
+	for _, procedure := range []string{"from-http", "from-own-ca"} {
+		t.Run(procedure, func(t *testing.T) {
+			s := newSite(t, 3)
+			var files []string
+			if procedure == "from-own-ca" {
+				s.lab.Secure()
+				files = tlsFlags(s.lab.ClientCerts())
+			}
+			hosts := s.lab.Hosts(3, etcds.Some(t.Name(), etcds.Since("3.4")...)[0])
+			s.lab.Found(hosts...)
+			r := newRolling(t, s.lab, hosts)
+			r.setSecrets(r.newSecret())
+			shared := []string{"--secret-file=" + r.secret, "-endpoints=" + hosts[2].ClientURL(), s.versionOf(hosts[0])}
+			for i, known := range [][]string{files, nil} {
+				hosts[i].Kill()
+				result := hosts[i].Elastic(slices.Concat([]string{"-o=flags"}, shared, known)...)
+				if result.Code != 0 || strings.Contains(result.Stdout, "-client-urls") {
+					t.Fatal(result)
+				}
+				hosts[i].StartWith(result.Stdout)
+				s.lab.WaitHealthy(3, hosts...)
+			}
+			if result := hosts[0].Elastic(slices.Concat([]string{"status", "-o=json"}, shared, files)...); !strings.Contains(result.Stdout, procedure) {
+				t.Fatal(result)
+			}
+		})
+	}
+}

@@ -90,6 +90,9 @@ func (t *Target) planMove(o settings.Options, peerURLs string) {
 	others := ask.Members(context.Background(), cas, slices.Delete(slices.Clone(disk.Members), self, self+1))
 	if !started {
 		m.held = t.gone(t.beforeSecret(disk.Members[self], others, m.own), m.own, peerURLs)
+		if _, plain := m.held["listen-client-urls"]; plain && peerURLs != "" && o.Fleet.Hosts+o.Fleet.Address == "" {
+			m.held["advertise-client-urls"], m.held["listen-client-urls"] = "", "" // a script sets them, or etcd's default does
+		}
 	}
 	unknown := m.unknown(m.held)
 	maps.DeleteFunc(m.held, func(flag, _ string) bool { _, is := unknown[flag]; return is })
