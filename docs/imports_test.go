@@ -76,7 +76,7 @@ var floors = [][]string{
 	{"account", "address", "atomicfile", "environ", "etcdctl", "format", "jump", "launch", "pause", "progress", "reasons", "secret", "temporary"},
 	{"etcdconf", "exit", "newmark", "hostcerts", "rotation"},
 	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "laststart", "sandbox", "startcheck"},
-	{"hostconf", "logging", "render", "settings"},
+	{"access", "hostconf", "logging", "render", "settings"},
 	{"explain", "serve", "target"},
 	{"configure", "host"},
 	{"adopt", "disaster", "setup", "maintain", "tokens"},

@@ -159,5 +159,5 @@ func (c *Cluster) issue(client Client, out Out, password string, auth Auth) (Iss
 	if err != nil {
 		return Issued{}, exit.WriteFailed(err)
 	}
-	return Issued{Client: client, Out: out, Password: password, Endpoints: Endpoints(c.Status.Cluster), Auth: auth, Secret: signer.ID, Ends: cert.NotAfter}, nil
+	return Issued{Client: client, Out: out, Password: password, Endpoints: Endpoints(c.Status.Cluster), Auth: auth, Etcd: c.Status.Cluster.Version, Secret: signer.ID, Ends: cert.NotAfter}, nil
 }

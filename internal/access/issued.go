@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcdctl"
 	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Issued is what an application needs to use a cluster.
@@ -18,6 +19,7 @@ type Issued struct {
 	Password  string // "" if the directory does not have it
 	Endpoints []string
 	Auth      Auth
+	Etcd      joiner.Version
 	Secret    string // the ID of the one that has signed the certificate
 	Ends      time.Time
 }
@@ -57,9 +59,15 @@ func (i Issued) patroni() string {
 	hosts := strings.ReplaceAll(strings.Join(i.Endpoints, ","), "https://", "")
 	fmt.Fprintf(&b, "etcd3:\n  hosts: %s\n  protocol: https\n", yamlString(hosts))
 	b.WriteString("  use_proxies: true  # Patroni before 4.1.1 needs it, and then uses these hosts alone\n")
-	for _, line := range [][2]string{{"cacert", i.Out.path(caFile)}, {"cert", i.Out.path(certFile)}, {"key", i.Out.path(keyFile)}, {"username", i.Client.Name}, {"password", i.Password}} {
+	for _, line := range [][2]string{{"cacert", i.Out.path(caFile)}, {"cert", i.Out.path(certFile)}, {"key", i.Out.path(keyFile)}} {
 		fmt.Fprintf(&b, "  %s: %s\n", line[0], yamlString(line[1]))
 	}
+	indent := "  "
+	if !i.Auth.On && i.Etcd.Major == 3 && i.Etcd.Minor >= 6 {
+		indent = "  # "
+		b.WriteString("  # Add the login when auth is switched on. Until then, Patroni before 4.1.1 does not start with it.\n")
+	}
+	fmt.Fprintf(&b, "%susername: %s\n%[1]spassword: %[3]s\n", indent, yamlString(i.Client.Name), yamlString(i.Password))
 	return b.String()
 }
 

@@ -55,7 +55,7 @@ func (d document) set(s joiner.Setting, etcd joiner.Release) error {
 	section, key := keyOf(s.Flag)
 	raw, err := json.Marshal(s.Value)
 	switch {
-	case slices.Contains(boolKeys, s.Flag):
+	case slices.Contains(boolKeys, s.Flag), s.Flag == "auth-token-ttl": // no strings
 		raw = []byte(s.Value)
 	case s.Flag != "peer-cert-allowed-cn":
 	case etcd.Major == 3 && (etcd.Minor < 5 || etcd.Minor == 5 && etcd.Patch < 16):

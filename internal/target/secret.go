@@ -30,6 +30,9 @@ import (
 // minLifetime is the shortest -cert-lifetime. Certificates have their dates in whole seconds.
 const minLifetime = 2 * time.Second
 
+// loginSeconds is a year. etcd's default is five minutes.
+const loginSeconds = "31536000"
+
 // certsDirOf returns the directory for the certificates of a unit, below a root directory.
 func certsDirOf(root, unit string) hostcerts.Dir {
 	name := "tls"
@@ -69,6 +72,9 @@ func tlsSettings(dir hostcerts.Dir) (all []joiner.Setting) {
 			joiner.Setting{Flag: prefix + "key-file", Value: dir.Path(hostcerts.MemberKeyFile)},
 			joiner.Setting{Flag: prefix + "client-cert-auth", Value: "true"})
 	}
+	// A login expires at each member that a client does not use. Patroni before 4.1.1 does not log in
+	// again to renew its lease, so it would lose its primary together with its member.
+	all = append(all, joiner.Setting{Flag: "auth-token-ttl", Value: loginSeconds})
 	// The peer port knows no users. Without this, an application would count as a member there.
 	return append(all, joiner.Setting{Flag: "peer-cert-allowed-cn", Value: secret.MemberName})
 }
