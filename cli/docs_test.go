@@ -133,7 +133,7 @@ var flagSpan = regexp.MustCompile(`^--?([a-z][a-z0-9_-]*)(?:[= ].*)?$`)
 
 // otherFlags are flags of etcd and of go test that the pages name.
 var otherFlags = []string{"update", "rewrite", "auto-compaction-mode", "enable-v2", "force-new-cluster", "listen-client-http-urls", "listen-peer-urls", "quota-backend-bytes", "snapshot-count", "ssl", "auth-token", "peer-client-cert-auth", "peer-client-cert-file",
-	"auth-token", "auto-tls", "peer-cert-allowed-cn", "peer-cert-allowed-hostname", "peer-client-cert-auth", "peer-client-cert-file", "peer-crl-file", "version", "limit"}
+	"auth-token", "auth-token-ttl", "auto-tls", "peer-cert-allowed-cn", "peer-cert-allowed-hostname", "peer-client-cert-auth", "peer-client-cert-file", "peer-crl-file", "version", "limit"}
 
 // TestDocumentedFlags: each flag that a page names exists.
 func TestDocumentedFlags(t *testing.T) {
