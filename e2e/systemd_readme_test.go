@@ -1,0 +1,203 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/machine"
+)
+
+// shortWait replaces the minute of -dead-after.
+const shortWait = 4 * time.Second
+
+// readmeSite has hosts with Debian's etcd, on which nothing is typed but what the pages say.
+type readmeSite struct {
+	*fleet
+	secret, setup string
+}
+
+// TestSystemdReadme takes three Debian hosts from the README's commands through the loss of one
+// host, of two, and of all data. No host ever gets another setting.
+func TestSystemdReadme(t *testing.T) {
+	s := &readmeSite{fleet: newDebianSite(t)}
+	hosts := s.found()
+	printed := s.follow(hosts[0], "README.md", "Give an application")
+	_, etcdctl, _ := strings.Cut(printed, "# For etcdctl:\n")
+	s.sh(hosts[0], `eval "$(elastic-etcd client env)"; etcdctl put /service/city Heidelberg`, "0")
+	s.sh(hosts[0], etcdctl, "0", "Heidelberg")
+	patroni := s.startPatroni(hosts[0], printed)
+
+	hosts[1].PowerOff()
+	hosts[1] = s.newHost()
+	s.sh(hosts[1], s.later(), "0", "etcd serves")
+	s.wantVoters(hosts...)
+	s.sh(hosts[2], "elastic-etcd hold && systemctl restart etcd", "0")
+	s.wantVoters(hosts...)
+	if patroni != nil {
+		s.wantLeader(patroni, hosts[1])
+		if err := patroni.TryKill(); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	s.rejoinWiped(hosts[2], hosts)
+	s.sh(hosts[0], "elastic-etcd snapshot save", "0", "/var/backups/etcd/")
+	s.recover(hosts)
+	s.restore(hosts)
+}
+
+func (s *readmeSite) newHost() *machine.Machine {
+	m := s.withPackage()
+	m.Shell(installEtcd)
+	if s.secret == "" {
+		s.follow(m, "README.md", "Make a secret")
+		s.secret = m.Shell("cat /root/etcd.secret")
+	}
+	put(m, "/root/etcd.secret", s.secret)
+	m.Run("chmod", "600", "/root/etcd.secret")
+	return m
+}
+
+// later returns the line for a host that is no founder.
+func (s *readmeSite) later() string { return strings.Replace(s.setup, " --new", "", 1) }
+
+// found types the line on three hosts at once, and logs how long the cluster takes.
+func (s *readmeSite) found() []*machine.Machine {
+	hosts := []*machine.Machine{s.newHost(), s.newHost(), s.newHost()}
+	s.setup = strings.ReplaceAll(page.After(s, "README.md", "Run this line on each").Commands[0], "10.0.0.", "10.99.0.") + " --dead-after " + shortWait.String()
+	start := time.Now()
+	var typing sync.WaitGroup
+	for _, m := range hosts {
+		typing.Go(func() {
+			out, err := m.Try("sh", "-c", "cd /root && "+s.setup+" 2>&1")
+			if s.Logf("%s# %s\n%s", m.Name, s.setup, out); err != nil || !strings.Contains(out, "founding it in") {
+				s.Errorf("%s: want a countdown and no error: %v", m.Name, err)
+			}
+		})
+	}
+	if typing.Wait(); s.Failed() {
+		s.FailNow()
+	}
+	s.Logf("all three hosts serve %s beyond the founders' wait", (time.Since(start) - shortWait).Round(100*time.Millisecond))
+	s.wantVoters(hosts...)
+	return hosts
+}
+
+// wantVoters waits until these hosts are the healthy voters, and may not found again.
+func (s *readmeSite) wantVoters(hosts ...*machine.Machine) {
+	s.Helper()
+	hosts[0].WaitFor("a healthy cluster", "etcd.service", func() error {
+		out, err := hosts[0].Try("elastic-etcd", "status")
+		for _, m := range hosts {
+			if !regexp.MustCompile(`(leader|voter) +answers, follows the log .*//` + regexp.QuoteMeta(m.Addr) + `:2380`).MatchString(out) {
+				return errors.Join(errors.New(m.Addr+" is no healthy voter:\n"+out), err)
+			}
+		}
+		if strings.Count(out, ":2380") != len(hosts) {
+			return errors.New("there are other members:\n" + out)
+		}
+		return nil // status ends with 3 for a cluster of two
+	})
+	for _, m := range hosts {
+		waitUnmarked(m)
+	}
+}
+
+// startPatroni runs this machine's Patroni in the network of a host, with the printed lines. It
+// returns nil if there is no Patroni.
+func (s *readmeSite) startPatroni(m *machine.Machine, printed string) (p *cluster.Patroni) {
+	if !s.Run("patroni", needPatroni) || cluster.CanRunPatroni() != nil {
+		return nil
+	}
+	_, lines, _ := strings.Cut(printed, "# For patroni.yml:\n")
+	lines, _, _ = strings.Cut(lines, "\n\n")
+	lab := cluster.New(s.T)
+	lab.PatroniWrapper = m.InNetwork()
+	p = lab.StartPatroniWith("", func(dir string) string {
+		for _, file := range strings.Fields(m.Run("ls", "/root/patroni")) {
+			if err := os.WriteFile(filepath.Join(dir, file), []byte(m.Run("cat", "/root/patroni/"+file)), 0o600); err != nil {
+				s.Fatal(err)
+			}
+		}
+		return strings.ReplaceAll(lines, "/root/patroni", dir)
+	})
+	s.wantLeader(p, m)
+	return p
+}
+
+// wantLeader waits until Patroni renews its leader key, and PostgreSQL takes a write.
+func (s *readmeSite) wantLeader(p *cluster.Patroni, m *machine.Machine) {
+	s.Helper()
+	const ask = `eval "$(elastic-etcd client env)"
+		etcdctl lease timetolive $(printf %x $(etcdctl get -w fields /service/test/leader | sed -n 's/"Lease" : //p')) | sed -n 's/.*remaining(\([0-9]*\)s).*/\1/p'`
+	before := 0
+	m.WaitFor("Patroni to renew its leader key", "etcd.service", func() error {
+		out, _ := m.Try("sh", "-c", ask)
+		left, err := strconv.Atoi(strings.TrimSpace(out))
+		if err == nil && before != 0 && left > before {
+			ctx, cancel := context.WithTimeout(s.Context(), 10*time.Second)
+			defer cancel()
+			return p.TryWrite(ctx)
+		}
+		before = left
+		return errors.Join(errors.New("its lease has not grown: "+out), err)
+	})
+}
+
+// rejoinWiped types the founders' line on a founder that has lost all that it had.
+func (s *readmeSite) rejoinWiped(m *machine.Machine, hosts []*machine.Machine) {
+	m.Shell("systemctl stop etcd; rm -r /var/lib/etcd/* /var/lib/elastic-etcd /etc/elastic-etcd/*; systemctl daemon-reload")
+	s.sh(m, s.setup, "0", "etcd serves")
+	s.wantVoters(hosts...)
+	s.wantCity(m)
+}
+
+func (s *readmeSite) wantCity(m *machine.Machine) {
+	s.Helper()
+	s.sh(m, `eval "$(elastic-etcd client env)"; etcdctl get /service/city`, "0", "Heidelberg")
+}
+
+// recover loses the disks of all hosts but the first.
+func (s *readmeSite) recover(hosts []*machine.Machine) {
+	for _, m := range hosts[1:] {
+		m.Shell("systemctl stop etcd; rm -r /var/lib/etcd/default/member")
+	}
+	s.sh(hosts[0], "systemctl stop etcd && elastic-etcd recover collect --out=n1.json", "0")
+	plan := s.sh(hosts[0], "elastic-etcd recover plan --lost="+hosts[1].Addr+","+hosts[2].Addr+" n1.json", "0")
+	s.sh(hosts[0], regexp.MustCompile(`elastic-etcd recover apply .*`).FindString(plan), "0")
+	s.startOthers(hosts)
+	s.sh(hosts[0], regexp.MustCompile(`elastic-etcd recover verify .*`).FindString(plan), "0")
+}
+
+func (s *readmeSite) restore(hosts []*machine.Machine) {
+	etcdutl, err := etcds.Etcdutl()
+	if err != nil {
+		s.Fatal(err)
+	}
+	hosts[0].Copy(etcdutl, "/usr/bin/etcdutl")
+	for _, m := range hosts[1:] {
+		s.follow(m, "docs/disaster.md", "1. On each other host, stop etcd and move the old data away")
+	}
+	s.follow(hosts[0], "docs/disaster.md", "2. On the host with the file, restore it")
+	s.startOthers(hosts)
+}
+
+func (s *readmeSite) startOthers(hosts []*machine.Machine) {
+	s.Helper()
+	for _, m := range hosts[1:] {
+		s.sh(m, "systemctl start etcd", "0")
+	}
+	s.wantVoters(hosts...)
+	s.wantCity(hosts[1])
+}

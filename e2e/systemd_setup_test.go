@@ -1,0 +1,166 @@
+package e2e
+
+import (
+	"errors"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/machine"
+	"github.com/sttts/elastic-etcd/e2e/need"
+)
+
+const newMark = "/var/lib/elastic-etcd/etcd.service.new"
+
+// newDebianSite is a fleet without a discovery service, for hosts with Debian's etcd.
+func newDebianSite(t *testing.T) *fleet {
+	t.Helper()
+	t.Parallel()
+	need.Programs(t, "setup", "etcdctl")
+	return &fleet{T: t, Site: machine.New(t, machine.Root(t, "trixie")), elastic: cluster.New(t).Binary()}
+}
+
+// withPackage boots a machine that has the files of elastic-etcd's package and etcdctl, and no etcd yet.
+func (f *fleet) withPackage() *machine.Machine {
+	f.Helper()
+	m := f.Machine()
+	m.Copy(f.elastic, "/usr/bin/elastic-etcd")
+	m.Link("/usr/bin/elastic-etcd", "/usr/lib/systemd/system-generators/elastic-etcd-generator")
+	for _, unit := range []string{"maintain.service", "maintain.timer"} {
+		path := "/usr/lib/systemd/system/elastic-etcd-" + unit
+		m.Copy("../contrib/systemd"+path, path)
+	}
+	etcdctl, _ := exec.LookPath("etcdctl")
+	m.Copy(etcdctl, "/usr/bin/etcdctl")
+	m.Boot()
+	return m
+}
+
+// sh types a line as root in /root. It must end with this exit code, and print each of the parts.
+func (f *fleet) sh(m *machine.Machine, line, code string, parts ...string) string {
+	f.Helper()
+	out := m.Run("bash", "-c", "unset TMPDIR; cd /root; { "+line+"\n} 2>&1; echo exit $?")
+	f.Logf("%s# %s\n%s", m.Name, line, out)
+	out, ended := strings.CutSuffix(strings.TrimSpace(out), "exit "+code)
+	if !ended {
+		f.Fatalf("want exit code %s", code)
+	}
+	for _, part := range parts {
+		f.wantIn(out, part)
+	}
+	return out
+}
+
+// leavesNoTrace is sh for a line that must not change the host.
+func (f *fleet) leavesNoTrace(m *machine.Machine, line, code string, parts ...string) {
+	f.Helper()
+	const look = `find /etc/elastic-etcd /var/lib/elastic-etcd /run/elastic-etcd-* -type f ! -path '*/history/*' -printf '%p %m %T@\n' 2>/dev/null | sort
+		ls /var/lib/etcd/* 2>&1 || true; systemctl show -p InvocationID,UnitFileState etcd.service`
+	before := m.Shell(look)
+	f.sh(m, line, code, parts...)
+	if after := m.Shell(look); after != before {
+		f.Errorf("the host was\n%s\nand is\n%s", before, after)
+	}
+}
+
+func waitUnmarked(m *machine.Machine) {
+	m.WaitFor("--new to end", "etcd.service", func() error {
+		if _, err := m.Try("test", "-e", newMark); err == nil {
+			return errors.New("the mark is there")
+		}
+		return nil
+	})
+}
+
+// TestSystemdSetup takes one Debian host through all that setup may find there.
+func TestSystemdSetup(t *testing.T) {
+	f := newDebianSite(t)
+	m := f.withPackage()
+	f.sh(m, "elastic-etcd secret new >etcd.secret; elastic-etcd secret new >other.secret; chmod 644 etcd.secret", "0")
+	setup := "elastic-etcd setup --secret-file etcd.secret --hosts " + m.Addr + " --new --dead-after 2s"
+	f.leavesNoTrace(m, setup, "78", "there is no unit etcd.service", "apt install etcd-server")
+
+	m.Shell(installEtcd)
+	f.sh(m, "etcdctl put key value && etcdctl del key", "0")
+	f.leavesNoTrace(m, setup, "78", "elastic-etcd adopt")
+	m.Shell("systemctl mask --now etcd.service")
+	f.leavesNoTrace(m, setup+" --dry-run", "0", "Would unmask etcd.service")
+	refusal := f.sh(m, setup, "78", "elastic-etcd adopt")
+	f.sh(m, "systemctl is-enabled etcd.service", "1", "masked")
+	_, giveUp, _ := strings.Cut(refusal, "to give it up, run: ")
+	f.sh(m, giveUp, "0")
+
+	f.sh(m, "systemctl unmask etcd.service && systemctl start etcd.service && etcdctl endpoint health && etcdctl user list", "0")
+	f.leavesNoTrace(m, setup+" --dry-run", "0", "Would stop the empty cluster", "ELASTIC_ETCD_CLUSTER_SIZE=1", "other users can read the secret")
+	f.leavesNoTrace(m, setup+" --join-strategy=all", "2", "-join-strategy")
+	f.leavesNoTrace(m, "elastic-etcd setup --secret-file etcd.secret", "2", "--hosts")
+	f.leavesNoTrace(m, "elastic-etcd setup --hosts "+m.Addr, "2", "secret new")
+	f.sh(m, strings.Replace(setup, "etcd.secret", "<(cat etcd.secret)", 1), "0", "Archived", "etcd serves")
+	f.sh(m, "ls /var/lib/etcd/default/member.package-*/wal; stat -c '%U %a' /etc/elastic-etcd/secret; systemctl is-active elastic-etcd-maintain.timer", "0", ".wal", "root 600")
+	f.sh(m, `tr '\0' '\n' </proc/$(systemctl show -P MainPID etcd)/environ`, "0", "ETCD_AUTO_COMPACTION_RETENTION=1h\n")
+	f.sh(m, "grep -rlF $(cat etcd.secret) /etc /run /var/lib /var/log", "0", "/etc/elastic-etcd/secret\n")
+	waitUnmarked(m)
+
+	f.leavesNoTrace(m, setup, "0", "Nothing was changed")
+	f.leavesNoTrace(m, strings.Replace(setup, "etcd.secret", "- -o json", 1)+" <etcd.secret", "0", `"changed": false`, `"serves": true`)
+	f.leavesNoTrace(m, strings.Replace(setup, "etcd.secret", "other.secret", 1), "78", "another secret", "Rotate")
+
+	m.Shell("echo ETCD_LOG_LEVEL=warn >>" + configFile)
+	started := show(m, "InvocationID")
+	f.sh(m, "elastic-etcd setup --hosts "+m.Addr+",10.99.0.201,10.99.0.202", "0", "CLUSTER_SIZE=3", "ETCD_LOG_LEVEL=warn", "DEAD_AFTER=2s", "was not restarted")
+	if show(m, "InvocationID") != started {
+		t.Error("setup has restarted etcd")
+	}
+	f.sh(m, `systemctl restart etcd; tr '\0' '\n' </proc/$(systemctl show -P MainPID etcd)/environ`, "0", "ETCD_AUTO_COMPACTION_RETENTION=1h\n")
+}
+
+// TestSystemdSetupAnyOrder sets two founders up long after one another. The first one reboots while
+// it watches, and again while its etcd waits. It has Fedora's settings, and the second a YAML file.
+func TestSystemdSetupAnyOrder(t *testing.T) {
+	f := newDebianSite(t)
+	first, second := f.withPackage(), f.withPackage()
+	secret := first.Run("elastic-etcd", "secret", "new")
+	for m, settings := range map[*machine.Machine]string{first: fedoraSettings, second: "ETCD_CONFIG_FILE=/etc/etcd.yml\n"} {
+		m.Shell("systemctl mask etcd.service; " + installEtcd)
+		put(m, "/etc/default/etcd", settings)
+		put(m, "/etc/etcd.yml", "data-dir: /var/lib/etcd/default\n")
+		put(m, "/root/etcd.secret", secret)
+	}
+	setup := "elastic-etcd setup --secret-file etcd.secret --hosts a=" + first.Addr + ",b=" + second.Addr + " --new --dead-after "
+
+	f.sh(first, "timeout --preserve-status -s INT 5 "+setup+"1m", "75", "Unmasked", "founding it in", "goes on trying")
+	f.says(first, "leave out --new")
+	f.leavesNoTrace(first, setup+"1m --no-block", "0", "Nothing was changed")
+	f.sh(first, "elastic-etcd setup --no-block", "0", "may not found")
+	f.says(first, "waiting (unreachable)")
+	f.sh(first, setup+"3s --no-block", "0", "may found")
+	first.Reboot()
+	f.says(first, "is starting a new election")
+	first.Reboot()
+
+	f.sh(second, setup+"1s", "0", "etcd serves")
+	f.sh(second, "cat /run/elastic-etcd/etcd.service.yml", "0", "auto-compaction-retention: 1h")
+	f.sh(first, setup+"3s", "0", "Nothing was changed", "etcd serves")
+	(&readmeSite{fleet: f}).wantVoters(first, second)
+}
+
+// fedoraSettings are the lines of Fedora's /etc/etcd/etcd.conf that are no comments.
+const fedoraSettings = `ETCD_NAME=default
+ETCD_DATA_DIR="/var/lib/etcd/default.etcd"
+ETCD_LISTEN_CLIENT_URLS="http://localhost:2379"
+ETCD_ADVERTISE_CLIENT_URLS="http://localhost:2379"
+`
+
+// TestSystemdSetupByToken needs no list, and leaves a cluster alone that has another data dir.
+func TestSystemdSetupByToken(t *testing.T) {
+	f := newFleet(t, "/")
+	m := f.install()
+	m.Boot()
+	setup := "elastic-etcd setup --secret-file etcd.secret --data-dir /var/lib/etcd/new --new --discovery " + f.token(1)
+	f.sh(m, `umask 077; elastic-etcd secret new >etcd.secret; echo ETCD_INITIAL_ADVERTISE_PEER_URLS=http://`+m.Addr+`:2380 >/etc/default/etcd; systemctl start etcd`, "0")
+	_, giveUp, _ := strings.Cut(f.sh(m, setup, "78", "/var/lib/etcd/default", "elastic-etcd adopt"), "to give it up, run: ")
+	f.sh(m, "rm /etc/default/etcd; "+giveUp, "0")
+	f.sh(m, setup, "0", "Enabled etcd.service", "etcd serves", "elastic-etcd-maintain.timer is not-found")
+	f.sh(m, "elastic-etcd status; test ! -e "+newMark, "0", "https://"+m.Addr+":2380")
+}
