@@ -35,6 +35,8 @@ func Restored(p Policy, o Observation, restored Plan) Plan {
 func othersJoin(p Policy, o Observation, restored Plan) string {
 	there := p.leadsHere(o)
 	switch {
+	case o.Discovery.Kind == "" && o.amongHosts(p): // their number is the size
+		return "keep its --hosts"
 	case o.Discovery.registers() && restored.Config.InitialClusterToken == o.Discovery.Token:
 		there = "the same token"
 	case o.Discovery.Listed() && o.Discovery.has(p.PeerURLs):
@@ -45,6 +47,11 @@ func othersJoin(p Policy, o Observation, restored Plan) string {
 		return fmt.Sprintf("remove the old ELASTIC_ETCD_DISCOVERY, set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, formerSize(p, o))
 	}
 	return fmt.Sprintf("set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, formerSize(p, o))
+}
+
+// amongHosts reports whether --hosts lists this host.
+func (o Observation) amongHosts(p Policy) bool {
+	return slices.ContainsFunc(o.Hints, func(h Hint) bool { return h.Source == SourceHosts && overlap(h.PeerURLs, p.PeerURLs) })
 }
 
 // has reports whether a list has an entry at one of these peer URLs.
