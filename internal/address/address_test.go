@@ -88,7 +88,12 @@ func TestOwn(t *testing.T) {
 			t.Errorf("%s: %s, %v", c.what, got, err)
 		}
 	}
-	if _, err := (Machine{Locals: m.Locals[:1]}).Own("", nil); !errors.Is(err, ErrNone) {
-		t.Errorf("before DHCP: %v", err)
+	for _, selector := range []string{"", "0.0.0.0/0"} {
+		if _, err := (Machine{Locals: m.Locals[:1]}).Own(selector, nil); !errors.Is(err, ErrNone) {
+			t.Errorf("before DHCP, %q: %v", selector, err)
+		}
+	}
+	if _, err := m.Own("", listed(t, "unknown,unknown2")); !errors.Is(err, ErrNone) {
+		t.Errorf("before DNS: %v", err)
 	}
 }

@@ -71,16 +71,7 @@ func (m Machine) Own(selector string, hosts []Host) (netip.Addr, error) {
 	if err != nil {
 		return netip.Addr{}, err
 	}
-	var listed, sources []netip.Addr
-	for _, h := range hosts {
-		if len(h.Addrs) == 0 || isOwnName(h, hosts) {
-			continue
-		}
-		listed = append(listed, h.Addrs[0])
-		if from, routed := m.Source(h.Addrs[0]); routed {
-			sources = append(sources, from)
-		}
-	}
+	listed, sources := m.routes(hosts)
 	outer := slices.DeleteFunc(slices.Clone(allowed), netip.Addr.IsLoopback)
 	ip4 := slices.DeleteFunc(slices.Clone(outer), netip.Addr.Is6)
 	if selector != "" && len(outer) == 0 {
@@ -92,11 +83,27 @@ func (m Machine) Own(selector string, hosts []Host) (netip.Addr, error) {
 			return found[0], nil
 		case slices.Contains(found, m.Before):
 			return m.Before, nil
+		case len(found) > 1 && len(hosts) > 0 && len(sources) == 0: // DNS or the route may still come
+			return netip.Addr{}, fmt.Errorf("%w that is known to reach the others, so its address is ambiguous: it may be %s: give one of them as --address", ErrNone, m.describe(found))
 		case len(found) > 1:
 			return netip.Addr{}, fmt.Errorf("the address of this host is ambiguous: it may be %s: give one of them, its subnet or its interface as --address", m.describe(found))
 		}
 	}
 	return netip.Addr{}, fmt.Errorf("%w but loopback", ErrNone)
+}
+
+// routes returns the addresses of the hosts, and those from which this one reaches them.
+func (m Machine) routes(hosts []Host) (listed, sources []netip.Addr) {
+	for _, h := range hosts {
+		if len(h.Addrs) == 0 || isOwnName(h, hosts) {
+			continue
+		}
+		listed = append(listed, h.Addrs[0])
+		if from, routed := m.Source(h.Addrs[0]); routed {
+			sources = append(sources, from)
+		}
+	}
+	return listed, sources
 }
 
 // isOwnName reports whether an entry resolves to loopback among others that do not. Debian's
@@ -130,7 +137,7 @@ func (m Machine) selected(selector string) (found []netip.Addr, err error) {
 		return []netip.Addr{ip}, nil
 	}
 	for _, l := range m.Locals {
-		if a := l.Prefix.Addr(); a == ip.Unmap() || subnet.Contains(a) || l.Interface == selector {
+		if a := l.Prefix.Addr(); a == ip.Unmap() || subnet.Contains(a) && a.IsLoopback() == subnet.Addr().IsLoopback() || l.Interface == selector {
 			found = append(found, a)
 		}
 	}
