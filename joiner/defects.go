@@ -8,7 +8,7 @@ import (
 )
 
 // Defect is a known defect of etcd releases in changes of the membership, in
-// upgrades, or in the rights of clients. docs/defects.md shows the table.
+// upgrades, in upkeep, or in the rights of clients. docs/defects.md shows the table.
 type Defect struct {
 	Name       string
 	During     []Operation
@@ -32,6 +32,7 @@ const (
 	DuringUpgrade Operation = "upgrade"
 	DuringRemove  Operation = "remove"
 	DuringRecover Operation = "recover"
+	DuringDefrag  Operation = "defragment"
 	DuringAccess  Operation = "access" // of an application, with auth on
 )
 
@@ -86,7 +87,7 @@ func (d Defect) Numbers() string {
 
 // Defects returns all known defects.
 func Defects() []Defect {
-	return []Defect{promotionLost(), promotionReplayed(), unstartedPromoted(), membersReturn(), updateForgets(), addsRefused(), peerStaysLost(), removalPanics(), forcedLearners(), nestedUnchecked()}
+	return []Defect{promotionLost(), promotionReplayed(), unstartedPromoted(), membersReturn(), updateForgets(), addsRefused(), peerStaysLost(), removalPanics(), forcedLearners(), nestedUnchecked(), defragCorrupts()}
 }
 
 func promotionLost() Defect {
@@ -198,6 +199,23 @@ func nestedUnchecked() Defect {
 		Workaround: "upgrade etcd, or give certificates only to applications that may see all keys",
 		Handling:   "client add and client remove warn",
 	}
+}
+
+func defragCorrupts() Defect {
+	return Defect{
+		Name: "defrag-corrupts", During: []Operation{DuringDefrag},
+		Affected:   []Releases{{Version{3, 4}, 0, 38}, {Version{3, 5}, 0, 23}, {Version{3, 6}, 0, 5}},
+		Effect:     "a member can corrupt its data if it receives a snapshot from the leader while it is defragmented",
+		Upstream:   []int{20650, 20653, 20659},
+		Workaround: "upgrade etcd, or defragment only while few writes arrive",
+		Handling:   "maintain defragments such a member only with the operator's consent",
+	}
+}
+
+// DefragDefect returns the defect that makes a defragmentation of this member a risk, if it has it.
+func (m Member) DefragDefect() (d Defect, has bool) {
+	d = defragCorrupts()
+	return d, d.affects(m.release())
 }
 
 // AddsWhileDown reports whether this etcd admits a new member, or learner, while a
