@@ -14,7 +14,7 @@ import (
 func detailsOf(s *pb.StatusResponse) joiner.Details {
 	storage, _ := ParseVersion(s.StorageVersion) // unknown before 3.6
 	return joiner.Details{
-		DBSize: max(s.DbSize, 0), DBInUse: max(s.DbSizeInUse, 0),
+		DBSize: max(s.DbSize, 0), DBInUse: max(s.DbSizeInUse, 0), DBQuota: s.DbSizeQuota,
 		Committed: s.RaftIndex, Applied: s.RaftAppliedIndex,
 		StorageVersion: storage,
 	}

@@ -403,6 +403,9 @@ type Details struct {
 	// Zero means unknown.
 	DBSize  int64 `json:"db_size,omitempty"`
 	DBInUse int64 `json:"db_in_use,omitempty"`
+	// DBQuota is the size at which etcd raises the alarm NOSPACE. It is negative if there is
+	// none, and zero if unknown: etcd reports it in its status from 3.6 on.
+	DBQuota int64 `json:"db_quota,omitempty"`
 	// Committed and Applied are log indexes from the same answer.
 	Committed uint64 `json:"committed,omitempty"`
 	Applied   uint64 `json:"applied,omitempty"`
