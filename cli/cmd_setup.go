@@ -83,7 +83,7 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 		unwritten = report.WriteText(cmd.stdout)
 	}
 	if !cmd.dryRun && !cmd.noBlock {
-		err = cmd.wait(ctx, report.Unit, checker.settings)
+		err = cmd.wait(ctx, report, checker.settings)
 		report.Serves = err == nil
 	}
 	if asJSON {
@@ -136,9 +136,9 @@ func readSecretOnce(path string) (secret.CAs, error) {
 	return secret.ParseFile(name, text)
 }
 
-func (cmd *setupCmd) wait(ctx context.Context, unit string, s settings.Settings) error {
+func (cmd *setupCmd) wait(ctx context.Context, report setup.Report, s settings.Settings) error {
 	_, terminal := render.TerminalSize(cmd.stderr)
-	w := setup.Watch{Unit: unit, DeadAfter: time.Duration(s.Policy.DeadAfter), Timeout: s.Timeout, Out: cmd.stderr, Terminal: terminal && cmd.env.Get("TERM") != "dumb"}
+	w := setup.Watch{Unit: report.Unit, LacksNew: report.LacksNew, DeadAfter: time.Duration(s.Policy.DeadAfter), Timeout: s.Timeout, Out: cmd.stderr, Terminal: terminal && cmd.env.Get("TERM") != "dumb"}
 	return w.Wait(ctx)
 }
 

@@ -96,6 +96,7 @@ func TestSystemdSetup(t *testing.T) {
 	f.leavesNoTrace(m, setup+" --join-strategy=all", "2", "-join-strategy")
 	f.leavesNoTrace(m, "elastic-etcd setup --secret-file etcd.secret", "2", "--hosts")
 	f.leavesNoTrace(m, "elastic-etcd setup --hosts "+m.Addr, "2", "secret new")
+	f.leavesNoTrace(m, strings.Replace(setup, m.Addr, m.Addr+":2379", 1), "2", "the port 2379, which is that for clients")
 	f.sh(m, strings.Replace(setup, "etcd.secret", "<(cat etcd.secret)", 1), "0", "Archived", "etcd serves")
 	f.sh(m, "ls /var/lib/etcd/default/member.package-*/wal; stat -c '%U %a' /etc/elastic-etcd/secret; systemctl is-active elastic-etcd-maintain.timer", "0", ".wal", "root 600")
 	f.sh(m, `tr '\0' '\n' </proc/$(systemctl show -P MainPID etcd)/environ`, "0", "ETCD_AUTO_COMPACTION_RETENTION=1h\n")
@@ -105,6 +106,10 @@ func TestSystemdSetup(t *testing.T) {
 	f.leavesNoTrace(m, setup, "0", "Nothing was changed")
 	f.leavesNoTrace(m, strings.Replace(setup, "etcd.secret", "- -o json", 1)+" <etcd.secret", "0", `"changed": false`, `"serves": true`)
 	f.leavesNoTrace(m, strings.Replace(setup, "etcd.secret", "other.secret", 1), "78", "another secret", "Rotate")
+	f.leavesNoTrace(m, strings.Replace(setup, "etcd.secret", "<(cat etcd.secret other.secret)", 1), "78", "to begin a rotation")
+	m.Shell("mv /etc/elastic-etcd/secret /root/installed.secret")
+	f.leavesNoTrace(m, strings.Replace(setup, "etcd.secret", "other.secret", 1), "78", "--secret-file: the secret is that of another cluster")
+	m.Shell("mv /root/installed.secret /etc/elastic-etcd/secret")
 
 	m.Shell("echo ETCD_LOG_LEVEL=warn >>" + configFile)
 	started := show(m, "InvocationID")
@@ -129,11 +134,12 @@ func TestSystemdSetupAnyOrder(t *testing.T) {
 	}
 	setup := "elastic-etcd setup --secret-file etcd.secret --hosts a=" + first.Addr + ",b=" + second.Addr + " --new --dead-after "
 
-	f.sh(first, "timeout --preserve-status -s INT 5 "+setup+"1m", "75", "Unmasked", "founding it in", "goes on trying")
+	f.sh(first, "timeout --foreground --preserve-status -s INT 5 "+setup+"1m", "75", "Unmasked", "founding it in", "goes on trying")
 	f.says(first, "leave out --new")
 	f.leavesNoTrace(first, setup+"1m --no-block", "0", "Nothing was changed")
 	f.sh(first, "elastic-etcd setup --no-block", "0", "may not found")
 	f.says(first, "waiting (unreachable)")
+	f.sh(first, "timeout --foreground --preserve-status -s INT 5 elastic-etcd setup", "75", "run setup again with --new")
 	f.sh(first, setup+"3s --no-block", "0", "may found")
 	first.Reboot()
 	f.says(first, "is starting a new election")

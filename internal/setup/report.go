@@ -54,6 +54,7 @@ type Report struct {
 	Changes  []Change `json:"changes"`
 	Warnings []string `json:"warnings"`
 	Serves   bool     `json:"serves"`
+	LacksNew bool     `json:"-"` // with --new, this host would be a founder
 }
 
 func (r Report) did(action Action) bool {

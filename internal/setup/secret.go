@@ -31,14 +31,30 @@ func (r *run) checkSecret() error {
 	case err != nil:
 		return exit.Refused(fmt.Errorf("the installed secret is not overwritten, and cannot be read: %w; move %s away", err, SecretPath))
 	}
-	for _, ca := range r.Secret {
-		if !slices.ContainsFunc(installed, func(have *secret.CA) bool { return have.ID == ca.ID }) {
-			return exit.Refused(fmt.Errorf(`this host has another secret in %s, and with this one it would lose its cluster: to change the secret of a cluster, see "Rotate the secret" in the manual; if this host never was a member, and the first secret was the wrong one, run: systemctl stop %s && mv %[1]s %[1]s.wrong`,
-				SecretPath, format.ShellWord(r.unit)))
-		}
+	unknown := slices.DeleteFunc(slices.Clone(r.Secret), func(ca *secret.CA) bool {
+		return slices.ContainsFunc(installed, func(have *secret.CA) bool { return have.ID == ca.ID })
+	})
+	switch len(unknown) {
+	case 0:
+		r.Secret = nil
+		return nil
+	case len(r.Secret):
+		return exit.Refused(fmt.Errorf(`this host has another secret in %s, and with this one it would lose its cluster: to change the secret of a cluster, see "Rotate the secret" in the manual; if this host never was a member, and the first secret was the wrong one, run: systemctl stop %s && mv %[1]s %[1]s.wrong`,
+			SecretPath, format.ShellWord(r.unit)))
 	}
-	r.Secret = nil
-	return nil
+	return exit.Refused(fmt.Errorf("--secret-file has the secret %s beside that of this host, and setup does not rotate: to begin a rotation, copy the file over %s, and elastic-etcd status shows the next step; if the rotation is over, leave out --secret-file", unknown[0].ID, SecretPath))
+}
+
+// withoutStandIn names the operator's file in an error about the stand-in, which is gone by then.
+func (r *run) withoutStandIn(err error, standIn string) error {
+	if err == nil || !strings.Contains(err.Error(), standIn) {
+		return err
+	}
+	name := "--secret-file"
+	if r.Secret == nil {
+		name = SecretPath
+	}
+	return exit.With(exit.Code(err), errors.New(strings.ReplaceAll(err.Error(), standIn, name)))
 }
 
 // secretStandIn returns a private file with the secret, for the checks before it is installed.

@@ -9,7 +9,9 @@ import (
 	"slices"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/address"
 	"github.com/sttts/elastic-etcd/internal/configure"
+	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
@@ -95,6 +97,7 @@ func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error
 		return d, err
 	}
 	defer remove()
+	defer func() { err = r.withoutStandIn(err, standIn) }()
 	draft, err := r.draft(standIn)
 	if err != nil {
 		return d, err
@@ -103,7 +106,12 @@ func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error
 	if err != nil {
 		return d, err
 	}
+	hosts, _ := address.ParseHosts(draft.Variables().Get(environ.OfFlag("hosts"))) // Settings has reported a mistake
+	if err := checkPeerPorts(hosts, s.ClientPort); err != nil {
+		return d, err
+	}
 	r.complete(s, t, draft)
+	r.report.LacksNew = !r.New && listed(hosts, s.Policy.PeerURLs)
 	r.report.Member, r.report.PeerURLs = format.OrNull(s.Policy.Name), s.Policy.PeerURLs
 	if d, err = r.findData(ctx, s, t); err != nil {
 		return d, err

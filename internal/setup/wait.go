@@ -34,6 +34,7 @@ type Watch struct {
 	DeadAfter, Timeout time.Duration // of the host's configuration
 	Out                io.Writer
 	Terminal           bool // Out can rewrite a line
+	LacksNew           bool // as in Report
 
 	topic, line string // what was printed last
 	at          time.Time
@@ -90,6 +91,10 @@ func (w *Watch) describe(s generator.State, now time.Time) (topic, line string) 
 	case s.Sub == "condition" && found != nil && joiner.Reason(found[1]) == joiner.FounderWatch:
 		left := max(w.DeadAfter-now.Sub(s.Since), 0).Round(time.Second)
 		return found[1], fmt.Sprintf("Making sure that the cluster does not exist yet: founding it in %s", left)
+	case s.Sub == "condition" && found != nil && joiner.Reason(found[1]) == joiner.WatchMembers: // it ends by itself
+		return found[1], "Waiting: " + found[2]
+	case s.Sub == "condition" && found != nil && joiner.Reason(found[1]) == joiner.ClusterUnreachable && w.LacksNew:
+		return found[1], "Waiting: " + found[2] + found[3] + "; only if this cluster has never run, press Ctrl-C and run setup again with --new"
 	case s.Sub == "condition" && found != nil:
 		return found[1], "Waiting: " + found[2] + found[3]
 	case s.Sub == "start" && now.Sub(s.Since) > election:

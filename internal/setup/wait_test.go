@@ -26,3 +26,22 @@ func TestCountdown(t *testing.T) {
 		}
 	}
 }
+
+// TestAdvice: the operator is told of a missing --new, and of nothing to do while a replacement takes its course.
+func TestAdvice(t *testing.T) {
+	for _, c := range []struct {
+		status   string
+		lacksNew bool
+		end      string
+	}{
+		{"waiting (unreachable): no member answers; what to do: start them", true, "run setup again with --new"},
+		{"waiting (unreachable): no member answers; what to do: start them", false, "what to do: start them"},
+		{"waiting (no-quorum): no quorum; what to do: start them", true, "what to do: start them"},
+		{"waiting (watch-members): watching n3, 4m left; what to do: try again", true, "watching n3"},
+	} {
+		w := Watch{LacksNew: c.lacksNew}
+		if _, line := w.describe(generator.State{Sub: "condition", Status: c.status}, time.Now()); !strings.HasSuffix(line, c.end) {
+			t.Errorf("%+v: got %q", c, line)
+		}
+	}
+}
