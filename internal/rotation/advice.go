@@ -71,7 +71,7 @@ func (p Progress) rotate(at Place) Advice {
 		a.Commands = append(a.Commands, "elastic-etcd maintain")
 		return a
 	}
-	return p.rolling(at, []string{fmt.Sprintf("next, step 3 of 3, drop %s: first give every application a new certificate (elastic-etcd client renew), as its present one stops working", p.Old)},
+	return p.rolling(at, []string{fmt.Sprintf("next, step 3 of 3, drop %s: first give every application a new certificate (elastic-etcd client renew NAME --out DIR), as its present one stops working", p.Old)},
 		"elastic-etcd secret drop "+p.Old+at.Flags)
 }
 
