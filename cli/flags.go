@@ -86,6 +86,7 @@ func (a *app) membershipFlags() []cli.Flag {
 		a.stringFlag(&o.StaleData, "stale-data", "archive", "`archive|refuse`: what to do with the data of a member that the cluster removed"),
 		a.stringFlag(&o.Unrelated, "unrelated", "", "`list` of cluster IDs and URLs, comma-separated, that have nothing to do with this cluster, though they are at its addresses"),
 		a.durationFlag(&o.DeadAfter, "dead-after", time.Minute, "how long a member must be silent and stalled to be dead"),
+		a.boolFlag(&o.TrustUnsigned, "trust-unsigned-records", false, "with auth on and no secret: let the cluster's records of silent members shorten the wait, though a user with write access to all keys can forge them"),
 		a.durationFlag(&o.Timeout, "timeout", 5*time.Minute, "total time to wait for others"),
 	)
 }

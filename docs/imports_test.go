@@ -55,7 +55,7 @@ var notReached = map[string]map[string]string{
 // the standard library they import only harmless packages, and of net only addresses.
 var (
 	decisions = []string{"joiner", "recovery"}
-	harmless  = strings.Fields(`bytes cmp context crypto/sha1 crypto/sha256 encoding/binary encoding/hex encoding/json
+	harmless  = strings.Fields(`bytes cmp context crypto/hmac crypto/sha1 crypto/sha256 encoding/binary encoding/hex encoding/json
 		errors fmt maps net net/netip net/url path regexp slices strconv strings text/tabwriter time unicode unicode/utf8`)
 	addresses = []string{"JoinHostPort", "SplitHostPort"}
 )

@@ -66,6 +66,8 @@ type Config struct {
 	Thorough bool
 	// ProbeTimeout bounds the answer of each address. Default 2s.
 	ProbeTimeout time.Duration
+	// Records says which records of silence count. By default none does.
+	Records Records
 }
 
 // API asks etcd servers. It remembers the members that it found, and collects evidence
@@ -86,6 +88,8 @@ type API struct {
 	conns        conns
 	resolved     *dialed // the IP address of each dialed host name
 	as           Credentials
+	records      Records
+	auth         atomic.Pointer[authState]
 	wall         func() time.Time // the wall clock, which also advances while the machine is suspended
 
 	life   context.Context // ends with the API
@@ -139,6 +143,7 @@ func New(cfg Config) (*API, error) {
 		peer:         newHTTPClient(peerTLS, peerPort, resolved),
 		resolved:     resolved,
 		as:           cfg.As,
+		records:      cfg.Records,
 		wall:         func() time.Time { return time.Now().Round(0) },
 		admitted:     map[joiner.ID]bool{},
 		ledgers:      map[joiner.ID]*joiner.Ledger{},

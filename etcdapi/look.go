@@ -112,7 +112,7 @@ func (a *API) updateLedgers(l *probe, clusters []joiner.Cluster) {
 			a.ledgers[c.ID] = &joiner.Ledger{}
 		}
 		e, _ := l.evidenceOn(c.ID)
-		a.ledgers[c.ID].Note(joiner.Times{Now: time.Now(), Asked: l.askedAt(c.Members), Matched: e.matched, Read: e.read}, c)
+		a.ledgers[c.ID].Note(joiner.Times{Now: time.Now(), Asked: l.askedAt(c.Members), Matched: e.matched, Read: e.read, Aged: e.silences.aged}, c)
 	}
 }
 
@@ -134,6 +134,7 @@ func (l *probe) cluster(b belief) joiner.Cluster {
 	}
 	e, _ := l.evidenceOn(c.ID)
 	c.Intent, c.PendingJoin, c.Hold, c.NoIntent = e.intent, e.begun, e.hold, e.noIntent
+	c.Silences, c.LeaderStarted = e.silences.found, e.silences.leaderStarted
 	c.Denied, c.Downgrading = e.denial, e.downgrading
 	if e.err != nil {
 		c.ProgressUnknown = e.err.Error()

@@ -78,7 +78,8 @@ type evidence struct {
 
 	alarms map[joiner.ID][]string
 	intents
-	denial *joiner.Barred
+	denial   *joiner.Barred
+	silences recorded
 }
 
 // gather collects the evidence on a cluster: which logs follow, and which host is
@@ -92,6 +93,8 @@ func (a *API) gather(ctx context.Context, b belief, more []string) evidence {
 	})
 	var denial *joiner.Barred
 	reading.Go(func() { denial = a.admits(ctx, b.reporters()) })
+	var silences recorded
+	reading.Go(func() { silences = a.readSilences(ctx, b) })
 	var proof linear
 	reading.Go(func() { proof = a.askLinear(ctx, b, a.thorough) })
 	alarms, err := a.alarms(ctx, b)
@@ -107,7 +110,7 @@ func (a *API) gather(ctx context.Context, b belief, more []string) evidence {
 	if keys := a.barred(kept.failed); keys != nil { // also of a user that was admitted earlier
 		denial, keys.Intent = keys, true
 	}
-	e.denial, e.intents = denial, kept
+	e.denial, e.intents, e.silences = denial, kept, silences
 	return e
 }
 

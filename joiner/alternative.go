@@ -126,7 +126,7 @@ func (d Decision) policyFacts() []fact {
 		list = append(list, fact{fmt.Sprintf("-cluster-size had been %d", size), func(p *Policy, _ *Observation) { p.Size, p.Settled = size, false }})
 	}
 	if m := d.Plan.Member; m != nil && d.Plan.Step == StepRemove {
-		shown := min(m.Health.Silent, m.Health.Stalled)
+		shown := m.Health.quietFor(d.Policy)
 		list = append(list, fact{fmt.Sprintf("-dead-after had been more than %s", shown.Round()), func(p *Policy, _ *Observation) { p.DeadAfter = shown + 1 }})
 	}
 	return list

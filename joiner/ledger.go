@@ -1,6 +1,9 @@
 package joiner
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // maxGap is the longest gap between two observations of one window. In a longer gap, a
 // member may have answered unnoticed.
@@ -25,6 +28,7 @@ type track struct {
 	silentSince  time.Time // zero: not silent
 	stalledSince time.Time // zero: progress unknown
 	absentSince  time.Time // for an entry that has not started
+	livedAt      time.Time // the last sign of life
 	match        uint64
 	followed     bool // at the last look, and maybe until the next one
 }
@@ -35,6 +39,7 @@ type Times struct {
 	Asked   map[ID]time.Time // when the addresses of a member were asked
 	Matched map[ID]time.Time // when the leader first reported the present Match of a member
 	Read    time.Time        // when the leader last reported the progress
+	Aged    time.Time        // when the ages of the records of silence were known
 }
 
 func (at Times) read() time.Time {
@@ -74,6 +79,7 @@ func (l *Ledger) Note(at Times, c *Cluster) {
 		if t.stalledSince.Equal(l.tracks[m.ID].stalledSince) { // two observations at least show that a log stands still
 			m.Health.Stalled = since(at.read(), t.stalledSince)
 		}
+		m.Health.Recorded = t.recorded(at, c, m.ID)
 	}
 	l.last, l.teller, l.tracks = now, src, next
 }
@@ -98,8 +104,22 @@ func (t track) note(at Times, m Member, counts, starting bool) track {
 	if m.Started() || h.Reached != "" || h.Unclear != "" || h.Receiving || t.match != h.Match || t.absentSince.IsZero() {
 		t.absentSince = now
 	}
+	if h.showsLife() {
+		t.livedAt = now
+	}
 	t.match, t.followed = h.Match, h.Following || h.Receiving
 	return t
+}
+
+// recorded returns the age of a member's record when the leader last reported the match. This run may
+// have had an answer since, and no right to delete the record.
+func (t track) recorded(at Times, c *Cluster, id ID) Duration {
+	f, found := c.silenceOf(id)
+	start := cmp.Or(at.Aged, at.Now).Add(-time.Duration(f.Age))
+	if !found || start.Before(t.livedAt) {
+		return 0
+	}
+	return max(since(at.read(), start), 0)
 }
 
 // quorumMoved reports whether the logs of a quorum of voters have grown since the last

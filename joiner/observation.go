@@ -233,6 +233,10 @@ type Cluster struct {
 	PendingJoin *Intent `json:"begun,omitempty"`
 	// Hold is the record of the last hold, or nil. It outlives the intent to stop.
 	Hold *Intent `json:"hold,omitempty"`
+	// Silences lists the records of silent members. LeaderStarted is as in Silence, and is read only
+	// if there is a record.
+	Silences      []FoundSilence `json:"silences,omitempty"`
+	LeaderStarted int64          `json:"leader_started,omitempty"`
 
 	// Alarms lists the alarms that belong to no listed member. etcd raises such an
 	// alarm if it cannot tell whose data is wrong, or for a member that was removed
@@ -300,6 +304,9 @@ type Health struct {
 	// Stalled is how long Match has not changed while a quorum made progress. Leader
 	// and term were the same, and no snapshot was being sent.
 	Stalled Duration `json:"stalled,omitempty"`
+	// Recorded is how long Match has not changed according to a record in the cluster. No host that
+	// looked meanwhile has had an answer.
+	Recorded Duration `json:"recorded,omitempty"`
 }
 
 // View is the member list from a single member. It may be outdated.

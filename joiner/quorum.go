@@ -114,7 +114,7 @@ const (
 // This host's own probes can only show that a member is alive. A leader named by a
 // quorum is alive, and a member with unclear evidence is never dead.
 func verdictOn(p Policy, c Cluster, m Member) verdict {
-	h := m.Health
+	h := m.Health.withRecord(p)
 	switch {
 	case h.Reached != "" || c.Leader == m.ID || (c.ProgressUnknown == "" && h.Following):
 		return alive
@@ -165,6 +165,10 @@ func evidence(c Cluster, m Member) string {
 	if m.Health.Receiving {
 		return fmt.Sprintf("no answer to this host for %s, and the leader is sending it a snapshot", m.Health.Silent.Round())
 	}
+	if m.Health.Recorded > m.Health.Stalled {
+		return fmt.Sprintf("no answer to this host for %s, no progress in the leader's log for %s by the cluster's record (match %d)",
+			m.Health.Silent.Round(), m.Health.Recorded.Round(), m.Health.Match)
+	}
 	return fmt.Sprintf("no answer to this host for %s, no progress in the leader's log for %s (match %d)",
 		m.Health.Silent.Round(), m.Health.Stalled.Round(), m.Health.Match)
 }
@@ -175,7 +179,7 @@ func (o Observation) untilVerdict(p Policy) Duration {
 	var next Duration
 	for _, c := range o.Clusters {
 		for _, m := range c.Members {
-			left := p.DeadAfter - min(m.Health.Silent, m.Health.Stalled)
+			left := m.Health.untilDead(p)
 			if verdictOn(p, c, m) == undecided && left > 0 && (next == 0 || left < next) {
 				next = left
 			}

@@ -150,7 +150,7 @@ func RehearseEvict(ctx context.Context, p Policy, w World) ([]Plan, error) {
 
 func (r Rules) rehearse(ctx context.Context, p Policy, w World) ([]Plan, Observation, error) {
 	start, settled := time.Now(), p
-	plan, o, err := loop(ctx, &settled, w, r, func(plan Plan) bool {
+	plan, o, err := loop(ctx, &settled, onlyReading{w}, r, func(plan Plan) bool {
 		return plan.Step != StepWatch && !(plan.outlook == passing && time.Since(start) < electionGrace)
 	})
 	if err != nil || plan.Final() || plan.Step == StepWatch {
@@ -194,7 +194,9 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 			known = nil // the next member may have come back meanwhile
 			continue
 		}
-		w.Decided(Decision{r, *p, o, plan})
+		decision := Decision{r, *p, o, plan}
+		w.Decided(decision)
+		keepSilences(ctx, w, decision)
 		plan.Cause = cause
 		if done(plan) {
 			return plan, o, nil

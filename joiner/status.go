@@ -278,12 +278,12 @@ func (s Status) Verdict(p Policy, m Member) (verdict string, evidence Duration) 
 	case starting:
 		return "starting", 0
 	case dead:
-		return "dead", min(m.Health.Silent, m.Health.Stalled)
+		return "dead", m.Health.quietFor(p)
 	}
 	if s.Cluster.ProgressUnknown != "" {
 		return "unknown", 0 // without the leader's word there is no evidence
 	}
-	return "unknown", min(m.Health.Silent, m.Health.Stalled)
+	return "unknown", m.Health.quietFor(p)
 }
 
 // MayStop reports whether a quorum of healthy voters remains if this host's etcd stops

@@ -37,6 +37,7 @@ type keys struct {
 	intent   *joiner.Intent // read-only, because snapshots share it
 	begun    *joiner.Intent
 	hold     *joiner.Intent
+	silences []silence // read-only, too
 	expires  time.Time // the intent
 	revision int64
 	mark     *joiner.Recovered

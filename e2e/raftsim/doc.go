@@ -15,8 +15,9 @@
 // leave. Some have a full disk, another etcd, wrong settings, no size, the name of a member, or
 // old addresses. Operators add a voter by hand, evict, repair, recover a lost quorum and restore
 // a snapshot. Servers and runs are killed, servers freeze, disks are lost, links break, the
-// network splits, clocks drift, messages are lost or late, and a liar answers. In a quarter of
-// the histories, etcd admits every change.
+// network splits, clocks drift, messages are lost or late, and a liar answers. The timer of
+// maintain records silent members, and records turn up that are stale, restored, copied to an old
+// lease or wrongly signed. In a quarter of the histories, etcd admits every change.
 //
 // # What is checked
 //

@@ -80,8 +80,11 @@ var events = map[string]func(h *history, s *server){
 			h.asks(s.url, "may get a newer etcd", (*host).upgrade)
 		}
 	},
-	"return": (*history).comesBack,
-	"move":   (*history).move,
+	"maintain":  (*history).timer,
+	"outage":    (*history).outage,
+	"misrecord": (*history).misrecord,
+	"return":    (*history).comesBack,
+	"move":      (*history).move,
 	"unsure": func(h *history, s *server) {
 		h.asks(s.url, "would be repaired", func(host *host) { host.unsure(h.event.at) })
 	},
@@ -93,7 +96,7 @@ var events = map[string]func(h *history, s *server){
 }
 
 // often are the events of random scripts, some more than once.
-var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "prepare", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "namesake", "unpromoted", "twice", "spare", "spare", "ruin"}
+var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "prepare", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "namesake", "unpromoted", "twice", "spare", "spare", "ruin", "maintain", "maintain", "outage", "outage", "misrecord"}
 
 // mayLose reports whether one more disk may be lost for good. A quorum of the voters must keep
 // theirs: without it, the cluster can be lost, whatever anyone does. A host that is about to take

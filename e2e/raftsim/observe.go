@@ -278,6 +278,7 @@ func (h *host) cluster(b joiner.Belief, all []answer, newest uint64, asked time.
 		Leader: b.Leader, Term: b.Term, Members: slices.Clone(b.Members),
 	}
 	h.addKeys(&c)
+	h.addSilences(&c)
 	times := joiner.Times{Now: h.c.now, Asked: map[joiner.ID]time.Time{}}
 	for i := range c.Members {
 		times.Asked[c.Members[i].ID] = asked

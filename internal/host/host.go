@@ -42,6 +42,7 @@ type Host struct {
 	startCheck   startCheck        // see unstartable
 	snapshotAt   time.Time         // when a snapshot before a removal was last attempted
 	snapshotOf   joiner.ID         // the cluster of that snapshot
+	unrecorded   time.Time         // when a record of silence could last not be changed
 }
 
 // Members is the part of etcdapi.API that a Host uses to query clusters and change their
@@ -62,6 +63,9 @@ type Members interface {
 	Copies(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
 	V2Data(ctx context.Context, cluster joiner.ID) joiner.V2Data
 	Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID) (*etcdapi.Stream, error)
+	KeepsSilences(ctx context.Context, cluster joiner.ID) bool
+	RecordSilence(ctx context.Context, s joiner.NewSilence) (written bool, err error)
+	ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.FoundSilence) error
 	Stir(ctx context.Context, cluster joiner.ID) error
 	Knock(ctx context.Context, as etcdapi.PeerDialer, members []joiner.Member) []joiner.PeerAnswer
 	Close()
@@ -75,7 +79,7 @@ func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
 	if h.Sources, err = s.Sources.Connect(); err != nil {
 		return nil, err
 	}
-	h.API, err = etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, ClientPort: s.ClientPort, Client: s.Client, Peer: s.Peer, ClientTLS: s.ClientTLS, PeerTLS: s.PeerTLS, PeerAutoTLS: s.PeerAutoTLS, As: s.Credentials, Own: s.Policy.PeerURLs, Thorough: s.Thorough})
+	h.API, err = etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, ClientPort: s.ClientPort, Client: s.Client, Peer: s.Peer, ClientTLS: s.ClientTLS, PeerTLS: s.PeerTLS, PeerAutoTLS: s.PeerAutoTLS, As: s.Credentials, Own: s.Policy.PeerURLs, Thorough: s.Thorough, Records: trustedRecords(s)})
 	if err != nil {
 		return nil, exit.Usagef("%w", err)
 	}

@@ -24,6 +24,7 @@ var chores = []chore{
 	{"rotation", followRotation},
 	{"certificates", renewCertificates},
 	{"auth", switchAuthOn},
+	{"silence", recordSilence},
 }
 
 // Run is one run of all chores.

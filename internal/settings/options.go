@@ -30,6 +30,7 @@ type Options struct {
 	ClusterSize          int
 	StaleData, Unrelated string
 	DeadAfter, Timeout   time.Duration
+	TrustUnsigned        bool
 
 	Client, Peer etcdapi.TLSFiles // for the client ports and the peer ports of the members
 	PeerAutoTLS  bool

@@ -51,6 +51,7 @@ type Settings struct {
 	Thorough           bool     // wait for every address to answer
 	NoDataDir          string   // why the data dir is unknown, if this host should have one
 	DeclinesAuth       bool     // --auth=no
+	TrustsUnsigned     bool     // --trust-unsigned-records
 	SkipsDeniedData    bool     // continue without the data dir if this user may not read it
 }
 
@@ -68,15 +69,16 @@ func Read(o Options, env environ.Vars, root string) (Settings, error) {
 func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	o.guardFiles()
 	s := Settings{
-		Endpoints:     o.endpoints(),
-		ClientPort:    o.Sources.ClientPort,
-		Client:        o.Client,
-		Peer:          o.peerFiles(),
-		PeerAutoTLS:   o.PeerAutoTLS,
-		OwnClientURLs: o.OwnClientURLs,
-		Secret:        o.Fleet.SecretFile != "",
-		Timeout:       o.Timeout,
-		HistoryDir:    o.HistoryDir,
+		Endpoints:      o.endpoints(),
+		ClientPort:     o.Sources.ClientPort,
+		Client:         o.Client,
+		Peer:           o.peerFiles(),
+		PeerAutoTLS:    o.PeerAutoTLS,
+		OwnClientURLs:  o.OwnClientURLs,
+		Secret:         o.Fleet.SecretFile != "",
+		Timeout:        o.Timeout,
+		HistoryDir:     o.HistoryDir,
+		TrustsUnsigned: o.TrustUnsigned,
 	}
 	if s.ClientPort < 1 || s.ClientPort > 65535 {
 		return s, exit.Usagef("-client-port=%d is not a port (1 to 65535)", s.ClientPort).About("client-port")

@@ -1,0 +1,17 @@
+package secret
+
+import (
+	"crypto/hkdf"
+	"crypto/sha256"
+)
+
+// SilenceKeys returns the keys that sign records of silence, one for each secret.
+func (all CAs) SilenceKeys() (keys [][]byte) {
+	for _, ca := range all {
+		key, err := hkdf.Key(sha256.New, ca.secret.key(), nil, "elastic-etcd 1 silence", keySize)
+		if err == nil { // the key of the CA was derived in the same way
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}

@@ -1,0 +1,108 @@
+package joiner
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// The keys of the records of silence are from SilenceKeys to SilenceKeysEnd. No older elastic-etcd
+// reads there.
+const (
+	SilenceKeys    = "_elastic-etcd/silent/"
+	SilenceKeysEnd = "_elastic-etcd/silent0"
+)
+
+// SilenceTime is the length of a record's lease. It ends a record that no host deletes.
+const SilenceTime = 24 * time.Hour
+
+// Silence records that a member did not answer and was behind the log. It is a stored format, which
+// docs/trust.md specifies.
+type Silence struct {
+	Cluster ID     `json:"cluster"`
+	Member  ID     `json:"member"`
+	Leader  ID     `json:"leader"`
+	Term    uint64 `json:"term"`
+	// LeaderStarted is when the leader's process began, in milliseconds since 1970, or zero if it does
+	// not tell. A cluster that etcdutl has restored may repeat all IDs, the term and the match.
+	LeaderStarted int64  `json:"leader_started"`
+	Match         uint64 `json:"match"`
+	// Lease ties the record to its age: under an older lease it would look older.
+	Lease      int64    `json:"lease,string"`
+	Signatures []string `json:"signatures,omitempty"`
+}
+
+// Key returns the key of the record. There is one for each member.
+func (s Silence) Key() string { return SilenceKeys + s.Member.String() }
+
+func (s Silence) signature(key []byte) string {
+	mac := hmac.New(sha256.New, key)
+	mac.Write(fmt.Appendf(nil, "%s %s %s %d %d %d %d", s.Cluster, s.Member, s.Leader, s.Term, s.LeaderStarted, s.Match, s.Lease))
+	return hex.EncodeToString(mac.Sum(nil))
+}
+
+// SilenceTrust says whose records count. A forged one could get a member removed that only reboots.
+type SilenceTrust struct {
+	// Keys has one key for each secret of this host. A record is signed with all of them, and one
+	// signature is enough. So hosts agree at every stage of a rotation.
+	Keys [][]byte
+	// Unsigned lets every record count.
+	Unsigned bool
+}
+
+// Value returns the signed record as it is stored.
+func (t SilenceTrust) Value(s Silence) []byte {
+	s.Signatures = nil
+	for _, key := range t.Keys {
+		s.Signatures = append(s.Signatures, s.signature(key))
+	}
+	value, _ := json.Marshal(s) // cannot fail: it has only strings and numbers
+	return value
+}
+
+func (t SilenceTrust) trusts(s Silence) bool {
+	return t.Unsigned || slices.ContainsFunc(t.Keys, func(key []byte) bool {
+		want := []byte(s.signature(key))
+		return slices.ContainsFunc(s.Signatures, func(got string) bool { return hmac.Equal([]byte(got), want) })
+	})
+}
+
+// StoredSilence is a key below SilenceKeys, as etcd reports it. Any client may have written it.
+type StoredSilence struct {
+	Key             string
+	Value           []byte
+	Revision, Lease int64
+	// Granted and Left are the seconds of the lease. etcd rounds Left down.
+	Granted, Left int64
+}
+
+// FoundSilence is what a host makes of a StoredSilence.
+type FoundSilence struct {
+	Silence  `json:"record"`
+	StoredAt string `json:"key"`
+	Revision int64  `json:"revision"`
+	// Intact reports that the record is under its own key and its own lease.
+	Intact  bool `json:"intact,omitempty"`
+	Trusted bool `json:"trusted,omitempty"`
+	// Age is a lower bound. A new leader starts all leases anew.
+	Age Duration `json:"age,omitempty"`
+}
+
+// Read checks a stored record.
+func (t SilenceTrust) Read(stored StoredSilence) FoundSilence {
+	const seconds = int64(SilenceTime / time.Second)
+	f := FoundSilence{StoredAt: stored.Key, Revision: stored.Revision}
+	var s Silence
+	if json.Unmarshal(stored.Value, &s) != nil || s.Key() != stored.Key || s.Lease != stored.Lease || stored.Granted != seconds || stored.Left < 0 {
+		return f
+	}
+	f.Intact, f.Trusted = true, t.trusts(s)
+	f.Age = Duration(time.Duration(max(seconds-stored.Left-1, 0)) * time.Second)
+	f.Silence = s
+	f.Signatures = nil // observations go into bug reports
+	return f
+}
