@@ -89,7 +89,7 @@ func checkSettings(ctx context.Context, conf *hostconf.Config) []hostconf.Findin
 	s, err := configuredSettings(conf, t)
 	all = append(all, checkPasswordFiles(conf)...) // after the settings, which say with whose rights a file is read
 	if err == nil {
-		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s))
+		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s), t.CheckCompaction(conf, s))
 		var h *host.Host
 		if h, err = host.New(s, logging.NewReporter(nil)); err == nil { // reads the TLS files
 			h.Close()

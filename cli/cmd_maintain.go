@@ -14,7 +14,9 @@ import (
 
 type maintainCmd struct {
 	*app
-	dryRun bool
+	dryRun  bool
+	noSpace bool
+	hashes  string
 }
 
 func maintainCommand(a *app) *cli.Command {
@@ -22,13 +24,21 @@ func maintainCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "maintain",
 		Usage:     "do the upkeep of this host's etcd that is due",
-		UsageText: "elastic-etcd maintain [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		UsageText: "elastic-etcd maintain [--nospace] [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
 		Description: `elastic-etcd-maintain.timer runs it every minute. It renews the certificates from the secret
 after half of their lifetime, which needs no quorum and no restart. In a cluster that a
 secret has founded, it switches auth on, once.
 
-EXAMPLE:
+Once a day it compares the hashes of the members. It fails for as long as one differs, and
+repairs nothing.
+
+--nospace is for a cluster that takes no writes because a database has reached its quota. On
+any host that reaches the cluster, it drops all old revisions, defragments the members in turn,
+and clears the alarm NOSPACE.
+
+EXAMPLES:
    elastic-etcd maintain --dry-run
+   elastic-etcd maintain --nospace -endpoints=http://10.0.0.1:2379
 
 EXIT CODES:
     0   nothing was due, or it is done
@@ -36,6 +46,8 @@ EXIT CODES:
    78   something needs a human`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print what is due, and change nothing"},
+			&cli.BoolFlag{Name: "nospace", Destination: &cmd.noSpace, Usage: "free the space of a full cluster, and do nothing else"},
+			a.stringFlag(&cmd.hashes, "hashes", maintain.HashesDaily, "`when` to compare the hashes of the members: daily, now or no"),
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		},
 		Action: a.withWholeConfig(cmd.run),
@@ -48,6 +60,12 @@ func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	asJSON, err := cmd.wantsJSON()
 	if err != nil {
+		return err
+	}
+	if cmd.noSpace {
+		return cmd.freeSpace(ctx, asJSON)
+	}
+	if err := maintain.CheckHashes(cmd.hashes); err != nil {
 		return err
 	}
 	t, err := cmd.etcdUnit(ctx)
@@ -66,7 +84,7 @@ func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := cmd.confineHost(h, rightsToMaintain(h.Settings)); err != nil {
 		return err
 	}
-	run := maintain.Run{Host: h, DryRun: cmd.dryRun}
+	run := maintain.Run{Host: h, DryRun: cmd.dryRun, Hashes: cmd.hashes}
 	report, failed := run.All(ctx)
 	if len(report.Done) == 0 && !asJSON && (failed != nil || logging.UnderJournal()) { // no line every minute
 		return failed

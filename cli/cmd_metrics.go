@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -12,7 +13,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/maintain"
 	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/sandbox"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -67,7 +70,9 @@ func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer h.Close()
-	if err := cmd.confineHost(h, rightsForMetrics(cmd.options, h.Settings, cmd.env, cmd.dir)); err != nil {
+	needs, comparisons := rightsForMetrics(cmd.options, h.Settings, cmd.env, cmd.dir), maintain.ComparisonDir(h.Settings.HistoryDir)
+	needs.Reads = sandbox.Distinct(append(needs.Reads, comparisons)...)
+	if err := cmd.confineHost(h, needs); err != nil {
 		return err
 	}
 	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
@@ -77,7 +82,11 @@ func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
 	if denial, denied := joiner.ShutOut(h.Settings.Policy, o); denied {
 		h.Reporter.Log.Warnf("the metrics of the cluster are left out: %v", host.DeniedExit(denial))
 	}
-	text, err := render.MetricsText(render.StatusMetrics(host.KnownStatus(h.Settings.Policy, o, s), exit.Code(host.StatusExit(h.Settings.Policy, o, s, host.ExitIfFragile)), time.Now()))
+	code := exit.Code(host.StatusExit(h.Settings.Policy, o, s, host.ExitIfFragile))
+	all := render.StatusMetrics(h.WithQuotas(ctx, host.KnownStatus(h.Settings.Policy, o, s)), code, time.Now())
+	cluster := cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
+	last := maintain.LastComparison(comparisons, cluster)
+	text, err := render.MetricsText(append(all, render.HashMetrics(cluster, last.Compared, last.Suspects())...))
 	if err != nil {
 		return exit.Unexpected(err)
 	}

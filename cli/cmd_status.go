@@ -102,6 +102,7 @@ func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat,
 		return exit.Refused(err)
 	}
 	if host.KnownStatus(h.Settings.Policy, o, s).Voters > 0 && !host.WaitingCannotHelp(h.Settings.Policy, o, s) { // a cluster was found
+		s = h.WithQuotas(ctx, s)
 		s.Auth = h.AuthState(ctx, o)
 		if err := cmd.print(s, cmd.withSecrets(show, cmd.secrets(ctx, h.Settings, s))); err != nil {
 			return exit.Unexpected(err)

@@ -55,7 +55,6 @@ func (f *fleet) getsAddress(m *machine.Machine) {
 }
 
 func (f *fleet) freesSpace(m *machine.Machine) {
-	needJQ(f.T)
 	const write = "printf %0100000d 0 | etcdctl put large"
 	f.foundsAlone(m, "ETCD_QUOTA_BACKEND_BYTES=16000000")
 	m.Shell("while " + write + "; do :; done")

@@ -38,6 +38,9 @@ type Copy struct {
 	Member joiner.ID
 	Hash   uint32
 	Err    error // why there is none
+	// Compacted is the revision at which the hashed history begins. Hashes can be compared only
+	// if it is the same.
+	Compacted int64
 }
 
 // Copies asks each member of a cluster for the hash of its data at the same revision.
@@ -55,7 +58,7 @@ func (a *API) Copies(ctx context.Context, cluster joiner.ID) (Copies, error) {
 	}
 	for got := range askAll(ctx, at.list, func(ctx context.Context, m joiner.Member) Copy {
 		hash, err := a.hashOf(ctx, cluster, m, c.Revision, hashTime(at.own.DBSize))
-		return Copy{m.ID, hash, err}
+		return Copy{Member: m.ID, Hash: hash.GetHash(), Compacted: hash.GetCompactRevision(), Err: err}
 	}) {
 		c.Of = append(c.Of, got)
 	}
@@ -86,41 +89,46 @@ func hashTime(size int64) time.Duration {
 }
 
 // hashOf asks a member at its client URLs.
-func (a *API) hashOf(ctx context.Context, cluster joiner.ID, m joiner.Member, revision int64, limit time.Duration) (uint32, error) {
+func (a *API) hashOf(ctx context.Context, cluster joiner.ID, m joiner.Member, revision int64, limit time.Duration) (*pb.HashKVResponse, error) {
 	err := errors.New("it has not started yet")
 	for _, url := range m.ClientURLs {
-		var hash uint32
+		var hash *pb.HashKVResponse
 		if hash, err = a.hashAt(ctx, url, cluster, m.ID, revision, limit); err == nil {
 			return hash, nil
 		}
 	}
-	return 0, err
+	return nil, err
 }
 
 // followers is the pause before a follower that is behind is asked again.
 const followers = 50 * time.Millisecond
 
-func (a *API) hashAt(ctx context.Context, url string, cluster, member joiner.ID, revision int64, limit time.Duration) (uint32, error) {
+func (a *API) hashAt(ctx context.Context, url string, cluster, member joiner.ID, revision int64, limit time.Duration) (*pb.HashKVResponse, error) {
 	at, err := parseClientURL(url, a.clientScheme)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s, the time that elastic-etcd allows for its hash", limit))
 	defer cancel()
 	c, err := a.conns.get(at.url)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	res, err := c.HashKV(ctx, at.url, revision)
 	for said(err, rpctypes.ErrGRPCFutureRev) && ctx.Err() == nil { // a follower is milliseconds behind
 		time.Sleep(followers)
 		res, err = c.HashKV(ctx, at.url, revision)
 	}
+	if said(err, rpctypes.ErrGRPCCompacted) { // older releases hash the revision of a compaction only as "the latest"
+		if latest, failed := c.HashKV(ctx, at.url, 0); failed == nil && latest.Header.GetRevision() == revision {
+			res, err = latest, nil
+		}
+	}
 	switch {
 	case err != nil:
-		return 0, cause(ctx, err)
+		return nil, cause(ctx, err)
 	case joiner.ID(res.Header.ClusterId) != cluster || joiner.ID(res.Header.MemberId) != member:
-		return 0, fmt.Errorf("another member answers at %s", at.url)
+		return nil, fmt.Errorf("another member answers at %s", at.url)
 	}
-	return res.Hash, nil
+	return (*pb.HashKVResponse)(res), nil
 }

@@ -323,7 +323,7 @@ func (c Cluster) spaceWarning() string {
 	if !raised {
 		return ""
 	}
-	return fmt.Sprintf("the alarm NOSPACE is raised in cluster %s, which accepts no writes: free space (etcdctl compact REVISION, etcdctl defrag --cluster), then run: etcdctl alarm disarm", c.ID)
+	return fmt.Sprintf("the alarm NOSPACE is raised in cluster %s, which accepts no writes: to free space and clear it, run: elastic-etcd maintain --nospace", c.ID)
 }
 
 // A member that advertises a loopback address works only for members on its own

@@ -49,6 +49,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the peer certificate of etcd expires in {{ $value | humanizeDuration }}"
           description: "Renew it. etcd reads the new file by itself."
+      - alert: EtcdDatabaseNearQuota
+        expr: max by (cluster_id, member, name) (elastic_etcd_db_size_bytes / elastic_etcd_db_quota_bytes) > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The database of etcd member {{ $labels.name }} has {{ $value | humanizePercentage }} of its quota"
+          description: "At 100%, the cluster takes no writes. Run on its host: elastic-etcd check-config; elastic-etcd maintain --dry-run. Under the alarm NOSPACE: elastic-etcd maintain --nospace"
+      - alert: EtcdDataDiffers
+        expr: max by (cluster_id, member, name) (elastic_etcd_hash_differs) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "The data of etcd member {{ $labels.name }} ({{ $labels.member }}) differs from that of the others"
+          description: "Run on a member: elastic-etcd maintain --hashes=now"
       - alert: EtcdMetricsOld
         expr: time() - elastic_etcd_status_timestamp_seconds > 900
         labels:

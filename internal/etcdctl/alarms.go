@@ -68,7 +68,7 @@ func (a Access) Alarm(kind string, compact int64) string {
 		if compact != 0 {
 			free = fmt.Sprintf("%s && %s", a.Command(fmt.Sprintf("--command-timeout=10m compact --physical %d", compact)), free)
 		}
-		return "the alarm NOSPACE remains, so etcd takes no writes; if it comes back, delete keys or raise --quota-backend-bytes; to free the space of old revisions and clear it, run while etcd runs: " + free + " && " + disarm
+		return "the alarm NOSPACE remains, so etcd takes no writes; elastic-etcd maintain --nospace, with the options of status, frees the space of old revisions and clears it; for the same by etcdctl, run while etcd runs: " + free + " && " + disarm
 	}
 	return ""
 }

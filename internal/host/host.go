@@ -61,6 +61,13 @@ type Members interface {
 	MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Recovered) error
 	Survey(ctx context.Context, members []joiner.Member, where etcdapi.Where) []joiner.Sighting
 	Copies(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
+	WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member
+	Revision(ctx context.Context, cluster joiner.ID) (int64, error)
+	Compact(ctx context.Context, cluster joiner.ID, m joiner.Member, revision int64) error
+	EachKey(ctx context.Context, cluster joiner.ID, visit func(key string, bytes int64)) error
+	ClearNoSpace(ctx context.Context, cluster joiner.ID) error
+	Defragment(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	Serves(ctx context.Context, cluster joiner.ID, m joiner.Member) error
 	V2Data(ctx context.Context, cluster joiner.ID) joiner.V2Data
 	Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID) (*etcdapi.Stream, error)
 	KeepsSilences(ctx context.Context, cluster joiner.ID) bool

@@ -25,12 +25,14 @@ var chores = []chore{
 	{"certificates", renewCertificates},
 	{"auth", switchAuthOn},
 	{"silence", recordSilence},
+	{"hashes", compareHashes},
 }
 
 // Run is one run of all chores.
 type Run struct {
 	Host   *host.Host
 	DryRun bool
+	Hashes string // when to compare them
 
 	report Report
 	chore  string // the one that runs

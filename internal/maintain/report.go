@@ -12,6 +12,8 @@ import (
 type Report struct {
 	DryRun bool   `json:"dry_run"`
 	Done   []Deed `json:"done"`
+	// Largest are the prefixes that fill the quota, if --nospace cannot free it.
+	Largest []Prefix `json:"largest_prefixes,omitempty"`
 }
 
 // Deed is one thing that a chore has done.
@@ -35,6 +37,10 @@ func (r Report) Write(w io.Writer, asJSON bool) error {
 	}
 	if len(r.Done) == 0 {
 		b.WriteString("nothing to do\n")
+	}
+	if len(r.Largest) > 0 {
+		b.WriteString("the largest prefixes:\n")
+		writePrefixes(&b, r.Largest, "  ")
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

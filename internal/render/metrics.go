@@ -40,7 +40,7 @@ func StatusMetrics(s joiner.Status, exit int, now time.Time) []prometheus.Collec
 	if s.Voters == 0 {
 		return all
 	}
-	return append(all,
+	return append(append(all, spaceMetrics(s.Cluster)...),
 		hostGauge("voters", "Voters of the cluster.", float64(s.Voters)),
 		hostGauge("healthy_voters", "Healthy voters. Without a quorum: voters that answer this host.", float64(s.Healthy)),
 		hostGauge("tolerance", "Healthy voters that may fail before the quorum is lost. Below 0 without a quorum.", float64(s.Tolerance)),

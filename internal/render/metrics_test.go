@@ -24,9 +24,10 @@ func allMetrics(t *testing.T) string {
 		voters(3, 2)(c, o)
 		c.Intent = &joiner.Intent{Name: "n4", Since: noon.Add(-90 * time.Second), Left: second}
 		o.Preflight.CertificateEnds = noon.Add(day)
+		c.Members[0].Name, c.Members[0].Details = "n1", joiner.Details{DBSize: 30, DBInUse: 20, DBQuota: 40}
 	})
 	decided := DecisionMetrics(joiner.Plan{Step: joiner.StepEmit, Reason: joiner.ResumeMember}, 0, noon)
-	text, err := MetricsText(slices.Concat(decided, StatusMetrics(s, exit.CodeFragile, noon)))
+	text, err := MetricsText(slices.Concat(decided, HashMetrics(0xc1, noon, []joiner.Member{{ID: 2, Name: "\"\xff"}}), StatusMetrics(s, exit.CodeFragile, noon)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,6 +39,8 @@ func TestMetricsText(t *testing.T) {
 	for _, want := range []string{
 		`decision_exit_code 0`, `decision_info{reason="resume-member",step="emit"} 1`, `decision_timestamp_seconds 1.7954352e+09`,
 		`status_exit_code 3`, `status_timestamp_seconds 1.7954352e+09`, `voters 3`, `healthy_voters 2`, `tolerance 0`,
+		`db_size_bytes{cluster_id="c1",member="1",name="n1"} 30`, `db_in_use_bytes{cluster_id="c1",member="1",name="n1"} 20`,
+		`db_quota_bytes{cluster_id="c1",member="1",name="n1"} 40`, "hash_differs{cluster_id=\"c1\",member=\"2\",name=\"\\\"\ufffd\"} 1",
 		`intent_age_seconds 90`, `certificate_expiry_timestamp_seconds 1.7955216e+09`,
 	} {
 		if !strings.Contains(text, "\nelastic_etcd_"+want+"\n") {

@@ -82,6 +82,7 @@ type memberJSON struct {
 	Version    *string            `json:"version"`
 	DBSize     *int64             `json:"db_size"`
 	DBInUse    *int64             `json:"db_in_use"`
+	DBQuota    *int64             `json:"db_quota"`
 	Alarms     []string           `json:"alarms"`
 	CertEnds   *time.Time         `json:"certificate_ends"`
 	Secrets    *memberSecretsJSON `json:"secrets"`
@@ -150,7 +151,7 @@ func newMemberJSON(s joiner.Status, m joiner.Member) memberJSON {
 		Role: role(s.Cluster, m), Started: m.Started(), Self: m.ID == s.Self, Healthy: s.Takes(m),
 		Reached: format.OrNull(h.Reached), Unclear: h.Unclear, Refused: h.Refused,
 		Version: format.OrNull(d.Version), DBSize: format.OrNull(d.DBSize), DBInUse: format.OrNull(d.DBInUse), Alarms: m.Alarms,
-		CertEnds: format.OrNull(d.CertificateEnds.UTC()),
+		DBQuota: format.OrNull(d.DBQuota), CertEnds: format.OrNull(d.CertificateEnds.UTC()),
 	}
 	if lag, known := s.Lag(m); known {
 		out.Following, out.Stalled, out.Lag = &h.Following, &h.Stalled, &lag

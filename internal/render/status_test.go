@@ -22,6 +22,7 @@ func TestStatusText(t *testing.T) {
 
 the etcd of these members has 1 known defect: see elastic-etcd status --defects
 the data dir of this host is empty
+a database has reached its quota, and the cluster takes no writes: run elastic-etcd maintain --nospace
 1 of 2 voters healthy: fewer than the quorum of 2; ALARM: NOSPACE
 `
 	for range 3 {

@@ -29,7 +29,7 @@ func writeStatus(w io.Writer, s joiner.Status, now time.Time, defects []string) 
 	fmt.Fprintf(&b, "%s\n\n", format.Printable(clusterLine(s)))
 	writeMembers(&b, s, now)
 	fmt.Fprintln(&b)
-	for _, line := range append(defects, dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), intentLine(s.Cluster), learnerLine(s), verdictLine(s)) {
+	for _, line := range append(defects, dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), intentLine(s.Cluster), learnerLine(s), spaceLine(s), verdictLine(s)) {
 		if line != "" {
 			fmt.Fprintln(&b, format.Printable(line))
 		}
@@ -66,6 +66,10 @@ func writeMembers(b *strings.Builder, s joiner.Status, now time.Time) {
 	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	withDates := slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool { return !m.Details.CertificateEnds.IsZero() })
 	head := []string{"MEMBER", "NAME", "ROLE", "HEALTH", "ETCD", "DB (IN USE)", "PEER URLS"} // what matters first: a terminal may cut the line
+	withQuotas, afterSizes := slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.Details.DBQuota != 0 }), len(head)-1
+	if withQuotas {
+		head = slices.Insert(head, afterSizes, "QUOTA")
+	}
 	if withDates {
 		head = append(head, "CERTIFICATE")
 	}
@@ -76,6 +80,9 @@ func writeMembers(b *strings.Builder, s joiner.Status, now time.Time) {
 			name += " (this host)"
 		}
 		cells := []string{m.ID.String(), name, roleText(s.Cluster, m), condition(s, m), versionText(m), sizes(m.Details), strings.Join(m.PeerURLs, " ")}
+		if withQuotas {
+			cells = slices.Insert(cells, afterSizes, quotaText(m.Details))
+		}
 		if withDates {
 			cells = append(cells, validity(m.Details.CertificateEnds, now))
 		}

@@ -12,7 +12,13 @@ tests:
       - {series: 'elastic_etcd_tolerance{instance="n1"}', values: 1x60}
       - {series: 'elastic_etcd_intent_age_seconds{instance="n1"}', values: 0x60}
       - {series: 'elastic_etcd_certificate_expiry_timestamp_seconds{instance="n1"}', values: 2592000x60}
+      - {series: 'elastic_etcd_db_size_bytes{instance="n1", cluster_id="c1", member="2", name="n2"}', values: 80x60}
+      - {series: 'elastic_etcd_db_quota_bytes{instance="n1", cluster_id="c1", member="2", name="n2"}', values: 100x60}
+      - {series: 'elastic_etcd_db_size_bytes{instance="n3", cluster_id="c1", member="2", name="n2"}', values: 80x60}
+      - {series: 'elastic_etcd_db_quota_bytes{instance="n3", cluster_id="c1", member="2", name="n2"}', values: 100x60}
     alert_rule_test:
+      - {eval_time: 1h, alertname: EtcdDatabaseNearQuota}
+      - {eval_time: 1h, alertname: EtcdDataDiffers}
       - {eval_time: 1h, alertname: EtcdStartRefused}
       - {eval_time: 1h, alertname: EtcdStartWaits}
       - {eval_time: 1h, alertname: EtcdNoQuorum}
@@ -31,8 +37,14 @@ tests:
       - {series: 'elastic_etcd_tolerance{instance="n1"}', values: 0x60}
       - {series: 'elastic_etcd_intent_age_seconds{instance="n1"}', values: 0+60x60}
       - {series: 'elastic_etcd_certificate_expiry_timestamp_seconds{instance="n1"}', values: 867600x60}
+      - {series: 'elastic_etcd_db_size_bytes{instance="n1", cluster_id="c1", member="2", name="n2"}', values: 81x60}
+      - {series: 'elastic_etcd_db_quota_bytes{instance="n1", cluster_id="c1", member="2", name="n2"}', values: 100x60}
+      - {series: 'elastic_etcd_hash_differs{instance="n1", cluster_id="c1", member="2", name="n2"}', values: 1x60}
+      - {series: 'elastic_etcd_db_size_bytes{instance="n3", cluster_id="c1", member="2", name="n2"}', values: 81x60}
+      - {series: 'elastic_etcd_db_quota_bytes{instance="n3", cluster_id="c1", member="2", name="n2"}', values: 100x60}
+      - {series: 'elastic_etcd_hash_differs{instance="n3", cluster_id="c1", member="2", name="n2"}', values: 1x60}
     promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+      - expr: count by (alertname, instance, name) (ALERTS{alertstate="firing"})
         eval_time: 1h
         exp_samples:
           - {labels: '{alertname="EtcdStartRefused", instance="refused"}', value: 1}
@@ -41,4 +53,6 @@ tests:
           - {labels: '{alertname="EtcdNoFaultTolerance", instance="n1"}', value: 1}
           - {labels: '{alertname="EtcdMembershipChangeStuck", instance="n1"}', value: 1}
           - {labels: '{alertname="EtcdCertificateExpires", instance="n1"}', value: 1}
+          - {labels: '{alertname="EtcdDatabaseNearQuota", name="n2"}', value: 1}
+          - {labels: '{alertname="EtcdDataDiffers", name="n2"}', value: 1}
           - {labels: '{alertname="EtcdMetricsOld", instance="n1"}', value: 1}

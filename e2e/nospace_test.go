@@ -1,0 +1,154 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+)
+
+// smallCluster founds a cluster whose members have a small quota.
+func smallCluster(t *testing.T, size int, version string) (*site, []*cluster.Host) {
+	t.Parallel()
+	s := &site{T: t, lab: cluster.New(t)}
+	hosts := s.lab.Hosts(size, version)
+	for _, h := range hosts {
+		h.Start(append(h.IdentityFlags(), "--initial-cluster="+cluster.InitialCluster(hosts...), smallQuota)...)
+	}
+	s.lab.WaitHealthy(size, hosts...)
+	return s, hosts
+}
+
+// overfills writes until the quota is exceeded. key names the key of each write.
+func (s *site) overfills(h *cluster.Host, key func(int) string) {
+	s.Helper()
+	client, n := h.Client(), 0
+	s.lab.WaitFor("the alarm NOSPACE", func(ctx context.Context) error {
+		for ; ; n++ {
+			if _, err := client.Put(ctx, key(n), strings.Repeat("x", 50_000)); errors.Is(err, rpctypes.ErrNoSpace) {
+				return nil
+			} else if err != nil {
+				return err
+			}
+		}
+	})
+}
+
+func oneKey(int) string { return "large" }
+
+// from runs a command on a host that is no member.
+func (s *site) from(h *cluster.Host, args ...string) cluster.Result {
+	s.Helper()
+	return s.lab.Elastic(append(args, "-endpoints="+h.ClientURL())...)
+}
+
+// wantInOrder checks the exit code of a run, and that its output has these texts in this order.
+func (s *site) wantInOrder(r cluster.Result, code int, texts ...string) {
+	s.Helper()
+	rest, found := r.Stdout+r.Stderr, true
+	for _, text := range texts {
+		if _, rest, found = strings.Cut(rest, text); !found {
+			break
+		}
+	}
+	if r.Code != code || !found {
+		s.Fatalf("want exit code %d and %q, got %s", code, texts, r)
+	}
+}
+
+func (s *site) wantFull(h *cluster.Host) {
+	s.Helper()
+	if err := h.TryPut(s.Context(), "small", "value"); !errors.Is(err, rpctypes.ErrNoSpace) {
+		s.Fatalf("a write to a full cluster: %v", err)
+	}
+}
+
+// TestNoSpace goes from a full cluster with auth to one that takes writes, by one command.
+func TestNoSpace(t *testing.T) {
+	t.Parallel()
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
+		t.Run(version, func(t *testing.T) {
+			s, hosts := smallCluster(t, 3, version)
+			h, root := hosts[0], as(t, cluster.Root)
+			run := func(args ...string) cluster.Result { return s.from(h, append(args, root...)...) }
+			h.EnableAuth()
+			h.Put("kept", "value")
+			s.wantInOrder(run("maintain", "--nospace"), 0, "nothing to do")
+			s.overfills(h, oneKey)
+			s.wantInOrder(run("status"), 0, "QUOTA", "% of 2.0 MB", "elastic-etcd maintain --nospace")
+			s.wantInOrder(run("metrics"), 0, "elastic_etcd_db_quota_bytes{", "} 2e+06\n", "} 2e+06\n", "} 2e+06\n")
+
+			leader := fmt.Sprintf("(%q): ", s.lab.WaitLeader(hosts...).Name)
+			steps := []string{"compact to", "defragment", "defragment", "hand the leadership", leader, "clear the alarm"}
+			s.wantInOrder(run("maintain", "--nospace", "--dry-run"), 0, steps...)
+			s.wantInOrder(s.from(h, "maintain", "--nospace"), 78, "auth")
+			s.wantFull(h)
+			if _, err := h.Client().Get(t.Context(), "kept", clientv3.WithRev(2)); err != nil {
+				t.Fatalf("the history after a dry run: %v", err)
+			}
+
+			s.wantInOrder(run("maintain", "--nospace"), 0, steps...)
+			s.wantInOrder(h.Elastic(append(root, "maintain", "--hashes=now")...), 0, "3 of 3 members") // at the revision of the compaction
+			for _, each := range hosts {
+				each.Put("after", strings.Repeat("x", 200_000))
+			}
+			if h.Get("kept") != "value" {
+				t.Error("a key is lost")
+			}
+		})
+	}
+}
+
+// TestNoSpaceLiveKeys follows the advice for a cluster of one that no compaction helps.
+func TestNoSpaceLiveKeys(t *testing.T) {
+	s, hosts := smallCluster(t, 1, someWithAuth(t))
+	h := hosts[0]
+	h.Put("/service/\x1b[2J/leader", "n1")
+	s.overfills(h, func(n int) string { return fmt.Sprint("/app/events/", n) })
+	s.wantInOrder(h.Elastic("maintain", "--nospace", "-endpoints="+h.ClientURL()), 78, `"/app/": `, `"/app/events/": `, `"/service/\x1b[2J/": `, "live keys fill the quota")
+	s.wantFull(h)
+	if _, err := h.Client().Delete(t.Context(), "/app/events/", clientv3.WithPrefix()); err != nil {
+		t.Fatal(err)
+	}
+	s.wantInOrder(s.from(h, "maintain", "--nospace"), 0, "clear the alarm")
+	h.Put("after", "the alarm")
+
+	s.overfills(h, oneKey)
+	s.raises(h, h.Members()[0].ID)
+	s.wantInOrder(s.from(h, "maintain", "--nospace"), 78, "never clears it")
+	if list, err := h.Client().AlarmList(t.Context()); err != nil || len(list.Alarms) != 2 {
+		t.Errorf("the alarms: %v, %v", list, err)
+	}
+}
+
+// TestNoSpaceMemberDown: a member that is down is left out, unless etcd has the defect.
+func TestNoSpaceMemberDown(t *testing.T) {
+	t.Parallel()
+	for _, version := range append(etcds.WithDefects(), etcds.Newest()) {
+		t.Run(version, func(t *testing.T) {
+			s, hosts := smallCluster(t, 3, version)
+			h := s.lab.WaitLeader(hosts...)
+			down := hosts[(slices.Index(hosts, h)+1)%3]
+			s.overfills(h, oneKey)
+			down.Stop()
+			warning := "is left out"
+			if version != etcds.Newest() {
+				s.wantInOrder(s.from(h, "maintain", "--nospace"), 75, "defrag-corrupts", down.Name)
+				s.wantFull(h)
+				down.Start(append(down.IdentityFlags(), smallQuota)...)
+				s.lab.WaitHealthy(3, hosts...)
+				warning = "defrag-corrupts"
+			}
+			s.wantInOrder(s.from(h, "maintain", "--nospace"), 0, "clear the alarm", warning)
+			h.Put("after", "the alarm")
+		})
+	}
+}

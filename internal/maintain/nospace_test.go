@@ -1,0 +1,71 @@
+package maintain
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// TestPlanRescue changes a cluster of three full members, of which the first leads and has the alarm.
+func TestPlanRescue(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func([]joiner.Member)
+		want   string
+	}{
+		"all follow":           {func([]joiner.Member) {}, "turns 231"},
+		"a learner":            {func(m []joiner.Member) { m[1].Learner = true }, `turns 31 [member 2 ("") is a learner`},
+		"one is down":          {func(m []joiner.Member) { m[2].Details = joiner.Details{} }, `turns 21 [member 3 ("") does not answer`},
+		"cleared by hand":      {func(m []joiner.Member) { m[0].Alarms = nil }, "turns 231"},
+		"no alarm, one down":   {func(m []joiner.Member) { m[0].Alarms, m[2].Details = nil, joiner.Details{} }, "still takes writes"},
+		"the defect, one lags": {func(m []joiner.Member) { m[0].Details.Version, m[2].Health = "3.5.16", joiner.Health{} }, "not all members follow"},
+		"during a recovery":    {func(m []joiner.Member) { m[1].Alarms = []string{joiner.AlarmRecovery} }, "recover apply"},
+	} {
+		s := joiner.Status{Quorum: true, Cluster: joiner.Cluster{Leader: 1}}
+		for id := range joiner.ID(3) {
+			s.Cluster.Members = append(s.Cluster.Members, joiner.Member{
+				ID: id + 1, ClientURLs: []string{"http://n:2379"}, Version: joiner.Version{Major: 3, Minor: 5},
+				Health:  joiner.Health{Reached: "http://n:2379", Following: true, QuorumConfirmed: true},
+				Details: joiner.Details{Version: "3.5.35", DBSize: 90, DBQuota: 100},
+			})
+		}
+		s.Cluster.Members[0].Alarms = []string{joiner.AlarmNoSpace}
+		c.change(s.Cluster.Members)
+		plan, err := planRescue(s)
+		got := "turns "
+		for _, m := range plan.turns {
+			got += m.ID.String()
+		}
+		if got = fmt.Sprintln(got, plan.warnings, err); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %swant %s", name, got, c.want)
+		}
+	}
+}
+
+// TestPrefixes: the largest are found among many, of which few are kept.
+func TestPrefixes(t *testing.T) {
+	var all Prefix
+	for i := range 10_000 {
+		if all.add(fmt.Sprintf("/%04d/key", i), 1); len(all.Below) > prefixesKept+1 {
+			t.Fatalf("%d prefixes are kept", len(all.Below))
+		}
+		if i == 5000 {
+			all.add("/5000/lock/a", 3000)
+		}
+	}
+	all.add("job-1", 4000)
+	all.add("job-2", 4000)
+	all.add(strings.Repeat("\xff", 1000), 2000)
+	var b strings.Builder
+	writePrefixes(&b, all.largest()[:3], "")
+	want := `"job-": 8.0 kB in 2 keys
+"/5000/": 3.0 kB in 2 keys
+  "/5000/lock/": 3.0 kB in 1 key
+  "/5000/key": 0.0 kB in 1 key
+"` + strings.Repeat(`\xff`, prefixLength) + `": 2.0 kB in 1 key
+`
+	if b.String() != want {
+		t.Errorf("got\n%swant\n%s", b.String(), want)
+	}
+}
