@@ -23,10 +23,11 @@ func restoreCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "restore",
 		Usage:     "found a cluster on this host from a snapshot",
-		UsageText: "elastic-etcd restore [--yes] [-o text|json] [--unit UNIT] " + help.GlobalOptions + " FILE",
+		UsageText: "elastic-etcd restore [--yes] [--identity FILE] [-o text|json] [--unit UNIT] " + help.GlobalOptions + " FILE",
 		Description: `Use it if the data of all members is lost. Stop etcd on all hosts first. It makes the data of a
 new cluster with this host as its only member, and calls etcdutl for that. It prints how the other
-hosts join. If FILE is a directory, it restores the newest snapshot in it.
+hosts join. If FILE is a directory, it restores the newest snapshot in it. If it is -, it reads
+standard input. A snapshot that is encrypted with age needs --identity.
 
 The cluster gets a new ID. Its revision, raft index and raft term begin above all that clients have
 seen. So a watch from an old revision ends with "compacted", and no client needs a restart. An alarm
@@ -35,7 +36,7 @@ NOSPACE or CORRUPT in the snapshot remains, and the command says how to clear it
 It refuses if
 - an etcd of the former cluster runs, here or on another host,
 - this host has data, and --yes is not given: the data is renamed to *.removed-TIME, never deleted,
-- the snapshot is damaged, or from a newer etcd than this host has, or
+- the snapshot is damaged, or from a newer etcd than this host has, or no identity decrypts it, or
 - there is no etcdutl, or one that is too old.
 
 EXAMPLE:
@@ -43,12 +44,15 @@ EXAMPLE:
 		Flags: []cli.Flag{
 			a.formatFlag(),
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive the data that this host has"},
+			identityFlag(),
 			tracked(&cmd.bumpGiven, &cli.IntFlag{Name: "bump-revision", Destination: &cmd.bump, DefaultText: "up to the microseconds since 2020", Usage: "`number` of revisions to skip; 0 reuses revision numbers, so clients may keep stale data"}),
 			&cli.StringFlag{Name: "etcdutl", Destination: &cmd.etcdutl, Usage: "etcdutl `file` to call (default: the one in PATH)", Sources: a.variable("etcdutl")},
 			a.unitFlag(),
 			a.configFlag(),
 		},
 		Action: a.withWholeConfig(cmd.run),
+
+		DisableSliceFlagSeparator: true, // a path may have a comma
 	})
 }
 
@@ -83,7 +87,7 @@ func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 
 // prepare checks the arguments, etcdutl and the snapshot.
 func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command) (r disaster.Restore, err error) {
-	path, err := argument(c, "file or directory")
+	source, err := cmd.snapshotSource(c)
 	if err != nil {
 		return r, err
 	}
@@ -99,12 +103,8 @@ func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command) (r disaster.
 	if r.Etcdutl, err = backup.FindEtcdutl(ctx, cmd.etcdutl, !cmd.bumpGiven || cmd.bump > 0); err != nil {
 		return r, err
 	}
-	log, err := cmd.logger()
-	if err != nil {
-		return r, err
-	}
-	r.Etcdutl.Meter = cmd.meter(log)
-	if r.File, r.Snapshot, err = backup.Open(path, r.Etcdutl.Meter); err != nil {
+	r.Etcdutl.Meter, r.Identities = source.Meter, c.StringSlice("identity")
+	if r.File, r.Snapshot, err = source.Open(ctx); err != nil {
 		return r, err
 	}
 	if err = r.Etcdutl.CheckVersion(r.Snapshot.Etcd); err != nil {

@@ -36,15 +36,21 @@ func ReadSnapshot(f *os.File) (Snapshot, error) {
 		return Snapshot{}, err
 	case !info.Mode().IsRegular():
 		return Snapshot{}, errNotRegular
-	case info.Size()%sector != sha256.Size:
+	}
+	return ReadSnapshotAt(f, info.Size())
+}
+
+// ReadSnapshotAt is ReadSnapshot for content of this size that need not be a file.
+func ReadSnapshotAt(f io.ReaderAt, total int64) (Snapshot, error) {
+	if total%sector != sha256.Size {
 		return Snapshot{}, ErrNoHash
 	}
-	size := info.Size() - sha256.Size
+	size := total - sha256.Size
 	if err := checkHash(f, size); err != nil {
 		return Snapshot{}, err
 	}
 	s, err := readDatabase(f, size)
-	s.Size = info.Size()
+	s.Size = total
 	return s, err
 }
 

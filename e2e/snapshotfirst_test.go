@@ -10,7 +10,7 @@ import (
 )
 
 // TestSnapshotFirst: before the removal of one of three voters, a host that keeps snapshots
-// saves one. A host that cannot save it replaces a dead member all the same.
+// saves one, encrypted for its recipient. A host that cannot save it replaces a dead member all the same.
 func TestSnapshotFirst(t *testing.T) {
 	s := newSite(t, 3)
 	hosts := s.lab.Hosts(3, "3.6")
@@ -18,8 +18,13 @@ func TestSnapshotFirst(t *testing.T) {
 	hosts[0].Put("key", "value")
 	hosts[2].Kill()
 	dir := filepath.Join(s.lab.Dir(), "snapshots")
+	const recipient = "age1qm2u9tvtvd8su9ct8t677d4w9s79hjdfff2pynytd9x40t7vep8shdly36"
+	identity, err := filepath.Abs("../internal/backup/testdata/identity.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
 	keeps := func(dir string, args ...string) cluster.Result {
-		return s.lab.ElasticRun(cluster.Command{Args: args, Env: []string{"ELASTIC_ETCD_SNAPSHOT_DIR=" + dir}})
+		return s.lab.ElasticRun(cluster.Command{Args: args, Env: []string{"ELASTIC_ETCD_SNAPSHOT_DIR=" + dir, "ELASTIC_ETCD_SNAPSHOT_RECIPIENT=" + recipient}})
 	}
 
 	r := keeps(dir, "evict", at(hosts[:2]), "-dead-after=3s", "-timeout=90s", "--dead")
@@ -28,7 +33,7 @@ func TestSnapshotFirst(t *testing.T) {
 	if !found || !strings.Contains(before, "reason=snapshot-first") || !strings.Contains(after, "reason=evict-dead") {
 		t.Errorf("no snapshot before the removal: %s", r)
 	}
-	if r := s.lab.Elastic("snapshot", "check", dir); r.Code != 0 || strings.Count(r.Stdout, "\nmember ") != 3 {
+	if r := s.lab.Elastic("snapshot", "check", "--identity="+identity, dir); r.Code != 0 || !strings.Contains(r.Stdout, ".db.age is complete") || strings.Count(r.Stdout, "\nmember ") != 3 {
 		t.Errorf("check: %s", r)
 	}
 

@@ -10,6 +10,8 @@ import (
 // Restoring is what an operator asks of a restore.
 type Restoring struct {
 	File string `json:"file"`
+	// Flags are those that a command needs to read File, as shell words, each followed by a space.
+	Flags string `json:"flags,omitempty"`
 	// Version is the version of the data in the snapshot.
 	Version Version `json:"version"`
 	// Members counts the members in the snapshot.
@@ -179,7 +181,7 @@ func (o Observation) makeWay(p Policy) *Plan {
 			"move older archives (*.removed-*) or other files elsewhere, then restore again")
 	case !p.Consents:
 		return refuse(RestoreUnasked, text+", which may be newer than the snapshot: nothing is changed without --yes",
-			"to lose less, recover from this data: elastic-etcd recover collect; to archive it and restore the snapshot: elastic-etcd restore --yes "+shellWord(p.Restore.File))
+			"to lose less, recover from this data: elastic-etcd recover collect; to archive it and restore the snapshot: elastic-etcd restore --yes "+p.Restore.Flags+shellWord(p.Restore.File))
 	}
 	return &Plan{Step: StepArchive, Reason: Restore, RecordRun: !o.Discovery.foundedAlone(p), Text: text + ": archiving it, to restore the snapshot"}
 }

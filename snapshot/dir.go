@@ -165,7 +165,7 @@ func list(root *os.Root) ([]Name, error) {
 		}
 	}
 	slices.SortFunc(names, func(a, b Name) int { // of one second, the greatest revision is the newest
-		return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Revision, b.Revision), cmp.Compare(a.Cluster, b.Cluster))
+		return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Revision, b.Revision), cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.String(), b.String()))
 	})
 	return names, nil
 }
@@ -206,7 +206,7 @@ func Newest(path string) (string, error) {
 	case err != nil:
 		return "", err
 	case len(all) == 0:
-		return "", fmt.Errorf("%s has no file etcd-TIME-CLUSTER-rREVISION.db: name the snapshot itself", path)
+		return "", fmt.Errorf("%s has no file etcd-TIME-CLUSTER-rREVISION.db or .db.age: name the snapshot itself", path)
 	}
 	last := all[len(all)-1]
 	if len(all) > 1 && last.At.After(time.Now()) { // it would hide newer ones, also of other clusters

@@ -13,28 +13,37 @@ import (
 // Name is what the name of a snapshot says. The time comes first, so that names sort by
 // it.
 type Name struct {
-	At       time.Time // in seconds
-	Cluster  joiner.ID
-	Revision int64
+	At        time.Time // in seconds
+	Cluster   joiner.ID
+	Revision  int64
+	Encrypted bool // by age
 }
 
-const stamp = "20060102T150405Z"
+const (
+	stamp           = "20060102T150405Z"
+	encryptedSuffix = ".age"
+)
 
 // String returns the name of the file.
 func (n Name) String() string {
-	return fmt.Sprintf("etcd-%s-%s-r%d.db", n.At.UTC().Format(stamp), n.Cluster, n.Revision)
+	file := fmt.Sprintf("etcd-%s-%s-r%d.db", n.At.UTC().Format(stamp), n.Cluster, n.Revision)
+	if n.Encrypted {
+		return file + encryptedSuffix
+	}
+	return file
 }
 
 // Parse reads the name of a file. ok is false for any name that String does not make.
 func Parse(file string) (n Name, ok bool) {
-	parts := strings.Split(strings.TrimSuffix(file, ".db"), "-")
+	plain, encrypted := strings.CutSuffix(file, encryptedSuffix)
+	parts := strings.Split(strings.TrimSuffix(plain, ".db"), "-")
 	if len(parts) != 4 {
 		return Name{}, false
 	}
 	at, err1 := time.Parse(stamp, parts[1])
 	cluster, err2 := joiner.ParseID(parts[2])
 	revision, err3 := strconv.ParseInt(strings.TrimPrefix(parts[3], "r"), 10, 64)
-	n = Name{at, cluster, revision}
+	n = Name{at, cluster, revision, encrypted}
 	return n, err1 == nil && err2 == nil && err3 == nil && n.String() == file
 }
 

@@ -16,7 +16,7 @@ import (
 var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 
 func TestName(t *testing.T) {
-	n := Name{noon, 0xc1, 4711}
+	n := Name{At: noon, Cluster: 0xc1, Revision: 4711}
 	const want = "etcd-20260102T120000Z-c1-r4711.db"
 	if n.String() != want {
 		t.Errorf("got %s", n)
@@ -78,7 +78,7 @@ func files(t *testing.T, dir string) (names []string) {
 func TestPrune(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a", "new")
 	day := func(n int, cluster joiner.ID, revision int64) Name {
-		return Name{noon.AddDate(0, 0, n), cluster, revision}
+		return Name{At: noon.AddDate(0, 0, n), Cluster: cluster, Revision: revision}
 	}
 	others := []string{day(1, 2, 5).String(), "etcd-old.db", ".hidden", "link.db"}
 	save(t, dir, day(1, 2, 5), "of another cluster")
@@ -133,7 +133,7 @@ func TestKilled(t *testing.T) {
 	if newest, err := Newest(dir); err == nil || !strings.Contains(err.Error(), "name the snapshot itself") {
 		t.Errorf("the newest is %s, %v", newest, err)
 	}
-	saved := save(t, dir, Name{noon, 1, 1}, "whole")
+	saved := save(t, dir, Name{At: noon, Cluster: 1, Revision: 1}, "whole")
 	if got := files(t, dir); !slices.Equal(got, []string{filepath.Base(saved)}) {
 		t.Errorf("left: %q", got)
 	}
@@ -157,7 +157,7 @@ func TestNoRoom(t *testing.T) {
 	if got := files(t, dir); got != nil {
 		t.Errorf("left: %q", got)
 	}
-	if deleted, err := d.Prune(Name{noon, 1, 1}, 1); err == nil || deleted != nil {
+	if deleted, err := d.Prune(Name{At: noon, Cluster: 1, Revision: 1}, 1); err == nil || deleted != nil {
 		t.Errorf("without the new one: %q, %v", deleted, err)
 	}
 }
@@ -166,8 +166,8 @@ func TestNoRoom(t *testing.T) {
 // newest.
 func TestSameSecond(t *testing.T) {
 	dir := t.TempDir()
-	save(t, dir, Name{noon, 1, 58}, "old")
-	last := save(t, dir, Name{noon, 1, 103}, "new")
+	save(t, dir, Name{At: noon, Cluster: 1, Revision: 58}, "old")
+	last := save(t, dir, Name{At: noon, Cluster: 1, Revision: 103}, "new")
 	if newest, err := Newest(dir); err != nil || newest != last {
 		t.Errorf("the newest is %s, %v", newest, err)
 	}
@@ -186,5 +186,20 @@ func TestNewestOfFuture(t *testing.T) {
 	save(t, dir, Name{At: now.AddDate(0, 0, -1), Cluster: 2, Revision: 1_000_000_009}, "newer")
 	if newest, err := Newest(dir); err == nil || !strings.Contains(err.Error(), ahead.String()+" is in the future") {
 		t.Errorf("the newest is %s, %v", newest, err)
+	}
+}
+
+// TestBothKinds: plain and encrypted snapshots are one series.
+func TestBothKinds(t *testing.T) {
+	dir := t.TempDir()
+	var paths []string
+	for i, encrypted := range []bool{false, true, false, true} {
+		paths = append(paths, save(t, dir, Name{At: noon.AddDate(0, 0, i-9), Cluster: 1, Revision: 1, Encrypted: encrypted}, "whole"))
+		if newest, err := Newest(dir); err != nil || newest != paths[i] {
+			t.Errorf("the newest is %s, not %s: %v", newest, paths[i], err)
+		}
+	}
+	if left, _ := filepath.Glob(dir + "/*"); !slices.Equal(left, paths[2:]) || filepath.Ext(paths[3]) != ".age" {
+		t.Errorf("%q are left of %q", left, paths)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
-	"github.com/sttts/elastic-etcd/internal/progress"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
@@ -21,14 +19,15 @@ import (
 // content of the file does not say when it was taken or from which cluster, so Time and Cluster
 // come from its name. They are nil if it was renamed.
 type Snapshot struct {
-	File     string         `json:"file"`
-	Time     *time.Time     `json:"time"`
-	Cluster  *joiner.ID     `json:"cluster"`
-	Revision int64          `json:"revision"`
-	Size     int64          `json:"size"`
-	Etcd     joiner.Version `json:"etcd"` // the oldest version that can have written it
-	Members  []Member       `json:"members"`
-	Deleted  []string       `json:"deleted,omitempty"` // older snapshots that Save deleted
+	File      string         `json:"file"`
+	Time      *time.Time     `json:"time"`
+	Cluster   *joiner.ID     `json:"cluster"`
+	Revision  int64          `json:"revision"`
+	Size      int64          `json:"size"`
+	Encrypted bool           `json:"encrypted"`
+	Etcd      joiner.Version `json:"etcd"` // the oldest version that can have written it
+	Members   []Member       `json:"members"`
+	Deleted   []string       `json:"deleted,omitempty"` // older snapshots that Save deleted
 
 	// Listed has the same members as Members, with their client URLs.
 	Listed []joiner.Member `json:"-"`
@@ -41,36 +40,8 @@ type Member struct {
 	PeerURLs []string  `json:"peer_urls"`
 }
 
-// Open opens and checks a snapshot. If path is a directory, it takes the newest snapshot in it. The
-// caller closes the file.
-func Open(path string, meter *progress.Meter) (*os.File, Snapshot, error) {
-	path, err := snapshot.Newest(path)
-	if err != nil {
-		return nil, Snapshot{}, exit.Refused(err)
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, Snapshot{}, exit.Refused(err)
-	}
-	found, err := checkSnapshot(f, meter)
-	if err != nil {
-		f.Close()
-		return nil, Snapshot{}, exit.Refused(fmt.Errorf("%s is not a complete snapshot: %w", path, err))
-	}
-	return f, describeSnapshot(path, found), nil
-}
-
-func checkSnapshot(f *os.File, meter *progress.Meter) (datadir.Snapshot, error) {
-	info, err := f.Stat()
-	if err != nil {
-		return datadir.Snapshot{}, err
-	}
-	defer meter.Start(progress.Task{What: "checking the snapshot", Size: info.Size()})()
-	return datadir.ReadSnapshot(f)
-}
-
-func describeSnapshot(path string, found datadir.Snapshot) Snapshot {
-	s := Snapshot{File: path, Revision: found.Revision, Size: found.Size, Etcd: found.Version, Members: []Member{}, Listed: found.Members}
+func describeSnapshot(path string, found datadir.Snapshot, encrypted bool) Snapshot {
+	s := Snapshot{File: path, Revision: found.Revision, Size: found.Size, Encrypted: encrypted, Etcd: found.Version, Members: []Member{}, Listed: found.Members}
 	if n, ok := snapshot.Parse(filepath.Base(path)); ok {
 		s.Time, s.Cluster = &n.At, &n.Cluster
 	}
@@ -102,7 +73,7 @@ func (s Snapshot) Hosts() int {
 // WriteText prints what snapshot check found.
 func WriteText(w io.Writer, s Snapshot) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s is complete\n", format.Printable(s.File))
+	fmt.Fprintf(&b, "%s is complete\n", format.Printable(displayName(s.File)))
 	if s.Time != nil {
 		fmt.Fprintf(&b, "cluster   %s\ntaken     %s\n", s.Cluster, s.Time.Format(time.RFC3339))
 	}

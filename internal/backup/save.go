@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"filippo.io/age"
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -27,12 +28,14 @@ import (
 
 // Store is a directory of snapshots, with the limits for saving another one.
 type Store struct {
-	Dir   string
-	Keep  int             // how many snapshots of the cluster are kept
-	Meter *progress.Meter // shows the progress of Save
+	Dir        string
+	Keep       int             // how many snapshots of the cluster are kept
+	Recipients Recipients      // without any, the snapshot is plain
+	Meter      *progress.Meter // shows the progress of Save
 
-	maxSize int64 // in bytes; 0 means no limit
-	spare   int64 // disk space that must stay free, as a multiple of the snapshot's size
+	followsDir bool  // refuse to add a plain snapshot to encrypted ones
+	maxSize    int64 // in bytes; 0 means no limit
+	spare      int64 // disk space that must stay free, as a multiple of the snapshot's size
 }
 
 // The defaults of snapshot save.
@@ -57,7 +60,10 @@ const snapshotTimer = "/etc/systemd/system/timers.target.wants/elastic-etcd-snap
 // It reads the variables of snapshot save. Dir is empty if no directory is configured and the
 // snapshot timer is not enabled.
 func BeforeRemoval(env environ.Vars, root string) Store {
-	s := Store{Dir: env.Get(environ.OfFlag("snapshot-dir")), Keep: DefaultKeep, maxSize: maxBeforeRemoval, spare: joinSize}
+	s := Store{Dir: env.Get(environ.OfFlag("snapshot-dir")), Keep: DefaultKeep, maxSize: maxBeforeRemoval, spare: joinSize, followsDir: true}
+	if to := env.Get(environ.OfFlag("snapshot-recipient")); to != "" {
+		s.Recipients = Recipients{to} // Save reads them: a mistake must not keep etcd down
+	}
 	if keep, err := strconv.Atoi(env.Get(environ.OfFlag("snapshot-keep"))); err == nil && keep > 0 {
 		s.Keep = keep
 	}
@@ -78,13 +84,17 @@ func (s Store) Save(ctx context.Context, api snapshotSender, status joiner.Statu
 	if status.Cluster.API == "v2" {
 		return none, exit.Refused(errors.New("an etcd 2.3 sends no snapshots: use etcdctl backup"))
 	}
+	to, err := s.recipients(status.Cluster.ID)
+	if err != nil {
+		return none, err
+	}
 	dir, err := snapshot.Open(s.Dir)
 	if err != nil {
 		return none, notSaved(err)
 	}
 	defer dir.Close()
 	for from := status.SnapshotSources(); ; {
-		saved, by, err := s.saveFrom(ctx, api, dir, status.Cluster.ID, from)
+		saved, by, err := s.saveFrom(ctx, api, dir, to, status.Cluster.ID, from)
 		if from = slices.DeleteFunc(from, func(m joiner.ID) bool { return m == by }); !errors.Is(err, errDamaged) || len(from) == 0 {
 			return saved, err
 		}
@@ -92,11 +102,22 @@ func (s Store) Save(ctx context.Context, api snapshotSender, status joiner.Statu
 	}
 }
 
+// recipients returns the keys to encrypt for. A command that removes a member may run without the
+// settings of the timer, so it goes by the last snapshot to learn that a plain one is unwanted.
+func (s Store) recipients(cluster joiner.ID) ([]age.Recipient, error) {
+	if s.followsDir && len(s.Recipients) == 0 {
+		if last, _ := snapshot.Latest(s.Dir, cluster); last.Encrypted {
+			return nil, fmt.Errorf("the snapshots in %s are encrypted, and %s is not set", s.Dir, environ.OfFlag("snapshot-recipient"))
+		}
+	}
+	return s.Recipients.read()
+}
+
 // errDamaged means that a snapshot failed its check. The member that sent it may have a bad disk.
 var errDamaged = errors.New("the snapshot is not saved, as it is damaged")
 
 // saveFrom saves the snapshot of the first member that sends one, and returns that member.
-func (s Store) saveFrom(ctx context.Context, api snapshotSender, dir *snapshot.Dir, cluster joiner.ID, from []joiner.ID) (saved Snapshot, by joiner.ID, err error) {
+func (s Store) saveFrom(ctx context.Context, api snapshotSender, dir *snapshot.Dir, to []age.Recipient, cluster joiner.ID, from []joiner.ID) (saved Snapshot, by joiner.ID, err error) {
 	stream, err := api.Snapshot(ctx, cluster, from)
 	if err != nil {
 		return saved, 0, exit.NotNow(err)
@@ -110,25 +131,54 @@ func (s Store) saveFrom(ctx context.Context, api snapshotSender, dir *snapshot.D
 		return saved, 0, notSaved(err)
 	}
 	defer f.Drop()
-	if err = receive(stream, f, s.Meter); err != nil {
+	key, err := receive(stream, f, to, s.Meter)
+	if err != nil {
 		if exit.Temporary(err) {
 			return saved, 0, notSaved(err)
 		}
 		return saved, 0, exit.NotNow(err)
 	}
-	found, err := checkSnapshot(f.File, s.Meter)
+	found, err := checkReceived(f.File, key, s.Meter)
 	if err != nil {
 		return saved, stream.Member, exit.NotNow(fmt.Errorf("%w: member %s at %s: %w", errDamaged, stream.Member, stream.From, err))
 	}
-	saved, err = keepSnapshot(dir, f, cluster, found, s.Keep)
+	saved, err = keepSnapshot(dir, f, snapshot.Name{Cluster: cluster, Revision: found.Revision, Encrypted: key != nil}, found, s.Keep)
 	return saved, stream.Member, err
 }
 
-func receive(stream *etcdapi.Stream, f *snapshot.File, meter *progress.Meter) error {
+// receive writes the stream to f. If there are recipients, it encrypts, and returns the key of f.
+func receive(stream *etcdapi.Stream, f io.Writer, to []age.Recipient, meter *progress.Meter) (age.Identity, error) {
 	var received atomic.Int64
 	defer meter.Start(progress.Task{What: "saving the snapshot", Size: stream.Size, Done: received.Load})()
-	_, err := stream.WriteTo(countingWriter{f, &received})
-	return err
+	if len(to) == 0 {
+		_, err := stream.WriteTo(countingWriter{f, &received})
+		return nil, err
+	}
+	plain, key, err := encrypt(f, to)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := stream.WriteTo(countingWriter{plain, &received}); err != nil {
+		return nil, err
+	}
+	return key, plain.Close()
+}
+
+// checkReceived checks the snapshot in f, which is encrypted unless key is nil.
+func checkReceived(f *os.File, key age.Identity, meter *progress.Meter) (found datadir.Snapshot, err error) {
+	info, err := f.Stat()
+	if err != nil {
+		return found, err
+	}
+	content := io.NewSectionReader(f, 0, info.Size())
+	if key != nil {
+		if content, err = decrypt(content, []age.Identity{key}); err != nil {
+			return found, fmt.Errorf("the file %w", err)
+		}
+	}
+	found, err = checkSnapshot(content, meter)
+	found.Size = info.Size()
+	return found, err
 }
 
 // countingWriter adds the number of bytes written to total.
@@ -143,14 +193,14 @@ func (c countingWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// keepSnapshot gives a checked snapshot its final name, and only then deletes older ones.
-func keepSnapshot(dir *snapshot.Dir, f *snapshot.File, cluster joiner.ID, found datadir.Snapshot, keep int) (saved Snapshot, err error) {
-	name := snapshot.Name{At: time.Now().UTC().Truncate(time.Second), Cluster: cluster, Revision: found.Revision}
+// keepSnapshot gives a checked snapshot its final name, with the current time, and only then deletes older ones.
+func keepSnapshot(dir *snapshot.Dir, f *snapshot.File, name snapshot.Name, found datadir.Snapshot, keep int) (saved Snapshot, err error) {
+	name.At = time.Now().UTC().Truncate(time.Second)
 	path, err := f.Keep(name)
 	if err != nil {
 		return saved, notSaved(err)
 	}
-	saved = describeSnapshot(path, found)
+	saved = describeSnapshot(path, found, name.Encrypted)
 	if saved.Deleted, err = dir.Prune(name, keep); err != nil {
 		return saved, exit.WriteFailed(fmt.Errorf("%s is saved, but older snapshots are not deleted: %w", path, err))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/backup"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/jump"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -21,6 +22,8 @@ type Restore struct {
 	Etcdutl  backup.Etcdutl
 	File     *os.File        // the open snapshot file
 	Snapshot backup.Snapshot // what the verification found in it
+	// Identities are the files that have decrypted it. A command that is printed repeats them.
+	Identities []string
 	// Bump is the number of revisions to skip. If it is nil, the restore skips past every revision
 	// that clients can have seen.
 	Bump *int64
@@ -30,6 +33,9 @@ type Restore struct {
 func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err error) {
 	p, snap := &h.Settings.Policy, r.Snapshot
 	p.Restore, p.Former = restorePolicy(snap), snap.Listed
+	for _, file := range r.Identities {
+		p.Restore.Flags += "--identity=" + format.ShellWord(file) + " "
+	}
 	if err := datadir.Room(p.DataDir, p.WALDir, snap.Size); err != nil {
 		return plan, notRestored(err)
 	}

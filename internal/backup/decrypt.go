@@ -1,0 +1,144 @@
+package backup
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+
+	"filippo.io/age"
+	"filippo.io/age/armor"
+)
+
+// How the two formats of age begin.
+const (
+	binaryStart = "age-encryption.org/"
+	armorStart  = armor.Header
+)
+
+// Why an encrypted file does not open. Each continues a sentence that begins with its name.
+var (
+	errNoIdentity    = errors.New("is encrypted: give the file with its secret key as --identity=FILE")
+	errWrongIdentity = errors.New("is encrypted for another key: --identity is the wrong identity")
+	errPassphrase    = errors.New("is encrypted with a passphrase: decrypt it with age --decrypt")
+	errCut           = errors.New("is cut off: its end is missing")
+	errChanged       = errors.New("is damaged: it has changed since it was encrypted")
+)
+
+// whole returns a new reader of all of r.
+func whole(r *io.SectionReader) *io.SectionReader { return io.NewSectionReader(r, 0, r.Size()) }
+
+// peek returns up to 2 KiB from an offset. An error shows again when the file is read.
+func peek(r io.ReaderAt, offset int64) []byte {
+	b := make([]byte, 2048)
+	n, _ := r.ReadAt(b, max(0, offset))
+	return b[:n]
+}
+
+// isEncrypted knows a file of age also by its second line, in case the first is damaged. A database
+// begins with zeros.
+func isEncrypted(r io.ReaderAt) bool {
+	head := peek(r, 0)
+	return bytes.HasPrefix(head, []byte(binaryStart)) || bytes.Contains(head, []byte("\n-> ")) && head[0] != 0
+}
+
+// unarmored returns a reader of the binary form, if r has the text of age --armor.
+func unarmored(r *io.SectionReader) (_ io.Reader, armored bool) {
+	start := int64(bytes.Index(peek(r, 0), []byte(armorStart)))
+	if start < 0 {
+		return nil, false
+	}
+	return armor.NewReader(io.NewSectionReader(r, start, r.Size()-start)), true
+}
+
+// armorFault says why the text of age --armor cannot be decoded.
+func armorFault(r *io.SectionReader) error {
+	if bytes.Contains(peek(r, r.Size()-1024), []byte(armor.Footer)) {
+		return errChanged
+	}
+	return errCut
+}
+
+// decrypt returns the content of an encrypted file, which is decrypted as it is read.
+func decrypt(file *io.SectionReader, ids []age.Identity) (*io.SectionReader, error) {
+	if len(ids) == 0 {
+		return nil, errNoIdentity
+	}
+	plain, size, err := age.DecryptReaderAt(file, file.Size(), ids...)
+	noMatch, isNoMatch := errors.AsType[*age.NoIdentityMatchError](err)
+	switch {
+	case err == nil:
+		return io.NewSectionReader(authentic{plain}, 0, size), nil
+	case isNoMatch && slices.Contains(noMatch.StanzaTypes, "scrypt"):
+		return nil, errPassphrase
+	case isNoMatch:
+		return nil, errWrongIdentity
+	case isCut(file, ids):
+		return nil, chunkFault(err, errCut)
+	}
+	return nil, chunkFault(err, errChanged)
+}
+
+// authentic names the error of a chunk that fails its authentication.
+type authentic struct{ io.ReaderAt }
+
+func (a authentic) ReadAt(b []byte, offset int64) (int, error) {
+	n, err := a.ReaderAt.ReadAt(b, offset)
+	if err != nil && !errors.Is(err, io.EOF) {
+		err = chunkFault(err, errChanged)
+	}
+	return n, err
+}
+
+// chunkFault returns fault, unless err says that the disk has failed.
+func chunkFault(err, fault error) error {
+	if _, ofDisk := errors.AsType[*fs.PathError](err); ofDisk {
+		return fmt.Errorf("cannot be read: %w", err)
+	}
+	return fault
+}
+
+// The sizes in a file of age (c2sp.org/age): the header is followed by a nonce, and each chunk by
+// a tag.
+const (
+	nonceSize = 16
+	chunkSize = 64 << 10
+	tagSize   = 16
+)
+
+// isCut reports whether an encrypted snapshot is too short. To age, a last chunk that is cut and
+// one that is changed are the same, but a snapshot has whole pages and a hash, and its first page
+// says how many.
+func isCut(file *io.SectionReader, ids []age.Identity) bool {
+	header, err := age.ExtractHeader(whole(file))
+	if err != nil {
+		return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	}
+	payload := file.Size() - int64(len(header)) - nonceSize
+	chunks := (payload + chunkSize + tagSize - 1) / (chunkSize + tagSize)
+	database := payload - chunks*tagSize - sha256.Size
+	if want, known := databaseSize(file, ids); known {
+		return database < want
+	}
+	const smallestPage = 4096
+	return database <= 0 || database%smallestPage != 0
+}
+
+// databaseSize reads the size of the database from its first page, if the first chunk is sound.
+func databaseSize(file *io.SectionReader, ids []age.Identity) (size int64, known bool) {
+	var meta struct { // of bbolt
+		_        [24]byte
+		PageSize uint32
+		_        [28]byte
+		Pages    int64
+	}
+	plain, err := age.Decrypt(whole(file), ids...)
+	if err != nil || binary.Read(plain, binary.LittleEndian, &meta) != nil {
+		return 0, false
+	}
+	return meta.Pages * int64(meta.PageSize), true
+}

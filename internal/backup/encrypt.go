@@ -1,0 +1,33 @@
+package backup
+
+import (
+	"io"
+	"slices"
+
+	"filippo.io/age"
+)
+
+// encrypt returns a writer that encrypts into w, and an identity that decrypts only this one file.
+// With it, a host that has no secret key checks the very file that it keeps, and no plain byte
+// reaches the disk.
+func encrypt(w io.Writer, to []age.Recipient) (io.WriteCloser, age.Identity, error) {
+	first := &keyKeeper{Recipient: to[0]}
+	plain, err := age.Encrypt(w, append([]age.Recipient{first}, to[1:]...)...)
+	return plain, age.NewInjectedFileKeyIdentity(first.fileKey), err
+}
+
+// keyKeeper is a recipient that remembers the key of the file.
+type keyKeeper struct {
+	age.Recipient
+	fileKey []byte
+}
+
+// WrapWithLabels implements age.RecipientWithLabels, which age prefers to Wrap.
+func (k *keyKeeper) WrapWithLabels(fileKey []byte) ([]*age.Stanza, []string, error) {
+	k.fileKey = slices.Clone(fileKey)
+	if labelled, ok := k.Recipient.(age.RecipientWithLabels); ok {
+		return labelled.WrapWithLabels(fileKey)
+	}
+	stanzas, err := k.Wrap(fileKey)
+	return stanzas, nil, err
+}
