@@ -64,6 +64,14 @@ groups:
         annotations:
           summary: "The data of etcd member {{ $labels.name }} ({{ $labels.member }}) differs from that of the others"
           description: "Run on a member: elastic-etcd maintain --hashes=now"
+      - alert: EtcdSnapshotNotUploaded
+        expr: time() - elastic_etcd_snapshot_upload_timestamp_seconds > 2 * 86400 or elastic_etcd_snapshot_upload_timestamp_seconds == 0
+        for: 2h # the first upload may take an hour
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has uploaded no snapshot of etcd in the last two days"
+          description: "Run on the host: systemctl status elastic-etcd-snapshot.timer elastic-etcd-snapshot.service"
       - alert: EtcdMetricsOld
         expr: time() - elastic_etcd_status_timestamp_seconds > 900
         labels:

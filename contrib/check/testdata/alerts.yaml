@@ -56,3 +56,22 @@ tests:
           - {labels: '{alertname="EtcdDatabaseNearQuota", name="n2"}', value: 1}
           - {labels: '{alertname="EtcdDataDiffers", name="n2"}', value: 1}
           - {labels: '{alertname="EtcdMetricsOld", instance="n1"}', value: 1}
+  - name: uploads of snapshots
+    interval: 5m
+    input_series:
+      - {series: 'elastic_etcd_snapshot_upload_timestamp_seconds{instance="daily"}', values: 1x287 86400x287 172800x60}
+      - {series: 'elastic_etcd_snapshot_upload_timestamp_seconds{instance="slow-first"}', values: 0x11 3600x287 90000x340}
+      - {series: 'elastic_etcd_snapshot_upload_timestamp_seconds{instance="stopped"}', values: 1x640}
+      - {series: 'elastic_etcd_snapshot_upload_timestamp_seconds{instance="never"}', values: 0x640}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="EtcdSnapshotNotUploaded", alertstate="firing"})
+        eval_time: 55m
+      - expr: count by (instance) (ALERTS{alertname="EtcdSnapshotNotUploaded", alertstate="firing"})
+        eval_time: 3h
+        exp_samples:
+          - {labels: '{instance="never"}', value: 1}
+      - expr: count by (instance) (ALERTS{alertname="EtcdSnapshotNotUploaded", alertstate="firing"})
+        eval_time: 51h
+        exp_samples:
+          - {labels: '{instance="never"}', value: 1}
+          - {labels: '{instance="stopped"}', value: 1}
