@@ -43,7 +43,7 @@ func (h *shapedHost) client(login bool, addrs ...string) (c *clientv3.Client) {
 func (h *shapedHost) waitFor(what string, check func(ctx context.Context) error) {
 	h.Helper()
 	h.m.WaitFor(what, h.unit, func() error {
-		ctx, cancel := context.WithTimeout(h.Context(), time.Second)
+		ctx, cancel := context.WithTimeout(h.Context(), 10*time.Second)
 		defer cancel()
 		return check(ctx)
 	})

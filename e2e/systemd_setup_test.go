@@ -52,6 +52,12 @@ func (f *fleet) sh(m *machine.Machine, line, code string, parts ...string) strin
 	return out
 }
 
+// interruptedAt returns a line that presses Ctrl-C once a command has printed a text.
+func interruptedAt(text, command string) string {
+	return ": >/tmp/out; " + command + " >/tmp/out 2>&1 & while kill -0 $! && ! grep -q '" + text + "' /tmp/out; do sleep 0.2; done; " +
+		"kill -INT $!; wait $!; code=$?; cat /tmp/out; (exit $code)"
+}
+
 // leavesNoTrace is sh for a line that must not change the host.
 func (f *fleet) leavesNoTrace(m *machine.Machine, line, code string, parts ...string) {
 	f.Helper()
@@ -134,12 +140,12 @@ func TestSystemdSetupAnyOrder(t *testing.T) {
 	}
 	setup := "elastic-etcd setup --secret-file etcd.secret --hosts a=" + first.Addr + ",b=" + second.Addr + " --new --dead-after "
 
-	f.sh(first, "timeout --foreground --preserve-status -s INT 5 "+setup+"1m", "75", "Unmasked", "founding it in", "goes on trying")
+	f.sh(first, interruptedAt("founding it in", setup+"1m"), "75", "Unmasked", "founding it in", "goes on trying")
 	f.says(first, "leave out --new")
 	f.leavesNoTrace(first, setup+"1m --no-block", "0", "Nothing was changed")
 	f.sh(first, "elastic-etcd setup --no-block", "0", "may not found")
 	f.says(first, "waiting (unreachable)")
-	f.sh(first, "timeout --foreground --preserve-status -s INT 5 elastic-etcd setup", "75", "run setup again with --new")
+	f.sh(first, interruptedAt("run setup again with --new", "elastic-etcd setup"), "75", "run setup again with --new")
 	f.sh(first, setup+"3s --no-block", "0", "may found")
 	first.Reboot()
 	f.says(first, "is starting a new election")

@@ -128,14 +128,6 @@ func (r *run) checkSource(has environ.Vars) error {
 	return nil
 }
 
-// checkPeerPorts refuses hosts as a client lists them. etcd could not listen twice at that port.
-func checkPeerPorts(hosts []address.Host, clientPort int) error {
-	if slices.ContainsFunc(hosts, func(h address.Host) bool { return h.Port == clientPort }) {
-		return exit.Usagef("--hosts has the port %d, which is that for clients: leave it out, or give the port for peers (%d by default)", clientPort, address.PeerPort)
-	}
-	return nil
-}
-
 // listed reports whether the host with these peer URLs is among the hosts.
 func listed(hosts []address.Host, peerURLs []string) bool {
 	return slices.ContainsFunc(hosts, func(h address.Host) bool { return slices.Contains(peerURLs, address.URL("https", h.Host, h.Port)) })

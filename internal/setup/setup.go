@@ -107,9 +107,6 @@ func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error
 		return d, err
 	}
 	hosts, _ := address.ParseHosts(draft.Variables().Get(environ.OfFlag("hosts"))) // Settings has reported a mistake
-	if err := checkPeerPorts(hosts, s.ClientPort); err != nil {
-		return d, err
-	}
 	r.complete(s, t, draft)
 	r.report.LacksNew = !r.New && listed(hosts, s.Policy.PeerURLs)
 	r.report.Member, r.report.PeerURLs = format.OrNull(s.Policy.Name), s.Policy.PeerURLs

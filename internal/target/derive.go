@@ -46,7 +46,7 @@ func (t *Target) derive(o settings.Options, env environ.Vars, member bool) (sett
 	if t.Name == "" && len(t.Etcd.Flags()) == 0 && member {
 		t.Etcd = etcdconf.OfEnviron(env)
 	}
-	hosts, open, err := listedHosts(o.Fleet.Hosts)
+	hosts, open, err := listedHosts(o.Fleet.Hosts, o.Sources.ClientPort)
 	if err != nil {
 		return o, err
 	}
@@ -84,12 +84,15 @@ func checkFleet(o settings.Options) error {
 
 // listedHosts reads --hosts. open reports that DNS says who they are, and so not how many there
 // should be.
-func listedHosts(list string) (hosts []address.Host, open bool, err error) {
+func listedHosts(list string, clientPort int) (hosts []address.Host, open bool, err error) {
 	if list == "" {
 		return nil, false, nil
 	}
 	if hosts, err = address.ParseHosts(list); err != nil {
 		return nil, false, exit.Usagef("--hosts: %w", err).About("hosts")
+	}
+	if slices.ContainsFunc(hosts, func(h address.Host) bool { return h.Port == clientPort }) { // as Patroni lists them
+		return nil, false, exit.Usagef("--hosts has the port %d, which is that for clients: leave it out, or give the port for peers (%d by default)", clientPort, address.PeerPort).About("hosts")
 	}
 	hosts, open = address.Expand(address.Resolve(net.DefaultResolver, hosts))
 	return hosts, open, nil
