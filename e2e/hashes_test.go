@@ -47,4 +47,7 @@ func TestHashes(t *testing.T) {
 	if r := h.Elastic("metrics"); strings.Contains(r.Stdout, "hash_differs") || !strings.Contains(r.Stdout, "hashes_timestamp") {
 		t.Errorf("the metrics after the repair: %s", r)
 	}
+
+	s.raises(h, h.Members()[0].ID) // --nospace advises the comparison under this alarm
+	s.wantInOrder(h.Elastic("maintain", "--hashes=now"), 0, "3 of 3 members")
 }
