@@ -118,7 +118,7 @@ func (a *app) root() *cli.Command {
 		Action:      a.withEnv(decide.run),
 		Commands: []*cli.Command{
 			setupCommand(a), clientCommand(a), statusCommand(a), planCommand(a), explainCommand(a), adoptCommand(a), checkConfigCommand(a), metricsCommand(a),
-			maintainCommand(a), holdCommand(a), upgradeCheckCommand(a), leaveCommand(a), evictCommand(a), repairCommand(a),
+			maintainCommand(a), endpointsCommand(a), holdCommand(a), upgradeCheckCommand(a), leaveCommand(a), evictCommand(a), repairCommand(a),
 			secretCommand(a), authCommand(a), snapshotCommand(a), restoreCommand(a), recoverCommand(a), discoveryCommand(a),
 			applyCommand(a), promoteCommand(a), fleetLockCommand(a), generatorCommand(a), refuseCommand(a),
 			completionCommand(a), completeCommand(a), versionCommand(a),

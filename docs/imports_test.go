@@ -77,7 +77,7 @@ var floors = [][]string{
 	{"etcdconf", "exit", "newmark", "hostcerts", "rotation"},
 	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "laststart", "sandbox", "startcheck"},
 	{"access", "hostconf", "logging", "render", "settings"},
-	{"explain", "serve", "target"},
+	{"endpoints", "explain", "serve", "target"},
 	{"configure", "host"},
 	{"adopt", "disaster", "setup", "maintain", "tokens"},
 }

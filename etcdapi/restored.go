@@ -4,9 +4,6 @@ import (
 	"context"
 	"slices"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/mvccpb"
-
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -26,21 +23,10 @@ func (l *probe) leftByRestore(ctx context.Context, ans answer) (bool, error) {
 	if ans.api != "v3" { // no snapshot is of an etcd 2
 		return false, nil
 	}
-	ctx, cancel := l.api.bounded(ctx)
-	defer cancel()
-	server, err := l.api.conns.get(ans.url)
-	if err != nil {
-		return false, err
-	}
-	// The mark of a recovery before the snapshot counts, too.
-	res, err := server.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), RangeEnd: []byte(joiner.RestoredKeysEnd), Serializable: true})
-	if err != nil {
-		return false, cause(ctx, err)
-	}
-	return slices.ContainsFunc(res.Kvs, func(kv *mvccpb.KeyValue) bool {
-		mark := joiner.ParseRecovered(kv.Value)
+	marks, err := l.api.RestoreMarks(ctx, ans.url)
+	return slices.ContainsFunc(marks, func(mark joiner.Recovered) bool {
 		return mark.LeftByRestore(l.where.Self, l.where.Data) || l.where.restoredBeside(ans.cluster, mark)
-	}), nil
+	}), err
 }
 
 // restoredBeside reports whether this host's data and a cluster with this mark were restored from

@@ -38,6 +38,8 @@ const (
 	discoveryFile = "systemd/usr/lib/systemd/system/elastic-etcd-discovery.service"
 	socketFile    = "systemd/usr/lib/systemd/system/elastic-etcd-discovery.socket"
 	maintainFile  = "systemd/usr/lib/systemd/system/elastic-etcd-maintain.service"
+	followFile    = "systemd/usr/lib/systemd/system/elastic-etcd-endpoints.service"
+	followTimer   = "systemd/usr/lib/systemd/system/elastic-etcd-endpoints.timer"
 	upkeepTimer   = "systemd/usr/lib/systemd/system/elastic-etcd-maintain.timer"
 	metricsFile   = "systemd/usr/lib/systemd/system/elastic-etcd-metrics.service"
 	timerFile     = "systemd/usr/lib/systemd/system/elastic-etcd-metrics.timer"

@@ -112,6 +112,7 @@ func TestUnitsVerify(t *testing.T) {
 		{"discovery", map[string]string{"elastic-etcd-discovery.service": read(t, discoveryFile), "elastic-etcd-discovery.socket": read(t, socketFile)}},
 		{"metrics", map[string]string{"elastic-etcd-metrics.service": read(t, metricsFile), "elastic-etcd-metrics.timer": read(t, timerFile)}},
 		{"maintain", map[string]string{"elastic-etcd-maintain.service": read(t, maintainFile), "elastic-etcd-maintain.timer": read(t, upkeepTimer)}},
+		{"endpoints", map[string]string{"elastic-etcd-endpoints.service": read(t, followFile), "elastic-etcd-endpoints.timer": read(t, followTimer)}},
 		{"snapshot", map[string]string{"elastic-etcd-snapshot.service": read(t, saveFile), "elastic-etcd-snapshot.timer": read(t, dailyFile)}},
 		{"hold", map[string]string{"elastic-etcd-hold.service": read(t, holdFile)}},
 		{"fleetlock", map[string]string{"elastic-etcd-fleetlock.service": read(t, fleetLockFile)}},
@@ -129,7 +130,7 @@ func TestUnitsVerify(t *testing.T) {
 // lower.
 func TestHardened(t *testing.T) {
 	need(t, "systemd-analyze", "systemd")
-	for file, most := range map[string]int{discoveryFile: 15, oneshotFile: 25, maintainFile: 25, metricsFile: 25, saveFile: 25, holdFile: 25, fleetLockFile: 25} { // in tenths
+	for file, most := range map[string]int{discoveryFile: 15, oneshotFile: 25, maintainFile: 25, followFile: 25, metricsFile: 25, saveFile: 25, holdFile: 25, fleetLockFile: 25} { // in tenths
 		stdout, stderr, code := run(t, exec.Command("systemd-analyze", "security", "--offline=true", "--no-pager",
 			fmt.Sprintf("--threshold=%d", most), filepath.Join("..", file)))
 		if code != 0 || stderr != "" {

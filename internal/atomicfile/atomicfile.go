@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 )
@@ -17,6 +18,34 @@ import (
 // a crash. It does not touch a file that has the content already. It creates missing
 // directories.
 func Write(path string, content []byte, mode fs.FileMode) (changed bool, err error) {
+	return write(path, content, func(f *os.File) error { return f.Chmod(mode) })
+}
+
+// Update is Write for a file that keeps its owner, group and mode. Only a new file gets mode. It
+// refuses a link, which the new file would replace.
+func Update(path string, content []byte, mode fs.FileMode) (changed bool, err error) {
+	old, err := os.Lstat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return Write(path, content, mode)
+	case err != nil:
+		return false, notWritten(path, err)
+	case !old.Mode().IsRegular():
+		return false, notWritten(path, errors.New("it is not a regular file"))
+	}
+	owner := old.Sys().(*syscall.Stat_t)
+	return write(path, content, func(f *os.File) error {
+		if err := f.Chmod(old.Mode().Perm()); err != nil { // first: only CAP_FOWNER could do it afterwards
+			return err
+		}
+		if f.Chown(int(owner.Uid), int(owner.Gid)) != nil {
+			return fmt.Errorf("this user cannot keep its owner and group, %d:%d", owner.Uid, owner.Gid)
+		}
+		return nil
+	})
+}
+
+func write(path string, content []byte, setRights func(*os.File) error) (changed bool, err error) {
 	old, err := boundedfile.Read(path)
 	if err == nil && bytes.Equal(old, content) {
 		return false, nil
@@ -27,7 +56,7 @@ func Write(path string, content []byte, mode fs.FileMode) (changed bool, err err
 	if err := makeDir(filepath.Dir(path)); err != nil {
 		return false, notWritten(path, err)
 	}
-	if err := replace(path, content, mode); err != nil {
+	if err := replace(path, content, setRights); err != nil {
 		return false, notWritten(path, err)
 	}
 	return true, nil
@@ -80,14 +109,14 @@ func makeDir(dir string) error {
 }
 
 // replace writes a temporary file and renames it.
-func replace(path string, content []byte, mode fs.FileMode) error {
+func replace(path string, content []byte, setRights func(*os.File) error) error {
 	f, err := temporary(path)
 	if err != nil {
 		return err
 	}
 	defer os.Remove(f.Name()) // after the rename there is nothing to remove
 	_, err = f.Write(content)
-	err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
+	err = errors.Join(err, setRights(f), f.Sync(), f.Close())
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,39 @@
+package cluster
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+)
+
+// ReloadPatroni replaces a text in Patroni's configuration, and does what systemctl reload does.
+func (l *Lab) ReloadPatroni(p *Patroni, old, with string) {
+	l.t.Helper()
+	file := filepath.Join(p.dir, "patroni.yml")
+	config, err := os.ReadFile(file)
+	if err == nil {
+		err = os.WriteFile(file, []byte(strings.Replace(string(config), old, with, 1)), 0o644)
+	}
+	if err == nil {
+		err = syscall.Kill(p.Pid(), syscall.SIGHUP)
+	}
+	if err != nil {
+		l.t.Fatalf("reload Patroni: %v", err)
+	}
+}
+
+// RestartPatroni stops Patroni, and starts it with more variables.
+func (l *Lab) RestartPatroni(p *Patroni, env ...string) {
+	l.t.Helper()
+	if err := p.TryStop(); err != nil {
+		l.t.Fatalf("stop Patroni: %v", err)
+	}
+	cmd := p.command(l.PatroniWrapper)
+	cmd.Env = append(cmd.Env, env...)
+	started, err := l.startProcess("patroni", l.nextRun("patroni"), cmd)
+	if err != nil {
+		l.t.Fatalf("%v", err)
+	}
+	p.Process = started
+}

@@ -1,0 +1,153 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+)
+
+// follower is a host that has no etcd, and keeps an endpoints file with the same command line.
+type follower struct {
+	*testing.T
+	lab  *cluster.Lab
+	file string
+	args []string
+}
+
+func newFollower(t *testing.T, lab *cluster.Lab, args ...string) *follower {
+	file := filepath.Join(lab.Dir(), "app", "endpoints")
+	return &follower{T: t, lab: lab, file: file, args: append([]string{"endpoints", "--write=" + file}, args...)}
+}
+
+func clientURLsOf(hosts ...*cluster.Host) string {
+	var urls []string
+	for _, h := range hosts {
+		urls = append(urls, h.ClientURL())
+	}
+	slices.Sort(urls)
+	return strings.Join(urls, ",")
+}
+
+// want runs the command once, and checks its exit code and the file.
+func (f *follower) want(code int, list string, more ...string) cluster.Result {
+	f.Helper()
+	r := f.lab.Elastic(slices.Concat(f.args, more)...)
+	if got, err := os.ReadFile(f.file); r.Code != code || string(got) != list+"\n" {
+		f.Fatalf("want exit code %d and %s in the file, got %q (%v) and %s", code, list, got, err, r)
+	}
+	return r
+}
+
+// TestEndpointsFollow replaces all three hosts in turn. The client knows only the first.
+func TestEndpointsFollow(t *testing.T) {
+	s := newSite(t, 3)
+	hosts := s.lab.Hosts(3, etcds.Some(t.Name(), etcds.Since("3.4")...)[0])
+	s.found(hosts...)
+	f := newFollower(t, s.lab, "-endpoints="+hosts[0].ClientURL())
+	f.want(0, clientURLsOf(hosts...))
+	for i, old := range hosts {
+		old.Kill()
+		others := without(hosts, old)
+		s.lab.WaitLeader(others...)
+		f.want(0, clientURLsOf(hosts...)) // merely down
+		hosts[i] = s.lab.Host(old.Version)
+		s.boot("join-listed", hosts[i], "-learner=always", "-dead-after=1s")
+		f.want(0, clientURLsOf(others...))
+		s.wantPromoted(s.promote(hosts[i]))
+		s.lab.WaitHealthy(3, hosts...)
+		f.want(0, clientURLsOf(hosts...))
+	}
+}
+
+// TestEndpointsNeedQuorum has only the files of client add. The list of a member that is cut off may be stale.
+func TestEndpointsNeedQuorum(t *testing.T) {
+	t.Parallel()
+	for _, version := range []string{"3.4", etcds.Some(t.Name(), etcds.Since("3.5")...)[0]} { // 3.4 lists the members without a quorum
+		t.Run(version, func(t *testing.T) {
+			s := newClientSite(t, 3, version)
+			s.found()
+			app := s.add(s.hosts[0], "app", "--prefix=/app/")
+			stale, gone := s.hosts[0], s.hosts[1]
+			urls := func(hosts ...*cluster.Host) string {
+				return strings.ReplaceAll(clientURLsOf(hosts...), "http:", "https:")
+			}
+			f := newFollower(t, s.lab, "-endpoints="+urls(stale), "-cacert="+app.CACert, "-cert="+app.Cert, "-key="+app.Key, "-user=app", "-password-file="+app.PasswordFile)
+			s.wantAuth(true)
+			f.want(0, urls(s.hosts...))
+			f.want(0, urls(s.hosts...))
+			gone.Kill()
+			s.hosts[2].Kill()
+			f.want(75, urls(s.hosts...))
+		})
+	}
+}
+
+// TestEndpointsOfOtherCluster: a cluster at an old address is followed if it was restored from ours, or
+// is accepted.
+func TestEndpointsOfOtherCluster(t *testing.T) {
+	util, err := etcds.Etcdutl()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := newSite(t, 1)
+	hosts := s.lab.Hosts(3, etcds.Some(t.Name(), "3.5", "3.6")[0]) // what that etcdutl restores
+	first, restored, stranger := hosts[0], hosts[1], hosts[2]
+	s.found(first)
+	s.lab.Found(stranger)
+	f := newFollower(t, s.lab, "-endpoints="+first.ClientURL())
+	f.want(0, first.ClientURL())
+	f.args = append(f.args[:2], "-endpoints="+clientURLsOf(restored, stranger))
+	f.want(0, first.ClientURL())
+	dir := t.TempDir()
+	if r := s.lab.Elastic(s.save(first, dir)...); r.Code != 0 {
+		t.Fatalf("save: %s", r)
+	}
+
+	first.Kill()
+	accept := fmt.Sprintf("--accept=%x", stranger.ClusterID())
+	if r := f.want(78, first.ClientURL()); !strings.Contains(r.Stderr, accept) {
+		t.Errorf("want %s, got %s", accept, r)
+	}
+	s.wantEnd(s.command("restore", restored, "--yes", "--etcdutl="+util, dir).Wait(), 0, "restore-done")
+	s.boot(resume, restored)
+	s.lab.WaitLeader(restored)
+	f.want(0, restored.ClientURL())
+	f.want(0, stranger.ClientURL(), accept)
+	f.want(0, stranger.ClientURL())
+}
+
+// TestEndpointsForPatroni: with use_proxies, a reload takes no new hosts, and a restart with the
+// variable does.
+func TestEndpointsForPatroni(t *testing.T) {
+	needPatroni(t)
+	s := newSite(t, 3)
+	hosts := s.lab.Hosts(3, etcds.Some(t.Name(), etcds.Since("3.5")...)[0])
+	s.found(hosts...)
+	old, kept := hosts[0].Addr+":2379", hosts[1].Addr+":2379"
+	patroni := s.lab.StartPatroniWith("", func(string) string { return fmt.Sprintf("etcd3: {hosts: %q, use_proxies: true}", old) })
+	s.wantPostgresWrites(patroni, hosts[1])
+	s.lab.ReloadPatroni(patroni, old, kept)
+	s.lab.WaitFor("Patroni to reload", func(context.Context) error {
+		if _, running, _ := strings.Cut(patroni.Log(), "initialized a new cluster"); !strings.Contains(running, "Reloading PostgreSQL configuration") {
+			return errors.New(running)
+		}
+		return nil
+	})
+	lost, _ := hosts[1].Membership().Of(hosts[0])
+	hosts[0].Kill()
+	s.wantPostgresReadOnly(patroni)
+
+	hosts[1].Remove(lost.ID) // Patroni 3.0.2 does not start while the first of its hosts is down
+	s.lab.ReloadPatroni(patroni, kept, old) // the variable counts, not the file
+	r := s.lab.Elastic("endpoints", "-endpoints="+hosts[1].ClientURL(), "-o=env", "--variable=PATRONI_ETCD3_HOSTS", "--no-scheme")
+	s.lab.RestartPatroni(patroni, strings.TrimSpace(r.Stdout))
+	s.wantPostgresWrites(patroni, hosts[1])
+}

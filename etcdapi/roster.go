@@ -1,0 +1,94 @@
+package etcdapi
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Rosters asks each of these client URLs for a member list that a quorum confirms. Unlike Look it
+// needs no more rights than any application has, asks no peer port, and follows no list. The caller
+// vouches for the URLs: they may get the password, but not over plain http if this host has TLS.
+func (a *API) Rosters(ctx context.Context, urls []string) (said []joiner.Testimony, failures []joiner.Failure) {
+	var asked []endpoint
+	a.mu.Lock()
+	for _, raw := range urls {
+		c, err := parseClientURL(raw, a.clientScheme)
+		if err == nil && !slices.Contains(asked, c) && (!a.refusesPlain(c) || slices.Contains(a.endpoints, c)) {
+			asked, a.trusted[c] = append(asked, c), true
+		}
+	}
+	a.mu.Unlock()
+	for ans := range askAll(ctx, firstOf(asked, maxEndpoints), a.askRoster) {
+		if err := cmp.Or(ans.err, ans.doubt); err != nil {
+			failures = append(failures, joiner.Failure{URL: ans.url, Error: err.Error(), Denied: deniedBy(err)})
+			continue
+		}
+		said = append(said, joiner.Testimony{
+			URL: ans.url, Cluster: ans.cluster, Member: ans.member, Members: ans.list,
+			Verified: a.verifies(ans.endpoint), Named: slices.Contains(a.endpoints, ans.endpoint), IP: a.resolved.ip(ans.url),
+		})
+	}
+	slices.SortFunc(failures, func(a, b joiner.Failure) int { return cmp.Compare(a.URL, b.URL) })
+	return said, failures
+}
+
+func (a *API) askRoster(ctx context.Context, c endpoint) answer {
+	ctx, cancel := a.bounded(ctx)
+	defer cancel()
+	ans := answer{endpoint: c}
+	v, _, err := a.versionOf(ctx, c)
+	switch {
+	case err != nil && !maybeOnlyGRPC(ctx, err):
+		ans.err = err
+	case v.server.Major == 2:
+		return a.askBriefly(ctx, c)
+	default:
+		ans.versions = v
+		ans.err = a.rosterV3(ctx, &ans)
+	}
+	return ans
+}
+
+func (a *API) rosterV3(ctx context.Context, ans *answer) error {
+	c, err := a.conns.get(ans.url)
+	if err != nil {
+		return fmt.Errorf("dial %s: %w", ans.url, err)
+	}
+	if !readsLinearly(ans.server) {
+		// This etcd lists the members without asking the quorum. A read asks it, before it checks the rights.
+		if _, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), CountOnly: true}); err != nil && deniedBy(err) == "" {
+			return fmt.Errorf("ask the quorum: %w", cause(ctx, err))
+		}
+	}
+	l := c.listMembers(ctx)
+	if l.err == nil {
+		ans.cluster, ans.member = joiner.ID(l.Header.GetClusterId()), joiner.ID(l.Header.GetMemberId())
+	}
+	ans.list, err = l.by(ans)
+	return err
+}
+
+// RestoreMarks returns the marks of the restores that have led to the cluster at a client URL.
+func (a *API) RestoreMarks(ctx context.Context, url string) (marks []joiner.Recovered, err error) {
+	ctx, cancel := a.bounded(ctx)
+	defer cancel()
+	server, err := a.conns.get(url)
+	if err != nil {
+		return nil, err
+	}
+	// The mark of a recovery before the snapshot counts, too.
+	res, err := server.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), RangeEnd: []byte(joiner.RestoredKeysEnd), Serializable: true})
+	if err != nil {
+		return nil, cause(ctx, err)
+	}
+	for _, kv := range res.Kvs {
+		marks = append(marks, joiner.ParseRecovered(kv.Value))
+	}
+	return marks, nil
+}
