@@ -112,6 +112,7 @@ bench: build etcd ## print the table of docs/performance.md, on an idle machine 
 		$(BENCH) -bench Size .; \
 		$(BENCH) -bench 'Join|Resume|Restart|BenchmarkFound|Generator|Reload' -benchtime 30x .; \
 		$(BENCH) -bench 'Replace|Register|Wait' -benchtime 3x .; \
+		$(BENCH) -bench Silence -benchtime 1x .; \
 		$(BENCH) -bench BenchmarkData -benchtime 1x .; } | $(ROWS)
 
 # Try the decision on every cluster of up to seven members, and the simulator beside real etcd (long).

@@ -60,6 +60,7 @@ type chaos struct {
 	load    *load
 	undo    []func()
 	done    []string // the injected faults, for the log
+	timer   upkeepTimer
 	*observer
 }
 
@@ -157,6 +158,7 @@ func (c *chaos) loop(d time.Duration, f func() bool) bool {
 		for _, m := range c.nodes {
 			m.step()
 		}
+		c.timer.step(c.nodes)
 		c.note(c.nodes)
 		if f() {
 			return true

@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/format"
@@ -135,6 +136,8 @@ func matchText(h joiner.Health) string {
 	switch text := logState(h); {
 	case text == "":
 		return match
+	case h.Recorded > h.Stalled:
+		return fmt.Sprintf("%s%s (%s)", text, recordedText(h), match)
 	case h.Stalled > 0:
 		return fmt.Sprintf("%s for %s (%s)", text, h.Stalled.Round(), match)
 	default:
@@ -174,4 +177,12 @@ func hintText(h joiner.Hint) string {
 // whole token, so it is only for a user who has just given that token.
 func DiscoveryWithToken(d joiner.Discovery) string {
 	return strings.Replace(discoveryText(d), joiner.ShownToken(d.Token), d.Token, 1)
+}
+
+// recordedText says how long a log has stood still, if a record knows more than this host.
+func recordedText(h joiner.Health) string {
+	if h.Recorded <= h.Stalled {
+		return ""
+	}
+	return fmt.Sprintf(" for %s by the cluster's record", time.Duration(h.Recorded).Truncate(time.Second))
 }

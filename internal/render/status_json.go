@@ -154,7 +154,8 @@ func newMemberJSON(s joiner.Status, m joiner.Member) memberJSON {
 		DBQuota: format.OrNull(d.DBQuota), CertEnds: format.OrNull(d.CertificateEnds.UTC()),
 	}
 	if lag, known := s.Lag(m); known {
-		out.Following, out.Stalled, out.Lag = &h.Following, &h.Stalled, &lag
+		stalled := max(h.Stalled, h.Recorded)
+		out.Following, out.Stalled, out.Lag = &h.Following, &stalled, &lag
 	}
 	if n, known := d.Unapplied(); known {
 		out.Unapplied = &n

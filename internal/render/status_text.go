@@ -176,7 +176,7 @@ func logText(s joiner.Status, m joiner.Member) string {
 	case state == "":
 		return behind
 	default:
-		return state + ", " + behind
+		return state + recordedText(m.Health) + ", " + behind
 	}
 }
 

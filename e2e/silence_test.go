@@ -1,0 +1,128 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const byRecord = "by the cluster's record"
+
+// upkeep runs maintain on a host. It must say this of records, or with "" nothing.
+func (s *site) upkeep(h *cluster.Host, says string, more ...string) {
+	s.Helper()
+	r := s.command("maintain", h, more...).Wait()
+	if r.Code != 0 || !strings.Contains(r.Stdout, says) || says == "" && strings.Contains(r.Stdout, "record") {
+		s.Fatalf("want %q: %s", says, r)
+	}
+}
+
+// wantRecords counts the records of silence, and the leases: there are no others.
+func (s *site) wantRecords(c *clientv3.Client, want int) {
+	s.Helper()
+	keys, err := c.Get(s.Context(), joiner.SilenceKeys, clientv3.WithPrefix())
+	if err != nil {
+		s.Fatal(err)
+	}
+	leases, err := c.Leases(s.Context())
+	if err != nil || len(keys.Kvs) != want || len(leases.Leases) != want {
+		s.Fatalf("want %d records, got %v with the leases %v: %v", want, keys.Kvs, leases, err)
+	}
+}
+
+// awaitRecord waits until the only record of silence is older than a time.
+func (s *site) awaitRecord(c *clientv3.Client, age time.Duration) {
+	s.Helper()
+	s.lab.WaitFor("the record to age", func(ctx context.Context) error {
+		keys, err := c.Get(ctx, joiner.SilenceKeys, clientv3.WithPrefix())
+		if err != nil || len(keys.Kvs) != 1 {
+			return fmt.Errorf("records %v: %w", keys, err)
+		}
+		lease, err := c.TimeToLive(ctx, clientv3.LeaseID(keys.Kvs[0].Lease))
+		if err == nil && time.Duration(lease.GrantedTTL-lease.TTL-1)*time.Second <= age {
+			return fmt.Errorf("%d of %d seconds are left", lease.TTL, lease.GrantedTTL)
+		}
+		return err
+	})
+}
+
+// TestSilenceRecord follows a record from the timer to the removal of its member. A member that
+// returns and a new leader each end a record.
+func TestSilenceRecord(t *testing.T) {
+	t.Parallel()
+	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", etcds.Newest()) {
+		t.Run(version, func(t *testing.T) {
+			s := newSite(t, 3)
+			hosts := s.lab.Hosts(3, version)
+			s.found(hosts...)
+			leader := s.lab.WaitLeader(hosts...)
+			other, victim := without(hosts, leader)[0], without(hosts, leader)[1]
+			c := leader.Client()
+			const recorded, deleted = "done: record that member", "done: delete the outdated record"
+
+			victim.Kill()
+			s.upkeep(other, "would record that member", "--dry-run")
+			s.wantRecords(c, 0)
+			s.upkeep(other, recorded)
+			s.upkeep(leader, "")
+			s.wantRecords(c, 1)
+			victim.Resume()
+			s.lab.WaitHealthy(3, hosts...)
+			s.upkeep(other, deleted)
+			s.wantRecords(c, 0)
+
+			victim.Kill()
+			s.upkeep(other, recorded)
+			next, _ := leader.Membership().Of(other)
+			if _, err := c.MoveLeader(t.Context(), next.ID); err != nil {
+				t.Fatal(err)
+			}
+			s.upkeep(other, deleted)
+			s.wantRecords(c, 1)
+
+			const window = 6 * time.Second
+			s.awaitRecord(c, window)
+			deadAfter := fmt.Sprint("-dead-after=", window)
+			s.wantTexts(s.command("status", other).Wait(), 3, byRecord)
+			s.wantTexts(s.command("plan", s.lab.Host(version), deadAfter).Wait(), 0, "full-dead", byRecord)
+			r := s.lab.Elastic("evict", at([]*cluster.Host{leader, other}), deadAfter, victim.Name)
+			s.wantTexts(r, 0, "reason=evict-dead ", byRecord)
+			s.wantRecords(c, 0)
+		})
+	}
+}
+
+// TestUnsignedRecord: with auth on and no secret, a record counts only with the operator's consent.
+func TestUnsignedRecord(t *testing.T) {
+	t.Parallel()
+	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", etcds.Newest()) {
+		t.Run(version, func(t *testing.T) {
+			s := newSite(t, 3)
+			hosts := s.lab.Hosts(3, version)
+			s.found(hosts...)
+			leader := s.lab.WaitLeader(hosts...)
+			leader.EnableAuth()
+			without(hosts, leader)[0].Kill()
+			plain := as(t, cluster.Root)
+			consenting := append(slices.Clip(plain), "--trust-unsigned-records")
+
+			s.upkeep(leader, "", plain...)
+			s.upkeep(leader, "done: record that member", consenting...)
+			s.upkeep(leader, "", plain...)
+			s.awaitRecord(leader.Client(), 2*time.Second)
+			s.wantTexts(s.command("status", leader, consenting...).Wait(), 3, byRecord)
+			if r := s.command("status", leader, plain...).Wait(); r.Code != 3 || strings.Contains(r.Stdout, byRecord) {
+				t.Errorf("without consent: %s", r)
+			}
+		})
+	}
+}
