@@ -110,7 +110,7 @@ BENCH = go test -run '^$$' -timeout 20m
 bench: build etcd ## print the table of docs/performance.md, on an idle machine (10 minutes, 6 GB of disk)
 	@{ go test -count=1 -v -run '^TestRoundTrips' ./etcdapi; cd e2e; go test -count=1 -v -run '^TestJoinEntries$$' .; \
 		$(BENCH) -bench Size .; \
-		$(BENCH) -bench 'Join|Resume|Restart|BenchmarkFound|Generator|Reload' -benchtime 30x .; \
+		$(BENCH) -bench 'Join|Resume|Restart|BenchmarkFound|Generator|Reload|BenchmarkIdle' -benchtime 30x .; \
 		$(BENCH) -bench 'Replace|Register|Wait' -benchtime 3x .; \
 		$(BENCH) -bench Silence -benchtime 1x .; \
 		$(BENCH) -bench BenchmarkData -benchtime 1x .; } | $(ROWS)
