@@ -152,3 +152,22 @@ func TestNoSpaceMemberDown(t *testing.T) {
 		})
 	}
 }
+
+// TestNoSpaceLearner follows the advice for a learner, whose database etcd does not shrink.
+func TestNoSpaceLearner(t *testing.T) {
+	s, hosts := smallCluster(t, 1, someWithAuth(t))
+	h, learner := hosts[0], s.lab.Host(hosts[0].Version)
+	if _, err := h.TryAddLearner(t.Context(), learner.PeerURL()); err != nil {
+		t.Fatal(err)
+	}
+	learner.Start(append(learner.IdentityFlags(), "--initial-cluster="+cluster.InitialCluster(h, learner), "--initial-cluster-state=existing", smallQuota)...)
+	h.WaitMembers("a started learner", func(list cluster.Membership) bool {
+		m, _ := list.Of(learner)
+		return len(m.ClientURLs) > 0
+	})
+	s.overfills(h, oneKey)
+	s.wantInOrder(s.from(h, "maintain", "--nospace"), 78, "is a learner", "run elastic-etcd leave")
+	s.wantInOrder(learner.Elastic("leave"), 0)
+	s.wantInOrder(s.from(h, "maintain", "--nospace"), 0, "clear the alarm")
+	h.Put("after", "the alarm")
+}
