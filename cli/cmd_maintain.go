@@ -17,6 +17,7 @@ type maintainCmd struct {
 	dryRun  bool
 	noSpace bool
 	hashes  string
+	defrag  defragOptions
 }
 
 func maintainCommand(a *app) *cli.Command {
@@ -31,6 +32,9 @@ secret has founded, it switches auth on, once.
 
 Once a day it compares the hashes of the members. It fails for as long as one differs, and
 repairs nothing.
+
+It defragments the member of this host if much of its database is free: one member at a time,
+and never the leader. --defrag=now skips the thresholds and the window, and no rule of safety.
 
 --nospace is for a cluster that takes no writes because a database has reached its quota. On
 any host that reaches the cluster, it drops all old revisions, defragments the members in turn,
@@ -48,6 +52,9 @@ EXIT CODES:
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print what is due, and change nothing"},
 			&cli.BoolFlag{Name: "nospace", Destination: &cmd.noSpace, Usage: "free the space of a full cluster, and do nothing else"},
 			a.stringFlag(&cmd.hashes, "hashes", maintain.HashesDaily, "`when` to compare the hashes of the members: daily, now or no"),
+			a.stringFlag(&cmd.defrag.when, "defrag", "auto", "`when` to defragment this host's member: auto, now or no"),
+			a.stringFlag(&cmd.defrag.hours, "defrag-hours", "", "defragment only in this `window`, such as 22:30-04:00"),
+			a.stringFlag(&cmd.defrag.despite, "defrag-despite", "", "defragment despite these `risks`: few-members, defect"),
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		},
 		Action: a.withWholeConfig(cmd.run),
@@ -68,6 +75,10 @@ func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := maintain.CheckHashes(cmd.hashes); err != nil {
 		return err
 	}
+	defrag, err := cmd.defrag.read(cmd.env)
+	if err != nil {
+		return err
+	}
 	t, err := cmd.etcdUnit(ctx)
 	if err != nil {
 		return err
@@ -84,7 +95,10 @@ func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := cmd.confineHost(h, rightsToMaintain(h.Settings)); err != nil {
 		return err
 	}
-	run := maintain.Run{Host: h, DryRun: cmd.dryRun, Hashes: cmd.hashes}
+	if defrag != nil {
+		defrag.Quota = maintain.QuotaOf(t.Etcd)
+	}
+	run := maintain.Run{Host: h, Defrag: defrag, DryRun: cmd.dryRun, Hashes: cmd.hashes}
 	report, failed := run.All(ctx)
 	if len(report.Done) == 0 && !asJSON && (failed != nil || logging.UnderJournal()) { // no line every minute
 		return failed

@@ -24,7 +24,7 @@ type testCase struct {
 var verbs = map[string]func(Policy, Observation) []Plan{
 	"start": turn, "next": only(Decide), "plan": Foresee,
 	"promote": only(DecidePromotion), "leave": only(DecideLeave), "evict": RulesEvict.foresee, "hold": RulesHold.foresee, "repair": only(DecideRepair),
-	"restore": restoring, "upgrade": only(DecideUpgrade),
+	"restore": restoring, "defrag": ForeseeDefrag, "upgrade": only(DecideUpgrade),
 }
 
 func only(decide func(Policy, Observation) Plan) func(Policy, Observation) []Plan {

@@ -23,6 +23,7 @@ type args []datadriven.CmdArg
 // caseWords are the first words of a line. testdata/README.md explains them.
 var caseWords = map[string]func(*scene, args){
 	"host":         (*scene).readHost,
+	"defrag":       (*scene).readDefrag,
 	"after":        (*scene).readAfter,
 	"fresh":        disk(DiskFresh),
 	"data":         disk(DiskData),
@@ -141,6 +142,12 @@ func (s *scene) readHost(a args) {
 			s.set(&s.obs, arg)
 		}
 	}
+}
+
+// readDefrag reads the settings of a defragmentation.
+func (s *scene) readDefrag(a args) {
+	s.policy.Defrag = &Defrag{Run: "ours"}
+	s.set(s.policy.Defrag, a...)
 }
 
 // readEtcd reads the version of this host's etcd, with or without a patch level.

@@ -16,6 +16,7 @@ const (
 	RulesLeave   Rules = "leave"
 	RulesEvict   Rules = "evict"
 	RulesHold    Rules = "hold"
+	RulesDefrag  Rules = "defrag"
 	RulesRepair  Rules = "repair"
 	RulesRestore Rules = "restore"
 )
@@ -31,7 +32,7 @@ type Decision struct {
 // settle keeps in the policy what later observations no longer show.
 func (r Rules) settle(p Policy, o Observation) Policy {
 	switch r {
-	case RulesHold:
+	case RulesHold, RulesDefrag:
 		return p.settleHold(o)
 	case RulesLeave:
 		return p.SettleLeave(o)
@@ -52,6 +53,8 @@ func (r Rules) Decide(p Policy, o Observation) Plan {
 		return DecideEvict(p, o)
 	case RulesHold:
 		return DecideHold(p, o)
+	case RulesDefrag:
+		return DecideDefrag(p, o)
 	case RulesRepair:
 		return DecideRepair(p, o)
 	case RulesRestore:

@@ -68,6 +68,8 @@ func (c Cluster) after(p Policy, plan Plan) Cluster {
 		} else {
 			c.Intent = nil
 		}
+	case StepMoveLeader:
+		c.Leader = plan.Member.ID
 	case StepForget:
 		c.PendingJoin = nil
 	case StepPromote:

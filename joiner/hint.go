@@ -29,6 +29,7 @@ const (
 	flagDataCheck         ownFlag = "data-check"
 	flagDataDir           ownFlag = "data-dir"
 	flagDeadAfter         ownFlag = "dead-after"
+	flagDefragDespite     ownFlag = "defrag-despite"
 	flagDiscovery         ownFlag = "discovery"
 	flagEndpoints         ownFlag = "endpoints"
 	flagEtcdBinary        ownFlag = "etcd-binary"

@@ -35,6 +35,8 @@ type Intent struct {
 	Member    ID    `json:"member,omitzero"`
 	Process   int64 `json:"process,omitempty"`
 	FleetLock bool  `json:"fleet_lock,omitempty"`
+	// Run is set if the intent belongs to one run alone, and not to its host: see Defrag.Run.
+	Run string `json:"run,omitempty"`
 
 	// Lease and Revision identify the key in the cluster and are not stored in it.
 	// Revision is the modification revision of the key.
@@ -63,12 +65,17 @@ const (
 	ToEvict   Purpose = "evict"
 	ToRepair  Purpose = "repair" // updates the peer URLs of a member
 	ToStop    Purpose = "stop"   // etcd stops for a while, and the members stay the same
+
+	ToDefragment Purpose = "defragment" // etcd serves no client for a while
 )
 
 // shown says what the host does, for its own log.
 func (p Purpose) shown() string {
-	if p == ToStop {
+	switch p {
+	case ToStop:
 		return "the etcd of this host stops for a while"
+	case ToDefragment:
+		return "this host defragments its member"
 	}
 	return fmt.Sprintf("this host changes its membership (%s)", p)
 }
@@ -98,7 +105,7 @@ func OurLease(granted time.Duration) bool { return granted <= 2*IntentTime }
 // by reports whether the intent belongs to this host. The name distinguishes two hosts
 // that were configured with the same peer URLs by mistake.
 func (i *Intent) by(p Policy) bool {
-	return i.live() && i.Unclear == "" && sameURLs(i.PeerURLs, p.identity()) && i.Name == p.signature()
+	return i.live() && i.Unclear == "" && sameURLs(i.PeerURLs, p.identity()) && i.Name == p.signature() && i.Run == p.run()
 }
 
 // done reports whether the purpose of the intent is fulfilled, so that another host may
@@ -221,8 +228,11 @@ func (c Cluster) inFlightPlan() *Plan {
 		return wait(JoinInFlight, fmt.Sprintf("cannot read whether another host is changing the membership of cluster %s: %s", c.ID, i.Unclear), "let this host reach the client URLs of the members")
 	}
 	does := fmt.Sprintf("is changing the membership of cluster %s (%s)", c.ID, i.Purpose)
-	if i.Purpose == ToStop {
+	switch i.Purpose {
+	case ToStop:
 		does = "stops its etcd for a while, as for a reboot"
+	case ToDefragment:
+		does = "defragments its member"
 	}
 	return wait(JoinInFlight, fmt.Sprintf("host %q at %q %s: this host waits; without a sign of that host, the intent expires in %s",
 		i.Name, i.PeerURLs, does, i.Left.Round()), c.inFlightHint())
@@ -234,6 +244,8 @@ func (c Cluster) inFlightHint() string {
 	switch {
 	case i.Left > 2*Duration(IntentTime):
 		return "no host sets an intent for so long, unless the clock of an etcd 2.3 is wrong: delete the key " + IntentKey
+	case i.Purpose == ToDefragment:
+		return "wait until that is done; an intent that is not renewed expires"
 	case slices.ContainsFunc(c.Members, func(m Member) bool {
 		return m.Learner && m.Health.Reached != "" && sameURLs(m.PeerURLs, i.PeerURLs)
 	}):
@@ -264,7 +276,7 @@ func (o Observation) abandonPlan(p Policy) *Plan {
 		for _, m := range c.Members {
 			listed = listed || sameURLs(m.PeerURLs, p.identity()) && (c.Intent == nil || m.ID != c.Intent.Former)
 		}
-		if i := c.heldIntent(p); i != nil && (!listed || slices.Contains([]Purpose{ToRepair, ToLeave, ToEvict, ToStop}, i.Purpose)) {
+		if i := c.heldIntent(p); i != nil && (!listed || slices.Contains([]Purpose{ToRepair, ToLeave, ToEvict, ToStop, ToDefragment}, i.Purpose)) {
 			return c.release(*i)
 		}
 		if plan := c.forget(p); plan != nil && c.untouched() && c.ActivePendingJoin() == nil {
@@ -275,8 +287,12 @@ func (o Observation) abandonPlan(p Policy) *Plan {
 }
 
 func (c Cluster) release(i Intent) *Plan {
+	finished := "change of the membership"
+	if i.Purpose == ToDefragment {
+		finished = "turn to defragment"
+	}
 	return &Plan{Step: StepRelease, Reason: IntentRelease, Cluster: c.ID, Intent: &i,
-		Text: fmt.Sprintf("releasing the intent in cluster %s: this host has finished its change of the membership", c.ID)}
+		Text: fmt.Sprintf("releasing the intent in cluster %s: this host has finished its %s", c.ID, finished)}
 }
 
 // PendingJoinKey is the key of the join record. It has no lease: if a host dies between the

@@ -133,6 +133,8 @@ type Disk struct {
 	Warning string `json:"warning,omitempty"`
 	// Incoming counts the bytes that the running etcd has received of a raft snapshot.
 	Incoming int64 `json:"incoming,omitempty"`
+	// Free counts the free bytes beside the database. Only a defragmentation asks.
+	Free int64 `json:"free,omitempty"`
 	// ReadOnly is an etcd directory on a read-only file system, or "".
 	ReadOnly string `json:"read_only,omitempty"`
 	// Short explains where a new etcd would run out of disk space, or is "".

@@ -18,6 +18,7 @@ const (
 	StepUpdate     Step = "update"      // update the peer URLs of this host's member
 	StepArchive    Step = "archive"     // rename the data of a removed member
 	StepRecover    Step = "recover"     // make this host the only member, in its data
+	StepDefragment Step = "defragment"  // rewrite the database of this host's member; see RunDefrag
 	StepWatch      Step = "watch"       // collect evidence
 	StepWait       Step = "wait"        // wait for other hosts or for an operator
 	StepRefuse     Step = "refuse"      // end with an error
@@ -63,6 +64,8 @@ type Plan struct {
 	outlook outlook
 	// unconfirmed: the last step may have been done, but no observation shows it.
 	unconfirmed bool
+	// queued: the wait is for another defragmentation. unconsented: see NeedsConsent.
+	queued, unconsented bool
 
 	Cluster ID `json:"cluster,omitempty"` // the cluster to change
 	// Word lists the witnesses of the member list, if the step moves data, changes the

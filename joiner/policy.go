@@ -94,6 +94,8 @@ type Policy struct {
 	Standby bool `json:"standby,omitempty"`
 	// Restore is what elastic-etcd restore restores. Nil for all other commands.
 	Restore *Restoring `json:"restore,omitempty"`
+	// Defrag has the settings of a run that may defragment. Nil for all others.
+	Defrag *Defrag `json:"defrag,omitempty"`
 	// Former lists the members in its snapshot, and ClientURLs those that the settings give to this
 	// host's etcd. Only restore has them.
 	Former     []Member `json:"former,omitempty"`
@@ -129,6 +131,14 @@ func (p Policy) identity() []string {
 
 // signature returns the name that identifies this host's intent.
 func (p Policy) signature() string { return cmp.Or(p.OwnName, p.Name) }
+
+// run returns what identifies an intent that no other run on this host may use or release, or "".
+func (p Policy) run() string {
+	if p.Defrag == nil {
+		return ""
+	}
+	return p.Defrag.Run
+}
 
 // as returns the policy with the identity of this host's member.
 func (p Policy) as(m Member) Policy {

@@ -561,11 +561,11 @@ func (o Observation) onWord(plan Plan) Plan {
 	return plan
 }
 
-// Lasting reports whether a step moves data, changes the membership, or moves the
+// Lasting reports whether a step moves or rewrites data, changes the membership, or moves the
 // leadership.
 func (s Step) Lasting() bool {
 	switch s {
-	case StepRemove, StepAdd, StepPromote, StepUpdate, StepArchive, StepMoveLeader:
+	case StepRemove, StepAdd, StepPromote, StepUpdate, StepArchive, StepMoveLeader, StepDefragment:
 		return true
 	}
 	return false

@@ -119,6 +119,8 @@ func (d Decision) decided() string {
 		return host + "updates the peer URLs of member " + member + id
 	case joiner.StepMoveLeader:
 		return host + "passes the leadership to member " + member + id
+	case joiner.StepDefragment:
+		return host + "defragments member " + member + id
 	case joiner.StepArchive:
 		return host + "archives its data"
 	case joiner.StepEmit:

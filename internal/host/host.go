@@ -73,6 +73,8 @@ type Members interface {
 	KeepsSilences(ctx context.Context, cluster joiner.ID) bool
 	RecordSilence(ctx context.Context, s joiner.NewSilence) (written bool, err error)
 	ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.FoundSilence) error
+	DefragmentFollower(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	KeepIntent(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
 	Stir(ctx context.Context, cluster joiner.ID) error
 	Knock(ctx context.Context, as etcdapi.PeerDialer, members []joiner.Member) []joiner.PeerAnswer
 	Close()

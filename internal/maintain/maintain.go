@@ -26,13 +26,15 @@ var chores = []chore{
 	{"auth", switchAuthOn},
 	{"silence", recordSilence},
 	{"hashes", compareHashes},
+	{"defrag", defragment},
 }
 
 // Run is one run of all chores.
 type Run struct {
 	Host   *host.Host
 	DryRun bool
-	Hashes string // when to compare them
+	Defrag *joiner.Defrag // nil switches the defragmentation off
+	Hashes string         // when to compare them
 
 	report Report
 	chore  string // the one that runs

@@ -1,0 +1,37 @@
+package cli
+
+import (
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// defragOptions are the flags of maintain for its defragmentation.
+type defragOptions struct{ when, hours, despite string }
+
+// read returns the settings of the defragmentation, or nil if it is off.
+func (o defragOptions) read(env environ.Vars) (*joiner.Defrag, error) {
+	hours, err := joiner.ParseHours(o.hours)
+	if err != nil {
+		return nil, exit.Usagef("--defrag-hours: %w", err).About("defrag-hours")
+	}
+	d := &joiner.Defrag{Hours: hours, Now: o.when == "now"}
+	for word := range strings.FieldsSeq(strings.ReplaceAll(o.despite, ",", " ")) {
+		risk := joiner.Risk(word)
+		if risk != joiner.RiskFewMembers && risk != joiner.RiskDefect {
+			return nil, exit.Usagef("--defrag-despite: %q is neither %s nor %s", word, joiner.RiskFewMembers, joiner.RiskDefect).About("defrag-despite")
+		}
+		d.Despite = append(d.Despite, risk)
+	}
+	switch variable := environ.OfFlag("defrag"); {
+	case d.Now && env.Get(variable) == "now":
+		return nil, exit.Usagef("%s=now would defragment every minute: remove it, and run: elastic-etcd maintain --defrag=now", variable).About("defrag")
+	case o.when == "no":
+		return nil, nil
+	case !d.Now && o.when != "auto" && o.when != "":
+		return nil, exit.Usagef("--defrag: %q is not one of auto, now, no", o.when).About("defrag")
+	}
+	return d, nil
+}

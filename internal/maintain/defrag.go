@@ -1,0 +1,146 @@
+package maintain
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// QuotaOf returns the quota of the database that etcd's settings name, or zero.
+func QuotaOf(etcd etcdconf.Config) int64 {
+	quota, _ := strconv.ParseInt(etcd.Get("quota-backend-bytes"), 0, 64) // without one, the member is asked
+	return quota
+}
+
+// defragment gives the free space of this host's database back, if enough of it is free.
+func defragment(ctx context.Context, r *Run) error {
+	if r.Defrag == nil {
+		return nil
+	}
+	o, err := r.look()
+	if err != nil {
+		return err
+	}
+	w, p := measured{r.Host}, r.defragPolicy(ctx, o)
+	if o, err = w.withFreeSpace(o); err != nil {
+		return err
+	}
+	switch plans := joiner.ForeseeDefrag(p, o); {
+	case plans[0].Step == joiner.StepDone:
+		return nil
+	case r.DryRun || plans[0].Final():
+		return r.foreseen(plans)
+	}
+	plan, err := r.Host.Run(ctx, func(ctx context.Context, _ joiner.Policy, _ joiner.World) (joiner.Plan, error) {
+		return joiner.RunDefrag(ctx, p, w)
+	})
+	switch {
+	case err != nil:
+		return err
+	case plan.Step != joiner.StepDefragment:
+		return r.notDefragmented(plan)
+	}
+	return r.carryOutDefrag(ctx, p, plan)
+}
+
+// defragPolicy adds what only this run knows. It reads the quota from the member's metrics only if
+// nothing else names it, and if it can matter.
+func (r *Run) defragPolicy(ctx context.Context, o joiner.Observation) joiner.Policy {
+	p, d := r.Host.Settings.Policy, *r.Defrag
+	d.Run, d.Began = rand.Text(), joiner.TimeOfDay(time.Now())
+	if own := ownMember(p, o); d.NeedsQuota(own.Details) {
+		d.Quota = r.Host.API.WithQuotas(ctx, []joiner.Member{own})[0].Details.DBQuota
+	}
+	p.Defrag = &d
+	return p
+}
+
+// ownMember returns this host's member, or the zero value.
+func ownMember(p joiner.Policy, o joiner.Observation) joiner.Member {
+	s, _ := joiner.StatusOf(p, o)
+	for _, m := range s.Cluster.Members {
+		if m.ID == s.Self {
+			return m
+		}
+	}
+	return joiner.Member{}
+}
+
+// measured is a host whose observations have the free space of its disk.
+type measured struct{ *host.Host }
+
+func (m measured) Observe(ctx context.Context) (joiner.Observation, error) {
+	o, err := m.Host.Observe(ctx)
+	if err != nil {
+		return o, err
+	}
+	return m.withFreeSpace(o)
+}
+
+func (m measured) withFreeSpace(o joiner.Observation) (_ joiner.Observation, err error) {
+	if o.Disk.Running {
+		if o.Disk.Free, err = datadir.FreeBesideDatabase(m.Settings.Policy.DataDir); err != nil {
+			return o, fmt.Errorf("read the free space of the data dir: %w", err)
+		}
+	}
+	return o, nil
+}
+
+// foreseen reports the steps of a dry run, or what is in their way.
+func (r *Run) foreseen(plans []joiner.Plan) error {
+	for _, plan := range plans {
+		switch m := plan.Member; plan.Step {
+		case joiner.StepMoveLeader:
+			r.Did("move the leadership to member %s (%q)", m.ID, m.Name)
+		case joiner.StepDefragment:
+			r.Did("defragment member %s (%q): %s of %s are in use", m.ID, m.Name, format.Bytes(m.Details.DBInUse), format.Bytes(m.Details.DBSize))
+			return nil
+		}
+	}
+	return r.notDefragmented(plans[len(plans)-1])
+}
+
+// notDefragmented returns the error for a plan that ends without a defragmentation. To withhold
+// consent is the operator's right, so the timer does not fail for it.
+func (r *Run) notDefragmented(plan joiner.Plan) error {
+	text := logging.WithHint(fmt.Sprintf("%s (%s)", plan.Text, plan.Reason), plan.Hint)
+	switch {
+	case plan.Step == joiner.StepDone:
+		return nil
+	case !plan.NeedsConsent() || r.Defrag.Now:
+		return exit.With(plan.Exit, errors.New(text)).WithHintFlags(plan.HintFlags())
+	case r.DryRun || r.isNews(plan.Text):
+		r.Host.Reporter.Log.Warnf("a defragmentation is due, but %s (%s)", plan.Text, plan.Reason)
+		r.Host.Reporter.Log.Warnf("what to do: %s", environ.InFile(plan.Hint, plan.HintFlags()))
+	}
+	return nil
+}
+
+// consentFile is in the directory of the history. It has the last request for consent.
+const consentFile = "defrag-consent"
+
+// isNews reports whether the last request for consent had another text, and remembers this one.
+// A host that cannot remember asks each time.
+func (r *Run) isNews(text string) bool {
+	dir := decisionlog.Dir(r.Host.Settings.HistoryDir)
+	if dir == "" {
+		return true
+	}
+	changed, err := atomicfile.Write(filepath.Join(dir, consentFile), []byte(text+"\n"), 0o600)
+	return changed || err != nil
+}
