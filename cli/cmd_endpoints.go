@@ -59,6 +59,17 @@ EXIT CODES:
 	})
 }
 
+// endpointsChoreFlags are the flags of maintain for its endpoints file.
+func (a *app) endpointsChoreFlags(f *endpoints.File) []cli.Flag {
+	return []cli.Flag{
+		a.stringFlag(&f.Path, "endpoints-file", "", "keep the voters' client URLs current in this `file`"),
+		a.stringFlag(&f.Format.Kind, "endpoints-format", "text", "`text|env|json`: format of that file"),
+		a.stringFlag(&f.Format.Variable, "endpoints-variable", endpoints.DefaultVariable, "`name` of the variable in it"),
+		a.boolFlag(&f.Format.NoScheme, "endpoints-no-scheme", false, "write HOST:PORT instead of URLs"),
+		a.stringFlag(&f.Program, "endpoints-run", "", "run this `program` after a change of that file"),
+	}
+}
+
 // confineWithFile is confineHost for a command that may also write an endpoints file. It does nothing
 // if a program follows, which may need other rights.
 func (a *app) confineWithFile(h *host.Host, r sandbox.Rights, f endpoints.File) error {

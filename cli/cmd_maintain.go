@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/endpoints"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/logging"
@@ -17,6 +18,7 @@ type maintainCmd struct {
 	dryRun  bool
 	noSpace bool
 	hashes  string
+	file    endpoints.File
 	defrag  defragOptions
 }
 
@@ -29,6 +31,8 @@ func maintainCommand(a *app) *cli.Command {
 		Description: `elastic-etcd-maintain.timer runs it every minute. It renews the certificates from the secret
 after half of their lifetime, which needs no quorum and no restart. In a cluster that a
 secret has founded, it switches auth on, once.
+
+With --endpoints-file it keeps that file current, as elastic-etcd endpoints --write does.
 
 Once a day it compares the hashes of the members. It fails for as long as one differs, and
 repairs nothing.
@@ -48,7 +52,7 @@ EXIT CODES:
     0   nothing was due, or it is done
    75   something is due and must wait: the next run tries again
    78   something needs a human`,
-		Flags: []cli.Flag{
+		Flags: append([]cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print what is due, and change nothing"},
 			&cli.BoolFlag{Name: "nospace", Destination: &cmd.noSpace, Usage: "free the space of a full cluster, and do nothing else"},
 			a.stringFlag(&cmd.hashes, "hashes", maintain.HashesDaily, "`when` to compare the hashes of the members: daily, now or no"),
@@ -56,7 +60,7 @@ EXIT CODES:
 			a.stringFlag(&cmd.defrag.hours, "defrag-hours", "", "defragment only in this `window`, such as 22:30-04:00"),
 			a.stringFlag(&cmd.defrag.despite, "defrag-despite", "", "defragment despite these `risks`: few-members, defect"),
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
-		},
+		}, a.endpointsChoreFlags(&cmd.file)...),
 		Action: a.withWholeConfig(cmd.run),
 	})
 }
@@ -92,13 +96,14 @@ func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
 	if !cmd.dryRun { // promote may have come before etcd had data
 		cmd.spendMark(h.Settings)
 	}
-	if err := cmd.confineHost(h, rightsToMaintain(h.Settings)); err != nil {
+	if err := cmd.confineWithFile(h, rightsToMaintain(h.Settings), cmd.file); err != nil {
 		return err
 	}
 	if defrag != nil {
 		defrag.Quota = maintain.QuotaOf(t.Etcd)
 	}
-	run := maintain.Run{Host: h, Defrag: defrag, DryRun: cmd.dryRun, Hashes: cmd.hashes}
+	cmd.file.Env, cmd.file.Log = cmd.env, cmd.stderr
+	run := maintain.Run{Host: h, Endpoints: cmd.file, Defrag: defrag, DryRun: cmd.dryRun, Hashes: cmd.hashes}
 	report, failed := run.All(ctx)
 	if len(report.Done) == 0 && !asJSON && (failed != nil || logging.UnderJournal()) { // no line every minute
 		return failed

@@ -124,6 +124,43 @@ func TestEndpointsOfOtherCluster(t *testing.T) {
 	f.want(0, stranger.ClientURL())
 }
 
+// TestEndpointsProgram: the program runs until it has succeeded once, by the command and by maintain.
+func TestEndpointsProgram(t *testing.T) {
+	s := newSite(t, 1)
+	h := s.lab.Host(etcds.Some(t.Name())[0])
+	s.found(h)
+	for name, args := range map[string]func(file, program string) []string{
+		"endpoints": func(file, program string) []string {
+			return []string{"endpoints", "-endpoints=" + h.ClientURL(), "--write=" + file, "--run=" + program}
+		},
+		"maintain": func(file, program string) []string {
+			return slices.Concat([]string{"maintain", "--endpoints-file=" + file, "--endpoints-run=" + program}, h.IdentityFlags(), s.flags(h))
+		},
+	} {
+		dir := t.TempDir()
+		f, program := &follower{T: t, lab: s.lab, file: filepath.Join(dir, "a; b")}, filepath.Join(dir, "program")
+		// It fails the first time.
+		if err := os.WriteFile(program, []byte("#!/bin/sh\ncat \"$1\" >>\"$0.log\"\n[ $(wc -l <\"$0.log\") -gt 1 ]\n"), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if f.args = args(f.file, program); name == "maintain" {
+			r := s.lab.Elastic(append(f.args, "--dry-run")...)
+			if files, _ := os.ReadDir(dir); len(files) != 1 || !strings.Contains(r.Stdout, "would write "+h.ClientURL()) {
+				t.Errorf("a dry run leaves %v: %s", files, r)
+			}
+		}
+		for _, code := range []int{1, 0, 0} {
+			f.want(code, h.ClientURL())
+		}
+		if log, _ := os.ReadFile(program + ".log"); string(log) != strings.Repeat(h.ClientURL()+"\n", 2) {
+			t.Errorf("%s: the program has read %q", name, log)
+		}
+	}
+	if r := s.command("endpoints", h, "-o=env").Wait(); r.Stdout != "ETCDCTL_ENDPOINTS="+h.ClientURL()+"\n" {
+		t.Errorf("on the member: %s", r)
+	}
+}
+
 // TestEndpointsForPatroni: with use_proxies, a reload takes no new hosts, and a restart with the
 // variable does.
 func TestEndpointsForPatroni(t *testing.T) {

@@ -131,7 +131,8 @@ func unanswered(failures []joiner.Failure) error {
 // it is followed even if it is not the last one.
 func OfMember(p joiner.Policy, o joiner.Observation, tls bool) (List, error) {
 	s, _ := joiner.StatusOf(p, o)
-	if !s.Quorum || !s.Backed || s.Cluster.ID != o.Disk.ClusterID {
+	own := slices.ContainsFunc(s.Cluster.Word, func(w joiner.Witness) bool { return w.Member == o.Disk.MemberID }) // a cluster of one has no other witness
+	if !s.Quorum || !s.Backed && !own || s.Cluster.ID != o.Disk.ClusterID {
 		return List{}, unanswered(o.Failures)
 	}
 	return ListOf(s.Cluster, tls)

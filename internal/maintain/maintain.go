@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/sttts/elastic-etcd/internal/endpoints"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -25,6 +26,7 @@ var chores = []chore{
 	{"certificates", renewCertificates},
 	{"auth", switchAuthOn},
 	{"silence", recordSilence},
+	{"endpoints", writeEndpoints},
 	{"hashes", compareHashes},
 	{"defrag", defragment},
 }
@@ -35,6 +37,8 @@ type Run struct {
 	DryRun bool
 	Defrag *joiner.Defrag // nil switches the defragmentation off
 	Hashes string         // when to compare them
+	// Endpoints is the file to keep current, if it has a path.
+	Endpoints endpoints.File
 
 	report Report
 	chore  string // the one that runs
