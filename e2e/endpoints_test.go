@@ -182,7 +182,7 @@ func TestEndpointsForPatroni(t *testing.T) {
 	hosts[0].Kill()
 	s.wantPostgresReadOnly(patroni)
 
-	hosts[1].Remove(lost.ID) // Patroni 3.0.2 does not start while the first of its hosts is down
+	hosts[1].Remove(lost.ID)                // Patroni 3.0.2 does not start while the first of its hosts is down
 	s.lab.ReloadPatroni(patroni, kept, old) // the variable counts, not the file
 	r := s.lab.Elastic("endpoints", "-endpoints="+hosts[1].ClientURL(), "-o=env", "--variable=PATRONI_ETCD3_HOSTS", "--no-scheme")
 	s.lab.RestartPatroni(patroni, strings.TrimSpace(r.Stdout))
