@@ -59,7 +59,7 @@ func (f *fleet) freesSpace(m *machine.Machine) {
 	f.foundsAlone(m, "ETCD_QUOTA_BACKEND_BYTES=16000000")
 	m.Shell("while " + write + "; do :; done")
 	f.typed(m, "etcdctl alarm list", "0", "NOSPACE")
-	f.follow(m, "docs/operations.md", "## Free space in the database")
+	f.follow(m, "docs/operations.md", "When a database reaches")
 	f.typed(m, write, "0", "OK")
 }
 
