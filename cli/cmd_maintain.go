@@ -32,6 +32,8 @@ func maintainCommand(a *app) *cli.Command {
 after half of their lifetime, which needs no quorum and no restart. In a cluster that a
 secret has founded, it switches auth on, once.
 
+It records in the cluster that a member is down, so that no later command waits -dead-after anew.
+
 With --endpoints-file it keeps that file current, as elastic-etcd endpoints --write does.
 
 Once a day it compares the hashes of the members. It fails for as long as one differs, and

@@ -206,6 +206,9 @@ type decision struct {
 func (w *tracer) readHistory(host int, h *cluster.Host) error {
 	files, _ := filepath.Glob(h.Dir() + "/history/*/*.json")
 	for _, file := range files {
+		if filepath.Base(filepath.Dir(file)) == "hashes" { // what maintain remembers
+			continue
+		}
 		text, err := os.ReadFile(file)
 		if err != nil {
 			return err
