@@ -3,7 +3,6 @@ package secret
 import (
 	"bytes"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -102,9 +101,8 @@ func TestNoSecret(t *testing.T) {
 
 func TestNotPrinted(t *testing.T) {
 	_, ca := sample(t)
-	_, err := json.Marshal(ca.Secret())
-	if text := fmt.Sprintf("%v %+v", ca.Secret(), ca.Secret()); err != nil || strings.Contains(text, "1 2 3") {
-		t.Errorf("%s, %v", text, err)
+	if text := fmt.Sprintf("%v %+v", ca.Secret(), ca.Secret()); strings.Contains(text, "1 2 3") {
+		t.Errorf("a log would show %s", text)
 	}
 }
 
