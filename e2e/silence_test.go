@@ -12,6 +12,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -123,6 +124,48 @@ func TestUnsignedRecord(t *testing.T) {
 			if r := s.command("status", leader, plain...).Wait(); r.Code != 3 || strings.Contains(r.Stdout, byRecord) {
 				t.Errorf("without consent: %s", r)
 			}
+		})
+	}
+}
+
+// TestSignedRecord: with a secret, the record of another host counts, and one without its signature
+// does not.
+func TestSignedRecord(t *testing.T) {
+	t.Parallel()
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
+		t.Run(version, func(t *testing.T) {
+			s := newSite(t, 3)
+			hosts := s.lab.Hosts(3, version)
+			l := newSameLine(s, hosts)
+			l.boot(founding, "flags", hosts, "--new")
+			l.waitVoters(3)
+			hosts[2].Kill()
+			c, err := clientv3.New(clientv3.Config{Endpoints: []string{"https://" + hosts[0].Addr + ":2379"}, TLS: l.cas().ClientTLS(secret.Admin())})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
+			s.lab.WaitFor("a record", func(context.Context) error { // the leader may have died
+				if r := l.run(hosts[0], "maintain").Wait(); !strings.Contains(r.Stdout, "record that member") {
+					return fmt.Errorf("%s", r)
+				}
+				return nil
+			})
+			s.awaitRecord(c, 2*time.Second)
+			s.wantTexts(l.run(hosts[1], "status").Wait(), 3, byRecord)
+
+			keys, err := c.Get(t.Context(), joiner.SilenceKeys, clientv3.WithPrefix())
+			if err != nil {
+				t.Fatal(err)
+			}
+			unsigned, _, _ := strings.Cut(string(keys.Kvs[0].Value), `,"signatures"`)
+			if _, err := c.Put(t.Context(), string(keys.Kvs[0].Key), unsigned+"}", clientv3.WithIgnoreLease()); err != nil {
+				t.Fatal(err)
+			}
+			if r := l.run(hosts[1], "status", "--trust-unsigned-records").Wait(); r.Code != 3 || strings.Contains(r.Stdout, byRecord) {
+				t.Errorf("without a signature: %s", r)
+			}
+			s.wantTexts(l.run(hosts[1], "maintain").Wait(), 0, "record that member")
 		})
 	}
 }
