@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -217,7 +218,7 @@ func (h *host) start(config *joiner.EtcdConfig) bool {
 // watchStart wants that a host does not start the data that a recovery left behind, if a member
 // of the recovered cluster could tell it when it looked.
 func (h *host) watchStart(s *server) {
-	if h.looked.Sub(h.c.disturbed) < recently || h.c.troubles[s.url].name == unread.name {
+	if h.looked.Sub(h.c.disturbed) < recently || strings.Contains(h.c.troubles[s.url].name, unread.name) {
 		return
 	}
 	tell := slices.DeleteFunc(slices.Clone(h.asked), func(o *server) bool {
@@ -235,7 +236,7 @@ func (h *host) watchStart(s *server) {
 func (h *host) watchSplit(s *server) {
 	for _, a := range h.answers {
 		recovered := a.Cluster == s.cluster && a.from.disk.keys.mark != nil && !s.sharesRecovery(a.from)
-		heard := !a.Alone && !a.learner && h.vouchesFor(a.from.url, s) && h.c.troubles[s.url].name != otherCA.name
+		heard := !a.Alone && !a.learner && h.vouchesFor(a.from.url, s) && !strings.Contains(h.c.troubles[s.url].name, otherCA.name)
 		if recovered && heard && s.splitsFrom(a.Members) {
 			h.c.fault("etcd starts on the data of member %x, which can form a cluster beside that of member %x", s.id, a.Member)
 		}
