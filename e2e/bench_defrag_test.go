@@ -29,7 +29,7 @@ func BenchmarkDefrag(b *testing.B) {
 		var runs []*cluster.Running
 		for _, h := range hosts {
 			runs = append(runs, lab.ElasticStart(cluster.Command{Env: asOperators, Timeout: 5 * time.Minute,
-				Args: slices.Concat([]string{"maintain", "--defrag=now"}, h.IdentityFlags())}))
+				Args: slices.Concat([]string{"maintain", "--defrag=now", "--hashes=no"}, h.IdentityFlags())}))
 		}
 		for _, run := range runs {
 			if r := run.Wait(); r.Code != 0 {
@@ -89,10 +89,12 @@ func longestWithoutRenewal(b *testing.B, hosts []*cluster.Host, work func()) (lo
 	for _, h := range hosts {
 		c := h.Client()
 		repeat(func() { _, _ = c.Put(ctx, "/load", h.Name) }) // a write may fail at a change of the leader
-		repeat(func() {
-			if _, err := c.KeepAliveOnce(ctx, lease.ID); err == nil {
-				renewed()
-			}
+		repeat(func() { // each by itself: one that finds no leader sleeps for an election timeout, while later ones succeed
+			clients.Go(func() {
+				if _, err := c.KeepAliveOnce(ctx, lease.ID); err == nil {
+					renewed()
+				}
+			})
 		})
 	}
 	work()

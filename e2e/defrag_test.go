@@ -46,7 +46,7 @@ func TestDefragInTurn(t *testing.T) {
 			load := s.startLoad(hosts)
 			var runs []*cluster.Running
 			for _, h := range hosts {
-				runs = append(runs, s.command("maintain", h))
+				runs = append(runs, s.defrag(h))
 			}
 			for i, run := range runs {
 				if r := run.Wait(); r.Code != 0 || !strings.Contains(r.Stdout, "done: defragment member") {
@@ -102,10 +102,10 @@ func TestDefragSlow(t *testing.T) {
 			_ = syscall.Kill(run.Pid(), syscall.SIGKILL)
 			run.Wait()
 			s.expireIntent(others[0])
-			s.wantWait(s.command("maintain", others[0], "--defrag=now"), "quorum-at-risk") // etcd goes on
+			s.wantWait(s.defrag(others[0], "--defrag=now"), "quorum-at-risk") // etcd goes on
 			letGo()
 			s.wantEnd(s.command("hold", slow).Wait(), 0, "hold-done")
-			s.wantWait(s.command("maintain", slow, "--defrag=now"), "join-in-flight")
+			s.wantWait(s.defrag(slow, "--defrag=now"), "join-in-flight")
 			if err := hasKey(t.Context(), slow, joiner.HoldKey); err != nil {
 				t.Errorf("the operator's hold: %v", err)
 			}
@@ -127,7 +127,7 @@ func TestDefragConsent(t *testing.T) {
 			t.Errorf("want a request for consent: %v, got %s", says, r)
 		}
 	}
-	if r := s.command("maintain", h, "--defrag=now", "--defrag-despite=few-members").Wait(); r.Code != 78 || !strings.Contains(r.Stderr, "defrag-corrupts") {
+	if r := s.defrag(h, "--defrag=now", "--defrag-despite=few-members").Wait(); r.Code != 78 || !strings.Contains(r.Stderr, "defrag-corrupts") {
 		t.Errorf("want the defect to be named, got %s", r)
 	}
 	s.wantUpkeep(h, "done: defragment member", "-defrag-despite=few-members,defect", history)
@@ -139,9 +139,15 @@ func TestDefragConsent(t *testing.T) {
 	}
 }
 
+// defrag starts maintain without its daily comparison, which would report, too.
+func (s *site) defrag(h *cluster.Host, more ...string) *cluster.Running {
+	s.Helper()
+	return s.command("maintain", h, append(more, "--hashes=no")...)
+}
+
 func (s *site) wantUpkeep(h *cluster.Host, prints string, more ...string) cluster.Result {
 	s.Helper()
-	r := s.command("maintain", h, more...).Wait()
+	r := s.defrag(h, more...).Wait()
 	if r.Code != 0 || !strings.Contains(r.Stdout, prints) {
 		s.Fatalf("want %q, got %s", prints, r)
 	}
@@ -165,7 +171,7 @@ func (s *site) slowDefrag(h *cluster.Host) (run *cluster.Running, letGo func()) 
 	if err != nil {
 		s.Fatal(err)
 	}
-	run = s.command("maintain", h, "--defrag=now")
+	run = s.defrag(h, "--defrag=now")
 	s.lab.WaitFor("etcd to write its copy", func(context.Context) error {
 		if copies, _ := filepath.Glob(filepath.Join(h.DataDir, "member/snap/db.tmp.*")); len(copies) == 0 {
 			return fmt.Errorf("there is none: %s", run.Log())
