@@ -112,8 +112,12 @@ func TestNoSpaceLiveKeys(t *testing.T) {
 	s, hosts := smallCluster(t, 1, someWithAuth(t))
 	h := hosts[0]
 	h.Put("/service/\x1b[2J/leader", "n1")
-	s.overfills(h, func(n int) string { return fmt.Sprint("/app/events/", n) })
-	s.wantInOrder(h.Elastic("maintain", "--nospace", "-endpoints="+h.ClientURL()), 78, `"/app/": `, `"/app/events/": `, `"/service/\x1b[2J/": `, "live keys fill the quota")
+	var r cluster.Result
+	for round := 0; r.Code == 0 && round < 10; round++ { // at first, free pages may be a tenth of the file
+		s.overfills(h, func(n int) string { return fmt.Sprint("/app/events/", round, "-", n) })
+		r = h.Elastic("maintain", "--nospace", "-endpoints="+h.ClientURL())
+	}
+	s.wantInOrder(r, 78, `"/app/": `, `"/app/events/": `, `"/service/\x1b[2J/": `, "live keys fill the quota")
 	s.wantFull(h)
 	if _, err := h.Client().Delete(t.Context(), "/app/events/", clientv3.WithPrefix()); err != nil {
 		t.Fatal(err)

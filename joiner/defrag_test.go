@@ -1,0 +1,20 @@
+package joiner
+
+import (
+	"testing"
+	"time"
+)
+
+// TestDefragGivesUpItsTurn: a run that ends releases its own intent, and not that of another run on
+// the same host.
+func TestDefragGivesUpItsTurn(t *testing.T) {
+	for run, released := range map[string]bool{"ours": true, "other": false} {
+		c := cluster("healthy healthy healthy")
+		own := c.Members[0]
+		c.Intent = &Intent{Name: own.Name, PeerURLs: own.PeerURLs, Purpose: ToDefragment, Run: run, Left: Duration(time.Minute)}
+		plan := ownData(c).abandonPlan(Policy{Defrag: &Defrag{Run: "ours"}}.as(own))
+		if (plan != nil && plan.Step == StepRelease) != released {
+			t.Errorf("the intent of the run %q: %+v", run, plan)
+		}
+	}
+}
