@@ -54,7 +54,7 @@ func (a *app) checkConfig(ctx context.Context, c *cli.Command) error {
 	if conf == nil {
 		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: write /etc/elastic-etcd/elastic-etcd.conf, as in /usr/share/elastic-etcd/elastic-etcd.conf.example"))
 	}
-	all := findings(ctx, conf, err)
+	all := append(findings(ctx, conf, err), upkeepFindings(conf)...)
 	write := conf.WriteFindings
 	if asJSON {
 		write = conf.WriteFindingsJSON

@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"cmp"
+	"strconv"
+
+	"github.com/sttts/elastic-etcd/internal/backup"
+	"github.com/sttts/elastic-etcd/internal/endpoints"
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/maintain"
+)
+
+// upkeepFindings returns the values that maintain and snapshot save refuse. No start of etcd reads
+// them, so they would only show when a timer fails.
+func upkeepFindings(conf *hostconf.Config) []hostconf.Finding {
+	env := conf.Variables()
+	value := func(flag string) string { return env.Get(environ.OfFlag(flag)) }
+	var all []hostconf.Finding
+	note := func(err error) {
+		if err != nil {
+			all = append(all, hostconf.Finding{Text: conf.Locate(err).Error()})
+		}
+	}
+
+	_, err := defragOptions{when: value("defrag"), hours: value("defrag-hours"), despite: value("defrag-despite")}.read(env)
+	note(err)
+	note(maintain.CheckHashes(cmp.Or(value("hashes"), maintain.HashesDaily)))
+	if value("endpoints-file") != "" {
+		f := endpoints.Format{Kind: cmp.Or(value("endpoints-format"), "text"), Variable: cmp.Or(value("endpoints-variable"), endpoints.DefaultVariable)}
+		note(f.Check("--endpoints-format", "--endpoints-variable"))
+	}
+	if keep := value("snapshot-keep"); keep != "" {
+		if n, err := strconv.ParseInt(keep, 0, 0); err != nil || n < 1 {
+			note(exit.Usagef("--keep: %q is not a whole number of at least 1", keep).About("snapshot-keep"))
+		}
+	}
+	if keys := value("snapshot-recipient"); keys != "" {
+		if err := (backup.Recipients{keys}).Check(); err != nil {
+			note(exit.Usagef("%w", err).About("snapshot-recipient"))
+		}
+	}
+	return all
+}
