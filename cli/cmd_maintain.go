@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/urfave/cli/v3"
 
@@ -78,11 +80,9 @@ func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
 	if cmd.noSpace {
 		return cmd.freeSpace(ctx, asJSON)
 	}
-	if err := maintain.CheckHashes(cmd.hashes); err != nil {
-		return err
-	}
 	defrag, err := cmd.defrag.read(cmd.env)
-	if err != nil {
+	if err = cmp.Or(maintain.CheckHashes(cmd.hashes), err); err != nil {
+		cmd.renewAnyway(ctx)
 		return err
 	}
 	t, err := cmd.etcdUnit(ctx)
@@ -114,4 +114,17 @@ func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
 		return exit.Unexpected(fmt.Errorf("write the report: %w", err))
 	}
 	return failed
+}
+
+// renewAnyway renews the certificates in a run that ends with a wrong setting of another chore. A
+// typing error there must not let them expire. The next good run reports what fails here.
+func (cmd *maintainCmd) renewAnyway(ctx context.Context) {
+	t, err := cmd.etcdUnit(ctx)
+	if err != nil {
+		return
+	}
+	defer t.Close()
+	if s, err := t.MemberSettings(cmd.options, cmd.env, cmd.hostRoot); err == nil && s.Certs != nil && !cmd.dryRun {
+		_, _ = s.Certs.Renew(time.Now())
+	}
 }

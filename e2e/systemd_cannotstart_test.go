@@ -33,6 +33,7 @@ func TestSystemdCannotStart(t *testing.T) {
 		f.unitsAreJudged(m)
 
 		_, mend, _ := strings.Cut(m.Shell("elastic-etcd check-config || true"), ": run ")
+		mend, _, _ = strings.Cut(mend, "\n")
 		m.Shell(mend + "\nsystemctl restart etcd")
 		f.wantMembers(first, first, m)
 		for _, m := range []*machine.Machine{first, m} {

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
@@ -79,7 +80,7 @@ func (f File) Write(l List, m *Memory) (changed bool, err error) {
 		return false, err
 	}
 	if changed, err = atomicfile.Update(f.Path, f.Format.Render(l), 0o644); err != nil {
-		return false, exit.WriteFailed(err)
+		return false, writeFailed(err)
 	}
 	return changed, nil
 }
@@ -104,7 +105,16 @@ func (f File) remember(m Memory) error {
 		_, err = atomicfile.Update(f.memoryPath(), append(text, '\n'), 0o644)
 	}
 	if err != nil {
-		return exit.WriteFailed(err)
+		return writeFailed(err)
 	}
 	return nil
+}
+
+// writeFailed classifies the error of a write. Under a timer, a read-only place is the sandbox of the
+// unit, and "not now" would hide that for good.
+func writeFailed(err error) error {
+	if errors.Is(err, syscall.EROFS) {
+		return exit.Refused(fmt.Errorf("%w: choose a file below /var, or add its directory to ReadWritePaths= of the unit", err))
+	}
+	return exit.WriteFailed(err)
 }
