@@ -284,11 +284,13 @@ func deleteAndCompact(t testing.TB, lab *cluster.Lab, prefix string, hosts ...*c
 	}
 }
 
+// dbSize returns the space of the database on the disk. Its length says less: at the next write,
+// bbolt adds a hole of 16 MB.
 func dbSize(t testing.TB, h *cluster.Host) int64 {
 	t.Helper()
 	info, err := os.Stat(filepath.Join(h.DataDir, "member/snap/db"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return info.Size()
+	return info.Sys().(*syscall.Stat_t).Blocks * 512
 }
