@@ -85,7 +85,8 @@ func (p Policy) settleEvict(o Observation) Policy {
 // evict removes a dead member, or watches one that may be dead. It returns nil if none of
 // several is dead.
 func (j joining) evict(some []Member) *Plan {
-	m, v := j.suspect(some)
+	others := slices.DeleteFunc(slices.Clone(some), j.runsOnThisHost)
+	m, v := j.suspect(others)
 	switch v {
 	case dead:
 		return j.evictDead(m)
@@ -94,8 +95,8 @@ func (j joining) evict(some []Member) *Plan {
 	case unknowable:
 		return noEvidence(j.c, m)
 	}
-	if i := slices.IndexFunc(some, j.mayHaveDied); i >= 0 {
-		return watchingMember(j.c, some[i], "other members name it as leader")
+	if i := slices.IndexFunc(others, j.mayHaveDied); i >= 0 {
+		return watchingMember(j.c, others[i], "other members name it as leader")
 	}
 	if j.p.Evicts == "" || len(some) == 0 {
 		return nil
@@ -118,12 +119,26 @@ func (j joining) keepAlive(m Member) *Plan {
 	if verdictOn(j.p, j.c, m) == starting {
 		return j.c.inFlightPlan()
 	}
-	life := "it follows the leader's log"
-	if m.Health.Reached != "" {
-		life = "it answers at " + m.Health.Reached
+	life := "it " + signOfLife(m)
+	if m.Health.Reached == "" && j.runsOnThisHost(m) {
+		life = "its etcd runs on this host"
 	}
 	return refuse(EvictAlive, fmt.Sprintf("member %s of cluster %s is not dead: %s", describe(m), j.c.ID, life),
 		"to take out a member that runs, run on its host: elastic-etcd leave")
+}
+
+// signOfLife says what shows that a member is alive.
+func signOfLife(m Member) string {
+	if m.Health.Reached != "" {
+		return "answers at " + m.Health.Reached
+	}
+	return "follows the leader's log"
+}
+
+// runsOnThisHost reports whether the etcd of a member holds the lock of this host's data dir. That is
+// as good as an answer, which a host may not get from its own member.
+func (j joining) runsOnThisHost(m Member) bool {
+	return j.o.Disk.Running && j.o.Disk.MemberID == m.ID
 }
 
 func (j joining) evicted() *Plan {

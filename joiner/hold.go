@@ -14,7 +14,7 @@ func DecideHold(p Policy, o Observation) Plan {
 	s, found := StatusOf(p, o)
 	own, _ := s.Cluster.member(s.Self)
 	switch {
-	case !p.Releases && !s.Quorum && o.withoutEtcd(p) && own.Health.Reached == "": // a reboot may bring it back
+	case !p.Releases && !s.Quorum && o.isStopped(p, own): // a reboot may bring it back
 		return *mayStopNow(fmt.Sprintf("no etcd runs on the data dir %q", p.DataDir))
 	case !found:
 		return WhyNot(p, o)
@@ -23,13 +23,20 @@ func DecideHold(p Policy, o Observation) Plan {
 	case p.Releases:
 		return *s.withoutHold(p)
 	}
-	return *s.Cluster.unlessHeld(p, s.hold(p))
+	return *s.Cluster.unlessHeld(p, s.hold(p, o.isStopped(p, own)))
 }
 
 // withoutEtcd reports whether no etcd runs on this host. If the data dir is empty, one may run on
 // another, unless the unit of etcd names it.
 func (o Observation) withoutEtcd(p Policy) bool {
-	return !o.Disk.Running && (o.Disk.State != DiskFresh || p.DataDirOfUnit)
+	return !o.Disk.Running && o.Disk.Unread == "" && (o.Disk.State != DiskFresh || p.DataDirOfUnit)
+}
+
+// isStopped reports whether this host's member is known not to run. Only the data dir can show that.
+// Silence cannot: the others may reach a member that its own host does not, as when the name of the
+// host resolves to another address there.
+func (o Observation) isStopped(p Policy, own Member) bool {
+	return o.withoutEtcd(p) && own.Health.Reached == ""
 }
 
 // settleHold gives the policy the name and the peer URLs of this host's member, by which the
@@ -42,7 +49,7 @@ func (p Policy) settleHold(o Observation) Policy {
 	return p
 }
 
-func (s Status) hold(p Policy) *Plan {
+func (s Status) hold(p Policy, stopped bool) *Plan {
 	c := s.Cluster
 	m, listed := c.member(s.Self)
 	may, why := s.MayStop()
@@ -53,7 +60,7 @@ func (s Status) hold(p Policy) *Plan {
 		return c.atRisk("a stop of this host's etcd", "start a member that is down")
 	case !may:
 		return wait(QuorumAtRisk, "this host's etcd may not stop: "+why, statusHint)
-	case !listed || m.Learner || !s.Takes(m) && m.Health.Reached == "": // its etcd is down already
+	case !listed || m.Learner || (stopped && !s.Takes(m)):
 		return mayStopNow(why)
 	case c.deniesIntent():
 		return c.denial(p, "record that its etcd stops")

@@ -54,7 +54,7 @@ func (c Cluster) takeHold(p Policy, self Member) *Plan {
 	if c.Hold != nil {
 		want.HoldRevision = c.Hold.Revision
 	}
-	if _, own := c.Holder(); !own {
+	if recorded := c.Hold != nil && c.Hold.Member == self.ID && !c.Hold.Restarted; !recorded {
 		return c.claim(IntentClaim, want, fmt.Sprintf("claiming the intent in cluster %s: %s", c.ID, ToStop.shown()))
 	}
 	want.FleetLock = want.FleetLock && c.Hold.FleetLock // else the client would release the hold of an operator

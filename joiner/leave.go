@@ -31,15 +31,18 @@ func decideLeave(p Policy, o Observation) *Plan {
 	case o.runsCopy(given, m):
 		return refuse(LeaveUnclear, fmt.Sprintf("an etcd runs here on the data of member %s, but that member answers at %s: one of the two hosts has a copy of the data, and the removal would end both", describe(m), m.Health.Reached),
 			"if the copy is here, stop etcd, and run: elastic-etcd repair; if this host gets a new address, restart etcd first: systemctl restart "+p.unitName())
-	case o.Disk.State == DiskData && !o.Disk.Running && m.Health.Reached != "":
-		return refuse(LeaveUnclear, fmt.Sprintf("no etcd runs on the data dir %q, but its member %s answers at %s: this host has a copy of the data of another one", p.DataDir, describe(m), m.Health.Reached),
+	case o.mayRunCopy(given, c, m):
+		return wait(LeaveUnclear, fmt.Sprintf("an etcd runs here on the data of member %s, which is alive, is listed at %q, and does not answer this host: it may run there, and this host may have a copy of its data", describe(m), m.PeerURLs),
+			"let this host reach that member: elastic-etcd status shows why it does not")
+	case o.Disk.State == DiskData && !o.Disk.Running && (m.Health.Reached != "" || c.participates(m)):
+		return refuse(LeaveUnclear, fmt.Sprintf("no etcd runs on the data dir %q, but its member %s %s: this host has a copy of the data of another one", p.DataDir, describe(m), signOfLife(m)),
 			"to archive the copy, run: elastic-etcd repair; to take the member out, run elastic-etcd leave on its host")
 	case !m.Learner && c.voters() == 1:
 		return refuse(LeaveLast, fmt.Sprintf("member %s is the last voter of cluster %s", describe(m), c.ID),
 			"to shut down the cluster, stop etcd and keep or archive its data dir")
 	case c.Denied != nil:
 		return joining{p, o, c}.admitted()
-	case !c.safeToRemove(m):
+	case !c.safeToLeave(m):
 		return c.atRisk("the removal of this host", "start the other members first")
 	}
 	if plan := cmp.Or(c.heldAgainst(m), c.ensureIntent(p, Intent{Purpose: ToLeave})); plan != nil {
@@ -109,6 +112,19 @@ func (o Observation) isSelf(p Policy, m Member) bool {
 // that of this host. A copy may have started while no quorum answered.
 func (o Observation) runsCopy(p Policy, m Member) bool {
 	return o.Disk.Running && p.Announces && onHosts(m.Health.Reached, m.PeerURLs) && !onHosts(m.Health.Reached, p.PeerURLs)
+}
+
+// mayRunCopy is runsCopy for a member that is alive, and does not show this host where.
+func (o Observation) mayRunCopy(p Policy, c Cluster, m Member) bool {
+	listedHere := slices.ContainsFunc(m.PeerURLs, func(u string) bool { return onHosts(u, p.PeerURLs) })
+	return o.Disk.Running && p.Announces && !listedHere && m.Health.Reached == "" && verdictOn(p, c, m) == alive
+}
+
+// safeToLeave is safeToRemove for this host's member. The other one of two voters may be forged,
+// whether or not the own one answers.
+func (c Cluster) safeToLeave(own Member) bool {
+	leavesOneUnverified := !own.Learner && c.voters() == 2 && c.mayBeForged()
+	return c.safeToRemove(own) && !leavesOneUnverified
 }
 
 func left(p Policy, c Cluster) *Plan {

@@ -72,7 +72,8 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	}
 	c := s.Cluster
 	s.Data, s.Unread = o.dataIn(c, s.Quorum), o.Disk.Unread
-	s.Self, s.Identified = o.selfIn(p, c, s.Data), o.identifies(p)
+	s.Self = o.selfIn(p, c, s.Data)
+	s.Identified = o.identifies(p, s.Self)
 	s.CertificateEnds = o.Preflight.CertificateEnds
 	s.Backed = len(o.Disk.Members) == 0 || o.Disk.Trusts(c)
 	s.Voters, s.Healthy, s.Newest = c.voters(), s.taking(), c.newest()
@@ -84,9 +85,10 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 }
 
 // identifies reports whether the data or the peer URLs say which member belongs to this host. An
-// etcd that runs on unreadable data may be a member with other URLs.
-func (o Observation) identifies(p Policy) bool {
-	return o.Disk.State == DiskData || p.Announces && !(o.Disk.State == DiskDamaged && o.Disk.Running)
+// etcd on data that is damaged or was not read may be a member with other URLs.
+func (o Observation) identifies(p Policy, self ID) bool {
+	mayRunUnlisted := o.Disk.Running || (o.Disk.Unread != "" && self == 0)
+	return o.Disk.State == DiskData || (p.Announces && !mayRunUnlisted)
 }
 
 // taking counts the healthy voters.

@@ -19,7 +19,7 @@ func DecideUpgrade(p Policy, o Observation) Plan {
 	}
 	own, _ := s.Cluster.member(s.Self)
 	u := upgrading{joining{p.settleHold(o), o, s.Cluster}, s, own}
-	return *first(u.known, u.runsAlready, u.oneMinor, u.storageReady, u.withoutDefect, u.v2Gone, u.noAlarm, u.alone, u.othersHealthy, u.mayStop)
+	return *first(u.known, u.runsAlready, u.oneMinor, u.ownKnown, u.storageReady, u.withoutDefect, u.v2Gone, u.noAlarm, u.alone, u.othersHealthy, u.mayStop)
 }
 
 // upgrading is a host whose etcd is to be replaced.
@@ -96,6 +96,17 @@ func (c Cluster) older(to Version) *Plan {
 		return wait(VersionDowngrade, text+" until its downgrade is prepared", "wait some seconds, while all members run")
 	}
 	return refuse(VersionSkew, text, fmt.Sprintf("save a snapshot (elastic-etcd snapshot save), then run: etcdctl downgrade validate %[1]s && etcdctl downgrade enable %[1]s", to))
+}
+
+// ownKnown waits until this host's etcd has told its release and the version of its data, unless it is
+// stopped or the minor stays. The rules for defects and for a downgrade rest on both.
+func (u upgrading) ownKnown() *Plan {
+	sameMinor := u.o.EtcdVersion == u.c.Version && !u.c.Downgrading
+	if u.own.ID == 0 || sameMinor || u.own.release().Known() || u.o.isStopped(u.p, u.own) {
+		return nil
+	}
+	return wait(VersionUnknown, fmt.Sprintf("this host's member %s did not tell its version, so it is not known whether etcd %s may follow it", describe(u.own), u.o.EtcdVersion),
+		"let this host reach the client URL of its own member: elastic-etcd status shows why it does not")
 }
 
 // storageReady waits until a newer etcd has converted the data of this host for the older

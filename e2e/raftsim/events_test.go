@@ -36,6 +36,7 @@ var events = map[string]func(h *history, s *server){
 	"prepare": (*history).prepare,
 	"spare":   (*history).spare,
 	"hide":    (*history).hide,
+	"misname": (*history).misname,
 	"crash":   (*history).crash,
 	"mute": func(h *history, _ *server) {
 		if h.token {
@@ -96,7 +97,7 @@ var events = map[string]func(h *history, s *server){
 }
 
 // often are the events of random scripts, some more than once.
-var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "prepare", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "namesake", "unpromoted", "twice", "spare", "spare", "ruin", "maintain", "maintain", "outage", "outage", "misrecord"}
+var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "prepare", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "namesake", "unpromoted", "twice", "spare", "spare", "ruin", "maintain", "maintain", "outage", "outage", "misrecord", "misname"}
 
 // mayLose reports whether one more disk may be lost for good. A quorum of the voters must keep
 // theirs: without it, the cluster can be lost, whatever anyone does. A host that is about to take
@@ -367,6 +368,19 @@ func (h *history) hide(s *server) {
 		if url != s.url && len(h.busy) == 1 {
 			h.note("%s does not reach %s", url, s.name)
 			h.c.unseen[link{url, s.url}] = true
+		}
+	}
+}
+
+// misname lets a host lose the way to its own member, which all others reach. It reboots, and so does
+// the next host.
+func (h *history) misname(s *server) {
+	h.note("%s does not reach its own member", s.name)
+	h.c.unseen[link{s.url, s.url}] = true
+	next := h.c.servers[(slices.Index(h.c.servers, s)+1)%len(h.c.servers)]
+	for _, s := range slices.Compact([]*server{next, s}) {
+		if s.runs() {
+			h.asks(s.url, "reboots", (*host).reboot)
 		}
 	}
 }
