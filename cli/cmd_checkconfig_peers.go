@@ -7,7 +7,6 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
 	"github.com/sttts/elastic-etcd/internal/logging"
@@ -23,7 +22,7 @@ func peerFindings(ctx context.Context, s settings.Settings) (all []hostconf.Find
 	if s.Dialer == nil || s.Dialer.Cert == "" && !s.Dialer.AutoTLS {
 		return nil
 	}
-	s.Etcd, s.SkipsDeniedData = etcdbin.Source{Given: true}, true // its version does not matter
+	s.SkipsDeniedData = true
 	quiet := logrus.New()
 	quiet.SetOutput(io.Discard)
 	h, err := host.New(s, logging.NewReporter(quiet))
@@ -33,8 +32,9 @@ func peerFindings(ctx context.Context, s settings.Settings) (all []hostconf.Find
 	defer h.Close()
 	ctx, cancel := context.WithTimeout(ctx, peerCheckTimeout)
 	defer cancel()
-	for _, a := range h.CheckPeers(ctx) {
-		all = append(all, hostconf.Finding{Place: a.Certificate, Text: a.String(), Warning: !a.Rejects})
+	failed, tolerated := h.CheckPeers(ctx)
+	for _, a := range failed {
+		all = append(all, hostconf.Finding{Place: a.Certificate, Text: a.String(), Warning: !a.Rejects || tolerated})
 	}
 	return all
 }

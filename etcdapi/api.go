@@ -50,6 +50,8 @@ type Config struct {
 	// ClientTLS and PeerTLS, if set, are used instead of reading Client and Peer, for certificates
 	// that are signed in memory. The files must be named all the same: they appear in messages.
 	ClientTLS, PeerTLS *tls.Config
+	// CipherSuites are offered besides Go's defaults, for members that accept only these.
+	CipherSuites []uint16
 	// PeerAutoTLS reports that the members have --peer-auto-tls. Peer is then not used.
 	PeerAutoTLS bool
 	// As are the credentials for clusters with auth on.
@@ -130,6 +132,10 @@ func New(cfg Config) (*API, error) {
 	peerTLS, peerDates, err := cfg.peerFiles().loadUnless(cfg.PeerTLS)
 	if err != nil {
 		return nil, fmt.Errorf("TLS to peer ports: %w", err)
+	}
+	if len(cfg.CipherSuites) > 0 {
+		suites := withDefaultSuites(cfg.CipherSuites)
+		clientTLS.CipherSuites, peerTLS.CipherSuites = suites, suites
 	}
 	resolved := &dialed{open: dialShortLived, at: map[string]string{}, asked: map[string]time.Time{}}
 	a := &API{

@@ -34,8 +34,26 @@ type PeerDialer struct {
 	// AllowedCNs and AllowedHostnames restrict the members that it dials, too.
 	AllowedCNs, AllowedHostnames []string
 	MinVersion, MaxVersion       uint16
+	// CipherSuites are those of TLS 1.2 that it offers. nil means Go's defaults.
+	CipherSuites []uint16
+	// ServerCert and ServerKey are the pair with which it listens, if Cert and Key are another one.
+	ServerCert, ServerKey string
 	// From is the source address, if etcd does not leave that to the kernel.
 	From net.IP
+}
+
+// In returns the dialer of an etcd of this release, which ignores the settings that it does not have.
+func (d PeerDialer) In(etcd joiner.Release) PeerDialer {
+	if etcd.Major != 3 {
+		return d
+	}
+	if etcd.Minor == 4 && d.ServerCert != "" {
+		d.Cert, d.Key = d.ServerCert, d.ServerKey
+	}
+	if (etcd.Minor == 4 && etcd.Patch < 25) || (etcd.Minor == 5 && etcd.Patch < 8) {
+		d.MinVersion, d.MaxVersion = 0, 0
+	}
+	return d
 }
 
 // Knock asks the peer ports of the members as this host's etcd would. It leaves out a member
@@ -176,9 +194,10 @@ func exchange(conn net.Conn, req *http.Request, listen time.Duration) error {
 // config returns the TLS configuration of etcd, which records what it sees.
 func (k knocker) config(to *url.URL, seen *meeting) *tls.Config {
 	return &tls.Config{
-		ServerName: to.Hostname(),
-		MinVersion: cmp.Or(k.MinVersion, tls.VersionTLS12),
-		MaxVersion: k.MaxVersion,
+		ServerName:   to.Hostname(),
+		MinVersion:   cmp.Or(k.MinVersion, tls.VersionTLS12),
+		MaxVersion:   k.MaxVersion,
+		CipherSuites: k.CipherSuites,
 		// VerifyConnection verifies instead, since the CA of etcd may be unknown. A knock sends
 		// no secret, and nothing is taken from its answer.
 		InsecureSkipVerify: true,

@@ -209,6 +209,9 @@ func readLine(line string) ([]variable, error) {
 		return nil, errors.New("the line has a NUL byte, so systemd would ignore the whole file: save it as UTF-8, not as UTF-16")
 	}
 	line = strings.TrimRight(line, "\r")
+	if isCommentAfterBOM(line) {
+		return nil, nil
+	}
 	var p envParser
 	p.read(line)
 	switch p.state {
@@ -221,6 +224,19 @@ func readLine(line string) ([]variable, error) {
 		return nil, notAssignment(line)
 	}
 	return p.found, checkLine(line, p.found)
+}
+
+// isCommentAfterBOM reports whether a line has a byte order mark, and then at most a comment. systemd
+// takes it for a variable with a bad name, and ignores it, unless its value runs on.
+func isCommentAfterBOM(line string) bool {
+	rest, marked := strings.CutPrefix(line, "\ufeff")
+	if !marked || strings.Contains(rest, "\r") {
+		return false
+	}
+	var p envParser
+	p.read(line + "\n")
+	rest = strings.TrimLeft(rest, " \t")
+	return (rest == "" || rest[0] == '#' || rest[0] == ';') && p.state == beforeName && isText(line)
 }
 
 // checkLine refuses other names and several assignments. systemd ends a line at a

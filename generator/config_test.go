@@ -34,6 +34,7 @@ func TestConfigLines(t *testing.T) {
 		{"ETCD_X =a", "", "on one line"},
 		{"\vETCD_X=a", "", "on one line"},
 		{"\u00a0ETCD_X=a", "", "on one line"},
+		{"\ufeff# a=\"b", "", "byte order mark"},
 		{"\ufeffETCD_X=a", "", "byte order mark"},
 		{"export ETCD_X=a", "", "remove that word"},
 		{"PATH=/x", "", "on one line"},

@@ -18,7 +18,8 @@ type Slip struct {
 	Line int
 	Name string // of the variable
 	Why  string // the cause, and what to do. It never quotes the value, which may be a secret
-	// Doubtful is set for a password or a command, in which any character may be meant.
+	// Doubtful is set if the line may be meant, or if it does no harm to the cluster. If etcd ends
+	// on its value, the check of etcd's settings finds that.
 	Doubtful bool
 }
 
@@ -42,9 +43,10 @@ func addSlips(all []Slip, file, text string) []Slip {
 		slip := Slip{File: file, Line: t.line, Name: t.name}
 		if t.assigns && isEnvName(t.name) {
 			all = slices.DeleteFunc(all, func(s Slip) bool { return s.Name == t.name })
-			slip.Why, slip.Doubtful = t.misread(), isFreeText(t.name)
+			slip.Why, slip.Doubtful = t.misread()
 		} else {
-			slip.Name, slip.Why = ignored(t.name)
+			slip.Name, slip.Why = ignored(t)
+			slip.Doubtful = !placesMember(slip.Name)
 		}
 		if slip.Why != "" && isSetting(slip.Name) {
 			all = append(all, slip)
@@ -59,19 +61,29 @@ func isSetting(name string) bool {
 	return strings.HasPrefix(name, "ELASTIC_ETCD_") && isEnvName(name) || slices.Contains(EtcdVariables(), name)
 }
 
+// placesMember reports whether a variable says which member a host is, where its data is, or where
+// it is reached. A wrong value there replaces a healthy member, or adds one that is of no use.
+func placesMember(name string) bool {
+	return slices.Contains([]string{
+		"ETCD_NAME", "ETCD_DATA_DIR", "ETCD_WAL_DIR", "ETCD_CONFIG_FILE",
+		"ETCD_INITIAL_ADVERTISE_PEER_URLS", "ETCD_LISTEN_PEER_URLS", "ETCD_ADVERTISE_CLIENT_URLS", "ETCD_LISTEN_CLIENT_URLS",
+	}, strings.TrimPrefix(name, "ELASTIC_"))
+}
+
+// isFreeText reports whether any character may be meant in the value of a variable.
 func isFreeText(name string) bool {
 	last := name[strings.LastIndexByte(name, '_')+1:]
-	return slices.Contains([]string{"PASSWORD", "SECRET", "USER", "COMMAND"}, last)
+	return slices.Contains([]string{"PASSWORD", "SECRET", "USER", "COMMAND", "JSON"}, last)
 }
 
 // ignored returns the variable that a line was meant to set, and why systemd ignores the line.
-func ignored(text string) (name, why string) {
-	if name, is := strings.CutPrefix(text, "\ufeff"); is {
+func ignored(t typed) (name, why string) {
+	if name, is := strings.CutPrefix(t.name, "\ufeff"); is {
 		return name, "is not set, because the file starts with a byte order mark: save it as UTF-8 without BOM"
 	}
-	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" \t:\u00a0", r) })
+	words := strings.FieldsFunc(t.name, func(r rune) bool { return strings.ContainsRune(" \t:\u00a0", r) })
 	switch {
-	case len(words) == 2 && words[0] == "export":
+	case len(words) == 2 && words[0] == "export" && t.assigns:
 		return words[1], `is not set, because systemd ignores a line with "export": remove that word`
 	case len(words) > 0:
 		return words[0], "is not set, because the line is not NAME=value"
@@ -133,7 +145,7 @@ func (t *typed) add(c byte, from, to envState) {
 type habit struct {
 	pattern  *regexp.Regexp
 	inQuotes bool // it is a slip in double quotes, too
-	anywhere bool // it is odd even in a password or a command
+	anywhere bool // it is odd even in free text
 	why      string
 }
 
@@ -154,14 +166,14 @@ var habits = sync.OnceValue(func() []habit {
 		{re(`\{\{.*\}\}`), true, false, "has a template that was not filled in: write the value itself" + orQuote},
 		{re(`[ \t]\w*ETCD_\w+=`), false, false, "is followed by another variable, which systemd takes as a part of the value: give each a line of its own"},
 		{re(`;\s*$`), false, false, `ends with ";", which systemd takes as a part of the value: remove it` + orQuote},
-		{re(`["']`), false, false, "has a quote that is not at the start of its value, which systemd takes as a part of the value: quote the whole value, or none of it"},
+		{re(`"|(^|\W)'|'(\W|$)`), false, false, "has a quote that is not at the start of its value, which systemd takes as a part of the value: quote the whole value, or none of it"},
 	}
 })
 
 // misread returns why the value is not what its author meant, or "".
-func (t typed) misread() string {
+func (t typed) misread() (why string, doubtful bool) {
 	if !slices.ContainsFunc(t.expanded, isOdd) {
-		return ""
+		return "", false
 	}
 	for _, h := range habits() {
 		value := t.bare
@@ -169,10 +181,21 @@ func (t typed) misread() string {
 			value = t.expanded
 		}
 		if (h.anywhere || !isFreeText(t.name)) && h.pattern.Match(value) {
-			return h.why
+			return h.why, !t.harms()
 		}
 	}
-	return ""
+	return "", false
+}
+
+// harms reports whether a misread value would misplace the member: by itself, or because it has
+// swallowed the assignment of another variable.
+func (t typed) harms() bool {
+	for _, word := range strings.Fields(string(t.expanded)) {
+		if name, _, assigns := strings.Cut(word, "="); assigns && placesMember(name) {
+			return true
+		}
+	}
+	return placesMember(t.name)
 }
 
 // isOdd reports whether a byte is one without which no habit matches.

@@ -45,15 +45,37 @@ func (o Observation) Peers(p Policy) []Member {
 	})
 }
 
-// welcome refuses if a running member rejects this host's etcd at its peer port, and waits if none
+// ToleratesRejections reports whether the members that reject this host's etcd at their peer ports leave it
+// enough to work with. etcd starts if one member answers, but it gets its log from the leader, and
+// it is of little use if it cannot follow most of those who may lead next.
+func (o Observation) ToleratesRejections(p Policy) bool {
+	peers := o.Peers(p)
+	accepting, rejecting := 0, 0
+	for _, a := range o.Preflight.Peers {
+		_, runs := memberIn(peers, a.Member)
+		leads := slices.ContainsFunc(o.Clusters, func(c Cluster) bool { return c.Leader == a.Member })
+		switch {
+		case !runs:
+		case a.Rejects && leads:
+			return false
+		case a.Rejects:
+			rejecting++
+		case a.Error == "":
+			accepting++
+		}
+	}
+	return accepting >= rejecting
+}
+
+// welcome refuses if the running members reject this host's etcd at their peer ports, and waits if none
 // answers there. Only a host that wants to join depends on it.
 func (j joining) welcome() *Plan {
 	var silent []PeerAnswer
-	peers := j.o.Peers(j.p)
+	peers, tolerated := j.o.Peers(j.p), j.o.ToleratesRejections(j.p)
 	for _, a := range j.o.Preflight.Peers {
 		m, runs := memberIn(peers, a.Member)
 		switch text := fmt.Sprintf("this host's etcd could not connect to member %s: %s", describe(m), a); {
-		case !runs || a.Error == "":
+		case !runs || a.Error == "", a.Rejects && tolerated:
 		case !a.Rejects:
 			silent = append(silent, a)
 		case a.Dated:

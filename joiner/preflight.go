@@ -23,6 +23,8 @@ type Preflight struct {
 	Peers []PeerAnswer `json:"peers,omitempty"`
 	// Slips describes the lines of the settings that do not mean what they seem to.
 	Slips []string `json:"slips,omitempty"`
+	// Doubts describes what may be wrong with the settings, or may be meant. They are only warnings.
+	Doubts []string `json:"doubts,omitempty"`
 	// Unstartable lists the files and settings on which this host's etcd would fail.
 	Unstartable []Fault `json:"unstartable,omitempty"`
 	// Undeliverable explains why the decision cannot be passed to etcd, or is "".
@@ -40,6 +42,8 @@ type Fault struct {
 	Dated bool `json:"dated,omitempty"`
 	// Passing reports that the problem may go away by itself, as a file may still be delivered.
 	Passing bool `json:"passing,omitempty"`
+	// Doubtful reports that the members may accept the certificate all the same.
+	Doubtful bool `json:"doubtful,omitempty"`
 }
 
 func (f Fault) String() string { return f.What + ": " + f.Wrong }
@@ -48,7 +52,7 @@ func (f Fault) String() string { return f.What + ": " + f.Wrong }
 // before the first change, as an etcd that is added and never starts costs the members
 // quorum.
 func (j joining) clearToJoin() *Plan {
-	return first(j.o.asMeant, j.admitted, j.o.writable, j.o.roomy, j.o.deliverable, j.p.named, j.reachable, j.sameScheme, j.o.certified, j.o.launchable, j.o.resolved, j.dialable, j.welcome, j.noAlarm, j.listable, j.version, j.withoutV2)
+	return first(j.o.asMeant, j.admitted, j.o.writable, j.o.roomy, j.o.deliverable, j.p.named, j.reachable, j.sameScheme, j.certifiedToJoin, j.o.launchable, j.o.resolved, j.dialable, j.welcome, j.noAlarm, j.listable, j.version, j.withoutV2)
 }
 
 // writable refuses if the data dir is read-only: etcd could never start.
@@ -98,7 +102,7 @@ func (o Observation) launchable() *Plan {
 // mayMove returns a refusal if the peer URLs of this host's member must not be updated.
 // A cluster migrates from http to https by such updates.
 func (j joining) mayMove() *Plan {
-	return first(j.admitted, j.o.deliverable, j.reachable, j.keepsTLS, j.o.certified, j.o.resolved)
+	return first(j.admitted, j.o.deliverable, j.reachable, j.keepsTLS, j.o.certifiedBeyondDoubt, j.o.resolved)
 }
 
 // keepsTLS refuses to go back to http while all others use https: the setting is out of date.
@@ -176,12 +180,28 @@ func (j joining) others() []string {
 	return urls
 }
 
+// certified refuses a peer certificate that no member could accept.
 func (o Observation) certified() *Plan {
-	if len(o.Preflight.Certificate) == 0 {
+	return refuseCertificate(slices.DeleteFunc(slices.Clone(o.Preflight.Certificate), func(f Fault) bool { return f.Doubtful }))
+}
+
+// certifiedBeyondDoubt is for a change of a running cluster whose members have not seen the certificate.
+func (o Observation) certifiedBeyondDoubt() *Plan { return refuseCertificate(o.Preflight.Certificate) }
+
+// certifiedToJoin leaves a doubt to the members if they were shown the certificate: see welcome.
+func (j joining) certifiedToJoin() *Plan {
+	if slices.ContainsFunc(j.o.Preflight.Peers, func(a PeerAnswer) bool { return strings.HasPrefix(a.URL, "https://") }) {
+		return j.o.certified()
+	}
+	return j.o.certifiedBeyondDoubt()
+}
+
+func refuseCertificate(found []Fault) *Plan {
+	if len(found) == 0 {
 		return nil
 	}
-	text := "the members would reject the peer certificate of this host: " + faults(o.Preflight.Certificate)
-	if !slices.ContainsFunc(o.Preflight.Certificate, func(f Fault) bool { return !f.Dated }) {
+	text := "the members would reject the peer certificate of this host: " + faults(found)
+	if !slices.ContainsFunc(found, func(f Fault) bool { return !f.Dated }) {
 		return notNow(PeerCertificate, text, "renew the certificate, or correct the clock of this host")
 	}
 	return refuse(PeerCertificate, text,
@@ -226,7 +246,7 @@ func faults(list []Fault) string {
 // Warnings returns problems that do not stop the decision. A host with data resumes
 // despite them.
 func Warnings(p Policy, o Observation) []string {
-	list := slices.Concat(o.dataWarnings(p), o.Preflight.Slips)
+	list := slices.Concat(o.dataWarnings(p), o.Preflight.Slips, o.Preflight.Doubts)
 	if own, bad := find(p.PeerURLs, local); bad && !o.onOneMachine(p) {
 		list = append(list, fmt.Sprintf("this host advertises %s: other hosts cannot reach this address", own))
 	}

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
@@ -56,6 +57,13 @@ func (p Peer) Check(urls []string, now time.Time) (faults []joiner.Fault, ends t
 		return faults, ends
 	}
 	more, callerEnds := caller.pair(roots, nil, []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}, now)
+	// The members are shown only the caller's certificate before a join, so their answer says
+	// nothing of another CA that has signed only the server's.
+	if caller != (Files{}) && len(more) == 0 {
+		for i, f := range faults {
+			faults[i].Doubtful = f.Doubtful && !strings.HasPrefix(f.Wrong, unsigned)
+		}
+	}
 	if !callerEnds.IsZero() && callerEnds.Before(ends) {
 		ends = callerEnds
 	}
@@ -74,11 +82,15 @@ func (f Files) pair(roots *x509.CertPool, hosts []string, uses []x509.ExtKeyUsag
 	if err := certfile.InDate(chain[0], now); err != nil {
 		faults = append(faults, joiner.Fault{What: f.Cert, Wrong: err.Error(), Dated: true})
 	}
-	for _, check := range []error{names(chain[0], hosts), usage(chain[0], uses), signed(chain, roots, now)} {
-		if check != nil {
-			faults = append(faults, joiner.Fault{What: f.Cert, Wrong: check.Error()})
+	note := func(err error, doubtful bool) {
+		if err != nil {
+			faults = append(faults, joiner.Fault{What: f.Cert, Wrong: err.Error(), Doubtful: doubtful})
 		}
 	}
+	namesOne := slices.ContainsFunc(hosts, func(host string) bool { return chain[0].VerifyHostname(host) == nil })
+	note(names(chain[0], hosts), namesOne) // a member tries all peer URLs
+	note(usage(chain[0], uses), false)
+	note(signed(chain, roots, now), true) // the members may trust other CAs than this host does
 	return faults, certfile.Ends(chain)
 }
 
@@ -174,6 +186,8 @@ func usage(cert *x509.Certificate, uses []x509.ExtKeyUsage) error {
 	return nil
 }
 
+const unsigned = "is not signed by the peer CA"
+
 // signed checks that the peer CA signed the certificate. It skips expired certificates,
 // which Certificate reports separately.
 func signed(chain []*x509.Certificate, roots *x509.CertPool, now time.Time) error {
@@ -189,7 +203,7 @@ func signed(chain []*x509.Certificate, roots *x509.CertPool, now time.Time) erro
 		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	})
 	if err != nil {
-		return fmt.Errorf("is not signed by the peer CA: %w", err)
+		return fmt.Errorf("%s: %w", unsigned, err)
 	}
 	return nil
 }

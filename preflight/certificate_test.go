@@ -162,6 +162,27 @@ func TestCertificate(t *testing.T) {
 	}
 }
 
+// TestDoubtfulFaults: a fault is doubtful if members can accept the certificate in spite of it.
+func TestDoubtfulFaults(t *testing.T) {
+	ca, other := newAuthority(t, "peers", nil), newAuthority(t, "others", nil)
+	good, foreign := ca.issue(), with(other.issue(), ca.file)
+	const ours, unnamed = "https://10.0.0.4:2380", "https://10.0.0.5:2380"
+	for name, c := range map[string]struct {
+		peer     Peer
+		urls     []string
+		doubtful bool
+	}{
+		"another CA":                 {Peer{Files: foreign}, []string{ours}, true},
+		"another CA, never shown":    {Peer{Files: foreign, ClientCert: good.Cert, ClientKey: good.Key}, []string{ours}, false},
+		"one of two URLs is unnamed": {Peer{Files: good}, []string{unnamed, ours}, true},
+		"the only URL is unnamed":    {Peer{Files: good}, []string{unnamed}, false},
+	} {
+		if faults, _ := c.peer.Check(c.urls, noon); len(faults) != 1 || faults[0].Doubtful != c.doubtful {
+			t.Errorf("%s: %+v, want one with Doubtful=%v", name, faults, c.doubtful)
+		}
+	}
+}
+
 func with(f Files, ca string) Files {
 	f.CA = ca
 	return f

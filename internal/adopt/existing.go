@@ -17,7 +17,7 @@ import (
 // it, and it has the given flags: a configuration is never overwritten.
 func Again(conf *hostconf.Config, given Flags) (Report, error) {
 	text, _ := boundedfile.Read(configure.Path)
-	if !strings.HasPrefix(string(text), configure.Header(command)) {
+	if !configure.WrittenBy(command, string(text), environ.OfFlag("endpoints")+"=", environ.OfFlag("cluster-size")+"=") {
 		return Report{}, exit.Refused(fmt.Errorf("this host has a configuration already (%s), which adopt does not overwrite: check it with elastic-etcd check-config, or move it away", sourceOf(conf)))
 	}
 	if lines := lacking(conf.Variables(), given); len(lines) > 0 {

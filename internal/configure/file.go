@@ -50,9 +50,37 @@ func Header(by string) string {
 	return "# Written by the command " + by + " of elastic-etcd. You may edit it.\n"
 }
 
-// Text returns the file, or an error if a value does not fit on a line.
+var author = regexp.MustCompile(`(?i)written by the command (\w+) of elastic-etcd`)
+
+// WrittenBy reports whether a command has written a text, which an editor may have saved since. If
+// the header was removed, the text must have a line that starts with each of the signs: what that
+// command always writes. A text that starts with another comment is someone else's.
+func WrittenBy(command, text string, signs ...string) bool {
+	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
+	var words, lines []string
+	for line := range strings.Lines(text) {
+		line = strings.TrimSpace(line)
+		if comment := strings.TrimLeft(line, "#;"); comment != line {
+			words = append(words, strings.Fields(comment)...)
+		} else {
+			lines = append(lines, strings.NewReplacer(`"`, "", "'", "").Replace(line))
+		}
+	}
+	if found := author.FindStringSubmatch(strings.Join(words, " ")); found != nil {
+		return found[1] == command
+	}
+	lacks := func(sign string) bool {
+		return !slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, sign) })
+	}
+	return len(signs) > 0 && strings.IndexAny(text, "#;") != 0 && !slices.ContainsFunc(signs, lacks)
+}
+
+// Text returns the file, or an error if a value does not fit on a line. If no line of Earlier has to
+// change, that is the result, in whichever form an editor has saved it.
 func (f File) Text() (string, error) {
-	lines := strings.Split(strings.TrimSuffix(cmp.Or(f.Earlier, Header(f.By)), "\n"), "\n")
+	earlier := strings.TrimPrefix(cmp.Or(f.Earlier, Header(f.By)), "\ufeff")
+	lines := strings.Split(strings.TrimSuffix(strings.ReplaceAll(earlier, "\r\n", "\n"), "\n"), "\n")
+	before := slices.Clone(lines)
 	for _, name := range f.Drop {
 		lines = slices.DeleteFunc(lines, sets(name))
 	}
@@ -65,6 +93,10 @@ func (f File) Text() (string, error) {
 			at = len(lines)
 		}
 		lines = slices.Insert(slices.DeleteFunc(lines, sets(v.Name)), at, v.String())
+	}
+	sameLine := func(a, b string) bool { return strings.TrimSpace(a) == strings.TrimSpace(b) }
+	if f.Earlier != "" && slices.EqualFunc(lines, before, sameLine) {
+		return f.Earlier, nil
 	}
 	return strings.Join(lines, "\n") + "\n", nil
 }

@@ -35,3 +35,11 @@ func (c Config) Dir() string {
 	}
 	return c.start.Dir
 }
+
+// Overrides reports whether etcd gets another value than the unit has in a variable, as by a flag, a
+// configuration file, or a script that reads the same file as a shell does.
+func (c Config) Overrides(variable string) bool {
+	flag, _ := flagOf(variable)
+	v, set := c.values[flag]
+	return set && v.From != Derived && v.Text != c.process.Environ[variable]
+}

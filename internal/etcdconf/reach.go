@@ -2,7 +2,6 @@ package etcdconf
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -14,19 +13,33 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// Reaches returns an error unless a decision is known to reach etcd. The error says what to change.
+// Reaches returns an error if a decision is known not to reach etcd. The error says what to change.
 // An etcd with data starts all the same, so this is for hosts that found or join.
-//
-// It follows the unit's command as a founder and as a joining host would run it, and compares what
-// etcd gets with what was decided.
 func (c Config) Reaches(d joiner.EtcdConfig) error {
+	_, err := c.trace(d)
+	return err
+}
+
+// Doubt returns a warning if it is unknown whether a decision reaches etcd, and otherwise "".
+func (c Config) Doubt(d joiner.EtcdConfig) string {
+	cause, _ := c.trace(d)
+	if cause == "" || c.Vouched {
+		return ""
+	}
+	return "it is unknown whether the etcd of " + c.unit.Name + " gets the settings that say how it joins, because " + cause +
+		". Without them it founds a cluster of its own: make sure that each start hands the unit's ETCD_ variables to etcd, and then set ELASTIC_ETCD_WRAPPER_PASSES_ENV=true"
+}
+
+// trace follows the unit's command as a founder and as a joining host would run it, and compares what
+// etcd gets with what was decided. doubt says why it could not be followed.
+func (c Config) trace(d joiner.EtcdConfig) (doubt string, err error) {
 	switch {
 	case c.Launch == NoUnit:
-		return nil
+		return "", nil
 	case c.File != "":
-		return c.reachesFile()
+		return c.traceFile()
 	case c.Launch == Direct && !c.rewrites():
-		return c.checkCommand()
+		return "", c.checkCommand()
 	}
 	c, _ = c.withoutForwarded()
 	join := d
@@ -44,13 +57,13 @@ func (c Config) Reaches(d joiner.EtcdConfig) error {
 	return c.explain(found)
 }
 
-// reachesFile is Reaches for an etcd with a configuration file, which must get the path of the copy.
-func (c Config) reachesFile() error {
+// traceFile is trace for an etcd with a configuration file, which must get the path of the copy.
+func (c Config) traceFile() (doubt string, err error) {
 	if c.Launch == Container {
-		return fmt.Errorf("%s starts etcd in a container with the configuration file %q, which elastic-etcd cannot replace there: write its settings as variables, such as ETCD_NAME=n1, and remove --config-file or ETCD_CONFIG_FILE", c.unit.Name, c.File)
+		return "", fmt.Errorf("%s starts etcd in a container with the configuration file %q, which elastic-etcd cannot replace there: write its settings as variables, such as ETCD_NAME=n1, and remove --config-file or ETCD_CONFIG_FILE", c.unit.Name, c.File)
 	}
 	if err := c.checkCommand(); err != nil && !c.Launch.indirect() {
-		return err
+		return "", err
 	}
 	const variable = "ETCD_CONFIG_FILE"
 	merged := FilesOf("", c.unit.Name).Merged
@@ -263,18 +276,14 @@ func isOption(v launch.Value, c *launch.Container) bool {
 	return v.Text != "" && !v.Inherited && v.At == c.At
 }
 
-// explain returns the error for the obstacles, nil if there are none.
-func (c Config) explain(found obstacles) error {
+// explain returns the error for the obstacles. If there are none, it returns the doubt.
+func (c Config) explain(found obstacles) (doubt string, err error) {
 	var steps []string
 	for _, r := range found.remedies {
 		steps = append(steps, strings.Replace(r.sentence, "…", strings.Join(r.words, " "), 1))
 	}
-	switch {
-	case len(steps) > 0:
-		return fmt.Errorf("the etcd of %s would not get the settings that say how it joins: %s", c.unit.Name, strings.Join(steps, "; "))
-	case found.doubt != "" && !c.Vouched:
-		return errors.New("it is unknown whether the etcd of " + c.unit.Name + " gets the settings that say how it joins, because " + found.doubt +
-			": if each start hands the unit's ETCD_ variables to etcd, set ELASTIC_ETCD_WRAPPER_PASSES_ENV=true")
+	if len(steps) > 0 {
+		return "", fmt.Errorf("the etcd of %s would not get the settings that say how it joins: %s", c.unit.Name, strings.Join(steps, "; "))
 	}
-	return nil
+	return found.doubt, nil
 }

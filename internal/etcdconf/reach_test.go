@@ -104,13 +104,14 @@ func TestDecisionReaches(t *testing.T) {
 		{script: "exec etcd", env: map[string]string{"ETCD_CONFIG_FILE": "@/etcd.yml"}},
 	} {
 		c, _ := w.config(t)
-		if err := c.Reaches(firstStart); err != nil {
-			t.Errorf("%+v: %v", w, err)
+		if doubt, err := c.trace(firstStart); err != nil || doubt != "" {
+			t.Errorf("%+v: %v %s", w, err, doubt)
 		}
 	}
 }
 
-// TestDecisionDoesNotReach also checks that the operator's word counts only where the way is unknown.
+// TestDecisionDoesNotReach also checks that an unknown way is only a warning, and that the operator's
+// word silences nothing else.
 func TestDecisionDoesNotReach(t *testing.T) {
 	for _, tt := range []struct {
 		wrapped
@@ -152,11 +153,15 @@ func TestDecisionDoesNotReach(t *testing.T) {
 		{wrapped{script: "exec $0"}, vouch},
 	} {
 		c, dir := tt.config(t)
-		if err := c.Reaches(firstStart); err == nil || !strings.Contains(err.Error(), strings.ReplaceAll(tt.says, "@", dir)) {
-			t.Errorf("%+v: %v, want %q", tt.wrapped, err, tt.says)
+		said, err := c.Doubt(firstStart), c.Reaches(firstStart)
+		if err != nil {
+			said = err.Error()
+		}
+		if (err == nil) != (tt.says == vouch) || !strings.Contains(said, strings.ReplaceAll(tt.says, "@", dir)) {
+			t.Errorf("%+v: %v, %q, want %q", tt.wrapped, err, said, tt.says)
 		}
 		c.Vouched = true
-		if err := c.Reaches(firstStart); (err == nil) != (tt.says == vouch) {
+		if err := c.Reaches(firstStart); (err == nil) != (tt.says == vouch) || c.Doubt(firstStart) != "" {
 			t.Errorf("%+v, with the operator's word: %v", tt.wrapped, err)
 		}
 	}

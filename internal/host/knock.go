@@ -37,21 +37,22 @@ func (h *Host) knock(ctx context.Context, o joiner.Observation) []joiner.PeerAns
 	same := slices.EqualFunc(members, last.members, func(a, b joiner.Member) bool { return a.ID == b.ID && slices.Equal(a.PeerURLs, b.PeerURLs) })
 	answered := slices.ContainsFunc(last.answers, func(a joiner.PeerAnswer) bool { return a.Error == "" })
 	if !same || !answered || time.Since(last.at) > knockEvery {
-		h.knocked = knocks{time.Now(), members, h.API.Knock(ctx, *h.Settings.Dialer, members)}
+		h.knocked = knocks{time.Now(), members, h.API.Knock(ctx, h.Settings.Dialer.In(o.EtcdRelease), members)}
 	}
 	return h.knocked.answers
 }
 
 // CheckPeers returns the members that run, but would not answer this host's etcd at their peer
-// ports. It returns none if it finds no cluster with a quorum.
-func (h *Host) CheckPeers(ctx context.Context) []joiner.PeerAnswer {
+// ports, and whether it could join despite those that reject it. It returns none if it finds no
+// cluster with a quorum.
+func (h *Host) CheckPeers(ctx context.Context) (failed []joiner.PeerAnswer, tolerated bool) {
 	o, err := h.Observe(ctx)
 	if err != nil {
-		return nil
+		return nil, true
 	}
-	answers := o.Preflight.Peers
-	if answers == nil {
-		answers = h.knock(ctx, o)
+	if o.Preflight.Peers == nil {
+		o.Preflight.Peers = h.knock(ctx, o)
 	}
-	return slices.DeleteFunc(slices.Clone(answers), func(a joiner.PeerAnswer) bool { return a.Error == "" })
+	failed = slices.DeleteFunc(slices.Clone(o.Preflight.Peers), func(a joiner.PeerAnswer) bool { return a.Error == "" })
+	return failed, o.ToleratesRejections(h.Settings.Policy)
 }

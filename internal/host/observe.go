@@ -100,6 +100,7 @@ func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan 
 	go func() {
 		f := joiner.Preflight{
 			Slips:      h.Settings.Slips,
+			Doubts:     h.Settings.Doubts,
 			Unresolved: preflight.Unresolved(ctx, net.DefaultResolver, h.Settings.Policy.PeerURLs),
 		}
 		f.Certificate, f.CertificateEnds = h.Settings.Next.Certificate(h.Settings.OwnCerts, h.Settings.Policy.PeerURLs, o.EtcdVersion, time.Now())

@@ -48,6 +48,8 @@ type Settings struct {
 	HistoryDir         string
 	LastStart          laststart.Memory
 	Slips              []string // mistyped lines in the files of the unit
+	Doubts             []string // what may be wrong with the way in which etcd starts, or may be meant
+	CipherSuites       []uint16 // etcd's --cipher-suites
 	Thorough           bool     // wait for every address to answer
 	NoDataDir          string   // why the data dir is unknown, if this host should have one
 	DeclinesAuth       bool     // --auth=no

@@ -1,0 +1,18 @@
+package etcdapi
+
+import (
+	"crypto/tls"
+	"slices"
+)
+
+// withDefaultSuites adds the cipher suites that Go offers by default. Members may differ in
+// --cipher-suites while an operator changes it.
+func withDefaultSuites(suites []uint16) []uint16 {
+	all := slices.Clone(suites)
+	for _, s := range tls.CipherSuites() {
+		if !slices.Contains(all, s.ID) {
+			all = append(all, s.ID)
+		}
+	}
+	return all
+}
