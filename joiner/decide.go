@@ -41,7 +41,7 @@ func decide(p Policy, o Observation) *Plan {
 	if plan := o.foreign(p); plan != nil {
 		return plan
 	}
-	return nameDenied(p, o, o.secondVoter(p, withoutQuorum(p, o)))
+	return nameDenied(p, o, o.nameFounders(p, o.secondVoter(p, withoutQuorum(p, o))))
 }
 
 // inUse refuses a second etcd on the data dir. It would wait for the lock of the first one,

@@ -55,7 +55,7 @@ func (f Failure) text() string {
 // hint says what to do about a denial.
 func (f Failure) hint() advice {
 	if f.Secret != "" {
-		return advise("pass the file with the secret %s, which is that of these members, as %s; or name the hosts of your cluster", f.Secret, flagSecretFile)
+		return advise("either that host, with the secret %s, or this one has the wrong secret: on the host that has, run elastic-etcd setup again with the right file, or correct %s, and then try again here; if that host belongs to another cluster, correct the addresses", f.Secret, flagSecretFile)
 	}
 	switch f.AutoTLS {
 	case "":

@@ -102,10 +102,13 @@ func (s Status) taking() int {
 	return n
 }
 
-// shown returns the cluster to show. The cluster of the data comes first.
+// shown returns the cluster to show. The cluster of the data comes first, if it has formed.
 func (o Observation) shown(p Policy) (c Cluster, proven, ok bool) {
 	if o.Disk.State == DiskData {
 		if c, ok = o.cluster(o.Disk.ClusterID); ok {
+			return c, true, true
+		}
+		if c, ok = o.formedInstead(); ok {
 			return c, true, true
 		}
 		if c, ok = o.unproven(o.Disk.ClusterID); ok {
@@ -267,7 +270,7 @@ func whyNot(p Policy, o Observation) *Plan {
 	if o.Discovery.Error != "" && len(o.Views) == 0 {
 		return nameDenied(p, o, o.discoveryDown())
 	}
-	return nameDenied(p, o, noQuorum(o))
+	return nameDenied(p, o, withoutOwnQuorum(p, o))
 }
 
 // Verdict returns the verdict on a member for people: alive, starting, dead or unknown.

@@ -19,7 +19,8 @@ func StatusExit(p joiner.Policy, o joiner.Observation, s joiner.Status, withQuor
 		why := joiner.WhyNot(p, o)
 		return exit.With(why.Exit, errors.New(logging.WithHint(why.Text, why.Hint))).WithHintFlags(why.HintFlags())
 	case s.Data == joiner.OwnForeign:
-		return exit.Refused(fmt.Errorf("the data dir belongs to cluster %s, of which no member was found, not to cluster %s", o.Disk.ClusterID, s.Cluster.ID))
+		why := joiner.ForeignData(p, o, s.Cluster)
+		return exit.Refused(errors.New(logging.WithHint(why.Text, why.Hint)))
 	}
 	return withQuorum(s)
 }

@@ -203,7 +203,7 @@ func dataLine(s joiner.Status) string {
 	case joiner.OwnUnknown:
 		return "the data dir of this host belongs to this cluster, but its member is not listed"
 	case joiner.OwnForeign:
-		return "the data dir of this host belongs to ANOTHER cluster, of which no member was found"
+		return "the data dir of this host belongs to ANOTHER cluster"
 	case joiner.OwnDamaged:
 		return "the data dir of this host is damaged"
 	case joiner.OwnUnread:

@@ -1,0 +1,77 @@
+package joiner
+
+import (
+	"fmt"
+	"slices"
+)
+
+// The etcd of a founder runs before its cluster has a quorum. If that founder was given another
+// list than the others, as by a typing error, its cluster has another ID and never forms. Such a
+// cluster has lost nothing, so no rule may advise a recovery of it, or prefer it to one that serves.
+
+// unformed returns the list of a founder of this cluster, if founders answer and none of them knows
+// a member that has ever served.
+func (o Observation) unformed(id ID) (View, bool) {
+	views := slices.DeleteFunc(slices.Clone(o.Views), func(v View) bool { return v.ClusterID != id })
+	if len(views) == 0 || (Observation{Views: views}).hasStarted() {
+		return View{}, false
+	}
+	return views[0], true
+}
+
+// formedInstead returns the cluster that serves at the configured addresses, if the cluster of this
+// host's data has not formed.
+func (o Observation) formedInstead() (Cluster, bool) {
+	_, unformed := o.unformed(o.Disk.ClusterID)
+	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool { return c.Named || o.Discovery.Founded(c.ID) })
+	if !unformed || i < 0 {
+		return Cluster{}, false
+	}
+	return o.Clusters[i], true
+}
+
+// ForeignData explains that this host's data does not belong to c, the cluster that a status shows.
+func ForeignData(p Policy, o Observation, c Cluster) Plan {
+	v, unformed := o.unformed(o.Disk.ClusterID)
+	if !unformed {
+		return *refuse(DataForeign, fmt.Sprintf("the data dir belongs to cluster %s, of which no member was found, not to cluster %s", o.Disk.ClusterID, c.ID),
+			"if this host was set up with a wrong list of hosts, run elastic-etcd setup again with the right one; elastic-etcd plan shows what a start of etcd does with this data")
+	}
+	return *refuse(DataForeign,
+		fmt.Sprintf("cluster %s has a quorum, but the data dir belongs to another cluster, %s, which has not formed: this host began it with the founders %q", c.ID, v.ClusterID, peerURLsOf(v.Members)),
+		fmt.Sprintf("run elastic-etcd setup again with the same --hosts as on the others; without setup, correct the list, stop etcd, move the data away, and start etcd again: %s", p.moveAway("unformed")))
+}
+
+// withoutOwnQuorum is noQuorum for a command that looks at the cluster of this host. The members of
+// a cluster that has a quorum say nothing about one that has none.
+func withoutOwnQuorum(p Policy, o Observation) *Plan {
+	if o.Disk.State == DiskData {
+		o.Views = slices.DeleteFunc(slices.Clone(o.Views), func(v View) bool {
+			_, quorate := o.cluster(v.ClusterID)
+			return quorate && v.ClusterID != o.Disk.ClusterID
+		})
+	}
+	return o.nameFounders(p, noQuorum(o))
+}
+
+// nameFounders replaces "no member answers" if a founder does answer, and waits for the others.
+func (o Observation) nameFounders(p Policy, plan *Plan) *Plan {
+	i := slices.IndexFunc(o.Views, func(v View) bool { return (Cluster{Members: v.Members}).lists(p.PeerURLs) })
+	if plan.Reason != ClusterUnreachable || o.Discovery.Kind != "" || i < 0 || o.hasStarted() {
+		return plan
+	}
+	v := o.Views[i]
+	text := fmt.Sprintf("cluster %s has not formed yet as far as %s knows, which waits for most of the founders %q", v.ClusterID, v.From, peerURLsOf(v.Members))
+	if o.Disk.State == DiskData {
+		return wait(ClusterUnreachable, text, "start the other founders with the same list (if they have never run, with --new), and open their peer ports; if this list is wrong, run elastic-etcd setup again with the right one")
+	}
+	return wait(ClusterUnreachable, text+"; this host is one of them, but was started without --new",
+		"if the cluster has run before, start its other members; if it is new, each founder needs --new")
+}
+
+func peerURLsOf(members []Member) (urls []string) {
+	for _, m := range members[:min(len(members), MaxDiscoverySize)] {
+		urls = append(urls, m.PeerURLs...)
+	}
+	return sorted(urls)
+}
