@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir/bolt"
+	"github.com/sttts/elastic-etcd/datadir/raftlog"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -16,30 +17,39 @@ const packageSuffix = ".package-"
 // ever stored, and otherwise what speaks against it. The proof is the whole log from its first
 // entry, and a database that agrees. While an etcd runs, the answer may be outdated at once.
 func Untouched(dataDir, walDir string) error {
-	p, err := openPlace(dataDir, walDir)
+	log, err := wholeHistory(dataDir, walDir)
 	if err != nil {
 		return err
+	}
+	if log.Stored() {
+		return errors.New("its log has writes of clients, or changes of the members")
+	}
+	return nil
+}
+
+// wholeHistory returns the log if it is complete from its first entry, and the database is empty.
+func wholeHistory(dataDir, walDir string) (*raftlog.Log, error) {
+	p, err := openPlace(dataDir, walDir)
+	if err != nil {
+		return nil, err
 	}
 	defer p.close()
 	segments, err := p.segments()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := p.emptyDatabase(); err != nil {
-		return err
+		return nil, err
 	}
 	i := &inspection{p: p}
 	i.db.version = joiner.Version{Major: 3, Minor: 5} // its rules take a record that etcd is writing
 	if err := i.read(segments); err != nil {
-		return err
+		return nil, err
 	}
 	if _, err := i.log.OpenAt(i.mark); err != nil || !i.log.Whole() || i.log.First() != 0 || p.otherLog() {
-		return errors.New("its log does not show its whole history")
+		return nil, errors.New("its log does not show its whole history")
 	}
-	if i.log.Stored() {
-		return errors.New("its log has writes of clients, or changes of the members")
-	}
-	return nil
+	return i.log, nil
 }
 
 // emptyDatabase returns an error if the database has, or ever had, anything of a client.

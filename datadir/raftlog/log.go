@@ -241,6 +241,12 @@ func (l *Log) Unused() bool {
 	return l.Whole() && len(l.segments) == 1 && l.tail == Mark{} && !l.hasState && !taken
 }
 
+// Led reports whether the log shows that its cluster has had a leader: it has an entry after those
+// of term 1, which each founder writes by itself, or a snapshot.
+func (l *Log) Led() bool {
+	return l.tail.Term > 1 || slices.ContainsFunc(l.marks, func(m Mark) bool { return m != Mark{} })
+}
+
 // First returns the first entry of the log, from the name of its first file.
 func (l *Log) First() uint64 {
 	if len(l.segments) == 0 {
