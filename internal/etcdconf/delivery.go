@@ -58,7 +58,7 @@ func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err err
 	case command != "" && reaches:
 		out.Command, out.Variables = command, stripped.variablesFor(d)
 	case c.File != "" && reaches:
-		out.Merged, err = c.Merged(d)
+		out.Merged, err = c.Merged(c.inFile(d))
 	case c.File != "": // etcd reads no variables
 	case out.Command != "":
 		out.Variables = d

@@ -37,7 +37,7 @@ func (c Config) trace(d joiner.EtcdConfig) (doubt string, err error) {
 	case c.Launch == NoUnit:
 		return "", nil
 	case c.File != "":
-		return c.traceFile()
+		return c.traceFile(d)
 	case c.Launch == Direct && !c.rewrites():
 		return "", c.checkCommand()
 	}
@@ -58,10 +58,7 @@ func (c Config) trace(d joiner.EtcdConfig) (doubt string, err error) {
 }
 
 // traceFile is trace for an etcd with a configuration file, which must get the path of the copy.
-func (c Config) traceFile() (doubt string, err error) {
-	if c.Launch == Container {
-		return "", fmt.Errorf("%s starts etcd in a container with the configuration file %q, which elastic-etcd cannot replace there: write its settings as variables, such as ETCD_NAME=n1, and remove --config-file or ETCD_CONFIG_FILE", c.unit.Name, c.File)
-	}
+func (c Config) traceFile(d joiner.EtcdConfig) (doubt string, err error) {
 	if err := c.checkCommand(); err != nil && !c.Launch.indirect() {
 		return "", err
 	}
@@ -76,10 +73,22 @@ func (c Config) traceFile() (doubt string, err error) {
 		case got.Text == merged, got.From == Flag && !c.Launch.indirect():
 		case got.From == Flag:
 			found.add(fmt.Sprintf("remove --config-file from %s, and add %s=%s to /etc/elastic-etcd/elastic-etcd.conf", c.placeOfFlag(s, "config-file"), variable, c.File), "")
+			if s.Container != nil && !s.Env[variable].Inherited {
+				found.lacks(s, variable)
+			}
 		case got.From == Variable:
 			found.add(fmt.Sprintf("move %s from %s to /etc/elastic-etcd/elastic-etcd.conf", variable, s.Env[variable].At), "")
+			if s.Container != nil {
+				found.lacks(s, variable)
+			}
 		default:
 			found.lacks(s, variable)
+		}
+		if onHost, _ := s.Container.HostPath(merged); onHost != merged {
+			found.add(fmt.Sprintf("add -v %s:%[1]s:ro after %s %s in %s", filepath.Dir(merged), s.Container.Engine, s.Container.Verb, s.Container.At), "")
+		}
+		if s.Container != nil {
+			c.compareMounted(s, c.inFile(d).DataDir, joiner.Setting{Flag: "data-dir", Value: d.DataDir}, &found)
 		}
 	}
 	return c.explain(found)
@@ -118,6 +127,18 @@ func (c Config) variablesFor(d joiner.EtcdConfig) joiner.EtcdConfig {
 		}
 	}
 	return withoutFlags(d, clashing)
+}
+
+// inFile returns a decision as the copy of the configuration file has it. A decision has the paths of
+// the host, and a container keeps those by which it gets there.
+func (c Config) inFile(d joiner.EtcdConfig) joiner.EtcdConfig {
+	if c.Launch == Container && c.Get("data-dir") != "" {
+		d.DataDir = c.Get("data-dir")
+	}
+	if c.Launch == Container && c.Get("wal-dir") != "" {
+		d.WALDir = c.Get("wal-dir")
+	}
+	return d
 }
 
 // ownFile returns the environment file of a decision, if a script or a container reads it. docker

@@ -167,6 +167,28 @@ func TestDecisionDoesNotReach(t *testing.T) {
 	}
 }
 
+// TestFileInContainer: the copy of the file reaches a container that mounts it, with the container's paths.
+func TestFileInContainer(t *testing.T) {
+	const run, rest = "/usr/bin/docker run -v /srv:/var/lib/etcd ", " quay.io/coreos/etcd:v3.5.16 etcd"
+	d := firstStart
+	d.DataDir = "/srv"
+	c, dir := wrapped{command: run + "-v @/etcd.yml:/etcd.yml" + rest + " --config-file /etcd.yml"}.config(t)
+	err := c.Reaches(d)
+	for _, step := range []string{"add ETCD_CONFIG_FILE=" + dir + "/etcd.yml to", "add -e ETCD_CONFIG_FILE after", "add -v /run/elastic-etcd:/run/elastic-etcd:ro after"} {
+		if err == nil || !strings.Contains(err.Error(), step) {
+			t.Errorf("%v, want %q", err, step)
+		}
+	}
+	c, _ = wrapped{command: run + "-e ETCD_CONFIG_FILE -v /run/elastic-etcd:/run/elastic-etcd:ro" + rest, env: map[string]string{"ETCD_CONFIG_FILE": "@/etcd.yml"}}.config(t)
+	out, err := c.Deliver(d, FilesOf("", "etcd.service"))
+	if merged := string(out.Merged); err != nil || !strings.Contains(merged, "data-dir: /var/lib/etcd\n") || !strings.Contains(merged, "initial-cluster-state: new") {
+		t.Errorf("after these steps: %v, %v, and the copy is:\n%s", c.Reaches(d), err, merged)
+	}
+	if err := c.Reaches(firstStart); err == nil || !strings.Contains(err.Error(), "set ELASTIC_ETCD_DATA_DIR=/srv") {
+		t.Errorf("with a data dir that the container does not use: %v", err)
+	}
+}
+
 func TestSettingsBehindWrappers(t *testing.T) {
 	for _, tt := range []struct {
 		wrapped
