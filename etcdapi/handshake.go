@@ -1,6 +1,7 @@
 package etcdapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -31,6 +32,11 @@ func (h hangUp) Error() string {
 }
 func (h hangUp) Unwrap() error { return h.err }
 
+// unconnected is the failure of a request for which no connection was made.
+type unconnected struct{ error }
+
+func (u unconnected) Unwrap() error { return u.error }
+
 // overDates adds the dates of this host's certificate to an error that they may have
 // caused. The server's alert may not mention the dates, and often does not arrive.
 func overDates(err error, dates *certfile.Dates) error {
@@ -43,13 +49,21 @@ func overDates(err error, dates *certfile.Dates) error {
 // handshake records how the TLS handshake of one request ended.
 type handshake struct {
 	mu       sync.Mutex // protects the fields below
+	accepted bool       // the port has accepted the connection
 	done     bool
 	err      error
 	answered bool
 }
 
 func (h *handshake) watch(ctx context.Context) context.Context {
+	accept := func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.accepted = true
+	}
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		TLSHandshakeStart: accept,
+		GotConn:           func(httptrace.GotConnInfo) { accept() },
 		TLSHandshakeDone: func(_ tls.ConnectionState, err error) {
 			h.mu.Lock()
 			defer h.mu.Unlock()
@@ -72,6 +86,8 @@ func (h *handshake) explain(ctx context.Context, err error) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
+	case !h.accepted:
+		return unconnected{cmp.Or(context.Cause(ctx), err)}
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case isAlert(err), h.done && isRefusal(h.err):

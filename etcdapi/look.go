@@ -247,6 +247,8 @@ func (l *probe) failures(clusters []joiner.Cluster) []joiner.Failure {
 	for _, ans := range l.answers {
 		if err := overDates(l.failure(ans, clusters), l.api.dates[ans.port]); err != nil {
 			f := joiner.Failure{URL: ans.url, Error: err.Error(), Denied: l.denied(ans, err), Of: l.listing(ans.endpoint), For: l.guessedFor(ans.endpoint)}
+			noConnection := errors.As(ans.err, new(unconnected))
+			f.Hangs, f.Unreached = ans.silent && !noConnection, noConnection && !errors.Is(ans.err, syscall.ECONNREFUSED)
 			if failsByAutoTLS(err) {
 				f.AutoTLS = string(ans.port)
 			}

@@ -101,7 +101,8 @@ func noQuorum(o Observation) *Plan {
 		return wait(ClusterUnreachable, "no address of a member is known"+o.silentHints(), advise("check why the sources of members return none, or pass %s", flagEndpoints))
 	}
 	if !lives {
-		return wait(ClusterUnreachable, fmt.Sprintf("no member answers at %s%s%s%s", addresses(o.Contacts), o.others(), o.failure(), o.silentHints()), "start the members, or check the addresses; a running member without a quorum may answer at its peer URLs only")
+		return wait(ClusterUnreachable, fmt.Sprintf("no member answers at %s%s%s%s", addresses(o.Contacts), o.others(), o.failure(), o.silentHints()),
+			o.orStaleHosts("start the members, or check the addresses; a running member without a quorum may answer at its peer URLs only"))
 	}
 	if i := slices.IndexFunc(o.Views, func(v View) bool { return v.Claims }); i >= 0 {
 		return tooFew(o, o.Views[i])
@@ -174,8 +175,10 @@ func (f founding) incomplete() *Plan {
 		return f.nameInUse(err.Error(), advise("set a unique name and unique peer URLs for this host (%s, %s): it has not registered, so the token remains usable", flagName, flagPeerURLs))
 	}
 	_, registered := f.o.Discovery.entry(f.mine.Key)
-	if plan := f.registrable(); plan != nil && !registered {
-		return plan
+	if !registered {
+		if plan := first(f.registrable, f.hanging); plan != nil {
+			return plan
+		}
 	}
 	if plan := f.forgotten(); plan != nil {
 		return plan
@@ -405,7 +408,7 @@ func (f founding) listed() *Plan {
 	case f.spent():
 		return f.lostDisk()
 	}
-	if plan := first(f.heard, f.registrable, f.silent); plan != nil {
+	if plan := first(f.heard, f.registrable, f.hanging, f.silent); plan != nil {
 		return plan
 	}
 	return f.list.recording(f.mine)
@@ -429,15 +432,20 @@ func (f founding) silent() *Plan {
 	if !f.o.mayHaveOthers(f.p) || f.o.watched() >= f.p.DeadAfter && !barred {
 		return nil
 	}
+	seen := f.o.failure()
+	if text, unreached := f.o.unreachedHosts(f.p); unreached {
+		seen = "; " + text
+	}
 	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
-		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s", f.list.source, f.list.place(), f.p.DeadAfter, f.o.failure())}
+		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s", f.list.source, f.list.place(), f.p.DeadAfter, seen)}
 	return plan.withHint(advise("if the cluster has run before, start the other members first, and %s; if it is new, try again, or give more time (%s)", f.o.Discovery.stopFounding("pass "), flagTimeout))
 }
 
 // mayHaveOthers reports whether the cluster of a static list may have other members. One that
-// was founded by one host may have grown since.
+// was founded by one host may have grown since, if its size leaves room or other sources name members.
 func (o Observation) mayHaveOthers(p Policy) bool {
-	return o.Discovery.Size > 1 || p.Endpoints || len(o.Hints) > 0
+	mayGrow := p.Size > 1 || p.Size == 0 // zero is no limit
+	return o.Discovery.Size > 1 || mayGrow || p.Endpoints || len(o.Hints) > 0
 }
 
 // listGiven warns about a static list with -initial-cluster-state=new: only files on
@@ -450,7 +458,11 @@ func (o Observation) listGiven(p Policy) (text string, warn bool) {
 	if o.Discovery.Source == SourceHosts {
 		mend = "--new is given: leave it out once the cluster is running (after setup, that happens by itself)"
 	}
-	return fmt.Sprintf("%s can found a cluster, as %s. Otherwise a founder that loses its disk, and reaches no other member during -dead-after, founds a second cluster without the acknowledged writes", o.Discovery.Name(), mend), true
+	risk := "a founder that loses its disk, and reaches no other member during -dead-after, founds a second cluster without the acknowledged writes"
+	if o.Discovery.Size == 1 && !p.Endpoints && len(o.Hints) == 0 {
+		risk = "this host founds a second cluster if it loses its disk, even while the others run, because the list has no address of theirs"
+	}
+	return fmt.Sprintf("%s can found a cluster, as %s. Otherwise %s", o.Discovery.Name(), mend, risk), true
 }
 
 // notListed handles a host that is missing in a static list.
@@ -460,7 +472,7 @@ func (f founding) notListed() *Plan {
 	}
 	return wait(FounderNotListed, fmt.Sprintf("%s has %d founders (%s), but not %q at %q: this host waits for their cluster%s",
 		f.list.source, f.list.size, f.list.names(), f.p.Name, f.p.PeerURLs, f.o.failure()),
-		"start the founders; if this host should be a founder, add its name and peer URLs to the list exactly as shown")
+		f.o.orStaleHosts("start the founders; if this host should be a founder, add its name and peer URLs to the list exactly as shown"))
 }
 
 // lateFounder records a founder of a static list that starts after the others have a

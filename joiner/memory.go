@@ -1,11 +1,14 @@
 package joiner
 
+import "slices"
+
 // memory is what a run knows from its earlier observations and steps.
 type memory struct {
 	confirmed Duration // see Observation.Confirmed
 	clusters  map[ID]*learned
 	last      *learned         // of the cluster of the last observation
 	heard     bool             // see Observation.Heard
+	hung      []Failure        // the ports that kept this host from founding in the last observation
 	pending   pendingCondition // of the last observation
 	first     probeTimes       // the first probe in a row that showed this condition
 }
@@ -58,14 +61,24 @@ type probeTimes struct{ began, ended Duration }
 
 // note remembers what an observation shows, and fills in its fields that depend on earlier ones.
 // began is when its probe began, since the start of the run.
-func (m *memory) note(o *Observation, began Duration) {
+func (m *memory) note(p Policy, o *Observation, began Duration) {
 	if c, found := o.cluster(o.Disk.ClusterID); found && o.Disk.mayMove(c) {
 		m.confirmed = o.Elapsed
 	}
 	m.noteCluster(*o)
 	m.heard = m.heard || o.Discovery.Listed() && o.hearsCluster()
 	o.Confirmed, o.Added, o.Untold, o.Heard = m.confirmed, m.last.added, m.last.progressMisses, m.heard
+	m.noteHung(p, *o)
 	o.Unwatched = m.unwatched(o.pendingCondition(), probeTimes{began, o.Elapsed})
+}
+
+// noteHung starts the watch of a founder anew when a server that hung is gone. It may come back as a
+// member, so the time before was no silence.
+func (m *memory) noteHung(p Policy, o Observation) {
+	if m.pending.founders != 0 && slices.ContainsFunc(m.hung, o.fellSilent) {
+		m.pending = pendingCondition{}
+	}
+	m.hung = o.hungPorts(p)
 }
 
 // hearsCluster reports whether a member that has run answers, or a server that may be one. Its

@@ -69,12 +69,17 @@ func TestRunFoundsAfterSilenceOnly(t *testing.T) {
 	quorate := with(silent, func(o *Observation) { o.Clusters = []Cluster{cluster("silent healthy healthy")} })
 	noList := with(silent, func(o *Observation) { o.Discovery = Discovery{Kind: KindSRV, Error: "no answer"} })
 	denied := with(silent, func(o *Observation) { o.Failures = []Failure{{Denied: TLSFailed, Dated: true}} })
+	hung := with(silent, func(o *Observation) { o.Failures = []Failure{{URL: hostURL(2), Hangs: true}} })
+	waiting := with(silent, func(o *Observation) { o.Views = []View{served(2, "unstarted unstarted unstarted")} })
 	wantEndings(t, host(1), map[string]ending{
-		"silence":                 {script{world: times(1, silent), refusal: true}, StepFailed}, // of the record
-		"a member, and silence":   {script{world: times(1, member, silent)}, ClusterUnreachable},
-		"a quorum, and silence":   {script{world: times(1, quorate, silent)}, ClusterUnreachable},
-		"no list for a long time": {script{world: append(times(80, noList), silent)}, FounderWatch},
-		"a denial, and silence":   {script{world: times(1, denied, silent)}, ClusterUnreachable},
+		"a port hangs":               {script{world: times(1, hung)}, ClusterUnreachable},
+		"it hangs, and closes":       {script{world: append(times(80, hung), silent)}, FounderWatch},
+		"it hangs, and is a founder": {script{world: append(times(80, hung), waiting), refusal: true}, StepFailed},
+		"silence":                    {script{world: times(1, silent), refusal: true}, StepFailed}, // of the record
+		"a member, and silence":      {script{world: times(1, member, silent)}, ClusterUnreachable},
+		"a quorum, and silence":      {script{world: times(1, quorate, silent)}, ClusterUnreachable},
+		"no list for a long time":    {script{world: append(times(80, noList), silent)}, FounderWatch},
+		"a denial, and silence":      {script{world: times(1, denied, silent)}, ClusterUnreachable},
 	})
 }
 

@@ -348,6 +348,10 @@ type Failure struct {
 	Of    []ID `json:"of,omitempty"`
 	// For is the peer URL from which this client URL was guessed.
 	For string `json:"for,omitempty"`
+	// Hangs reports that the port accepted a connection, and gave no answer in time. Unreached
+	// reports that it neither accepted nor refused one.
+	Hangs     bool `json:"hangs,omitempty"`
+	Unreached bool `json:"unreached,omitempty"`
 }
 
 // Duration is a time.Duration with a text form such as "1m30s" in JSON.

@@ -188,7 +188,7 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 		}
 		o, *p = seen, past.settle(r, *p, seen)
 		o.Elapsed = Duration(time.Since(start))
-		past.note(&o, Duration(looked.Sub(start)))
+		past.note(*p, &o, Duration(looked.Sub(start)))
 		plan = r.Decide(*p, o)
 		if known != nil && last == StepRemove && plan.Step == StepRemove {
 			known = nil // the next member may have come back meanwhile

@@ -98,7 +98,7 @@ func (h *host) do(plan joiner.Plan) error {
 // again: that is the limit of a list (docs/discovery.md). Here its operator is just in time.
 func (h *host) record(plan joiner.Plan) error {
 	url := h.policy.PeerURLs[0]
-	if r := h.c.registry; r == nil || r.list && h.c.ran[url] && !h.heard {
+	if r := h.c.registry; r == nil || r.list && h.c.ran[url] && !h.heard && !h.hung {
 		h.c.registry = nil // -initial-cluster-state=existing
 		return errChanged
 	}

@@ -32,6 +32,7 @@ type host struct {
 	discovery joiner.Discovery        // what the discovery service last answered
 	removed   time.Time               // when it last removed a member
 	heard     bool                    // a member has answered in this run
+	hung      bool                    // a port hung in its last observation
 	troubled  bool                    // it had a trouble at its start
 	leaves    bool                    // it runs the command leave
 	said      joiner.Reason
@@ -295,6 +296,7 @@ func (h *host) founds(config *joiner.EtcdConfig, other *server) bool {
 func (h *host) Decided(d joiner.Decision) {
 	h.leaves = d.Rules == joiner.RulesLeave
 	h.heard = h.heard || len(d.Observation.Clusters) > 0 || slices.ContainsFunc(d.Observation.Views, hasRun)
+	h.hung = slices.ContainsFunc(d.Observation.Failures, func(f joiner.Failure) bool { return f.Hangs })
 	if d.Policy.StartsEtcd && d.Observation.Disk.Running && d.Plan.Step == joiner.StepEmit {
 		h.c.fault("a second etcd starts on the data of %s", d.Policy.Name)
 	}

@@ -47,6 +47,9 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 		o.Clusters = append(o.Clusters, h.cluster(b, all, newest, h.began))
 	}
 	o.Views, o.Recoveries = h.views(all, beliefs), h.recoveries(all, o.Disk)
+	if o.Disk.State == joiner.DiskFresh && o.Discovery.Kind != "" && len(beliefs) == 0 {
+		o.Failures = h.unanswered()
+	}
 	if h.policy.Restore != nil {
 		o.Sightings = h.survey(h.policy.FormerMembers(o.Disk))
 	}
@@ -54,6 +57,16 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 		return changedBy(t.sees, o), nil
 	}
 	return o, nil
+}
+
+// unanswered returns the peer ports that hang or cannot be reached. Only a founder weighs them.
+func (h *host) unanswered() (list []joiner.Failure) {
+	for _, s := range h.asked {
+		if reached := h.reaches(s); !reached || s.runs() && s.frozen {
+			list = append(list, joiner.Failure{URL: s.url, Error: errTimeout.Error(), Hangs: reached, Unreached: !reached})
+		}
+	}
+	return list
 }
 
 // changedBy returns a changed copy. Only that is allocated, and not each value that may be changed.
