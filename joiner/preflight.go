@@ -261,7 +261,7 @@ func Warnings(p Policy, o Observation) []string {
 			list = append(list, a.String())
 		}
 	}
-	for _, warning := range []func(Policy) (string, bool){o.ageWarning, o.otherToken, o.otherURLs, o.renumbered, o.movedAway, o.listGiven, o.v2Warning} {
+	for _, warning := range []func(Policy) (string, bool){o.ageWarning, o.otherToken, o.otherURLs, o.renumbered, o.movedAway, o.listGiven, o.unreachedHosts, o.v2Warning} {
 		if text, warn := warning(p); warn {
 			list = append(list, text)
 		}
