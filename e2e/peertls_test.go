@@ -58,7 +58,14 @@ func TestRejectedPeerCertificate(t *testing.T) {
 				})
 				wantNoPeer(t, fresh, member, c.certs)
 			}
-			s.boot("join-listed", fresh, peerFlags(own)...)
+			// The member trusts a second CA, which the new host needs only for its own certificate.
+			member.Kill()
+			member.Start(append(member.IdentityFlags(), "--peer-trusted-ca-file="+foreign.CA)...)
+			lab.WaitHealthy(1, member)
+			foreign.CA = own.CA
+			r := s.elastic(fresh, peerFlags(foreign)...)
+			s.want(r, 0, "join-listed")
+			fresh.StartWith(r.Stdout, cluster.PeerCertFlags(foreign)...)
 			s.wantEnd(s.command("promote", fresh, peerFlags(own)...).Wait(), 0, "promote-done")
 			lab.WaitHealthy(2, member, fresh)
 		})

@@ -31,6 +31,8 @@ type PeerDialer struct {
 	TLSFiles
 	// AutoTLS is --peer-auto-tls: it has no certificate of any CA, and verifies nobody.
 	AutoTLS bool
+	// Unsigned reports that its certificate is yet to be signed, so a rejection means nothing.
+	Unsigned bool
 	// AllowedCNs and AllowedHostnames restrict the members that it dials, too.
 	AllowedCNs, AllowedHostnames []string
 	MinVersion, MaxVersion       uint16
@@ -64,7 +66,7 @@ func (a *API) Knock(ctx context.Context, as PeerDialer, members []joiner.Member)
 		return nil // package preflight reports files that cannot be used
 	}
 	unknown := func(c endpoint) bool {
-		return a.refusesPlain(c) || https([]string{c.url}) && as.Cert == "" && !as.AutoTLS
+		return a.refusesPlain(c) || https([]string{c.url}) && as.Cert == "" && !as.AutoTLS && !as.Unsigned
 	}
 	members = slices.DeleteFunc(slices.Clone(members), func(m joiner.Member) bool {
 		ports := parseEndpoints(peerPort, m.PeerURLs)
@@ -133,6 +135,8 @@ func (k knocker) port(ctx context.Context, c endpoint) joiner.PeerAnswer {
 		return joiner.PeerAnswer{URL: c.url, Error: context.Cause(ctx).Error()}
 	case seen.member == nil && !isAlert(err), !seen.shaken && !isRefusal(err):
 		return joiner.PeerAnswer{URL: c.url, Error: err.Error()}
+	case k.Unsigned:
+		return joiner.PeerAnswer{URL: c.url}
 	}
 	return joiner.PeerAnswer{URL: c.url, Rejects: true, Dated: certfile.OutOfDate(err), Certificate: k.Cert, Error: k.cause(ctx, seen, err)}
 }
