@@ -253,7 +253,7 @@ func (l *probe) failures(clusters []joiner.Cluster) []joiner.Failure {
 				f.AutoTLS = string(ans.port)
 			}
 			if f.Secret = foreignSecret(err); f.Secret != "" {
-				f.Error += fmt.Sprintf(": it has the secret %s, so this host has no secret or that of another cluster", f.Secret)
+				f.Error += fmt.Sprintf(": it has the secret %s, which this host does not have", f.Secret)
 			}
 			f.Dated = f.Denied == joiner.TLSFailed && f.AutoTLS == "" && certfile.OutOfDate(err)
 			f.Rotates = f.Denied == joiner.AuthFailed && l.api.rotates(err)
