@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"io/fs"
@@ -27,6 +26,7 @@ type sameLine struct {
 	*site
 	file   string // of the secret
 	shared []string
+	asker  *cluster.Host // no member
 }
 
 func newSameLine(s *site, founders []*cluster.Host, more ...string) *sameLine {
@@ -35,19 +35,18 @@ func newSameLine(s *site, founders []*cluster.Host, more ...string) *sameLine {
 	if err := os.WriteFile(l.file, []byte(s.lab.Elastic("secret", "new").Stdout), 0o600); err != nil {
 		s.Fatal(err)
 	}
-	var addrs []string
-	for _, h := range founders {
-		addrs = append(addrs, h.Addr)
-	}
-	l.shared = append([]string{"--secret-file=" + l.file, "--hosts=" + strings.Join(addrs, ","), "-dead-after=3s", "-timeout=90s"}, more...)
+	l.shared = append([]string{"--secret-file=" + l.file, hostsFlag(founders), "-dead-after=3s", "-timeout=90s"}, more...)
 	return l
 }
 
-// run starts elastic-etcd on a host. The address is given, because hosts may share one loopback.
+// run starts elastic-etcd on a host. Hosts that share one loopback are given their address.
 func (l *sameLine) run(h *cluster.Host, args ...string) *cluster.Running {
 	l.Helper()
-	own := []string{"--address=" + h.Addr, "--data-dir=" + h.DataDir, l.versionOf(h)}
-	return l.lab.ElasticStart(cluster.Command{Args: slices.Concat(args[:1], l.shared, own, args[1:]), Dir: h.Dir()})
+	own := []string{"--data-dir=" + h.DataDir, l.versionOf(h)}
+	if !l.lab.Untidy() {
+		own = append(own, "--address="+h.Addr)
+	}
+	return h.ElasticBare(slices.Concat(args[:1], l.shared, own, args[1:])...)
 }
 
 // boot starts the etcd of each host with nothing but the output of elastic-etcd in a format.
@@ -71,8 +70,11 @@ func (l *sameLine) boot(reason, format string, hosts []*cluster.Host, more ...st
 // waitVoters asks as a host that is no member, with the secret alone. It returns the cluster's line.
 func (l *sameLine) waitVoters(n int) (first string) {
 	l.Helper()
+	if l.asker == nil {
+		l.asker = l.lab.Host(etcds.Newest())
+	}
 	l.lab.WaitFor(fmt.Sprint(n, " healthy voters"), func(context.Context) error {
-		r := l.lab.Elastic(append([]string{"status"}, l.shared...)...)
+		r := l.asker.ElasticBare(append([]string{"status"}, l.shared...)...).Wait()
 		if !strings.Contains(r.Stdout, fmt.Sprintf("%d of %[1]d voter", n)) {
 			return fmt.Errorf("%s", r)
 		}
@@ -92,13 +94,16 @@ func (l *sameLine) cas() secret.CAs {
 }
 
 // TestOneSecret founds a cluster, wipes a founder, and replaces a member by a host that reaches the
-// others from another address than its own.
+// others from another address than its own. Every other version has names in --hosts.
 func TestOneSecret(t *testing.T) {
 	t.Parallel()
-	for _, version := range etcds.Since("3.4") {
+	for i, version := range etcds.Since("3.4") {
 		t.Run(version, func(t *testing.T) {
-			s, network := newNetSite(t, 3)
+			s, network := newUntidySite(t)
 			hosts := s.lab.Hosts(4, version)
+			if i%2 == 0 {
+				byName(hosts[:3])
+			}
 			l := newSameLine(s, hosts[:3])
 			l.boot(founding, "flags", hosts[:3], "--new")
 			founded := l.waitVoters(3)
@@ -108,7 +113,7 @@ func TestOneSecret(t *testing.T) {
 			if err := os.RemoveAll(hosts[0].DataDir + ".tls"); err != nil {
 				t.Fatal(err)
 			}
-			l.boot("join-listed", "json", hosts[:1], "--new")
+			l.bootBeforeLease(network, "join-listed", "json", hosts[0], "--new")
 			l.waitVoters(3)
 			l.wantOnlyMembersAtPeerPort(hosts[0])
 			s.wantEnd(l.run(hosts[0], "promote").Wait(), 0, "promote-done")
@@ -119,7 +124,7 @@ func TestOneSecret(t *testing.T) {
 			if err := network.Port(hosts[3]).Do(exec.Command("sh", "-ec", script).Run); err != nil {
 				t.Fatal(err)
 			}
-			l.boot("join-listed", "yaml", hosts[3:])
+			l.boot("join-listed", "yaml", hosts[3:], "--address="+hosts[3].Addr)
 			if now := l.waitVoters(3); now != founded {
 				t.Fatalf("%s has become %s", founded, now)
 			}
@@ -135,7 +140,8 @@ func (l *sameLine) wantOnlyMembersAtPeerPort(h *cluster.Host) {
 		as       secret.Subject
 		admitted bool
 	}{{secret.Member(), true}, {secret.Admin(), false}} {
-		client := http.Client{Transport: &http.Transport{TLSClientConfig: l.cas().ClientTLS(c.as), DisableKeepAlives: true}, Timeout: time.Minute}
+		dial := func(context.Context, string, string) (net.Conn, error) { return l.handshake(h, "2380", c.as) }
+		client := http.Client{Transport: &http.Transport{DialTLSContext: dial, DisableKeepAlives: true}, Timeout: time.Minute}
 		res, err := client.Get("https://" + h.Addr + ":2380/members")
 		if err == nil {
 			res.Body.Close()
@@ -170,8 +176,8 @@ func TestRenewal(t *testing.T) {
 	t.Parallel()
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
-			s := newSite(t, 3)
-			hosts := s.lab.Hosts(3, version)
+			s, _ := newUntidySite(t)
+			hosts := byName(s.lab.Hosts(3, version))
 			l := newSameLine(s, hosts, "--cert-lifetime=30s")
 			l.boot(founding, "flags", hosts, "--new")
 			l.waitVoters(3)
@@ -197,7 +203,7 @@ func TestRenewal(t *testing.T) {
 // served returns the certificate of a port. The handshake fails if it has expired.
 func (l *sameLine) served(h *cluster.Host, port string) *x509.Certificate {
 	l.Helper()
-	conn, err := tls.Dial("tcp", net.JoinHostPort(h.Addr, port), l.cas().ClientTLS(secret.Member()))
+	conn, err := l.handshake(h, port, secret.Member())
 	if err != nil {
 		l.Fatalf("%s at port %s: %v", h.Name, port, err)
 	}
@@ -214,7 +220,7 @@ func (l *sameLine) wantExpiredRenewedAtStart(h *cluster.Host) {
 	}
 	l.boot(resume, "flags", []*cluster.Host{h})
 	l.lab.WaitFor("etcd to serve", func(context.Context) error {
-		conn, err := tls.Dial("tcp", net.JoinHostPort(h.Addr, "2379"), l.cas().ClientTLS(secret.Admin()))
+		conn, err := l.handshake(h, "2379", secret.Admin())
 		if err == nil {
 			conn.Close()
 		}
@@ -227,7 +233,7 @@ func TestBadSecret(t *testing.T) {
 	t.Parallel()
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
-			s := newSite(t, 1)
+			s, _ := newUntidySite(t)
 			hosts := s.lab.Hosts(2, version)
 			l := newSameLine(s, hosts[:1])
 			l.boot(founding, "flags", hosts[:1], "--new")

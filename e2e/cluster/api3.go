@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
 )
 
 // v3 is a connection to etcd 3 for one request. A connection that lives longer would
@@ -28,6 +29,12 @@ func (h *Host) clientConfig() clientv3.Config {
 	config := clientv3.Config{Endpoints: []string{h.ClientURL()}, Logger: zap.NewNop()}
 	if h.lab.ca != nil {
 		config.TLS = h.lab.ca.config
+	}
+	if h.lab.admin != nil {
+		config.TLS = h.lab.admin
+	}
+	if h.lab.Untidy() {
+		config.DialOptions = []grpc.DialOption{grpc.WithContextDialer(h.lab.Dial)}
 	}
 	if root := h.lab.root; root != nil {
 		config.Username, config.Password, config.DialTimeout = root.Name, root.Password, tryTimeout

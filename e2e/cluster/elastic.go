@@ -47,7 +47,13 @@ func (h *Host) Elastic(args ...string) Result {
 // ElasticStart starts elastic-etcd with the host's identity.
 func (h *Host) ElasticStart(args ...string) *Running {
 	h.lab.t.Helper()
-	c := Command{Args: append(h.IdentityFlags(), args...), Dir: h.dir, Env: h.clockEnv()}
+	return h.ElasticBare(append(h.IdentityFlags(), args...)...)
+}
+
+// ElasticBare starts elastic-etcd on the host with exactly these arguments.
+func (h *Host) ElasticBare(args ...string) *Running {
+	h.lab.t.Helper()
+	c := Command{Args: args, Dir: h.dir, Env: h.clockEnv()}
 	if h.Clock != 0 {
 		c.binary = h.lab.binaryWithClock()
 	}

@@ -22,7 +22,7 @@ type Host struct {
 	DataDir string
 	DNSName string // "" means none
 
-	// Clock shifts the wall clock of the host. Set it before anything runs on the host.
+	// Clock shifts the wall clock of the host. Processes that run already keep theirs.
 	Clock time.Duration
 	// Wrapper is a command that runs etcd, such as strace with its options.
 	Wrapper []string
@@ -88,7 +88,7 @@ func (h *Host) AdvertisedURL() string {
 
 func (h *Host) url(port int) string {
 	scheme := "http"
-	if h.certs != nil {
+	if h.certs != nil || h.lab.admin != nil {
 		scheme = "https"
 	}
 	return scheme + "://" + net.JoinHostPort(h.Addr, fmt.Sprint(port))

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"crypto/tls"
 	"fmt"
 	"net"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/e2e/netns"
 	"github.com/sttts/elastic-etcd/e2e/timelimit"
 )
 
@@ -31,8 +33,10 @@ type Lab struct {
 	dir      string
 	subnet   *subnet
 	launcher *launcher
-	ca       *authority // nil if the hosts use plain HTTP
-	root     *User      // nil without auth
+	ca       *authority  // nil if the hosts use plain HTTP
+	root     *User       // nil without auth
+	admin    *tls.Config // from UseSecret
+	gateway  *netns.Port // the only way to the hosts of an untidy Net
 
 	mu        sync.Mutex // protects the fields below
 	closed    bool

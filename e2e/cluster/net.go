@@ -32,14 +32,23 @@ type portRequest struct {
 // process in it.
 func NewNet(t T) *Net {
 	t.Helper()
+	return newNet(t, false)
+}
+
+func newNet(t T, untidy bool) *Net {
+	t.Helper()
 	n := &Net{Lab: &Lab{}, Switch: netns.NewSwitch(), ports: map[string]*netns.Port{}, wanted: make(chan portRequest)}
 	t.Cleanup(n.closeNet) // runs after the cleanup of the Lab, when all processes have ended
 	n.Lab = New(t)
 	n.Lab.launcher.close()
 	n.Lab.launcher = &launcher{starts: make(chan launch)}
+	n.subnet.inner = untidy
 	var err error
 	if n.Observer, err = n.plug(n.subnet.addr(1), discoveryPort); err != nil {
 		t.Fatalf("create a network: %v", err)
+	}
+	if untidy {
+		n.gateway, n.addresses = n.Observer, 1 // no discovery service takes the first address
 	}
 	go n.launch(n.Lab.launcher.starts)
 	return n
@@ -105,6 +114,9 @@ func (n *Net) port(name string) (*netns.Port, error) {
 	}
 	port, err := n.plug(n.subnet.addr(host), fmt.Sprint(clientPort), fmt.Sprint(peerPort))
 	n.ports[name] = port
+	if err == nil && n.Untidy() {
+		err = n.clutter(port, name, host)
+	}
 	return port, err
 }
 
@@ -117,6 +129,9 @@ func (n *Net) plug(addr string, tcp ...string) (*netns.Port, error) {
 	}
 	if n.Observer == nil {
 		n.Observer = port
+	}
+	if n.Untidy() {
+		return port, nil
 	}
 	for _, p := range tcp {
 		l, err := net.Listen("tcp", net.JoinHostPort(addr, p))

@@ -25,6 +25,9 @@ func (h *Host) Store() (history.Store, error) {
 	return &store3{a}, nil
 }
 
+// StoreOf returns a connection for history.Client that closes this client at its end.
+func StoreOf(client *clientv3.Client) history.Store { return &store3{&v3{client: client}} }
+
 type store3 struct{ *v3 }
 
 func (s *store3) Put(ctx context.Context, key, value string) error { return s.put(ctx, key, value) }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"strconv"
 	"syscall"
 )
 
@@ -18,6 +19,8 @@ const (
 type subnet struct {
 	a, b int
 	lock net.Listener
+	// inner makes it 10.a.b.0/24, which exists only in the namespaces of a Net.
+	inner bool
 }
 
 func newSubnet() (*subnet, error) {
@@ -38,7 +41,14 @@ func newSubnet() (*subnet, error) {
 }
 
 func (s *subnet) addr(host int) string {
-	return fmt.Sprintf("127.%d.%d.%d", s.a, s.b, host)
+	return s.prefix() + strconv.Itoa(host)
+}
+
+func (s *subnet) prefix() string {
+	if s.inner {
+		return fmt.Sprintf("10.%d.%d.", s.a, s.b)
+	}
+	return fmt.Sprintf("127.%d.%d.", s.a, s.b)
 }
 
 // claim checks that the standard ports of an address can be bound, and returns the
@@ -48,6 +58,9 @@ func (s *subnet) claim(host int) (string, error) {
 		return "", errors.New("claim address: all addresses are in use")
 	}
 	addr := s.addr(host)
+	if s.inner {
+		return addr, nil
+	}
 	for _, port := range []int{clientPort, peerPort} {
 		l, err := net.Listen("tcp", fmt.Sprintf("%s:%d", addr, port))
 		if err != nil {

@@ -39,7 +39,6 @@ if [ ! -e "$disk/installed" ]; then
     tr -d - </proc/sys/kernel/random/uuid >etc/machine-id
     basename "$disk" >etc/hostname
     : >etc/fstab
-    [ -s etc/hosts ] || echo '127.0.0.1 localhost' >etc/hosts
     : >"$disk/installed"
 fi
 hostname "$(cat etc/hostname)"
@@ -63,8 +62,8 @@ mount --make-rshared / # as nspawn does: what systemd mounts for one service is 
 echo ok >&3
 exec 3>&-
 
-# No unit starts before the machine has its address. The default route comes last (net.go).
-until grep -q '^eth0.00000000' /proc/net/route; do sleep 0.02; done
+# No unit starts before the machine has its interfaces. The route of eth1 comes last (net.go).
+until grep -q '^eth1' /proc/net/route; do sleep 0.02; done
 exec env -i container=elastic-etcd-test PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     setpriv --bounding-set=-sys_time,-sys_module,-sys_rawio,-syslog \
     "$init" --show-status=no --unit=multi-user.target </dev/null

@@ -19,6 +19,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/need"
+	"github.com/sttts/elastic-etcd/e2e/netns"
 	"github.com/sttts/elastic-etcd/e2e/timelimit"
 	"github.com/sttts/elastic-etcd/generator"
 )
@@ -28,6 +29,9 @@ var bootScript string
 
 // Site is a set of machines on one network.
 type Site struct {
+	// SlowDHCP makes Boot give a machine its address only while its services start.
+	SlowDHCP bool
+
 	t       testing.TB
 	dir     string
 	net     *network
@@ -43,6 +47,7 @@ type Machine struct {
 	Addr string
 
 	site   *Site
+	number int
 	disk   string
 	cgroup string
 	boots  int
@@ -95,13 +100,14 @@ func (s *Site) must(err error) {
 	}
 }
 
-// Machine installs another machine. It is off.
+// Machine installs another machine. It is off. Its /etc/hosts has the names of the others.
 func (s *Site) Machine() *Machine {
 	s.t.Helper()
 	s.numbers++
-	m := &Machine{Name: fmt.Sprintf("m%d", s.numbers), Addr: fmt.Sprintf("10.99.0.%d", s.numbers), site: s}
+	m := &Machine{Name: fmt.Sprintf("m%d", s.numbers), Addr: fmt.Sprintf("10.99.0.%d", s.numbers), site: s, number: s.numbers}
 	m.disk = filepath.Join(s.dir, m.Name)
 	s.must(os.Mkdir(m.disk, 0o755))
+	m.Write("/etc/hosts", netns.DebianHosts("m", "10.99.0.", m.number), 0o644)
 	s.t.Cleanup(func() { m.PowerOff() })
 	return m
 }
@@ -187,15 +193,26 @@ func (m *Machine) CopyTree(dir string) {
 // jobs, such as an etcd that waits for its founders.
 func (m *Machine) Boot() {
 	m.site.t.Helper()
+	if m.site.SlowDHCP {
+		m.PowerOn()
+		m.Lease()
+		return
+	}
+	m.site.must(m.boot(m.lease()...))
+}
+
+// PowerOn is Boot while no DHCP server answers: eth0 has no address until Lease.
+func (m *Machine) PowerOn() {
+	m.site.t.Helper()
 	m.site.must(m.boot())
 }
 
-func (m *Machine) boot() error {
+func (m *Machine) boot(early ...string) error {
 	if err := m.start(); err != nil {
 		return err
 	}
 	m.boots++
-	if err := m.site.net.plug(m.pid, fmt.Sprintf("%sb%d", m.Name, m.boots), m.Addr); err != nil {
+	if err := m.site.net.plug(m.pid, fmt.Sprintf("%sb%d", m.Name, m.boots), m.number, early...); err != nil {
 		return err
 	}
 	return waitFor(m.Name+" to boot", func() error {

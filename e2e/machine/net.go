@@ -6,12 +6,15 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/sttts/elastic-etcd/e2e/netns"
 )
 
-// network is a private network namespace with a switch for the links of the machines.
+// network is a private network namespace with a switch for each of the two links of the machines.
 // It has no connection to the outside.
 type network struct{ holder *exec.Cmd }
 
@@ -24,15 +27,34 @@ func newNetwork(s *starter) (*network, error) {
 	if err := waitFor("the network namespace", func() error { return differs(holder.Process.Pid, "net") }); err != nil {
 		return nil, err
 	}
-	return n, n.run("ip link add switch type bridge && ip link set switch up && ip link set lo up")
+	return n, nsenter(holder.Process.Pid, "-n").ip("link add switch up type bridge", "link add storage up type bridge", "link set lo up")
 }
 
-// plug connects a machine, given by its PID 1, with an address.
-func (n *network) plug(pid int, name, addr string) error {
-	if err := n.run(fmt.Sprintf("ip link add %s type veth peer name eth0 netns %d && ip link set %s master switch up", name, pid, name)); err != nil {
+// plug connects a machine, given by its PID 1. As many real hosts, it has a docker0 with the same
+// address as all others, and a second interface. The commands in early run before its first unit.
+func (n *network) plug(pid int, name string, number int, early ...string) error {
+	err := nsenter(n.holder.Process.Pid, "-n").ip(
+		fmt.Sprintf("link add %s type veth peer name eth0 netns %d", name, pid),
+		fmt.Sprintf("link add %sx type veth peer name eth1 netns %d", name, pid),
+		"link set "+name+" master switch up",
+		"link set "+name+"x master storage up")
+	if err != nil {
 		return err
 	}
-	return nsenter(pid, "-n").run("ip link set lo up && ip addr add " + addr + "/24 dev eth0 && ip link set eth0 up && ip route add default via 10.99.0.254")
+	return nsenter(pid, "-n").ip(slices.Concat(
+		[]string{"link set lo up", "link set eth0 up"}, netns.Docker(), early,
+		[]string{"link set eth1 up", fmt.Sprintf("addr add 192.168.99.%d/24 dev eth1", number)})...)
+}
+
+// lease returns the commands of ip(8) that do what a DHCP client does.
+func (m *Machine) lease() []string {
+	return []string{"addr add " + m.Addr + "/24 dev eth0", "route add default via 10.99.0.254"}
+}
+
+// Lease gives a machine its address after PowerOn.
+func (m *Machine) Lease() {
+	m.site.t.Helper()
+	m.site.must(nsenter(m.pid, "-n").ip(m.lease()...))
 }
 
 // Listen opens a port of this process that the machines reach. No machine has the address.
@@ -91,6 +113,16 @@ func (in inside) run(script string) error {
 	out, err := in.command("sh", "-ec", script).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%s: %w: %s", script, err, strings.TrimSpace(string(out)))
+	}
+	return nil
+}
+
+// ip runs commands of ip(8) in one process.
+func (in inside) ip(lines ...string) error {
+	cmd := in.command("ip", "-batch", "-")
+	cmd.Stdin = strings.NewReader(strings.Join(lines, "\n"))
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("ip %q: %w: %s", lines, err, out)
 	}
 	return nil
 }
