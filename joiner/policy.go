@@ -105,6 +105,8 @@ type Policy struct {
 	Unrelated []string `json:"unrelated,omitempty"`
 	// Unit is the unit that runs etcd, "" if none is known. It is shown, and decides nothing.
 	Unit string `json:"unit,omitempty"`
+	// HasSecret reports that this host is given the secret of its cluster. Only advice depends on it.
+	HasSecret bool `json:"has_secret,omitempty"`
 	// Releases makes hold give up the hold of this host. FleetLock reports that a FleetLock client
 	// asks, which gives up only a hold that one has taken.
 	Releases  bool `json:"releases,omitempty"`

@@ -22,3 +22,42 @@ func (o Observation) orStaleHosts(hint string) string {
 	}
 	return hint + "; if the hosts in --hosts have been replaced, that list is out of date: elastic-etcd status on a member prints the line for a new host"
 }
+
+// StaleHosts describes a --hosts of which so few entries are members that the cluster would survive
+// the loss of them all.
+type StaleHosts struct {
+	// Listed counts its entries, and Members those that are members.
+	Listed, Members int
+	// Size and HasSecret are those of the Policy. A new host needs the same.
+	Size      int
+	HasSecret bool
+}
+
+// staleHosts returns nil if --hosts is sound, or if another source may lead a new host to the cluster.
+func (o Observation) staleHosts(p Policy, c Cluster) *StaleHosts {
+	hint, isHint := o.hostsHint()
+	var listed []string
+	switch {
+	case o.Discovery.Source == SourceHosts && len(o.Hints) == 0:
+		listed = o.Discovery.peerURLs()
+	case isHint && len(o.Hints) == 1 && o.Discovery.Kind == "":
+		listed = hint.PeerURLs
+	default:
+		return nil
+	}
+	members := 0
+	for _, url := range listed {
+		if slices.ContainsFunc(c.Members, func(m Member) bool { return onHosts(url, m.PeerURLs) }) {
+			members++
+		}
+	}
+	answering := c.NamedAt // the list may have a name where the member has an address
+	if p.Endpoints {
+		answering -= members // these may have answered twice
+	}
+	members = max(members, answering)
+	if members >= quorum(c.voters()) {
+		return nil
+	}
+	return &StaleHosts{Listed: len(listed), Members: min(members, len(listed)), Size: p.Size, HasSecret: p.HasSecret}
+}

@@ -38,6 +38,8 @@ type Status struct {
 	Newest uint64
 	// Auth is "" if it is unknown. Only a host with the cluster's secret asks.
 	Auth AuthState
+	// StaleHosts is nil unless few entries of --hosts are members.
+	StaleHosts *StaleHosts
 }
 
 // AuthState says whether the clients of a cluster have to log in.
@@ -80,6 +82,8 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	s.Tolerance = s.Healthy - quorum(s.Voters)
 	if !s.Quorum {
 		s.Tolerance = min(s.Tolerance, -1)
+	} else if s.Data != OwnForeign {
+		s.StaleHosts = o.staleHosts(p, c)
 	}
 	return s, true
 }

@@ -11,27 +11,28 @@ import (
 // statusJSONDoc is the output of status -o json, which docs/json.md documents. Keys may be added,
 // but never renamed. null means unknown.
 type statusJSONDoc struct {
-	Cluster   joiner.ID         `json:"cluster"`
-	Quorum    bool              `json:"quorum"`
-	From      string            `json:"from"`
-	Version   *string           `json:"version"`
-	Leader    *joiner.ID        `json:"leader"`
-	Term      *uint64           `json:"term"`
-	Voters    int               `json:"voters"`
-	Healthy   int               `json:"healthy"`
-	Tolerance int               `json:"tolerance"`
-	Self      *joiner.ID        `json:"self"`
-	Data      joiner.OwnData    `json:"data"`
-	CertEnds  *time.Time        `json:"certificate_ends"`
-	Auth      *joiner.AuthState `json:"auth"`
-	Upgrade   *rolloutJSON      `json:"upgrade"`
-	Intent    *intentJSON       `json:"intent"`
-	Begun     *intentJSON       `json:"unfinished"`
-	NoIntent  string            `json:"no_intent"`
-	NoProof   string            `json:"no_proof"`
-	Members   []memberJSON      `json:"members"`
-	Defects   []defectJSON      `json:"defects"`
-	Rotation  *rotationJSON     `json:"rotation"`
+	Cluster    joiner.ID         `json:"cluster"`
+	Quorum     bool              `json:"quorum"`
+	From       string            `json:"from"`
+	Version    *string           `json:"version"`
+	Leader     *joiner.ID        `json:"leader"`
+	Term       *uint64           `json:"term"`
+	Voters     int               `json:"voters"`
+	Healthy    int               `json:"healthy"`
+	Tolerance  int               `json:"tolerance"`
+	Self       *joiner.ID        `json:"self"`
+	Data       joiner.OwnData    `json:"data"`
+	CertEnds   *time.Time        `json:"certificate_ends"`
+	Auth       *joiner.AuthState `json:"auth"`
+	Upgrade    *rolloutJSON      `json:"upgrade"`
+	Intent     *intentJSON       `json:"intent"`
+	Begun      *intentJSON       `json:"unfinished"`
+	NoIntent   string            `json:"no_intent"`
+	NoProof    string            `json:"no_proof"`
+	Members    []memberJSON      `json:"members"`
+	Defects    []defectJSON      `json:"defects"`
+	StaleHosts *staleHostsJSON   `json:"stale_hosts"`
+	Rotation   *rotationJSON     `json:"rotation"`
 }
 
 // rolloutJSON is an upgrade or a downgrade that is not complete.
@@ -100,7 +101,7 @@ func statusDocument(s joiner.Status) statusJSONDoc {
 		Cluster: c.ID, Quorum: s.Quorum, From: c.From, Leader: format.OrNull(c.Leader), Term: format.OrNull(c.Term),
 		Voters: s.Voters, Healthy: s.Healthy, Tolerance: s.Tolerance, Self: format.OrNull(s.Self), Data: s.Data, CertEnds: format.OrNull(s.CertificateEnds.UTC()),
 		Upgrade: newRolloutJSON(s), Intent: newIntentJSON(c.Intent), Begun: newIntentJSON(c.ActivePendingJoin()), NoIntent: c.NoIntent, NoProof: c.ProgressUnknown,
-		Defects: []defectJSON{},
+		Defects: []defectJSON{}, StaleHosts: newStaleHostsJSON(s),
 	}
 	if c.Version.Known() {
 		out.Version = format.OrNull(c.Version.String())

@@ -29,7 +29,8 @@ func writeStatus(w io.Writer, s joiner.Status, now time.Time, defects []string) 
 	fmt.Fprintf(&b, "%s\n\n", format.Printable(clusterLine(s)))
 	writeMembers(&b, s, now)
 	fmt.Fprintln(&b)
-	for _, line := range append(defects, dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), intentLine(s.Cluster), learnerLine(s), spaceLine(s), verdictLine(s)) {
+	warnings := append(defects, staleHostsLines(s)...)
+	for _, line := range append(warnings, dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), intentLine(s.Cluster), learnerLine(s), spaceLine(s), verdictLine(s)) {
 		if line != "" {
 			fmt.Fprintln(&b, format.Printable(line))
 		}

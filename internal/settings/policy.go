@@ -17,6 +17,7 @@ func readPolicy(o Options) (joiner.Policy, error) {
 		DeadAfter: joiner.Duration(o.DeadAfter),
 		KeepStale: o.StaleData == "refuse",
 		Unrelated: SplitList(o.Unrelated),
+		HasSecret: o.Fleet.SecretFile != "",
 	}
 	if err := checkName(p.Name); err != nil {
 		return p, err

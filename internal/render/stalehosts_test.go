@@ -1,0 +1,43 @@
+package render
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func TestStatusWithStaleHosts(t *testing.T) {
+	member := func(name, peer, client string) joiner.Member {
+		return joiner.Member{Name: name, PeerURLs: []string{"https://" + peer}, ClientURLs: []string{"https://" + client}}
+	}
+	for want, c := range map[string]struct {
+		stale   joiner.StaleHosts
+		members []joiner.Member
+	}{
+		"elastic-etcd setup --secret-file etcd.secret --hosts a.example.com,b.example.com": {
+			joiner.StaleHosts{Size: 2, HasSecret: true},
+			[]joiner.Member{member("b.example.com", "b.example.com:2380", "b:2379"), member("a.example.com", "a.example.com:2380", "a:2379"), {Learner: true, PeerURLs: []string{"https://c:2380"}}},
+		},
+		"--hosts '10.0.0.2,a;b=[fd00::1]:12380' --cluster-size 5 --client-port 12379": {
+			joiner.StaleHosts{Size: 5},
+			[]joiner.Member{member("a;b", "[fd00::1]:12380", "[fd00::1]:12379"), member("x,y", "10.0.0.2:2380", "10.0.0.2:12379")},
+		},
+	} {
+		s := joiner.Status{Quorum: true, StaleHosts: &c.stale, Cluster: joiner.Cluster{Members: c.members}}
+		var text, doc strings.Builder
+		if err := StatusText(&text, s, noon); err != nil || !strings.Contains(text.String(), "\n  for a new host, use: "+want+"\n") {
+			t.Errorf("got %v\n%s\nwant %s", err, text.String(), want)
+		}
+		var got struct {
+			Stale struct{ Hosts, Setup string } `json:"stale_hosts"`
+		}
+		if err := StatusJSON(&doc, s, noon); err != nil || json.Unmarshal([]byte(doc.String()), &got) != nil {
+			t.Fatalf("got %v\n%s", err, doc.String())
+		}
+		if got.Stale.Hosts == "" || !strings.Contains(want, got.Stale.Hosts) || (got.Stale.Setup == want) != c.stale.HasSecret {
+			t.Errorf("got %+v, want %s", got.Stale, want)
+		}
+	}
+}
