@@ -20,7 +20,7 @@ func TestStatusOfStaleHosts(t *testing.T) {
 		"two were replaced": {member + hosts + twoNew, &StaleHosts{Listed: 3, Members: 1, Size: 3}},
 		"only the first":    {member + "list n1 size=1 source=--hosts\n" + twoNew, &StaleHosts{Listed: 1, Members: 1, Size: 3}},
 		"by other names":    {member + "hint source=--hosts peer-urls=(http://a:2380, http://b:2380, http://c:2380)\n" + twoNew + " named-at=2", nil},
-		"and an endpoint":   {"host n1 size=3 endpoints\nno-token\n" + hosts + twoNew + " named-at=2", &StaleHosts{Listed: 3, Members: 1, Size: 3}},
+		"and an endpoint":   {"host n1 size=3 endpoints\ndata of=n1\nno-token\n" + hosts + twoNew + " named-at=2", &StaleHosts{Listed: 3, Members: 1, Size: 3}},
 		"beside a token":    {member + hosts + "token n1 n2 n3\n" + twoNew, nil},
 		"beside a command":  {member + hosts + "hint source=-discovery-command\n" + twoNew, nil},
 		"without a quorum":  {member + hosts + "answer n1 n1=healthy n4=dead n5=dead", nil},
