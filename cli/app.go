@@ -68,6 +68,7 @@ func Run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 }
 
 func (a *app) run(ctx context.Context) int {
+	a.env = hostconf.CompleteEnv(ctx, a.hostRoot, a.env)
 	err := a.root().Run(ctx, multiCall(a.args))
 	if a.helpErr != nil {
 		err = exit.Unexpected(fmt.Errorf("write the help: %w", a.helpErr))

@@ -90,6 +90,7 @@ func checkSettings(ctx context.Context, conf *hostconf.Config) []hostconf.Findin
 	all = append(all, checkPasswordFiles(conf)...) // after the settings, which say with whose rights a file is read
 	if err == nil {
 		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s), t.CheckCompaction(conf, s))
+		all = append(all, sandboxFindings(ctx, conf, t.Manager, s)...)
 		var h *host.Host
 		if h, err = host.New(s, logging.NewReporter(nil)); err == nil { // reads the TLS files
 			h.Close()

@@ -49,3 +49,27 @@ func TestSystemdConfined(t *testing.T) {
 		}
 	})
 }
+
+// TestSystemdTimersAsShell: under their units the commands take the same settings as in a shell, and
+// reach the paths that these name.
+func TestSystemdTimersAsShell(t *testing.T) {
+	f := newDebianSite(t)
+	m := f.withPackage()
+	for _, unit := range []string{"snapshot", "metrics"} {
+		path := "/usr/lib/systemd/system/elastic-etcd-" + unit + ".service"
+		m.Copy("../contrib/systemd"+path, path)
+	}
+	m.Write("/usr/lib/systemd/system/etcd.service", "[Service]\nType=notify\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd\nExecStart=/usr/bin/etcd\n", 0o644)
+	m.Copy(f.etcd36(), "/usr/bin/etcd")
+	m.Write("/usr/local/bin/upload", "#!/bin/sh\ncp /root/token /etc/elastic-etcd/rclone.conf\n", 0o755)
+	f.sh(m, `systemctl daemon-reload; umask 077; elastic-etcd secret new | tee token >secret
+		elastic-etcd setup --secret-file secret --hosts `+m.Addr+` --new --dead-after=2s --tls-dir=/etc/etcd-tls`, "0")
+	f.sh(m, `systemctl stop elastic-etcd-maintain.timer; cd /etc/elastic-etcd; mkdir elastic-etcd.conf.d
+		echo ELASTIC_ETCD_SNAPSHOT_DIR=/var/backups/main >>elastic-etcd.conf
+		printf 'ELASTIC_ETCD_%s\n' SECRET_FILE=/root/secret 'SNAPSHOT_DIR=/back ups' SNAPSHOT_RUN=/usr/local/bin/upload \
+			ENDPOINTS_FILE=/home/app/endpoints METRICS_DIR=/tmp/metrics >elastic-etcd.conf.d/site.conf
+		elastic-etcd check-config`, "0", "cannot read /root/secret", "cannot write to /back ups", "systemctl daemon-reload")
+	f.sh(m, `systemctl daemon-reload; ! elastic-etcd check-config | grep cannot`, "0")
+	f.sh(m, `rm /etc/etcd-tls/admin.pem; systemctl start elastic-etcd-{maintain,snapshot,metrics}.service || journalctl -n 40
+		ls /etc/etcd-tls/admin.pem '/back ups'/*.db /etc/elastic-etcd/rclone.conf /home/app/endpoints /tmp/metrics/elastic-etcd-status.prom`, "0")
+}

@@ -1,15 +1,12 @@
 package generator
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/sttts/elastic-etcd/unitfile"
 )
 
 // Host is the machine that the generator runs on. Tests set another root.
@@ -87,7 +84,7 @@ func (j job) wire() error {
 		return err
 	}
 	_, err = Write(DropInPath(j.normal, j.unit, WiringName), content, 0o644)
-	return err
+	return errors.Join(err, j.openSandboxes())
 }
 
 // usualDataDir is what the units of distributions use, or the directory above.
@@ -97,13 +94,7 @@ const usualDataDir = "/var/lib/etcd"
 func (j job) dirs() []string {
 	var dirs []string
 	for _, flag := range []string{"data-dir", "wal-dir"} {
-		variable := unitfile.Variable(flag)
-		dir := cmp.Or(j.config.Vars["ELASTIC_"+variable], j.config.Vars[variable])
-		for _, given := range j.cmdline.Flags {
-			if value, is := strings.CutPrefix(given, "--"+flag+"="); is {
-				dir = value
-			}
-		}
+		dir := j.setting(flag)
 		if dir == "" && flag == "data-dir" {
 			dir = usualDataDir
 		}

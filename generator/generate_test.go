@@ -124,7 +124,7 @@ func checkOutput(t *testing.T, dir, path, want string, prefix bool) {
 	t.Helper()
 	found := ""
 	err := filepath.WalkDir(dir, func(file string, d os.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
+		if err != nil || d.IsDir() || d.Name() == sandboxName {
 			return err
 		}
 		found, err = filepath.Rel(dir, file)

@@ -114,7 +114,7 @@ func (f File) remember(m Memory) error {
 // unit, and "not now" would hide that for good.
 func writeFailed(err error) error {
 	if errors.Is(err, syscall.EROFS) {
-		return exit.Refused(fmt.Errorf("%w: choose a file below /var, or add its directory to ReadWritePaths= of the unit", err))
+		return exit.Refused(fmt.Errorf("%w: run systemctl daemon-reload, choose a file below /var, or add its directory to ReadWritePaths= of the unit", err))
 	}
 	return exit.WriteFailed(err)
 }

@@ -23,14 +23,15 @@ type Config struct {
 	// Overridden lists the flags that the command line or the environment sets.
 	Overridden []string
 
-	files  generator.Config
-	kernel generator.Cmdline
+	files     generator.Config
+	kernel    generator.Cmdline
+	installed bool // it is no draft, so systemd knows it
 }
 
 // Read reads the configuration below a root directory. It returns nil if there is none, or if the
 // kernel command line switches it off. With an error, it also returns what could be read.
 func Read(root string) (*Config, error) {
-	c := &Config{Root: root}
+	c := &Config{Root: root, installed: true}
 	var lineErr, fileErr error
 	c.kernel, lineErr = generator.ReadCmdline(root)
 	if errors.Is(lineErr, fs.ErrNotExist) {

@@ -1,0 +1,128 @@
+package generator
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/coreos/go-systemd/v22/unit"
+
+	"github.com/sttts/elastic-etcd/unitfile"
+)
+
+// Sandbox is a unit of elastic-etcd that may write only below /var, with the directories that the
+// configuration makes it write.
+type Sandbox struct {
+	Unit   string
+	Timed  bool // a timer starts it, so it is never enabled itself
+	Writes []Written
+}
+
+// Written is a directory that a command writes to.
+type Written struct {
+	Flag, Dir string
+	Creates   bool // the command creates it if it is missing
+}
+
+const snapshotUnit = "elastic-etcd-snapshot.service"
+
+// Sandboxes returns the units that read the configuration. setting returns the value of a flag.
+func Sandboxes(setting func(flag string) string) []Sandbox {
+	dir := func(flag string) Written { return Written{Flag: flag, Dir: setting(flag)} }
+	parent := func(flag string) Written {
+		if setting(flag) == "" {
+			return Written{}
+		}
+		return Written{Flag: flag, Dir: filepath.Dir(filepath.Clean(setting(flag)))}
+	}
+	created := func(w Written) Written { return Written{w.Flag, w.Dir, true} }
+	history := dir("history-dir")
+	if history.Dir == "no" {
+		history = Written{}
+	}
+	all := []Sandbox{
+		{"elastic-etcd-maintain.service", true, []Written{dir("tls-dir"), created(history), created(parent("endpoints-file"))}},
+		{snapshotUnit, true, []Written{created(dir("snapshot-dir")), dir("metrics-dir")}},
+		{"elastic-etcd-metrics.service", true, []Written{created(dir("metrics-dir"))}},
+		{"elastic-etcd-hold.service", false, []Written{created(history)}},
+		{"elastic-etcd-fleetlock.service", false, []Written{created(history)}},
+		// The archives of the data lie beside it.
+		{"elastic-etcd.service", false, []Written{parent("data-dir"), parent("wal-dir"), parent("tls-dir"), created(history), dir("metrics-dir")}},
+	}
+	for i := range all {
+		all[i].Writes = slices.DeleteFunc(all[i].Writes, func(w Written) bool { return w.Dir == "" })
+	}
+	return all
+}
+
+// sandboxName is the drop-in that opens a sandbox for the paths of the configuration.
+const sandboxName = "10-elastic-etcd-paths.conf"
+
+// openSandboxes writes that drop-in for each unit that needs one.
+func (j job) openSandboxes() error {
+	var errs []error
+	for _, s := range Sandboxes(j.setting) {
+		options := j.openings(s)
+		if len(options) == 0 {
+			continue
+		}
+		content, err := serialize(j.source(), options)
+		if err == nil {
+			_, err = Write(DropInPath(j.normal, s.Unit, sandboxName), content, 0o644)
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+// openings returns the settings that let a unit use the paths of the configuration. They depend on no file,
+// because a generator runs before the disks are mounted.
+func (j job) openings(s Sandbox) (options []*unit.UnitOption) {
+	add := func(name, value string) { options = append(options, unit.NewUnitOption("Service", name, value)) }
+	uploads := s.Unit == snapshotUnit && j.setting("snapshot-run") != "" // its credentials are usually in /root
+	if uploads || j.namesPathBelow(homes...) {
+		add("ProtectHome", "read-only")
+	}
+	if j.namesPathBelow("/tmp", "/var/tmp") {
+		add("PrivateTmp", "no")
+		add("ReadWritePaths", "/tmp")
+	}
+	for _, w := range s.Writes {
+		dir := filepath.Clean(w.Dir)
+		mkdir, err := commandLine([]string{"-+/bin/mkdir", "-p", dir})
+		if err != nil || !filepath.IsAbs(dir) || dir == "/" || strings.HasPrefix(dir+"/", "/var/") {
+			continue // check-config names a directory that stays closed
+		}
+		if w.Creates { // systemd can open only a directory that exists
+			add("ExecStartPre", mkdir)
+		}
+		add("ReadWritePaths", `"-`+inUnit.Replace(dir)+`"`)
+	}
+	return options
+}
+
+// namesPathBelow reports whether a setting has a path in one of the directories, also in a list or
+// among the words of a command.
+func (j job) namesPathBelow(dirs ...string) bool {
+	values := slices.AppendSeq(slices.Clone(j.cmdline.Flags), maps.Values(j.config.Vars))
+	for word := range strings.FieldsFuncSeq(strings.Join(values, " "), func(r rune) bool { return strings.ContainsRune(" ,=", r) }) {
+		if slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(filepath.Clean(word)+"/", dir+"/") }) {
+			return true
+		}
+	}
+	return false
+}
+
+// setting returns the value that the configuration gives a flag, "" for none.
+func (j job) setting(flag string) string {
+	for _, given := range slices.Backward(j.cmdline.Flags) {
+		if value, is := strings.CutPrefix(given, "--"+flag+"="); is {
+			return value
+		}
+	}
+	variable := unitfile.Variable(flag)
+	return cmp.Or(j.config.Vars["ELASTIC_"+variable], j.config.Vars[variable])
+}
