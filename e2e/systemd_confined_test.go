@@ -59,9 +59,8 @@ func TestSystemdTimersAsShell(t *testing.T) {
 		path := "/usr/lib/systemd/system/elastic-etcd-" + unit + ".service"
 		m.Copy("../contrib/systemd"+path, path)
 	}
-	m.Write("/usr/lib/systemd/system/etcd.service", "[Service]\nType=notify\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd\nExecStart=/usr/bin/etcd\n", 0o644)
-	m.Copy(f.etcd36(), "/usr/bin/etcd")
-	m.Write("/usr/local/bin/upload", "#!/bin/sh\ncp /root/token /etc/elastic-etcd/rclone.conf\n", 0o755)
+	m.Shell(installEtcd)
+	m.Shell(`printf '#!/bin/sh\ncp /root/token /etc/elastic-etcd/rclone.conf\n' >/usr/local/bin/upload; chmod 755 /usr/local/bin/upload`)
 	f.sh(m, `systemctl daemon-reload; umask 077; elastic-etcd secret new | tee token >secret
 		elastic-etcd setup --secret-file secret --hosts `+m.Addr+` --new --dead-after=2s --tls-dir=/etc/etcd-tls`, "0")
 	f.sh(m, `systemctl stop elastic-etcd-maintain.timer; cd /etc/elastic-etcd; mkdir elastic-etcd.conf.d

@@ -152,10 +152,11 @@ func (c *Cluster) Renew(ctx context.Context, name string, out Out) (Issued, erro
 }
 
 // issue signs with the CA of a member's own certificate. During a rotation, that is one which all
-// members accept.
+// members accept. The new certificate begins when that one does, in case this host's clock is ahead.
 func (c *Cluster) issue(client Client, out Out, password string, auth Auth) (Issued, error) {
-	signer := c.signer.Load()
-	cert, err := out.write(client.Name, password, c.cas, signer, time.Now())
+	voter := c.voter.Load()
+	signer := c.cas.SignerOf(voter)
+	cert, err := out.write(client.Name, password, c.cas, signer, voter.NotBefore, time.Now())
 	if err != nil {
 		return Issued{}, exit.WriteFailed(err)
 	}

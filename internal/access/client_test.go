@@ -82,15 +82,15 @@ func newCA(t *testing.T) *secret.CA {
 func TestOutDuringRotation(t *testing.T) {
 	out, former, next := Out(t.TempDir()), newCA(t), newCA(t)
 	both := secret.CAs{former, next}
-	first, err := out.write("app", "word", both[:1], former, time.Now())
+	first, err := out.write("app", "word", both[:1], former, time.Unix(0, 0), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	same, err := out.write("app", "", both, former, time.Now())
+	same, err := out.write("app", "", both, former, time.Unix(0, 0), time.Now())
 	if trusted, _ := os.ReadFile(out.path(caFile)); err != nil || !same.Equal(first) || string(trusted) != string(both.PEM()) {
 		t.Errorf("with both secrets: %v", err)
 	}
-	last, err := out.write("app", "", both, next, time.Now())
+	last, err := out.write("app", "", both, next, time.Unix(0, 0), time.Now())
 	if err != nil || both.SignerOf(last) != next || string(last.RawSubjectPublicKeyInfo) != string(first.RawSubjectPublicKeyInfo) || out.password() != "word" {
 		t.Errorf("signed with the new one: %v", err)
 	}
@@ -104,7 +104,7 @@ func TestOutLeavesNothingHalfDone(t *testing.T) {
 	if _, err := OpenOut(string(out), "app"); err == nil {
 		t.Error("a file that is not the client's is in the way")
 	}
-	_, err := out.write("app", "word", secret.CAs{ca}, ca, time.Now())
+	_, err := out.write("app", "word", secret.CAs{ca}, ca, time.Unix(0, 0), time.Now())
 	if left, _ := filepath.Glob(out.path("*")); err == nil || len(left) != 1 {
 		t.Errorf("got %v, and the files %q", err, left)
 	}

@@ -5,6 +5,7 @@ package access
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
@@ -32,7 +33,7 @@ type Cluster struct {
 
 	cas    secret.CAs
 	client *clientv3.Client
-	signer atomic.Pointer[secret.CA] // of the voter's certificate
+	voter  atomic.Pointer[x509.Certificate]
 }
 
 // Dial connects to a cluster that has a quorum. The caller must call Close.
@@ -44,7 +45,7 @@ func Dial(s joiner.Status, cas secret.CAs) (*Cluster, error) {
 	c := &Cluster{Status: s, cas: cas}
 	config := cas.ClientTLS(secret.Admin())
 	config.VerifyConnection = func(state tls.ConnectionState) error {
-		c.signer.Store(cas.SignerOf(state.PeerCertificates[0]))
+		c.voter.Store(state.PeerCertificates[0])
 		return nil
 	}
 	var err error

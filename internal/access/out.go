@@ -109,7 +109,7 @@ type file struct {
 }
 
 // write makes the files. The certificate comes first, because it tells OpenOut whose the others are.
-func (o Out) write(name, password string, cas secret.CAs, signer *secret.CA, now time.Time) (*x509.Certificate, error) {
+func (o Out) write(name, password string, cas secret.CAs, signer *secret.CA, from, now time.Time) (*x509.Certificate, error) {
 	key, err := o.key()
 	if err != nil {
 		return nil, err
@@ -119,8 +119,10 @@ func (o Out) write(name, password string, cas secret.CAs, signer *secret.CA, now
 		return nil, err
 	}
 	cert := o.certificate()
-	if cert == nil || cas.SignerOf(cert) != signer || !key.PublicKey.Equal(cert.PublicKey) || cert.NotAfter.Before(now.Add(lifetime-24*time.Hour)) {
-		if cert, err = signer.Issue(secret.Client(name), &key.PublicKey, now, lifetime); err != nil {
+	fits := cert != nil && cas.SignerOf(cert) == signer && key.PublicKey.Equal(cert.PublicKey)
+	recent := fits && !cert.NotBefore.After(from) && !cert.NotAfter.Before(now.Add(lifetime-24*time.Hour))
+	if !recent {
+		if cert, err = signer.IssueBetween(secret.Client(name), &key.PublicKey, from, now.Add(lifetime)); err != nil {
 			return nil, err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -52,6 +53,14 @@ type Host struct {
 	Drop []string
 	// Before are etcd's settings from before the secret, for Starts.
 	Before map[string]string
+
+	timeConfirmed bool
+}
+
+// AtConfirmedTime returns h for a caller that gives Due and Renew the time of most members.
+func (h Host) AtConfirmedTime() Host {
+	h.timeConfirmed = true
+	return h
 }
 
 // Renewal is a file that is written anew.
@@ -120,7 +129,6 @@ func (h Host) outdated(id identity, key *ecdsa.PrivateKey, signer *secret.CA, no
 	if cert == nil || key == nil || !key.PublicKey.Equal(cert.PublicKey) {
 		return "it is missing, or does not fit its key"
 	}
-	issued := cert.NotBefore.Add(secret.Backdate)
 	lacks := slices.IndexFunc(id.names, func(name string) bool { return cert.VerifyHostname(name) != nil })
 	switch {
 	case cert.CheckSignatureFrom(signer.Cert) != nil:
@@ -131,12 +139,23 @@ func (h Host) outdated(id identity, key *ecdsa.PrivateKey, signer *secret.CA, no
 		return "it does not name " + id.names[lacks]
 	case len(id.names) > 0 && addressIn(cert) != id.names[0]:
 		return "this host's address is now " + id.names[0]
-	case now.Before(issued):
-		return "it was signed while the clock was ahead"
-	case now.Sub(issued) >= min(cert.NotAfter.Sub(issued), h.Lifetime)/2:
-		return "half of its lifetime is over"
 	}
-	return ""
+	return h.clock(now).whyRenew(h.Dir.validity(id.certFile), h.Lifetime)
+}
+
+func (h Host) clock(now time.Time) clock {
+	c := clock{now: now, confirmed: h.timeConfirmed}
+	if info, err := os.Stat(h.Dir.Path(MemberKeyFile)); err == nil {
+		c.keyMade = info.ModTime()
+	}
+	return c
+}
+
+func (d Dir) validity(file string) validity {
+	if cert := d.Certificate(file); cert != nil {
+		return validity{cert.NotBefore, cert.NotAfter}
+	}
+	return validity{}
 }
 
 // Renew writes the files that are missing or due, and returns which.
@@ -159,7 +178,8 @@ func (h Host) Renew(now time.Time) ([]Renewal, error) {
 		key, err := dir.keepKey(id.keyFile, id.owner)
 		if err == nil && isDue(id.certFile) {
 			var cert *x509.Certificate
-			if cert, err = signer.Issue(id.subject, &key.PublicKey, now, h.Lifetime); err == nil {
+			dates := h.clock(now).next(h.Dir.validity(id.certFile), h.Lifetime)
+			if cert, err = signer.IssueBetween(id.subject, &key.PublicKey, dates.from, dates.until); err == nil {
 				err = dir.write(id.certFile, secret.CertificatePEM(cert), 0o644)
 			}
 		}

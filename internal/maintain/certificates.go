@@ -5,22 +5,31 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/host"
 )
 
-// renewCertificates needs neither a quorum nor a running etcd.
-func renewCertificates(_ context.Context, r *Run) (err error) {
+// renewCertificates needs neither a quorum nor a running etcd. It signs by the time of the other
+// members if they contradict this host's clock.
+func renewCertificates(ctx context.Context, r *Run) (err error) {
 	certs := r.Host.Settings.Certs
 	if certs == nil {
 		return nil
 	}
-	due := certs.Due(time.Now())
+	var clock host.Clock
+	if confirmed := certs.AtConfirmedTime(); len(confirmed.Due(time.Now())) > 0 {
+		o, _ := r.look() // without members, this host's clock counts
+		if clock = r.Host.AskClocks(ctx, o.Disk.Members); clock.Known {
+			certs = &confirmed
+		}
+	}
+	due := certs.Due(clock.Now())
 	if len(due) > 0 && !r.DryRun {
-		if due, err = certs.Renew(time.Now()); err != nil {
+		if due, err = certs.Renew(clock.Now()); err != nil {
 			return exit.Refused(err) // even a full disk: the unit must fail before the certificates expire
 		}
 	}
 	for _, renewal := range due {
 		r.Did("renew %s: %s", certs.Dir.Path(renewal.File), renewal.Why)
 	}
-	return nil
+	return clock.Err()
 }

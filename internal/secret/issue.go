@@ -53,10 +53,15 @@ func KeyPEM(key *ecdsa.PrivateKey) ([]byte, error) {
 
 // Issue signs a certificate that is valid from now for a lifetime.
 func (ca *CA) Issue(s Subject, key *ecdsa.PublicKey, now time.Time, lifetime time.Duration) (*x509.Certificate, error) {
+	return ca.IssueBetween(s, key, now.Add(-Backdate), now.Add(lifetime))
+}
+
+// IssueBetween signs a certificate with these dates.
+func (ca *CA) IssueBetween(s Subject, key *ecdsa.PublicKey, from, until time.Time) (*x509.Certificate, error) {
 	template := &x509.Certificate{
 		Subject:     s.name,
-		NotBefore:   now.Add(-Backdate),
-		NotAfter:    now.Add(lifetime),
+		NotBefore:   from,
+		NotAfter:    until,
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 
@@ -80,7 +85,8 @@ func (ca *CA) Issue(s Subject, key *ecdsa.PublicKey, now time.Time, lifetime tim
 }
 
 // ClientTLS returns the configuration of a client that is s. It signs a certificate for each
-// handshake, so it needs no file and never expires. The CA is the first that the server accepts.
+// handshake, so it needs no file. The key is dropped after that handshake, so the certificate can
+// have the dates of the CA, and does not depend on any clock. The CA is the first that the server accepts.
 func (all CAs) ClientTLS(s Subject) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12,
@@ -91,7 +97,7 @@ func (all CAs) ClientTLS(s Subject) *tls.Config {
 				return nil, err
 			}
 			for _, ca := range all {
-				cert, err := ca.Issue(s, &key.PublicKey, time.Now(), 24*time.Hour)
+				cert, err := ca.IssueBetween(s, &key.PublicKey, ca.Cert.NotBefore, ca.Cert.NotAfter)
 				if err != nil {
 					return nil, err
 				}
