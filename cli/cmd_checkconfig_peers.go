@@ -34,7 +34,7 @@ func peerFindings(ctx context.Context, s settings.Settings) (all []hostconf.Find
 	defer cancel()
 	failed, tolerated := h.CheckPeers(ctx)
 	for _, a := range failed {
-		all = append(all, hostconf.Finding{Place: a.Certificate, Text: a.String(), Warning: !a.Rejects || tolerated})
+		all = append(all, hostconf.Finding{Place: a.Certificate, Text: a.String(), Warning: !a.Rejects || a.Dated || tolerated})
 	}
 	return all
 }

@@ -235,7 +235,7 @@ func watchingMember(c Cluster, m Member, why string) *Plan {
 	plan := watch(fmt.Sprintf("watching whether member %s is dead (%s): %s", describe(m), why, evidence(c, m)))
 	if m.Health.Unclear != "" {
 		plan.Text += "; it answers, but the answer is not understood: " + m.Health.Unclear
-		return plan.withHint(advise("correct the certificates or the user; if another server has the address of that member now, docs/troubleshooting.md says what to do (watch-members)"))
+		return plan.withHint(advise("correct the certificates, the clock or the user; if another server has the address of that member now, docs/troubleshooting.md says what to do (watch-members)"))
 	}
 	return plan
 }

@@ -84,7 +84,7 @@ func (f Files) pair(roots *x509.CertPool, hosts []string, uses []x509.ExtKeyUsag
 	}
 	note := func(err error, doubtful bool) {
 		if err != nil {
-			faults = append(faults, joiner.Fault{What: f.Cert, Wrong: err.Error(), Doubtful: doubtful})
+			faults = append(faults, joiner.Fault{What: f.Cert, Wrong: err.Error(), Dated: certfile.OutOfDate(err), Doubtful: doubtful})
 		}
 	}
 	namesOne := slices.ContainsFunc(hosts, func(host string) bool { return chain[0].VerifyHostname(host) == nil })

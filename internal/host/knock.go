@@ -37,7 +37,7 @@ func (h *Host) knock(ctx context.Context, o joiner.Observation) []joiner.PeerAns
 	same := slices.EqualFunc(members, last.members, func(a, b joiner.Member) bool { return a.ID == b.ID && slices.Equal(a.PeerURLs, b.PeerURLs) })
 	answered := slices.ContainsFunc(last.answers, func(a joiner.PeerAnswer) bool { return a.Error == "" })
 	if !same || !answered || time.Since(last.at) > knockEvery {
-		h.knocked = knocks{time.Now(), members, h.API.Knock(ctx, h.Settings.Dialer.In(o.EtcdRelease), members)}
+		h.knocked = knocks{time.Now(), members, h.blameClocks(ctx, h.API.Knock(ctx, h.Settings.Dialer.In(o.EtcdRelease), members))}
 	}
 	return h.knocked.answers
 }

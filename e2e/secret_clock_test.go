@@ -1,0 +1,59 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/internal/hostcerts"
+)
+
+// TestSecretWithWrongClocks: under a wrong clock a member keeps a certificate that is good, and a new
+// host waits. Both are in order once the clock is right.
+func TestSecretWithWrongClocks(t *testing.T) {
+	t.Parallel()
+	const year = 365 * 24 * time.Hour
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
+		t.Run(version, func(t *testing.T) {
+			s := newSite(t, 3)
+			hosts := s.lab.Hosts(4, version)
+			l := newSameLine(s, hosts[:3])
+			l.boot(founding, "flags", hosts[:3], "--new")
+			l.waitVoters(3)
+			wantClockNamed := func(command string, i int, more ...string) {
+				t.Helper()
+				r := l.run(hosts[i], append([]string{command, "-timeout=4s"}, more...)...).Wait()
+				if r.Code != 75 || !strings.Contains(r.Stderr, "clock") {
+					t.Fatalf("with a clock shifted by %s: %s", hosts[i].Clock, r)
+				}
+			}
+			member, certs := hosts[0], hostcerts.Dir(hosts[0].DataDir+".tls")
+			good := certs.Certificate(hostcerts.MemberFile)
+			for _, member.Clock = range []time.Duration{time.Until(time.Unix(3600, 0)), 9 * year} {
+				wantClockNamed("maintain", 0)
+				if !certs.Certificate(hostcerts.MemberFile).Equal(good) {
+					t.Fatalf("a clock shifted by %s has replaced the certificate", member.Clock)
+				}
+			}
+
+			member.Stop()
+			s.want(l.run(member, "-o=flags").Wait(), 0, "resume-unconfirmed")
+			if now := certs.Certificate(hostcerts.MemberFile); now.Equal(good) || now.NotBefore.After(good.NotBefore) {
+				t.Fatalf("after a start years ahead, the certificate is valid from %s to %s", now.NotBefore, now.NotAfter)
+			}
+			member.Clock = 0
+			l.boot(resume, "flags", hosts[:1])
+			if end := certs.Certificate(hostcerts.MemberFile).NotAfter; time.Until(end) > year {
+				t.Errorf("with the right clock, the certificate lasts until %s", end)
+			}
+			l.waitVoters(3)
+
+			hosts[3].Clock = 2 * time.Hour
+			wantClockNamed("-o=flags", 3, "--cluster-size=4")
+			hosts[3].Clock = 0
+			l.boot("join-listed", "flags", hosts[3:], "--cluster-size=4")
+			l.waitVoters(4)
+		})
+	}
+}
