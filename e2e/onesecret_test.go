@@ -215,6 +215,9 @@ func (l *sameLine) served(h *cluster.Host, port string) *x509.Certificate {
 func (l *sameLine) wantExpiredRenewedAtStart(h *cluster.Host) {
 	l.Helper()
 	old := hostcerts.Host{Dir: hostcerts.Dir(h.DataDir + ".tls"), CAs: l.cas(), Names: []string{h.Addr}, Lifetime: time.Hour}
+	if err := os.Remove(old.Dir.Path(hostcerts.MemberFile)); err != nil { // or its last day would be kept
+		l.Fatal(err)
+	}
 	if _, err := old.Renew(time.Now().AddDate(-1, 0, 0)); err != nil || old.Dir.Usable(time.Now()) {
 		l.Fatalf("the certificate has not expired: %v", err)
 	}
