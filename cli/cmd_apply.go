@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/hostconf"
 	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/internal/render"
-	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/resolve"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -105,7 +105,7 @@ func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 		}
 		cmd.forgetRefusal(ctx)
 	}
-	s, err := renewedSettings(func() (settings.Settings, error) { return cmd.markedSettings(t) })
+	s, err := cmd.markedSettings(ctx, t, resolve.Start)
 	if err != nil {
 		return none, err
 	}
@@ -133,7 +133,7 @@ func (cmd *applyCmd) configure(ctx context.Context, h *host.Host, t *target.Targ
 		return plan, err
 	}
 	if plan.Step == joiner.StepEmit {
-		if _, err := renew(h.Settings); err != nil { // a spare may have waited for months
+		if err := resolve.Renew(h.Settings.Certs); err != nil { // a spare may have waited for months
 			return plan, err
 		}
 		t.Etcd.Release = h.Last.EtcdRelease

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
 	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/resolve"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/startcheck"
 	"github.com/sttts/elastic-etcd/internal/target"
@@ -86,10 +87,10 @@ func checkSettings(ctx context.Context, conf *hostconf.Config) []hostconf.Findin
 	}
 	defer t.Close()
 	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf), t.CheckSlips(conf))
-	s, err := configuredSettings(conf, t)
+	s, err := configuredSettings(ctx, conf, t)
 	all = append(all, checkPasswordFiles(conf)...) // after the settings, which say with whose rights a file is read
 	if err == nil {
-		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s), t.CheckCompaction(conf, s))
+		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s), resolve.CheckCompaction(conf, s))
 		all = append(all, sandboxFindings(ctx, conf, t.Manager, s)...)
 		var h *host.Host
 		if h, err = host.New(s, logging.NewReporter(nil)); err == nil { // reads the TLS files
@@ -106,7 +107,7 @@ func checkSettings(ctx context.Context, conf *hostconf.Config) []hostconf.Findin
 }
 
 // configuredSettings returns the settings that follow from the configuration alone.
-func configuredSettings(conf *hostconf.Config, t *target.Target) (settings.Settings, error) {
+func configuredSettings(ctx context.Context, conf *hostconf.Config, t *target.Target) (settings.Settings, error) {
 	a := &app{hostRoot: conf.Root}
 	flags := a.root().Flags
 	for _, f := range flags {
@@ -117,7 +118,8 @@ func configuredSettings(conf *hostconf.Config, t *target.Target) (settings.Setti
 	if err := a.useConfig(conf, flags); err != nil {
 		return settings.Settings{}, err
 	}
-	return a.startSettings(t)
+	a.options.Fleet.Draft = conf.Secret
+	return a.rehearsedSettings(ctx, t)
 }
 
 // settingsFindings returns the problems of settings that are well-formed.

@@ -66,7 +66,7 @@ func (cmd *fleetLockCmd) ofMember(ask func(*host.Host, context.Context) (bool, j
 			return false, plan, err
 		}
 		defer t.Close()
-		h, err := cmd.openOwnMember(t, cmd.options.WithoutDeadAfter())
+		h, err := cmd.openOwnMember(ctx, t, cmd.options.WithoutDeadAfter())
 		if err != nil {
 			return false, plan, err
 		}

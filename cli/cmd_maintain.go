@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/logging"
 	"github.com/sttts/elastic-etcd/internal/maintain"
+	"github.com/sttts/elastic-etcd/internal/resolve"
 )
 
 type maintainCmd struct {
@@ -90,7 +91,7 @@ func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer t.Close()
-	h, err := cmd.openOwnMember(t, cmd.options)
+	h, err := cmd.openOwnMember(ctx, t, cmd.options)
 	if err != nil {
 		return err
 	}
@@ -102,7 +103,7 @@ func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	if defrag != nil {
-		defrag.Quota = maintain.QuotaOf(t.Etcd)
+		defrag.Quota = maintain.QuotaOf(h.Settings.EtcdConf)
 	}
 	cmd.file.Env, cmd.file.Log = cmd.env, cmd.stderr
 	run := maintain.Run{Host: h, Endpoints: cmd.file, Defrag: defrag, DryRun: cmd.dryRun, Hashes: cmd.hashes}
@@ -124,7 +125,7 @@ func (cmd *maintainCmd) renewAnyway(ctx context.Context) {
 		return
 	}
 	defer t.Close()
-	if s, err := t.MemberSettings(cmd.options, cmd.env, cmd.hostRoot); err == nil && s.Certs != nil && !cmd.dryRun {
+	if s, err := resolve.Resolve(ctx, cmd.input(t, cmd.options), resolve.Member); err == nil && s.Certs != nil && !cmd.dryRun {
 		_, _ = s.Certs.Renew(time.Now())
 	}
 }

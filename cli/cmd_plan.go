@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/resolve"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -86,7 +87,7 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 		return decisionlog.Report{}, err
 	}
 	defer t.Close()
-	s, err := cmd.markedSettings(t)
+	s, err := cmd.markedSettings(ctx, t, resolve.Rehearsal)
 	if err != nil {
 		return decisionlog.Report{}, err
 	}

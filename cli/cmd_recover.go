@@ -244,7 +244,7 @@ func (a *app) openRecovery(ctx context.Context, c *cli.Command) (*disaster.Recov
 	if err != nil {
 		return nil, err
 	}
-	s, err := a.startSettings(t)
+	s, err := a.rehearsedSettings(ctx, t)
 	if err == nil {
 		s.Etcd = etcdbin.Source{Given: true} // the start of etcd checks its version
 		var h *host.Host

@@ -56,7 +56,7 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer t.Close()
-	s, err := cmd.startSettings(t)
+	s, err := cmd.rehearsedSettings(ctx, t)
 	if err != nil {
 		return err
 	}

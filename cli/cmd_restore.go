@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/disaster"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/resolve"
 )
 
 type restoreCmd struct {
@@ -67,12 +68,12 @@ func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer t.Close()
-	s, err := cmd.startSettings(t)
+	s, err := cmd.rehearsedSettings(ctx, t)
 	if err != nil {
 		return err
 	}
 	s.Policy.Consents = cmd.yes
-	s.Policy.ClientURLs = t.OwnClientURLs(s, cmd.options.Given.ClientPort)
+	s.Policy.ClientURLs = resolve.OwnClientURLs(s, cmd.options.Given.ClientPort)
 	h, err := cmd.open(s)
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/resolve"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -40,10 +41,7 @@ func (cmd *printCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	s, err := renewedSettings(func() (settings.Settings, error) {
-		s, err := out.etcd.StartSettings(cmd.options, cmd.env, cmd.hostRoot)
-		return out.etcd.WithCompaction(s, cmd.options.Fleet.Compaction), err
-	})
+	s, err := resolve.Resolve(ctx, cmd.input(out.etcd, cmd.options), resolve.Start)
 	if err != nil {
 		return err
 	}
@@ -70,7 +68,7 @@ func (cmd *printCmd) print(ctx context.Context, h *host.Host, out output) error 
 	if plan.Step != joiner.StepEmit {
 		return h.Finish(plan)
 	}
-	if _, err := renew(h.Settings); err != nil {
+	if err := resolve.Renew(h.Settings.Certs); err != nil {
 		return err
 	}
 	out.etcd.Etcd.Release = h.Last.EtcdRelease

@@ -151,7 +151,7 @@ func (c *setupChecker) Settings(ctx context.Context, draft *hostconf.Config) (se
 		return settings.Settings{}, err
 	}
 	defer t.Close()
-	c.settings, err = configuredSettings(draft, t)
+	c.settings, err = configuredSettings(ctx, draft, t)
 	return c.settings, err
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
 	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/resolve"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/target"
 )
@@ -65,15 +66,33 @@ func (a *app) etcdWithoutUnit() *target.Target {
 	return t
 }
 
-// startSettings returns the settings for the next start of etcd. On a configured host, the
-// generator makes elastic-etcd promote follow that start, so the host can join as a learner.
-func (a *app) startSettings(t *target.Target) (settings.Settings, error) {
+// input returns what this command knows before it reads anything about etcd.
+func (a *app) input(t *target.Target, o settings.Options) resolve.Input {
+	return resolve.Input{Options: o, Env: a.env, Root: a.hostRoot, Unit: t}
+}
+
+// rehearsedSettings returns the settings of the next start of etcd, for a command that is not that start.
+func (a *app) rehearsedSettings(ctx context.Context, t *target.Target) (settings.Settings, error) {
+	return a.startSettings(ctx, a.input(t, a.options), resolve.Rehearsal)
+}
+
+// markedSettings returns the settings of a start with the --new that setup has kept for it.
+func (a *app) markedSettings(ctx context.Context, t *target.Target, purpose resolve.Purpose) (settings.Settings, error) {
+	in := a.input(t, a.options)
+	in.Marked = true
+	return a.startSettings(ctx, in, purpose)
+}
+
+// startSettings adds what only the start of a unit has. On a configured host, the generator makes
+// elastic-etcd promote follow that start, so the host can join as a learner.
+func (a *app) startSettings(ctx context.Context, in resolve.Input, purpose resolve.Purpose) (settings.Settings, error) {
+	t := in.Unit
 	t.Etcd.Vouched = a.wrapperPassesEnv
-	s, err := t.StartSettings(a.options, a.env, a.hostRoot)
+	s, err := resolve.Resolve(ctx, in, purpose)
 	s.Policy.Promotes = a.host != nil
 	conf, _ := hostconf.Read(a.hostRoot)
 	s.Slips, s.LastStart = t.Slips(conf), t.LastStart(s)
-	return t.WithCompaction(s, a.options.Fleet.Compaction), err
+	return s, err
 }
 
 // observerSettings returns the settings of a command that may run on any host that reaches the
@@ -84,7 +103,7 @@ func (a *app) observerSettings(ctx context.Context, o settings.Options) (setting
 		return settings.Settings{}, err
 	}
 	defer t.Close()
-	return t.ObserverSettings(o, a.env, a.hostRoot)
+	return resolve.Resolve(ctx, a.input(t, o), resolve.Observer)
 }
 
 // openReadOnly connects a command that changes nothing. Unless needsData is set, it goes on if the
@@ -100,8 +119,8 @@ func (a *app) openReadOnly(ctx context.Context, needsData bool) (*host.Host, err
 }
 
 // openOwnMember connects to the cluster of this host's member, whose etcd runs.
-func (a *app) openOwnMember(t *target.Target, o settings.Options) (*host.Host, error) {
-	s, err := t.MemberSettings(o, a.env, a.hostRoot)
+func (a *app) openOwnMember(ctx context.Context, t *target.Target, o settings.Options) (*host.Host, error) {
+	s, err := resolve.Resolve(ctx, a.input(t, o), resolve.Member)
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +151,7 @@ func (a *app) withOwnMember(ctx context.Context, o settings.Options, work func(*
 	if _, err := a.wantsJSON(); err != nil {
 		return err
 	}
-	h, err := a.openOwnMember(t, o)
+	h, err := a.openOwnMember(ctx, t, o)
 	if err != nil {
 		return err
 	}

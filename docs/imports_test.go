@@ -78,7 +78,7 @@ var floors = [][]string{
 	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "laststart", "sandbox", "startcheck"},
 	{"access", "hostconf", "logging", "render", "settings"},
 	{"endpoints", "explain", "serve", "target"},
-	{"configure", "host"},
+	{"configure", "host", "resolve"},
 	{"adopt", "disaster", "setup", "maintain", "tokens"},
 }
 

@@ -28,7 +28,7 @@ func listed(t *testing.T, list string) []Host {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hosts, _ = Expand(Resolve(names, hosts))
+	hosts, _ = Expand(Resolve(t.Context(), names, hosts))
 	return hosts
 }
 

@@ -38,6 +38,9 @@ func (h Host) MemberName() string {
 	return h.Host
 }
 
+// SamePlace reports whether two entries are written with the same host and port.
+func (h Host) SamePlace(other Host) bool { return h.Host == other.Host && h.Port == other.Port }
+
 // URL returns the URL of a port of the host.
 func URL(scheme, host string, port int) string {
 	return scheme + "://" + net.JoinHostPort(host, strconv.Itoa(port))
@@ -56,7 +59,7 @@ func ParseHosts(list string) (hosts []Host, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("%.80q %w", entry, err)
 		}
-		if slices.ContainsFunc(hosts, func(o Host) bool { return o.MemberName() == h.MemberName() || o.Host == h.Host && o.Port == h.Port }) {
+		if slices.ContainsFunc(hosts, func(o Host) bool { return o.MemberName() == h.MemberName() || o.SamePlace(h) }) {
 			return nil, fmt.Errorf("%.80q repeats the name or the address of another entry", entry)
 		}
 		hosts = append(hosts, h)
@@ -102,8 +105,8 @@ type Resolver interface {
 const lookupTimeout = 2 * time.Second
 
 // Resolve fills in the addresses of DNS names. A name that does not resolve has none.
-func Resolve(r Resolver, hosts []Host) []Host {
-	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+func Resolve(ctx context.Context, r Resolver, hosts []Host) []Host {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	hosts = slices.Clone(hosts)
 	var lookups sync.WaitGroup

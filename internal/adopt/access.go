@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/resolve"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -89,7 +90,7 @@ var errLogin = errors.New("the cluster has authentication enabled")
 
 // ask returns the status of the cluster, if this host is a member of it and may change it.
 func (a *adoption) ask(ctx context.Context, o settings.Options) (joiner.Status, error) {
-	s, err := a.unit.ObserverSettings(o, a.env, "")
+	s, err := resolve.Resolve(ctx, resolve.Input{Options: o, Env: a.env, Unit: a.unit}, resolve.Observer)
 	if err != nil {
 		return joiner.Status{}, err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/configure"
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/resolve"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -45,7 +46,7 @@ type adoption struct {
 func Propose(ctx context.Context, t *target.Target, given Flags, o settings.Options, env environ.Vars) (Proposal, error) {
 	a := &adoption{unit: t, env: env, flags: Flags{"unit": t.Name}, options: o}
 	maps.Copy(a.flags, given)
-	if err := a.locate(); err != nil {
+	if err := a.locate(ctx); err != nil {
 		return Proposal{}, err
 	}
 	status, err := a.connect(ctx)
@@ -75,8 +76,8 @@ func (a *adoption) warnf(format string, args ...any) {
 
 // locate finds the data and the client port of the running etcd, with etcd's defaults for what its
 // settings leave out.
-func (a *adoption) locate() (err error) {
-	if a.options, err = a.unit.Complete(a.options); err != nil {
+func (a *adoption) locate(ctx context.Context) (err error) {
+	if a.options, err = resolve.Options(ctx, a.options, a.unit); err != nil {
 		return err
 	}
 	o := &a.options
@@ -84,7 +85,7 @@ func (a *adoption) locate() (err error) {
 		o.DataDir, o.Given.DataDir = a.unit.Unit.Path(cmp.Or(o.Name, "default")+".etcd"), true
 		a.learn("data-dir", o.DataDir)
 	}
-	o.Sources.Endpoints = cmp.Or(o.Sources.Endpoints, a.unit.Etcd.Get("advertise-client-urls"), a.unit.Etcd.Get("listen-client-urls"))
+	o.Sources.Endpoints = cmp.Or(o.Sources.Endpoints, strings.Join(o.OwnClientURLs, ","), a.unit.Etcd.Get("listen-client-urls"))
 	return nil
 }
 
@@ -143,7 +144,7 @@ func (a *adoption) takeIdentity(self joiner.Member) error {
 // better than a number, because it follows upgrades.
 func (a *adoption) takeVersion(ctx context.Context, self joiner.Member) {
 	o := &a.options
-	own, err := a.unit.EtcdRelease(ctx, *o)
+	own, err := resolve.EtcdRelease(ctx, *o, a.unit)
 	if o.EtcdVersion != "" || o.EtcdBinary != "" || err == nil && own.Known() {
 		return
 	}

@@ -9,13 +9,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/resolve"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // rehearse decides as a start with the proposed settings would. It returns an error if etcd would
 // be kept down, and warns if the host could not join after the loss of its disk.
 func (a *adoption) rehearse(ctx context.Context, c joiner.Cluster) error {
-	s, err := a.unit.StartSettings(a.options, a.env, "")
+	s, err := resolve.Resolve(ctx, resolve.Input{Options: a.options, Env: a.env, Unit: a.unit}, resolve.Rehearsal)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/resolve"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/recovery"
@@ -21,7 +22,7 @@ import (
 
 // Collect reads this host's data dir, and describes it as a survivor for a recovery plan.
 func Collect(ctx context.Context, o settings.Options, t *target.Target, log *logrus.Logger) (s recovery.Survivor, err error) {
-	if o, err = t.Complete(o); err != nil {
+	if o, err = resolve.Options(ctx, o, t); err != nil {
 		return s, err
 	}
 	dataDir := o.DataDirOrDefault()
@@ -36,7 +37,7 @@ func Collect(ctx context.Context, o settings.Options, t *target.Target, log *log
 	if dir, err := filepath.Abs(s.DataDir); err == nil {
 		s.DataDir = dir
 	}
-	if s.Etcd, err = t.EtcdRelease(ctx, o); err != nil {
+	if s.Etcd, err = resolve.EtcdRelease(ctx, o, t); err != nil {
 		log.Warnf("%s: %v", host.EtcdUnknown, err)
 	}
 	return s.Sealed(), nil

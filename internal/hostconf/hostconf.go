@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
 // Config is the configuration of this host, as the generator reads it. It supplies the values of
@@ -22,6 +23,8 @@ type Config struct {
 	ForChange bool   // the command may change the membership, or data
 	// Overridden lists the flags that the command line or the environment sets.
 	Overridden []string
+	// Secret stands for the secret file in a draft of setup, which installs that file later.
+	Secret *secret.Source
 
 	files     generator.Config
 	kernel    generator.Cmdline

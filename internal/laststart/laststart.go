@@ -6,13 +6,13 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/atomicfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -83,15 +83,8 @@ func (r record) wal() string {
 	return r.WALDir
 }
 
-func (r record) hasData() bool {
-	dir, err := os.OpenRoot(r.wal() + "/") // the slash keeps a pipe from being opened
-	if err != nil {
-		return false
-	}
-	defer dir.Close()
-	segments, _ := fs.Glob(dir.FS(), "*.wal")
-	return len(segments) > 0
-}
+// hasData asks for the WAL alone: etcd does not resume from a database without it.
+func (r record) hasData() bool { return datadir.HasData("", r.wal()) }
 
 func sameDir(a, b string) bool {
 	one, _ := os.Stat(a)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -67,13 +68,27 @@ type SourceOptions struct {
 }
 
 // FleetOptions are the flags that are the same on all hosts, and from which each derives its own
-// name, URLs and certificates. Package target does that.
+// name, URLs and certificates. Package resolve does that.
 type FleetOptions struct {
 	SecretFile, Address, Hosts string
 	New                        bool
 	CloseHTTP                  bool
 	TLSDir                     string
 	CertLifetime, Compaction   time.Duration
+	// Draft stands for the content of SecretFile while setup has not installed that file.
+	Draft *secret.Source
+}
+
+// ReadSecret returns the secret, or the zero value if there is none.
+func (f FleetOptions) ReadSecret() (secret.Source, error) {
+	switch {
+	case f.Draft != nil:
+		return *f.Draft, nil
+	case f.SecretFile == "":
+		return secret.Source{}, nil
+	}
+	cas, err := secret.ReadFile(f.SecretFile)
+	return secret.Source{Name: f.SecretFile, CAs: cas}, err
 }
 
 // Given reports whether anything is to be derived.

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/backup"
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/hostcerts"
 	"github.com/sttts/elastic-etcd/internal/laststart"
@@ -23,38 +24,44 @@ import (
 
 // Settings are the validated Options.
 type Settings struct {
-	Policy             joiner.Policy
-	Sources            Sources
-	Endpoints          []string // client URLs from -endpoints
-	ClientPort         int
+	Policy     joiner.Policy
+	Sources    Sources
+	Endpoints  []string // client URLs from -endpoints
+	ClientPort int
+	TLS
+	EtcdConf        etcdconf.Config  // etcd's settings, with the derived ones
+	OwnClientURLs   []string         // what it advertises to clients, if known
+	Next            startcheck.Etcd  // the etcd that starts after the decision; zero if none does
+	Derived         []joiner.Setting // the settings of etcd that follow from the address and the secret
+	Warnings        []string         // mistakes in spite of which a host with data starts
+	Credentials     etcdapi.Credentials
+	Etcd            etcdbin.Source // how to find the version of this host's etcd
+	Snapshots       backup.Store   // where a snapshot is saved before a member is removed
+	Timeout         time.Duration
+	HistoryDir      string
+	LastStart       laststart.Memory
+	Slips           []string // mistyped lines in the files of the unit
+	Doubts          []string // what may be wrong with the way in which etcd starts, or may be meant
+	CipherSuites    []uint16 // etcd's --cipher-suites
+	Thorough        bool     // wait for every address to answer
+	NoDataDir       string   // why the data dir is unknown, if this host should have one
+	DeclinesAuth    bool     // --auth=no
+	TrustsUnsigned  bool     // --trust-unsigned-records
+	SkipsDeniedData bool     // continue without the data dir if this user may not read it
+}
+
+// TLS are the certificates of a command and of this host's etcd, and the secret that they come from.
+type TLS struct {
 	Client             etcdapi.TLSFiles    // for requests to client ports
 	Peer               etcdapi.TLSFiles    // for requests to peer ports
 	OwnCerts           preflight.Files     // the TLS files that this host's etcd presents to its peers
 	PeerAutoTLS        bool                // the peer ports have self-signed certificates
 	Dialer             *etcdapi.PeerDialer // how this host's etcd connects to its peers; nil unless it is about to start
-	OwnClientURLs      []string            // what it advertises to clients, if known
-	Next               startcheck.Etcd     // the etcd that starts after the decision; zero if none does
 	Secret             bool                // -secret-file is given
 	CAs                secret.CAs          // of that file; nil without one, or if it cannot be used
 	Certs              *hostcerts.Host     // what this host signs for its etcd; nil without CAs, and on a host that is no member
 	ClientTLS, PeerTLS *tls.Config         // signed in memory; if nil, Client and Peer are read
-	Derived            []joiner.Setting    // the settings of etcd that follow from the address and the secret
 	OwnCAFiles         []string            // the files of etcd and of this command that have another CA beside the secret
-	Warnings           []string            // mistakes in spite of which a host with data starts
-	Credentials        etcdapi.Credentials
-	Etcd               etcdbin.Source // how to find the version of this host's etcd
-	Snapshots          backup.Store   // where a snapshot is saved before a member is removed
-	Timeout            time.Duration
-	HistoryDir         string
-	LastStart          laststart.Memory
-	Slips              []string // mistyped lines in the files of the unit
-	Doubts             []string // what may be wrong with the way in which etcd starts, or may be meant
-	CipherSuites       []uint16 // etcd's --cipher-suites
-	Thorough           bool     // wait for every address to answer
-	NoDataDir          string   // why the data dir is unknown, if this host should have one
-	DeclinesAuth       bool     // --auth=no
-	TrustsUnsigned     bool     // --trust-unsigned-records
-	SkipsDeniedData    bool     // continue without the data dir if this user may not read it
 }
 
 // Read validates the options of a host that is a member or wants to join. root is the directory
@@ -73,11 +80,8 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	s := Settings{
 		Endpoints:      o.endpoints(),
 		ClientPort:     o.Sources.ClientPort,
-		Client:         o.Client,
-		Peer:           o.peerFiles(),
-		PeerAutoTLS:    o.PeerAutoTLS,
+		TLS:            TLS{Client: o.Client, Peer: o.peerFiles(), PeerAutoTLS: o.PeerAutoTLS, Secret: o.Fleet.SecretFile != ""},
 		OwnClientURLs:  o.OwnClientURLs,
-		Secret:         o.Fleet.SecretFile != "",
 		Timeout:        o.Timeout,
 		HistoryDir:     o.HistoryDir,
 		TrustsUnsigned: o.TrustUnsigned,

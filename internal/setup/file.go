@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -39,7 +40,7 @@ func (r *run) compose() (err error) {
 	}
 	r.Flags["secret-file"] = SecretPath
 	r.file = configure.File{By: command, Earlier: earlier, Variables: r.Flags.Variables(), Drop: outdated(r.Flags, earlier)}
-	draft, err := r.draft(SecretPath)
+	draft, err := r.draft(nil)
 	if err != nil {
 		return err
 	}
@@ -82,11 +83,9 @@ func outdated(given configure.Flags, earlier string) (names []string) {
 	return names
 }
 
-// draft returns the configuration that the host would have, with its secret at a path.
-func (r *run) draft(secretPath string) (*hostconf.Config, error) {
-	f := r.file
-	f.Variables = append(slices.Clone(f.Variables), configure.Variable{Name: environ.OfFlag("secret-file"), Value: secretPath})
-	text, err := f.Text()
+// draft returns the configuration that the host would have, with a secret that is not installed yet.
+func (r *run) draft(given *secret.Source) (*hostconf.Config, error) {
+	text, err := r.file.Text()
 	if err != nil {
 		return nil, err
 	}
@@ -94,6 +93,7 @@ func (r *run) draft(secretPath string) (*hostconf.Config, error) {
 	if err != nil {
 		return nil, exit.Refused(err)
 	}
+	conf.Secret = given
 	return conf, nil
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -45,36 +44,16 @@ func (r *run) checkSecret() error {
 	return exit.Refused(fmt.Errorf("--secret-file has the secret %s beside that of this host, and setup does not rotate: to begin a rotation, copy the file over %s, and elastic-etcd status shows the next step; if the rotation is over, leave out --secret-file", unknown[0].ID, SecretPath))
 }
 
-// withoutStandIn names the operator's file in an error about the stand-in, which is gone by then.
-func (r *run) withoutStandIn(err error, standIn string) error {
-	if err == nil || !strings.Contains(err.Error(), standIn) {
-		return err
+// secretToBe returns the secret that the host will have.
+func (r *run) secretToBe() (*secret.Source, error) {
+	if r.Secret != nil {
+		return &secret.Source{Name: "--secret-file", CAs: r.Secret}, nil
 	}
-	name := "--secret-file"
-	if r.Secret == nil {
-		name = SecretPath
-	}
-	return exit.With(exit.Code(err), errors.New(strings.ReplaceAll(err.Error(), standIn, name)))
-}
-
-// secretStandIn returns a private file with the secret, for the checks before it is installed.
-func (r *run) secretStandIn() (path string, remove func(), err error) {
-	cas := r.Secret
-	if cas == nil {
-		if cas, err = secret.ReadFile(SecretPath); err != nil {
-			return "", nil, exit.Refused(err)
-		}
-	}
-	dir, err := os.MkdirTemp("/run", "elastic-etcd-setup-")
+	cas, err := secret.ReadFile(SecretPath)
 	if err != nil {
-		return "", nil, exit.WriteFailed(err)
+		return nil, exit.Refused(err)
 	}
-	path, remove = filepath.Join(dir, "secret"), func() { os.RemoveAll(dir) }
-	if err := os.WriteFile(path, textOf(cas), 0o600); err != nil {
-		remove()
-		return "", nil, exit.WriteFailed(err)
-	}
-	return path, remove, nil
+	return &secret.Source{Name: SecretPath, CAs: cas}, nil
 }
 
 func textOf(cas secret.CAs) []byte {

@@ -92,13 +92,11 @@ func (r *run) steps(ctx context.Context) error {
 
 // rehearse completes the file, and checks it and the data as if it and the secret were installed.
 func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error) {
-	standIn, remove, err := r.secretStandIn()
+	given, err := r.secretToBe()
 	if err != nil {
 		return d, err
 	}
-	defer remove()
-	defer func() { err = r.withoutStandIn(err, standIn) }()
-	draft, err := r.draft(standIn)
+	draft, err := r.draft(given)
 	if err != nil {
 		return d, err
 	}
@@ -113,7 +111,7 @@ func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error
 	if d, err = r.findData(ctx, s, t); err != nil {
 		return d, err
 	}
-	if draft, err = r.draft(standIn); err != nil {
+	if draft, err = r.draft(given); err != nil {
 		return d, err
 	}
 	warnings, err := r.check.Draft(ctx, draft, t)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
@@ -35,11 +36,11 @@ type Target struct {
 	HostRoot string        // the root directory of the host's configuration
 	Patience time.Duration // how long a reload may be retried
 
-	certsDir     hostcerts.Dir // "" if the certificates lie beside the data dir
-	fleet        fleet         // see derive
-	envFileGiven bool          // --env-file was given
-	unitUnknown  bool          // systemd runs, but could not be asked about the unit
-	reload       bool          // reload systemd after writing the drop-in
+	CertsDir hostcerts.Dir // "" if the certificates lie beside the data dir
+	Unknown  bool          // systemd runs, but could not be asked about the unit
+
+	envFileGiven bool // --env-file was given
+	reload       bool // reload systemd after writing the drop-in
 }
 
 // ApplyOptions say where the apply command writes the configuration of a unit.
@@ -59,7 +60,7 @@ func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 		Name:    name,
 		DropIn:  generator.DropInPath(filepath.Join(root, o.RuntimeDir), name, generator.DropInName),
 		EnvFile: o.EnvFile, envFileGiven: o.EnvFile != "",
-		certsDir: certsDirOf(root, name),
+		CertsDir: certsDirOf(root, name),
 		Files:    etcdconf.FilesOf(root, name),
 		reload:   root == "" && !o.NoReload,
 	}
@@ -89,7 +90,7 @@ func Named(ctx context.Context, name string) (*Target, error) {
 	if err := generator.CheckUnit(name); err != nil {
 		return nil, exit.Usagef("--unit: %w", err)
 	}
-	t := &Target{Name: name, certsDir: certsDirOf("", name)}
+	t := &Target{Name: name, CertsDir: certsDirOf("", name)}
 	if err := t.load(ctx); err != nil {
 		return nil, exit.Unexpected(err)
 	}
@@ -100,13 +101,13 @@ func Named(ctx context.Context, name string) (*Target, error) {
 // configuration files stand in for what the unit would set. That is an error only if the unit was
 // named explicitly, or if systemd runs and the command changes something.
 func Configured(ctx context.Context, conf *hostconf.Config) (*Target, error) {
-	t := &Target{certsDir: certsDirOf(conf.Root, conf.Unit), Name: conf.Unit, EnvFile: conf.Variables().Get(environ.OfFlag("env-file"))}
+	t := &Target{CertsDir: certsDirOf(conf.Root, conf.Unit), Name: conf.Unit, EnvFile: conf.Variables().Get(environ.OfFlag("env-file"))}
 	if conf.Root == "" {
 		if err := t.load(ctx); err != nil && (conf.UnitGiven || conf.ForChange && systemdRuns()) {
 			t.Close()
 			return nil, exit.Unexpected(err)
 		}
-		t.unitUnknown = t.Manager == nil && systemdRuns()
+		t.Unknown = t.Manager == nil && systemdRuns()
 	}
 	if t.Manager == nil {
 		t.Name = ""
@@ -171,10 +172,19 @@ func (t *Target) StartsEtcd() bool {
 	return t.Gates && t.Unit.Deciding && slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(t.Unit.Program()))
 }
 
-// check returns an error if etcd must not start with the settings of the unit.
-func (t *Target) check() error {
+// CheckStart returns an error if the unit must not start an etcd that has these settings.
+func (t *Target) CheckStart(etcd etcdconf.Config) error {
 	if t.Manager == nil {
-		return t.Etcd.Check()
+		return etcd.Check()
 	}
-	return errors.Join(t.Unit.CheckComments(t.EnvFile), t.Etcd.Check())
+	return errors.Join(t.Unit.CheckComments(t.EnvFile), etcd.Check())
+}
+
+// certsDirOf returns the directory for the certificates of a unit, below a root directory.
+func certsDirOf(root, unit string) hostcerts.Dir {
+	name := "tls"
+	if bare := strings.TrimSuffix(unit, ".service"); bare != "etcd" && bare != "etcd-member" {
+		name += "-" + bare
+	}
+	return hostcerts.Dir(filepath.Join(root, hostcerts.StateDir, name))
 }

@@ -1,32 +1,17 @@
 package target
 
 import (
-	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
-	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/preflight"
 )
-
-// TestPeerURLsOfUnit: peer URLs that the unit sets count, even etcd's default.
-func TestPeerURLsOfUnit(t *testing.T) {
-	for value, want := range map[string]bool{"": false, "http://10.0.0.1:2380": true, settings.DefaultPeerURL: true} {
-		unit := generator.Unit{Environment: map[string]string{"ETCD_INITIAL_ADVERTISE_PEER_URLS": value}}
-		o, err := Of(unit).Complete(settings.Options{PeerURLs: settings.DefaultPeerURL})
-		if err != nil || o.Given != (settings.Given{PeerURLs: want}) || o.PeerURLs != cmp.Or(value, settings.DefaultPeerURL) {
-			t.Errorf("%q: %q, given %+v, %v", value, o.PeerURLs, o.Given, err)
-		}
-	}
-}
 
 // TestBadConfigurationIsNotReloaded: a mistake in the configuration since the last reload
 // would replace the wiring of a unit that is starting.
@@ -77,47 +62,6 @@ func TestStartsEtcd(t *testing.T) {
 	} {
 		if got := c.target.StartsEtcd(); got != c.want {
 			t.Errorf("%s: %t", name, got)
-		}
-	}
-}
-
-// TestCurrentHostname replaces only a name that a host has before it gets its own.
-func TestCurrentHostname(t *testing.T) {
-	host, err := os.Hostname()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, want := range map[string]string{"localhost": host, "localhost.localdomain": host, "n1": "n1", "n 1": "n 1", "": ""} {
-		if got := currentHostname(name); got != want {
-			t.Errorf("%q becomes %q, want %q", name, got, want)
-		}
-	}
-}
-
-// TestPeerFilesOfTheUnit: the certificate that the unit gives etcd is checked. It is
-// used to ask peers only if it is valid.
-func TestPeerFilesOfTheUnit(t *testing.T) {
-	garbage := filepath.Join(t.TempDir(), "garbage.pem")
-	if err := os.WriteFile(garbage, []byte("garbage"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	unit := generator.Unit{WorkingDirectory: "/srv", Environment: map[string]string{
-		"ETCD_PEER_TRUSTED_CA_FILE": garbage, "ETCD_PEER_CERT_FILE": "peer.pem", "ETCD_PEER_KEY_FILE": "/etc/peer-key.pem",
-	}}
-	flags := settings.Settings{OwnCerts: preflight.Files{Cert: "/flag.pem", Key: "/flag-key.pem"}, Peer: etcdapi.TLSFiles{Cert: "/flag.pem", Key: "/flag-key.pem"}}
-	for _, c := range []struct {
-		name      string
-		unit      generator.Unit
-		given     settings.Settings
-		own, peer string // certificates
-	}{
-		{"neither", generator.Unit{}, settings.Settings{}, "", ""},
-		{"the unit", unit, settings.Settings{}, "/srv/peer.pem", ""},
-		{"the flags", unit, flags, "/flag.pem", "/flag.pem"},
-	} {
-		got := Of(c.unit).withPeerFiles(c.given)
-		if got.OwnCerts.Cert != c.own || got.Peer.Cert != c.peer {
-			t.Errorf("%s: own %+v, peer %+v", c.name, got.OwnCerts, got.Peer)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/account"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
@@ -23,8 +24,12 @@ import (
 // of that user anyway. So root follows them as far as those rights go: it reads their files as that
 // user, and works only in directories of that user. Names and URLs give no rights on this host.
 
-// checkTrusted applies that rule to the settings that another user than root may have written.
-func (t *Target) checkTrusted(o settings.Options) error {
+// CheckSettings returns an error if etcd's settings cannot be read, and applies that rule to those
+// that another user than root may have written. It comes before any of them is used.
+func (t *Target) CheckSettings(o settings.Options) error {
+	if t.Etcd.Unread != nil {
+		return exit.Refused(t.unread())
+	}
 	if !slices.ContainsFunc(t.Etcd.Flags(), t.untrusted) {
 		return nil
 	}
@@ -159,7 +164,5 @@ func holdsMember(dir string) bool {
 	if strings.HasPrefix(filepath.Clean(dir), "/proc/") || boundedfile.OnlyRoot("/", dir) != nil {
 		return false
 	}
-	db, _ := fs.Glob(os.DirFS(dir), "member/snap/db")
-	segments, _ := fs.Glob(os.DirFS(dir), "*-*.wal")
-	return len(db)+len(segments) > 0
+	return datadir.HasData(dir, dir)
 }

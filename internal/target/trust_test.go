@@ -32,8 +32,8 @@ func packagedHost(t *testing.T) string {
 	return dir
 }
 
-// complete reads a unit whose file has these lines, with @ for the directory.
-func complete(t *testing.T, dir, user, lines string) (settings.Options, error) {
+// check reads a unit whose file has these lines, with @ for the directory.
+func check(t *testing.T, dir, user, lines string) error {
 	t.Helper()
 	file := filepath.Join(dir, "etc/etcd.conf")
 	if err := os.WriteFile(file, []byte(strings.ReplaceAll(lines, "@", dir)), 0o644); err != nil {
@@ -43,7 +43,7 @@ func complete(t *testing.T, dir, user, lines string) (settings.Options, error) {
 	if !strings.HasPrefix(lines, "ETCD_") {
 		u.EnvironmentFiles, u.Command = nil, append(u.Command, "--config-file", file)
 	}
-	return Of(u).Complete(settings.Options{})
+	return Of(u).CheckSettings(settings.Options{})
 }
 
 func TestDirectoriesOfAnotherUser(t *testing.T) {
@@ -66,7 +66,7 @@ func TestDirectoriesOfAnotherUser(t *testing.T) {
 		{"", "ETCD_DATA_DIR=@/old", ""},
 		{"", "ETCD_DATA_DIR=@/roots", "data-dir"},
 	} {
-		_, err := complete(t, dir, c.user, c.lines)
+		err := check(t, dir, c.user, c.lines)
 		if (err == nil) != (c.refused == "") || err != nil && (!strings.Contains(err.Error(), "--"+c.refused+" refused") || !strings.Contains(err.Error(), "/etc belongs to user")) {
 			t.Errorf("User=%s, %q: %v, want refused: %q", c.user, c.lines, err, c.refused)
 		}
@@ -77,7 +77,7 @@ func TestDirectoriesOfAnotherUser(t *testing.T) {
 func TestMissingDirectoryBelowRoots(t *testing.T) {
 	dir := packagedHost(t)
 	const line = "data-dir: @/roots/my etcd"
-	_, err := complete(t, dir, "nobody", line)
+	err := check(t, dir, "nobody", line)
 	if err == nil {
 		t.Fatal("not refused")
 	}
@@ -86,7 +86,7 @@ func TestMissingDirectoryBelowRoots(t *testing.T) {
 	if out, err := exec.Command("sh", "-ec", command).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v: %s", command, err, out)
 	}
-	if _, err := complete(t, dir, "nobody", line); err != nil {
+	if err := check(t, dir, "nobody", line); err != nil {
 		t.Errorf("after %q: %v", command, err)
 	}
 }
@@ -96,7 +96,7 @@ func TestKeyOfAnotherUser(t *testing.T) {
 	for _, user := range []string{"nobody", ""} {
 		dir := packagedHost(t)
 		key := filepath.Join(dir, "etc/key")
-		if _, err := complete(t, dir, user, "ETCD_PEER_KEY_FILE=@/etc/key"); err != nil {
+		if err := check(t, dir, user, "ETCD_PEER_KEY_FILE=@/etc/key"); err != nil {
 			t.Fatal(err)
 		}
 		if b, err := boundedfile.Read(key); string(b) != "key\n" {

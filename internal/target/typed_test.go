@@ -16,7 +16,7 @@ func TestCommentBehindTheConfigFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	u := generator.Unit{Name: "etcd.service", Command: []string{"/usr/bin/etcd"}, EnvironmentFiles: []string{file}}
-	_, err := Of(u).Complete(settings.Options{})
+	err := Of(u).CheckSettings(settings.Options{})
 	if want := file + ":2: ETCD_CONFIG_FILE has a comment"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %q", err, want)
 	}

@@ -1,4 +1,4 @@
-package target
+package resolve
 
 import (
 	"crypto/tls"
@@ -8,39 +8,39 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/settings"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // TestDialer: what etcd's settings say beats the flags, and -cert is no guess for a peer certificate.
 func TestDialer(t *testing.T) {
 	type env = map[string]string
-	type dialer = etcdapi.PeerDialer
+	type want = etcdapi.PeerDialer
 	files := func(name string) etcdapi.TLSFiles { return etcdapi.TLSFiles{Cert: name + ".pem", Key: name + ".key"} }
 	for name, c := range map[string]struct {
 		etcd  env
 		flags settings.Options
-		want  dialer
+		want  want
 	}{
-		"only -cert":          {nil, settings.Options{Client: files("/root")}, dialer{}},
-		"only the flags":      {nil, settings.Options{Peer: files("/flag")}, dialer{TLSFiles: files("/flag")}},
-		"-peer-auto-tls":      {nil, settings.Options{PeerAutoTLS: true}, dialer{AutoTLS: true}},
-		"etcd's own auto TLS": {env{"ETCD_PEER_AUTO_TLS": "true"}, settings.Options{}, dialer{AutoTLS: true}},
+		"only -cert":          {nil, settings.Options{Client: files("/root")}, want{}},
+		"only the flags":      {nil, settings.Options{Peer: files("/flag")}, want{TLSFiles: files("/flag")}},
+		"-peer-auto-tls":      {nil, settings.Options{PeerAutoTLS: true}, want{AutoTLS: true}},
+		"etcd's own auto TLS": {env{"ETCD_PEER_AUTO_TLS": "true"}, settings.Options{}, want{AutoTLS: true}},
 		"a certificate beats auto TLS and the flags": {
 			env{"ETCD_PEER_AUTO_TLS": "true", "ETCD_PEER_CERT_FILE": "/peer.pem", "ETCD_PEER_KEY_FILE": "/peer.key", "ETCD_PEER_CERT_ALLOWED_CN": "etcd"},
-			settings.Options{Peer: files("/flag")}, dialer{TLSFiles: files("/peer"), AllowedCNs: []string{"etcd"}},
+			settings.Options{Peer: files("/flag")}, want{TLSFiles: files("/peer"), AllowedCNs: []string{"etcd"}},
 		},
 		"a certificate for dialing": {
 			env{"ETCD_PEER_CERT_FILE": "/peer.pem", "ETCD_PEER_KEY_FILE": "/peer.key", "ETCD_PEER_CLIENT_CERT_FILE": "/dial.pem", "ETCD_PEER_CLIENT_KEY_FILE": "/dial.key"},
-			settings.Options{}, dialer{TLSFiles: files("/dial")},
+			settings.Options{}, want{TLSFiles: files("/dial")},
 		},
 		"version and source address": {
 			env{"ETCD_TLS_MAX_VERSION": "TLS1.2", "ETCD_FEATURE_GATES": "LeaseCheckpoint=true,SetMemberLocalAddr=true"},
-			settings.Options{}, dialer{MaxVersion: tls.VersionTLS12, From: net.ParseIP("10.0.0.1")},
+			settings.Options{}, want{MaxVersion: tls.VersionTLS12, From: net.ParseIP("10.0.0.1")},
 		},
 	} {
-		s := settings.Settings{Policy: joiner.Policy{PeerURLs: []string{"https://10.0.0.1:2380"}}}
-		if got := *Of(generator.Unit{Environment: c.etcd}).dialer(s, c.flags); !reflect.DeepEqual(got, c.want) {
+		etcd := etcdconf.OfUnit(generator.Unit{Environment: c.etcd}, "")
+		if got := *dialer(etcd, c.flags, []string{"https://10.0.0.1:2380"}); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
 	}

@@ -1,4 +1,4 @@
-package target
+package resolve
 
 import (
 	"crypto/x509"
@@ -6,14 +6,15 @@ import (
 
 	"github.com/sttts/elastic-etcd/certfile"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/settings"
 )
 
 // withClientFiles takes the files for the client ports from etcd's settings, unless flags name them.
 // An etcd that has a CA for its clients asks each for a certificate, so without files nothing works.
-func (t *Target) withClientFiles(s settings.Settings) settings.Settings {
-	ca := t.Etcd.Path("trusted-ca-file")
-	if s.Client != (etcdapi.TLSFiles{}) || ca == "" || !strings.Contains(t.Etcd.Get("advertise-client-urls"), "https://") {
+func withClientFiles(s settings.TLS, etcd etcdconf.Config) settings.TLS {
+	ca := etcd.Path("trusted-ca-file")
+	if s.Client != (etcdapi.TLSFiles{}) || ca == "" || !strings.Contains(etcd.Get("advertise-client-urls"), "https://") {
 		return s
 	}
 	roots := x509.NewCertPool()
@@ -23,8 +24,8 @@ func (t *Target) withClientFiles(s settings.Settings) settings.Settings {
 	s.Client.CA = ca
 	for _, prefix := range []string{"client-", "", "peer-client-", "peer-"} {
 		cert, key := prefix+"cert-file", prefix+"key-file"
-		if isClientOf(roots, t.Etcd.Path(cert), t.Etcd.Path(key)) {
-			s.Client.Cert, s.Client.Key = t.Etcd.Path(cert), t.Etcd.Path(key)
+		if isClientOf(roots, etcd.Path(cert), etcd.Path(key)) {
+			s.Client.Cert, s.Client.Key = etcd.Path(cert), etcd.Path(key)
 			break
 		}
 	}

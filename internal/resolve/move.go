@@ -1,4 +1,4 @@
-package target
+package resolve
 
 import (
 	"cmp"
@@ -10,11 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/hostcerts"
 	"github.com/sttts/elastic-etcd/internal/rotation"
 	"github.com/sttts/elastic-etcd/internal/rotation/ask"
-	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -22,10 +20,10 @@ import (
 // move is what a member has left from before its secret: http, or the files of another CA. The
 // operator moves on by removing these settings. One that the cluster still needs is held.
 type move struct {
-	own     rotation.Settings // the TLS files of another CA in the configuration
-	held    rotation.Settings // what has left the configuration, and stays
-	early   string            // why, if that is a mistake
-	decided bool
+	own   rotation.Settings // the TLS files of another CA in the configuration
+	held  rotation.Settings // what has left the configuration, and stays
+	early string            // why, if that is a mistake
+	last  rotation.Settings // what etcd had of all this at its last start
 }
 
 func (m move) has(flags ...string) bool {
@@ -39,20 +37,20 @@ func (m move) has(flags ...string) bool {
 func isPlain(urls string) bool { return strings.Contains(urls, "http://") }
 
 // onlyPlain reports whether the operator has set http, and no https, for a setting.
-func (t *Target) onlyPlain(flag string) bool {
-	return isPlain(t.Etcd.Explicit(flag)) && !strings.Contains(t.Etcd.Explicit(flag), "https://")
+func (f facts) onlyPlain(flag string) bool {
+	return isPlain(f.etcd.Explicit(flag)) && !strings.Contains(f.etcd.Explicit(flag), "https://")
 }
 
 // ownFiles returns etcd's settings for the certificates of another CA.
-func (t *Target) ownFiles(o settings.Options) rotation.Settings {
-	own := rotation.Settings{}
+func (f facts) ownFiles() rotation.Settings {
+	o, own := f.Options, rotation.Settings{}
 	for _, flag := range slices.Concat(rotation.Certificates, rotation.CAs) {
-		value, cert := t.Etcd.Explicit(flag), strings.Replace(flag, "key-file", "cert-file", 1)
-		if value != "" && value != "false" && hostcerts.Foreign(t.Etcd.Path(cert)) {
+		value, cert := f.etcd.Explicit(flag), strings.Replace(flag, "key-file", "cert-file", 1)
+		if value != "" && value != "false" && hostcerts.Foreign(f.etcd.Path(cert)) {
 			own[flag] = value
 		}
 	}
-	if len(own) > 0 || t.Name != "" || t.Etcd.File != "" {
+	if len(own) > 0 || f.Unit.Name != "" || f.etcd.File != "" {
 		return own
 	}
 	// A script gives etcd flags that are not known. The files of elastic-etcd show that it has its own.
@@ -65,42 +63,49 @@ func (t *Target) ownFiles(o settings.Options) rotation.Settings {
 	return own
 }
 
-// planMove finds the settings that are held. Only a start lets one go: other commands deal with the
-// etcd that runs. peerURLs are those that the operator has set.
-func (t *Target) planMove(o settings.Options, peerURLs string) {
-	if t.fleet.dir == "" || t.fleet.move.decided {
-		return
+// ask is the third stage: it finds the settings that are held. Only a start lets one go, and asks the
+// members whether it may. Other commands deal with the etcd that runs.
+func (f facts) ask(ctx context.Context, self identity) move {
+	if self.certs == "" {
+		return move{}
 	}
-	m := move{own: t.ownFiles(o), held: rotation.Settings{}, decided: t.fleet.starts}
-	defer func() { t.fleet.move = m }()
-	last, started := t.fleet.dir.Before()
-	if t.fleet.starts && !hasData(t.dataDir(o)) {
-		return
+	o := self.named(f.Options)
+	m := move{own: f.ownFiles(), held: rotation.Settings{}}
+	var started bool
+	m.last, started = self.certs.Before()
+	if f.purpose.starts() && !f.hasData(o) {
+		return m
 	}
-	m.held = t.gone(last, m.own, peerURLs)
-	cas, err := secret.ReadFile(o.Fleet.SecretFile)
-	if !t.fleet.starts || err != nil || started && !m.mayGo(m.held, o) {
-		return
+	m.held = f.gone(m.last, m.own)
+	if !f.purpose.starts() || f.secretErr != nil || (started && !m.mayGo(m.held, o)) {
+		return m
 	}
-	disk, err := new(datadir.Reader).Read(t.dataDir(o), cmp.Or(o.WALDir, t.Etcd.Path("wal-dir")))
-	self := slices.IndexFunc(disk.Members, func(other joiner.Member) bool { return other.ID == disk.MemberID })
-	if err != nil || self < 0 {
-		return
+	disk, err := f.readDisk(o)
+	own := slices.IndexFunc(disk.Members, func(other joiner.Member) bool { return other.ID == disk.MemberID })
+	if err != nil || own < 0 {
+		return m
 	}
-	others := ask.Members(context.Background(), cas, slices.Delete(slices.Clone(disk.Members), self, self+1))
+	others := ask.Members(ctx, f.secret.CAs, slices.Delete(slices.Clone(disk.Members), own, own+1))
 	if !started {
-		m.held = t.gone(t.beforeSecret(disk.Members[self], others, m.own), m.own, peerURLs)
-		if _, plain := m.held["listen-client-urls"]; plain && peerURLs != "" && o.Fleet.Hosts+o.Fleet.Address == "" {
+		m.held = f.gone(beforeSecret(disk.Members[own], self.address, others, m.own), m.own)
+		if _, plain := m.held["listen-client-urls"]; plain && f.derivesNoURLs() {
 			m.held["advertise-client-urls"], m.held["listen-client-urls"] = "", "" // a script sets them, or etcd's default does
 		}
 	}
 	unknown := m.unknown(m.held)
 	maps.DeleteFunc(m.held, func(flag, _ string) bool { _, is := unknown[flag]; return is })
 	m.held, m.early = rotation.Hold(rotation.Move{
-		Secrets: cas.IDs(), Gone: m.held, First: !started, ClosesHTTP: o.Fleet.CloseHTTP,
+		Secrets: f.secret.CAs.IDs(), Gone: m.held, First: !started, ClosesHTTP: o.Fleet.CloseHTTP,
 		OwnCertificate: move{own: m.own}.has(rotation.Certificates...),
 	}, others)
 	maps.Copy(m.held, unknown)
+	return m
+}
+
+// derivesNoURLs reports whether the operator has set the peer URL, and neither --hosts nor --address.
+// Then nothing was derived before the secret.
+func (f facts) derivesNoURLs() bool {
+	return f.explicitPeerURLs() != "" && f.Options.Fleet.Hosts+f.Options.Fleet.Address == ""
 }
 
 // unknown returns the TLS settings that must stay unset while the configuration has files of another
@@ -128,16 +133,16 @@ func (m move) mayGo(gone rotation.Settings, o settings.Options) bool {
 
 // gone returns the settings of the last start that the configuration has nothing for. The two URLs
 // of a port go together.
-func (t *Target) gone(last, own rotation.Settings, peerURLs string) rotation.Settings {
+func (f facts) gone(last, own rotation.Settings) rotation.Settings {
 	gone := rotation.Settings{}
 	for flag, value := range last {
 		_, isOwn := own[flag]
-		set := isOwn || t.Etcd.Explicit(flag) != ""
+		set := isOwn || f.etcd.Explicit(flag) != ""
 		switch {
 		case slices.Contains(rotation.PeerURLs, flag):
-			set = peerURLs != "" || t.Etcd.Explicit("listen-peer-urls") != ""
+			set = f.explicitPeerURLs() != "" || f.etcd.Explicit("listen-peer-urls") != ""
 		case slices.Contains(rotation.ClientURLs, flag):
-			set = t.Etcd.Explicit("advertise-client-urls")+t.Etcd.Explicit("listen-client-urls") != ""
+			set = f.etcd.Explicit("advertise-client-urls")+f.etcd.Explicit("listen-client-urls") != ""
 		}
 		if !set {
 			gone[flag] = value
@@ -147,14 +152,14 @@ func (t *Target) gone(last, own rotation.Settings, peerURLs string) rotation.Set
 }
 
 // beforeSecret returns what etcd had at its last start, as far as its data and the other members show it.
-func (t *Target) beforeSecret(self joiner.Member, others rotation.Members, own rotation.Settings) rotation.Settings {
+func beforeSecret(self joiner.Member, ip netip.Addr, others rotation.Members, own rotation.Settings) rotation.Settings {
 	last := rotation.Settings{}
 	peer, client := strings.Join(self.PeerURLs, ","), strings.Join(self.ClientURLs, ",")
 	if isPlain(peer) && peer != settings.DefaultPeerURL {
-		last["initial-advertise-peer-urls"], last["listen-peer-urls"] = peer, t.listenersFor(self.PeerURLs)
+		last["initial-advertise-peer-urls"], last["listen-peer-urls"] = peer, listenersAt(ip, self.PeerURLs)
 	}
 	if isPlain(client) && peer != settings.DefaultPeerURL {
-		last["advertise-client-urls"], last["listen-client-urls"] = client, withHTTPS(t.listenersFor(self.ClientURLs))
+		last["advertise-client-urls"], last["listen-client-urls"] = client, withHTTPS(listenersAt(ip, self.ClientURLs))
 	}
 	hasOwn := move{own: own}.has
 	signOwn := slices.ContainsFunc(others, func(m rotation.Member) bool { return !m.PlainPeers && slices.Contains(m.Signs, rotation.OwnCA) })
@@ -168,8 +173,8 @@ func (t *Target) beforeSecret(self joiner.Member, others rotation.Members, own r
 	return last
 }
 
-// listenersFor returns advertised URLs with this host's address in place of names.
-func (t *Target) listenersFor(advertised []string) string {
+// listenersAt returns advertised URLs with this host's address in place of names.
+func listenersAt(ip netip.Addr, advertised []string) string {
 	var all []string
 	for _, raw := range advertised {
 		u, err := url.Parse(raw)
@@ -177,7 +182,7 @@ func (t *Target) listenersFor(advertised []string) string {
 			continue
 		}
 		if _, err := netip.ParseAddr(u.Hostname()); err != nil && u.Hostname() != "localhost" {
-			raw = u.Scheme + "://" + net.JoinHostPort(t.fleet.address.String(), u.Port())
+			raw = u.Scheme + "://" + net.JoinHostPort(ip.String(), u.Port())
 		}
 		all = append(all, raw)
 	}
@@ -196,14 +201,13 @@ func withHTTPS(listeners string) string {
 }
 
 // whileMoving takes out of the derived settings what would shut out members or applications that
-// have not moved yet, and puts in what is held. ownURL reports that the operator has set the peer URL.
-func (t *Target) whileMoving(derived []joiner.Setting, o settings.Options, ownURL bool) (all []joiner.Setting) {
-	m := t.fleet.move
-	if t.fleet.dir == "" {
+// have not moved yet, and puts in what is held.
+func (c completed) whileMoving(derived []joiner.Setting, o settings.Options) (all []joiner.Setting) {
+	m := c.move
+	if c.self.certs == "" {
 		return derived
 	}
-	// Without --hosts and --address, nothing was derived before the secret either.
-	asBefore := ownURL && o.Fleet.Hosts+o.Fleet.Address == "" && (isPlain(o.PeerURLs) || m.has("peer-cert-file", "peer-auto-tls"))
+	asBefore := c.derivesNoURLs() && (isPlain(o.PeerURLs) || m.has("peer-cert-file", "peer-auto-tls"))
 	for _, s := range derived {
 		_, held := m.held[s.Flag]
 		if !held && !m.excludes(s.Flag) && !(asBefore && strings.HasSuffix(s.Flag, "-urls")) {
@@ -241,32 +245,31 @@ func (m move) excludes(flag string) bool {
 }
 
 // before returns the settings from before the secret with which etcd starts now.
-func (t *Target) before(s settings.Settings) rotation.Settings {
+func (c completed) before(s settings.Settings) rotation.Settings {
 	all := rotation.Settings{}
 	if peer := strings.Join(s.Policy.PeerURLs, ","); isPlain(peer) {
-		all["initial-advertise-peer-urls"], all["listen-peer-urls"] = peer, t.Etcd.Get("listen-peer-urls")
+		all["initial-advertise-peer-urls"], all["listen-peer-urls"] = peer, c.conf.Get("listen-peer-urls")
 	}
-	last, _ := t.fleet.dir.Before()
-	if _, was := last["listen-client-urls"]; len(all) > 0 || was && isPlain(t.Etcd.Get("listen-client-urls")) {
+	if _, was := c.move.last["listen-client-urls"]; len(all) > 0 || (was && isPlain(c.conf.Get("listen-client-urls"))) {
 		for _, flag := range rotation.ClientURLs {
-			all[flag] = t.Etcd.Get(flag)
+			all[flag] = c.conf.Get(flag)
 		}
 	}
-	maps.Copy(all, t.fleet.move.own)
-	maps.Copy(all, t.fleet.move.held)
+	maps.Copy(all, c.move.own)
+	maps.Copy(all, c.move.held)
 	return all
 }
 
 // ownCAFiles returns the files with another CA that etcd and elastic-etcd read on this host.
-func (t *Target) ownCAFiles(o settings.Options) []string {
-	files := []string{t.Etcd.Path("trusted-ca-file"), t.Etcd.Path("peer-trusted-ca-file"), o.Client.CA, o.Peer.CA}
+func (c completed) ownCAFiles() []string {
+	files := []string{c.conf.Path("trusted-ca-file"), c.conf.Path("peer-trusted-ca-file"), c.options.Client.CA, c.options.Peer.CA}
 	files = slices.DeleteFunc(files, func(file string) bool { return file == "" || !hostcerts.Foreign(file) })
 	return slices.Compact(slices.Sorted(slices.Values(files)))
 }
 
 // staysPlain reports whether a member with a secret has http at its client port (prefix "") or at its
 // peer port.
-func (t *Target) staysPlain(o settings.Options, prefix string) bool {
-	peers := t.onlyPlain("listen-peer-urls") || o.Given.PeerURLs && isPlain(o.PeerURLs)
-	return o.Fleet.SecretFile != "" && (peers || prefix == "" && t.onlyPlain("listen-client-urls"))
+func (f facts) staysPlain(o settings.Options, prefix string) bool {
+	peers := f.onlyPlain("listen-peer-urls") || (o.Given.PeerURLs && isPlain(o.PeerURLs))
+	return o.Fleet.SecretFile != "" && (peers || (prefix == "" && f.onlyPlain("listen-client-urls")))
 }

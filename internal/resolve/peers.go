@@ -1,4 +1,4 @@
-package target
+package resolve
 
 import (
 	"crypto/tls"
@@ -8,15 +8,16 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/settings"
 )
 
 // withPeerAccess makes the requests to peer ports show what etcd shows when it dials, unless flags
 // name the files. An invalid certificate is not used: it must not keep this host from resuming.
-func (t *Target) withPeerAccess(s settings.Settings, o settings.Options) settings.Settings {
-	switch files := t.dialFiles(t.Etcd.Path); {
+func withPeerAccess(s settings.TLS, etcd etcdconf.Config, o settings.Options) settings.TLS {
+	switch files := dialFiles(etcd, etcd.Path); {
 	case o.Peer != etcdapi.TLSFiles{}:
-	case t.peerAutoTLS():
+	case peerAutoTLS(etcd):
 		s.PeerAutoTLS = true
 	case files.Cert != "" && files.Check() == nil:
 		s.Peer = files
@@ -25,34 +26,34 @@ func (t *Target) withPeerAccess(s settings.Settings, o settings.Options) setting
 }
 
 // dialFiles returns the files with which etcd connects to its peers. path finds each on this host.
-func (t *Target) dialFiles(path func(flag string) string) etcdapi.TLSFiles {
+func dialFiles(etcd etcdconf.Config, path func(flag string) string) etcdapi.TLSFiles {
 	prefix := "peer-"
-	if t.Etcd.Get("peer-client-cert-file") != "" {
+	if etcd.Get("peer-client-cert-file") != "" {
 		prefix = "peer-client-"
 	}
 	return etcdapi.TLSFiles{CA: path("peer-trusted-ca-file"), Cert: path(prefix + "cert-file"), Key: path(prefix + "key-file")}
 }
 
 // peerAutoTLS reports whether --peer-auto-tls is in effect. etcd ignores it beside a certificate.
-func (t *Target) peerAutoTLS() bool {
-	on, _ := strconv.ParseBool(t.Etcd.Get("peer-auto-tls")) // etcd ends on any other text
-	return on && t.Etcd.Get("peer-cert-file") == "" && t.Etcd.Get("peer-key-file") == ""
+func peerAutoTLS(etcd etcdconf.Config) bool {
+	on, _ := strconv.ParseBool(etcd.Get("peer-auto-tls")) // etcd ends on any other text
+	return on && etcd.Get("peer-cert-file") == "" && etcd.Get("peer-key-file") == ""
 }
 
 // dialer returns how etcd connects to its peers. Where its settings name no certificate, the flags
 // -peer-* say it. -cert does not: that may be a certificate for elastic-etcd alone.
-func (t *Target) dialer(s settings.Settings, o settings.Options) *etcdapi.PeerDialer {
+func dialer(etcd etcdconf.Config, o settings.Options, peerURLs []string) *etcdapi.PeerDialer {
 	versions := map[string]uint16{"TLS1.2": tls.VersionTLS12, "TLS1.3": tls.VersionTLS13}
 	d := etcdapi.PeerDialer{
-		MinVersion: versions[t.Etcd.Get("tls-min-version")], MaxVersion: versions[t.Etcd.Get("tls-max-version")],
-		From: t.sourceAddress(s.Policy.PeerURLs),
+		MinVersion: versions[etcd.Get("tls-min-version")], MaxVersion: versions[etcd.Get("tls-max-version")],
+		From: sourceAddress(etcd, peerURLs),
 	}
-	switch files := t.dialFiles(t.Etcd.OnHost); { // a refusal must not rest on a guessed path
-	case t.peerAutoTLS():
+	switch files := dialFiles(etcd, etcd.OnHost); { // a refusal must not rest on a guessed path
+	case peerAutoTLS(etcd):
 		d.AutoTLS = true
 	case files.Cert != "":
 		d.TLSFiles = files
-		d.AllowedCNs, d.AllowedHostnames = allowed(t.Etcd.Get("peer-cert-allowed-cn")), allowed(t.Etcd.Get("peer-cert-allowed-hostname"))
+		d.AllowedCNs, d.AllowedHostnames = allowed(etcd.Get("peer-cert-allowed-cn")), allowed(etcd.Get("peer-cert-allowed-hostname"))
 	case o.PeerAutoTLS:
 		d.AutoTLS = true
 	default:
@@ -70,9 +71,9 @@ func allowed(setting string) []string {
 }
 
 // sourceAddress returns the address from which etcd dials with the feature SetMemberLocalAddr, or nil.
-func (t *Target) sourceAddress(peerURLs []string) net.IP {
+func sourceAddress(etcd etcdconf.Config, peerURLs []string) net.IP {
 	on := false
-	for _, gate := range settings.SplitList(t.Etcd.Get("feature-gates")) {
+	for _, gate := range settings.SplitList(etcd.Get("feature-gates")) {
 		if name, value, _ := strings.Cut(gate, "="); strings.TrimSpace(name) == "SetMemberLocalAddr" {
 			on, _ = strconv.ParseBool(strings.TrimSpace(value)) // etcd ends on any other text
 		}

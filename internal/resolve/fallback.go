@@ -1,4 +1,4 @@
-package target
+package resolve
 
 import (
 	"crypto/tls"
@@ -8,18 +8,19 @@ import (
 	"github.com/sttts/elastic-etcd/internal/settings"
 )
 
-// withFallbacks lets the requests of this command reach members that do not accept the secret: those
+// addFallbacks lets the requests of this command reach members that do not accept the secret: those
 // that still have another CA, or a secret that has left the file too early.
-func (t *Target) withFallbacks(s settings.Settings, o settings.Options) {
-	admin, member := t.filesOfSecret(o)
+func (c completed) addFallbacks(s settings.TLS) {
+	o := c.options
+	admin, member := c.filesOfSecret()
 	if s.Certs == nil || len(s.Certs.Trusted()) == len(s.CAs) {
 		admin, member = etcdapi.TLSFiles{}, etcdapi.TLSFiles{}
 	}
 	clients, peers := []etcdapi.TLSFiles{admin}, []etcdapi.TLSFiles{member, o.Peer, o.Client}
-	if m := t.fleet.move; len(m.own)+len(m.held) > 0 {
-		peers = append(peers, t.dialFiles(t.Etcd.Path))
+	if m := c.move; len(m.own)+len(m.held) > 0 {
+		peers = append(peers, dialFiles(c.conf, c.conf.Path))
 		for _, prefix := range []string{"client-", "", "peer-"} {
-			clients = append(clients, etcdapi.TLSFiles{CA: t.Etcd.Path("trusted-ca-file"), Cert: t.Etcd.Path(prefix + "cert-file"), Key: t.Etcd.Path(prefix + "key-file")})
+			clients = append(clients, etcdapi.TLSFiles{CA: c.conf.Path("trusted-ca-file"), Cert: c.conf.Path(prefix + "cert-file"), Key: c.conf.Path(prefix + "key-file")})
 		}
 	}
 	fallBack(s.ClientTLS, clients)
