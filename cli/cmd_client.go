@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/access"
+	"github.com/sttts/elastic-etcd/internal/dial"
 	"github.com/sttts/elastic-etcd/internal/etcdctl"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
@@ -267,5 +268,9 @@ func (cmd *clientCmd) adminAccess(ctx context.Context) (none etcdctl.Access, err
 	if _, err := boundedfile.Read(dir.Path(hostcerts.AdminKeyFile)); err != nil {
 		return none, exit.Refused(fmt.Errorf("%w: run this as root, on a member whose etcd has started", err))
 	}
-	return etcdctl.Access{Endpoint: strings.Join(s.OwnClientURLs, ","), CA: dir.Path(hostcerts.CAFile), Cert: dir.Path(hostcerts.AdminFile), Key: dir.Path(hostcerts.AdminKeyFile)}, nil
+	var urls []string
+	for _, url := range s.OwnClientURLs {
+		urls = append(urls, dial.Dialer{}.LocalURL(ctx, url))
+	}
+	return etcdctl.Access{Endpoint: strings.Join(urls, ","), CA: dir.Path(hostcerts.CAFile), Cert: dir.Path(hostcerts.AdminFile), Key: dir.Path(hostcerts.AdminKeyFile)}, nil
 }

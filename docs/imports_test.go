@@ -73,7 +73,7 @@ func TestImports(t *testing.T) {
 
 // floors order the packages below internal/, the lowest first, as docs/architecture.md shows them.
 var floors = [][]string{
-	{"account", "address", "atomicfile", "environ", "etcdctl", "format", "jump", "launch", "pause", "progress", "reasons", "secret", "temporary"},
+	{"account", "address", "atomicfile", "dial", "environ", "etcdctl", "format", "jump", "launch", "pause", "progress", "reasons", "secret", "temporary"},
 	{"etcdconf", "exit", "newmark", "hostcerts", "rotation"},
 	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "laststart", "sandbox", "startcheck"},
 	{"access", "hostconf", "logging", "render", "settings"},

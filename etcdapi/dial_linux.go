@@ -7,18 +7,21 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/sttts/elastic-etcd/internal/dial"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // unacknowledged is how long the kernel retransmits data, even after this process has
 // ended. A change must not reach etcd after its intent has expired.
 const unacknowledged = 15 * time.Second
 
-func dialShortLived(ctx context.Context, address string) (net.Conn, error) {
+func dialShortLived(ctx context.Context, own joiner.Member, address string) (net.Conn, error) {
 	d := net.Dialer{Control: func(_, _ string, raw syscall.RawConn) error {
 		return raw.Control(func(fd uintptr) {
 			// If this fails, the kernel's own limit of some minutes applies.
 			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(unacknowledged.Milliseconds()))
 		})
 	}}
-	return d.DialContext(ctx, "tcp", address)
+	return dial.Dialer{Own: own, Net: d}.Dial(ctx, address)
 }

@@ -5,8 +5,11 @@ package etcdapi
 import (
 	"context"
 	"net"
+
+	"github.com/sttts/elastic-etcd/internal/dial"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func dialShortLived(ctx context.Context, address string) (net.Conn, error) {
-	return (&net.Dialer{}).DialContext(ctx, "tcp", address)
+func dialShortLived(ctx context.Context, own joiner.Member, address string) (net.Conn, error) {
+	return dial.Dialer{Own: own}.Dial(ctx, address)
 }

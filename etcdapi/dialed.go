@@ -15,9 +15,10 @@ import (
 // dialed remembers the IP address of each host name. A liar can use many names for one
 // host, but the address shows that it is one.
 type dialed struct {
-	open func(ctx context.Context, address string) (net.Conn, error)
+	open func(ctx context.Context, own joiner.Member, address string) (net.Conn, error)
 
 	mu    sync.Mutex           // protects the fields below
+	own   joiner.Member        // whose etcd runs on this host, if one does
 	at    map[string]string    // by host:port: the IP, or joiner.SeveralIPs
 	asked map[string]time.Time // by host:port: when the last Look that asked it ended
 }
@@ -36,8 +37,17 @@ func (d *dialed) keep(urls map[string]bool, now time.Time, while time.Duration) 
 	maps.DeleteFunc(d.at, func(address, _ string) bool { _, recent := d.asked[address]; return !recent })
 }
 
+func (d *dialed) setOwn(m joiner.Member) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.own = m
+}
+
 func (d *dialed) dial(ctx context.Context, address string) (net.Conn, error) {
-	conn, err := d.open(ctx, address)
+	d.mu.Lock()
+	own := d.own
+	d.mu.Unlock()
+	conn, err := d.open(ctx, own, address)
 	if err == nil {
 		d.note(address, conn.RemoteAddr())
 	}

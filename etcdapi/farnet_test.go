@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // trip is the time of one round trip in a farNet. In a bubble of testing/synctest
@@ -60,7 +61,7 @@ func (n *farNet) isFrozen(address string) bool {
 	return n.frozen[address]
 }
 
-func (n *farNet) dial(ctx context.Context, address string) (net.Conn, error) {
+func (n *farNet) dial(ctx context.Context, _ joiner.Member, address string) (net.Conn, error) {
 	n.mu.Lock()
 	listener := n.listeners[address]
 	n.mu.Unlock()

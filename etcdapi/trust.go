@@ -205,9 +205,20 @@ func (a *API) recordOwn(where Where) {
 	if self, known := memberOf(where.Known, where.Self); known && !where.Restores {
 		ports = parseEndpoints(clientPort, self.ClientURLs)
 	}
+	a.resolved.setOwn(a.runningHere(where))
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.ownPorts, a.ownRuns = ports, where.Running
+}
+
+// runningHere returns the member whose etcd runs on this host, if the data and the settings agree on its
+// peer URLs. Otherwise the host has moved or has a copy, and it matters at which address the member answers.
+func (a *API) runningHere(where Where) joiner.Member {
+	self, _ := memberOf(where.Known, where.Self)
+	if !where.Running || where.Restores || !identicalURLs(self.PeerURLs, a.own) {
+		return joiner.Member{}
+	}
+	return self
 }
 
 // recordTrusted records the client ports that may get the password: those that the operator

@@ -2,12 +2,9 @@ package access
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strings"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -140,15 +137,5 @@ func (c *Cluster) checkMembers(ctx context.Context) error {
 			return exit.Refused(fmt.Errorf("auth stays off, because member %q would not let the secret's admin in: %w: elastic-etcd status shows how far the move onto the secret is", m.Name, err))
 		}
 	}
-	return nil
-}
-
-func (c *Cluster) handshake(ctx context.Context, url string) error {
-	dialer := tls.Dialer{NetDialer: new(net.Dialer), Config: c.cas.ClientTLS(secret.Admin())}
-	conn, err := dialer.DialContext(ctx, "tcp", strings.TrimPrefix(url, "https://"))
-	if err != nil {
-		return err
-	}
-	_ = conn.Close() // nothing was sent
 	return nil
 }

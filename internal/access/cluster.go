@@ -49,7 +49,7 @@ func Dial(s joiner.Status, cas secret.CAs) (*Cluster, error) {
 		return nil
 	}
 	var err error
-	c.client, err = clientv3.New(clientv3.Config{Endpoints: []string{url}, TLS: config, Logger: zap.NewNop(), DialOptions: []grpc.DialOption{grpc.WithNoProxy()}})
+	c.client, err = clientv3.New(clientv3.Config{Endpoints: []string{url}, TLS: config, Logger: zap.NewNop(), DialOptions: []grpc.DialOption{grpc.WithNoProxy(), grpc.WithContextDialer(c.dial)}})
 	if err != nil {
 		return nil, exit.NotNow(fmt.Errorf("connect to %s: %w", url, err))
 	}

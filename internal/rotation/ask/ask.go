@@ -9,13 +9,13 @@ import (
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"errors"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/dial"
 	"github.com/sttts/elastic-etcd/internal/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -136,7 +136,7 @@ func (p *port) config(cas secret.CAs, ca *secret.CA, as secret.Subject) *tls.Con
 // request reports whether a server answers a request. A handshake would prove nothing: with TLS 1.3
 // it ends before the server has seen the certificate.
 func request(ctx context.Context, address string, config *tls.Config) error {
-	raw, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	raw, err := dial.Dialer{}.Dial(ctx, address)
 	if err != nil {
 		return err
 	}
