@@ -2,6 +2,7 @@ package resolve
 
 import (
 	"cmp"
+	"net/netip"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/address"
@@ -122,9 +123,24 @@ func (c completed) listeners(o settings.Options) []joiner.Setting {
 	if advertised, _, given := strings.Cut(c.etcd.Explicit("advertise-client-urls"), "://"); given {
 		client = advertised
 	}
+	forClients := address.URL(client, ip, o.Sources.ClientPort)
+	if alias, has := c.self.loopbackAlias(); has {
+		forClients += "," + address.URL(client, alias.String(), o.Sources.ClientPort)
+	}
 	return []joiner.Setting{
 		{Flag: "listen-peer-urls", Value: address.URL(peer, ip, c.self.entry.Port)},
-		{Flag: "listen-client-urls", Value: address.URL(client, ip, o.Sources.ClientPort)},
+		{Flag: "listen-client-urls", Value: forClients},
 		{Flag: "advertise-client-urls", Value: address.URL(client, c.self.entry.Host, o.Sources.ClientPort)},
 	}
+}
+
+// loopbackAlias returns the loopback address that the advertised name has on this host alone, such as
+// Debian's 127.0.1.1. Applications on this host connect to it. The addresses of localhost do not count,
+// because a proxy may have the port there, or IPv6 may be off, and then etcd would not start.
+func (i identity) loopbackAlias() (alias netip.Addr, has bool) {
+	if len(i.entry.Addrs) == 0 || i.address.IsLoopback() {
+		return alias, false
+	}
+	alias = i.entry.Addrs[0]
+	return alias, alias.Is4() && alias.IsLoopback() && alias != netip.AddrFrom4([4]byte{127, 0, 0, 1})
 }
