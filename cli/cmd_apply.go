@@ -111,7 +111,7 @@ func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 	}
 	cmd.spendMark(s)
 	s.Policy.Standby, s.Policy.Promotes, s.Policy.StartsEtcd = cmd.standby, cmd.promotes, t.StartsEtcd()
-	h, err := cmd.open(s)
+	h, err := cmd.openToStart(s, t)
 	if err != nil {
 		return none, err
 	}
@@ -121,7 +121,6 @@ func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 			return none, err
 		}
 	}
-	h.Deliverable = func() error { return t.Deliverable(s.FounderConfig()) }
 	return cmd.configure(ctx, h, t)
 }
 

@@ -150,7 +150,7 @@ func etcdFindings(ctx context.Context, conf *hostconf.Config, s settings.Setting
 	faults, _ := s.Next.Certificate(s.OwnCerts, s.Policy.PeerURLs, release.Version, time.Now())
 	for _, fault := range faults {
 		onlyClock := fault.Dated && s.Certs != nil // the start signs anew once the clock is right
-		all = append(all, hostconf.Finding{Place: fault.What, Text: fault.Wrong, Warning: onlyClock})
+		all = append(all, hostconf.Finding{Place: fault.What, Text: fault.Wrong, Warning: fault.Doubtful || onlyClock})
 	}
 	return all
 }

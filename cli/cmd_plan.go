@@ -87,6 +87,9 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 		return decisionlog.Report{}, err
 	}
 	defer t.Close()
+	if err := t.CheckEnvironment(); err != nil {
+		return decisionlog.Report{}, err
+	}
 	s, err := cmd.markedSettings(ctx, t, resolve.Rehearsal)
 	if err != nil {
 		return decisionlog.Report{}, err
@@ -95,7 +98,7 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	if cmd.promotesGiven {
 		s.Policy.Promotes = cmd.promotes
 	}
-	h, err := cmd.open(s)
+	h, err := cmd.openToStart(s, t)
 	if err != nil {
 		return decisionlog.Report{}, err
 	}

@@ -35,6 +35,16 @@ func (a *app) open(s settings.Settings) (*host.Host, error) {
 	return host.New(s, r)
 }
 
+// openToStart is open for the start of a unit, and for its plan, which so makes the same checks.
+func (a *app) openToStart(s settings.Settings, t *target.Target) (*host.Host, error) {
+	h, err := a.open(s)
+	if err != nil {
+		return nil, err
+	}
+	h.Deliverable = func() error { return t.Deliverable(s.FounderConfig()) }
+	return h, nil
+}
+
 // etcdUnit returns the unit that runs etcd. It asks systemd only if --unit or the configuration of
 // the host names one. Without a unit, etcd's configuration file stands in for it.
 func (a *app) etcdUnit(ctx context.Context) (t *target.Target, err error) {
@@ -91,8 +101,15 @@ func (a *app) startSettings(ctx context.Context, in resolve.Input, purpose resol
 	s, err := resolve.Resolve(ctx, in, purpose)
 	s.Policy.Promotes = a.host != nil
 	conf, _ := hostconf.Read(a.hostRoot)
-	s.Slips, s.LastStart = t.Slips(conf), t.LastStart(s)
-	return s, err
+	s.Slips, s.Doubts = t.Slips(conf)
+	s.LastStart = t.LastStart(s)
+	if err != nil {
+		return s, err
+	}
+	if doubt := t.Etcd.Doubt(s.FounderConfig()); doubt != "" {
+		s.Doubts = append(s.Doubts, doubt)
+	}
+	return s, nil
 }
 
 // observerSettings returns the settings of a command that may run on any host that reaches the

@@ -21,6 +21,8 @@ type Slip struct {
 	// Doubtful is set if the line may be meant, or if it does no harm to the cluster. If etcd ends
 	// on its value, the check of etcd's settings finds that.
 	Doubtful bool
+	Assigns  bool // systemd sets the variable, and does not ignore the line
+	Swallows bool // the value has taken in the assignment of a variable that places the member
 }
 
 func (s Slip) Error() string { return fmt.Sprintf("%s:%d: %s %s", s.File, s.Line, s.Name, s.Why) }
@@ -43,11 +45,11 @@ func addSlips(all []Slip, file, text string) []Slip {
 		slip := Slip{File: file, Line: t.line, Name: t.name}
 		if t.assigns && isEnvName(t.name) {
 			all = slices.DeleteFunc(all, func(s Slip) bool { return s.Name == t.name })
-			slip.Why, slip.Doubtful = t.misread()
+			slip.Why, slip.Assigns, slip.Swallows = t.misread(), true, t.swallows()
 		} else {
 			slip.Name, slip.Why = ignored(t)
-			slip.Doubtful = !placesMember(slip.Name)
 		}
+		slip.Doubtful = !placesMember(slip.Name) && !slip.Swallows
 		if slip.Why != "" && isSetting(slip.Name) {
 			all = append(all, slip)
 		}
@@ -171,9 +173,9 @@ var habits = sync.OnceValue(func() []habit {
 })
 
 // misread returns why the value is not what its author meant, or "".
-func (t typed) misread() (why string, doubtful bool) {
+func (t typed) misread() string {
 	if !slices.ContainsFunc(t.expanded, isOdd) {
-		return "", false
+		return ""
 	}
 	for _, h := range habits() {
 		value := t.bare
@@ -181,21 +183,19 @@ func (t typed) misread() (why string, doubtful bool) {
 			value = t.expanded
 		}
 		if (h.anywhere || !isFreeText(t.name)) && h.pattern.Match(value) {
-			return h.why, !t.harms()
+			return h.why
 		}
 	}
-	return "", false
+	return ""
 }
 
-// harms reports whether a misread value would misplace the member: by itself, or because it has
-// swallowed the assignment of another variable.
-func (t typed) harms() bool {
+func (t typed) swallows() bool {
 	for _, word := range strings.Fields(string(t.expanded)) {
 		if name, _, assigns := strings.Cut(word, "="); assigns && placesMember(name) {
 			return true
 		}
 	}
-	return placesMember(t.name)
+	return false
 }
 
 // isOdd reports whether a byte is one without which no habit matches.

@@ -53,13 +53,18 @@ func (c completed) readToStart() (settings.Settings, error) {
 
 // next returns the etcd that starts after the decision.
 func (c completed) next(p joiner.Policy) startcheck.Etcd {
-	conf := c.conf
-	if c.Unit.Name == "" && len(conf.Flags()) == 0 {
-		conf = etcdconf.OfEnviron(c.Env)
-	}
-	e := startcheck.Of(c.Unit.Unit, conf)
+	e := startcheck.Of(c.Unit.Unit, c.confOrEnviron())
 	e.DataDir, e.WALDir = p.DataDir, p.WALDir
 	return e
+}
+
+// confOrEnviron returns etcd's settings. Where neither a unit nor a file has any, etcd inherits the
+// variables of this process.
+func (c completed) confOrEnviron() etcdconf.Config {
+	if c.Unit.Name == "" && len(c.conf.Flags()) == 0 {
+		return etcdconf.OfEnviron(c.Env)
+	}
+	return c.conf
 }
 
 func (c completed) forMember() (settings.Settings, error) {
@@ -87,6 +92,7 @@ func (c completed) forObserver() (settings.Settings, error) {
 // withDerived adds what the settings of all purposes have beyond the options.
 func (c completed) withDerived(s settings.Settings) settings.Settings {
 	s.Policy.Unit, s.EtcdConf, s.Derived = c.Unit.Name, c.conf, c.derived
+	s.CipherSuites = cipherSuites(c.confOrEnviron())
 	return s
 }
 

@@ -4,8 +4,11 @@ import (
 	"crypto/tls"
 	"net"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
+
+	"go.etcd.io/etcd/client/pkg/v3/tlsutil"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
@@ -21,6 +24,11 @@ func withPeerAccess(s settings.TLS, etcd etcdconf.Config, o settings.Options) se
 		s.PeerAutoTLS = true
 	case files.Cert != "" && files.Check() == nil:
 		s.Peer = files
+	case files.Cert != "": // etcd 3.4 has no pair for calls, and runs although its files are missing
+		files.Cert, files.Key = etcd.Path("peer-cert-file"), etcd.Path("peer-key-file")
+		if files.Cert != "" && files.Check() == nil {
+			s.Peer = files
+		}
 	}
 	return s
 }
@@ -43,16 +51,15 @@ func peerAutoTLS(etcd etcdconf.Config) bool {
 // dialer returns how etcd connects to its peers. Where its settings name no certificate, the flags
 // -peer-* say it. -cert does not: that may be a certificate for elastic-etcd alone.
 func dialer(etcd etcdconf.Config, o settings.Options, peerURLs []string) *etcdapi.PeerDialer {
-	versions := map[string]uint16{"TLS1.2": tls.VersionTLS12, "TLS1.3": tls.VersionTLS13}
-	d := etcdapi.PeerDialer{
-		MinVersion: versions[etcd.Get("tls-min-version")], MaxVersion: versions[etcd.Get("tls-max-version")],
-		From: sourceAddress(etcd, peerURLs),
-	}
+	d := etcdapi.PeerDialer{From: sourceAddress(etcd, peerURLs)}
 	switch files := dialFiles(etcd, etcd.OnHost); { // a refusal must not rest on a guessed path
 	case peerAutoTLS(etcd):
 		d.AutoTLS = true
 	case files.Cert != "":
 		d.TLSFiles = files
+		if etcd.Get("peer-client-cert-file") != "" {
+			d.ServerCert, d.ServerKey = etcd.OnHost("peer-cert-file"), etcd.OnHost("peer-key-file")
+		}
 		d.AllowedCNs, d.AllowedHostnames = allowed(etcd.Get("peer-cert-allowed-cn")), allowed(etcd.Get("peer-cert-allowed-hostname"))
 	case o.PeerAutoTLS:
 		d.AutoTLS = true
@@ -60,6 +67,29 @@ func dialer(etcd etcdconf.Config, o settings.Options, peerURLs []string) *etcdap
 		d.TLSFiles = o.Peer
 	}
 	return &d
+}
+
+// offerAs gives a dialer etcd's TLS versions and cipher suites. If etcd may get suites that are not
+// known here, it offers all: a refusal must not rest on a guess, and a knock sends no secret.
+func offerAs(d *etcdapi.PeerDialer, etcd etcdconf.Config) {
+	versions := map[string]uint16{"TLS1.2": tls.VersionTLS12, "TLS1.3": tls.VersionTLS13}
+	d.MinVersion, d.MaxVersion = versions[etcd.Get("tls-min-version")], versions[etcd.Get("tls-max-version")]
+	d.CipherSuites = cipherSuites(etcd)
+	if d.CipherSuites == nil && !etcd.Whole() {
+		for _, s := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
+			d.CipherSuites = append(d.CipherSuites, s.ID)
+		}
+	}
+}
+
+// cipherSuites returns etcd's --cipher-suites. Package startcheck reports a name that is unknown.
+func cipherSuites(etcd etcdconf.Config) (ids []uint16) {
+	for _, name := range settings.SplitList(etcd.Get("cipher-suites")) {
+		if id, known := tlsutil.GetCipherSuite(name); known {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // allowed returns the names in a setting. Older releases of etcd take it for one name, commas included.

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"net"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
@@ -32,16 +33,35 @@ func TestDialer(t *testing.T) {
 		},
 		"a certificate for dialing": {
 			env{"ETCD_PEER_CERT_FILE": "/peer.pem", "ETCD_PEER_KEY_FILE": "/peer.key", "ETCD_PEER_CLIENT_CERT_FILE": "/dial.pem", "ETCD_PEER_CLIENT_KEY_FILE": "/dial.key"},
-			settings.Options{}, want{TLSFiles: files("/dial")},
+			settings.Options{}, want{TLSFiles: files("/dial"), ServerCert: "/peer.pem", ServerKey: "/peer.key"},
 		},
-		"version and source address": {
-			env{"ETCD_TLS_MAX_VERSION": "TLS1.2", "ETCD_FEATURE_GATES": "LeaseCheckpoint=true,SetMemberLocalAddr=true"},
-			settings.Options{}, want{MaxVersion: tls.VersionTLS12, From: net.ParseIP("10.0.0.1")},
+		"source address": {
+			env{"ETCD_FEATURE_GATES": "LeaseCheckpoint=true,SetMemberLocalAddr=true"},
+			settings.Options{}, want{From: net.ParseIP("10.0.0.1")},
 		},
 	} {
 		etcd := etcdconf.OfUnit(generator.Unit{Environment: c.etcd}, "")
 		if got := *dialer(etcd, c.flags, []string{"https://10.0.0.1:2380"}); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
+	}
+}
+
+func TestOfferAs(t *testing.T) {
+	offer := func(command []string, env map[string]string) (d etcdapi.PeerDialer) {
+		offerAs(&d, etcdconf.OfUnit(generator.Unit{Command: command, Environment: env}, ""))
+		return d
+	}
+	const rsa = tls.TLS_RSA_WITH_AES_256_GCM_SHA384
+	etcd := []string{"/usr/bin/etcd"}
+	set := offer(etcd, map[string]string{"ETCD_TLS_MAX_VERSION": "TLS1.2", "ETCD_CIPHER_SUITES": tls.CipherSuiteName(rsa)})
+	if set.MaxVersion != tls.VersionTLS12 || !slices.Equal(set.CipherSuites, []uint16{rsa}) {
+		t.Errorf("with etcd's settings: %+v", set)
+	}
+	if unset := offer(etcd, nil); unset.CipherSuites != nil {
+		t.Errorf("where etcd has the defaults: %+v", unset)
+	}
+	if unknown := offer(nil, nil); !slices.Contains(unknown.CipherSuites, rsa) {
+		t.Errorf("where etcd's settings are unknown: %+v", unknown)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/hostcerts"
 	"github.com/sttts/elastic-etcd/internal/settings"
@@ -52,8 +53,9 @@ func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error
 		return s, err
 	}
 	s.OwnCerts, s.Dialer = c.peerFilesToCheck(), dialer(c.conf, c.options, s.Policy.PeerURLs)
+	offerAs(s.Dialer, c.confOrEnviron())
 	if s.Certs != nil && s.PeerTLS != nil && len(s.Certs.Due(time.Now())) > 0 { // the start replaces the files
-		s.OwnCerts, s.Dialer = preflight.Files{}, nil
+		s.OwnCerts, s.Dialer = preflight.Files{}, &etcdapi.PeerDialer{Unsigned: true, From: s.Dialer.From}
 	}
 	return s, nil
 }

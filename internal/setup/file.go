@@ -55,7 +55,7 @@ func earlierText() (string, error) {
 		return "", nil
 	}
 	file := conf.Files()[0]
-	if text, _ := boundedfile.Read(file); file == configure.Path && strings.HasPrefix(string(text), configure.Header(command)) {
+	if text, _ := boundedfile.Read(file); file == configure.Path && configure.WrittenBy(command, string(text), environ.OfFlag("secret-file")+"="+SecretPath) {
 		return string(text), nil
 	}
 	return "", exit.Refused(fmt.Errorf(`this host has a configuration already (%s), which setup does not overwrite: for a cluster that runs, see "Move a running cluster onto a secret" in the manual; otherwise move the file away`, file))

@@ -11,8 +11,11 @@ import (
 )
 
 // CheckReach returns a finding if a decision would not reach etcd. For a host with data it is a
-// warning, because that host resumes.
+// warning, because that host resumes. So is a wrapper that cannot be read.
 func (t *Target) CheckReach(s settings.Settings) []hostconf.Finding {
+	if doubt := t.Etcd.Doubt(s.FounderConfig()); doubt != "" {
+		return []hostconf.Finding{{Text: doubt, Warning: true}}
+	}
 	err := t.Etcd.Reaches(s.FounderConfig())
 	if err == nil {
 		return nil

@@ -3,7 +3,10 @@ package target
 import (
 	"cmp"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/decisionlog"
@@ -22,7 +25,19 @@ func (t *Target) slips(conf *hostconf.Config) []generator.Slip {
 	}
 	pointer := etcdconf.FilesOf("", u.Name).Pointer // it overrides the line with ETCD_CONFIG_FILE
 	u.EnvironmentFiles = slices.DeleteFunc(slices.Clone(u.EnvironmentFiles), func(file string) bool { return file == pointer })
-	return u.Slips(cmp.Or(t.EnvFile, "/run/elastic-etcd/"+t.Name+".env")) // our own file repeats their values
+	own := cmp.Or(t.EnvFile, "/run/elastic-etcd/"+t.Name+".env") // it repeats their values
+	all, env := u.Slips(own), u.Process(own).Environ
+	for i, s := range all {
+		overridden := env["ELASTIC_"+s.Name] != "" || t.Etcd.Overrides(s.Name)
+		prepared := strings.HasSuffix(s.Name, "_DIR") && s.Assigns && isDir(env[s.Name])
+		all[i].Doubtful = s.Doubtful || ((overridden || prepared) && !s.Swallows)
+	}
+	return all
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir() && filepath.IsAbs(path)
 }
 
 // unread returns why etcd's configuration file cannot be read, with the line if its path is mistyped.
@@ -35,15 +50,16 @@ func (t *Target) unread() error {
 	return t.Etcd.Unread
 }
 
-// Slips describes the lines that are mistyped beyond doubt.
-func (t *Target) Slips(conf *hostconf.Config) []string {
-	var texts []string
+// Slips describes the lines that would misplace the member, and the other lines that look mistyped.
+func (t *Target) Slips(conf *hostconf.Config) (harmful, doubtful []string) {
 	for _, s := range t.slips(conf) {
-		if !s.Doubtful {
-			texts = append(texts, s.Error())
+		if s.Doubtful {
+			doubtful = append(doubtful, s.Error())
+		} else {
+			harmful = append(harmful, s.Error())
 		}
 	}
-	return texts
+	return harmful, doubtful
 }
 
 // CheckSlips returns a finding for each mistyped line that conf does not report itself.

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -135,19 +136,23 @@ func (t *Target) writeCommand(command string, dropIn []byte, logf func(string, .
 const maxConfigSize = 64 << 10
 
 // Deliverable checks that Write could configure the unit. It is called before the cluster is
-// changed.
+// changed. A target that is not for apply gets the same checks, but for the trial files.
 func (t *Target) Deliverable(c joiner.EtcdConfig) error {
+	rehearsal := t.DropIn == ""
 	if err := errors.Join(t.Reloadable(), t.Etcd.Reaches(c)); err != nil {
 		return err
 	}
-	d, err := t.Etcd.Deliver(c, t.Files)
+	d, err := t.Etcd.Deliver(c, cmp.Or(t.Files, etcdconf.FilesOf("", t.Name)))
 	if err = errors.Join(err, t.checkMounted(c)); err != nil {
 		return err
 	}
-	if t.Manager != nil && t.reload {
+	if t.Manager != nil && (t.reload || rehearsal) {
 		if err := checkFreeSpace(filepath.Dir(generator.RuntimeDir), reloadSpace); err != nil {
 			return err
 		}
+	}
+	if rehearsal {
+		return nil
 	}
 	if err := atomicfile.CanWrite(t.DropIn, maxConfigSize); err != nil {
 		return err
