@@ -43,6 +43,14 @@ func TestSystemdTypedSettings(t *testing.T) {
 	f.restartWith(m, "ETCD_DATA_DIR=/var/lib/etcd/b\nETCD_NAME=$HOSTNAME")
 	f.isRefused(m, packagedSettings+":2: ETCD_NAME has a variable")
 
+	// plan ends as the start does, also where only the way to etcd is wrong.
+	const wrapper = "/etc/systemd/system/etcd.service.d/wrapper.conf"
+	m.Shell(`mkdir -p /etc/systemd/system/etcd.service.d; printf '[Service]\nExecStart=\nExecStart=/usr/bin/sudo -u etcd /usr/bin/etcd\n' >` + wrapper + "; systemctl daemon-reload")
+	f.restartWith(m, "ETCD_DATA_DIR=/var/lib/etcd/b")
+	f.isRefused(m, "drops variables")
+	f.typed(m, "elastic-etcd plan", "78", "drops variables")
+	m.Shell("rm " + wrapper + "; systemctl daemon-reload")
+
 	f.restartWith(m, "ETCD_DATA_DIR=/var/lib/etcd/c")
 	f.isRefused(m, "to go on without that data, run: rm /var/lib/elastic-etcd/history/starts/etcd.service.json")
 	m.Shell("rm /var/lib/elastic-etcd/history/starts/etcd.service.json; systemctl start --no-block etcd")
