@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/sttts/elastic-etcd/certfile"
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/exit"
@@ -34,9 +35,11 @@ func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error
 		wrong = c.checkPrivate()
 	}
 	if wrong != nil {
-		hasCertificates := s.CAs != nil || c.self.certs.Usable(time.Now())
-		if !hasCertificates || !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir) {
+		if !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir) {
 			return s, wrong
+		}
+		if s.CAs == nil && !c.self.certs.Usable(time.Now()) {
+			return s, temporaryIfExpired(c.self.certs, time.Now(), wrong)
 		}
 		s.Warnings = append(s.Warnings, wrong.Error())
 		if s.CAs == nil && c.options.Client.Cert == "" {
@@ -90,7 +93,17 @@ func Renew(certs *hostcerts.Host) error {
 		return nil
 	}
 	if _, err := certs.Renew(time.Now()); err != nil && !certs.Dir.Serves(certs.CAs, time.Now()) {
-		return exit.WriteFailed(fmt.Errorf("sign this host's certificates: %w", err))
+		return temporaryIfExpired(certs.Dir, time.Now(), exit.WriteFailed(fmt.Errorf("sign this host's certificates: %w", err)))
 	}
 	return nil
+}
+
+// temporaryIfExpired returns why no certificate can be signed. That is temporary if the present one
+// has expired, because the clock may be ahead.
+func temporaryIfExpired(dir hostcerts.Dir, now time.Time, why error) error {
+	cert := dir.Certificate(hostcerts.MemberFile)
+	if cert == nil || !now.After(cert.NotAfter) {
+		return why
+	}
+	return exit.NotNow(fmt.Errorf("%s %v, and is not renewed: %v", dir.Path(hostcerts.MemberFile), certfile.InDate(cert, now), why))
 }
