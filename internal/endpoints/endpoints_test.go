@@ -36,6 +36,7 @@ func TestUnusableURLs(t *testing.T) {
 	for _, url := range []string{
 		"http://a:1\nX=1", "http://a:1\n", "http://$(id):1", "http://a;b:1", "http://a,b:1", "http://a'b:1", "http://a b:1", "http://u:p@a:1", "http://-a:1",
 		"http://[fe80::1%25eth0]:1", "http://a:1/x", "http://a", "unix://a:1", "http://0.0.0.0:2379", "http://[::]:2379", "http://127.0.0.1:2379", "",
+		"http://172.17.0.1:2379",
 	} {
 		_, err := ListOf(joiner.Cluster{Members: []joiner.Member{voter(url)}}, false)
 		if exit.Code(err) != 78 || strings.Contains(err.Error(), "\n") {

@@ -63,11 +63,17 @@ func flaw(url string, m joiner.Member) string {
 	if !plainURL.MatchString(url) {
 		return "is not http://HOST:PORT or https://HOST:PORT"
 	}
-	if joiner.Loopback(url) && !slices.ContainsFunc(m.PeerURLs, joiner.Loopback) {
+	if onEveryHost(url) && !slices.ContainsFunc(m.PeerURLs, onEveryHost) {
 		return "leads each application to its own host"
 	}
 	return ""
 }
+
+// defaultBridges are the addresses that Docker, Podman and libvirt give to each host.
+var defaultBridges = regexp.MustCompile(`//(172\.17\.0\.1|10\.88\.0\.1|192\.168\.122\.1):`)
+
+// onEveryHost reports whether a URL means another machine to each host that uses it.
+func onEveryHost(url string) bool { return joiner.Loopback(url) || defaultBridges.MatchString(url) }
 
 // DefaultVariable is the variable that etcdctl reads.
 const DefaultVariable = "ETCDCTL_ENDPOINTS"
