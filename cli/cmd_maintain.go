@@ -45,6 +45,8 @@ repairs nothing.
 It defragments the member of this host if much of its database is free: one member at a time,
 and never the leader. --defrag=now skips the thresholds and the window, and no rule of safety.
 
+It restarts an etcd that had to start at another address, once its own is back.
+
 --nospace is for a cluster that takes no writes because a database has reached its quota. On
 any host that reaches the cluster, it drops all old revisions, defragments the members in turn,
 and clears the alarm NOSPACE.
@@ -107,6 +109,9 @@ func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	cmd.file.Env, cmd.file.Log = cmd.env, cmd.stderr
 	run := maintain.Run{Host: h, Endpoints: cmd.file, Defrag: defrag, DryRun: cmd.dryRun, Hashes: cmd.hashes}
+	if t.Manager != nil {
+		run.Restart = func(ctx context.Context) error { return t.Manager.Restart(ctx, t.Name) }
+	}
 	report, failed := run.All(ctx)
 	if len(report.Done) == 0 && !asJSON && (failed != nil || logging.UnderJournal()) { // no line every minute
 		return failed

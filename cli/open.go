@@ -78,7 +78,14 @@ func (a *app) etcdWithoutUnit() *target.Target {
 
 // input returns what this command knows before it reads anything about etcd.
 func (a *app) input(t *target.Target, o settings.Options) resolve.Input {
-	return resolve.Input{Options: o, Env: a.env, Root: a.hostRoot, Unit: t}
+	return resolve.Input{Options: o, Env: a.env, Root: a.hostRoot, Unit: t, Logf: a.warnf}
+}
+
+// warnf logs before the command has opened its host. A wrong flag of the log is reported then.
+func (a *app) warnf(format string, args ...any) {
+	if log, err := a.logger(); err == nil {
+		log.Warnf(format, args...)
+	}
 }
 
 // rehearsedSettings returns the settings of the next start of etcd, for a command that is not that start.

@@ -25,6 +25,13 @@ type Host struct {
 	Host  string // an address or a DNS name
 	Port  int    // for peers
 	Addrs []netip.Addr
+	// OwnName marks a name of this host whose Addrs say nothing about what the others get for it.
+	OwnName bool
+}
+
+func (h Host) isAddress() bool {
+	_, err := netip.ParseAddr(h.Host)
+	return err == nil
 }
 
 // MemberName returns the name that the list gives, or else the host.
@@ -130,16 +137,22 @@ func Resolve(ctx context.Context, r Resolver, hosts []Host) []Host {
 // was one. That is a name with several addresses, or one that is the whole list.
 func Expand(hosts []Host) (all []Host, fleet bool) {
 	for _, h := range hosts {
-		_, err := netip.ParseAddr(h.Host)
-		addrs := slices.DeleteFunc(slices.Clone(h.Addrs), func(ip netip.Addr) bool { return ip.Is4() != h.Addrs[0].Is4() })
-		if len(hosts) > 1 && len(slices.DeleteFunc(slices.Clone(addrs), netip.Addr.IsLoopback)) < 2 || err == nil || h.Name != "" {
+		addrs := ofFirstFamily(h.Addrs)
+		several := !h.OwnName && len(slices.DeleteFunc(slices.Clone(addrs), netip.Addr.IsLoopback)) > 1
+		isFleet := !h.isAddress() && h.Name == "" && (several || len(hosts) == 1)
+		fleet = fleet || isFleet
+		if !isFleet || h.OwnName {
 			all = append(all, h)
 			continue
 		}
-		fleet = true
 		for _, ip := range addrs {
 			all = append(all, Host{Host: ip.String(), Port: h.Port, Addrs: []netip.Addr{ip}})
 		}
 	}
 	return all, fleet
+}
+
+// ofFirstFamily returns the IPv4 addresses of a sorted list, or all if it has none.
+func ofFirstFamily(addrs []netip.Addr) []netip.Addr {
+	return slices.DeleteFunc(slices.Clone(addrs), func(ip netip.Addr) bool { return ip.Is4() != addrs[0].Is4() })
 }

@@ -35,6 +35,11 @@ func (h *Host) unstartable(ctx context.Context, o joiner.Observation) []joiner.F
 			faults = append(faults, joiner.Fault{What: cmp.Or(p.Place, h.Settings.Policy.Unit, "etcd"), Wrong: p.Text, Passing: p.Passing})
 		}
 	}
+	if check := h.Settings.CheckAddress; check != nil {
+		if err := check(); err != nil {
+			faults = append(faults, joiner.Fault{What: "this start", Wrong: err.Error(), Passing: true})
+		}
+	}
 	h.startCheck = startCheck{faults, program, time.Now()}
 	return faults
 }

@@ -29,6 +29,7 @@ var chores = []chore{
 	{"endpoints", writeEndpoints},
 	{"hashes", compareHashes},
 	{"defrag", defragment},
+	{"address", returnToAddress}, // last, because it restarts etcd
 }
 
 // Run is one run of all chores.
@@ -39,6 +40,8 @@ type Run struct {
 	Hashes string         // when to compare them
 	// Endpoints is the file to keep current, if it has a path.
 	Endpoints endpoints.File
+	// Restart requests a restart of etcd. It is nil if etcd has no unit.
+	Restart func(context.Context) error
 
 	report Report
 	chore  string // the one that runs

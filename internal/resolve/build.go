@@ -30,7 +30,18 @@ func (c completed) forStart() (settings.Settings, error) {
 	s = withEtcd(c.withDerived(s), c.Unit.Name, c.conf)
 	s.Derived = slices.Concat(s.Derived, compaction(c.conf, c.options.Fleet.Compaction))
 	s.Next = c.next(s.Policy)
-	return c.withTLSToStart(s)
+	if c.self.known() && !c.hasData(c.options) {
+		s.CheckAddress = func() error { return c.checkAddress(c.self.address) }
+		if err := c.checkFounders(); err != nil {
+			return s, err
+		}
+	}
+	if s, err = c.withTLSToStart(s); err == nil && c.self.known() && c.purpose == Start {
+		if err := c.moveFile().Save(c.moveTo(c.self.place)); err != nil {
+			c.Logf("the address of this start is not recorded: %v", err)
+		}
+	}
+	return s, err
 }
 
 // readToStart is settings.Read, except that a host with data starts without its password: it needs
@@ -73,6 +84,7 @@ func (c completed) forMember() (settings.Settings, error) {
 		return s, err
 	}
 	s = c.withDerived(s)
+	s.ReturnsTo = c.returnsTo()
 	s.Policy.DataDirOfUnit = c.conf.Get("data-dir") != ""
 	s.Etcd = etcdbin.Source{Given: true} // etcd runs already
 	s.Thorough = true                    // the decision needs to know all learners and possible leaders

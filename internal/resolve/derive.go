@@ -2,13 +2,11 @@ package resolve
 
 import (
 	"cmp"
-	"errors"
 	"net/netip"
 	"os"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/address"
-	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/hostcerts"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -16,10 +14,10 @@ import (
 
 // identity is who this host is. It is zero if nothing is derived, and on a host that is no member.
 type identity struct {
-	address netip.Addr   // where etcd listens
-	entry   address.Host // how the others reach it
-	name    string
-	certs   hostcerts.Dir // "" without a secret
+	place
+	entry address.Host // how the others reach it
+	name  string
+	certs hostcerts.Dir // "" without a secret
 }
 
 func (i identity) known() bool { return i.address.IsValid() }
@@ -38,37 +36,16 @@ func (f facts) derive() (self identity, err error) {
 	if !o.Fleet.Given() || !f.mayBeMember() {
 		return identity{}, nil
 	}
-	if self.address, err = f.ownAddress(); err != nil {
+	if self.place = f.place(); self.err != nil {
 		if f.purpose == Observer && o.Fleet.Address == "" {
 			return identity{}, nil
 		}
-		return identity{}, err
+		return identity{}, self.err
 	}
 	self.entry = f.entry(self.address)
 	self.name = f.name(self.entry)
 	self.certs = f.certsDir(self.named(o))
 	return self, nil
-}
-
-// ownAddress returns the address at which etcd listens.
-func (f facts) ownAddress() (ip netip.Addr, err error) {
-	m, selector := f.machine, f.Options.Fleet.Address
-	m.Before, _ = netip.ParseAddr(f.certsDir(f.Options).Address())
-	if len(f.explicit) > 0 && len(f.explicit[0].Addrs) > 0 && selector == "" {
-		if ip := f.explicit[0].Addrs[0]; ip.IsLoopback() || slices.Contains(m.Addrs(), ip) {
-			selector = ip.String()
-		}
-	}
-	if err = f.machineErr; err == nil {
-		ip, err = m.Own(selector, slices.Concat(f.explicit, f.known, f.services))
-	}
-	switch {
-	case err == nil:
-		return ip, nil
-	case errors.Is(err, address.ErrNone):
-		return ip, exit.NotNow(err).About("address")
-	}
-	return ip, exit.Usagef("%w", err).About("address")
 }
 
 // entry returns this host's entry among the known hosts, or a new one.
@@ -82,11 +59,20 @@ func (f facts) entry(own netip.Addr) address.Host {
 	if i := address.Entry(f.known, own, cmp.Or(f.Options.Name, f.etcd.Get("name"))); i >= 0 {
 		return f.known[i]
 	}
+	if h := f.past.resolved; f.past.byName() && mayLeadTo(h, own) {
+		return h
+	}
 	self := address.Host{Host: own.String(), Port: address.PeerPort}
 	if len(f.known) > 0 {
 		self.Port = f.known[0].Port
 	}
 	return self
+}
+
+// mayLeadTo reports whether a DNS name is not known to be another host's. It may have no address
+// because DNS is down.
+func mayLeadTo(h address.Host, own netip.Addr) bool {
+	return h.OwnName || len(h.Addrs) == 0 || slices.Contains(h.Addrs, own)
 }
 
 // name returns the name of the member with this entry.

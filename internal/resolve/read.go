@@ -38,6 +38,7 @@ type facts struct {
 
 	machine    address.Machine
 	machineErr error
+	past       past
 	disk       *datadir.Reader // it remembers what it has inspected
 }
 
@@ -55,7 +56,13 @@ func read(ctx context.Context, in Input, purpose Purpose) (f facts, err error) {
 		f.etcd = etcdconf.OfEnviron(in.Env)
 	}
 	f.secret, f.secretErr = o.Fleet.ReadSecret()
-	return f.withNetwork(ctx)
+	if f.mayBeMember() {
+		f.past = f.readPast()
+	}
+	if f, err = f.withNetwork(ctx); err != nil || purpose != Start {
+		return f, err
+	}
+	return f.awaitAddress(ctx)
 }
 
 // inheritsSettings reports whether etcd has only the variables of this process, because neither a
@@ -81,7 +88,7 @@ func checkFleet(o settings.Options) error {
 func (f facts) withNetwork(ctx context.Context) (_ facts, err error) {
 	o := f.Options
 	f.machine, f.machineErr = address.ThisMachine()
-	if f.listed, f.openList, err = listedHosts(ctx, o); err != nil {
+	if f.listed, f.openList, err = f.listedHosts(ctx); err != nil {
 		return f, err
 	}
 	if len(f.listed) == 0 && o.Fleet.Hosts != "" && !f.hasData(o) {
@@ -90,12 +97,17 @@ func (f facts) withNetwork(ctx context.Context) (_ facts, err error) {
 	if !f.mayBeMember() {
 		return f, nil
 	}
-	f.known, f.explicit, f.services = f.listed, hostsOf(ctx, f.explicitPeerURLs()), nil
+	f.known, f.explicit, f.services = f.listed, f.hostsOf(ctx, f.explicitPeerURLs()), nil
 	if len(f.known) == 0 {
-		f.known = hostsOf(ctx, o.Sources.InitialCluster)
+		f.known = f.hostsOf(ctx, o.Sources.InitialCluster)
+	}
+	if i := slices.IndexFunc(f.known, f.past.entry.SamePlace); i >= 0 {
+		f.past.resolved = f.known[i]
+	} else if f.past.byName() {
+		f.past.resolved = f.lookUp(ctx, []address.Host{f.past.entry})[0]
 	}
 	if len(f.known)+len(f.explicit) == 0 {
-		f.services = slices.DeleteFunc(hostsOf(ctx, o.Sources.Endpoints+","+o.Sources.DiscoveryURL+","+o.Sources.V3Endpoints), func(h address.Host) bool {
+		f.services = slices.DeleteFunc(f.hostsOf(ctx, o.Sources.Endpoints+","+o.Sources.DiscoveryURL+","+o.Sources.V3Endpoints), func(h address.Host) bool {
 			return len(h.Addrs) > 0 && h.Addrs[0].IsLoopback() // a service on this host does not show the way to the members
 		})
 	}
@@ -117,7 +129,8 @@ func (f facts) explicitPeerURLs() string {
 }
 
 // listedHosts reads --hosts. open reports that a DNS name stands for several hosts.
-func listedHosts(ctx context.Context, o settings.Options) (hosts []address.Host, open bool, err error) {
+func (f facts) listedHosts(ctx context.Context) (hosts []address.Host, open bool, err error) {
+	o := f.Options
 	if o.Fleet.Hosts == "" {
 		return nil, false, nil
 	}
@@ -128,13 +141,17 @@ func listedHosts(ctx context.Context, o settings.Options) (hosts []address.Host,
 	if slices.ContainsFunc(hosts, func(h address.Host) bool { return h.Port == clientPort }) { // as Patroni lists them
 		return nil, false, exit.Usagef("--hosts has the port %d, which is that for clients: leave it out, or give the port for peers (%d by default)", clientPort, address.PeerPort).About("hosts")
 	}
-	hosts, open = address.Expand(address.Resolve(ctx, net.DefaultResolver, hosts))
+	hosts, open = address.Expand(f.lookUp(ctx, hosts))
 	return hosts, open, nil
 }
 
 // hostsOf returns the hosts in a list of URLs, with their addresses.
-func hostsOf(ctx context.Context, urls string) []address.Host {
-	return address.Resolve(ctx, net.DefaultResolver, parseURLs(settings.SplitList(urls)))
+func (f facts) hostsOf(ctx context.Context, urls string) []address.Host {
+	return f.lookUp(ctx, parseURLs(settings.SplitList(urls)))
+}
+
+func (f facts) lookUp(ctx context.Context, hosts []address.Host) []address.Host {
+	return f.machine.Localize(address.Resolve(ctx, net.DefaultResolver, hosts))
 }
 
 // parseURLs returns the hosts of URLs, each of which may follow "NAME=". It skips what it cannot

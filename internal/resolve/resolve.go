@@ -21,8 +21,8 @@ import (
 type Purpose int
 
 const (
-	// Start is for a decision after which etcd starts. It is the only purpose that writes: the
-	// settings name the host's certificates, so those that are due are signed first.
+	// Start is for a decision after which etcd starts. Only this purpose waits for a missing address,
+	// and writes: the settings name the host's certificates, so those that are due are signed first.
 	Start Purpose = iota
 	// Rehearsal gives the settings of the next start to a command that does not start etcd.
 	Rehearsal
@@ -42,6 +42,8 @@ type Input struct {
 	Unit    *target.Target // the zero value if etcd has no unit
 	// Marked lets the --new that setup has kept for the unit count.
 	Marked bool
+	// Logf reports a wait for this host's address. Only Start needs it.
+	Logf func(format string, args ...any)
 }
 
 // Resolve returns the settings. An explicit setting wins over one of etcd's unit, and that over a

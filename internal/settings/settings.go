@@ -4,6 +4,7 @@ package settings
 
 import (
 	"crypto/tls"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"time"
@@ -40,14 +41,16 @@ type Settings struct {
 	Timeout         time.Duration
 	HistoryDir      string
 	LastStart       laststart.Memory
-	Slips           []string // mistyped lines in the files of the unit
-	Doubts          []string // what may be wrong with the way in which etcd starts, or may be meant
-	CipherSuites    []uint16 // etcd's --cipher-suites
-	Thorough        bool     // wait for every address to answer
-	NoDataDir       string   // why the data dir is unknown, if this host should have one
-	DeclinesAuth    bool     // --auth=no
-	TrustsUnsigned  bool     // --trust-unsigned-records
-	SkipsDeniedData bool     // continue without the data dir if this user may not read it
+	Slips           []string     // mistyped lines in the files of the unit
+	Doubts          []string     // what may be wrong with the way in which etcd starts, or may be meant
+	CipherSuites    []uint16     // etcd's --cipher-suites
+	Thorough        bool         // wait for every address to answer
+	NoDataDir       string       // why the data dir is unknown, if this host should have one
+	DeclinesAuth    bool         // --auth=no
+	TrustsUnsigned  bool         // --trust-unsigned-records
+	CheckAddress    func() error // fails if a host without data would now derive another address; may be nil
+	ReturnsTo       netip.Addr   // the address that the running member has left while it was missing, once it is back
+	SkipsDeniedData bool         // continue without the data dir if this user may not read it
 }
 
 // TLS are the certificates of a command and of this host's etcd, and the secret that they come from.

@@ -1,0 +1,30 @@
+package datadir
+
+import "github.com/sttts/elastic-etcd/joiner"
+
+// ReadMembers returns the member of a data dir and the others, as its database lists them. It is far
+// quicker than Read, because it checks nothing and leaves out the end of the log. So the lists may
+// lack the last change, and are zero if anything cannot be read.
+func ReadMembers(dataDir, walDir string) (self joiner.Member, others []joiner.Member) {
+	p, err := openPlace(dataDir, walDir)
+	if err != nil {
+		return self, nil
+	}
+	defer p.close()
+	segments, err := p.segments()
+	if err != nil || len(segments) == 0 {
+		return self, nil
+	}
+	d, err := p.readWAL(segments)
+	if err != nil || d.State != joiner.DiskData {
+		return self, nil
+	}
+	for _, m := range p.runningRoster(new(earlier)).list() {
+		if m.ID == d.MemberID {
+			self = m
+		} else {
+			others = append(others, m)
+		}
+	}
+	return self, others
+}

@@ -1,0 +1,41 @@
+package address
+
+import (
+	"net/netip"
+	"slices"
+)
+
+// Past are the addresses that a member has had. Each may be zero.
+type Past struct {
+	InData netip.Addr // at which the cluster knows it
+	Left   netip.Addr // that it has given up because it was missing
+}
+
+// Keep returns the address that a member keeps, or zero if it needs a new one. Then missing reports
+// that the address in its data may still come, so it is worth a wait. selector is as for Own, and
+// beats the past.
+func (m Machine) Keep(selector string, p Past) (kept netip.Addr, missing bool) {
+	allowed, _ := m.selected(selector) // Own reports a mistake
+	switch {
+	case isAddress(selector):
+		return netip.Addr{}, false
+	case slices.Contains(allowed, p.Left) && m.kindOf(p.Left) == lasting: // not if it has become a floating address
+		return p.Left, false
+	case !p.InData.IsValid() || p.InData.IsLoopback():
+		return netip.Addr{}, false
+	case slices.Contains(allowed, p.InData):
+		return m.unlessBridge(p.InData), false
+	}
+	subnet, err := netip.ParsePrefix(selector)
+	excluded := m.Has(p.InData) || (err == nil && !subnet.Contains(p.InData))
+	return netip.Addr{}, !excluded
+}
+
+// unlessBridge returns zero for the address of a bridge for containers. A member is only there by
+// mistake, unless the list or its route to the others leads there, and then Own finds it again.
+func (m Machine) unlessBridge(ip netip.Addr) netip.Addr {
+	if m.kindOf(ip) == bridge {
+		return netip.Addr{}
+	}
+	return ip
+}

@@ -1,0 +1,75 @@
+package address
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// Localize takes out of resolved names what only this host sees in them, and sets OwnName. Debian's
+// /etc/hosts resolves the host's name to loopback, and systemd-resolved to all of its addresses.
+func (m Machine) Localize(hosts []Host) []Host {
+	all := slices.Clone(hosts)
+	for i, h := range hosts {
+		if h.isAddress() || len(h.Addrs) == 0 {
+			continue
+		}
+		shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.onlyHere)
+		if len(shared) > 0 {
+			all[i].Addrs = m.withoutDoubtful(shared)
+			all[i].OwnName = m.hasSeveral(all[i].Addrs) && (len(hosts) > 1 || m.isNamed(h.Host))
+			continue
+		}
+		elsewhere := func(other Host) bool { return len(other.Addrs) == 0 || !slices.ContainsFunc(other.Addrs, m.onlyHere) }
+		all[i].OwnName = m.isNamed(h.Host) || slices.ContainsFunc(hosts, elsewhere)
+	}
+	return all
+}
+
+// onlyHere reports whether an address would lead another host to itself.
+func (m Machine) onlyHere(ip netip.Addr) bool {
+	k := m.kindOf(ip)
+	return k == loopback || k == linkLocal || k == bridge
+}
+
+// withoutDoubtful leaves of a name that has only addresses of this host those that last, if any do.
+func (m Machine) withoutDoubtful(addrs []netip.Addr) []netip.Addr {
+	if last := m.onlyLasting(addrs); len(last) > 0 && len(among(addrs, m.Addrs())) == len(addrs) {
+		return last
+	}
+	return addrs
+}
+
+// hasSeveral reports whether the addresses that Expand would count are several, and all this host's.
+func (m Machine) hasSeveral(addrs []netip.Addr) bool {
+	counted := ofFirstFamily(addrs)
+	return len(counted) > 1 && len(among(counted, m.Addrs())) == len(counted)
+}
+
+// isNamed reports whether a DNS name is the host's, with or without a domain.
+func (m Machine) isNamed(name string) bool {
+	short, _, _ := strings.Cut(name, ".")
+	own, _, _ := strings.Cut(m.Name, ".")
+	return short != "localhost" && strings.EqualFold(short, own)
+}
+
+// Ambiguous returns an entry of a localized list that the other hosts may read as several hosts or as
+// one: they may get the same addresses for it from DNS, or only one of them.
+func (m Machine) Ambiguous(hosts []Host) (Host, bool) {
+	for _, h := range hosts {
+		if shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.onlyHere); h.OwnName && h.Name == "" && m.hasSeveral(shared) {
+			return h, true
+		}
+	}
+	return Host{}, false
+}
+
+// Entry returns the index of the entry that stands for the host with this address, or -1. Of several
+// members on one host, the name picks one.
+func Entry(hosts []Host, own netip.Addr, name string) int {
+	here := func(h Host) bool { return slices.Contains(h.Addrs, own) || h.OwnName }
+	if i := slices.IndexFunc(hosts, func(h Host) bool { return h.MemberName() == name && (here(h) || len(h.Addrs) == 0) }); i >= 0 {
+		return i
+	}
+	return slices.IndexFunc(hosts, here)
+}
