@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/dial"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/render"
 	"github.com/sttts/elastic-etcd/internal/rotation"
@@ -19,7 +20,7 @@ func (cmd *statusCmd) secrets(ctx context.Context, s settings.Settings, status j
 	if s.CAs == nil {
 		return found
 	}
-	found.Members = ask.Members(ctx, s.CAs, status.Cluster.Members)
+	found.Members = ask.Members(ctx, dial.For(status), s.CAs, status.Cluster.Members)
 	if found.Progress = rotation.ProgressOf(s.CAs.IDs(), found.Members); found.Progress == nil {
 		return found
 	}

@@ -6,6 +6,8 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // TestLookTellsHangingFromUnreached: a founder waits for the first, and only warns of the second.
@@ -37,7 +39,7 @@ func TestLookTellsHangingFromUnreached(t *testing.T) {
 					t.Fatal(err)
 				}
 				t.Cleanup(a.Close)
-				a.resolved.open = func(context.Context, string) (net.Conn, error) { return c.dial(t.Context()) }
+				a.resolved.open = func(context.Context, joiner.Member, string) (net.Conn, error) { return c.dial(t.Context()) }
 				failures := a.Look(t.Context(), Where{Peers: []string{"http://10.0.0.2:2380", "https://10.0.0.3:2380"}}).Failures
 				if len(failures) != 4 {
 					t.Fatalf("got %+v, want both ports of both hosts", failures)

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/sttts/elastic-etcd/internal/dial"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/internal/secret"
@@ -49,7 +50,7 @@ func Dial(s joiner.Status, cas secret.CAs) (*Cluster, error) {
 		return nil
 	}
 	var err error
-	c.client, err = clientv3.New(clientv3.Config{Endpoints: []string{url}, TLS: config, Logger: zap.NewNop(), DialOptions: []grpc.DialOption{grpc.WithNoProxy(), grpc.WithContextDialer(c.dial)}})
+	c.client, err = clientv3.New(clientv3.Config{Endpoints: []string{url}, TLS: config, Logger: zap.NewNop(), DialOptions: []grpc.DialOption{grpc.WithNoProxy(), grpc.WithContextDialer(dial.For(s).Dial)}})
 	if err != nil {
 		return nil, exit.NotNow(fmt.Errorf("connect to %s: %w", url, err))
 	}

@@ -29,6 +29,16 @@ type Dialer struct {
 	listeners func(port uint16) []netip.AddrPort // nil for those of the kernel
 }
 
+// For returns the dialer for the members in a status. It knows the own member only if that has answered.
+func For(s joiner.Status) (d Dialer) {
+	for _, m := range s.Cluster.Members {
+		if m.ID == s.Self && m.Health.Reached != "" {
+			d.Own = m
+		}
+	}
+	return d
+}
+
 // ownTimeout is how long the own member is tried at its URL before its listener is. A router may drop
 // the connection in silence.
 const ownTimeout = 300 * time.Millisecond

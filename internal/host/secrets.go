@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/dial"
 	"github.com/sttts/elastic-etcd/internal/rotation"
 	"github.com/sttts/elastic-etcd/internal/rotation/ask"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -29,7 +30,8 @@ func (h *Host) ChooseSecret(ctx context.Context, observe func() joiner.Observati
 	if state.Alone = !known; o.Disk.State == joiner.DiskFresh { // its certificate has never served
 		state.Signs = ""
 	}
-	choice := rotation.Choose(state, ask.Members(ctx, certs.CAs, members))
+	status, _ := joiner.StatusOf(h.Settings.Policy, o)
+	choice := rotation.Choose(state, ask.Members(ctx, dial.For(status), certs.CAs, members))
 	certs.Signer, certs.After = certs.CAs.ByID(choice.Signs), choice.After
 	certs.Drop = slices.DeleteFunc(state.Trusts, func(id string) bool { return slices.Contains(choice.Keeps, id) })
 	return choice
@@ -88,7 +90,7 @@ func (h *Host) withHTTPS(s joiner.Status) joiner.Status {
 		return s
 	}
 	s.Cluster.Members = slices.Clone(s.Cluster.Members)
-	for i, seen := range ask.Members(context.Background(), h.Settings.CAs, s.Cluster.Members) {
+	for i, seen := range ask.Members(context.Background(), dial.For(s), h.Settings.CAs, s.Cluster.Members) {
 		if m := &s.Cluster.Members[i]; seen.PlainClients && len(seen.Accepts) > 0 {
 			m.ClientURLs = strings.Split(strings.ReplaceAll(strings.Join(m.ClientURLs, ","), "http://", "https://"), ",")
 		}

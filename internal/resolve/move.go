@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/dial"
 	"github.com/sttts/elastic-etcd/internal/hostcerts"
 	"github.com/sttts/elastic-etcd/internal/rotation"
 	"github.com/sttts/elastic-etcd/internal/rotation/ask"
@@ -85,7 +86,7 @@ func (f facts) ask(ctx context.Context, self identity) move {
 	if err != nil || own < 0 {
 		return m
 	}
-	others := ask.Members(ctx, f.secret.CAs, slices.Delete(slices.Clone(disk.Members), own, own+1))
+	others := ask.Members(ctx, dial.Dialer{}, f.secret.CAs, slices.Delete(slices.Clone(disk.Members), own, own+1))
 	if !started {
 		m.held = f.gone(beforeSecret(disk.Members[own], self.address, others, m.own), m.own)
 		if _, plain := m.held["listen-client-urls"]; plain && f.derivesNoURLs() {

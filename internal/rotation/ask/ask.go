@@ -28,25 +28,25 @@ const (
 )
 
 // Members asks all members at once. It sends them no secret, and takes a few seconds at most.
-func Members(ctx context.Context, cas secret.CAs, members []joiner.Member) rotation.Members {
+func Members(ctx context.Context, d dial.Dialer, cas secret.CAs, members []joiner.Member) rotation.Members {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	seen := make(rotation.Members, len(members))
 	var all sync.WaitGroup
 	for i, m := range members {
 		if seen[i] = (rotation.Member{ID: m.ID, Name: m.Name}); i < maxMembers {
-			all.Go(func() { seen[i] = member(ctx, cas, m) })
+			all.Go(func() { seen[i] = member(ctx, d, cas, m) })
 		}
 	}
 	all.Wait()
 	return seen
 }
 
-func member(ctx context.Context, cas secret.CAs, m joiner.Member) rotation.Member {
+func member(ctx context.Context, d dial.Dialer, cas secret.CAs, m joiner.Member) rotation.Member {
 	var client port
 	var both sync.WaitGroup
-	both.Go(func() { client = askURLs(ctx, cas, secret.Admin(), m.ClientURLs) })
-	peer := askURLs(ctx, cas, secret.Member(), m.PeerURLs)
+	both.Go(func() { client = askURLs(ctx, d, cas, secret.Admin(), m.ClientURLs) })
+	peer := askURLs(ctx, d, cas, secret.Member(), m.PeerURLs)
 	both.Wait()
 	seen := rotation.Member{ID: m.ID, Name: m.Name}
 	if seen.Answers = peer.cert != nil || peer.plain; !seen.Answers {
@@ -82,13 +82,13 @@ type port struct {
 }
 
 // askURLs returns the first port that answers.
-func askURLs(ctx context.Context, cas secret.CAs, as secret.Subject, urls []string) port {
+func askURLs(ctx context.Context, d dial.Dialer, cas secret.CAs, as secret.Subject, urls []string) port {
 	urls = urls[:min(len(urls), maxURLs)]
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ports := make(chan port, len(urls))
 	for _, raw := range urls {
-		go func() { ports <- askPort(ctx, cas, as, raw) }()
+		go func() { ports <- askPort(ctx, d, cas, as, raw) }()
 	}
 	for range urls {
 		if p := <-ports; p.plain || p.cert != nil {
@@ -99,14 +99,14 @@ func askURLs(ctx context.Context, cas secret.CAs, as secret.Subject, urls []stri
 }
 
 // askPort tries TLS also at a URL with http: etcd can serve both on one port, and a list can be old.
-func askPort(ctx context.Context, cas secret.CAs, as secret.Subject, raw string) (p port) {
+func askPort(ctx context.Context, d dial.Dialer, cas secret.CAs, as secret.Subject, raw string) (p port) {
 	u, err := url.Parse(raw)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" {
 		return p
 	}
-	p.plain = u.Scheme == "http" && request(ctx, u.Host, nil) == nil
+	p.plain = u.Scheme == "http" && request(ctx, d, u.Host, nil) == nil
 	for _, ca := range cas {
-		if request(ctx, u.Host, p.config(cas, ca, as)) == nil {
+		if request(ctx, d, u.Host, p.config(cas, ca, as)) == nil {
 			p.accepts = append(p.accepts, ca.ID)
 		}
 	}
@@ -135,8 +135,8 @@ func (p *port) config(cas secret.CAs, ca *secret.CA, as secret.Subject) *tls.Con
 
 // request reports whether a server answers a request. A handshake would prove nothing: with TLS 1.3
 // it ends before the server has seen the certificate.
-func request(ctx context.Context, address string, config *tls.Config) error {
-	raw, err := dial.Dialer{}.Dial(ctx, address)
+func request(ctx context.Context, d dial.Dialer, address string, config *tls.Config) error {
+	raw, err := d.Dial(ctx, address)
 	if err != nil {
 		return err
 	}
