@@ -23,7 +23,7 @@ import (
 
 type setupCmd struct {
 	*app
-	dryRun, noBlock bool
+	dryRun, noBlock, noStart bool
 }
 
 func setupCommand(a *app) *cli.Command {
@@ -39,18 +39,21 @@ for. Run the same line on each host, in any order. Only the hosts that found the
 
 It archives the empty cluster that Debian's package starts, and refuses any other data.
 Another run updates the file, and never restarts an etcd that serves. Ctrl-C ends only the wait.
+Until this host has been part of a cluster, another run also corrects the list or the secret.
 
 EXAMPLES:
    elastic-etcd setup --secret-file etcd.secret --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --new
    cat etcd.secret | elastic-etcd setup --secret-file=- --hosts 10.0.0.1,10.0.0.2,10.0.0.3
+   elastic-etcd setup --secret-file etcd.secret --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --no-start
 
 EXIT CODES:
-    0   etcd serves; with --no-block, it is starting
+    0   etcd serves; with --no-block, it is starting; with --no-start, the host is set up
    75   the host is set up, but etcd does not serve after -dead-after and -timeout, and goes on
    78   the host has other data, another configuration or another secret, or etcd was refused`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "show the changes, and make none"},
 			&cli.BoolFlag{Name: "no-block", Destination: &cmd.noBlock, Usage: "do not wait for etcd, as in user data or a playbook"},
+			&cli.BoolFlag{Name: "no-start", Destination: &cmd.noStart, Usage: "enable etcd without starting it, so that restore can follow"},
 			a.unitFlagWithUsage("`unit` that runs etcd (default: etcd.service)"),
 			a.formatFlag(),
 		},
@@ -66,7 +69,7 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	request := setup.Request{Flags: givenFlags(c), New: cmd.options.Fleet.New, DryRun: cmd.dryRun}
+	request := setup.Request{Flags: givenFlags(c), New: cmd.options.Fleet.New, DryRun: cmd.dryRun, NoStart: cmd.noStart}
 	if request.Secret, err = cmd.readSecret(); err != nil {
 		return err
 	}
@@ -82,7 +85,7 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 	if !asJSON {
 		unwritten = report.WriteText(cmd.stdout)
 	}
-	if !cmd.dryRun && !cmd.noBlock {
+	if !cmd.dryRun && !cmd.noBlock && !cmd.noStart {
 		err = cmd.wait(ctx, report, checker.settings)
 		report.Serves = err == nil
 	}
@@ -139,6 +142,7 @@ func readSecretOnce(path string) (secret.CAs, error) {
 func (cmd *setupCmd) wait(ctx context.Context, report setup.Report, s settings.Settings) error {
 	_, terminal := render.TerminalSize(cmd.stderr)
 	w := setup.Watch{Unit: report.Unit, LacksNew: report.LacksNew, DeadAfter: time.Duration(s.Policy.DeadAfter), Timeout: s.Timeout, Out: cmd.stderr, Terminal: terminal && cmd.env.Get("TERM") != "dumb"}
+	w.Obstacles = func(ctx context.Context) string { return setup.Obstacles(ctx, s) }
 	return w.Wait(ctx)
 }
 

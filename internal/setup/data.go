@@ -10,9 +10,12 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/configure"
+	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/hostcerts"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
 	"github.com/sttts/elastic-etcd/internal/newmark"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/target"
@@ -22,8 +25,12 @@ import (
 // data is what setup finds in etcd's directories.
 type data struct {
 	dir, walDir string
-	packaged    bool // the untouched cluster of one that a package has started
-	member      bool // of the cluster that this host was set up for
+	disk        joiner.Disk
+	certs       hostcerts.Dir // "" if this host signs none
+	packaged    bool          // the untouched cluster of one that a package has started
+	member      bool          // of the cluster that this host was set up for
+	unformed    bool          // of a founder that never heard of a leader
+	outdated    bool          // unformed, and not of the cluster that this run asks for
 }
 
 // findData returns an error for data that is neither a package's nor from an earlier setup.
@@ -35,6 +42,9 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *target.Targe
 		}
 	}
 	d, err := r.readData(s.Policy, ours)
+	if s.Certs != nil {
+		d.certs = s.Certs.Dir
+	}
 	if err != nil || !ours || d.packaged {
 		return d, err
 	}
@@ -42,12 +52,22 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *target.Targe
 	if err != nil {
 		return d, exit.Unexpected(err)
 	}
-	if state.Active == "active" { // even if the flags name another data dir
-		d.member = true
-	} else if mark := newmark.Of("", r.unit); d.member && mark.Exists() && !mark.Allows(r.founders) {
-		r.warnf("etcd has begun a cluster with the former hosts, and goes on with them. If that never served, run: systemctl stop %s && %s, and then this command again", format.ShellWord(r.unit), s.Policy.MoveAway("old"))
+	differs := foundedOtherwise(d.disk, s.Sources.Founding.Token, listedURLs(ctx, s), s.Policy.PeerURLs)
+	d.unformed = d.member && datadir.Unformed(d.dir, d.walDir) == nil
+	d.outdated = d.unformed && (differs || r.NoStart)
+	serves := state.Active == "active" // even if the flags name another data dir
+	d.member = (d.member || serves) && !d.outdated
+	if d.member && r.New && differs && r.listChanged() {
+		r.warnf("this host is a member of cluster %s already, and stays in it despite --new and the new list. If that cluster was founded by mistake, give up its data, and then run setup again: %s", d.disk.ClusterID, r.giveUp(s.Policy))
 	}
-	return d, nil
+	return d, r.checkReplaceable(d, s.Policy)
+}
+
+// listChanged reports whether the founders differ from those in the file of the earlier run.
+func (r *run) listChanged() bool {
+	earlier, _ := hostconf.DraftText(configure.Path, r.file.Earlier)
+	had := func(flag string) bool { return earlier.Variables().Get(environ.OfFlag(flag)) == r.founders }
+	return !slices.ContainsFunc(sourceFlags, had)
 }
 
 // placeOf returns where the unit's etcd has its data without elastic-etcd.
@@ -63,6 +83,7 @@ func (r *run) readData(p joiner.Policy, ours bool) (data, error) {
 	if err != nil {
 		return d, exit.Refused(err)
 	}
+	d.disk = disk
 	if disk.State == joiner.DiskFresh {
 		return d, nil
 	}
@@ -121,6 +142,7 @@ func (r *run) archive(ctx context.Context, d data) error {
 func (r *run) markNew(d data) (err error) {
 	mark := newmark.Of("", r.unit)
 	switch wanted := r.New && !d.member; {
+	case r.New && d.member && d.unformed: // it still waits for the other founders
 	case wanted && !mark.Allows(r.founders) && r.note(AllowFounding, string(mark)):
 		err = mark.Set(r.founders)
 	case !wanted && mark.Exists() && r.note(ForbidFounding, string(mark)):

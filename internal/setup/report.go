@@ -14,26 +14,32 @@ type Action string
 
 // The actions, in the order in which a run takes them.
 const (
-	Unmask         Action = "unmask"
-	InstallSecret  Action = "install-secret"
-	Write          Action = "write"
-	Archive        Action = "archive"
-	AllowFounding  Action = "allow-founding"
-	ForbidFounding Action = "forbid-founding"
-	Enable         Action = "enable"
-	Start          Action = "start"
+	Unmask          Action = "unmask"
+	ArchiveUnformed Action = "archive-unformed"
+	ArchiveSecret   Action = "archive-secret"
+	InstallSecret   Action = "install-secret"
+	Write           Action = "write"
+	Archive         Action = "archive"
+	AllowFounding   Action = "allow-founding"
+	ForbidFounding  Action = "forbid-founding"
+	Enable          Action = "enable"
+	Start           Action = "start"
+	Stop            Action = "stop"
 )
 
 // wording has the line of each action, when it is done and in a dry run.
 var wording = map[Action][2]string{
-	Unmask:         {"Unmasked %s.", "Would unmask %s."},
-	InstallSecret:  {"Installed the secret as %s, for root alone.", "Would install the secret as %s, for root alone."},
-	Write:          {"Wrote %s:", "Would write %s:"},
-	Archive:        {"Archived the empty cluster of etcd's package as %s.", "Would stop the empty cluster of etcd's package, and archive it in %s."},
-	AllowFounding:  {"This host may found the cluster, until it is a member (%s).", "Would let this host found the cluster, until it is a member (%s)."},
-	ForbidFounding: {"This host may not found a cluster any more (removed %s).", "Would keep this host from founding a cluster (remove %s)."},
-	Enable:         {"Enabled %s.", "Would enable %s."},
-	Start:          {"Started %s.", "Would start %s."},
+	Unmask:          {"Unmasked %s.", "Would unmask %s."},
+	ArchiveUnformed: {"Archived the data of a cluster that never formed as %s.", "Would stop etcd, and archive the data of a cluster that never formed in %s."},
+	ArchiveSecret:   {"Kept the former secret as %s.", "Would stop etcd, and keep the former secret as %s."},
+	Stop:            {"Stopped %s.", "Would stop %s."},
+	InstallSecret:   {"Installed the secret as %s, for root alone.", "Would install the secret as %s, for root alone."},
+	Write:           {"Wrote %s:", "Would write %s:"},
+	Archive:         {"Archived the empty cluster of etcd's package as %s.", "Would stop the empty cluster of etcd's package, and archive it in %s."},
+	AllowFounding:   {"This host may found the cluster, until it is a member (%s).", "Would let this host found the cluster, until it is a member (%s)."},
+	ForbidFounding:  {"This host may not found a cluster any more (removed %s).", "Would keep this host from founding a cluster (remove %s)."},
+	Enable:          {"Enabled %s.", "Would enable %s."},
+	Start:           {"Started %s.", "Would start %s."},
 }
 
 // Change is an action, with its file or unit.
@@ -54,6 +60,7 @@ type Report struct {
 	Changes  []Change `json:"changes"`
 	Warnings []string `json:"warnings"`
 	Serves   bool     `json:"serves"`
+	Stopped  bool     `json:"-"` // etcd was left stopped on a host that has no data
 	LacksNew bool     `json:"-"` // with --new, this host would be a founder
 }
 
@@ -91,6 +98,9 @@ func (r Report) WriteText(w io.Writer) error {
 	}
 	if r.DryRun || len(r.Changes) == 0 {
 		b.WriteString("Nothing was changed.\n")
+	}
+	if r.Stopped && !r.DryRun {
+		fmt.Fprintf(&b, "etcd is enabled, and not started. To restore a snapshot on this host, run:\n    systemctl stop %s && elastic-etcd restore FILE && systemctl start %[1]s\n", format.ShellWord(r.Unit))
 	}
 	_, err := io.WriteString(w, format.PrintableLines(b.String()))
 	return err

@@ -11,15 +11,14 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
 // SecretPath is where a host keeps its copy of the secret.
 const SecretPath = "/etc/elastic-etcd/secret"
 
-// checkSecret refuses to replace the installed secret. During a rotation that file has two, and
-// either of them is the same cluster's.
+// checkSecret compares the given secret with the installed one. During a rotation that file has two,
+// and either of them is the same cluster's. Whether another one may replace it depends on the data.
 func (r *run) checkSecret() error {
 	installed, err := secret.ReadFile(SecretPath)
 	switch missing := errors.Is(err, fs.ErrNotExist); {
@@ -38,8 +37,8 @@ func (r *run) checkSecret() error {
 		r.Secret = nil
 		return nil
 	case len(r.Secret):
-		return exit.Refused(fmt.Errorf(`this host has another secret in %s, and with this one it would lose its cluster: to change the secret of a cluster, see "Rotate the secret" in the manual; if this host never was a member, and the first secret was the wrong one, run: systemctl stop %s && mv %[1]s %[1]s.wrong`,
-			SecretPath, format.ShellWord(r.unit)))
+		r.Secret, r.otherSecret = nil, r.Secret
+		return nil
 	}
 	return exit.Refused(fmt.Errorf("--secret-file has the secret %s beside that of this host, and setup does not rotate: to begin a rotation, copy the file over %s, and elastic-etcd status shows the next step; if the rotation is over, leave out --secret-file", unknown[0].ID, SecretPath))
 }

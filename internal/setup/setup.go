@@ -29,6 +29,8 @@ type Request struct {
 	Secret secret.CAs      // nil for the installed one
 	New    bool
 	DryRun bool
+	// NoStart leaves etcd stopped, so that restore can follow.
+	NoStart bool
 }
 
 // Checker reads a configuration as a start of etcd does. The command line implements it, because it
@@ -50,6 +52,8 @@ type run struct {
 	file     configure.File
 	founders string // the list that --new is about
 	report   Report
+	// otherSecret is the given secret if it is to replace the installed one. The checks use the latter.
+	otherSecret secret.CAs
 }
 
 // Run sets this host up, and requests the start of etcd. If it refuses, the host is as it was.
@@ -66,6 +70,9 @@ func Run(ctx context.Context, req Request, check Checker) (Report, error) {
 	if err := r.compose(); err != nil {
 		return Report{}, err
 	}
+	if err := r.checkNoStart(); err != nil {
+		return Report{}, err
+	}
 	r.report.Unit, r.report.File, r.report.DryRun = r.unit, configure.Path, r.DryRun
 	err = r.unmasked(ctx, r.steps)
 	return r.report, err
@@ -79,6 +86,9 @@ func (r *run) steps(ctx context.Context) error {
 	defer t.Close()
 	data, err := r.rehearse(ctx, t)
 	if err != nil {
+		return err
+	}
+	if err := r.correct(ctx, data); err != nil {
 		return err
 	}
 	if err := r.configure(ctx, t, data); err != nil {
@@ -111,6 +121,7 @@ func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error
 	if d, err = r.findData(ctx, s, t); err != nil {
 		return d, err
 	}
+	r.warn(listWarnings(draft.Variables().Get(environ.OfFlag("hosts")), listedURLs(ctx, s), s.Policy, r.New && !d.member)...)
 	if draft, err = r.draft(given); err != nil {
 		return d, err
 	}

@@ -62,7 +62,8 @@ func (r *run) ifInstalled(ctx context.Context, steps func(context.Context) error
 	return steps(ctx)
 }
 
-// start enables etcd and the timer, and requests their start. It never restarts an etcd that serves.
+// start enables etcd and the timer, and requests their start. It never restarts an etcd that serves,
+// and with NoStart it leaves any other stopped.
 func (r *run) start(ctx context.Context, d data) error {
 	changed := len(r.report.Changes) > 0
 	etcd, err := r.systemd.State(ctx, r.unit)
@@ -83,6 +84,9 @@ func (r *run) start(ctx context.Context, d data) error {
 		if r.report.did(Write) {
 			r.warnf("etcd was not restarted, and gets the new settings at its next start: elastic-etcd hold && systemctl restart %s", format.ShellWord(r.unit))
 		}
+	case r.NoStart:
+		r.report.Stopped = !d.member
+		err = errors.Join(err, r.stop(ctx, etcd))
 	case etcd.Active == "activating" && !changed:
 	case r.note(Start, r.unit):
 		err = errors.Join(err, r.systemd.Restart(ctx, r.unit))
@@ -91,6 +95,18 @@ func (r *run) start(ctx context.Context, d data) error {
 		return exit.Unexpected(err)
 	}
 	return nil
+}
+
+// stop ends a start of etcd that is under way.
+func (r *run) stop(ctx context.Context, etcd generator.State) error {
+	if etcd.Active != "activating" && !etcd.Queued {
+		return nil
+	}
+	r.note(Stop, r.unit)
+	if r.DryRun {
+		return nil
+	}
+	return r.systemd.StopAndWait(ctx, r.unit)
 }
 
 func (r *run) enable(ctx context.Context, etcd, maintain generator.State) error {

@@ -23,6 +23,8 @@ const (
 	heartbeat = 10 * time.Second
 	// election is how long etcd may take to be ready although no member is missing.
 	election = 3 * time.Second
+	// surveyPause is the time between two questions to the other members.
+	surveyPause = 2 * time.Second
 	// promotion bounds the wait for promote. etcd serves meanwhile, so it is no failure if it passes.
 	promotion = 30 * time.Second
 )
@@ -35,9 +37,13 @@ type Watch struct {
 	Out                io.Writer
 	Terminal           bool // Out can rewrite a line
 	LacksNew           bool // as in Report
+	// Obstacles says why an etcd that runs has no quorum, or returns "". It may take seconds.
+	Obstacles func(context.Context) string
 
 	topic, line string // what was printed last
 	at          time.Time
+	obstacles   string      // the last answer of Obstacles
+	asking      chan string // delivers the next answer; nil unless one is due
 }
 
 // Wait returns nil once etcd serves, and its member is a voter.
@@ -48,6 +54,8 @@ func (w *Watch) Wait(ctx context.Context) error {
 		return exit.Unexpected(err)
 	}
 	defer m.Close()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	for end := time.Now().Add(w.DeadAfter + w.Timeout); ; pause.For(ctx, poll) {
 		state, err := m.State(ctx, w.Unit)
 		switch {
@@ -61,8 +69,31 @@ func (w *Watch) Wait(ctx context.Context) error {
 			why := cmp.Or(state.Status, "it is "+state.Active)
 			return exit.Refused(errors.New("this host is set up, but etcd did not start: " + why + "; journalctl -u " + format.ShellWord(w.Unit) + " has the log"))
 		default:
+			w.survey(ctx, state)
 			w.say(w.describe(state, time.Now()))
 		}
+	}
+}
+
+// survey keeps w.obstacles current while etcd runs and does not serve. It never blocks.
+func (w *Watch) survey(ctx context.Context, s generator.State) {
+	if s.Sub != "start" || w.Obstacles == nil {
+		w.obstacles, w.asking = "", nil
+		return
+	}
+	select {
+	case w.obstacles = <-w.asking:
+		w.asking = nil
+	default:
+	}
+	if w.asking == nil {
+		answer := make(chan string, 1)
+		w.asking = answer
+		go func() {
+			if pause.For(ctx, surveyPause) {
+				answer <- w.Obstacles(ctx)
+			}
+		}()
 	}
 }
 
@@ -98,7 +129,7 @@ func (w *Watch) describe(s generator.State, now time.Time) (topic, line string) 
 	case s.Sub == "condition" && found != nil:
 		return found[1], "Waiting: " + found[2] + found[3]
 	case s.Sub == "start" && now.Sub(s.Since) > election:
-		return s.Sub, "etcd runs, and waits for most of the members: run setup on the other hosts"
+		return s.Sub + w.obstacles, strings.TrimSpace("etcd runs, and waits for most of the members. " + w.obstacles)
 	case strings.HasPrefix(s.Sub, "auto-restart"):
 		return s.Sub, "systemd tries again: " + cmp.Or(s.Status, "etcd has ended, and journalctl -u "+format.ShellWord(w.Unit)+" says why")
 	case s.Sub == "dead":

@@ -1,0 +1,119 @@
+package e2e
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/machine"
+)
+
+// withEtcd boots hosts that have a masked etcd and the same etcd.secret.
+func (f *fleet) withEtcd(n int) (hosts []*machine.Machine) {
+	f.Helper()
+	for range n {
+		hosts = append(hosts, f.withPackage())
+	}
+	secret := hosts[0].Run("elastic-etcd", "secret", "new")
+	for _, m := range hosts {
+		m.Shell("systemctl mask etcd.service; " + installEtcd)
+		put(m, "/root/etcd.secret", secret)
+		m.Shell("chmod 600 /root/etcd.secret")
+	}
+	return hosts
+}
+
+// TestSystemdSetupMistakes founds a cluster by way of a wrong secret, a mistyped list, a forgotten
+// --new and a closed port. Each is named, and the corrected line is all that it takes.
+func TestSystemdSetupMistakes(t *testing.T) {
+	f := newDebianSite(t)
+	hosts := f.withEtcd(2)
+	a, b := hosts[0], hosts[1]
+	const setup = "elastic-etcd setup --dead-after 1s --secret-file "
+	right := setup + "etcd.secret --hosts " + a.Addr + "," + b.Addr
+	waits := func(m *machine.Machine, line, cause string, parts ...string) {
+		t.Helper()
+		f.sh(m, interruptedAt(cause, line), "75", append(parts, cause)...)
+	}
+
+	a.Shell("umask 077; elastic-etcd secret new >/root/wrong.secret")
+	waits(a, setup+"wrong.secret --new --hosts "+a.Addr+",10.99.0.201", "At 10.99.0.201, nothing answers", "stops if either")
+	f.sh(b, right+" --new", "78", "or this one has the wrong secret")
+	f.leavesNoTrace(a, setup+"etcd.secret --dry-run --new", "0", "keep the former secret")
+	f.sh(a, setup+"etcd.secret --no-block --new", "0", "Kept the former secret")
+	f.sh(a, "cmp /etc/elastic-etcd/secret.replaced-* wrong.secret; echo $?; ls /var/lib/etcd/default", "0", "0\n", "member\n")
+	waits(a, "elastic-etcd setup", "nothing answers")
+	f.sh(a, "elastic-etcd status", "75", "has not formed yet")
+
+	waits(a, right+" --new", "each founder needs setup with --new", "a cluster that never formed")
+	f.sh(a, "ls /var/lib/etcd/default/member.unformed-*/wal", "0", ".wal")
+	waits(b, right, "was started without --new")
+	firewall := func(verb string) {
+		argv := append(a.InNetwork(), "ip", "rule", verb, "to", b.Addr, "dport", "2380", "prohibit")
+		if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err != nil {
+			t.Fatalf("%q: %v: %s", argv, err, out)
+		}
+	}
+	firewall("add")
+	waits(a, right+" --new", "port 2380 is closed", "Nothing was changed")
+	firewall("del")
+	f.sh(b, right+" --new", "0", "etcd serves")
+	(&readmeSite{fleet: f}).wantVoters(a, b)
+
+	// Once the cluster has formed, only the printed command gives it up.
+	a.Shell("systemctl stop etcd")
+	f.leavesNoTrace(a, setup+"wrong.secret", "78", "is a member of a cluster")
+	_, giveUp, _ := strings.Cut(f.sh(a, setup+"wrong.secret", "78"), "wrong one, run: ")
+	b.Shell("systemctl stop etcd")
+	f.sh(a, giveUp, "0")
+	f.sh(a, setup+"wrong.secret --new --hosts "+a.Addr, "0", "etcd serves")
+	f.sh(a, setup+"wrong.secret --new --hosts "+a.Addr+","+b.Addr, "0", "stays in it despite --new")
+}
+
+// TestSystemdSetupAfterTheOthers corrects the list of a founder once the others serve without it.
+func TestSystemdSetupAfterTheOthers(t *testing.T) {
+	f := newDebianSite(t)
+	hosts := f.withEtcd(3)
+	a, b, c := hosts[0], hosts[1], hosts[2]
+	setup := "elastic-etcd setup --dead-after 1s --secret-file etcd.secret --new --hosts " + a.Addr + "," + b.Addr + "," + c.Addr
+	f.sh(c, interruptedAt("etcd runs", strings.Replace(setup, b.Addr, "10.99.0.201", 1)), "75", "etcd runs")
+	f.sh(a, interruptedAt("another list", setup), "75", "another list")
+	c.Shell("systemctl stop etcd")
+	f.sh(b, setup, "0", "etcd serves")
+	f.sh(c, "elastic-etcd status", "78", "ANOTHER cluster", "setup again")
+	f.sh(c, setup, "0", "a cluster that never formed", "etcd serves")
+	(&readmeSite{fleet: f}).wantVoters(a, b, c)
+}
+
+// TestSystemdSetupForRestore prepares new hosts for a snapshot, as the manual does. One reboots before
+// the restore.
+func TestSystemdSetupForRestore(t *testing.T) {
+	f := newDebianSite(t)
+	hosts := f.withEtcd(2)
+	old, m := hosts[0], hosts[1]
+	etcdutl, err := etcds.Etcdutl()
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.Copy(etcdutl, "/usr/bin/etcdutl")
+	m.Shell("systemctl unmask etcd.service && systemctl start etcd.service")
+	old.Shell("systemctl unmask etcd.service && systemctl start etcd.service && etcdctl put key saved && etcdctl snapshot save /root/etcd.db")
+	put(m, "/root/etcd.db.gz64", old.Shell("gzip </root/etcd.db | base64"))
+	m.Shell("base64 -d /root/etcd.db.gz64 | gunzip >/root/etcd.db")
+	old.Shell("systemctl stop etcd.service && mv /var/lib/etcd/default/member /var/lib/etcd/default/member.old")
+
+	setup := "elastic-etcd setup --dead-after 1s --secret-file etcd.secret --hosts " + old.Addr + "," + m.Addr
+	m.Shell("mkdir -p /etc/elastic-etcd; umask 077; elastic-etcd secret new >/etc/elastic-etcd/secret") // as from wrong user data
+	f.leavesNoTrace(m, setup+" --no-start --new", "2", "could found an empty cluster")
+	_, restore, _ := strings.Cut(f.sh(m, setup+" --no-start", "0", "Archived", "Kept the former secret"), "on this host, run:")
+	f.sh(m, "systemctl is-active etcd", "3", "inactive")
+	f.leavesNoTrace(m, setup+" --no-start", "0", "Nothing was changed")
+	m.Reboot()
+	f.says(m, "waiting (unreachable)")
+	f.sh(m, strings.Replace(restore, "FILE", "etcd.db", 1), "0")
+	f.sh(old, setup, "0", "etcd serves")
+	(&readmeSite{fleet: f}).wantVoters(old, m)
+	tls := "/var/lib/elastic-etcd/tls/"
+	f.sh(old, "etcdctl --endpoints=https://"+old.Addr+":2379 --cacert="+tls+"ca.pem --cert="+tls+"admin.pem --key="+tls+"admin-key.pem get key", "0", "saved")
+}

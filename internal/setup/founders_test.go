@@ -1,0 +1,38 @@
+package setup
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// TestObstacles: each cause has its own advice. A port that refuses connections has no sighting.
+func TestObstacles(t *testing.T) {
+	const cluster, peer, client = 7, "https://b:2380", "https://b:2379"
+	others := []joiner.Member{{PeerURLs: []string{peer}, ClientURLs: []string{client}}}
+	hangs := joiner.Sighting{URL: client, Error: "timeout"} // as the client port of an etcd without a quorum
+	dropped := func(url string) joiner.Sighting { return joiner.Sighting{URL: url, Error: "timeout", Unreached: true} }
+	for name, c := range map[string]struct {
+		seen []joiner.Sighting
+		want string
+	}{
+		"no etcd":             {nil, "At b, nothing listens at port 2380 yet: each founder needs setup with --new"},
+		"rejected":            {[]joiner.Sighting{hangs}, "port 2380 is closed"},
+		"dropped":             {[]joiner.Sighting{dropped(peer), hangs}, "port 2380 is closed"},
+		"dropped and no etcd": {[]joiner.Sighting{dropped(peer)}, "port 2380 is closed"},
+		"no host":             {[]joiner.Sighting{dropped(peer), dropped(client)}, "check that address in --hosts"},
+		"another secret":      {[]joiner.Sighting{{URL: peer, Error: "x509", Denied: joiner.TLSFailed}}, "if the secrets differ"},
+		"another list":        {[]joiner.Sighting{{URL: peer, Cluster: 8, Members: others}}, "another cluster, of https://b:2380"},
+		"another server":      {[]joiner.Sighting{{URL: peer, Error: "EOF"}}, "does not answer as etcd does (EOF)"},
+		"a founder":           {[]joiner.Sighting{{URL: peer, Cluster: cluster}, hangs}, ""},
+	} {
+		if got := obstacles(cluster, others, c.seen, true); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q", name, got)
+		}
+	}
+	others = append(others, joiner.Member{PeerURLs: []string{"https://a:2380"}})
+	if got, want := obstacles(cluster, others, nil, false), "At a and b, nothing listens at port 2380: start etcd there."; got != want {
+		t.Errorf("a cluster that has served: got %q", got)
+	}
+}
