@@ -20,10 +20,27 @@ func (m Machine) Localize(hosts []Host) []Host {
 			all[i].OwnName = m.hasSeveral(all[i].Addrs) && (len(hosts) > 1 || m.isNamed(h.Host))
 			continue
 		}
+		if !m.isNamed(h.Host) && m.isListed(hosts, h.Port) { // as in the /etc/hosts of a cloned machine
+			all[i].Addrs = nil
+			continue
+		}
 		elsewhere := func(other Host) bool { return len(other.Addrs) == 0 || !slices.ContainsFunc(other.Addrs, m.onlyHere) }
 		all[i].OwnName = m.isNamed(h.Host) || slices.ContainsFunc(hosts, elsewhere)
 	}
 	return all
+}
+
+// isListed reports whether an entry with this port is certainly this host's, in a list that has other
+// machines too. Then no other entry is, whatever it resolves to.
+func (m Machine) isListed(hosts []Host, port int) (listed bool) {
+	spansMachines := false
+	for _, h := range hosts {
+		shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.onlyHere)
+		isOwn := m.isNamed(h.Host) || len(among(shared, m.Addrs())) > 0
+		listed = listed || (isOwn && h.Port == port)
+		spansMachines = spansMachines || len(shared) > 0
+	}
+	return listed && spansMachines
 }
 
 // onlyHere reports whether an address would lead another host to itself.

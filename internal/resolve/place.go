@@ -96,7 +96,11 @@ func (f facts) selector() string {
 	if f.Options.Fleet.Address != "" || len(f.explicit) == 0 {
 		return f.Options.Fleet.Address
 	}
-	if h := f.explicit[0]; len(h.Addrs) > 0 && !h.OwnName && (h.Addrs[0].IsLoopback() || f.machine.Has(h.Addrs[0])) {
+	h := f.explicit[0]
+	if i := slices.IndexFunc(f.known, h.SamePlace); i >= 0 { // only among the others does a name show that it is local
+		h = f.known[i]
+	}
+	if len(h.Addrs) > 0 && !h.OwnName && (h.Addrs[0].IsLoopback() || f.machine.Has(h.Addrs[0])) {
 		return h.Addrs[0].String()
 	}
 	return ""
