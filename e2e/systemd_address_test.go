@@ -23,7 +23,9 @@ func TestSystemdAddressComesBack(t *testing.T) {
 			return nil
 		})
 	}
-	m.Shell("systemctl stop elastic-etcd-maintain.timer etcd; ip addr flush dev eth0; systemctl start etcd")
+	m.Shell("systemctl stop elastic-etcd-maintain.timer etcd")
+	m.LoseLease()
+	m.Shell("systemctl start etcd")
 	servesAt("192.168.99.")
 	f.sh(m, "journalctl -u etcd -o cat", "0", "does not have the address "+m.Addr)
 	f.sh(m, "elastic-etcd maintain --dry-run | grep restart", "1")

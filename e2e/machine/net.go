@@ -57,6 +57,12 @@ func (m *Machine) Lease() {
 	m.site.must(nsenter(m.pid, "-n").ip(m.lease()...))
 }
 
+// LoseLease takes the address of a machine away, and with it the default route.
+func (m *Machine) LoseLease() {
+	m.site.t.Helper()
+	m.site.must(nsenter(m.pid, "-n").ip("addr flush dev eth0"))
+}
+
 // Listen opens a port of this process that the machines reach. No machine has the address.
 func (s *Site) Listen(addr string, port int) net.Listener {
 	s.t.Helper()
