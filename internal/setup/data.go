@@ -11,7 +11,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/configure"
-	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/hostcerts"
@@ -66,8 +65,7 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *target.Targe
 // listChanged reports whether the founders differ from those in the file of the earlier run.
 func (r *run) listChanged() bool {
 	earlier, _ := hostconf.DraftText(configure.Path, r.file.Earlier)
-	had := func(flag string) bool { return earlier.Variables().Get(environ.OfFlag(flag)) == r.founders }
-	return !slices.ContainsFunc(sourceFlags, had)
+	return foundersIn(earlier.Variables()) != r.founders
 }
 
 // placeOf returns where the unit's etcd has its data without elastic-etcd.

@@ -116,11 +116,14 @@ func (r *run) checkOverridden(draft *hostconf.Config) error {
 // checkSource refuses a host that could not find its cluster, and a --new without founders.
 func (r *run) checkSource(has environ.Vars) error {
 	set := func(flag string) bool { return has.Get(environ.OfFlag(flag)) != "" }
-	r.founders = cmp.Or(has.Get(environ.OfFlag("hosts")), has.Get(environ.OfFlag("initial-cluster")), has.Get(environ.OfFlag("discovery-srv")))
+	hasToken := set("discovery") || set("discovery-token")
+	r.founders = foundersIn(has)
 	switch {
 	case !slices.ContainsFunc(sourceFlags, set):
 		return exit.Usagef("setup needs to know where the cluster is: give --hosts=ADDRESS,ADDRESS,ADDRESS, or a token with --discovery=URL")
-	case set("discovery") || set("discovery-token"): // a token knows whether its cluster is new
+	case r.NoStart && (r.New || hasToken):
+		return exit.Usagef("--no-start prepares a restore, but with --new or a token this host could found an empty cluster at its next boot: give --hosts without --new")
+	case hasToken: // a token knows whether its cluster is new
 		r.New = false
 	case r.New && r.founders == "":
 		return exit.Usagef("--new needs the founders: give --hosts=ADDRESS,ADDRESS,ADDRESS")
@@ -128,9 +131,9 @@ func (r *run) checkSource(has environ.Vars) error {
 	return nil
 }
 
-// listed reports whether the host with these peer URLs is among the hosts.
-func listed(hosts []address.Host, peerURLs []string) bool {
-	return slices.ContainsFunc(hosts, func(h address.Host) bool { return slices.Contains(peerURLs, address.URL("https", h.Host, h.Port)) })
+// foundersIn returns the setting that lists the founders, "" if there is none.
+func foundersIn(has environ.Vars) string {
+	return cmp.Or(has.Get(environ.OfFlag("hosts")), has.Get(environ.OfFlag("initial-cluster")), has.Get(environ.OfFlag("discovery-srv")))
 }
 
 // retention is how much history etcd keeps. Without a limit, any cluster fills its quota in the end.

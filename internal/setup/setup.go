@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/address"
 	"github.com/sttts/elastic-etcd/internal/configure"
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
@@ -70,9 +69,6 @@ func Run(ctx context.Context, req Request, check Checker) (Report, error) {
 	if err := r.compose(); err != nil {
 		return Report{}, err
 	}
-	if err := r.checkNoStart(); err != nil {
-		return Report{}, err
-	}
 	r.report.Unit, r.report.File, r.report.DryRun = r.unit, configure.Path, r.DryRun
 	err = r.unmasked(ctx, r.steps)
 	return r.report, err
@@ -114,14 +110,14 @@ func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error
 	if err != nil {
 		return d, err
 	}
-	hosts, _ := address.ParseHosts(draft.Variables().Get(environ.OfFlag("hosts"))) // Settings has reported a mistake
+	listed := listedURLs(ctx, s)
 	r.complete(s, t, draft)
-	r.report.LacksNew = !r.New && listed(hosts, s.Policy.PeerURLs)
+	r.report.LacksNew = !r.New && isListed(listed, s.Policy.PeerURLs)
 	r.report.Member, r.report.PeerURLs = format.OrNull(s.Policy.Name), s.Policy.PeerURLs
 	if d, err = r.findData(ctx, s, t); err != nil {
 		return d, err
 	}
-	r.warn(listWarnings(draft.Variables().Get(environ.OfFlag("hosts")), listedURLs(ctx, s), s.Policy, r.New && !d.member)...)
+	r.warn(listWarnings(draft.Variables().Get(environ.OfFlag("hosts")), listed, s.Policy, r.New && !d.member)...)
 	if draft, err = r.draft(given); err != nil {
 		return d, err
 	}
