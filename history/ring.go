@@ -47,7 +47,7 @@ func (r Ring) Keep(name string, data []byte) error {
 	if err := r.write(name, data); err != nil {
 		return fmt.Errorf("keep %s: %w", name, err)
 	}
-	return r.prune()
+	return r.prune(name)
 }
 
 // write makes the file appear complete or not at all.
@@ -82,10 +82,14 @@ func (r Ring) Names() ([]string, error) {
 	return names, nil
 }
 
-func (r Ring) prune() error {
+// prune takes the file just written for the newest, because names follow a clock that may be wrong.
+func (r Ring) prune(written string) error {
 	names, err := r.Names()
 	if err != nil {
 		return err
+	}
+	if i := slices.Index(names, written); i >= 0 {
+		names = append(slices.Delete(names, i, i+1), written)
 	}
 	if n := len(names); n >= 3 && label(names[n-1]) == label(names[n-2]) && label(names[n-2]) == label(names[n-3]) {
 		err = r.remove(names[n-2])

@@ -3,6 +3,7 @@ package history
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -92,5 +93,25 @@ func TestUnfinished(t *testing.T) {
 	}
 	if _, err := os.Stat(fresh); err != nil {
 		t.Errorf("the fresh one is gone: %v", err)
+	}
+}
+
+// A clock that was ahead, or is behind, gives the newest file an old name.
+func TestNewestStaysUnderAWrongClock(t *testing.T) {
+	now := time.Now()
+	for what, labels := range map[string][]string{"in a row": {"add", "add", "add"}, "full": {"a", "b", "c", "d"}} {
+		r := Ring{Dir: t.TempDir(), Files: 3, Bytes: 100}
+		for i, label := range labels {
+			name := Name(now.Add(-time.Duration(i)*time.Hour), label)
+			if i == 2 {
+				name = Name(now.Add(-time.Minute), label) // between the first two
+			}
+			if err := r.Keep(name, []byte("{}")); err != nil {
+				t.Fatal(err)
+			}
+			if names, _ := r.Names(); !slices.Contains(names, name) || len(names) > r.Files {
+				t.Errorf("%s: after %s, the ring has %q", what, name, names)
+			}
+		}
 	}
 }
