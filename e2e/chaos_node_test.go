@@ -16,6 +16,7 @@ type node struct {
 	s     *site
 	h     *cluster.Host
 	flags func() []string
+	line  *sameLine // nil if the host is told its name, URLs and certificates
 
 	run, promotion *cluster.Running
 	again          time.Time // time of the next attempt
@@ -24,6 +25,7 @@ type node struct {
 	told           int       // how often in a row elastic-etcd said that only repair helps
 	repairs        bool      // the run is that of the operator who does so
 	faulty         bool      // its etcd is frozen, or its network has faults
+	unleased       bool      // it lacks its address
 }
 
 const restartAfter = 3 * time.Second
@@ -46,9 +48,9 @@ func (m *node) step() {
 func (m *node) next() *cluster.Running {
 	m.s.Helper()
 	if m.repairs = m.told >= 10; m.repairs {
-		return m.s.command("repair", m.h, append(m.flags(), "--yes")...)
+		return m.command("repair", "--yes")
 	}
-	return m.s.start(m.h, m.flags()...)
+	return m.command("-o=flags")
 }
 
 func (m *node) decided(r cluster.Result) {
@@ -68,7 +70,11 @@ func (m *node) decided(r cluster.Result) {
 		m.told = 0
 	}
 	m.starts++
-	m.h.StartWith(r.Stdout)
+	if m.line != nil {
+		m.h.Launch(nil, strings.Fields(r.Stdout)...)
+	} else {
+		m.h.StartWith(r.Stdout)
+	}
 	m.promotion = nil
 }
 
@@ -80,14 +86,17 @@ func (m *node) beside() {
 	}
 	if m.promotion == nil || m.promotion.Wait().Code != 0 && time.Now().After(m.again) {
 		m.again = time.Now().Add(restartAfter)
-		m.promotion = m.promote()
+		m.promotion = m.command("promote")
 	}
 }
 
-func (m *node) promote() *cluster.Running {
+// command starts a command on the host, so that the faults of the host concern it too.
+func (m *node) command(name string, more ...string) *cluster.Running {
 	m.s.Helper()
-	args := slices.Concat([]string{"promote"}, m.h.IdentityFlags(), m.s.flags(m.h, m.flags()...))
-	return m.s.lab.ElasticStart(cluster.Command{Args: args, Dir: m.h.Dir()}) // faults of the host concern it too
+	if m.line != nil {
+		return m.line.run(m.h, slices.Concat([]string{name, "-v=2"}, m.flags(), more)...)
+	}
+	return m.h.ElasticBare(slices.Concat([]string{name}, m.h.IdentityFlags(), m.s.flags(m.h, m.flags()...), more)...)
 }
 
 // String formats the state for failure messages.

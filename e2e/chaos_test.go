@@ -15,7 +15,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
 	"github.com/sttts/elastic-etcd/e2e/netns"
-	"github.com/sttts/elastic-etcd/joiner/simulator"
 )
 
 const chaosSeed = "ELASTIC_ETCD_CHAOS_SEED"
@@ -23,7 +22,7 @@ const chaosSeed = "ELASTIC_ETCD_CHAOS_SEED"
 // TestChaos lets hosts found a cluster, grow it and replace members during random
 // faults. After the faults, the cluster must reach its target size with all members
 // healthy, and no acknowledged write may be lost. "make chaos" runs more rounds. A seed
-// repeats a round.
+// repeats a round. Every third round has untidy hosts with a secret.
 func TestChaos(t *testing.T) {
 	t.Parallel()
 	rounds, seed := 2, uint64(1)
@@ -61,6 +60,7 @@ type chaos struct {
 	undo    []func()
 	done    []string // the injected faults, for the log
 	timer   upkeepTimer
+	floats  bool // a host has the floating address
 	*observer
 }
 
@@ -69,6 +69,10 @@ type crowd struct{ hosts, size int }
 
 func chaosRound(t *testing.T, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
+	if seed%3 == 2 {
+		(&chaos{random: random}).untidyRound(t, seed)
+		return
+	}
 	crowds := []crowd{{3, 3}, {5, 5}, {5, 3}}
 	if long() {
 		crowds = append(crowds, crowd{12, 5}, crowd{12, 7})
@@ -76,7 +80,7 @@ func chaosRound(t *testing.T, seed uint64) {
 	of := crowds[random.IntN(len(crowds))]
 	s, n := newNetSite(t, of.size)
 	c := &chaos{site: s, net: n, random: random, size: of.size}
-	c.observer = &observer{begun: time.Now(), servers: map[*node][]simulator.Server{}}
+	c.observer = newObserver()
 	version := allVersions[random.IntN(len(allVersions))]
 	c.learner = []string{"auto", "always"}[random.IntN(2)]
 	if version == "2.3" {
@@ -211,6 +215,9 @@ func (c *chaos) check() error {
 	ctx, cancel := context.WithTimeout(c.Context(), 20*time.Second)
 	defer cancel()
 	members := c.members()
+	if len(members) < c.size { // a founder that is alone would answer nothing, and keep the others from starting
+		return fmt.Errorf("%d members are running", len(members))
+	}
 	voters := withoutLearners(ctx, members)
 	if len(voters) < c.size {
 		return fmt.Errorf("%d voters are running", len(voters))
@@ -282,7 +289,11 @@ func (c *chaos) maybe(faults []func(*node) string) {
 }
 
 func (c *chaos) gentle() []func(*node) string {
-	return []func(*node) string{c.kill, c.killElastic, c.freeze, c.cut, c.lossy}
+	faults := []func(*node) string{c.kill, c.killElastic, c.freeze, c.cut, c.lossy}
+	if c.lab.Untidy() { // twice, as only these rounds have them
+		faults = append(faults, c.float, c.float, c.shiftClock, c.shiftClock, c.powerCut, c.powerCut)
+	}
+	return faults
 }
 
 func (c *chaos) kill(m *node) string {

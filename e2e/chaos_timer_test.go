@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -26,14 +25,18 @@ func (t *upkeepTimer) step(nodes []*node) {
 	case t.run == nil && time.Now().After(t.next):
 		t.turn++
 		if m := nodes[t.turn%len(nodes)]; m.h.Running() {
-			args := slices.Concat([]string{"maintain"}, m.h.IdentityFlags(), m.s.flags(m.h, m.flags()...))
-			t.run, t.on, t.etcd = m.s.lab.ElasticStart(cluster.Command{Args: args, Dir: m.h.Dir()}), m, m.h.Etcd()
+			t.run, t.on, t.etcd = m.command("maintain"), m, m.h.Etcd()
 		}
 	}
 }
 
-// ended wants that no fault fails the unit, except a disk that vanished during the run.
+// ended wants that no fault fails the unit, except a disk that vanished during the run. A member
+// that has moved to eth1 gets the restart that maintain does by itself under systemd.
 func (t *upkeepTimer) ended(r cluster.Result) {
+	if strings.Contains(r.Stdout+r.Stderr, "restart etcd, and it goes back") {
+		t.on.reboot()
+		return
+	}
 	if strings.Contains(r.Stderr, "panic") || r.Code != 0 && r.Code != 75 && t.etcd.Running() {
 		t.on.s.Fatalf("maintain fails on %s: %s", t.on.h.Name, r)
 	}

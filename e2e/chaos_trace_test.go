@@ -24,6 +24,10 @@ type observer struct {
 	servers map[*node][]simulator.Server
 }
 
+func newObserver() *observer {
+	return &observer{begun: time.Now(), servers: map[*node][]simulator.Server{}}
+}
+
 func (o *observer) note(nodes []*node) {
 	now := o.at(time.Now())
 	for _, m := range nodes {
@@ -43,7 +47,11 @@ func (o *observer) note(nodes []*node) {
 	}
 }
 
-func (o *observer) at(t time.Time) time.Duration { return t.Sub(o.begun).Truncate(time.Millisecond) }
+// at returns the time in the round, which lasts less than an hour, also by one of the wrongClocks.
+func (o *observer) at(t time.Time) time.Duration {
+	since := t.Sub(o.begun)
+	return ((since%time.Hour + time.Hour) % time.Hour).Truncate(time.Millisecond)
+}
 
 // conforms checks that the simulator can do what the hosts and the etcds did in this round.
 // If it cannot, either the simulator, the trace or elastic-etcd is wrong. The trace that it
@@ -87,7 +95,7 @@ func (w *tracer) write(nodes []*node) (err error) {
 		return err
 	}
 	for _, m := range nodes {
-		host := w.host(m.h.PeerURL())
+		host := w.host(m.h.AdvertisedURL())
 		for _, s := range w.servers[m] {
 			s.Host = host
 			w.Servers = append(w.Servers, s)
@@ -205,6 +213,7 @@ type decision struct {
 
 func (w *tracer) readHistory(host int, h *cluster.Host) error {
 	files, _ := filepath.Glob(h.Dir() + "/history/*/*.json")
+	var decisions []decision
 	for _, file := range files {
 		if filepath.Base(filepath.Dir(file)) == "hashes" { // what maintain remembers
 			continue
@@ -217,6 +226,10 @@ func (w *tracer) readHistory(host int, h *cluster.Host) error {
 		if err := json.Unmarshal(text, &d); err != nil {
 			return fmt.Errorf("read %s: %w", file, err)
 		}
+		decisions = append(decisions, d)
+	}
+	slices.SortStableFunc(decisions, func(a, b decision) int { return cmp.Compare(w.at(a.Time), w.at(b.Time)) }) // the names follow the host's clock
+	for _, d := range decisions {
 		w.addLists(host, d)
 		w.addCall(host, d)
 	}

@@ -74,7 +74,7 @@ func (s *site) explainRemovals(by *cluster.Host) []explanation {
 		if d.Replay != "same" || !reflect.DeepEqual(d.Plans, d.Now) {
 			s.Errorf("%s decided %v, and again %v (%s)", by.Name, d.Plans, d.Now, d.Replay)
 		}
-		if kept, err := os.ReadFile(d.File); err != nil || strings.Contains(string(kept), path.Base(s.token)) {
+		if kept, err := os.ReadFile(d.File); err != nil || s.token != "" && strings.Contains(string(kept), path.Base(s.token)) {
 			s.Errorf("%v, or the token is in %s", err, d.File)
 		}
 	}
