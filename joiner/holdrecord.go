@@ -41,11 +41,13 @@ func (c Cluster) heldAgainst(self Member) *Plan {
 // takeHold returns the step that gives this host the intent to stop for its full time, and the
 // record, or a wait. It returns nil if this host has both.
 func (c Cluster) takeHold(p Policy, self Member) *Plan {
-	if c.inFlight(p) {
+	held := c.heldAgainst(self)
+	// The record of a hold outlasts its intent, so it says better what this host waits for.
+	if c.inFlight(p) && (held == nil || c.Intent.Purpose != ToStop) {
 		return c.inFlightPlan()
 	}
-	if plan := c.heldAgainst(self); plan != nil {
-		return plan
+	if held != nil {
+		return held
 	}
 	want := Intent{Name: p.signature(), PeerURLs: p.identity(), Purpose: ToStop, Member: self.ID, FleetLock: p.FleetLock}
 	if c.Intent != nil {

@@ -41,7 +41,7 @@ func (f facts) awaitAddress(ctx context.Context) (_ facts, err error) {
 			f.Logf("%s has not come: the member moves to %s, and goes back if it does", p.former, p.address)
 			return f, nil
 		case time.Now().After(end):
-			return f, exit.NotNow(fmt.Errorf("the address %s of this host's member is missing, and %w", p.former, p.err))
+			return f, exit.NotNow(fmt.Errorf("etcd cannot start yet, because the address %s of its member is missing: bring it up, and systemd tries again by itself; the host has %s, and --address moves the member to one of them", p.former, f.machine.Describe(f.machine.Addrs())))
 		case !pause.For(ctx, addressPause):
 			return f, exit.NotNow(fmt.Errorf("interrupted while waiting for the address %s", p.former))
 		}
