@@ -25,30 +25,39 @@ const shortWait = 4 * time.Second
 type readmeSite struct {
 	*fleet
 	secret, setup string
+	byName        bool // --hosts has names
 }
 
-// TestSystemdReadme takes three Debian hosts from the README's commands through the loss of one
-// host, of two, and of all data. No host ever gets another setting.
+// TestSystemdReadme takes three Debian hosts from the README's commands through a hold on all, the
+// loss of one host, a power cut, and the loss of two hosts and of all data. The list has names, and no
+// host ever gets another setting.
 func TestSystemdReadme(t *testing.T) {
-	s := &readmeSite{fleet: newDebianSite(t)}
+	s := &readmeSite{fleet: newDebianSite(t), byName: true}
 	hosts := s.found()
 	printed := s.follow(hosts[0], "README.md", "Give an application")
 	_, etcdctl, _ := strings.Cut(printed, "# For etcdctl:\n")
 	s.sh(hosts[0], `eval "$(elastic-etcd client env)"; etcdctl put /service/city Heidelberg`, "0")
 	s.sh(hosts[0], etcdctl, "0", "Heidelberg")
 	patroni := s.startPatroni(hosts[0], printed)
+	client := s.startClient(hosts[0], 4)
+	s.wantServed(client, hosts[0])
+	s.holdAtOnce(hosts)
 
 	hosts[1].PowerOff()
 	hosts[1] = s.newHost()
 	s.sh(hosts[1], s.later(), "0", "etcd serves")
-	s.wantVoters(hosts...)
-	s.sh(hosts[2], "elastic-etcd hold && systemctl restart etcd", "0")
 	s.wantVoters(hosts...)
 	if patroni != nil {
 		s.wantLeader(patroni, hosts[1])
 		if err := patroni.TryKill(); err != nil {
 			t.Fatal(err)
 		}
+	}
+
+	s.cutPower(hosts) // after the replacement, so that it meets members by name and by address
+	s.wantServed(client, hosts[0])
+	if err := client.Check(t.TempDir()); err != nil {
+		t.Fatal(err)
 	}
 
 	s.rejoinWiped(hosts[2], hosts)
@@ -76,6 +85,9 @@ func (s *readmeSite) later() string { return strings.Replace(s.setup, " --new", 
 func (s *readmeSite) found() []*machine.Machine {
 	hosts := []*machine.Machine{s.newHost(), s.newHost(), s.newHost()}
 	s.setup = strings.ReplaceAll(page.After(s, "README.md", "Run this line on each").Commands[0], "10.0.0.", "10.99.0.") + " --dead-after " + shortWait.String()
+	if s.byName {
+		s.setup = strings.ReplaceAll(s.setup, "10.99.0.", "m")
+	}
 	start := time.Now()
 	var typing sync.WaitGroup
 	for _, m := range hosts {
@@ -100,7 +112,7 @@ func (s *readmeSite) wantVoters(hosts ...*machine.Machine) {
 	hosts[0].WaitFor("a healthy cluster", "etcd.service", func() error {
 		out, err := hosts[0].Try("elastic-etcd", "status")
 		for _, m := range hosts {
-			if !regexp.MustCompile(`(leader|voter) +answers, follows the log .*//` + regexp.QuoteMeta(m.Addr) + `:2380`).MatchString(out) {
+			if !regexp.MustCompile(`(leader|voter) +answers, follows the log .*//(` + regexp.QuoteMeta(m.Addr) + `|` + m.Name + `):2380`).MatchString(out) {
 				return errors.Join(errors.New(m.Addr+" is no healthy voter:\n"+out), err)
 			}
 		}
@@ -174,7 +186,7 @@ func (s *readmeSite) recover(hosts []*machine.Machine) {
 		m.Shell("systemctl stop etcd; rm -r /var/lib/etcd/default/member")
 	}
 	s.sh(hosts[0], "systemctl stop etcd && elastic-etcd recover collect --out=n1.json", "0")
-	plan := s.sh(hosts[0], "elastic-etcd recover plan --lost="+hosts[1].Addr+","+hosts[2].Addr+" n1.json", "0")
+	plan := s.sh(hosts[0], "elastic-etcd recover plan --lost="+s.known(hosts[1])+","+s.known(hosts[2])+" n1.json", "0")
 	s.sh(hosts[0], regexp.MustCompile(`elastic-etcd recover apply .*`).FindString(plan), "0")
 	s.startOthers(hosts)
 	s.sh(hosts[0], regexp.MustCompile(`elastic-etcd recover verify .*`).FindString(plan), "0")

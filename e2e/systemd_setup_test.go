@@ -18,7 +18,9 @@ func newDebianSite(t *testing.T) *fleet {
 	t.Helper()
 	t.Parallel()
 	need.Programs(t, "setup", "etcdctl")
-	return &fleet{T: t, Site: machine.New(t, machine.Root(t, "trixie")), elastic: cluster.New(t).Binary()}
+	f := &fleet{T: t, Site: machine.New(t, machine.Root(t, "trixie")), elastic: cluster.New(t).Binary()}
+	f.SlowDHCP = true
+	return f
 }
 
 // withPackage boots a machine that has the files of elastic-etcd's package and etcdctl, and no etcd yet.
@@ -138,7 +140,7 @@ func TestSystemdSetupAnyOrder(t *testing.T) {
 		put(m, "/etc/etcd.yml", "data-dir: /var/lib/etcd/default\n")
 		put(m, "/root/etcd.secret", secret)
 	}
-	setup := "elastic-etcd setup --secret-file etcd.secret --hosts a=" + first.Addr + ",b=" + second.Addr + " --new --dead-after "
+	setup := "elastic-etcd setup --secret-file etcd.secret --hosts a=" + first.Name + ",b=" + second.Name + " --new --dead-after "
 
 	f.sh(first, interruptedAt("founding it in", setup+"1m"), "75", "Unmasked", "founding it in", "goes on trying")
 	f.says(first, "leave out --new")

@@ -1,0 +1,134 @@
+package e2e
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/namespace"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+
+	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/history"
+	"github.com/sttts/elastic-etcd/e2e/machine"
+)
+
+// holdAtOnce types hold on all hosts at once. Exactly one may get it, and that one restarts its etcd.
+func (s *readmeSite) holdAtOnce(hosts []*machine.Machine) {
+	s.Helper()
+	var holders []*machine.Machine
+	hosts[0].WaitFor("a host to get the hold", "etcd.service", func() error { // on a busy machine, all may run out of time
+		errs := make([]error, len(hosts))
+		var typing sync.WaitGroup
+		for i, m := range hosts {
+			typing.Go(func() { _, errs[i] = m.Try("elastic-etcd", "hold", "--timeout=5s") })
+		}
+		typing.Wait()
+		for i, err := range errs {
+			if exit, ended := errors.AsType[*exec.ExitError](err); err == nil {
+				holders = append(holders, hosts[i])
+			} else if !ended || exit.ExitCode() != 75 {
+				s.Fatal(err)
+			}
+		}
+		if len(holders) == 0 {
+			return errors.Join(errs...)
+		}
+		return nil
+	})
+	if len(holders) != 1 {
+		s.Fatalf("%d hosts may stop at once", len(holders))
+	}
+	s.sh(holders[0], "systemctl restart etcd", "0")
+	s.wantVoters(hosts...)
+}
+
+// cutPower turns all hosts off and on. Their addresses come after the start of etcd has begun, which
+// sees only docker0 and eth1. It waits for --dead-after, so that is the README's minute meanwhile.
+func (s *readmeSite) cutPower(hosts []*machine.Machine) {
+	s.Helper()
+	for _, m := range hosts {
+		m.Shell("sed -i '/DEAD_AFTER/s/^/#/' " + configFile)
+	}
+	for _, m := range hosts {
+		m.PowerOff()
+	}
+	for _, m := range hosts {
+		m.PowerOn()
+	}
+	for _, m := range hosts {
+		s.says(m, "does not have the address "+m.Addr)
+		s.wantNoEtcd(m)
+	}
+	for _, m := range hosts {
+		m.Lease()
+	}
+	s.wantVoters(hosts...)
+	for _, m := range hosts {
+		m.Shell("sed -i '/DEAD_AFTER/s/^#//' " + configFile)
+	}
+}
+
+// startClient reads and writes as an application with its own user, through the first few machines.
+func (s *readmeSite) startClient(on *machine.Machine, machines int) *history.Client {
+	s.Helper()
+	var app application
+	if err := json.Unmarshal([]byte(on.Shell("cd /root; elastic-etcd client add app --prefix /app/ --out app -o json 2>/dev/null")), &app); err != nil {
+		s.Fatal(err)
+	}
+	pair, err := tls.X509KeyPair([]byte(on.Run("cat", app.Cert)), []byte(on.Run("cat", app.Key)))
+	if err != nil {
+		s.Fatal(err)
+	}
+	config := clientv3.Config{
+		TLS:      &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()},
+		Username: app.Name, Password: strings.TrimSpace(on.Run("cat", app.PasswordFile)),
+		DialTimeout: 3 * time.Second, Logger: zap.NewNop(),
+		DialOptions: []grpc.DialOption{grpc.WithContextDialer(s.Dial)},
+	}
+	config.TLS.RootCAs.AppendCertsFromPEM([]byte(on.Run("cat", app.CACert)))
+	s.Listen(siteAddr, 80) // for an address in the network
+	var turn atomic.Int64
+	client := history.Start(func() (history.Store, error) {
+		config := config
+		config.Endpoints = []string{fmt.Sprintf("https://10.99.0.%d:2379", 1+turn.Add(1)%int64(machines))}
+		c, err := clientv3.New(config)
+		if err != nil {
+			return nil, err
+		}
+		c.KV = namespace.NewKV(c.KV, "/app/")
+		return cluster.StoreOf(c), nil
+	})
+	s.Cleanup(client.Stop)
+	return client
+}
+
+// wantServed waits until the client has got more answers.
+func (s *readmeSite) wantServed(client *history.Client, m *machine.Machine) {
+	s.Helper()
+	before, _ := client.Counts()
+	m.WaitFor("answers for the client", "etcd.service", func() error {
+		if now, _ := client.Counts(); now < before+enough {
+			return fmt.Errorf("%d so far", now-before)
+		}
+		return nil
+	})
+}
+
+// known returns what the cluster calls a host: the founders by name, later ones by address.
+func (s *readmeSite) known(m *machine.Machine) string {
+	if slices.Contains(strings.FieldsFunc(s.setup, func(r rune) bool { return r == ',' || r == ' ' }), m.Name) {
+		return m.Name
+	}
+	return m.Addr
+}
