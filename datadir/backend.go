@@ -59,6 +59,8 @@ func (p *place) readBackend(name string) (backend, error) {
 	switch err := db.read(f, p.pagesChecked); {
 	case errors.Is(err, bolt.ErrTooMuch):
 		db.unread = fmt.Sprintf("%q has a bucket that is %v", db.path, err)
+	case errors.Is(err, bolt.ErrOverlong):
+		db.unread = fmt.Sprintf("%q is odd, though etcd may start on it: %v", db.path, err)
 	case err != nil:
 		db.damage = fmt.Sprintf("%q: %v", db.path, err)
 	}

@@ -33,6 +33,7 @@
 //
 //   - db is ahead of the WAL. A follower of 3.6 or later applies entries while it writes
 //     them, and catches up after a kill. A recovery counts the last entry of its db.
+//   - The last page in use of db extends beyond the file. bbolt notices only an overlap.
 //   - The data was not checked, because it exceeds a bound, a file is another user's link,
 //     or it is of etcd 2.3 and etcd 3 has not converted it.
 //   - There is damage, but the release is not 2.3 or 3.4 to 3.7, so no server has confirmed

@@ -48,8 +48,8 @@ var damagedDatabases = []damage{
 	{name: "a page has another number", on: minors3, refusal: "another page number", do: func(d *damaging) { d.keyPages(func(_, leaf dbPage) { leaf[0]++ }) }},
 	{name: "a page has no type", on: minors3, refusal: "neither a branch nor a leaf", do: func(d *damaging) { d.keyPages(func(_, leaf dbPage) { leaf[8] = 0 }) }},
 	{name: "a page has too many entries", on: minors3, refusal: "more entries", do: func(d *damaging) { d.keyPages(func(_, leaf dbPage) { ones(leaf[10:12]) }) }},
-	{name: "a page goes beyond the file", on: minors3, refusal: "beyond the end", do: func(d *damaging) {
-		d.keyPages(func(branch, leaf dbPage) { branch[13], leaf[13] = 0x7f, 0x7f }) // two: etcd notices only a page that overlaps another
+	{name: "two pages go beyond the file", on: minors3, refusal: "two pages refer", do: func(d *damaging) {
+		d.keyPages(func(branch, leaf dbPage) { branch[13], leaf[13] = 0x7f, 0x7f }) // so they overlap. One alone is a warning
 	}},
 	{name: "a value goes beyond its page", on: minors3, refusal: "ends outside", do: func(d *damaging) { d.keyPages(func(_, leaf dbPage) { ones(leaf[28:31]) }) }},
 	{name: "a page does not exist", on: minors3, refusal: "does not exist", do: func(d *damaging) { d.keyPages(func(branch, _ dbPage) { ones(branch.child(1)[:3]) }) }},

@@ -20,7 +20,14 @@ func (f *File) Check(budget int64) error {
 }
 
 // CheckAll works like Check, also if the file contains the freelist.
-func (f *File) CheckAll(budget int64) error { return f.walker(budget).check(f.root, 0) }
+func (f *File) CheckAll(budget int64) error {
+	w := f.walker(budget)
+	err := w.check(f.root, 0)
+	if err == nil && w.overlong {
+		return ErrOverlong
+	}
+	return err
+}
 
 // check checks a bucket and the buckets in it.
 func (w *walker) check(root uint64, nested int) error {

@@ -10,11 +10,12 @@ import (
 // in a leaf, however large they are. So only the table of the entries is in memory, and keys
 // and values behind it are read when they are needed.
 type page struct {
-	id   uint64
-	run  uint64 // number of pages including overflow
-	size uint64 // bytes of all these
-	b    []byte // the first bytes
-	rest io.ReaderAt
+	overlong bool // it claims overflow pages beyond the end of the file, which run leaves out
+	id       uint64
+	run      uint64 // number of pages including overflow
+	size     uint64 // bytes of all these
+	b        []byte // the first bytes
+	rest     io.ReaderAt
 }
 
 // span is a part of a page.
@@ -45,12 +46,11 @@ func (f *File) readPage(id uint64) (p page, err error) {
 		return page{}, err
 	}
 	p.run = 1 + uint64(order.Uint32(p.b[12:]))
+	p.overlong = p.run > f.limit-id
+	p.run = min(p.run, f.limit-id)
 	p.size = p.run * f.pageSize
-	switch {
-	case order.Uint64(p.b) != id:
+	if order.Uint64(p.b) != id {
 		return page{}, fmt.Errorf("page %d contains another page number", id)
-	case p.run > f.limit-id:
-		return page{}, fmt.Errorf("page %d extends beyond the end of the file", id)
 	}
 	if table := min(p.table(), p.size); table > f.pageSize {
 		if p.b, err = p.read(span{0, table}); err != nil {

@@ -9,6 +9,10 @@ import (
 // be intact.
 var ErrTooMuch = errors.New("too large to read: that is a bound of elastic-etcd, and no damage")
 
+// ErrOverlong is the error for a database whose only fault is a page that extends beyond the end of the
+// file. bbolt opens it, because that page covers no other that is in use.
+var ErrOverlong = errors.New("its last page in use extends beyond the end of the file")
+
 // maxDepth bounds the depth of a tree. With two entries per page, the largest disk
 // holds a tree of about forty levels.
 const maxDepth = 64
@@ -17,6 +21,8 @@ type walker struct {
 	f    *File
 	left int64             // bytes of pages that may still be visited
 	seen map[uint64]uint64 // a bit for each visited page, including overflow pages, 64 to a key
+
+	overlong bool // a visited page is
 }
 
 func (f *File) walker(budget int64) *walker {
@@ -39,6 +45,7 @@ func (w *walker) page(id uint64, depth int) (page, error) {
 		}
 		w.seen[n/64] = word | bit
 	}
+	w.overlong = w.overlong || p.overlong
 	return p, w.spend(p.size)
 }
 
