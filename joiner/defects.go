@@ -13,11 +13,12 @@ type Defect struct {
 	Name       string
 	During     []Operation
 	Affected   []Releases
-	Effect     string // what happens
-	Upstream   []int  // issues and pull requests of etcd-io/etcd
-	Advisory   string // the CVE of a defect that has no issue
-	Workaround string // how to avoid it
-	Handling   string // what elastic-etcd does about it
+	FixedMinor Version // the first minor without it, if no patch release has a fix
+	Effect     string  // what happens
+	Upstream   []int   // issues and pull requests of etcd-io/etcd
+	Advisory   string  // the CVE of a defect that has no issue
+	Workaround string  // how to avoid it
+	Handling   string  // what elastic-etcd does about it
 }
 
 // Operation is what a member or its operator does while a defect has its effect.
@@ -34,6 +35,7 @@ const (
 	DuringRecover Operation = "recover"
 	DuringDefrag  Operation = "defragment"
 	DuringAccess  Operation = "access" // of an application, with auth on
+	DuringUse     Operation = "use"    // while clients read and write
 )
 
 // Releases is a range of patch levels of one minor, from From up to but not including
@@ -65,6 +67,9 @@ func (d Defect) affects(r Release) bool {
 	return r.Known() && slices.ContainsFunc(d.Affected, func(some Releases) bool { return some.has(r) })
 }
 
+// Affects reports whether a release is known and has the defect.
+func (d Defect) Affects(r Release) bool { return d.affects(r) }
+
 // Fixed returns the first fixed release of each minor that has one.
 func (d Defect) Fixed() []string {
 	var list []string
@@ -87,7 +92,8 @@ func (d Defect) Numbers() string {
 
 // Defects returns all known defects.
 func Defects() []Defect {
-	return []Defect{promotionLost(), promotionReplayed(), unstartedPromoted(), membersReturn(), updateForgets(), addsRefused(), peerStaysLost(), removalPanics(), forcedLearners(), nestedUnchecked(), defragCorrupts()}
+	return []Defect{promotionLost(), promotionReplayed(), unstartedPromoted(), membersReturn(), updateForgets(), addsRefused(), peerStaysLost(), removalPanics(), forcedLearners(), nestedUnchecked(), defragCorrupts(),
+		watchLeaks(), txnDiverges(), leasesRevoked(), passwordEmptied()}
 }
 
 func promotionLost() Defect {
@@ -209,6 +215,53 @@ func defragCorrupts() Defect {
 		Upstream:   []int{20650, 20653, 20659},
 		Workaround: "upgrade etcd, or defragment only while few writes arrive",
 		Handling:   "maintain defragments such a member only with the operator's consent",
+	}
+}
+
+func watchLeaks() Defect {
+	return Defect{
+		Name: "watch-leaks", During: []Operation{DuringAccess},
+		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, 33}, {Version{3, 6}, 0, 14}, {Version{3, 7}, 0, 1}},
+		Effect:     "a client that may read one key can watch all keys that sort after it",
+		Upstream:   []int{},
+		Advisory:   "GHSA-xg4h-6gfc-h4m8",
+		Workaround: "upgrade etcd, or give logins only to applications that may see all keys",
+		Handling:   "client add and client remove warn",
+	}
+}
+
+func txnDiverges() Defect {
+	return Defect{
+		Name: "txn-diverges", During: []Operation{DuringUse},
+		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}, {Version{3, 6}, 0, notFixed}},
+		FixedMinor: Version{3, 7},
+		Effect:     "a transaction that writes, and reads a compacted or future revision, fails on the member that gets it and succeeds on the others, so their data differs for good",
+		Upstream:   []int{18667, 21432},
+		Workaround: "name no revision in a transaction that writes, least of all one from before a restore or a recovery",
+		Handling:   "maintain finds the member that differs when it compares the hashes",
+	}
+}
+
+func leasesRevoked() Defect {
+	return Defect{
+		Name: "leases-revoked", During: []Operation{DuringUse},
+		Affected:   []Releases{{Version{3, 4}, 0, 31}, {Version{3, 5}, 0, 13}},
+		Effect:     "a leader whose disk has stalled can afterwards revoke all leases, and with them Patroni's leader key",
+		Upstream:   []int{15247},
+		Workaround: "upgrade etcd, and give it a disk of its own",
+		Handling:   "status names it",
+	}
+}
+
+func passwordEmptied() Defect {
+	return Defect{
+		Name: "password-emptied", During: []Operation{DuringUse},
+		Affected:   []Releases{{Version{3, 4}, 0, notFixed}},
+		FixedMinor: Version{3, 5},
+		Effect:     "during an upgrade, a password that is set through a member with 3.5 is empty on the members with 3.4",
+		Upstream:   []int{11943},
+		Workaround: "add no user and change no password with etcdctl until all members run 3.5",
+		Handling:   "its own commands set no password in that way; upgrade-check warns",
 	}
 }
 

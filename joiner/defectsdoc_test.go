@@ -36,6 +36,9 @@ func listOf[T any](items []T) string {
 }
 
 func fixedIn(d Defect) string {
+	if d.FixedMinor.Known() {
+		return d.FixedMinor.String()
+	}
 	if len(d.Fixed()) == 0 {
 		return "none known"
 	}

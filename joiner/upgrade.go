@@ -191,6 +191,9 @@ func (u upgrading) ready(why string, hold bool) *Plan {
 	if names, fixed := u.o.EtcdRelease.defects(); len(names) > 0 {
 		text += fmt.Sprintf("; %s has known defects (%s), which %s has not", to, strings.Join(names, ", "), fixed)
 	}
+	for _, warning := range u.c.unmetConditions(u.o.EtcdVersion) {
+		text += "; warning: " + warning
+	}
 	hint := fmt.Sprintf("install etcd %s, and run systemctl restart %s", to, u.p.unitName())
 	if hold {
 		hint = fmt.Sprintf("download etcd %s, run elastic-etcd hold, install the new etcd, and run systemctl restart %s", to, u.p.unitName())

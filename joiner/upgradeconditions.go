@@ -1,0 +1,39 @@
+package joiner
+
+import (
+	"fmt"
+	"slices"
+)
+
+// upgradeCondition is what etcd's maintainers ask for before the upgrade to a minor. A condition that
+// is known to prevent harm is a Defect, and a refusal. These only give a warning.
+type upgradeCondition struct {
+	to    Version
+	least int64  // the patch level that all members of the minor before should run, or 0
+	text  string // for a condition of another kind
+}
+
+var upgradeConditions = []upgradeCondition{
+	{to: Version{3, 5}, text: "etcd does not support this upgrade one by one while auth is on: until all members run 3.5, add no user and change no password with etcdctl (password-emptied, etcd#11943)"},
+	{to: Version{3, 6}, least: 32},
+	{to: Version{3, 7}, least: 11},
+}
+
+// unmetConditions returns a warning for each condition that the members of an older minor do not meet.
+func (c Cluster) unmetConditions(to Version) (warnings []string) {
+	older := slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return !m.release().Known() || m.Version.atLeast(to) })
+	for _, condition := range upgradeConditions {
+		if condition.to != to || len(older) == 0 {
+			continue
+		}
+		if condition.text != "" {
+			warnings = append(warnings, condition.text)
+		}
+		if i := slices.IndexFunc(older, func(m Member) bool { return m.release().Patch < condition.least }); i >= 0 {
+			m := older[i]
+			warnings = append(warnings, fmt.Sprintf("etcd's maintainers ask for %s or later on all members before %s, and member %s runs %s",
+				Release{m.Version, condition.least}, to, describe(m), m.release()))
+		}
+	}
+	return warnings
+}
