@@ -211,7 +211,7 @@ func Default(f cli.Flag) string {
 		return shortDuration(f.Value)
 	}
 	if doc := f.(cli.DocGenerationFlag); doc.IsDefaultVisible() {
-		return doc.GetValue()
+		return cmp.Or(doc.GetDefaultText(), doc.GetValue())
 	}
 	return ""
 }
