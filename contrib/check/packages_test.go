@@ -316,7 +316,15 @@ func TestDeb(t *testing.T) {
 	installed(t, root, before)
 	dpkg("--install", file) // an upgrade
 	installed(t, root, before)
+	certificate := "/var/lib/elastic-etcd/tls/member.pem"
+	write(t, root+certificate, 0o644, "etcd reads it at each handshake")
+	write(t, root+"/var/lib/elastic-etcd/history/ends/1", 0o644, "")
 	dpkg("--purge", "elastic-etcd")
+	for path := certificate; path != "/var/lib"; path = filepath.Dir(path) {
+		if err := os.Remove(root + path); err != nil {
+			t.Errorf("the purge must leave the certificates, and only them: %v", err)
+		}
+	}
 	gone(t, root, before)
 }
 

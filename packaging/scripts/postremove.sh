@@ -10,8 +10,14 @@ remove | 0)
     fi
     ;;
 purge) # deb only
-    if [ -d /var/lib/elastic-etcd ]; then # the history
-        rm -rf /var/lib/elastic-etcd
+    # Only the history goes. etcd may still run with the certificates, and like its data, they and
+    # the secret are the operator's to delete.
+    if [ -d /var/lib/elastic-etcd ]; then
+        rm -rf /var/lib/elastic-etcd/history /var/lib/elastic-etcd/*.new
+        rmdir /var/lib/elastic-etcd 2>/dev/null || echo "elastic-etcd: /var/lib/elastic-etcd stays, because etcd may use its certificates" >&2
+    fi
+    if [ -e /etc/elastic-etcd/secret ]; then
+        echo "elastic-etcd: the secret of the cluster stays, and etcd does not need it. Unless it is the last copy, run: rm /etc/elastic-etcd/secret" >&2
     fi
     ;;
 esac
