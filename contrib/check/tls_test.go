@@ -15,6 +15,7 @@ func TestTLSAndAuth(t *testing.T) {
 	for _, start := range []string{"openssl req -x509 -newkey", "mkdir n1", "openssl req -x509 -CA"} {
 		shell(t, `cd "$0" && `+documented(t, "docs/tls-and-auth.md", start), dir)
 	}
+	shell(t, `cd "$0" && openssl verify -x509_strict -CAfile ca.pem n1/host.pem`, dir) // as Python 3.13 does
 	write(t, dir+"/password", 0o600, "secret")
 	write(t, dir+"/tls.bu", 0o644, strings.NewReplacer("@HOST@", "n1", "@ADDRESS@", "127.0.0.1").Replace(read(t, tlsButaneFile)))
 	write(t, dir+"/binary", 0o755, "hello world\n") // has the checksum sumAMD64
