@@ -188,14 +188,24 @@ func (c v2Client) admits(ctx context.Context, as Credentials) error {
 	return errWantsUser
 }
 
-// said reports whether an error of a server is this known error. The alarm API of etcd
-// 3.4 uses the prefix "auth: " instead of "etcdserver: ".
+// said reports whether an error of a server is this known error. The maintenance API of etcd
+// 3.4 and 3.5 passes on the errors of the auth store, which have another prefix, and some
+// other words.
 func said(err error, known error) bool {
 	return err != nil && sentence(err) == sentence(known)
 }
 
+// authStoreErrors are those whose words differ from the error that other calls return.
+var authStoreErrors = map[string]error{
+	"auth: user not found":            rpctypes.ErrGRPCUserNotFound,
+	"auth: revision in header is old": rpctypes.ErrGRPCAuthOldRevision,
+}
+
 func sentence(err error) string {
 	text := rpctypes.ErrorDesc(err)
+	if usual, known := authStoreErrors[text]; known {
+		text = rpctypes.ErrorDesc(usual)
+	}
 	for _, prefix := range []string{"etcdserver: ", "auth: "} {
 		text = strings.TrimPrefix(text, prefix)
 	}

@@ -61,6 +61,9 @@ func (a *API) snapshotFrom(ctx context.Context, ans answer) (*Stream, error) {
 	if err := a.caughtUp(ctx, c, ans.cluster); err != nil {
 		return nil, err
 	}
+	if err := a.logInAsRoot(ctx, c); err != nil {
+		return nil, err
+	}
 	s := &Stream{From: ans.url, Member: ans.member}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	if s.stream, err = c.snapshots.Snapshot(s.ctx, &pb.SnapshotRequest{}); err == nil {
@@ -87,6 +90,17 @@ func (a *API) caughtUp(ctx context.Context, c v3Client, cluster joiner.ID) error
 		return fmt.Errorf("it is in cluster %s", joiner.ID(res.Header.GetClusterId()))
 	}
 	return nil
+}
+
+// logInAsRoot makes a call that needs the same role as a snapshot, because a stream does not log in.
+// A read is not enough: the user of the client certificate may be allowed to read.
+func (a *API) logInAsRoot(ctx context.Context, c v3Client) error {
+	if !a.as.given() {
+		return nil
+	}
+	ctx, cancel := a.bounded(ctx)
+	defer cancel()
+	return cause(ctx, c.admits(ctx))
 }
 
 // begin reads the first part, which says how much follows.
