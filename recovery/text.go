@@ -144,20 +144,30 @@ func (s Survivor) recoveredWithout(other Survivor) bool {
 	return s.LastTerm >= 1e6 && s.LastTerm-other.LastTerm >= 1e3 && !has(s.Members, other.Member)
 }
 
-// mayBeLost: a write is acknowledged once a quorum has it. So if the lost voters are fewer
-// than a quorum, one of the survivors has each acknowledged write, and then the chosen one
-// has it.
+// MayLoseWrites reports whether the lost members may have acknowledged writes that no survivor has.
+func (p Plan) MayLoseWrites() bool { return p.lostQuorum() != nil }
+
 func (p Plan) mayBeLost() []string {
+	if gone := p.lostQuorum(); gone != nil {
+		return []string{fmt.Sprintf("Acknowledged writes after entry %d, if there were any: %s could acknowledge them without these disks. The data does not say how old that entry is.",
+			p.Chosen.LastIndex, names(gone))}
+	}
+	return []string{"Nothing: each acknowledged write is on at least one of these disks."}
+}
+
+// lostQuorum returns the lost voters if they are a quorum. A write is acknowledged once a quorum
+// has it. So if they are fewer, one of the survivors has each acknowledged write, and then the
+// chosen one has it.
+func (p Plan) lostQuorum() []Member {
 	g := given{survivors: p.Survivors}
 	for _, list := range p.Chosen.lists() {
 		all := voters(list)
 		gone := without(all, func(m Member) bool { return g.isHere(m.ID) })
 		if len(gone) >= quorum(list) {
-			return []string{fmt.Sprintf("Acknowledged writes after entry %d, if there were any: %s could acknowledge them without these disks. The data does not say how old that entry is.",
-				p.Chosen.LastIndex, names(gone))}
+			return gone
 		}
 	}
-	return []string{"Nothing: each acknowledged write is on at least one of these disks."}
+	return nil
 }
 
 // becomesReal are the entries that no survivor knows to be committed. With the recovery

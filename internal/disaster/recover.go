@@ -88,7 +88,13 @@ func (r *Recovery) next(ctx context.Context, confirmed string) (recovery.Step, e
 	if r.seen, err = r.observe(ctx); err != nil {
 		return "", err
 	}
-	return r.plan.Next(r.seen, confirmed)
+	step, err := r.plan.Next(r.seen, confirmed)
+	var refused *recovery.Refusal
+	asksConsent := errors.As(err, &refused) && refused.Reason == recovery.NotConfirmed
+	if asksConsent || step == recovery.Prepare {
+		r.warnOfAuth()
+	}
+	return step, err
 }
 
 // logOnce logs text, unless it has been logged for this step before.

@@ -41,6 +41,7 @@ func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err e
 	}
 	former := formerClusters(h, snap) // before the data is archived
 	warnOfLostV2(h, snap)
+	r.warnOfAuth(h)
 	if plan, err = h.Run(ctx, joiner.RunRestore); err != nil || plan.Step != joiner.StepEmit {
 		return plan, err
 	}

@@ -1,0 +1,110 @@
+package datadir
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/sttts/elastic-etcd/datadir/bolt"
+)
+
+// Auth is who may log in to an etcd 3, according to its database.
+type Auth struct {
+	On       bool
+	Revision uint64 // grows with each change of a user or a role
+	Users    map[string]User
+}
+
+// User has digests, which serve only to compare two databases.
+type User struct {
+	Password, Rights [sha256.Size]byte
+}
+
+// SnapshotAuth reads the auth of a snapshot.
+func SnapshotAuth(f *os.File) (Auth, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return Auth{}, err
+	}
+	return readAuth(f, info.Size())
+}
+
+// ReadAuth reads the auth of a member whose etcd is stopped. The last entries of its log may be
+// missing from that.
+func ReadAuth(dataDir string) (Auth, error) { return memberAuth(filepath.Join(dataDir, "member")) }
+
+// LastArchivedAuth is ReadAuth for the newest archive that was made since a time.
+func LastArchivedAuth(dataDir string, since time.Time) (Auth, error) {
+	archives := stamped(filepath.Join(dataDir, "member"), since)
+	if len(archives) == 0 {
+		return Auth{}, ErrNoData
+	}
+	return memberAuth(archives[len(archives)-1])
+}
+
+func memberAuth(member string) (Auth, error) {
+	snap, err := openDirIfAny(filepath.Join(member, "snap"))
+	if err != nil {
+		return Auth{}, err
+	}
+	p := &place{snap: snap}
+	defer p.close()
+	f, info, err := p.openSnap("db")
+	if err != nil {
+		return Auth{}, err
+	}
+	defer f.Close()
+	return readAuth(f, info.Size())
+}
+
+func readAuth(f *os.File, size int64) (Auth, error) {
+	file, err := bolt.OpenCut(f, size, maxBackend)
+	if err != nil {
+		return Auth{}, err
+	}
+	enabled, err1 := file.Get("auth", "authEnabled")
+	a := Auth{On: string(enabled) == "\x01", Users: map[string]User{}}
+	revision, err0 := file.Get("auth", "authRevision")
+	if len(revision) == 8 {
+		a.Revision = binary.BigEndian.Uint64(revision)
+	}
+	roles := map[string][sha256.Size]byte{}
+	err2 := file.Each("authRoles", func(name, value []byte) error {
+		var role authpb.Role
+		if err := proto.Unmarshal(value, &role); err != nil {
+			return fmt.Errorf("role %q: %w", name, err)
+		}
+		var rights []string
+		for _, p := range role.KeyPermission {
+			rights = append(rights, fmt.Sprintf("%d %q %q", p.PermType, p.Key, p.RangeEnd))
+		}
+		roles[string(name)] = digestOfSet(rights)
+		return nil
+	})
+	err3 := file.Each("authUsers", func(name, value []byte) error {
+		var user authpb.User
+		if err := proto.Unmarshal(value, &user); err != nil {
+			return fmt.Errorf("user %q: %w", name, err)
+		}
+		var rights []string
+		for _, role := range user.Roles {
+			rights = append(rights, fmt.Sprintf("%q %x", role, roles[role]))
+		}
+		a.Users[string(name)] = User{Password: sha256.Sum256(user.Password), Rights: digestOfSet(rights)}
+		return nil
+	})
+	return a, errors.Join(err0, err1, err2, err3)
+}
+
+func digestOfSet(elements []string) [sha256.Size]byte {
+	slices.Sort(elements)
+	return sha256.Sum256(fmt.Append(nil, elements))
+}
