@@ -64,6 +64,14 @@ groups:
         annotations:
           summary: "The data of etcd member {{ $labels.name }} ({{ $labels.member }}) differs from that of the others"
           description: "Run on a member: elastic-etcd maintain --hashes=now"
+      - alert: EtcdAuthOff
+        expr: elastic_etcd_auth_enabled == 0
+        for: 15m # a new cluster gets its auth within minutes
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: auth is off in etcd, so every certificate from the secret may use all keys"
+          description: "Give each application its login, and run: elastic-etcd auth enable. If auth is meant to be off, set ELASTIC_ETCD_AUTH=no on this host."
       - alert: EtcdSnapshotNotUploaded
         expr: time() - elastic_etcd_snapshot_upload_timestamp_seconds > 2 * 86400 or elastic_etcd_snapshot_upload_timestamp_seconds == 0
         for: 2h # the first upload may take an hour

@@ -56,6 +56,20 @@ tests:
           - {labels: '{alertname="EtcdDatabaseNearQuota", name="n2"}', value: 1}
           - {labels: '{alertname="EtcdDataDiffers", name="n2"}', value: 1}
           - {labels: '{alertname="EtcdMetricsOld", instance="n1"}', value: 1}
+  - name: auth
+    interval: 1m
+    input_series:
+      - {series: 'elastic_etcd_auth_enabled{instance="on"}', values: 1x60}
+      - {series: 'elastic_etcd_auth_enabled{instance="founded"}', values: 0x11 1x49}
+      - {series: 'elastic_etcd_auth_enabled{instance="restored"}', values: 1x9 0x51}
+      - {series: 'elastic_etcd_status_exit_code{instance="declined"}', values: 0x60}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="EtcdAuthOff", alertstate="firing"})
+        eval_time: 11m
+      - expr: count by (instance) (ALERTS{alertname="EtcdAuthOff", alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{instance="restored"}', value: 1}
   - name: uploads of snapshots
     interval: 5m
     input_series:
