@@ -93,6 +93,9 @@ func (c *Config) parse(reader account.Account, untrusted bool) error {
 }
 
 func parseDocument(text []byte) (document, error) {
+	if err := checkExpansion(text); err != nil {
+		return nil, err
+	}
 	converted, err := yaml.YAMLToJSON(text)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,44 @@
+package etcdconf
+
+import (
+	"bytes"
+	"fmt"
+
+	yamltree "go.yaml.in/yaml/v3"
+)
+
+// maxExpanded limits the size of a YAML file in bytes, with its aliases replaced and each value
+// indented by its depth.
+const maxExpanded = 4 << 20
+
+// checkExpansion refuses a file that would grow too much. etcd's parser limits the number of
+// aliases but not their size, and cannot show the file without replacing them.
+func checkExpansion(text []byte) error {
+	var root yamltree.Node
+	if err := yamltree.Unmarshal(text, &root); err != nil {
+		if bytes.ContainsRune(text, '&') && bytes.ContainsRune(text, '*') {
+			return err
+		}
+		return nil // it has no alias, so etcd's parser may judge it
+	}
+	if roomAfter(&root, 0, maxExpanded) < 0 {
+		return fmt.Errorf("its aliases (*name) or its nesting expand it to more than %d MiB", maxExpanded>>20)
+	}
+	return nil
+}
+
+// roomAfter subtracts the size of a node from room, and stops counting below zero. That also ends
+// an alias that contains itself.
+func roomAfter(n *yamltree.Node, depth, room int) int {
+	if n.Alias != nil {
+		n = n.Alias
+	}
+	room -= len(n.Value) + depth
+	for _, child := range n.Content {
+		if room < 0 {
+			break
+		}
+		room = roomAfter(child, depth+1, room)
+	}
+	return room
+}
