@@ -32,9 +32,11 @@ var (
 // whole returns a new reader of all of r.
 func whole(r *io.SectionReader) *io.SectionReader { return io.NewSectionReader(r, 0, r.Size()) }
 
-// peek returns up to 2 KiB from an offset. An error shows again when the file is read.
+const peekSize = 2048
+
+// peek returns up to peekSize bytes from an offset. An error shows again when the file is read.
 func peek(r io.ReaderAt, offset int64) []byte {
-	b := make([]byte, 2048)
+	b := make([]byte, peekSize)
 	n, _ := r.ReadAt(b, max(0, offset))
 	return b[:n]
 }
@@ -69,18 +71,27 @@ func decrypt(file *io.SectionReader, ids []age.Identity) (*io.SectionReader, err
 		return nil, errNoIdentity
 	}
 	plain, size, err := age.DecryptReaderAt(file, file.Size(), ids...)
-	noMatch, isNoMatch := errors.AsType[*age.NoIdentityMatchError](err)
 	switch {
 	case err == nil:
 		return io.NewSectionReader(authentic{plain}, 0, size), nil
-	case isNoMatch && slices.Contains(noMatch.StanzaTypes, "scrypt"):
-		return nil, errPassphrase
-	case isNoMatch:
-		return nil, errWrongIdentity
+	case keyFault(err) != nil:
+		return nil, keyFault(err)
 	case isCut(file, ids):
 		return nil, chunkFault(err, errCut)
 	}
 	return nil, chunkFault(err, errChanged)
+}
+
+// keyFault says why no identity fits a file, and returns nil for another error of age.
+func keyFault(err error) error {
+	noMatch, isNoMatch := errors.AsType[*age.NoIdentityMatchError](err)
+	switch {
+	case !isNoMatch:
+		return nil
+	case slices.Contains(noMatch.StanzaTypes, "scrypt"):
+		return errPassphrase
+	}
+	return errWrongIdentity
 }
 
 // authentic names the error of a chunk that fails its authentication.

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,19 +32,26 @@ type Source struct {
 // Check checks the snapshot. It writes no decrypted byte to a disk.
 func (s Source) Check(ctx context.Context) (Snapshot, error) {
 	in := &input{Source: s}
-	defer in.close()
-	return in.check(ctx)
+	return exit.OnSignal(ctx, func() (Snapshot, error) {
+		defer in.close()
+		return in.check()
+	})
 }
 
 // Open checks the snapshot, and returns it as a plain file, which the caller closes.
 func (s Source) Open(ctx context.Context) (*os.File, Snapshot, error) {
 	in := &input{Source: s}
-	found, err := in.check(ctx)
-	if err == nil && found.Encrypted {
-		err = in.spool(ctx, whole(in.content))
-	}
+	found, err := exit.OnSignal(ctx, func() (Snapshot, error) {
+		found, err := in.check()
+		if err == nil && found.Encrypted {
+			err = in.spool(whole(in.content), in.content.Size(), in.content.Size())
+		}
+		if err != nil {
+			in.close()
+		}
+		return found, err
+	})
 	if err != nil {
-		in.close()
 		return nil, found, err
 	}
 	return in.file, found, nil
@@ -77,15 +83,15 @@ func (in *input) refuse(fault error) error {
 	return exit.Refused(fmt.Errorf("%s %w", displayName(in.Path), fault))
 }
 
-func (in *input) check(ctx context.Context) (none Snapshot, err error) {
-	if err := in.open(ctx); err != nil {
+func (in *input) check() (none Snapshot, err error) {
+	if err := in.open(); err != nil {
 		return none, err
 	}
 	size := in.content.Size()
 	if size == 0 {
 		return none, in.refuse(errors.New("is not a complete snapshot: it is empty"))
 	}
-	if err := in.unarmor(ctx); err != nil {
+	if err := in.unarmor(); err != nil {
 		return none, err
 	}
 	encrypted := isEncrypted(in.content)
@@ -105,12 +111,12 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 	return describeSnapshot(in.Path, found, encrypted), nil
 }
 
-func (in *input) open(ctx context.Context) (err error) {
+func (in *input) open() (err error) {
 	if in.Path == stdinPath {
 		if info, err := in.Stdin.Stat(); err != nil || info.Mode()&fs.ModeCharDevice != 0 {
 			return in.refuse(errors.New("is not a pipe or a file: send the snapshot to it"))
 		}
-		return in.spool(ctx, in.Stdin)
+		return in.spoolStream(in.Stdin)
 	}
 	if isSecret(in.Path) {
 		return exit.Usagef("the argument is a secret key, and not the path of a snapshot")
@@ -126,7 +132,7 @@ func (in *input) open(ctx context.Context) (err error) {
 	case err != nil:
 		return exit.Refused(err)
 	case info.Mode()&fs.ModeNamedPipe != 0:
-		return in.spool(ctx, in.file)
+		return in.spoolStream(in.file)
 	case !info.Mode().IsRegular():
 		return in.refuse(errors.New("is not a complete snapshot: it is not a regular file"))
 	}
@@ -134,68 +140,16 @@ func (in *input) open(ctx context.Context) (err error) {
 	return nil
 }
 
-func (in *input) unarmor(ctx context.Context) error {
+func (in *input) unarmor() error {
 	binary, armored := unarmored(in.content)
 	if !armored {
 		return nil
 	}
-	err := in.spool(ctx, binary)
+	err := in.spool(binary, 0, in.content.Size())
 	if _, invalid := errors.AsType[*armor.Error](err); invalid {
 		return in.refuse(chunkFault(err, armorFault(in.content)))
 	}
 	return err
-}
-
-// spool replaces the file by a copy of r, because a database cannot be checked as a stream.
-func (in *input) spool(ctx context.Context, r io.Reader) error {
-	dir := cmp.Or(in.TempDir, "/var/tmp")
-	f, err := namelessFile(dir)
-	var size int64
-	if err == nil {
-		if size, err = copyUntilDone(ctx, f, r); err != nil {
-			f.Close()
-		}
-	}
-	switch {
-	case err != nil && ctx.Err() != nil:
-		return exit.NotNow(context.Cause(ctx))
-	case err != nil:
-		return exit.WriteFailed(fmt.Errorf("copy %s into %s (TMPDIR names another directory): %w", displayName(in.Path), dir, err))
-	}
-	in.close()
-	in.file, in.content = f, io.NewSectionReader(f, 0, size)
-	return nil
-}
-
-// namelessFile creates a file that is gone when the process ends, in whatever way. It loses its
-// name while it is empty; not every file system has O_TMPFILE.
-func namelessFile(dir string) (*os.File, error) {
-	f, err := os.CreateTemp(dir, "elastic-etcd-snapshot-")
-	if err != nil {
-		return nil, err
-	}
-	if err := os.Remove(f.Name()); err != nil {
-		f.Close()
-		return nil, err
-	}
-	return f, nil
-}
-
-// copyUntilDone copies in a goroutine, because a context cannot interrupt a read of standard input.
-func copyUntilDone(ctx context.Context, w io.Writer, r io.Reader) (int64, error) {
-	var size int64
-	ended := make(chan error, 1)
-	go func() {
-		n, err := io.Copy(w, r)
-		size = n
-		ended <- err
-	}()
-	select {
-	case err := <-ended:
-		return size, err
-	case <-ctx.Done():
-		return 0, ctx.Err()
-	}
 }
 
 func checkSnapshot(content *io.SectionReader, meter *progress.Meter) (datadir.Snapshot, error) {
