@@ -45,7 +45,7 @@ EXAMPLES:
 	})
 }
 
-func (cmd *explainCmd) run(_ context.Context, c *cli.Command) error {
+func (cmd *explainCmd) run(ctx context.Context, c *cli.Command) error {
 	show, known := map[string]func(io.Writer, explain.Query, []explain.Decision) error{"text": explain.WriteText, "json": explain.WriteJSON, "html": explain.WriteHTML}[cmd.format]
 	if !known {
 		return exit.Usagef("-o=%s is not text, json or html", cmd.format)
@@ -55,7 +55,9 @@ func (cmd *explainCmd) run(_ context.Context, c *cli.Command) error {
 	if q.Since, err = explain.ParseSince(cmd.since, time.Now()); err != nil {
 		return err
 	}
-	found, err := q.Find(func(err error) { cmd.complain("skipped: " + err.Error()) })
+	found, err := exit.OnSignal(ctx, func() ([]explain.Decision, error) {
+		return q.Find(func(err error) { cmd.complain("skipped: " + err.Error()) })
+	})
 	if err != nil {
 		return err
 	}

@@ -80,7 +80,7 @@ func (cmd *planCmd) run(ctx context.Context, c *cli.Command) error {
 
 func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	if cmd.observation != "" {
-		return replay(cmd.observation)
+		return exit.OnSignal(ctx, func() (decisionlog.Report, error) { return replay(cmd.observation) })
 	}
 	t, err := cmd.etcdUnit(ctx)
 	if err != nil {

@@ -70,7 +70,7 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	request := setup.Request{Flags: givenFlags(c), New: cmd.options.Fleet.New, DryRun: cmd.dryRun, NoStart: cmd.noStart}
-	if request.Secret, err = cmd.readSecret(); err != nil {
+	if request.Secret, err = exit.OnSignal(ctx, cmd.readSecret); err != nil {
 		return err
 	}
 	if os.Geteuid() != 0 {
@@ -132,9 +132,12 @@ func readSecretOnce(path string) (secret.CAs, error) {
 		defer f.Close()
 		in, name = f, path
 	}
-	text, err := io.ReadAll(io.LimitReader(in, maxSecretInput))
+	text, err := io.ReadAll(io.LimitReader(in, maxSecretInput+1))
 	if err != nil {
 		return nil, err
+	}
+	if len(text) > maxSecretInput {
+		return nil, fmt.Errorf("%s has more than %d KiB, so it is not a secret", name, maxSecretInput>>10)
 	}
 	return secret.ParseFile(name, text)
 }
