@@ -105,7 +105,7 @@ func askVersion(ctx context.Context, binary string) (joiner.Release, error) {
 		}
 		return joiner.Release{}, fmt.Errorf("%s --version: %w", binary, err)
 	}
-	v, err := versionLine(out.Bytes())
+	v, err := versionLine(out.kept.Bytes())
 	if err != nil {
 		return joiner.Release{}, fmt.Errorf("%s --version: %w", binary, err)
 	}
@@ -133,10 +133,10 @@ func withoutEtcd(env []string) []string {
 }
 
 // head keeps the first maxVersionOutput bytes and discards the rest.
-type head struct{ bytes.Buffer }
+type head struct{ kept bytes.Buffer } // not embedded: io.Copy would call its ReadFrom, and not Write
 
 func (h *head) Write(p []byte) (int, error) {
-	room := max(0, maxVersionOutput-h.Len())
-	h.Buffer.Write(p[:min(len(p), room)])
+	room := max(0, maxVersionOutput-h.kept.Len())
+	h.kept.Write(p[:min(len(p), room)])
 	return len(p), nil
 }

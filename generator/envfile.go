@@ -56,19 +56,29 @@ func readEnvFile(path string, joined bool) map[string]string {
 // arguments returns the words that etcd gets from the unit's command.
 func (u Unit) arguments(env map[string]string) []string { return ofEtcd(u.words(env)) }
 
+// maxCommand limits the bytes that variables add to a command. Linux starts none that is longer.
+const maxCommand = 6 << 20
+
 // words returns the words of the unit's command. It expands variables as systemd does.
 func (u Unit) words(env map[string]string) []string {
 	var words []string
+	room := maxCommand
+	value := func(name string) string {
+		if room -= len(env[name]); room < 0 {
+			return ""
+		}
+		return env[name]
+	}
 	for _, word := range u.Command {
 		if name, is := strings.CutPrefix(word, "$"); is && isEnvName(name) {
-			words = append(words, split(env[name])...)
+			words = append(words, split(value(name))...)
 			continue
 		}
 		words = append(words, inWord.ReplaceAllStringFunc(word, func(found string) string {
 			if found == "$$" {
 				return "$"
 			}
-			return env[strings.Trim(found, "${}")]
+			return value(strings.Trim(found, "${}"))
 		}))
 	}
 	return words

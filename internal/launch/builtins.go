@@ -23,6 +23,9 @@ func (b block) call(s state, c *syntax.CallExpr) []state {
 	after := b.invoke(s, words)
 	for i := range after { // NAME=value before a command holds only for that command
 		for _, a := range c.Assigns {
+			if !b.spend(len(after[i].vars)) {
+				return nil
+			}
 			after[i].unset(a.Name.Value)
 			if v, set := outer[a.Name.Value]; set {
 				after[i].vars[a.Name.Value] = v
@@ -131,6 +134,9 @@ func (s *state) options(args []string) {
 func (b block) declare(s state, c *syntax.DeclClause) []state {
 	export := c.Variant.Value == "export"
 	for _, a := range c.Args {
+		if !b.spend(len(s.vars)) {
+			return nil
+		}
 		switch {
 		case !a.Naked:
 			b.assign(&s, a, export)

@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
+
+	"mvdan.cc/sh/v3/syntax"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 )
@@ -71,7 +74,7 @@ type Barrier struct {
 // Follow returns the ways in which a service starts etcd, at least one. If it finds none, that one
 // is opaque.
 func Follow(service Service) []Start {
-	r := &reader{read: service.Read}
+	r := &reader{read: service.Read, parsed: map[string]*syntax.File{}, deadline: time.Now().Add(maxTime)}
 	if r.read == nil {
 		r.read = boundedfile.Read
 	}
@@ -85,7 +88,7 @@ func Follow(service Service) []Start {
 	r.spawn(unit, service.Command)
 	switch {
 	case r.steps > maxSteps:
-		return []Start{{Opaque: true, Doubt: "its scripts have too many branches to follow"}}
+		return []Start{{Opaque: true, Doubt: "its scripts have too many branches, or too much text, to follow"}}
 	case len(r.starts) > 0:
 		return r.starts
 	case len(r.guesses) > 0:
@@ -99,23 +102,17 @@ func Follow(service Service) []Start {
 // runsNow reports whether a start is more than the creation of a container for later.
 func runsNow(s Start) bool { return s.Container == nil || s.Container.Verb != "create" }
 
-// Limits on the work for one service.
-const (
-	maxSteps  = 50_000
-	maxStates = 128
-	maxDepth  = 200
-	maxValue  = 128 << 10 // the longest variable that the kernel passes on
-	maxWords  = 1000
-)
-
 // reader collects what it finds while it follows a service.
 type reader struct {
-	read    func(string) ([]byte, error)
-	starts  []Start
-	guesses []Start // containers that may be etcd's, and count if nothing else is
-	problem error   // the first script that could not be read
-	steps   int
-	depth   int
+	read     func(string) ([]byte, error)
+	starts   []Start
+	guesses  []Start // containers that may be etcd's, and count if nothing else is
+	problem  error   // the first script that could not be read
+	steps    int
+	depth    int
+	bytes    int
+	deadline time.Time
+	parsed   map[string]*syntax.File // by their text
 }
 
 // enter counts a step and a level of nesting. If it returns true, the caller must call leave.
@@ -123,7 +120,7 @@ func (r *reader) enter() bool {
 	if r.depth >= maxDepth {
 		r.giveUp()
 	}
-	if r.steps++; r.steps > maxSteps {
+	if r.steps++; !r.spend(0) {
 		return false
 	}
 	r.depth++

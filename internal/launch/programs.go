@@ -33,6 +33,7 @@ func (r *reader) run(s state, words []string) []state {
 		return s.end(either)
 	}
 	defer r.leave()
+	r.spend(len(s.vars) * entryBytes)
 	s.vars, s.funcs, s.allExport = s.environ(), nil, false
 	name, args := filepath.Base(words[0]), words[1:]
 	switch {
@@ -54,6 +55,7 @@ func (r *reader) run(s state, words []string) []state {
 		return r.run(s, s.commandIn(args))
 	}
 	if output, known := r.utility(&s, name, args); known {
+		r.spend(len(output))
 		s.print(output)
 		return s.end(either)
 	}
@@ -191,7 +193,9 @@ func (r *reader) env(s state, args []string) []state {
 	if args = s.assignments(args); len(args) > 0 {
 		return r.run(s, args)
 	}
-	s.print(s.listing())
+	listing := s.listing()
+	r.spend(len(listing))
+	s.print(listing)
 	return s.end(succeeded)
 }
 

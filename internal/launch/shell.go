@@ -2,7 +2,6 @@ package launch
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,7 +13,7 @@ import (
 // script follows the text of a script. For text without a file of its own, as that of sh -c, all
 // lines count as the one where it stands.
 func (r *reader) script(s state, source, file string) []state {
-	parsed, err := syntax.NewParser().Parse(strings.NewReader(source), cmp.Or(file, s.at.String()))
+	parsed, err := r.parse(source, cmp.Or(file, s.at.String()))
 	if err != nil {
 		r.problem = cmp.Or(r.problem, err)
 		s.doubtf("reads a script that does not parse: %v", err)
@@ -193,7 +192,7 @@ func matches(word, glob string) status {
 }
 
 func matchesRegexp(word, expr string) status {
-	re, err := regexp.Compile(expr)
+	re, err := compile(expr, word)
 	if err != nil || !Known(word+expr) {
 		return either
 	}

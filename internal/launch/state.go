@@ -205,6 +205,9 @@ func (s state) end(result status) []state {
 // file returns the content of a file as the process would see it.
 func (r *reader) file(s *state, path string) (string, error) {
 	path = s.abs(path)
+	if !r.spend(len(path) + len(s.written[path])) {
+		return "", errTooMuch
+	}
 	if content, found := s.written[path]; found {
 		return content, nil
 	}
@@ -216,6 +219,7 @@ func (r *reader) file(s *state, path string) (string, error) {
 		return "", &fs.PathError{Op: "read", Path: onHost, Err: fs.ErrInvalid}
 	}
 	content, err := r.read(onHost)
+	r.spend(len(content))
 	return string(content), err
 }
 
@@ -223,6 +227,9 @@ func (r *reader) file(s *state, path string) (string, error) {
 func (r *reader) each(states []state, step func(state) []state) []state {
 	var merged []state
 	for _, s := range states {
+		if !r.spend(0) {
+			return nil
+		}
 		next := []state{s}
 		if s.flow == running {
 			next = step(s)

@@ -3,7 +3,6 @@ package launch
 import (
 	"os/user"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -86,7 +85,7 @@ func (r *reader) input(s *state, files []string) string {
 }
 
 func grep(input, expr string, o options) string {
-	re, err := regexp.Compile(expr)
+	re, err := compile(expr, input)
 	if err != nil || !Known(expr) || strings.Contains(expr, `\|`) || len(o.values("-v", "-E", "-e", "-h", "-s")) < len(o) {
 		return Unknown + "\n"
 	}

@@ -3,7 +3,6 @@ package launch
 import (
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
@@ -11,13 +10,16 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// config returns how words are expanded in s.
-func (b block) config(s *state) *expand.Config {
+// config returns how a word is expanded in s. It must be called within guarded.
+func (b block) config(s *state, word *syntax.Word) *expand.Config {
+	env := b.newExpansion(s, word)
 	return &expand.Config{
-		Env:      s,
-		ReadDir2: os.ReadDir,
+		Env:      env,
+		ReadDir2: b.readDir,
 		CmdSubst: func(w io.Writer, c *syntax.CmdSubst) error {
-			_, err := io.WriteString(w, b.output(*s, c.Stmts))
+			output := b.output(*s, c.Stmts)
+			env.take(len(output))
+			_, err := io.WriteString(w, output)
 			return err
 		},
 		ProcSubst: func(p *syntax.ProcSubst) (string, error) {
@@ -72,7 +74,7 @@ func (b block) expanded(s *state, word *syntax.Word, how func(*expand.Config, *s
 	if counts(word) {
 		return Unknown
 	}
-	return guarded(Unknown, func() (string, error) { return how(b.config(s), word) })
+	return guarded(Unknown, func() (string, error) { return how(b.config(s, word), word) })
 }
 
 func (b block) literal(s *state, word *syntax.Word) string {
@@ -81,11 +83,14 @@ func (b block) literal(s *state, word *syntax.Word) string {
 
 func (b block) fields(s *state, words []*syntax.Word) (fields []string) {
 	for _, word := range words {
-		if counts(word) {
+		if len(fields) > maxWords {
+			break
+		}
+		if counts(word) || multiplies(word) {
 			fields = append(fields, Unknown)
 			continue
 		}
-		fields = append(fields, guarded([]string{Unknown}, func() ([]string, error) { return expand.Fields(b.config(s), word) })...)
+		fields = append(fields, guarded([]string{Unknown}, func() ([]string, error) { return expand.Fields(b.config(s, word), word) })...)
 	}
 	if len(fields) > maxWords {
 		return []string{Unknown}
@@ -111,6 +116,9 @@ func counts(word *syntax.Word) bool {
 
 // assign follows NAME=value, NAME+=value and their forms for arrays.
 func (b block) assign(s *state, a *syntax.Assign, export bool) {
+	if !b.spend(len(s.vars)) {
+		return
+	}
 	old := s.Get(a.Name.Value)
 	v := text(b.literal(s, a.Value))
 	switch {
@@ -122,7 +130,7 @@ func (b block) assign(s *state, a *syntax.Assign, export bool) {
 			v.List = append(v.List, old.List...)
 		}
 		for _, element := range a.Array.Elems {
-			if element.Value != nil {
+			if element.Value != nil && len(v.List) <= maxWords {
 				v.List = append(v.List, b.fields(s, []*syntax.Word{element.Value})...)
 			}
 		}
@@ -130,6 +138,7 @@ func (b block) assign(s *state, a *syntax.Assign, export bool) {
 		v.Str = old.Str + v.Str
 	}
 	v.Exported = export
+	b.spend(len(v.Str))
 	_ = s.Set(a.Name.Value, v)
 }
 

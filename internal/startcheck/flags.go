@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -50,12 +49,20 @@ func (c *check) ask(ctx context.Context, program string, flags []string) string 
 	for _, flag := range flags {
 		args = append(args, "--"+flag+"="+c.text(flag))
 	}
-	var stderr strings.Builder
+	var stderr firstBytes
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Env, cmd.Stderr, cmd.WaitDelay = []string{}, &stderr, time.Second
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: boundedfile.AsNobody(program)}
 	_ = cmd.Run() // any other failure says nothing about the flags
-	return stderr.String()
+	return string(stderr)
+}
+
+// firstBytes keeps the first MiB that is written to it.
+type firstBytes []byte
+
+func (f *firstBytes) Write(p []byte) (int, error) {
+	*f = append(*f, p[:min(len(p), 1<<20-len(*f))]...)
+	return len(p), nil
 }
 
 // rejected handles a complaint of etcd, and returns the flag that it is about, or "".
