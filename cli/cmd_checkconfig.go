@@ -144,7 +144,7 @@ func settingsFindings(s settings.Settings) []hostconf.Finding {
 func etcdFindings(ctx context.Context, conf *hostconf.Config, s settings.Settings) (all []hostconf.Finding) {
 	etcd := etcdbin.Program{Source: s.Etcd}
 	release, _ := etcd.Release(ctx) // without it, only the rules of all versions apply
-	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: etcd.Itself(), Version: release.Version}) {
+	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: etcd.Itself(), Version: release.Version, Release: release}) {
 		all = append(all, hostconf.Finding{Place: conf.LineAt(p.Place, p.Flag), Text: p.Text, Warning: p.Doubt})
 	}
 	faults, _ := s.Next.Certificate(s.OwnCerts, s.Policy.PeerURLs, release.Version, time.Now())

@@ -82,6 +82,7 @@ func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *target.Targ
 	}
 	plan, err := h.RunAsMember(ctx, t, joiner.RunPromotion)
 	if err == nil && plan.Exit == joiner.ExitDone {
+		h.WarnOfOpenPorts(ctx, h.Last)
 		err = h.AwaitAuth(ctx)
 	}
 	if err != nil {

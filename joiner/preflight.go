@@ -27,6 +27,8 @@ type Preflight struct {
 	Doubts []string `json:"doubts,omitempty"`
 	// Unstartable lists the files and settings on which this host's etcd would fail.
 	Unstartable []Fault `json:"unstartable,omitempty"`
+	// Quota is that of this host's etcd.
+	Quota Quota `json:"quota,omitzero"`
 	// Undeliverable explains why the decision cannot be passed to etcd, or is "".
 	Undeliverable string `json:"undeliverable,omitempty"`
 	// UndeliverableForGood reports that a retry does not help.
@@ -52,7 +54,7 @@ func (f Fault) String() string { return f.What + ": " + f.Wrong }
 // before the first change, as an etcd that is added and never starts costs the members
 // quorum.
 func (j joining) clearToJoin() *Plan {
-	return first(j.o.asMeant, j.admitted, j.o.writable, j.o.roomy, j.o.deliverable, j.p.named, j.reachable, j.sameScheme, j.certifiedToJoin, j.o.launchable, j.o.resolved, j.dialable, j.welcome, j.noAlarm, j.listable, j.version, j.withoutV2)
+	return first(j.o.asMeant, j.admitted, j.o.writable, j.o.roomy, j.o.deliverable, j.p.named, j.reachable, j.sameScheme, j.certifiedToJoin, j.o.launchable, j.o.resolved, j.dialable, j.welcome, j.noAlarm, j.withinQuota, j.listable, j.version, j.withoutV2)
 }
 
 // writable refuses if the data dir is read-only: etcd could never start.
@@ -261,7 +263,7 @@ func Warnings(p Policy, o Observation) []string {
 			list = append(list, a.String())
 		}
 	}
-	for _, warning := range []func(Policy) (string, bool){o.ageWarning, o.otherToken, o.otherURLs, o.renumbered, o.movedAway, o.listGiven, o.unreachedHosts, o.v2Warning} {
+	for _, warning := range []func(Policy) (string, bool){o.ageWarning, o.otherToken, o.otherURLs, o.renumbered, o.movedAway, o.listGiven, o.unreachedHosts, o.v2Warning, o.quotaWarning} {
 		if text, warn := warning(p); warn {
 			list = append(list, text)
 		}

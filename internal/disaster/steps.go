@@ -19,6 +19,9 @@ func (r *Recovery) do(ctx context.Context, step recovery.Step) error {
 	}
 	switch step {
 	case recovery.Prepare:
+		if text := r.OwnQuotaWarning(); text != "" {
+			r.Reporter.Log.Warn(text)
+		}
 		return r.prepare()
 	case recovery.Archive:
 		return r.diskError(r.Archive(joiner.Plan{Step: joiner.StepArchive, RecordRun: true}))

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -37,6 +38,8 @@ func (c Config) Explicit(flag string) string {
 	case flag == "name" && strings.HasPrefix(v.Place, "Environment=") && (v.Text == host || v.Text == "localhost"): // ETCD_NAME=%H of a package
 		return ""
 	case v.From == YAML && strings.HasSuffix(flag, "client-cert-auth") && v.Text == "false": // etcd's sample file
+		return ""
+	case v.From == YAML && flag == allowedCN && v.Text == secret.MemberName: // the release may need another spelling
 		return ""
 	}
 	return v.Text

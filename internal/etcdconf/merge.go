@@ -37,7 +37,19 @@ func (c Config) merged(d joiner.EtcdConfig) (document, error) {
 			return nil, err
 		}
 	}
+	if c.lacksGateway(d) {
+		merged.replace(gateway, json.RawMessage("true"))
+	}
 	return merged, nil
+}
+
+const gateway = "enable-grpc-gateway"
+
+// lacksGateway reports whether an etcd with the secret's certificates may start without the JSON gateway,
+// which Patroni needs. etcd 3.4 has it by default, except with a configuration file.
+func (c Config) lacksGateway(d joiner.EtcdConfig) bool {
+	hasSecret := slices.ContainsFunc(d.More, func(s joiner.Setting) bool { return s.Flag == "cert-file" })
+	return hasSecret && c.Get(gateway) == "" && (!c.Release.Known() || Before35(c.Release, 0))
 }
 
 // MergedJSON is Merged as JSON, which etcd reads too.
@@ -52,34 +64,53 @@ func (c Config) MergedJSON(d joiner.EtcdConfig) ([]byte, error) {
 
 // set replaces a setting in all its spellings.
 func (d document) set(s joiner.Setting, etcd joiner.Release) error {
-	section, key := keyOf(s.Flag)
 	raw, err := json.Marshal(s.Value)
 	switch {
+	case err != nil:
+		return err
+	case s.Flag == allowedCN:
+		return d.setAllowedCN(s.Value, etcd)
 	case slices.Contains(boolKeys, s.Flag), s.Flag == "auth-token-ttl": // no strings
 		raw = []byte(s.Value)
-	case s.Flag != "peer-cert-allowed-cn":
-	case etcd.Major == 3 && (etcd.Minor < 5 || etcd.Minor == 5 && etcd.Patch < 16):
-		section, key = "PeerTLSInfo", "AllowedCN" // these have no key for it, but decode the field of their own struct
-	default:
-		raw, err = json.Marshal([]string{s.Value})
 	}
-	if err != nil || section == "" {
+	section, key := keyOf(s.Flag)
+	if section == "" {
 		d.replace(key, raw)
-		return err
+		return nil
 	}
-	inner := document{}
+	return d.replaceIn(section, key, raw)
+}
+
+// section returns the keys below all spellings of a name.
+func (d document) section(name string) (inner document, err error) {
+	inner = document{}
 	for _, written := range slices.Sorted(maps.Keys(d)) {
-		if strings.EqualFold(written, section) && string(d[written]) != "null" {
+		if strings.EqualFold(written, name) && string(d[written]) != "null" {
 			err = errors.Join(err, json.Unmarshal(d[written], &inner))
 		}
 	}
-	inner.replace(key, raw)
-	raw, failed := json.Marshal(inner)
-	d.replace(section, raw)
-	return errors.Join(err, failed)
+	return inner, err
 }
 
+// replaceIn is replace within a section. It leaves no empty section.
+func (d document) replaceIn(section, key string, raw json.RawMessage) error {
+	inner, err := d.section(section)
+	if err != nil {
+		return err
+	}
+	inner.replace(key, raw)
+	var whole json.RawMessage
+	if len(inner) > 0 {
+		whole, err = json.Marshal(inner)
+	}
+	d.replace(section, whole)
+	return err
+}
+
+// replace sets a key in place of all its spellings. nil removes it.
 func (d document) replace(key string, raw json.RawMessage) {
 	maps.DeleteFunc(d, func(written string, _ json.RawMessage) bool { return strings.EqualFold(written, key) })
-	d[key] = raw
+	if raw != nil {
+		d[key] = raw
+	}
 }

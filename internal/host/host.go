@@ -32,17 +32,18 @@ type Host struct {
 	Last  joiner.Observation // the latest observation
 	Taken []joiner.Plan      // the steps that have succeeded, in order
 
-	lastWarning  map[string]string // the latest warning by topic, so that it is not repeated
-	missingSince time.Time         // since when the discovery service lacks a registration that it acknowledged
-	registered   chan struct{}     // signals new registrations; see watchRegistrations
-	probes       int               // the number of observations so far
-	resumes      bool              // this run only decides whether etcd may start; see Start
-	knocked      knocks            // see knock
-	chosenAt     time.Time         // see signToJoin
-	startCheck   startCheck        // see unstartable
-	snapshotAt   time.Time         // when a snapshot before a removal was last attempted
-	snapshotOf   joiner.ID         // the cluster of that snapshot
-	unrecorded   time.Time         // when a record of silence could last not be changed
+	lastWarning  map[string]string   // the latest warning by topic, so that it is not repeated
+	missingSince time.Time           // since when the discovery service lacks a registration that it acknowledged
+	registered   chan struct{}       // signals new registrations; see watchRegistrations
+	probes       int                 // the number of observations so far
+	resumes      bool                // this run only decides whether etcd may start; see Start
+	knocked      knocks              // see knock
+	quotas       map[joiner.ID]int64 // see addQuotas
+	chosenAt     time.Time           // see signToJoin
+	startCheck   startCheck          // see unstartable
+	snapshotAt   time.Time           // when a snapshot before a removal was last attempted
+	snapshotOf   joiner.ID           // the cluster of that snapshot
+	unrecorded   time.Time           // when a record of silence could last not be changed
 }
 
 // Members is the part of etcdapi.API that a Host uses to query clusters and change their

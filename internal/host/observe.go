@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -46,6 +47,7 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 	o.Disputes, o.Recoveries = probed.Disputes, probed.Recoveries
 	o.Clusters, o.Views, o.Failures, o.Contacts, o.Named = probed.Clusters, probed.Views, probed.Failures, probed.Contacts, probed.Named
 	o.Preflight = <-selfCheck
+	h.addQuotas(ctx, &o)
 	h.signToJoin(ctx, o)
 	o.Preflight.Peers = h.knockToJoin(ctx, o)
 	o.EtcdMissing, o.EtcdLate = h.Etcd.Missing(o.EtcdRelease), h.Etcd.TemporaryError()
@@ -100,11 +102,12 @@ func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan 
 	go func() {
 		f := joiner.Preflight{
 			Slips:      h.Settings.Slips,
-			Doubts:     h.Settings.Doubts,
+			Quota:      h.Settings.Next.Quota(),
 			Unresolved: preflight.Unresolved(ctx, net.DefaultResolver, h.Settings.Policy.PeerURLs),
 		}
 		f.Certificate, f.CertificateEnds = h.Settings.Next.Certificate(h.Settings.OwnCerts, h.Settings.Policy.PeerURLs, o.EtcdVersion, time.Now())
-		f.Unstartable = h.unstartable(ctx, o)
+		faults, cautions := h.unstartable(ctx, o)
+		f.Unstartable, f.Doubts = faults, slices.Concat(h.Settings.Doubts, cautions)
 		f.Undeliverable, f.UndeliverableForGood = h.undeliverable()
 		found <- f
 	}()

@@ -1,7 +1,11 @@
 package host
 
 import (
+	"cmp"
 	"context"
+	"os"
+	"path/filepath"
+	"slices"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -10,4 +14,41 @@ import (
 func (h *Host) WithQuotas(ctx context.Context, s joiner.Status) joiner.Status {
 	s.Cluster.Members = h.API.WithQuotas(ctx, s.Cluster.Members)
 	return s
+}
+
+// addQuotas adds the members' quotas to the observation of a host that may join. It asks each member
+// once in a run. A host with data does not delay its start for them.
+func (h *Host) addQuotas(ctx context.Context, o *joiner.Observation) {
+	resumes := h.resumes && o.Disk.State == joiner.DiskData
+	if o.Preflight.Quota.Bytes == 0 || o.Disk.Running || resumes {
+		return
+	}
+	if h.quotas == nil {
+		h.quotas = map[joiner.ID]int64{}
+	}
+	for _, c := range o.Clusters {
+		unasked := slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool {
+			_, asked := h.quotas[m.ID]
+			return asked || m.Details.DBSize == 0 || m.Details.DBQuota != 0
+		})
+		if len(unasked) > 0 {
+			for _, m := range h.API.WithQuotas(ctx, unasked) {
+				h.quotas[m.ID] = m.Details.DBQuota
+			}
+		}
+		for i, m := range c.Members {
+			c.Members[i].Details.DBQuota = cmp.Or(m.Details.DBQuota, h.quotas[m.ID])
+		}
+	}
+}
+
+// OwnQuotaWarning returns a warning if the database in the data dir reaches the quota of the etcd that
+// is to start on it, or else "".
+func (h *Host) OwnQuotaWarning() string {
+	path := filepath.Join(h.Settings.Policy.DataDir, "member", "snap", "db")
+	info, err := os.Stat(path)
+	if err != nil {
+		return ""
+	}
+	return h.Settings.Next.Quota().Warning("the database "+path, info.Size())
 }

@@ -65,7 +65,7 @@ func (c completed) readToStart() (settings.Settings, error) {
 // next returns the etcd that starts after the decision.
 func (c completed) next(p joiner.Policy) startcheck.Etcd {
 	e := startcheck.Of(c.Unit.Unit, c.confOrEnviron())
-	e.DataDir, e.WALDir = p.DataDir, p.WALDir
+	e.DataDir, e.WALDir, e.Certs = p.DataDir, p.WALDir, c.self.certs
 	return e
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/account"
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/hostcerts"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
@@ -20,6 +21,7 @@ import (
 // Etcd is the etcd that is about to start. The zero value has no problem.
 type Etcd struct {
 	DataDir, WALDir string
+	Certs           hostcerts.Dir // of the secret, "" without one
 
 	settings    map[string]setting // by the name of the flag
 	fromFile    bool               // they stand in a --config-file, which has rules of its own
@@ -42,18 +44,21 @@ type Problem struct {
 	Text        string // what is wrong, and what to do
 	Passing     bool   // it may go away by itself, as a file may still be delivered
 	Doubt       bool   // etcd may start all the same
+	Caution     bool   // etcd does start, and the operator should know all the same
 }
 
 // Program is the etcd binary.
 type Program struct {
 	Path    string // "" if it must not be run
 	Version joiner.Version
+	Release joiner.Release // with the patch level, if that is known
 }
 
 // check is one run of the rules.
 type check struct {
 	Etcd
 	version  joiner.Version
+	release  joiner.Release
 	user     *account.Account // nil if unknown
 	pending  []string         // directories that systemd will give to the user
 	problems []Problem
@@ -61,7 +66,7 @@ type check struct {
 
 // Check returns the problems of a start of p with these settings.
 func (e Etcd) Check(ctx context.Context, p Program) []Problem {
-	c := &check{Etcd: e, version: p.Version}
+	c := &check{Etcd: e, version: p.Version, release: p.Release}
 	c.settings = maps.Clone(e.settings)
 	c.findUser()
 	c.dirs()
@@ -73,6 +78,8 @@ func (e Etcd) Check(ctx context.Context, p Program) []Problem {
 	c.parseFlags(ctx, p.Path)
 	c.urls()
 	c.tls()
+	c.ignoredNames()
+	c.fitsSecret()
 	c.values()
 	c.otherFiles()
 	return slices.Compact(c.problems)

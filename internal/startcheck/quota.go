@@ -1,0 +1,27 @@
+package startcheck
+
+import (
+	"strconv"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Quota returns the size of the database at which this etcd would raise the alarm NOSPACE.
+func (e Etcd) Quota() joiner.Quota {
+	const flag, byDefault = "quota-backend-bytes", 2 << 30
+	c := check{Etcd: e}
+	if e.settings == nil { // no etcd is about to start
+		return joiner.Quota{}
+	}
+	if !c.given(flag) {
+		return joiner.Quota{Bytes: byDefault, Assumed: e.partial || e.unsure}
+	}
+	bytes, err := strconv.ParseInt(c.text(flag), 0, 64)
+	if err != nil || bytes < 0 {
+		return joiner.Quota{}
+	}
+	if bytes == 0 {
+		bytes = byDefault
+	}
+	return joiner.Quota{Bytes: bytes, Assumed: e.unsure}
+}
