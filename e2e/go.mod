@@ -36,6 +36,7 @@ require (
 	github.com/sirupsen/logrus v1.10.2 // indirect
 	go.etcd.io/etcd/client/v2 v2.305.35 // indirect
 	go.yaml.in/yaml/v2 v2.4.4 // indirect
+	go.yaml.in/yaml/v3 v3.0.5 // indirect
 	golang.org/x/crypto v0.58.0 // indirect
 	golang.org/x/mod v0.41.0 // indirect
 	golang.org/x/sync v0.24.0 // indirect
