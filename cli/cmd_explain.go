@@ -56,13 +56,14 @@ func (cmd *explainCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	found, err := exit.OnSignal(ctx, func() ([]explain.Decision, error) {
-		return q.Find(func(err error) { cmd.complain("skipped: " + err.Error()) })
+		found, err := q.Find(func(err error) { cmd.complain("skipped: " + err.Error()) })
+		for i := range found {
+			found[i].Reconsider(cmd.options.Sources.DiscoveryURL, version())
+		}
+		return found, err
 	})
 	if err != nil {
 		return err
-	}
-	for i := range found {
-		found[i].Reconsider(cmd.options.Sources.DiscoveryURL, version())
 	}
 	var b bytes.Buffer
 	if err := show(&b, q, found); err != nil {
