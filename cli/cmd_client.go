@@ -18,13 +18,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/hostcerts"
+	"github.com/sttts/elastic-etcd/internal/settings"
 )
 
 type clientCmd struct {
 	*app
-	prefixes          []string
-	out               string
-	readOnly, replace bool
+	prefixes                      []string
+	out, installedIn              string
+	readOnly, replace, noPassword bool
 }
 
 func clientCommand(a *app) *cli.Command {
@@ -37,7 +38,7 @@ func clientCommand(a *app) *cli.Command {
 --secret-file and --hosts.
 
 EXAMPLE:
-   elastic-etcd client add patroni --prefix /service/ --out patroni/`,
+   elastic-etcd client add patroni --prefix /service/ --out /etc/patroni/etcd`,
 		Commands: []*cli.Command{cmd.addCommand(), cmd.renewCommand(), cmd.listCommand(), cmd.removeCommand(), cmd.envCommand()},
 		Action:   needsCommand,
 	})
@@ -45,6 +46,10 @@ EXAMPLE:
 
 func (cmd *clientCmd) outFlag() cli.Flag {
 	return &cli.StringFlag{Name: "out", Destination: &cmd.out, Usage: "`directory` for the files of the client"}
+}
+
+func (cmd *clientCmd) installedInFlag() cli.Flag {
+	return &cli.StringFlag{Name: "installed-in", Destination: &cmd.installedIn, Usage: "`directory` in which the application will find these files, for the printed lines (default: that of --out)"}
 }
 
 func (cmd *clientCmd) addCommand() *cli.Command {
@@ -56,10 +61,11 @@ func (cmd *clientCmd) addCommand() *cli.Command {
 and for etcdctl. The certificate is valid for ten years. Run again, it prints the same lines.
 
 EXAMPLE:
-   elastic-etcd client add patroni --prefix /service/ --out patroni/`,
+   elastic-etcd client add patroni --prefix /service/ --out /etc/patroni/etcd`,
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "prefix", Destination: &cmd.prefixes, Usage: "the client may use the keys with this `prefix`; can be repeated"},
-			cmd.outFlag(),
+			cmd.outFlag(), cmd.installedInFlag(),
+			&cli.BoolFlag{Name: "no-password", Destination: &cmd.noPassword, Usage: "make the certificate the login, for an application without a password, such as kube-apiserver; gRPC only, so not for Patroni"},
 			&cli.BoolFlag{Name: "read-only", Destination: &cmd.readOnly, Usage: "let it read and watch these keys, but not write them"},
 			&cli.BoolFlag{Name: "replace", Destination: &cmd.replace, Usage: "give a client that exists these rights instead, and a new password unless --out has its own"},
 			cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag(),
@@ -78,6 +84,9 @@ func (cmd *clientCmd) add(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
+	if cmd.noPassword {
+		client = client.WithoutPassword()
+	}
 	return cmd.issue(ctx, name, func(h *host.Host, cluster *access.Cluster, out access.Out) (access.Issued, error) {
 		return cluster.Add(ctx, access.Addition{Client: client, Out: out, Replace: cmd.replace, Wish: h.AuthWish(access.NewClient)})
 	})
@@ -92,8 +101,8 @@ func (cmd *clientCmd) renewCommand() *cli.Command {
 that the members sign with. A key in the directory is kept. A rotation of the secret needs this.
 
 EXAMPLE:
-   elastic-etcd client renew patroni --out patroni/`,
-		Flags:  []cli.Flag{cmd.outFlag(), cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag()},
+   elastic-etcd client renew patroni --out /etc/patroni/etcd`,
+		Flags:  []cli.Flag{cmd.outFlag(), cmd.installedInFlag(), cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag()},
 		Action: cmd.withWholeConfig(cmd.renew),
 	})
 }
@@ -122,17 +131,23 @@ func (cmd *clientCmd) name(c *cli.Command) (string, error) {
 
 // issue lets write fill --out, and prints the result.
 func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.Host, *access.Cluster, access.Out) (access.Issued, error)) error {
+	installedIn, err := access.InstalledIn(cmd.installedIn)
+	if err != nil {
+		return err
+	}
 	out, err := access.OpenOut(cmd.out, name)
 	if err != nil {
 		return err
 	}
 	return cmd.asAdmin(ctx, string(out), func(h *host.Host, cluster *access.Cluster) error {
+		cluster.PeerNames = settings.SplitList(h.Settings.EtcdConf.Get("peer-cert-allowed-cn"))
 		issued, err := write(h, cluster, out)
 		if err != nil {
 			return err
 		}
+		issued.InstalledIn = installedIn
 		h.ReportAuth(cluster, issued.Auth)
-		for _, warning := range cluster.Warnings(issued.Auth) {
+		for _, warning := range append(cluster.Warnings(issued.Auth), issued.Warnings()...) {
 			h.Reporter.Log.Warn(warning)
 		}
 		if cmd.common.format == "json" {

@@ -19,6 +19,8 @@ type Client struct {
 	Name   string   `json:"name"`
 	Roles  []string `json:"roles"`
 	Rights []Right  `json:"rights"`
+	// NoPassword reports that its certificate is its login.
+	NoPassword bool `json:"no_password"`
 }
 
 // Right is a permission for the keys from Key up to End, or for Key alone if End is "".
@@ -62,6 +64,9 @@ func (c Client) Describe() string {
 		return "everything"
 	case len(words) == 0:
 		return "nothing"
+	}
+	if c.NoPassword {
+		return strings.Join(words, ", ") + " (its certificate is its login)"
 	}
 	return strings.Join(words, ", ")
 }

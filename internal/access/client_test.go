@@ -34,17 +34,23 @@ func TestBadClient(t *testing.T) {
 func TestObstacle(t *testing.T) {
 	one, _ := NewClientOf("app", []string{"/a/"}, false)
 	two, _ := NewClientOf("app", []string{"/a/", "/b/"}, false)
+	bare := one.WithoutPassword()
 	for what, c := range map[string]struct {
 		add  Addition
 		has  present
 		says string
 	}{
-		"cut short between two grants": {Addition{Client: two}, present{rights: one.Rights}, ""},
-		"cut short before its role":    {Addition{Client: one}, present{user: &Client{}, rights: one.Rights, password: true}, ""},
-		"a role with more rights":      {Addition{Client: one}, present{rights: two.Rights}, "other rights"},
-		"more rights than before":      {Addition{Client: two}, present{user: &one, rights: one.Rights, password: true}, "other rights"},
-		"another user's role":          {Addition{Client: one, Replace: true}, present{otherHolder: "b"}, `"b" has a role`},
-		"an administrator":             {Addition{Client: one, Replace: true}, present{user: &Client{Roles: []string{root}}}, "has not made"},
+		"cut short between two grants":       {Addition{Client: two}, present{rights: one.Rights}, ""},
+		"cut short before its role":          {Addition{Client: one}, present{user: &Client{}, rights: one.Rights, login: true}, ""},
+		"a role with more rights":            {Addition{Client: one}, present{rights: two.Rights}, "other rights"},
+		"more rights than before":            {Addition{Client: two}, present{user: &one, rights: one.Rights, login: true}, "other rights"},
+		"another user's role":                {Addition{Client: one, Replace: true}, present{otherHolder: "b"}, `"b" has a role`},
+		"the same certificate again":         {Addition{Client: bare}, present{user: &bare, rights: one.Rights, login: true, marked: true}, ""},
+		"the name of a removed certificate":  {Addition{Client: one}, present{marked: true}, "would be a login again"},
+		"a certificate for another's user":   {Addition{Client: bare}, present{user: &one, rights: one.Rights}, "exists with a password"},
+		"a password for a certificate":       {Addition{Client: one}, present{user: &bare, rights: one.Rights, marked: true}, "is its login"},
+		"a certificate for an administrator": {Addition{Client: bare, Replace: true}, present{user: &Client{Roles: []string{root}}}, "has not made"},
+		"an administrator":                   {Addition{Client: one, Replace: true}, present{user: &Client{Roles: []string{root}}}, "has not made"},
 	} {
 		if got := obstacle(c.add, c.has); !strings.Contains(got, c.says) || (got == "") != (c.says == "") {
 			t.Errorf("%s: got %q", what, got)
@@ -56,6 +62,7 @@ func TestObstacle(t *testing.T) {
 func TestPatroniLines(t *testing.T) {
 	client, _ := NewClientOf("no", []string{"other/", `/a: #"\/`}, false)
 	i := Issued{Client: client, Out: "/it's #1", Password: "2", Endpoints: []string{"https://[::1]:2379", "https://b:2379"}}
+	i.namespace = namespaceLines(client.patroniPrefixes(), patroniKeys{}, patroniKeys{})
 	var got struct {
 		Namespace string
 		Etcd3     struct{ Hosts, Key, Username, Password string }
@@ -82,15 +89,15 @@ func newCA(t *testing.T) *secret.CA {
 func TestOutDuringRotation(t *testing.T) {
 	out, former, next := Out(t.TempDir()), newCA(t), newCA(t)
 	both := secret.CAs{former, next}
-	first, err := out.write("app", "word", both[:1], former, time.Unix(0, 0), time.Now())
+	first, err := out.write(Client{Name: "app"}, "word", both[:1], former, time.Unix(0, 0), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	same, err := out.write("app", "", both, former, time.Unix(0, 0), time.Now())
+	same, err := out.write(Client{Name: "app"}, "", both, former, time.Unix(0, 0), time.Now())
 	if trusted, _ := os.ReadFile(out.path(caFile)); err != nil || !same.Equal(first) || string(trusted) != string(both.PEM()) {
 		t.Errorf("with both secrets: %v", err)
 	}
-	last, err := out.write("app", "", both, next, time.Unix(0, 0), time.Now())
+	last, err := out.write(Client{Name: "app"}, "", both, next, time.Unix(0, 0), time.Now())
 	if err != nil || both.SignerOf(last) != next || string(last.RawSubjectPublicKeyInfo) != string(first.RawSubjectPublicKeyInfo) || out.password() != "word" {
 		t.Errorf("signed with the new one: %v", err)
 	}
@@ -104,7 +111,7 @@ func TestOutLeavesNothingHalfDone(t *testing.T) {
 	if _, err := OpenOut(string(out), "app"); err == nil {
 		t.Error("a file that is not the client's is in the way")
 	}
-	_, err := out.write("app", "word", secret.CAs{ca}, ca, time.Unix(0, 0), time.Now())
+	_, err := out.write(Client{Name: "app"}, "word", secret.CAs{ca}, ca, time.Unix(0, 0), time.Now())
 	if left, _ := filepath.Glob(out.path("*")); err == nil || len(left) != 1 {
 		t.Errorf("got %v, and the files %q", err, left)
 	}

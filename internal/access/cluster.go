@@ -31,6 +31,8 @@ import (
 // Cluster is a connection to one voter, as etcd's user root.
 type Cluster struct {
 	Status joiner.Status
+	// PeerNames are the common names that this host's etcd admits at its peer port.
+	PeerNames []string
 
 	cas    secret.CAs
 	client *clientv3.Client
@@ -60,14 +62,25 @@ func Dial(s joiner.Status, cas secret.CAs) (*Cluster, error) {
 // Close closes the connection.
 func (c *Cluster) Close() { c.client.Close() }
 
-// voterURL returns a client URL of a voter that answers, the leader's if possible.
+// voterURL returns a client URL of a voter that answers. It prefers one with etcd 3.4, which alone
+// can set a password during an upgrade, and then the leader.
 func voterURL(c joiner.Cluster) (url string) {
+	best := -1
 	for _, m := range c.Members {
 		urls := secureURLs(m)
-		if m.Learner || m.Health.Reached == "" || len(urls) == 0 || url != "" && m.ID != c.Leader {
+		if m.Learner || m.Health.Reached == "" || len(urls) == 0 {
 			continue
 		}
-		url = urls[max(0, slices.Index(urls, m.Health.Reached))]
+		rank := 0
+		if before35(m.Version) {
+			rank += 2
+		}
+		if m.ID == c.Leader {
+			rank++
+		}
+		if rank > best {
+			best, url = rank, urls[max(0, slices.Index(urls, m.Health.Reached))]
+		}
 	}
 	return url
 }
@@ -124,12 +137,15 @@ func unless(err error, known ...error) error {
 	return err
 }
 
-// authIsOn asks etcd. 3.4 tells only in its answer to a login.
+// authIsOn asks etcd. 3.4 tells only in its answer to a login, and its older releases panic at
+// the entry that AuthStatus writes to the log.
 func (c *Cluster) authIsOn(ctx context.Context) (bool, error) {
-	answer, err := pb.NewAuthClient(c.client.ActiveConnection()).AuthStatus(ctx, &pb.AuthStatusRequest{})
-	if status.Code(err) != codes.Unimplemented {
-		return answer.GetEnabled(), err
+	if len(mayRun34(c.Status.Cluster)) == 0 {
+		answer, err := pb.NewAuthClient(c.client.ActiveConnection()).AuthStatus(ctx, &pb.AuthStatusRequest{})
+		if status.Code(err) != codes.Unimplemented {
+			return answer.GetEnabled(), err
+		}
 	}
-	_, err = c.client.Authenticate(ctx, secret.MemberName, "") // never a user
+	_, err := c.client.Authenticate(ctx, secret.MemberName, "") // never a user
 	return !is(err, rpctypes.ErrAuthNotEnabled), unless(err, rpctypes.ErrAuthNotEnabled, rpctypes.ErrAuthFailed)
 }

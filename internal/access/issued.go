@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -22,44 +23,44 @@ type Issued struct {
 	Etcd      joiner.Version
 	Secret    string // the ID of the one that has signed the certificate
 	Ends      time.Time
+	// InstalledIn is where the application will find the files, "" for Out.
+	InstalledIn Out
+
+	namespace    string // the lines about Patroni's
+	formerLogins bool   // certificates of an earlier client are logins of this one
 }
 
 // Text returns the lines for Patroni and for etcdctl.
 func (i Issued) Text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# client %s: %s\n", i.Client.Name, i.Client.Describe())
-	fmt.Fprintf(&b, "# Its files are in %s. Copy them to that path on the application's hosts,\n", i.Out)
+	fmt.Fprintf(&b, "# Its files are in %s. Copy them to %s on the application's hosts,\n", i.Out, cmp.Or(i.InstalledIn, "that path"))
 	if patroni := i.patroni(); patroni != "" {
-		fmt.Fprintf(&b, "# and give them to its user: chown -R postgres %s\n\n# For patroni.yml:\n%s", format.ShellWord(string(i.Out)), patroni)
+		fmt.Fprintf(&b, "# and give them to its user: chown -R postgres %s\n\n# For patroni.yml:\n%s", format.ShellWord(string(i.installed())), patroni)
 	} else {
 		b.WriteString("# and give them to its user.\n")
+	}
+	if i.Client.NoPassword {
+		b.WriteString("# It needs no password, and works only over gRPC: the JSON gateway, which Patroni uses, refuses it.\n")
 	}
 	fmt.Fprintf(&b, "\n# For etcdctl:\n%s\n", i.etcdctl())
 	return b.String()
 }
-
-// defaultNamespace is where Patroni keeps its keys.
-const defaultNamespace = "/service/"
 
 // patroni returns the lines for patroni.yml, or "" for a client with which Patroni cannot work.
 //
 // Without use_proxies, Patroni before 4.1.1 lists the members before it logs in, which etcd refuses
 // since 3.4.42, 3.5.28 and 3.6.9. It is printed for an older etcd too, or its update would stop Patroni.
 func (i Issued) patroni() string {
-	usable := slices.DeleteFunc(slices.Clone(i.Client.Rights), func(r Right) bool {
-		return !r.Prefix || r.Access != readWrite || !strings.HasPrefix(r.Key, "/") || strings.Contains(r.Key, "//")
-	})
-	if len(usable) == 0 || i.Password == "" {
+	if len(i.Client.patroniPrefixes()) == 0 || i.Password == "" {
 		return ""
 	}
 	var b strings.Builder
-	if !slices.ContainsFunc(usable, func(r Right) bool { return strings.HasPrefix(defaultNamespace, r.Key) }) {
-		fmt.Fprintf(&b, "namespace: %s\n", yamlString(usable[0].Key))
-	}
+	b.WriteString(i.namespace)
 	hosts := strings.ReplaceAll(strings.Join(i.Endpoints, ","), "https://", "")
 	fmt.Fprintf(&b, "etcd3:\n  hosts: %s\n  protocol: https\n", yamlString(hosts))
 	b.WriteString("  use_proxies: true  # Patroni before 4.1.1 needs it, and then uses these hosts alone\n")
-	for _, line := range [][2]string{{"cacert", i.Out.path(caFile)}, {"cert", i.Out.path(certFile)}, {"key", i.Out.path(keyFile)}} {
+	for _, line := range [][2]string{{"cacert", i.installed().path(caFile)}, {"cert", i.installed().path(certFile)}, {"key", i.installed().path(keyFile)}} {
 		fmt.Fprintf(&b, "  %s: %s\n", line[0], yamlString(line[1]))
 	}
 	indent := "  "
@@ -76,9 +77,12 @@ func yamlString(s string) string { return strconv.Quote(s) }
 
 // etcdctl returns a command that reads the client's keys.
 func (i Issued) etcdctl() string {
-	a := etcdctl.Access{Endpoint: strings.Join(i.Endpoints, ","), CA: i.Out.path(caFile), Cert: i.Out.path(certFile), Key: i.Out.path(keyFile), User: i.Client.Name, ByVariables: true}
+	a := etcdctl.Access{Endpoint: strings.Join(i.Endpoints, ","), CA: i.installed().path(caFile), Cert: i.installed().path(certFile), Key: i.installed().path(keyFile), ByVariables: true}
+	if !i.Client.NoPassword {
+		a.User = i.Client.Name
+	}
 	if i.Password != "" {
-		a.PasswordFile = i.Out.path(passwordFile)
+		a.PasswordFile = i.installed().path(passwordFile)
 	}
 	if n := slices.IndexFunc(i.Client.Rights, func(r Right) bool { return r.Prefix }); n >= 0 {
 		return a.Command("get --prefix -- " + format.ShellWord(i.Client.Rights[n].Key))
@@ -95,6 +99,7 @@ type IssuedJSON struct {
 	Cert         string    `json:"cert"`
 	Key          string    `json:"key"`
 	PasswordFile *string   `json:"password_file"`
+	InstalledIn  string    `json:"installed_in"`
 	Secret       string    `json:"signed_by"`
 	Ends         time.Time `json:"certificate_ends"`
 	Patroni      *string   `json:"patroni"`
@@ -106,7 +111,7 @@ func (i Issued) JSON() IssuedJSON {
 	doc := IssuedJSON{
 		Client: i.Client, Auth: i.Auth.On, Endpoints: i.Endpoints,
 		CA: i.Out.path(caFile), Cert: i.Out.path(certFile), Key: i.Out.path(keyFile),
-		Secret: i.Secret, Ends: i.Ends, Patroni: format.OrNull(i.patroni()), Etcdctl: i.etcdctl(),
+		InstalledIn: string(i.installed()), Secret: i.Secret, Ends: i.Ends, Patroni: format.OrNull(i.patroni()), Etcdctl: i.etcdctl(),
 	}
 	if i.Password != "" {
 		doc.PasswordFile = new(i.Out.path(passwordFile))

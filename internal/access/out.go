@@ -93,6 +93,13 @@ func (o Out) certificate() *x509.Certificate {
 	return cert
 }
 
+func (o Out) commonName() string {
+	if cert := o.certificate(); cert != nil {
+		return cert.Subject.CommonName
+	}
+	return ""
+}
+
 // key returns the present key, so that a renewal changes neither the pair at once nor the key's owner.
 func (o Out) key() (*ecdsa.PrivateKey, error) {
 	parsed, _ := x509.ParsePKCS8PrivateKey(o.der(keyFile))
@@ -109,7 +116,7 @@ type file struct {
 }
 
 // write makes the files. The certificate comes first, because it tells OpenOut whose the others are.
-func (o Out) write(name, password string, cas secret.CAs, signer *secret.CA, from, now time.Time) (*x509.Certificate, error) {
+func (o Out) write(client Client, password string, cas secret.CAs, signer *secret.CA, from, now time.Time) (*x509.Certificate, error) {
 	key, err := o.key()
 	if err != nil {
 		return nil, err
@@ -119,10 +126,10 @@ func (o Out) write(name, password string, cas secret.CAs, signer *secret.CA, fro
 		return nil, err
 	}
 	cert := o.certificate()
-	fits := cert != nil && cas.SignerOf(cert) == signer && key.PublicKey.Equal(cert.PublicKey)
+	fits := cert != nil && (cert.Subject.CommonName != "") == client.NoPassword && cas.SignerOf(cert) == signer && key.PublicKey.Equal(cert.PublicKey)
 	recent := fits && !cert.NotBefore.After(from) && !cert.NotAfter.Before(now.Add(lifetime-24*time.Hour))
 	if !recent {
-		if cert, err = signer.IssueBetween(secret.Client(name), &key.PublicKey, from, now.Add(lifetime)); err != nil {
+		if cert, err = signer.IssueBetween(client.subject(), &key.PublicKey, from, now.Add(lifetime)); err != nil {
 			return nil, err
 		}
 	}

@@ -46,7 +46,7 @@ func (c *Cluster) user(ctx context.Context, name string) (*Client, error) {
 	if err != nil {
 		return nil, unless(err, rpctypes.ErrUserNotFound)
 	}
-	user := Client{Name: name, Roles: append([]string{}, answer.Roles...), Rights: []Right{}}
+	user := Client{Name: name, Roles: append([]string{}, answer.Roles...), Rights: []Right{}, NoPassword: slices.Contains(answer.Roles, markOf(name))}
 	for _, role := range user.Roles {
 		rights, err := c.rightsOf(ctx, role)
 		if err != nil {
