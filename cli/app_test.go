@@ -79,6 +79,8 @@ func TestWrongUsage(t *testing.T) {
 		{"client add --prefix=/a/ --out=x", "takes one NAME"},
 		{"client add app --out=x", "no --prefix"},
 		{"client add app --prefix=/a/", "no --out"},
+		{"client add app --prefix=/a/ --out=x --installed-in=x", "must be an absolute path"},
+		{"plan -name=a --address=127.0.0.1 --cert-names=lb:2379", "no DNS name or address"},
 		{"client remove root", "and no client"},
 		{"client env", "needs the cluster's secret"},
 		{"endpoints -o xml", "text, env or json"},

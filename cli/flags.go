@@ -56,6 +56,7 @@ func (a *app) fleetFlags() []cli.Flag {
 		a.stringFlag(&a.options.Auth, "auth", "yes", "`yes|no`: switch auth on in a cluster that the secret founds; no keeps mutual TLS alone"),
 		a.durationFlag(&o.Compaction, "auto-compaction", 0, "how long etcd keeps old revisions, unless its own settings say; setup sets an hour"),
 		a.stringFlag(&o.TLSDir, "tls-dir", "", "`directory` for the certificates from the secret (default: /var/lib/elastic-etcd/tls for a unit, else DATA-DIR.tls)"),
+		a.stringFlag(&o.CertNames, "cert-names", "", "`list` of more DNS names and addresses for the member's certificate, comma-separated, such as a load balancer's"),
 		a.boolFlag(&o.CloseHTTP, "close-http", false, "end a move from http: applications need it no longer"),
 		a.durationFlag(&o.CertLifetime, "cert-lifetime", 365*24*time.Hour, "how long these certificates are valid; they are renewed after half of it"),
 	)

@@ -137,12 +137,12 @@ func (s *readmeSite) startPatroni(m *machine.Machine, printed string) (p *cluste
 	lab := cluster.New(s.T)
 	lab.PatroniWrapper = m.InNetwork()
 	p = lab.StartPatroniWith("", func(dir string) string {
-		for _, file := range strings.Fields(m.Run("ls", "/root/patroni")) {
-			if err := os.WriteFile(filepath.Join(dir, file), []byte(m.Run("cat", "/root/patroni/"+file)), 0o600); err != nil {
+		for _, file := range strings.Fields(m.Run("ls", "/etc/patroni/etcd")) {
+			if err := os.WriteFile(filepath.Join(dir, file), []byte(m.Run("cat", "/etc/patroni/etcd/"+file)), 0o600); err != nil {
 				s.Fatal(err)
 			}
 		}
-		return strings.ReplaceAll(lines, "/root/patroni", dir)
+		return strings.ReplaceAll(lines, "/etc/patroni/etcd", dir)
 	})
 	s.wantLeader(p, m)
 	return p

@@ -43,6 +43,8 @@ type Host struct {
 	Names    []string        // of the member: its address first, then other addresses and DNS names
 	Owner    account.Account // etcd's user, who gets the member's key
 	Lifetime time.Duration
+	// HostNames are what the host calls itself at the moment. The member's certificate has them too.
+	HostNames []string
 	// Signer is the CA to sign with. If nil, the CA of the present certificate goes on, or else the
 	// first: a change of the signer needs the consent of all members.
 	Signer *secret.CA
@@ -90,7 +92,7 @@ type identity struct {
 
 func (h Host) identities() []identity {
 	return []identity{
-		{MemberFile, MemberKeyFile, secret.Member(h.Names...).After(h.former()), h.Names, &h.Owner},
+		{MemberFile, MemberKeyFile, secret.Member(h.memberNames()...).After(h.former()), h.Names, &h.Owner},
 		{AdminFile, AdminKeyFile, secret.Admin(), nil, nil},
 	}
 }
@@ -139,6 +141,8 @@ func (h Host) outdated(id identity, key *ecdsa.PrivateKey, signer *secret.CA, no
 		return "it does not name " + id.names[lacks]
 	case len(id.names) > 0 && addressIn(cert) != id.names[0]:
 		return "this host's address is now " + id.names[0]
+	case id.certFile == MemberFile && h.missingHostName(cert) != "":
+		return "it does not name " + h.missingHostName(cert)
 	}
 	return h.clock(now).whyRenew(h.Dir.validity(id.certFile), h.Lifetime)
 }

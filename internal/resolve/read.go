@@ -70,7 +70,7 @@ func read(ctx context.Context, in Input, purpose Purpose) (f facts, err error) {
 func (f facts) inheritsSettings() bool { return f.Unit.Name == "" && len(f.etcd.Flags()) == 0 }
 
 func checkFleet(o settings.Options) error {
-	for flag, value := range map[string]string{"hosts": o.Fleet.Hosts, "address": o.Fleet.Address, "tls-dir": o.Fleet.TLSDir} {
+	for flag, value := range map[string]string{"hosts": o.Fleet.Hosts, "address": o.Fleet.Address, "tls-dir": o.Fleet.TLSDir, "cert-names": o.Fleet.CertNames} {
 		if secret.Resembles(value) {
 			return exit.Usagef("--%s has a secret as its value: give its file as --secret-file", flag).About(flag)
 		}
@@ -81,7 +81,8 @@ func checkFleet(o settings.Options) error {
 	case o.Fleet.CertLifetime < minLifetime:
 		return exit.Usagef("--cert-lifetime=%s is shorter than %s", o.Fleet.CertLifetime, minLifetime).About("cert-lifetime")
 	}
-	return nil
+	_, err := parseCertNames(o.Fleet.CertNames)
+	return err
 }
 
 // withNetwork adds the addresses of this host, and those of the names in the settings.

@@ -63,7 +63,7 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 		return s, exit.Usagef("--secret-file: %w", err).About("secret-file")
 	}
 	if c.self.certs != "" {
-		certs := &hostcerts.Host{Dir: c.self.certs, CAs: c.secret.CAs, Names: c.certNames(s), Owner: c.keyOwner(s), Lifetime: c.options.Fleet.CertLifetime}
+		certs := &hostcerts.Host{Dir: c.self.certs, CAs: c.secret.CAs, Names: c.certNames(s), HostNames: c.machine.HostNames(), Owner: c.keyOwner(s), Lifetime: c.options.Fleet.CertLifetime}
 		if err := certs.CheckSecret(); err != nil && datadir.HasData(s.Policy.DataDir, s.Policy.WALDir) {
 			return s, exit.Refused(fmt.Errorf("%s: %w: put this cluster's secret there, during a rotation together with the new one; to replace a lost secret on all hosts at once, remove %s", c.secret.Name, err, format.ShellWord(string(certs.Dir)))).About("secret-file")
 		}
@@ -135,8 +135,9 @@ func (c completed) certNames(s settings.Settings) []string {
 	for _, ip := range append(c.machine.Addrs(), netip.MustParseAddr("127.0.0.1"), netip.IPv6Loopback()) {
 		names = append(names, ip.String())
 	}
+	given, _ := parseCertNames(c.options.Fleet.CertNames) // checkFleet has rejected a wrong one
 	var distinct []string
-	for _, name := range append(names, "localhost") {
+	for _, name := range slices.Concat(names, []string{"localhost"}, given) {
 		if !slices.Contains(distinct, name) {
 			distinct = append(distinct, name)
 		}

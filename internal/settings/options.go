@@ -73,7 +73,7 @@ type FleetOptions struct {
 	SecretFile, Address, Hosts string
 	New                        bool
 	CloseHTTP                  bool
-	TLSDir                     string
+	TLSDir, CertNames          string
 	CertLifetime, Compaction   time.Duration
 	// Draft stands for the content of SecretFile while setup has not installed that file.
 	Draft *secret.Source
