@@ -41,6 +41,9 @@ func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err e
 	}
 	former := formerClusters(h, snap) // before the data is archived
 	warnOfLostV2(h, snap)
+	if text := h.Settings.Next.Quota().Warning("the snapshot", snap.Size); text != "" {
+		h.Reporter.Log.Warn(text)
+	}
 	r.warnOfAuth(h)
 	if plan, err = h.Run(ctx, joiner.RunRestore); err != nil || plan.Step != joiner.StepEmit {
 		return plan, err
