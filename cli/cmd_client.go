@@ -58,7 +58,10 @@ func (cmd *clientCmd) addCommand() *cli.Command {
 		Usage:     "make a login and a certificate, and print how to use them",
 		UsageText: "elastic-etcd client add NAME --prefix PREFIX --out DIR [options] " + help.GlobalOptions,
 		Description: `It writes ca.pem, client.pem, client-key.pem and password, and prints the lines for Patroni
-and for etcdctl. The certificate is valid for ten years. Run again, it prints the same lines.
+and for etcdctl. The certificate is valid for ten years. Run again, it changes nothing.
+
+For an application that has no setting for a password, --no-password writes the name into the
+certificate as its common name, which etcd takes for the login.
 
 EXAMPLE:
    elastic-etcd client add patroni --prefix /service/ --out /etc/patroni/etcd`,
