@@ -85,7 +85,8 @@ ETCD_INITIAL_CLUSTER_STATE=new
 	// A machine has no firewall, may lack controllers, and its root is an overlay already.
 	m.Write("/etc/docker/daemon.json", `{"bridge": "none", "iptables": false, "ip-forward": false, "storage-driver": "vfs"}`, 0o644)
 	m.Write("/etc/containers/storage.conf", "[storage]\ndriver = \"vfs\"\nrunroot = \"/run/containers/storage\"\ngraphroot = \"/var/lib/containers/storage\"\n", 0o644)
-	m.Write("/etc/containers/containers.conf", "[containers]\npids_limit = 0\n", 0o644)
+	// Podman takes Docker's runc, because crun raises a limit of locked memory, which a machine may not.
+	m.Write("/etc/containers/containers.conf", "[containers]\npids_limit = 0\n[engine]\nruntime = \"runc\"\n", 0o644)
 	m.Copy(f.etcd, "/root/image/etcd")
 	m.Boot()
 	m.Shell("mkdir -p /srv/etcd\nsystemctl start docker.socket elastic-etcd-hold\ntar -C /root/image -c . | systemd-run --pipe --quiet /usr/bin/" + engine + " import - " + image)
