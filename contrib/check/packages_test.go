@@ -297,6 +297,13 @@ func gone(t *testing.T, root string, before []string) {
 func TestDeb(t *testing.T) {
 	need(t, "dpkg", "dpkg")
 	root := newRoot(t)
+	for _, program := range []string{"/bin/rm", "/bin/rmdir"} { // for the purge
+		b, err := os.ReadFile(program)
+		if err != nil {
+			t.Fatal(err)
+		}
+		write(t, root+program, 0o755, string(b))
+	}
 	write(t, root+"/var/lib/dpkg/status", 0o644, "")
 	write(t, root+"/var/lib/dpkg/info/format", 0o644, "1\n")
 	for _, dir := range []string{"/var/lib/dpkg/updates", "/var/log"} {
