@@ -3,6 +3,7 @@ package resolve
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net/netip"
 	"slices"
 
@@ -19,6 +20,7 @@ type past struct {
 	entry    address.Host    // the member's peer URL in its data
 	resolved address.Host    // entry with the addresses of its name, and with its name in the list
 	others   []joiner.Member // the other members in its data
+	peers    []address.Host  // their hosts, if this one lacks its address and so needs a route to them
 	move     laststart.Move
 	// signed is the first address in the member's certificate. A host without data has one after an
 	// earlier attempt.
@@ -72,6 +74,9 @@ func (f facts) place() place {
 		return p
 	}
 	ip, err := f.machine.Own(selector, f.destinations(), f.past.signed)
+	if cutOff := len(f.past.peers) > 0 && !slices.ContainsFunc(f.past.peers, f.hasRouteTo); err == nil && p.missing && cutOff {
+		err = fmt.Errorf("%w with a route to the other members, or DNS does not know them", address.ErrNone)
+	}
 	switch {
 	case err == nil:
 		p.address = ip
@@ -129,25 +134,22 @@ func (f facts) destinations() []address.Host {
 	if f.past.entry.Host == "" {
 		return all
 	}
-	var others []address.Host
-	for _, m := range f.past.others {
-		others = append(others, parseURLs(m.PeerURLs)...)
-	}
-	for i, h := range others {
-		if j := slices.IndexFunc(all, h.SamePlace); j >= 0 { // there a name has its addresses
-			others[i] = all[j]
-		}
-	}
-	for _, h := range all {
-		if len(h.Addrs) > 0 && f.hasRouteTo(h.Addrs[0]) {
-			others = append(others, h)
-		}
-	}
-	return others
+	return append(slices.DeleteFunc(all, func(h address.Host) bool { return !f.hasRouteTo(h) }), f.past.peers...)
 }
 
-func (f facts) hasRouteTo(ip netip.Addr) bool {
-	_, routed := f.machine.Source(ip)
+// peersOf returns the hosts of the members' peer URLs.
+func peersOf(members []joiner.Member) (all []address.Host) {
+	for _, m := range members {
+		all = append(all, parseURLs(m.PeerURLs)...)
+	}
+	return all
+}
+
+func (f facts) hasRouteTo(h address.Host) bool {
+	if len(h.Addrs) == 0 {
+		return false
+	}
+	_, routed := f.machine.Source(h.Addrs[0])
 	return routed
 }
 

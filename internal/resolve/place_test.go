@@ -23,7 +23,7 @@ func memberAt(host string, subnets ...string) facts {
 		entry:  parseURLs([]string{"https://" + host + ":2380"})[0],
 		others: []joiner.Member{{PeerURLs: []string{"https://10.0.0.2:2380"}}},
 	}}
-	f.past.resolved = f.past.entry
+	f.past.resolved, f.past.peers = f.past.entry, peersOf(f.past.others)
 	locals := []address.Local{{Interface: "docker0", Prefix: netip.MustParsePrefix("172.17.0.1/16")}}
 	for i, subnet := range subnets {
 		locals = append(locals, address.Local{Interface: "eth" + strings.Repeat("1", i), Prefix: netip.MustParsePrefix(subnet)})
@@ -87,6 +87,15 @@ func TestNeverMissing(t *testing.T) {
 		if p := f.place(); p.address != f.past.signed || p.missing || f.entry(p.address).Host != want {
 			t.Errorf("%s: %+v as %+v", want, p, f.entry(p.address))
 		}
+	}
+}
+
+// TestStaysWhileDNSIsDown: at a second interface, a member that cannot find the others is of no use.
+func TestStaysWhileDNSIsDown(t *testing.T) {
+	f := memberAt("10.0.0.1", "192.168.1.1/24")
+	f.past.peers = parseURLs([]string{"https://db2:2380"})
+	if p := f.place(); p.address.IsValid() || !p.missing || p.err == nil {
+		t.Errorf("%+v", p)
 	}
 }
 

@@ -107,6 +107,9 @@ func (f facts) withNetwork(ctx context.Context) (_ facts, err error) {
 	} else if f.past.byName() {
 		f.past.resolved = f.lookUp(ctx, []address.Host{f.past.entry})[0]
 	}
+	if !f.machine.Has(f.formerAddress()) {
+		f.past.peers = f.lookUp(ctx, peersOf(f.past.others))
+	}
 	if len(f.known)+len(f.explicit) == 0 {
 		f.services = slices.DeleteFunc(f.hostsOf(ctx, o.Sources.Endpoints+","+o.Sources.DiscoveryURL+","+o.Sources.V3Endpoints), func(h address.Host) bool {
 			return len(h.Addrs) > 0 && h.Addrs[0].IsLoopback() // a service on this host does not show the way to the members
