@@ -209,8 +209,8 @@ func (cmd *clientCmd) removeCommand() *cli.Command {
 		Name:      "remove",
 		Usage:     "delete the user and the role of a client",
 		UsageText: "elastic-etcd client remove NAME [options] " + help.GlobalOptions,
-		Description: `Its keys stay. Its certificate stays valid until the secret is rotated, but has no rights
-without a login.
+		Description: `Its keys stay. Its open watches go on until each member has restarted. Its certificate gives no
+right to any key, but can grant leases and so fill the database, until the secret is rotated.
 
 EXAMPLE:
    elastic-etcd client remove patroni`,
@@ -230,7 +230,7 @@ func (cmd *clientCmd) remove(ctx context.Context, c *cli.Command) error {
 			return err
 		}
 		h.Reporter.Log.Infof("client %s is removed, and its keys stay. Its certificate stays valid until the secret is rotated, but gives no right to any key while auth is on", name)
-		for _, warning := range cluster.Warnings(access.Auth{On: removal.Auth}) {
+		for _, warning := range append(access.AfterRemoval(), cluster.Warnings(access.Auth{On: removal.Auth})...) {
 			h.Reporter.Log.Warn(warning)
 		}
 		if cmd.common.format == "json" {

@@ -104,6 +104,9 @@ func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat,
 	if host.KnownStatus(h.Settings.Policy, o, s).Voters > 0 && !host.WaitingCannotHelp(h.Settings.Policy, o, s) { // a cluster was found
 		s = h.WithQuotas(ctx, s)
 		s.Auth = h.AuthState(ctx, o)
+		if warning := render.LoginsWarning(h.KeptLogins(ctx, s)); warning != "" {
+			h.Reporter.Log.Warn(warning)
+		}
 		if !cmd.canStop { // scripts repeat that
 			h.WarnOfOpenPorts(ctx, o)
 		}

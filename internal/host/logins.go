@@ -1,0 +1,32 @@
+package host
+
+import (
+	"context"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// loginCounter is the part of the members' API that only status needs.
+type loginCounter interface {
+	Logins(ctx context.Context, members []joiner.Member) []joiner.LoginCount
+}
+
+var _ loginCounter = (*etcdapi.API)(nil)
+
+// KeptLogins estimates the memory for logins, by the settings of this host's etcd.
+func (h *Host) KeptLogins(ctx context.Context, s joiner.Status) joiner.KeptLogins {
+	etcd := h.Settings.EtcdConf
+	members, counts := h.API.(loginCounter)
+	if !counts || s.Auth != joiner.AuthOn || strings.HasPrefix(etcd.Get("auth-token"), "jwt") {
+		return joiner.KeptLogins{}
+	}
+	ttl := 365 * 24 * time.Hour // as a secret sets it. A host that is no member has no setting
+	if seconds, err := strconv.ParseUint(etcd.Get("auth-token-ttl"), 10, 32); err == nil {
+		ttl = time.Duration(seconds) * time.Second
+	}
+	return joiner.EstimateLogins(members.Logins(ctx, s.Cluster.Members), ttl)
+}

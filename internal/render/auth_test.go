@@ -1,0 +1,29 @@
+package render
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func TestAuthMetrics(t *testing.T) {
+	for _, c := range []struct {
+		state    joiner.AuthState
+		declined bool
+		want     string
+	}{{joiner.AuthOn, false, "1"}, {joiner.AuthOn, true, "1"}, {joiner.AuthOff, false, "0"}, {joiner.AuthDue, false, "0"}, {joiner.AuthOff, true, ""}, {"", false, ""}} {
+		text, err := MetricsText(AuthMetrics(c.state, c.declined))
+		if _, got, _ := strings.Cut(string(text), "\nelastic_etcd_auth_enabled "); err != nil || strings.TrimSpace(got) != c.want {
+			t.Errorf("%+v: %s, %v", c, text, err)
+		}
+	}
+}
+
+func TestLoginsWarning(t *testing.T) {
+	many := LoginsWarning(joiner.KeptLogins{TTL: time.Hour, Bytes: 1 << 27, BytesAtTTL: 1 << 33})
+	if few := LoginsWarning(joiner.KeptLogins{}); few != "" || !strings.Contains(many, "keeps each for 3600 seconds") {
+		t.Errorf("%q, %q", few, many)
+	}
+}
