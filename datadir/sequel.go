@@ -306,7 +306,7 @@ func (s *sequel) closing(state *jump.State, shift jump.Shift) jump.Closing {
 			mark = mark.After(joiner.ParseRecovered(earlier))
 		}
 	}
-	return jump.Closing{Value: mark.Value(), Delete: []string{joiner.IntentKey, joiner.PendingJoinKey}, Compact: shift.To, Alarms: alarms}
+	return jump.Closing{Value: mark.Value(), Delete: []string{joiner.IntentKey, joiner.PendingJoinKey, joiner.HoldKey}, Compact: shift.To, Alarms: alarms}
 }
 
 func (s *sequel) saveSnapshot() error {

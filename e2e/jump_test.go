@@ -34,6 +34,7 @@ func TestRecoverJumps(t *testing.T) {
 			h := hosts[0]
 			h.EnableAuth()
 			h.Put(joiner.IntentKey, "a hold")
+			h.Put(joiner.HoldKey, "a hold")
 			h.Put(joiner.PendingJoinKey, "a join")
 			h.Stop()
 			h.StartWith(s.told[h], "--backend-batch-interval=1h")
@@ -75,6 +76,7 @@ func TestRestoreJumps(t *testing.T) {
 			h := d.hosts[0]
 			h.EnableAuth()
 			h.Put(joiner.IntentKey, "a hold")
+			h.Put(joiner.HoldKey, "a hold")
 			d.counts(h, 5)
 			d.ok(d.lab.Elastic(d.save(h, d.snapshot, root...)...))
 			for range 2 {
@@ -303,7 +305,7 @@ func (s *site) wantAbove(h *cluster.Host, seen clientMemory) {
 
 func (s *site) wantNoIntent(h *cluster.Host) {
 	s.Helper()
-	for _, key := range []string{joiner.IntentKey, joiner.PendingJoinKey} {
+	for _, key := range []string{joiner.IntentKey, joiner.PendingJoinKey, joiner.HoldKey} {
 		if _, found, err := h.TryGet(s.Context(), key); found || err != nil {
 			s.Errorf("the key %s is still there, %v", key, err)
 		}
