@@ -5,6 +5,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -37,8 +38,29 @@ func (cmd *holdCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
+	if !cmd.release && cmd.isSwitchedOff(ctx) {
+		log, err := cmd.logger()
+		if err == nil {
+			log.Infof("%s stops, but neither the host nor etcd does: no hold is taken", generator.HoldUnit)
+		}
+		return err
+	}
 	return cmd.changeOwnMember(ctx, cmd.options.WithoutDeadAfter(), func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		p.Releases = cmd.release
 		return joiner.RunHold(ctx, p, w)
 	})
+}
+
+// isSwitchedOff reports whether this is the ExecStop= of the hold unit while etcd keeps running, as for
+// systemctl disable --now. Nothing would end that hold. If systemd does not say, a shutdown is assumed.
+func (cmd *holdCmd) isSwitchedOff(ctx context.Context) bool {
+	if cmd.env.Get("SERVICE_RESULT") == "" { // systemd sets it for the commands that stop a unit
+		return false
+	}
+	t, err := cmd.etcdUnit(ctx)
+	if err != nil {
+		return false
+	}
+	defer t.Close()
+	return generator.HoldStopsAlone(ctx, t.Name)
 }
