@@ -36,7 +36,9 @@ func returnToAddress(ctx context.Context, r *Run) error {
 
 func (r *Run) restart(ctx context.Context, o joiner.Observation) error {
 	p := r.Host.Settings.Policy
-	if status, _ := joiner.StatusOf(p, o); returnNeedsHold(o.Disk, status, p.PeerURLs) {
+	status, _ := joiner.StatusOf(p, o)
+	held := returnNeedsHold(o.Disk, status, p.PeerURLs)
+	if held {
 		plan, err := r.Host.Run(ctx, joiner.RunHold)
 		if err != nil {
 			return err
@@ -45,7 +47,15 @@ func (r *Run) restart(ctx context.Context, o joiner.Observation) error {
 			return exit.With(plan.Exit, errors.New(logging.WithHint(plan.Text, plan.Hint)))
 		}
 	}
-	return r.Restart(ctx)
+	err := r.Restart(ctx)
+	if err != nil && held { // only a restart would end the hold
+		_, failed := r.Host.Run(ctx, func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
+			p.Releases = true
+			return joiner.RunHold(ctx, p, w)
+		})
+		return errors.Join(err, failed)
+	}
+	return err
 }
 
 // returnNeedsHold reports whether the restart must wait for its turn. With one or two voters no hold can
