@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// renewEvery is the pause between two renewals of the hold. They write nothing to the log.
+// renewEvery is the pause between two renewals of the hold.
 const renewEvery = 2 * time.Second
 
 // carryOutDefrag defragments under the hold, and then releases it. etcd goes on if this run is
@@ -24,7 +24,7 @@ func (r *Run) carryOutDefrag(ctx context.Context, p joiner.Policy, plan joiner.P
 	h, m, began := r.Host, *plan.Member, time.Now()
 	s, _ := joiner.StatusOf(p, h.Last)
 	h.Report(plan)
-	err := defragmentHeld(ctx, h, plan, s.Voters == 1)
+	err := r.defragmentHeld(ctx, plan, s.Voters == 1)
 	took := time.Since(began).Round(time.Millisecond)
 	h.Reporter.History.Ended(err)
 	if ctx.Err() != nil {
@@ -35,6 +35,8 @@ func (r *Run) carryOutDefrag(ctx context.Context, p joiner.Policy, plan joiner.P
 	switch shrunk := 0 < after && after < before; {
 	case errors.Is(err, etcdapi.ErrNotBegun):
 		return exit.NotNow(err)
+	case errors.Is(err, errHangs):
+		return exit.Refused(err)
 	case err != nil && !shrunk: // else only the answer was lost
 		return err
 	case after == 0:
@@ -45,14 +47,20 @@ func (r *Run) carryOutDefrag(ctx context.Context, p joiner.Policy, plan joiner.P
 	return nil
 }
 
-// defragmentHeld returns when the member serves again or has ended, however the call ends. The only
-// voter has no other member to lead, nor to renew the hold.
-func defragmentHeld(ctx context.Context, h *host.Host, plan joiner.Plan, alone bool) error {
-	call := h.API.Defragment
-	if !alone {
-		call = h.API.DefragmentFollower
-		defer keepHold(ctx, h, plan.Cluster, *plan.Intent)()
+// defragmentHeld returns when the member serves again, has ended or hangs, however the call ends. The
+// only voter has no other member to lead, nor to renew the hold.
+func (r *Run) defragmentHeld(ctx context.Context, plan joiner.Plan, alone bool) error {
+	h := r.Host
+	call := h.API.DefragmentFollower
+	if alone {
+		call = h.API.Defragment
 	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer cancel(nil)
+	watcher.Go(func() { cancel(r.watchTurn(ctx, plan, alone)) })
+
 	err := call(ctx, plan.Cluster, *plan.Member)
 	if errors.Is(err, etcdapi.ErrNotBegun) {
 		return err
@@ -60,27 +68,63 @@ func defragmentHeld(ctx context.Context, h *host.Host, plan joiner.Plan, alone b
 	if err != nil && ctx.Err() == nil {
 		h.Reporter.Log.Warnf("%v: etcd may still be at work, so the hold stays until the member serves again", err)
 	}
-	for h.API.Serves(ctx, plan.Cluster, *plan.Member) != nil && pause.For(ctx, host.RetryPause) {
-		if disk, unread := h.ReadDisk(); unread == nil && !disk.Running {
-			return errors.New("etcd has ended during the defragmentation: its log says why")
+	for h.API.Serves(ctx, plan.Cluster, *plan.Member) != nil {
+		if !pause.For(ctx, host.RetryPause) {
+			return context.Cause(ctx)
 		}
 	}
 	return err
 }
 
-// keepHold renews the hold in the background, until stop is called.
-func keepHold(ctx context.Context, h *host.Host, cluster joiner.ID, hold joiner.Intent) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var keeper sync.WaitGroup
-	keeper.Go(func() {
-		failing := false
-		for pause.For(ctx, renewEvery) {
-			err := h.API.KeepIntent(ctx, cluster, &hold)
-			if err != nil && !failing && ctx.Err() == nil {
-				h.Reporter.Log.Warnf("%v: trying again", err)
-			}
-			failing = err != nil
+// watchTurn renews the hold for as long as the member lives, and returns why it is no use to wait any
+// longer. It has r and its host to itself, but for the API and the log.
+func (r *Run) watchTurn(ctx context.Context, plan joiner.Plan, alone bool) error {
+	h, hold := r.Host, *plan.Intent
+	keptUp, failing, was := time.Now(), false, joiner.TurnGoesOn
+	for pause.For(ctx, renewEvery) {
+		o, err := h.Observe(ctx)
+		if ctx.Err() != nil {
+			break
 		}
-	})
-	return func() { cancel(); keeper.Wait() }
+		turn := joiner.DecideTurn(o, plan.Cluster, plan.Member.ID)
+		switch {
+		case err == nil && !o.Disk.Running:
+			return errors.New("etcd has ended during the defragmentation: its log says why")
+		case turn == joiner.TurnIsLost:
+			return errHangs
+		case turn == joiner.TurnStalls && was != turn:
+			h.Reporter.Log.Warnf("the log of %s stands still: the hold ends in %s, unless it moves again", nameOf(*plan.Member), joiner.IntentTime)
+		case turn == joiner.TurnGoesOn && err == nil && !alone: // a host that cannot read its data dir has a bad disk
+			failed := h.API.KeepIntent(ctx, plan.Cluster, &hold)
+			if failed != nil && !failing && ctx.Err() == nil {
+				h.Reporter.Log.Warnf("%v: trying again", failed)
+			}
+			failing = failed != nil
+		}
+		was = turn
+		if time.Since(keptUp) >= timerPeriod {
+			r.keepUp(ctx, o, err)
+			keptUp = time.Now()
+		}
+	}
+	return ctx.Err()
+}
+
+var errHangs = errors.New("etcd hangs in its defragmentation, or its member was removed, so this host gives up its hold: check the disk, then restart etcd")
+
+// timerPeriod is how often the timer starts maintain.
+const timerPeriod = time.Minute
+
+// keepUp does the chores that cannot wait for the end of a long one, as the timer starts no other run
+// meanwhile. The next run fails if their failure lasts.
+func (r *Run) keepUp(ctx context.Context, o joiner.Observation, unobserved error) {
+	long := r.chore
+	defer func() { r.chore = long }()
+	r.look = func() (joiner.Observation, error) { return o, unobserved }
+	for _, c := range []chore{{"certificates", renewCertificates}, {"silence", recordSilence}} {
+		r.chore = c.name
+		if err := c.do(ctx, r); err != nil && ctx.Err() == nil {
+			r.Host.Reporter.Log.Warnf("%s: %v", c.name, err)
+		}
+	}
 }
