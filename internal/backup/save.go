@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"filippo.io/age"
@@ -32,6 +33,7 @@ type Store struct {
 	Keep       int             // how many snapshots of the cluster are kept
 	Recipients Recipients      // without any, the snapshot is plain
 	Meter      *progress.Meter // shows the progress of Save
+	DataDir    string          // of this host's etcd, which may share the disk
 
 	followsDir bool  // refuse to add a plain snapshot to encrypted ones
 	maxSize    int64 // in bytes; 0 means no limit
@@ -126,12 +128,12 @@ func (s Store) saveFrom(ctx context.Context, api snapshotSender, dir *snapshot.D
 	if s.maxSize > 0 && stream.Size > s.maxSize {
 		return saved, stream.Member, fmt.Errorf("the database has %s, which is above the limit of %s for a snapshot before a removal", format.Bytes(stream.Size), format.Bytes(s.maxSize))
 	}
-	f, err := dir.Create(stream.Size, s.spare*stream.Size)
+	f, err := dir.Create(stream.Size, s.roomForEtcd(stream.Size))
 	if err != nil {
 		return saved, 0, notSaved(err)
 	}
 	defer f.Drop()
-	key, err := receive(stream, f, to, s.Meter)
+	key, err := receive(stream, impatientWriter{f, hungAfter, stream.Close}, to, s.Meter)
 	if err != nil {
 		if exit.Temporary(err) {
 			return saved, 0, notSaved(err)
@@ -144,6 +146,41 @@ func (s Store) saveFrom(ctx context.Context, api snapshotSender, dir *snapshot.D
 	}
 	saved, err = keepSnapshot(dir, f, snapshot.Name{Cluster: cluster, Revision: found.Revision, Encrypted: key != nil}, found, s.Keep)
 	return saved, stream.Member, err
+}
+
+// roomForEtcd returns the disk space that a snapshot of this size must leave, in bytes. etcd ends on a
+// full disk, and needs room to grow and for a copy of its database, as when it is defragmented.
+func (s Store) roomForEtcd(size int64) int64 {
+	if sameDisk(s.Dir, s.DataDir) {
+		return max(s.spare, joinSize) * size
+	}
+	return s.spare * size
+}
+
+func sameDisk(a, b string) bool {
+	var one, other syscall.Stat_t
+	return syscall.Stat(a, &one) == nil && syscall.Stat(b, &other) == nil && one.Dev == other.Dev
+}
+
+// hungAfter is how long one write to the file may take.
+const hungAfter = 2 * time.Minute
+
+// impatientWriter calls giveUp while a write takes longer than limit. For as long as a member sends a
+// snapshot, it reuses no page of its database, and a defragmentation blocks all its clients. So a disk
+// that hangs here must not keep the request open.
+type impatientWriter struct {
+	io.Writer
+	limit  time.Duration
+	giveUp func()
+}
+
+func (w impatientWriter) Write(b []byte) (int, error) {
+	late := time.AfterFunc(w.limit, w.giveUp)
+	n, err := w.Writer.Write(b)
+	if inTime := late.Stop(); err == nil && !inTime {
+		err = fmt.Errorf("a write of the snapshot took longer than %s", w.limit)
+	}
+	return n, err
 }
 
 // receive writes the stream to f. If there are recipients, it encrypts, and returns the key of f.

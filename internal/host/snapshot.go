@@ -88,5 +88,6 @@ func (h *Host) SaveSnapshot(ctx context.Context, to backup.Store) (none backup.S
 		return none, err
 	}
 	h.warnOfV2(ctx, s.Cluster, o.Disk)
+	to.DataDir = h.Settings.Policy.DataDir
 	return to.Save(ctx, h.API, s, h.Reporter.Log)
 }
