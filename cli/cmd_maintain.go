@@ -23,6 +23,8 @@ type maintainCmd struct {
 	hashes  string
 	file    endpoints.File
 	defrag  defragOptions
+
+	assumeRoom bool
 }
 
 func maintainCommand(a *app) *cli.Command {
@@ -49,7 +51,8 @@ It restarts an etcd that had to start at another address, once its own is back.
 
 --nospace is for a cluster that takes no writes because a database has reached its quota. On
 any host that reaches the cluster, it drops all old revisions, defragments the members in turn,
-and clears the alarm NOSPACE.
+and clears the alarm NOSPACE. etcd before 3.4.35 and 3.5.17 crashes if its disk has no room for
+that, so only its own host defragments such a member: run it on each, or pass --assume-room.
 
 EXAMPLES:
    elastic-etcd maintain --dry-run
@@ -62,6 +65,7 @@ EXIT CODES:
 		Flags: append([]cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print what is due, and change nothing"},
 			&cli.BoolFlag{Name: "nospace", Destination: &cmd.noSpace, Usage: "free the space of a full cluster, and do nothing else"},
+			&cli.BoolFlag{Name: "assume-room", Destination: &cmd.assumeRoom, Usage: "with --nospace: the disks of the other members have room for a copy of the database"},
 			a.stringFlag(&cmd.hashes, "hashes", maintain.HashesDaily, "`when` to compare the hashes of the members: daily, now or no"),
 			a.stringFlag(&cmd.defrag.when, "defrag", "auto", "`when` to defragment this host's member: auto, now or no"),
 			a.stringFlag(&cmd.defrag.hours, "defrag-hours", "", "defragment only in this `window`, such as 22:30-04:00"),
@@ -82,6 +86,9 @@ func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	if cmd.noSpace {
 		return cmd.freeSpace(ctx, asJSON)
+	}
+	if cmd.assumeRoom {
+		return exit.Usagef("--assume-room needs --nospace")
 	}
 	defrag, err := cmd.defrag.read(cmd.env)
 	if err = cmp.Or(maintain.CheckHashes(cmd.hashes), err); err != nil {

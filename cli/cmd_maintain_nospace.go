@@ -19,7 +19,7 @@ func (cmd *maintainCmd) freeSpace(ctx context.Context, asJSON bool) error {
 		return err
 	}
 	run := maintain.Run{Host: h, DryRun: cmd.dryRun}
-	report, failed := run.NoSpace(ctx)
+	report, failed := run.NoSpace(ctx, cmd.assumeRoom)
 	if len(report.Done) == 0 && !asJSON && failed != nil {
 		return failed
 	}

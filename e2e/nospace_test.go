@@ -88,14 +88,15 @@ func TestNoSpace(t *testing.T) {
 
 			leader := fmt.Sprintf("(%q): ", s.lab.WaitLeader(hosts...).Name)
 			steps := []string{"compact to", "defragment", "defragment", "hand the leadership", leader, "clear the alarm"}
-			s.wantInOrder(run("maintain", "--nospace", "--dry-run"), 0, steps...)
+			rescue := []string{"maintain", "--nospace", "--assume-room"}
+			s.wantInOrder(run(append(rescue, "--dry-run")...), 0, steps...)
 			s.wantInOrder(s.from(h, "maintain", "--nospace"), 78, "auth")
 			s.wantFull(h)
 			if _, err := h.Client().Get(t.Context(), "kept", clientv3.WithRev(2)); err != nil {
 				t.Fatalf("the history after a dry run: %v", err)
 			}
 
-			s.wantInOrder(run("maintain", "--nospace"), 0, steps...)
+			s.wantInOrder(run(rescue...), 0, steps...)
 			s.wantInOrder(h.Elastic(append(root, "maintain", "--hashes=now")...), 0, "3 of 3 members") // at the revision of the compaction
 			for _, each := range hosts {
 				each.Put("after", strings.Repeat("x", 200_000))
@@ -122,7 +123,7 @@ func TestNoSpaceLiveKeys(t *testing.T) {
 	if _, err := h.Client().Delete(t.Context(), "/app/events/", clientv3.WithPrefix()); err != nil {
 		t.Fatal(err)
 	}
-	s.wantInOrder(s.from(h, "maintain", "--nospace"), 0, "clear the alarm")
+	s.wantInOrder(s.from(h, "maintain", "--nospace", "--assume-room"), 0, "clear the alarm")
 	h.Put("after", "the alarm")
 
 	s.overfills(h, oneKey)
@@ -151,7 +152,7 @@ func TestNoSpaceMemberDown(t *testing.T) {
 				s.lab.WaitHealthy(3, hosts...)
 				warning = "defrag-corrupts"
 			}
-			s.wantInOrder(s.from(h, "maintain", "--nospace"), 0, "clear the alarm", warning)
+			s.wantInOrder(s.from(h, "maintain", "--nospace", "--assume-room"), 0, "clear the alarm", warning)
 			h.Put("after", "the alarm")
 		})
 	}
@@ -170,8 +171,24 @@ func TestNoSpaceLearner(t *testing.T) {
 		return len(m.ClientURLs) > 0
 	})
 	s.overfills(h, oneKey)
-	s.wantInOrder(s.from(h, "maintain", "--nospace"), 78, "is a learner", "run elastic-etcd leave")
+	s.wantInOrder(s.from(h, "maintain", "--nospace", "--assume-room"), 78, "is a learner", "run elastic-etcd leave")
 	s.wantInOrder(learner.Elastic("leave"), 0)
-	s.wantInOrder(s.from(h, "maintain", "--nospace"), 0, "clear the alarm")
+	s.wantInOrder(s.from(h, "maintain", "--nospace", "--assume-room"), 0, "clear the alarm")
 	h.Put("after", "the alarm")
+}
+
+// TestNoSpaceHostByHost follows the advice for Debian's etcd, which crashes if a defragmentation fills
+// its disk: each host checks its own disk, and the last one clears the alarm.
+func TestNoSpaceHostByHost(t *testing.T) {
+	s, hosts := smallCluster(t, 3, debian)
+	s.overfills(hosts[0], oneKey)
+	s.wantInOrder(s.from(hosts[0], "maintain", "--nospace"), 78, "on each of these hosts")
+	for i, h := range hosts[:2] {
+		s.wantInOrder(h.Elastic("maintain", "--nospace", "-endpoints="+h.ClientURL()), 78, "done: defragment", "still to defragment", hosts[i+1].Name)
+		if size := dbSize(t, hosts[i+1]); size < 1_000_000 {
+			t.Fatalf("%s has defragmented another member, to %d bytes", h.Name, size)
+		}
+	}
+	s.wantInOrder(hosts[2].Elastic("maintain", "--nospace", "-endpoints="+hosts[2].ClientURL()), 0, "clear the alarm")
+	hosts[0].Put("after", "the alarm")
 }

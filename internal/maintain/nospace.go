@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"syscall"
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
@@ -23,10 +25,11 @@ const (
 )
 
 // NoSpace makes a full cluster take writes again. It is no chore: it drops the history that watchers
-// may need, and under the alarm it cannot take the hold. So a human starts it.
-func (r *Run) NoSpace(ctx context.Context) (Report, error) {
+// may need, and under the alarm it cannot take the hold. So a human starts it. With assumeRoom, that
+// human has checked the disks of the other hosts.
+func (r *Run) NoSpace(ctx context.Context, assumeRoom bool) (Report, error) {
 	r.report, r.chore = Report{DryRun: r.DryRun, Done: []Deed{}}, "nospace"
-	err := r.freeSpace(ctx)
+	err := r.freeSpace(ctx, assumeRoom)
 	switch _, classified := errors.AsType[*exit.Error](err); {
 	case err == nil || classified:
 	case etcdapi.IsDenied(err):
@@ -37,7 +40,7 @@ func (r *Run) NoSpace(ctx context.Context) (Report, error) {
 	return r.report, err
 }
 
-func (r *Run) freeSpace(ctx context.Context) error {
+func (r *Run) freeSpace(ctx context.Context, assumeRoom bool) error {
 	s, err := r.statusWithQuotas(ctx)
 	if err != nil {
 		return err
@@ -54,15 +57,62 @@ func (r *Run) freeSpace(ctx context.Context) error {
 	for _, warning := range plan.warnings {
 		log.Warn(warning)
 	}
+	room, err := r.readDisks(s, assumeRoom)
+	if err != nil {
+		return err
+	}
+	if err := room.lacks(0, "a compaction"); err != nil {
+		return err
+	}
 	if err := r.compactAll(ctx, s.Cluster.ID, plan.turns); err != nil {
 		return err
 	}
-	for i, m := range plan.turns {
-		if s, err = r.takeTurn(ctx, s, m, fmt.Sprintf("%d of %d", i+1, len(plan.turns))); err != nil {
+	if s, err = r.statusOf(ctx, s.Cluster.ID); err != nil { // less is in use by now
+		return err
+	}
+	var last joiner.Member
+	turns := slices.DeleteFunc(plan.turns, func(m joiner.Member) bool { return !room.mayDefragment(m) })
+	for i, m := range turns {
+		if err := r.checkRoom(s, m); err != nil {
 			return err
 		}
+		if s, err = r.takeTurn(ctx, s, m, fmt.Sprintf("%d of %d", i+1, len(turns))); err != nil {
+			return err
+		}
+		last = memberIn(s.Cluster, m.ID)
+	}
+	if percent, _ := last.Details.QuotaPercent(); percent >= fullPercent && !r.DryRun { // no other turn would help
+		return exit.Refused(r.stillFull(ctx, s.Cluster.ID, []joiner.Member{last}))
+	}
+	if err := room.leftToTheirHosts(s.Cluster, last.Details.DBSize); err != nil {
+		return err
 	}
 	return r.clearAlarm(ctx, s)
+}
+
+// readDisks measures the disk of this host's member, if it has one.
+func (r *Run) readDisks(s joiner.Status, assumeRoom bool) (disks, error) {
+	o := r.Host.Last
+	if s.Data != joiner.OwnMember || !o.Disk.Running {
+		return disks{assumed: assumeRoom}, nil
+	}
+	o, err := measured{r.Host}.withFreeSpace(o)
+	return disks{own: s.Self, free: o.Disk.Free, assumed: assumeRoom}, err
+}
+
+// checkRoom refuses the turn of this host's member on a full disk. A dry run has not compacted, so
+// it cannot know the size of the copy, and only warns.
+func (r *Run) checkRoom(s joiner.Status, m joiner.Member) error {
+	room, err := r.readDisks(s, false)
+	if err != nil || m.ID != room.own {
+		return err
+	}
+	err = room.lacksCopy(s.Cluster)
+	if err != nil && r.DryRun {
+		r.Host.Reporter.Log.Warnf("unless the compaction frees enough: %v", err)
+		return nil
+	}
+	return err
 }
 
 // statusWithQuotas observes anew, and fails without a quorum.
@@ -119,7 +169,10 @@ func (r *Run) takeTurn(ctx context.Context, s joiner.Status, m joiner.Member, tu
 		return s, nil
 	}
 	r.Host.Reporter.Log.Infof("defragmenting %s, %s: %s", nameOf(m), turn, fillOf(m))
-	if err := r.Host.API.Defragment(ctx, s.Cluster.ID, m); err != nil {
+	switch err := r.Host.API.Defragment(ctx, s.Cluster.ID, m); {
+	case err != nil && strings.Contains(err.Error(), syscall.ENOSPC.Error()): // etcd sends only the text
+		return s, exit.Refused(diskFull(m, err))
+	case err != nil:
 		return s, err
 	}
 	after, err := r.awaitServing(ctx, s.Cluster.ID, m)
@@ -144,6 +197,11 @@ func (r *Run) awaitServing(ctx context.Context, cluster joiner.ID, m joiner.Memb
 			return joiner.Status{}, fmt.Errorf("%s does not serve after its defragmentation: %w", nameOf(m), err)
 		}
 	}
+	return r.statusOf(ctx, cluster)
+}
+
+// statusOf is statusWithQuotas, and refuses if another cluster answers.
+func (r *Run) statusOf(ctx context.Context, cluster joiner.ID) (joiner.Status, error) {
 	s, err := r.statusWithQuotas(ctx)
 	if err == nil && s.Cluster.ID != cluster {
 		return joiner.Status{}, exit.Refused(fmt.Errorf("cluster %s answers in place of %s", s.Cluster.ID, cluster))

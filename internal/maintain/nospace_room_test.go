@@ -1,0 +1,36 @@
+package maintain
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// TestDisks: member 1 runs on this host and is defragmented, and member 2 has a disk that is unknown.
+func TestDisks(t *testing.T) {
+	const mb = 1_000_000
+	for name, c := range map[string]struct {
+		disks disks
+		other joiner.Details
+		want  string
+	}{
+		"it would crash":          {disks{own: 1, free: 99 * mb}, joiner.Details{Version: "3.5.16", DBSize: 95 * mb, DBQuota: 100 * mb}, "<nil> still to defragment: member 2"},
+		"so would 3.4":            {disks{own: 1, free: 99 * mb}, joiner.Details{Version: "3.4.34", DBSize: 95 * mb, DBQuota: 100 * mb}, "<nil> still to defragment: member 2"},
+		"it would survive":        {disks{own: 1, free: 99 * mb}, joiner.Details{Version: "3.5.17", DBSize: 95 * mb, DBQuota: 100 * mb}, "<nil> <nil>"},
+		"the operator has looked": {disks{assumed: true}, joiner.Details{Version: "3.5.16", DBSize: 95 * mb, DBQuota: 100 * mb}, "<nil> <nil>"},
+		"its host has done it":    {disks{own: 1, free: 99 * mb}, joiner.Details{Version: "3.5.16", DBSize: 11 * mb, DBQuota: 100 * mb}, "<nil> <nil>"},
+		"no quota, and large":     {disks{own: 1, free: 99 * mb}, joiner.Details{Version: "3.5.16", DBSize: 95 * mb}, "<nil> still to defragment: member 2"},
+		"no quota, and small":     {disks{own: 1, free: 99 * mb}, joiner.Details{Version: "3.5.16", DBSize: 11 * mb}, "<nil> <nil>"},
+		"this disk is full":       {disks{own: 1, free: 13 * mb}, joiner.Details{}, "the disk of this host's member has 13"},
+	} {
+		cluster := joiner.Cluster{Members: []joiner.Member{
+			{ID: 1, Details: joiner.Details{Version: "3.5.16", DBSize: 10 * mb, DBQuota: 100 * mb}},
+			{ID: 2, Details: c.other},
+		}}
+		if got := fmt.Sprintln(c.disks.lacksCopy(cluster), c.disks.leftToTheirHosts(cluster, 10*mb)); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: got %swant %s", name, got, c.want)
+		}
+	}
+}
