@@ -34,6 +34,7 @@ type readmeSite struct {
 func TestSystemdReadme(t *testing.T) {
 	s := &readmeSite{fleet: newDebianSite(t), byName: true}
 	hosts := s.found()
+	s.sh(hosts[0], "grep -rh CERT_NAMES /etc/elastic-etcd", "0", "lb.example")
 	printed := s.follow(hosts[0], "README.md", "Give an application")
 	_, etcdctl, _ := strings.Cut(printed, "# For etcdctl:\n")
 	s.sh(hosts[0], `eval "$(elastic-etcd client env)"; etcdctl put /service/city Heidelberg`, "0")
@@ -84,7 +85,7 @@ func (s *readmeSite) later() string { return strings.Replace(s.setup, " --new", 
 // found types the line on three hosts at once, and logs how long the cluster takes.
 func (s *readmeSite) found() []*machine.Machine {
 	hosts := []*machine.Machine{s.newHost(), s.newHost(), s.newHost()}
-	s.setup = strings.ReplaceAll(page.After(s, "README.md", "Run this line on each").Commands[0], "10.0.0.", "10.99.0.") + " --dead-after " + shortWait.String()
+	s.setup = strings.ReplaceAll(page.After(s, "README.md", "Run this line on each").Commands[0], "10.0.0.", "10.99.0.") + " --cert-names lb.example --dead-after " + shortWait.String()
 	if s.byName {
 		s.setup = strings.ReplaceAll(s.setup, "10.99.0.", "m")
 	}
