@@ -23,7 +23,7 @@ func BenchmarkDefrag(b *testing.B) {
 		h.Launch(asOperators, slices.Concat(h.MachineFlags(), h.IdentityFlags(), []string{"--initial-cluster=" + cluster.InitialCluster(hosts...)})...)
 	}
 	lab.WaitHealthy(3, hosts...)
-	fillWithSmallValues(b, hosts[0], 250e6)
+	fillDatabase(b, hosts[0], 1000, 250e6)
 	tool := etcdctl(b)
 	timers := func() {
 		var runs []*cluster.Running
@@ -46,9 +46,9 @@ func BenchmarkDefrag(b *testing.B) {
 		})
 }
 
-// fillWithSmallValues writes values of 1 kB until this many bytes of the database are in use.
-func fillWithSmallValues(b *testing.B, h *cluster.Host, inUse int64) {
-	c, value := h.Client(), strings.Repeat("x", 1000)
+// fillDatabase writes values of one size until this many bytes of the database are in use.
+func fillDatabase(b testing.TB, h *cluster.Host, valueSize int, inUse int64) {
+	c, value := h.Client(), strings.Repeat("x", valueSize)
 	for n := 0; ; n++ {
 		puts := make([]clientv3.Op, 128) // the most that etcd takes
 		for i := range puts {

@@ -2,11 +2,19 @@ package e2e
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
 )
 
 // TestHashes alters one value in the database of a member.
@@ -17,11 +25,13 @@ func TestHashes(t *testing.T) {
 	h.Put("account", "balance=100")
 	s.wantInOrder(h.Elastic("maintain", "--dry-run"), 0, "would compare")
 	s.wantInOrder(h.Elastic("maintain"), 0, "3 of 3 members", "equal")
-	s.wantInOrder(h.Elastic("maintain"), 0, "nothing to do")
+	for _, each := range hosts {
+		s.wantInOrder(each.Elastic("maintain"), 0, "nothing to do")
+	}
 
 	odd.Stop()
 	s.lab.WaitLeader(hosts[:2]...)
-	s.wantInOrder(h.Elastic("maintain", "--hashes=now"), 0, "2 of 3 members", "equal")
+	s.wantInOrder(h.Elastic("maintain", "--hashes=now"), 75, "not compared", odd.Name)
 	alter := func(from, to string) {
 		file := filepath.Join(odd.DataDir, "member/snap/db")
 		db, err := os.ReadFile(file)
@@ -36,18 +46,76 @@ func TestHashes(t *testing.T) {
 	}
 	alter("balance=100", "balance=900")
 	s.wantInOrder(h.Elastic("maintain", "--hashes=now"), 78, named)
-	s.wantInOrder(h.Elastic("maintain"), 78, named)
-	s.wantInOrder(h.Elastic("metrics"), 0, "elastic_etcd_hash_differs{", fmt.Sprintf("name=%q} 1\n", odd.Name))
+	for _, each := range hosts {
+		s.wantInOrder(each.Elastic("metrics"), 0, "elastic_etcd_hash_differs{", fmt.Sprintf("name=%q} 1\n", odd.Name))
+		s.wantInOrder(each.Elastic("maintain"), 78, named)
+	}
 
 	odd.Stop()
 	s.lab.WaitLeader(hosts[:2]...)
 	s.wantInOrder(h.Elastic("maintain", "--hashes=now"), 78, named)
 	alter("balance=900", "balance=100")
 	s.wantInOrder(h.Elastic("maintain", "--hashes=now"), 0, "3 of 3 members", "equal")
-	if r := h.Elastic("metrics"); strings.Contains(r.Stdout, "hash_differs") || !strings.Contains(r.Stdout, "hashes_timestamp") {
+	if r := odd.Elastic("metrics"); strings.Contains(r.Stdout, "hash_differs") || !strings.Contains(r.Stdout, "hashes_timestamp") {
 		t.Errorf("the metrics after the repair: %s", r)
 	}
 
 	s.raises(h, h.Members()[0].ID) // --nospace advises the comparison under this alarm
 	s.wantInOrder(h.Elastic("maintain", "--hashes=now"), 0, "3 of 3 members")
+}
+
+// TestHashesLackedWrite: with etcd#18667, the member that serves a transaction drops its write if it
+// also reads a compacted revision. That member has applied the whole log, and is one revision short.
+func TestHashesLackedWrite(t *testing.T) {
+	s, hosts := smallCluster(t, 3, "3.6")
+	odd := without(hosts, s.lab.WaitLeader(hosts...))[0]
+	odd.Put("key", "a")
+	odd.Put("key", "b")
+	c, now := odd.Client(), odd.Revision()
+	if _, err := c.Compact(t.Context(), now); err != nil {
+		t.Fatal(err)
+	}
+	_, _ = c.Txn(t.Context()).Then(clientv3.OpPut("key", "refused"), clientv3.OpGet("key", clientv3.WithRev(now-1))).Commit() // it fails at this member
+	if odd.Get("key") == without(hosts, odd)[0].Get("key") {
+		t.Skip("a member that lacks a write is NOT TESTED: this etcd does not have the defect")
+	}
+	s.wantInOrder(odd.Elastic("maintain"), 78, fmt.Sprintf("(%q) differs from", odd.Name))
+}
+
+// TestHashesAfterCompaction compares under writes and compactions, and then a cluster that takes no writes
+// since its last compaction, with a restarted member.
+func TestHashesAfterCompaction(t *testing.T) {
+	s, hosts := smallCluster(t, 3, etcds.Some(t.Name(), etcds.Since("3.5")...)[0])
+	h, c := hosts[0], hosts[0].Client()
+	ctx, stop := context.WithCancel(t.Context())
+	var writer sync.WaitGroup
+	writer.Go(func() {
+		for n, tick := 1, time.Tick(5*time.Millisecond); ctx.Err() == nil; n++ {
+			<-tick
+			if put, err := c.Put(ctx, "key", ""); err == nil && n%50 == 0 {
+				_, _ = c.Compact(ctx, put.Header.Revision) // it fails at the end
+			}
+		}
+	})
+	for range 5 {
+		r := h.Elastic("maintain", "--hashes=now", "--defrag=no")
+		if overtaken := r.Code == 75 && strings.Contains(r.Stderr, "compacted meanwhile"); r.Code != 0 && !overtaken {
+			t.Errorf("under writes: %s", r)
+		}
+	}
+	stop()
+	writer.Wait()
+
+	s.overfills(h, oneKey)
+	if _, err := c.Compact(t.Context(), h.Revision(), clientv3.WithCompactPhysical()); err != nil {
+		t.Fatal(err)
+	}
+	hosts[2].Stop()
+	hosts[2].Resume()
+	s.lab.WaitFor("a comparison of all members", func(context.Context) error {
+		if r := h.Elastic("maintain", "--hashes=now", "--defrag=no"); !strings.Contains(r.Stdout, "3 of 3 members") {
+			return errors.New(r.String())
+		}
+		return nil
+	})
 }

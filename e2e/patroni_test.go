@@ -37,6 +37,41 @@ func TestPatroniAfterReplace(t *testing.T) {
 	s.wantPostgresWrites(patroni, fresh)
 }
 
+// TestPatroniDuringUpkeep compares the hashes and defragments all members, the leader too. Patroni
+// keeps its lease, and never demotes PostgreSQL.
+func TestPatroniDuringUpkeep(t *testing.T) {
+	needPatroni(t)
+	s := newSite(t, 3)
+	hosts := s.lab.Hosts(3, etcds.Some(t.Name(), etcds.Since("3.6")...)[0])
+	s.found(hosts...)
+	fillDatabase(t, hosts[0], 10_000, 30e6)
+	patroni := s.lab.StartPatroni("", hosts...)
+	s.wantPostgresWrites(patroni, hosts[0])
+	leaderKey := func() (created, lease int64) {
+		found, err := hosts[0].Client().Get(t.Context(), "/service/test/leader")
+		if err != nil || len(found.Kvs) == 0 {
+			t.Fatalf("no leader key: %v\n%s", err, patroni.Log())
+		}
+		return found.Kvs[0].CreateRevision, found.Kvs[0].Lease
+	}
+	created, lease := leaderKey()
+	upkeep := func(h *cluster.Host, says string, flags ...string) {
+		s.wantInOrder(s.command("maintain", h, flags...).Wait(), 0, says)
+		if err := patroni.TryWrite(t.Context()); err != nil {
+			t.Fatalf("after %q: %v\n%s", flags, err, patroni.Log())
+		}
+	}
+
+	upkeep(hosts[0], "3 of 3 members", "--hashes=now")
+	for _, h := range hosts {
+		upkeep(h, "defragment member", "--defrag=now", "--hashes=no")
+	}
+	s.wantPostgresWrites(patroni, hosts[0])
+	if c, l := leaderKey(); c != created || l != lease || strings.Contains(strings.ToLower(patroni.Log()), "demot") {
+		t.Errorf("Patroni has lost its leader key, or demoted PostgreSQL:\n%s", patroni.Log())
+	}
+}
+
 // TestPatroniAfterRecover recovers from a survivor that has missed elections and writes. Patroni 4
 // takes a member for stale whose raft term is lower than one that it has seen.
 func TestPatroniAfterRecover(t *testing.T) {

@@ -41,10 +41,40 @@ type Copy struct {
 	// Compacted is the revision at which the hashed history begins. Hashes can be compared only
 	// if it is the same.
 	Compacted int64
+	// Short reports a member that has applied the log up to Copies.Revision, and yet has a lower
+	// revision. So its data differs, and it has no hash.
+	Short bool
 }
 
-// Copies asks each member of a cluster for the hash of its data at the same revision.
+// Copies asks each voter for the hash of its data at the same revision. A member applies no write while
+// it computes a hash. So it asks one at a time, the leader last, and only while all voters serve.
 func (a *API) Copies(ctx context.Context, cluster joiner.ID) (Copies, error) {
+	return a.copies(ctx, cluster, false)
+}
+
+// CopiesOfFollowers is Copies, but if a hash takes long, the leader hands over before its turn:
+// no member renews a lease while the leader computes one.
+func (a *API) CopiesOfFollowers(ctx context.Context, cluster joiner.ID) (Copies, error) {
+	return a.copies(ctx, cluster, true)
+}
+
+// longHash is the time from which a hash costs the clients more than a change of the leader.
+const longHash = time.Second
+
+// ErrCompacted is part of the error of a Copy if a compaction came before its turn.
+var ErrCompacted = errors.New("the revision was compacted meanwhile")
+
+var errLearnerHasNoHash = errors.New("a learner computes no hash")
+
+// voterCopy is a voter whose hash is asked for.
+type voterCopy struct {
+	Copy
+	member joiner.Member
+	client v3Client
+	latest int64 // its revision at the last read
+}
+
+func (a *API) copies(ctx context.Context, cluster joiner.ID, spareLeader bool) (Copies, error) {
 	at, err := a.quorumMember(ctx, cluster)
 	if err != nil {
 		return Copies{}, err
@@ -53,17 +83,143 @@ func (a *API) Copies(ctx context.Context, cluster joiner.ID) (Copies, error) {
 		return Copies{}, errors.New("an etcd 2 has no hash of its data")
 	}
 	c := Copies{Members: at.list}
-	if c.Revision, err = a.revision(ctx, at); err != nil {
-		return c, fmt.Errorf("ask %s for its revision: %w", at.url, err)
+	var voters []*voterCopy
+	for _, m := range at.list {
+		switch v := (&voterCopy{Copy: Copy{Member: m.ID}, member: m}); {
+		case m.Learner:
+			c.Of = append(c.Of, Copy{Member: m.ID, Err: errLearnerHasNoHash})
+		case m.ID == at.leader:
+			voters = append(voters, v)
+		default:
+			voters = slices.Insert(voters, 0, v)
+		}
 	}
-	for got := range askAll(ctx, at.list, func(ctx context.Context, m joiner.Member) Copy {
-		hash, err := a.hashOf(ctx, cluster, m, c.Revision, hashTime(at.own.DBSize))
-		return Copy{Member: m.ID, Hash: hash.GetHash(), Compacted: hash.GetCompactRevision(), Err: err}
-	}) {
-		c.Of = append(c.Of, got)
+	asked := 0
+	if c.Revision, err = a.highestRevision(ctx, cluster, voters); err == nil {
+		asked, err = a.hashInTurn(ctx, cluster, voters, c.Revision, hashTime(at.own.DBSize), spareLeader)
+	}
+	for _, v := range voters[asked:] {
+		v.Err = cmp.Or(v.Err, fmt.Errorf("it was not asked, because of %w", err))
+	}
+	for _, v := range voters {
+		c.Of = append(c.Of, v.Copy)
 	}
 	slices.SortFunc(c.Of, func(a, b Copy) int { return cmp.Compare(a.Member, b.Member) })
 	return c, nil
+}
+
+// fail records why a voter has no hash, and returns that with its ID.
+func (v *voterCopy) fail(err error) error {
+	v.Err = err
+	return fmt.Errorf("member %s: %w", v.Member, err)
+}
+
+// readLatest reads the revision of a voter. It answers once it has applied all that was committed.
+func (v *voterCopy) readLatest(ctx context.Context) error {
+	res, err := v.client.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), CountOnly: true})
+	if err != nil {
+		return cause(ctx, err)
+	}
+	v.latest = res.Header.GetRevision()
+	return nil
+}
+
+// highestRevision returns the highest revision of any voter, and marks the voters that are Short.
+// A linearizable read sees all that an earlier one saw. So a voter that is still below that
+// revision in a second read does not lag, however many writes arrive: it lacks one.
+func (a *API) highestRevision(ctx context.Context, cluster joiner.ID, voters []*voterCopy) (highest int64, err error) {
+	read := func(v *voterCopy) error {
+		ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
+		defer cancel()
+		return v.readLatest(ctx)
+	}
+	for _, v := range voters {
+		if v.client, _, err = a.reach(ctx, cluster, v.member); err == nil {
+			err = read(v)
+		}
+		if err != nil {
+			return highest, v.fail(err)
+		}
+		highest = max(highest, v.latest)
+	}
+	for _, v := range voters {
+		if err := read(v); err != nil {
+			return highest, v.fail(err)
+		}
+		v.Short = v.latest < highest
+	}
+	return highest, nil
+}
+
+// hashInTurn returns how many voters it has asked. It stops at the first failure, because that member
+// may still be at work, and the others are then needed.
+func (a *API) hashInTurn(ctx context.Context, cluster joiner.ID, voters []*voterCopy, revision int64, limit time.Duration, spareLeader bool) (int, error) {
+	var longest time.Duration
+	for i, v := range voters {
+		if v.Short {
+			continue
+		}
+		leader, err := a.leaderIfAllServe(ctx, cluster, voters)
+		if err != nil {
+			return i, err
+		}
+		if spareLeader && leader == v.Member && longest > longHash && agree(voters[:i]) {
+			if err := a.MoveLeader(ctx, cluster, voters[0].member); err != nil {
+				return i, v.fail(fmt.Errorf("it leads, and does not hand over: %w", err))
+			}
+		}
+		began := time.Now()
+		if err := v.hash(ctx, revision, limit); err != nil {
+			return i, v.fail(err)
+		}
+		longest = max(longest, time.Since(began))
+	}
+	return len(voters), nil
+}
+
+// leaderIfAllServe returns the leader, or an error if a voter does not answer or has none.
+func (a *API) leaderIfAllServe(ctx context.Context, cluster joiner.ID, voters []*voterCopy) (leader joiner.ID, err error) {
+	for _, v := range voters {
+		_, status, err := a.reach(ctx, cluster, v.member)
+		if leader = joiner.ID(status.GetLeader()); leader == 0 {
+			return 0, fmt.Errorf("member %s: %w", v.Member, cmp.Or(err, errors.New("it has no leader")))
+		}
+	}
+	return leader, nil
+}
+
+// agree reports whether these voters have the same data. If not, none of them is made the leader.
+func agree(voters []*voterCopy) bool {
+	return !slices.ContainsFunc(voters, func(v *voterCopy) bool { return v.Short || v.Hash != voters[0].Hash })
+}
+
+// hash returns once the member has also applied the writes that had to wait.
+func (v *voterCopy) hash(ctx context.Context, revision int64, limit time.Duration) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s, the time that elastic-etcd allows for its hash", limit))
+	defer cancel()
+	request := &pb.HashKVRequest{Revision: revision}
+	if v.idleSinceCompaction(ctx, revision) {
+		request.Revision = 0
+	}
+	res, err := v.client.snapshots.HashKV(ctx, request)
+	switch {
+	case said(err, rpctypes.ErrGRPCCompacted):
+		return ErrCompacted
+	case err != nil:
+		return cause(ctx, err)
+	case request.Revision == 0 && res.Header.GetRevision() != revision:
+		return ErrCompacted
+	}
+	v.Hash, v.Compacted = res.Hash, res.CompactRevision
+	return v.readLatest(ctx)
+}
+
+// idleSinceCompaction reports whether a revision is both the latest and that of a compaction. It must
+// then be asked for as "the latest". For its number, older releases return an error, and newer ones
+// the hash that they noted during the compaction, unless they were restarted since.
+func (v *voterCopy) idleSinceCompaction(ctx context.Context, revision int64) bool {
+	_, err := v.client.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), CountOnly: true, Revision: revision - 1})
+	return said(err, rpctypes.ErrGRPCCompacted) && v.readLatest(ctx) == nil && v.latest == revision
 }
 
 // revision returns the latest revision. The read needs a quorum.
@@ -86,49 +242,4 @@ func (a *API) revision(ctx context.Context, at answer) (int64, error) {
 func hashTime(size int64) time.Duration {
 	const perSecond, most = 10 << 20, 1 << 40
 	return changeTimeout + time.Duration(min(max(size, 0), most)/perSecond)*time.Second
-}
-
-// hashOf asks a member at its client URLs.
-func (a *API) hashOf(ctx context.Context, cluster joiner.ID, m joiner.Member, revision int64, limit time.Duration) (*pb.HashKVResponse, error) {
-	err := errors.New("it has not started yet")
-	for _, url := range m.ClientURLs {
-		var hash *pb.HashKVResponse
-		if hash, err = a.hashAt(ctx, url, cluster, m.ID, revision, limit); err == nil {
-			return hash, nil
-		}
-	}
-	return nil, err
-}
-
-// followers is the pause before a follower that is behind is asked again.
-const followers = 50 * time.Millisecond
-
-func (a *API) hashAt(ctx context.Context, url string, cluster, member joiner.ID, revision int64, limit time.Duration) (*pb.HashKVResponse, error) {
-	at, err := parseClientURL(url, a.clientScheme)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s, the time that elastic-etcd allows for its hash", limit))
-	defer cancel()
-	c, err := a.conns.get(at.url)
-	if err != nil {
-		return nil, err
-	}
-	res, err := c.HashKV(ctx, at.url, revision)
-	for said(err, rpctypes.ErrGRPCFutureRev) && ctx.Err() == nil { // a follower is milliseconds behind
-		time.Sleep(followers)
-		res, err = c.HashKV(ctx, at.url, revision)
-	}
-	if said(err, rpctypes.ErrGRPCCompacted) { // older releases hash the revision of a compaction only as "the latest"
-		if latest, failed := c.HashKV(ctx, at.url, 0); failed == nil && latest.Header.GetRevision() == revision {
-			res, err = latest, nil
-		}
-	}
-	switch {
-	case err != nil:
-		return nil, cause(ctx, err)
-	case joiner.ID(res.Header.ClusterId) != cluster || joiner.ID(res.Header.MemberId) != member:
-		return nil, fmt.Errorf("another member answers at %s", at.url)
-	}
-	return (*pb.HashKVResponse)(res), nil
 }

@@ -163,7 +163,7 @@ func (d defragmenting) othersFirst() *Plan {
 	switch {
 	case d.c.inFlight(d.p):
 		plan := d.c.inFlightPlan()
-		plan.queued = d.c.Intent.Purpose == ToDefragment
+		plan.queued = d.c.Intent.Purpose == ToDefragment || d.c.Intent.Purpose == ToCompare
 		return plan
 	case held && holder.ID == d.own.ID:
 		return wait(JoinInFlight, "this host has a hold, and its etcd may stop at any time: the defragmentation waits",

@@ -67,6 +67,7 @@ const (
 	ToStop    Purpose = "stop"   // etcd stops for a while, and the members stay the same
 
 	ToDefragment Purpose = "defragment" // etcd serves no client for a while
+	ToCompare    Purpose = "compare"    // each member in turn computes a hash, and applies no write meanwhile
 )
 
 // shown says what the host does, for its own log.
@@ -132,6 +133,9 @@ func (i *Intent) done(c Cluster) bool {
 func (c Cluster) inFlight(p Policy) bool {
 	return c.Intent.live() && !c.Intent.by(p) && !c.Intent.done(c) && !c.stuck(p)
 }
+
+// InFlight reports whether any host has an intent whose purpose is not fulfilled yet.
+func (c Cluster) InFlight() bool { return c.inFlight(Policy{}) }
 
 // ChangeTime is longer than any single change takes. If an intent was not renewed for
 // that long, no change is in progress.
@@ -233,6 +237,8 @@ func (c Cluster) inFlightPlan() *Plan {
 		does = "stops its etcd for a while, as for a reboot"
 	case ToDefragment:
 		does = "defragments its member"
+	case ToCompare:
+		does = "compares the hashes of the members"
 	}
 	return wait(JoinInFlight, fmt.Sprintf("host %q at %q %s: this host waits; without a sign of that host, the intent expires in %s",
 		i.Name, i.PeerURLs, does, i.Left.Round()), c.inFlightHint())
@@ -244,7 +250,7 @@ func (c Cluster) inFlightHint() string {
 	switch {
 	case i.Left > 2*Duration(IntentTime):
 		return "no host sets an intent for so long, unless the clock of an etcd 2.3 is wrong: delete the key " + IntentKey
-	case i.Purpose == ToDefragment:
+	case i.Purpose == ToDefragment, i.Purpose == ToCompare:
 		return "wait until that is done; an intent that is not renewed expires"
 	case slices.ContainsFunc(c.Members, func(m Member) bool {
 		return m.Learner && m.Health.Reached != "" && sameURLs(m.PeerURLs, i.PeerURLs)

@@ -341,6 +341,8 @@ func (s Status) canStop() (may bool, why advice) {
 		return false, advise("host %q stops its etcd first: run elastic-etcd hold, which waits until that is back", c.Intent.Name)
 	case inFlight && c.Intent.Purpose == ToDefragment:
 		return false, advise("host %q defragments its member: run elastic-etcd hold, which waits until that is done", c.Intent.Name)
+	case inFlight && c.Intent.Purpose == ToCompare:
+		return false, advise("host %q compares the hashes of the members: run elastic-etcd hold, which waits until that is done", c.Intent.Name)
 	case held != nil:
 		return false, advise("host %q stops its etcd first: %s", c.Hold.Name, held.advice())
 	}

@@ -216,6 +216,10 @@ func TestCanStop(t *testing.T) {
 			t.Errorf("%s: %v, %s", name, may, why)
 		}
 	}
+	s, _ := StatusOf(host(1), hasData(1, cluster(healthy, intent(2, func(i *Intent) { i.Purpose = ToCompare }))))
+	if may, why := s.CanStop(); may || !strings.Contains(why, `"n2" compares the hashes`) {
+		t.Errorf("during a comparison: %v, %s", may, why)
+	}
 }
 
 func released(c *Cluster) {

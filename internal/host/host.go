@@ -62,6 +62,9 @@ type Members interface {
 	MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Recovered) error
 	Survey(ctx context.Context, members []joiner.Member, where etcdapi.Where) []joiner.Sighting
 	Copies(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
+	CopiesOfFollowers(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
+	LastComparison(ctx context.Context, cluster joiner.ID) ([]byte, error)
+	RecordComparison(ctx context.Context, cluster joiner.ID, record []byte) error
 	WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member
 	Revision(ctx context.Context, cluster joiner.ID) (int64, error)
 	Compact(ctx context.Context, cluster joiner.ID, m joiner.Member, revision int64) error

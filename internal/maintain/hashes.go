@@ -3,10 +3,12 @@ package maintain
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
@@ -72,67 +74,163 @@ func (c Comparison) save(dir string, cluster joiner.ID) error {
 	return nil
 }
 
+// KnownComparison returns the last result that this host or, by the record in the cluster, another one has.
+func KnownComparison(ctx context.Context, h *host.Host, o joiner.Observation) Comparison {
+	s, _ := joiner.StatusOf(h.Settings.Policy, o)
+	own := LastComparison(ComparisonDir(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID))
+	if !s.Quorum || s.Data == joiner.OwnForeign || s.Cluster.API == "v2" {
+		return own
+	}
+	return withRecord(ctx, h, s.Cluster, own)
+}
+
+// withRecord adds what the cluster has recorded. A record that cannot be read counts as none.
+func withRecord(ctx context.Context, h *host.Host, c joiner.Cluster, own Comparison) Comparison {
+	var record Comparison
+	if b, err := h.API.LastComparison(ctx, c.ID); err == nil && json.Unmarshal(b, &record) == nil {
+		own = own.adopt(record, time.Now().UTC())
+	}
+	return own.among(c.Members)
+}
+
 // compareHashes fails in every run for as long as a difference stands, so that the unit stays failed.
 func compareHashes(ctx context.Context, r *Run) error {
-	h, forced := r.Host, r.Hashes == HashesNow
-	dir := ComparisonDir(h.Settings.HistoryDir)
-	if r.Hashes == HashesNo || dir == "" && !forced { // without a record, it would be due every minute
+	if r.Hashes == HashesNo {
 		return nil
 	}
+	h, forced := r.Host, r.Hashes == HashesNow
 	o, err := r.look()
 	if err != nil && forced {
 		return exit.Refused(err)
 	}
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
-	last := LastComparison(dir, cmp.Or(o.Disk.ClusterID, s.Cluster.ID))
-	switch unreached := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil }); {
+	dir, cluster := ComparisonDir(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
+	known := KnownComparison(ctx, h, o)
+	scheduled := dir != "" && s.Self != 0 && known.due(time.Now()) // a host without a history cannot tell when it is due
+	unreached := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })
+	var failed error
+	switch why := whyNotCompare(s, forced); {
 	case unreached != nil && forced:
-		return cmp.Or(last.failure(), unreached)
-	case unreached != nil, s.Cluster.API == "v2", s.Voters < 2 && len(last.Differing) == 0:
-	case !forced && (s.Self == 0 || !last.due(time.Now())):
+		failed = unreached
+	case unreached != nil, s.Cluster.API == "v2", s.Voters < 2, !forced && !scheduled:
+	case why != "" && forced:
+		failed = exit.NotNow(errors.New("the hashes are not compared now, because " + why))
+	case why != "":
 	case r.DryRun:
 		r.Did("compare the hashes of the members")
 	default:
-		return r.compareNow(ctx, dir, s.Cluster.ID, last)
+		known, failed = r.compareUnderIntent(ctx, s, known)
 	}
-	return last.failure()
+	if !r.DryRun && !known.Tried.IsZero() {
+		failed = cmp.Or(known.save(dir, cluster), failed)
+	}
+	return cmp.Or(known.failure(), failed)
 }
 
-func (r *Run) compareNow(ctx context.Context, dir string, cluster joiner.ID, last Comparison) error {
-	last.Tried = time.Now().UTC()
-	copies, err := r.steadyCopies(ctx, cluster)
-	if err != nil {
-		return cmp.Or(last.failure(), last.save(dir, cluster), error(exit.NotNow(err)))
+// compareUnderIntent holds the intent meanwhile, so that no other host compares, defragments, stops its
+// etcd or changes the membership. A cluster that takes no writes is compared without one, on request.
+func (r *Run) compareUnderIntent(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
+	h, c, forced := r.Host, s.Cluster, r.Hashes == HashesNow
+	p := h.Settings.Policy
+	intent := joiner.Intent{Name: cmp.Or(p.OwnName, p.Name), PeerURLs: p.PeerURLs, Purpose: joiner.ToCompare, Run: rand.Text()}
+	if c.Intent != nil { // it is fulfilled or abandoned
+		intent.Revision = c.Intent.Revision
 	}
-	for _, c := range copies.Of {
-		if c.Err != nil {
-			r.Host.Reporter.Log.Infof("member %s tells no hash, and is left out: %v", c.Member, c.Err)
+	switch err := h.API.Claim(ctx, c.ID, &intent); {
+	case err != nil && forced:
+		return known, exit.NotNow(err)
+	case intent.Lease == 0 && !forced: // another host was first, or the cluster is full
+		return known, nil
+	case intent.Lease == 0:
+		return r.compare(ctx, s, known)
+	}
+	stop := renewIntent(ctx, h, c.ID, intent)
+	defer func() {
+		stop()
+		if err := h.API.Release(context.WithoutCancel(ctx), c.ID, intent); err != nil {
+			h.Reporter.Log.Warnf("%v: it expires within %s", err, joiner.IntentTime)
+		}
+	}()
+	known = withRecord(ctx, h, c, known) // another host may have finished since
+	if !forced && !known.due(time.Now()) {
+		return known, nil
+	}
+	next, failed := r.compare(ctx, s, known)
+	record, err := json.Marshal(next.shared())
+	if err == nil {
+		err = h.API.RecordComparison(ctx, c.ID, record)
+	}
+	if err != nil {
+		h.Reporter.Log.Warnf("the other hosts do not learn the result of the comparison: %v", err)
+		return next, failed
+	}
+	next.Recorded = next.Tried
+	return next, failed
+}
+
+// renewIntent renews the intent in the background, until stop is called. Unlike keepHold it probes no
+// member: a probe that gets no answer closes the connection on which that member is to send its hash.
+func renewIntent(ctx context.Context, h *host.Host, cluster joiner.ID, intent joiner.Intent) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var renewer sync.WaitGroup
+	renewer.Go(func() {
+		for pause.For(ctx, joiner.IntentTime/8) {
+			if err := h.API.Claim(ctx, cluster, &intent); err != nil && ctx.Err() == nil {
+				h.Reporter.Log.Warnf("%v: trying again", err)
+			}
+		}
+	})
+	return func() { cancel(); renewer.Wait() }
+}
+
+// compare returns what to remember, and an error unless all voters were compared.
+func (r *Run) compare(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
+	copies, err := r.steadyCopies(ctx, s)
+	next := known.after(copies, time.Now().UTC())
+	if err != nil {
+		return next, exit.NotNow(err)
+	}
+	if err := notCompared(copies); err != nil {
+		return next, exit.NotNow(fmt.Errorf("the comparison of the hashes is incomplete: %w", err))
+	}
+	if len(next.Differing) == 0 {
+		result, voters := "they are equal", len(votersOf(copies.Members))
+		if voters < len(copies.Members) {
+			result = "no voter differs, and a learner has no hash"
+		}
+		r.Did("compare the hashes of %d of %d members at revision %d: %s", voters, len(copies.Members), copies.Revision, result)
+	}
+	return next, nil
+}
+
+// steadyCopies asks again after a compaction between two turns, and to confirm a difference: a member that
+// is still deleting after a compaction can have another hash for a moment. It does not ask again
+// after a member has failed.
+func (r *Run) steadyCopies(ctx context.Context, s joiner.Status) (etcdapi.Copies, error) {
+	ask := r.Host.API.CopiesOfFollowers
+	if len(s.Alarms()) > 0 { // the next leader may be the one with wrong data
+		ask = r.Host.API.Copies
+	}
+	var compacted, differed bool // in an earlier round
+	for {
+		copies, err := ask(ctx, s.Cluster.ID)
+		result, _ := judge(copies, time.Time{})
+		switch incomplete := notCompared(copies); {
+		case err != nil:
+			return etcdapi.Copies{}, err
+		case errors.Is(incomplete, etcdapi.ErrCompacted) && !compacted:
+			compacted = true
+		case len(result.Differing) == 0 || differed:
+			return copies, nil
+		case incomplete != nil && !errors.Is(incomplete, etcdapi.ErrCompacted):
+			return etcdapi.Copies{}, fmt.Errorf("the comparison of the hashes is incomplete: %w", incomplete)
+		default:
+			differed = true
+		}
+		if !pause.For(ctx, 2*time.Second) {
+			return etcdapi.Copies{}, ctx.Err()
 		}
 	}
-	next := last.after(copies, last.Tried)
-	if err := errors.Join(next.failure(), next.save(dir, cluster)); err != nil {
-		return err
-	}
-	if !next.Compared.Equal(next.Tried) {
-		return exit.NotNow(fmt.Errorf("fewer than two members tell a hash of revision %d", copies.Revision))
-	}
-	_, compared := judge(copies, next.Tried)
-	r.Did("compare the hashes of %d of %d members at revision %d: they are equal", len(compared), len(copies.Members), copies.Revision)
-	return nil
-}
-
-// steadyCopies asks a second time unless all hashes are equal. A member that is still deleting after
-// a compaction can have another hash for a moment.
-func (r *Run) steadyCopies(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error) {
-	copies, err := r.Host.API.Copies(ctx, cluster)
-	c, compared := judge(copies, time.Time{})
-	if err != nil || len(c.Differing) == 0 && len(compared) > 1 {
-		return copies, err
-	}
-	if !pause.For(ctx, 2*time.Second) {
-		return copies, ctx.Err()
-	}
-	return r.Host.API.Copies(ctx, cluster)
 }
 
 // failure returns nil if no difference stands.

@@ -11,12 +11,15 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// copiesOf has a member for each letter, which is its hash. A capital has compacted further, and - is down.
+// copiesOf has a member for each letter, which is its hash. A capital has compacted further,
+// - is down, and < is short of the revision.
 func copiesOf(hashes string) (c etcdapi.Copies) {
 	for i, hash := range hashes {
 		one := etcdapi.Copy{Member: joiner.ID(i + 1), Hash: uint32(hash)}
 		if hash == '-' {
 			one.Err = errors.New("down")
+		} else if hash == '<' {
+			one.Short = true
 		} else if hash < 'a' {
 			one.Compacted = 7
 		}
@@ -30,7 +33,8 @@ func TestComparisons(t *testing.T) {
 		differing string
 		again     time.Duration
 	}{
-		"aaa": {"", 24 * time.Hour}, "a-a": {"", 24 * time.Hour}, "aAa": {"", 24 * time.Hour},
+		"aaa": {"", 24 * time.Hour}, "a-a": {"", time.Hour}, "aAa": {"", time.Hour},
+		"a<a": {"2", time.Hour}, "<a<": {"2", time.Hour}, "AA<": {"3", time.Hour}, "a<": {"12", time.Hour},
 		"a--": {"", time.Hour}, "aA": {"", time.Hour},
 		"baa": {"1", time.Hour}, "abaca": {"24", time.Hour}, "ab-": {"12", time.Hour}, "abc": {"123", time.Hour},
 		"aab aaa": {"", 24 * time.Hour}, "aab aa": {"", 24 * time.Hour}, "ab a": {"", 24 * time.Hour},
@@ -56,5 +60,51 @@ func TestStoredComparison(t *testing.T) {
 	const want = `member a1 ("n1"), member b2 ("n2") differs at revision 42 (2026-12-26T10:00:00Z), and no majority`
 	if got := fmt.Sprint(LastComparison("testdata/hashes", 0xc1).failure()); !strings.Contains(got, want) {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// A host takes each record over once, and counts the day by its own clock.
+func TestAdoptedComparison(t *testing.T) {
+	now := time.Now()
+	for _, skew := range []time.Duration{0, 100 * time.Hour, -100 * time.Hour} {
+		record := Comparison{}.after(copiesOf("aaa"), now.Add(skew)).shared()
+		c := Comparison{}.after(copiesOf("aab"), now).adopt(record, now).adopt(record, now.Add(time.Hour))
+		if c.failure() != nil || c.due(now.Add(23*time.Hour)) || !c.due(now.Add(24*time.Hour)) {
+			t.Errorf("skew %s: %+v", skew, c)
+		}
+		if c = c.after(copiesOf("aab"), now).adopt(record, now); c.failure() == nil {
+			t.Errorf("skew %s: the old record clears a difference that could not be recorded", skew)
+		}
+	}
+}
+
+func TestWhyNotCompare(t *testing.T) {
+	intent := func(p joiner.Purpose) func(*joiner.Status) {
+		return func(s *joiner.Status) {
+			s.Cluster.Intent = &joiner.Intent{Name: "n2", Purpose: p, Left: joiner.Duration(time.Minute)}
+		}
+	}
+	for name, c := range map[string]struct {
+		change        func(*joiner.Status)
+		daily, forced bool
+	}{
+		"sound":      {func(*joiner.Status) {}, true, true},
+		"blocked":    {func(s *joiner.Status) { s.Cluster.Members[1].Health.QuorumConfirmed = false }, false, false},
+		"down":       {func(s *joiner.Status) { s.Cluster.Members[1].Health = joiner.Health{} }, false, false},
+		"hold":       {func(s *joiner.Status) { s.Cluster.Hold = &joiner.Intent{Member: 2} }, false, false},
+		"defragment": {intent(joiner.ToDefragment), false, false},
+		"compare":    {intent(joiner.ToCompare), false, false},
+		"two voters": {func(s *joiner.Status) { s.Voters, s.Cluster.Members = 2, s.Cluster.Members[:2] }, false, true},
+		"full":       {func(s *joiner.Status) { s.Cluster.Members[1].Alarms = []string{"NOSPACE"} }, false, true},
+	} {
+		s := joiner.Status{Quorum: true, Voters: 3}
+		for id := range joiner.ID(3) {
+			s.Cluster.Members = append(s.Cluster.Members, joiner.Member{ID: id + 1, ClientURLs: []string{"http://n"},
+				Health: joiner.Health{Reached: "http://n", Following: true, QuorumConfirmed: true}})
+		}
+		c.change(&s)
+		if daily, forced := whyNotCompare(s, false), whyNotCompare(s, true); (daily == "") != c.daily || (forced == "") != c.forced {
+			t.Errorf("%s: daily %q, on request %q", name, daily, forced)
+		}
 	}
 }

@@ -43,12 +43,12 @@ func spaceMetrics(c joiner.Cluster) (all []prometheus.Collector) {
 	return all
 }
 
-// HashMetrics returns the result of this host's last comparison of the hashes, if there was one.
+// HashMetrics returns the result of the last comparison of the hashes, if there was one.
 func HashMetrics(cluster joiner.ID, compared time.Time, differing []joiner.Member) []prometheus.Collector {
 	if compared.IsZero() {
 		return nil
 	}
-	all := []prometheus.Collector{hostGauge("hashes_timestamp_seconds", "Time at which this host last compared the hashes of the members.", seconds(compared))}
+	all := []prometheus.Collector{hostGauge("hashes_timestamp_seconds", "Time at which a host last compared the hashes of the members.", seconds(compared))}
 	for _, m := range differing {
 		all = append(all, memberGauge("hash_differs", "A member whose data differs from that of the others. The value is 1.", cluster, m, 1))
 	}

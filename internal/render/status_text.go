@@ -303,6 +303,8 @@ func intentLine(c joiner.Cluster) string {
 		return fmt.Sprintf("%q may stop its etcd, as for a reboot, and no other host may for %s", i.Name, i.Left.Round())
 	case i.Purpose == joiner.ToDefragment:
 		return fmt.Sprintf("%q defragments its member, and no host may stop meanwhile", i.Name)
+	case i.Purpose == joiner.ToCompare:
+		return fmt.Sprintf("%q compares the hashes of the members, and no host may stop meanwhile", i.Name)
 	case i.Replaces != 0:
 		return fmt.Sprintf("%q is changing the membership (%s, replaces %s), for %s at most", i.Name, i.Purpose, i.Replaces, i.Left.Round())
 	}
