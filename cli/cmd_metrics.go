@@ -84,6 +84,7 @@ func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	code := exit.Code(host.StatusExit(h.Settings.Policy, o, s, host.ExitIfFragile))
 	all := render.StatusMetrics(h.WithQuotas(ctx, host.KnownStatus(h.Settings.Policy, o, s)), code, time.Now())
+	all = append(all, render.AuthMetrics(h.AuthState(ctx, o), h.Settings.DeclinesAuth)...)
 	cluster := cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
 	last := maintain.KnownComparison(ctx, h, o)
 	text, err := render.MetricsText(append(all, render.HashMetrics(cluster, last.Compared, last.Suspects())...))
