@@ -32,6 +32,11 @@ func (a *API) defragment(ctx context.Context, cluster joiner.ID, m joiner.Member
 	if err != nil {
 		return fmt.Errorf("defragment member %s: %w: %w", m.ID, ErrNotBegun, err)
 	}
+	for _, url := range a.clientURLsOf(m) {
+		if own, there := a.conns.detach(url); there {
+			defer own.client.Close()
+		}
+	}
 	if _, err := c.snapshots.Defragment(ctx, &pb.DefragmentRequest{}); err != nil {
 		return fmt.Errorf("defragment member %s: %w", m.ID, cause(ctx, err))
 	}
@@ -94,4 +99,14 @@ func (a *API) reachAt(ctx context.Context, url string, cluster, member joiner.ID
 		return c, nil, fmt.Errorf("another member answers at %s", url)
 	}
 	return c, status, nil
+}
+
+// detach hands a connection to the caller, who closes it. A Look drops those of a member that does not
+// answer, and would so end a long call to it.
+func (c *conns) detach(url string) (connection, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	known, there := c.open[url]
+	delete(c.open, url)
+	return known, there
 }
