@@ -27,7 +27,7 @@ func allMetrics(t *testing.T) string {
 		c.Members[0].Name, c.Members[0].Details = "n1", joiner.Details{DBSize: 30, DBInUse: 20, DBQuota: 40}
 	})
 	decided := DecisionMetrics(joiner.Plan{Step: joiner.StepEmit, Reason: joiner.ResumeMember}, 0, noon)
-	text, err := MetricsText(slices.Concat(decided, UploadMetrics(noon), HashMetrics(0xc1, noon, []joiner.Member{{ID: 2, Name: "\"\xff"}}), StatusMetrics(s, exit.CodeFragile, noon)))
+	text, err := MetricsText(slices.Concat(decided, AuthMetrics(joiner.AuthOn, false), UploadMetrics(noon), HashMetrics(0xc1, noon, []joiner.Member{{ID: 2, Name: "\"\xff"}}), StatusMetrics(s, exit.CodeFragile, noon)))
 	if err != nil {
 		t.Fatal(err)
 	}
