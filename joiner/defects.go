@@ -93,7 +93,7 @@ func (d Defect) Numbers() string {
 // Defects returns all known defects.
 func Defects() []Defect {
 	return []Defect{promotionLost(), promotionReplayed(), unstartedPromoted(), membersReturn(), updateForgets(), addsRefused(), peerStaysLost(), removalPanics(), forcedLearners(), nestedUnchecked(), defragCorrupts(),
-		watchLeaks(), txnDiverges(), leasesRevoked(), passwordEmptied()}
+		watchLeaks(), txnDiverges(), leasesRevoked(), passwordEmptied(), fullDiskPanics()}
 }
 
 func promotionLost() Defect {
@@ -262,6 +262,17 @@ func passwordEmptied() Defect {
 		Upstream:   []int{11943},
 		Workaround: "add no user and change no password with etcdctl until all members run 3.5",
 		Handling:   "its own commands set no password in that way; upgrade-check warns",
+	}
+}
+
+func fullDiskPanics() Defect {
+	return Defect{
+		Name: "full-disk-panics", During: []Operation{DuringDefrag},
+		Affected:   []Releases{{Version{3, 4}, 0, 35}, {Version{3, 5}, 0, 17}},
+		Effect:     "a member whose disk has no room for the copy of its database panics at its next write",
+		Upstream:   []int{18810},
+		Workaround: "upgrade etcd, or check the free space before each defragmentation",
+		Handling:   "only the member's own host defragments it, after a check of its disk, unless --assume-room is given",
 	}
 }
 

@@ -149,8 +149,7 @@ func (p Plan) NeedsConsent() bool { return p.unconsented }
 
 // withoutRoom refuses if the disk may not take the copy that etcd writes. Some releases end if it does not.
 func (d defragmenting) withoutRoom() *Plan {
-	data := cmp.Or(d.own.Details.DBInUse, d.own.Details.DBSize)
-	if needed := data + data/5 + roomBesideCopy; d.o.Disk.Free < needed {
+	if needed := d.own.Details.CopySize() + roomBesideCopy; d.o.Disk.Free < needed {
 		return notNow(DataNoSpace, fmt.Sprintf("%d MB are free for %q, and a defragmentation needs %d MB", d.o.Disk.Free/1e6, d.p.DataDir, needed/1e6),
 			"free some space on that disk, but delete nothing in the data dir")
 	}

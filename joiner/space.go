@@ -20,7 +20,6 @@ func (d Details) CopySize() int64 {
 // SurvivesFailedDefrag reports whether the etcd of a member is known to go on if its disk has no room
 // for that copy. Older releases panic at their next write (etcd#18810).
 func (m Member) SurvivesFailedDefrag() bool {
-	panics := Defect{Affected: []Releases{{Version{3, 4}, 0, 35}, {Version{3, 5}, 0, 17}}}
 	r := m.release()
-	return r.Known() && r.atLeast(Version{3, 4}) && !panics.affects(r)
+	return r.Known() && r.atLeast(Version{3, 4}) && !fullDiskPanics().affects(r)
 }
