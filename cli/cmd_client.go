@@ -153,6 +153,9 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		for _, warning := range append(cluster.Warnings(issued.Auth), issued.Warnings()...) {
 			h.Reporter.Log.Warn(warning)
 		}
+		if voters, size := cluster.Status.Voters, h.Settings.Policy.Size; voters < size {
+			h.Reporter.Log.Warnf("the cluster has %d of its %d voters, and the printed lines name only those: once all have joined, give the application what elastic-etcd endpoints prints", voters, size)
+		}
 		if cmd.common.format == "json" {
 			return cmd.writeJSON("", "the client", issued.JSON())
 		}

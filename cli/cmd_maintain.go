@@ -45,7 +45,8 @@ Once a day it compares the hashes of the members. It fails for as long as one di
 repairs nothing.
 
 It defragments the member of this host if much of its database is free: one member at a time,
-and never the leader. --defrag=now skips the thresholds and the window, and no rule of safety.
+and a leader hands over first. --defrag=now ignores the thresholds and the hours. All safety
+checks still apply.
 
 It restarts an etcd that had to start at another address, once its own is back.
 

@@ -108,7 +108,7 @@ func namespaceLines(prefixes []string, own, all patroniKeys) string {
 
 	var b strings.Builder
 	if len(found) == 0 {
-		fmt.Fprintf(&b, "# Patroni keeps its keys in NAMESPACE/SCOPE/, which must begin with %s. None were found there.\n", quoteAll(prefixes, " or "))
+		fmt.Fprintf(&b, "# Patroni keeps its keys in NAMESPACE/SCOPE/, which must begin with %s. It has none there yet, so check this guess.\n", quoteAll(prefixes, " or "))
 		b.WriteString("# If the prefix ends with the scope, the namespace is only the part before it.\n")
 	}
 	comment := ""

@@ -39,7 +39,7 @@ var (
 func (in *input) spoolStream(r io.Reader) error {
 	var head bytes.Buffer
 	_, err := io.CopyN(&head, r, peekSize)
-	if err == nil && !beginsAsSnapshot(head.Bytes()) {
+	if head.Len() > 0 && !beginsAsSnapshot(head.Bytes()) {
 		return in.refuse(errNoSnapshot)
 	}
 	if err == nil {

@@ -249,6 +249,9 @@ func countDefects(s joiner.Status) []string {
 }
 
 func describeDefects(s joiner.Status) (lines []string) {
+	if len(s.Exposures()) == 0 {
+		return []string{"no member is known to have a defect that a patch release of its etcd fixes"}
+	}
 	for _, e := range s.Exposures() {
 		lines = append(lines, defectLine(e), "  what to do: "+e.Defect.Workaround)
 	}
