@@ -31,8 +31,10 @@ LATE := $(CURDIR)/bin/e2e.late
 # millisecond, the kernel wakes the many servers of the tests less often.
 SLACK = echo 1000000 2>/dev/null >/proc/self/timerslack_ns;
 
+GOFMT = test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
+
 .DEFAULT_GOAL := help
-.PHONY: help build etcd rootfs demo test units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos recover verdicts defects fuzz tour clean
+.PHONY: help build etcd rootfs demo quick test units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos recover verdicts defects fuzz tour clean
 
 # Targets with "###" come first. The long runs without a mark are in docs/verification.md.
 help:
@@ -56,6 +58,11 @@ demo: ### found a secure cluster, add a client, replace a lost host (V=1 shows t
 	@while sleep 2; do printf .; done & trap "kill $$!" EXIT; \
 		$(MAKE) -s build && cd e2e && go run ./cmd/buildetcd 3.6.16 && go build -o ../bin/demo ./cmd/demo
 	@echo; bin/demo $(if $(V),-v)
+
+quick: ### before each commit: gofmt, vet and the tests that need no etcd (under two minutes when warm)
+	@$(GOFMT)
+	@go vet ./...
+	@go test -short ./...
 
 test: build etcd ### run all tests: units, then end to end on real etcd servers
 	@[ "$$(id -u)" = 0 ] || echo "make test: not root: the tests on a real systemd are SKIPPED"
@@ -90,7 +97,7 @@ compat: ## fail if a release had a Go identifier, flag, variable, code, JSON key
 	@cd e2e && go test -count=1 ./compat
 
 lint:
-	@test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
+	@$(GOFMT)
 	@for m in . e2e e2e/raftsim contrib/check; do (cd $$m && go vet -tags=grpcnotrace,defects,tour ./... && go run $(STATICCHECK) ./... && go mod tidy -diff) || exit 1; done
 	@go run $(ACTIONLINT)
 	@.ci/vulncheck $(GOVULNCHECK)
