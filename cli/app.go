@@ -155,8 +155,8 @@ this host as a member if that is safe. Then it prints the configuration for etcd
 standard output, or nothing. The log goes to standard error.
 
 EXAMPLE:
-   FLAGS=$(elastic-etcd -o flags -name=n1 -discovery=URL \
-           -initial-advertise-peer-urls=http://10.0.0.1:2380) || exit
+   FLAGS=$(elastic-etcd -o flags --name=n1 --discovery=URL \
+           --initial-advertise-peer-urls=http://10.0.0.1:2380) || exit
    exec etcd $FLAGS ...
 
 EXIT CODES: 0 done, 1 unexpected error, 2 wrong usage, 3 no voter may fail (status),

@@ -65,14 +65,14 @@ func TestWrongUsage(t *testing.T) {
 		args string
 		says string
 	}{
-		{"-bogus", "no flag -bogus"},
+		{"-bogus", "no flag --bogus"},
 		{"bogus", `"bogus" is not a command`},
 		{"plan bogus -name=a", `plan takes no argument, but got "bogus"`},
 		{"stauts", "did you mean status?"},
 		{"help stauts", `"stauts" is not a command of elastic-etcd: did you mean status?`},
 		{"metrics -o json", "there is no flag -o (see"},
 		{"discovery serv", "did you mean serve?"},
-		{"status -endpoint=http://127.0.0.1:1", "did you mean -endpoints?"},
+		{"status -endpoint=http://127.0.0.1:1", "did you mean --endpoints?"},
 		{"discovery bogus", "serve, new"},
 		{"discovery", "serve or new"},
 		{"plan -name=a --auth=off", "--auth=off is not yes or no"},
@@ -104,9 +104,9 @@ func TestWrongUsage(t *testing.T) {
 		{"-name=a -cluster-size=-2", "-cluster-size=-2"},
 		{"-name=a -join-strategy=bold", "prepare, add, replace, prune"},
 		{"-name=a -timeout=soon", "duration"},
-		{"-name=a -timeout=10s", "longer than -dead-after"},
+		{"-name=a -timeout=10s", "longer than --dead-after"},
 		{"-name=a -dead-after=0s", "-dead-after"},
-		{"plan --version", "no flag -version"},
+		{"plan --version", "no flag --version"},
 		{"evict", "elastic-etcd evict NAME"},
 		{"upgrade-check --to=3.6", "--to: version \"3.6\": want major.minor.patch"},
 		{"evict n1 n2", "by one name or ID"},
@@ -127,7 +127,7 @@ func TestWrongUsage(t *testing.T) {
 		{"-name=a -etcd-binary=/nonexistent/etcd", "/nonexistent/etcd"},
 		{"-name=a -discovery=ftp://x/y", "-discovery"},
 		{"-name=a -endpoints=http://", "http://"},
-		{"-name=a -initial-cluster=a=http://h:1 -initial-cluster-token=", "-initial-cluster-token: the token has 0 bytes"},
+		{"-name=a -initial-cluster=a=http://h:1 -initial-cluster-token=", "--initial-cluster-token: the token has 0 bytes"},
 		{"promote --no-block -name=a", "give --unit=UNIT"},
 		{"-name=a -discovery=http://127.0.0.1:1/x -cacert=/nonexistent/ca", "/nonexistent/ca"},
 		{"-name=a -log_dir=/nonexistent/dir", "/nonexistent/dir"},
@@ -201,7 +201,7 @@ func TestVariables(t *testing.T) {
 func TestNotConfigured(t *testing.T) {
 	t.Chdir(t.TempDir())
 	code, stdout, stderr := elastic(t, nil, "-name=a")
-	if code != 6 || stdout != "" || !strings.Contains(stderr, "-discovery=URL") {
+	if code != 6 || stdout != "" || !strings.Contains(stderr, "--discovery=URL") {
 		t.Errorf("exit code %d, %q, %q", code, stdout, stderr)
 	}
 }

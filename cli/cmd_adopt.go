@@ -36,7 +36,7 @@ are given.
 
 EXAMPLES:
    elastic-etcd adopt
-   elastic-etcd adopt --yes -user=root -password-file=/etc/elastic-etcd/password
+   elastic-etcd adopt --yes --user=root --password-file=/etc/elastic-etcd/password
 
 EXIT CODES:
     0   the file is shown or written, or an earlier run has written it

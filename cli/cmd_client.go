@@ -283,7 +283,7 @@ func (cmd *clientCmd) adminAccess(ctx context.Context) (none etcdctl.Access, err
 	case s.CAs == nil:
 		return none, errNoSecret()
 	case s.Certs == nil || len(s.OwnClientURLs) == 0:
-		return none, exit.Usagef("only a member has the admin's files: run this on one, with the flags of its start, such as -data-dir")
+		return none, exit.Usagef("only a member has the admin's files: run this on one, with the flags of its start, such as --data-dir")
 	}
 	dir := s.Certs.Dir
 	if _, err := boundedfile.Read(dir.Path(hostcerts.AdminKeyFile)); err != nil {

@@ -42,12 +42,12 @@ func discoveryNewCommand(a *app) *cli.Command {
 		Name:      "new",
 		Usage:     "make a token for a new cluster, and print it",
 		UsageText: "elastic-etcd discovery new [--size N] [--server URL | --endpoints URLS] [options]",
-		Description: `With --server, the token is a URL for the flag -discovery. The server is elastic-etcd
+		Description: `With --server, the token is a URL for the flag --discovery. The server is elastic-etcd
 discovery serve, a service like it, or with --v2 an etcd with v2 keys (2.3, or 3.4 and
 3.5 with --enable-v2).
 
-With --endpoints, the token is an ID in an etcd 3, for -discovery-token and
--discovery-endpoints of etcd 3.6 and later.
+With --endpoints, the token is an ID in an etcd 3, for --discovery-token and
+--discovery-endpoints of etcd 3.6 and later.
 
 EXAMPLE:
    elastic-etcd discovery new --server=http://discovery.example.org:8087 --size=3
@@ -112,8 +112,8 @@ type shownNewToken struct {
 	Size  int    `json:"size"`
 }
 
-const tokenUsage = `The token is a URL, or it is given by -discovery-token and -discovery-endpoints. The
-flags for TLS, authentication and -client-port are those of elastic-etcd --help.`
+const tokenUsage = `The token is a URL, or it is given by --discovery-token and --discovery-endpoints. The
+flags for TLS, authentication and --client-port are those of elastic-etcd --help.`
 
 func discoveryShowCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
@@ -243,7 +243,7 @@ func (a *app) openToken(c *cli.Command) (*host.Host, error) {
 		return nil, err
 	}
 	if s.Sources.Founding.Flag == "" {
-		return nil, exit.Usagef("no token: give its URL, or -discovery-token and -discovery-endpoints")
+		return nil, exit.Usagef("no token: give its URL, or --discovery-token and --discovery-endpoints")
 	}
 	s.Policy.PeerURLs = nil // an etcd on this host does not matter
 	return a.open(s)

@@ -32,14 +32,14 @@ func endpointsCommand(a *app) *cli.Command {
 		Usage:     "print the voters' client URLs, or keep them current in a file",
 		UsageText: "elastic-etcd endpoints [-o text|env|json] [--write FILE [--run PROGRAM]] " + help.GlobalOptions,
 		Description: `It lists the voters that have started, also those that are down, if a quorum confirms them. A host
-that is no member needs -endpoints, and the certificate and login of any application.
+that is no member needs --endpoints, and the certificate and login of any application.
 
 --write replaces the file only if the list has changed. It remembers the cluster and its members
 in .FILE.state, and asks them too the next time. elastic-etcd-endpoints.timer runs it every minute.
 
 EXAMPLES:
    elastic-etcd endpoints
-   elastic-etcd endpoints -endpoints=http://10.0.0.1:2379 -o env --write=/etc/etcd-endpoints.env
+   elastic-etcd endpoints --endpoints=http://10.0.0.1:2379 -o env --write=/etc/etcd-endpoints.env
 
 EXIT CODES:
     0   the list is printed, or the file is current

@@ -29,7 +29,7 @@ func evictCommand(a *app) *cli.Command {
 		Description: `MEMBER is a name or an ID, as in elastic-etcd status. It runs on any host that reaches the
 cluster, also on one that is no member.
 
-It watches for -dead-after whether the member is dead, as a joining host does. It refuses
+It watches for --dead-after whether the member is dead, as a joining host does. It refuses
 if the member is not dead: then run elastic-etcd leave on its host. It waits while the quorum
 would be at risk.
 

@@ -23,7 +23,7 @@ func holdCommand(a *app) *cli.Command {
 		UsageText: "elastic-etcd hold [--release] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
 		Description: `Run it before a reboot. It ends with 0 once all voters are healthy and no other host stops
 or changes the members. Then no other host may stop or leave until this etcd has started again,
-and for two minutes none may join. If the wait takes longer than -timeout, it ends with 75.
+and for two minutes none may join. If the wait takes longer than --timeout, it ends with 75.
 
 If etcd is not to stop after all, give up the hold with --release.
 

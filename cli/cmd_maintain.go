@@ -37,7 +37,7 @@ func maintainCommand(a *app) *cli.Command {
 after half of their lifetime, which needs no quorum and no restart. In a cluster that a
 secret has founded, it switches auth on, once.
 
-It records in the cluster that a member is down, so that no later command waits -dead-after anew.
+It records in the cluster that a member is down, so that no later command waits --dead-after anew.
 
 With --endpoints-file it keeps that file current, as elastic-etcd endpoints --write does.
 
@@ -57,7 +57,7 @@ that, so only its own host defragments such a member: run it on each, or pass --
 
 EXAMPLES:
    elastic-etcd maintain --dry-run
-   elastic-etcd maintain --nospace -endpoints=http://10.0.0.1:2379
+   elastic-etcd maintain --nospace --endpoints=http://10.0.0.1:2379
 
 EXIT CODES:
     0   nothing was due, or it is done

@@ -16,7 +16,7 @@ func TestHintsAreShown(t *testing.T) {
 	if code != 75 || !strings.Contains(stdout, "http://127.0.0.1:3") || !strings.Contains(stdout, "unreachable") {
 		t.Errorf("exit code %d: %s", code, stdout)
 	}
-	if want := `warning -discovery-command: "false": exit status 1`; strings.Count(stderr, want) != 1 || !strings.Contains(stdout, "exit status 1") {
+	if want := `warning --discovery-command: "false": exit status 1`; strings.Count(stderr, want) != 1 || !strings.Contains(stdout, "exit status 1") {
 		t.Errorf("want %s once: %s%s", want, stderr, stdout)
 	}
 }

@@ -62,7 +62,7 @@ func (cmd *promoteCmd) run(ctx context.Context, c *cli.Command) error {
 		return cmd.withOwnMember(ctx, cmd.options, func(h *host.Host, t *target.Target) error { return cmd.promote(ctx, h, t) })
 	}
 	if flag := secretIn(cmd.args); flag != "" {
-		return exit.Usagef("--no-block starts a unit with this command line, which every user can read: move the password of %s to a file (-password-file), or to a variable in an EnvironmentFile= of the unit", flag)
+		return exit.Usagef("--no-block starts a unit with this command line, which every user can read: move the password of %s to a file (--password-file), or to a variable in an EnvironmentFile= of the unit", flag)
 	}
 	if cmd.common.unit == "" {
 		return exit.Usagef("--no-block needs the unit that runs etcd: give --unit=UNIT")
@@ -139,7 +139,7 @@ func secretIn(args []string) string {
 		switch {
 		case !strings.HasPrefix(arg, "-"):
 		case name == "discovery-password", (name == "user" || name == "discovery-user") && strings.Contains(value, ":"):
-			return "-" + name
+			return "--" + name
 		}
 	}
 	return ""

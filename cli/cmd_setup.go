@@ -48,7 +48,7 @@ EXAMPLES:
 
 EXIT CODES:
     0   etcd serves; with --no-block, it is starting; with --no-start, the host is set up
-   75   the host is set up, but etcd does not serve after -dead-after and -timeout, and goes on
+   75   the host is set up, but etcd does not serve after --dead-after and --timeout, and goes on
    78   the host has other data, another configuration or another secret, or etcd was refused`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "show the changes, and make none"},

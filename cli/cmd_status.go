@@ -29,8 +29,8 @@ func statusCommand(a *app) *cli.Command {
 		Name:      "status",
 		Usage:     "print the members, their health, and how many may fail",
 		UsageText: "elastic-etcd status [-o text|json] [--watch | --can-stop] [options] " + help.GlobalOptions,
-		Description: `It shows the cluster of the data dir, or else the one that -discovery, another source or
--endpoints lead to. It changes no member, and takes a few seconds at most.
+		Description: `It shows the cluster of the data dir, or else the one that --discovery, another source or
+--endpoints lead to. It changes no member, and takes a few seconds at most.
 
 EXAMPLES:
    elastic-etcd status
@@ -136,7 +136,7 @@ func (cmd *statusCmd) print(s joiner.Status, show statusFormat) error {
 func (cmd *statusCmd) watch(ctx context.Context, h *host.Host, show statusFormat, ends func(joiner.Status) error) error {
 	p := &h.Settings.Policy
 	if p.DeadAfter = joiner.Duration(cmd.options.DeadAfter); p.DeadAfter <= 0 {
-		return exit.Usagef("-dead-after=%s must be longer than zero", p.DeadAfter).About("dead-after")
+		return exit.Usagef("--dead-after=%s must be longer than zero", p.DeadAfter).About("dead-after")
 	}
 	scr := render.NewScreen(cmd.stdout, cmd.env)
 	if _, terminal := render.TerminalSize(cmd.stderr); terminal && cmd.logOptions.Dir == "" {

@@ -89,11 +89,12 @@ func writeFlags(b *strings.Builder, c *cli.Command) {
 
 func flagRow(f cli.Flag) string {
 	name, value, usage := help.Describe(f)
+	name = help.Dashed(name)
 	if value != "" {
 		name += "=" + value
 	}
 	bars := strings.NewReplacer("|", "\\|")
-	return fmt.Sprintf("| `-%s` | %s | %s | %s |\n", bars.Replace(name), code(help.Default(f)), code(help.Variable(f)), bars.Replace(usage))
+	return fmt.Sprintf("| `%s` | %s | %s | %s |\n", bars.Replace(name), code(help.Default(f)), code(help.Variable(f)), bars.Replace(usage))
 }
 
 func code(text string) string {

@@ -86,5 +86,5 @@ func (s *Static) Look(context.Context) joiner.Discovery {
 
 // Register returns an error: a list holds no registrations.
 func (s *Static) Register(context.Context, joiner.Entry) error {
-	return errors.New(s.source + " holds no registrations")
+	return errors.New(joiner.SourceName(s.source) + " holds no registrations")
 }

@@ -105,7 +105,7 @@ func (c V3Config) check() error {
 	}
 	for _, e := range c.Endpoints {
 		if strings.Contains(e, "@") {
-			return errors.New("a user or password in a discovery endpoint is not supported: give -discovery-user")
+			return errors.New("a user or password in a discovery endpoint is not supported: give --discovery-user")
 		}
 	}
 	return nil

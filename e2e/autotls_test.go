@@ -39,7 +39,7 @@ func TestPeerAutoTLS(t *testing.T) {
 			}
 			boot("found", hosts[0], "-peer-auto-tls")
 			r := run("-o=flags", hosts[1])
-			if s.want(r, 78, "tls-failed"); !strings.Contains(r.Stderr, "pass -peer-auto-tls") {
+			if s.want(r, 78, "tls-failed"); !strings.Contains(r.Stderr, "pass --peer-auto-tls") {
 				t.Errorf("the message does not say what works: %s", r)
 			}
 			boot("join-listed", hosts[1], "-peer-auto-tls")

@@ -181,7 +181,7 @@ func TestReplaceWithRoom(t *testing.T) {
 			s.unchanged(hosts[0], func() {
 				r := s.elastic(fresh, "-cluster-size=5", "-join-strategy=add", "-timeout=8s")
 				s.want(r, 75, "add-blocked")
-				s.wantSaid(r, "-join-strategy=prune")
+				s.wantSaid(r, "--join-strategy=prune")
 			})
 			s.boot("join-listed", fresh, "-cluster-size=5")
 			s.lab.WaitHealthy(4, append(hosts[:3:3], fresh)...)

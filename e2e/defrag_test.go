@@ -123,7 +123,7 @@ func TestDefragConsent(t *testing.T) {
 	deleteAndCompact(t, s.lab, "/burst/", h)
 	history := "-history-dir=" + t.TempDir()
 	for _, says := range []bool{true, false} {
-		if r := s.wantUpkeep(h, "nothing to do", history); strings.Contains(r.Stderr, "-defrag-despite=few-members,defect") != says {
+		if r := s.wantUpkeep(h, "nothing to do", history); strings.Contains(r.Stderr, "--defrag-despite=few-members,defect") != says {
 			t.Errorf("want a request for consent: %v, got %s", says, r)
 		}
 	}

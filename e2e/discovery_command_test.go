@@ -21,7 +21,7 @@ func TestSourcesCommand(t *testing.T) {
 			file := filepath.Join(s.lab.Dir(), "my addresses")
 			s.source = []string{`-discovery-command=cat "` + file + `"`}
 			r := s.wantWait(s.ask(hosts[3]), "unreachable")
-			if !strings.Contains(r.Stderr, `-discovery-command: "cat": exit status 1: "cat: '`+file) && !strings.Contains(r.Stderr, "No such file") {
+			if !strings.Contains(r.Stderr, `--discovery-command: "cat": exit status 1: "cat: '`+file) && !strings.Contains(r.Stderr, "No such file") {
 				t.Fatalf("the log does not have the failure: %s", r)
 			}
 			s.lab.Found(hosts[:3]...)

@@ -118,7 +118,7 @@ func TestOldDataBesideLockedRestore(t *testing.T) {
 		}
 		d.wantEnd(d.start(old, append(as(d.T, cluster.Root), named)...).Wait(), 78, "recovered-without-us")
 		d.wantEnd(d.restoreAlone(old), 75, "restore-running")
-		d.want(d.elastic(old, d.advised(r, `pass (-unrelated=[0-9a-f]+)`)), 0, "resume-unconfirmed")
+		d.want(d.elastic(old, d.advised(r, `pass (--unrelated=[0-9a-f]+)`)), 0, "resume-unconfirmed")
 	})
 }
 

@@ -64,13 +64,13 @@ func (s *mistakeSite) mistakes() []mistake {
 		{
 			name: "no source", final: true,
 			config: []string{"ELASTIC_ETCD_DISCOVERY="},
-			says:   []string{"not-configured", "pass -discovery=URL"},
+			says:   []string{"not-configured", "pass --discovery=URL"},
 		},
 		{
 			name: "no name", final: true,
 			before: "mkdir -p $(dirname " + dropIn + "); printf '[Service]\\nEnvironment=\\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd/default\\n' >" + dropIn,
 			after:  "rm " + dropIn,
-			says:   []string{"-name"},
+			says:   []string{"--name"},
 		},
 		{
 			name: "wrong token", final: true,
@@ -80,7 +80,7 @@ func (s *mistakeSite) mistakes() []mistake {
 		{
 			name:   "token of a full cluster",
 			config: []string{"ELASTIC_ETCD_DISCOVERY=" + s.used},
-			says:   []string{"full", "-cluster-size"},
+			says:   []string{"full", "--cluster-size"},
 		},
 		{
 			name:   "full cluster",
@@ -90,7 +90,7 @@ func (s *mistakeSite) mistakes() []mistake {
 		{
 			name: "no peer URL", final: true,
 			config: slices.Concat(room, []string{"ELASTIC_ETCD_INITIAL_ADVERTISE_PEER_URLS=http://localhost:2380"}),
-			says:   []string{"advertise-loopback", "-initial-advertise-peer-urls"},
+			says:   []string{"advertise-loopback", "--initial-advertise-peer-urls"},
 		},
 		{
 			name: "etcd too new", final: true,
@@ -100,7 +100,7 @@ func (s *mistakeSite) mistakes() []mistake {
 		{
 			name:   "discovery service down",
 			config: []string{"ELASTIC_ETCD_DISCOVERY=" + strings.Replace(s.fresh, ":8087", ":8088", 1)},
-			says:   []string{"discovery-unreachable", "check the -discovery flags"},
+			says:   []string{"discovery-unreachable", "check the --discovery flags"},
 		},
 		{
 			name:   "certificate of tomorrow", // or a clock that is late

@@ -126,7 +126,7 @@ func (l *probe) ignoredGuesses() []joiner.Failure {
 			continue
 		}
 		list = append(list, joiner.Failure{URL: ans.url, Error: fmt.Sprintf(
-			"ignored: an etcd of cluster %s answers, but that cluster has no member at %s (if its client port is not %d, set -client-port)",
+			"ignored: an etcd of cluster %s answers, but that cluster has no member at %s (if its client port is not %d, set --client-port)",
 			ans.cluster, l.guesses[ans.endpoint][0].url, l.api.clientPort)})
 	}
 	return list

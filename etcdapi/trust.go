@@ -155,11 +155,11 @@ func (l *probe) evidenceOn(cluster joiner.ID) (evidence, bool) {
 // can write to a discovery service, and a forged server asks for a password too.
 
 var (
-	errPlainHTTP = authError{reason: joiner.AuthFailed, err: errors.New("the password is not sent over plain http, because TLS files are given (to send it anyway, add the URL to -endpoints)")}
+	errPlainHTTP = authError{reason: joiner.AuthFailed, err: errors.New("the password is not sent over plain http, because TLS files are given (to send it anyway, add the URL to --endpoints)")}
 	// errUntrusted does not mean that access was denied: another answer may show that
 	// the server is a member.
-	errUntrusted  = errors.New("it asks for the password, which is sent only to addresses in -endpoints or another source that you gave, to servers that -cacert verifies, and to members that two hosts list")
-	errNotOwnEtcd = errors.New("it asks for the password, which a server on this host gets only while etcd runs on this host's data, or if its URL is in -endpoints")
+	errUntrusted  = errors.New("it asks for the password, which is sent only to addresses in --endpoints or another source that you gave, to servers that --cacert verifies, and to members that two hosts list")
+	errNotOwnEtcd = errors.New("it asks for the password, which a server on this host gets only while etcd runs on this host's data, or if its URL is in --endpoints")
 )
 
 // checkPasswordAllowed returns an error if a server may not get the password. These may:
@@ -354,7 +354,7 @@ func (l *probe) refusals() []joiner.Failure {
 	var list []joiner.Failure
 	for c := range l.refused {
 		if _, asked := l.depths[c]; !asked {
-			list = append(list, joiner.Failure{URL: c.url, Error: "not asked: plain http does not prove who answers, and this host uses TLS (to ask it anyway, add the URL to -endpoints or -initial-cluster)"})
+			list = append(list, joiner.Failure{URL: c.url, Error: "not asked: plain http does not prove who answers, and this host uses TLS (to ask it anyway, add the URL to --endpoints or --initial-cluster)"})
 		}
 	}
 	slices.SortFunc(list, func(a, b joiner.Failure) int { return strings.Compare(a.URL, b.URL) })

@@ -118,16 +118,16 @@ func (d Decision) policyFacts() []fact {
 	var list []fact
 	for _, s := range Strategies() {
 		if s != d.Policy.Strategy {
-			list = append(list, fact{"-join-strategy had been " + string(s), func(p *Policy, _ *Observation) { p.Strategy = s }})
+			list = append(list, fact{"--join-strategy had been " + string(s), func(p *Policy, _ *Observation) { p.Strategy = s }})
 		}
 	}
 	if c, found := d.Cluster(); found {
 		size := len(c.Members) + 1
-		list = append(list, fact{fmt.Sprintf("-cluster-size had been %d", size), func(p *Policy, _ *Observation) { p.Size, p.Settled = size, false }})
+		list = append(list, fact{fmt.Sprintf("--cluster-size had been %d", size), func(p *Policy, _ *Observation) { p.Size, p.Settled = size, false }})
 	}
 	if m := d.Plan.Member; m != nil && d.Plan.Step == StepRemove {
 		shown := m.Health.quietFor(d.Policy)
-		list = append(list, fact{fmt.Sprintf("-dead-after had been more than %s", shown.Round()), func(p *Policy, _ *Observation) { p.DeadAfter = shown + 1 }})
+		list = append(list, fact{fmt.Sprintf("--dead-after had been more than %s", shown.Round()), func(p *Policy, _ *Observation) { p.DeadAfter = shown + 1 }})
 	}
 	return list
 }

@@ -219,7 +219,7 @@ func (o Observation) unheard(p Policy) string {
 	case o.Discovery.Kind != "":
 		return "and no source gives the addresses of its other members: " + o.Discovery.Name() + " has no registration"
 	}
-	return "and no other member is configured (-discovery, -endpoints)"
+	return "and no other member is configured (--discovery, --endpoints)"
 }
 
 // others names a cluster that answers but may be unrelated.

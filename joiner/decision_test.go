@@ -28,14 +28,14 @@ func TestAlternatives(t *testing.T) {
 			if ` + n2 + ` had been silent and stalled for 1m0s: quorum-at-risk
 			if ` + n3 + ` had answered this host: full
 			if ` + n3 + ` had followed the leader's log: full
-			if -join-strategy had been prepare: not-prepared
-			if -join-strategy had been add: full
-			if -dead-after had been more than 1m0s: watch-members`},
+			if --join-strategy had been prepare: not-prepared
+			if --join-strategy had been add: full
+			if --dead-after had been more than 1m0s: watch-members`},
 		{"a full cluster", on(RulesJoin, host(4), observed(cluster("healthy healthy healthy"))), `
 			if ` + n2 + ` had been silent and stalled for 1m0s: intent-claim
 			if ` + n3 + ` had been silent and stalled for 1m0s: intent-claim
-			if -join-strategy had been prepare: not-prepared
-			if -cluster-size had been 4: intent-claim`},
+			if --join-strategy had been prepare: not-prepared
+			if --cluster-size had been 4: intent-claim`},
 	} {
 		var got strings.Builder
 		for _, a := range c.decision.Alternatives() {

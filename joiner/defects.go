@@ -103,7 +103,7 @@ func promotionLost() Defect {
 		Effect:     "the promotion of a learner is missing in the database: after a direct upgrade to 3.6, no member starts (too many learner members in cluster)",
 		Upstream:   []int{19557, 20793},
 		Workaround: "run etcd 3.5.26 or later on every member before the upgrade to 3.6",
-		Handling:   "adds this host as a voter if there are more voters than one and -learner=always is not set; otherwise warns. Refuses to start etcd 3.6 on data with which it would end",
+		Handling:   "adds this host as a voter if there are more voters than one and --learner=always is not set; otherwise warns. Refuses to start etcd 3.6 on data with which it would end",
 	}
 }
 
@@ -114,7 +114,7 @@ func promotionReplayed() Defect {
 		Effect:     "a member that replays several promotions from its WAL fails to start (too many learner members in cluster)",
 		Upstream:   []int{20340, 20387},
 		Workaround: "run etcd 3.6.4 or later on every member",
-		Handling:   "adds this host as a voter if there are more voters than one and -learner=always is not set; otherwise warns",
+		Handling:   "adds this host as a voter if there are more voters than one and --learner=always is not set; otherwise warns",
 	}
 }
 
@@ -157,7 +157,7 @@ func addsRefused() Defect {
 		Affected:   []Releases{{Version{3, 1}, 0, notFixed}, {Version{3, 2}, 0, notFixed}, {Version{3, 3}, 0, notFixed}, {Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, 30}, {Version{3, 6}, 0, 11}},
 		Effect:     "etcd refuses to add a member while any voter is down, even with a quorum (unhealthy cluster)",
 		Upstream:   []int{21640},
-		Workaround: "start the voter, or remove it first: -join-strategy=prune",
+		Workaround: "start the voter, or remove it first: --join-strategy=prune",
 		Handling:   "removes every dead voter before it adds this host (replace, prune); otherwise waits",
 	}
 }

@@ -132,7 +132,7 @@ func (o Observation) silentHints() string {
 	var b strings.Builder
 	for _, h := range o.Hints {
 		if h.Error != "" {
-			fmt.Fprintf(&b, "; %s: %s", h.Source, h.Error)
+			fmt.Fprintf(&b, "; %s: %s", SourceName(h.Source), h.Error)
 		}
 	}
 	return b.String()
@@ -223,7 +223,7 @@ func (f founding) sizeNote() string {
 	if !f.p.sized() || f.p.Size == f.list.size {
 		return ""
 	}
-	return fmt.Sprintf("; -cluster-size=%d does not change the number of founders, which %s sets: it applies to hosts that join later", f.p.Size, f.list.source)
+	return fmt.Sprintf("; --cluster-size=%d does not change the number of founders, which %s sets: it applies to hosts that join later", f.p.Size, f.list.source)
 }
 
 // record reports whether the founder record proves that this host's etcd never ran
@@ -365,6 +365,15 @@ func (d Discovery) Listed() bool { return d.Kind == KindStatic || d.Kind == Kind
 // SourceHosts is the Source of a list that was derived from --hosts.
 const SourceHosts = "--hosts"
 
+// SourceName returns the Source of a Discovery or a Hint as messages print it: a flag has two dashes.
+// In JSON and in the history some have one, and programs read those.
+func SourceName(source string) string {
+	if strings.HasPrefix(source, "-") {
+		return "--" + strings.TrimLeft(source, "-")
+	}
+	return source
+}
+
 // stopFounding says how to keep a list from founding. lead goes before the flag of a list of URLs.
 func (d Discovery) stopFounding(lead string) advice {
 	if d.Source == SourceHosts {
@@ -376,7 +385,7 @@ func (d Discovery) stopFounding(lead string) advice {
 // Name returns the source for messages, with a shortened token.
 func (d Discovery) Name() string {
 	if d.Source != "" {
-		return d.Source
+		return SourceName(d.Source)
 	}
 	return fmt.Sprintf("discovery %q", ShownToken(d.Token))
 }
@@ -458,11 +467,11 @@ func (o Observation) listGiven(p Policy) (text string, warn bool) {
 	if !o.Discovery.Listed() || !o.mayHaveOthers(p) {
 		return "", false
 	}
-	mend := "-initial-cluster-state=new is set: set it to existing once the cluster is running"
+	mend := "--initial-cluster-state=new is set: set it to existing once the cluster is running"
 	if o.Discovery.Source == SourceHosts {
 		mend = "--new is given: leave it out once the cluster is running (after setup, that happens by itself)"
 	}
-	risk := "a founder that loses its disk, and reaches no other member during -dead-after, founds a second cluster without the acknowledged writes"
+	risk := "a founder that loses its disk, and reaches no other member during --dead-after, founds a second cluster without the acknowledged writes"
 	if o.Discovery.Size == 1 && !p.Endpoints && len(o.Hints) == 0 {
 		risk = "this host founds a second cluster if it loses its disk, even while the others run, because the list has no address of theirs"
 	}

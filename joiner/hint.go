@@ -14,10 +14,10 @@ import (
 //
 // A hint that names no flag can be a plain string.
 
-// ownFlag is the name of a flag of elastic-etcd. It prints with its dash.
+// ownFlag is the name of a flag of elastic-etcd. It prints with two dashes.
 type ownFlag string
 
-func (f ownFlag) String() string { return "-" + string(f) }
+func (f ownFlag) String() string { return "--" + string(f) }
 
 // The flags that hints name.
 const (
@@ -92,5 +92,5 @@ func (p Plan) withHint(hint advice) *Plan {
 func (p Plan) advice() advice { return advice{p.Hint, p.hintFlags} }
 
 // HintFlags returns the flags of elastic-etcd that Hint names, in the order of the text and without
-// their dash, such as "cluster-size". A plan that was read from JSON has none.
+// their dashes, such as "cluster-size". A plan that was read from JSON has none.
 func (p Plan) HintFlags() []string { return p.advice().flagNames() }

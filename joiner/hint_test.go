@@ -2,18 +2,29 @@ package joiner
 
 import (
 	"errors"
+	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 )
 
-// spelledFlag matches a flag of elastic-etcd in a hint, which has one dash. With two, it is a flag of
-// etcd or of a command to type, such as etcdctl's --endpoints.
-var spelledFlag = regexp.MustCompile(`(?:^|[\s(])-([a-z][a-z0-9-]+)`)
+var (
+	// spelledFlag matches a flag in a hint, with its dashes.
+	spelledFlag = regexp.MustCompile(`(?:^|[\s(])(--?)([a-z][a-z0-9-]+)`)
+	// typedCommand matches a command in a hint, or a flag of etcd. These are no settings of elastic-etcd.
+	typedCommand = regexp.MustCompile(`(: etcd --|etcdctl member |elastic-etcd setup --)[^;]*|uses --wal-dir`)
+)
 
-func flagsIn(text string) (names []string) {
-	for _, m := range spelledFlag.FindAllStringSubmatch(text, -1) {
-		names = append(names, m[1])
+// flagsIn returns the flags in a text that hint.go declares, and those with one dash, which is wrong.
+func flagsIn(declared, text string) (names []string) {
+	for _, m := range spelledFlag.FindAllStringSubmatch(typedCommand.ReplaceAllString(text, ""), -1) {
+		switch dashes, name := m[1], m[2]; {
+		case dashes == "-":
+			names = append(names, dashes+name)
+		case strings.Contains(declared, `ownFlag = "`+name+`"`):
+			names = append(names, name)
+		}
 	}
 	return names
 }
@@ -21,14 +32,18 @@ func flagsIn(text string) (names []string) {
 // TestHintFlags: in all cases, the flags in the text of a hint are those in its data. If this fails,
 // pass the flag to advise instead of spelling it.
 func TestHintFlags(t *testing.T) {
+	declared, err := os.ReadFile("hint.go")
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range allCases(t) {
 		for _, plan := range c.plans() {
-			if got, want := plan.HintFlags(), flagsIn(plan.Hint); !slices.Equal(got, want) {
+			if got, want := plan.HintFlags(), flagsIn(string(declared), plan.Hint); !slices.Equal(got, want) {
 				t.Errorf("%s: the flags are %q, but the hint names %q: %s", c.name, got, want, plan.Hint)
 			}
 		}
 		s, _ := StatusOf(c.policy, c.obs)
-		if _, why := s.CanStop(); !slices.Equal(s.CanStopFlags(), flagsIn(why)) {
+		if _, why := s.CanStop(); !slices.Equal(s.CanStopFlags(), flagsIn(string(declared), why)) {
 			t.Errorf("%s: the flags are %q, but CanStop says: %s", c.name, s.CanStopFlags(), why)
 		}
 	}
@@ -43,7 +58,7 @@ func TestValueIsNoFlag(t *testing.T) {
 }
 
 func TestRefusalKeepsFlags(t *testing.T) {
-	plan := orRefuse("write", &Refusal{Err: errors.New("read-only"), Hint: "pass -data-dir or -wal-dir", HintFlags: "data-dir wal-dir"})
+	plan := orRefuse("write", &Refusal{Err: errors.New("read-only"), Hint: "pass --data-dir or --wal-dir", HintFlags: "data-dir wal-dir"})
 	if got := plan.HintFlags(); !slices.Equal(got, []string{"data-dir", "wal-dir"}) {
 		t.Errorf("the flags are %q", got)
 	}

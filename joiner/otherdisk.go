@@ -70,7 +70,7 @@ func (o Observation) otherToken(p Policy) (text string, warn bool) {
 		return text + ", which was restored from a snapshot: remove the old token from the settings of all hosts, and keep the data", true
 	}
 	if v, found := o.claimant(p); found {
-		text += fmt.Sprintf("; %s answers as cluster %s and lists this host, but this is not verified (pass -cacert), so etcd resumes", v.From, other)
+		text += fmt.Sprintf("; %s answers as cluster %s and lists this host, but this is not verified (pass --cacert), so etcd resumes", v.From, other)
 	}
 	return text + "; if this is the wrong disk, clients may reach two clusters: " + wrongDisk(p), true
 }
@@ -187,7 +187,7 @@ func (o Observation) packaged(p Policy) *Plan {
 	if !alone || o.Disk.foundedUnder(o.Discovery.Token) || !reachable && !p.Defaulted || !o.namesLarger(p) {
 		return nil
 	}
-	own, host := "http://ADDRESS:2380", "this host, which was given no peer URL (-initial-advertise-peer-urls),"
+	own, host := "http://ADDRESS:2380", "this host, which was given no peer URL (--initial-advertise-peer-urls),"
 	if reachable {
 		own, host = p.PeerURLs[0], fmt.Sprintf("this host at %q", p.PeerURLs)
 	}

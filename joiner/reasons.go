@@ -112,7 +112,7 @@ const (
 	JoinInFlight Reason = "join-in-flight"
 	// The cluster already has a learner, which must become a voter first.
 	LearnerInFlight Reason = "learner-in-flight"
-	// A member may be dead, and the verdict takes all of -dead-after under one leader.
+	// A member may be dead, and the verdict takes all of --dead-after under one leader.
 	WatchMembers Reason = "watch-members"
 	// Only the leader knows how far each member's log is, and this host cannot read that.
 	NoEvidence Reason = "no-evidence"
@@ -140,7 +140,7 @@ const (
 	VersionDowngrade Reason = "version-downgrade"
 	// This start or join would meet a known defect of etcd.
 	EtcdDefect Reason = "etcd-defect"
-	// -learner=always is given, and the cluster is older than 3.4.
+	// --learner=always is given, and the cluster is older than 3.4.
 	NoLearners Reason = "no-learners"
 )
 

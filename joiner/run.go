@@ -267,7 +267,7 @@ func (o Observation) unanswered() []string {
 	}
 	for _, h := range o.Hints {
 		if h.Error != "" {
-			why = append(why, h.Source+": "+h.Error)
+			why = append(why, SourceName(h.Source)+": "+h.Error)
 		}
 	}
 	if o.EtcdLate != "" {

@@ -251,10 +251,10 @@ func TestTimeUpAtFirstLook(t *testing.T) {
 	down := Discovery{Kind: KindV2, Token: "http://h/t", Error: "http://h: no complete answer in time"}
 	hangs := []Hint{{Source: "fine"}, {Source: "-discovery-command", Error: "it did not end in time"}}
 	for says, o := range map[string]Observation{
-		"complete: http://h: no complete answer in time; -discovery-command: it did not end in time": {Discovery: down, Hints: hangs, Failures: []Failure{{URL: "u", Error: "e"}}},
-		"complete: -discovery-command: it did not end in time":                                       {Hints: hangs},
-		"complete: etcd --version hangs":                                                             {EtcdLate: "etcd --version hangs"},
-		"complete (http://h:2380: no complete answer)":                                               {Failures: []Failure{{URL: "http://h:2380", Error: "no complete answer"}}},
+		"complete: http://h: no complete answer in time; --discovery-command: it did not end in time": {Discovery: down, Hints: hangs, Failures: []Failure{{URL: "u", Error: "e"}}},
+		"complete: --discovery-command: it did not end in time":                                       {Hints: hangs},
+		"complete: etcd --version hangs":                                                              {EtcdLate: "etcd --version hangs"},
+		"complete (http://h:2380: no complete answer)":                                                {Failures: []Failure{{URL: "http://h:2380", Error: "no complete answer"}}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

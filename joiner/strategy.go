@@ -127,7 +127,7 @@ func (j joining) allowed() string {
 	by := "its join record"
 	switch d := j.o.Discovery; {
 	case j.p.sized():
-		by = "-cluster-size"
+		by = "--cluster-size"
 	case j.p.Size < 0 && d.Size > 0 && d.Listed():
 		by = "the number of its founders"
 	case j.p.Size < 0 && d.Size > 0:

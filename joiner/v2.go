@@ -122,7 +122,7 @@ func (u upgrading) v2Doubt() string {
 	case own.V2.stored():
 		return fmt.Sprintf("; the new etcd drops the %s", own.V2.what())
 	case own.State != DiskData || own.V2.Unread != "":
-		return "; it is not known whether the data has keys of the API v2, on which the new etcd would end: " + cmp.Or(own.V2.Unread, own.Unread, "pass the data dir of this host's etcd (-data-dir)")
+		return "; it is not known whether the data has keys of the API v2, on which the new etcd would end: " + cmp.Or(own.V2.Unread, own.Unread, "pass the data dir of this host's etcd (--data-dir)")
 	case u.c.V2.At != "":
 		return fmt.Sprintf("; %s serves the API v2, and one write or quorum read by it would end the new etcd: first remove --enable-v2 from all members", u.c.V2.At)
 	}

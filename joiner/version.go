@@ -96,11 +96,11 @@ func (o Observation) ageWarning(p Policy) (text string, warn bool) {
 	switch {
 	case o.Disk.State != DiskData || o.Disk.Running || p.AnyVersion:
 	case !mine.Known():
-		return "the version of this host's etcd is unknown: an etcd more than one minor newer than the cluster would crash its members (pass -etcd-binary or -etcd-version)", true
+		return "the version of this host's etcd is unknown: an etcd more than one minor newer than the cluster would crash its members (pass --etcd-binary or --etcd-version)", true
 	case found && c.decided() && !c.Downgrading && !mine.atLeast(c.Version):
-		return fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: etcd does not start if it is older than its cluster (install etcd %[3]s, or correct -etcd-version)", mine, c.ID, c.Version), true
+		return fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: etcd does not start if it is older than its cluster (install etcd %[3]s, or correct --etcd-version)", mine, c.ID, c.Version), true
 	case mine.atLeast(firstDowngradable) && !mine.atLeast(o.Disk.StorageVersion): // 3.5 does not look at the format
-		return fmt.Sprintf("this host's etcd has version %s, and its data has the format of etcd %s: etcd does not start on that (install etcd %[2]s again, start it, and follow the steps of a downgrade; or correct -etcd-version)", mine, o.Disk.StorageVersion), true
+		return fmt.Sprintf("this host's etcd has version %s, and its data has the format of etcd %s: etcd does not start on that (install etcd %[2]s again, start it, and follow the steps of a downgrade; or correct --etcd-version)", mine, o.Disk.StorageVersion), true
 	}
 	return "", false
 }

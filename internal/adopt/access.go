@@ -121,7 +121,7 @@ func (a *adoption) checkData(h *host.Host) error {
 	case err != nil:
 		return exit.Refused(err)
 	case !disk.Running:
-		return exit.Refused(fmt.Errorf("no etcd runs on %q, which is the data dir as far as the settings of %s show: give -data-dir=DIRECTORY, as this host calls it", h.Settings.Policy.DataDir, a.unit.Name))
+		return exit.Refused(fmt.Errorf("no etcd runs on %q, which is the data dir as far as the settings of %s show: give --data-dir=DIRECTORY, as this host calls it", h.Settings.Policy.DataDir, a.unit.Name))
 	}
 	return nil
 }
@@ -136,7 +136,7 @@ func isMember(s joiner.Status) error {
 func deniedError(denial joiner.Plan) error {
 	switch denial.Reason {
 	case joiner.AuthRequired: // the usual hint offers a variable, which would not last
-		denial.Hint = "give a user with the role root: -user=NAME -password-file=FILE, or a certificate with that common name: -cert=FILE -key=FILE"
+		denial.Hint = "give a user with the role root: --user=NAME --password-file=FILE, or a certificate with that common name: --cert=FILE --key=FILE"
 	case joiner.AuthFailed:
 	default:
 		return host.DeniedExit(denial)

@@ -121,7 +121,7 @@ func (a *adoption) takeIdentity(self joiner.Member) error {
 	o := &a.options
 	if o.Name != self.Name {
 		if a.flags["name"] != "" {
-			return exit.Usagef("-name=%q, but the member of this host is %q: leave the flag out", o.Name, self.Name)
+			return exit.Usagef("--name=%q, but the member of this host is %q: leave the flag out", o.Name, self.Name)
 		}
 		a.flags["name"], o.Name, o.Given.Name = self.Name, self.Name, true
 	}
@@ -131,7 +131,7 @@ func (a *adoption) takeIdentity(self joiner.Member) error {
 		return nil
 	}
 	if a.flags[flag] != "" {
-		return exit.Usagef("-%s=%s, but the member of this host is at %s: leave the flag out", flag, o.PeerURLs, urls)
+		return exit.Usagef("--%s=%s, but the member of this host is at %s: leave the flag out", flag, o.PeerURLs, urls)
 	}
 	if o.Given.PeerURLs {
 		a.warnf("etcd's settings have the peer URLs %s, but the cluster knows this member at %s, which the configuration keeps", o.PeerURLs, urls)

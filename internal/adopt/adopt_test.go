@@ -18,8 +18,8 @@ func TestKeepRefuses(t *testing.T) {
 		{Flags{"initial-cluster-state": "new"}, "second cluster"},
 		{Flags{"discovery": "http://discovery.example.org/token"}, "second cluster"},
 		{Flags{"discovery-token": "token"}, "second cluster"},
-		{Flags{"user": "root:hunter2"}, "-user=root -password-file=FILE"},
-		{Flags{"user": "root"}, "-user=root -password-file=FILE"},
+		{Flags{"user": "root:hunter2"}, "--user=root --password-file=FILE"},
+		{Flags{"user": "root"}, "--user=root --password-file=FILE"},
 		{Flags{"user": "root", "password-file": "/dev/null"}, "regular file"},
 	} {
 		if _, err := Keep(c.given); err == nil || !strings.Contains(err.Error(), c.says) || strings.Contains(err.Error(), "hunter2") {

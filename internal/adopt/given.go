@@ -21,11 +21,11 @@ func Keep(given Flags) (Flags, error) {
 func checkFounding(f Flags) error {
 	const why = "could found a second cluster after the loss of a disk, and a cluster that runs does not need it: leave it out"
 	if f["initial-cluster-state"] == joiner.StateNew {
-		return exit.Usagef("-initial-cluster-state=new %s", why)
+		return exit.Usagef("--initial-cluster-state=new %s", why)
 	}
 	for _, flag := range []string{"discovery", "discovery-token", "discovery-endpoints", "discovery-user", "discovery-password"} {
 		if f[flag] != "" {
-			return exit.Usagef("-%s belongs to a token, which %s", flag, why)
+			return exit.Usagef("--%s belongs to a token, which %s", flag, why)
 		}
 	}
 	return nil

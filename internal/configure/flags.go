@@ -28,7 +28,7 @@ func (f Flags) Kept() (Flags, error) {
 		return nil, err
 	}
 	if f["discovery-password"] != "" || strings.Contains(f["discovery-user"], ":") {
-		return nil, exit.Usagef("every user can read the configuration: put the password for discovery into a file of mode 0600, and give -discovery-password-file=FILE")
+		return nil, exit.Usagef("every user can read the configuration: put the password for discovery into a file of mode 0600, and give --discovery-password-file=FILE")
 	}
 	kept := maps.Clone(f)
 	for _, flag := range pathFlags {
@@ -46,10 +46,10 @@ func (f Flags) checkLogin() error {
 	user, _, inline := strings.Cut(f["user"], ":")
 	file := f["password-file"]
 	if inline || user != "" && file == "" {
-		return exit.Usagef("each start of etcd needs the password, and every user can read the configuration: put the password into a file of mode 0600, and give -user=%s -password-file=FILE", user)
+		return exit.Usagef("each start of etcd needs the password, and every user can read the configuration: put the password into a file of mode 0600, and give --user=%s --password-file=FILE", user)
 	}
 	if info, err := os.Stat(file); err == nil && (!info.Mode().IsRegular() || strings.HasPrefix(file, "/dev/") || strings.HasPrefix(file, "/proc/")) {
-		return exit.Usagef("-password-file=%s is gone when this command ends, and each start of etcd needs the password: give a regular file", file)
+		return exit.Usagef("--password-file=%s is gone when this command ends, and each start of etcd needs the password: give a regular file", file)
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ func ring(dir, part string) history.Ring {
 // Files returns the paths of all files of the history in dir. A missing directory has none.
 func Files(dir string) ([]string, error) {
 	if dir == off {
-		return nil, exit.Usagef("this host keeps no history (-history-dir=%s)", off)
+		return nil, exit.Usagef("this host keeps no history (--history-dir=%s)", off)
 	}
 	var paths []string
 	for _, part := range []string{Changes, Ends} {

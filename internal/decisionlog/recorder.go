@@ -115,7 +115,7 @@ func (r *Recorder) write(f keptFile) (path string) {
 func (r *Recorder) warn(err error) {
 	if err != nil {
 		r.warned.Do(func() {
-			r.Log.Warnf("elastic-etcd explain will not show this run: %v (-history-dir=%s keeps no history)", err, off)
+			r.Log.Warnf("elastic-etcd explain will not show this run: %v (--history-dir=%s keeps no history)", err, off)
 		})
 	}
 }

@@ -118,7 +118,7 @@ func (s Search) restored(ctx context.Context, c joiner.Cluster) bool {
 
 func unanswered(failures []joiner.Failure) error {
 	if i := slices.IndexFunc(failures, func(f joiner.Failure) bool { return f.Denied != "" }); i >= 0 {
-		return exit.Refused(fmt.Errorf("%s denies access: %s: check -cacert, -cert, -key, -user and -password-file", failures[i].URL, failures[i].Error))
+		return exit.Refused(fmt.Errorf("%s denies access: %s: check --cacert, --cert, --key, --user and --password-file", failures[i].URL, failures[i].Error))
 	}
 	text := "no quorum confirms a member list"
 	for _, f := range failures[:min(len(failures), 5)] {

@@ -3,8 +3,8 @@ package environ
 import "testing"
 
 func TestInFile(t *testing.T) {
-	const want = "pass -cluster-size or -endpoints (in /etc/elastic-etcd/elastic-etcd.conf: ELASTIC_ETCD_CLUSTER_SIZE, ELASTIC_ETCD_ENDPOINTS)"
-	if got := InFile("pass -cluster-size or -endpoints", []string{"cluster-size", "endpoints", "cluster-size"}); got != want {
+	const want = "pass --cluster-size or --endpoints (in /etc/elastic-etcd/elastic-etcd.conf: ELASTIC_ETCD_CLUSTER_SIZE, ELASTIC_ETCD_ENDPOINTS)"
+	if got := InFile("pass --cluster-size or --endpoints", []string{"cluster-size", "endpoints", "cluster-size"}); got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 	if got := InFile("run: mv -v /data -name", nil); got != "run: mv -v /data -name" {

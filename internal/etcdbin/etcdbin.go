@@ -111,7 +111,7 @@ func (p *Program) checkRunnable(path string) error {
 		return fmt.Errorf("read the ExecStart= program of %s: %w", p.Unit, err)
 	}
 	if script {
-		return fmt.Errorf("%s starts a script, %s, which cannot tell the version: give -etcd-binary or -etcd-version", p.Unit, path)
+		return fmt.Errorf("%s starts a script, %s, which cannot tell the version: give --etcd-binary or --etcd-version", p.Unit, path)
 	}
 	return nil
 }

@@ -194,7 +194,7 @@ func (d Decision) replayText() string {
 	case replayNone:
 		return "not possible: an attempt failed, and no rule decides that"
 	case replayToken:
-		return "not possible without the discovery token: give -discovery=URL"
+		return "not possible without the discovery token: give --discovery=URL"
 	}
 	last := d.Now[len(d.Now)-1]
 	return fmt.Sprintf("DIFFERENT: this version (%s) would %s (%s): %s", d.replayedBy, last.Step, last.Reason, last.Text)

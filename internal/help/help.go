@@ -153,11 +153,15 @@ func flagHelp(f cli.Flag) (flag, usage string) {
 	if v := otherVariable(f); v != "" {
 		usage += " [" + v + "]"
 	}
-	dashes := "--"
+	return strings.TrimSpace(Dashed(name) + " " + value), usage
+}
+
+// Dashed returns the name of a flag as it is printed: with two dashes, or with one if it is a letter.
+func Dashed(name string) string {
 	if len(name) == 1 {
-		dashes = "-"
+		return "-" + name
 	}
-	return strings.TrimSpace(dashes + name + " " + value), usage
+	return "--" + name
 }
 
 // wrapped breaks a text into lines of at most width bytes.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +14,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/format"
 )
 
+// oneDash matches a long flag in an error of the flag library, which prints one dash whatever was typed.
+var oneDash = regexp.MustCompile(`(^there is no flag |" for flag )(-\w[\w-])`)
+
 // UsageError rewords an error of the flag library, and points to the help page. commands are the
 // names to suggest for an unknown command.
 func UsageError(err error, commands []string) *exit.Error {
@@ -21,6 +25,7 @@ func UsageError(err error, commands []string) *exit.Error {
 		return exit.Usagef("%q is not a command of elastic-etcd%s (see elastic-etcd --help)", topic, format.Suggestion("", topic, commands))
 	}
 	text := strings.Replace(err.Error(), "flag provided but not defined: ", "there is no flag ", 1)
+	text = oneDash.ReplaceAllString(text, "${1}-$2")
 	text = strings.Replace(text, "flag needs an argument: ", "a value is missing after ", 1)
 	if before, _, found := strings.Cut(text, ": strconv."); found {
 		text = before + ": want a whole number"
@@ -53,7 +58,7 @@ func suggestFlag(c *cli.Command, err error) error {
 		return err
 	}
 	known := slices.DeleteFunc(slices.Clone(flagsOf(c.Root(), c)), func(f cli.Flag) bool { return !f.(cli.VisibleFlag).IsVisible() })
-	return fmt.Errorf("%w%s", err, format.Suggestion("-", strings.TrimLeft(name, "-"), FlagNames(known)))
+	return fmt.Errorf("%w%s", err, format.Suggestion("--", strings.TrimLeft(name, "-"), FlagNames(known)))
 }
 
 // NoCommand returns the error for a first argument that is none of the named subcommands.

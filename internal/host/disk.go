@@ -108,14 +108,14 @@ func readFailed(err error) *joiner.Refusal {
 	if errors.Is(err, datadir.ErrLink) {
 		return &joiner.Refusal{Err: err, Hint: "remove the link, or make root its owner: chown -h root LINK"}
 	}
-	return &joiner.Refusal{Err: err, Hint: "make the path readable and a directory, or give another -data-dir", HintFlags: "data-dir"}
+	return &joiner.Refusal{Err: err, Hint: "make the path readable and a directory, or give another --data-dir", HintFlags: "data-dir"}
 }
 
 // recordFailed is refuseUnlessTemporary with the hint for a record that could not be written to the
 // data dir. It returns nil for nil.
 func recordFailed(err error) error {
 	if errors.Is(err, datadir.ErrLink) {
-		return refuseUnlessTemporary(err, "put the whole data dir on that disk (with -data-dir, or with a link in place of the data dir), or only the WAL (with -wal-dir)", "data-dir", "wal-dir")
+		return refuseUnlessTemporary(err, "put the whole data dir on that disk (with --data-dir, or with a link in place of the data dir), or only the WAL (with --wal-dir)", "data-dir", "wal-dir")
 	}
-	return refuseUnlessTemporary(err, "make the data dir writable for this user, or give another -data-dir", "data-dir")
+	return refuseUnlessTemporary(err, "make the data dir writable for this user, or give another --data-dir", "data-dir")
 }

@@ -90,7 +90,7 @@ const EtcdUnknown = "the etcd version of this host is unknown"
 func (h *Host) warnOfHints(hints []joiner.Hint) {
 	for _, hint := range hints {
 		if hint.Error != "" && hint.Error != h.lastWarning[hint.Source] {
-			h.Reporter.Log.Warnf("%s: %s", hint.Source, hint.Error)
+			h.Reporter.Log.Warnf("%s: %s", joiner.SourceName(hint.Source), hint.Error)
 		}
 		h.lastWarning[hint.Source] = hint.Error
 	}

@@ -75,7 +75,7 @@ func level(v int) logrus.Level {
 func logToFile(log *logrus.Logger, o Options, stderr io.Writer) error {
 	f, err := openLog(filepath.Join(o.Dir, "elastic-etcd.log"))
 	if err != nil {
-		return exit.Usagef("-log_dir: %w", err)
+		return exit.Usagef("--log_dir: %w", err)
 	}
 	threshold, err := severity(o.StderrThreshold)
 	if err != nil {

@@ -33,7 +33,7 @@ func (r *Run) NoSpace(ctx context.Context, assumeRoom bool) (Report, error) {
 	switch _, classified := errors.AsType[*exit.Error](err); {
 	case err == nil || classified:
 	case etcdapi.IsDenied(err):
-		err = exit.Refused(fmt.Errorf("%w: this needs a user with the role root (-user, -password-file)", err))
+		err = exit.Refused(fmt.Errorf("%w: this needs a user with the role root (--user, --password-file)", err))
 	default:
 		err = exit.NotNow(fmt.Errorf("%w: run this command again", err))
 	}

@@ -87,7 +87,7 @@ func discoveryText(d joiner.Discovery) string {
 // SourceName names the source of a discovery result, without revealing the whole token.
 func SourceName(d joiner.Discovery) string {
 	if d.Source != "" {
-		return d.Source
+		return joiner.SourceName(d.Source)
 	}
 	return joiner.ShownToken(d.Token)
 }
@@ -168,9 +168,9 @@ func writeNumbered(b *strings.Builder, plans []joiner.Plan) {
 
 func hintText(h joiner.Hint) string {
 	if h.Error != "" {
-		return h.Source + ": " + h.Error
+		return joiner.SourceName(h.Source) + ": " + h.Error
 	}
-	return fmt.Sprintf("%s: %s", h.Source, strings.Join(append(append([]string(nil), h.PeerURLs...), h.ClientURLs...), " "))
+	return fmt.Sprintf("%s: %s", joiner.SourceName(h.Source), strings.Join(append(append([]string(nil), h.PeerURLs...), h.ClientURLs...), " "))
 }
 
 // DiscoveryWithToken describes a discovery result in one line. Unlike plans and logs, it shows the

@@ -106,7 +106,7 @@ func TestStatusLines(t *testing.T) {
 		}, "\nthe join of \"n9\\a\" is not complete: the next host that joins completes it\n"},
 		{"who left places free", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.PendingJoin = &joiner.Intent{Name: "n9\x07", PeerURLs: c.Members[0].PeerURLs, Purpose: joiner.ToJoin, Size: 4, Of: []joiner.ID{2, 3, 8, 9}}
-		}, "\nthe cluster is below its target size of 4, recorded when \"n9\\a\" joined: new hosts can join without -cluster-size\n"},
+		}, "\nthe cluster is below its target size of 4, recorded when \"n9\\a\" joined: new hosts can join without --cluster-size\n"},
 		{"who reboots", intent(joiner.Intent{Name: "n9", Purpose: joiner.ToStop, Left: 90 * second}), "\n\"n9\" may stop its etcd, as for a reboot, and no other host may for 1m30s\n"},
 		{"a learner that is left over", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.Members[0].Learner, c.PendingJoin = true, &joiner.Intent{Name: "n1", Purpose: joiner.ToJoin, Of: []joiner.ID{1}}

@@ -283,7 +283,7 @@ func pendingJoinLine(c joiner.Cluster) string {
 		return ""
 	}
 	if c.Arrived() {
-		return fmt.Sprintf("the cluster is below its target size of %d, recorded when %q joined: new hosts can join without -cluster-size", b.Size, b.Name)
+		return fmt.Sprintf("the cluster is below its target size of %d, recorded when %q joined: new hosts can join without --cluster-size", b.Size, b.Name)
 	}
 	return fmt.Sprintf("the join of %q is not complete: the next host that joins completes it", b.Name)
 }

@@ -117,9 +117,9 @@ func (c completed) withKnownDataDir(s settings.Settings) settings.Settings {
 	switch {
 	case s.Policy.DataDir != "" || !s.Policy.Announces:
 	case c.Unit.Unknown:
-		s.NoDataDir = "systemd does not say where it is: run this command with sudo, or give -data-dir"
+		s.NoDataDir = "systemd does not say where it is: run this command with sudo, or give --data-dir"
 	default:
-		s.NoDataDir = "give -data-dir"
+		s.NoDataDir = "give --data-dir"
 	}
 	return s
 }

@@ -77,7 +77,7 @@ func checkFleet(o settings.Options) error {
 	}
 	switch {
 	case o.Fleet.Hosts != "" && o.Sources.InitialCluster != "":
-		return exit.Usagef("--hosts and -initial-cluster are both a list of the members: give one of them").About("hosts", "initial-cluster")
+		return exit.Usagef("--hosts and --initial-cluster are both a list of the members: give one of them").About("hosts", "initial-cluster")
 	case o.Fleet.CertLifetime < minLifetime:
 		return exit.Usagef("--cert-lifetime=%s is shorter than %s", o.Fleet.CertLifetime, minLifetime).About("cert-lifetime")
 	}

@@ -87,7 +87,7 @@ func (c completed) withIdentity(s settings.TLS) (settings.TLS, error) {
 	for _, config := range []*tls.Config{s.ClientTLS, s.PeerTLS} {
 		if config != nil && o.Client.CA != "" {
 			if err := certfile.AddCAs(config.RootCAs, o.Client.CA); err != nil {
-				return s, exit.Usagef("-cacert: %w", err).About("cacert")
+				return s, exit.Usagef("--cacert: %w", err).About("cacert")
 			}
 		}
 	}

@@ -86,7 +86,7 @@ func (p Progress) leaveHTTP(at Place) Advice {
 		return p.rolling(at, []string{
 			"next, step 2 of 2, use https: remove " + strings.Join(PeerURLs, " and ") + " from the settings of etcd and elastic-etcd",
 			"applications keep http, unless you also " + closeHTTP,
-			"each restart takes -dead-after longer, because the member's peer URL changes",
+			"each restart takes --dead-after longer, because the member's peer URL changes",
 		})
 	}
 	return p.rolling(at, []string{"next, close http: first switch every application to https, with a certificate from elastic-etcd client add", closeHTTP})
@@ -112,11 +112,11 @@ func (p Progress) leaveOwnCA(at Place) Advice {
 	case Sign:
 		return p.rolling(at, []string{
 			"next, step 2 of 3, sign with the secret: first add its CA to the CA file of every application; this prints it: elastic-etcd secret ca" + at.Flags,
-			"remove cert-file, key-file, peer-cert-file and peer-key-file from etcd's settings, and -cert, -key and -peer-cert-file, -peer-key-file from those of elastic-etcd",
+			"remove cert-file, key-file, peer-cert-file and peer-key-file from etcd's settings, and --cert, --key and --peer-cert-file, --peer-key-file from those of elastic-etcd",
 		})
 	}
 	return p.rolling(at, []string{
 		"next, step 3 of 3, drop the own CA: first give every application a new certificate (elastic-etcd client add), as its present one stops working",
-		"remove trusted-ca-file and peer-trusted-ca-file from etcd's settings, and -cacert and -peer-trusted-ca-file from those of elastic-etcd",
+		"remove trusted-ca-file and peer-trusted-ca-file from etcd's settings, and --cacert and --peer-trusted-ca-file from those of elastic-etcd",
 	})
 }

@@ -19,22 +19,22 @@ func (l Login) Credentials(env environ.Vars) (etcdapi.Credentials, error) {
 	variable := env.Get(environ.Password)
 	switch {
 	case name == "" && (inline || file != "" || variable != ""):
-		return etcdapi.Credentials{}, exit.Usagef("password without a user: give -user=NAME too, or remove the password").About("password-file", "password")
+		return etcdapi.Credentials{}, exit.Usagef("password without a user: give --user=NAME too, or remove the password").About("password-file", "password")
 	case name == "":
 		return etcdapi.Credentials{}, nil
 	case inline && file != "":
-		return etcdapi.Credentials{}, exit.Usagef("the password is in both -user=%s:... and -password-file: give one of them", name).About("user", "password-file")
+		return etcdapi.Credentials{}, exit.Usagef("the password is in both --user=%s:... and --password-file: give one of them", name).About("user", "password-file")
 	case inline:
 	case file != "":
 		var err error
 		if password, err = boundedfile.Line(file); err != nil {
-			return etcdapi.Credentials{}, exit.Usagef("-password-file: %w", err).About("password-file")
+			return etcdapi.Credentials{}, exit.Usagef("--password-file: %w", err).About("password-file")
 		}
 	default:
 		password = variable
 	}
 	if password == "" {
-		return etcdapi.Credentials{}, exit.Usagef("user %q has no password: give -password-file=FILE or %s (the user of a certificate, -cert, needs neither -user nor these)", name, environ.Password).About("password-file", "cert")
+		return etcdapi.Credentials{}, exit.Usagef("user %q has no password: give --password-file=FILE or %s (the user of a certificate, --cert, needs neither --user nor these)", name, environ.Password).About("password-file", "cert")
 	}
 	return etcdapi.Credentials{User: name, Password: password, File: file}, nil
 }

@@ -71,7 +71,7 @@ type TLS struct {
 // that contains /etc, or "" for /.
 func Read(o Options, env environ.Vars, root string) (Settings, error) {
 	if o.Name == "" {
-		return Settings{}, exit.Usagef("no name: give -name=NAME (or ELASTIC_ETCD_NAME), different on every host").About("name")
+		return Settings{}, exit.Usagef("no name: give --name=NAME (or ELASTIC_ETCD_NAME), different on every host").About("name")
 	}
 	return ReadUnnamed(o, env, root)
 }
@@ -90,7 +90,7 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 		TrustsUnsigned: o.TrustUnsigned,
 	}
 	if s.ClientPort < 1 || s.ClientPort > 65535 {
-		return s, exit.Usagef("-client-port=%d is not a port (1 to 65535)", s.ClientPort).About("client-port")
+		return s, exit.Usagef("--client-port=%d is not a port (1 to 65535)", s.ClientPort).About("client-port")
 	}
 	if s.DeclinesAuth = o.Auth == "no"; !s.DeclinesAuth && o.Auth != "yes" && o.Auth != "" {
 		return s, exit.Usagef("--auth=%s is not yes or no", o.Auth).About("auth")
@@ -109,7 +109,7 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	s.Snapshots = backup.BeforeRemoval(env, root)
 	s.Policy.Snapshots = s.Snapshots.Dir != ""
 	if dead := time.Duration(s.Policy.DeadAfter); s.Timeout <= dead {
-		return s, exit.Usagef("-timeout=%s must be longer than -dead-after=%s", s.Timeout, dead).About("timeout", "dead-after")
+		return s, exit.Usagef("--timeout=%s must be longer than --dead-after=%s", s.Timeout, dead).About("timeout", "dead-after")
 	}
 	s.Policy.DropsV2 = env.Get("ETCD_V2_DEPRECATION") == SkipV2Check
 	s.Policy.Endpoints = len(s.Endpoints) > 0
@@ -133,15 +133,15 @@ func ReadEtcd(o Options) (e etcdbin.Source, anyVersion bool, err error) {
 		return etcdbin.Source{Given: true}, true, nil
 	case version != "":
 		if e.Version, err = etcdapi.ParseRelease(version); err != nil {
-			return e, false, exit.Usagef("-etcd-version: %w", err).About("etcd-version")
+			return e, false, exit.Usagef("--etcd-version: %w", err).About("etcd-version")
 		}
 		e.Given = true
 	case binary != "":
 		if _, err := os.Stat(binary); err != nil {
-			return e, false, exit.Usagef("-etcd-binary: %w", err).About("etcd-binary")
+			return e, false, exit.Usagef("--etcd-binary: %w", err).About("etcd-binary")
 		}
 		if e.Binary, err = filepath.Abs(binary); err != nil {
-			return e, false, exit.Usagef("-etcd-binary: %w", err).About("etcd-binary")
+			return e, false, exit.Usagef("--etcd-binary: %w", err).About("etcd-binary")
 		}
 	}
 	return e, false, nil
@@ -183,5 +183,5 @@ func CheckLandlock(mode string) error {
 	case "", "auto", "yes", "no":
 		return nil
 	}
-	return exit.Usagef("-landlock=%s is not auto, yes or no", mode).About("landlock")
+	return exit.Usagef("--landlock=%s is not auto, yes or no", mode).About("landlock")
 }

@@ -20,7 +20,7 @@ type Sources struct {
 
 // FoundingSource is the source that determines the founders of a new cluster.
 type FoundingSource struct {
-	Flag  string // the flag that selects it, with its dash; empty if there is no such source
+	Flag  string // the flag that selects it, with its dashes; empty if there is no such source
 	Token string // the cluster token for etcd
 	open  func() (discovery.Source, error)
 }
@@ -40,7 +40,7 @@ func readSources(o SourceOptions, s Settings) (Sources, error) {
 	var all Sources
 	state := o.InitialClusterState
 	if state != joiner.StateNew && state != joiner.StateExisting {
-		return all, exit.Usagef("-initial-cluster-state=%s is not new or existing", format.Printable(state)).About("initial-cluster-state")
+		return all, exit.Usagef("--initial-cluster-state=%s is not new or existing", format.Printable(state)).About("initial-cluster-state")
 	}
 	for _, read := range sourceReaders {
 		src, err := read(o, s)
@@ -52,7 +52,7 @@ func readSources(o SourceOptions, s Settings) (Sources, error) {
 		}
 	}
 	if state == joiner.StateNew && all.Founding.Flag == "" {
-		return all, exit.Usagef("-initial-cluster-state=new needs the founders: give -initial-cluster or -discovery-srv, or --hosts for --new").About("initial-cluster-state", "initial-cluster")
+		return all, exit.Usagef("--initial-cluster-state=new needs the founders: give --initial-cluster or --discovery-srv, or --hosts for --new").About("initial-cluster-state", "initial-cluster")
 	}
 	return all, nil
 }
@@ -66,10 +66,10 @@ func (s *Sources) add(src *source) error {
 		s.Hints = append(s.Hints, src.hint)
 		return nil
 	case s.Founding.Flag != "" && src.Flag == joiner.SourceHosts:
-		return exit.Usagef("%s and --hosts with --new would both found a cluster: leave out --new", s.Founding.Flag).About(strings.TrimPrefix(s.Founding.Flag, "-"))
+		return exit.Usagef("%s and --hosts with --new would both found a cluster: leave out --new", s.Founding.Flag).About(strings.TrimPrefix(s.Founding.Flag, "--"))
 	case s.Founding.Flag != "":
-		return exit.Usagef("%s and %s would both found a cluster: give one of them (with -initial-cluster-state=existing, a list is only a hint)", s.Founding.Flag, src.Flag).
-			About(strings.TrimPrefix(s.Founding.Flag, "-"), strings.TrimPrefix(src.Flag, "-"))
+		return exit.Usagef("%s and %s would both found a cluster: give one of them (with --initial-cluster-state=existing, a list is only a hint)", s.Founding.Flag, src.Flag).
+			About(strings.TrimPrefix(s.Founding.Flag, "--"), strings.TrimPrefix(src.Flag, "--"))
 	}
 	s.Founding = src.FoundingSource
 	if src.hint != nil {
@@ -86,7 +86,7 @@ func (s Sources) Connect() (discovery.Several, error) {
 	}
 	var err error
 	if several.Founding, err = s.Founding.open(); err != nil {
-		return several, exit.Usagef("%s: %w", s.Founding.Flag, err).About(strings.TrimPrefix(s.Founding.Flag, "-"))
+		return several, exit.Usagef("%s: %w", s.Founding.Flag, err).About(strings.TrimPrefix(s.Founding.Flag, "--"))
 	}
 	return several, nil
 }
@@ -99,7 +99,7 @@ func readV2(o SourceOptions, s Settings) (*source, error) {
 	}
 	files := discovery.Config{CA: s.Client.CA, Cert: s.Client.Cert, Key: s.Client.Key}
 	open := func() (discovery.Source, error) { return discovery.NewV2(url, files) }
-	return &source{FoundingSource: FoundingSource{"-discovery", url, open}, founds: true}, nil
+	return &source{FoundingSource: FoundingSource{"--discovery", url, open}, founds: true}, nil
 }
 
 // readStatic reads -initial-cluster, which founds a cluster only with -initial-cluster-state=new.
@@ -113,10 +113,10 @@ func readStatic(o SourceOptions, _ Settings) (*source, error) {
 	}
 	list, err := discovery.NewStatic(o.InitialCluster, token)
 	if err != nil {
-		return nil, exit.Usagef("-initial-cluster: %w", err).About("initial-cluster")
+		return nil, exit.Usagef("--initial-cluster: %w", err).About("initial-cluster")
 	}
 	open := func() (discovery.Source, error) { return list, nil }
-	flag := "-initial-cluster"
+	flag := "--initial-cluster"
 	if o.fromHosts {
 		flag = joiner.SourceHosts
 		list.FromHosts()
@@ -142,10 +142,10 @@ func readSRV(o SourceOptions, s Settings) (*source, error) {
 		Token: token, Name: s.Policy.Name, PeerURLs: s.Policy.PeerURLs,
 	})
 	if err != nil {
-		return nil, exit.Usagef("-discovery-srv: %w", err).About("discovery-srv")
+		return nil, exit.Usagef("--discovery-srv: %w", err).About("discovery-srv")
 	}
 	open := func() (discovery.Source, error) { return records, nil }
-	return &source{FoundingSource{"-discovery-srv", token, open}, records, isNew(o)}, nil
+	return &source{FoundingSource{"--discovery-srv", token, open}, records, isNew(o)}, nil
 }
 
 // readCommand reads -discovery-command, which is only ever a hint.
@@ -156,7 +156,7 @@ func readCommand(o SourceOptions, s Settings) (*source, error) {
 	}
 	command, err := discovery.NewCommand(line, s.peerScheme())
 	if err != nil {
-		return nil, exit.Usagef("-discovery-command: %w", err).About("discovery-command")
+		return nil, exit.Usagef("--discovery-command: %w", err).About("discovery-command")
 	}
 	return &source{hint: command}, nil
 }
@@ -169,7 +169,7 @@ func clusterToken(o SourceOptions) (string, error) {
 	const maxLength = 1024
 	token := o.InitialClusterToken
 	if token == "" || len(token) > maxLength {
-		return "", exit.Usagef("-initial-cluster-token: the token has %d bytes, want 1 to %d", len(token), maxLength).About("initial-cluster-token")
+		return "", exit.Usagef("--initial-cluster-token: the token has %d bytes, want 1 to %d", len(token), maxLength).About("initial-cluster-token")
 	}
 	return token, nil
 }

@@ -16,9 +16,9 @@ func readV3(o SourceOptions, _ Settings) (*source, error) {
 	case conf.Token == "" && len(conf.Endpoints) == 0:
 		return nil, nil
 	case conf.Token == "":
-		return nil, exit.Usagef("-discovery-endpoints needs -discovery-token").About("discovery-endpoints", "discovery-token")
+		return nil, exit.Usagef("--discovery-endpoints needs --discovery-token").About("discovery-endpoints", "discovery-token")
 	case len(conf.Endpoints) == 0:
-		return nil, exit.Usagef("-discovery-token needs -discovery-endpoints").About("discovery-token", "discovery-endpoints")
+		return nil, exit.Usagef("--discovery-token needs --discovery-endpoints").About("discovery-token", "discovery-endpoints")
 	}
 	login, err := readDiscoveryUser(o)
 	if err != nil {
@@ -26,7 +26,7 @@ func readV3(o SourceOptions, _ Settings) (*source, error) {
 	}
 	conf.User, conf.Password = login.User, login.Password
 	open := func() (discovery.Source, error) { return discovery.NewV3(conf) }
-	return &source{FoundingSource: FoundingSource{"-discovery-token", conf.Token, open}, founds: true}, nil
+	return &source{FoundingSource: FoundingSource{"--discovery-token", conf.Token, open}, founds: true}, nil
 }
 
 // readDiscoveryUser reads -discovery-user, as NAME or as etcd's NAME:PASSWORD, and its
@@ -40,7 +40,7 @@ func readDiscoveryUser(o SourceOptions) (etcdapi.Credentials, error) {
 	if file := o.V3PasswordFile; file != "" {
 		password, err := boundedfile.Line(file)
 		if err != nil {
-			return etcdapi.Credentials{}, exit.Usagef("-discovery-password-file: %w", err).About("discovery-password-file")
+			return etcdapi.Credentials{}, exit.Usagef("--discovery-password-file: %w", err).About("discovery-password-file")
 		}
 		passwords = append(passwords, password)
 	}
@@ -55,13 +55,13 @@ func discoveryCredentials(name string, passwords []string) (etcdapi.Credentials,
 		switch {
 		case p == "":
 		case login.Password != "":
-			return login, exit.Usagef("-discovery-user has two passwords: give either -discovery-password-file or ELASTIC_ETCD_DISCOVERY_PASSWORD").About("discovery-user", "discovery-password-file")
+			return login, exit.Usagef("--discovery-user has two passwords: give either --discovery-password-file or ELASTIC_ETCD_DISCOVERY_PASSWORD").About("discovery-user", "discovery-password-file")
 		default:
 			login.Password = p
 		}
 	}
 	if (login.User == "") != (login.Password == "") {
-		return login, exit.Usagef("-discovery-user needs a password, and a password needs -discovery-user: give both (-discovery-password-file=FILE or ELASTIC_ETCD_DISCOVERY_PASSWORD)").About("discovery-user", "discovery-password-file")
+		return login, exit.Usagef("--discovery-user needs a password, and a password needs --discovery-user: give both (--discovery-password-file=FILE or ELASTIC_ETCD_DISCOVERY_PASSWORD)").About("discovery-user", "discovery-password-file")
 	}
 	return login, nil
 }

@@ -25,5 +25,5 @@ func (t *Target) UseFile(path string) error {
 		t.Etcd = etcdconf.OfFile(path)
 		return nil
 	}
-	return exit.Usagef("%s does not start etcd with the file %q: remove -config-file, or set ETCD_CONFIG_FILE for the unit", t.Name, path).About("config-file")
+	return exit.Usagef("%s does not start etcd with the file %q: remove --config-file, or set ETCD_CONFIG_FILE for the unit", t.Name, path).About("config-file")
 }

@@ -42,7 +42,7 @@ func (t *Target) CheckSettings(o settings.Options) error {
 	for _, dir := range t.untrustedDirs(o) {
 		// An etcd that runs as root has data that is root's, and must still resume.
 		if err := checkDirOf(user, dir.path); err != nil && (runsEtcd || !holdsMember(dir.path)) {
-			return exit.Refused(fmt.Errorf("etcd's --%s refused: a user other than root may have set it, and %w: %s, or give elastic-etcd -%s; or mend this: %s",
+			return exit.Refused(fmt.Errorf("etcd's --%s refused: a user other than root may have set it, and %w: %s, or give elastic-etcd --%s; or mend this: %s",
 				dir.flag, err, handOver(user, dir.path), dir.flag, remedies(t.strangers())))
 		}
 	}
