@@ -154,16 +154,19 @@ func (s *readmeSite) wantLeader(p *cluster.Patroni, m *machine.Machine) {
 	s.Helper()
 	const ask = `eval "$(elastic-etcd client env)"
 		etcdctl lease timetolive $(printf %x $(etcdctl get -w fields /service/test/leader | sed -n 's/"Lease" : //p')) | sed -n 's/.*remaining(\([0-9]*\)s).*/\1/p'`
-	before := 0
+	var ends time.Time // the latest end of the lease, as first seen
 	m.WaitFor("Patroni to renew its leader key", "etcd.service", func() error {
+		asked := time.Now()
 		out, _ := m.Try("sh", "-c", ask)
 		left, err := strconv.Atoi(strings.TrimSpace(out))
-		if err == nil && before != 0 && left > before {
+		if err == nil && !ends.IsZero() && asked.Add(time.Duration(left)*time.Second).After(ends) {
 			ctx, cancel := context.WithTimeout(s.Context(), 10*time.Second)
 			defer cancel()
 			return p.TryWrite(ctx)
 		}
-		before = left
+		if err == nil && ends.IsZero() {
+			ends = time.Now().Add(time.Duration(left+1) * time.Second)
+		}
 		return errors.Join(errors.New("its lease has not grown: "+out), err)
 	})
 }
