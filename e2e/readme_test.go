@@ -51,10 +51,7 @@ func newExample(t *testing.T) *example {
 }
 
 func (e *example) makeToken() {
-	readme := page.Pasted(e, "docs/systemd.md", "discovery serve")
-	if same := page.Pasted(e, "docs/discovery.md", "discovery serve"); same.Text != readme.Text {
-		e.Errorf("%s differs from %s", same.Place, readme.Place)
-	}
+	readme := page.Pasted(e, "docs/discovery.md", "discovery serve")
 	e.service = e.server.Shell("exec " + e.local(e.server, strings.TrimSuffix(readme.Commands[0], "&")))
 	readme.Commands = readme.Commands[1:]
 	token := e.shows(e.server, readme)

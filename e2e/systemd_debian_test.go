@@ -45,7 +45,7 @@ func TestSystemdDebianPackage(t *testing.T) {
 func TestSystemdFirstHost(t *testing.T) {
 	f := newFleet(t, machine.Root(t, "trixie"))
 	install := func(m *machine.Machine) {
-		f.follow(m, "docs/install.md", "## Install etcd", "apt install etcd-server etcd-client", installEtcd)
+		f.follow(m, "docs/systemd.md", "### etcd from Debian", "apt install etcd-server etcd-client", installEtcd)
 	}
 	configure := func(m *machine.Machine) { f.configure(m, f.token(1)) }
 	for _, steps := range [][]func(*machine.Machine){{install, configure}, {configure, install}} {

@@ -33,7 +33,7 @@ func TestSystemdInventory(t *testing.T) {
 	inv.wantNoFounding(a, secretIn(dir))
 }
 
-// secretIn is the argument of docs/install.md that gives a play the file etcd.secret of a directory.
+// secretIn is the argument of docs/provisioning.md that gives a play the file etcd.secret of a directory.
 func secretIn(dir string) string {
 	return `--extra-vars=elastic_etcd_secret="{{ lookup('file', '` + dir + `/etcd.secret') }}"`
 }

@@ -115,7 +115,7 @@ func (o *operated) restart() {
 	for _, b := range []page.Block{
 		page.After(o, "docs/operations.md", "4. Restart etcd, and wait"),
 		page.After(o, "docs/tls-and-auth.md", "## Switch on TLS in a running cluster"),
-		page.After(o, "docs/install.md", "### Update them"),
+		page.After(o, "docs/provisioning.md", "### Update them"),
 	} {
 		until(m, "elastic-etcd status --can-stop")
 		before := show(m, "InvocationID")
@@ -130,7 +130,7 @@ func (o *operated) reboot() {
 	for i, script := range []string{
 		page.After(o, "docs/operations.md", "## Reboot a host").Script(),
 		page.After(o, "docs/operations.md", "### Automatic reboots").Script(),
-		page.After(o, "docs/install.md", "To decide yourself").Script(),
+		page.After(o, "docs/provisioning.md", "To decide yourself").Script(),
 		"touch /run/reboot-required; PATH=/usr/bin:/bin; " + cron,
 	} {
 		m := o.hosts[i%len(o.hosts)]
@@ -237,8 +237,8 @@ func TestOperationsAlone(t *testing.T) {
 	m.Copy("../contrib/systemd/usr/lib/systemd/system/elastic-etcd-discovery.service", "/etc/systemd/system/elastic-etcd-discovery.service")
 	m.Boot()
 	m.Run("mkdir", "-p", "/etc/elastic-etcd") // as the package does
-	f.follow(m, "docs/systemd.md", "## Make a token", "10.0.0.100", m.Addr)
-	f.wantIn(f.follow(f.disco, "docs/systemd.md", "Then ask it for a token", "discovery.example.org", m.Addr), m.Addr+":8087/")
+	f.follow(m, "docs/discovery.md", "## Make a token", "10.0.0.100", m.Addr)
+	f.wantIn(f.follow(f.disco, "docs/discovery.md", "Then ask it for a token", "discovery.example.org", m.Addr), m.Addr+":8087/")
 }
 
 // TestOperationsApt upgrades a package of etcd that is on hold. It must stay on hold.
@@ -254,7 +254,7 @@ func TestOperationsApt(t *testing.T) {
 	m := hosts[0]
 	m.Shell(newerEtcd + "apt-mark hold etcd-server")
 	before := show(m, "InvocationID")
-	f.follow(m, "docs/systemd.md", "**An upgrade of the package restarts etcd**")
+	f.follow(m, "docs/install.md", "**An upgrade of the package restarts etcd**")
 	f.typed(m, `dpkg-query -W -f '${Status} ${Version}\n' etcd-server`, "0", "hold ok installed 9\n")
 	if show(m, "InvocationID") == before {
 		t.Error("the package does not restart etcd")

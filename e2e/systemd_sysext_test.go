@@ -67,7 +67,7 @@ func (f *fleet) ignited(images string) {
 	f.wantWhatSecretGives(m, hostTLSDir, secret)
 }
 
-// updated installs the images with the commands of docs/install.md. With forged checksums
+// updated installs the images with the commands of docs/provisioning.md. With forged checksums
 // it installs nothing.
 func (f *fleet) updated(images string) {
 	f.Helper()
@@ -86,7 +86,7 @@ func (f *fleet) updated(images string) {
 // imagesURL is where the hosts find the images.
 const imagesURL = "file:///srv/extensions"
 
-// sysupdate is in docs/install.md.
+// sysupdate is in docs/provisioning.md.
 const sysupdate = `mkdir -p /var/lib/extensions
 PATH=$PATH:/usr/lib/systemd
 systemd-sysupdate update -C elastic-etcd && systemd-sysupdate update -C etcd && systemctl enable systemd-sysext && systemctl restart systemd-sysext && systemctl enable --now etcd`

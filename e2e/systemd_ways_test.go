@@ -119,8 +119,8 @@ func (f *fleet) byDNF(m *machine.Machine, token string) string {
 
 // bySysupdate goes on after a failure: the image of etcd keeps etcd down.
 func (f *fleet) bySysupdate(m *machine.Machine, token string) string {
-	return "set +e\n" + commands(f.T, "docs/install.md", "1. On every host") + f.configured(m, token) +
-		commands(f.T, "docs/install.md", "3. Install the images")
+	return "set +e\n" + commands(f.T, "docs/provisioning.md", "1. On every host") + f.configured(m, token) +
+		commands(f.T, "docs/provisioning.md", "3. Install the images")
 }
 
 // asPodman has podman, and the image of etcd, which is from quay.io otherwise.
@@ -138,7 +138,7 @@ func (f *fleet) asPodman(m *machine.Machine) {
 func (f *fleet) byQuadlet(m *machine.Machine, token string) string {
 	return "set +e; tar -C /srv/etcd -c . | podman import - quay.io/coreos/etcd:v3.6.16\n" +
 		commands(f.T, "docs/install.md", "On Debian 12") + f.configured(m, token) + "cd /usr/share/elastic-etcd\n" +
-		commands(f.T, "docs/install.md", "Until that is there, etcd stays down")
+		commands(f.T, "docs/provisioning.md", "Until that is there, etcd stays down")
 }
 
 // tokenOfContainer makes a token at a discovery service that runs in a container.
@@ -151,13 +151,13 @@ func (f *fleet) tokenOfContainer(site *webSite) string {
 	}
 	m := f.guest(podman)
 	load := "cd /root\n" + download("oci-amd64.tar") +
-		strings.ReplaceAll(commands(f.T, "docs/install.md", "load it where it shall run"), "v1.0.0", siteVersion)
+		strings.ReplaceAll(commands(f.T, "docs/provisioning.md", "load it where it shall run"), "v1.0.0", siteVersion)
 	site.tamper(".tar", func() {
 		if said := login(m, load); !strings.Contains(said, "invalid checksum") {
 			f.Errorf("podman loads an image that was tampered with:\n%s", said)
 		}
 	})
-	serve := strings.ReplaceAll(commands(f.T, "docs/install.md", "The discovery service:"), "discovery.example.org", m.Addr)
+	serve := strings.ReplaceAll(commands(f.T, "docs/provisioning.md", "The discovery service:"), "discovery.example.org", m.Addr)
 	archive := download("linux-amd64.tar.gz") + "tar -xzf elastic-etcd*.tar.gz; cd elastic-etcd*/\n" // has contrib
 	said := login(m, load+archive+serve)
 	if refused := login(m, `podman run --rm -v /srv/bin:/srv/bin:ro --entrypoint /srv/bin/intruder localhost/elastic-etcd:latest discovery serve --listen=127.0.0.1:0 --data=/data/other`); !strings.Contains(refused, " bind connect") {

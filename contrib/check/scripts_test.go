@@ -101,11 +101,11 @@ func TestFetch(t *testing.T) {
 	}
 }
 
-// TestSecretStore runs the lines of docs/install.md that fetch the secret. A store that fails leaves
+// TestSecretStore runs the lines of docs/provisioning.md that fetch the secret. A store that fails leaves
 // none, and the next start tries again.
 func TestSecretStore(t *testing.T) {
 	const start = "secret=/etc/elastic-etcd/secret\n"
-	_, lines, _ := strings.Cut(read(t, "../docs/install.md"), "```sh\n"+start)
+	_, lines, _ := strings.Cut(read(t, "../docs/provisioning.md"), "```sh\n"+start)
 	lines, _, _ = strings.Cut(lines, "```")
 	dir := t.TempDir()
 	fetch := func(store string) int {

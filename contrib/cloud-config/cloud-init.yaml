@@ -9,7 +9,7 @@
 #   umask 077
 #   awk '$1 != "@SECRET@" { print; next } { while ((getline <"etcd.secret") > 0) print "      " $0 }' cloud-init.yaml >user-data
 #
-# Whoever can read the user data then owns the cluster. docs/install.md says how hosts
+# Whoever can read the user data then owns the cluster. docs/provisioning.md says how hosts
 # fetch the secret from a secret store instead.
 
 write_files:
@@ -102,6 +102,6 @@ packages:
 
 # Runs once in the life of the host. Afterwards the units are enabled.
 runcmd:
-  # On Debian, an upgrade of the package would restart etcd at any time: see docs/systemd.md.
+  # On Debian, an upgrade of the package would restart etcd at any time: see docs/install.md.
   - [sh, -c, "apt-mark hold etcd-server || :"]
   - [sh, -c, "systemctl daemon-reload && systemctl enable etcd.service elastic-etcd-maintain.timer && systemctl restart --no-block etcd.service elastic-etcd-maintain.timer"]
