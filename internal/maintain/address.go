@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -26,7 +27,7 @@ func returnToAddress(ctx context.Context, r *Run) error {
 		return exit.Refused(fmt.Errorf("etcd has started at another address while %s was missing, and this host has it again: restart etcd, and it goes back", s.ReturnsTo))
 	}
 	if !r.DryRun {
-		if err := r.restart(ctx, o); err != nil {
+		if err := r.restart(ctx, o, r.Host.Run); err != nil {
 			return err
 		}
 	}
@@ -34,12 +35,17 @@ func returnToAddress(ctx context.Context, r *Run) error {
 	return nil
 }
 
-func (r *Run) restart(ctx context.Context, o joiner.Observation) error {
+// decisionRunner carries out a decision, as host.Host.Run does.
+type decisionRunner func(context.Context, host.Decision) (joiner.Plan, error)
+
+// restart takes the hold if the cluster needs one, and restarts etcd. The start releases the hold. If
+// the restart fails, it is released here, because it would keep all other hosts from stopping.
+func (r *Run) restart(ctx context.Context, o joiner.Observation, run decisionRunner) error {
 	p := r.Host.Settings.Policy
 	status, _ := joiner.StatusOf(p, o)
 	held := returnNeedsHold(o.Disk, status, p.PeerURLs)
 	if held {
-		plan, err := r.Host.Run(ctx, joiner.RunHold)
+		plan, err := run(ctx, joiner.RunHold)
 		if err != nil {
 			return err
 		}
@@ -48,8 +54,8 @@ func (r *Run) restart(ctx context.Context, o joiner.Observation) error {
 		}
 	}
 	err := r.Restart(ctx)
-	if err != nil && held { // only a restart would end the hold
-		_, failed := r.Host.Run(ctx, func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
+	if err != nil && held {
+		_, failed := run(ctx, func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
 			p.Releases = true
 			return joiner.RunHold(ctx, p, w)
 		})
@@ -58,8 +64,9 @@ func (r *Run) restart(ctx context.Context, o joiner.Observation) error {
 	return err
 }
 
-// returnNeedsHold reports whether the restart must wait for its turn. With one or two voters no hold can
-// be had. And a member that has never found a quorum where it runs is of no use to the others there.
+// returnNeedsHold reports whether the restart must wait for its turn. A cluster of one or two voters
+// grants no hold. A member that has never found a quorum at its present address needs none either,
+// because the others do not depend on it.
 func returnNeedsHold(d joiner.Disk, s joiner.Status, runsAt []string) bool {
 	voters, entryUpdated := 0, false
 	for _, m := range d.Members {

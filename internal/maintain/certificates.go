@@ -18,7 +18,8 @@ func renewCertificates(ctx context.Context, r *Run) (err error) {
 	var clock host.Clock
 	if confirmed := certs.AtConfirmedTime(); len(confirmed.Due(time.Now())) > 0 {
 		o, _ := r.look() // without members, this host's clock counts
-		if clock = r.Host.AskClocks(ctx, o.Disk.Members); clock.Known {
+		clock = r.Host.AskClocks(ctx, o.Disk.Members)
+		if clock.Known {
 			certs = &confirmed
 		}
 	}

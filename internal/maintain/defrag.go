@@ -40,11 +40,12 @@ func defragment(ctx context.Context, r *Run) error {
 	if o, err = w.withFreeSpace(o); err != nil {
 		return err
 	}
-	switch plans := joiner.ForeseeDefrag(p, o); {
+	plans := joiner.ForeseeDefrag(p, o)
+	switch {
 	case plans[0].Step == joiner.StepDone:
 		return nil
 	case r.DryRun || plans[0].Final():
-		return r.foreseen(plans)
+		return r.reportForecast(plans)
 	}
 	plan, err := r.Host.Run(ctx, func(ctx context.Context, _ joiner.Policy, _ joiner.World) (joiner.Plan, error) {
 		return joiner.RunDefrag(ctx, p, w)
@@ -55,7 +56,7 @@ func defragment(ctx context.Context, r *Run) error {
 	case plan.Step != joiner.StepDefragment:
 		return r.notDefragmented(plan)
 	}
-	return r.carryOutDefrag(ctx, p, plan)
+	return defragmenter{r, r.Host.API, r.Host.Observe}.carryOutDefrag(ctx, p, plan)
 }
 
 // defragPolicy adds what only this run knows. It reads the quota from the member's metrics only if
@@ -101,10 +102,11 @@ func (m measured) withFreeSpace(o joiner.Observation) (_ joiner.Observation, err
 	return o, nil
 }
 
-// foreseen reports the steps of a dry run, or what is in their way.
-func (r *Run) foreseen(plans []joiner.Plan) error {
+// reportForecast reports the steps of a dry run, or returns what prevents them.
+func (r *Run) reportForecast(plans []joiner.Plan) error {
 	for _, plan := range plans {
-		switch m := plan.Member; plan.Step {
+		m := plan.Member
+		switch plan.Step {
 		case joiner.StepMoveLeader:
 			r.Did("move the leadership to member %s (%q)", m.ID, m.Name)
 		case joiner.StepDefragment:
@@ -115,8 +117,8 @@ func (r *Run) foreseen(plans []joiner.Plan) error {
 	return r.notDefragmented(plans[len(plans)-1])
 }
 
-// notDefragmented returns the error for a plan that ends without a defragmentation. To withhold
-// consent is the operator's right, so the timer does not fail for it.
+// notDefragmented returns the error for a plan that ends without a defragmentation. Missing consent
+// is only a warning under the timer, because the operator may withhold it on purpose.
 func (r *Run) notDefragmented(plan joiner.Plan) error {
 	text := logging.WithHint(fmt.Sprintf("%s (%s)", plan.Text, plan.Reason), plan.Hint)
 	switch {
@@ -124,7 +126,12 @@ func (r *Run) notDefragmented(plan joiner.Plan) error {
 		return nil
 	case !plan.NeedsConsent() || r.Defrag.Now:
 		return exit.With(plan.Exit, errors.New(text)).WithHintFlags(plan.HintFlags())
-	case r.DryRun || r.isNews(plan.Text):
+	}
+	consentChanged := true // a dry run always warns
+	if !r.DryRun {
+		consentChanged = r.recordConsentRequest(plan.Text)
+	}
+	if consentChanged {
 		r.Host.Reporter.Log.Warnf("a defragmentation is due, but %s (%s)", plan.Text, plan.Reason)
 		r.Host.Reporter.Log.Warnf("what to do: %s", environ.InFile(plan.Hint, plan.HintFlags()))
 	}
@@ -134,9 +141,9 @@ func (r *Run) notDefragmented(plan joiner.Plan) error {
 // consentFile is in the directory of the history. It has the last request for consent.
 const consentFile = "defrag-consent"
 
-// isNews reports whether the last request for consent had another text, and remembers this one.
-// A host that cannot remember asks each time.
-func (r *Run) isNews(text string) bool {
+// recordConsentRequest stores a request for consent, and reports whether it differs from the last one.
+// On a host that cannot store it, each request counts as new.
+func (r *Run) recordConsentRequest(text string) bool {
 	dir := decisionlog.Dir(r.Host.Settings.HistoryDir)
 	if dir == "" {
 		return true

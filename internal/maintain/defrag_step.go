@@ -18,9 +18,24 @@ import (
 // renewEvery is the pause between two renewals of the hold.
 const renewEvery = 2 * time.Second
 
+// defragAPI is the part of etcdapi.API that defragments a member under a hold.
+type defragAPI interface {
+	Defragment(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	DefragmentFollower(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	Serves(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	KeepIntent(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
+}
+
+// defragmenter carries out joiner.StepDefragment.
+type defragmenter struct {
+	*Run
+	api     defragAPI
+	observe observer
+}
+
 // carryOutDefrag defragments under the hold, and then releases it. etcd goes on if this run is
 // interrupted, so the hold is then left to expire.
-func (r *Run) carryOutDefrag(ctx context.Context, p joiner.Policy, plan joiner.Plan) error {
+func (r defragmenter) carryOutDefrag(ctx context.Context, p joiner.Policy, plan joiner.Plan) error {
 	h, m, began := r.Host, *plan.Member, time.Now()
 	s, _ := joiner.StatusOf(p, h.Last)
 	h.Report(plan)
@@ -32,7 +47,8 @@ func (r *Run) carryOutDefrag(ctx context.Context, p joiner.Policy, plan joiner.P
 	}
 	joiner.EndDefrag(ctx, p, m, h)
 	before, after := m.Details.DBSize, ownMember(p, h.Last).Details.DBSize
-	switch shrunk := 0 < after && after < before; {
+	shrunk := 0 < after && after < before
+	switch {
 	case errors.Is(err, etcdapi.ErrNotBegun):
 		return exit.NotNow(err)
 	case errors.Is(err, errHangs):
@@ -49,11 +65,11 @@ func (r *Run) carryOutDefrag(ctx context.Context, p joiner.Policy, plan joiner.P
 
 // defragmentHeld returns when the member serves again, has ended or hangs, however the call ends. The
 // only voter has no other member to lead, nor to renew the hold.
-func (r *Run) defragmentHeld(ctx context.Context, plan joiner.Plan, alone bool) error {
+func (r defragmenter) defragmentHeld(ctx context.Context, plan joiner.Plan, alone bool) error {
 	h := r.Host
-	call := h.API.DefragmentFollower
+	call := r.api.DefragmentFollower
 	if alone {
-		call = h.API.Defragment
+		call = r.api.Defragment
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
@@ -68,7 +84,7 @@ func (r *Run) defragmentHeld(ctx context.Context, plan joiner.Plan, alone bool) 
 	if err != nil && ctx.Err() == nil {
 		h.Reporter.Log.Warnf("%v: etcd may still be at work, so the hold stays until the member serves again", err)
 	}
-	for h.API.Serves(ctx, plan.Cluster, *plan.Member) != nil {
+	for r.api.Serves(ctx, plan.Cluster, *plan.Member) != nil {
 		if !pause.For(ctx, host.RetryPause) {
 			return context.Cause(ctx)
 		}
@@ -76,13 +92,13 @@ func (r *Run) defragmentHeld(ctx context.Context, plan joiner.Plan, alone bool) 
 	return err
 }
 
-// watchTurn renews the hold for as long as the member lives, and returns why it is no use to wait any
-// longer. It has r and its host to itself, but for the API and the log.
-func (r *Run) watchTurn(ctx context.Context, plan joiner.Plan, alone bool) error {
+// watchTurn renews the hold for as long as the member lives, and returns why waiting any longer is
+// useless. While it runs, other goroutines may use only the API and the log of r.
+func (r defragmenter) watchTurn(ctx context.Context, plan joiner.Plan, alone bool) error {
 	h, hold := r.Host, *plan.Intent
-	keptUp, failing, was := time.Now(), false, joiner.TurnGoesOn
+	lastChores, failing, was := time.Now(), false, joiner.TurnGoesOn
 	for pause.For(ctx, renewEvery) {
-		o, err := h.Observe(ctx)
+		o, err := r.observe(ctx)
 		if ctx.Err() != nil {
 			break
 		}
@@ -95,16 +111,16 @@ func (r *Run) watchTurn(ctx context.Context, plan joiner.Plan, alone bool) error
 		case turn == joiner.TurnStalls && was != turn:
 			h.Reporter.Log.Warnf("the log of %s stands still: the hold ends in %s, unless it moves again", nameOf(*plan.Member), joiner.IntentTime)
 		case turn == joiner.TurnGoesOn && err == nil && !alone: // a host that cannot read its data dir has a bad disk
-			failed := h.API.KeepIntent(ctx, plan.Cluster, &hold)
+			failed := r.api.KeepIntent(ctx, plan.Cluster, &hold)
 			if failed != nil && !failing && ctx.Err() == nil {
 				h.Reporter.Log.Warnf("%v: trying again", failed)
 			}
 			failing = failed != nil
 		}
 		was = turn
-		if time.Since(keptUp) >= timerPeriod {
-			r.keepUp(ctx, o, err)
-			keptUp = time.Now()
+		if time.Since(lastChores) >= timerPeriod {
+			r.runUrgentChores(ctx, o, err)
+			lastChores = time.Now()
 		}
 	}
 	return ctx.Err()
@@ -115,12 +131,12 @@ var errHangs = errors.New("etcd hangs in its defragmentation, or its member was 
 // timerPeriod is how often the timer starts maintain.
 const timerPeriod = time.Minute
 
-// keepUp does the chores that cannot wait for the end of a long one, as the timer starts no other run
-// meanwhile. The next run fails if their failure lasts.
-func (r *Run) keepUp(ctx context.Context, o joiner.Observation, unobserved error) {
+// runUrgentChores does the chores that cannot wait for the end of a long one, because the timer starts
+// no other run meanwhile. It only warns of a failure: if that lasts, the next run fails.
+func (r *Run) runUrgentChores(ctx context.Context, o joiner.Observation, observeErr error) {
 	long := r.chore
 	defer func() { r.chore = long }()
-	r.look = func() (joiner.Observation, error) { return o, unobserved }
+	r.look = func() (joiner.Observation, error) { return o, observeErr }
 	for _, c := range []chore{{"certificates", renewCertificates}, {"silence", recordSilence}} {
 		r.chore = c.name
 		if err := c.do(ctx, r); err != nil && ctx.Err() == nil {

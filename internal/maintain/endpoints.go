@@ -27,8 +27,8 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 	if err != nil {
 		return err
 	}
-	list, unknown := r.voters()
-	if unknown == nil {
+	list, listErr := r.voters()
+	if listErr == nil {
 		changed := file.Outdated(list)
 		if r.DryRun {
 			memory.Pending = memory.Pending || changed
@@ -49,7 +49,7 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 	if ran {
 		r.Did("run %s", file.Program)
 	}
-	return cmp.Or(err, unknown)
+	return cmp.Or(err, listErr)
 }
 
 func (r *Run) voters() (endpoints.List, error) {

@@ -74,6 +74,22 @@ func (c Comparison) save(dir string, cluster joiner.ID) error {
 	return nil
 }
 
+// hashAPI is the part of etcdapi.API that compares the hashes of the members under an intent.
+type hashAPI interface {
+	Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
+	Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) error
+	Copies(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
+	CopiesOfFollowers(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
+	LastComparison(ctx context.Context, cluster joiner.ID) ([]byte, error)
+	RecordComparison(ctx context.Context, cluster joiner.ID, record []byte) error
+}
+
+// comparer carries out a comparison that is due.
+type comparer struct {
+	*Run
+	api hashAPI
+}
+
 // KnownComparison returns the last result that this host or, by the record in the cluster, another one has.
 func KnownComparison(ctx context.Context, h *host.Host, o joiner.Observation) Comparison {
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
@@ -81,13 +97,13 @@ func KnownComparison(ctx context.Context, h *host.Host, o joiner.Observation) Co
 	if !s.Quorum || s.Data == joiner.OwnForeign || s.Cluster.API == "v2" {
 		return own
 	}
-	return withRecord(ctx, h, s.Cluster, own)
+	return withRecord(ctx, h.API, s.Cluster, own)
 }
 
 // withRecord adds what the cluster has recorded. A record that cannot be read counts as none.
-func withRecord(ctx context.Context, h *host.Host, c joiner.Cluster, own Comparison) Comparison {
+func withRecord(ctx context.Context, api hashAPI, c joiner.Cluster, own Comparison) Comparison {
 	var record Comparison
-	if b, err := h.API.LastComparison(ctx, c.ID); err == nil && json.Unmarshal(b, &record) == nil {
+	if b, err := api.LastComparison(ctx, c.ID); err == nil && json.Unmarshal(b, &record) == nil {
 		own = own.adopt(record, time.Now().UTC())
 	}
 	return own.among(c.Members)
@@ -109,17 +125,19 @@ func compareHashes(ctx context.Context, r *Run) error {
 	scheduled := dir != "" && s.Self != 0 && known.due(time.Now()) // a host without a history cannot tell when it is due
 	unreached := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })
 	var failed error
-	switch why := whyNotCompare(s, forced); {
+	nothingToCompare := s.Cluster.API == "v2" || s.Voters < 2
+	why := whyNotCompare(s, forced)
+	switch {
 	case unreached != nil && forced:
 		failed = unreached
-	case unreached != nil, s.Cluster.API == "v2", s.Voters < 2, !forced && !scheduled:
+	case unreached != nil, nothingToCompare, !forced && !scheduled:
 	case why != "" && forced:
 		failed = exit.NotNow(errors.New("the hashes are not compared now, because " + why))
 	case why != "":
 	case r.DryRun:
 		r.Did("compare the hashes of the members")
 	default:
-		known, failed = r.compareUnderIntent(ctx, s, known)
+		known, failed = comparer{r, h.API}.compareUnderIntent(ctx, s, known)
 	}
 	if !r.DryRun && !known.Tried.IsZero() {
 		failed = cmp.Or(known.save(dir, cluster), failed)
@@ -129,14 +147,15 @@ func compareHashes(ctx context.Context, r *Run) error {
 
 // compareUnderIntent holds the intent meanwhile, so that no other host compares, defragments, stops its
 // etcd or changes the membership. A cluster that takes no writes is compared without one, on request.
-func (r *Run) compareUnderIntent(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
+func (r comparer) compareUnderIntent(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
 	h, c, forced := r.Host, s.Cluster, r.Hashes == HashesNow
 	p := h.Settings.Policy
 	intent := joiner.Intent{Name: cmp.Or(p.OwnName, p.Name), PeerURLs: p.PeerURLs, Purpose: joiner.ToCompare, Run: rand.Text()}
 	if c.Intent != nil { // it is fulfilled or abandoned
 		intent.Revision = c.Intent.Revision
 	}
-	switch err := h.API.Claim(ctx, c.ID, &intent); {
+	err := r.api.Claim(ctx, c.ID, &intent)
+	switch {
 	case err != nil && forced:
 		return known, exit.NotNow(err)
 	case intent.Lease == 0 && !forced: // another host was first, or the cluster is full
@@ -144,21 +163,21 @@ func (r *Run) compareUnderIntent(ctx context.Context, s joiner.Status, known Com
 	case intent.Lease == 0:
 		return r.compare(ctx, s, known)
 	}
-	stop := renewIntent(ctx, h, c.ID, intent)
+	stop := r.renewIntent(ctx, c.ID, intent)
 	defer func() {
 		stop()
-		if err := h.API.Release(context.WithoutCancel(ctx), c.ID, intent); err != nil {
+		if err := r.api.Release(context.WithoutCancel(ctx), c.ID, intent); err != nil {
 			h.Reporter.Log.Warnf("%v: it expires within %s", err, joiner.IntentTime)
 		}
 	}()
-	known = withRecord(ctx, h, c, known) // another host may have finished since
+	known = withRecord(ctx, r.api, c, known) // another host may have finished since
 	if !forced && !known.due(time.Now()) {
 		return known, nil
 	}
 	next, failed := r.compare(ctx, s, known)
 	record, err := json.Marshal(next.shared())
 	if err == nil {
-		err = h.API.RecordComparison(ctx, c.ID, record)
+		err = r.api.RecordComparison(ctx, c.ID, record)
 	}
 	if err != nil {
 		h.Reporter.Log.Warnf("the other hosts do not learn the result of the comparison: %v", err)
@@ -168,15 +187,15 @@ func (r *Run) compareUnderIntent(ctx context.Context, s joiner.Status, known Com
 	return next, failed
 }
 
-// renewIntent renews the intent in the background, until stop is called. Unlike keepHold it probes no
+// renewIntent renews the intent in the background, until stop is called. Unlike watchTurn it probes no
 // member: a probe that gets no answer closes the connection on which that member is to send its hash.
-func renewIntent(ctx context.Context, h *host.Host, cluster joiner.ID, intent joiner.Intent) (stop func()) {
+func (r comparer) renewIntent(ctx context.Context, cluster joiner.ID, intent joiner.Intent) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var renewer sync.WaitGroup
 	renewer.Go(func() {
 		for pause.For(ctx, joiner.IntentTime/8) {
-			if err := h.API.Claim(ctx, cluster, &intent); err != nil && ctx.Err() == nil {
-				h.Reporter.Log.Warnf("%v: trying again", err)
+			if err := r.api.Claim(ctx, cluster, &intent); err != nil && ctx.Err() == nil {
+				r.Host.Reporter.Log.Warnf("%v: trying again", err)
 			}
 		}
 	})
@@ -184,7 +203,7 @@ func renewIntent(ctx context.Context, h *host.Host, cluster joiner.ID, intent jo
 }
 
 // compare returns what to remember, and an error unless all voters were compared.
-func (r *Run) compare(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
+func (r comparer) compare(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
 	copies, err := r.steadyCopies(ctx, s)
 	next := known.after(copies, time.Now().UTC())
 	if err != nil {
@@ -206,16 +225,17 @@ func (r *Run) compare(ctx context.Context, s joiner.Status, known Comparison) (C
 // steadyCopies asks again after a compaction between two turns, and to confirm a difference: a member that
 // is still deleting after a compaction can have another hash for a moment. It does not ask again
 // after a member has failed.
-func (r *Run) steadyCopies(ctx context.Context, s joiner.Status) (etcdapi.Copies, error) {
-	ask := r.Host.API.CopiesOfFollowers
+func (r comparer) steadyCopies(ctx context.Context, s joiner.Status) (etcdapi.Copies, error) {
+	ask := r.api.CopiesOfFollowers
 	if len(s.Alarms()) > 0 { // the next leader may be the one with wrong data
-		ask = r.Host.API.Copies
+		ask = r.api.Copies
 	}
 	var compacted, differed bool // in an earlier round
 	for {
 		copies, err := ask(ctx, s.Cluster.ID)
 		result, _ := judge(copies, time.Time{})
-		switch incomplete := notCompared(copies); {
+		incomplete := notCompared(copies)
+		switch {
 		case err != nil:
 			return etcdapi.Copies{}, err
 		case errors.Is(incomplete, etcdapi.ErrCompacted) && !compacted:

@@ -42,8 +42,8 @@ func (c Comparison) Suspects() (members []joiner.Member) {
 	return members
 }
 
-// due reports whether to compare again: after a day, or after an hour if the last attempt has
-// left a doubt. A time in the future comes from a wrong clock.
+// due reports whether to compare again: after a day, or after an hour if the last attempt found a
+// difference or had no result. A time in the future comes from a wrong clock.
 func (c Comparison) due(now time.Time) bool {
 	every := 24 * time.Hour
 	if len(c.Differing) > 0 || !c.Compared.Equal(c.Tried) {
@@ -149,7 +149,8 @@ func largestGroup(copies []etcdapi.Copy, key func(etcdapi.Copy) int64) (largest 
 	groups := map[int64][]etcdapi.Copy{}
 	for _, c := range copies {
 		group := append(groups[key(c)], c)
-		if groups[key(c)] = group; len(group) > len(largest) {
+		groups[key(c)] = group
+		if len(group) > len(largest) {
 			largest = group
 		}
 	}

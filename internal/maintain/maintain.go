@@ -1,5 +1,5 @@
-// Package maintain does the upkeep of this host's member. Each chore looks whether it is due, and
-// nearly always finds that it is not.
+// Package maintain does the upkeep of this host's member. Each chore first checks whether it is due,
+// which it rarely is.
 package maintain
 
 import (
@@ -32,6 +32,9 @@ var chores = []chore{
 	{"address", returnToAddress}, // last, because it restarts etcd
 }
 
+// observer makes a new observation, as host.Host.Observe does.
+type observer func(context.Context) (joiner.Observation, error)
+
 // Run is one run of all chores.
 type Run struct {
 	Host   *host.Host
@@ -45,13 +48,13 @@ type Run struct {
 
 	report Report
 	chore  string // the one that runs
-	// look returns what the chores that need the cluster see of it. They share one observation.
+	// look returns the observation that all chores share. Its first call makes it.
 	look func() (joiner.Observation, error)
 }
 
 // All runs the chores. The error has the exit code of the worst failure.
 func (r *Run) All(ctx context.Context) (Report, error) {
-	r.report = Report{DryRun: r.DryRun, Done: []Deed{}}
+	r.report = Report{DryRun: r.DryRun, Done: []Action{}}
 	r.look = sync.OnceValues(func() (joiner.Observation, error) { return r.Host.Observe(ctx) })
 	var failures []error
 	code := joiner.ExitNotNow
@@ -78,5 +81,5 @@ func (r *Run) All(ctx context.Context) (Report, error) {
 // Did records what a chore has done, or would do in a dry run. The text begins with a verb, as in
 // "renew member.pem".
 func (r *Run) Did(format string, args ...any) {
-	r.report.Done = append(r.report.Done, Deed{r.chore, fmt.Sprintf(format, args...)})
+	r.report.Done = append(r.report.Done, Action{r.chore, fmt.Sprintf(format, args...)})
 }

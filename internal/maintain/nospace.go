@@ -24,13 +24,33 @@ const (
 	surveyTime = 2 * time.Minute
 )
 
-// NoSpace makes a full cluster take writes again. It is no chore: it drops the history that watchers
-// may need, and under the alarm it cannot take the hold. So a human starts it. With assumeRoom, that
-// human has checked the disks of the other hosts.
+// rescueAPI is the part of etcdapi.API that frees the space of a cluster.
+type rescueAPI interface {
+	WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member
+	Revision(ctx context.Context, cluster joiner.ID) (int64, error)
+	Compact(ctx context.Context, cluster joiner.ID, m joiner.Member, revision int64) error
+	MoveLeader(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	Defragment(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	Serves(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	EachKey(ctx context.Context, cluster joiner.ID, visit func(key string, bytes int64)) error
+	ClearNoSpace(ctx context.Context, cluster joiner.ID) error
+}
+
+// rescuer carries out the plan of planRescue.
+type rescuer struct {
+	*Run
+	api     rescueAPI
+	observe observer
+}
+
+// NoSpace makes a full cluster take writes again. The timer never does that, because it drops the
+// history that watchers may need, and cannot take the hold under the alarm. With assumeRoom, the
+// operator has checked the disks of the other hosts.
 func (r *Run) NoSpace(ctx context.Context, assumeRoom bool) (Report, error) {
-	r.report, r.chore = Report{DryRun: r.DryRun, Done: []Deed{}}, "nospace"
-	err := r.freeSpace(ctx, assumeRoom)
-	switch _, classified := errors.AsType[*exit.Error](err); {
+	r.report, r.chore = Report{DryRun: r.DryRun, Done: []Action{}}, "nospace"
+	err := rescuer{r, r.Host.API, r.Host.Observe}.freeSpace(ctx, assumeRoom)
+	_, classified := errors.AsType[*exit.Error](err)
+	switch {
 	case err == nil || classified:
 	case etcdapi.IsDenied(err):
 		err = exit.Refused(fmt.Errorf("%w: this needs a user with the role root (--user, --password-file)", err))
@@ -40,7 +60,7 @@ func (r *Run) NoSpace(ctx context.Context, assumeRoom bool) (Report, error) {
 	return r.report, err
 }
 
-func (r *Run) freeSpace(ctx context.Context, assumeRoom bool) error {
+func (r rescuer) freeSpace(ctx context.Context, assumeRoom bool) error {
 	s, err := r.statusWithQuotas(ctx)
 	if err != nil {
 		return err
@@ -67,7 +87,7 @@ func (r *Run) freeSpace(ctx context.Context, assumeRoom bool) error {
 	if err := r.compactAll(ctx, s.Cluster.ID, plan.turns); err != nil {
 		return err
 	}
-	if s, err = r.statusOf(ctx, s.Cluster.ID); err != nil { // less is in use by now
+	if s, err = r.statusOf(ctx, s.Cluster.ID); err != nil { // the compaction has changed the sizes
 		return err
 	}
 	var last joiner.Member
@@ -91,7 +111,7 @@ func (r *Run) freeSpace(ctx context.Context, assumeRoom bool) error {
 }
 
 // readDisks measures the disk of this host's member, if it has one.
-func (r *Run) readDisks(s joiner.Status, assumeRoom bool) (disks, error) {
+func (r rescuer) readDisks(s joiner.Status, assumeRoom bool) (disks, error) {
 	o := r.Host.Last
 	if s.Data != joiner.OwnMember || !o.Disk.Running {
 		return disks{assumed: assumeRoom}, nil
@@ -102,7 +122,7 @@ func (r *Run) readDisks(s joiner.Status, assumeRoom bool) (disks, error) {
 
 // checkRoom refuses the turn of this host's member on a full disk. A dry run has not compacted, so
 // it cannot know the size of the copy, and only warns.
-func (r *Run) checkRoom(s joiner.Status, m joiner.Member) error {
+func (r rescuer) checkRoom(s joiner.Status, m joiner.Member) error {
 	room, err := r.readDisks(s, false)
 	if err != nil || m.ID != room.own {
 		return err
@@ -116,21 +136,23 @@ func (r *Run) checkRoom(s joiner.Status, m joiner.Member) error {
 }
 
 // statusWithQuotas observes anew, and fails without a quorum.
-func (r *Run) statusWithQuotas(ctx context.Context) (joiner.Status, error) {
+func (r rescuer) statusWithQuotas(ctx context.Context) (joiner.Status, error) {
 	h := r.Host
-	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
+	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, r.observe)
 	if err != nil {
 		return s, exit.Refused(err)
 	}
 	if err := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
 		return s, err
 	}
-	return h.WithQuotas(ctx, s), nil
+	s.Cluster.Members = r.api.WithQuotas(ctx, s.Cluster.Members)
+	return s, nil
 }
 
-// compactAll waits for each member: one that is defragmented too early keeps what it has not deleted yet.
-func (r *Run) compactAll(ctx context.Context, cluster joiner.ID, members []joiner.Member) error {
-	revision, err := r.Host.API.Revision(ctx, cluster)
+// compactAll waits until each member has finished the compaction, because a defragmentation frees only
+// what the member has already deleted.
+func (r rescuer) compactAll(ctx context.Context, cluster joiner.ID, members []joiner.Member) error {
+	revision, err := r.api.Revision(ctx, cluster)
 	if err != nil {
 		return err
 	}
@@ -138,7 +160,7 @@ func (r *Run) compactAll(ctx context.Context, cluster joiner.ID, members []joine
 		r.Host.Reporter.Log.Infof("compacting cluster %s to revision %d", cluster, revision)
 		for _, m := range members {
 			limited, cancel := context.WithTimeout(ctx, turnTime)
-			err := r.Host.API.Compact(limited, cluster, m, revision)
+			err := r.api.Compact(limited, cluster, m, revision)
 			cancel()
 			if err != nil {
 				return err
@@ -150,26 +172,27 @@ func (r *Run) compactAll(ctx context.Context, cluster joiner.ID, members []joine
 }
 
 // takeTurn defragments one member, and returns the status after that.
-func (r *Run) takeTurn(ctx context.Context, s joiner.Status, m joiner.Member, turn string) (joiner.Status, error) {
+func (r rescuer) takeTurn(ctx context.Context, s joiner.Status, m joiner.Member, turn string) (joiner.Status, error) {
 	if err := mayRescue(s, slices.Contains(s.Alarms(), joiner.AlarmNoSpace)); err != nil {
 		return s, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, turnTime)
 	defer cancel()
-	if heir, found := heirOf(s, m); found {
+	if next, found := nextLeader(s, m); found {
 		if !r.DryRun {
-			if err := r.Host.API.MoveLeader(ctx, s.Cluster.ID, heir); err != nil {
+			if err := r.api.MoveLeader(ctx, s.Cluster.ID, next); err != nil {
 				return s, err
 			}
 		}
-		r.Did("hand the leadership to %s", nameOf(heir))
+		r.Did("hand the leadership to %s", nameOf(next))
 	}
 	if r.DryRun {
 		r.Did("defragment %s: %s", nameOf(m), fillOf(m))
 		return s, nil
 	}
 	r.Host.Reporter.Log.Infof("defragmenting %s, %s: %s", nameOf(m), turn, fillOf(m))
-	switch err := r.Host.API.Defragment(ctx, s.Cluster.ID, m); {
+	err := r.api.Defragment(ctx, s.Cluster.ID, m)
+	switch {
 	case err != nil && strings.Contains(err.Error(), syscall.ENOSPC.Error()): // etcd sends only the text
 		return s, exit.Refused(diskFull(m, err))
 	case err != nil:
@@ -185,11 +208,11 @@ func (r *Run) takeTurn(ctx context.Context, s joiner.Status, m joiner.Member, tu
 }
 
 // awaitServing returns the status once m has caught up.
-func (r *Run) awaitServing(ctx context.Context, cluster joiner.ID, m joiner.Member) (joiner.Status, error) {
+func (r rescuer) awaitServing(ctx context.Context, cluster joiner.ID, m joiner.Member) (joiner.Status, error) {
 	limited, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for {
-		err := r.Host.API.Serves(limited, cluster, m)
+		err := r.api.Serves(limited, cluster, m)
 		if err == nil {
 			break
 		}
@@ -201,7 +224,7 @@ func (r *Run) awaitServing(ctx context.Context, cluster joiner.ID, m joiner.Memb
 }
 
 // statusOf is statusWithQuotas, and refuses if another cluster answers.
-func (r *Run) statusOf(ctx context.Context, cluster joiner.ID) (joiner.Status, error) {
+func (r rescuer) statusOf(ctx context.Context, cluster joiner.ID) (joiner.Status, error) {
 	s, err := r.statusWithQuotas(ctx)
 	if err == nil && s.Cluster.ID != cluster {
 		return joiner.Status{}, exit.Refused(fmt.Errorf("cluster %s answers in place of %s", s.Cluster.ID, cluster))
@@ -209,7 +232,7 @@ func (r *Run) statusOf(ctx context.Context, cluster joiner.ID) (joiner.Status, e
 	return s, err
 }
 
-func (r *Run) clearAlarm(ctx context.Context, s joiner.Status) error {
+func (r rescuer) clearAlarm(ctx context.Context, s joiner.Status) error {
 	if r.DryRun {
 		r.Did("clear the alarm NOSPACE, if all members are then below %d%% of their quota", fullPercent)
 		return nil
@@ -219,13 +242,13 @@ func (r *Run) clearAlarm(ctx context.Context, s joiner.Status) error {
 	}
 	for _, m := range s.Cluster.Members {
 		if answers(m) && m.Details.DBQuota == 0 {
-			r.Host.Reporter.Log.Warnf("%s does not tell its quota: if %s is above it, the alarm returns", nameOf(m), fillOf(m))
+			r.Host.Reporter.Log.Warnf("%s does not report its quota: if %s is above it, the alarm returns", nameOf(m), fillOf(m))
 		}
 	}
 	if !slices.Contains(s.Alarms(), joiner.AlarmNoSpace) {
 		return nil
 	}
-	if err := r.Host.API.ClearNoSpace(ctx, s.Cluster.ID); err != nil {
+	if err := r.api.ClearNoSpace(ctx, s.Cluster.ID); err != nil {
 		return err
 	}
 	r.Did("clear the alarm NOSPACE")
@@ -233,7 +256,7 @@ func (r *Run) clearAlarm(ctx context.Context, s joiner.Status) error {
 }
 
 // stillFull explains why some members are full after their turn, and puts the largest prefixes into the report.
-func (r *Run) stillFull(ctx context.Context, cluster joiner.ID, full []joiner.Member) error {
+func (r rescuer) stillFull(ctx context.Context, cluster joiner.ID, full []joiner.Member) error {
 	i := slices.IndexFunc(full, func(m joiner.Member) bool { return !m.Learner })
 	if i < 0 {
 		return fmt.Errorf("learner %s has %s, and would raise the alarm NOSPACE again: "+
@@ -244,7 +267,7 @@ func (r *Run) stillFull(ctx context.Context, cluster joiner.ID, full []joiner.Me
 	ctx, cancel := context.WithTimeout(ctx, surveyTime)
 	defer cancel()
 	var all Prefix
-	if err := r.Host.API.EachKey(ctx, cluster, all.add); err != nil {
+	if err := r.api.EachKey(ctx, cluster, all.add); err != nil {
 		log.Warnf("the largest prefixes are those of the first %d keys: %v", all.Keys, err)
 	}
 	r.report.Largest = all.largest()

@@ -13,15 +13,16 @@ import (
 // cluster writes little, and etcd has allocated its next WAL file in advance.
 const spareRoom = 4 << 20
 
-// disks is what a host knows of the members' disks. etcd does not report free space, so that is only
-// its own.
+// disks is what a host knows of the members' disks. etcd does not report free space, so the host
+// knows only its own disk.
 type disks struct {
 	own     joiner.ID // the member that runs on this host, or zero
 	free    int64     // bytes beside its database
 	assumed bool      // the operator has checked the others
 }
 
-// mayDefragment reports whether m either has a disk that can be checked, or goes on if that is full.
+// mayDefragment reports whether m either has a disk that can be checked, or runs an etcd that survives
+// a full disk.
 func (d disks) mayDefragment(m joiner.Member) bool {
 	return m.ID == d.own || d.assumed || m.SurvivesFailedDefrag()
 }

@@ -50,8 +50,9 @@ func planRescue(s joiner.Status) (p rescue, err error) {
 			p.turns = append(p.turns, m)
 		}
 	}
-	if p.turns = append(p.turns, leader...); len(p.turns) == 0 {
-		return p, exit.NotNow(errors.New("no voter tells the size of its database: see elastic-etcd status"))
+	p.turns = append(p.turns, leader...)
+	if len(p.turns) == 0 {
+		return p, exit.NotNow(errors.New("no voter reported its database size: see elastic-etcd status"))
 	}
 	if defect := defragRisk(s.Cluster); defect != "" {
 		p.warnings = append(p.warnings, defect+"; all members follow the log, so none needs a snapshot")
@@ -59,13 +60,16 @@ func planRescue(s joiner.Status) (p rescue, err error) {
 	return p, nil
 }
 
-// mayRescue is asked again before each turn. Under the alarm, a member that is down is no obstacle:
-// the cluster takes no writes anyway, and that member may never return.
+// mayRescue returns an error if no member may be defragmented now. It is checked again before each
+// turn. Under the alarm, a member that is down is no obstacle: the cluster takes no writes anyway,
+// and that member may never return.
 func mayRescue(s joiner.Status, alarmed bool) error {
-	behind := slices.DeleteFunc(slices.Clone(s.Cluster.Members), func(m joiner.Member) bool { return !m.Started() || answers(m) && s.Takes(m) })
+	behind := slices.DeleteFunc(slices.Clone(s.Cluster.Members), func(m joiner.Member) bool { return !m.Started() || follows(s, m) })
 	defect := defragRisk(s.Cluster)
 	_, held := s.Cluster.Holder()
-	switch busy := held || s.Cluster.Intent != nil && s.Cluster.Intent.Left > 0; {
+	hasIntent := s.Cluster.Intent != nil && s.Cluster.Intent.Left > 0
+	busy := held || hasIntent
+	switch {
 	case len(behind) > 0 && defect != "":
 		return exit.NotNow(fmt.Errorf("%s; not all members follow the log: start or remove %s, and run this command again", defect, namesOf(behind)))
 	case len(behind) > 0 && !alarmed:
@@ -87,10 +91,13 @@ func defragRisk(c joiner.Cluster) string {
 	return ""
 }
 
-// heirOf returns the voter that leads while m is defragmented, if m leads and another one can.
-func heirOf(s joiner.Status, m joiner.Member) (joiner.Member, bool) {
-	for _, other := range s.Cluster.Members {
-		if m.ID == s.Cluster.Leader && other.ID != m.ID && !other.Learner && answers(other) && s.Takes(other) {
+// nextLeader returns the voter that leads while m is defragmented, if m leads and another one can.
+func nextLeader(s joiner.Status, m joiner.Member) (joiner.Member, bool) {
+	if m.ID != s.Cluster.Leader {
+		return joiner.Member{}, false
+	}
+	for _, other := range votersOf(s.Cluster.Members) {
+		if other.ID != m.ID && follows(s, other) {
 			return other, true
 		}
 	}
@@ -105,7 +112,10 @@ func fullMembers(c joiner.Cluster) []joiner.Member {
 	})
 }
 
-// answers reports whether the client port of a member has told its status.
+// follows reports whether a member answers this host and is healthy.
+func follows(s joiner.Status, m joiner.Member) bool { return answers(m) && s.Takes(m) }
+
+// answers reports whether a member has returned its status on its client port.
 func answers(m joiner.Member) bool { return m.Details.DBSize > 0 }
 
 func nameOf(m joiner.Member) string { return fmt.Sprintf("member %s (%q)", m.ID, m.Name) }

@@ -10,14 +10,14 @@ import (
 
 // Report is the output of maintain.
 type Report struct {
-	DryRun bool   `json:"dry_run"`
-	Done   []Deed `json:"done"`
+	DryRun bool     `json:"dry_run"`
+	Done   []Action `json:"done"`
 	// Largest are the prefixes that fill the quota, if --nospace cannot free it.
 	Largest []Prefix `json:"largest_prefixes,omitempty"`
 }
 
-// Deed is one thing that a chore has done.
-type Deed struct {
+// Action is one thing that a chore has done.
+type Action struct {
 	Chore string `json:"chore"`
 	Text  string `json:"text"`
 }

@@ -21,7 +21,8 @@ func recordSilence(ctx context.Context, r *Run) error {
 		if !r.DryRun {
 			err = api.ForgetSilence(ctx, u.Cluster, f)
 		}
-		if errs = append(errs, err); err == nil {
+		errs = append(errs, err)
+		if err == nil {
 			r.Did("delete the outdated record %s", f.StoredAt)
 		}
 	}
@@ -33,7 +34,8 @@ func recordSilence(ctx context.Context, r *Run) error {
 		if !r.DryRun {
 			written, err = api.RecordSilence(ctx, s)
 		}
-		if errs = append(errs, err); written {
+		errs = append(errs, err)
+		if written {
 			r.Did("record that member %s is silent", s.Member)
 		}
 	}

@@ -1,0 +1,120 @@
+package maintain
+
+import (
+	"context"
+	"syscall"
+	"testing"
+	"testing/synctest"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// fullCluster has the alarm NOSPACE. A defragmentation shrinks a database to liveBytes.
+type fullCluster struct {
+	*fakeCluster
+	liveBytes   int64
+	defragErr   error
+	afterDefrag func()
+}
+
+func (c *fullCluster) WithQuotas(_ context.Context, members []joiner.Member) []joiner.Member {
+	return members
+}
+
+func (c *fullCluster) Revision(context.Context, joiner.ID) (int64, error) { return 42, nil }
+
+func (c *fullCluster) Serves(context.Context, joiner.ID, joiner.Member) error { return nil }
+
+func (c *fullCluster) Compact(_ context.Context, _ joiner.ID, m joiner.Member, _ int64) error {
+	c.record("compact %s", m.ID)
+	return nil
+}
+
+func (c *fullCluster) MoveLeader(_ context.Context, _ joiner.ID, m joiner.Member) error {
+	c.record("move to %s", m.ID)
+	c.Leader = m.ID
+	return nil
+}
+
+func (c *fullCluster) Defragment(_ context.Context, _ joiner.ID, m joiner.Member) error {
+	c.record("defragment %s", m.ID)
+	c.Members[m.ID-1].Details.DBSize = c.liveBytes
+	c.afterDefrag()
+	return c.defragErr
+}
+
+func (c *fullCluster) EachKey(_ context.Context, _ joiner.ID, visit func(string, int64)) error {
+	visit("/app/key", c.liveBytes)
+	return nil
+}
+
+func (c *fullCluster) ClearNoSpace(context.Context, joiner.ID) error {
+	c.record("clear")
+	return nil
+}
+
+func newFullCluster() *fullCluster {
+	c := &fullCluster{fakeCluster: newCluster(), liveBytes: 10, afterDefrag: func() {}}
+	c.Members[0].Alarms = []string{joiner.AlarmNoSpace}
+	return c
+}
+
+func (c *fullCluster) runs(version string) {
+	for i := range c.Members {
+		c.Members[i].Details.Version = version
+	}
+}
+
+func TestFreeSpace(t *testing.T) {
+	const (
+		compacted = "compact 2, compact 3, compact 1"
+		firstTurn = compacted + ", defragment 2"
+		allTurns  = firstTurn + ", defragment 3, move to 2, defragment 1"
+	)
+	for name, want := range map[string]struct {
+		change     func(*fullCluster)
+		assumeRoom bool
+		calls, err string
+	}{
+		"all is well":              {change: func(*fullCluster) {}, calls: allTurns + ", clear"},
+		"live keys fill the quota": {change: func(c *fullCluster) { c.liveBytes = 95 }, calls: allTurns, err: "live keys fill the quota"},
+		"a disk is full":           {change: func(c *fullCluster) { c.defragErr = syscall.ENOSPC }, calls: firstTurn, err: "free some space"},
+		"a full disk crashes etcd": {change: func(c *fullCluster) { c.runs("3.5.16") }, calls: compacted, err: "still to defragment"},
+		"another cluster answers":  {change: func(c *fullCluster) { c.afterDefrag = func() { c.ID++ } }, calls: firstTurn, err: "answers in place of"},
+		"a member of an etcd with the defect falls behind after the first turn": {
+			change: func(c *fullCluster) {
+				c.runs("3.5.16")
+				c.afterDefrag = func() { c.Members[2].Health.Following = false }
+			},
+			assumeRoom: true, calls: firstTurn, err: "not all members follow",
+		},
+		"without the alarm, a host takes a hold after the first turn": {
+			change: func(c *fullCluster) {
+				c.Members[0].Alarms = nil
+				c.afterDefrag = func() { c.Hold = &joiner.Intent{Member: 3} }
+			},
+			calls: firstTurn, err: "has a hold",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newFullCluster()
+				want.change(c)
+				r := rescuer{Run: newRun(), api: c, observe: c.Observe}
+				wantError(t, r.freeSpace(t.Context(), want.assumeRoom), want.err)
+				c.wantCalls(t, want.calls)
+			})
+		})
+	}
+}
+
+func TestFreeSpaceInDryRun(t *testing.T) {
+	c := newFullCluster()
+	r := rescuer{Run: newRun(), api: c, observe: c.Observe}
+	r.DryRun = true
+	wantError(t, r.freeSpace(t.Context(), false), "")
+	c.wantCalls(t, "")
+	if len(r.report.Done) != 6 {
+		t.Errorf("got %q, want a compaction, three turns, a change of the leader, and the alarm", r.report.Done)
+	}
+}
