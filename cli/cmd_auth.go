@@ -43,7 +43,7 @@ func (a *app) enableAuth(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	return a.asAdmin(ctx, "", func(h *host.Host, cluster *access.Cluster) error {
-		auth, err := cluster.SettleAuth(ctx, h.AuthWish(access.Request))
+		auth, err := cluster.SettleAuth(ctx, h.AuthRequest(access.Request))
 		if err == nil && !auth.Switched {
 			h.Reporter.Log.Infof("auth is on already in cluster %s", cluster.Status.Cluster.ID)
 		}

@@ -91,7 +91,7 @@ func (cmd *clientCmd) add(ctx context.Context, c *cli.Command) error {
 		client = client.WithoutPassword()
 	}
 	return cmd.issue(ctx, name, func(h *host.Host, cluster *access.Cluster, out access.Out) (access.Issued, error) {
-		return cluster.Add(ctx, access.Addition{Client: client, Out: out, Replace: cmd.replace, Wish: h.AuthWish(access.NewClient)})
+		return cluster.Add(ctx, access.Addition{Client: client, Out: out, Replace: cmd.replace, Auth: h.AuthRequest(access.NewClient)})
 	})
 }
 

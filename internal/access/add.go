@@ -18,15 +18,16 @@ type Addition struct {
 	Client  Client
 	Out     Out
 	Replace bool // take over a user of that name
-	Wish    Wish
+	Auth    AuthRequest
 }
 
-// Add makes the files first, then the role and the user: a password that the cluster knows is never
-// lost, and the same call completes one that was cut short.
+// Add writes the files first, and then creates the role and the user. So a password that the cluster
+// knows is never lost, and a repetition of the call completes one that was interrupted.
 func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 	var has present
 	err := retry(ctx, "read the users", func(ctx context.Context) (err error) {
-		if has, err = c.checkAddition(ctx, a); err != nil || has.login || a.Client.NoPassword {
+		has, err = c.checkAddition(ctx, a)
+		if err != nil || has.login || a.Client.NoPassword {
 			return err
 		}
 		return c.checkPasswordIsSafe(ctx)
@@ -38,7 +39,7 @@ func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 	if !has.login {
 		password = rand.Text()
 	}
-	auth, err := c.SettleAuth(ctx, a.Wish)
+	auth, err := c.SettleAuth(ctx, a.Auth)
 	if err != nil {
 		return Issued{}, err
 	}
@@ -107,10 +108,13 @@ type present struct {
 // obstacle returns why a client cannot be added, or "".
 func obstacle(a Addition, p present) string {
 	name, has := a.Client.Name, Client{Rights: p.rights}
+	foreignRole := func(role string) bool { return role != name && role != markOf(name) }
+	losesRights := len(beyond(p.rights, a.Client.Rights)) > 0
+	gainsRights := p.user != nil && len(beyond(a.Client.Rights, p.rights)) > 0
 	switch {
 	case p.otherHolder != "":
 		return fmt.Sprintf("the user %q has a role named %s: choose another name", p.otherHolder, name)
-	case p.user != nil && slices.ContainsFunc(p.user.Roles, func(role string) bool { return role != name && role != markOf(name) }):
+	case p.user != nil && slices.ContainsFunc(p.user.Roles, foreignRole):
 		return fmt.Sprintf("the user %s exists with the roles %q, which client add has not made: choose another name. For a certificate alone, run: %s", name, p.user.Roles, a.renewal())
 	case a.Replace:
 		return ""
@@ -122,7 +126,7 @@ func obstacle(a Addition, p present) string {
 		return fmt.Sprintf("the client %s exists with a password. --replace takes that away, and locks out what uses it", name)
 	case p.user != nil && !p.login:
 		return fmt.Sprintf("the client %s exists, and %s does not have its password. --replace gives it a new one, and locks out what uses the old one. For a new certificate alone, run: %s", name, a.Out, a.renewal())
-	case len(beyond(p.rights, a.Client.Rights)) > 0 || p.user != nil && len(beyond(a.Client.Rights, p.rights)) > 0:
+	case losesRights || gainsRights:
 		return fmt.Sprintf("%s exists with other rights (%s): --replace gives it these instead", name, has.Describe())
 	}
 	return ""

@@ -19,9 +19,9 @@ const (
 	root       = secret.AdminName // the user, and its role
 )
 
-// Wish is what this host brings to the decision about auth.
-type Wish struct {
-	Occasion Occasion
+// AuthRequest has this host's inputs to the decision about auth.
+type AuthRequest struct {
+	Trigger  Trigger
 	Declined bool
 	Founding Founding
 }
@@ -33,9 +33,9 @@ type Auth struct {
 }
 
 // SettleAuth does what Decide says. Hosts may do so at once: each request can be repeated.
-func (c *Cluster) SettleAuth(ctx context.Context, w Wish) (a Auth, err error) {
+func (c *Cluster) SettleAuth(ctx context.Context, r AuthRequest) (a Auth, err error) {
 	err = retry(ctx, "switch auth on", func(ctx context.Context) error {
-		f, err := c.facts(ctx, w)
+		f, err := c.facts(ctx, r)
 		if err != nil {
 			return err
 		}
@@ -59,18 +59,18 @@ func (c *Cluster) SettleAuth(ctx context.Context, w Wish) (a Auth, err error) {
 }
 
 // AuthState changes nothing. due reports that a routine would switch auth on.
-func (c *Cluster) AuthState(ctx context.Context, w Wish) (on, due bool, err error) {
+func (c *Cluster) AuthState(ctx context.Context, r AuthRequest) (on, due bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	f, err := c.facts(ctx, w)
+	f, err := c.facts(ctx, r)
 	return f.On, err == nil && Decide(f) == Enable, err
 }
 
 // facts reads the key last. The other way round, auth could be switched on, settled and switched off
 // between the two answers.
-func (c *Cluster) facts(ctx context.Context, w Wish) (f Facts, err error) {
-	f = Facts{Occasion: w.Occasion, Declined: w.Declined, Founder: w.Founding.cluster() == c.Status.Cluster.ID.String()}
-	if w.Occasion == NewClient {
+func (c *Cluster) facts(ctx context.Context, r AuthRequest) (f Facts, err error) {
+	f = Facts{Trigger: r.Trigger, Declined: r.Declined, Founder: r.Founding.cluster() == c.Status.Cluster.ID.String()}
+	if r.Trigger == NewClient {
 		if f.Unused, err = c.unused(ctx); err != nil {
 			return f, err
 		}

@@ -32,7 +32,8 @@ type patroniKeys struct {
 // patroniPrefixes returns the prefixes with which Patroni can work.
 func (c Client) patroniPrefixes() (prefixes []string) {
 	for _, r := range c.Rights {
-		if r.Prefix && r.Access == readWrite && strings.HasPrefix(r.Key, "/") && !strings.Contains(r.Key, "//") {
+		isPath := strings.HasPrefix(r.Key, "/") && !strings.Contains(r.Key, "//")
+		if r.Prefix && r.Access == readWrite && isPath {
 			prefixes = append(prefixes, r.Key)
 		}
 	}
@@ -69,7 +70,8 @@ func (k patroniKeys) scopes() map[string][]string {
 	for _, key := range k.names {
 		dir, name := path.Dir(key), path.Base(key)
 		nested := path.Base(dir) == "members" || path.Base(dir) == "optime"
-		if (name == "initialize" || name == "leader") && !nested && dir != "/" && utf8.ValidString(key) {
+		marksCluster := (name == "initialize" || name == "leader") && !nested
+		if marksCluster && dir != "/" && utf8.ValidString(key) {
 			dirs[dir] = true
 		}
 	}

@@ -100,7 +100,8 @@ func (o Out) commonName() string {
 	return ""
 }
 
-// key returns the present key, so that a renewal changes neither the pair at once nor the key's owner.
+// key returns the present key, or else a new one. A renewal keeps the key, so that certificate and key
+// fit at every moment, and the key file keeps its owner.
 func (o Out) key() (*ecdsa.PrivateKey, error) {
 	parsed, _ := x509.ParsePKCS8PrivateKey(o.der(keyFile))
 	if key, is := parsed.(*ecdsa.PrivateKey); is {
@@ -126,7 +127,8 @@ func (o Out) write(client Client, password string, cas secret.CAs, signer *secre
 		return nil, err
 	}
 	cert := o.certificate()
-	fits := cert != nil && (cert.Subject.CommonName != "") == client.NoPassword && cas.SignerOf(cert) == signer && key.PublicKey.Equal(cert.PublicKey)
+	sameLogin := cert != nil && (cert.Subject.CommonName != "") == client.NoPassword
+	fits := sameLogin && cas.SignerOf(cert) == signer && key.PublicKey.Equal(cert.PublicKey)
 	recent := fits && !cert.NotBefore.After(from) && !cert.NotAfter.Before(now.Add(lifetime-24*time.Hour))
 	if !recent {
 		if cert, err = signer.IssueBetween(client.subject(), &key.PublicKey, from, now.Add(lifetime)); err != nil {
@@ -146,7 +148,7 @@ func (o Out) writeAll(files []file) error {
 	if err := os.MkdirAll(filepath.Dir(string(o)), 0o755); err != nil {
 		return err
 	}
-	if os.Mkdir(string(o), 0o700) == nil {
+	if err := os.Mkdir(string(o), 0o700); err == nil {
 		created = append(created, string(o))
 	}
 	for _, f := range files {

@@ -1,18 +1,18 @@
 package access
 
-// Occasion is what a command does when it looks at auth.
-type Occasion int
+// Trigger is the kind of command that asks for a decision about auth.
+type Trigger int
 
-// The occasions.
+// The triggers.
 const (
-	Routine   Occasion = iota // promote, maintain and status
-	NewClient                 // client add
-	Request                   // auth enable
+	Routine   Trigger = iota // promote, maintain and status
+	NewClient                // client add
+	Request                  // auth enable
 )
 
 // Facts are all that the rule knows.
 type Facts struct {
-	Occasion Occasion
+	Trigger  Trigger
 	Declined bool // --auth=no
 	Founder  bool // this host has founded this cluster with a secret
 	On       bool
@@ -37,9 +37,10 @@ const (
 // The record follows the switch. So a run that ends between the two leaves auth on, and the next one
 // settles it.
 func Decide(f Facts) Step {
-	due := f.Founder || f.Occasion == NewClient && f.Unused
+	firstClient := f.Trigger == NewClient && f.Unused
+	due := f.Founder || firstClient
 	switch {
-	case f.Occasion == Request && !f.On:
+	case f.Trigger == Request && !f.On:
 		return Enable
 	case f.Settled:
 		return Leave

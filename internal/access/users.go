@@ -140,7 +140,8 @@ func (c *Cluster) Remove(ctx context.Context, name string) (Removal, error) {
 			_, err = c.client.RoleDelete(ctx, name)
 			found = found || err == nil
 		}
-		if err = unless(err, rpctypes.ErrRoleNotFound); err == nil && !found {
+		err = unless(err, rpctypes.ErrRoleNotFound)
+		if err == nil && !found {
 			return errNoClient(name)
 		}
 		return err

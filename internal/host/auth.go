@@ -26,9 +26,9 @@ func (h *Host) noteFounding(c joiner.EtcdConfig) error {
 	return nil
 }
 
-// AuthWish returns what this host knows and wants about auth.
-func (h *Host) AuthWish(o access.Occasion) access.Wish {
-	return access.Wish{Occasion: o, Declined: h.Settings.DeclinesAuth, Founding: h.Founding()}
+// AuthRequest returns this host's inputs to the decision about auth.
+func (h *Host) AuthRequest(t access.Trigger) access.AuthRequest {
+	return access.AuthRequest{Trigger: t, Declined: h.Settings.DeclinesAuth, Founding: h.Founding()}
 }
 
 // AuthPending reports whether this host is a founder that has not seen auth settled. It asks no member.
@@ -51,7 +51,7 @@ func (h *Host) AwaitAuth(ctx context.Context) error {
 
 // SettleAuth is the routine of a host on which auth is pending.
 func (h *Host) SettleAuth(ctx context.Context, cluster *access.Cluster) (access.Auth, error) {
-	auth, err := cluster.SettleAuth(ctx, h.AuthWish(access.Routine))
+	auth, err := cluster.SettleAuth(ctx, h.AuthRequest(access.Routine))
 	if err != nil {
 		return auth, err
 	}
@@ -93,7 +93,7 @@ func (h *Host) AdminOf(o joiner.Observation) (*access.Cluster, error) {
 	return access.Dial(h.withHTTPS(s), h.Settings.CAs)
 }
 
-// AuthState returns "" without a secret, and if the cluster does not tell.
+// AuthState returns "" without a secret, and if the cluster does not answer.
 func (h *Host) AuthState(ctx context.Context, o joiner.Observation) joiner.AuthState {
 	if h.Settings.CAs == nil {
 		return ""
@@ -105,7 +105,8 @@ func (h *Host) AuthState(ctx context.Context, o joiner.Observation) joiner.AuthS
 	defer cluster.Close()
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	switch on, due, err := cluster.AuthState(ctx, h.AuthWish(access.Routine)); {
+	on, due, err := cluster.AuthState(ctx, h.AuthRequest(access.Routine))
+	switch {
 	case err != nil:
 		return ""
 	case on:

@@ -25,7 +25,7 @@ func switchAuthOn(ctx context.Context, r *Run) error {
 	defer cluster.Close()
 	var auth access.Auth
 	if r.DryRun {
-		_, auth.Switched, err = cluster.AuthState(ctx, h.AuthWish(access.Routine))
+		_, auth.Switched, err = cluster.AuthState(ctx, h.AuthRequest(access.Routine))
 	} else {
 		auth, err = h.SettleAuth(ctx, cluster)
 	}
