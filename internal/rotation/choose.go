@@ -11,7 +11,7 @@ import (
 type Host struct {
 	Secrets []string // in the secret file; the operator wants the first to sign
 	Trusts  []string // the secrets in its CA file
-	Signs   string   // the issuer of its certificate, "" if it has none that could serve on
+	Signs   string   // the issuer of its certificate, "" if it has none that is still usable
 	// Alone reports that no list of the members is known, so that nobody could be asked.
 	Alone bool
 }
@@ -24,11 +24,11 @@ func (h Host) Settled() bool {
 
 // Choice says with which secret a host signs, and which it trusts beyond its file.
 type Choice struct {
-	// Signs may be a secret that the file has lost. Then the certificate stays, and is not renewed.
+	// Signs may be a secret that was removed from the file. Then the certificate stays, and is not renewed.
 	Signs string
 	// After is the secret that Signs follows, if this host changes to it.
 	After string
-	// Keeps are the secrets that the file has lost, and that members may still sign with.
+	// Keeps are the secrets that were removed from the file, and that members may still sign with.
 	Keeps []string
 	// Waits says why the first secret does not sign yet, and Early which step was taken too soon.
 	Waits, Early string
@@ -44,7 +44,8 @@ func Choose(h Host, members Members) Choice {
 		}
 	}
 	for _, id := range h.Trusts {
-		if !slices.Contains(h.Secrets, id) && (id == c.Signs || h.Alone || len(members.needing(id)) > 0) {
+		mayBeInUse := id == c.Signs || h.Alone || len(members.needing(id)) > 0
+		if mayBeInUse && !slices.Contains(h.Secrets, id) {
 			c.Keeps = append(c.Keeps, id)
 		}
 	}

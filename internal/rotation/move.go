@@ -27,40 +27,59 @@ type Move struct {
 	First bool
 	// OwnCertificate reports that the configuration still has a certificate of its own for the peers.
 	OwnCertificate bool
-	// ClosesHTTP is the operator's word that no application needs http.
+	// ClosesHTTP reports that the operator has declared that no application needs http.
 	ClosesHTTP bool
 }
 
-// Hold returns the settings that stay although they are gone, because the other members or the
-// applications need them. why names a step that was taken too early.
-func Hold(m Move, others Members) (held Settings, why string) {
-	held = Settings{}
-	keep := func(flags []string) (kept bool) {
-		for _, flag := range flags {
-			if value, gone := m.Gone[flag]; gone {
-				held[flag], kept = value, true
-			}
+// hasAny reports whether s has one of these flags.
+func (s Settings) hasAny(flags []string) bool {
+	return slices.ContainsFunc(flags, func(flag string) bool { _, has := s[flag]; return has })
+}
+
+// only returns the settings with these flags.
+func (s Settings) only(flags []string) Settings {
+	chosen := Settings{}
+	for _, flag := range flags {
+		if value, has := s[flag]; has {
+			chosen[flag] = value
 		}
-		return kept
 	}
-	lagging := others.rejecting(m.Secrets[0])
-	trusted := len(lagging) == 0 && !m.First || onHTTPS(m.Secrets, others)
-	plain, own := !trusted && keep(PeerURLs), !trusted && keep(Certificates)
-	if plain || !m.ClosesHTTP {
-		keep(ClientURLs)
+	return chosen
+}
+
+// RetainedSettings returns the removed settings that etcd must keep for now, because other members or
+// the applications need them. why names a step that was taken too early.
+func RetainedSettings(m Move, others Members) (retained Settings, why string) {
+	lagging, needing := others.rejecting(m.Secrets[0]), others.needing(OwnCA)
+	secretIsTrusted := (len(lagging) == 0 && !m.First) || onHTTPS(m.Secrets, others)
+	keepsPeerURLs := !secretIsTrusted && m.Gone.hasAny(PeerURLs)
+	keepsCertificates := !secretIsTrusted && m.Gone.hasAny(Certificates)
+	needsOwnCA := keepsCertificates || m.OwnCertificate || len(needing) > 0
+	keepsCAs := needsOwnCA && m.Gone.hasAny(CAs)
+
+	var flags []string
+	if !secretIsTrusted {
+		flags = slices.Concat(PeerURLs, Certificates)
 	}
-	needing := others.needing(OwnCA)
-	switch ca := (own || m.OwnCertificate || len(needing) > 0) && keep(CAs); {
-	case (plain || own) && len(lagging) > 0:
+	if keepsPeerURLs || !m.ClosesHTTP {
+		flags = append(flags, ClientURLs...)
+	}
+	if keepsCAs {
+		flags = append(flags, CAs...)
+	}
+	retained = m.Gone.only(flags)
+
+	switch {
+	case (keepsPeerURLs || keepsCertificates) && len(lagging) > 0:
 		why = fmt.Sprintf("not every member accepts the secret %s yet: %s", m.Secrets[0], list(lagging))
-	case plain || own:
+	case keepsPeerURLs || keepsCertificates:
 		why = "this is its first start with the secret"
-	case ca && len(needing) > 0:
+	case keepsCAs && len(needing) > 0:
 		why = "members may still have certificates of that CA: " + list(needing)
-	case ca:
+	case keepsCAs:
 		why = "its own certificate is still of that CA"
 	default:
-		return held, ""
+		return retained, ""
 	}
-	return held, fmt.Sprintf("etcd keeps %s from before the secret, because %s; for the next step, run: elastic-etcd status", strings.Join(slices.Sorted(maps.Keys(held)), ", "), why)
+	return retained, fmt.Sprintf("etcd keeps %s from before the secret, because %s; for the next step, run: elastic-etcd status", strings.Join(slices.Sorted(maps.Keys(retained)), ", "), why)
 }

@@ -47,7 +47,7 @@ func ProgressOf(secrets []string, members Members) *Progress {
 	return nil
 }
 
-// lacking finds a secret that members have, and the file has not.
+// lacking finds a secret that members sign with or trust, but that is not in the file.
 func lacking(secrets []string, members Members) *Progress {
 	for _, m := range members {
 		for _, id := range slices.Concat(m.Signs, m.Trusts) {
@@ -97,12 +97,15 @@ func rotating(secrets []string, members Members) *Progress {
 	p := &Progress{Procedure: Rotation}
 	p.New, p.Old = direction(secrets[0], secrets[1], members)
 	behind := members.needing(p.Old)
+	rejecting := members.rejecting(p.New)
+	allSignWithNew := len(members.signing(p.Old)) == 0 && len(behind) == 0
+	noneSignsWithNew := len(members.signing(p.New)) == 0
+	seenToReject := slices.ContainsFunc(rejecting, func(m Member) bool { return m.Answers })
 	switch {
-	case len(members.signing(p.Old)) == 0 && p.New == secrets[0] && len(behind) == 0:
+	case allSignWithNew && p.New == secrets[0]:
 		p.Next, p.Left = Drop, members.trusting(p.Old)
-	case len(members.signing(p.New)) == 0 && len(members.rejecting(p.New)) > 0,
-		slices.ContainsFunc(members.rejecting(p.New), func(m Member) bool { return m.Answers }):
-		p.Next, p.Left = Trust, members.rejecting(p.New)
+	case (noneSignsWithNew && len(rejecting) > 0) || seenToReject:
+		p.Next, p.Left = Trust, rejecting
 	default:
 		p.Next, p.Left = Sign, behind
 	}
@@ -132,7 +135,8 @@ func onHTTPS(secrets []string, members Members) bool {
 func fromOwnCA(secrets []string, members Members) *Progress {
 	p := &Progress{Procedure: FromOwnCA, New: secrets[0]}
 	ownPeer := func(m Member) bool { return m.Signs[0] == OwnCA }
-	switch signing, trusting := members.signing(OwnCA), members.trusting(OwnCA); {
+	signing, trusting := members.signing(OwnCA), members.trusting(OwnCA)
+	switch {
 	case len(trusting) == 0 && !slices.ContainsFunc(signing, ownPeer): // a certificate for the clients alone may stay
 		return nil
 	case len(signing) > 0 && len(members.rejecting(p.New)) > 0:

@@ -102,7 +102,7 @@ func TestProgress(t *testing.T) {
 	}
 }
 
-func TestHold(t *testing.T) {
+func TestRetainedSettings(t *testing.T) {
 	plain := Settings{"listen-peer-urls": "x", "listen-client-urls": "x"}
 	own := Settings{"peer-cert-file": "x", "peer-trusted-ca-file": "x"}
 	for _, c := range []struct {
@@ -121,7 +121,7 @@ func TestHold(t *testing.T) {
 		{Move{Gone: own}, "oa/a a/a", ""},
 	} {
 		c.move.Secrets = []string{"a"}
-		held, why := Hold(c.move, members(c.members))
+		held, why := RetainedSettings(c.move, members(c.members))
 		got := slices.Sorted(maps.Keys(held))
 		if why != "" {
 			got = append(got, "early")

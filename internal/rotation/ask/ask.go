@@ -34,7 +34,8 @@ func Members(ctx context.Context, d dial.Dialer, cas secret.CAs, members []joine
 	seen := make(rotation.Members, len(members))
 	var all sync.WaitGroup
 	for i, m := range members {
-		if seen[i] = (rotation.Member{ID: m.ID, Name: m.Name}); i < maxMembers {
+		seen[i] = rotation.Member{ID: m.ID, Name: m.Name}
+		if i < maxMembers {
 			all.Go(func() { seen[i] = member(ctx, d, cas, m) })
 		}
 	}
@@ -49,7 +50,8 @@ func member(ctx context.Context, d dial.Dialer, cas secret.CAs, m joiner.Member)
 	peer := askURLs(ctx, d, cas, secret.Member(), m.PeerURLs)
 	both.Wait()
 	seen := rotation.Member{ID: m.ID, Name: m.Name}
-	if seen.Answers = peer.cert != nil || peer.plain; !seen.Answers {
+	seen.Answers = peer.cert != nil || peer.plain
+	if !seen.Answers {
 		return seen
 	}
 	seen.PlainPeers, seen.PlainClients = peer.plain, client.plain
@@ -67,7 +69,8 @@ func member(ctx context.Context, d dial.Dialer, cas secret.CAs, m joiner.Member)
 	}
 	for _, id := range peer.accepts {
 		// A port that asks for no certificate answers everybody. Its etcd still checks those that it dials.
-		if slices.Contains(peer.trusts, id) && (client.cert == nil || slices.Contains(client.accepts, id)) {
+		clientPortAccepts := client.cert == nil || slices.Contains(client.accepts, id)
+		if slices.Contains(peer.trusts, id) && clientPortAccepts {
 			seen.Accepts = append(seen.Accepts, id)
 		}
 	}
@@ -101,20 +104,23 @@ func askURLs(ctx context.Context, d dial.Dialer, cas secret.CAs, as secret.Subje
 // askPort tries TLS also at a URL with http: etcd can serve both on one port, and a list can be old.
 func askPort(ctx context.Context, d dial.Dialer, cas secret.CAs, as secret.Subject, raw string) (p port) {
 	u, err := url.Parse(raw)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" {
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") {
 		return p
 	}
-	p.plain = u.Scheme == "http" && request(ctx, d, u.Host, nil) == nil
+	if u.Scheme == "http" {
+		p.plain = request(ctx, d, u.Host, nil) == nil
+	}
 	for _, ca := range cas {
-		if request(ctx, d, u.Host, p.config(cas, ca, as)) == nil {
+		if err := request(ctx, d, u.Host, p.recordingConfig(cas, ca, as)); err == nil {
 			p.accepts = append(p.accepts, ca.ID)
 		}
 	}
 	return p
 }
 
-// config shows a certificate from one secret whatever the server asks for, and records what it sees.
-func (p *port) config(cas secret.CAs, ca *secret.CA, as secret.Subject) *tls.Config {
+// recordingConfig presents a certificate from one secret, whichever CAs the server asks for. During
+// the handshake, it records the certificate and the CAs of the server in p.
+func (p *port) recordingConfig(cas secret.CAs, ca *secret.CA, as secret.Subject) *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS12,
 		InsecureSkipVerify: true, // the point is to learn of CAs that this host does not know
@@ -133,7 +139,7 @@ func (p *port) config(cas secret.CAs, ca *secret.CA, as secret.Subject) *tls.Con
 	}
 }
 
-// request reports whether a server answers a request. A handshake would prove nothing: with TLS 1.3
+// request returns nil if a server answers a request. A handshake would prove nothing: with TLS 1.3
 // it ends before the server has seen the certificate.
 func request(ctx context.Context, d dial.Dialer, address string, config *tls.Config) error {
 	raw, err := d.Dial(ctx, address)
