@@ -41,11 +41,12 @@ func peek(r io.ReaderAt, offset int64) []byte {
 	return b[:n]
 }
 
-// isEncrypted knows a file of age also by its second line, in case the first is damaged. A database
+// isEncrypted recognizes a file of age also by its second line, in case the first is damaged. A database
 // begins with zeros.
 func isEncrypted(r io.ReaderAt) bool {
 	head := peek(r, 0)
-	return bytes.HasPrefix(head, []byte(binaryStart)) || bytes.Contains(head, []byte("\n-> ")) && head[0] != 0
+	hasRecipientLine := bytes.Contains(head, []byte("\n-> ")) && head[0] != 0
+	return bytes.HasPrefix(head, []byte(binaryStart)) || hasRecipientLine
 }
 
 // unarmored returns a reader of the binary form, if r has the text of age --armor.
@@ -94,7 +95,7 @@ func keyFault(err error) error {
 	return errWrongIdentity
 }
 
-// authentic names the error of a chunk that fails its authentication.
+// authentic is a reader that returns errChanged for a chunk that fails its authentication.
 type authentic struct{ io.ReaderAt }
 
 func (a authentic) ReadAt(b []byte, offset int64) (int, error) {
@@ -148,7 +149,10 @@ func databaseSize(file *io.SectionReader, ids []age.Identity) (size int64, known
 		Pages    int64
 	}
 	plain, err := age.Decrypt(whole(file), ids...)
-	if err != nil || binary.Read(plain, binary.LittleEndian, &meta) != nil {
+	if err == nil {
+		err = binary.Read(plain, binary.LittleEndian, &meta)
+	}
+	if err != nil {
 		return 0, false
 	}
 	return meta.Pages * int64(meta.PageSize), true

@@ -67,7 +67,7 @@ func (u *Etcdutl) probe(ctx context.Context, bumpsRevision bool) error {
 
 // CheckVersion returns an error if etcdutl is older than the etcd that wrote the data.
 func (u Etcdutl) CheckVersion(data joiner.Version) error {
-	if u.version.Major > data.Major || u.version.Major == data.Major && u.version.Minor >= data.Minor {
+	if u.version.Major > data.Major || (u.version.Major == data.Major && u.version.Minor >= data.Minor) {
 		return nil
 	}
 	return exit.Refused(fmt.Errorf("etcdutl %s (%s) is too old for a snapshot from etcd %s: give --etcdutl=FILE from etcd %s", u.version, u.path, data, data))

@@ -115,7 +115,8 @@ func readKeyFile[Key any](path string, parse func(line string) ([]Key, error)) (
 	}
 	for i, line := range strings.Split(withoutEncoding.Replace(string(content)), "\n") {
 		line, _, _ = strings.Cut(line, "#")
-		if line = strings.TrimSpace(line); line == "" {
+		line = strings.TrimSpace(line)
+		if line == "" {
 			continue
 		}
 		keys, err := parse(line)

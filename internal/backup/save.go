@@ -97,7 +97,8 @@ func (s Store) Save(ctx context.Context, api snapshotSender, status joiner.Statu
 	defer dir.Close()
 	for from := status.SnapshotSources(); ; {
 		saved, by, err := s.saveFrom(ctx, api, dir, to, status.Cluster.ID, from)
-		if from = slices.DeleteFunc(from, func(m joiner.ID) bool { return m == by }); !errors.Is(err, errDamaged) || len(from) == 0 {
+		from = slices.DeleteFunc(from, func(m joiner.ID) bool { return m == by })
+		if !errors.Is(err, errDamaged) || len(from) == 0 {
 			return saved, err
 		}
 		log.Warnf("%v: trying another member", err)
@@ -105,7 +106,7 @@ func (s Store) Save(ctx context.Context, api snapshotSender, status joiner.Statu
 }
 
 // recipients returns the keys to encrypt for. A command that removes a member may run without the
-// settings of the timer, so it goes by the last snapshot to learn that a plain one is unwanted.
+// settings of the timer, so it refuses to save a plain snapshot if the last one is encrypted.
 func (s Store) recipients(cluster joiner.ID) ([]age.Recipient, error) {
 	if s.followsDir && len(s.Recipients) == 0 {
 		if last, _ := snapshot.Latest(s.Dir, cluster); last.Encrypted {

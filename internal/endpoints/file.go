@@ -60,7 +60,8 @@ func (f File) Recall() (m Memory, err error) {
 		return m, nil
 	case err != nil:
 		return m, exit.Refused(err)
-	case json.Unmarshal(text, &m) != nil || m.Cluster == 0:
+	}
+	if err := json.Unmarshal(text, &m); err != nil || m.Cluster == 0 {
 		return m, exit.Refused(fmt.Errorf("the record of the last members is damaged. To start from the configured addresses, run: rm -- %s", format.ShellWord(f.memoryPath())))
 	}
 	return m, nil
@@ -75,8 +76,9 @@ func (f File) Outdated(l List) bool {
 // Write brings the file and its memory up to date. The memory comes first, so that no crash loses the
 // run of the program.
 func (f File) Write(l List, m *Memory) (changed bool, err error) {
-	*m = Memory{Cluster: l.Cluster, Members: l.members, Seeds: l.URLs, Pending: f.Program != "" && f.Outdated(l) || m.Pending}
-	if err := f.remember(*m); err != nil {
+	programIsDue := f.Program != "" && f.Outdated(l)
+	*m = Memory{Cluster: l.Cluster, Members: l.members, Seeds: l.URLs, Pending: programIsDue || m.Pending}
+	if err := f.writeMemory(*m); err != nil {
 		return false, err
 	}
 	if changed, err = atomicfile.Update(f.Path, f.Format.Render(l), 0o644); err != nil {
@@ -96,10 +98,10 @@ func (f File) Notify(ctx context.Context, m Memory) (ran bool, err error) {
 		return false, exit.Unexpected(fmt.Errorf("%s is written, but %s failed, and the next run tries it again: %w", f.Path, f.Program, err))
 	}
 	m.Pending = false
-	return true, f.remember(m)
+	return true, f.writeMemory(m)
 }
 
-func (f File) remember(m Memory) error {
+func (f File) writeMemory(m Memory) error {
 	text, err := json.Marshal(m)
 	if err == nil {
 		_, err = atomicfile.Update(f.memoryPath(), append(text, '\n'), 0o644)

@@ -36,7 +36,11 @@ func (s Search) Find(ctx context.Context) (List, error) {
 	}
 	for end := time.Now().Add(patience); ; {
 		l, err := s.askAll(ctx)
-		if err == nil || exit.Code(err) != joiner.ExitNotNow || time.Now().After(end) || !pause.For(ctx, retryPause) {
+		temporary := err != nil && exit.Code(err) == joiner.ExitNotNow
+		if !temporary || time.Now().After(end) {
+			return l, err
+		}
+		if !pause.For(ctx, retryPause) {
 			return l, err
 		}
 	}
@@ -45,32 +49,34 @@ func (s Search) Find(ctx context.Context) (List, error) {
 // unchanged lets one member confirm the last list. Each member that is asked may cost a login, which
 // is an entry in the log, and a token that all members keep.
 func (s Search) unchanged(ctx context.Context) (l List, same bool) {
-	if len(s.Last.Seeds) == 0 || s.Accept != 0 && s.Accept != s.Last.Cluster {
+	changesCluster := s.Accept != 0 && s.Accept != s.Last.Cluster
+	if len(s.Last.Seeds) == 0 || changesCluster {
 		return l, false
 	}
-	said, _ := s.API.Rosters(ctx, []string{s.Last.Seeds[rand.IntN(len(s.Last.Seeds))]})
-	if len(said) == 0 {
+	answers, _ := s.API.Rosters(ctx, []string{s.Last.Seeds[rand.IntN(len(s.Last.Seeds))]})
+	if len(answers) == 0 {
 		return l, false
 	}
-	l, err := ListOf(joiner.Cluster{ID: said[0].Cluster, Members: said[0].Members}, s.TLS)
+	l, err := ListOf(joiner.Cluster{ID: answers[0].Cluster, Members: answers[0].Members}, s.TLS)
 	return l, err == nil && l.Cluster == s.Last.Cluster && slices.Equal(l.URLs, s.Last.Seeds) && slices.Equal(l.members, s.Last.Members)
 }
 
 // askAll also asks the voters that the answers list: without TLS, a list needs a quorum of witnesses.
 func (s Search) askAll(ctx context.Context) (List, error) {
 	asked := slices.Concat(s.Seeds, s.Last.Seeds)
-	said, failures := s.API.Rosters(ctx, asked)
-	for _, t := range said {
+	answers, failures := s.API.Rosters(ctx, asked)
+	for _, t := range answers {
 		asked = append(asked, t.URL)
 	}
 	var listed []string
-	for _, t := range said {
+	for _, t := range answers {
 		l, _ := ListOf(joiner.Cluster{Members: t.Members}, s.TLS)
 		listed = append(listed, slices.DeleteFunc(l.URLs, func(url string) bool { return slices.Contains(asked, url) })...)
 	}
 	more, moreFailures := s.API.Rosters(ctx, listed)
-	beliefs, disputes := joiner.Believe(append(said, more...), nil, joiner.Discovery{})
-	if len(disputes) > 0 && (s.Last.Cluster == 0 || slices.ContainsFunc(disputes, func(d joiner.Dispute) bool { return d.Cluster == s.Last.Cluster })) {
+	beliefs, disputes := joiner.Believe(append(answers, more...), nil, joiner.Discovery{})
+	mayBeOurs := func(d joiner.Dispute) bool { return s.Last.Cluster == 0 || d.Cluster == s.Last.Cluster }
+	if slices.ContainsFunc(disputes, mayBeOurs) {
 		return List{}, exit.NotNow(fmt.Errorf("%s and %s give different member lists", disputes[0].One, disputes[0].Other))
 	}
 	if len(beliefs) == 0 {
@@ -83,8 +89,8 @@ func (s Search) askAll(ctx context.Context) (List, error) {
 	return s.Among(ctx, clusters)
 }
 
-// Among returns the list of the cluster to follow, among some that have a quorum. Addresses outlive
-// their hosts, so after the first run that is only the last cluster, or one that was restored from it.
+// Among returns the list of the cluster to follow, among some that have a quorum. Another cluster may
+// reuse an address, so after the first run it follows only the last cluster, or one restored from it.
 func (s Search) Among(ctx context.Context, clusters []joiner.Cluster) (List, error) {
 	for _, ours := range []func(joiner.Cluster) bool{
 		func(c joiner.Cluster) bool { return c.ID == s.Accept },
@@ -132,7 +138,8 @@ func unanswered(failures []joiner.Failure) error {
 func OfMember(p joiner.Policy, o joiner.Observation, tls bool) (List, error) {
 	s, _ := joiner.StatusOf(p, o)
 	own := slices.ContainsFunc(s.Cluster.Word, func(w joiner.Witness) bool { return w.Member == o.Disk.MemberID }) // a cluster of one has no other witness
-	if !s.Quorum || !s.Backed && !own || s.Cluster.ID != o.Disk.ClusterID {
+	confirmed := s.Quorum && (s.Backed || own)
+	if !confirmed || s.Cluster.ID != o.Disk.ClusterID {
 		return List{}, unanswered(o.Failures)
 	}
 	return ListOf(s.Cluster, tls)

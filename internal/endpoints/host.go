@@ -26,7 +26,8 @@ func Find(ctx context.Context, s settings.Settings, observe Observer, last Memor
 	search := Search{API: api, TLS: SpeaksTLS(s), Seeds: s.Endpoints, Last: last, Accept: accept}
 	seeded := len(s.Endpoints)+len(last.Seeds) > 0
 	if seeded && s.Policy.DataDir == "" {
-		if l, err := search.Find(ctx); err == nil || s.Sources.Founding.Flag == "" && len(s.Sources.Hints) == 0 {
+		hasOtherSources := s.Sources.Founding.Flag != "" || len(s.Sources.Hints) > 0
+		if l, err := search.Find(ctx); err == nil || !hasOtherSources {
 			return l, err
 		}
 	}

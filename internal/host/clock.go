@@ -44,7 +44,8 @@ func (c Clock) Err() error {
 
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// judgeClock takes how far this host's clock is behind that of each other member that has answered.
+// judgeClock finds the time on which most clocks agree. behind says how far this host's clock is
+// behind that of each other member that has answered.
 func judgeClock(behind []time.Duration) Clock {
 	all := append([]time.Duration{0}, behind...)
 	for _, candidate := range all {
@@ -83,7 +84,8 @@ func timeAt(ctx context.Context, cas secret.CAs, peerURL string) (time.Time, err
 	config := cas.ClientTLS(secret.Member())
 	config.InsecureSkipVerify = true // VerifyConnection verifies instead
 	config.VerifyConnection = func(state tls.ConnectionState) error {
-		if cert := state.PeerCertificates[0]; cas.SignerOf(cert) == nil || !slices.Contains(cert.ExtKeyUsage, x509.ExtKeyUsageServerAuth) {
+		cert := state.PeerCertificates[0]
+		if cas.SignerOf(cert) == nil || !slices.Contains(cert.ExtKeyUsage, x509.ExtKeyUsageServerAuth) {
 			return errors.New("the certificate is not that of a member")
 		}
 		return nil

@@ -20,8 +20,8 @@ var _ loginCounter = (*etcdapi.API)(nil)
 // KeptLogins estimates the memory for logins, by the settings of this host's etcd.
 func (h *Host) KeptLogins(ctx context.Context, s joiner.Status) joiner.KeptLogins {
 	etcd := h.Settings.EtcdConf
-	members, counts := h.API.(loginCounter)
-	if !counts || s.Auth != joiner.AuthOn || strings.HasPrefix(etcd.Get("auth-token"), "jwt") {
+	members, canCount := h.API.(loginCounter)
+	if !canCount || s.Auth != joiner.AuthOn || strings.HasPrefix(etcd.Get("auth-token"), "jwt") {
 		return joiner.KeptLogins{}
 	}
 	ttl := 365 * 24 * time.Hour // as a secret sets it. A host that is no member has no setting

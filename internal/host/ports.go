@@ -15,12 +15,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// portPatience is how long the own etcd may take to answer. Silence is no finding.
+// portPatience is how long the own etcd may take to answer. If it does not answer, there is no warning.
 const portPatience = 2 * time.Second
 
-// WarnOfOpenPorts tries on the running etcd of this host whether the rules that come with the secret
-// are in force: etcd drops settings that it does not know without a word. A sound peer port logs one
-// rejected connection, so this is not for a timer.
+// WarnOfOpenPorts checks that the running etcd of this host enforces the rules that come with the
+// secret, because etcd silently ignores settings that it does not know. A correct peer port logs the
+// rejected connection, so a timer must not call this.
 func (h *Host) WarnOfOpenPorts(ctx context.Context, o joiner.Observation) {
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
 	own := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.ID == s.Self })

@@ -27,7 +27,8 @@ func (h *Host) ChooseSecret(ctx context.Context, observe func() joiner.Observati
 	}
 	o := observe()
 	members, known := h.whoMustAccept(o)
-	if state.Alone = !known; o.Disk.State == joiner.DiskFresh { // its certificate has never served
+	state.Alone = !known
+	if o.Disk.State == joiner.DiskFresh { // its certificate has never served
 		state.Signs = ""
 	}
 	status, _ := joiner.StatusOf(h.Settings.Policy, o)
@@ -42,7 +43,8 @@ func (h *Host) ChooseSecret(ctx context.Context, observe func() joiner.Observati
 func (h *Host) whoMustAccept(o joiner.Observation) (members []joiner.Member, known bool) {
 	s, found := joiner.StatusOf(h.Settings.Policy, o)
 	members, self := s.Cluster.Members, s.Self
-	if o.Disk.State == joiner.DiskData && (!found || !s.Quorum || s.Cluster.ID != o.Disk.ClusterID) {
+	ownClusterAnswers := found && s.Quorum && s.Cluster.ID == o.Disk.ClusterID
+	if o.Disk.State == joiner.DiskData && !ownClusterAnswers {
 		members, self = o.Disk.Members, o.Disk.MemberID
 	}
 	starts := func(m joiner.Member) bool {
@@ -54,7 +56,8 @@ func (h *Host) whoMustAccept(o joiner.Observation) (members []joiner.Member, kno
 // signToJoin gives a host without data the certificate that the members accept, before it shows them
 // that certificate.
 func (h *Host) signToJoin(ctx context.Context, o joiner.Observation) {
-	if !h.resumes || h.Settings.Certs == nil || o.Disk.State != joiner.DiskFresh || len(o.Clusters) == 0 || time.Since(h.chosenAt) < knockEvery {
+	mayJoin := h.resumes && o.Disk.State == joiner.DiskFresh && len(o.Clusters) > 0
+	if !mayJoin || h.Settings.Certs == nil || time.Since(h.chosenAt) < knockEvery {
 		return
 	}
 	h.chosenAt = time.Now()
