@@ -117,13 +117,14 @@ func (a *app) root() *cli.Command {
 		Description: description,
 		Flags:       slices.Concat(a.decisionFlags(), decide.flags(), a.loggingFlags()),
 		Action:      a.withEnv(decide.run),
-		Commands: []*cli.Command{
-			setupCommand(a), clientCommand(a), statusCommand(a), planCommand(a), explainCommand(a), adoptCommand(a), checkConfigCommand(a), metricsCommand(a),
-			maintainCommand(a), endpointsCommand(a), holdCommand(a), upgradeCheckCommand(a), leaveCommand(a), evictCommand(a), repairCommand(a),
-			secretCommand(a), authCommand(a), snapshotCommand(a), restoreCommand(a), recoverCommand(a), discoveryCommand(a),
-			applyCommand(a), promoteCommand(a), fleetLockCommand(a), generatorCommand(a), refuseCommand(a),
-			completionCommand(a), completeCommand(a), versionCommand(a),
-		},
+		Commands: slices.Concat(
+			help.Task("Start", setupCommand(a), secretCommand(a), clientCommand(a), adoptCommand(a), authCommand(a)),
+			help.Task("Operate", statusCommand(a), planCommand(a), explainCommand(a), checkConfigCommand(a), metricsCommand(a), endpointsCommand(a),
+				holdCommand(a), upgradeCheckCommand(a), leaveCommand(a), evictCommand(a), maintainCommand(a)),
+			help.Task("Back up and recover", snapshotCommand(a), restoreCommand(a), recoverCommand(a), repairCommand(a)),
+			help.Task("Other ways and plumbing", discoveryCommand(a), applyCommand(a), promoteCommand(a), fleetLockCommand(a), generatorCommand(a),
+				refuseCommand(a), completionCommand(a), completeCommand(a), versionCommand(a)),
+		),
 		HideVersion: true, // -v is the log level
 		Suggest:     false,
 	})
@@ -150,14 +151,16 @@ func noArguments(c *cli.Command) error {
 	return exit.Usagef("%s takes no argument, but got %q (see %[1]s --help)", c.FullName(), c.Args().First())
 }
 
-const description = `Without a command it queries the discovery service and the live cluster. It adds
-this host as a member if that is safe. Then it prints the configuration for etcd to
-standard output, or nothing. The log goes to standard error.
+const description = `Run setup on each host. From then on elastic-etcd runs before each start of etcd, and
+decides whether this host founds a cluster, joins one, resumes, waits or is refused.
 
 EXAMPLE:
-   FLAGS=$(elastic-etcd -o flags --name=n1 --discovery=URL \
-           --initial-advertise-peer-urls=http://10.0.0.1:2380) || exit
-   exec etcd $FLAGS ...
+   elastic-etcd secret new >etcd.secret
+   elastic-etcd setup --secret-file etcd.secret --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --new
+
+Without a command it decides once, for a boot script of your own. It adds this host as a
+member if that is safe. Then it prints the configuration for etcd to standard output, or
+nothing (see -o). The log goes to standard error.
 
 EXIT CODES: 0 done, 1 unexpected error, 2 wrong usage, 3 no voter may fail (status),
 6 not configured, 75 not now: try again, 78 refused: needs a human.`

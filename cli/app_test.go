@@ -201,7 +201,7 @@ func TestVariables(t *testing.T) {
 func TestNotConfigured(t *testing.T) {
 	t.Chdir(t.TempDir())
 	code, stdout, stderr := elastic(t, nil, "-name=a")
-	if code != 6 || stdout != "" || !strings.Contains(stderr, "--discovery=URL") {
+	if code != 6 || stdout != "" || !strings.Contains(stderr, "what to do: run elastic-etcd setup ") || !strings.Contains(stderr, "--discovery=URL") {
 		t.Errorf("exit code %d, %q, %q", code, stdout, stderr)
 	}
 }
@@ -235,7 +235,8 @@ func TestHelp(t *testing.T) {
 		}
 	}
 	_, stdout, _ := elastic(t, nil, "--help")
-	for _, old := range []string{"-o env|dropin", "--join-strategy", "--client-port", "--cluster-size", "--discovery", "--data-dir", "--name", "--initial-advertise-peer-urls", "-v LEVEL", "75 not now"} {
+	for _, old := range []string{"-o env|dropin", "--join-strategy", "--client-port", "--cluster-size", "--discovery", "--data-dir", "--name", "--initial-advertise-peer-urls", "-v LEVEL", "75 not now",
+		"\nSTART:\n   setup ", "\nOPERATE:\n   status ", "\nBACK UP AND RECOVER:\n   snapshot ", "\nOTHER WAYS AND PLUMBING:\n   discovery "} {
 		if !strings.Contains(stdout, old) {
 			t.Errorf("--help does not show %s", old)
 		}

@@ -53,7 +53,7 @@ func (a *app) checkConfig(ctx context.Context, c *cli.Command) error {
 	}
 	conf, err := hostconf.Read(a.hostRoot)
 	if conf == nil {
-		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: write /etc/elastic-etcd/elastic-etcd.conf, as in /usr/share/elastic-etcd/elastic-etcd.conf.example"))
+		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: run elastic-etcd setup, or write /etc/elastic-etcd/elastic-etcd.conf, as in /usr/share/elastic-etcd/elastic-etcd.conf.example"))
 	}
 	all := append(findings(ctx, conf, err), upkeepFindings(conf)...)
 	write := conf.WriteFindings

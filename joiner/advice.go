@@ -26,8 +26,8 @@ func (p Policy) unitName() string {
 // Restored returns the last plan of a restore. Its text says how the other hosts join.
 func Restored(p Policy, o Observation, restored Plan) Plan {
 	return Plan{Step: StepDone, Reason: RestoreDone, Exit: ExitDone, Cluster: restored.Cluster,
-		Text: fmt.Sprintf("the snapshot %q is restored as cluster %s; start etcd here%s; then on each other host, move the old data away, %s, and start etcd",
-			p.Restore.File, restored.Cluster, p.systemctl("start"), othersJoin(p, o, restored))}
+		Text: fmt.Sprintf("the snapshot %q is restored as cluster %s; start etcd here%s; then on each other host, move the old data away (with the same data dir as here: %s), %s, and start etcd",
+			p.Restore.File, restored.Cluster, p.systemctl("start"), p.moveAway("old"), othersJoin(p, o, restored))}
 }
 
 // othersJoin returns the settings that lead the other hosts to the restored cluster.
@@ -47,6 +47,19 @@ func othersJoin(p Policy, o Observation, restored Plan) string {
 		return fmt.Sprintf("remove the old ELASTIC_ETCD_DISCOVERY, set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, formerSize(p, o))
 	}
 	return fmt.Sprintf("set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, formerSize(p, o))
+}
+
+// toRestored says how a host whose old data is moved away joins the cluster that another host has
+// restored.
+func (o Observation) toRestored(p Policy, r Recovery) string {
+	start := "start etcd" + p.systemctl("start")
+	switch hosts, hasHosts := o.hostsHint(); {
+	case !hasHosts || o.Discovery.Kind != "":
+		return "give this host the settings that elastic-etcd restore printed, and " + start
+	case onHosts(r.From.URL, hosts.PeerURLs):
+		return start
+	}
+	return fmt.Sprintf("put the host of %s into --hosts (elastic-etcd setup --hosts LIST), and %s", r.From.URL, start)
 }
 
 // amongHosts reports whether --hosts lists this host.

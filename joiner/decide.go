@@ -82,9 +82,12 @@ func (o Observation) joinable() []Cluster {
 func ambiguous(o Observation) *Plan {
 	some := o.joinable()
 	a, b := some[0], some[1]
+	hint := advise("pass %s of one cluster only, or use a separate discovery token for each cluster", flagEndpoints)
+	if _, hasHosts := o.hostsHint(); hasHosts {
+		hint = advise("name the hosts of one cluster only, in --hosts and in any other source of members")
+	}
 	return refuse(ClustersAmbiguous,
-		fmt.Sprintf("two clusters answer: %s at %s and %s at %s", a.ID, a.From, b.ID, b.From),
-		advise("pass %s of one cluster only, or use a separate discovery token for each cluster", flagEndpoints))
+		fmt.Sprintf("two clusters answer: %s at %s and %s at %s", a.ID, a.From, b.ID, b.From), hint)
 }
 
 // first returns the plan of the first rule that applies, or nil. A rule returns nil if

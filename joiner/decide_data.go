@@ -83,7 +83,7 @@ func restoredElsewhere(p Policy, o Observation, r Recovery) *Plan {
 	}
 	return refuse(RecoveredWithoutUs,
 		fmt.Sprintf("a snapshot of cluster %s was restored as cluster %s, as %s says: with the old data in %q, this host could form a second cluster", o.Disk.ClusterID, r.Restored, r.From, p.DataDir),
-		fmt.Sprintf("to join the restored cluster as a new member, move the old data away: %s; then give this host the settings that elastic-etcd restore printed, and start etcd; to go on with the old data, stop etcd at %s, move its data away there, and start etcd here", p.moveAway("old"), r.From.URL))
+		fmt.Sprintf("to join the restored cluster as a new member, move the old data away: %s; then %s; to go on with the old data, stop etcd at %s, move its data away there, and start etcd here", p.moveAway("old"), o.toRestored(p, r), r.From.URL))
 }
 
 // restoredTwice refuses to choose between two restores, as of two operators at the same time.
@@ -91,7 +91,7 @@ func restoredElsewhere(p Policy, o Observation, r Recovery) *Plan {
 func restoredTwice(p Policy, o Observation, r Recovery) *Plan {
 	return refuse(RecoveredTwice,
 		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot, and so was cluster %s, as %s says: both would serve", o.Disk.ClusterID, p.DataDir, r.Restored, r.From),
-		fmt.Sprintf("decide which of the two to keep; to join the other as a new member, move this data away: %s; then give this host the settings that elastic-etcd restore printed there, and start etcd; to keep this data, stop etcd on the hosts of the other, such as %s, move their data away, and start etcd here", p.moveAway("old"), r.From.URL))
+		fmt.Sprintf("decide which of the two to keep; to join the other as a new member, move this data away: %s; then %s; to keep this data, stop etcd on the hosts of the other, such as %s, move their data away, and start etcd here", p.moveAway("old"), o.toRestored(p, r), r.From.URL))
 }
 
 // formerServes refuses restored data while the former cluster has a quorum again: its hosts came

@@ -28,6 +28,8 @@ func (f Failure) answer(p Policy, text string) *Plan {
 		return wait(f.Denied, text, "renew the expired certificate, or correct the clock of this host or of the server")
 	case f.Rotates && p.Standby:
 		return wait(f.Denied, text, advise("write the new password to %s: it is read again", flagPasswordFile))
+	case p.HasSecret && f.Denied == TLSFailed && f.Secret == "":
+		return refuse(f.Denied, text, advise("this host has a secret: check that the addresses are those of its cluster, and that the members have the same secret; if they have not moved onto it: %s", f.hint()))
 	}
 	return refuse(f.Denied, text, f.hint())
 }

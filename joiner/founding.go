@@ -35,13 +35,13 @@ func withoutQuorum(p Policy, o Observation) *Plan {
 
 func withoutDiscovery(p Policy, o Observation) *Plan {
 	if !p.Endpoints && len(o.Hints) == 0 {
-		data := "this host has no data"
+		data, bySetup := "this host has no data", "run elastic-etcd setup --secret-file FILE --hosts LIST (the founders of a new cluster add --new)"
 		if p.DataDir == "" { // status and evict need none
-			data = "no data dir is given"
+			data, bySetup = "no data dir is given", "run this as root on a host that elastic-etcd setup has set up"
 		}
 		plan := Plan{Step: StepRefuse, Reason: NotConfigured, Exit: ExitNotConfigured,
 			Text: "no source of members is configured, and " + data}
-		return plan.withHint(advise("pass %s=URL, another source of members (elastic-etcd --help lists them), or %s=URL[,URL]", flagDiscovery, flagEndpoints))
+		return plan.withHint(advise("%s; or pass %s=URL, another source of members (elastic-etcd --help lists them), or %s=URL[,URL]", bySetup, flagDiscovery, flagEndpoints))
 	}
 	return noQuorum(o)
 }
@@ -339,8 +339,12 @@ func (f founding) lostDisk() *Plan {
 	if f.spent() && f.o.Disk.Record.Mark != "" {
 		return f.marked(f.o.Disk.Record.Mark)
 	}
+	otherwise := "if the cluster never ran, or all disks are lost, use a new token"
+	if f.o.Discovery.Source == SourceHosts {
+		otherwise = "if all disks are lost, restore a snapshot: elastic-etcd restore FILE"
+	}
 	return wait(FounderLostDisk, fmt.Sprintf("%s; its data dir %q has no WAL, and no record proves that its etcd never ran", is, f.p.DataDir),
-		"start the other founders: once they have a quorum, this host joins as a new member; if the cluster never ran, or all disks are lost, use a new token")
+		"start the other founders: once they have a quorum, this host joins as a new member; "+otherwise)
 }
 
 // marked handles a founder whose data dir has no record, but a mark beside it.

@@ -59,7 +59,7 @@ func unreadMark(p Policy, o Observation, r Recovery) *Plan {
 	if r.Restored != 0 {
 		text, hint := r.doubt()
 		return wait(RecoveryUnclear, fmt.Sprintf("with the data in %q, this host could form a second cluster: %s", p.DataDir, text),
-			advise("%s; to join it as a new member, move this data away: %s; then give this host the settings that elastic-etcd restore printed", hint, p.moveAway("old")))
+			advise("%s; to join it as a new member, move this data away: %s; then %s", hint, p.moveAway("old"), o.toRestored(p, r)))
 	}
 	return wait(RecoveryUnclear,
 		fmt.Sprintf("%s lists too few members that the data in %q knows, so cluster %s may have been recovered without this host, but its key %s cannot be read: %s", r.From, p.DataDir, o.Disk.ClusterID, RecoveredKey, r.Unread),

@@ -89,9 +89,22 @@ func writeFlags(b *strings.Builder, title string, flags []cli.Flag) {
 	}
 }
 
-func writeCommands(b *strings.Builder, name string, commands []*cli.Command) {
-	fmt.Fprintf(b, "\nCOMMANDS:\n")
+// Task sets the title under which the help lists the commands, and returns them.
+func Task(title string, commands ...*cli.Command) []*cli.Command {
 	for _, c := range commands {
+		c.Category = title
+	}
+	return commands
+}
+
+// writeCommands lists the commands by task. One without a task stays with those before it.
+func writeCommands(b *strings.Builder, name string, commands []*cli.Command) {
+	var last string
+	for _, c := range commands {
+		if title := cmp.Or(c.Category, last, "Commands"); title != last {
+			fmt.Fprintf(b, "\n%s:\n", strings.ToUpper(title))
+			last = title
+		}
 		fmt.Fprintf(b, "   %-13s  %s\n", c.Name, c.Usage)
 	}
 	fmt.Fprintf(b, "\nSee %s COMMAND --help.\n", name)
