@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/maintain"
 	"github.com/sttts/elastic-etcd/internal/render"
 	"github.com/sttts/elastic-etcd/internal/sandbox"
@@ -70,8 +71,8 @@ func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer h.Close()
-	needs, comparisons := rightsForMetrics(cmd.options, h.Settings, cmd.env, cmd.dir), maintain.ComparisonDir(h.Settings.HistoryDir)
-	needs.Reads = sandbox.Distinct(append(needs.Reads, comparisons)...)
+	needs, comparisons := rightsForMetrics(cmd.options, h.Settings, cmd.env, cmd.dir), hoststate.ComparisonsOf(h.Settings.HistoryDir)
+	needs.Reads = sandbox.Distinct(append(needs.Reads, string(comparisons))...)
 	if err := cmd.confineHost(h, needs); err != nil {
 		return err
 	}

@@ -2,17 +2,17 @@ package cli
 
 import (
 	"github.com/sttts/elastic-etcd/datadir"
-	"github.com/sttts/elastic-etcd/internal/newmark"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/settings"
 )
 
 // spendMark ends the --new of setup once this host has the data of a member.
 func (a *app) spendMark(s settings.Settings) {
-	mark := newmark.Of(a.hostRoot, s.Policy.Unit)
+	mark := hoststate.NewMarkOf(a.hostRoot, s.Policy.Unit)
 	if !mark.Exists() {
 		return
 	}
-	if d, err := datadir.Read(s.Policy.DataDir, s.Policy.WALDir); err != nil || !newmark.Spent(d) {
+	if d, err := datadir.Read(s.Policy.DataDir, s.Policy.WALDir); err != nil || !hoststate.SpendsNewMark(d) {
 		return
 	}
 	if err := mark.Remove(); err != nil {

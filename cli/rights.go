@@ -7,9 +7,9 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/sandbox"
 	"github.com/sttts/elastic-etcd/internal/serve"
 	"github.com/sttts/elastic-etcd/internal/settings"
@@ -25,7 +25,7 @@ func rightsToWatch() sandbox.Rights {
 
 // rightsOfMember returns what a command needs that changes the members.
 func rightsOfMember(s settings.Settings) sandbox.Rights {
-	return rightsToWatch().AlsoWriting(s.Snapshots.Dir, decisionlog.Dir(s.HistoryDir))
+	return rightsToWatch().AlsoWriting(s.Snapshots.Dir, hoststate.HistoryDir(s.HistoryDir))
 }
 
 // rightsToMaintain returns what a command needs that also renews the certificates.

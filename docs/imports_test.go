@@ -73,23 +73,28 @@ func TestImports(t *testing.T) {
 
 // floors order the packages below internal/, the lowest first, as docs/architecture.md shows them.
 var floors = [][]string{
-	{"account", "address", "atomicfile", "dial", "environ", "etcdctl", "format", "jump", "launch", "pause", "progress", "reasons", "secret", "temporary"},
-	{"etcdconf", "exit", "newmark", "hostcerts", "rotation"},
-	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "laststart", "sandbox", "startcheck"},
+	{"atomicfile", "format", "pause", "temporary"},
+	{"account", "address", "dial", "environ", "etcdctl", "jump", "launch", "progress", "reasons", "secret"},
+	{"hoststate"},
+	{"etcdconf", "exit", "hostcerts", "rotation"},
+	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "sandbox", "startcheck"},
 	{"access", "hostconf", "logging", "render", "settings"},
 	{"endpoints", "explain", "serve", "target"},
 	{"configure", "host", "resolve"},
 	{"adopt", "disaster", "setup", "maintain", "tokens"},
 }
 
+// publicAbove is the lowest floor that a public package may not import.
+const publicAbove = 2
+
 // TestFloors: a package below internal/ imports only lower floors, and a public one only the
-// lowest. Only cli may import them all, and only cli and its help know the flag library.
+// lowest two. Only cli may import them all, and only cli and its help know the flag library.
 func TestFloors(t *testing.T) {
 	floorOf := func(pkg string) int {
 		return slices.IndexFunc(floors, func(floor []string) bool { return slices.Contains(floor, strings.Split(pkg+"/", "/")[1]) })
 	}
 	for pkg, p := range listed(t) {
-		above := 1
+		above := publicAbove
 		if strings.HasPrefix(pkg, "internal/") {
 			if above = floorOf(pkg); above < 0 {
 				t.Errorf("%s is on no floor", pkg)

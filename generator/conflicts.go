@@ -44,6 +44,9 @@ func (u Unit) Check(c joiner.EtcdConfig, ownFile string) error {
 // CheckShell returns an error if a shell or env sets what the drop-in should set. A new
 // member would not find its cluster, or look for its data elsewhere. An etcd with data starts
 // all the same, so this is for joins.
+//
+// Deprecated: elastic-etcd does not use this check. Its command check-config also follows the scripts
+// that start etcd.
 func (u Unit) CheckShell(c joiner.EtcdConfig) error {
 	words := u.started()
 	if _, found := firstEtcd(words); !found {

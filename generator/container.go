@@ -14,6 +14,9 @@ import (
 // CheckContainer returns an error if podman, docker or nerdctl starts etcd without the
 // variables of the drop-in. A new etcd would then found a cluster of its own. An etcd with
 // data needs none of them, so this is for joins.
+//
+// Deprecated: elastic-etcd does not use this check. Its command check-config also follows the scripts
+// that start etcd.
 func (u Unit) CheckContainer(c joiner.EtcdConfig) error {
 	right := decidedVariables(c)
 	env := u.environment("")

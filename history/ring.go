@@ -1,5 +1,7 @@
 // Package history keeps a bounded number of small files in a directory. The oldest go
 // first.
+//
+// It is the lower layer, and knows only names and bytes: internal/decisionlog stores decisions in it.
 package history
 
 import (

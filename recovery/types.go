@@ -1,6 +1,8 @@
 // Package recovery decides how a cluster that lost its quorum for good is recovered from
 // one surviving member. It is pure: what the hosts have on their disks comes in as plain
 // data, and a plan or a refusal goes out.
+//
+// It is the lower layer, which only decides: internal/disaster carries its plans out.
 package recovery
 
 import (

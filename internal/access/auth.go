@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
@@ -23,7 +24,7 @@ const (
 type AuthRequest struct {
 	Trigger  Trigger
 	Declined bool
-	Founding Founding
+	Founding hoststate.AuthDue
 }
 
 // Auth is the state of a cluster after SettleAuth.
@@ -69,7 +70,7 @@ func (c *Cluster) AuthState(ctx context.Context, r AuthRequest) (on, due bool, e
 // facts reads the key last. The other way round, auth could be switched on, settled and switched off
 // between the two answers.
 func (c *Cluster) facts(ctx context.Context, r AuthRequest) (f Facts, err error) {
-	f = Facts{Trigger: r.Trigger, Declined: r.Declined, Founder: r.Founding.cluster() == c.Status.Cluster.ID.String()}
+	f = Facts{Trigger: r.Trigger, Declined: r.Declined, Founder: r.Founding.Cluster() == c.Status.Cluster.ID.String()}
 	if r.Trigger == NewClient {
 		if f.Unused, err = c.unused(ctx); err != nil {
 			return f, err

@@ -1,10 +1,7 @@
 package access
 
 import (
-	"path/filepath"
 	"testing"
-
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 func TestDecide(t *testing.T) {
@@ -30,27 +27,5 @@ func TestDecide(t *testing.T) {
 		if got := Decide(c.facts); got != c.want {
 			t.Errorf("%s: got step %d, want %d", what, got, c.want)
 		}
-	}
-}
-
-// TestFounding: the ID is the one that etcd gives to a cluster with its default settings.
-func TestFounding(t *testing.T) {
-	f := FoundingIn(t.TempDir())
-	c := joiner.EtcdConfig{
-		InitialCluster:      []joiner.Peer{{Name: "default", URLs: []string{"http://localhost:2380"}}},
-		InitialClusterState: joiner.StateExisting, InitialClusterToken: "etcd-cluster",
-	}
-	if err := f.Note(c); err != nil || f.Pending() {
-		t.Fatalf("a host that joins is no founder: %v", err)
-	}
-	c.InitialClusterState = joiner.StateNew
-	if err := f.Note(c); err != nil || f.cluster() != "cdf818194e3a8c32" {
-		t.Fatalf("got %q, %v", f.cluster(), err)
-	}
-	if err := f.Forget(); err != nil || f.Pending() || f.Forget() != nil {
-		t.Errorf("after Forget: %v", err)
-	}
-	if stored := FoundingIn(filepath.Join("testdata", "founder")).cluster(); stored != "cdf818194e3a8c32" {
-		t.Errorf("the stored sample names %q", stored)
 	}
 }

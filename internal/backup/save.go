@@ -1,4 +1,6 @@
 // Package backup saves snapshots of a cluster, checks them, and has etcdutl restore them.
+//
+// It is the upper layer, which works with the content: package snapshot names and keeps the files.
 package backup
 
 import (

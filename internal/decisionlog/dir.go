@@ -3,29 +3,12 @@ package decisionlog
 import (
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/sttts/elastic-etcd/history"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 )
-
-const (
-	// DefaultDir is the default of -history-dir. Only root can write there.
-	DefaultDir = "/var/lib/elastic-etcd/history"
-	// off is the value of -history-dir that disables the history.
-	off = "no"
-)
-
-// Dir returns the directory that a value of -history-dir selects, or "" if no history is kept.
-// Users other than root keep none by default, because the home directory of an etcd user is often
-// its data directory.
-func Dir(dir string) string {
-	if dir == off || dir == DefaultDir && os.Geteuid() != 0 {
-		return ""
-	}
-	return dir
-}
 
 // The history has two parts, each with its own limit, so that a host that is refused every few
 // seconds does not push out the record of why a member was removed.
@@ -42,8 +25,8 @@ func ring(dir, part string) history.Ring {
 
 // Files returns the paths of all files of the history in dir. A missing directory has none.
 func Files(dir string) ([]string, error) {
-	if dir == off {
-		return nil, exit.Usagef("this host keeps no history (--history-dir=%s)", off)
+	if dir == hoststate.NoHistory {
+		return nil, exit.Usagef("this host keeps no history (--history-dir=%s)", hoststate.NoHistory)
 	}
 	var paths []string
 	for _, part := range []string{Changes, Ends} {

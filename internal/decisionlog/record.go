@@ -1,5 +1,7 @@
 // Package decisionlog records the decisions of this host with the observations behind them, and
 // reads them back for elastic-etcd explain.
+//
+// It is the upper layer, and knows what a record means: package history stores the files.
 package decisionlog
 
 import (

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/history"
 	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -36,7 +37,7 @@ type keptFile struct {
 
 // NewRecorder returns a Recorder for a run that starts now. dir is the value of -history-dir.
 func NewRecorder(dir, version string, log *logrus.Logger) *Recorder {
-	return &Recorder{Dir: Dir(dir), version: version, Started: time.Now(), Log: log}
+	return &Recorder{Dir: hoststate.HistoryDir(dir), version: version, Started: time.Now(), Log: log}
 }
 
 // Decided remembers a decision, whose policy and observation Keep writes with the next plans.
@@ -115,7 +116,7 @@ func (r *Recorder) write(f keptFile) (path string) {
 func (r *Recorder) warn(err error) {
 	if err != nil {
 		r.warned.Do(func() {
-			r.Log.Warnf("elastic-etcd explain will not show this run: %v (--history-dir=%s keeps no history)", err, off)
+			r.Log.Warnf("elastic-etcd explain will not show this run: %v (--history-dir=%s keeps no history)", err, hoststate.NoHistory)
 		})
 	}
 }

@@ -1,5 +1,7 @@
 // Package disaster carries out a recovery from a surviving member, or a restore from a snapshot, on
 // this host. Packages recovery and joiner decide on each step.
+//
+// It is the upper layer: it reads the disk for them, and does what they have decided.
 package disaster
 
 import (

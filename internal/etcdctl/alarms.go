@@ -3,9 +3,10 @@ package etcdctl
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/format"
 )
 
 // Access is how etcdctl reaches a cluster. An empty field is left out.
@@ -41,18 +42,9 @@ func (a Access) Command(args string) string {
 		words = append(words, "--endpoints="+askURL)
 	}
 	for _, f := range a.flags() {
-		words = append(words, "--"+f[0]+"="+quote(f[1]))
+		words = append(words, "--"+f[0]+"="+format.ShellWord(f[1]))
 	}
 	return strings.Join(append(words, args), " ")
-}
-
-var plain = regexp.MustCompile(`^[A-Za-z0-9._:@/,-]+$`)
-
-func quote(word string) string {
-	if plain.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // Alarm says what to do about an alarm that a cluster of one has kept through a recovery or a

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/format"
 )
 
 // Variables returns the variables that stand for the flags.
@@ -18,10 +20,10 @@ func (a Access) Variables() map[string]string {
 func (a Access) assignments() (words []string) {
 	all := a.Variables()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		words = append(words, name+"="+quote(all[name]))
+		words = append(words, name+"="+format.ShellWord(all[name]))
 	}
 	if a.PasswordFile != "" { // so that it is in no history and no process list
-		words = append(words, `ETCDCTL_PASSWORD="$(cat `+quote(a.PasswordFile)+`)"`)
+		words = append(words, `ETCDCTL_PASSWORD="$(cat `+format.ShellWord(a.PasswordFile)+`)"`)
 	}
 	return words
 }

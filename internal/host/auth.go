@@ -6,21 +6,22 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/access"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Founding returns the file by which a founder knows that auth is due.
-func (h *Host) Founding() access.Founding {
+func (h *Host) Founding() hoststate.AuthDue {
 	if h.Settings.Certs == nil {
 		return ""
 	}
-	return access.FoundingIn(string(h.Settings.Certs.Dir))
+	return hoststate.AuthDueIn(string(h.Settings.Certs.Dir))
 }
 
 // noteFounding makes auth due in a cluster that the etcd of this host is about to found.
 func (h *Host) noteFounding(c joiner.EtcdConfig) error {
-	if err := h.Founding().Note(c); err != nil {
+	if err := h.Founding().Record(c); err != nil {
 		return exit.WriteFailed(fmt.Errorf("record that auth is due: %w", err))
 	}
 	return nil

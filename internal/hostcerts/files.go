@@ -14,6 +14,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/account"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
@@ -68,11 +69,8 @@ type openDir struct {
 
 func (d Dir) open() (openDir, error) {
 	path := filepath.Clean(string(d))
-	if err := makeDir(path); err != nil {
+	if err := hoststate.MakeCertsDir(path); err != nil {
 		return openDir{}, err
-	}
-	if info, err := os.Stat(StateDir); filepath.Dir(path) == StateDir && err == nil && info.Mode()&0o001 == 0 {
-		_ = os.Chmod(StateDir, 0o755) // the history creates it for root alone. If this fails, etcd names the file
 	}
 	lock, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
@@ -91,24 +89,6 @@ func (d Dir) open() (openDir, error) {
 		dir.close()
 	}
 	return dir, err
-}
-
-// makeDir creates directories that etcd's user can enter, whatever the umask is.
-func makeDir(path string) error {
-	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := makeDir(filepath.Dir(path)); err != nil {
-		return err
-	}
-	if err := os.Mkdir(path, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	dir, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Chmod(0o755), dir.Close())
 }
 
 func (d openDir) check() error {

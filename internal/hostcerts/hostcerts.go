@@ -21,9 +21,6 @@ import (
 // Dir is the directory with the files.
 type Dir string
 
-// StateDir has the directories of units.
-const StateDir = "/var/lib/elastic-etcd"
-
 // The files of a Dir.
 const (
 	CAFile        = "ca.pem"

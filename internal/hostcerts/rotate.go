@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
@@ -65,13 +66,10 @@ func (h Host) former() string {
 	return h.After
 }
 
-// beforeFile has the settings from before the secret with which etcd last started, as a JSON object.
-const beforeFile = "before.json"
-
-// Before returns these settings by their flags. started is false if etcd has never started with the
-// secret.
+// Before returns the settings from before the secret with which etcd last started, by their flags.
+// started is false if etcd has never started with the secret.
 func (d Dir) Before() (settings map[string]string, started bool) {
-	text, err := boundedfile.Read(d.Path(beforeFile))
+	text, err := boundedfile.Read(d.Path(hoststate.BeforeFile))
 	if err != nil || json.Unmarshal(text, &settings) != nil {
 		return nil, false
 	}
@@ -84,7 +82,7 @@ func (h Host) Starts() error {
 	if h.Before == nil {
 		text = []byte("{}")
 	}
-	if err != nil || h.Dir.has(beforeFile, text) {
+	if err != nil || h.Dir.has(hoststate.BeforeFile, text) {
 		return err
 	}
 	dir, err := h.Dir.open()
@@ -92,7 +90,7 @@ func (h Host) Starts() error {
 		return err
 	}
 	defer dir.close()
-	return dir.write(beforeFile, text, 0o644)
+	return dir.write(hoststate.BeforeFile, text, 0o644)
 }
 
 // Foreign reports whether a file has a certificate that is not from any secret, or none at all.

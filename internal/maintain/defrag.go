@@ -5,18 +5,16 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strconv"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
-	"github.com/sttts/elastic-etcd/internal/atomicfile"
-	"github.com/sttts/elastic-etcd/internal/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -129,25 +127,11 @@ func (r *Run) notDefragmented(plan joiner.Plan) error {
 	}
 	consentChanged := true // a dry run always warns
 	if !r.DryRun {
-		consentChanged = r.recordConsentRequest(plan.Text)
+		consentChanged = hoststate.RecordConsentRequest(r.Host.Settings.HistoryDir, plan.Text)
 	}
 	if consentChanged {
 		r.Host.Reporter.Log.Warnf("a defragmentation is due, but %s (%s)", plan.Text, plan.Reason)
 		r.Host.Reporter.Log.Warnf("what to do: %s", environ.InFile(plan.Hint, plan.HintFlags()))
 	}
 	return nil
-}
-
-// consentFile is in the directory of the history. It has the last request for consent.
-const consentFile = "defrag-consent"
-
-// recordConsentRequest stores a request for consent, and reports whether it differs from the last one.
-// On a host that cannot store it, each request counts as new.
-func (r *Run) recordConsentRequest(text string) bool {
-	dir := decisionlog.Dir(r.Host.Settings.HistoryDir)
-	if dir == "" {
-		return true
-	}
-	changed, err := atomicfile.Write(filepath.Join(dir, consentFile), []byte(text+"\n"), 0o600)
-	return changed || err != nil
 }

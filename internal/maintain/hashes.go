@@ -7,16 +7,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"sync"
 	"time"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/atomicfile"
-	"github.com/sttts/elastic-etcd/internal/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -36,37 +33,19 @@ func CheckHashes(when string) error {
 	return nil
 }
 
-// ComparisonDir returns where a host remembers its comparisons, or "" if it keeps no history.
-func ComparisonDir(historyDir string) string {
-	if dir := decisionlog.Dir(historyDir); dir != "" {
-		return filepath.Join(dir, "hashes")
-	}
-	return ""
-}
-
-func comparisonFile(dir string, cluster joiner.ID) string {
-	return filepath.Join(dir, cluster.String()+".json")
-}
-
 // LastComparison returns what dir has about a cluster. A record that cannot be read counts as none:
 // the next run compares again.
-func LastComparison(dir string, cluster joiner.ID) (c Comparison) {
-	if dir == "" {
-		return c
-	}
-	if b, err := boundedfile.Read(comparisonFile(dir, cluster)); err != nil || json.Unmarshal(b, &c) != nil {
+func LastComparison(dir hoststate.Comparisons, cluster joiner.ID) (c Comparison) {
+	if err := json.Unmarshal(dir.Read(cluster), &c); err != nil {
 		return Comparison{}
 	}
 	return c
 }
 
-func (c Comparison) save(dir string, cluster joiner.ID) error {
-	if dir == "" {
-		return nil
-	}
+func (c Comparison) save(dir hoststate.Comparisons, cluster joiner.ID) error {
 	b, err := json.Marshal(c)
 	if err == nil {
-		_, err = atomicfile.Write(comparisonFile(dir, cluster), append(b, '\n'), 0o644)
+		err = dir.Save(cluster, append(b, '\n'))
 	}
 	if err != nil {
 		return exit.WriteFailed(fmt.Errorf("record the comparison: %w", err))
@@ -93,7 +72,7 @@ type comparer struct {
 // KnownComparison returns the last result that this host or, by the record in the cluster, another one has.
 func KnownComparison(ctx context.Context, h *host.Host, o joiner.Observation) Comparison {
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
-	own := LastComparison(ComparisonDir(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID))
+	own := LastComparison(hoststate.ComparisonsOf(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID))
 	if !s.Quorum || s.Data == joiner.OwnForeign || s.Cluster.API == "v2" {
 		return own
 	}
@@ -120,7 +99,7 @@ func compareHashes(ctx context.Context, r *Run) error {
 		return exit.Refused(err)
 	}
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
-	dir, cluster := ComparisonDir(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
+	dir, cluster := hoststate.ComparisonsOf(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
 	known := KnownComparison(ctx, h, o)
 	scheduled := dir != "" && s.Self != 0 && known.due(time.Now()) // a host without a history cannot tell when it is due
 	unreached := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })

@@ -7,7 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/address"
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
-	"github.com/sttts/elastic-etcd/internal/newmark"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -66,11 +66,11 @@ func hasToken(o settings.Options) bool {
 // markedAsNew reports whether the --new of setup holds. Data that cannot be read may be a member's.
 func (f facts) markedAsNew(o settings.Options) bool {
 	founders := cmp.Or(f.Options.Fleet.Hosts, f.Options.Sources.InitialCluster, f.Options.Sources.SRVDomain)
-	if !f.Marked || hasToken(o) || !newmark.Of(f.Root, f.Unit.Name).Allows(founders) {
+	if !f.Marked || hasToken(o) || !hoststate.NewMarkOf(f.Root, f.Unit.Name).Allows(founders) {
 		return false
 	}
 	d, err := f.disk.Read(o.DataDirOrDefault(), o.WALDir)
-	return err == nil && !newmark.Spent(d)
+	return err == nil && !hoststate.SpendsNewMark(d)
 }
 
 func withSettingsOfEtcd(o settings.Options, etcd etcdconf.Config) settings.Options {

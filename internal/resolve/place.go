@@ -9,9 +9,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/address"
-	"github.com/sttts/elastic-etcd/internal/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/laststart"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -21,7 +20,7 @@ type past struct {
 	resolved address.Host    // entry with the addresses of its name, and with its name in the list
 	others   []joiner.Member // the other members in its data
 	peers    []address.Host  // their hosts, if this one lacks its address and so needs a route to them
-	move     laststart.Move
+	move     hoststate.Move
 	// signed is the first address in the member's certificate. A host without data has one after an
 	// earlier attempt.
 	signed netip.Addr
@@ -46,9 +45,9 @@ func (f facts) readPast() (p past) {
 }
 
 // moveFile is in the history, or beside the certificates if the host keeps none.
-func (f facts) moveFile() laststart.MoveFile {
+func (f facts) moveFile() hoststate.MoveFile {
 	dataDir, _ := f.dataDirs(f.Options)
-	return laststart.MoveFileOf(cmp.Or(decisionlog.Dir(f.Options.HistoryDir), string(f.certsDir(f.Options))), dataDir)
+	return hoststate.MoveFileOf(cmp.Or(hoststate.HistoryDir(f.Options.HistoryDir), string(f.certsDir(f.Options))), dataDir)
 }
 
 // place is the address at which etcd listens, and how it relates to the member's past.
@@ -154,7 +153,7 @@ func (f facts) hasRouteTo(h address.Host) bool {
 }
 
 // moveTo returns the record for a start at this place. It is zero if the data says where etcd listens.
-func (f facts) moveTo(p place) laststart.Move {
+func (f facts) moveTo(p place) hoststate.Move {
 	left := f.past.move.Left
 	if p.missing {
 		left = cmp.Or(left, p.former)
@@ -164,9 +163,9 @@ func (f facts) moveTo(p place) laststart.Move {
 		left = netip.Addr{}
 	}
 	if !left.IsValid() && (p.address == p.former || !p.former.IsValid()) {
-		return laststart.Move{}
+		return hoststate.Move{}
 	}
-	return laststart.Move{Left: left, Current: p.address}
+	return hoststate.Move{Left: left, Current: p.address}
 }
 
 // returnsTo returns the address that the running member has left because it was missing, if the host

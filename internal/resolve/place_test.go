@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/address"
-	"github.com/sttts/elastic-etcd/internal/laststart"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -42,7 +42,7 @@ func memberAt(host string, subnets ...string) facts {
 // TestMoveAndReturn follows a member through its starts, each with the record of the one before.
 func TestMoveAndReturn(t *testing.T) {
 	const old, other = "10.0.0.1", "10.0.0.7"
-	var record laststart.Move
+	var record hoststate.Move
 	for _, c := range []struct {
 		what, inData string
 		has          []string
@@ -73,7 +73,7 @@ func TestMoveAndReturn(t *testing.T) {
 			t.Fatalf("%s: commands take %s, and it returns to %s", c.what, got, running.returnsTo())
 		}
 	}
-	if record != (laststart.Move{}) {
+	if record != (hoststate.Move{}) {
 		t.Errorf("the record stays: %+v", record)
 	}
 }

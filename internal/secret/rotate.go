@@ -8,7 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
+
+	"github.com/sttts/elastic-etcd/internal/atomicfile"
 )
 
 // IsID reports whether a text has the form of a secret's ID.
@@ -80,19 +81,10 @@ func (all CAs) Rewrite(path string) error {
 	if err != nil || !info.Mode().IsRegular() {
 		return errors.Join(err, fmt.Errorf("%s is no regular file: change the secret where it comes from", path))
 	}
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*.tmp")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // after the rename there is nothing to remove
 	var text strings.Builder
 	for _, ca := range all {
 		text.WriteString(ca.secret.Reveal() + "\n")
 	}
-	_, err = f.WriteString(text.String())
-	owner := info.Sys().(*syscall.Stat_t)
-	if err = errors.Join(err, f.Chown(int(owner.Uid), int(owner.Gid)), f.Chmod(info.Mode().Perm()), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
+	_, err = atomicfile.Update(path, []byte(text.String()), info.Mode().Perm())
+	return err
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/hostcerts"
-	"github.com/sttts/elastic-etcd/internal/laststart"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/startcheck"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -40,7 +40,7 @@ type Settings struct {
 	Snapshots       backup.Store   // where a snapshot is saved before a member is removed
 	Timeout         time.Duration
 	HistoryDir      string
-	LastStart       laststart.Memory
+	LastStart       hoststate.LastStart
 	Slips           []string     // mistyped lines in the files of the unit
 	Doubts          []string     // what may be wrong with the way in which etcd starts, or may be meant
 	CipherSuites    []uint16     // etcd's --cipher-suites

@@ -18,7 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/hostcerts"
-	"github.com/sttts/elastic-etcd/internal/newmark"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -95,7 +95,7 @@ func (r *run) correct(ctx context.Context, d data) error {
 
 func stillUnformed(d data) error {
 	disk, err := datadir.Read(d.dir, d.walDir)
-	if err != nil || !newmark.Spent(disk) {
+	if err != nil || !hoststate.SpendsNewMark(disk) {
 		return err
 	}
 	return datadir.Unformed(d.dir, d.walDir)

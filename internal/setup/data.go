@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/hostcerts"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
-	"github.com/sttts/elastic-etcd/internal/newmark"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -90,7 +90,7 @@ func (r *run) readData(p joiner.Policy, ours bool) (data, error) {
 	case likePackaged(disk):
 		why = datadir.Untouched(d.dir, d.walDir)
 	case ours:
-		d.member = newmark.Spent(disk)
+		d.member = hoststate.SpendsNewMark(disk)
 		return d, nil
 	}
 	if why != nil {
@@ -138,7 +138,7 @@ func (r *run) archive(ctx context.Context, d data) error {
 
 // markNew keeps --new for the starts until this host has data. A run without it takes it back.
 func (r *run) markNew(d data) (err error) {
-	mark := newmark.Of("", r.unit)
+	mark := hoststate.NewMarkOf("", r.unit)
 	switch wanted := r.New && !d.member; {
 	case r.New && d.member && d.unformed: // it still waits for the other founders
 	case wanted && !mark.Allows(r.founders) && r.note(AllowFounding, string(mark)):

@@ -6,13 +6,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/account"
+	"github.com/sttts/elastic-etcd/internal/format"
 )
 
 // read checks the file that a flag names. It returns the content if both etcd and this process can
@@ -92,11 +92,11 @@ func (c *check) failAt(flag, path, wrong string, passing bool) {
 // denied says why a user cannot use a path, and what to do.
 func (c *check) denied(d account.Denial, named string) string {
 	u := c.process.user
-	at, who := shellWord(d.Path), "user "+u.Name
+	at, who := format.ShellWord(d.Path), "user "+u.Name
 	if d.Right == account.Search {
 		return fmt.Sprintf("%s cannot reach, because it may not enter %s (%s): move it, or run chmod a+x %s", who, d.Path, d, at)
 	}
-	give := fmt.Sprintf("run chown %s %s", shellWord(u.Name), at)
+	give := fmt.Sprintf("run chown %s %s", format.ShellWord(u.Name), at)
 	if d.Right == account.Read {
 		if u.Dynamic {
 			give = "pass it with LoadCredential="
@@ -108,16 +108,7 @@ func (c *check) denied(d account.Denial, named string) string {
 	if real, err := filepath.EvalSymlinks(named); err != nil || !below(d.Path, real) { // a parent, which others may use
 		return fmt.Sprintf("%s may not create in %s (%s): put it into a directory of that user", who, d.Path, d)
 	}
-	return fmt.Sprintf("%s may not write (%s has %s): run chown -R %s %s && chmod -R u+rwX %[5]s", who, d.Path, d, shellWord(u.Name), at)
-}
-
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
-func shellWord(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+	return fmt.Sprintf("%s may not write (%s has %s): run chown -R %s %s && chmod -R u+rwX %[5]s", who, d.Path, d, format.ShellWord(u.Name), at)
 }
 
 // otherFiles checks the keys for tokens and the log files.

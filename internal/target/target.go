@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
@@ -18,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/hostcerts"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 )
 
 // Target is the systemd unit that runs etcd on this host. The zero value stands for no unit, and
@@ -182,9 +182,5 @@ func (t *Target) CheckStart(etcd etcdconf.Config) error {
 
 // certsDirOf returns the directory for the certificates of a unit, below a root directory.
 func certsDirOf(root, unit string) hostcerts.Dir {
-	name := "tls"
-	if bare := strings.TrimSuffix(unit, ".service"); bare != "etcd" && bare != "etcd-member" {
-		name += "-" + bare
-	}
-	return hostcerts.Dir(filepath.Join(root, hostcerts.StateDir, name))
+	return hostcerts.Dir(hoststate.CertsDir(root, unit))
 }

@@ -9,10 +9,9 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
-	"github.com/sttts/elastic-etcd/internal/laststart"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/settings"
 )
 
@@ -69,10 +68,10 @@ func (t *Target) CheckSlips(conf *hostconf.Config) []hostconf.Finding {
 }
 
 // LastStart returns what this host remembers of the last start of its member.
-func (t *Target) LastStart(s settings.Settings) laststart.Memory {
+func (t *Target) LastStart(s settings.Settings) hoststate.LastStart {
 	unit := t.Name
 	if t.Manager == nil { // with --root, the name may stand for the units of many hosts
 		unit = ""
 	}
-	return laststart.Recall(decisionlog.Dir(s.HistoryDir), unit, s.Policy)
+	return hoststate.RecallStart(hoststate.HistoryDir(s.HistoryDir), unit, s.Policy)
 }

@@ -1,9 +1,6 @@
-package access
+package hoststate
 
 import (
-	"errors"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -12,18 +9,18 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Founding is a file beside the certificates of a founder, which has the ID of the cluster until auth
+// AuthDue is a file beside the certificates of a founder, which has the ID of the cluster until auth
 // is settled there. Nothing in a cluster shows whether it is older than its secret. The ID keeps the
 // file from counting for a cluster that this host joins or restores later.
 //
 // It is "" on a host that is no member.
-type Founding string
+type AuthDue string
 
-// FoundingIn returns the file in a directory of certificates.
-func FoundingIn(dir string) Founding { return Founding(filepath.Join(dir, "auth-due")) }
+// AuthDueIn returns the file in a directory of certificates.
+func AuthDueIn(dir string) AuthDue { return AuthDue(filepath.Join(dir, "auth-due")) }
 
-// Note writes the file if etcd founds a cluster with this configuration.
-func (f Founding) Note(c joiner.EtcdConfig) error {
+// Record writes the file if etcd founds a cluster with this configuration.
+func (f AuthDue) Record(c joiner.EtcdConfig) error {
 	if f == "" || c.InitialClusterState != joiner.StateNew || len(c.InitialCluster) == 0 {
 		return nil
 	}
@@ -31,22 +28,18 @@ func (f Founding) Note(c joiner.EtcdConfig) error {
 	for _, p := range c.InitialCluster {
 		founders = append(founders, joiner.FounderID(p.URLs, c.InitialClusterToken))
 	}
-	_, err := atomicfile.Write(string(f), []byte(joiner.FoundingID(founders).String()+"\n"), 0o644)
+	_, err := atomicfile.Write(string(f), []byte(joiner.FoundingID(founders).String()+"\n"), publicMode)
 	return err
 }
 
 // Pending reports whether the file names a cluster. If not, a routine has no need to ask one.
-func (f Founding) Pending() bool { return f.cluster() != "" }
+func (f AuthDue) Pending() bool { return f.Cluster() != "" }
 
-func (f Founding) cluster() string {
+// Cluster returns the ID in the file, or "" if there is none.
+func (f AuthDue) Cluster() string {
 	text, _ := boundedfile.Read(string(f))
 	return strings.TrimSpace(string(text))
 }
 
 // Forget removes the file.
-func (f Founding) Forget() error {
-	if err := os.Remove(string(f)); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
-}
+func (f AuthDue) Forget() error { return removeIfExists(string(f)) }

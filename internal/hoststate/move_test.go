@@ -1,4 +1,4 @@
-package laststart
+package hoststate
 
 import (
 	"net/netip"

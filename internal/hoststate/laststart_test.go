@@ -1,4 +1,4 @@
-package laststart
+package hoststate
 
 import (
 	"os"
@@ -9,17 +9,17 @@ import (
 )
 
 // The sample is never rewritten.
-func TestSample(t *testing.T) {
-	m := Recall("testdata", "etcd.service", joiner.Policy{DataDir: "/var/lib/etcd/default"}).Moved
+func TestLastStartSample(t *testing.T) {
+	m := RecallStart("testdata", "etcd.service", joiner.Policy{DataDir: "/var/lib/etcd/default"}).Moved
 	if m == nil || m.DataDir != "/var/lib/etcd/default" || m.WALDir != "/ssd/wal" {
 		t.Errorf("without the WAL dir: %+v", m)
 	}
-	if m := Recall("testdata", "etcd.service", joiner.Policy{DataDir: "/var/lib/etcd/default/", WALDir: "/ssd/wal"}).Moved; m != nil {
+	if m := RecallStart("testdata", "etcd.service", joiner.Policy{DataDir: "/var/lib/etcd/default/", WALDir: "/ssd/wal"}).Moved; m != nil {
 		t.Errorf("at the same paths: %+v", m)
 	}
 }
 
-func TestRecall(t *testing.T) {
+func TestRecallStart(t *testing.T) {
 	type member struct{ unit, url string }
 	unit, script := member{"etcd.service", "http://a:2380"}, member{"", "http://a:2380"}
 	for name, c := range map[string]struct {
@@ -43,11 +43,11 @@ func TestRecall(t *testing.T) {
 			t.Chdir(t.TempDir())
 			must(t, os.MkdirAll("old/member/wal", 0o700))
 			must(t, os.Symlink("old", "link"))
-			must(t, Recall("state", c.last.unit, joiner.Policy{DataDir: "old", PeerURLs: []string{c.last.url}}).Save(c.had))
+			must(t, RecallStart("state", c.last.unit, joiner.Policy{DataDir: "old", PeerURLs: []string{c.last.url}}).Save(c.had))
 			if c.has {
 				must(t, os.WriteFile("old/member/wal/0000000000000000-0000000000000000.wal", nil, 0o600))
 			}
-			m := Recall("state", c.now.unit, joiner.Policy{DataDir: c.dir, PeerURLs: []string{c.now.url}}).Moved
+			m := RecallStart("state", c.now.unit, joiner.Policy{DataDir: c.dir, PeerURLs: []string{c.now.url}}).Moved
 			if (m != nil) != c.moved || m != nil && (!filepath.IsAbs(m.DataDir) || !filepath.IsAbs(m.File)) {
 				t.Errorf("%+v, want moved: %t", m, c.moved)
 			}

@@ -1,6 +1,4 @@
-// Package laststart remembers where the etcd of a member was last started. An empty data dir
-// at that path is a lost disk. At another path it is more likely a wrong setting.
-package laststart
+package hoststate
 
 import (
 	"crypto/sha256"
@@ -17,30 +15,31 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Memory is the record of one member. The zero value remembers nothing.
-type Memory struct {
+// LastStart remembers where the etcd of a member was last started. An empty data dir at that path is
+// a lost disk. At another path it is more likely a wrong setting. The zero value remembers nothing.
+type LastStart struct {
 	// Moved is where the data was, if etcd would look elsewhere now, and find none.
 	Moved *joiner.Moved
 
 	file string
-	now  record
+	now  startRecord
 }
 
-// record is the stored format. Its paths are absolute.
-type record struct {
+// startRecord is the stored format. Its paths are absolute.
+type startRecord struct {
 	DataDir string `json:"data_dir"`
 	WALDir  string `json:"wal_dir,omitempty"`
 	HadData bool   `json:"had_data"` // otherwise etcd was about to create it, and may have failed
 }
 
-// Recall reads the record of a member below dir. The member is known by its unit, or by its peer
+// RecallStart reads the record of a member below dir. The member is known by its unit, or by its peer
 // URLs if unit is "". A record that cannot be read counts as none: it is only a safeguard.
-func Recall(dir, unit string, p joiner.Policy) Memory {
+func RecallStart(dir, unit string, p joiner.Policy) LastStart {
 	if dir == "" || p.DataDir == "" {
-		return Memory{}
+		return LastStart{}
 	}
-	m := Memory{file: filepath.Join(dir, "starts", key(unit, p.PeerURLs)+".json"), now: record{DataDir: absolute(p.DataDir), WALDir: absolute(p.WALDir)}}
-	var last record
+	m := LastStart{file: filepath.Join(dir, startsDir, startKey(unit, p.PeerURLs)+".json"), now: startRecord{DataDir: absolute(p.DataDir), WALDir: absolute(p.WALDir)}}
+	var last startRecord
 	if b, err := boundedfile.Read(m.file); err != nil || json.Unmarshal(b, &last) != nil || last.DataDir == "" {
 		return m
 	}
@@ -52,19 +51,19 @@ func Recall(dir, unit string, p joiner.Policy) Memory {
 }
 
 // Save records that etcd starts now.
-func (m Memory) Save(hasData bool) error {
+func (m LastStart) Save(hasData bool) error {
 	if m.file == "" {
 		return nil
 	}
 	m.now.HadData = hasData
 	b, err := json.Marshal(m.now)
 	if err == nil {
-		_, err = atomicfile.Write(m.file, append(b, '\n'), 0o644)
+		_, err = atomicfile.Write(m.file, append(b, '\n'), publicMode)
 	}
 	return err
 }
 
-func key(unit string, peerURLs []string) string {
+func startKey(unit string, peerURLs []string) string {
 	if unit != "" {
 		return unit
 	}
@@ -72,11 +71,11 @@ func key(unit string, peerURLs []string) string {
 	return fmt.Sprintf("peer-%x", sum[:8])
 }
 
-func (r record) sameAs(other record) bool {
+func (r startRecord) sameAs(other startRecord) bool {
 	return sameDir(r.DataDir, other.DataDir) && (r.WALDir == other.WALDir || sameDir(r.wal(), other.wal()))
 }
 
-func (r record) wal() string {
+func (r startRecord) wal() string {
 	if r.WALDir == "" {
 		return filepath.Join(r.DataDir, "member", "wal")
 	}
@@ -84,7 +83,7 @@ func (r record) wal() string {
 }
 
 // hasData asks for the WAL alone: etcd does not resume from a database without it.
-func (r record) hasData() bool { return datadir.HasData("", r.wal()) }
+func (r startRecord) hasData() bool { return datadir.HasData("", r.wal()) }
 
 func sameDir(a, b string) bool {
 	one, _ := os.Stat(a)

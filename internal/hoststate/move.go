@@ -1,13 +1,10 @@
-package laststart
+package hoststate
 
 import (
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"net/netip"
-	"os"
 	"path/filepath"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
@@ -31,7 +28,7 @@ func MoveFileOf(dir, dataDir string) MoveFile {
 		return ""
 	}
 	sum := sha256.Sum256([]byte(absolute(dataDir)))
-	return MoveFile(filepath.Join(dir, "starts", fmt.Sprintf("address-%x.json", sum[:8])))
+	return MoveFile(filepath.Join(dir, startsDir, fmt.Sprintf("address-%x.json", sum[:8])))
 }
 
 // Read returns the zero value for a record that is missing or cannot be read.
@@ -48,14 +45,11 @@ func (f MoveFile) Save(m Move) error {
 		return nil
 	}
 	if m == (Move{}) {
-		if err := os.Remove(string(f)); !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		return nil
+		return removeIfExists(string(f))
 	}
 	b, err := json.Marshal(m)
 	if err == nil {
-		_, err = atomicfile.Write(string(f), append(b, '\n'), 0o644)
+		_, err = atomicfile.Write(string(f), append(b, '\n'), publicMode)
 	}
 	return err
 }

@@ -1,0 +1,55 @@
+package hoststate
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+)
+
+// BeforeFile is in the directory of the certificates. It has the settings from before the secret with
+// which etcd last started, as a JSON object.
+const BeforeFile = "before.json"
+
+// CertsDir returns the directory for the certificates of a unit, below a root directory.
+func CertsDir(root, unit string) string {
+	name := "tls"
+	if bare := strings.TrimSuffix(unit, ".service"); bare != "etcd" && bare != "etcd-member" {
+		name += "-" + bare
+	}
+	return filepath.Join(root, Dir, name)
+}
+
+// MakeCertsDir creates a directory for certificates that etcd's user can enter, whatever the umask is.
+func MakeCertsDir(path string) error { return makeCertsDir(Dir, filepath.Clean(path)) }
+
+func makeCertsDir(stateDir, path string) error {
+	if err := makeDir(path); err != nil || filepath.Dir(path) != stateDir {
+		return err
+	}
+	// A host whose first file was a record of the history has a directory for root alone.
+	if info, err := os.Stat(stateDir); err == nil && info.Mode()&0o001 == 0 {
+		_ = os.Chmod(stateDir, dirMode) // if this fails, etcd names the file that it cannot read
+	}
+	return nil
+}
+
+// makeDir creates a directory and its parents. One that exists keeps its mode.
+func makeDir(path string) error {
+	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := makeDir(filepath.Dir(path)); err != nil {
+		return err
+	}
+	if err := os.Mkdir(path, dirMode); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	dir, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Chmod(dirMode), dir.Close())
+}

@@ -1,0 +1,36 @@
+// Package hoststate owns /var/lib/elastic-etcd: the names and modes of what a host remembers between
+// runs. docs/configuration.md lists these files for operators, and a test compares the two.
+//
+//	UNIT.new                 NewMark
+//	history/                 HistoryDir: package decisionlog writes its records there
+//	history/starts/          LastStart and MoveFile
+//	history/hashes/          Comparisons
+//	history/defrag-consent   RecordConsentRequest
+//	tls/                     CertsDir: package hostcerts writes the certificates and BeforeFile there
+//	tls/auth-due             AuthDue
+//
+// Flags can move the history and the certificates elsewhere, so most functions take their directory.
+package hoststate
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+)
+
+// Dir is the directory of the state.
+const Dir = "/var/lib/elastic-etcd"
+
+const (
+	dirMode     = 0o755 // etcd's user must reach its certificates
+	publicMode  = 0o644
+	privateMode = 0o600
+)
+
+// removeIfExists removes a file. It is no error if there is none.
+func removeIfExists(path string) error {
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
