@@ -8,8 +8,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
-	"google.golang.org/grpc"
+
+	"github.com/sttts/elastic-etcd/internal/etcdclient"
 )
 
 // conns has one gRPC connection for each client URL. Broken connections are dropped,
@@ -88,17 +88,9 @@ func (c *conns) connect(url string) {
 }
 
 func (c *conns) dial(url string) (*clientv3.Client, error) {
-	return clientv3.New(clientv3.Config{
-		Endpoints:       []string{url},
-		TLS:             c.tls,
-		Logger:          zap.NewNop(),
-		MaxUnaryRetries: 1, // the number of attempts, despite its name
-		DialOptions: []grpc.DialOption{
-			grpc.WithNoProxy(),
-			grpc.WithContextDialer(c.resolved.dial),
-			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxBody)),
-		},
-	})
+	config := etcdclient.Config(url, c.tls, c.resolved.dial, maxBody)
+	config.MaxUnaryRetries = 1 // the number of attempts, despite its name
+	return clientv3.New(config)
 }
 
 func (c *conns) drop(url string) {

@@ -9,9 +9,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
+	"github.com/sttts/elastic-etcd/internal/etcdclient"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -76,7 +75,8 @@ func (c v3Client) withLeases(ctx context.Context, kvs []*mvccpb.KeyValue) (all [
 	return all
 }
 
-// authState is whether a cluster had auth off, and when. The question costs a log entry.
+// authState is whether a cluster had auth off, and when. With auth on, the question costs a warning in
+// the log of etcd.
 type authState struct {
 	cluster joiner.ID
 	off     bool
@@ -104,12 +104,9 @@ func (a *API) silenceTrust(ctx context.Context, cluster joiner.ID, c v3Client) j
 
 // authIsOff is false if that is unknown.
 func (c v3Client) authIsOff(ctx context.Context) bool {
-	res, err := c.auth.AuthStatus(ctx, &pb.AuthStatusRequest{})
-	if status.Code(err) == codes.Unimplemented { // before 3.5
-		_, err = c.auth.Authenticate(ctx, &pb.AuthenticateRequest{})
-		return said(err, rpctypes.ErrGRPCAuthNotEnabled)
-	}
-	return err == nil && !res.Enabled
+	const mayRun34 = true // a member is silent, as during an upgrade, so its version is not known
+	on, _ := etcdclient.AuthIsOn(ctx, c.auth, mayRun34)
+	return !on
 }
 
 // KeepsSilences reports whether the records that this host writes would count for it.

@@ -16,12 +16,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/sttts/elastic-etcd/internal/dial"
+	"github.com/sttts/elastic-etcd/internal/etcdclient"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/internal/secret"
@@ -39,6 +36,9 @@ type Cluster struct {
 	voter  atomic.Pointer[x509.Certificate]
 }
 
+// maxAnswer is the limit of an answer in bytes. The longest are a page of keys, and the list of users.
+const maxAnswer = 32 << 20
+
 // Dial connects to a cluster that has a quorum. The caller must call Close.
 func Dial(s joiner.Status, cas secret.CAs) (*Cluster, error) {
 	url := voterURL(s.Cluster)
@@ -52,7 +52,7 @@ func Dial(s joiner.Status, cas secret.CAs) (*Cluster, error) {
 		return nil
 	}
 	var err error
-	c.client, err = clientv3.New(clientv3.Config{Endpoints: []string{url}, TLS: config, Logger: zap.NewNop(), DialOptions: []grpc.DialOption{grpc.WithNoProxy(), grpc.WithContextDialer(dial.For(s).Dial)}})
+	c.client, err = clientv3.New(etcdclient.Config(url, config, dial.For(s).Dial, maxAnswer))
 	if err != nil {
 		return nil, exit.NotNow(fmt.Errorf("connect to %s: %w", url, err))
 	}
@@ -137,15 +137,6 @@ func unless(err error, known ...error) error {
 	return err
 }
 
-// authIsOn asks etcd. 3.4 tells only in its answer to a login, and its older releases panic at
-// the entry that AuthStatus writes to the log.
 func (c *Cluster) authIsOn(ctx context.Context) (bool, error) {
-	if len(mayRun34(c.Status.Cluster)) == 0 {
-		answer, err := pb.NewAuthClient(c.client.ActiveConnection()).AuthStatus(ctx, &pb.AuthStatusRequest{})
-		if status.Code(err) != codes.Unimplemented {
-			return answer.GetEnabled(), err
-		}
-	}
-	_, err := c.client.Authenticate(ctx, secret.MemberName, "") // never a user
-	return !is(err, rpctypes.ErrAuthNotEnabled), unless(err, rpctypes.ErrAuthNotEnabled, rpctypes.ErrAuthFailed)
+	return etcdclient.AuthIsOn(ctx, pb.NewAuthClient(c.client.ActiveConnection()), len(mayRun34(c.Status.Cluster)) > 0)
 }
