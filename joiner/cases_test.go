@@ -126,7 +126,11 @@ func (c testCase) shown() string {
 	var lines []string
 	plans := c.plans()
 	for _, plan := range plans {
-		line := fmt.Sprintf("%s: %s%s", plan.Step, plan.Reason, subject(plan))
+		line := fmt.Sprintf("%s: %s", plan.Step, plan.Reason)
+		if plan.Detail != "" {
+			line += " detail=" + string(plan.Detail)
+		}
+		line += subject(plan)
 		if plan.Exit != ExitDone {
 			line += fmt.Sprintf(" (exit %d)", plan.Exit)
 		}

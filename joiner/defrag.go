@@ -71,6 +71,15 @@ func (d Details) unused() int64 { return d.DBSize - d.DBInUse }
 // DecideDefrag returns the next plan of a host that keeps the database of its member small. It is a
 // pure function, like Decide. It ends with StepDefragment, or with StepDone if nothing is due.
 func DecideDefrag(p Policy, o Observation) Plan {
+	plan := decideDefrag(p, o)
+	plan.Detail = defragDetails[plan.Reason]
+	return plan
+}
+
+// defragDetails are the reasons of a defragmentation, by the reasons of a hold that programs know it by.
+var defragDetails = map[Reason]Reason{HoldRefused: DefragRefused, HoldDone: DefragDone}
+
+func decideDefrag(p Policy, o Observation) Plan {
 	s, _ := StatusOf(p, o)
 	own, _ := s.Cluster.member(s.Self)
 	d := defragmenting{*cmp.Or(p.Defrag, &Defrag{}), p, o, s, s.Cluster, own}

@@ -51,6 +51,9 @@ type Reason string
 type Plan struct {
 	Step   Step   `json:"step"`
 	Reason Reason `json:"reason"`
+	// Detail is a more exact reason, where Reason is shared with another command and has to stay for
+	// the programs that read it. A defragmentation shares those of a hold.
+	Detail Reason `json:"detail,omitempty"`
 	// Text explains the plan to an operator.
 	Text string `json:"text"`
 	// Hint tells an operator what to do if the step is a wait or a refusal.

@@ -180,6 +180,8 @@ const (
 	EvictAmbiguous Reason = "evict-ambiguous"
 	// The etcd of this host may not stop, and waiting does not help.
 	HoldRefused Reason = "hold-refused"
+	// The member of this host is not defragmented, and the message says why.
+	DefragRefused Reason = "defrag-refused"
 	// An etcd runs on the data dir, so repair does not archive it.
 	RepairRunning Reason = "repair-running"
 	// Without --yes, repair only shows what it would do.
@@ -262,6 +264,8 @@ const (
 	EvictDone Reason = "evict-done"
 	// The etcd of this host may stop now, and no other one may.
 	HoldDone Reason = "hold-done"
+	// The member of this host is defragmented now, or no defragmentation is due.
+	DefragDone Reason = "defrag-done"
 	// Another version of etcd may run on this host now.
 	UpgradeReady Reason = "upgrade-ready"
 	// The etcd of this host already runs the new version.

@@ -100,7 +100,9 @@ func allReasons(t *testing.T) (all []joiner.Reason) {
 		t.Fatal(err)
 	}
 	for _, m := range regexp.MustCompile(`Reason = "([a-z-]+)"`).FindAllSubmatch(source, -1) {
-		all = append(all, joiner.Reason(m[1]))
+		if r := joiner.Reason(m[1]); r != joiner.DefragRefused && r != joiner.DefragDone { // no history has a defragmentation
+			all = append(all, r)
+		}
 	}
 	slices.SortFunc(all, cmp.Compare[joiner.Reason])
 	return all

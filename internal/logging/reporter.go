@@ -144,6 +144,9 @@ func fields(plan joiner.Plan) logrus.Fields {
 	if plan.Reason != "" {
 		f["reason"] = plan.Reason
 	}
+	if plan.Detail != "" {
+		f["detail"] = plan.Detail
+	}
 	if len(plan.Word) > 0 {
 		f["word"] = plan.Word.String()
 	}

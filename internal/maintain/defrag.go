@@ -1,6 +1,7 @@
 package maintain
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -118,7 +119,8 @@ func (r *Run) reportForecast(plans []joiner.Plan) error {
 // notDefragmented returns the error for a plan that ends without a defragmentation. Missing consent
 // is only a warning under the timer, because the operator may withhold it on purpose.
 func (r *Run) notDefragmented(plan joiner.Plan) error {
-	text := logging.WithHint(fmt.Sprintf("%s (%s)", plan.Text, plan.Reason), plan.Hint)
+	reason := cmp.Or(plan.Detail, plan.Reason)
+	text := logging.WithHint(fmt.Sprintf("%s (%s)", plan.Text, reason), plan.Hint)
 	switch {
 	case plan.Step == joiner.StepDone:
 		return nil
@@ -130,7 +132,7 @@ func (r *Run) notDefragmented(plan joiner.Plan) error {
 		consentChanged = hoststate.RecordConsentRequest(r.Host.Settings.HistoryDir, plan.Text)
 	}
 	if consentChanged {
-		r.Host.Reporter.Log.Warnf("a defragmentation is due, but %s (%s)", plan.Text, plan.Reason)
+		r.Host.Reporter.Log.Warnf("a defragmentation is due, but %s (%s)", plan.Text, reason)
 		r.Host.Reporter.Log.Warnf("what to do: %s", environ.InFile(plan.Hint, plan.HintFlags()))
 	}
 	return nil

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,16 +10,18 @@ import (
 
 // outcome is one step in the expected output of a case.
 type outcome struct {
-	step string
-	exit string // empty for 0
-	text string // only the last step of a case shows its text
+	step   string
+	reason string
+	detail string // a more exact reason, if the step has one
+	exit   string // empty for 0
+	text   string // only the last step of a case shows its text
 }
 
 // stepLine is a step as the cases show it, such as "refuse: full (exit 75)", and its text.
-var stepLine = regexp.MustCompile(`(?m)^([a-z-]+): ([a-z-]+).*?(?: \(exit (\d+)\))?$(?:\n  (.+))?`)
+var stepLine = regexp.MustCompile(`(?m)^([a-z-]+): ([a-z-]+)(?: detail=([a-z-]+))?.*?(?: \(exit (\d+)\))?$(?:\n  (.+))?`)
 
-// readOutcomes returns the outcomes of all cases of joiner, by reason code. TestCases in
-// that package makes sure that they are what the rules decide.
+// readOutcomes returns the outcomes of all cases of joiner, by the most exact reason code.
+// TestCases in that package makes sure that they are what the rules decide.
 func readOutcomes() (map[string][]outcome, error) {
 	files, err := filepath.Glob(filepath.Join(root, "joiner/testdata/*.txt"))
 	if err != nil {
@@ -31,7 +34,9 @@ func readOutcomes() (map[string][]outcome, error) {
 			return nil, err
 		}
 		for _, m := range stepLine.FindAllStringSubmatch(string(text), -1) {
-			seen[m[2]] = append(seen[m[2]], outcome{step: m[1], exit: m[3], text: m[4]})
+			o := outcome{step: m[1], reason: m[2], detail: m[3], exit: m[4], text: m[5]}
+			code := cmp.Or(o.detail, o.reason)
+			seen[code] = append(seen[code], o)
 		}
 	}
 	return seen, nil
@@ -49,9 +54,13 @@ func (r *reason) sample(outcomes []outcome) (outcome, bool) {
 }
 
 // logLine returns the outcome as the log shows it, without the time.
-func (o outcome) logLine(code string) string {
-	if o.step == "refuse" {
-		return fmt.Sprintf("error   %s exit=%s reason=%s step=%s", o.text, o.exit, code, o.step)
+func (o outcome) logLine() string {
+	text := o.text
+	if o.detail != "" {
+		text += " detail=" + o.detail
 	}
-	return fmt.Sprintf("info    %s reason=%s step=%s", o.text, code, o.step)
+	if o.step == "refuse" {
+		return fmt.Sprintf("error   %s exit=%s reason=%s step=%s", text, o.exit, o.reason, o.step)
+	}
+	return fmt.Sprintf("info    %s reason=%s step=%s", text, o.reason, o.step)
 }

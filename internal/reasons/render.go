@@ -79,7 +79,7 @@ func (s *section) write(b *strings.Builder) {
 func (r *reason) write(b *strings.Builder, outcomes []outcome) {
 	fmt.Fprintf(b, "\n### `%s`\n\nExit %s. %s\n", r.code, cmp.Or(strings.Join(r.exits, " or "), "0"), r.means)
 	if o, ok := r.sample(outcomes); ok {
-		fmt.Fprintf(b, "\n```text\n%s\n```\n", o.logLine(r.code))
+		fmt.Fprintf(b, "\n```text\n%s\n```\n", o.logLine())
 	}
 	if len(r.remedies) > 0 {
 		fmt.Fprintf(b, "\n- %s\n", strings.Join(r.remedies, "\n- "))
