@@ -29,7 +29,7 @@ func TestExplainRemoval(t *testing.T) {
 	}
 	// The file has no result. TestExplain in e2e checks the words "done after".
 	done := strings.Replace(got, "not known: the run ended first", "done after 62ms", 1)
-	page.Pasted(t, "docs/operations.md", "explain --member").Check(t, done)
+	page.Pasted(t, "docs/operations.md", "explain --member").Plain().Check(t, done)
 	got = clock.ReplaceAllString(got, "TIME")
 	const golden = "testdata/removal.txt"
 	if *update {

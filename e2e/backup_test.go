@@ -21,7 +21,7 @@ type offsite struct {
 	home, recipient string
 }
 
-// TestBackupOutlivesHosts follows docs/disaster.md. All hosts are destroyed twice. The cluster comes
+// TestBackupOutlivesHosts follows docs/backup.md. All hosts are destroyed twice. The cluster comes
 // back on other hosts from the remote and the identity: with its secret, and then with a new one.
 func TestBackupOutlivesHosts(t *testing.T) {
 	need.Programs(t, "the recipe for backups", "age", "age-keygen", "rclone", "etcdctl")
@@ -61,7 +61,7 @@ func TestBackupOutlivesHosts(t *testing.T) {
 
 // recipe returns a block of the manual, with its paths moved into the operator's directory.
 func (o *offsite) recipe(after string) string {
-	return strings.NewReplacer("/etc/elastic-etcd", o.home, "/var/backups", o.home).Replace(page.After(o, "docs/disaster.md", after).Script())
+	return strings.NewReplacer("/etc/elastic-etcd", o.home, "/var/backups", o.home).Replace(page.After(o, "docs/backup.md", after).Script())
 }
 
 // try runs a script in the operator's directory, with the settings of the cluster.

@@ -15,7 +15,7 @@ import (
 )
 
 // TestSystemdAdopt brings a cluster with a static list under elastic-etcd, as
-// docs/operations.md says, while a client writes. The role of Ansible does so on one host.
+// docs/adopt.md says, while a client writes. The role of Ansible does so on one host.
 func TestSystemdAdopt(t *testing.T) {
 	f := newFleet(t, "/")
 	hosts := f.static(3)
@@ -49,11 +49,11 @@ func TestSystemdAdopt(t *testing.T) {
 	load.end(hosts)
 }
 
-// adopted types the commands of docs/operations.md.
+// adopted types the commands of docs/adopt.md.
 func (f *fleet) adopted(m *machine.Machine) {
 	f.Helper()
 	started := show(m, "InvocationID")
-	shown := page.Pasted(f, "docs/operations.md", "# elastic-etcd adopt\n")
+	shown := page.Pasted(f, "docs/adopt.md", "# elastic-etcd adopt\n")
 	shown.Check(f, strings.NewReplacer("10.99.0.2", "10.0.0.1", "10.99.0.3", "10.0.0.2", "10.99.0.4", "10.0.0.3", `"`+m.Name+`"`, `"n3"`).Replace(m.Shell(shown.Commands[0])))
 	f.typed(m, "test -e /etc/elastic-etcd", "1", "")
 	f.typed(m, "elastic-etcd adopt --yes", "0", "etcd was not restarted")
@@ -61,7 +61,7 @@ func (f *fleet) adopted(m *machine.Machine) {
 	if show(m, "InvocationID") != started {
 		f.Errorf("%s: adopt has restarted etcd", m.Name)
 	}
-	f.follow(m, "docs/operations.md", "To try it now")
+	f.follow(m, "docs/adopt.md", "To try it now")
 }
 
 // setsFlags makes the unit of a host start etcd with flags, as many playbooks do.
@@ -76,7 +76,7 @@ func (f *fleet) setsFlags(m *machine.Machine) {
 func (f *fleet) givesUp(m *machine.Machine) {
 	f.Helper()
 	m.Copy("../packaging/scripts/preremove.sh", "/root/preremove")
-	f.follow(m, "docs/operations.md", "2. Delete the configuration")
+	f.follow(m, "docs/removal.md", "2. Delete the configuration")
 	f.typed(m, "/root/preremove remove", "0", "")
 	m.Shell("rm /usr/bin/elastic-etcd /etc/systemd/system-generators/elastic-etcd-generator")
 	m.Reboot()

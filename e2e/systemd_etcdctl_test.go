@@ -50,7 +50,7 @@ func (f *fleet) getsAddress(m *machine.Machine) {
 	m.Run("systemctl", "start", "etcd")
 	id, _, _ := strings.Cut(m.Shell("etcdctl member list 2>/dev/null"), ",")
 	f.typed(m, "elastic-etcd status -endpoints=http://localhost:2379", "3", id)
-	f.follow(m, "docs/operations.md", "2. Update the entry of the member", "ID", id)
+	f.follow(m, "docs/adopt.md", "2. Update the entry of the member", "ID", id)
 	f.typed(m, "etcdctl member list", "0", m.Addr+":2380")
 }
 
@@ -59,7 +59,7 @@ func (f *fleet) freesSpace(m *machine.Machine) {
 	f.foundsAlone(m, "ETCD_QUOTA_BACKEND_BYTES=16000000")
 	m.Shell("while " + write + "; do :; done")
 	f.typed(m, "etcdctl alarm list", "0", "NOSPACE")
-	f.follow(m, "docs/operations.md", "When a database reaches")
+	f.follow(m, "docs/space.md", "When a database reaches")
 	f.typed(m, write, "0", "OK")
 }
 
@@ -87,6 +87,6 @@ func (f *fleet) preparesDowngrade(m *machine.Machine) {
 	f.foundsAlone(m)
 	version := "curl -s --noproxy '*' http://localhost:2379/version | grep "
 	until(m, version+`'"etcdcluster":"3.6'`)
-	f.follow(m, "docs/operations.md", "### Downgrade etcd")
+	f.follow(m, "docs/restart.md", "### Downgrade etcd")
 	until(m, version+`'"etcdcluster":"3.5'`)
 }

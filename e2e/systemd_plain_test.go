@@ -49,13 +49,13 @@ func (f *fleet) typed(m *machine.Machine, line, code, says string) {
 	}
 }
 
-// startsAlone starts etcd with the commands of docs/operations.md, as elastic-etcd is broken.
+// startsAlone starts etcd with the commands of docs/removal.md, as elastic-etcd is broken.
 func (f *fleet) startsAlone(m *machine.Machine) {
 	f.Helper()
 	f.writeKey(m)
 	m.Shell("systemctl stop etcd && mv /usr/bin/elastic-etcd /root")
 	f.typed(m, "systemctl start etcd; systemctl is-active etcd", "3", "")
-	f.follow(m, "docs/operations.md", "### Start etcd without elastic-etcd")
+	f.follow(m, "docs/removal.md", "## Start etcd without elastic-etcd")
 	f.wantKey(m)
 	m.Shell("mv /root/elastic-etcd /usr/bin && rm /run/systemd/system/etcd.service.d/zz-alone.conf && systemctl daemon-reload && systemctl restart etcd")
 	waitActive(m)
@@ -118,7 +118,7 @@ func (f *fleet) packageIsRemoved(m *machine.Machine) {
 	m.Copy("../contrib/systemd/usr/lib/systemd/system/elastic-etcd-discovery.service", "/etc/systemd/system/elastic-etcd-discovery.service")
 	m.Copy("../packaging/scripts/preremove.sh", "/root/preremove")
 	f.typed(m, "/root/preremove remove", "1", "/run/systemd/generator/etcd.service.d/10-elastic-etcd.conf")
-	f.follow(m, "docs/operations.md", "**To keep a member that was not adopted,**")
+	f.follow(m, "docs/removal.md", "### Keep a member that you configured by hand")
 	f.typed(m, "/root/preremove remove", "0", "")
 	m.Shell("rm /usr/bin/elastic-etcd /etc/systemd/system-generators/elastic-etcd-generator")
 	m.Reboot()

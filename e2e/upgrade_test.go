@@ -63,7 +63,7 @@ func TestRollingDowngrade(t *testing.T) {
 }
 
 // roll replaces the etcd of one host after the other, with the commands of
-// docs/operations.md.
+// docs/restart.md.
 func (s *site) roll(minor string, hosts ...*cluster.Host) {
 	s.Helper()
 	for _, h := range hosts {
@@ -75,10 +75,10 @@ func (s *site) roll(minor string, hosts ...*cluster.Host) {
 	}
 }
 
-// upgradeAsOnPage waits until upgrade-check prints what docs/operations.md shows.
+// upgradeAsOnPage waits until upgrade-check prints what docs/restart.md shows.
 func (s *site) upgradeAsOnPage(h *cluster.Host) {
 	s.Helper()
-	b := page.Pasted(s, "docs/operations.md", "upgrade-check")
+	b := page.Pasted(s, "docs/restart.md", "upgrade-check")
 	args := strings.Fields(b.Commands[0])
 	s.lab.WaitFor("the output of "+b.Place, func(context.Context) error {
 		return b.Compare(s.command(args[1], h, args[2:]...).Wait().Stdout)

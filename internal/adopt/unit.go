@@ -19,7 +19,7 @@ import (
 // Unit returns the unit with this name, or for "" the only one that runs an etcd.
 func Unit(ctx context.Context, name string) (*target.Target, error) {
 	if !generator.Booted() {
-		return nil, exit.Refused(errors.New(`adopt configures a unit of systemd, and systemd does not run this host: see "Adopt an existing cluster" in the manual`))
+		return nil, exit.Refused(errors.New(`adopt configures a unit of systemd, and systemd does not run this host: see "Adopt a running cluster" in the manual`))
 	}
 	if name == "" {
 		var err error
