@@ -30,6 +30,9 @@ func TestOperationsEtcdctl(t *testing.T) {
 	}
 }
 
+// withoutSecret leaves etcdctl at its default endpoint, because these hosts have no admin's files.
+var withoutSecret = []string{`eval "$(elastic-etcd client env)"`, "true"}
+
 // etcdctl builds the etcdctl of the system extension.
 func (f *fleet) etcdctl() string {
 	f.Helper()
@@ -65,7 +68,7 @@ func (f *fleet) freesSpace(m *machine.Machine) {
 
 func (f *fleet) setsMark(m *machine.Machine) {
 	f.foundsAlone(m)
-	f.follow(m, "docs/disaster.md", "the mark yourself")
+	f.follow(m, "docs/disaster.md", "the mark yourself", withoutSecret...)
 	f.typed(m, "etcdctl get "+joiner.RecoveredKey, "0", "by-hand")
 }
 
@@ -87,6 +90,6 @@ func (f *fleet) preparesDowngrade(m *machine.Machine) {
 	f.foundsAlone(m)
 	version := "curl -s --noproxy '*' http://localhost:2379/version | grep "
 	until(m, version+`'"etcdcluster":"3.6'`)
-	f.follow(m, "docs/restart.md", "### Downgrade etcd")
+	f.follow(m, "docs/restart.md", "### Downgrade etcd", withoutSecret...)
 	until(m, version+`'"etcdcluster":"3.5'`)
 }

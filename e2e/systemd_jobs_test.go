@@ -42,10 +42,10 @@ func (s *readmeSite) growAndShrink(hosts []*machine.Machine) {
 	}
 	s.wantVoters(append(hosts, added...)...)
 	started := show(hosts[0], "InvocationID")
-	for words, size := range map[string]string{"Then give the old hosts": "5", "## Shrink a cluster": "3"} {
-		s.job(hosts[0], "docs/members.md", words)
-		s.sh(hosts[0], "cat "+configFile, "0", "CLUSTER_SIZE="+size)
-	}
+	s.job(hosts[0], "docs/members.md", "Then give the old hosts")
+	s.sh(hosts[0], "cat "+configFile, "0", "CLUSTER_SIZE=5")
+	s.job(hosts[0], "docs/members.md", "## Shrink a cluster")
+	s.sh(hosts[0], "cat "+configFile, "0", "CLUSTER_SIZE=3")
 	if show(hosts[0], "InvocationID") != started {
 		s.Error("another list has restarted etcd")
 	}
