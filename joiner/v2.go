@@ -46,7 +46,7 @@ func (v V2Data) wayOut() string {
 	if !v.stored() {
 		return snapshot
 	}
-	return "move the clients to the API v3, and delete all keys, directories, users and roles of the API v2 (docs/operations.md); then " + snapshot
+	return "move the clients to the API v3, and delete all keys, directories, users and roles of the API v2 (docs/restart.md); then " + snapshot
 }
 
 // ends reports whether an etcd ends on a data dir. From 3.6 on, it panics at a request in the log.
