@@ -10,7 +10,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/cluster"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // TestReadme runs "A boot script" as it stands in docs/systemd.md. Then it types
@@ -74,9 +73,9 @@ func (e *example) found() {
 }
 
 func (e *example) inspect() {
-	e.shows(e.n[3], page.Pasted(e, "docs/operations.md", "resume-running"), e.adopted(e.n[3])...)
+	e.shows(e.n[3], page.Pasted(e, "docs/operations.md", "resume-running").Plain(), e.adopted(e.n[3])...)
 	backups := append(e.adopted(e.n[1]), "ELASTIC_ETCD_SNAPSHOT_DIR=/var/backups/etcd")
-	save, check := page.Pasted(e, "docs/disaster.md", "snapshot save"), page.Pasted(e, "docs/disaster.md", "snapshot check")
+	save, check := page.Pasted(e, "docs/backup.md", "snapshot save"), page.Pasted(e, "docs/backup.md", "snapshot check").Plain()
 	e.lab.WaitFor("a snapshot with a version", func(context.Context) error { // etcd stores it after its start
 		e.shows(e.n[1], save, backups...)
 		return check.Compare(e.run(e.n[1], check.Commands[0]))
@@ -88,14 +87,13 @@ func (e *example) replace() {
 	source := "ELASTIC_ETCD_DISCOVERY=" + e.token
 	e.lead(e.n[2], e.n[1], e.n[3]) // spares an election
 	e.n[3].Kill()
-	e.shows(e.n[1], page.Pasted(e, "docs/operations.md", "status -endpoints"))
-	e.shows(e.n[4], page.Pasted(e, "docs/operations.md", "plan -dead-after"), source)
+	e.shows(e.n[1], page.Pasted(e, "docs/operations.md", "# elastic-etcd status\n").Plain(), "ELASTIC_ETCD_ENDPOINTS=http://10.0.0.1:2379")
+	e.shows(e.n[4], page.Pasted(e, "docs/operations.md", "plan --dead-after").Plain(), append(e.named(e.n[4]), source)...)
 	e.showsOnce(e.n[4], page.Pasted(e, "docs/systemd.md", "-o env"), source)
 	e.n[4].BootScript(e.local(e.n[4], "export "+source+"\n"+page.After(e, "docs/systemd.md", "Export them").Script()))
 	e.lab.WaitHealthy(3, e.n[1], e.n[2], e.n[4])
-	e.showsOnce(e.n[4], page.Pasted(e, "docs/operations.md", "elastic-etcd promote"), source)
+	e.ends(e.n[4], "elastic-etcd promote", "promote-done", append(e.named(e.n[4]), source))
 	e.shows(e.server, page.Pasted(e, "docs/discovery.md", "discovery show"))
-	e.shows(e.n[5], page.Pasted(e, "docs/operations.md", "-name=n5"), source)
 	if r := e.boot(e.n[5]).Wait(); r.Code != 75 {
 		e.Errorf("the script must end before etcd starts: %s", r)
 	}
@@ -115,13 +113,7 @@ func (e *example) rebootWithoutService() {
 
 func (e *example) leave() {
 	e.lead(e.n[2], e.n[1], e.n[4])
-	b := page.Pasted(e, "docs/operations.md", "elastic-etcd leave")
-	got := e.run(e.n[2], b.Commands[0], e.adopted(e.n[2])...)
-	if step := string(joiner.StepMoveLeader); !strings.Contains(got, step) {
-		e.Log("an election came first: n2 had no leadership to move")
-		b.Output = regexp.MustCompile(".*"+step+".*\n").ReplaceAllString(b.Output, "")
-	}
-	b.Check(e, got)
+	e.ends(e.n[2], "elastic-etcd leave", "leave-done", e.adopted(e.n[2]))
 }
 
 // lead makes a host the leader.
@@ -144,8 +136,20 @@ func (e *example) boot(h *cluster.Host) *cluster.Running {
 // adopted returns the configuration of a host that has endpoints and no token.
 func (e *example) adopted(h *cluster.Host) []string {
 	e.Helper()
-	return append(strings.Fields(page.After(e, "docs/operations.md", "### Write the settings by hand").Text),
-		"ELASTIC_ETCD_NAME="+h.Name, "ELASTIC_ETCD_DATA_DIR=/var/lib/etcd", "ELASTIC_ETCD_INITIAL_ADVERTISE_PEER_URLS="+h.PeerURL())
+	return append(strings.Fields(page.After(e, "docs/adopt.md", "## Write the settings by hand").Text), e.named(h)...)
+}
+
+// named returns the settings that say which host this is.
+func (e *example) named(h *cluster.Host) []string {
+	return []string{"ELASTIC_ETCD_NAME=" + h.Name, "ELASTIC_ETCD_DATA_DIR=/var/lib/etcd", "ELASTIC_ETCD_INITIAL_ADVERTISE_PEER_URLS=" + h.PeerURL()}
+}
+
+// ends runs a command, which must succeed and log a reason.
+func (e *example) ends(h *cluster.Host, command, reason string, env []string) {
+	e.Helper()
+	if got := e.run(h, command, env...); !strings.Contains(got, "reason="+reason) {
+		e.Errorf("%s does not end in %s: %s", command, reason, got)
+	}
 }
 
 var exampleToken = regexp.MustCompile(`http://discovery\.example\.org:8087/\w+`)

@@ -113,7 +113,7 @@ func (o *operated) fire(m *machine.Machine, timer string) {
 func (o *operated) restart() {
 	m := o.hosts[0]
 	for _, b := range []page.Block{
-		page.After(o, "docs/operations.md", "4. Restart etcd, and wait"),
+		page.After(o, "docs/restart.md", "## Restart etcd"),
 		page.After(o, "docs/tls-and-auth.md", "## Switch on TLS in a running cluster"),
 		page.After(o, "docs/provisioning.md", "### Update them"),
 	} {
@@ -126,10 +126,10 @@ func (o *operated) restart() {
 }
 
 func (o *operated) reboot() {
-	_, cron, _ := strings.Cut(page.After(o, "docs/operations.md", "reboot each host by cron").Text, " root ")
+	_, cron, _ := strings.Cut(page.After(o, "docs/restart.md", "reboot each host by cron").Text, " root ")
 	for i, script := range []string{
-		page.After(o, "docs/operations.md", "## Reboot a host").Script(),
-		page.After(o, "docs/operations.md", "### Automatic reboots").Script(),
+		page.After(o, "docs/restart.md", "## Reboot a host").Script(),
+		page.After(o, "docs/restart.md", "### Automatic reboots").Script(),
 		page.After(o, "docs/provisioning.md", "To decide yourself").Script(),
 		"touch /run/reboot-required; PATH=/usr/bin:/bin; " + cron,
 	} {
@@ -144,13 +144,13 @@ func (o *operated) reboot() {
 
 func (o *operated) repair() {
 	m := o.hosts[1]
-	o.wantIn(m.Run("sh", "-c", page.After(o, "docs/operations.md", "## Repair a host").Script()), "repair-done")
+	o.wantIn(m.Run("sh", "-c", page.After(o, "docs/members.md", "## Repair a host").Script()), "repair-done")
 	m.Shell("test -d /var/lib/etcd/default/member.removed-*")
 }
 
 func (o *operated) leave() {
 	m := o.hosts[2]
-	o.follow(m, "docs/operations.md", "## Leave for good")
+	o.follow(m, "docs/members.md", "## Leave for good")
 	o.wantHealthy(o.hosts[:2])
 	o.typed(m, "systemctl is-enabled etcd", "1", "disabled")
 	m.Shell("systemctl enable --now etcd.service")
@@ -159,7 +159,7 @@ func (o *operated) leave() {
 func (o *operated) evict() {
 	m, dead := o.hosts[0], o.hosts[2]
 	dead.PowerOff()
-	o.follow(m, "docs/operations.md", "## Take out a dead member", "n3", dead.Name)
+	o.follow(m, "docs/members.md", "## Take out a dead member", "10.0.0.3", dead.Name)
 	m.Run("journalctl", "--sync")
 	o.wantIn(o.follow(m, "docs/operations.md", "the journal still has the line"), "evict-dead")
 	o.hosts = o.hosts[:2]
@@ -167,7 +167,7 @@ func (o *operated) evict() {
 
 // uninstall takes one of two hosts out. The other one may not leave, and must keep its configuration.
 func (o *operated) uninstall() {
-	script := page.After(o, "docs/operations.md", "**To take the host out of the cluster**").Script()
+	script := page.After(o, "docs/removal.md", "### Take the host out of the cluster").Script()
 	o.typed(o.hosts[1], script, "0", "")
 	o.typed(o.hosts[1], "test -e "+configFile, "1", "")
 	o.typed(o.hosts[0], script, "78", "")
@@ -177,10 +177,10 @@ func (o *operated) uninstall() {
 
 func (o *operated) save() {
 	m := o.hosts[0]
-	o.follow(m, "docs/disaster.md", "## Save one every day")
+	o.follow(m, "docs/backup.md", "## Save one every day")
 	put(m, "/usr/local/bin/copy-away", "#!/bin/sh\ncp \"$1\" /var/backups/copy.db\n")
 	m.Run("chmod", "+x", "/usr/local/bin/copy-away")
-	addSettings(m, page.After(o, "docs/disaster.md", "To keep ten").Text)
+	addSettings(m, page.After(o, "docs/backup.md", "To keep ten").Text)
 	o.fire(m, "elastic-etcd-snapshot.timer")
 	m.Run("elastic-etcd", "snapshot", "check", "/var/backups/copy.db")
 	m.Shell(`test -f "$(` + page.After(o, "docs/json.md", "## `elastic-etcd snapshot save`").Script() + `)"`)
@@ -191,7 +191,7 @@ func (o *operated) tryRestore() {
 	m := o.hosts[2]
 	m.Shell("systemctl stop etcd && cp /var/lib/etcd/default/member/snap/db /root")
 	o.wantIn(o.follow(m, "docs/disaster.md", "add the hash"), "is complete")
-	trial := page.After(o, "docs/disaster.md", "Try a restore from time to time").Commands
+	trial := page.After(o, "docs/backup.md", "Try a restore from time to time").Commands
 	m.Shell(regexp.MustCompile(`etcd-\S+\.db`).ReplaceAllString(trial[0], "/root/backup.db"))
 	m.Shell("systemd-run --unit=trial --service-type=notify " + trial[1])
 	o.typed(m, `curl -sS --noproxy '*' -d '{"key":"a2V5"}' http://localhost:2379/v3/kv/range`, "0", "dmFsdWU=")
@@ -205,7 +205,7 @@ func (o *operated) restore() {
 	}
 	o.wantIn(o.follow(first, "docs/disaster.md", "2. On the host with the file"), "restore-done")
 	for _, m := range others {
-		addSettings(m, strings.ReplaceAll(page.After(o, "docs/disaster.md", "3. On each other host").Text, "10.0.0.1", first.Addr))
+		addSettings(m, strings.ReplaceAll(page.After(o, "docs/disaster.md", "1. Add the settings that").Text, "https://10.0.0.1", "http://"+first.Addr))
 		m.Shell("systemctl daemon-reload && systemctl start etcd")
 	}
 }
