@@ -32,7 +32,9 @@ func (f Flags) Kept() (Flags, error) {
 	}
 	kept := maps.Clone(f)
 	for _, flag := range pathFlags {
-		if path := kept[flag]; path != "" && (flag != "history-dir" || path != "no") {
+		path := kept[flag]
+		switchedOff := flag == "history-dir" && path == "no"
+		if path != "" && !switchedOff {
 			var err error
 			if kept[flag], err = filepath.Abs(path); err != nil {
 				return nil, exit.Unexpected(err)
@@ -45,10 +47,11 @@ func (f Flags) Kept() (Flags, error) {
 func (f Flags) checkLogin() error {
 	user, _, inline := strings.Cut(f["user"], ":")
 	file := f["password-file"]
-	if inline || user != "" && file == "" {
+	if inline || (user != "" && file == "") {
 		return exit.Usagef("each start of etcd needs the password, and every user can read the configuration: put the password into a file of mode 0600, and give --user=%s --password-file=FILE", user)
 	}
-	if info, err := os.Stat(file); err == nil && (!info.Mode().IsRegular() || strings.HasPrefix(file, "/dev/") || strings.HasPrefix(file, "/proc/")) {
+	ofThisProcess := strings.HasPrefix(file, "/dev/") || strings.HasPrefix(file, "/proc/")
+	if info, err := os.Stat(file); err == nil && (!info.Mode().IsRegular() || ofThisProcess) {
 		return exit.Usagef("--password-file=%s is gone when this command ends, and each start of etcd needs the password: give a regular file", file)
 	}
 	return nil
@@ -61,7 +64,9 @@ func (f Flags) Variables() []Variable {
 	others := slices.DeleteFunc(f.Names(), func(flag string) bool { return slices.Contains(first, flag) })
 	var all []Variable
 	for _, flag := range append(first, others...) {
-		if value := f[flag]; value != "" && (flag != "unit" || value != generator.DefaultUnit) {
+		value := f[flag]
+		isDefaultUnit := flag == "unit" && value == generator.DefaultUnit
+		if value != "" && !isDefaultUnit {
 			all = append(all, Variable{Name: environ.OfFlag(flag), Value: value})
 		}
 	}

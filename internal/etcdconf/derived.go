@@ -31,11 +31,12 @@ var stock = map[string]string{
 func (c Config) Explicit(flag string) string {
 	v := c.values[flag]
 	host, _ := os.Hostname()
+	isHostName := v.Text == host || v.Text == "localhost"
 	switch {
 	case v.From == Flag:
 	case v.From == Derived, v.Text == stock[flag], c.files != nil && v.Place == c.files.own:
 		return ""
-	case flag == "name" && strings.HasPrefix(v.Place, "Environment=") && (v.Text == host || v.Text == "localhost"): // ETCD_NAME=%H of a package
+	case flag == "name" && strings.HasPrefix(v.Place, "Environment=") && isHostName: // ETCD_NAME=%H of a package
 		return ""
 	case v.From == YAML && strings.HasSuffix(flag, "client-cert-auth") && v.Text == "false": // etcd's sample file
 		return ""

@@ -148,7 +148,8 @@ func (c Config) Clashes() []string {
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.flags)), func(flag string) bool {
 		_, set := c.start.Env[unitfile.Variable(flag)]
-		return !set || c.rewrites() && slices.Contains(decided, flag)
+		replaced := c.rewrites() && slices.Contains(decided, flag)
+		return !set || replaced
 	})
 }
 

@@ -52,7 +52,8 @@ func readExecStart(u generator.Unit) (execStart, error) {
 			return execStart{}, fmt.Errorf("%s sorts after %s", file, CommandName)
 		}
 		for _, value := range values {
-			if lines = append(lines, value); value == "" {
+			lines = append(lines, value)
+			if value == "" {
 				lines = nil
 			}
 		}
@@ -94,7 +95,9 @@ var cEscape = regexp.MustCompile(`\\[^\\"']`)
 func parseExecStart(line, name string) (execStart, error) {
 	rest := strings.TrimLeft(line, "-+!")
 	e := execStart{prefix: line[:len(line)-len(rest)], words: generator.Split(rest)}
-	if len(e.words) == 0 || strings.ContainsAny(rest[:1], "@:|") || slices.Contains(e.words, ";") || cEscape.MatchString(strings.ReplaceAll(rest, `\\`, "")) {
+	hasPrefix := strings.IndexAny(rest, "@:|") == 0
+	hasEscape := cEscape.MatchString(strings.ReplaceAll(rest, `\\`, ""))
+	if len(e.words) == 0 || hasPrefix || slices.Contains(e.words, ";") || hasEscape {
 		return e, errors.New("it has a prefix, a semicolon or an escape that only systemd can read")
 	}
 	known := specifiers(name)

@@ -44,7 +44,7 @@ func launchOf(u generator.Unit, p generator.Process) (Launch, []string) {
 		}
 		return Script, nil
 	}
-	if i := slices.IndexFunc(words, isEtcd); i == 0 || i > 0 && !strings.HasPrefix(words[i-1], "--") {
+	if i := slices.IndexFunc(words, isEtcd); i == 0 || (i > 0 && !strings.HasPrefix(words[i-1], "--")) {
 		return Direct, words[i+1:]
 	}
 	return Script, words[1:]
@@ -191,7 +191,8 @@ func (c Config) settingsOf(s launch.Start) map[string]Value {
 // onHost returns where a path that etcd uses is on the host. If a container has it elsewhere, it is
 // not known, and the result is the path as it stands.
 func (c Config) onHost(s launch.Start, path string) (onHost string, known bool) {
-	if path != "" && !filepath.IsAbs(path) && s.Dir != "" && launch.Known(s.Dir) {
+	isRelative := path != "" && !filepath.IsAbs(path)
+	if isRelative && s.Dir != "" && launch.Known(s.Dir) {
 		path = filepath.Join(s.Dir, path)
 	}
 	path = c.unit.Path(path)
@@ -205,7 +206,8 @@ func (c Config) onHost(s launch.Start, path string) (onHost string, known bool) 
 func (c Config) runsAs() User {
 	name, group, _ := strings.Cut(c.start.User, ":")
 	_, err := strconv.Atoi(name)
-	if name == "" || !launch.Known(name) || c.Launch == Container && err != nil { // an image has its own names
+	namedInImage := c.Launch == Container && err != nil // an image has its own user names
+	if name == "" || !launch.Known(name) || namedInImage {
 		return c.User
 	}
 	if !launch.Known(group) {

@@ -108,7 +108,7 @@ func (c Config) followWith(variables joiner.EtcdConfig) []launch.Start {
 
 // variablesFor returns the part of a decision that the unit gets as variables, if its command stays.
 func (c Config) variablesFor(d joiner.EtcdConfig) joiner.EtcdConfig {
-	if c.Launch == Direct && c.rewrites() || c.Launch == NoUnit {
+	if (c.Launch == Direct && c.rewrites()) || c.Launch == NoUnit {
 		return d
 	}
 	// A decision has the paths of the host. What leads etcd to them already must stay as it is.
@@ -216,7 +216,10 @@ func (c Config) sameDir(s launch.Start, dir, want string) bool {
 		return cmp.Or(real, filepath.Clean(path))
 	}
 	onHost, known := c.onHost(s, dir)
-	return dir == want && s.Container == nil || dir != "" && known && resolved(onHost) == resolved(want)
+	if dir == want && s.Container == nil {
+		return true
+	}
+	return dir != "" && known && resolved(onHost) == resolved(want)
 }
 
 func sameList(a, b string) bool {
@@ -262,7 +265,9 @@ func (c Config) remove(s launch.Start, v Value, flag string, found *obstacles) {
 		found.add("remove --config-file from "+c.placeOfFlag(s, flag)+", and write the settings of that file as variables, such as ETCD_NAME=n1", "")
 	default:
 		found.add("remove … from "+c.placeOfFlag(s, flag), "--"+flag)
-		if _, unwanted := overriding[flag]; s.Container != nil && !unwanted && s.Barrier == nil && !s.Env[variable].Inherited {
+		_, unwanted := overriding[flag]
+		containerLacksIt := s.Container != nil && s.Barrier == nil && !s.Env[variable].Inherited
+		if containerLacksIt && !unwanted {
 			found.lacks(s, variable)
 		}
 	}

@@ -81,7 +81,7 @@ func (h *Host) chooseToStart(ctx context.Context) {
 	if choice.Early != "" {
 		h.Reporter.Log.Warn(choice.Early)
 	}
-	if err := h.Settings.Certs.Starts(); err != nil {
+	if err := h.Settings.Certs.RecordStart(); err != nil {
 		h.Reporter.Log.Warn(err)
 	}
 }

@@ -97,10 +97,15 @@ func (d openDir) check() error {
 		return err
 	}
 	same, err := d.root.Stat(".")
-	if owner := int(info.Sys().(*syscall.Stat_t).Uid); err == nil && (!os.SameFile(info, same) || owner != os.Geteuid() || info.Mode()&0o022 != 0) {
-		err = fmt.Errorf("%s holds the key of etcd's admin, so only user %d may own and change it, but it belongs to user %d with mode %04o: run this command as that user, or move the directory away", d.root.Name(), os.Geteuid(), owner, info.Mode().Perm())
+	if err != nil {
+		return err
 	}
-	return err
+	owner := int(info.Sys().(*syscall.Stat_t).Uid)
+	othersCanChange := owner != os.Geteuid() || info.Mode()&0o022 != 0
+	if othersCanChange || !os.SameFile(info, same) {
+		return fmt.Errorf("%s holds the key of etcd's admin, so only user %d may own and change it, but it belongs to user %d with mode %04o: run this command as that user, or move the directory away", d.root.Name(), os.Geteuid(), owner, info.Mode().Perm())
+	}
+	return nil
 }
 
 func (d openDir) close() {
@@ -111,7 +116,8 @@ func (d openDir) close() {
 // keepKey returns the key in a file, and makes one if there is none. Only its owner can read it.
 func (d openDir) keepKey(file string, owner *account.Account) (key *ecdsa.PrivateKey, err error) {
 	text, _ := d.root.ReadFile(file)
-	if key = parseKey(text); key == nil {
+	key = parseKey(text)
+	if key == nil {
 		if key, err = secret.NewKey(); err == nil {
 			text, err = secret.KeyPEM(key)
 		}

@@ -47,10 +47,10 @@ type Host struct {
 	Signer *secret.CA
 	// After is the secret that Signer follows. The member's certificate names it from then on.
 	After string
-	// Drop are the secrets that leave the CA file. That the secret file has lost one is not enough:
-	// members may still sign with it.
+	// Drop are the secrets that leave the CA file. A secret that was only removed from the secret
+	// file stays there, because members may still sign with it.
 	Drop []string
-	// Before are etcd's settings from before the secret, for Starts.
+	// Before are etcd's settings from before the secret, for RecordStart.
 	Before map[string]string
 
 	timeConfirmed bool
@@ -94,7 +94,8 @@ func (h Host) identities() []identity {
 	}
 }
 
-// signer returns nil while a certificate serves on whose secret the file has lost.
+// signer returns the CA to sign with. It returns nil if the certificate is still in use but its secret
+// was removed from the file.
 func (h Host) signer(now time.Time) *secret.CA {
 	if h.Signer != nil {
 		return h.Signer

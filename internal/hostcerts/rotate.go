@@ -20,8 +20,8 @@ func (h Host) Trusted() (ids []string) {
 	return ids
 }
 
-// trusted returns the CAs of the secrets, and those that the secret file has lost and that are not
-// to be dropped yet. Their order is that of their IDs.
+// trusted returns the CAs of the secrets, and of those that were removed from the secret file but
+// are not to be dropped yet. They are sorted by ID.
 func (h Host) trusted() (all []*x509.Certificate) {
 	for _, ca := range h.CAs {
 		all = append(all, ca.Cert)
@@ -44,15 +44,16 @@ func (h Host) caFile() (text []byte) {
 	return text
 }
 
-// Signs returns the ID of the secret of the present certificate, "" if that cannot go on: the secret
-// file has lost it, and the certificate has expired or is no longer trusted.
+// Signs returns the ID of the secret of the present certificate, or "" if that secret was removed
+// from the file and the certificate has expired or is no longer trusted.
 func (h Host) Signs(now time.Time) string {
 	cert := h.Dir.Certificate(MemberFile)
 	if cert == nil {
 		return ""
 	}
 	id := secret.IssuerOf(cert)
-	if h.CAs.SignerOf(cert) != nil || h.CAs.ByID(id) == nil && h.Dir.Usable(now) && slices.Contains(h.Trusted(), id) {
+	removedButInUse := h.CAs.ByID(id) == nil && h.Dir.Usable(now) && slices.Contains(h.Trusted(), id)
+	if h.CAs.SignerOf(cert) != nil || removedButInUse {
 		return id
 	}
 	return ""
@@ -60,7 +61,9 @@ func (h Host) Signs(now time.Time) string {
 
 // former returns the secret that the member's next certificate names as the one before.
 func (h Host) former() string {
-	if cert := h.Dir.Certificate(MemberFile); h.After == "" && cert != nil && (h.Signer == nil || h.Signer.ID == secret.IssuerOf(cert)) {
+	cert := h.Dir.Certificate(MemberFile)
+	keepsSigner := cert != nil && (h.Signer == nil || h.Signer.ID == secret.IssuerOf(cert))
+	if h.After == "" && keepsSigner {
 		return secret.FormerOf(cert)
 	}
 	return h.After
@@ -76,8 +79,8 @@ func (d Dir) Before() (settings map[string]string, started bool) {
 	return settings, true
 }
 
-// Starts records that etcd starts with h.Before.
-func (h Host) Starts() error {
+// RecordStart records that etcd starts with h.Before.
+func (h Host) RecordStart() error {
 	text, err := json.Marshal(h.Before)
 	if h.Before == nil {
 		text = []byte("{}")

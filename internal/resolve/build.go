@@ -36,7 +36,8 @@ func (c completed) forStart() (settings.Settings, error) {
 			return s, err
 		}
 	}
-	if s, err = c.withTLSToStart(s); err == nil && c.self.known() && c.purpose == Start {
+	s, err = c.withTLSToStart(s)
+	if err == nil && c.self.known() && c.purpose == Start {
 		if err := c.moveFile().Save(c.moveTo(c.self.place)); err != nil {
 			c.Logf("the address of this start is not recorded: %v", err)
 		}

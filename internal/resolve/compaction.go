@@ -35,7 +35,8 @@ func CheckCompaction(conf *hostconf.Config, s settings.Settings) []hostconf.Find
 	set, _ := etcd.Lookup(compactionRetention)
 	derived := slices.ContainsFunc(s.Derived, func(d joiner.Setting) bool { return d.Flag == compactionRetention })
 	compacts := derived || strings.ContainsAny(set.Text, "123456789") // 0, 0h and 0s switch it off
-	if compacts || etcd.Unread != nil || !etcd.Followed() || servesKubernetes(etcd, conf.Root) {
+	unknown := etcd.Unread != nil || !etcd.Followed()
+	if compacts || unknown || servesKubernetes(etcd, conf.Root) {
 		return nil
 	}
 	remedy := "set ETCD_AUTO_COMPACTION_RETENTION=1h"

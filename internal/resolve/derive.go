@@ -36,7 +36,8 @@ func (f facts) derive() (self identity, err error) {
 	if !o.Fleet.Given() || !f.mayBeMember() {
 		return identity{}, nil
 	}
-	if self.place = f.place(); self.err != nil {
+	self.place = f.place()
+	if self.err != nil {
 		if f.purpose == Observer && o.Fleet.Address == "" {
 			return identity{}, nil
 		}

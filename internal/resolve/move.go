@@ -78,7 +78,8 @@ func (f facts) ask(ctx context.Context, self identity) move {
 		return m
 	}
 	m.held = f.gone(m.last, m.own)
-	if !f.purpose.starts() || f.secretErr != nil || (started && !m.mayGo(m.held, o)) {
+	nothingToAsk := started && !m.mayGo(m.held, o)
+	if !f.purpose.starts() || f.secretErr != nil || nothingToAsk {
 		return m
 	}
 	disk, err := f.readDisk(o)
@@ -125,7 +126,9 @@ func (m move) unknown(gone rotation.Settings) rotation.Settings {
 func (m move) mayGo(gone rotation.Settings, o settings.Options) bool {
 	unknown := m.unknown(gone)
 	for flag := range gone {
-		if _, stays := unknown[flag]; !stays && (o.Fleet.CloseHTTP || !slices.Contains(rotation.ClientURLs, flag)) {
+		_, staysUnset := unknown[flag]
+		keepsHTTP := !o.Fleet.CloseHTTP && slices.Contains(rotation.ClientURLs, flag)
+		if !staysUnset && !keepsHTTP {
 			return true
 		}
 	}
@@ -211,7 +214,8 @@ func (c completed) whileMoving(derived []joiner.Setting, o settings.Options) (al
 	asBefore := c.derivesNoURLs() && (isPlain(o.PeerURLs) || m.has("peer-cert-file", "peer-auto-tls"))
 	for _, s := range derived {
 		_, held := m.held[s.Flag]
-		if !held && !m.excludes(s.Flag) && !(asBefore && strings.HasSuffix(s.Flag, "-urls")) {
+		urlAsBefore := asBefore && strings.HasSuffix(s.Flag, "-urls")
+		if !held && !m.excludes(s.Flag) && !urlAsBefore {
 			all = append(all, s)
 		}
 	}
@@ -251,7 +255,9 @@ func (c completed) before(s settings.Settings) rotation.Settings {
 	if peer := strings.Join(s.Policy.PeerURLs, ","); isPlain(peer) {
 		all["initial-advertise-peer-urls"], all["listen-peer-urls"] = peer, c.conf.Get("listen-peer-urls")
 	}
-	if _, was := c.move.last["listen-client-urls"]; len(all) > 0 || (was && isPlain(c.conf.Get("listen-client-urls"))) {
+	_, hadPlainClients := c.move.last["listen-client-urls"]
+	keepsPlainClients := hadPlainClients && isPlain(c.conf.Get("listen-client-urls"))
+	if len(all) > 0 || keepsPlainClients {
 		for _, flag := range rotation.ClientURLs {
 			all[flag] = c.conf.Get(flag)
 		}
@@ -272,5 +278,6 @@ func (c completed) ownCAFiles() []string {
 // peer port.
 func (f facts) staysPlain(o settings.Options, prefix string) bool {
 	peers := f.onlyPlain("listen-peer-urls") || (o.Given.PeerURLs && isPlain(o.PeerURLs))
-	return o.Fleet.SecretFile != "" && (peers || (prefix == "" && f.onlyPlain("listen-client-urls")))
+	clients := prefix == "" && f.onlyPlain("listen-client-urls")
+	return o.Fleet.SecretFile != "" && (peers || clients)
 }

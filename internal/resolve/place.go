@@ -73,7 +73,8 @@ func (f facts) place() place {
 		return p
 	}
 	ip, err := f.machine.Own(selector, f.destinations(), f.past.signed)
-	if cutOff := len(f.past.peers) > 0 && !slices.ContainsFunc(f.past.peers, f.hasRouteTo); err == nil && p.missing && cutOff {
+	cutOff := len(f.past.peers) > 0 && !slices.ContainsFunc(f.past.peers, f.hasRouteTo)
+	if err == nil && p.missing && cutOff {
 		err = fmt.Errorf("%w with a route to the other members, or DNS does not know them", address.ErrNone)
 	}
 	switch {
@@ -104,7 +105,8 @@ func (f facts) selector() string {
 	if i := slices.IndexFunc(f.known, h.SamePlace); i >= 0 { // only among the others does a name show that it is local
 		h = f.known[i]
 	}
-	if len(h.Addrs) > 0 && !h.OwnName && (h.Addrs[0].IsLoopback() || f.machine.Has(h.Addrs[0])) {
+	isLocal := len(h.Addrs) > 0 && (h.Addrs[0].IsLoopback() || f.machine.Has(h.Addrs[0]))
+	if isLocal && !h.OwnName {
 		return h.Addrs[0].String()
 	}
 	return ""
@@ -162,7 +164,8 @@ func (f facts) moveTo(p place) hoststate.Move {
 	if p.address == left || chosenBySetting {
 		left = netip.Addr{}
 	}
-	if !left.IsValid() && (p.address == p.former || !p.former.IsValid()) {
+	moved := p.former.IsValid() && p.address != p.former
+	if !left.IsValid() && !moved {
 		return hoststate.Move{}
 	}
 	return hoststate.Move{Left: left, Current: p.address}

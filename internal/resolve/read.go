@@ -59,7 +59,8 @@ func read(ctx context.Context, in Input, purpose Purpose) (f facts, err error) {
 	if f.mayBeMember() {
 		f.past = f.readPast()
 	}
-	if f, err = f.withNetwork(ctx); err != nil || purpose != Start {
+	f, err = f.withNetwork(ctx)
+	if err != nil || purpose != Start {
 		return f, err
 	}
 	return f.awaitAddress(ctx)
@@ -121,7 +122,8 @@ func (f facts) withNetwork(ctx context.Context) (_ facts, err error) {
 // mayBeMember is false for an observer on a host where nothing points to an etcd.
 func (f facts) mayBeMember() bool {
 	o := f.Options
-	return f.purpose != Observer || f.Unit.CertsDir != "" || o.Given.Name || o.Given.DataDir || o.Fleet.Address != ""
+	flagsNameMember := o.Given.Name || o.Given.DataDir || o.Fleet.Address != ""
+	return f.purpose != Observer || f.Unit.CertsDir != "" || flagsNameMember
 }
 
 // explicitPeerURLs returns the peer URLs that the operator has set, "" for none.

@@ -81,7 +81,9 @@ func (c completed) withIdentity(s settings.TLS) (settings.TLS, error) {
 	if o.Client.Cert == "" {
 		s.Client, s.ClientTLS = admin, s.CAs.ClientTLS(secret.Admin())
 	}
-	if v, _ := c.conf.Lookup("peer-cert-file"); o.Peer.Cert == "" && (v.Text == "" || v.From == etcdconf.Derived) {
+	peerCert, _ := c.conf.Lookup("peer-cert-file")
+	etcdHasOwnCert := peerCert.Text != "" && peerCert.From != etcdconf.Derived
+	if o.Peer.Cert == "" && !etcdHasOwnCert {
 		s.Peer, s.PeerTLS = member, s.CAs.ClientTLS(secret.Member())
 	}
 	for _, config := range []*tls.Config{s.ClientTLS, s.PeerTLS} {
@@ -117,7 +119,8 @@ func (c completed) checkPrivate() error {
 		return exit.Refused(fmt.Errorf("%w: run chmod 600 %s", err, format.ShellWord(file))).About("secret-file")
 	}
 	user, err := c.conf.User.Account()
-	if info, statErr := os.Stat(file); err == nil && statErr == nil && user.UID != 0 && int(info.Sys().(*syscall.Stat_t).Uid) == user.UID {
+	etcdIsNotRoot := err == nil && user.UID != 0
+	if info, err := os.Stat(file); err == nil && etcdIsNotRoot && int(info.Sys().(*syscall.Stat_t).Uid) == user.UID {
 		return exit.Refused(fmt.Errorf("%w in %s, which belongs to etcd's user: run chown root %s", secret.ErrExposed, file, format.ShellWord(file))).About("secret-file")
 	}
 	return nil

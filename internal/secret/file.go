@@ -37,7 +37,8 @@ func ParseFile(name string, content []byte) (all CAs, err error) {
 	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
 	for n, line := range lines {
 		line, _, _ = strings.Cut(line, "#")
-		if line = strings.Map(withoutWrapping, line); line == "" {
+		line = strings.Map(withoutWrapping, line)
+		if line == "" {
 			continue
 		}
 		s, err := Parse(line)

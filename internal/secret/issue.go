@@ -101,7 +101,8 @@ func (all CAs) ClientTLS(s Subject) *tls.Config {
 				if err != nil {
 					return nil, err
 				}
-				if pair = (&tls.Certificate{Certificate: [][]byte{cert.Raw}, PrivateKey: key, Leaf: cert}); asked.SupportsCertificate(pair) == nil {
+				pair = &tls.Certificate{Certificate: [][]byte{cert.Raw}, PrivateKey: key, Leaf: cert}
+				if asked.SupportsCertificate(pair) == nil {
 					break
 				}
 			}

@@ -65,7 +65,7 @@ func (all CAs) Preferring(id string) (CAs, error) {
 // Without returns the secrets but for one, which must not be the one that signs.
 func (all CAs) Without(id string) (CAs, error) {
 	if all[0].ID == id {
-		return nil, fmt.Errorf("the secret %s is its first, with which hosts sign, so it stays; for the next step, run: elastic-etcd status", id)
+		return nil, fmt.Errorf("cannot drop secret %s: it is first in the file, so hosts sign with it; for the next step, run: elastic-etcd status", id)
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(ca *CA) bool { return ca.ID == id }), nil
 }

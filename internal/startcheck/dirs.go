@@ -89,7 +89,10 @@ func nearest(path string) string {
 func isMountPoint(path string) bool {
 	info, err := os.Lstat(path)
 	parent, failed := os.Stat(filepath.Dir(path))
-	return err == nil && failed == nil && info.IsDir() && info.Sys().(*syscall.Stat_t).Dev != parent.Sys().(*syscall.Stat_t).Dev
+	if err != nil || failed != nil {
+		return false
+	}
+	return info.IsDir() && info.Sys().(*syscall.Stat_t).Dev != parent.Sys().(*syscall.Stat_t).Dev
 }
 
 // Owner returns the user who must own what is made for etcd. It is nil if that is root or unknown,

@@ -58,7 +58,8 @@ func (p process) sees(path string) bool {
 
 // shares is sees, but for what the commands of the unit may do.
 func (p process) shares(path string) bool {
-	return filepath.IsAbs(path) && !p.OwnRoot && !belowAny(path, p.Mounted) && !belowAny(path, []string{"/run/credentials", "/proc", "/dev"})
+	private := p.OwnRoot || belowAny(path, p.Mounted) || belowAny(path, []string{"/run/credentials", "/proc", "/dev"})
+	return filepath.IsAbs(path) && !private
 }
 
 // plainTools change no path that is not among their arguments.
@@ -116,6 +117,6 @@ func (p process) protects(dir string) bool {
 	real, _ := filepath.EvalSymlinks(nearest(dir))
 	return !slices.ContainsFunc(slices.Concat(p.Writable, p.Managed), func(open string) bool {
 		target, err := filepath.EvalSymlinks(open)
-		return below(dir, open) || err == nil && below(real, target)
+		return below(dir, open) || (err == nil && below(real, target))
 	})
 }

@@ -21,13 +21,15 @@ func Of(u generator.Unit, conf etcdconf.Config) Etcd {
 	}
 	e.process = process{Execution: u.Execution, dir: conf.Dir(), command: u.Command}
 	program := filepath.Base(u.Command[0])
-	switch e.unsure = !conf.Followed(); {
+	e.unsure = !conf.Followed()
+	switch {
 	case conf.Launch == etcdconf.Container:
 		e.inContainer, e.process.OwnRoot, e.process.OwnNetwork = true, true, true
 	case conf.Launch != etcdconf.Script && !strings.HasPrefix(program, "etcd") && !slices.Contains(launchers, program):
 		e.unsure = true
 	}
-	if (conf.Launch == etcdconf.Script || e.inContainer) && !slices.Contains(engines, program) && !onlyStarts(u.Command[0]) {
+	wrapped := conf.Launch == etcdconf.Script || e.inContainer
+	if wrapped && !slices.Contains(engines, program) && !onlyStarts(u.Command[0]) {
 		e.process.Before = append(slices.Clip(e.process.Before), u.Command[:1])
 	}
 	if !e.process.Privileged && !e.process.OwnRoot {
@@ -49,7 +51,9 @@ func settingsOf(conf etcdconf.Config) map[string]setting {
 	all := map[string]setting{}
 	for _, flag := range conf.Flags() {
 		v, _ := conf.Lookup(flag)
-		all[flag] = setting{Value: v, onHost: conf.OnHost(flag), opaque: replaced.MatchString(flag) || v.From == etcdconf.Derived || misread && v.From == etcdconf.Flag && v.Text == "true"}
+		mayBeMisread := misread && v.From == etcdconf.Flag && v.Text == "true"
+		opaque := replaced.MatchString(flag) || v.From == etcdconf.Derived || mayBeMisread
+		all[flag] = setting{Value: v, onHost: conf.OnHost(flag), opaque: opaque}
 	}
 	return all
 }

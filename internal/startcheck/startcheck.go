@@ -129,7 +129,8 @@ func (c *check) list(flag string) []string {
 // mayBeOn reports whether a switch is true or unknown.
 func (c *check) mayBeOn(flag string) bool {
 	on, _ := strconv.ParseBool(c.text(flag))
-	return on || c.settings[flag].opaque || c.partial && !c.given(flag)
+	unknown := c.settings[flag].opaque || (c.partial && !c.given(flag))
+	return on || unknown
 }
 
 // since reports whether etcd is known to be of this minor or a later one.

@@ -53,11 +53,12 @@ func (c *check) bindable(flag string, u url.URL) {
 	if port, err := strconv.Atoi(u.Port()); err == nil && port > 65535 {
 		c.failf(flag, "has %s, and no port is above 65535", u.String())
 	}
+	canCheckAddress := !c.process.OwnNetwork && !c.partial
 	switch {
 	case u.Hostname() == "localhost":
 	case ip == nil:
 		c.failf(flag, "has %s, but etcd listens only at an IP address or localhost: write the address, or 0.0.0.0 for all", u.String())
-	case !c.process.OwnNetwork && !c.partial && !ip.IsUnspecified() && !isOwn(ip):
+	case canCheckAddress && !ip.IsUnspecified() && !isOwn(ip):
 		c.report(flag, Problem{Text: "has " + u.String() + ", but this host does not have that address", Passing: true, Doubt: c.process.runsOthers()})
 	}
 }

@@ -22,7 +22,7 @@ func (c *check) values() {
 		}
 	}
 	level := c.text("log-level")
-	if _, err := zapcore.ParseLevel(level); err != nil || c.is34() && level != strings.ToLower(level) {
+	if _, err := zapcore.ParseLevel(level); err != nil || (c.is34() && level != strings.ToLower(level)) {
 		c.failf("log-level", "is %q: write debug, info, warn or error", level)
 	}
 	if logger := c.text("logger"); logger != "" && logger != "zap" && c.since(5) {
