@@ -104,7 +104,7 @@ func (cmd *adoptCmd) first(ctx context.Context, given adopt.Flags) (none adopt.R
 	if err != nil {
 		return none, err
 	}
-	change, err := configure.Prepare(t, proposal.File)
+	change, err := configure.ThisHost(t).Prepare(proposal.File)
 	if err != nil {
 		return none, err
 	}

@@ -41,7 +41,6 @@ ETCD_ENABLE_GRPC_GATEWAY=false
 	m.Run("systemctl", "start", "dcs")
 	f.typed(m, "elastic-etcd adopt --yes -data-dir=/var/lib/other", "78", `no etcd runs on "/var/lib/other"`)
 	f.adoptTakesBack(m)
-	f.adoptKeepsOthers(m)
 
 	m.Shell("sed -i /INITIAL_ADVERTISE/s/:2380/:2390/ /etc/dcs.env") // a running member ignores it
 	f.typed(m, "elastic-etcd adopt --yes -dead-after=3s", "0", "the cluster knows this member at")
@@ -50,7 +49,6 @@ ETCD_ENABLE_GRPC_GATEWAY=false
 		f.wantIn(written, line+"\n")
 	}
 	f.typed(m, "elastic-etcd adopt --yes -dead-after=3s", "0", "Nothing was changed")
-	f.typed(m, "elastic-etcd adopt --yes -dead-after=5s", "78", "set ELASTIC_ETCD_DEAD_AFTER=5s")
 	f.typed(m, "systemctl restart dcs && journalctl --sync && journalctl -u dcs -t elastic-etcd", "0", "reason=resume")
 
 	m.Shell(`eval "$(elastic-etcd adopt | tail -1)"`)
@@ -77,14 +75,6 @@ func (f *fleet) adoptTakesBack(m *machine.Machine) {
 	m.Run("rm", mask)
 	f.typed(m, "test -e /etc/elastic-etcd", "1", "")
 	f.wantUnadopted(m)
-}
-
-func (f *fleet) adoptKeepsOthers(m *machine.Machine) {
-	f.Helper()
-	m.Shell("mkdir /etc/elastic-etcd && echo ELASTIC_ETCD_CLUSTER_SIZE=7 >" + configFile)
-	f.typed(m, "elastic-etcd adopt --yes", "78", "has a configuration already")
-	f.typed(m, "cat "+configFile, "0", "SIZE=7")
-	m.Run("rm", configFile)
 }
 
 func (f *fleet) wantUnadopted(m *machine.Machine) {

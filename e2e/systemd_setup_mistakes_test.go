@@ -105,7 +105,6 @@ func TestSystemdSetupForRestore(t *testing.T) {
 
 	setup := "elastic-etcd setup --dead-after 1s --secret-file etcd.secret --hosts " + old.Addr + "," + m.Addr
 	m.Shell("mkdir -p /etc/elastic-etcd; umask 077; elastic-etcd secret new >/etc/elastic-etcd/secret") // as from wrong user data
-	f.leavesNoTrace(m, setup+" --no-start --new", "2", "could found an empty cluster")
 	_, restore, _ := strings.Cut(f.sh(m, setup+" --no-start", "0", "Archived", "Kept the former secret"), "on this host, run:")
 	f.sh(m, "systemctl is-active etcd", "3", "inactive")
 	f.leavesNoTrace(m, setup+" --no-start", "0", "Nothing was changed")

@@ -152,13 +152,17 @@ func (c *Config) read(path string) error {
 
 // DraftConfig returns the configuration that this host would have with this text as its main file
 // at path. Files does not list that, because it is not written yet.
-func DraftConfig(path, text string) (Config, error) {
+func DraftConfig(path, text string) (Config, error) { return DraftConfigBelow("/", path, text) }
+
+// DraftConfigBelow is DraftConfig with the other files below a root directory, as for ReadConfig.
+func DraftConfigBelow(root, path, text string) (Config, error) {
+	root = filepath.Join("/", root) // not the working directory
 	c := Config{Vars: map[string]string{}}
-	files, err := configFiles("/")
+	files, err := configFiles(root)
 	errs := []error{err, c.parse(path, []byte(text))}
 	for _, file := range files {
 		if filepath.Base(filepath.Dir(file)) == ConfigName+".d" {
-			errs = append(errs, onlyRootsConfig("/", file), c.read("/"+file))
+			errs = append(errs, onlyRootsConfig(root, file), c.read(filepath.Join(root, file)))
 			c.Files = append(c.Files, "/"+file)
 		}
 	}

@@ -90,17 +90,17 @@ var errLogin = errors.New("the cluster has authentication enabled")
 
 // ask returns the status of the cluster, if this host is a member of it and may change it.
 func (a *adoption) ask(ctx context.Context, o settings.Options) (joiner.Status, error) {
-	s, err := resolve.Resolve(ctx, resolve.Input{Options: o, Env: a.env, Unit: a.unit}, resolve.Observer)
+	s, err := resolve.Resolve(ctx, a.input(o), resolve.Observer)
 	if err != nil {
 		return joiner.Status{}, err
 	}
 	s.Etcd = etcdbin.Source{Given: true} // its version does not matter yet
-	h, err := open(s)
+	h, err := a.open(s)
 	if err != nil {
 		return joiner.Status{}, err
 	}
 	defer h.Close()
-	if err := a.checkData(h); err != nil {
+	if err := a.checkData(h, s.Policy.DataDir); err != nil {
 		return joiner.Status{}, err
 	}
 	status, seen, err := host.AwaitStatus(ctx, s.Policy, h.Observe)
@@ -115,13 +115,13 @@ func (a *adoption) ask(ctx context.Context, o settings.Options) (joiner.Status, 
 
 // checkData makes sure that the data dir is the one in use. With another one, the next start would
 // find no data, and replace a healthy member.
-func (a *adoption) checkData(h *host.Host) error {
+func (a *adoption) checkData(h observer, dataDir string) error {
 	disk, err := h.ReadDisk()
 	switch {
 	case err != nil:
 		return exit.Refused(err)
 	case !disk.Running:
-		return exit.Refused(fmt.Errorf("no etcd runs on %q, which is the data dir as far as the settings of %s show: give --data-dir=DIRECTORY, as this host calls it", h.Settings.Policy.DataDir, a.unit.Name))
+		return exit.Refused(fmt.Errorf("no etcd runs on %q, which is the data dir as far as the settings of %s show: give --data-dir=DIRECTORY, as this host calls it", dataDir, a.unit.Name))
 	}
 	return nil
 }
@@ -144,8 +144,15 @@ func deniedError(denial joiner.Plan) error {
 	return exit.With(denial.Exit, fmt.Errorf("%w: %w", errLogin, host.DeniedExit(denial)))
 }
 
-// open connects without a log, because attempts are expected to fail.
-func open(s settings.Settings) (*host.Host, error) {
+// observer is the part of host.Host that an adoption uses. It cannot change anything.
+type observer interface {
+	ReadDisk() (joiner.Disk, error)
+	Observe(context.Context) (joiner.Observation, error)
+	Close()
+}
+
+// openHost connects without a log, because attempts are expected to fail.
+func openHost(s settings.Settings) (observer, error) {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 	return host.New(s, logging.NewReporter(log))

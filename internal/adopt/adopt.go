@@ -39,12 +39,18 @@ type adoption struct {
 	flags    Flags
 	options  settings.Options
 	warnings []string
+	open     func(settings.Settings) (observer, error)
 }
 
 // Propose returns the configuration for the etcd of a unit. given are the flags that Keep has
 // returned, and o has their values.
 func Propose(ctx context.Context, t *target.Target, given Flags, o settings.Options, env environ.Vars) (Proposal, error) {
-	a := &adoption{unit: t, env: env, flags: Flags{"unit": t.Name}, options: o}
+	a := &adoption{unit: t, env: env, options: o, open: openHost}
+	return a.propose(ctx, given)
+}
+
+func (a *adoption) propose(ctx context.Context, given Flags) (Proposal, error) {
+	a.flags = Flags{"unit": a.unit.Name}
 	maps.Copy(a.flags, given)
 	if err := a.locate(ctx); err != nil {
 		return Proposal{}, err
@@ -65,6 +71,10 @@ func Propose(ctx context.Context, t *target.Target, given Flags, o settings.Opti
 	}
 	a.warnOfCluster(status, self)
 	return Proposal{configure.File{By: command, Variables: a.flags.Variables()}, c, self, a.warnings}, nil
+}
+
+func (a *adoption) input(o settings.Options) resolve.Input {
+	return resolve.Input{Options: o, Env: a.env, Root: a.unit.HostRoot, Unit: a.unit}
 }
 
 // learn sets a flag in the configuration, unless it was given.
@@ -145,7 +155,9 @@ func (a *adoption) takeIdentity(self joiner.Member) error {
 func (a *adoption) takeVersion(ctx context.Context, self joiner.Member) {
 	o := &a.options
 	own, err := resolve.EtcdRelease(ctx, *o, a.unit)
-	if o.EtcdVersion != "" || o.EtcdBinary != "" || err == nil && own.Known() {
+	given := o.EtcdVersion != "" || o.EtcdBinary != ""
+	shownByUnit := err == nil && own.Known()
+	if given || shownByUnit {
 		return
 	}
 	for _, p := range etcdProcesses(ctx, a.unit.Manager) {

@@ -2,6 +2,7 @@ package adopt
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -16,7 +17,7 @@ import (
 // Again returns the report for a host that has a configuration. That is an error unless adopt wrote
 // it, and it has the given flags: a configuration is never overwritten.
 func Again(conf *hostconf.Config, given Flags) (Report, error) {
-	text, _ := boundedfile.Read(configure.Path)
+	text, _ := boundedfile.Read(filepath.Join(conf.Root, configure.Path))
 	if !configure.WrittenBy(command, string(text), environ.OfFlag("endpoints")+"=", environ.OfFlag("cluster-size")+"=") {
 		return Report{}, exit.Refused(fmt.Errorf("this host has a configuration already (%s), which adopt does not overwrite: check it with elastic-etcd check-config, or move it away", sourceOf(conf)))
 	}

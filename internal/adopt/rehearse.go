@@ -16,12 +16,12 @@ import (
 // rehearse decides as a start with the proposed settings would. It returns an error if etcd would
 // be kept down, and warns if the host could not join after the loss of its disk.
 func (a *adoption) rehearse(ctx context.Context, c joiner.Cluster) error {
-	s, err := resolve.Resolve(ctx, resolve.Input{Options: a.options, Env: a.env, Unit: a.unit}, resolve.Rehearsal)
+	s, err := resolve.Resolve(ctx, a.input(a.options), resolve.Rehearsal)
 	if err != nil {
 		return err
 	}
 	s.Policy.Promotes = true
-	h, err := open(s)
+	h, err := a.open(s)
 	if err != nil {
 		return err
 	}

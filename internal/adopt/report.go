@@ -46,7 +46,8 @@ func (p Proposal) Report(unit string, c configure.Change) Report {
 
 // Write prints the report.
 func (r Report) Write(w io.Writer, asJSON bool) error {
-	if r.Warnings = format.NotNull(r.Warnings); asJSON {
+	r.Warnings = format.NotNull(r.Warnings)
+	if asJSON {
 		return format.WriteJSON(w, r)
 	}
 	var b strings.Builder

@@ -15,7 +15,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
-	"github.com/sttts/elastic-etcd/internal/target"
 )
 
 // GeneratorLink is where a host without the package gets its generator. It is below /etc, because
@@ -27,23 +26,23 @@ type Change struct {
 	Text   string // of Path
 	Binary string // the target of GeneratorLink; empty if the host needs none
 
-	unit    *target.Target
+	host    Host
 	earlier string // the text that Path has, if the change replaces it
 }
 
-// Prepare returns the change that configures a unit with a file. It changes nothing.
-func Prepare(t *target.Target, f File) (c Change, err error) {
-	c.unit, c.earlier = t, f.Earlier
+// Prepare returns the change that configures the unit with a file. It changes nothing.
+func (h Host) Prepare(f File) (c Change, err error) {
+	c.host, c.earlier = h, f.Earlier
 	if c.Text, err = f.Text(); err != nil {
 		return c, err
 	}
-	if _, err := os.Lstat(Path); !errors.Is(err, fs.ErrNotExist) && f.Earlier == "" {
+	if _, err := os.Lstat(h.path(Path)); !errors.Is(err, fs.ErrNotExist) && f.Earlier == "" {
 		return c, exit.Refused(fmt.Errorf("%s is in the way, and is not overwritten: move it away", Path))
 	}
-	if err := onlyRoots(Path); err != nil {
+	if err := onlyRoots(h.path("/"), Path); err != nil {
 		return c, err
 	}
-	if t.Unit.Wired || hasGenerator() {
+	if h.Target.Unit.Wired || h.hasGenerator() {
 		return c, nil
 	}
 	if c.Binary, err = os.Executable(); err != nil {
@@ -53,15 +52,15 @@ func Prepare(t *target.Target, f File) (c Change, err error) {
 		return c, exit.Refused(fmt.Errorf("elastic-etcd is not installed, and systemd will run it at each boot: install the package, or run install -D %s /opt/bin/elastic-etcd and use that file", format.ShellWord(c.Binary)))
 	}
 	c.Text += linkNote
-	return c, onlyRoots(c.Binary)
+	return c, onlyRoots("/", c.Binary)
 }
 
 // linkNote tells the link of a change from one that the administrator has made.
 const linkNote = "# It has also made the link " + GeneratorLink + ".\n"
 
-func hasGenerator() bool {
+func (h Host) hasGenerator() bool {
 	return slices.ContainsFunc([]string{"/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"}, func(dir string) bool {
-		_, err := os.Lstat(filepath.Join(dir, "systemd/system-generators", generator.Name))
+		_, err := os.Lstat(filepath.Join(h.path(dir), "systemd/system-generators", generator.Name))
 		return err == nil
 	})
 }
@@ -74,8 +73,8 @@ func lasts(program string) bool {
 }
 
 // onlyRoots refuses a path that another user can change, because root obeys what is there.
-func onlyRoots(path string) error {
-	if c, is := errors.AsType[*boundedfile.Changeable](boundedfile.OnlyRoot("/", path)); is {
+func onlyRoots(root, path string) error {
+	if c, is := errors.AsType[*boundedfile.Changeable](boundedfile.OnlyRoot(root, path)); is {
 		return exit.Refused(fmt.Errorf("root must be the only one who can change %s, but %w: %s", path, c, c.Mend))
 	}
 	return nil
@@ -84,10 +83,11 @@ func onlyRoots(path string) error {
 // Install makes the change, reloads systemd and calls check. If anything fails, it removes what it
 // has made, because a wrong configuration keeps etcd down at its next start.
 func (c Change) Install(ctx context.Context, check func(context.Context) error) error {
-	made := missing(filepath.Dir(Path), Path, filepath.Dir(GeneratorLink), GeneratorLink)
+	file, link := c.host.path(Path), c.host.path(GeneratorLink)
+	made := missing(filepath.Dir(file), file, filepath.Dir(link), link)
 	err := c.write()
 	if err == nil {
-		err = c.unit.Reload(ctx)
+		err = c.host.Reload(ctx)
 	}
 	if err == nil {
 		err = check(ctx)
@@ -96,7 +96,7 @@ func (c Change) Install(ctx context.Context, check func(context.Context) error) 
 		return nil
 	}
 	if stuck := c.remove(made); stuck != nil {
-		return exit.Refused(fmt.Errorf("%w; the change could not be taken back (%w): run %s", err, stuck, Undo(c.unit.Name, c.Text)))
+		return exit.Refused(fmt.Errorf("%w; the change could not be taken back (%w): run %s", err, stuck, Undo(c.host.Target.Name, c.Text)))
 	}
 	return exit.With(exit.Code(err), fmt.Errorf("%w; this host is as it was", err))
 }
@@ -110,24 +110,24 @@ func missing(paths ...string) []string {
 
 func (c Change) write() error {
 	if c.Binary != "" {
-		if err := errors.Join(os.MkdirAll(filepath.Dir(GeneratorLink), 0o755), os.Symlink(c.Binary, GeneratorLink)); err != nil {
+		link := c.host.path(GeneratorLink)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(link), 0o755), os.Symlink(c.Binary, link)); err != nil {
 			return exit.WriteFailed(err)
 		}
 	}
-	if _, err := atomicfile.Write(Path, []byte(c.Text), 0o644); err != nil {
+	if _, err := atomicfile.Write(c.host.path(Path), []byte(c.Text), 0o644); err != nil {
 		return exit.WriteFailed(err)
 	}
 	return nil
 }
 
 // remove restores the earlier file, deletes files and empty directories, the last one first, and
-// reloads systemd. It has a connection of its own, because a signal
-// may have ended that of the command.
+// reloads systemd.
 func (c Change) remove(made []string) error {
 	removed := false
 	if c.earlier != "" {
 		var err error
-		if removed, err = atomicfile.Write(Path, []byte(c.earlier), 0o644); err != nil {
+		if removed, err = atomicfile.Write(c.host.path(Path), []byte(c.earlier), 0o644); err != nil {
 			return err
 		}
 	}
@@ -143,12 +143,7 @@ func (c Change) remove(made []string) error {
 	if !removed {
 		return nil
 	}
-	t, err := target.Named(context.Background(), c.unit.Name)
-	if err != nil {
-		return err
-	}
-	defer t.Close()
-	return t.Reload(context.Background())
+	return c.host.ReconnectAndReload()
 }
 
 // Undo returns the command that takes a change back, also after starts of etcd have left their

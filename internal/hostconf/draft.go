@@ -18,10 +18,10 @@ func (c *Config) Files() []string { return c.files.Files }
 
 // DraftText is Draft for the text of the main file at path. The other files and the kernel command
 // line count, as they do for Read.
-func DraftText(path, text string) (c *Config, err error) {
-	c = &Config{}
-	c.kernel, _ = generator.ReadCmdline("") // Read reports its mistakes
-	c.files, err = generator.DraftConfig(path, text)
+func DraftText(root, path, text string) (c *Config, err error) {
+	c = &Config{Root: root}
+	c.kernel, _ = generator.ReadCmdline(root) // Read reports its mistakes
+	c.files, err = generator.DraftConfigBelow(root, path, text)
 	c.Unit, _ = generator.UnitOf(c.files, c.kernel)
 	return c, err
 }

@@ -113,7 +113,7 @@ func (r *run) archiveUnformed(d data) error {
 		}
 	}
 	for _, path := range archives {
-		r.note(ArchiveUnformed, path)
+		r.record(ArchiveUnformed, path)
 	}
 	return nil
 }
@@ -126,14 +126,14 @@ func (r *run) archiveSecret(certs hostcerts.Dir) error {
 	}
 	archive := SecretPath + ".replaced-" + stamp()
 	r.Secret = r.otherSecret
-	r.note(ArchiveSecret, archive)
+	r.record(ArchiveSecret, archive)
 	if r.DryRun {
 		return nil
 	}
 	if err := removeCertificates(certs); err != nil {
 		return exit.WriteFailed(err)
 	}
-	if err := os.Rename(SecretPath, archive); err != nil {
+	if err := os.Rename(r.path(SecretPath), r.path(archive)); err != nil {
 		return exit.WriteFailed(err)
 	}
 	return nil

@@ -56,7 +56,8 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *target.Targe
 	d.outdated = d.unformed && (differs || r.NoStart)
 	serves := state.Active == "active" // even if the flags name another data dir
 	d.member = (d.member || serves) && !d.outdated
-	if d.member && r.New && differs && r.listChanged() {
+	asksForOtherCluster := r.New && differs && r.listChanged()
+	if d.member && asksForOtherCluster {
 		r.warnf("this host is a member of cluster %s already, and stays in it despite --new and the new list. If that cluster was founded by mistake, give up its data, and then run setup again: %s", d.disk.ClusterID, r.giveUp(s.Policy))
 	}
 	return d, r.checkReplaceable(d, s.Policy)
@@ -64,7 +65,7 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *target.Targe
 
 // listChanged reports whether the founders differ from those in the file of the earlier run.
 func (r *run) listChanged() bool {
-	earlier, _ := hostconf.DraftText(configure.Path, r.file.Earlier)
+	earlier, _ := hostconf.DraftText(r.root, configure.Path, r.file.Earlier)
 	return foundersIn(earlier.Variables()) != r.founders
 }
 
@@ -120,7 +121,7 @@ func (r *run) archive(ctx context.Context, d data) error {
 		return nil
 	}
 	if r.DryRun {
-		r.note(Archive, d.dir)
+		r.record(Archive, d.dir)
 		return nil
 	}
 	if err := r.systemd.StopAndWait(ctx, r.unit); err != nil {
@@ -131,20 +132,28 @@ func (r *run) archive(ctx context.Context, d data) error {
 		return exit.Refused(fmt.Errorf("%w; %s is stopped, and systemctl start %[2]s starts it again", err, format.ShellWord(r.unit)))
 	}
 	for _, path := range archives {
-		r.note(Archive, path)
+		r.record(Archive, path)
 	}
 	return nil
 }
 
 // markNew keeps --new for the starts until this host has data. A run without it takes it back.
 func (r *run) markNew(d data) (err error) {
-	mark := hoststate.NewMarkOf("", r.unit)
-	switch wanted := r.New && !d.member; {
-	case r.New && d.member && d.unformed: // it still waits for the other founders
-	case wanted && !mark.Allows(r.founders) && r.note(AllowFounding, string(mark)):
-		err = mark.Set(r.founders)
-	case !wanted && mark.Exists() && r.note(ForbidFounding, string(mark)):
-		err = mark.Remove()
+	mark := hoststate.NewMarkOf(r.root, r.unit)
+	wanted := r.New && !d.member
+	awaitsFounders := r.New && d.member && d.unformed
+	switch {
+	case awaitsFounders:
+	case wanted && !mark.Allows(r.founders):
+		r.record(AllowFounding, string(mark))
+		if !r.DryRun {
+			err = mark.Set(r.founders)
+		}
+	case !wanted && mark.Exists():
+		r.record(ForbidFounding, string(mark))
+		if !r.DryRun {
+			err = mark.Remove()
+		}
 	}
 	if err != nil {
 		return exit.WriteFailed(err)

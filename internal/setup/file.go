@@ -27,7 +27,7 @@ var sourceFlags = []string{"hosts", "discovery", "discovery-token", "endpoints",
 
 // compose makes the file from the flags, and from the file of an earlier run.
 func (r *run) compose() (err error) {
-	earlier, err := earlierText()
+	earlier, err := r.earlierText()
 	if err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func (r *run) compose() (err error) {
 		delete(r.Flags, "initial-cluster-state")
 	}
 	r.Flags["secret-file"] = SecretPath
-	r.file = configure.File{By: command, Earlier: earlier, Variables: r.Flags.Variables(), Drop: outdated(r.Flags, earlier)}
+	r.file = configure.File{By: command, Earlier: earlier, Variables: r.Flags.Variables(), Drop: r.outdated(earlier)}
 	draft, err := r.draft(nil)
 	if err != nil {
 		return err
@@ -49,21 +49,23 @@ func (r *run) compose() (err error) {
 }
 
 // earlierText returns the file of an earlier run, "" if there is none. Another main file is an error.
-func earlierText() (string, error) {
-	conf, _ := hostconf.Read("") // the draft has the same mistakes, unless the flags mend them
+func (r *run) earlierText() (string, error) {
+	conf, _ := hostconf.Read(r.root) // the draft has the same mistakes, unless the flags mend them
 	if conf == nil || len(conf.Files()) == 0 || filepath.Base(filepath.Dir(conf.Files()[0])) == generator.ConfigName+".d" {
 		return "", nil
 	}
 	file := conf.Files()[0]
-	if text, _ := boundedfile.Read(file); file == configure.Path && configure.WrittenBy(command, string(text), environ.OfFlag("secret-file")+"="+SecretPath) {
+	text, _ := boundedfile.Read(r.path(file))
+	if file == configure.Path && configure.WrittenBy(command, string(text), environ.OfFlag("secret-file")+"="+SecretPath) {
 		return string(text), nil
 	}
 	return "", exit.Refused(fmt.Errorf(`this host has a configuration already (%s), which setup does not overwrite: for a cluster that runs, see "Move a running cluster onto a secret" in the manual; otherwise move the file away`, file))
 }
 
 // outdated returns the variables of an earlier file that the flags replace without setting them.
-func outdated(given configure.Flags, earlier string) (names []string) {
-	conf, _ := hostconf.DraftText(configure.Path, earlier)
+func (r *run) outdated(earlier string) (names []string) {
+	given := r.Flags
+	conf, _ := hostconf.DraftText(r.root, configure.Path, earlier)
 	had := func(flag string) string { return conf.Variables().Get(environ.OfFlag(flag)) }
 	drop := slices.DeleteFunc(given.Names(), func(flag string) bool { return given[flag] != "" })
 	if slices.ContainsFunc(sourceFlags, func(flag string) bool { return given[flag] != "" && given[flag] != had(flag) }) {
@@ -89,7 +91,7 @@ func (r *run) draft(given *secret.Source) (*hostconf.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	conf, err := hostconf.DraftText(configure.Path, text)
+	conf, err := hostconf.DraftText(r.root, configure.Path, text)
 	if err != nil {
 		return nil, exit.Refused(err)
 	}

@@ -20,7 +20,7 @@ const SecretPath = "/etc/elastic-etcd/secret"
 // checkSecret compares the given secret with the installed one. During a rotation that file has two,
 // and either of them is the same cluster's. Whether another one may replace it depends on the data.
 func (r *run) checkSecret() error {
-	installed, err := secret.ReadFile(SecretPath)
+	installed, err := secret.ReadFile(r.path(SecretPath))
 	switch missing := errors.Is(err, fs.ErrNotExist); {
 	case missing && r.Secret == nil:
 		return exit.Usagef("setup needs the secret of the cluster: give --secret-file=FILE; for a new cluster, elastic-etcd secret new prints one")
@@ -48,7 +48,7 @@ func (r *run) secretToBe() (*secret.Source, error) {
 	if r.Secret != nil {
 		return &secret.Source{Name: "--secret-file", CAs: r.Secret}, nil
 	}
-	cas, err := secret.ReadFile(SecretPath)
+	cas, err := secret.ReadFile(r.path(SecretPath))
 	if err != nil {
 		return nil, exit.Refused(err)
 	}
@@ -66,14 +66,19 @@ func textOf(cas secret.CAs) []byte {
 // installSecret makes SecretPath a file of root alone. takeBack removes a file that it has made.
 func (r *run) installSecret() (takeBack func(), err error) {
 	takeBack = func() {}
-	if r.Secret == nil && rootsAlone(SecretPath) || !r.note(InstallSecret, SecretPath) {
+	path := r.path(SecretPath)
+	if r.Secret == nil && isPrivate(path) {
+		return takeBack, nil
+	}
+	r.record(InstallSecret, SecretPath)
+	if r.DryRun {
 		return takeBack, nil
 	}
 	if r.Secret == nil { // user data has put it there
-		err = errors.Join(os.Chown(SecretPath, 0, 0), os.Chmod(SecretPath, 0o600))
+		err = errors.Join(os.Chown(path, 0, 0), os.Chmod(path, 0o600))
 	} else {
-		takeBack = func() { os.Remove(SecretPath) }
-		_, err = atomicfile.Write(SecretPath, textOf(r.Secret), 0o600)
+		takeBack = func() { os.Remove(path) }
+		_, err = atomicfile.Write(path, textOf(r.Secret), 0o600)
 	}
 	if err != nil {
 		return takeBack, exit.WriteFailed(err)
@@ -81,7 +86,8 @@ func (r *run) installSecret() (takeBack func(), err error) {
 	return takeBack, nil
 }
 
-func rootsAlone(path string) bool {
+// isPrivate reports whether only the user of this process, which is root, can use a file.
+func isPrivate(path string) bool {
 	info, err := os.Stat(path)
-	return err == nil && info.Mode().Perm()&0o077 == 0 && info.Sys().(*syscall.Stat_t).Uid == 0
+	return err == nil && info.Mode().Perm()&0o077 == 0 && int(info.Sys().(*syscall.Stat_t).Uid) == os.Geteuid()
 }

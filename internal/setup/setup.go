@@ -46,7 +46,8 @@ type Checker interface {
 type run struct {
 	Request
 	check    Checker
-	systemd  *generator.Manager
+	systemd  systemd
+	root     string // the directory that contains /etc and /var; empty for /
 	unit     string
 	file     configure.File
 	founders string // the list that --new is about
@@ -65,29 +66,33 @@ func Run(ctx context.Context, req Request, check Checker) (Report, error) {
 		return Report{}, exit.Unexpected(err)
 	}
 	defer m.Close()
-	r := &run{Request: req, check: check, systemd: m}
+	r := &run{Request: req, check: check, systemd: manager{m}}
+	return r.setUp(ctx)
+}
+
+func (r *run) setUp(ctx context.Context) (Report, error) {
 	if err := r.compose(); err != nil {
 		return Report{}, err
 	}
 	r.report.Unit, r.report.File, r.report.DryRun = r.unit, configure.Path, r.DryRun
-	err = r.unmasked(ctx, r.steps)
+	err := r.unmasked(ctx, r.steps)
 	return r.report, err
 }
 
 func (r *run) steps(ctx context.Context) error {
-	t, err := target.Named(ctx, r.unit)
+	host, err := r.systemd.Host(ctx, r.unit)
 	if err != nil {
 		return err
 	}
-	defer t.Close()
-	data, err := r.rehearse(ctx, t)
+	defer host.Target.Close()
+	data, err := r.rehearse(ctx, host.Target)
 	if err != nil {
 		return err
 	}
 	if err := r.correct(ctx, data); err != nil {
 		return err
 	}
-	if err := r.configure(ctx, t, data); err != nil {
+	if err := r.configure(ctx, host, data); err != nil {
 		return err
 	}
 	if err := r.markNew(data); err != nil {
@@ -128,8 +133,8 @@ func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error
 
 // configure installs the secret and the file, and archives the cluster of a package. The file comes
 // before the archive: after a crash in between, it keeps etcd from starting that cluster again.
-func (r *run) configure(ctx context.Context, t *target.Target, data data) error {
-	change, err := configure.Prepare(t, r.file)
+func (r *run) configure(ctx context.Context, host configure.Host, data data) error {
+	change, err := host.Prepare(r.file)
 	if err != nil {
 		return err
 	}
@@ -138,12 +143,17 @@ func (r *run) configure(ctx context.Context, t *target.Target, data data) error 
 	if err != nil {
 		return err
 	}
-	if change.Text == r.file.Earlier && t.Unit.Wired || !r.note(Write, configure.Path) {
+	upToDate := change.Text == r.file.Earlier && host.Target.Unit.Wired
+	if !upToDate {
+		r.record(Write, configure.Path)
+	}
+	if upToDate || r.DryRun {
 		return r.archive(ctx, data)
 	}
 	err = change.Install(ctx, func(ctx context.Context) error {
 		warnings, err := r.check.Host(ctx)
-		if r.warn(warnings...); err != nil {
+		r.warn(warnings...)
+		if err != nil {
 			return err
 		}
 		return r.archive(ctx, data)
@@ -154,10 +164,9 @@ func (r *run) configure(ctx context.Context, t *target.Target, data data) error 
 	return err
 }
 
-// note adds a change to the report, and reports whether it is to be made.
-func (r *run) note(action Action, what string) bool {
+// record adds a change to the report. The caller makes it, unless this is a dry run.
+func (r *run) record(action Action, what string) {
 	r.report.Changes = append(r.report.Changes, Change{action, what})
-	return !r.DryRun
 }
 
 func (r *run) warn(warnings ...string) {

@@ -8,7 +8,6 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
-	"github.com/sttts/elastic-etcd/internal/target"
 )
 
 // timer renews the certificates.
@@ -23,7 +22,9 @@ func (r *run) unmasked(ctx context.Context, steps func(context.Context) error) e
 		return exit.Unexpected(err)
 	case !state.Masked():
 		return r.ifInstalled(ctx, steps)
-	case !r.note(Unmask, r.unit):
+	}
+	r.record(Unmask, r.unit)
+	if r.DryRun {
 		r.report.Text, err = r.file.Text()
 		r.warnf("systemd tells nothing of a masked unit, so neither the data nor the configuration was checked, and more would change")
 		return err
@@ -44,11 +45,7 @@ func (r *run) setMasked(ctx context.Context, masked, runtime bool) error {
 	if err := r.systemd.SetMasked(ctx, r.unit, masked, runtime); err != nil {
 		return exit.Unexpected(err)
 	}
-	return r.reload(ctx)
-}
-
-func (r *run) reload(ctx context.Context) error {
-	return (&target.Target{Manager: r.systemd}).Reload(ctx)
+	return r.systemd.Reload(ctx)
 }
 
 func (r *run) ifInstalled(ctx context.Context, steps func(context.Context) error) error {
@@ -76,8 +73,8 @@ func (r *run) start(ctx context.Context, d data) error {
 	}
 	if maintain.Load != "loaded" {
 		r.warnf("%s is %s, so only a start of etcd renews the certificates: install the package of elastic-etcd, or run elastic-etcd maintain every day", timer, maintain.Load)
-	} else if maintain.Active != "active" && r.note(Start, timer) {
-		err = r.systemd.Restart(ctx, timer)
+	} else if maintain.Active != "active" {
+		err = r.restart(ctx, timer)
 	}
 	switch {
 	case d.member && etcd.Active == "active":
@@ -88,8 +85,8 @@ func (r *run) start(ctx context.Context, d data) error {
 		r.report.Stopped = !d.member
 		err = errors.Join(err, r.stop(ctx, etcd))
 	case etcd.Active == "activating" && !changed:
-	case r.note(Start, r.unit):
-		err = errors.Join(err, r.systemd.Restart(ctx, r.unit))
+	default:
+		err = errors.Join(err, r.restart(ctx, r.unit))
 	}
 	if err != nil {
 		return exit.Unexpected(err)
@@ -97,12 +94,20 @@ func (r *run) start(ctx context.Context, d data) error {
 	return nil
 }
 
+func (r *run) restart(ctx context.Context, unit string) error {
+	r.record(Start, unit)
+	if r.DryRun {
+		return nil
+	}
+	return r.systemd.Restart(ctx, unit)
+}
+
 // stop ends a start of etcd that is under way.
 func (r *run) stop(ctx context.Context, etcd generator.State) error {
 	if etcd.Active != "activating" && !etcd.Queued {
 		return nil
 	}
-	r.note(Stop, r.unit)
+	r.record(Stop, r.unit)
 	if r.DryRun {
 		return nil
 	}
@@ -113,15 +118,16 @@ func (r *run) enable(ctx context.Context, etcd, maintain generator.State) error 
 	var units []string
 	for i, state := range []generator.State{etcd, maintain} {
 		unit := []string{r.unit, timer}[i]
-		if (state.File == "disabled" || state.File == "enabled-runtime") && r.note(Enable, unit) {
+		if state.File == "disabled" || state.File == "enabled-runtime" {
+			r.record(Enable, unit)
 			units = append(units, unit)
 		}
 	}
-	if len(units) == 0 {
+	if len(units) == 0 || r.DryRun {
 		return nil
 	}
 	if err := r.systemd.Enable(ctx, units...); err != nil {
 		return exit.Unexpected(err)
 	}
-	return r.reload(ctx)
+	return r.systemd.Reload(ctx)
 }

@@ -102,7 +102,8 @@ func (w *Watch) awaitPromotion(ctx context.Context, m *generator.Manager) {
 	unit := generator.BesideName("elastic-etcd-promote", w.Unit)
 	for start := time.Now(); time.Since(start) < promotion; pause.For(ctx, poll) {
 		state, err := m.State(ctx, unit)
-		if err != nil || state.Active != "active" && state.Active != "activating" && !state.Queued {
+		underWay := state.Active == "active" || state.Active == "activating" || state.Queued
+		if err != nil || !underWay {
 			return
 		}
 		if time.Since(start) > time.Second {
@@ -154,7 +155,8 @@ func (w *Watch) say(topic, line string) {
 		fmt.Fprintln(w.Out)
 	}
 	w.topic, w.line, w.at = topic, line, time.Now()
-	if fmt.Fprint(w.Out, line); line != "" && (!w.Terminal || len(line) > terminalWidth) {
+	fmt.Fprint(w.Out, line)
+	if line != "" && (!w.Terminal || len(line) > terminalWidth) {
 		fmt.Fprintln(w.Out)
 	}
 }
