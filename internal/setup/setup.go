@@ -160,6 +160,7 @@ func (r *run) configure(ctx context.Context, host configure.Host, data data) err
 	})
 	if err != nil {
 		takeBack()
+		r.report.Changes = slices.DeleteFunc(r.report.Changes, func(c Change) bool { return c.Action == Write }) // Install has taken it back
 	}
 	return err
 }

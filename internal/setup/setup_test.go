@@ -105,6 +105,7 @@ func TestRefusals(t *testing.T) {
 		"a second secret":             {func(h *testHost, r *Request) { member(h); r.Secret = append(newSecret(h.T), h.secret...) }, joiner.ExitNeedsHuman, "to begin a rotation"},
 		"the draft fails its check":   {func(h *testHost, _ *Request) { h.runsOn(packageData, "active"); h.draftErr = mistake }, joiner.ExitNeedsHuman, "a mistake"},
 		"the host fails its check":    {func(h *testHost, _ *Request) { h.runsOn(packageData, "active"); h.hostErr = mistake }, joiner.ExitNeedsHuman, "this host is as it was"},
+		"a masked host fails it":      {func(h *testHost, _ *Request) { h.mask("masked"); h.hostErr = mistake }, joiner.ExitNeedsHuman, "this host is as it was"},
 		"an update fails its check": {func(h *testHost, r *Request) {
 			member(h)
 			r.Flags["dead-after"], h.hostErr = "3s", mistake
