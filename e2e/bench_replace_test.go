@@ -52,7 +52,7 @@ func benchReplace(b *testing.B, d death, delay time.Duration) {
 	if delay > 0 {
 		what += ", over a link with a round trip of " + short(2*delay)
 	}
-	row(b, what, fmt.Sprintf("%s beyond `-dead-after`, %s more until the new one is a voter", short(median(decisions)), short(median(voters))), "")
+	row(b, what, fmt.Sprintf("%s beyond `--dead-after`, %s more until the new one is a voter", short(median(decisions)), short(median(voters))), "")
 	b.ReportMetric(0, "ns/op")
 }
 

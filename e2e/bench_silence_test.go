@@ -36,7 +36,7 @@ func BenchmarkSilence(b *testing.B) {
 		timer()
 	}
 	const dead = " a member that has been dead for three windows, with the timer on"
-	beside := func(d time.Duration) string { return fmt.Sprintf("%.2f × `-dead-after`", float64(d)/float64(window)) }
+	beside := func(d time.Duration) string { return fmt.Sprintf("%.2f × `--dead-after`", float64(d)/float64(window)) }
 	join, evict := timed(replaced.join), timed(evicted.evict)
 	row(b, "a fresh host is a voter in place of"+dead, short(join), beside(join))
 	row(b, "`evict`"+dead, short(evict), beside(evict))

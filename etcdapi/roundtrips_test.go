@@ -67,7 +67,7 @@ func TestRoundTripsOfReplace(t *testing.T) {
 			t.Fatal(err)
 		}
 		intent := farIntent
-		holdTrips(t, "replace a dead member, beyond `-dead-after`",
+		holdTrips(t, "replace a dead member, beyond `--dead-after`",
 			part{"the look at the end of the window", 4, look},
 			part{"claim the intent", 4, func() error { return a.Claim(t.Context(), farID, &intent) }},
 			part{"remove the dead member", 4, func() error { return a.Remove(t.Context(), farID, seen.Members[2], underFar(&intent, 1, 2, 3)) }},
