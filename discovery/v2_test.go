@@ -206,8 +206,9 @@ func TestLookInTime(t *testing.T) {
 	t.Parallel()
 	for name, start := range map[string]string{"silent": "", "half an answer": `{"action":`} {
 		t.Run(name, func(t *testing.T) {
-			ended := make(chan struct{})
+			begun, ended := make(chan struct{}), make(chan struct{})
 			url := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				close(begun)
 				defer close(ended)
 				if start != "" {
 					fmt.Fprint(w, start)
@@ -220,7 +221,11 @@ func TestLookInTime(t *testing.T) {
 			if d := newV2(t, url+"/t").Look(ctx); !strings.HasSuffix(d.Error, "no complete answer in time") {
 				t.Errorf("got %+v", d)
 			}
-			<-ended // the request ends with the call
+			select {
+			case <-begun:
+				<-ended // the request ends with the call
+			default: // on a busy machine, the time was up before it was sent
+			}
 		})
 	}
 }
