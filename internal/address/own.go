@@ -108,7 +108,8 @@ func (m Machine) selected(selector string) (found []netip.Addr, err error) {
 	for _, l := range m.Locals {
 		a := l.Prefix.Addr()
 		inSubnet := subnet.Contains(a) && a.IsLoopback() == subnet.Addr().IsLoopback()
-		if fits := selector == "" || a == ip.Unmap() || inSubnet || l.Interface == selector; fits && m.Has(a) {
+		fits := selector == "" || a == ip.Unmap() || inSubnet || l.Interface == selector
+		if fits && m.Has(a) {
 			found = append(found, a)
 		}
 	}
