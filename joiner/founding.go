@@ -302,7 +302,7 @@ func (f founding) differs(v View) *Plan {
 	if !f.list.servedBy(v) {
 		text := fmt.Sprintf("%s serves cluster %s, not cluster %s of the %d founders", v.From, v.ClusterID, f.list.clusterID(), f.list.size)
 		if _, unformed := f.o.unformed(v.ClusterID); unformed && f.list.listed {
-			return wait(FoundersDiffer, fmt.Sprintf("%s: it was started with another list or token, and waits for the founders %q", text, peerURLsOf(v.Members)),
+			return wait(FoundersDiffer, fmt.Sprintf("%s: it was started with another list of founders, and waits for %q", text, peerURLsOf(v.Members)),
 				"give all founders the same list: on the host that has the wrong one, run elastic-etcd setup again, or correct its settings and move its data away")
 		}
 		return wait(FoundersDiffer, text, "check whether another cluster uses the address of a founder")

@@ -122,7 +122,7 @@ func (j joining) reachable() *Plan { return reachable(j.p, j.others()) }
 func reachable(p Policy, others []string) *Plan {
 	if own, bad := find(p.PeerURLs, undialableURL); bad {
 		return refuse(AdvertiseLoopback, fmt.Sprintf("this host would advertise %s: other hosts cannot reach this address", own),
-			advise("pass the address at which the other members reach this host: %s=http://ADDRESS:2380 (a link-local address needs its zone, http://[fe80::1%%25eth0]:2380)", flagPeerURLs))
+			p.addressHint("members", " (a link-local address needs its zone, http://[fe80::1%25eth0]:2380)"))
 	}
 	own, bad := find(p.PeerURLs, local)
 	if !bad {
@@ -133,7 +133,16 @@ func reachable(p Policy, others []string) *Plan {
 		return nil
 	}
 	return refuse(AdvertiseLoopback, fmt.Sprintf("this host would advertise %s, which only this host can reach, but %s is on another host", own, far),
-		advise("pass the address at which the other members reach this host: %s=http://ADDRESS:2380", flagPeerURLs))
+		p.addressHint("members", ""))
+}
+
+// addressHint says how to give this host an address that the others can reach. The remark is
+// for a host that names its peer URL itself.
+func (p Policy) addressHint(others, remark string) advice {
+	if p.HasSecret {
+		return advise("run elastic-etcd setup again with the address at which the other %s reach this host, in --hosts or as --address; without setup, pass %s=https://ADDRESS:2380", others, flagPeerURLs)
+	}
+	return advise("pass the address at which the other %s reach this host: %s=http://ADDRESS:2380%s", others, flagPeerURLs, remark)
 }
 
 // sameScheme refuses http if all members use https, and the reverse. A cluster with
@@ -151,10 +160,23 @@ func sameScheme(p Policy, others []string, schemes ...string) *Plan {
 		}
 		if _, mixed := find(others, func(u *url.URL) bool { return u.Scheme != scheme }); !mixed {
 			return refuse(AdvertiseScheme, fmt.Sprintf("this host would advertise %s, but every other member uses %s", own, scheme),
-				advise("pass %s with %s, and configure the listen URL and certificates of etcd accordingly", flagPeerURLs, scheme))
+				p.schemeHint(scheme))
 		}
 	}
 	return nil
+}
+
+// schemeHint says how this host comes to the scheme of the members. With a secret, it advertises
+// http only if a setting names such a peer URL.
+func (p Policy) schemeHint(scheme string) advice {
+	byHand := advise("pass %s with %s, and configure the listen URL and certificates of etcd accordingly", flagPeerURLs, scheme)
+	switch {
+	case !p.HasSecret:
+		return byHand
+	case scheme == "http":
+		return advise("a host from elastic-etcd setup uses https: adopt the members and move them onto the secret (docs/adopt.md), then start etcd here again; without setup, leave out the secret, %s", byHand)
+	}
+	return advise("remove the peer URL with http from the settings of this host, and run elastic-etcd setup again; without setup, %s", byHand)
 }
 
 // registrable returns a refusal if this host must not register as a founder. A
@@ -428,15 +450,15 @@ func (f founding) given() *Plan {
 	}
 	text := fmt.Sprintf("this host would be one of %d founders", f.list.size)
 	if f.p.Defaulted && !f.list.listed {
-		return noAddress(text + ", but no peer URL is configured: it would advertise etcd's default " + f.p.PeerURLs[0])
+		return noAddress(f.p, text+", but no peer URL is configured: it would advertise etcd's default "+f.p.PeerURLs[0])
 	}
 	if own, bad := find(f.p.PeerURLs, func(u *url.URL) bool { return unspecified(u) || undialableURL(u) }); bad {
-		return noAddress(fmt.Sprintf("%s, but it would advertise %s: other hosts cannot reach this address", text, own))
+		return noAddress(f.p, fmt.Sprintf("%s, but it would advertise %s: other hosts cannot reach this address", text, own))
 	}
 	return nil
 }
 
-func noAddress(text string) *Plan {
+func noAddress(p Policy, text string) *Plan {
 	return refuse(AdvertiseLoopback, text,
-		advise("pass the address at which the other founders reach this host: %s=http://ADDRESS:2380 (for a cluster on one machine: http://localhost:PORT)", flagPeerURLs))
+		p.addressHint("founders", " (for a cluster on one machine: http://localhost:PORT)"))
 }

@@ -197,12 +197,12 @@ func (j promoting) replace() *Plan {
 	}
 	if !j.p.removes() && m.ID != j.replaces() {
 		return j.noPlace(fmt.Sprintf("strategy %q never removes a member", j.p.Strategy),
-			advise("%s%s", j.p.growHint(), j.takeOutHint(m)))
+			advise("%s%s", j.growHint(), j.takeOutHint(m)))
 	}
 	switch verdictOn(j.p, j.c, m) {
 	case alive, starting:
 		return j.noPlace(fmt.Sprintf("member %s, which this host would replace, is alive", describe(m)),
-			advise("%s; or remove the learner: elastic-etcd leave", j.p.growHint()))
+			advise("%s; or remove the learner: elastic-etcd leave", j.growHint()))
 	case undecided:
 		return watch(fmt.Sprintf("watching whether member %s, which this host replaces, is still dead: %s", describe(m), evidence(j.c, m)))
 	case unknowable:

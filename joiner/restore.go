@@ -164,7 +164,7 @@ func (o Observation) mayRestore(p Policy) *Plan {
 			fmt.Sprintf("install etcd %s, or restore a snapshot of etcd %s", of, own))
 	}
 	if p.Defaulted {
-		return noAddress("no peer URL is configured: other hosts could not join the restored member at etcd's default " + p.PeerURLs[0])
+		return noAddress(p, "no peer URL is configured: other hosts could not join the restored member at etcd's default "+p.PeerURLs[0])
 	}
 	return first(o.writable, o.roomy, func() *Plan { return reachable(p, nil) }, o.certified, o.resolved)
 }

@@ -14,10 +14,15 @@ func (o Observation) hostsHint() (Hint, bool) {
 	return o.Hints[i], true
 }
 
+// hasHosts reports whether --hosts is given, whether or not it founds.
+func (o Observation) hasHosts() bool {
+	_, isHint := o.hostsHint()
+	return isHint || o.Discovery.Source == SourceHosts
+}
+
 // orStaleHosts extends the hint of a host without data that finds no member.
 func (o Observation) orStaleHosts(hint string) string {
-	_, isHint := o.hostsHint()
-	if hasHosts := isHint || o.Discovery.Source == SourceHosts; !hasHosts || o.Disk.State == DiskData {
+	if !o.hasHosts() || o.Disk.State == DiskData {
 		return hint
 	}
 	return hint + "; if the hosts in --hosts have been replaced, that list is out of date: elastic-etcd status on a member prints the line for a new host"

@@ -115,7 +115,7 @@ func (j joining) isFull(why string) *Plan {
 		return wait(NoEvidence, fmt.Sprintf("cluster %s has %s, %s, and only the leader knows the state of member %s: %s", j.c.ID, j.c.size(), j.allowed(), describe(m), j.c.ProgressUnknown), leaderHint)
 	}
 	text := fmt.Sprintf("cluster %s is full: it has %s, %s, and %s", j.c.ID, j.c.size(), j.allowed(), why)
-	hint := j.p.growHint()
+	hint := j.growHint()
 	if j.p.Standby {
 		return wait(ClusterFull, text, hint)
 	}
@@ -141,12 +141,17 @@ func (j joining) allowed() string {
 // sized reports whether the administrator set a size.
 func (p Policy) sized() bool { return p.Size > 0 && !p.Settled }
 
-// growHint returns the hint for a full cluster.
-func (p Policy) growHint() advice {
-	if p.sized() {
-		return advise("to grow the cluster, pass a larger %s than %d", flagClusterSize, p.Size)
+// growHint returns the hint for a full cluster. The length of --hosts is the size, unless the
+// administrator has set one.
+func (j joining) growHint() advice {
+	if !j.p.sized() {
+		return advise("to grow the cluster, pass %s", flagClusterSize)
 	}
-	return advise("to grow the cluster, pass %s", flagClusterSize)
+	larger := advise("pass a larger %s than %d", flagClusterSize, j.p.Size)
+	if j.p.HasSecret && j.o.hasHosts() {
+		return advise("to grow the cluster, run elastic-etcd setup --hosts LIST with more than %d hosts, here and on the members; if you have set a size of your own, %s", j.p.Size, larger)
+	}
+	return advise("to grow the cluster, %s", larger)
 }
 
 // unseen returns a member whose state only the leader knows, while its progress is
