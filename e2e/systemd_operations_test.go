@@ -190,7 +190,7 @@ func (o *operated) save() {
 func (o *operated) tryRestore() {
 	m := o.hosts[2]
 	m.Shell("systemctl stop etcd && cp /var/lib/etcd/default/member/snap/db /root")
-	o.wantIn(o.follow(m, "docs/disaster.md", "add the hash"), "is complete")
+	o.wantIn(o.follow(m, "docs/systemd.md", "add the hash"), "is complete")
 	trial := page.After(o, "docs/backup.md", "Try a restore from time to time").Commands
 	m.Shell(regexp.MustCompile(`etcd-\S+\.db`).ReplaceAllString(trial[0], "/root/backup.db"))
 	m.Shell("systemd-run --unit=trial --service-type=notify " + trial[1])

@@ -239,7 +239,7 @@ func (p Plan) steps(file string) []string {
 		"On every host but " + p.Chosen.at() + ", keep etcd off: the old members can form the old cluster again." + p.stops(),
 		fmt.Sprintf("Copy the plan to %s, if it is not there yet:\n  scp %s %s:", p.Chosen.at(), shellWord(file), cmp.Or(plainOr(p.Chosen.Host), "HOST")),
 		fmt.Sprintf("On %s, run:\n  elastic-etcd recover apply %s --confirm %s", p.Chosen.at(), name, p.ID),
-		fmt.Sprintf("On each other host without --hosts or a token, set ELASTIC_ETCD_CLUSTER_SIZE=%d in its configuration.", len(p.Chosen.last())),
+		fmt.Sprintf("On each other host without --hosts or --discovery, set ELASTIC_ETCD_CLUSTER_SIZE=%d in its configuration.", len(p.Chosen.last())),
 	}
 	for _, s := range p.Survivors {
 		if s.Member != p.Chosen.Member {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 )
 
 // outcome is one step in the expected output of a case.
@@ -42,15 +43,39 @@ func readOutcomes() (map[string][]outcome, error) {
 	return seen, nil
 }
 
-// sample returns the outcome that illustrates a reason: the first that has a text. If the
-// reason can end a run, it is one that does.
+// sample returns the outcome that illustrates a reason: the first of those that are most like
+// a host from setup. If the reason can end a run, it is one that does.
 func (r *reason) sample(outcomes []outcome) (outcome, bool) {
+	var fitting []outcome
 	for _, o := range outcomes {
 		if o.text != "" && (o.exit != "") == (len(r.exits) > 0) {
-			return o, true
+			o.text = withTLS(o.text)
+			fitting = append(fitting, o)
 		}
 	}
-	return outcome{}, false
+	if len(fitting) == 0 {
+		return outcome{}, false
+	}
+	distance := func(o outcome) int { return len(notFromSetup.FindAllString(o.text, -1)) }
+	return slices.MinFunc(fitting, func(a, b outcome) int { return distance(a) - distance(b) }), true
+}
+
+var (
+	// notFromSetup matches the words that a host from setup does not log.
+	notFromSetup = regexp.MustCompile(`token|disco|http://|--initial-cluster|SRV|ELASTIC_ETCD_(DISCOVERY|ENDPOINTS|INITIAL)`)
+	// plainAddress matches the start of a URL with http and an IP address.
+	plainAddress = regexp.MustCompile(`http(://[\d\[])`)
+	// aboutScheme matches a text that names a scheme outside a URL.
+	aboutScheme = regexp.MustCompile(`\bhttps?([^:s]|$)`)
+)
+
+// withTLS gives the addresses in a text the scheme of the README's cluster. Most cases use http,
+// which makes no difference to a text unless that is about schemes.
+func withTLS(text string) string {
+	if aboutScheme.MatchString(text) {
+		return text
+	}
+	return plainAddress.ReplaceAllString(text, "https$1")
 }
 
 // logLine returns the outcome as the log shows it, without the time.

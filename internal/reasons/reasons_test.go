@@ -57,6 +57,26 @@ func exitsOf(outcomes []outcome) (exits []string) {
 	return sortedSet(exits)
 }
 
+func TestSample(t *testing.T) {
+	for _, c := range []struct {
+		texts []string
+		want  string
+	}{
+		{[]string{"the size of its token", "the first", "the second"}, "the first"},
+		{[]string{`discovery "http://disco/1"`}, `discovery "http://disco/1"`},
+		{[]string{"http://localhost:2380 and http://10.0.0.1:2380"}, "http://localhost:2380 and https://10.0.0.1:2380"},
+		{[]string{"http://10.0.0.1:2380, but n2 uses https"}, "http://10.0.0.1:2380, but n2 uses https"},
+	} {
+		var outcomes []outcome
+		for _, text := range c.texts {
+			outcomes = append(outcomes, outcome{text: text})
+		}
+		if got, _ := new(reason).sample(outcomes); got.text != c.want {
+			t.Errorf("%q: got %q, want %q", c.texts, got.text, c.want)
+		}
+	}
+}
+
 func TestMistakesInTheCatalogue(t *testing.T) {
 	const start = "Situation: join | Joining\nFamily: Size\nAbout: Too\n  many.\nReason: full | Full\nMeans: No room.\n"
 	for rest, want := range map[string]string{
