@@ -61,7 +61,11 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	cmd.showTypos(conf)
 	err := cmd.tryOnce(ctx, c)
-	for cmd.retry && exit.Retryable(err) && pause.For(ctx, generator.RetryPause) {
+	for cmd.retry && exit.Retryable(err) {
+		pause.For(ctx, generator.RetryPause)
+		if ctx.Err() != nil {
+			break
+		}
 		err = cmd.tryOnce(ctx, c)
 	}
 	// systemd does not start etcd while it stops the unit, whatever the exit code. Any

@@ -32,7 +32,8 @@ func (s hashServer) HashKV(ctx context.Context, _ *pb.HashKVRequest) (*pb.HashKV
 	*s.calls = append(*s.calls, fmt.Sprintf("%s %d", role, s.id))
 	answer := &pb.HashKVResponse{Header: s.header(), Hash: s.hash}
 	s.mu.Unlock()
-	if !pause.For(ctx, s.takes) {
+	pause.For(ctx, s.takes)
+	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	return answer, nil

@@ -65,7 +65,8 @@ func (n *farNet) dial(ctx context.Context, _ joiner.Member, address string) (net
 	n.mu.Lock()
 	listener := n.listeners[address]
 	n.mu.Unlock()
-	if !pause.For(ctx, n.trip) {
+	pause.For(ctx, n.trip)
+	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	if listener == nil {
@@ -141,7 +142,8 @@ func (n *farNet) serve(t *testing.T, address string, pages http.Handler, calls *
 	both.SetHTTP1(true)
 	both.SetUnencryptedHTTP2(true)
 	server := &http.Server{Protocols: &both, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		for n.isFrozen(address) && pause.For(r.Context(), trip/10) { // answers as soon as it thaws
+		for n.isFrozen(address) && r.Context().Err() == nil { // answers as soon as it thaws
+			pause.For(r.Context(), trip/10)
 		}
 		if r.Context().Err() != nil {
 			return

@@ -125,7 +125,11 @@ func (k knocker) port(ctx context.Context, c endpoint) joiner.PeerAnswer {
 		k.From = nil
 		seen, err = k.request(ctx, c, 0)
 	}
-	if err != nil && seen.shaken && !isAlert(err) && pause.For(ctx, hangUpPause) {
+	hungUp := err != nil && seen.shaken && !isAlert(err)
+	if hungUp {
+		pause.For(ctx, hangUpPause)
+	}
+	if hungUp && ctx.Err() == nil {
 		seen, err = k.request(ctx, c, hangUpPause)
 	}
 	switch {

@@ -74,8 +74,13 @@ func (j joining) welcome() *Plan {
 	peers, tolerated := j.o.Peers(j.p), j.o.ToleratesRejections(j.p)
 	for _, a := range j.o.Preflight.Peers {
 		m, runs := memberIn(peers, a.Member)
-		switch text := fmt.Sprintf("this host's etcd could not connect to member %s: %s", describe(m), a); {
-		case !runs || a.Error == "", a.Rejects && tolerated:
+		failed := runs && a.Error != ""
+		excused := a.Rejects && tolerated
+		if !failed || excused {
+			continue
+		}
+		text := fmt.Sprintf("this host's etcd could not connect to member %s: %s", describe(m), a)
+		switch {
 		case !a.Rejects:
 			silent = append(silent, a)
 		case a.Dated:

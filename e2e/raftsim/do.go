@@ -98,7 +98,9 @@ func (h *host) do(plan joiner.Plan) error {
 // again: that is the limit of a list (docs/discovery.md). Here its operator is just in time.
 func (h *host) record(plan joiner.Plan) error {
 	url := h.policy.PeerURLs[0]
-	if r := h.c.registry; r == nil || r.list && h.c.ran[url] && !h.heard && !h.hung {
+	noSignOfMembers := !h.heard && !h.hung
+	wouldFoundAgain := h.c.ran[url] && noSignOfMembers
+	if r := h.c.registry; r == nil || (r.list && wouldFoundAgain) {
 		h.c.registry = nil // -initial-cluster-state=existing
 		return errChanged
 	}

@@ -112,10 +112,15 @@ func retry(ctx context.Context, what string, work func(context.Context) error) e
 		limited, cancel := context.WithTimeout(ctx, attemptTimeout)
 		err := work(limited)
 		cancel()
-		switch {
-		case err == nil || errors.As(err, new(*exit.Error)):
+		if err == nil || errors.As(err, new(*exit.Error)) {
 			return err
-		case attempt < attempts && pause.For(ctx, 250*time.Millisecond):
+		}
+		if attempt < attempts {
+			pause.For(ctx, 250*time.Millisecond)
+		}
+		switch {
+		case attempt < attempts && ctx.Err() == nil:
+			continue
 		case is(err, rpctypes.ErrPermissionDenied, rpctypes.ErrUserEmpty):
 			return exit.Refused(fmt.Errorf("%s: %w: the member does not take the admin's certificate for the user root, which needs etcd's --client-cert-auth", what, err))
 		default:

@@ -70,8 +70,10 @@ func (r *Recovery) Run(unlimited context.Context, confirmed string) error {
 		case step != recovery.Wait && step != recovery.Start:
 			continue
 		}
+		pause.For(ctx, time.Second)
 		switch {
-		case pause.For(ctx, time.Second):
+		case ctx.Err() == nil:
+			continue
 		case noAnswer.error != nil:
 			return exit.NotNow(fmt.Errorf("%w; then run the same command again", noAnswer))
 		default:

@@ -40,7 +40,8 @@ func (s Search) Find(ctx context.Context) (List, error) {
 		if !temporary || time.Now().After(end) {
 			return l, err
 		}
-		if !pause.For(ctx, retryPause) {
+		pause.For(ctx, retryPause)
+		if ctx.Err() != nil {
 			return l, err
 		}
 	}

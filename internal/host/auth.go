@@ -79,7 +79,11 @@ func (h *Host) DialAdmin(ctx context.Context) (*access.Cluster, error) {
 			return nil, exit.Refused(err)
 		}
 		cluster, err := h.AdminOf(o)
-		if exit.Code(err) != joiner.ExitNotNow || !pause.For(limited, RetryPause) {
+		if exit.Code(err) != joiner.ExitNotNow {
+			return cluster, err
+		}
+		pause.For(limited, RetryPause)
+		if limited.Err() != nil {
 			return cluster, err
 		}
 	}

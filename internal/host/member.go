@@ -63,7 +63,8 @@ func (h *Host) awaitRemoval(ctx context.Context, t *target.Target) error {
 		case disk.Removed || !disk.Running:
 			return nil
 		}
-		if !pause.For(limited, 20*time.Millisecond) {
+		pause.For(limited, 20*time.Millisecond)
+		if limited.Err() != nil {
 			return fmt.Errorf("its etcd still runs, and data dir %q does not show the removal", p.DataDir)
 		}
 	}

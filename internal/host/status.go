@@ -37,7 +37,11 @@ func AwaitStatus(ctx context.Context, p joiner.Policy, observe func(context.Cont
 		}
 		s, _ = joiner.StatusOf(p, o)
 		over := round > 1 && time.Now().After(end) // one probe cannot show whether a log advances
-		if s.Clear() || WaitingCannotHelp(p, o, s) || over || !pause.For(ctx, RetryPause) {
+		if s.Clear() || WaitingCannotHelp(p, o, s) || over {
+			return s, o, nil
+		}
+		pause.For(ctx, RetryPause)
+		if ctx.Err() != nil {
 			return s, o, nil
 		}
 	}

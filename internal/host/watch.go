@@ -46,7 +46,11 @@ func Watch(ctx context.Context, p joiner.Policy, observe func(context.Context) (
 		if err := show(KnownStatus(p, o, s), last); err != nil {
 			return exit.Unexpected(fmt.Errorf("write the status: %w", err))
 		}
-		if exit.Code(last) == joiner.ExitNotConfigured || !pause.For(ctx, pauseAfter(s)) {
+		if exit.Code(last) == joiner.ExitNotConfigured {
+			return last
+		}
+		pause.For(ctx, pauseAfter(s))
+		if ctx.Err() != nil {
 			return last
 		}
 	}

@@ -85,7 +85,8 @@ func (r defragmenter) defragmentHeld(ctx context.Context, plan joiner.Plan, alon
 		h.Reporter.Log.Warnf("%v: etcd may still be at work, so the hold stays until the member serves again", err)
 	}
 	for r.api.Serves(ctx, plan.Cluster, *plan.Member) != nil {
-		if !pause.For(ctx, host.RetryPause) {
+		pause.For(ctx, host.RetryPause)
+		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 	}
@@ -97,7 +98,11 @@ func (r defragmenter) defragmentHeld(ctx context.Context, plan joiner.Plan, alon
 func (r defragmenter) watchTurn(ctx context.Context, plan joiner.Plan, alone bool) error {
 	h, hold := r.Host, *plan.Intent
 	lastChores, failing, was := time.Now(), false, joiner.TurnGoesOn
-	for pause.For(ctx, renewEvery) {
+	for {
+		pause.For(ctx, renewEvery)
+		if ctx.Err() != nil {
+			break
+		}
 		o, err := r.observe(ctx)
 		if ctx.Err() != nil {
 			break

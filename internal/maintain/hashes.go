@@ -172,7 +172,11 @@ func (r comparer) renewIntent(ctx context.Context, cluster joiner.ID, intent joi
 	ctx, cancel := context.WithCancel(ctx)
 	var renewer sync.WaitGroup
 	renewer.Go(func() {
-		for pause.For(ctx, joiner.IntentTime/8) {
+		for {
+			pause.For(ctx, joiner.IntentTime/8)
+			if ctx.Err() != nil {
+				break
+			}
 			if err := r.api.Claim(ctx, cluster, &intent); err != nil && ctx.Err() == nil {
 				r.Host.Reporter.Log.Warnf("%v: trying again", err)
 			}
@@ -226,7 +230,8 @@ func (r comparer) steadyCopies(ctx context.Context, s joiner.Status) (etcdapi.Co
 		default:
 			differed = true
 		}
-		if !pause.For(ctx, 2*time.Second) {
+		pause.For(ctx, 2*time.Second)
+		if ctx.Err() != nil {
 			return etcdapi.Copies{}, ctx.Err()
 		}
 	}

@@ -216,7 +216,8 @@ func (r rescuer) awaitServing(ctx context.Context, cluster joiner.ID, m joiner.M
 		if err == nil {
 			break
 		}
-		if !pause.For(limited, host.RetryPause) {
+		pause.For(limited, host.RetryPause)
+		if limited.Err() != nil {
 			return joiner.Status{}, fmt.Errorf("%s does not serve after its defragmentation: %w", nameOf(m), err)
 		}
 	}

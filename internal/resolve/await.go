@@ -42,7 +42,9 @@ func (f facts) awaitAddress(ctx context.Context) (_ facts, err error) {
 			return f, nil
 		case time.Now().After(end):
 			return f, exit.NotNow(fmt.Errorf("etcd cannot start yet, because the address %s of its member is missing: bring it up, and systemd tries again by itself; the host has %s, and --address moves the member to one of them", p.former, f.machine.Describe(f.machine.Addrs())))
-		case !pause.For(ctx, addressPause):
+		}
+		pause.For(ctx, addressPause)
+		if ctx.Err() != nil {
 			return f, exit.NotNow(fmt.Errorf("interrupted while waiting for the address %s", p.former))
 		}
 		if f, err = f.withNetwork(ctx); err != nil {

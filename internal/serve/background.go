@@ -22,7 +22,11 @@ func startWatchdog(store server.Store) (stop func()) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
-		for pause.For(ctx, every/2) {
+		for {
+			pause.For(ctx, every/2)
+			if ctx.Err() != nil {
+				break
+			}
 			_, _ = store.Load(ctx, "")
 			logging.Notify(daemon.SdNotifyWatchdog)
 		}

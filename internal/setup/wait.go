@@ -90,7 +90,8 @@ func (w *Watch) survey(ctx context.Context, s generator.State) {
 		answer := make(chan string, 1)
 		w.asking = answer
 		go func() {
-			if pause.For(ctx, surveyPause) {
+			pause.For(ctx, surveyPause)
+			if ctx.Err() == nil {
 				answer <- w.Obstacles(ctx)
 			}
 		}()

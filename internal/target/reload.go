@@ -43,7 +43,8 @@ func reloadWithRetry(ctx context.Context, reload func(context.Context) error, pa
 		text := fmt.Sprintf("%v: trying again in %s", err, wait)
 		logf("%s", text)
 		logging.NotifyWaiting(text)
-		if !pause.For(ctx, wait) {
+		pause.For(ctx, wait)
+		if ctx.Err() != nil {
 			break
 		}
 		err = reload(ctx)

@@ -45,7 +45,11 @@ func Inspect(ctx context.Context, h *host.Host) (Token, error) {
 	t := Token{discovery: d}
 	for end, round := time.Now().Add(searchTimeout), 0; ; round++ {
 		t.setCluster(h.API.Look(ctx, host.Where(d, hints, round)))
-		if t.cluster != nil || t.noCluster.Code == joiner.ExitNeedsHuman || time.Now().After(end) || !pause.For(ctx, host.RetryPause) {
+		if t.cluster != nil || t.noCluster.Code == joiner.ExitNeedsHuman || time.Now().After(end) {
+			break
+		}
+		pause.For(ctx, host.RetryPause)
+		if ctx.Err() != nil {
 			break
 		}
 	}
