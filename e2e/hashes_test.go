@@ -66,6 +66,7 @@ func TestHashes(t *testing.T) {
 
 // TestHashesLackedWrite: with etcd#18667, the member that serves a transaction drops its write if it
 // also reads a compacted revision. That member has applied the whole log, and is one revision short.
+// An etcd without the defect leaves equal data, and then no member may be accused.
 func TestHashesLackedWrite(t *testing.T) {
 	s, hosts := smallCluster(t, 3, "3.6")
 	odd := without(hosts, s.lab.WaitLeader(hosts...))[0]
@@ -77,7 +78,8 @@ func TestHashesLackedWrite(t *testing.T) {
 	}
 	_, _ = c.Txn(t.Context()).Then(clientv3.OpPut("key", "refused"), clientv3.OpGet("key", clientv3.WithRev(now-1))).Commit() // it fails at this member
 	if odd.Get("key") == without(hosts, odd)[0].Get("key") {
-		t.Skip("a member that lacks a write is NOT TESTED: this etcd does not have the defect")
+		s.wantInOrder(odd.Elastic("maintain"), 0, "3 of 3 members", "equal")
+		return
 	}
 	s.wantInOrder(odd.Elastic("maintain"), 78, fmt.Sprintf("(%q) differs from", odd.Name))
 }
