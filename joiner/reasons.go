@@ -72,22 +72,12 @@ const (
 	ClusterNoQuorum Reason = "no-quorum"
 	// No member answers.
 	ClusterUnreachable Reason = "unreachable"
-	// The sources of members lead to two clusters, and no token says which one is meant.
+	// The sources of members lead to two clusters, and nothing says which one is meant.
 	ClustersAmbiguous Reason = "clusters-ambiguous"
 	// Two sets of hosts give contradicting member lists of one cluster.
 	ListsDiffer Reason = "lists-differ"
-	// The token or the list leads to a cluster that its founders did not form.
+	// The addresses of the founders lead to a cluster that they did not form.
 	ClusterForeign Reason = "cluster-foreign"
-	// The discovery service, or the HTTP proxy that the line names, does not answer.
-	DiscoveryDown Reason = "discovery-unreachable"
-	// The discovery service denies this host access, or TLS to it fails.
-	DiscoveryRefused Reason = "discovery-refused"
-	// The discovery service does not know the token, which is misspelled, deleted or expired.
-	DiscoveryMissing Reason = "discovery-token-unknown"
-	// A founder's registration or list entry is invalid, and it keeps its place.
-	DiscoveryInvalid Reason = "discovery-entry-invalid"
-	// The cluster cannot be founded before all founders have registered.
-	FoundersMissing Reason = "founders-missing"
 	// This host is a founder in a list, and nothing proves that its etcd never ran.
 	FounderWatch Reason = "founder-watch"
 	// Another cluster answers at the address of a founder.
@@ -96,8 +86,6 @@ const (
 	FounderNotListed Reason = "founder-not-listed"
 	// This host is a founder whose etcd may have run before, so it does not found again.
 	FounderLostDisk Reason = "founder-lost-disk"
-	// The discovery service has lost a registration of this host that it had acknowledged.
-	RegistrationLost Reason = "registration-lost"
 )
 
 // Reasons of the family "No safe or permitted change yet" in docs/troubleshooting.md.
@@ -240,8 +228,6 @@ const (
 	EntryMismatch Reason = "entry-mismatch"
 	// This host can be a founder, so it records in its data dir that its etcd never ran.
 	FounderRecord Reason = "founder-record"
-	// This host registers with the discovery service.
-	FounderRegister Reason = "founder-register"
 	// All founders are known, so etcd starts with initial-cluster-state=new.
 	Found Reason = "found"
 	// The learner has caught up, and becomes a voter.
@@ -278,4 +264,22 @@ const (
 	Restore Reason = "restore"
 	// The restored cluster is ready to start.
 	RestoreDone Reason = "restore-done"
+)
+
+// Reasons of the family "Other sources of members" in docs/troubleshooting.md.
+const (
+	// The discovery service, or the HTTP proxy that the line names, does not answer.
+	DiscoveryDown Reason = "discovery-unreachable"
+	// The discovery service denies this host access, or TLS to it fails.
+	DiscoveryRefused Reason = "discovery-refused"
+	// The discovery service does not know the token, which is misspelled, deleted or expired.
+	DiscoveryMissing Reason = "discovery-token-unknown"
+	// A founder's registration or list entry is invalid, and it keeps its place.
+	DiscoveryInvalid Reason = "discovery-entry-invalid"
+	// The cluster cannot be founded before all founders have registered.
+	FoundersMissing Reason = "founders-missing"
+	// The discovery service has lost a registration of this host that it had acknowledged.
+	RegistrationLost Reason = "registration-lost"
+	// This host registers with the discovery service.
+	FounderRegister Reason = "founder-register"
 )

@@ -62,7 +62,7 @@ func (r *reason) sample(outcomes []outcome) (outcome, bool) {
 
 var (
 	// notFromSetup matches the words that a host from setup does not log.
-	notFromSetup = regexp.MustCompile(`token|disco|http://|--initial-cluster|SRV|ELASTIC_ETCD_(DISCOVERY|ENDPOINTS|INITIAL)`)
+	notFromSetup = regexp.MustCompile(`token|disco|founders registered|http://|--initial-cluster|SRV|ELASTIC_ETCD_(DISCOVERY|ENDPOINTS|INITIAL)`)
 	// plainAddress matches the start of a URL with http and an IP address.
 	plainAddress = regexp.MustCompile(`http(://[\d\[])`)
 	// aboutScheme matches a text that names a scheme outside a URL.
