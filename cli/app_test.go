@@ -311,7 +311,7 @@ func TestInterruptedAtOnce(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
 	var out, log bytes.Buffer
-	if code := Run(ctx, []string{"elastic-etcd", "promote", "--unit=etcd.service"}, nil, &out, &log); code != 75 {
+	if code := Run(ctx, []string{"elastic-etcd", "promote", "--unit=etcd.service", "--history-dir=no"}, nil, &out, &log); code != 75 {
 		t.Errorf("exit code %d: %s", code, log.String())
 	}
 }
