@@ -58,7 +58,7 @@ func (f facts) entry(own netip.Addr) address.Host {
 		return f.explicit[0]
 	}
 	if i := address.Entry(f.known, own, cmp.Or(f.Options.Name, f.etcd.Get("name"))); i >= 0 {
-		return f.known[i]
+		return f.past.keeps(f.known[i], own)
 	}
 	if h := f.past.resolved; f.past.byName() && mayLeadTo(h, own) {
 		return h
@@ -68,6 +68,19 @@ func (f facts) entry(own netip.Addr) address.Host {
 		self.Port = f.known[0].Port
 	}
 	return self
+}
+
+// keeps returns the list's entry for this host, at the address in the member's data if the host still
+// has that. A list that spells the same place as a DNS name is no reason for a move, which keeps etcd
+// down for --dead-after.
+func (p past) keeps(listed address.Host, own netip.Addr) address.Host {
+	samePlace := p.entry.Host == own.String() && p.entry.Port == listed.Port
+	if !samePlace || listed.Host == p.entry.Host {
+		return listed
+	}
+	kept := p.entry
+	kept.Name = listed.MemberName()
+	return kept
 }
 
 // mayLeadTo reports whether a DNS name is not known to be another host's. It may have no address

@@ -3,11 +3,13 @@ package resolve
 import (
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/address"
 	"github.com/sttts/elastic-etcd/internal/hoststate"
+	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -86,6 +88,21 @@ func TestNeverMissing(t *testing.T) {
 		f.past.signed = ip("10.0.0.1")
 		if p := f.place(); p.address != f.past.signed || p.missing || f.entry(p.address).Host != want {
 			t.Errorf("%s: %+v as %+v", want, p, f.entry(p.address))
+		}
+	}
+}
+
+// TestListedByNameLater: a host joined by its address, and a later list has its DNS name.
+func TestListedByNameLater(t *testing.T) {
+	for has, want := range map[string]string{"10.0.0.4": "10.0.0.4", "10.0.0.9": "db4"} {
+		f := memberAt("10.0.0.4", has+"/24")
+		f.known = []address.Host{{Host: "db4", Port: address.PeerPort, Addrs: []netip.Addr{ip(has)}}}
+		if got := f.entry(ip(has)); got.Host != want || got.MemberName() != "db4" {
+			t.Errorf("with the address %s, the entry is %+v, want db4 at %s", has, got, want)
+		}
+		c := completed{facts: f, self: identity{place: place{address: ip(has)}}}
+		if names := c.certNames(settings.Settings{}); !slices.Contains(names, "db4") {
+			t.Errorf("with the address %s, the certificate is for %q", has, names)
 		}
 	}
 }

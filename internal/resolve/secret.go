@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/account"
+	"github.com/sttts/elastic-etcd/internal/address"
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
@@ -134,6 +135,9 @@ func (c completed) certNames(s settings.Settings) []string {
 		if u, err := url.Parse(raw); err == nil && u.Hostname() != "" {
 			names = append(names, u.Hostname())
 		}
+	}
+	if i := address.Entry(c.known, c.self.address, c.self.name); i >= 0 && len(c.explicit) == 0 { // new hosts dial that
+		names = append(names, c.known[i].Host)
 	}
 	for _, ip := range append(c.machine.Addrs(), netip.MustParseAddr("127.0.0.1"), netip.IPv6Loopback()) {
 		names = append(names, ip.String())
