@@ -139,10 +139,13 @@ func (cmd *applyCmd) configure(ctx context.Context, h *host.Host, t *target.Targ
 		if err := resolve.Renew(h.Settings.Certs); err != nil { // a spare may have waited for months
 			return plan, err
 		}
-		t.Etcd.Release = h.Last.EtcdRelease
+		t.Etcd.Release, t.Etcd.Binary = h.Last.EtcdRelease, h.Etcd.Chosen.Etcd
 		t.Patience = max(h.Settings.Timeout-time.Since(start), target.ShortestPatience)
 		if err := t.Write(ctx, *plan.Config, h.Reporter.Log.Infof); err != nil {
 			return plan, err
+		}
+		if !h.Last.Disk.Running {
+			h.RecordEtcd()
 		}
 		h.Settle(ctx, plan)
 	}

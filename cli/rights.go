@@ -48,7 +48,11 @@ func rightsToStart(s settings.Settings) sandbox.Rights {
 // rightsToApply returns what apply needs. It configures the unit of etcd, and may keep its
 // own unit down.
 func rightsToApply(s settings.Settings, t *target.Target, metricsDir string) sandbox.Rights {
-	return rightsToStart(s).AlsoWriting(generator.RuntimeDir, t.DropIn, t.EnvFile, t.Files.Merged, metricsDir)
+	r := rightsToStart(s).AlsoWriting(generator.RuntimeDir, t.DropIn, t.EnvFile, t.Files.Merged, metricsDir)
+	if p := s.Etcd.Packages; p != nil {
+		r = r.AlsoWriting(filepath.Dir(p.File))
+	}
+	return r
 }
 
 // rightsToInspect returns what a command needs that changes nothing, and ends within seconds.

@@ -76,7 +76,7 @@ var floors = [][]string{
 	{"atomicfile", "format", "pause", "temporary"},
 	{"account", "address", "dial", "environ", "etcdclient", "etcdctl", "jump", "launch", "progress", "reasons", "secret"},
 	{"hoststate"},
-	{"etcdconf", "exit", "hostcerts", "rotation"},
+	{"etcdconf", "etcdpkg", "exit", "hostcerts", "rotation"},
 	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "sandbox", "startcheck"},
 	{"access", "hostconf", "logging", "render", "settings"},
 	{"endpoints", "explain", "serve", "target"},

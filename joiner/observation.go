@@ -77,6 +77,8 @@ type Observation struct {
 	// EtcdLate explains why etcd did not report its version in time. A retry may
 	// succeed.
 	EtcdLate string `json:"etcd_late,omitempty"`
+	// EtcdLacks is set if this host runs the packages of etcd, and the one that fits is not installed.
+	EtcdLacks *Lack `json:"etcd_lacks,omitempty"`
 
 	// Preflight holds the results of this host's checks of itself.
 	Preflight Preflight `json:"preflight,omitzero"`

@@ -159,6 +159,9 @@ func (p Policy) FormerMembers(d Disk) []Member {
 // mayRestore refuses if etcd could not run on the restored data, or not as a member that
 // others can join.
 func (o Observation) mayRestore(p Policy) *Plan {
+	if o.EtcdLacks != nil {
+		return refuse(VersionSkew, o.EtcdLacks.Text, o.EtcdLacks.Hint)
+	}
 	if own, of := o.EtcdVersion, p.Restore.Version; own.Known() && !own.atLeast(of) {
 		return refuse(VersionSkew, fmt.Sprintf("the snapshot %q is of etcd %s, and this host has etcd %s", p.Restore.File, of, own),
 			fmt.Sprintf("install etcd %s, or restore a snapshot of etcd %s", of, own))

@@ -8,10 +8,15 @@ import "slices"
 
 // skewed returns a refusal if this host's etcd must not run beside the members.
 func (o Observation) skewed(p Policy, c Cluster) *Plan {
-	if o.Disk.mayMove(c) || o.Disk.Trusts(c) && !o.Disk.refutes(c.Version) {
+	if o.Disk.believesVersion(c) {
 		return (joining{p, o, c}).mayResume()
 	}
 	return o.olderAmong(c.ID, c.Members, false)
+}
+
+// believesVersion reports whether the answers suffice for the version of a cluster.
+func (d Disk) believesVersion(c Cluster) bool {
+	return d.mayMove(c) || (d.Trusts(c) && !d.refutes(c.Version))
 }
 
 // seenOlder is olderAmong for clusters without a quorum.

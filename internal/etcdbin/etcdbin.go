@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/etcdpkg"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -22,6 +23,10 @@ type Source struct {
 	Version joiner.Release // if Given; zero matches any version
 	Binary  string         // the program to run; if empty, the one in PATH
 	Unit    string         // the unit whose ExecStart= names Binary; empty if the administrator did
+
+	Packages *Packages       // nil unless the unit may run the packages of etcd; Choose then sets all other fields
+	Chosen   etcdpkg.Package // zero if the unit runs its own program
+	Lacks    *joiner.Lack    // the package that would have been chosen
 }
 
 // Program is the etcd binary of this host. It caches the version, and notices when a package

@@ -24,7 +24,7 @@ func (c Config) command(merged string) (string, error) {
 	default:
 		return "", errors.New("a shell passes them")
 	}
-	return own.line()
+	return c.lineWithBinary(own)
 }
 
 // loadedCommand returns the command as the unit's files have it, if systemd has loaded those.

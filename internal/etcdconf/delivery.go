@@ -67,6 +67,9 @@ func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err err
 	default:
 		out.Variables = c.variablesFor(d)
 	}
+	if err == nil && c.Binary != "" && out.Command == "" {
+		out.Command, err = c.commandWithBinary()
+	}
 	out.OwnFile = c.ownFile(out.Variables)
 	return out, err
 }

@@ -60,6 +60,8 @@ type Config struct {
 	Vouched bool
 	// Release is that of etcd, if it is known. One key of the configuration file depends on it.
 	Release joiner.Release
+	// Binary is the etcd that a delivery puts in place of the unit's own, "" for none.
+	Binary string
 
 	unit     generator.Unit
 	process  generator.Process

@@ -14,9 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/preflight"
 )
 
-// Observe reads the data dir, queries the discovery sources, and probes every member that they lead
-// to. It also stores the result in h.Last.
-func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
+// observe is Observe for the etcd that is chosen now.
+func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	var o joiner.Observation
 	var err error
 	o.EtcdRelease = h.etcdVersion(ctx)

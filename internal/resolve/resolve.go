@@ -56,13 +56,19 @@ func Resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings,
 	if err != nil {
 		return settings.Settings{}, err
 	}
+	var s settings.Settings
 	switch purpose {
 	case Member:
 		return c.forMember()
 	case Observer:
-		return c.forObserver()
+		s, err = c.forObserver()
+	default:
+		s, err = c.forStart()
 	}
-	return c.forStart()
+	if err != nil {
+		return s, err
+	}
+	return c.withPackages(ctx, s)
 }
 
 // Options returns the options of this host's member with what its unit sets and what is derived,

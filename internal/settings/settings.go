@@ -37,6 +37,7 @@ type Settings struct {
 	Warnings        []string         // mistakes in spite of which a host with data starts
 	Credentials     etcdapi.Credentials
 	Etcd            etcdbin.Source // how to find the version of this host's etcd
+	EtcdBinary      string         // --etcd-binary, as an absolute path
 	Snapshots       backup.Store   // where a snapshot is saved before a member is removed
 	Timeout         time.Duration
 	HistoryDir      string
@@ -121,6 +122,7 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 		return s, err
 	}
 	s.Etcd, s.Policy.AnyVersion, err = ReadEtcd(o)
+	s.EtcdBinary = s.Etcd.Binary
 	return s, err
 }
 

@@ -126,7 +126,9 @@ func (t *Target) writeCommand(command string, dropIn []byte, logf func(string, .
 		return !listed, nil
 	}
 	changed, err := atomicfile.Write(path, fmt.Appendf(nil, "%s\nExecStart=\nExecStart=%s\n", strings.TrimSpace(string(dropIn)), command), 0o644)
-	if changed {
+	if changed && t.Etcd.Binary != "" {
+		logf("%s runs %s: wrote its command to %s", t.Name, t.Etcd.Binary, path)
+	} else if changed {
 		logf("flags in ExecStart= of %s would override the decision: wrote the command without them to %s", t.Name, path)
 	}
 	return listed && !changed && !t.Unit.Stale, err

@@ -1,0 +1,62 @@
+package etcdbin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/sttts/elastic-etcd/internal/etcdpkg"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Packages lets the etcd of a unit be one of several, as package etcdpkg chooses.
+type Packages struct {
+	etcdpkg.Host
+	DataDir string
+	Own     Program        // of the unit
+	Binary  string         // --etcd-binary
+	Named   joiner.Version // --etcd-version
+}
+
+// Choose makes Binary the etcd that fits these versions. restore is the version of a snapshot that
+// this host restores, or zero. Without Packages it does nothing.
+func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.Version) {
+	p := s.Packages
+	if p == nil {
+		return
+	}
+	f := etcdpkg.Facts{Versions: v, Installed: p.Installed(), Binary: p.Binary, Named: p.Named, Restore: restore, Opened: p.Opened(p.DataDir)}
+	if f.Record, _ = p.Read(); !f.Record.InUse {
+		own, _ := p.Own.Release(ctx) // if that is unknown, the unit keeps it
+		f.Own = own.Version
+	}
+	chosen, err := etcdpkg.Choose(f)
+	s.Given, s.Version, s.Binary, s.Unit = false, joiner.Release{}, chosen.Etcd, ""
+	s.Chosen, s.Lacks = chosen, nil
+	if missing, is := err.(*etcdpkg.Missing); is {
+		s.Given, s.Lacks = true, &joiner.Lack{Text: missing.Error(), Hint: missing.Hint()}
+	} else if chosen.Etcd == "" {
+		s.Given, s.Version, s.Binary, s.Unit = p.Own.Given, p.Own.Version, p.Own.Binary, p.Own.Unit
+	}
+}
+
+// Lack returns why the host has no etcd to start, or nil. found is the version that Binary reports.
+func (s Source) Lack(found joiner.Version) *joiner.Lack {
+	if want := s.Chosen.Minor; want.Known() && found.Known() && found != want {
+		return &joiner.Lack{
+			Text: fmt.Sprintf("%s is etcd %s, and not %s", s.Chosen.Etcd, found, want),
+			Hint: "remove that file, and install the package " + etcdpkg.PackageName(want),
+		}
+	}
+	return s.Lacks
+}
+
+// RecordStart records that the unit starts the chosen etcd, which has this version.
+func (s Source) RecordStart(version joiner.Version) error {
+	if s.Packages == nil {
+		return nil
+	}
+	started := s.Chosen
+	started.Minor = cmp.Or(started.Minor, version) // --etcd-binary has no minor of its own
+	return s.Packages.Started(started, s.Packages.DataDir)
+}

@@ -1,0 +1,41 @@
+package host
+
+import (
+	"context"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Observe reads the data dir, queries the discovery sources, and probes every member that they lead
+// to. It also stores the result in h.Last.
+//
+// On a host with the packages of etcd, the result says which of them fits. The checks of the data and
+// of the settings depend on that etcd, so it observes again if the choice has changed.
+func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
+	o, err := h.observe(ctx)
+	if err != nil || h.Etcd.Packages == nil {
+		return o, err
+	}
+	var restore joiner.Version
+	if r := h.Settings.Policy.Restore; r != nil {
+		restore = r.Version
+	}
+	before := h.Etcd.Binary
+	h.Etcd.Choose(ctx, o.Versions(h.Settings.Policy), restore)
+	if h.Etcd.Binary != before {
+		if o, err = h.observe(ctx); err != nil {
+			return o, err
+		}
+	}
+	o.EtcdLacks = h.Etcd.Lack(o.EtcdVersion)
+	h.Last = o
+	return o, nil
+}
+
+// RecordEtcd records which etcd the unit runs on the data from now on. A failure is only a warning,
+// because the data and the cluster show the next start which one fits.
+func (h *Host) RecordEtcd() {
+	if err := h.Etcd.RecordStart(h.Last.EtcdVersion); err != nil {
+		h.Reporter.Log.Warnf("the minor of this host's etcd is not recorded: %v", err)
+	}
+}
