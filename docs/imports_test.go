@@ -54,7 +54,7 @@ var notReached = map[string]map[string]string{
 // decisions are the packages that only decide: they read, run, ask and log nothing. Of
 // the standard library they import only harmless packages, and of net only addresses.
 var (
-	decisions = []string{"joiner", "recovery"}
+	decisions = []string{"joiner", "recovery", "internal/order"}
 	harmless  = strings.Fields(`bytes cmp context crypto/hmac crypto/sha1 crypto/sha256 encoding/binary encoding/hex encoding/json
 		errors fmt maps net net/netip net/url path regexp slices strconv strings text/tabwriter time unicode unicode/utf8`)
 	addresses = []string{"JoinHostPort", "SplitHostPort"}
@@ -73,7 +73,7 @@ func TestImports(t *testing.T) {
 
 // floors order the packages below internal/, the lowest first, as docs/architecture.md shows them.
 var floors = [][]string{
-	{"atomicfile", "format", "pause", "temporary"},
+	{"atomicfile", "format", "order", "pause", "temporary"},
 	{"account", "address", "dial", "environ", "etcdclient", "etcdctl", "jump", "launch", "progress", "reasons", "secret"},
 	{"hoststate"},
 	{"etcdconf", "etcdpkg", "exit", "hostcerts", "rotation"},

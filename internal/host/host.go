@@ -80,6 +80,7 @@ type Members interface {
 	DefragmentFollower(ctx context.Context, cluster joiner.ID, m joiner.Member) error
 	KeepIntent(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
 	Stir(ctx context.Context, cluster joiner.ID) error
+	Store(cluster joiner.ID) etcdapi.Store
 	Knock(ctx context.Context, as etcdapi.PeerDialer, members []joiner.Member) []joiner.PeerAnswer
 	Close()
 }

@@ -15,3 +15,15 @@ func (all CAs) SilenceKeys() (keys [][]byte) {
 	}
 	return keys
 }
+
+// OrderKeys returns the keys that sign orders and their reports, by the ID of their secret.
+func (all CAs) OrderKeys() map[string][]byte {
+	keys := map[string][]byte{}
+	for _, ca := range all {
+		key, err := hkdf.Key(sha256.New, ca.secret.key(), nil, "elastic-etcd 1 order", keySize)
+		if err == nil { // the key of the CA was derived in the same way
+			keys[ca.ID] = key
+		}
+	}
+	return keys
+}
