@@ -68,6 +68,7 @@ func (f *firstBytes) Write(p []byte) (int, error) {
 // rejected handles a complaint of etcd, and returns the flag that it is about, or "".
 func (c *check) rejected(stderr string) string {
 	if m := unknownFlag.FindStringSubmatch(stderr); m != nil {
+		c.unknown = append(c.unknown, m[1])
 		if c.settings[m[1]].From == etcdconf.Flag { // etcd ignores an unknown variable or key
 			c.report(m[1], Problem{Text: "is not a flag of this etcd: remove it"})
 		}

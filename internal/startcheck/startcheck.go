@@ -64,16 +64,24 @@ type check struct {
 	user     *account.Account // nil if unknown
 	pending  []string         // directories that systemd will give to the user
 	problems []Problem
+
+	written map[string]setting // the settings, also those that this etcd rejects
+	asked   bool               // etcd itself has parsed them
+	unknown []string           // the flags that it lacks
 }
 
 // Check returns the problems of a start of p with these settings.
 func (e Etcd) Check(ctx context.Context, p Program) []Problem {
-	c := &check{Etcd: e, version: p.Version, release: p.Release}
+	return slices.Compact(e.run(ctx, p).problems)
+}
+
+func (e Etcd) run(ctx context.Context, p Program) *check {
+	c := &check{Etcd: e, version: p.Version, release: p.Release, written: e.settings, asked: p.Path != ""}
 	c.settings = maps.Clone(e.settings)
 	c.findUser()
 	c.dirs()
 	if p.Version.Major == 2 { // other flags and other rules
-		return c.problems
+		return c
 	}
 	c.clashes()
 	c.switches()
@@ -84,7 +92,7 @@ func (e Etcd) Check(ctx context.Context, p Program) []Problem {
 	c.fitsSecret()
 	c.values()
 	c.otherFiles()
-	return slices.Compact(c.problems)
+	return c
 }
 
 func (c *check) clashes() {

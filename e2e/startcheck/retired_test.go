@@ -1,0 +1,85 @@
+package startcheck_test
+
+import (
+	"fmt"
+	"maps"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/startcheck"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// flagsOf returns those of the flags that an etcd has.
+func flagsOf(t *testing.T, minor int64, flags []string) map[string]bool {
+	binary, err := etcds.Binary(fmt.Sprint("3.", minor))
+	must(t, err)
+	help, _ := exec.Command(binary, "--help").CombinedOutput()
+	has := map[string]bool{}
+	for _, m := range regexp.MustCompile(`(?m)^\s+(?:--([\w-]+)|([A-Z]\w+)=true\|false)`).FindAllSubmatch(help, -1) {
+		has[string(m[1])+string(m[2])] = true
+	}
+	for _, flag := range flags {
+		if !has[flag] { // the help leaves some out
+			out, _ := exec.Command(binary, "--version", "--"+flag+"=").CombinedOutput()
+			has[flag] = !strings.Contains(string(out), "flag provided but not defined")
+		}
+	}
+	maps.DeleteFunc(has, func(_ string, is bool) bool { return !is })
+	return has
+}
+
+// TestRetiredSettings: the table has each flag that a minor drops, and its successor exists from the minor
+// that the table names.
+func TestRetiredSettings(t *testing.T) {
+	table := slices.DeleteFunc(startcheck.RetiredSettings(), func(r startcheck.Retired) bool { return strings.Contains(r.Flag, "catch-up") }) // a key of a file
+	listed := []string{"proxy", "discovery", "discovery-proxy"}                                                                               // a decision replaces them
+	for _, r := range table {
+		listed = append(listed, r.Flag)
+	}
+	has := map[int64]map[string]bool{}
+	for minor := int64(4); minor <= 7; minor++ {
+		has[minor] = flagsOf(t, minor, listed)
+		for flag := range has[minor-1] {
+			if isGate := flag[0] < 'a'; !has[minor][flag] && !isGate && !slices.Contains(listed, flag) {
+				t.Errorf("etcd 3.%d has dropped --%s: add it to the table", minor, flag)
+			}
+		}
+	}
+	for _, r := range table {
+		if !has[r.Gone-1][r.Flag] || has[r.Gone][r.Flag] {
+			t.Errorf("etcd 3.%d is not the first without --%s", r.Gone, r.Flag)
+		}
+		if next := r.Successor + r.Gate; next != "" && (has[r.Since-1][next] || !has[r.Since][next] || !has[7][next]) {
+			t.Errorf("etcd 3.%d is not the first with %s, or 3.7 lacks it", r.Since, next)
+		}
+	}
+}
+
+// TestRouteAsksEtcd: the binaries know what no table has.
+func TestRouteAsksEtcd(t *testing.T) {
+	program := func(version string, minor int64) startcheck.Program {
+		binary, err := etcds.Binary(version)
+		must(t, err)
+		return startcheck.Program{Path: binary, Version: joiner.Version{Major: 3, Minor: minor}}
+	}
+	u := generator.Unit{Command: []string{"/usr/bin/etcd"}, Environment: map[string]string{"ETCD_SOCKET_REUSE_PORT": "true", "ETCD_TYPO": "1", "ETCD_V2_DEPRECATION": "not-yet"}}
+	for _, c := range []struct {
+		to   startcheck.Program
+		want string
+	}{
+		{program("3.6", 6), `ETCD_V2_DEPRECATION is "not-yet", which etcd rejects`},
+		{program("3.4", 8), "ETCD_SOCKET_REUSE_PORT would be ignored by etcd 3.8"}, // stands in for a release that drops it
+	} {
+		found := fmt.Sprint(startcheck.Of(u, etcdconf.OfUnit(u, "")).CheckRoute(t.Context(), program("3.5", 5), c.to))
+		if !strings.Contains(found, c.want) || strings.Contains(found, "TYPO") {
+			t.Errorf("got %s, want %s", found, c.want)
+		}
+	}
+}

@@ -1,0 +1,92 @@
+package startcheck
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Retired is a setting that a minor of etcd 3 has dropped. e2e/startcheck compares the table with real servers.
+type Retired struct {
+	Flag string
+	Gone int64 // the first minor without it
+	// Successor is the flag that takes the same value, and Gate the feature gate that does. The minor
+	// Since is the first with either.
+	Successor, Gate string
+	Since           int64
+	// Value is what the successor gets, if that is not the old value.
+	Value string
+	// Idle is the value at which the loss of the setting changes nothing, or anyValue.
+	Idle string
+}
+
+const anyValue = "*"
+
+// RetiredSettings returns the settings that etcd 3.5 to 3.7 have dropped. It leaves out those that a decision
+// replaces, such as --discovery.
+func RetiredSettings() []Retired {
+	all := []Retired{
+		{Flag: "debug", Gone: 5, Successor: "log-level", Value: "debug", Since: 4, Idle: "false"},
+		{Flag: "log-output", Gone: 5, Successor: "log-outputs", Since: 4, Idle: "default"},
+		{Flag: "log-package-levels", Gone: 5, Idle: anyValue},
+		{Flag: "next-cluster-version-compatible", Gone: 5, Idle: anyValue},
+		{Flag: "experimental-backend-bbolt-freelist-type", Gone: 5, Successor: "backend-bbolt-freelist-type", Since: 5, Idle: "map"},
+		{Flag: "enable-v2", Gone: 6, Idle: "false"},
+		{Flag: "experimental-enable-v2v3", Gone: 6},
+		{Flag: catchUpKey, Gone: 7, Successor: "snapshot-catchup-entries", Since: 6, Idle: "5000"},
+	}
+	for _, name := range strings.Fields("dial-timeout failure-wait read-timeout refresh-interval write-timeout") {
+		all = append(all, Retired{Flag: "proxy-" + name, Gone: 6, Idle: anyValue})
+	}
+	for _, plain := range [][2]string{
+		{"bootstrap-defrag-threshold-megabytes", "0"}, {"compact-hash-check-time", "1m"}, {"compaction-batch-limit", "1000"},
+		{"compaction-sleep-interval", "10ms"}, {"corrupt-check-time", "0"}, {"distributed-tracing-address", "localhost:4317"},
+		{"distributed-tracing-instance-id", ""}, {"distributed-tracing-sampling-rate", "0"}, {"distributed-tracing-service-name", "etcd"},
+		{"downgrade-check-time", "5s"}, {"enable-distributed-tracing", "false"}, {"memory-mlock", "false"},
+		{"peer-skip-client-san-verification", "false"}, {"snapshot-catchup-entries", "5000"}, {"warning-apply-duration", "100ms"},
+		{"warning-unary-request-duration", "300ms"}, {"watch-progress-notify-interval", "10m"},
+	} {
+		all = append(all, Retired{Flag: "experimental-" + plain[0], Gone: 7, Successor: plain[0], Since: 6, Idle: plain[1]})
+	}
+	for _, gated := range [][3]string{
+		{"compact-hash-check-enabled", "CompactHashCheck", "false"}, {"enable-lease-checkpoint", "LeaseCheckpoint", "false"},
+		{"enable-lease-checkpoint-persist", "LeaseCheckpointPersist", "false"}, {"initial-corrupt-check", "InitialCorruptCheck", "false"},
+		{"stop-grpc-service-on-defrag", "StopGRPCServiceOnDefrag", "false"}, {"txn-mode-write-with-shared-buffer", "TxnModeWriteWithSharedBuffer", "true"},
+	} {
+		all = append(all, Retired{Flag: "experimental-" + gated[0], Gone: 7, Gate: gated[1], Since: 6, Idle: gated[2]})
+	}
+	return all
+}
+
+// catchUpKey is how a configuration file spells --experimental-snapshot-catchup-entries.
+const catchUpKey = "experimental-snapshot-catch-up-entries"
+
+// newIn36 are the flags of etcd 3.6 that succeed none. A downgrade loses them.
+var newIn36 = []string{"feature-gates", "log-format", "max-learners"}
+
+func retired(flag string) (Retired, bool) {
+	all := RetiredSettings()
+	if i := slices.IndexFunc(all, func(r Retired) bool { return r.Flag == flag }); i >= 0 {
+		return all[i], true
+	}
+	return Retired{}, false
+}
+
+// knownToLack reports whether the tables say that a minor of etcd 3 has no such setting.
+func knownToLack(minor int64, flag string) bool {
+	return (minor < 6 && slices.Contains(newIn36, flag)) || slices.ContainsFunc(RetiredSettings(), func(r Retired) bool {
+		return (r.Flag == flag && minor >= r.Gone) || (r.Successor == flag && minor < r.Since)
+	})
+}
+
+// isIdle reports whether etcd behaves the same without this value.
+func (r Retired) isIdle(value string) bool {
+	if on, err := strconv.ParseBool(value); err == nil && strconv.FormatBool(on) == r.Idle {
+		return true
+	}
+	length, err := time.ParseDuration(value)
+	idleLength, idleErr := time.ParseDuration(r.Idle)
+	sameLength := err == nil && idleErr == nil && length == idleLength
+	return r.Idle == anyValue || value == r.Idle || value == "" || sameLength
+}
