@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
@@ -108,7 +109,12 @@ func checkSettings(ctx context.Context, conf *hostconf.Config) []hostconf.Findin
 
 // configuredSettings returns the settings that follow from the configuration alone.
 func configuredSettings(ctx context.Context, conf *hostconf.Config, t *target.Target) (settings.Settings, error) {
-	a := &app{hostRoot: conf.Root}
+	return configuredSettingsWith(ctx, conf, t, nil)
+}
+
+// configuredSettingsWith is configuredSettings with more variables.
+func configuredSettingsWith(ctx context.Context, conf *hostconf.Config, t *target.Target, env environ.Vars) (settings.Settings, error) {
+	a := &app{hostRoot: conf.Root, env: env}
 	flags := a.root().Flags
 	for _, f := range flags {
 		if err := f.PreParse(); err != nil { // sets the default

@@ -32,7 +32,12 @@ func (a *app) open(s settings.Settings) (*host.Host, error) {
 	if conf, _ := hostconf.Read(a.hostRoot); conf != nil {
 		r.Configured = true
 	}
-	return host.New(s, r)
+	h, err := host.New(s, r)
+	if err != nil {
+		return nil, err
+	}
+	h.NextStart = a.nextStart
+	return h, nil
 }
 
 // openToStart is open for the start of a unit, and for its plan, which so makes the same checks.

@@ -14,6 +14,8 @@ type State struct {
 	Status            string    // the line "Status:" of systemctl status
 	Queued            bool      // it has a job, which may wait for other units
 	Since             time.Time // when it entered this state
+	Invocation        string    // systemd's ID of its last start
+	MainStarted       uint64    // when its ExecStart= last began, in microseconds since the boot
 }
 
 // Masked reports whether the unit is masked, for good or until the next boot.
@@ -37,7 +39,14 @@ func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
 	s.Queued = id != 0
 	since, _ := props["StateChangeTimestamp"].(uint64)
 	s.Since = time.UnixMicro(int64(since))
+	s.Invocation = invocationIn(props)
+	s.MainStarted, _ = props["ExecMainStartTimestampMonotonic"].(uint64)
 	return s, nil
+}
+
+func invocationIn(props map[string]any) string {
+	id, _ := props["InvocationID"].([]byte)
+	return fmt.Sprintf("%x", id)
 }
 
 // Enable makes units start at boot, like systemctl enable without its reload.

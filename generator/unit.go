@@ -23,9 +23,10 @@ type Unit struct {
 	Groups           []string // SupplementaryGroups=
 	DynamicUser      bool
 	Execution        Execution
-	Stale            bool // a file of the unit has changed since systemd read it
-	Wired            bool // it calls elastic-etcd before each start
-	Deciding         bool // systemd runs its ExecCondition= now
+	Stale            bool   // a file of the unit has changed since systemd read it
+	Wired            bool   // it calls elastic-etcd before each start
+	Deciding         bool   // systemd runs its ExecCondition= now
+	Invocation       string // systemd's ID of its last start
 
 	joined bool // read files as systemd before 254 does, see envParser
 }
@@ -51,6 +52,7 @@ func readUnit(name string, props map[string]any) Unit {
 		u.Up = true
 	}
 	u.Deciding = props["SubState"] == "condition"
+	u.Invocation = invocationIn(props)
 	u.WorkingDirectory, _ = props["WorkingDirectory"].(string)
 	u.User, _ = props["User"].(string)
 	u.Group, _ = props["Group"].(string)

@@ -16,6 +16,7 @@ const (
 	RulesLeave   Rules = "leave"
 	RulesEvict   Rules = "evict"
 	RulesHold    Rules = "hold"
+	RulesRestart Rules = "restart"
 	RulesDefrag  Rules = "defrag"
 	RulesRepair  Rules = "repair"
 	RulesRestore Rules = "restore"
@@ -32,7 +33,7 @@ type Decision struct {
 // settle keeps in the policy what later observations no longer show.
 func (r Rules) settle(p Policy, o Observation) Policy {
 	switch r {
-	case RulesHold, RulesDefrag:
+	case RulesHold, RulesRestart, RulesDefrag:
 		return p.settleHold(o)
 	case RulesLeave:
 		return p.SettleLeave(o)
@@ -53,6 +54,8 @@ func (r Rules) Decide(p Policy, o Observation) Plan {
 		return DecideEvict(p, o)
 	case RulesHold:
 		return DecideHold(p, o)
+	case RulesRestart:
+		return DecideRestart(p, o)
 	case RulesDefrag:
 		return DecideDefrag(p, o)
 	case RulesRepair:

@@ -96,6 +96,8 @@ type Policy struct {
 	Restore *Restoring `json:"restore,omitempty"`
 	// Defrag has the settings of a run that may defragment. Nil for all others.
 	Defrag *Defrag `json:"defrag,omitempty"`
+	// Restart has the settings of a run that restarts etcd. Nil for all others.
+	Restart *Restart `json:"restart,omitempty"`
 	// Former lists the members in its snapshot, and ClientURLs those that the settings give to this
 	// host's etcd. Only restore has them.
 	Former     []Member `json:"former,omitempty"`

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/logging"
 	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -28,6 +29,8 @@ type Host struct {
 	// Deliverable checks that etcd's configuration could be written. It is nil if the command
 	// writes none.
 	Deliverable func() error
+	// NextStart returns the settings with which the unit would start etcd now. It changes nothing.
+	NextStart func(context.Context, *target.Target) (settings.Settings, error)
 
 	Last  joiner.Observation // the latest observation
 	Taken []joiner.Plan      // the steps that have succeeded, in order

@@ -1,0 +1,88 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/restart"
+	"github.com/sttts/elastic-etcd/internal/target"
+)
+
+type restartCmd struct {
+	*app
+	restart restart.Options
+}
+
+func restartCommand(a *app) *cli.Command {
+	cmd := &restartCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "restart",
+		Usage:     "restart the etcd of this host when the cluster can do without it",
+		UsageText: "elastic-etcd restart [--if-changed] [--yes] [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		Description: `It reloads systemd and checks that the next start would succeed. Then it takes the hold, hands
+the leadership over, restarts etcd, and waits until the member follows again. It is safe on
+all hosts at once. An etcd that is stopped is started.
+
+EXAMPLES:
+   elastic-etcd restart
+   elastic-etcd restart --if-changed
+
+EXIT CODES:
+    0   the member is back, or nothing has changed
+   75   etcd could not stop, or is not back, within --timeout
+   78   the next start would fail or has failed, or the outage needs --yes`,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "if-changed", Destination: &cmd.restart.IfChanged, Usage: "do nothing unless the binary, the settings or the trusted CAs differ from those of the running etcd"},
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.restart.Yes, Usage: "accept the outage of a cluster of one or two voters"},
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.restart.DryRun, Usage: "print what would be done, and change nothing"},
+			a.formatFlag(), a.unitFlag(), a.configFlag(),
+		},
+		Action: a.withWholeConfig(cmd.run),
+	})
+}
+
+func (cmd *restartCmd) run(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	asJSON, err := cmd.wantsJSON()
+	if err != nil {
+		return err
+	}
+	t, err := cmd.etcdUnit(ctx)
+	if err != nil {
+		return err
+	}
+	defer t.Close()
+	if t.Manager == nil {
+		return restart.ErrNoUnit
+	}
+	h, err := cmd.openOwnMember(ctx, t, cmd.options.WithoutDeadAfter())
+	if err != nil {
+		return err
+	}
+	defer h.Close()
+	return cmd.restartThisHost(ctx, h, t, asJSON)
+}
+
+// restartThisHost runs without Landlock, because the check of the next start runs the unit's program.
+func (cmd *restartCmd) restartThisHost(ctx context.Context, h *host.Host, t *target.Target, asJSON bool) error {
+	result, failed := restart.Run(ctx, h, t, cmd.restart)
+	var err error
+	if asJSON {
+		err = format.WriteJSON(cmd.stdout, result)
+	} else if failed == nil {
+		err = result.WriteText(cmd.stdout)
+	}
+	if err != nil {
+		return cmp.Or[error](failed, exit.Unexpected(fmt.Errorf("write the report: %w", err)))
+	}
+	return failed
+}

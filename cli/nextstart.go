@@ -1,0 +1,55 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/resolve"
+	"github.com/sttts/elastic-etcd/internal/restart"
+	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/target"
+)
+
+// nextStart is host.Host.NextStart. It reads the configuration anew, because this process may be older
+// than its last change. On a host without one, the flags of this command stand for those of the unit.
+func (a *app) nextStart(ctx context.Context, t *target.Target) (settings.Settings, error) {
+	conf, err := hostconf.Read(a.hostRoot)
+	switch {
+	case a.host == nil || conf == nil:
+		return a.startSettings(ctx, a.input(t.AtNextStart(nil), a.options.WithoutDeadAfter()), resolve.Rehearsal)
+	case err != nil:
+		return settings.Settings{}, fmt.Errorf("%w: %s", host.ErrMistakes, format.OneLine(err))
+	}
+	next := t.AtNextStart(conf)
+	s, err := configuredSettingsWith(ctx, conf, next, variablesOfUnit(next, conf))
+	return s, cmp.Or(next.CheckEnvironment(), conf.Locate(err))
+}
+
+// recordStart lets later commands compare the next start with this one. A decision that no start of
+// the unit follows records nothing.
+func recordStart(h *host.Host, t *target.Target) {
+	starts := t.Unit.Deciding || (!t.Gates && !h.Last.Disk.Running)
+	if t.Manager == nil || !starts {
+		return
+	}
+	if err := restart.RecordStart(t, h.Settings); err != nil {
+		h.Reporter.Log.Warnf("status will not show whether this etcd waits for a restart: %v", err)
+	}
+}
+
+// variablesOfUnit returns the variables of elastic-etcd that only the unit of etcd sets.
+func variablesOfUnit(t *target.Target, conf *hostconf.Config) (env environ.Vars) {
+	configured := conf.Variables()
+	for name, value := range t.Unit.OnlyRoots().Process().Environ {
+		if _, set := configured.Lookup(name); !set && strings.HasPrefix(name, environ.Prefix) {
+			env = append(env, name+"="+value)
+		}
+	}
+	return env
+}

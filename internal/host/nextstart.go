@@ -1,0 +1,32 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// ErrMistakes is in the error of Host.NextStart if the generator would reject the configuration.
+var ErrMistakes = errors.New("the configuration of this host has mistakes")
+
+// RehearseRestart returns the refusal that a start with the settings of h would meet after the running
+// etcd has stopped, and the members that would reject the certificate of that start.
+func (h *Host) RehearseRestart(ctx context.Context) (refusal *joiner.Plan, rejecting []joiner.PeerAnswer, err error) {
+	o, err := h.Observe(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	if slices.ContainsFunc(o.Clusters, o.LeavesV2) {
+		o.Disk.V2 = h.ownV2(o.Disk)
+	}
+	if plan, refused := joiner.RefusedAfterStop(h.Settings.Policy, o); refused {
+		return &plan, nil, nil
+	}
+	o.Preflight.Peers = h.knock(ctx, o)
+	if o.ToleratesRejections(h.Settings.Policy) {
+		return nil, nil, nil
+	}
+	return nil, slices.DeleteFunc(slices.Clone(o.Preflight.Peers), func(a joiner.PeerAnswer) bool { return !a.Rejects || a.Dated }), nil
+}

@@ -1,0 +1,105 @@
+package restart
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/startcheck"
+	"github.com/sttts/elastic-etcd/internal/target"
+)
+
+// Check returns an error if the unit cannot be restarted, or if its etcd would not come back. It
+// changes nothing.
+func Check(ctx context.Context, h *host.Host, t *target.Target) error {
+	if t.Manager == nil {
+		return ErrNoUnit
+	}
+	t, err := t.Reread(ctx)
+	if err != nil {
+		return exit.Unexpected(err)
+	}
+	if !t.Unit.Loaded {
+		return exit.Refused(fmt.Errorf("%s is masked, or has a mistake: systemctl status %s says which", t.Name, format.ShellWord(t.Name)))
+	}
+	s, err := h.NextStart(ctx, t)
+	if err == nil && t.Unit.Up { // an etcd that is down has nothing to lose, and its start knows best
+		err = checkStart(ctx, s, t)
+	}
+	return wouldFail(err)
+}
+
+// ErrNoUnit is the error on a host whose etcd has no unit.
+var ErrNoUnit = exit.Usagef("no systemd unit is known to run etcd: give --unit=UNIT, or run elastic-etcd hold, and then restart etcd in the way in which it was started")
+
+// wouldFail says of an error of the next start that nothing was stopped.
+func wouldFail(err error) error {
+	if err == nil {
+		return nil
+	}
+	err = fmt.Errorf("etcd is not restarted, because its next start would fail: %w", err)
+	if _, classified := errors.AsType[*exit.Error](err); classified && exit.Retryable(err) {
+		return exit.NotNow(err)
+	}
+	return exit.Refused(err)
+}
+
+// checkStart goes beyond the decision of a start, which lets a member with data try whatever is
+// wrong. It reports only what is certain.
+func checkStart(ctx context.Context, s settings.Settings, t *target.Target) error {
+	quiet := logrus.New()
+	quiet.SetOutput(io.Discard)
+	next, err := host.New(s, logging.NewReporter(quiet))
+	if err != nil {
+		return err
+	}
+	defer next.Close()
+	if faults := faultsOf(ctx, next); len(faults) > 0 {
+		return errors.New(strings.Join(faults, "; "))
+	}
+	if !t.Unit.Wired {
+		return nil
+	}
+	refusal, rejecting, err := next.RehearseRestart(ctx)
+	switch {
+	case ctx.Err() != nil:
+		return nil // the caller ends for that reason
+	case refusal != nil:
+		return exit.With(refusal.Exit, errors.New(logging.WithHint(refusal.Text, refusal.Hint)))
+	case len(rejecting) > 0:
+		return errors.New(rejecting[0].String())
+	}
+	return err
+}
+
+// faultsOf returns the settings and files on which etcd would end, or for which no member would trust it.
+func faultsOf(ctx context.Context, next *host.Host) (faults []string) {
+	s := next.Settings
+	release, err := next.Etcd.Release(ctx) // without it, only the rules of all versions apply
+	if program := s.EtcdConf.Program(); err != nil && strings.HasPrefix(program, "/") && programDigest(program) == "missing" {
+		faults = append(faults, "there is no program "+program)
+	}
+	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: next.Etcd.Itself(), Version: release.Version, Release: release}) {
+		if !p.Doubt && !p.Caution {
+			faults = append(faults, strings.TrimPrefix(p.Place+": "+p.Text, ": "))
+		}
+	}
+	ofCertificate, _ := s.Next.Certificate(s.OwnCerts, s.Policy.PeerURLs, release.Version, time.Now())
+	for _, f := range ofCertificate {
+		signedAnew := f.Dated && s.Certs != nil
+		if !f.Doubtful && !signedAnew {
+			faults = append(faults, f.String())
+		}
+	}
+	return faults
+}

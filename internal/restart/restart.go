@@ -1,0 +1,253 @@
+// Package restart restarts the etcd of this host without harm to its cluster, and finds out whether
+// that is due. The rules for the stop are in package joiner.
+package restart
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Options are the settings of one restart.
+type Options struct {
+	DryRun    bool
+	Yes       bool // accept the outage of a cluster of one or two voters
+	IfChanged bool // leave a running etcd alone unless Changed finds something
+	// Before prepares the next start under the hold, as by a change of the binary. The start is checked
+	// after it, and not in a dry run.
+	Before func(context.Context) error
+	// Undo is called if the restart fails after Before has succeeded. stopped is false if the old etcd
+	// still runs, and true if the new one has failed to start. In that case etcd is started once more if
+	// Undo reports that it has taken Before back. It is not called for an etcd that is only slow.
+	Undo func(ctx context.Context, stopped bool) (undone bool, err error)
+}
+
+// Action is what a run does to etcd.
+type Action string
+
+// The actions.
+const (
+	None      Action = "none"
+	Started   Action = "start" // it was down
+	Restarted Action = "restart"
+)
+
+// Result is the report of a run. With an error, it says how far the run came.
+type Result struct {
+	Unit    string        `json:"unit"`
+	DryRun  bool          `json:"dry_run"`
+	Action  Action        `json:"action"`
+	Changes []Change      `json:"changes"`
+	Plans   []joiner.Plan `json:"plans"` // the steps before the stop
+	// Down is the time from the request to stop until the member followed again.
+	Down joiner.Duration `json:"down,omitzero"`
+}
+
+// run is one restart.
+type run struct {
+	Options
+	h      *host.Host
+	t      *target.Target
+	result Result
+	held   bool // this host may have the hold
+}
+
+// Run restarts the etcd of a unit, or starts it, and returns once its member follows the leader again.
+// It is safe on all hosts at once. h is this host's member, as for a hold. Errors have an exit code.
+func Run(ctx context.Context, h *host.Host, t *target.Target, o Options) (Result, error) {
+	r := &run{Options: o, h: h, result: Result{Unit: t.Name, DryRun: o.DryRun, Action: None, Changes: []Change{}, Plans: []joiner.Plan{}}}
+	if t.Manager == nil {
+		return r.result, ErrNoUnit
+	}
+	// The connection of t ends with ctx. It would then be unknown whether systemd has got a request.
+	systemd, err := generator.Connect(context.WithoutCancel(ctx))
+	if err != nil {
+		return r.result, exit.Unexpected(err)
+	}
+	defer systemd.Close()
+	own := *t
+	own.Manager, r.t = systemd, &own
+	err = r.run(ctx)
+	if err != nil && ctx.Err() != nil && r.result.Action == None {
+		err = exit.NotNow(errors.New("interrupted: etcd was not restarted"))
+	}
+	return r.result, err
+}
+
+func (r *run) run(ctx context.Context) error {
+	due, err := r.isDue(ctx)
+	switch {
+	case err != nil || !due:
+		return err
+	case r.DryRun:
+		return r.foresee(ctx)
+	}
+	prepared, err := r.prepare(ctx)
+	if err == nil {
+		err = r.restart(ctx)
+	}
+	stopped := r.result.Action != None
+	if failed := err != nil && (!stopped || errors.Is(err, errFailed)); failed && prepared {
+		err = r.undo(ctx, stopped, err)
+	}
+	// An etcd that is still stopping needs its hold, and its start releases that.
+	if r.held && (err == nil || !stopped || errors.Is(err, errFailed)) {
+		joiner.EndHold(ctx, r.h.Settings.Policy, r.h.Last, r.h)
+	}
+	return err
+}
+
+// isDue reads the unit anew, and finds the changes.
+func (r *run) isDue(ctx context.Context) (bool, error) {
+	if err := r.reread(ctx); err != nil {
+		return false, err
+	}
+	if r.t.Unit.Stale && r.DryRun {
+		r.h.Reporter.Log.Warnf("the files of %s have changed, and a dry run sees that only after systemctl daemon-reload", r.t.Name)
+	} else if r.t.Unit.Stale {
+		if err := r.reload(ctx); err != nil {
+			return false, err
+		}
+	}
+	if !r.t.Unit.Up {
+		return true, nil
+	}
+	changes, err := Changed(ctx, r.h, r.t)
+	r.result.Changes = append(r.result.Changes, changes...)
+	return !r.IfChanged || len(changes) > 0, wouldFail(err)
+}
+
+func (r *run) reread(ctx context.Context) error {
+	t, err := r.t.Reread(ctx)
+	if err != nil {
+		return exit.Unexpected(err)
+	}
+	r.t = t
+	return nil
+}
+
+// reload lets systemd read the files of the unit, unless the configuration has mistakes. The generator
+// would then keep etcd down after its next crash.
+func (r *run) reload(ctx context.Context) error {
+	if _, err := r.h.NextStart(ctx, r.t); errors.Is(err, host.ErrMistakes) {
+		return wouldFail(err)
+	}
+	if err := r.t.Reload(ctx); err != nil {
+		return err
+	}
+	return r.reread(ctx)
+}
+
+func (r *run) action() Action {
+	if r.t.Unit.Up {
+		return Restarted
+	}
+	return Started
+}
+
+func (r *run) policy() joiner.Policy {
+	p := r.h.Settings.Policy
+	p.Restart = &joiner.Restart{Outage: r.Yes, Began: joiner.Duration(time.Now().UnixNano())}
+	return p
+}
+
+// foresee is the dry run.
+func (r *run) foresee(ctx context.Context) error {
+	if r.Before == nil {
+		if err := Check(ctx, r.h, r.t); err != nil {
+			return err
+		}
+	}
+	if r.t.Unit.Up {
+		_, o, err := host.AwaitStatus(ctx, r.h.Settings.Policy, r.h.Observe)
+		if err != nil {
+			return exit.Refused(err)
+		}
+		r.result.Plans = joiner.ForeseeRestart(r.policy(), o)
+		if err := errorOf(r.result.Plans[len(r.result.Plans)-1]); err != nil {
+			return err
+		}
+	}
+	r.result.Action = r.action()
+	return nil
+}
+
+// prepare does all that comes before the stop, and reports whether Before has run. The turn of this
+// host is decided last, so that nothing slow lies between that decision and the stop.
+func (r *run) prepare(ctx context.Context) (prepared bool, err error) {
+	if r.Before != nil {
+		if err := r.awaitTurn(ctx); err != nil {
+			return false, err
+		}
+		if err := r.Before(ctx); err != nil {
+			return false, err
+		}
+		prepared = true
+	}
+	if err := r.reload(ctx); err != nil {
+		return prepared, err
+	}
+	if err := Check(ctx, r.h, r.t); err != nil {
+		return prepared, err
+	}
+	return prepared, r.awaitTurn(ctx)
+}
+
+// awaitTurn returns nil once etcd may stop.
+func (r *run) awaitTurn(ctx context.Context) error {
+	if !r.t.Unit.Up {
+		return nil
+	}
+	before := len(r.h.Taken)
+	plan, err := r.h.Run(ctx, func(ctx context.Context, _ joiner.Policy, w joiner.World) (joiner.Plan, error) {
+		return joiner.RunRestart(ctx, r.policy(), w)
+	})
+	if err != nil {
+		return err
+	}
+	r.result.Plans = append(append(r.result.Plans, r.h.Taken[before:]...), plan)
+	if plan.Step == joiner.StepDone {
+		r.held = true
+		r.h.Reporter.End(plan)
+	}
+	return errorOf(plan)
+}
+
+// errorOf returns the error for a plan that does not let etcd stop.
+func errorOf(plan joiner.Plan) error {
+	if plan.Step == joiner.StepDone {
+		return nil
+	}
+	text := logging.WithHint(fmt.Sprintf("%s (%s)", plan.Text, plan.Reason), plan.Hint)
+	return exit.With(max(plan.Exit, joiner.ExitNotNow), errors.New(text)).WithHintFlags(plan.HintFlags())
+}
+
+// undo takes Before back after a failure, and returns that failure with what has come of it.
+func (r *run) undo(ctx context.Context, stopped bool, failure error) error {
+	if r.Undo == nil {
+		return failure
+	}
+	undone, err := r.Undo(context.WithoutCancel(ctx), stopped)
+	if undone && err == nil {
+		err = r.t.Reload(context.WithoutCancel(ctx))
+	}
+	restarts := undone && stopped
+	if restarts && err == nil {
+		err = r.restart(ctx)
+	}
+	switch {
+	case err != nil:
+		return exit.With(exit.Code(failure), fmt.Errorf("%w; the way back has failed, too: %v", failure, err))
+	case restarts:
+		return exit.With(exit.Code(failure), fmt.Errorf("%w; etcd runs again as it did before", failure))
+	}
+	return failure
+}

@@ -1,0 +1,172 @@
+package restart
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const (
+	poll = 100 * time.Millisecond
+	// heartbeat is how often a wait is logged.
+	heartbeat = 10 * time.Second
+)
+
+// errFailed is in the error of a start that has ended without an etcd.
+var errFailed = errors.New("etcd did not start")
+
+// start follows one start of the unit.
+type start struct {
+	before     generator.State // before the request
+	invocation string          // of this start, once systemd has begun it
+}
+
+// failed reports whether the start is over without an etcd. systemd may be trying again.
+func (s *start) failed(now generator.State) bool {
+	if now.Invocation == s.before.Invocation && now.Queued {
+		return false
+	}
+	if now.Invocation != s.before.Invocation {
+		s.invocation = cmp.Or(s.invocation, now.Invocation)
+	}
+	down := !now.Queued && (now.Active == "failed" || now.Active == "inactive")
+	triesAgain := s.invocation != "" && (strings.HasPrefix(now.Sub, "auto-restart") || now.Invocation != s.invocation)
+	return down || triesAgain
+}
+
+// runs reports whether systemd counts the start as complete.
+func (s *start) runs(now generator.State) bool {
+	return now.Active == "active" && !now.Queued && now.Invocation != s.before.Invocation
+}
+
+// restart asks systemd for the restart, and waits until the member is back.
+func (r *run) restart(ctx context.Context) error {
+	before, err := r.t.Manager.State(ctx, r.t.Name)
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		return exit.Unexpected(err)
+	}
+	answered, began := r.ownMember().Health.QuorumConfirmed, time.Now()
+	if err := r.t.Manager.Restart(context.WithoutCancel(ctx), r.t.Name); err != nil {
+		return exit.Unexpected(err)
+	}
+	r.result.Action = r.action()
+	r.h.Reporter.Log.Infof("%sing %s", r.result.Action, r.t.Name)
+	if err := r.awaitReturn(ctx, &start{before: before}, began, answered); err != nil {
+		return err
+	}
+	r.result.Down = joiner.Duration(time.Since(began)).Round()
+	return nil
+}
+
+// awaitReturn waits until the start has failed, the member is back, or the time is up. A member that
+// has answered this host before must do so again, because an idle log shows no difference.
+func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answered bool) error {
+	unit := format.ShellWord(r.t.Name)
+	limited, cancel := context.WithTimeout(ctx, r.h.Settings.Timeout)
+	defer cancel()
+	why, logged := "systemd has not started it yet", began
+	for pause.For(limited, poll) {
+		now, err := r.t.Manager.State(limited, r.t.Name)
+		switch {
+		case err != nil: // systemd drops requests while it reloads
+		case s.failed(now):
+			return r.failure(ctx, s, now, began)
+		case s.runs(now):
+			missing := r.whyNotBack(limited, answered)
+			if missing == "" {
+				return nil
+			}
+			if limited.Err() == nil {
+				why = missing
+			}
+		case now.Sub == "condition" && now.Status != "":
+			why = now.Status
+		case now.Sub == "start":
+			why = "etcd runs, and is not ready: it may be waiting for a quorum"
+		}
+		if time.Since(logged) > heartbeat {
+			r.h.Reporter.Log.Info("waiting for etcd: " + why)
+			logged = time.Now()
+		}
+	}
+	if ctx.Err() != nil {
+		return exit.NotNow(fmt.Errorf("interrupted: systemd goes on with the restart, as systemctl status %s shows", unit))
+	}
+	return exit.NotNow(fmt.Errorf("etcd is not back after %s: %s; it goes on trying, and journalctl -u %s has its log", time.Since(began).Round(time.Second), why, unit))
+}
+
+// whyNotBack returns "" if this host's member takes part in its cluster again.
+func (r *run) whyNotBack(ctx context.Context, mustAnswer bool) string {
+	o, err := r.h.Observe(ctx)
+	if err != nil {
+		return err.Error()
+	}
+	if back, why := joiner.IsBack(r.h.Settings.Policy, o); !back {
+		return why.Text
+	}
+	if mustAnswer && !r.ownMember().Health.QuorumConfirmed {
+		return "its member does not answer this host"
+	}
+	return ""
+}
+
+// ownMember returns this host's member in the last observation, or the zero value.
+func (r *run) ownMember() joiner.Member {
+	s, _ := joiner.StatusOf(r.h.Settings.Policy, r.h.Last)
+	if i := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.ID == s.Self }); i >= 0 {
+		return s.Cluster.Members[i]
+	}
+	return joiner.Member{}
+}
+
+// failure returns the reason that the start itself has given: the last words of etcd if that has run,
+// or else the status in which elastic-etcd has left the unit.
+func (r *run) failure(ctx context.Context, s *start, now generator.State, began time.Time) error {
+	why := now.Status
+	if ran := now.MainStarted != s.before.MainStarted && now.MainStarted != 0; ran || why == "" {
+		why = cmp.Or(lastWords(logSince(ctx, r.t.Name, began)), "it has ended")
+	}
+	return exit.Refused(fmt.Errorf("%w: %s; journalctl -u %s has the log", errFailed, why, format.ShellWord(r.t.Name)))
+}
+
+// logSince returns the last lines that the processes of a unit have written, none without a journal.
+func logSince(ctx context.Context, unit string, since time.Time) []string {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	_ = exec.CommandContext(ctx, "journalctl", "--sync").Run() // the last line may still be on its way
+	out, _ := exec.CommandContext(ctx, "journalctl", "--quiet", "--output=cat", "--lines=500", "--unit="+unit,
+		fmt.Sprintf("--since=@%d.%06d", since.Unix(), since.Nanosecond()/1e3), "_TRANSPORT=stdout").Output()
+	return strings.Split(strings.TrimSpace(string(out)), "\n")
+}
+
+// fatal matches the line with which etcd ends: from zap, from the logger of etcd 3.4, or from Go.
+var fatal = regexp.MustCompile(`"level":"(fatal|panic)"| C \| |^panic: |^flag provided but not defined|^invalid .*value `)
+
+// maxWords bounds a line of etcd's log in a message, in bytes.
+const maxWords = 400
+
+// lastWords returns why etcd has ended according to its log.
+func lastWords(lines []string) string {
+	line := lines[len(lines)-1]
+	if i := slices.IndexFunc(lines, fatal.MatchString); i >= 0 {
+		line = lines[i]
+	}
+	var entry struct{ Msg, Error string }
+	if json.Unmarshal([]byte(line), &entry) == nil && entry.Msg != "" {
+		line = strings.TrimSuffix(entry.Msg+": "+entry.Error, ": ")
+	}
+	return strings.ToValidUTF8(line[:min(len(line), maxWords)], "")
+}

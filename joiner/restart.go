@@ -1,0 +1,183 @@
+package joiner
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Restart has the settings of one run that restarts this host's etcd.
+type Restart struct {
+	// Outage reports that the operator accepts the outage of a cluster of one or two voters.
+	Outage bool `json:"outage,omitempty"`
+	// Began is when the run began, as the time since 1970.
+	Began Duration `json:"began,omitempty"`
+	// KeepsLead reports that the leadership could not be moved. etcd tries that itself when it stops.
+	KeepsLead bool `json:"keeps_lead,omitempty"`
+}
+
+// A cluster with the alarm NOSPACE takes no writes, so it grants no hold. Its voters take turns by the
+// clock instead, in the order of their IDs. Each may stop in the first part of its turn, and the next
+// one finds it missing. That holds while the clocks differ by clearly less than the rest of a turn.
+const (
+	restartTurn   = Duration(15 * time.Second)
+	restartWindow = Duration(5 * time.Second)
+)
+
+// DecideRestart returns the next plan of a host that restarts its etcd. It is a pure function, like
+// Decide. It ends with StepDone once etcd may stop: under the hold, and after a leader has handed over.
+func DecideRestart(p Policy, o Observation) Plan {
+	s, _ := StatusOf(p, o)
+	own, _ := s.Cluster.member(s.Self)
+	r := restarting{*cmp.Or(p.Restart, &Restart{}), p, o, s, s.Cluster, own}
+	if o.isStopped(p, own) && !s.Takes(own) {
+		return *mayStopNow(fmt.Sprintf("no etcd runs on the data dir %q", p.DataDir))
+	}
+	if plan := r.withOutage(); plan != nil {
+		return *plan
+	}
+	plan := DecideHold(p, o)
+	needsRecord := plan.Step == StepClaim || (plan.Reason == HoldRefused && r.c.NoIntent != "")
+	if needsRecord && slices.Contains(s.Alarms(), "NOSPACE") {
+		plan = *r.byClock()
+	}
+	switch {
+	case plan.Step == StepDone:
+		return *cmp.Or(r.handOver(), &plan)
+	case !s.Quorum:
+		plan.Hint += "; to restart this etcd without any check, run: systemctl restart " + p.unitName()
+	}
+	return plan
+}
+
+// restarting is a host whose etcd runs, and is to stop and start again.
+type restarting struct {
+	Restart
+	p   Policy
+	o   Observation
+	s   Status
+	c   Cluster
+	own Member
+}
+
+// withOutage decides for a voter of a cluster of one or two, and returns nil for all others.
+func (r restarting) withOutage() *Plan {
+	c, own := r.c, r.own
+	if !r.s.Quorum { // the other voter may be restarting, or this etcd may hang
+		c = Cluster{Members: r.o.Disk.Members}
+		own, _ = c.member(r.o.Disk.MemberID)
+	}
+	if own.ID == 0 || own.Learner || c.voters() >= 3 {
+		return nil
+	}
+	const down = "the cluster has fewer than three voters, so it serves no client until this etcd is back"
+	switch {
+	case c.inFlight(r.p):
+		return c.inFlightPlan()
+	case !r.Outage:
+		return refuse(HoldRefused, "this host's etcd may not stop: "+down, "to accept that, run this command again with --yes")
+	}
+	return mayStopNow(down)
+}
+
+// byClock stands in for the hold in a cluster that takes no writes.
+func (r restarting) byClock() *Plan {
+	if r.c.inFlight(r.p) {
+		return r.c.inFlightPlan()
+	}
+	if plan := r.c.heldAgainst(r.own); plan != nil {
+		return plan
+	}
+	const why = "the cluster has the alarm NOSPACE and grants no hold, so the hosts take turns by the clock"
+	var ids []ID
+	for _, m := range r.c.onlyVoters() {
+		if m.ID != r.own.ID && !m.Health.QuorumConfirmed { // in a log that stands still, a stopped member seems to follow
+			return wait(QuorumAtRisk, fmt.Sprintf("member %s does not answer this host: it may be restarting", describe(m)), statusHint)
+		}
+		ids = append(ids, m.ID)
+	}
+	round := Duration(len(ids)) * restartTurn
+	begins := Duration(slices.Index(sorted(ids), r.own.ID)) * restartTurn
+	since := (r.Began + r.o.Elapsed + round - begins) % round
+	if since >= restartWindow {
+		return wait(QuorumAtRisk, fmt.Sprintf("%s: that of this host begins in %s", why, (round-since).Round()), advise("give more time (%s)", flagTimeout))
+	}
+	return mayStopNow(why + ", and it is this host's turn")
+}
+
+// handOver moves the leadership to a voter that follows, so that the stop costs no election.
+func (r restarting) handOver() *Plan {
+	next, found := r.c.successor(r.own)
+	leads := r.own.ID != 0 && r.c.Leader == r.own.ID
+	if !leads || !found || !r.c.movesLeader() || r.KeepsLead {
+		return nil
+	}
+	return &Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: r.c.ID, Member: &next,
+		Text: fmt.Sprintf("this host leads cluster %s: moving the leadership to member %s", r.c.ID, describe(next))}
+}
+
+// ForeseeRestart predicts the steps of RunRestart.
+func ForeseeRestart(p Policy, o Observation) []Plan { return RulesRestart.foresee(p, o) }
+
+// RunRestart is RunHold with the rules of a restart. The caller stops etcd at once if it ends with
+// StepDone, or else releases the hold.
+func RunRestart(ctx context.Context, p Policy, w World) (Plan, error) {
+	r := *cmp.Or(p.Restart, &Restart{})
+	r.Began, p.Restart = Duration(time.Now().UnixNano()), &r
+	claimed := false
+	plan, o, err := loop(ctx, &p, w, RulesRestart, func(plan Plan) bool {
+		claimed = claimed || plan.Reason == IntentClaim
+		if plan.Cause != nil && plan.Cause.Step == StepMoveLeader {
+			failed := r // the history keeps the policies of earlier decisions
+			failed.KeepsLead, p.Restart = true, &failed
+		}
+		return plan.Final()
+	})
+	if plan.Step != StepDone {
+		p.Releases = claimed
+		abandonIntent(ctx, p, plan, o, w)
+	}
+	return plan, err
+}
+
+// EndHold releases the hold of this host, if it has one. It works after ctx has ended, too.
+func EndHold(ctx context.Context, p Policy, o Observation, w World) {
+	p = p.settleHold(o)
+	p.Releases = true
+	abandonIntent(ctx, p, Plan{unconfirmed: true}, Observation{}, w)
+}
+
+// RefusedAfterStop returns the refusal that the next start would meet if this host's etcd stopped now.
+// The policy and the observation are those of that start, but etcd still runs.
+func RefusedAfterStop(p Policy, o Observation) (plan Plan, refused bool) {
+	s, _ := StatusOf(p, o)
+	own, _ := s.Cluster.member(s.Self)
+	if o.Disk.State == DiskFresh && o.Disk.Moved == nil {
+		return *refuse(DataElsewhere, fmt.Sprintf("member %s runs on this host, but the data dir %q has none of its data: the start would take that for a lost disk", describe(own), p.DataDir),
+			"correct the data dir in the settings"), own.Health.Reached != ""
+	}
+	o.Disk.Running, o.Disk.Last = false, 0 // the end of a log that grows says nothing about a rollback
+	o.Elapsed = p.DeadAfter + resumeGrace
+	o.Clusters, o.Views = nil, nil
+	if s.Quorum && (s.Voters >= 3 || own.Learner || own.ID == 0) {
+		o.Clusters = []Cluster{s.Cluster.withStopped(p, own)}
+	}
+	plan = Decide(p, o)
+	return plan, plan.Step == StepRefuse
+}
+
+// withStopped returns the cluster as it is once a member has been down for long enough to count as dead.
+func (c Cluster) withStopped(p Policy, stopped Member) Cluster {
+	if next, found := c.successor(stopped); found && c.Leader == stopped.ID {
+		c.Leader = next.ID
+	}
+	c.Members = slices.Clone(c.Members)
+	for i := range c.Members {
+		if m := &c.Members[i]; m.ID == stopped.ID {
+			m.Version, m.Details, m.Health = Version{}, Details{}, Health{Refused: true, Silent: p.DeadAfter, Stalled: p.DeadAfter}
+		}
+	}
+	return c
+}
