@@ -81,6 +81,7 @@ var floors = [][]string{
 	{"access", "hostconf", "logging", "render", "settings"},
 	{"endpoints", "explain", "serve", "target"},
 	{"configure", "host", "resolve"},
+	{"conduct"},
 	{"adopt", "disaster", "setup", "maintain", "tokens"},
 }
 

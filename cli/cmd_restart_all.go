@@ -1,0 +1,39 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/sttts/elastic-etcd/internal/conduct"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/internal/restart"
+	"github.com/sttts/elastic-etcd/internal/target"
+)
+
+func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *target.Target) error {
+	o := conduct.Options{Title: "restart --all", DryRun: cmd.restart.DryRun, Yes: cmd.restart.Yes, Own: restartPart{h, t}}
+	return cmd.giveOrders(ctx, h, o, func(s *conduct.Session) error {
+		return s.Carry(ctx, order.Task{Verb: order.Restart, IfChanged: cmd.restart.IfChanged})
+	})
+}
+
+// restartPart is what a host does for restart --all.
+type restartPart struct {
+	h *host.Host
+	t *target.Target
+}
+
+func (p restartPart) Check(ctx context.Context, task order.Task) (due bool, err error) {
+	// Only the turn reloads systemd, and then sees what has changed in the files of the unit.
+	if canTell := p.t.Manager != nil && p.t.Unit.Up && !p.t.Unit.Stale; task.IfChanged && canTell {
+		if changes, err := restart.Changed(ctx, p.h, p.t); err == nil && len(changes) == 0 {
+			return false, nil
+		}
+	}
+	return true, restart.Check(ctx, p.h, p.t)
+}
+
+func (p restartPart) Do(ctx context.Context, task order.Task) error {
+	_, err := restart.Run(ctx, p.h, p.t, restart.Options{Yes: task.Outage, IfChanged: task.IfChanged})
+	return err
+}

@@ -1,0 +1,231 @@
+package conduct
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
+	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Part is what a host does for one verb.
+type Part interface {
+	// Check changes nothing. It reports whether the host has something to do, or why it could not. It is
+	// called when the order arrives, and again right before Do.
+	Check(context.Context, order.Task) (due bool, err error)
+	// Do returns once the task is done, and this host's member follows again.
+	Do(context.Context, order.Task) error
+}
+
+// Fresh is a host with its files as they are now. They may change while a run of maintain stays.
+type Fresh struct {
+	Keys  Keys
+	Parts map[order.Verb]Part
+	Close func()
+}
+
+// Follower is one run of maintain on the host of a member.
+type Follower struct {
+	Host   *host.Host
+	DryRun bool
+	// Open reads the settings anew, for each check and each turn.
+	Open func(context.Context) (Fresh, error)
+	// Did records an action, as maintain.Run.Did does.
+	Did func(format string, args ...any)
+}
+
+// Follow does this host's part of the orders of a session, if there is one, and returns when that ends.
+// Without one it costs one read. Without a secret or a quorum it does nothing.
+func (f Follower) Follow(ctx context.Context, seen joiner.Observation) error {
+	s := f.Host.Settings
+	if s.Certs == nil || !seen.IsMember() {
+		return nil
+	}
+	r := following{Follower: f, store: f.Host.API.Store(seen.Disk.ClusterID), keys: KeysOf(s), log: f.Host.Reporter.Log,
+		disk: hoststate.LastOrderIn(string(s.Certs.Dir)), rule: order.Host{Cluster: seen.Disk.ClusterID, Member: seen.Disk.MemberID}}
+	return r.follow(ctx)
+}
+
+type following struct {
+	Follower
+	store etcdapi.Store
+	keys  Keys
+	log   logrus.FieldLogger
+	disk  hoststate.LastOrder
+	rule  order.Host
+
+	current etcdapi.Key // the order as it was last read
+	read    time.Time   // when that was
+	failed  error       // why a turn of this run has failed
+}
+
+func (f *following) follow(ctx context.Context) (err error) {
+	if f.current, err = f.store.Get(ctx, order.CurrentKey); err != nil || f.current.Revision == 0 {
+		return nil // a cluster that does not answer can give no order
+	}
+	if f.DryRun {
+		return f.rehearse()
+	}
+	lock, err := f.disk.Lock()
+	if errors.Is(err, hoststate.ErrFollowed) {
+		return nil
+	} else if err != nil {
+		return exit.WriteFailed(err)
+	}
+	defer lock.Close()
+	f.rule.Record, f.read = f.disk.Read(), time.Now()
+	for began := time.Now(); ; f.rule.Stayed = time.Since(began) {
+		switch move := f.rule.Next(f.keys.Require, f.current.Value); move.Action {
+		case order.Leave:
+			return f.failed
+		case order.Reject:
+			f.rule.Report = move.Report
+			f.send(ctx)
+			return exit.Refused(errors.New(format.Printable(move.Why) + ": this host does nothing"))
+		case order.Say:
+			f.rule.Report = move.Report
+		case order.Check, order.Act:
+			f.obey(ctx, move)
+			f.read = time.Now()
+		}
+		if !f.await(ctx) {
+			return f.failed
+		}
+	}
+}
+
+func (f *following) rehearse() error {
+	move := f.rule.Next(f.keys.Require, f.current.Value)
+	if move.Action == order.Reject {
+		return exit.Refused(errors.New(format.Printable(move.Why)))
+	}
+	f.Did("follow the order %.80q of host %.80q", move.Order.Title, move.Order.By)
+	return nil
+}
+
+// await reads the order again, and then sends this host's report unless the cluster has it. It reports
+// false if ctx has ended, or no quorum has answered for long.
+func (f *following) await(ctx context.Context) bool {
+	for time.Since(f.read) < order.ReportTime && ctx.Err() == nil {
+		keys, err := f.store.List(ctx, order.Prefix)
+		if err != nil {
+			pause.For(ctx, pollTime)
+			continue
+		}
+		var current, report etcdapi.Key
+		for _, k := range keys {
+			switch k.Name {
+			case order.CurrentKey:
+				current = k
+			case order.ReportKey(f.rule.Member):
+				report = k
+			}
+		}
+		changed := current.Revision != f.current.Revision
+		f.rule.Gap, f.read, f.current = time.Since(f.read), time.Now(), current
+		f.rule.Still += min(f.rule.Gap, order.BeatTime) // the command could not beat without a quorum
+		if report.Lease != current.Lease || !bytes.Equal(report.Value, f.rule.Report.Seal(f.keys.Sign)) {
+			f.send(ctx)
+		}
+		if changed {
+			f.rule.Still = 0
+			return true
+		}
+		return pause.For(ctx, pollTime)
+	}
+	return false
+}
+
+// send writes the report under the lease of the order, with which it ends. await repeats a write that
+// has failed.
+func (f *following) send(ctx context.Context) {
+	if f.rule.Report.Serial != "" && f.current.Lease != 0 {
+		_ = f.store.Put(ctx, etcdapi.Key{Name: order.ReportKey(f.rule.Member), Value: f.rule.Report.Seal(f.keys.Sign), Lease: f.current.Lease})
+	}
+}
+
+// obey checks the task, and does it if this host has the turn. It leaves the result in the report.
+func (f *following) obey(ctx context.Context, move order.Move) {
+	fresh, err := f.Open(ctx)
+	if err != nil {
+		f.rule.Report = f.rule.Checked(move.Order, "", false, err)
+		return
+	}
+	defer fresh.Close()
+	f.keys = fresh.Keys
+	if _, err := order.OpenOrder(f.keys.Require, f.current.Value); err != nil {
+		return // the file has got another secret, and the next move rejects the order
+	}
+	part, due := fresh.Parts[move.Task.Verb], false
+	if part == nil {
+		err = fmt.Errorf("its elastic-etcd is too old for this order: it cannot %s", move.Task)
+	} else {
+		due, err = part.Check(ctx, move.Task)
+	}
+	if move.Action == order.Act && due && err == nil {
+		f.act(ctx, part, move)
+		return
+	}
+	if f.rule.Report = f.rule.Checked(move.Order, rand.Text(), due, err); err != nil {
+		f.log.Warnf("this host cannot %s for the order of host %.80q: %v", move.Task, move.Order.By, err)
+	}
+}
+
+func (f *following) act(ctx context.Context, part Part, move order.Move) {
+	record := f.rule.Begun(move.Order)
+	if err := f.disk.Save(record); err != nil {
+		f.rule.Report = f.rule.Checked(move.Order, "", false, fmt.Errorf("record the order: %w", err))
+		return
+	}
+	f.log.Infof("this host has its turn to %s, by the order of host %.80q", move.Task, move.Order.By)
+	err := f.whileBeating(ctx, move.Order, func() error { return part.Do(ctx, move.Task) })
+	f.rule.Record = record.Ended(err)
+	f.rule.Report = f.rule.Recall()
+	if unsaved := f.disk.Save(f.rule.Record); unsaved != nil {
+		f.log.Warnf("record the end of the turn: %v", unsaved)
+	}
+	if err != nil {
+		f.failed = classified(fmt.Errorf("%s: %w", move.Task, err))
+	} else {
+		f.Did("%s, by the order of host %.80q", move.Task, move.Order.By)
+	}
+	if ctx.Err() != nil { // the unit stops, and the command would wait in vain
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), order.BeatTime)
+		defer cancel()
+		f.send(last)
+	}
+}
+
+// whileBeating renews the report during the work, so that the command can tell a long turn from a host
+// that has lost its power.
+func (f *following) whileBeating(ctx context.Context, o order.Order, work func() error) error {
+	f.rule.Report = order.Report{Member: f.rule.Member, Serial: o.Serial, State: order.Acting}
+	f.send(ctx)
+	beat, stop := context.WithCancel(ctx)
+	var beating sync.WaitGroup
+	defer beating.Wait()
+	defer stop()
+	beating.Go(func() {
+		for pause.For(beat, order.BeatTime) {
+			if k, err := f.store.Get(beat, order.CurrentKey); err == nil { // it may have a new lease
+				f.current = k
+				f.rule.Report.Beat++
+				f.send(beat)
+			}
+		}
+	})
+	return work()
+}

@@ -1,0 +1,190 @@
+package conduct
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/hostnote"
+	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Options are those of a session.
+type Options struct {
+	// Title is the command as status shows it, such as "restart --all".
+	Title  string
+	DryRun bool
+	// Yes accepts the outage of a cluster with one or two voters.
+	Yes bool
+	// Guard can stop an order that would hurt an application. It is asked before each turn, and in a dry
+	// run. Unless the task has IfChanged, it is also asked before the wait for the hosts. It may be nil.
+	Guard func(context.Context, order.Task) error
+	// Own is this host's part, which a dry run checks. It may be nil.
+	Own Part
+}
+
+// Session is the run of a command that gives orders. No other command can give any until End. It logs
+// its progress. It is not safe for concurrent use.
+type Session struct {
+	Options
+	cluster
+	claim  *claim
+	head   order.Order // without a task
+	result Result
+	waits  string // what the log last said that the session waits for
+
+	stopBeat context.CancelFunc
+	beating  sync.WaitGroup
+}
+
+// cluster is what a session needs of its host.
+type cluster struct {
+	status  joiner.Status // the last one with a quorum
+	observe func(context.Context) (joiner.Status, error)
+	keys    func() Keys
+	store   etcdapi.Store
+	log     logrus.FieldLogger
+	timeout time.Duration
+}
+
+// Begin starts a session on the host of a member. Unless it fails, the caller must call End.
+func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
+	p := h.Settings.Policy
+	if h.Settings.CAs == nil {
+		return nil, exit.Refused(fmt.Errorf("%s needs a cluster with a secret, which signs its orders; what to do: run elastic-etcd restart on each host, which is safe on all at once", o.Title))
+	}
+	status, seen, err := host.AwaitStatus(ctx, p, h.Observe)
+	if err != nil {
+		return nil, exit.Refused(err)
+	}
+	if err := host.StatusExit(p, seen, status, func(joiner.Status) error { return nil }); err != nil {
+		return nil, err
+	}
+	return begin(ctx, o, cluster{
+		status: status, store: h.API.Store(status.Cluster.ID), log: h.Reporter.Log, timeout: h.Settings.Timeout,
+		keys: func() Keys { return KeysOf(h.Settings) },
+		observe: func(ctx context.Context) (joiner.Status, error) {
+			seen, err := h.Observe(ctx)
+			status, _ := joiner.StatusOf(p, seen)
+			return status, err
+		},
+	})
+}
+
+func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
+	self, listed := memberOf(c.status, c.status.Self)
+	if !listed {
+		return nil, exit.Refused(fmt.Errorf("this host is no member of cluster %s; what to do: run this command on a member", c.status.Cluster.ID))
+	}
+	if stop := order.Admit(c.status, o.Yes); stop != nil {
+		return nil, stopped(stop)
+	}
+	s := &Session{Options: o, cluster: c, result: Result{Command: o.Title, DryRun: o.DryRun, Orders: []Outcome{}}}
+	s.head = order.Order{Cluster: c.status.Cluster.ID, Session: rand.Text(), By: self.Name, Title: o.Title}
+	s.claim = &claim{store: c.store, keys: c.keys(), order: s.head}
+	if o.DryRun {
+		k, err := c.store.Get(ctx, order.CurrentKey)
+		if err == nil && k.Lease != 0 {
+			err = s.claim.second(k)
+		}
+		return s, classified(err)
+	}
+	if err := s.claim.take(ctx, s.waitFor); err != nil {
+		s.release(ctx)
+		return nil, classified(err)
+	}
+	beat, stop := context.WithCancel(ctx)
+	s.stopBeat = stop
+	s.beating.Go(func() { s.claim.beat(beat) })
+	return s, nil
+}
+
+// Status returns the status of the cluster as the session last saw it with a quorum.
+func (s *Session) Status() joiner.Status { return s.status }
+
+// Agree returns once every host has reported that it could do the task. None acts.
+func (s *Session) Agree(ctx context.Context, t order.Task) error { return s.give(ctx, t, true) }
+
+// Carry lets the hosts agree, and then do the task one at a time, the leader last. The first failure
+// ends it.
+func (s *Session) Carry(ctx context.Context, t order.Task) error { return s.give(ctx, t, false) }
+
+// End ends the session, and returns its result. err is the error with which the command ends, if any.
+// A host that is under way finishes its turn, and no other begins.
+func (s *Session) End(ctx context.Context, err error) Result {
+	if s.stopBeat != nil {
+		s.stopBeat()
+		s.beating.Wait()
+		s.release(ctx)
+	}
+	if s.result.Complete = err == nil; err != nil {
+		s.result.Error = format.OrNull(err.Error())
+	}
+	return s.result
+}
+
+func (s *Session) release(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+	defer cancel()
+	s.claim.release(ctx)
+}
+
+// noted returns the members whose hosts have said that they follow orders. Without an answer, it takes
+// none for too old.
+func (s *Session) noted(ctx context.Context) map[joiner.ID]bool {
+	noted := map[joiner.ID]bool{}
+	for _, m := range s.status.Cluster.Members {
+		k, err := s.store.Get(ctx, hostnote.Key(m.ID))
+		note, _ := hostnote.Parse(k.Value)
+		noted[m.ID] = err != nil || note.Orders >= hostnote.Protocol
+	}
+	return noted
+}
+
+// waitFor logs what the session waits for, unless it has just done so.
+func (s *Session) waitFor(what string) {
+	if what != "" && what != s.waits {
+		s.waits = what
+		s.log.Info("waiting for " + what)
+	}
+}
+
+func stopped(stop *order.Stop) error {
+	return exit.With(stop.Exit, errors.New(format.Printable(logging.WithHint(stop.Text, stop.Hint))))
+}
+
+// classified gives an error of the cluster the exit code for another try.
+func classified(err error) error {
+	if _, has := errors.AsType[*exit.Error](err); has || err == nil {
+		return err
+	}
+	return exit.NotNow(err)
+}
+
+func memberOf(s joiner.Status, id joiner.ID) (joiner.Member, bool) {
+	for _, m := range s.Cluster.Members {
+		if m.ID == id {
+			return m, true
+		}
+	}
+	return joiner.Member{}, false
+}
+
+// guard asks the Guard, if there is one.
+func (s *Session) guard(ctx context.Context, t order.Task) error {
+	if s.Guard == nil {
+		return nil
+	}
+	return classified(s.Guard(ctx, t))
+}
