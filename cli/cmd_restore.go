@@ -5,11 +5,11 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/backup"
 	"github.com/sttts/elastic-etcd/internal/disaster"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/resolve"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 type restoreCmd struct {
@@ -47,7 +47,7 @@ EXAMPLE:
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive the data that this host has"},
 			identityFlag(),
 			tracked(&cmd.bumpGiven, &cli.IntFlag{Name: "bump-revision", Destination: &cmd.bump, DefaultText: "up to the microseconds since 2020", Usage: "`number` of revisions to skip; 0 reuses revision numbers, so clients may keep stale data"}),
-			&cli.StringFlag{Name: "etcdutl", Destination: &cmd.etcdutl, Usage: "etcdutl `file` to call (default: the one in PATH)", Sources: a.variable("etcdutl")},
+			&cli.StringFlag{Name: "etcdutl", Destination: &cmd.etcdutl, Usage: "etcdutl `file` to call (default: the one in PATH, or else that of a package of etcd)", Sources: a.variable("etcdutl")},
 			a.unitFlag(),
 			a.configFlag(),
 		},
@@ -101,15 +101,15 @@ func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command) (r disaster.
 	if cmd.bumpGiven {
 		r.Bump = new(int64(cmd.bump))
 	}
-	if r.Etcdutl, err = backup.FindEtcdutl(ctx, cmd.etcdutl, !cmd.bumpGiven || cmd.bump > 0); err != nil {
+	if _, err = cmd.findEtcdutl(ctx, joiner.Version{}); err != nil { // before gigabytes are read
 		return r, err
 	}
-	r.Etcdutl.Meter, r.Identities = source.Meter, c.StringSlice("identity")
 	if r.File, r.Snapshot, err = source.Open(ctx); err != nil {
 		return r, err
 	}
-	if err = r.Etcdutl.CheckVersion(r.Snapshot.Etcd); err != nil {
+	if r.Etcdutl, err = cmd.findEtcdutl(ctx, r.Snapshot.Etcd); err != nil {
 		r.File.Close()
 	}
+	r.Etcdutl.Meter, r.Identities = source.Meter, c.StringSlice("identity")
 	return r, err
 }

@@ -71,8 +71,8 @@ func (a *app) hostFlags() []cli.Flag {
 		tracked(&o.Given.WALDir, a.stringFlag(&o.WALDir, "wal-dir", "", "WAL `directory` of etcd, if it is not in the data directory")),
 		a.stringFlag(&a.common.etcdFile, "config-file", "", "etcd's YAML `file`, on a host without systemd: its settings are the defaults of the flags (default: ETCD_CONFIG_FILE)"),
 		a.stringFlag(&o.DataCheck, "data-check", "refuse", "`refuse|warn`: what to do if the data looks damaged; warn starts etcd as the member that it was, and etcd decides"),
-		a.stringFlag(&o.EtcdBinary, "etcd-binary", "", "etcd `file` to ask for its version (default: the program of the unit, or etcd or etcd2 in PATH)"),
-		a.stringFlag(&o.EtcdVersion, "etcd-version", "", "`version` of this host's etcd; any: join without knowing it"),
+		a.stringFlag(&o.EtcdBinary, "etcd-binary", "", "etcd `file` to ask for its version, and to run in place of a package of etcd (default: the program of the unit, or etcd or etcd2 in PATH)"),
+		a.stringFlag(&o.EtcdVersion, "etcd-version", "", "`version` of this host's etcd; any: join without knowing it; with the packages of etcd, the minor for a new cluster"),
 		a.boolFlag(&a.wrapperPassesEnv, "wrapper-passes-env", false, "do not warn of a wrapper of etcd that cannot be read: it hands the unit's variables to etcd at each start"),
 		a.stringFlag(&o.Landlock, "landlock", "auto", "`auto|yes|no`: let the kernel refuse what the command does not need; auto: unless system calls are filtered already"),
 	)

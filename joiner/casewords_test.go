@@ -31,6 +31,7 @@ var caseWords = map[string]func(*scene, args){
 	"knows":        (*scene).readKnows,
 	"record":       (*scene).readRecord,
 	"moved":        (*scene).readMoved,
+	"lacks":        (*scene).readLacks,
 	"recovery":     (*scene).readRecovery,
 	"token":        foundBy(KindV2, ""),
 	"list":         foundBy(KindStatic, "-initial-cluster"),
@@ -262,6 +263,11 @@ func each[T any](list func(*Observation) *[]T) func(*scene, args) {
 		s.set(&v, a...)
 		*list(&s.obs) = append(*list(&s.obs), v)
 	}
+}
+
+func (s *scene) readLacks(a args) {
+	s.obs.EtcdLacks = &Lack{}
+	s.set(s.obs.EtcdLacks, a...)
 }
 
 func (s *scene) readMoved(a args) {

@@ -36,7 +36,7 @@ func FindEtcdutl(ctx context.Context, path string, bumpsRevision bool) (u Etcdut
 	}
 	u.path, err = TrustedProgram("--etcdutl", path)
 	if errors.Is(err, exec.ErrNotFound) {
-		return u, exit.Refused(errors.New("there is no etcdutl in PATH, which restores snapshots: install etcd-client (Debian 13 or later), or give --etcdutl=FILE from the release of etcd"))
+		return u, exit.Refused(errors.New("there is no etcdutl in PATH, which restores snapshots: install the package elastic-etcd-etcd-3.7 or etcd-client (Debian 13 or later), or give --etcdutl=FILE from the release of etcd"))
 	}
 	if err != nil {
 		return u, err

@@ -55,6 +55,7 @@ func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err e
 	if err != nil {
 		return plan, notRestored(err)
 	}
+	h.RecordEtcd()
 	warnOfRestoredAlarms(h, done, bump, snap.Revision)
 	return joiner.Restored(*p, h.Last, plan), nil
 }

@@ -2,6 +2,7 @@
 package etcdctl
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 // Access is how etcdctl reaches a cluster. An empty field is left out.
 type Access struct {
+	Program       string // the path of etcdctl, "" for the one in PATH
 	Endpoint      string // "" if it is not known: etcdctl's default could lead to another cluster
 	CA, Cert, Key string
 	User          string // etcdctl asks for the password, unless a file has it
@@ -30,14 +32,15 @@ const askURL = `"${URL:?set URL to the client URL of this etcd}"`
 
 // Command returns a command line for a shell.
 func (a Access) Command(args string) string {
+	program := format.ShellWord(cmp.Or(a.Program, "etcdctl"))
 	if a.ByVariables {
 		words := a.assignments()
 		if a.Endpoint == "" {
 			words = append(words, "ETCDCTL_ENDPOINTS="+askURL)
 		}
-		return strings.Join(append(words, "etcdctl", args), " ")
+		return strings.Join(append(words, program, args), " ")
 	}
-	words := []string{"etcdctl"}
+	words := []string{program}
 	if a.Endpoint == "" {
 		words = append(words, "--endpoints="+askURL)
 	}

@@ -2,6 +2,7 @@ package etcdctl
 
 import (
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -30,5 +31,9 @@ func (a Access) assignments() (words []string) {
 
 // Exports returns lines for the eval of a shell. An earlier login would beat the user of the certificate.
 func (a Access) Exports() string {
-	return "unset ETCDCTL_USER ETCDCTL_PASSWORD\nexport " + strings.Join(a.assignments(), "\nexport ") + "\n"
+	words := a.assignments()
+	if a.Program != "" {
+		words = append(words, `PATH="$PATH":`+format.ShellWord(filepath.Dir(a.Program)))
+	}
+	return "unset ETCDCTL_USER ETCDCTL_PASSWORD\nexport " + strings.Join(words, "\nexport ") + "\n"
 }

@@ -2,6 +2,7 @@
 // runs. docs/configuration.md lists these files for operators, and a test compares the two.
 //
 //	UNIT.new                 NewMark
+//	UNIT.etcd                EtcdRecord: package etcdpkg writes it
 //	history/                 HistoryDir: package decisionlog writes its records there
 //	history/starts/          LastStart and MoveFile
 //	history/hashes/          Comparisons

@@ -23,6 +23,7 @@ func writeAll(t *testing.T, root string) {
 	must(t, os.WriteFile(filepath.Join(certs, BeforeFile), nil, publicMode))
 	must(t, AuthDueIn(certs).Record(joiner.EtcdConfig{InitialClusterState: joiner.StateNew, InitialCluster: []joiner.Peer{{Name: "a"}}}))
 	must(t, NewMarkOf(root, "UNIT").Set("a"))
+	must(t, os.WriteFile(EtcdRecord(root, "UNIT"), nil, publicMode))
 	must(t, RecallStart(history, "UNIT", joiner.Policy{DataDir: "/data"}).Save(true))
 	must(t, MoveFileOf(history, "/data").Save(Move{Current: netip.MustParseAddr("10.0.0.1")}))
 	must(t, ComparisonsOf(history).Save(1, nil))

@@ -1,0 +1,31 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/sttts/elastic-etcd/internal/backup"
+	"github.com/sttts/elastic-etcd/internal/etcdpkg"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// findEtcdutl returns an etcdutl that can restore data of a version, which is zero before the snapshot
+// is read. Without --etcdutl, that of a package stands in for one in PATH that is missing or too old.
+func (cmd *restoreCmd) findEtcdutl(ctx context.Context, data joiner.Version) (backup.Etcdutl, error) {
+	find := func(path string) (backup.Etcdutl, error) {
+		u, err := backup.FindEtcdutl(ctx, path, !cmd.bumpGiven || cmd.bump > 0)
+		if err != nil {
+			return u, err
+		}
+		return u, u.CheckVersion(data)
+	}
+	u, err := find(cmd.etcdutl)
+	if err == nil || cmd.etcdutl != "" {
+		return u, err
+	}
+	installed := etcdpkg.Of(cmd.hostRoot, "").Installed()
+	if packaged := cmp.Or(etcdpkg.Etcdutl(installed, data), etcdpkg.Etcdutl(installed, joiner.Version{})); packaged != "" {
+		return find(packaged) // if all are too old, the error says so
+	}
+	return u, err
+}
