@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -153,7 +154,7 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		for _, warning := range append(cluster.Warnings(issued.Auth), issued.Warnings()...) {
 			h.Reporter.Log.Warn(warning)
 		}
-		if voters, size := cluster.Status.Voters, h.Settings.Policy.Size; voters < size {
+		if voters, size := cluster.Status.Voters, cmp.Or(cluster.Status.Cluster.Size, h.Settings.Policy.Size); voters < size {
 			h.Reporter.Log.Warnf("the cluster has %d of its %d voters, and the printed lines name only those: once all have joined, give the application what elastic-etcd endpoints prints", voters, size)
 		}
 		if cmd.common.format == "json" {

@@ -70,6 +70,9 @@ type Config struct {
 	ProbeTimeout time.Duration
 	// Records says which records of silence count. By default none does.
 	Records Records
+	// SizeKeys verify the size that elastic-etcd resize has set, by the ID of their secret. Without
+	// them it is not read.
+	SizeKeys map[string][]byte
 }
 
 // API asks etcd servers. It remembers the members that it found, and collects evidence
@@ -91,6 +94,7 @@ type API struct {
 	resolved     *dialed // the IP address of each dialed host name
 	as           Credentials
 	records      Records
+	sizeKeys     map[string][]byte
 	auth         atomic.Pointer[authState]
 	wall         func() time.Time // the wall clock, which also advances while the machine is suspended
 
@@ -150,6 +154,7 @@ func New(cfg Config) (*API, error) {
 		resolved:     resolved,
 		as:           cfg.As,
 		records:      cfg.Records,
+		sizeKeys:     cfg.SizeKeys,
 		wall:         func() time.Time { return time.Now().Round(0) },
 		admitted:     map[joiner.ID]bool{},
 		ledgers:      map[joiner.ID]*joiner.Ledger{},

@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/sttts/elastic-etcd/internal/order"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -31,9 +34,9 @@ var errForbidden = errors.New("the key " + intentKey + " cannot be used")
 // keeper is a server that stores the intent. Its errors wrap errForbidden if the
 // cluster cannot store intents, and errIntentLost if the intent is not ours.
 type keeper interface {
-	// intent returns the intent in force, the last join and the last hold. It is faster if
-	// the intent still has the lease that the caller read before.
-	intent(ctx context.Context, lease int64) (intents, error)
+	// intent returns the intent in force, the last join, the last hold and, if asked for, the
+	// key of the size. It is faster if the intent still has the lease that the caller read before.
+	intent(ctx context.Context, lease int64, withSize bool) (intents, error)
 	// claim stores the intent. For a join it also stores the join record, and for a stop
 	// the record of the hold. etcd 3 adds the lease and the revision to i.
 	claim(ctx context.Context, i *joiner.Intent) error
@@ -136,8 +139,10 @@ func (a *API) forbiddenIn(cluster joiner.ID) error {
 // intents has the values of the keys.
 type intents struct {
 	intent, begun, hold *joiner.Intent
-	noIntent            string // why the cluster cannot store intents
-	failed              error  // why they cannot be read or stored
+	sealedSize          *mvccpb.KeyValue // nil if there is none
+	resized             joiner.Resized   // what that says
+	noIntent            string           // why the cluster cannot store intents
+	failed              error            // why they cannot be read or stored
 }
 
 // readIntents reads the keys from all reporters, which must agree.
@@ -155,7 +160,7 @@ func (a *API) readIntents(ctx context.Context, reporters []answer) intents {
 }
 
 func (i intents) same(other intents) bool {
-	return i.noIntent == other.noIntent && sameIntent(i.intent, other.intent) && sameIntent(i.begun, other.begun) && sameIntent(i.hold, other.hold)
+	return i.noIntent == other.noIntent && i.resized == other.resized && sameIntent(i.intent, other.intent) && sameIntent(i.begun, other.begun) && sameIntent(i.hold, other.hold)
 }
 
 // sameIntent reports whether two members returned the same intent. It ignores the
@@ -175,7 +180,10 @@ func (a *API) readIntent(ctx context.Context, proof answer) (read intents) {
 	defer cancel()
 	server, err := a.changer(proof)
 	if err == nil {
-		read, err = server.intent(ctx, a.lastLease(proof.cluster))
+		read, err = server.intent(ctx, a.lastLease(proof.cluster), len(a.sizeKeys) > 0)
+	}
+	if read.sealedSize != nil {
+		read.resized = order.OpenSize(a.sizeKeys, proof.cluster, read.sealedSize.Value)
 	}
 	if err == nil && read.intent != nil {
 		a.recordLease(proof.cluster, read.intent.Lease)

@@ -117,10 +117,10 @@ func (s shelf) Invoke(_ context.Context, method string, args, reply any, _ ...gr
 // A join record that is too long to receive does not hide the intent. An intent that is
 // too long still exists.
 func TestLongValueHidesNothing(t *testing.T) {
-	for i, long := range []map[string]bool{{}, {begunKey: true}, {intentKey: true}, {begunKey: true, intentKey: true}} {
+	for i, long := range []map[string]bool{{}, {begunKey: true}, {joiner.SizeKey: true}, {begunKey: true, joiner.SizeKey: true}, {intentKey: true}, {begunKey: true, intentKey: true}} {
 		lease := int64(6 + i%2) // 7 is right
 		conn := shelf{long: long}
-		read, err := v3Client{keys: pb.NewKVClient(conn), leases: pb.NewLeaseClient(conn)}.intent(t.Context(), lease)
+		read, err := v3Client{keys: pb.NewKVClient(conn), leases: pb.NewLeaseClient(conn)}.intent(t.Context(), lease, true)
 		live, begun := read.intent, read.begun
 		if long[intentKey] {
 			if err == nil || errors.Is(err, errForbidden) || !strings.Contains(err.Error(), "delete the key") || !strings.Contains(err.Error(), intentKey) {
@@ -130,6 +130,9 @@ func TestLongValueHidesNothing(t *testing.T) {
 		}
 		if err != nil || live == nil || begun == nil || live.Left <= 0 || live.Revision != 5 || begun.Revision != 5 {
 			t.Fatalf("%v: %+v, %+v, %v", long, live, begun, err)
+		}
+		if (len(read.sealedSize.Value) == 0) != long[joiner.SizeKey] {
+			t.Errorf("%v: the size is %q", long, read.sealedSize.Value)
 		}
 		if live.Name != "n1" || (begun.Name == "unknown") != long[begunKey] {
 			t.Errorf("%v: %+v, %+v", long, live, begun)

@@ -13,7 +13,7 @@ import (
 
 // In etcd 2.3 the intent is a key with a time to live.
 
-func (c v2Client) intent(ctx context.Context, _ int64) (read intents, err error) {
+func (c v2Client) intent(ctx context.Context, _ int64, _ bool) (read intents, err error) {
 	if read.intent, err = c.intentAt(ctx, intentKey); err != nil {
 		return read, err
 	}

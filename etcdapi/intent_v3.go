@@ -17,16 +17,17 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func (c v3Client) intent(ctx context.Context, lease int64) (read intents, err error) {
+func (c v3Client) intent(ctx context.Context, lease int64, withSize bool) (read intents, err error) {
 	left := func() timeToLive { return timeToLive{} }
 	if lease != 0 {
 		left = later(func() timeToLive { return c.timeToLive(ctx, lease) })
 	}
-	res, err := c.readAll(ctx)
+	res, err := c.readAll(ctx, withSize)
 	if err != nil {
 		return read, orForbidden(ctx, err)
 	}
 	read.begun, read.hold = recordIn(readIn(res, 1)), recordIn(readIn(res, 2))
+	read.sealedSize = readIn(res, 3)
 	if kv := readIn(res, 0); kv != nil {
 		if kv.Lease != lease {
 			left = func() timeToLive { return c.timeToLive(ctx, kv.Lease) }
@@ -57,12 +58,20 @@ func (c v3Client) timeToLive(ctx context.Context, lease int64) timeToLive {
 	return timeToLive{res, err}
 }
 
-// readAll reads the three keys in one transaction. A record that is too long to receive is not
+// readAll reads the keys in one transaction. A record that is too long to receive is not
 // ours, and only its key is read. So it cannot hide the others. The value of the intent is always
 // needed: etcd 3.7 returns no lease without the value.
-func (c v3Client) readAll(ctx context.Context) (res *pb.TxnResponse, err error) {
-	for _, skip := range []struct{ begun, hold bool }{{}, {begun: true}, {hold: true}, {true, true}} {
-		res, err = c.read(ctx, readOf(intentKey, false), readOf(begunKey, skip.begun), readOf(holdKey, skip.hold))
+func (c v3Client) readAll(ctx context.Context, withSize bool) (res *pb.TxnResponse, err error) {
+	records := []string{begunKey, holdKey}
+	if withSize {
+		records = append(records, joiner.SizeKey)
+	}
+	for skipped := range 1 << len(records) { // a bit for each record, so a set comes after its subsets
+		reads := []*pb.RequestOp{readOf(intentKey, false)}
+		for i, key := range records {
+			reads = append(reads, readOf(key, skipped&(1<<i) != 0))
+		}
+		res, err = c.read(ctx, reads...)
 		if !tooLong(err) {
 			return res, err
 		}

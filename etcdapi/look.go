@@ -134,6 +134,7 @@ func (l *probe) cluster(b belief) joiner.Cluster {
 	}
 	e, _ := l.evidenceOn(c.ID)
 	c.Intent, c.PendingJoin, c.Hold, c.NoIntent = e.intent, e.begun, e.hold, e.noIntent
+	c.Resized = e.resized
 	c.Silences, c.LeaderStarted = e.silences.found, e.silences.leaderStarted
 	c.Denied, c.Downgrading = e.denial, e.downgrading
 	if e.err != nil {

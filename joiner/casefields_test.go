@@ -34,10 +34,10 @@ func isZero(vals []string) bool { return len(vals) == 1 && (vals[0] == "none" ||
 
 func field(in any, name string) (reflect.Value, bool) {
 	v := reflect.ValueOf(in).Elem()
-	for i := range v.NumField() {
-		tag, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("json"), ",")
+	for _, f := range reflect.VisibleFields(v.Type()) {
+		tag, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if tag != "" && strings.ReplaceAll(tag, "_", "-") == name {
-			return v.Field(i), true
+			return v.FieldByIndex(f.Index), true
 		}
 	}
 	return reflect.Value{}, false

@@ -237,6 +237,8 @@ type Cluster struct {
 	PendingJoin *Intent `json:"begun,omitempty"`
 	// Hold is the record of the last hold, or nil. It outlives the intent to stop.
 	Hold *Intent `json:"hold,omitempty"`
+	// Resized has the size that elastic-etcd resize has set.
+	Resized
 	// Silences lists the records of silent members. LeaderStarted is as in Silence, and is read only
 	// if there is a record.
 	Silences      []FoundSilence `json:"silences,omitempty"`

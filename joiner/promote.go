@@ -263,10 +263,10 @@ func (j promoting) hasRoom() bool {
 	return size == 0 || j.c.voters() < size
 }
 
-// sizeWhenJoining returns the configured size, or else the size in this host's join
+// sizeWhenJoining returns the size from resize or the settings, or else the size in this host's join
 // record. Zero means no limit or unknown.
 func (j promoting) sizeWhenJoining() int {
-	if i := j.c.joinOf(j.p); i != nil && i.Size > 0 && j.p.Size < 0 {
+	if i := j.c.joinOf(j.p); i != nil && i.Size > 0 && j.p.Size < 0 && j.c.Size == 0 {
 		return i.Size
 	}
 	size, _ := knownSize(j.p, j.o, j.c)

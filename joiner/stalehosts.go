@@ -1,6 +1,9 @@
 package joiner
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Hosts get new addresses as they are replaced, and --hosts stays as it was. The members do not need
 // it, as their data knows the others. So nothing fails until a new host finds none of them.
@@ -33,7 +36,7 @@ func (o Observation) orStaleHosts(hint string) string {
 type StaleHosts struct {
 	// Listed counts its entries, and Members those that are members.
 	Listed, Members int
-	// Size and HasSecret are those of the Policy. A new host needs the same.
+	// Size is that of the cluster or the Policy, and HasSecret that of the Policy. A new host needs the same.
 	Size      int
 	HasSecret bool
 }
@@ -64,5 +67,5 @@ func (o Observation) staleHosts(p Policy, c Cluster) *StaleHosts {
 	if members >= quorum(c.voters()) {
 		return nil
 	}
-	return &StaleHosts{Listed: len(listed), Members: min(members, len(listed)), Size: p.Size, HasSecret: p.HasSecret}
+	return &StaleHosts{Listed: len(listed), Members: min(members, len(listed)), Size: cmp.Or(c.Size, p.Size), HasSecret: p.HasSecret}
 }

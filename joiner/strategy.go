@@ -67,11 +67,13 @@ func (j joining) size() int {
 	return len(j.c.Members)
 }
 
-// knownSize returns the size from the flags, the discovery source, the intent or the
+// knownSize returns the size from resize, the flags, the discovery source, the intent or the
 // join record. The host that wrote an intent determined the size before its first
 // change, so the size stays valid after the intent expires.
 func knownSize(p Policy, o Observation, c Cluster) (size int, known bool) {
 	switch {
+	case c.Size > 0:
+		return c.Size, true
 	case p.Size >= 0:
 		return p.Size, true
 	case o.Discovery.Size > 0:
@@ -126,6 +128,8 @@ func (j joining) isFull(why string) *Plan {
 func (j joining) allowed() string {
 	by := "its join record"
 	switch d := j.o.Discovery; {
+	case j.c.Size > 0:
+		by = "set by elastic-etcd resize"
 	case j.p.sized():
 		by = "--cluster-size"
 	case j.p.Size < 0 && d.Size > 0 && d.Listed():
@@ -141,17 +145,22 @@ func (j joining) allowed() string {
 // sized reports whether the administrator set a size.
 func (p Policy) sized() bool { return p.Size > 0 && !p.Settled }
 
-// growHint returns the hint for a full cluster. The length of --hosts is the size, unless the
-// administrator has set one.
+// growHint returns the hint for a full cluster. resize needs a secret.
 func (j joining) growHint() advice {
-	if !j.p.sized() {
-		return advise("to grow the cluster, pass %s", flagClusterSize)
+	byResize := advise("to grow the cluster, run on a member: elastic-etcd resize %d", j.nextSize())
+	switch {
+	case j.c.Size > 0 || j.p.HasSecret:
+		return byResize
+	case j.p.sized():
+		return advise("to grow the cluster, pass a larger %s than %d", flagClusterSize, j.p.Size)
 	}
-	larger := advise("pass a larger %s than %d", flagClusterSize, j.p.Size)
-	if j.p.HasSecret && j.o.hasHosts() {
-		return advise("to grow the cluster, run elastic-etcd setup --hosts LIST with more than %d hosts, here and on the members; if you have set a size of your own, %s", j.p.Size, larger)
-	}
-	return advise("to grow the cluster, %s", larger)
+	return advise("to grow the cluster, pass %s", flagClusterSize)
+}
+
+// nextSize returns the smallest odd size with room for this host.
+func (j joining) nextSize() int {
+	others := len(j.c.Members) - 1 + j.stillToAdd(Member{})
+	return (others + 1) | 1
 }
 
 // unseen returns a member whose state only the leader knows, while its progress is

@@ -25,6 +25,7 @@ var chores = []chore{
 	{"rotation", followRotation},
 	{"certificates", renewCertificates},
 	{"auth", switchAuthOn},
+	{"size", signSize},
 	{"silence", recordSilence},
 	{"endpoints", writeEndpoints},
 	{"hashes", compareHashes},

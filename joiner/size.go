@@ -1,0 +1,24 @@
+package joiner
+
+// SizeKey is the key of the size that elastic-etcd resize has set. It has no lease.
+const SizeKey = "_elastic-etcd/size"
+
+// Resized is what a host with a secret finds in SizeKey. The zero value means that there is no such key.
+type Resized struct {
+	// Size beats the size in the settings of every host. It is zero if the key does not count.
+	Size int `json:"size,omitempty"`
+	// SizeIgnored says why the key does not count, or is "".
+	SizeIgnored string `json:"size_ignored,omitempty"`
+	// SizeLacksSignature reports that one of this host's secrets has not signed the size, as at the
+	// beginning of a rotation.
+	SizeLacksSignature bool `json:"size_lacks_signature,omitempty"`
+}
+
+// SizeWarning returns "" unless the key is there and does not count.
+func (r Resized) SizeWarning() string {
+	if r.SizeIgnored == "" {
+		return ""
+	}
+	return "the size in the cluster does not count, so each host goes by its own file: " + r.SizeIgnored +
+		"; on a member, run elastic-etcd resize with the right size, or elastic-etcd resize --unset"
+}
