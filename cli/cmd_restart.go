@@ -17,8 +17,8 @@ import (
 
 type restartCmd struct {
 	*app
-	restart restart.Options
-	all     bool
+	restart            restart.Options
+	all, ignorePatroni bool
 }
 
 func restartCommand(a *app) *cli.Command {
@@ -26,7 +26,7 @@ func restartCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "restart",
 		Usage:     "restart the etcd of this host when the cluster can do without it",
-		UsageText: "elastic-etcd restart [--all] [--if-changed] [--yes] [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		UsageText: "elastic-etcd restart [--all] [--if-changed] [--yes] [--ignore-patroni] [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
 		Description: `It reloads systemd and checks that the next start would succeed. Then it takes the hold, hands
 the leadership over, restarts etcd, and waits until the member follows again. It is safe on
 all hosts at once. An etcd that is stopped is started.
@@ -43,11 +43,12 @@ EXIT CODES:
     0   the member is back, or nothing has changed
    75   etcd could not stop, or is not back, within --timeout; with --all: a host is down or
         does not answer, or another order is under way
-   78   the next start would fail or has failed, or the outage needs --yes`,
+   78   the next start would fail or has failed, the outage needs --yes, or Patroni a pause`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "all", Destination: &cmd.all, Usage: "restart every member, one after the other"},
 			&cli.BoolFlag{Name: "if-changed", Destination: &cmd.restart.IfChanged, Usage: "do nothing unless the binary, the settings or the trusted CAs differ from those of the running etcd"},
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.restart.Yes, Usage: "accept the outage of a cluster of one or two voters"},
+			ignorePatroniFlag(&cmd.ignorePatroni),
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.restart.DryRun, Usage: "print what would be done, and change nothing"},
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		},

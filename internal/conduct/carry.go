@@ -48,7 +48,7 @@ func (s *Session) give(ctx context.Context, t order.Task, agreeOnly bool) error 
 		return c.rehearse(ctx)
 	}
 	if !agreeOnly && !t.IfChanged {
-		if err := s.guard(ctx, t); err != nil {
+		if err := s.Guard(ctx, t); err != nil {
 			return err
 		}
 	}
@@ -128,7 +128,7 @@ func (c *carrying) look(ctx context.Context) order.Seen {
 }
 
 func (c *carrying) giveTurn(ctx context.Context, turn order.Turn) error {
-	if err := c.guard(ctx, c.rule.Order.Task); err != nil {
+	if err := c.Guard(ctx, c.rule.Order.Task); err != nil {
 		return err
 	}
 	if c.rule.Order.Turn.Member == 0 {
@@ -222,5 +222,5 @@ func (c *carrying) rehearse(ctx context.Context) error {
 		outcome.Hosts = append(outcome.Hosts, h)
 	}
 	c.result.Orders = append(c.result.Orders, outcome)
-	return c.guard(ctx, t)
+	return c.Guard(ctx, t)
 }

@@ -21,6 +21,8 @@ type Result struct {
 	Complete bool      `json:"complete"`
 	Error    *string   `json:"error"`
 	Orders   []Outcome `json:"orders"`
+	// Patroni is set if an old Patroni needs a pause.
+	Patroni *PatroniSteps `json:"patroni,omitempty"`
 }
 
 // Outcome is what became of one order. The hosts are in the order of their turns.

@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/hostnote"
 	"github.com/sttts/elastic-etcd/internal/logging"
 	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/internal/patroni"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -27,9 +28,8 @@ type Options struct {
 	DryRun bool
 	// Yes accepts the outage of a cluster with one or two voters.
 	Yes bool
-	// Guard can stop an order that would hurt an application. It is asked before each turn, and in a dry
-	// run. Unless the task has IfChanged, it is also asked before the wait for the hosts. It may be nil.
-	Guard func(context.Context, order.Task) error
+	// IgnorePatroni switches Guard off.
+	IgnorePatroni bool
 	// Own is this host's part, which a dry run checks. It may be nil.
 	Own Part
 }
@@ -44,6 +44,9 @@ type Session struct {
 	result Result
 	waits  string // what the log last said that the session waits for
 
+	oldPatronis []patroni.Cluster // those that need a pause
+	exposed     bool              // one of them has stopped the session
+
 	stopBeat context.CancelFunc
 	beating  sync.WaitGroup
 }
@@ -56,6 +59,8 @@ type cluster struct {
 	store   etcdapi.Store
 	log     logrus.FieldLogger
 	timeout time.Duration
+
+	checkPatroni func(ctx context.Context, c joiner.Cluster, upgrade bool) (patroni.Verdict, error)
 }
 
 // Begin starts a session on the host of a member. Unless it fails, the caller must call End.
@@ -73,7 +78,8 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 	}
 	return begin(ctx, o, cluster{
 		status: status, store: h.API.Store(status.Cluster.ID), log: h.Reporter.Log, timeout: h.Settings.Timeout,
-		keys: func() Keys { return KeysOf(h.Settings) },
+		keys:         func() Keys { return KeysOf(h.Settings) },
+		checkPatroni: h.CheckPatroni,
 		observe: func(ctx context.Context) (joiner.Status, error) {
 			seen, err := h.Observe(ctx)
 			status, _ := joiner.StatusOf(p, seen)
@@ -128,6 +134,7 @@ func (s *Session) End(ctx context.Context, err error) Result {
 		s.beating.Wait()
 		s.release(ctx)
 	}
+	s.remindOfPatroni()
 	if s.result.Complete = err == nil; err != nil {
 		s.result.Error = format.OrNull(err.Error())
 	}
@@ -179,12 +186,4 @@ func memberOf(s joiner.Status, id joiner.ID) (joiner.Member, bool) {
 		}
 	}
 	return joiner.Member{}, false
-}
-
-// guard asks the Guard, if there is one.
-func (s *Session) guard(ctx context.Context, t order.Task) error {
-	if s.Guard == nil {
-		return nil
-	}
-	return classified(s.Guard(ctx, t))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/patroni"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -85,6 +86,7 @@ type Members interface {
 	Stir(ctx context.Context, cluster joiner.ID) error
 	Store(cluster joiner.ID) etcdapi.Store
 	Knock(ctx context.Context, as etcdapi.PeerDialer, members []joiner.Member) []joiner.PeerAnswer
+	patroni.Store
 	Close()
 }
 

@@ -84,10 +84,13 @@ func Run(ctx context.Context, h *host.Host, t *target.Target, o Options) (Result
 
 func (r *run) run(ctx context.Context) error {
 	due, err := r.isDue(ctx)
-	switch {
-	case err != nil || !due:
+	if err != nil || !due {
 		return err
-	case r.DryRun:
+	}
+	if r.t.Unit.Up {
+		r.h.WarnOfPatroni(ctx, r.Before != nil)
+	}
+	if r.DryRun {
 		return r.foresee(ctx)
 	}
 	prepared, err := r.prepare(ctx)

@@ -1,0 +1,137 @@
+package patroni
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// keys is a store in which the keys of nodes have a lease.
+type keys struct {
+	values       map[string]string
+	authOff      bool
+	broken       error
+	reads, asked int
+}
+
+func (k *keys) KeyNames(_ context.Context, _ joiner.ID, prefix string, limit int) ([]string, bool, error) {
+	k.reads++
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(k.values)), func(name string) bool { return !strings.HasPrefix(name, prefix) })
+	return names[:min(limit, len(names))], len(names) > limit, k.broken
+}
+
+func (k *keys) KeyValues(ctx context.Context, id joiner.ID, prefix string, limit int) (map[string][]byte, bool, error) {
+	names, more, err := k.KeyNames(ctx, id, prefix, limit)
+	values := map[string][]byte{}
+	for _, name := range names {
+		values[name] = []byte(k.values[name])
+	}
+	return values, more, err
+}
+
+func (k *keys) LeasedKeyNames(context.Context, joiner.ID, int) ([]string, bool, error) {
+	k.reads++
+	return slices.DeleteFunc(slices.Collect(maps.Keys(k.values)), func(name string) bool { return !strings.Contains(name, "/members/") }), false, nil
+}
+
+func (k *keys) AuthIsOn(context.Context, joiner.ID) (bool, error) {
+	k.asked++
+	return !k.authOff, nil
+}
+
+func node(version string, paused bool) string {
+	return fmt.Sprintf(`{"conn_url":"postgres://10.0.0.1:5432/postgres","state":"running","version":%q,"pause":%t}`, version, paused)
+}
+
+func TestRead(t *testing.T) {
+	store := &keys{values: map[string]string{
+		"/z/db/pg1/members/a": node("3.0.2", true), "/z/db/pg1/members/b": node("4.1.1.post1", false), "/z/db/pg1/leader": "a",
+		"/z/db/pg1/config":           `{"ttl":"40","loop_wait":5,"retry_timeout":-1,"pause":true,"failsafe_mode":"on","postgresql":{}}`,
+		"/service/citus/0/members/c": node("4.0.7", false), "/service/citus/2/members/w": node("4.0.7", false), "/service/citus/2/config": "[",
+		"/service/7/members/n":  node("4.0.7", false),
+		"/service/ended/config": "{}",
+		"/club/members/ann":     `{"version":"1.0.0"}`, "/club/members/bob": "\xff", "/club/members/eve": node("new", false),
+	}}
+	for i := range 3 * maxKeys {
+		store.values[fmt.Sprint("/registry/", i)] = ""
+	}
+	found, err := Read(t.Context(), store, 1)
+	usual := Config{TTL: 30 * time.Second, LoopWait: 10 * time.Second, RetryTimeout: 10 * time.Second}
+	want := Found{Clusters: []Cluster{
+		{Dir: "/service/7", Scope: "7", Nodes: []Node{{"n", Version{4, 0, 7}, false}}, Config: usual},
+		{Dir: "/service/citus/0", Scope: "citus", Group: "0", Nodes: []Node{{"c", Version{4, 0, 7}, false}}, Config: usual},
+		{Dir: "/service/citus/2", Scope: "citus", Group: "2", Nodes: []Node{{"w", Version{4, 0, 7}, false}}, Config: usual},
+		{Dir: "/z/db/pg1", Scope: "pg1", Leader: "a", Nodes: []Node{{"a", Version{3, 0, 2}, true}, {"b", Version{4, 1, 1}, false}},
+			Config: Config{Paused: true, Failsafe: true, TTL: 40 * time.Second, LoopWait: 5 * time.Second, RetryTimeout: 10 * time.Second}},
+	}}
+	if err != nil || !reflect.DeepEqual(found, want) || store.reads > 20 {
+		t.Errorf("after %d reads: %v\n got %+v\nwant %+v", store.reads, err, found, want)
+	}
+}
+
+func TestCheck(t *testing.T) {
+	const exposed, paused, safe = "exposed", "paused", "safe"
+	old, halted := node("3.0.2", false), node("3.0.2", true)
+	for name, c := range map[string]struct {
+		first, second, config, etcds string
+		upgrade, authOff             bool
+		want                         string
+	}{
+		"old":                       {first: old, second: old, etcds: "3.7.0", want: exposed},
+		"the last old one":          {first: node("4.1.0", false), etcds: "3.6.9", want: exposed},
+		"an old replica":            {first: node("4.1.1", false), second: old, etcds: "3.5.28", want: exposed},
+		"failsafe mode":             {first: old, config: `{"failsafe_mode":true}`, etcds: "3.4.42", want: exposed},
+		"one newer member":          {first: old, etcds: "3.5.16 3.5.30 3.5.16", want: exposed},
+		"an upgrade of an old etcd": {first: old, etcds: "3.4.23", upgrade: true, want: exposed},
+		"a pause on its way":        {first: halted, second: old, config: `{"pause":true}`, etcds: "3.7.3", want: exposed},
+		"a resume on its way":       {first: halted, second: halted, config: `{}`, etcds: "3.7.3", want: exposed},
+		"paused":                    {first: halted, second: halted, config: `{"pause":true}`, etcds: "3.7.3", want: paused},
+		"new":                       {first: node("4.1.1", false), second: node("4.10.0", false), etcds: "3.7.3", want: safe},
+		"auth is off":               {first: old, etcds: "3.7.3", authOff: true, want: safe},
+		"renewals without a login":  {first: old, etcds: "3.4.41 3.5.27 3.6.8", want: safe},
+		"no node runs":              {config: `{}`, etcds: "3.7.3", want: safe},
+	} {
+		store := &keys{authOff: c.authOff, values: map[string]string{"/service/s/members/a": c.first, "/service/s/members/b": c.second, "/service/s/config": c.config}}
+		r := Restart{Upgrade: c.upgrade, Etcds: []joiner.Release{{}}}
+		for _, text := range strings.Fields(c.etcds) {
+			release, _ := joiner.ParseRelease(text)
+			r.Etcds = append(r.Etcds, release)
+		}
+		v, partial, err := Check(t.Context(), store, 1, r)
+		got := map[[2]int]string{{1, 0}: exposed, {0, 1}: paused, {0, 0}: safe}[[2]int{len(v.Exposed), len(v.Paused)}]
+		if got != c.want || partial || err != nil {
+			t.Errorf("%s: %s, want %s (%v, %v)", name, got, c.want, partial, err)
+		}
+		if c.want == safe && !c.authOff && store.asked > 0 {
+			t.Errorf("%s: it has asked about auth without need", name)
+		}
+	}
+	broken := errors.New("no leader")
+	if _, _, err := Check(t.Context(), &keys{broken: broken}, 1, Restart{Upgrade: true}); !errors.Is(err, broken) {
+		t.Errorf("a failed read gives %v", err)
+	}
+}
+
+func TestAdvice(t *testing.T) {
+	nodes := []Node{{Name: "a\x1b", Version: Version{3, 0, 2}}}
+	clusters := []Cluster{
+		{Dir: "/service/-a; b\n", Scope: "-a; b\n", Nodes: nodes},
+		{Dir: "/service/citus/2", Scope: "citus", Group: "2", Nodes: nodes},
+		{Dir: "/service/slow", Scope: "slow", Nodes: nodes, Config: Config{Paused: true}},
+	}
+	want := []string{`patronictl -c /p.yml pause --wait -- '-a; b\n'`, "patronictl -c /p.yml pause --wait --group 2 citus"}
+	if got := ConfigFile("/p.yml").Pause(clusters); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if harm := Harm(clusters); strings.ContainsAny(harm, "\n\x1b") || !strings.Contains(harm, `"/service/slow" (Patroni 3.0.2, whose node "a\x1b" has not noticed`) {
+		t.Error(harm)
+	}
+}

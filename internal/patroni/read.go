@@ -1,0 +1,187 @@
+// Package patroni reads the clusters of Patroni from their keys in etcd, and decides whether a restart of
+// etcd's members would cost one of them its primary. It writes no key.
+//
+// Any application may have written these keys. So all reads are bounded, and all names are untrusted text.
+package patroni
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Store is the part of etcdapi.API that this package uses.
+type Store interface {
+	KeyNames(ctx context.Context, cluster joiner.ID, prefix string, limit int) (names []string, more bool, err error)
+	KeyValues(ctx context.Context, cluster joiner.ID, prefix string, limit int) (values map[string][]byte, more bool, err error)
+	LeasedKeyNames(ctx context.Context, cluster joiner.ID, limit int) (names []string, more bool, err error)
+	AuthIsOn(ctx context.Context, cluster joiner.ID) (bool, error)
+}
+
+// Cluster is a cluster of Patroni of which at least one node runs.
+type Cluster struct {
+	Dir    string // NAMESPACE/SCOPE, and with Citus NAMESPACE/SCOPE/GROUP
+	Scope  string
+	Group  string // of Citus, or ""
+	Leader string // the node that has the leader key, or ""
+	Nodes  []Node
+	Config Config
+}
+
+// Node is what Patroni calls a member.
+type Node struct {
+	Name    string
+	Version Version
+	Paused  bool // it has noticed the pause
+}
+
+// Config has the dynamic settings, or Patroni's defaults.
+type Config struct {
+	Paused, Failsafe            bool
+	TTL, LoopWait, RetryTimeout time.Duration
+}
+
+// Found is the result of a search.
+type Found struct {
+	Clusters []Cluster
+	Partial  bool // the search has reached a limit, so there may be more
+}
+
+// The limits of a search. A cluster has about ten keys, and one lease for each node.
+const (
+	maxKeys     = 2000
+	maxLeases   = 5000
+	maxClusters = 1000
+	maxNodes    = 200
+	maxDir      = 512 // bytes
+)
+
+const defaultNamespace = "/service/"
+
+// Read finds the clusters in any namespace. With an error, it returns those that it has read so far.
+func Read(ctx context.Context, store Store, etcd joiner.ID) (Found, error) {
+	names, partial, err := findKeys(ctx, store, etcd)
+	if err != nil {
+		return Found{Partial: true}, err
+	}
+	dirs := clusterDirs(names)
+	found := Found{Partial: partial || len(dirs) > maxClusters}
+	for _, dir := range dirs[:min(len(dirs), maxClusters)] {
+		c, more, err := readCluster(ctx, store, etcd, dir)
+		if err != nil {
+			found.Partial = true
+			return found, err
+		}
+		found.Partial = found.Partial || more
+		if len(c.Nodes) > 0 {
+			c.Scope, c.Group = scopeOf(dir, dirs)
+			found.Clusters = append(found.Clusters, c)
+		}
+	}
+	return found, nil
+}
+
+// findKeys returns names among which are the keys of all nodes. Patroni's keys begin with a slash. If there are
+// too many such keys, the leases lead to the nodes, because each keeps its key under a lease of its own.
+func findKeys(ctx context.Context, store Store, etcd joiner.ID) (names []string, partial bool, err error) {
+	names, more, err := store.KeyNames(ctx, etcd, "/", maxKeys)
+	if err != nil || !more {
+		return names, false, err
+	}
+	usual, _, err := store.KeyNames(ctx, etcd, defaultNamespace, maxKeys)
+	if err != nil {
+		return names, true, err
+	}
+	// Half of the time is left to read what has been found.
+	limited, cancel := context.WithTimeout(ctx, searchTime/2)
+	defer cancel()
+	leased, partial, err := store.LeasedKeyNames(limited, etcd, maxLeases)
+	if limited.Err() != nil {
+		partial, err = true, ctx.Err()
+	}
+	return slices.Concat(names, usual, leased), partial, err
+}
+
+// clusterDirs returns each DIR for which there is a key DIR/members/NAME.
+func clusterDirs(names []string) []string {
+	dirs := map[string]bool{}
+	for _, name := range names {
+		parent, _ := path.Split(name)
+		dir, isNode := strings.CutSuffix(parent, "/members/")
+		if isNode && strings.HasPrefix(dir, "/") && len(dir) <= maxDir {
+			dirs[dir] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(dirs))
+}
+
+// scopeOf takes a directory apart. With Citus, each group has a number below the scope, and the coordinator's is 0.
+func scopeOf(dir string, all []string) (scope, group string) {
+	parent, last := path.Dir(dir), path.Base(dir)
+	if _, err := strconv.ParseUint(last, 10, 31); err == nil && slices.Contains(all, parent+"/0") {
+		return path.Base(parent), last
+	}
+	return last, ""
+}
+
+func readCluster(ctx context.Context, store Store, etcd joiner.ID, dir string) (c Cluster, partial bool, err error) {
+	c.Dir = dir
+	nodes, partial, err := store.KeyValues(ctx, etcd, dir+"/members/", maxNodes)
+	for _, key := range slices.Sorted(maps.Keys(nodes)) {
+		if node, ok := parseNode(path.Base(key), nodes[key]); ok {
+			c.Nodes = append(c.Nodes, node)
+		}
+	}
+	if err != nil || len(c.Nodes) == 0 {
+		return c, partial, err
+	}
+	config, _, err := store.KeyValues(ctx, etcd, dir+"/config", 1)
+	if err != nil {
+		return c, partial, err
+	}
+	leader, _, err := store.KeyValues(ctx, etcd, dir+"/leader", 1)
+	c.Config, c.Leader = parseConfig(config[dir+"/config"]), string(leader[dir+"/leader"])
+	return c, partial, err
+}
+
+// parseNode reports false for the key of another application. Each Patroni that speaks the v3 API writes these fields.
+func parseNode(name string, value []byte) (Node, bool) {
+	var fields struct {
+		Version string
+		APIURL  string `json:"api_url"`
+		ConnURL string `json:"conn_url"`
+		Pause   bool
+	}
+	if err := json.Unmarshal(value, &fields); err != nil || fields.APIURL+fields.ConnURL == "" {
+		return Node{}, false
+	}
+	version, ok := parseVersion(fields.Version)
+	return Node{Name: name, Version: version, Paused: fields.Pause}, ok
+}
+
+// parseConfig is as lenient as Patroni, which takes a number in quotes, and ignores a setting that it cannot read.
+func parseConfig(value []byte) Config {
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(value, &fields) // without fields, the defaults apply
+	text := func(name string) string { return strings.ToLower(strings.Trim(string(fields[name]), `"`)) }
+	isOn := func(name string) bool { return slices.Contains([]string{"true", "on", "yes", "1"}, text(name)) }
+	seconds := func(name string, byDefault uint64) time.Duration {
+		n, err := strconv.ParseUint(text(name), 10, 31)
+		if err != nil {
+			n = 0
+		}
+		return time.Duration(cmp.Or(n, byDefault)) * time.Second
+	}
+	return Config{
+		Paused: isOn("pause"), Failsafe: isOn("failsafe_mode"),
+		TTL: seconds("ttl", 30), LoopWait: seconds("loop_wait", 10), RetryTimeout: seconds("retry_timeout", 10),
+	}
+}
