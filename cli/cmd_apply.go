@@ -147,6 +147,7 @@ func (cmd *applyCmd) configure(ctx context.Context, h *host.Host, t *target.Targ
 		if !h.Last.Disk.Running {
 			h.RecordEtcd()
 		}
+		recordStart(h, t)
 		h.Settle(ctx, plan)
 	}
 	return plan, h.Finish(plan)

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/restart"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -83,6 +84,7 @@ func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *target.Targ
 	plan, err := h.RunAsMember(ctx, t, joiner.RunPromotion)
 	if err == nil && plan.Exit == joiner.ExitDone {
 		h.WarnOfOpenPorts(ctx, h.Last)
+		restart.RefreshNote(ctx, h, t)
 		err = h.AwaitAuth(ctx)
 	}
 	if err != nil {

@@ -15,12 +15,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/restart"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 type statusCmd struct {
 	*app
 	watching, canStop, defects bool
+	ownRestart                 []string // why this host's etcd waits for a restart
 }
 
 func statusCommand(a *app) *cli.Command {
@@ -76,6 +78,9 @@ func (cmd *statusCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer h.Close()
+	if !cmd.watching && !cmd.canStop {
+		cmd.ownRestart = cmd.restartReasons(ctx, h) // before the sandbox hides the files of the unit
+	}
 	needs := rightsToInspect(cmd.options, h.Settings, cmd.env)
 	if h.AuthPending() {
 		needs.Reads = append(needs.Reads, string(h.Founding()))
@@ -109,6 +114,7 @@ func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat,
 		}
 		if !cmd.canStop { // scripts repeat that
 			h.WarnOfOpenPorts(ctx, o)
+			s.Restarts = restart.Waiting(ctx, h, s, cmd.ownRestart)
 		}
 		if err := cmd.print(s, cmd.withSecrets(show, cmd.secrets(ctx, h.Settings, s))); err != nil {
 			return exit.Unexpected(err)

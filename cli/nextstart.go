@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/environ"
@@ -38,9 +39,23 @@ func recordStart(h *host.Host, t *target.Target) {
 	if t.Manager == nil || !starts {
 		return
 	}
-	if err := restart.RecordStart(t, h.Settings); err != nil {
+	if err := restart.RecordStart(h, t); err != nil {
 		h.Reporter.Log.Warnf("status will not show whether this etcd waits for a restart: %v", err)
 	}
+}
+
+// restartReasons is restart.Reasons for a command that has closed its unit. Only root can read the
+// record of a start.
+func (a *app) restartReasons(ctx context.Context, h *host.Host) []string {
+	if a.host == nil || os.Geteuid() != 0 {
+		return nil
+	}
+	t, err := a.etcdUnit(ctx)
+	if err != nil {
+		return nil
+	}
+	defer t.Close()
+	return restart.Reasons(ctx, h, t)
 }
 
 // variablesOfUnit returns the variables of elastic-etcd that only the unit of etcd sets.

@@ -24,7 +24,15 @@ type testCase struct {
 var verbs = map[string]func(Policy, Observation) []Plan{
 	"start": turn, "next": only(Decide), "plan": Foresee,
 	"promote": only(DecidePromotion), "leave": only(DecideLeave), "evict": RulesEvict.foresee, "hold": RulesHold.foresee, "repair": only(DecideRepair),
-	"restore": restoring, "defrag": ForeseeDefrag, "upgrade": only(DecideUpgrade),
+	"restore": restoring, "defrag": ForeseeDefrag, "upgrade": only(DecideUpgrade), "restart": ForeseeRestart, "after-stop": afterStop,
+}
+
+// afterStop is the check before a restart.
+func afterStop(p Policy, o Observation) []Plan {
+	if plan, refused := RefusedAfterStop(p, o); refused {
+		return []Plan{plan}
+	}
+	return []Plan{*mayStopNow("the next start is not refused")}
 }
 
 func only(decide func(Policy, Observation) Plan) func(Policy, Observation) []Plan {

@@ -24,6 +24,7 @@ type args []datadriven.CmdArg
 var caseWords = map[string]func(*scene, args){
 	"host":         (*scene).readHost,
 	"defrag":       (*scene).readDefrag,
+	"restart":      (*scene).readRestart,
 	"after":        (*scene).readAfter,
 	"fresh":        disk(DiskFresh),
 	"data":         disk(DiskData),
@@ -149,6 +150,11 @@ func (s *scene) readHost(a args) {
 func (s *scene) readDefrag(a args) {
 	s.policy.Defrag = &Defrag{Run: "ours"}
 	s.set(s.policy.Defrag, a...)
+}
+
+func (s *scene) readRestart(a args) {
+	s.policy.Restart = &Restart{}
+	s.set(s.policy.Restart, a...)
 }
 
 // readEtcd reads the version of this host's etcd, with or without a patch level.

@@ -159,6 +159,10 @@ func RefusedAfterStop(p Policy, o Observation) (plan Plan, refused bool) {
 			"correct the data dir in the settings"), own.Health.Reached != ""
 	}
 	o.Disk.Running, o.Disk.Last = false, 0 // the end of a log that grows says nothing about a rollback
+	o.Disk.StorageVersion = cmp.Or(own.Details.StorageVersion, o.Disk.StorageVersion)
+	if text, tooOld := o.ageWarning(p); tooOld && o.EtcdVersion.Known() { // a start only warns, because it has nothing to lose
+		return *refuse(VersionSkew, text, "elastic-etcd upgrade-check says which version may run here"), true
+	}
 	o.Elapsed = p.DeadAfter + resumeGrace
 	o.Clusters, o.Views = nil, nil
 	if s.Quorum && (s.Voters >= 3 || own.Learner || own.ID == 0) {

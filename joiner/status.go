@@ -40,6 +40,9 @@ type Status struct {
 	Auth AuthState
 	// StaleHosts is nil unless few entries of --hosts are members.
 	StaleHosts *StaleHosts
+	// Restarts says why the etcd of a member waits for a restart. The list is empty if it does not, and
+	// nil if that is unknown. Its text comes from other hosts.
+	Restarts map[ID][]string
 }
 
 // AuthState says whether the clients of a cluster have to log in.

@@ -86,6 +86,7 @@ type memberJSON struct {
 	DBQuota    *int64             `json:"db_quota"`
 	Alarms     []string           `json:"alarms"`
 	CertEnds   *time.Time         `json:"certificate_ends"`
+	Restart    []string           `json:"restart"`
 	Secrets    *memberSecretsJSON `json:"secrets"`
 }
 
@@ -107,7 +108,9 @@ func statusDocument(s joiner.Status) statusJSONDoc {
 		out.Version = format.OrNull(c.Version.String())
 	}
 	for _, m := range c.Members {
-		out.Members = append(out.Members, newMemberJSON(s, m))
+		member := newMemberJSON(s, m)
+		member.Restart = s.Restarts[m.ID]
+		out.Members = append(out.Members, member)
 	}
 	for _, e := range s.Exposures() {
 		out.Defects = append(out.Defects, newDefectJSON(e))

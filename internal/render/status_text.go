@@ -29,7 +29,7 @@ func writeStatus(w io.Writer, s joiner.Status, now time.Time, defects []string) 
 	fmt.Fprintf(&b, "%s\n\n", format.Printable(clusterLine(s)))
 	writeMembers(&b, s, now)
 	fmt.Fprintln(&b)
-	warnings := append(defects, staleHostsLines(s)...)
+	warnings := slices.Concat(defects, staleHostsLines(s), restartLines(s))
 	for _, line := range append(warnings, dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), intentLine(s.Cluster), learnerLine(s), spaceLine(s), verdictLine(s)) {
 		if line != "" {
 			fmt.Fprintln(&b, format.Printable(line))

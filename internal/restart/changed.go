@@ -62,8 +62,12 @@ func Reasons(ctx context.Context, h *host.Host, t *target.Target) []string {
 	return reasons
 }
 
-// nextInputs is inputsOf with the CAs that the start would first write from the secret.
+// nextInputs is inputsOf with the package of etcd that the start would choose, and with the CAs that it
+// would first write from the secret.
 func nextInputs(ctx context.Context, h *host.Host, s settings.Settings) inputs {
+	if h.Last.Disk.State != "" { // only the cluster shows a downgrade
+		s.Etcd.Choose(ctx, h.Last.Versions(s.Policy), joiner.Version{})
+	}
 	in := inputsOf(s)
 	if s.Certs == nil {
 		return in

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/host"
@@ -64,16 +67,15 @@ func checkStart(ctx context.Context, s settings.Settings, t *target.Target) erro
 		return err
 	}
 	defer next.Close()
-	if faults := faultsOf(ctx, next); len(faults) > 0 {
-		return errors.New(strings.Join(faults, "; "))
-	}
-	if !t.Unit.Wired {
-		return nil
-	}
-	refusal, rejecting, err := next.RehearseRestart(ctx)
+	refusal, rejecting, err := next.RehearseRestart(ctx) // first, because it chooses among the packages of etcd
+	faults := faultsOf(ctx, next, t.Unit.Execution)
 	switch {
 	case ctx.Err() != nil:
-		return nil // the caller ends for that reason
+		return exit.NotNow(ctx.Err())
+	case len(faults) > 0:
+		return errors.New(strings.Join(faults, "; "))
+	case !t.Unit.Wired: // no decision precedes the start
+		return nil
 	case refusal != nil:
 		return exit.With(refusal.Exit, errors.New(logging.WithHint(refusal.Text, refusal.Hint)))
 	case len(rejecting) > 0:
@@ -83,10 +85,11 @@ func checkStart(ctx context.Context, s settings.Settings, t *target.Target) erro
 }
 
 // faultsOf returns the settings and files on which etcd would end, or for which no member would trust it.
-func faultsOf(ctx context.Context, next *host.Host) (faults []string) {
+func faultsOf(ctx context.Context, next *host.Host, unit generator.Execution) (faults []string) {
 	s := next.Settings
-	release, err := next.Etcd.Release(ctx) // without it, only the rules of all versions apply
-	if program := s.EtcdConf.Program(); err != nil && strings.HasPrefix(program, "/") && programDigest(program) == "missing" {
+	release, err := next.Etcd.Release(ctx)           // without it, only the rules of all versions apply
+	ownFiles := unit.OwnRoot || len(unit.Before) > 0 // the unit may bring its program
+	if program := next.Etcd.Binary; errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(program) && !ownFiles {
 		faults = append(faults, "there is no program "+program)
 	}
 	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: next.Etcd.Itself(), Version: release.Version, Release: release}) {

@@ -1,6 +1,7 @@
 package restart
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/json"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/target"
@@ -37,13 +39,7 @@ var caFlags = []string{"trusted-ca-file", "peer-trusted-ca-file"}
 // inputsOf returns the inputs of a start with these settings.
 func inputsOf(s settings.Settings) inputs {
 	etcd, p := s.EtcdConf, s.Policy
-	in := inputs{Binary: etcd.ImageVersion(), Settings: map[string]string{}, CAs: map[string][]string{}}
-	if in.Binary == "" {
-		in.Binary = programDigest(etcd.Program())
-	}
-	if s.Etcd.Binary != "" && s.Etcd.Binary != etcd.Program() { // the etcd behind a script
-		in.Binary += " " + programDigest(s.Etcd.Binary)
-	}
+	in := inputs{Binary: binaryOf(s), Settings: map[string]string{}, CAs: map[string][]string{}}
 	values := etcd.Lasting()
 	for _, derived := range s.Derived {
 		values[derived.Flag] = derived.Value
@@ -58,6 +54,18 @@ func inputsOf(s settings.Settings) inputs {
 		in.CAs[flag] = casIn(etcd.Path(flag))
 	}
 	return in
+}
+
+// binaryOf identifies the etcd of a start.
+func binaryOf(s settings.Settings) string {
+	program := cmp.Or(s.Etcd.Chosen.Etcd, s.EtcdConf.Program())
+	switch {
+	case s.EtcdConf.ImageVersion() != "":
+		return s.EtcdConf.ImageVersion()
+	case s.EtcdBinary != "" && s.EtcdBinary != program: // the etcd behind a script
+		return programDigest(program) + " " + programDigest(s.EtcdBinary)
+	}
+	return programDigest(program)
 }
 
 func digest(b []byte) string { return fmt.Sprintf("%.16x", sha256.Sum256(b)) }
@@ -99,7 +107,9 @@ func casIn(path string) (names []string) {
 func recordPath(unit string) string { return "/run/elastic-etcd/" + unit + ".started" }
 
 // RecordStart records with what the etcd of a unit starts now.
-func RecordStart(t *target.Target, s settings.Settings) error {
+func RecordStart(h *host.Host, t *target.Target) error {
+	s := h.Settings
+	s.Etcd = h.Etcd.Source // with the package that the decision has chosen
 	in := inputsOf(s)
 	if t.Gates {
 		in.Invocation = t.Unit.Invocation

@@ -105,6 +105,9 @@ func (r *run) run(ctx context.Context) error {
 	if r.held && (err == nil || !stopped || errors.Is(err, errFailed)) {
 		joiner.EndHold(ctx, r.h.Settings.Policy, r.h.Last, r.h)
 	}
+	if err == nil {
+		RefreshNote(ctx, r.h, r.t)
+	}
 	return err
 }
 
@@ -122,6 +125,9 @@ func (r *run) isDue(ctx context.Context) (bool, error) {
 	}
 	if !r.t.Unit.Up {
 		return true, nil
+	}
+	if r.IfChanged {
+		_, _ = r.h.Observe(ctx) // Changed does without it, and the turn reports the error
 	}
 	changes, err := Changed(ctx, r.h, r.t)
 	r.result.Changes = append(r.result.Changes, changes...)

@@ -34,14 +34,15 @@ type start struct {
 	invocation string          // of this start, once systemd has begun it
 }
 
-// failed reports whether the start is over without an etcd. systemd may be trying again.
-func (s *start) failed(now generator.State) bool {
-	if now.Invocation == s.before.Invocation && now.Queued {
-		return false
-	}
+// note records the first invocation after the request.
+func (s *start) note(now generator.State) {
 	if now.Invocation != s.before.Invocation {
 		s.invocation = cmp.Or(s.invocation, now.Invocation)
 	}
+}
+
+// failed reports whether the start is over without an etcd. systemd may be trying again.
+func (s *start) failed(now generator.State) bool {
 	down := !now.Queued && (now.Active == "failed" || now.Active == "inactive")
 	triesAgain := s.invocation != "" && (strings.HasPrefix(now.Sub, "auto-restart") || now.Invocation != s.invocation)
 	return down || triesAgain
@@ -78,8 +79,9 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 	limited, cancel := context.WithTimeout(ctx, r.h.Settings.Timeout)
 	defer cancel()
 	why, logged := "systemd has not started it yet", began
-	for pause.For(limited, poll) {
+	for limited.Err() == nil {
 		now, err := r.t.Manager.State(limited, r.t.Name)
+		s.note(now)
 		switch {
 		case err != nil: // systemd drops requests while it reloads
 		case s.failed(now):
@@ -101,6 +103,7 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 			r.h.Reporter.Log.Info("waiting for etcd: " + why)
 			logged = time.Now()
 		}
+		pause.For(limited, poll)
 	}
 	if ctx.Err() != nil {
 		return exit.NotNow(fmt.Errorf("interrupted: systemd goes on with the restart, as systemctl status %s shows", unit))

@@ -1,0 +1,34 @@
+package hostnote
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// The first two are samples of the stored format, and are never rewritten.
+func TestParse(t *testing.T) {
+	for value, want := range map[string]*Note{
+		`{"version":"v1.0.0","orders":1,"restart":["the binary has changed"],"size":3}`: {"v1.0.0", 1, []string{"the binary has changed"}, 3},
+		`{"version":"v1.0.0","orders":1,"restart":null}`:                                {Version: "v1.0.0", Orders: 1},
+		`{"restart":[],"later":true}`:                                                   {Restart: []string{}},
+		`{"restart":"yes"}`:                                                             nil,
+		``:                                                                              nil,
+		`{"version":"` + strings.Repeat("x", maxNote) + `"}`:                            nil,
+	} {
+		note, valid := Parse([]byte(value))
+		if valid != (want != nil) || (valid && !reflect.DeepEqual(note, *want)) {
+			t.Errorf("%.80s: %#v, valid %t", value, note, valid)
+		}
+	}
+}
+
+// A note that changed on its way through the cluster would be written again every minute.
+func TestLongNoteIsStable(t *testing.T) {
+	value := Note{Restart: slices.Repeat([]string{strings.Repeat("ä", maxNote)}, 100)}.Value()
+	note, valid := Parse(value)
+	if !valid || len(note.Restart) != maxReasons || string(note.Value()) != string(value) {
+		t.Errorf("%s is read as %v", value, note)
+	}
+}
