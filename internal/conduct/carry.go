@@ -104,11 +104,7 @@ func (c *carrying) run(ctx context.Context) error {
 
 // look reads the reports, and then the status if a decision may depend on it.
 func (c *carrying) look(ctx context.Context) order.Seen {
-	keys, err := c.store.List(ctx, order.Prefix)
-	values := map[string][]byte{}
-	for _, k := range keys {
-		values[k.Name] = k.Value
-	}
+	values, err := readValues(ctx, c.store)
 	seen := order.Seen{Status: c.status, Reports: order.OpenReports(c.require, c.rule.Order, values)}
 	acts := seen.Reports[c.rule.Order.Turn.Member].State == order.Acting
 	outdated := !maps.Equal(seen.Reports, c.reports) || time.Since(c.observed) > observeTime

@@ -40,11 +40,8 @@ type HostOutcome struct {
 	Took  *joiner.Duration `json:"took"` // its turn
 }
 
-// The states of a host beside those that it reports.
-const (
-	Planned order.State = "planned" // in a dry run
-	Silent  order.State = "silent"
-)
+// Planned is the state of a host in a dry run.
+const Planned order.State = "planned"
 
 func (c *carrying) outcome() Outcome {
 	members := order.Sequence(c.status)
@@ -53,7 +50,7 @@ func (c *carrying) outcome() Outcome {
 	out := Outcome{Task: c.rule.Order.Task}
 	for _, m := range members {
 		r := c.rule.Report(m.ID)
-		h := HostOutcome{ID: m.ID, Name: m.Name, State: cmp.Or(r.State, Silent), Text: r.Why}
+		h := HostOutcome{ID: m.ID, Name: m.Name, State: cmp.Or(r.State, order.Silent), Text: r.Why}
 		if began, had := c.began[m.ID]; had && r.State == order.Done {
 			h.Took = new(joiner.Duration(c.ended[m.ID].Sub(began)).Round())
 		}

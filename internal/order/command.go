@@ -302,8 +302,15 @@ func Sequence(s joiner.Status) []joiner.Member {
 		}
 		return 1
 	}
-	return slices.SortedFunc(slices.Values(s.Cluster.Members), func(a, b joiner.Member) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
+	members := ByName(s.Cluster.Members)
+	slices.SortStableFunc(members, func(a, b joiner.Member) int { return cmp.Compare(rank(a), rank(b)) })
+	return members
+}
+
+// ByName returns a sorted copy.
+func ByName(members []joiner.Member) []joiner.Member {
+	return slices.SortedFunc(slices.Values(members), func(a, b joiner.Member) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
 }
 

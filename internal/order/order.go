@@ -69,8 +69,9 @@ func OpenOrder(keys Keys, sealed []byte) (Order, error) {
 // State is how far a host is with an order.
 type State string
 
-// The states. A host that has not reported has the state "".
+// The states.
 const (
+	Silent    State = "silent"    // stands for a missing report in the output
 	Ready     State = "ready"     // it could act, and waits for its turn
 	Unable    State = "unable"    // it could not
 	Unchanged State = "unchanged" // it has nothing to do
