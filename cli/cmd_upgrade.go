@@ -6,12 +6,14 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/etcdpkg"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/resolve"
+	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/upgrade"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -26,11 +28,12 @@ func upgradeCheckCommand(a *app) *cli.Command {
 		Name:      "upgrade-check",
 		Usage:     "print whether another etcd version may run on this host now",
 		UsageText: "elastic-etcd upgrade-check [--to VERSION] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
-		Description: `Run it on each host before you upgrade or downgrade its etcd. It changes nothing, and prints
-what to run next. It ends with 0 if
+		Description: `Run it on each host before you upgrade or downgrade its etcd by hand, as in a container. Elsewhere
+elastic-etcd upgrade does all steps. It changes nothing, and prints what to run next. It ends with 0 if
 - the version fits the cluster: the same minor or the next one, or an older one that etcd's own
   downgrade has prepared,
 - all members report their version, and none has a known defect that harms the upgrade,
+- that etcd would neither end on a setting of this host, nor ignore one that has an effect,
 - no other host stops its etcd or changes the members,
 - all other members are healthy, and
 - they keep a quorum. A cluster of one or two is down until the etcd is back.
@@ -38,7 +41,7 @@ what to run next. It ends with 0 if
 EXAMPLE:
    elastic-etcd upgrade-check --to=3.6.16`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "to", Destination: &cmd.to, Usage: "`version` to install (default: that of the etcd that is installed)"},
+			&cli.StringFlag{Name: "to", Destination: &cmd.to, Usage: "`version` to install, or the minor of an installed package (default: that of the etcd that is installed)"},
 			a.formatFlag(),
 			a.unitFlag(),
 			a.configFlag(),
@@ -55,12 +58,17 @@ func (cmd *upgradeCheckCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	h, err := cmd.connect(ctx)
+	t, err := cmd.etcdUnit(ctx)
+	if err != nil {
+		return err
+	}
+	defer t.Close()
+	h, err := cmd.connect(ctx, t)
 	if err != nil {
 		return err
 	}
 	defer h.Close()
-	plan, err := h.CheckUpgrade(ctx)
+	plan, err := upgrade.CheckByHand(ctx, h, t, cmd.env)
 	if err != nil {
 		return err
 	}
@@ -75,14 +83,13 @@ func (cmd *upgradeCheckCmd) run(ctx context.Context, c *cli.Command) error {
 
 // connect connects to the cluster of this host. The etcd that may run here is the one
 // of --to, or the one that is installed.
-func (cmd *upgradeCheckCmd) connect(ctx context.Context) (*host.Host, error) {
-	s, err := cmd.observerSettings(ctx, cmd.options.WithoutDeadAfter())
+func (cmd *upgradeCheckCmd) connect(ctx context.Context, t *target.Target) (*host.Host, error) {
+	s, err := resolve.Resolve(ctx, cmd.input(t, cmd.options.WithoutDeadAfter()), resolve.Observer)
 	if err != nil {
 		return nil, err
 	}
 	if cmd.to != "" {
-		s.Etcd = etcdbin.Source{Given: true}
-		if s.Etcd.Version, err = etcdapi.ParseRelease(cmd.to); err != nil {
+		if s.Etcd, err = upgrade.Named(ctx, cmd.to, s.Etcd, etcdpkg.Of(cmd.hostRoot, t.Name).Installed()); err != nil {
 			return nil, exit.Usagef("--to: %w", err)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 func (a *app) parts(h *host.Host, t *target.Target) map[order.Verb]conduct.Part {
 	return map[order.Verb]conduct.Part{
 		order.Restart: restartPart{h, t},
+		order.Upgrade: a.upgradePart(h, t),
 	}
 }
 

@@ -19,7 +19,7 @@ func DecideUpgrade(p Policy, o Observation) Plan {
 	}
 	own, _ := s.Cluster.member(s.Self)
 	u := upgrading{joining{p.settleHold(o), o, s.Cluster}, s, own}
-	return *first(u.known, u.runsAlready, u.oneMinor, u.ownKnown, u.storageReady, u.withoutDefect, u.v2Gone, u.noAlarm, u.alone, u.othersHealthy, u.mayStop)
+	return *first(u.known, u.runsAlready, u.oneMinor, u.ownKnown, u.storageReady, u.withoutDefect, u.v2Gone, u.settingsFit, u.noAlarm, u.alone, u.othersHealthy, u.mayStop)
 }
 
 // upgrading is a host whose etcd is to be replaced.
@@ -131,6 +131,14 @@ func (u upgrading) withoutDefect() *Plan {
 	return u.o.endsByLearners(u.p)
 }
 
+// settingsFit refuses an etcd that would end on a setting of this host, or would ignore one that has an effect.
+func (u upgrading) settingsFit() *Plan {
+	if len(u.o.Preflight.Unstartable) == 0 {
+		return nil
+	}
+	return refuse(VersionSkew, faults(u.o.Preflight.Unstartable), "change what this line names, and ask again")
+}
+
 // alone waits for another host that stops its etcd or changes the members.
 func (u upgrading) alone() *Plan {
 	if u.c.inFlight(u.p) {
@@ -191,7 +199,7 @@ func (u upgrading) ready(why string, hold bool) *Plan {
 	if names, fixed := u.o.EtcdRelease.defects(); len(names) > 0 {
 		text += fmt.Sprintf("; %s has known defects (%s), which %s has not", to, strings.Join(names, ", "), fixed)
 	}
-	for _, warning := range u.c.unmetConditions(u.o.EtcdVersion) {
+	for _, warning := range u.c.UnmetConditions(u.o.EtcdVersion) {
 		text += "; warning: " + warning
 	}
 	hint := fmt.Sprintf("install etcd %s, and run systemctl restart %s", to, u.p.unitName())

@@ -14,13 +14,24 @@ type upgradeCondition struct {
 }
 
 var upgradeConditions = []upgradeCondition{
-	{to: Version{3, 5}, text: "etcd does not support this upgrade one by one while auth is on: until all members run 3.5, add no user and change no password with etcdctl (password-emptied, etcd#11943)"},
+	{to: Version{3, 5}, text: "etcd does not support this upgrade one by one while auth is on: until all members run 3.5, add no user and change no password with etcdctl (password-emptied, etcd#11943), and do not run etcdctl auth status, on which an older 3.4 ends"},
 	{to: Version{3, 6}, least: 32},
 	{to: Version{3, 7}, least: 11},
 }
 
-// unmetConditions returns a warning for each condition that the members of an older minor do not meet.
-func (c Cluster) unmetConditions(to Version) (warnings []string) {
+// LeastBefore returns the release that etcd's maintainers ask for on all members before the upgrade to a
+// minor, or the zero value.
+func LeastBefore(to Version) Release {
+	for _, condition := range upgradeConditions {
+		if condition.to == to && condition.least > 0 {
+			return Release{Version{to.Major, to.Minor - 1}, condition.least}
+		}
+	}
+	return Release{}
+}
+
+// UnmetConditions returns a warning for each condition that the members of an older minor do not meet.
+func (c Cluster) UnmetConditions(to Version) (warnings []string) {
 	older := slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return !m.release().Known() || m.Version.atLeast(to) })
 	for _, condition := range upgradeConditions {
 		if condition.to != to || len(older) == 0 {

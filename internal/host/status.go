@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/exit"
@@ -54,15 +53,16 @@ func WaitingCannotHelp(p joiner.Policy, o joiner.Observation, s joiner.Status) b
 	return denied && denial.Final() || !s.Quorum && joiner.WhyNot(p, o).Exit != joiner.ExitNotNow
 }
 
-// CheckUpgrade decides whether this host may now run the etcd version that the settings name.
-func (h *Host) CheckUpgrade(ctx context.Context) (joiner.Plan, error) {
+// ObserveWithV2 returns a conclusive observation, with the data of the API v2 that an upgrade must leave behind.
+func (h *Host) ObserveWithV2(ctx context.Context) (joiner.Observation, error) {
 	_, o, err := AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 	if err != nil {
-		return joiner.Plan{}, exit.Refused(err)
+		return o, exit.Refused(err)
 	}
-	if slices.ContainsFunc(o.Clusters, o.LeavesV2) {
-		o.Disk.V2 = h.ownV2(o.Disk)
-		h.addV2Data(ctx, &o)
+	for i, c := range o.Clusters {
+		if c.MayHaveV2() {
+			o.Disk.V2, o.Clusters[i].V2 = h.ownV2(o.Disk), h.API.V2Data(ctx, c.ID)
+		}
 	}
-	return joiner.DecideUpgrade(h.Settings.Policy, o), nil
+	return o, nil
 }

@@ -1,0 +1,74 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/etcdpkg"
+	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func minor(n int64) joiner.Version { return joiner.Version{Major: 3, Minor: n} }
+
+// TestCourse: no order is carried out before all hosts have agreed and the snapshot is saved, and nothing
+// follows a failure.
+func TestCourse(t *testing.T) {
+	all := []string{"guard 3.5 3.6.16", "agree 3.5 3.6.16", "save", "await 3.4", "carry 3.5 3.6.16", "await 3.5", "carry 3.6 3.6.16", "await 3.6"}
+	goal, _ := ParseGoal("3.6.16")
+	for fails := range len(all) + 1 {
+		var done []string
+		do := func(what string) error {
+			if done = append(done, what); len(done) == fails+1 {
+				return errors.New(what)
+			}
+			return nil
+		}
+		ordered := func(what string) func(context.Context, order.Task) error {
+			return func(_ context.Context, t order.Task) error {
+				return errors.Join(t.Validate(), do(what+" "+t.Version+" "+t.Goal))
+			}
+		}
+		err := course{
+			guard: ordered("guard"), agree: ordered("agree"), carry: ordered("carry"),
+			save:         func(context.Context) error { return do("save") },
+			awaitVersion: func(_ context.Context, v joiner.Version) error { return do("await " + v.String()) },
+		}.follow(t.Context(), minor(4), minor(5), goal)
+		if want := all[:min(fails+1, len(all))]; !slices.Equal(done, want) || (err == nil) != (fails == len(all)) {
+			t.Errorf("got %q, %v; want %q", done, err, want)
+		}
+	}
+}
+
+func TestUndo(t *testing.T) {
+	forbidden := errors.New("the new etcd has opened the data")
+	for name, c := range map[string]struct {
+		inUse            bool
+		to               int64
+		stopped          bool
+		wayBack          error
+		undone, upgrades bool
+	}{
+		"back to the distribution's etcd": {false, 6, true, nil, true, false},
+		"back to the older package":       {true, 6, true, nil, true, false},
+		"no way back":                     {true, 6, true, forbidden, false, true},
+		"the old etcd still runs":         {true, 6, false, forbidden, true, false},
+		"the old binary is overwritten":   {true, 5, true, nil, false, false},
+	} {
+		packages := etcdpkg.Host{File: filepath.Join(t.TempDir(), "etcd.service.etcd")}
+		if c.inUse {
+			_ = packages.Use(joiner.Version{})
+		}
+		if err := packages.BeginUpgrade(minor(5), minor(c.to)); err != nil {
+			t.Fatal(err)
+		}
+		undone, err := undo(packages, c.stopped, func() error { return c.wayBack })
+		r, _ := packages.Read()
+		if undone != c.undone || (r.Upgrade != nil) != c.upgrades || r.InUse != c.inUse || errors.Is(err, forbidden) != c.upgrades {
+			t.Errorf("%s: got %t, %v, and the record %+v", name, undone, err, r)
+		}
+	}
+}
