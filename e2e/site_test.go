@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"os"
@@ -69,6 +70,9 @@ func (s *webSite) files(dir string) http.Handler {
 	})
 }
 
+// siteMinors are the minors of etcd whose packages the site has. Only the tour needs any.
+var siteMinors string
+
 // siteDir builds the site, once. It returns the directory.
 var siteDir = sync.OnceValues(func() (string, error) {
 	etcd, err := etcds.Binary("3.6")
@@ -83,6 +87,10 @@ var siteDir = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
+	overlay, err := etcds.ClockOverlay(context.Background(), dir, dir, os.Stderr)
+	if err != nil {
+		return "", err
+	}
 	cmd := exec.Command("sh", "-ec", `
 		mkdir -m 0700 "$GNUPGHOME"
 		gpg --quiet --batch --passphrase "" --quick-generate-key packages@example.org rsa3072 sign never
@@ -93,7 +101,7 @@ var siteDir = sync.OnceValues(func() (string, error) {
 		gpgconf --kill all
 		cp -r "$0" "$DIST/debian" && cd "$DIST/debian" && apt-ftparchive packages . >Packages`, filepath.Join(cache, "../rootfs/trixie/var/cache/packages"))
 	cmd.Env = append(os.Environ(), "DIST="+dir+"/dist", "GNUPGHOME="+dir+"/gnupg", "VERSION="+siteVersion,
-		"PACK=amd64", "ARCHES=amd64", "LEVEL=1", "ETCD="+filepath.Dir(etcd)) // the tests need no more
+		"PACK=amd64", "MINORS="+siteMinors, "ETCD_OVERLAY="+overlay, "ARCHES=amd64", "LEVEL=1", "ETCD="+filepath.Dir(etcd)) // the tests need no more
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build a web site: %w: %s", err, out)
 	}

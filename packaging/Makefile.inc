@@ -4,7 +4,7 @@ DIST ?= dist
 
 .PHONY: release repository examples install
 
-release: ## build a release in dist/: binaries, tar.gz, deb, rpm, container images, SBOM, SHA256SUMS (MINISIGN_KEY=FILE signs it)
+release: ## build a release in dist/: binaries, tar.gz, deb, rpm, container images, SBOM, packages of etcd, SHA256SUMS (MINISIGN_KEY=FILE signs it; PACK=amd64 and MINORS=3.6 build less)
 	@packaging/changelog.sh '$(VERSION)' >/dev/null
 	@VERSION='$(VERSION)' packaging/release.sh '$(DIST)'
 

@@ -1,11 +1,11 @@
 #!/bin/sh
 # release.sh [DIRECTORY]: builds a release in DIRECTORY (default: dist): a binary, a
-# tar.gz, a deb, an rpm and a container image for linux on amd64 and arm64, an SBOM, and
-# SHA256SUMS. If $MINISIGN_KEY names a secret key, it signs SHA256SUMS.
+# tar.gz, a deb, an rpm and a container image for linux on amd64 and arm64, an SBOM, the
+# packages of etcd, and SHA256SUMS. If $MINISIGN_KEY names a secret key, it signs SHA256SUMS.
 #
 # The same sources, version and Go always give the same bytes. $VERSION and
 # $SOURCE_DATE_EPOCH default to those of the commit. $PACK names the architectures to
-# pack, if not both.
+# pack, if not both, and $MINORS the minor versions of etcd, if not all: see etcd.sh.
 set -eu
 umask 022
 out=${1:-dist}
@@ -86,6 +86,8 @@ for arch in ${PACK:-amd64 arm64}; do
     jobs="$jobs $!"
 done
 for job in $jobs; do wait "$job"; done
+
+packaging/etcd.sh "$out" "$work/nfpm"
 
 DIST=$out VERSION=$version SOURCE_DATE_EPOCH=$epoch ARCHES=${PACK:-} packaging/oci.sh
 

@@ -79,7 +79,7 @@ trap 'rm -rf "$work" "$out.new"' EXIT
 rm -rf "$out.new"
 cp -a "$out" "$out.new"
 mkdir -p "$out.new/apt/pool" "$out.new/rpm"
-cp "$packages"/elastic-etcd_*.deb "$out.new/apt/pool"
+cp "$packages"/elastic-etcd*.deb "$out.new/apt/pool"
 for file in "$packages"/elastic-etcd-*.rpm; do add_rpm "$file"; done
 (cd "$out.new/apt" && index_apt)
 (cd "$out.new/rpm" && index_rpm)

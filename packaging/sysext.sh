@@ -24,13 +24,6 @@ trap 'rm -rf "$work"' EXIT
 rm -rf "$out"
 mkdir "$out"
 
-build_etcd() { # arch directory
-    for program in etcd=. etcdctl=go.etcd.io/etcd/etcdctl/v3 etcdutl=go.etcd.io/etcd/etcdutl/v3; do
-        (cd e2e/etcds/3.6 && CGO_ENABLED=0 GOOS=linux GOARCH=$1 GOAMD64=v1 GOARM64=v8.0 GOFLAGS=-mod=readonly \
-            go build -trimpath -buildvcs=false -ldflags "-s -w -buildid=" -o "$2/${program%%=*}" "${program#*=}")
-    done
-}
-
 # The name of the image must be that of its release file, without the version.
 pack() { # name version arch: packs the directory $work/name
     case $3 in amd64) machine=x86-64 ;; *) machine=$3 ;; esac # as systemd names it
@@ -51,7 +44,7 @@ for arch in ${ARCHES:-amd64 arm64}; do
     pack elastic-etcd "$version" "$arch"
 
     programs=${ETCD:-$work/$arch}
-    [ -n "${ETCD:-}" ] || build_etcd "$arch" "$programs"
+    [ -n "${ETCD:-}" ] || packaging/etcd-build.sh 3.6 "$arch" "$programs"
     install -D -m 0755 -t "$work/etcd/usr/bin" "$programs"/etcd*
     pack etcd "$etcd_version" "$arch"
 done

@@ -20,7 +20,7 @@ import (
 func release(t *testing.T, repo, out, umask string, env ...string) {
 	t.Helper()
 	cmd := exec.Command("sh", "-c", `umask "$2"; exec "$0" "$1"`, filepath.Join(repo, "packaging/release.sh"), out, umask)
-	cmd.Env = append(os.Environ(), append(env, "VERSION="+version, "SOURCE_DATE_EPOCH=1700000000")...)
+	cmd.Env = slices.Concat(os.Environ(), env, cheapEtcd(t), []string{"VERSION=" + version, "SOURCE_DATE_EPOCH=1700000000"})
 	if stdout, stderr, code := run(t, cmd); code != 0 {
 		t.Fatalf("release.sh: %d\n%s%s", code, stdout, stderr)
 	}
@@ -83,7 +83,7 @@ func TestReproducible(t *testing.T) {
 	repo := filepath.Join(t.TempDir(), "a copy")
 	for _, args := range [][]string{
 		{"mkdir", repo},
-		{"sh", "-c", `umask 077 && cd ../.. && find . -mindepth 1 -maxdepth 1 ! -name .git ! -name .cache ! -name bin ! -name dist ! -name e2e -exec cp -r {} "$0" \;`, repo},
+		{"sh", "-c", `umask 077 && cd ../.. && find . -mindepth 1 -maxdepth 1 ! -name .git ! -name .cache ! -name bin ! -name dist ! -name e2e -exec cp -r {} "$0" \; && cp -r --parents e2e/etcds "$0"`, repo},
 	} {
 		if _, stderr, code := run(t, exec.Command(args[0], args[1:]...)); code != 0 {
 			t.Fatal(stderr)
@@ -94,7 +94,7 @@ func TestReproducible(t *testing.T) {
 	release(t, repo, out, "077", "TZ=Asia/Tokyo", "LC_ALL=C.UTF-8", "PACK="+runtime.GOARCH)
 	second := sums(t, out)
 	delete(second, "SHA256SUMS") // of fewer files
-	if len(second) != 7 {
+	if len(second) != 9 {
 		t.Errorf("a release for one architecture has %d files: %v", len(second), second)
 	}
 	for name, sum := range second {
@@ -109,8 +109,8 @@ func TestSums(t *testing.T) {
 	cmd := exec.Command("sha256sum", "--check", "--strict", "SHA256SUMS")
 	cmd.Dir = dir
 	stdout, stderr, code := run(t, cmd)
-	if n := strings.Count(stdout, ": OK\n"); code != 0 || n != 11 {
-		t.Errorf("%d of 11: %s%s", n, stdout, stderr)
+	if n := strings.Count(stdout, ": OK\n"); code != 0 || n != 13 {
+		t.Errorf("%d of 13: %s%s", n, stdout, stderr)
 	}
 }
 
@@ -318,6 +318,8 @@ func TestDeb(t *testing.T) {
 			t.Fatalf("dpkg %q: %d\n%s%s", args, code, stdout, stderr)
 		}
 	}
+	dpkg("--install", filepath.Join(released(t), etcdPackage+"_"+etcdRelease(t)+"_"+runtime.GOARCH+".deb"))
+	wantEtcd(t, root)
 	file := filepath.Join(released(t), "elastic-etcd_1.2.3.rc.1_"+runtime.GOARCH+".deb")
 	dpkg("--install", file)
 	installed(t, root, before)
@@ -326,7 +328,7 @@ func TestDeb(t *testing.T) {
 	certificate := "/var/lib/elastic-etcd/tls/member.pem"
 	write(t, root+certificate, 0o644, "etcd reads it at each handshake")
 	write(t, root+"/var/lib/elastic-etcd/history/ends/1", 0o644, "")
-	dpkg("--purge", "elastic-etcd")
+	dpkg("--purge", "elastic-etcd", etcdPackage)
 	for path := certificate; path != "/var/lib"; path = filepath.Dir(path) {
 		if err := os.Remove(root + path); err != nil {
 			t.Errorf("the purge must leave the certificates, and only them: %v", err)
@@ -349,11 +351,12 @@ func TestRPM(t *testing.T) {
 	}
 	arch := map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[runtime.GOARCH]
 	file := filepath.Join(released(t), "elastic-etcd-1.2.3.rc.1-1."+arch+".rpm")
-	rpm("--install", file)
+	rpm("--install", file, filepath.Join(released(t), etcdPackage+"-"+etcdRelease(t)+"-1."+arch+".rpm"))
+	wantEtcd(t, root)
 	installed(t, root, before)
 	rpm("--upgrade", "--force", file)
 	installed(t, root, before)
-	rpm("--erase", "elastic-etcd")
+	rpm("--erase", "elastic-etcd", etcdPackage)
 	gone(t, root, before)
 }
 

@@ -47,7 +47,7 @@ func TestRepositoryAfterKill(t *testing.T) {
 		}
 		shell(t, `cd "$0" && rm -rf repository.old && mv old repository.old`, dir)
 		shell(t, `GPG_KEY=packages@example.org ../../packaging/repository.sh `+example+` "$0/repository" "$1"`, dir, released(t))
-		if got := shell(t, `cd "$0" && ls -d repository* && ls repository/apt/pool`, dir); !strings.HasPrefix(got, "repository\nelastic-etcd_") || !strings.HasSuffix(got, "older\n") {
+		if got := shell(t, `cd "$0" && ls -d repository* && ls repository/apt/pool`, dir); !strings.HasPrefix(got, "repository\nelastic-etcd") || !strings.HasSuffix(got, "older\n") {
 			t.Errorf("killed %s:\n%s", name, got)
 		}
 		shell(t, `rm -r "$0/repository"`, dir)
@@ -130,9 +130,9 @@ func TestAptRepository(t *testing.T) {
 			code=0
 			chroot "$disk/root" sh -c "$2 && elastic-etcd version" || code=$?
 			umount -l "$disk"
-			exit $code`, debian, host, documented(t, "docs/install.md", "apt update")))
+			exit $code`, debian, host, documented(t, "docs/install.md", "apt update")+" "+etcdPackage+" && "+etcdDir+"/etcd --version"))
 	}
-	if stdout, stderr, code := install(); code != 0 || !strings.Contains(stdout, "\nelastic-etcd "+version+" ") {
+	if stdout, stderr, code := install(); code != 0 || !strings.Contains(stdout, "\nelastic-etcd "+version+" ") || !strings.Contains(stdout, "etcd Version: "+etcdMinor) {
 		t.Errorf("apt: %d %s%s", code, stdout, stderr)
 	}
 	forge()
@@ -150,7 +150,7 @@ func TestDNFRepository(t *testing.T) {
 		write(t, root+"/etc/yum.repos.d/empty.repo", 0o644, "")
 		shell(t, documented(t, "docs/install.md", "curl -fsSLo /etc/yum", "/etc", root+"/etc", example, url))
 		command := documented(t, "docs/install.md", "dnf install elastic-etcd", "dnf", `dnf -y --installroot="$0" --releasever=1`)
-		stdout, stderr, code := run(t, exec.Command("sh", "-c", command, root))
+		stdout, stderr, code := run(t, exec.Command("sh", "-c", command+" "+etcdPackage, root))
 		return root, stdout, stderr, code
 	}
 	root, stdout, stderr, code := install()
@@ -160,6 +160,7 @@ func TestDNFRepository(t *testing.T) {
 	if stdout, stderr, code := chroot(t, root, "elastic-etcd", "version"); code != 0 || !strings.Contains(stdout, version) {
 		t.Errorf("elastic-etcd version: %d %s%s", code, stdout, stderr)
 	}
+	wantEtcd(t, root)
 	forge()
 	if _, stdout, stderr, code := install(); code == 0 || !strings.Contains(stderr, "GPG signature verification error") {
 		t.Errorf("dnf, with an index that another key signed: %d %s%s", code, stdout, stderr)

@@ -1,9 +1,11 @@
 // Buildetcd builds the etcd servers for the tests and the demo. Without arguments it
 // builds all that are missing, and etcdutl. Arguments are versions, such as 3.6 or 3.6.16.
+// With -overlay=DIR it only writes the overlay of the servers there, and prints its path.
 package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"os/signal"
@@ -15,13 +17,20 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := build(ctx, os.Args[1:]); err != nil {
+	overlay := flag.String("overlay", "", "`directory` for the overlay")
+	flag.Parse()
+	if err := build(ctx, flag.Args(), *overlay); err != nil {
 		fmt.Fprintln(os.Stderr, "buildetcd:", err)
 		os.Exit(1)
 	}
 }
 
-func build(ctx context.Context, versions []string) error {
+func build(ctx context.Context, versions []string, overlay string) error {
+	if overlay != "" {
+		file, err := etcds.ClockOverlay(ctx, overlay, overlay, os.Stderr)
+		fmt.Println(file)
+		return err
+	}
 	if len(versions) > 0 {
 		return etcds.Build(ctx, versions, os.Stderr)
 	}

@@ -1,0 +1,71 @@
+package check
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"testing"
+)
+
+// The release of the tests has one package of etcd, for this architecture.
+const (
+	etcdMinor   = "3.6"
+	etcdPackage = "elastic-etcd-etcd-" + etcdMinor
+	etcdDir     = "/usr/lib/elastic-etcd/etcd/" + etcdMinor
+)
+
+// cheapEtcd returns the variables that make a release pack it, from what "make etcd" has compiled.
+func cheapEtcd(t *testing.T) []string {
+	t.Helper()
+	overlay := shell(t, `go -C ../../e2e run ./cmd/buildetcd -overlay="$0" 2>"$0/log" || { cat "$0/log"; exit 1; }`, t.TempDir())
+	return []string{"MINORS=" + etcdMinor, "ETCD_PACK=" + runtime.GOARCH, "ETCD_OVERLAY=" + strings.TrimSpace(overlay)}
+}
+
+// etcdRelease returns the version of that minor which the end-to-end tests pin.
+func etcdRelease(t *testing.T) string {
+	t.Helper()
+	return regexp.MustCompile(`go\.etcd\.io/etcd/server/v3 v(\S+)`).FindStringSubmatch(read(t, "../e2e/etcds/"+etcdMinor+"/go.mod"))[1]
+}
+
+// wantEtcd checks a root with the package of etcd installed.
+func wantEtcd(t *testing.T, root string) {
+	t.Helper()
+	for command, name := range map[string]string{"etcd --version": "etcd Version", "etcdctl version": "etcdctl version", "etcdutl version": "etcdutl version"} {
+		stdout, stderr, code := chroot(t, root, strings.Fields(etcdDir+"/"+command)...)
+		if want := name + ": " + etcdRelease(t) + "\n"; code != 0 || !strings.HasPrefix(stdout, want) {
+			t.Errorf("%s: %d %s%s", command, code, stdout, stderr)
+		}
+	}
+	if !strings.Contains(bytesOf(t, root+etcdDir+"/LICENSE"), "Apache License") {
+		t.Error("the package lacks the licence of etcd")
+	}
+}
+
+// TestEtcdPackageStaysInItsDirectory: so it conflicts with no other minor and with no package of a
+// distribution. It has no script that could start anything.
+func TestEtcdPackageStaysInItsDirectory(t *testing.T) {
+	need(t, "dpkg-deb", "dpkg")
+	deb := filepath.Join(released(t), etcdPackage+"_"+etcdRelease(t)+"_"+runtime.GOARCH+".deb")
+	files := shell(t, `dpkg-deb --contents "$0" | awk '!/^d/ { print $1, $2, $6 }'`, deb)
+	want := "-rw-r--r-- root/root ." + etcdDir + "/LICENSE\n"
+	for _, program := range []string{"etcd", "etcdctl", "etcdutl"} {
+		want += "-rwxr-xr-x root/root ." + etcdDir + "/" + program + "\n"
+	}
+	if files != want {
+		t.Errorf("the package has\n%swant\n%s", files, want)
+	}
+	if control := shell(t, `dpkg-deb --ctrl-tarfile "$0" | tar -t`, deb); strings.Contains(control, "inst") {
+		t.Errorf("the package runs a script at its installation:\n%s", control)
+	}
+}
+
+func TestUnknownMinor(t *testing.T) {
+	cmd := exec.Command("../../packaging/etcd.sh", t.TempDir(), "nfpm")
+	cmd.Env = append(os.Environ(), "MINORS=3.4")
+	if _, stderr, code := run(t, cmd); code == 0 || !strings.Contains(stderr, "only of etcd 3.5 3.6 3.7") {
+		t.Errorf("etcd.sh ends with %d: %s", code, stderr)
+	}
+}

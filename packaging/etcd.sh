@@ -1,0 +1,41 @@
+#!/bin/sh
+# etcd.sh DIRECTORY NFPM: builds a deb and an rpm elastic-etcd-etcd-MINOR in DIRECTORY, with the
+# program NFPM. Both are absolute paths. $MINORS names the minor versions of etcd, if not all, and
+# may be empty. $ETCD_PACK or else $PACK names the architectures, if not both.
+#
+# The same etcd and Go always give the same bytes, in whichever release of elastic-etcd: a package
+# manager takes a name and a version for one file.
+set -eu
+umask 022
+out=$1 nfpm=$2
+cd "$(dirname "$0")/.."
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+server() { # minor template: describes the module of the server
+    GOWORK=off GOFLAGS=-mod=readonly go -C "e2e/etcds/$1" list -m -f "$2" go.etcd.io/etcd/server/v3
+}
+
+pack() { # minor arch
+    rm -rf "$work/etcd"
+    packaging/etcd-build.sh "$1" "$2" "$work/etcd"
+    install -m 0644 "$(server "$1" '{{.Dir}}')/LICENSE" "$work/etcd"
+    version=$(server "$1" '{{.Version}}')
+    epoch=$(server "$1" '{{.Time.Unix}}')
+    for file in etcd/nfpm.yaml etcd/preremove.sh; do
+        sed "s/@MINOR@/$1/g; s/@VERSION@/${version#v}/g; s/@ARCH@/$2/g" "packaging/$file" >"$work/${file##*/}"
+    done
+    for format in deb rpm; do
+        (cd "$work" && SOURCE_DATE_EPOCH=$epoch "$nfpm" package --config nfpm.yaml --packager $format --target "$out" >nfpm.log 2>&1) ||
+            { cat "$work/nfpm.log" >&2; exit 1; }
+    done
+}
+
+all='3.5 3.6 3.7'
+for minor in ${MINORS-$all}; do
+    case " $all " in
+    *" $minor "*) ;;
+    *) echo "etcd.sh: MINORS has $minor, but there are packages only of etcd $all" >&2 && exit 1 ;;
+    esac
+    for arch in ${ETCD_PACK:-${PACK:-amd64 arm64}}; do pack "$minor" "$arch"; done
+done

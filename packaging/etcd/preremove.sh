@@ -1,0 +1,17 @@
+#!/bin/sh
+# Runs before a removal: deb passes "remove", rpm 0. The package stays while its etcd runs, which
+# could not start again without it. In a chroot or an image, systemd does not run.
+set -e
+etcd=/usr/lib/elastic-etcd/etcd/@MINOR@/etcd
+case $1 in
+remove | 0)
+    # An update of the package has deleted the file of an etcd that started before it.
+    if [ -d /run/systemd/system ] && readlink /proc/[0-9]*/exe 2>/dev/null | grep -qxF -e $etcd -e "$etcd (deleted)"; then
+        cat >&2 <<EOF
+elastic-etcd-etcd-@MINOR@ is not removed: $etcd runs, and could not start again.
+what to do: upgrade the cluster to another minor version first, or stop etcd for good
+EOF
+        exit 1
+    fi
+    ;;
+esac
