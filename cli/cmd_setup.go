@@ -23,7 +23,7 @@ import (
 
 type setupCmd struct {
 	*app
-	dryRun, noBlock, noStart bool
+	dryRun, noBlock, noStart, unitOnly bool
 }
 
 func setupCommand(a *app) *cli.Command {
@@ -36,6 +36,9 @@ func setupCommand(a *app) *cli.Command {
 enables and starts etcd and the timer that renews its certificates, and says what etcd waits
 for. Run the same line on each host, in any order. Only the hosts that found the cluster get
 --new, which holds until the host is a member. The file keeps the other global options.
+
+If the host has no unit for etcd, it creates the user, the data directory and the unit for the
+packages elastic-etcd-etcd-MINOR. With --unit-only it does nothing else.
 
 It archives the empty cluster that Debian's package starts, and refuses any other data.
 Another run updates the file, and never restarts an etcd that serves. Ctrl-C ends only the wait.
@@ -54,6 +57,7 @@ EXIT CODES:
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "show the changes, and make none"},
 			&cli.BoolFlag{Name: "no-block", Destination: &cmd.noBlock, Usage: "do not wait for etcd, as in user data or a playbook"},
 			&cli.BoolFlag{Name: "no-start", Destination: &cmd.noStart, Usage: "enable etcd without starting it, so that restore can follow"},
+			&cli.BoolFlag{Name: "unit-only", Destination: &cmd.unitOnly, Usage: "only let the host run the packages of etcd, for a configuration that you write yourself"},
 			a.unitFlagWithUsage("`unit` that runs etcd (default: etcd.service)"),
 			a.formatFlag(),
 		},
@@ -69,7 +73,10 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	request := setup.Request{Flags: givenFlags(c), New: cmd.options.Fleet.New, DryRun: cmd.dryRun, NoStart: cmd.noStart}
+	request := setup.Request{Flags: givenFlags(c), New: cmd.options.Fleet.New, DryRun: cmd.dryRun, NoStart: cmd.noStart, UnitOnly: cmd.unitOnly}
+	if err := checkUnitOnly(request); err != nil {
+		return err
+	}
 	if request.Secret, err = exit.OnSignal(ctx, cmd.readSecret); err != nil {
 		return err
 	}
@@ -85,7 +92,8 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 	if !asJSON {
 		unwritten = report.WriteText(cmd.stdout)
 	}
-	if !cmd.dryRun && !cmd.noBlock && !cmd.noStart {
+	starts := !cmd.dryRun && !cmd.noStart && !cmd.unitOnly
+	if starts && !cmd.noBlock {
 		err = cmd.wait(ctx, report, checker.settings)
 		report.Serves = err == nil
 	}
@@ -98,6 +106,15 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 		return exit.Unexpected(fmt.Errorf("write the report: %w", unwritten))
 	}
 	return err
+}
+
+// checkUnitOnly rejects the flags that --unit-only would drop.
+func checkUnitOnly(r setup.Request) error {
+	dropped := slices.DeleteFunc(r.Flags.Names(), func(flag string) bool { return flag == "unit" || flag == "etcd-version" })
+	if r.UnitOnly && len(dropped) > 0 {
+		return exit.Usagef("--unit-only writes no configuration, so --%s would have no effect: leave one of them out", dropped[0])
+	}
+	return nil
 }
 
 // maxSecretInput bounds what is read of a pipe, in bytes.

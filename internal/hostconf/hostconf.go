@@ -25,6 +25,8 @@ type Config struct {
 	Overridden []string
 	// Secret stands for the secret file in a draft of setup, which installs that file later.
 	Secret *secret.Source
+	// PlannedUnit likewise stands for the unit, on a host that has none yet.
+	PlannedUnit *generator.Unit
 
 	files     generator.Config
 	kernel    generator.Cmdline

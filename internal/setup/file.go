@@ -95,7 +95,7 @@ func (r *run) draft(given *secret.Source) (*hostconf.Config, error) {
 	if err != nil {
 		return nil, exit.Refused(err)
 	}
-	conf.Secret = given
+	conf.Secret, conf.PlannedUnit = given, r.plannedUnit
 	return conf, nil
 }
 

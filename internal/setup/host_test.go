@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/configure"
 	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/etcdpkg"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
 	"github.com/sttts/elastic-etcd/internal/secret"
@@ -46,10 +47,12 @@ const (
 // for the Checker.
 type testHost struct {
 	*testing.T
-	root   string
-	secret secret.CAs
-	units  map[string]generator.State
-	calls  []string // the changes that systemd was asked for
+	root    string
+	secret  secret.CAs
+	units   map[string]generator.State
+	calls   []string // the changes that systemd was asked for
+	hasUser bool
+	etcds   []string // the services that run an etcd
 	// before runs at the start of such a call.
 	before map[string]func()
 	// draftErr and hostErr are the results of the checks before and after the file is written.
@@ -256,6 +259,12 @@ func (h *testHost) StopAndWait(_ context.Context, unit string) error {
 
 func (h *testHost) Reload(context.Context) error {
 	h.call("reload")
+	switch state := h.units[etcdUnit]; {
+	case h.has(ownUnitFile) && state.Load == "not-found":
+		h.units[etcdUnit] = generator.State{Load: "loaded", Active: "inactive", File: "disabled"}
+	case !h.has(ownUnitFile) && h.has(etcdpkg.Dir) && !h.has("/usr/bin/etcd"):
+		h.units[etcdUnit] = noUnit
+	}
 	return nil
 }
 

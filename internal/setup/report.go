@@ -15,6 +15,10 @@ type Action string
 // The actions, in the order in which a run takes them.
 const (
 	Unmask          Action = "unmask"
+	CreateUser      Action = "create-user"
+	CreateDir       Action = "create-dir"
+	CreateUnit      Action = "create-unit"
+	UsePackages     Action = "use-packages"
 	ArchiveUnformed Action = "archive-unformed"
 	ArchiveSecret   Action = "archive-secret"
 	InstallSecret   Action = "install-secret"
@@ -22,6 +26,7 @@ const (
 	Archive         Action = "archive"
 	AllowFounding   Action = "allow-founding"
 	ForbidFounding  Action = "forbid-founding"
+	AllowPackages   Action = "allow-packages"
 	Enable          Action = "enable"
 	Start           Action = "start"
 	Stop            Action = "stop"
@@ -30,6 +35,11 @@ const (
 // wording has the line of each action, when it is done and in a dry run.
 var wording = map[Action][2]string{
 	Unmask:          {"Unmasked %s.", "Would unmask %s."},
+	CreateUser:      {"Created the user %s.", "Would create the user %s."},
+	CreateDir:       {"Created %s for etcd's data.", "Would create %s for etcd's data."},
+	CreateUnit:      {"Created the unit %s.", "Would create the unit %s."},
+	UsePackages:     {"The unit runs the packages of etcd in %s.", "Would let the unit run the packages of etcd in %s."},
+	AllowPackages:   {"If the unit's own etcd is too old for the cluster, it runs a package in %s.", "Would let the unit run a package in %s, if its own etcd is too old for the cluster."},
 	ArchiveUnformed: {"Archived the data of a cluster that never formed as %s.", "Would stop etcd, and archive the data of a cluster that never formed in %s."},
 	ArchiveSecret:   {"Kept the former secret as %s.", "Would stop etcd, and keep the former secret as %s."},
 	Stop:            {"Stopped %s.", "Would stop %s."},

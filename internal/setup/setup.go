@@ -3,6 +3,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,8 @@ type Request struct {
 	DryRun bool
 	// NoStart leaves etcd stopped, so that restore can follow.
 	NoStart bool
+	// UnitOnly makes only what a host needs to run the packages of etcd, for a configuration from elsewhere.
+	UnitOnly bool
 }
 
 // Checker reads a configuration as a start of etcd does. The command line implements it, because it
@@ -54,6 +57,8 @@ type run struct {
 	report   Report
 	// otherSecret is the given secret if it is to replace the installed one. The checks use the latter.
 	otherSecret secret.CAs
+	// plannedUnit stands for the unit in a dry run, if the host has none yet.
+	plannedUnit *generator.Unit
 }
 
 // Run sets this host up, and requests the start of etcd. If it refuses, the host is as it was.
@@ -71,15 +76,24 @@ func Run(ctx context.Context, req Request, check Checker) (Report, error) {
 }
 
 func (r *run) setUp(ctx context.Context) (Report, error) {
+	if r.UnitOnly {
+		r.unit = cmp.Or(r.Flags["unit"], generator.DefaultUnit)
+		r.report.Unit, r.report.DryRun = r.unit, r.DryRun
+		err := r.withAnyUnit(ctx)
+		return r.report, err
+	}
 	if err := r.compose(); err != nil {
 		return Report{}, err
 	}
 	r.report.Unit, r.report.File, r.report.DryRun = r.unit, configure.Path, r.DryRun
-	err := r.unmasked(ctx, r.steps)
+	err := r.unmasked(ctx)
 	return r.report, err
 }
 
 func (r *run) steps(ctx context.Context) error {
+	if r.UnitOnly {
+		return r.offerPackages(data{})
+	}
 	host, err := r.systemd.Host(ctx, r.unit)
 	if err != nil {
 		return err
@@ -96,6 +110,9 @@ func (r *run) steps(ctx context.Context) error {
 		return err
 	}
 	if err := r.markNew(data); err != nil {
+		return err
+	}
+	if err := r.offerPackages(data); err != nil {
 		return err
 	}
 	return r.start(ctx, data)

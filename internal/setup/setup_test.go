@@ -127,6 +127,8 @@ func TestDryRun(t *testing.T) {
 	for name, prepare := range map[string]func(*testHost, *Request){
 		"a new host":     func(*testHost, *Request) {},
 		"a package":      func(h *testHost, _ *Request) { h.runsOn(packageData, "active") },
+		"only our etcd":  func(h *testHost, _ *Request) { h.units[etcdUnit] = noUnit; h.install("3.6") },
+		"both etcds":     func(h *testHost, _ *Request) { h.write("/usr/bin/etcd", "", 0o755); h.install("3.6") },
 		"without --new":  func(h *testHost, r *Request) { h.found(); r.New = false },
 		"for a restore":  func(h *testHost, r *Request) { h.found(); r.New, r.NoStart = false, true },
 		"another secret": func(h *testHost, r *Request) { h.found(); r.Secret = newSecret(h.T) },

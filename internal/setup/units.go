@@ -15,13 +15,13 @@ const timer = "elastic-etcd-maintain.timer"
 
 // unmasked runs the steps with a unit that is not masked. Operators mask it so that its package
 // starts no cluster, and systemd tells nothing of such a unit. If the steps refuse, the mask is back.
-func (r *run) unmasked(ctx context.Context, steps func(context.Context) error) error {
+func (r *run) unmasked(ctx context.Context) error {
 	state, err := r.systemd.State(ctx, r.unit)
 	switch {
 	case err != nil:
 		return exit.Unexpected(err)
 	case !state.Masked():
-		return r.ifInstalled(ctx, steps)
+		return r.withAnyUnit(ctx)
 	}
 	r.record(Unmask, r.unit)
 	if r.DryRun {
@@ -31,7 +31,7 @@ func (r *run) unmasked(ctx context.Context, steps func(context.Context) error) e
 	}
 	runtime := state.File == "masked-runtime"
 	if err = r.setMasked(ctx, false, runtime); err == nil {
-		err = r.ifInstalled(ctx, steps)
+		err = r.withAnyUnit(ctx)
 	}
 	if err != nil && !r.report.did(Write) {
 		if stuck := r.setMasked(context.WithoutCancel(ctx), true, runtime); stuck != nil {
@@ -48,15 +48,16 @@ func (r *run) setMasked(ctx context.Context, masked, runtime bool) error {
 	return r.systemd.Reload(ctx)
 }
 
-func (r *run) ifInstalled(ctx context.Context, steps func(context.Context) error) error {
+// withAnyUnit runs the steps with the unit that the host has, or else with one for the packages of etcd.
+func (r *run) withAnyUnit(ctx context.Context) error {
 	state, err := r.systemd.State(ctx, r.unit)
 	if err != nil {
 		return exit.Unexpected(err)
 	}
 	if state.Load == "not-found" {
-		return exit.Refused(fmt.Errorf("there is no unit %s: install etcd (apt install etcd-server, or dnf install etcd), or give --unit=UNIT", r.unit))
+		return r.withOwnUnit(ctx)
 	}
-	return steps(ctx)
+	return r.steps(ctx)
 }
 
 // start enables etcd and the timer, and requests their start. It never restarts an etcd that serves,

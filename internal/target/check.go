@@ -15,7 +15,7 @@ func (t *Target) CheckWiring(conf *hostconf.Config) []hostconf.Finding {
 	case t.Manager == nil: // systemd does not run
 		return nil
 	case !t.Unit.Loaded:
-		return []hostconf.Finding{{Text: "unit " + conf.Unit + " not found: install etcd, or set ELASTIC_ETCD_UNIT=NAME.service to the unit that starts it"}}
+		return []hostconf.Finding{{Text: "unit " + conf.Unit + " not found: install a package of etcd, such as elastic-etcd-etcd-3.7, and run elastic-etcd setup --unit-only; or install the distribution's etcd; or set ELASTIC_ETCD_UNIT=NAME.service to the unit that starts it"}}
 	case !t.Unit.Wired:
 		return []hostconf.Finding{{Text: conf.Unit + " does not call elastic-etcd yet: run systemctl daemon-reload"}}
 	}

@@ -112,6 +112,9 @@ func Configured(ctx context.Context, conf *hostconf.Config) (*Target, error) {
 	if t.Manager == nil {
 		t.Name = ""
 	}
+	if conf.PlannedUnit != nil {
+		t.Unit = *conf.PlannedUnit
+	}
 	t.use(conf.AddTo(t.Unit))
 	return t, nil
 }
