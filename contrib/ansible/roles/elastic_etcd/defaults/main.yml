@@ -21,14 +21,22 @@ elastic_etcd_settings: {}
 # A repository with elastic-etcd, such as https://packages.example.org. "" adds none.
 elastic_etcd_repository: ""
 
+# The version of etcd, in quotes: a minor version such as "3.7", or a release such as "3.7.3". The role
+# installs the package elastic-etcd-etcd-3.7, and upgrades a cluster that runs an older etcd or the
+# distribution's: after a snapshot, one host at a time, through each minor version between.
+# "" leaves etcd as it is, and a new host gets the distribution's.
+elastic_etcd_etcd_version: ""
+
 # Packages to install, in this order: names, or files of the host that end with .deb or .rpm.
-# [] installs nothing. An adopted host keeps its own etcd, and skips the names etcd and etcd-server.
+# [] installs nothing. The names etcd and etcd-server are skipped on an adopted host, and with
+# elastic_etcd_etcd_version. Without a repository, list the file of each minor version that is needed.
 elastic_etcd_packages:
   - elastic-etcd
   - "{{ 'etcd-server' if ansible_facts['os_family'] == 'Debian' else 'etcd' }}"
 
 # After a change of the settings, etcd restarts if "elastic-etcd status --can-stop" ends with
-# one of these codes. A cluster of one or two needs [0, 3], and then stops for a moment.
+# one of these codes. A cluster of one or two needs [0, 3], also for an upgrade, and then stops for
+# a moment.
 elastic_etcd_restart_if: [0]
 
 # How many seconds a play waits for etcd. Founders first watch for other members for a minute.

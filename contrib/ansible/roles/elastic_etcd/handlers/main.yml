@@ -1,8 +1,11 @@
 ---
-# One host after the other, and only while it may stop. With hold, no other host stops
-# meanwhile, such as for an update. If the cluster cannot record that (78), the first answer must
-# still be true. An etcd that has just started has the new configuration.
-- name: Restart etcd
+# One host after the other, and only while it may stop. An etcd that has just started has the new
+# configuration.
+#
+# The role does not upgrade elastic-etcd, so a host may have one without the command restart. There,
+# hold keeps the others from stopping. If the cluster cannot record that (78), the first answer must
+# still be true.
+- name: Restart etcd # noqa risky-shell-pipe
   ansible.builtin.shell: |
     elastic-etcd status --can-stop
     code=$?
@@ -10,13 +13,16 @@
     {{ elastic_etcd_restart_if | join('|') }}) ;;
     *) exit 75 ;;
     esac
-    if [ $code = 0 ]; then
+    if elastic-etcd --help | grep -q '^ *restart '; then
+      [ $code != 0 ] || exec elastic-etcd restart --unit={{ elastic_etcd_unit | quote }}
+      [ $code != 3 ] || exec elastic-etcd restart --yes --unit={{ elastic_etcd_unit | quote }}
+    elif [ $code = 0 ]; then
       elastic-etcd hold --timeout=1m --unit={{ elastic_etcd_unit | quote }} ||
         { [ $? = 78 ] && elastic-etcd status --can-stop; } || exit 75
     fi
     systemctl restart {{ elastic_etcd_unit | quote }}
   register: elastic_etcd_restart
-  until: elastic_etcd_restart.rc == 0
+  until: elastic_etcd_restart.rc in [0, 78]
   retries: 30
   delay: 10
   throttle: 1

@@ -26,6 +26,9 @@ argument_specs:
       elastic_etcd_repository:
         type: str
         description: The URL of a repository with elastic-etcd
+      elastic_etcd_etcd_version:
+        type: str
+        description: The version of etcd to install or upgrade to, such as "3.7"
       elastic_etcd_packages:
         type: list
         elements: str

@@ -4,6 +4,11 @@
     that: elastic_etcd_packages | select('search', '://') | length == 0
     fail_msg: Download the package with ansible.builtin.get_url and its checksum, and give the path of the file.
 
+- name: Refuse a version of etcd that has no package
+  ansible.builtin.fail:
+    msg: elastic_etcd_etcd_version is {{ elastic_etcd_etcd_version | to_json }}. Give 3.5 or later, in quotes, such as "3.7" or "3.7.3".
+  when: elastic_etcd_etcd_version is not string or elastic_etcd_etcd_version is not match('(3[.]([5-9]|[1-9][0-9])([.][0-9]+)?)?$')
+
 - name: Look at the host
   ansible.builtin.import_tasks: survey.yml
 
@@ -45,22 +50,14 @@
 # without elastic-etcd, which founds a cluster of its own.
 - name: Install the packages
   ansible.builtin.include_tasks: package.yml
-  loop: "{{ elastic_etcd_packages | reject('in', ['etcd', 'etcd-server'] if elastic_etcd_adopts else []) | list }}"
+  loop: "{{ elastic_etcd_packages | reject('in', ['etcd', 'etcd-server'] if elastic_etcd_adopts or elastic_etcd_etcd_version else []) | list }}"
 
-# package_facts would read the list of rpm instead if the host has both.
-- name: Ask whether Debian's etcd-server is installed
-  ansible.builtin.command: dpkg-query --show --showformat=${db:Status-Status} etcd-server
-  register: elastic_etcd_debian
-  changed_when: false
-  failed_when: false
-  when: ansible_facts['os_family'] == 'Debian'
+- name: Use our packages of etcd
+  ansible.builtin.include_tasks: packaged.yml
+  when: elastic_etcd_etcd_version != '' or elastic_etcd_packages | select('search', 'elastic-etcd-etcd-') | list != []
 
-# An upgrade of this package restarts etcd at any time.
-- name: Keep etcd-server from unattended upgrades
-  ansible.builtin.dpkg_selections:
-    name: etcd-server
-    selection: hold
-  when: elastic_etcd_debian.stdout | default('') == 'installed'
+- name: Hold the packages of etcd
+  ansible.builtin.import_tasks: hold.yml
 
 - name: Configure a host whose etcd is installed and stopped
   ansible.builtin.include_tasks: stopped.yml
@@ -89,5 +86,16 @@
   ansible.builtin.include_tasks: founding.yml
   when: elastic_etcd_by_inventory and not elastic_etcd_before.has_run
 
+# A host joins with the version of its cluster, which may be older than the wanted one.
+- name: Install the version of the cluster
+  ansible.builtin.include_tasks: route.yml
+  vars:
+    elastic_etcd_serves: false
+  when: elastic_etcd_etcd_version != '' and not elastic_etcd_before.runs and not elastic_etcd_founds
+
 - name: Run etcd
   ansible.builtin.import_tasks: start.yml
+
+- name: Bring etcd to its version
+  ansible.builtin.include_tasks: upgrade.yml
+  when: elastic_etcd_etcd_version != ''

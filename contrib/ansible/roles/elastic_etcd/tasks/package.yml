@@ -5,11 +5,13 @@
     deb: "{{ item if item.endswith('.deb') else omit }}"
     update_cache: "{{ not item.endswith('.deb') }}"
     cache_valid_time: "{{ 0 if elastic_etcd_repository or item.endswith('.deb') else 86400 }}"
+    allow_change_held_packages: "{{ item is match('elastic-etcd-etcd-') }}"
     policy_rc_d: 101 # starts no service
   when: ansible_facts['os_family'] == 'Debian'
 
 - name: Install a package on Fedora
   ansible.builtin.dnf:
     name: "{{ item }}"
+    disable_excludes: "{{ 'main' if item | basename is match('(elastic-etcd-)?etcd') else omit }}" # see hold.yml
     disable_gpg_check: "{{ item.endswith('.rpm') }}"
   when: ansible_facts['os_family'] == 'RedHat'

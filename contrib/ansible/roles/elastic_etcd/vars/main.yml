@@ -47,3 +47,17 @@ elastic_etcd_piece: /etc/elastic-etcd/elastic-etcd.conf.d/10-ansible.conf
 # Below /run, so that a reboot ends the permission to found.
 elastic_etcd_founding_piece: /run/elastic-etcd/elastic-etcd.conf.d/90-ansible-founding.conf
 elastic_etcd_mark: /etc/elastic-etcd/has-run
+
+elastic_etcd_dir: /usr/lib/elastic-etcd/etcd
+elastic_etcd_minor: "{{ elastic_etcd_etcd_version.split('.')[:2] | join('.') }}"
+elastic_etcd_held: "{{ elastic_etcd_query.stdout | default('') | regex_findall('(?m)^installed (.+)$') | sort }}"
+
+# What follows from route.yml. A version is the number after "3.".
+elastic_etcd_listed: "{{ (elastic_etcd_status.stdout | default('{}', true) | from_json).members | default([]) }}"
+elastic_etcd_running: "{{ elastic_etcd_listed | map(attribute='version') | select | map('split', '.') | map(attribute=1) | map('int') | list }}"
+elastic_etcd_wanted: "{{ elastic_etcd_minor.split('.')[1] }}"
+elastic_etcd_oldest: "{{ (elastic_etcd_running + [elastic_etcd_wanted | int]) | min }}"
+# The minor versions that any host of the play has yet to take.
+elastic_etcd_turns: >-
+  {{ ansible_play_batch | map('extract', hostvars, 'elastic_etcd_steps') | flatten | unique
+     | map('split', '.') | map('map', 'int') | map('list') | sort | map('join', '.') | list }}

@@ -1,0 +1,39 @@
+---
+# An upgrade of a distribution's package restarts etcd at any time. One of ours would change the
+# program at the next start, without a snapshot or a check. package_facts would read the list of rpm
+# if the host has both package managers.
+- name: Ask which packages of etcd are installed # noqa command-instead-of-module
+  ansible.builtin.command:
+    argv: "{{ elastic_etcd_queries[ansible_facts['os_family']] + ['elastic-etcd-etcd-*'] }}"
+  vars:
+    elastic_etcd_queries:
+      Debian: [dpkg-query, --show, "--showformat=${db:Status-Status} ${Package}\\n", etcd-server]
+      RedHat: [rpm, --query, --all, "--queryformat=installed %{NAME}\\n", etcd]
+  register: elastic_etcd_query
+  changed_when: false
+  failed_when: false
+  check_mode: false
+  when: ansible_facts['os_family'] in ['Debian', 'RedHat']
+
+- name: Keep them from unattended upgrades on Debian
+  ansible.builtin.dpkg_selections:
+    name: "{{ item }}"
+    selection: hold
+  loop: "{{ elastic_etcd_held if ansible_facts['os_family'] == 'Debian' else [] }}"
+
+# versionlock would need a plugin. What the option lists already stays.
+- name: Keep them from unattended upgrades on Fedora and RHEL
+  when: ansible_facts['os_family'] == 'RedHat' and elastic_etcd_held != []
+  block:
+    - name: Give dnf the option excludepkgs
+      ansible.builtin.replace:
+        path: /etc/dnf/dnf.conf
+        regexp: '^\[main\](?!(?:\n(?!\[).*)*\nexcludepkgs *=).*$'
+        replace: '[main]\nexcludepkgs='
+
+    - name: Add the packages to it
+      ansible.builtin.replace:
+        path: /etc/dnf/dnf.conf
+        regexp: '^(\[main\].*(?:\n(?!\[).*)*\nexcludepkgs *=(?!(?:.*[ ,])?{{ item | regex_escape }}(?:[ ,]|$)).*)$'
+        replace: '\1 {{ item }}'
+      loop: "{{ elastic_etcd_held }}"

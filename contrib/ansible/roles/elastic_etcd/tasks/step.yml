@@ -1,0 +1,12 @@
+---
+# 75 means "not yet": the cluster takes some seconds to agree on the version of the step before.
+- name: Upgrade to etcd {{ item[0] ~ ' on ' ~ item[1] }}
+  ansible.builtin.command: >-
+    elastic-etcd upgrade --this-host --to={{ item[0] }} --unit={{ elastic_etcd_unit | quote }} {{ '--yes' if 3 in elastic_etcd_restart_if else '' }}
+  register: elastic_etcd_step
+  until: elastic_etcd_step.rc | default(0) != 75
+  retries: 30
+  delay: 5
+  changed_when: true
+  any_errors_fatal: true
+  when: inventory_hostname == item[1] and item[0] in elastic_etcd_steps

@@ -1,0 +1,45 @@
+---
+- name: Upgrade etcd
+  any_errors_fatal: true
+  block:
+    - name: Find the route
+      ansible.builtin.import_tasks: route.yml
+      vars:
+        elastic_etcd_serves: true
+
+    # After an update of its package, the link ends with "(deleted)".
+    - name: Ask which program etcd runs
+      ansible.builtin.shell: readlink /proc/$(systemctl show --value -p MainPID {{ elastic_etcd_unit | quote }})/exe
+      register: elastic_etcd_program
+      changed_when: false
+      failed_when: false
+      check_mode: false
+
+    - name: Note the steps of this host
+      ansible.builtin.set_fact:
+        elastic_etcd_steps: >-
+          {{ elastic_etcd_route | select('version', elastic_etcd_own, '>=')
+             | reject('eq', elastic_etcd_program.stdout | regex_replace('^' ~ elastic_etcd_dir ~ '/(.*)/etcd$', '\1')) | list }}
+      vars:
+        elastic_etcd_own: >-
+          {{ elastic_etcd_listed | selectattr('self') | map(attribute='version') | select | map('regex_search', '^[0-9]+[.][0-9]+') | first | default('0') }}
+
+    - name: Take the steps
+      when: elastic_etcd_turns != []
+      block:
+        - name: Refuse to leave members two minor versions behind
+          ansible.builtin.fail:
+            msg: >-
+              etcd goes from 3.{{ elastic_etcd_oldest }} to {{ elastic_etcd_minor }} only if all {{ elastic_etcd_listed | length }} members
+              take each step together. Run the play for all of them, without --limit and serial.
+          when: elastic_etcd_wanted | int - elastic_etcd_oldest | int > 1 and elastic_etcd_listed | length > ansible_play_batch | length
+
+        - name: Save a snapshot # noqa run-once[task]
+          ansible.builtin.command: elastic-etcd snapshot save --unit={{ elastic_etcd_unit | quote }}
+          changed_when: true
+          run_once: true
+
+        # A task for each host, because with throttle the others would go on after a failure.
+        - name: Upgrade one host after the other
+          ansible.builtin.include_tasks: step.yml
+          loop: "{{ elastic_etcd_turns | product(ansible_play_batch) | list }}"
