@@ -56,12 +56,13 @@ WantedBy=multi-user.target
 
 func (r *run) packages() etcdpkg.Host { return etcdpkg.Of(r.root, r.unit) }
 
-// namedMinor returns the minor of --etcd-version, zero without that flag.
+// namedMinor returns the minor of --etcd-version, zero if it names none.
 func (r *run) namedMinor() (joiner.Version, error) {
-	if r.Flags["etcd-version"] == "" {
+	given := r.Flags["etcd-version"]
+	if given == "" || given == "any" {
 		return joiner.Version{}, nil
 	}
-	minor, err := etcdpkg.ParseMinor(r.Flags["etcd-version"])
+	minor, err := etcdpkg.ParseMinor(given)
 	if err != nil {
 		return minor, exit.Usagef("--etcd-version: %w", err)
 	}
