@@ -50,6 +50,8 @@ checks still apply.
 
 It restarts an etcd that had to start at another address, once its own is back.
 
+It does this host's part of an order, such as that of restart --all, and stays until that ends.
+
 --nospace is for a cluster that takes no writes because a database has reached its quota. On
 any host that reaches the cluster, it drops all old revisions, defragments the members in turn,
 and clears the alarm NOSPACE. etcd before 3.4.35 and 3.5.17 crashes if its disk has no room for
@@ -116,7 +118,7 @@ func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
 		defrag.Quota = maintain.QuotaOf(h.Settings.EtcdConf)
 	}
 	cmd.file.Env, cmd.file.Log = cmd.env, cmd.stderr
-	run := maintain.Run{Host: h, Endpoints: cmd.file, Defrag: defrag, DryRun: cmd.dryRun, Hashes: cmd.hashes}
+	run := maintain.Run{Host: h, Endpoints: cmd.file, Defrag: defrag, DryRun: cmd.dryRun, Hashes: cmd.hashes, Open: cmd.openForOrder}
 	if t.Manager != nil {
 		run.Restart = func(ctx context.Context) error { return t.Manager.Restart(ctx, t.Name) }
 	}

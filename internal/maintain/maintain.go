@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/sttts/elastic-etcd/internal/conduct"
 	"github.com/sttts/elastic-etcd/internal/endpoints"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
@@ -30,7 +31,8 @@ var chores = []chore{
 	{"endpoints", writeEndpoints},
 	{"hashes", compareHashes},
 	{"defrag", defragment},
-	{"address", returnToAddress}, // last, because it restarts etcd
+	{"address", returnToAddress}, // after those that need etcd, because it restarts it
+	{"order", followOrders},      // last, because it stays
 }
 
 // observer makes a new observation, as host.Host.Observe does.
@@ -46,6 +48,8 @@ type Run struct {
 	Endpoints endpoints.File
 	// Restart requests a restart of etcd. It is nil if etcd has no unit.
 	Restart func(context.Context) error
+	// Open is conduct.Follower.Open. Without it, no order is followed.
+	Open func(context.Context) (conduct.Fresh, error)
 
 	report Report
 	chore  string // the one that runs
