@@ -75,12 +75,13 @@ func TestImports(t *testing.T) {
 var floors = [][]string{
 	{"atomicfile", "format", "order", "pause", "temporary"},
 	{"account", "address", "dial", "environ", "etcdclient", "etcdctl", "jump", "launch", "patroni", "progress", "reasons", "secret"},
-	{"hoststate"},
+	{"hostnote", "hoststate"},
 	{"etcdconf", "etcdpkg", "exit", "hostcerts", "rotation"},
 	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "sandbox", "startcheck"},
 	{"access", "hostconf", "logging", "render", "settings"},
 	{"endpoints", "explain", "serve", "target"},
 	{"configure", "host", "resolve"},
+	{"restart"},
 	{"conduct"},
 	{"adopt", "disaster", "setup", "maintain", "tokens"},
 }

@@ -122,7 +122,12 @@ func TestSystemdSetup(t *testing.T) {
 	if show(m, "InvocationID") != started {
 		t.Error("setup has restarted etcd")
 	}
-	f.sh(m, `systemctl restart etcd; tr '\0' '\n' </proc/$(systemctl show -P MainPID etcd)/environ`, "0", "ETCD_AUTO_COMPACTION_RETENTION=1h\n")
+	f.leavesNoTrace(m, "elastic-etcd status", "3", "waits for a restart: settings have changed: log-level")
+	f.leavesNoTrace(m, "elastic-etcd restart --if-changed", "78", "--yes")
+	f.leavesNoTrace(m, "echo ETCD_HEARTBEAT_INTERVAL=fast >/etc/default/etcd; elastic-etcd restart --yes", "78", "its next start would fail", "ETCD_HEARTBEAT_INTERVAL")
+	f.sh(m, "rm /etc/default/etcd; elastic-etcd restart --if-changed --yes", "0", "restarted etcd.service")
+	f.leavesNoTrace(m, "elastic-etcd restart --if-changed", "0", "nothing to do")
+	f.sh(m, `tr '\0' '\n' </proc/$(systemctl show -P MainPID etcd)/environ`, "0", "ETCD_AUTO_COMPACTION_RETENTION=1h\n")
 }
 
 // TestSystemdSetupAnyOrder sets two founders up long after one another. The first one reboots while

@@ -273,6 +273,6 @@ func (r rescuer) stillFull(ctx context.Context, cluster joiner.ID, full []joiner
 	}
 	r.report.Largest = all.largest()
 	return fmt.Errorf("live keys fill the quota, so no alarm is cleared: %s still has %s; "+
-		"delete keys (etcdctl del --prefix works under the alarm), or raise etcd's --quota-backend-bytes and restart one member after the other; "+
+		"delete keys (etcdctl del --prefix works under the alarm), or raise etcd's --quota-backend-bytes and run elastic-etcd restart on each host; "+
 		"then run this command again", nameOf(full[i]), fillOf(full[i]))
 }

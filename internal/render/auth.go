@@ -26,6 +26,6 @@ func LoginsWarning(l joiner.KeptLogins) string {
 		return ""
 	}
 	return fmt.Sprintf("logins take about %s of each member's memory, and %s if they go on at this rate, because etcd keeps each for %d seconds: "+
-		"let applications reuse their login, or set a shorter --auth-token-ttl for etcd, such as ETCD_AUTH_TOKEN_TTL=3600, and restart one member at a time",
+		"let applications reuse their login, or set a shorter --auth-token-ttl for etcd, such as ETCD_AUTH_TOKEN_TTL=3600, and run elastic-etcd restart on each host",
 		format.Bytes(l.Bytes), format.Bytes(l.BytesAtTTL), int64(l.TTL.Seconds()))
 }

@@ -17,5 +17,9 @@ func restartLines(s joiner.Status) (lines []string) {
 	if len(lines) == 0 {
 		return nil
 	}
-	return append(lines, "what to do: run elastic-etcd restart --if-changed on each of these hosts")
+	command := "elastic-etcd restart --if-changed"
+	if s.Voters < 3 {
+		command += " --yes"
+	}
+	return append(lines, "what to do: on each of these hosts, run: "+command)
 }
