@@ -80,7 +80,7 @@ func (r *run) start(ctx context.Context, d data) error {
 	switch {
 	case d.member && etcd.Active == "active":
 		if r.report.did(Write) {
-			r.warnf("etcd was not restarted, and gets the new settings at its next start: elastic-etcd hold && systemctl restart %s", format.ShellWord(r.unit))
+			r.warnf("etcd was not restarted, and gets the new settings at its next start: elastic-etcd restart --if-changed")
 		}
 	case r.NoStart:
 		r.report.Stopped = !d.member
