@@ -118,10 +118,7 @@ func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
 		defrag.Quota = maintain.QuotaOf(h.Settings.EtcdConf)
 	}
 	cmd.file.Env, cmd.file.Log = cmd.env, cmd.stderr
-	run := maintain.Run{Host: h, Endpoints: cmd.file, Defrag: defrag, DryRun: cmd.dryRun, Hashes: cmd.hashes, Open: cmd.openForOrder}
-	if t.Manager != nil {
-		run.Restart = func(ctx context.Context) error { return t.Manager.Restart(ctx, t.Name) }
-	}
+	run := maintain.Run{Host: h, Endpoints: cmd.file, Defrag: defrag, DryRun: cmd.dryRun, Hashes: cmd.hashes, Open: cmd.openForOrder, Unit: t, Version: version()}
 	report, failed := run.All(ctx)
 	if len(report.Done) == 0 && !asJSON && (failed != nil || logging.UnderJournal()) { // no line every minute
 		return failed

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/endpoints"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -28,6 +29,7 @@ var chores = []chore{
 	{"auth", switchAuthOn},
 	{"size", signSize},
 	{"silence", recordSilence},
+	{"note", publishNote},
 	{"endpoints", writeEndpoints},
 	{"hashes", compareHashes},
 	{"defrag", defragment},
@@ -46,8 +48,10 @@ type Run struct {
 	Hashes string         // when to compare them
 	// Endpoints is the file to keep current, if it has a path.
 	Endpoints endpoints.File
-	// Restart requests a restart of etcd. It is nil if etcd has no unit.
-	Restart func(context.Context) error
+	// Unit runs etcd. It is the zero value if etcd has none.
+	Unit *target.Target
+	// Version is that of elastic-etcd.
+	Version string
 	// Open is conduct.Follower.Open. Without it, no order is followed.
 	Open func(context.Context) (conduct.Fresh, error)
 

@@ -21,6 +21,8 @@ type Options struct {
 	DryRun    bool
 	Yes       bool // accept the outage of a cluster of one or two voters
 	IfChanged bool // leave a running etcd alone unless Changed finds something
+	// WithoutHold is for a caller that knows that no other member depends on this one.
+	WithoutHold bool
 	// Before prepares the next start under the hold, as by a change of the binary. The start is checked
 	// after it, and not in a dry run.
 	Before func(context.Context) error
@@ -212,7 +214,7 @@ func (r *run) prepare(ctx context.Context) (prepared bool, err error) {
 
 // awaitTurn returns nil once etcd may stop.
 func (r *run) awaitTurn(ctx context.Context) error {
-	if !r.t.Unit.Up {
+	if !r.t.Unit.Up || r.WithoutHold {
 		return nil
 	}
 	before := len(r.h.Taken)
