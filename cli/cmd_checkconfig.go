@@ -150,6 +150,9 @@ func settingsFindings(s settings.Settings) []hostconf.Finding {
 func etcdFindings(ctx context.Context, conf *hostconf.Config, s settings.Settings) (all []hostconf.Finding) {
 	etcd := etcdbin.Program{Source: s.Etcd}
 	release, _ := etcd.Release(ctx) // without it, only the rules of all versions apply
+	if lack := etcd.Lack(release.Version); lack != nil {
+		all = append(all, hostconf.Finding{Text: lack.Text + ": " + lack.Hint})
+	}
 	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: etcd.Itself(), Version: release.Version, Release: release}) {
 		all = append(all, hostconf.Finding{Place: conf.LineAt(p.Place, p.Flag), Text: p.Text, Warning: p.Doubt})
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/access"
 	"github.com/sttts/elastic-etcd/internal/dial"
 	"github.com/sttts/elastic-etcd/internal/etcdctl"
+	"github.com/sttts/elastic-etcd/internal/etcdpkg"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/help"
@@ -249,7 +250,8 @@ func (cmd *clientCmd) envCommand() *cli.Command {
 		Name:      "env",
 		Usage:     "print the variables with which etcdctl is root at this host's member",
 		UsageText: "elastic-etcd client env [options] " + help.GlobalOptions,
-		Description: `They name the admin's files, and contain nothing secret. No member is asked.
+		Description: `They name the admin's files, and contain nothing secret. No member is asked. If PATH has no
+etcdctl, they add the directory of the newest package of etcd to it.
 
 EXAMPLE:
    eval "$(elastic-etcd client env)"; etcdctl get --prefix /`,
@@ -273,6 +275,7 @@ func (cmd *clientCmd) printEnv(ctx context.Context, c *cli.Command) error {
 	case asJSON:
 		return cmd.writeJSON("", "the variables", admin.Variables())
 	}
+	admin.Program = etcdpkg.Etcdctl(etcdpkg.Of(cmd.hostRoot, "").Installed())
 	return cmd.show("the variables", []byte(admin.Exports()))
 }
 

@@ -12,7 +12,7 @@ type Versions struct {
 	// Cluster is the version of the cluster that the host is a member of, or would join.
 	Cluster     Version
 	Downgrading bool
-	// Servers are the versions of the other members, for a host without data whose cluster has no version.
+	// Servers are the versions of the other members, if the cluster has no version yet.
 	Servers []Version
 }
 
@@ -22,11 +22,11 @@ func (o Observation) Versions(p Policy) Versions {
 	if (Cluster{Version: o.Disk.ClusterVersion}).decided() {
 		v.Data = o.Disk.ClusterVersion
 	}
-	c, found := o.clusterToRunIn()
-	if found && c.decided() {
+	c := o.clusterToRunIn()
+	if c.decided() {
 		v.Cluster, v.Downgrading = c.Version, c.Downgrading
 	}
-	if v.HasData || v.Cluster.Known() {
+	if v.Data.Known() || v.Cluster.Known() {
 		return v
 	}
 	isOwn := func(m Member) bool { return overlap(m.PeerURLs, p.PeerURLs) }
@@ -37,24 +37,24 @@ func (o Observation) Versions(p Policy) Versions {
 		}
 	}
 	for _, m := range members {
-		if m.Version.Known() && !isOwn(m) {
+		believed := !v.HasData || o.Disk.finds(m.ID, m.Health.Reached)
+		if m.Version.Known() && !isOwn(m) && believed {
 			v.Servers = append(v.Servers, m.Version)
 		}
 	}
 	return v
 }
 
-// clusterToRunIn returns the cluster with a quorum in which the etcd of this host would start.
-func (o Observation) clusterToRunIn() (Cluster, bool) {
-	if o.Disk.State != DiskFresh {
-		c, _ := o.cluster(o.Disk.ClusterID)
-		return c, o.IsMember() && o.Disk.believesVersion(c)
+// clusterToRunIn returns the cluster with a quorum in which the etcd of this host would start, or else
+// the zero value.
+func (o Observation) clusterToRunIn() Cluster {
+	if c, _ := o.cluster(o.Disk.ClusterID); o.IsMember() && o.Disk.believesVersion(c) {
+		return c
 	}
-	c, several := o.ours()
-	if c == nil || several {
-		return Cluster{}, false
+	if c, several := o.ours(); o.Disk.State == DiskFresh && c != nil && !several {
+		return *c
 	}
-	return *c, true
+	return Cluster{}
 }
 
 // Lack is an etcd that a host needs, and does not have.

@@ -13,7 +13,13 @@ func TestVersions(t *testing.T) {
 	cluster := func(verified bool, members ...Member) []Cluster {
 		return []Cluster{{ID: 9, Named: true, Version: v6, Members: members, Word: Word{{Member: 7, Verified: verified}}}}
 	}
-	fresh := Disk{State: DiskFresh}
+	fresh, unformed := Disk{State: DiskFresh}, data
+	unformed.ClusterVersion = undecidedVersion
+	reached := func(url string) Member {
+		m := other
+		m.Health.Reached = url
+		return m
+	}
 	for name, c := range map[string]struct {
 		o    Observation
 		want Versions
@@ -21,7 +27,8 @@ func TestVersions(t *testing.T) {
 		"a member":            {Observation{Disk: data, Clusters: cluster(true, own, other)}, Versions{HasData: true, Data: v5, Cluster: v6}},
 		"a stranger's answer": {Observation{Disk: data, Clusters: cluster(false, own, other)}, Versions{HasData: true, Data: v5}},
 		"a removed member":    {Observation{Disk: data, Clusters: cluster(true, other)}, Versions{HasData: true, Data: v5}},
-		"unformed data":       {Observation{Disk: Disk{State: DiskData, ClusterVersion: undecidedVersion}}, Versions{HasData: true}},
+		"an unformed founder": {Observation{Disk: unformed, Views: []View{{Members: []Member{own, reached("http://other:2380")}}}}, Versions{HasData: true, Servers: []Version{v5}}},
+		"and a stranger":      {Observation{Disk: unformed, Views: []View{{Members: []Member{own, reached("http://stranger:2380")}}}}, Versions{HasData: true}},
 		"a joiner":            {Observation{Disk: fresh, Clusters: cluster(true, other)}, Versions{Cluster: v6}},
 		"a founder":           {Observation{Disk: fresh, Views: []View{{Members: []Member{own, other}}}}, Versions{Servers: []Version{v5}}},
 		"other founders":      {Observation{Disk: fresh, Views: []View{{Members: []Member{other}}}}, Versions{}},

@@ -79,7 +79,7 @@ func (f Facts) ownTooOld() bool {
 	if f.Restore.Known() {
 		return older(f.Own, f.Restore)
 	}
-	tooFarBehind := slices.ContainsFunc(f.Servers, func(v joiner.Version) bool { return older(next(f.Own), v) })
+	tooFarBehind := !f.HasData && slices.ContainsFunc(f.Servers, func(v joiner.Version) bool { return older(next(f.Own), v) })
 	return older(f.Own, f.Data) || older(f.Own, f.Cluster) || tooFarBehind
 }
 
@@ -96,7 +96,7 @@ func (f Facts) toResume() (Package, error) {
 	switch {
 	case f.downgrades(last):
 		return f.need(f.Cluster, "")
-	case takesLast, last.Known() && !written.Known():
+	case takesLast:
 		return f.need(last, "this host last ran etcd "+last.String())
 	case written.Known():
 		return f.need(f.forData(written), "the data of this host is that of a cluster of version "+written.String())
@@ -113,7 +113,14 @@ func (f Facts) downgrades(from joiner.Version) bool {
 
 // allows reports whether an etcd can run on the data and beside the members: it has the version of
 // the cluster, or the next minor. The data may not have heard of the cluster's version yet.
+//
+// Founders that start at the same time do not see each other. If they are two minors apart, the newer
+// one ends on the first entry of the older one, and the cluster never gets a version. It then starts
+// again with an older minor, which runs on its data.
 func (f Facts) allows(v joiner.Version) bool {
+	if slices.ContainsFunc(f.Servers, func(other joiner.Version) bool { return older(next(other), v) }) {
+		return false
+	}
 	cluster := cmp.Or(f.Cluster, f.Data)
 	readsFormat := older(Oldest, v) // etcd 3.5 does not look at it
 	if older(v, f.Data) || older(v, cluster) || (readsFormat && older(v, f.Format)) {

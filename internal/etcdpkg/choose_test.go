@@ -29,6 +29,7 @@ func TestChoose(t *testing.T) {
 		}
 		return s
 	}
+	unformed := func(minors ...int64) seen { return seen{HasData: true, Servers: servers(minors...).Servers} }
 	downgrade := func(cluster, format int64) seen {
 		return seen{HasData: true, Data: v(cluster), Cluster: v(cluster), Format: v(format), Downgrading: true}
 	}
@@ -50,7 +51,11 @@ func TestChoose(t *testing.T) {
 		"founder two minors ahead":          {Facts{Record: used, Versions: servers(5), Installed: packages(7)}, "lacks 3.5"},
 		"founder two minors behind":         {Facts{Record: used, Versions: servers(7), Installed: packages(5)}, "lacks 3.7"},
 		"founder, named two minors ahead":   {Facts{Record: used, Named: v(7), Versions: servers(5), Installed: all}, "3.5"},
-		"founders that started at once":     {Facts{Record: ran(7), Versions: data(5), Installed: all}, "3.5"},
+		"founders that started at once":     {Facts{Record: ran(7), Versions: unformed(5), Installed: all}, "3.5"},
+		"the same, only a neighbour":        {Facts{Record: ran(7), Versions: unformed(5, 7), Installed: packages(6, 7)}, "3.6"},
+		"the same, no other package":        {Facts{Record: ran(7), Versions: unformed(5), Installed: packages(7)}, "lacks 3.5"},
+		"the same, the older one":           {Facts{Record: ran(5), Versions: unformed(7), Installed: all}, "3.5"},
+		"the same, with its own etcd":       {Facts{Own: v(5), Versions: unformed(7), Installed: all}, "own"},
 
 		"joiner":                    {Facts{Record: used, Versions: seen{Cluster: v(6)}, Installed: all}, "3.6"},
 		"joiner with the old line":  {Facts{Record: Record{InUse: true, Founds: v(5)}, Versions: seen{Cluster: v(7)}, Installed: all}, "3.7"},

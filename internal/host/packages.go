@@ -22,6 +22,7 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 	}
 	before := h.Etcd.Binary
 	h.Etcd.Choose(ctx, o.Versions(h.Settings.Policy), restore)
+	h.Settings.Etcd = h.Etcd.Source
 	if h.Etcd.Binary != before {
 		if o, err = h.observe(ctx); err != nil {
 			return o, err
