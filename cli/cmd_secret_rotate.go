@@ -50,6 +50,7 @@ EXAMPLE:
 			Flags:  []cli.Flag{a.configFlag()},
 			Action: a.withWholeConfig(a.editSecrets(secret.CAs.Without)),
 		}),
+		secretEditCommand(a),
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// Sandbox is a unit of elastic-etcd that may write only below /var, with the directories that the
+// Sandbox is a unit of elastic-etcd that may write only below one directory, with the directories that the
 // configuration makes it write.
 type Sandbox struct {
 	Unit   string
@@ -49,6 +49,7 @@ func Sandboxes(setting func(flag string) string) []Sandbox {
 		{"elastic-etcd-metrics.service", true, []Written{created(dir("metrics-dir"))}},
 		{"elastic-etcd-hold.service", false, []Written{created(history)}},
 		{"elastic-etcd-fleetlock.service", false, []Written{created(history)}},
+		{secretUnit, false, []Written{parent("secret-file")}},
 		// The archives of the data lie beside it.
 		{"elastic-etcd.service", false, []Written{parent("data-dir"), parent("wal-dir"), parent("tls-dir"), created(history), dir("metrics-dir")}},
 	}
@@ -90,10 +91,14 @@ func (j job) openings(s Sandbox) (options []*unit.UnitOption) {
 		add("PrivateTmp", "no")
 		add("ReadWritePaths", "/tmp")
 	}
+	open := "/var/" // by the unit itself
+	if s.Unit == secretUnit {
+		open = "/etc/elastic-etcd/"
+	}
 	for _, w := range s.Writes {
 		dir := filepath.Clean(w.Dir)
 		mkdir, err := commandLine([]string{"-+/bin/mkdir", "-p", dir})
-		if err != nil || !filepath.IsAbs(dir) || dir == "/" || strings.HasPrefix(dir+"/", "/var/") {
+		if err != nil || !filepath.IsAbs(dir) || dir == "/" || strings.HasPrefix(dir+"/", open) {
 			continue // check-config names a directory that stays closed
 		}
 		if w.Creates { // systemd can open only a directory that exists

@@ -18,6 +18,8 @@ func TestSandboxesOpenForConfiguredPaths(t *testing.T) {
 			want: `ExecStartPre=-+/bin/mkdir "-p" "/etc/app"` + "\n" + `ReadWritePaths="-/etc/app"` + "\n"},
 		"the kernel wins":   {conf: "ELASTIC_ETCD_TLS_DIR=/etc/a", kernel: "elastic_etcd.tls_dir=/etc/b", unit: "maintain", want: `ReadWritePaths="-/etc/b"` + "\n"},
 		"a secret in /root": {conf: "ELASTIC_ETCD_SECRET_FILE=/root/secret", unit: "maintain", want: "ProtectHome=read-only\n"},
+		"the usual secret":  {conf: "ELASTIC_ETCD_SECRET_FILE=/etc/elastic-etcd/secret", unit: "secret@"},
+		"a secret in /var":  {conf: "ELASTIC_ETCD_SECRET_FILE=/var/keys/etcd", unit: "secret@", want: `ReadWritePaths="-/var/keys"` + "\n"},
 		"an upload":         {conf: "ELASTIC_ETCD_SNAPSHOT_RUN=/usr/bin/upload", unit: "snapshot", want: "ProtectHome=read-only\n"},
 		"a secret in /tmp":  {conf: "ELASTIC_ETCD_SECRET_FILE=/tmp/secret", unit: "hold", want: "PrivateTmp=no\nReadWritePaths=/tmp\n"},
 	} {

@@ -45,6 +45,7 @@ const (
 	timerFile     = "systemd/usr/lib/systemd/system/elastic-etcd-metrics.timer"
 	saveFile      = "systemd/usr/lib/systemd/system/elastic-etcd-snapshot.service"
 	dailyFile     = "systemd/usr/lib/systemd/system/elastic-etcd-snapshot.timer"
+	secretUnit    = "systemd/usr/lib/systemd/system/elastic-etcd-secret@.service"
 	holdFile      = "systemd/usr/lib/systemd/system/elastic-etcd-hold.service"
 	podmanOrder   = "systemd/usr/lib/systemd/system/libpod-.scope.d/10-elastic-etcd-hold.conf"
 	fleetLockFile = "systemd/usr/lib/systemd/system/elastic-etcd-fleetlock.service"

@@ -1,0 +1,44 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/rotate"
+)
+
+// secretEditCommand is what elastic-etcd-secret@.service runs. maintain reads the reason of a failure
+// from the status of that unit.
+func secretEditCommand(a *app) *cli.Command {
+	edit := a.withWholeConfig(a.editSecretFile)
+	return a.command(&cli.Command{
+		Name:   "edit",
+		Hidden: true,
+		Flags:  []cli.Flag{a.configFlag()},
+		Action: func(ctx context.Context, c *cli.Command) error {
+			err := edit(ctx, c)
+			if err != nil {
+				logging.Notify("STATUS=" + format.Printable(format.OneLine(err)))
+			}
+			return err
+		},
+	})
+}
+
+func (a *app) editSecretFile(_ context.Context, c *cli.Command) error {
+	edit, err := rotate.ParseEdit(c.Args().First())
+	if err != nil {
+		return exit.Usagef("%w", err)
+	}
+	if a.options.Fleet.SecretFile == "" {
+		return exit.Usagef("the configuration of the host names no secret file")
+	}
+	if err := edit.Apply(a.options.Fleet.SecretFile); err != nil {
+		return exit.Refused(err)
+	}
+	return nil
+}
