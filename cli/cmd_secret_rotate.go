@@ -1,105 +1,141 @@
 package cli
 
 import (
+	"bufio"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"os"
+	"strings"
 
 	"github.com/urfave/cli/v3"
+	"golang.org/x/sys/unix"
 
+	"github.com/sttts/elastic-etcd/internal/conduct"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/internal/rotate"
+	"github.com/sttts/elastic-etcd/internal/rotation"
+	"github.com/sttts/elastic-etcd/internal/target"
 )
 
-// rotationCommands returns the commands below secret that serve a rotation.
-func rotationCommands(a *app) []*cli.Command {
-	return []*cli.Command{
-		a.command(&cli.Command{
-			Name:      "ca",
-			Usage:     "print the CA certificates of the secret file",
-			UsageText: "elastic-etcd secret ca " + help.GlobalOptions,
-			Description: `They are public. A line before each has the ID of its secret, in the order of the file.
+const rotateTitle = "secret rotate"
 
-EXAMPLE:
-   elastic-etcd secret ca --secret-file etcd.secret >ca.pem`,
-			Flags:  []cli.Flag{a.configFlag()},
-			Action: a.withReadableConfig(a.printCAs),
-		}),
-		a.command(&cli.Command{
-			Name:      "prefer",
-			Usage:     "put a secret first in the secret file",
-			UsageText: "elastic-etcd secret prefer ID " + help.GlobalOptions,
-			Description: `This is the second step of a rotation: a host signs with the first secret, once every
-member accepts it. elastic-etcd status prints this command when it is due. Comments in the
-file are not kept.
-
-EXAMPLE:
-   elastic-etcd secret prefer c93b41f2`,
-			Flags:  []cli.Flag{a.configFlag()},
-			Action: a.withWholeConfig(a.editSecrets(secret.CAs.Preferring)),
-		}),
-		a.command(&cli.Command{
-			Name:      "drop",
-			Usage:     "take the second secret out of the secret file",
-			UsageText: "elastic-etcd secret drop ID " + help.GlobalOptions,
-			Description: `This is the third step of a rotation. etcd trusts the secret until its next start.
-elastic-etcd status prints this command when it is due. Comments in the file are not kept.
-
-EXAMPLE:
-   elastic-etcd secret drop 5e1c07aa`,
-			Flags:  []cli.Flag{a.configFlag()},
-			Action: a.withWholeConfig(a.editSecrets(secret.CAs.Without)),
-		}),
-		secretEditCommand(a),
-	}
+type rotateCmd struct {
+	*app
+	clientsHave string
+	dryRun, yes bool
 }
 
-func (a *app) readSecrets() (secret.CAs, error) {
-	if a.options.Fleet.SecretFile == "" {
-		return nil, exit.Usagef("no secret: give --secret-file=FILE").About("secret-file")
-	}
-	cas, err := secret.ReadFile(a.options.Fleet.SecretFile)
-	if err != nil {
-		return nil, exit.Usagef("--secret-file: %w", err).About("secret-file")
-	}
-	return cas, nil
+func secretRotateCommand(a *app) *cli.Command {
+	cmd := &rotateCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "rotate",
+		Usage:     "move all hosts from the old secret in their files to the new one",
+		UsageText: "elastic-etcd secret rotate [--clients-have both-cas|new-certificates] [--yes] [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		Description: `First append a new secret to the secret file of every host. Then run this on any one member.
+It restarts the members in turn so that they trust both, lets them sign with the new one, and
+then removes the old one from the files and restarts them again.
+
+It stops before the second and the third step, and prints what the applications need. On a
+terminal it asks whether they have it. Otherwise, run it again with --clients-have. After any
+interruption, the same command goes on.
+
+EXAMPLES:
+   elastic-etcd secret rotate
+   elastic-etcd secret rotate --clients-have=both-cas
+
+EXIT CODES:
+    0   the rotation is finished
+   75   a member is down, a host does not answer, or the command was interrupted
+   78   it waits for the applications, a host cannot take a step, or no rotation has begun`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "clients-have", Destination: &cmd.clientsHave, Usage: "confirm one step, by `what` every application has: both-cas or new-certificates"},
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "accept the outage of a cluster of one or two voters; it confirms no step"},
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print the steps that are left, and change nothing"},
+			a.formatFlag(), a.unitFlag(), a.configFlag(),
+		},
+		Action: a.withWholeConfig(cmd.run),
+	})
 }
 
-func (a *app) printCAs(_ context.Context, c *cli.Command) error {
+func (cmd *rotateCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	cas, err := a.readSecrets()
-	if err != nil {
-		return err
+	switch rotation.Confirmation(cmd.clientsHave) {
+	case "", rotation.BothCAs, rotation.NewCertificates:
+	default:
+		return exit.Usagef("--clients-have=%q is not %s or %s", cmd.clientsHave, rotation.BothCAs, rotation.NewCertificates)
 	}
-	var text []byte
-	for _, ca := range cas { // the empty line is for a file without a final newline, to which this is appended
-		text = fmt.Appendf(text, "\n# the CA of the secret %s\n%s", ca.ID, secret.CertificatePEM(ca.Cert))
+	if cmd.options.Fleet.SecretFile == "" {
+		return exit.Refused(errors.New("this host has no secret to rotate: run this as root on a member of a cluster that has one"))
 	}
-	return a.deliver("the CAs", text)
+	return cmd.withOwnMember(ctx, cmd.options.WithoutDeadAfter(), func(h *host.Host, t *target.Target) error { return cmd.walk(ctx, h, t) })
 }
 
-// editSecrets returns an action that rewrites the secret file.
-func (a *app) editSecrets(edit func(all secret.CAs, id string) (secret.CAs, error)) cli.ActionFunc {
-	return func(_ context.Context, c *cli.Command) error {
-		id, file := c.Args().First(), a.options.Fleet.SecretFile
-		if c.Args().Len() != 1 || !secret.IsID(id) { // it is not quoted: it may be the secret itself
-			return exit.Usagef("give the ID of a secret: eight characters, which elastic-etcd status and elastic-etcd secret ca show")
-		}
-		before, err := a.readSecrets()
-		if err != nil {
-			return err
-		}
-		after, err := edit(before, id)
-		if err != nil {
-			return exit.Refused(fmt.Errorf("%s: %w", file, err))
-		}
-		if after.String() != before.String() {
-			if err := after.Rewrite(file); err != nil {
-				return exit.WriteFailed(err)
-			}
-		}
-		return a.deliver("the result", fmt.Appendf(nil, "%s has the secret %s\n", file, after))
+func (cmd *rotateCmd) walk(ctx context.Context, h *host.Host, t *target.Target) (err error) {
+	cluster := &rotate.Cluster{Host: h, File: cmd.options.Fleet.SecretFile}
+	cluster.Begin = func(ctx context.Context, first order.Task) (*conduct.Session, error) {
+		return conduct.Begin(ctx, h, conduct.Options{Title: rotateTitle, DryRun: cmd.dryRun, Yes: cmd.yes, Own: cmd.parts(h, t)[first.Verb]})
 	}
+	w := rotate.Walk{World: cluster, File: cluster.File, DryRun: cmd.dryRun, Confirmed: rotation.Confirmation(cmd.clientsHave)}
+	w.Announce = func(title string) { h.Reporter.Log.Info(title) }
+	if w.Applications, err = cluster.Applications(ctx); err != nil {
+		return err
+	}
+	orders := conduct.Result{Command: rotateTitle, DryRun: cmd.dryRun, Orders: []conduct.Outcome{}}
+	if cmd.common.format != "json" && cmd.isOnTerminal() {
+		w.Ask = func(ctx context.Context, q rotate.Question) bool {
+			// The answer may take hours, in which the hosts must do their upkeep and obey other orders.
+			orders.Orders = append(orders.Orders, cluster.End(ctx)...)
+			return cmd.confirms(ctx, q.String()+"Does every application have that? [y/N] ")
+		}
+	}
+	result, failed := w.Run(ctx)
+	orders.Orders = append(orders.Orders, cluster.End(ctx)...)
+	if orders.Complete = failed == nil; failed != nil {
+		orders.Error = format.OrNull(failed.Error())
+	}
+	if err := cmd.write(orders, result); err != nil {
+		return cmp.Or[error](failed, exit.Unexpected(fmt.Errorf("write the report: %w", err)))
+	}
+	return failed
+}
+
+func (cmd *rotateCmd) write(orders conduct.Result, result rotate.Result) error {
+	if cmd.common.format == "json" {
+		return format.WriteJSON(cmd.stdout, struct {
+			conduct.Result
+			Rotation rotate.Result `json:"rotation"`
+		}{orders, result})
+	}
+	if err := orders.Write(cmd.stdout, false); err != nil {
+		return err
+	}
+	_, err := io.WriteString(cmd.stdout, result.Text(cmd.dryRun))
+	return err
+}
+
+// isOnTerminal reports whether somebody can see a question, and answer it.
+func (a *app) isOnTerminal() bool {
+	isTerminal := func(f *os.File) bool {
+		_, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
+		return err == nil
+	}
+	stderr, isFile := a.stderr.(*os.File)
+	return isFile && isTerminal(stderr) && isTerminal(os.Stdin)
+}
+
+// confirms asks a question on the terminal. Anything but a yes is a no, and so is a signal.
+func (a *app) confirms(ctx context.Context, question string) bool {
+	fmt.Fprint(a.stderr, question)
+	line, _ := exit.OnSignal(ctx, func() (string, error) { return bufio.NewReader(os.Stdin).ReadString('\n') })
+	answer := strings.ToLower(strings.TrimSpace(line))
+	return answer == "y" || answer == "yes"
 }

@@ -11,13 +11,17 @@ import (
 )
 
 // TestSystemdOntoSecret moves a cluster from http onto a secret while a client writes by http, and
-// then rotates the secret. Each step runs the commands that status prints.
+// then rotates the secret. Each step of the move runs the commands that status prints.
 func TestSystemdOntoSecret(t *testing.T) {
 	const file = "/etc/elastic-etcd/secret"
 	f := newFleet(t, "/")
 	token := f.token(3)
 	hosts := []*machine.Machine{f.host(token), f.host(token), f.host(token)}
 	for _, h := range hosts {
+		for _, unit := range []string{"maintain.service", "maintain.timer", "secret@.service"} {
+			h.Copy("../contrib/systemd/usr/lib/systemd/system/elastic-etcd-"+unit, "/etc/systemd/system/elastic-etcd-"+unit)
+		}
+		h.Write("/etc/systemd/system/elastic-etcd-maintain.timer.d/fast.conf", "[Timer]\nOnActiveSec=1s\nOnUnitInactiveSec=2s\nRandomizedDelaySec=0\n", 0o644)
 		h.Boot()
 	}
 	for _, h := range hosts {
@@ -34,12 +38,48 @@ func TestSystemdOntoSecret(t *testing.T) {
 		t.Errorf("%s still serves http", hosts[0].Name)
 	}
 
-	f.takeStep(hosts, "rotation trust", "echo "+next+" >>"+file)
-	f.takeStep(hosts, "rotation sign", ":")
-	f.takeStep(hosts, "rotation drop", ":")
-	f.nextStep(hosts[0], "")
-	if left := strings.TrimSpace(hosts[2].Run("cat", file)); left != next {
-		t.Error("the secret file does not have the new secret alone")
+	f.rotateSecret(hosts, file, next)
+}
+
+// rotateSecret takes a cluster with an application through secret rotate. One host gets its file late,
+// and cannot change it by itself.
+func (f *fleet) rotateSecret(hosts []*machine.Machine, file, next string) {
+	f.Helper()
+	const rotate, renew = "elastic-etcd secret rotate --timeout=2m", "elastic-etcd client renew app --out etcd-app"
+	first, odd := hosts[0], hosts[2]
+	f.typed(first, rotate, "78", "elastic-etcd secret new >>"+file)
+	first.Shell("elastic-etcd client add app --prefix /app/ --out /root/app")
+	for _, h := range hosts {
+		h.Shell("systemctl start elastic-etcd-maintain.timer")
+		if h != odd {
+			h.Shell("echo " + next + " >>" + file)
+		}
+	}
+	f.typed(first, rotate+" --dry-run", "0", "would take step 1 of 3", "would stop", renew)
+	f.typed(first, rotate, "78", odd.Name, "not signed with the secret")
+	odd.Shell("echo " + next + " >>" + file)
+	f.typed(first, rotate+" --yes", "78", renew, "--clients-have=both-cas")
+	first.Shell("cd /root && " + renew)
+
+	byHand := f.nextStep(first, "rotation sign")
+	const dropIn = "/etc/systemd/system/elastic-etcd-secret@.service.d"
+	odd.Shell(fmt.Sprintf(`mkdir %s && printf '[Service]\nReadOnlyPaths=%s\n' >%[1]s/ro.conf && systemctl daemon-reload`, dropIn, file))
+	f.typed(first, rotate+" --clients-have=both-cas", "78", odd.Name, "read-only file system", "elastic-etcd secret prefer ")
+	if line := first.Shell("head -n 1 " + file); strings.Contains(line, next) {
+		f.Error("a host has acted before all had agreed")
+	}
+	odd.Run("sh", "-ec", byHand)
+	odd.Shell("rm -r " + dropIn + " && systemctl daemon-reload")
+	f.typed(first, rotate+" --clients-have=both-cas", "78", renew, "--clients-have=new-certificates")
+
+	// A host that has dropped the old secret can still order the others to. This one asks on a terminal.
+	first.Shell(strings.Split(f.nextStep(first, "rotation drop"), "\n")[0])
+	f.typed(first, "echo y | script -qec '"+rotate+"' /dev/null", "0", "[y/N]", "the rotation is finished")
+	f.nextStep(first, "")
+	for _, h := range hosts {
+		if left := strings.TrimSpace(h.Run("cat", file)); left != next {
+			f.Errorf("the secret file of %s does not have the new secret alone", h.Name)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package rotate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -8,7 +9,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/sttts/elastic-etcd/internal/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/order"
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
@@ -65,14 +65,15 @@ func (e Edit) Apply(file string) error {
 	return after.Rewrite(file)
 }
 
-// checkWritable tries the directory, and asks about the file, which may be immutable or a mount.
+// checkWritable asks about the directory, in which the file is replaced, and about the file, which may
+// be immutable or a mount.
 func checkWritable(file string) error {
-	file, err := filepath.EvalSymlinks(file)
+	target, err := filepath.EvalSymlinks(file)
 	if err != nil {
 		return err
 	}
-	if err := unix.Access(file, unix.W_OK); errors.Is(err, unix.EROFS) || errors.Is(err, unix.EPERM) {
-		return fmt.Errorf("write %s: %w", file, err)
+	if err := cmp.Or(unix.Access(filepath.Dir(target), unix.W_OK), unix.Access(target, unix.W_OK)); err != nil {
+		return fmt.Errorf("write %s: %w", target, err)
 	}
-	return atomicfile.CanWrite(file, 256)
+	return nil
 }

@@ -23,8 +23,7 @@ type Machine interface {
 	Restart(ctx context.Context, outage bool) error
 }
 
-// Part is a host's part of the orders prefer and drop. It reads the file anew each time, because one
-// run of maintain may follow all steps.
+// Part is a host's part of the orders prefer and drop.
 type Part struct {
 	Machine Machine
 	File    string

@@ -10,9 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rotation"
 )
 
-// Result is the output of secret rotate -o json, which docs/json.md documents.
+// Result is the key rotation of secret rotate -o json, which docs/json.md documents.
 type Result struct {
-	DryRun   bool            `json:"dry_run"`
 	New      string          `json:"new"`
 	Old      string          `json:"old"`
 	Finished bool            `json:"finished"`
@@ -101,7 +100,7 @@ func (q Question) String() string {
 }
 
 // Text returns the result for people.
-func (r Result) Text() string {
+func (r Result) Text(dryRun bool) string {
 	var b strings.Builder
 	switch {
 	case r.Finished:
@@ -111,7 +110,7 @@ func (r Result) Text() string {
 		}
 	case r.Waits != nil:
 		b.WriteString(r.Waits.String())
-	case r.DryRun && len(r.Left) > 0:
+	case dryRun && len(r.Left) > 0:
 		fmt.Fprintf(&b, "would rotate from the secret %s to %s\n", r.Old, r.New)
 		for _, s := range r.Left {
 			if s.question != nil {

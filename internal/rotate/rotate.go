@@ -48,7 +48,7 @@ const attempts = 2
 
 // Run takes the steps that are left, until one needs a confirmation that it does not get.
 func (w *Walk) Run(ctx context.Context) (Result, error) {
-	w.result = Result{DryRun: w.DryRun, Taken: []rotation.Step{}, Left: []Stage{}}
+	w.result = Result{Taken: []rotation.Step{}, Left: []Stage{}}
 	err := w.run(ctx)
 	return w.result, err
 }
@@ -80,7 +80,7 @@ func (w *Walk) run(ctx context.Context) error {
 			return err
 		}
 		ordered[next.Step]++
-		if err := w.take(ctx, route, secrets); err != nil {
+		if err := w.take(ctx, route); err != nil {
 			return err
 		}
 	}
@@ -114,23 +114,20 @@ func (w *Walk) confirm(ctx context.Context, route rotation.Route) error {
 }
 
 // take orders the next step.
-func (w *Walk) take(ctx context.Context, route rotation.Route, secrets []string) error {
+func (w *Walk) take(ctx context.Context, route rotation.Route) error {
 	step := route.Stages[0].Step
 	w.Announce(route.Title(step))
-	hasBoth := slices.Contains(secrets, route.Old)
-	if hasBoth { // at every step, because the operator may take a later one by hand
-		if err := w.World.Resign(ctx); err != nil {
-			return err
-		}
+	// At every step, because the operator may take a later one by hand.
+	if err := w.World.Resign(ctx); err != nil {
+		return err
 	}
-	err := w.World.Carry(ctx, taskOf(route))
-	if err != nil && !hasBoth {
-		return exit.With(exit.Code(err), fmt.Errorf("%w\nthis host has dropped the secret %s, and a host that still has it obeys only one that has it too: run this command on such a host, among %s", err, route.Old, strings.Join(route.Left.Names(), ", ")))
+	if err := w.World.Carry(ctx, taskOf(route)); err != nil {
+		return err
 	}
-	if err == nil && !slices.Contains(w.result.Taken, step) {
+	if !slices.Contains(w.result.Taken, step) {
 		w.result.Taken = append(w.result.Taken, step)
 	}
-	return err
+	return nil
 }
 
 func taskOf(route rotation.Route) order.Task {

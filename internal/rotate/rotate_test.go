@@ -21,9 +21,8 @@ type testCluster struct {
 	hosts     []*testHost
 	old, next *secret.CA
 	typedOn   int
-	keys      []string // with which the command signs
-	turns     int      // that are left before an interruption, if not negative
-	deaf      bool     // no order has an effect
+	turns     int  // that are left before an interruption, if not negative
+	deaf      bool // no order has an effect
 	log       []string
 }
 
@@ -53,11 +52,6 @@ func (c *testCluster) Resign(context.Context) error {
 func (c *testCluster) Carry(ctx context.Context, t order.Task) error {
 	c.log = append(c.log, string(t.Verb))
 	for _, h := range c.hosts {
-		if slices.ContainsFunc(h.secrets(), func(id string) bool { return !slices.Contains(c.keys, id) }) {
-			return exit.Refused(errors.New("a signature is missing"))
-		}
-	}
-	for _, h := range c.hosts {
 		if c.turns--; c.turns == -1 {
 			return exit.NotNow(errors.New("interrupted"))
 		}
@@ -75,7 +69,7 @@ func (c *testCluster) Carry(ctx context.Context, t order.Task) error {
 }
 
 func (c *testCluster) run(w Walk) (Result, error) {
-	c.keys, c.log = c.hosts[c.typedOn].secrets(), nil
+	c.log = nil
 	w.World, w.File, w.Announce = c, "/etc/the secret", func(string) {}
 	return w.Run(context.Background())
 }
@@ -120,15 +114,15 @@ func TestConfirmationCountsForOneStep(t *testing.T) {
 		if exit.Code(err) != joiner.ExitNeedsHuman || !strings.HasSuffix(err.Error(), "--clients-have="+string(run.waits)) || fmt.Sprint(r.Taken) != run.taken {
 			t.Fatalf("%+v: took %v: %v", run, r.Taken, err)
 		}
-		const commands = "  elastic-etcd client renew patroni --out etcd-patroni\n  elastic-etcd client renew --out etcd--a%20b%2Fc -- '-a b/c'\n"
-		if !strings.HasSuffix(strings.ReplaceAll(r.Text(), "'etcd--a%20b%2Fc'", "etcd--a%20b%2Fc"), commands) {
-			t.Errorf("%+v: printed\n%s", run, r.Text())
+		const commands = "  elastic-etcd client renew patroni --out etcd-patroni\n  elastic-etcd client renew --out 'etcd--a%20b%2Fc' -- '-a b/c'\n"
+		if !strings.HasSuffix(r.Text(false), commands) {
+			t.Errorf("%+v: printed\n%s", run, r.Text(false))
 		}
 	}
 	r, err := c.run(Walk{Applications: patroni, Confirmed: rotation.NewCertificates})
 	c.wantFinished(t, r, err)
-	if !strings.Contains(r.Text(), writeCAs) {
-		t.Errorf("the applications keep the old CA:\n%s", r.Text())
+	if !strings.Contains(r.Text(false), writeCAs) {
+		t.Errorf("the applications keep the old CA:\n%s", r.Text(false))
 	}
 }
 
@@ -159,15 +153,7 @@ func TestGoesOnAfterAnyInterruption(t *testing.T) {
 			if _, err := c.run(Walk{}); err == nil {
 				t.Fatalf("%d turns were enough", turns)
 			}
-			hasDropped := len(c.hosts[typedOn].secrets()) == 1
 			r, err := c.run(Walk{})
-			if hasDropped {
-				if err == nil || !strings.HasSuffix(err.Error(), "c") || slices.Contains(c.log, "resign") {
-					t.Fatalf("after %d turns it did %v, and names no host to go on: %v", turns, c.log, err)
-				}
-				c.typedOn = 2
-				r, err = c.run(Walk{})
-			}
 			c.wantFinished(t, r, err)
 		}
 	}
@@ -185,7 +171,7 @@ func TestDryRun(t *testing.T) {
 	c := newTestCluster(t)
 	c.deaf = true
 	r, err := c.run(Walk{Applications: patroni, DryRun: true})
-	text := r.Text()
+	text := r.Text(true)
 	if err != nil || slices.Contains(c.log, "resign") || strings.Count(text, "would take step") != 3 || strings.Count(text, "would stop") != 2 {
 		t.Errorf("did %v: %v\n%s", c.log, err, text)
 	}

@@ -1,0 +1,105 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/secret"
+)
+
+// rotationCommands returns the commands below secret that serve a rotation.
+func rotationCommands(a *app) []*cli.Command {
+	return []*cli.Command{
+		secretRotateCommand(a),
+		a.command(&cli.Command{
+			Name:      "ca",
+			Usage:     "print the CA certificates of the secret file",
+			UsageText: "elastic-etcd secret ca " + help.GlobalOptions,
+			Description: `They are public. A line before each has the ID of its secret, in the order of the file.
+
+EXAMPLE:
+   elastic-etcd secret ca --secret-file etcd.secret >ca.pem`,
+			Flags:  []cli.Flag{a.configFlag()},
+			Action: a.withReadableConfig(a.printCAs),
+		}),
+		a.command(&cli.Command{
+			Name:      "prefer",
+			Usage:     "put a secret first in the secret file",
+			UsageText: "elastic-etcd secret prefer ID " + help.GlobalOptions,
+			Description: `This is the second step of elastic-etcd secret rotate, by hand and for this host: a host signs
+with the first secret, once every member accepts it. Comments in the file are not kept.
+
+EXAMPLE:
+   elastic-etcd secret prefer c93b41f2`,
+			Flags:  []cli.Flag{a.configFlag()},
+			Action: a.withWholeConfig(a.editSecrets(secret.CAs.Preferring)),
+		}),
+		a.command(&cli.Command{
+			Name:      "drop",
+			Usage:     "take the second secret out of the secret file",
+			UsageText: "elastic-etcd secret drop ID " + help.GlobalOptions,
+			Description: `This is the third step of elastic-etcd secret rotate, by hand and for this host. etcd trusts
+the secret until its next start. Comments in the file are not kept.
+
+EXAMPLE:
+   elastic-etcd secret drop 5e1c07aa`,
+			Flags:  []cli.Flag{a.configFlag()},
+			Action: a.withWholeConfig(a.editSecrets(secret.CAs.Without)),
+		}),
+		secretEditCommand(a),
+	}
+}
+
+func (a *app) readSecrets() (secret.CAs, error) {
+	if a.options.Fleet.SecretFile == "" {
+		return nil, exit.Usagef("no secret: give --secret-file=FILE").About("secret-file")
+	}
+	cas, err := secret.ReadFile(a.options.Fleet.SecretFile)
+	if err != nil {
+		return nil, exit.Usagef("--secret-file: %w", err).About("secret-file")
+	}
+	return cas, nil
+}
+
+func (a *app) printCAs(_ context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	cas, err := a.readSecrets()
+	if err != nil {
+		return err
+	}
+	var text []byte
+	for _, ca := range cas { // the empty line is for a file without a final newline, to which this is appended
+		text = fmt.Appendf(text, "\n# the CA of the secret %s\n%s", ca.ID, secret.CertificatePEM(ca.Cert))
+	}
+	return a.deliver("the CAs", text)
+}
+
+// editSecrets returns an action that rewrites the secret file.
+func (a *app) editSecrets(edit func(all secret.CAs, id string) (secret.CAs, error)) cli.ActionFunc {
+	return func(_ context.Context, c *cli.Command) error {
+		id, file := c.Args().First(), a.options.Fleet.SecretFile
+		if c.Args().Len() != 1 || !secret.IsID(id) { // it is not quoted: it may be the secret itself
+			return exit.Usagef("give the ID of a secret: eight characters, which elastic-etcd status and elastic-etcd secret ca show")
+		}
+		before, err := a.readSecrets()
+		if err != nil {
+			return err
+		}
+		after, err := edit(before, id)
+		if err != nil {
+			return exit.Refused(fmt.Errorf("%s: %w", file, err))
+		}
+		if after.String() != before.String() {
+			if err := after.Rewrite(file); err != nil {
+				return exit.WriteFailed(err)
+			}
+		}
+		return a.deliver("the result", fmt.Appendf(nil, "%s has the secret %s\n", file, after))
+	}
+}

@@ -1,0 +1,81 @@
+package rotate
+
+import (
+	"context"
+	"errors"
+
+	"github.com/sttts/elastic-etcd/internal/access"
+	"github.com/sttts/elastic-etcd/internal/conduct"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/internal/rotation"
+	"github.com/sttts/elastic-etcd/internal/secret"
+)
+
+// Cluster is the World of a member's host. It signs with the secrets that the file had at the start of
+// the command, also after this host has dropped one.
+type Cluster struct {
+	Host *host.Host
+	File string
+	// Begin starts a session for a first task.
+	Begin func(context.Context, order.Task) (*conduct.Session, error)
+
+	session *conduct.Session
+}
+
+// Applications returns what the cluster knows of them.
+func (c *Cluster) Applications(ctx context.Context) (access.Applications, error) {
+	admin, err := c.Host.DialAdmin(ctx)
+	if err != nil {
+		return access.Applications{}, err
+	}
+	defer admin.Close()
+	return admin.Applications(ctx)
+}
+
+// Observe reads the file anew, because the orders change it.
+func (c *Cluster) Observe(ctx context.Context) ([]string, rotation.Members, error) {
+	members, _, err := askMembers(ctx, c.Host)
+	if err != nil {
+		return nil, nil, err
+	}
+	all, err := secret.ReadFile(c.File)
+	switch {
+	case err != nil:
+		return nil, nil, exit.Refused(err)
+	case len(members) == 0:
+		return nil, nil, exit.NotNow(errors.New("no member answers: elastic-etcd status says why"))
+	}
+	return all.IDs(), members, nil
+}
+
+// Resign signs the size that resize has set.
+func (c *Cluster) Resign(ctx context.Context) error {
+	if err := c.Host.ResignSize(ctx, c.Host.Last.Disk.ClusterID); err != nil {
+		return exit.NotNow(err)
+	}
+	return nil
+}
+
+// Carry gives an order. The session stays open, so that the next one does not wait for the timers.
+func (c *Cluster) Carry(ctx context.Context, t order.Task) error {
+	if c.session == nil {
+		session, err := c.Begin(ctx, t)
+		if err != nil {
+			return err
+		}
+		c.session = session
+	}
+	return c.session.Carry(ctx, t)
+}
+
+// End ends the session if there is one, and returns what became of its orders.
+func (c *Cluster) End(ctx context.Context) []conduct.Outcome {
+	if c.session == nil {
+		return []conduct.Outcome{}
+	}
+	result := c.session.End(ctx, nil)
+	c.session = nil
+	return result.Orders
+}
