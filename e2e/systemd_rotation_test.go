@@ -47,7 +47,17 @@ func (f *fleet) rotateSecret(hosts []*machine.Machine, file, next string) {
 	f.Helper()
 	const rotate, renew = "elastic-etcd secret rotate --timeout=2m", "elastic-etcd client renew app --out etcd-app"
 	first, odd := hosts[0], hosts[2]
-	f.typed(first, rotate, "78", "elastic-etcd secret new >>"+file)
+	typed := func(line, code string, says ...string) {
+		f.Helper()
+		out := first.Shell(line + " 2>&1 && echo exit 0 || echo exit $?")
+		f.Logf("# %s\n%s", line, out)
+		for _, want := range append(says, "exit "+code+"\n") {
+			if !strings.Contains(out, want) {
+				f.Fatalf("%s: want %q", line, want)
+			}
+		}
+	}
+	typed(rotate, "78", "elastic-etcd secret new >>"+file)
 	first.Shell("elastic-etcd client add app --prefix /app/ --out /root/app")
 	for _, h := range hosts {
 		h.Shell("systemctl start elastic-etcd-maintain.timer")
@@ -55,26 +65,26 @@ func (f *fleet) rotateSecret(hosts []*machine.Machine, file, next string) {
 			h.Shell("echo " + next + " >>" + file)
 		}
 	}
-	f.typed(first, rotate+" --dry-run", "0", "would take step 1 of 3", "would stop", renew)
-	f.typed(first, rotate, "78", odd.Name, "not signed with the secret")
+	typed(rotate+" --dry-run", "0", "would take step 1 of 3", "would stop", renew)
+	typed(rotate, "78", odd.Name, "not signed with the secret")
 	odd.Shell("echo " + next + " >>" + file)
-	f.typed(first, rotate+" --yes", "78", renew, "--clients-have=both-cas")
+	typed(rotate+" --yes", "78", renew, "--clients-have=both-cas")
 	first.Shell("cd /root && " + renew)
 
 	byHand := f.nextStep(first, "rotation sign")
 	const dropIn = "/etc/systemd/system/elastic-etcd-secret@.service.d"
 	odd.Shell(fmt.Sprintf(`mkdir %s && printf '[Service]\nReadOnlyPaths=%s\n' >%[1]s/ro.conf && systemctl daemon-reload`, dropIn, file))
-	f.typed(first, rotate+" --clients-have=both-cas", "78", odd.Name, "read-only file system", "elastic-etcd secret prefer ")
+	typed(rotate+" --clients-have=both-cas", "78", odd.Name, "read-only file system", "elastic-etcd secret prefer ")
 	if line := first.Shell("head -n 1 " + file); strings.Contains(line, next) {
 		f.Error("a host has acted before all had agreed")
 	}
 	odd.Run("sh", "-ec", byHand)
 	odd.Shell("rm -r " + dropIn + " && systemctl daemon-reload")
-	f.typed(first, rotate+" --clients-have=both-cas", "78", renew, "--clients-have=new-certificates")
+	typed(rotate+" --clients-have=both-cas", "78", renew, "--clients-have=new-certificates")
 
 	// A host that has dropped the old secret can still order the others to. This one asks on a terminal.
 	first.Shell(strings.Split(f.nextStep(first, "rotation drop"), "\n")[0])
-	f.typed(first, "echo y | script -qec '"+rotate+"' /dev/null", "0", "[y/N]", "the rotation is finished")
+	typed("echo y | script -qec '"+rotate+"' /dev/null", "0", "[y/N]", "the rotation is finished")
 	f.nextStep(first, "")
 	for _, h := range hosts {
 		if left := strings.TrimSpace(h.Run("cat", file)); left != next {

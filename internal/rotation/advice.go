@@ -26,6 +26,9 @@ func (p Progress) Advise(at Place) Advice {
 	switch p.Procedure {
 	case Rotation:
 		a = p.rotate(at)
+		if at.Unit != "" && p.Next != Restore {
+			a.Text = slices.Insert(a.Text, 0, "to go on, run on one member, once every host's file has the new secret: elastic-etcd secret rotate", "", "or by hand:")
+		}
 		a.Title = fmt.Sprintf("rotation from the secret %s to %s", p.Old, p.New)
 	case FromHTTP:
 		a = p.leaveHTTP(at)

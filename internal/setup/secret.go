@@ -40,7 +40,7 @@ func (r *run) checkSecret() error {
 		r.Secret, r.otherSecret = nil, r.Secret
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("--secret-file has the secret %s beside that of this host, and setup does not rotate: to begin a rotation, copy the file over %s, and elastic-etcd status shows the next step; if the rotation is over, leave out --secret-file", unknown[0].ID, SecretPath))
+	return exit.Refused(fmt.Errorf("--secret-file has the secret %s beside that of this host, and setup does not rotate: to begin a rotation, copy the file over %s on every host, and run elastic-etcd secret rotate; if the rotation is over, leave out --secret-file", unknown[0].ID, SecretPath))
 }
 
 // secretToBe returns the secret that the host will have.
