@@ -28,8 +28,8 @@ const rotateTitle = "secret rotate"
 
 type rotateCmd struct {
 	*app
-	clientsHave string
-	dryRun, yes bool
+	clientsHave                string
+	dryRun, yes, ignorePatroni bool
 }
 
 func secretRotateCommand(a *app) *cli.Command {
@@ -37,7 +37,7 @@ func secretRotateCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "rotate",
 		Usage:     "move all hosts from the old secret in their files to the new one",
-		UsageText: "elastic-etcd secret rotate [--clients-have both-cas|new-certificates] [--yes] [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		UsageText: "elastic-etcd secret rotate [--clients-have both-cas|new-certificates] [--yes] [--ignore-patroni] [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
 		Description: `First append a new secret to the secret file of every host. Then run this on any one member.
 It restarts the members in turn so that they trust both, lets them sign with the new one, and
 then removes the old one from the files and restarts them again.
@@ -57,6 +57,7 @@ EXIT CODES:
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "clients-have", Destination: &cmd.clientsHave, Usage: "confirm one step, by `what` every application has: both-cas or new-certificates"},
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "accept the outage of a cluster of one or two voters; it confirms no step"},
+			ignorePatroniFlag(&cmd.ignorePatroni),
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print the steps that are left, and change nothing"},
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		},
@@ -81,31 +82,39 @@ func (cmd *rotateCmd) run(ctx context.Context, c *cli.Command) error {
 
 func (cmd *rotateCmd) walk(ctx context.Context, h *host.Host, t *target.Target) (err error) {
 	cluster := &rotate.Cluster{Host: h, File: cmd.options.Fleet.SecretFile}
+	cluster.Result = conduct.Result{Command: rotateTitle, DryRun: cmd.dryRun, Orders: []conduct.Outcome{}}
 	cluster.Begin = func(ctx context.Context, first order.Task) (*conduct.Session, error) {
-		return conduct.Begin(ctx, h, conduct.Options{Title: rotateTitle, DryRun: cmd.dryRun, Yes: cmd.yes, Own: cmd.parts(h, t)[first.Verb]})
+		return conduct.Begin(ctx, h, conduct.Options{Title: rotateTitle, DryRun: cmd.dryRun, Yes: cmd.yes, IgnorePatroni: cmd.ignorePatroni, Own: cmd.parts(h, t)[first.Verb]})
 	}
-	w := rotate.Walk{World: cluster, File: cluster.File, DryRun: cmd.dryRun, Confirmed: rotation.Confirmation(cmd.clientsHave)}
+	w := rotate.Walk{World: cluster, File: cluster.File, Command: cmd.again(), DryRun: cmd.dryRun, Confirmed: rotation.Confirmation(cmd.clientsHave)}
 	w.Announce = func(title string) { h.Reporter.Log.Info(title) }
 	if w.Applications, err = cluster.Applications(ctx); err != nil {
 		return err
 	}
-	orders := conduct.Result{Command: rotateTitle, DryRun: cmd.dryRun, Orders: []conduct.Outcome{}}
 	if cmd.common.format != "json" && cmd.isOnTerminal() {
 		w.Ask = func(ctx context.Context, q rotate.Question) bool {
 			// The answer may take hours, in which the hosts must do their upkeep and obey other orders.
-			orders.Orders = append(orders.Orders, cluster.End(ctx)...)
+			cluster.End(ctx, nil)
 			return cmd.confirms(ctx, q.String()+"Does every application have that? [y/N] ")
 		}
 	}
 	result, failed := w.Run(ctx)
-	orders.Orders = append(orders.Orders, cluster.End(ctx)...)
-	if orders.Complete = failed == nil; failed != nil {
-		orders.Error = format.OrNull(failed.Error())
-	}
-	if err := cmd.write(orders, result); err != nil {
+	if err := cmd.write(cluster.End(ctx, failed), result); err != nil {
 		return cmp.Or[error](failed, exit.Unexpected(fmt.Errorf("write the report: %w", err)))
 	}
 	return failed
+}
+
+// again returns the command with the consents that this run has got.
+func (cmd *rotateCmd) again() string {
+	line := "elastic-etcd " + rotateTitle
+	if cmd.yes {
+		line += " --yes"
+	}
+	if cmd.ignorePatroni {
+		line += " --ignore-patroni"
+	}
+	return line
 }
 
 func (cmd *rotateCmd) write(orders conduct.Result, result rotate.Result) error {

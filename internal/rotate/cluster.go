@@ -20,6 +20,8 @@ type Cluster struct {
 	File string
 	// Begin starts a session for a first task.
 	Begin func(context.Context, order.Task) (*conduct.Session, error)
+	// Result is that of no order. End adds to it.
+	Result conduct.Result
 
 	session *conduct.Session
 }
@@ -70,12 +72,15 @@ func (c *Cluster) Carry(ctx context.Context, t order.Task) error {
 	return c.session.Carry(ctx, t)
 }
 
-// End ends the session if there is one, and returns what became of its orders.
-func (c *Cluster) End(ctx context.Context) []conduct.Outcome {
-	if c.session == nil {
-		return []conduct.Outcome{}
+// End ends the session if there is one, and returns what became of the orders of all sessions. failed is
+// the error with which the command ends, if any.
+func (c *Cluster) End(ctx context.Context, failed error) conduct.Result {
+	if c.session != nil {
+		last := c.session.End(ctx, failed)
+		c.session, c.Result.Orders, c.Result.Patroni = nil, append(c.Result.Orders, last.Orders...), last.Patroni
 	}
-	result := c.session.End(ctx, nil)
-	c.session = nil
-	return result.Orders
+	if c.Result.Complete = failed == nil; failed != nil {
+		c.Result.Error = new(failed.Error())
+	}
+	return c.Result
 }

@@ -31,6 +31,7 @@ type Walk struct {
 	World        World
 	Applications access.Applications
 	File         string // this host's secret file
+	Command      string // that goes on, without a confirmation
 	DryRun       bool
 	// Confirmed is what the operator has stated on the command line.
 	Confirmed rotation.Confirmation
@@ -110,7 +111,7 @@ func (w *Walk) confirm(ctx context.Context, route rotation.Route) error {
 		w.Confirmed = needs
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("the rotation waits before %s. Once the applications are ready, run: elastic-etcd secret rotate --clients-have=%s", route.Title(route.Stages[0].Step), needs))
+	return exit.Refused(fmt.Errorf("the rotation waits before %s. Once the applications are ready, run: %s --clients-have=%s", route.Title(route.Stages[0].Step), w.Command, needs))
 }
 
 // take orders the next step.
