@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/internal/rotate"
 	"github.com/sttts/elastic-etcd/internal/target"
 )
 
@@ -16,6 +17,8 @@ import (
 func (a *app) parts(h *host.Host, t *target.Target) map[order.Verb]conduct.Part {
 	return map[order.Verb]conduct.Part{
 		order.Restart: restartPart{h, t},
+		order.Prefer:  rotate.NewPart(h, t, a.options.Fleet.SecretFile),
+		order.Drop:    rotate.NewPart(h, t, a.options.Fleet.SecretFile),
 		order.Upgrade: a.upgradePart(h, t),
 	}
 }
