@@ -18,7 +18,9 @@ func secretEditCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:   "edit",
 		Hidden: true,
-		Flags:  []cli.Flag{a.configFlag()},
+		Description: `EXAMPLE:
+   elastic-etcd secret edit check-5e1c07aa`,
+		Flags: []cli.Flag{a.configFlag()},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			err := edit(ctx, c)
 			if err != nil {

@@ -37,7 +37,7 @@ func secretRotateCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "rotate",
 		Usage:     "move all hosts from the old secret in their files to the new one",
-		UsageText: "elastic-etcd secret rotate [--clients-have both-cas|new-certificates] [--yes] [--ignore-patroni] [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		UsageText: "elastic-etcd secret rotate [--clients-have WHAT] [--dry-run] [options] " + help.GlobalOptions,
 		Description: `First append a new secret to the secret file of every host. Then run this on any one member.
 It restarts the members in turn so that they trust both, lets them sign with the new one, and
 then removes the old one from the files and restarts them again.
