@@ -28,12 +28,16 @@ func rightsOfMember(s settings.Settings) sandbox.Rights {
 	return rightsToWatch().AlsoWriting(s.Snapshots.Dir, hoststate.HistoryDir(s.HistoryDir))
 }
 
-// rightsToMaintain returns what a command needs that also renews the certificates.
+// rightsToMaintain returns what a command needs that also renews the certificates, and records an upgrade.
 func rightsToMaintain(s settings.Settings) sandbox.Rights {
 	if s.Certs == nil {
 		return rightsOfMember(s)
 	}
-	return rightsOfMember(s).AlsoWriting(string(s.Certs.Dir))
+	r := rightsOfMember(s).AlsoWriting(string(s.Certs.Dir))
+	if s.Policy.Unit != "" {
+		r = r.AlsoWriting(hoststate.Dir)
+	}
+	return r
 }
 
 // rightsToStart returns what a decision about the start of etcd needs.
