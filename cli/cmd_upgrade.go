@@ -29,7 +29,8 @@ func upgradeCheckCommand(a *app) *cli.Command {
 		Usage:     "print whether another etcd version may run on this host now",
 		UsageText: "elastic-etcd upgrade-check [--to VERSION] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
 		Description: `Run it on each host before you upgrade or downgrade its etcd by hand, as in a container. Elsewhere
-elastic-etcd upgrade does all steps. It changes nothing, and prints what to run next. It ends with 0 if
+elastic-etcd upgrade does all steps. This command changes nothing, and prints what to run next.
+It ends with 0 if
 - the version fits the cluster: the same minor or the next one, or an older one that etcd's own
   downgrade has prepared,
 - all members report their version, and none has a known defect that harms the upgrade,

@@ -30,7 +30,7 @@ func upgradeCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "upgrade",
 		Usage:     "move all members to another version of etcd, one at a time",
-		UsageText: "elastic-etcd upgrade --to VERSION [--this-host] [--yes] [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		UsageText: "elastic-etcd upgrade --to VERSION [--this-host] [--yes] [--dry-run] [-o text|json] " + help.GlobalOptions,
 		Description: `Install the packages elastic-etcd-etcd-MINOR on all hosts, and run it on one member of a cluster
 with a secret. It prints its route through each minor between. Every host checks its packages,
 settings and data against the whole route. Then it saves a snapshot, and the members restart one
@@ -49,7 +49,7 @@ EXAMPLES:
 EXIT CODES:
     0   it is done, or nothing was to do
    75   a host is down or busy, or the command was interrupted: run it again
-   78   a host needs a package or another setting, its new etcd has failed, or the outage needs --yes`,
+   78   a host needs a package or another setting, its etcd has failed, or an outage needs --yes`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "to", Destination: &cmd.to, Usage: "the `version`: a minor such as 3.7, or the release that must be installed"},
 			&cli.BoolFlag{Name: "this-host", Destination: &cmd.thisHost, Usage: "upgrade only the member of this host, by one step"},
