@@ -93,7 +93,7 @@ func (w *Walk) refusal(err error, secrets []string) error {
 		return exit.NotNow(err)
 	case errors.Is(err, rotation.ErrNoRotation):
 		file := format.ShellWord(w.File)
-		return exit.Refused(fmt.Errorf("%w: the members trust only the secret %s. To begin one, run: elastic-etcd secret new >>%s\nthen copy that file to every host, and run this command again", err, secrets[0], file))
+		return exit.Refused(fmt.Errorf("%w: the members trust only the secret %s; what to do: to begin one, add a new secret, copy the file to every host, and run this command again. This adds one: elastic-etcd secret new >>%s", err, secrets[0], file))
 	}
 	return exit.Refused(err)
 }
