@@ -83,7 +83,7 @@ var floors = [][]string{
 	{"configure", "host", "resolve"},
 	{"restart"},
 	{"conduct"},
-	{"adopt", "disaster", "setup", "maintain", "tokens", "upgrade"},
+	{"adopt", "disaster", "setup", "maintain", "rotate", "tokens", "upgrade"},
 }
 
 // publicAbove is the lowest floor that a public package may not import.
