@@ -85,12 +85,12 @@ func (r *restarted) showsWhatWaits() {
 		m.Shell(runMaintain)
 	}
 	r.wantWaiting(first, 3)
-	r.sh(first, "elastic-etcd status -o json", "0", `"settings have changed: auto-compaction-retention"`)
+	r.sh(first, "elastic-etcd status -o json", "0", `"settings have changed: auto-compaction-mode, auto-compaction-retention"`)
 	r.sh(first, asAdmin+"etcdctl get --prefix --keys-only _elastic-etcd/hosts/ | grep -c hosts", "0", "3\n")
-	index := asAdmin + `etcdctl endpoint status -w fields | grep '"RaftIndex"' | sort | tail -1`
-	before := first.Shell(index)
-	if after := first.Shell(runMaintain + "; " + index); after != before {
-		r.Errorf("an idle maintain has moved the log from %s to %s", before, after)
+	revision := asAdmin + `etcdctl get key -w fields | grep '"Revision"'`
+	before := first.Shell(revision)
+	if after := first.Shell(runMaintain + "; " + revision); after != before {
+		r.Errorf("an idle maintain has written: %s, then %s", before, after)
 	}
 	r.leavesNoTrace(first, ifChanged+" --dry-run", "0", "would restart etcd.service")
 	r.atOnce()
@@ -162,4 +162,28 @@ func (r *restarted) raisesQuota() {
 	}
 	r.atOnce()
 	r.sh(r.hosts[0], asAdmin+"etcdctl alarm disarm && etcdctl put key value", "0")
+}
+// threeBySetup founds a cluster with a secret on three hosts with Debian's etcd. Their timers are off.
+func (f *fleet) threeBySetup() (hosts []*machine.Machine) {
+	f.Helper()
+	var addrs []string
+	for range 3 {
+		m := f.withPackage()
+		m.Shell("systemctl mask etcd.service; " + installEtcd)
+		hosts, addrs = append(hosts, m), append(addrs, m.Addr)
+	}
+	secret := hosts[0].Run("elastic-etcd", "secret", "new")
+	for _, m := range hosts {
+		put(m, "/root/etcd.secret", secret)
+		f.sh(m, "elastic-etcd setup --no-block --secret-file etcd.secret --new --dead-after 2s --hosts "+strings.Join(addrs, ","), "0")
+		m.Shell("systemctl stop elastic-etcd-maintain.timer")
+	}
+	for _, m := range hosts {
+		waitActive(m)
+		m.WaitFor("the end of promote", "etcd.service", func() error {
+			_, err := m.Try("sh", "-c", "elastic-etcd status && ! systemctl list-units --state=active,activating | grep elastic-etcd-promote")
+			return err
+		})
+	}
+	return hosts
 }
