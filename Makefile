@@ -114,12 +114,13 @@ ROWS = awk 'BEGIN { print "| what | it takes | beside it | |\n|---|---|---|---|"
 	/_test.go:|FAIL|NOT TESTED/ { print > "/dev/stderr" } /FAIL/ { bad = 1 } END { exit bad }'
 BENCH = go test -run '^$$' -timeout 20m
 
-bench: build etcd ## print the table of docs/performance.md, on an idle machine (15 minutes, 6 GB of disk)
+bench: build etcd ## print the table of docs/performance.md, on an idle machine (20 minutes, 6 GB of disk)
 	@{ go test -count=1 -v -run '^TestRoundTrips' ./etcdapi; cd e2e; go test -count=1 -v -run '^TestJoinEntries$$' .; \
 		$(BENCH) -bench Size .; \
 		$(BENCH) -bench 'Join|Resume|Restart|BenchmarkFound|Generator|Reload|BenchmarkIdle' -benchtime 30x .; \
 		$(BENCH) -bench 'Replace|Register|Wait|Defrag' -benchtime 3x .; \
 		$(BENCH) -bench Chores -benchtime 3x .; \
+		$(BENCH) -bench Rolling -benchtime 5x .; \
 		$(BENCH) -bench Silence -benchtime 1x .; \
 		$(BENCH) -bench BenchmarkData -benchtime 1x .; } | $(ROWS)
 

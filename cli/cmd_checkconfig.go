@@ -33,7 +33,7 @@ wrong, and what to do. It uses the network only if etcd has peer TLS, to see whe
 running members accept its certificate.
 
 EXAMPLE:
-   elastic-etcd check-config && systemctl restart etcd
+   elastic-etcd check-config && elastic-etcd restart --if-changed
 
 EXIT CODES:
     0   no mistake, or only warnings

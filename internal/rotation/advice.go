@@ -47,7 +47,10 @@ func (p Progress) Advise(at Place) Advice {
 func (p Progress) rolling(at Place, text []string, commands ...string) Advice {
 	each := "on " + list(p.Left) + ", one host after the other"
 	if at.Unit != "" {
-		restart := "systemctl daemon-reload && elastic-etcd status --can-stop >/dev/null && systemctl restart " + at.Unit
+		restart := "elastic-etcd restart"
+		if len(p.Members) < 3 {
+			restart += " --yes"
+		}
 		return Advice{Text: append(text, "then run "+each+":"), Commands: append(commands, restart)}
 	}
 	if len(commands) > 0 {
