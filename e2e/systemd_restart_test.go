@@ -126,7 +126,7 @@ func (r *restarted) keepsSoundEtcd() {
 	m.Shell("cp " + configFile + " /root/good.conf")
 	for line, says := range map[string]string{
 		"ETCD_HEARTBEAT_INTERVAL=fast":   "ETCD_HEARTBEAT_INTERVAL",
-		"DAEMON_ARGS=--log-levle=warn":   "--log-levle",
+		"ETCD_LOG_LEVEL warn":            "has mistakes",
 		"ETCD_DATA_DIR=/var/lib/etcd/a":  "/var/lib/etcd/a",
 		"ETCD_CERT_FILE=/etc/missing":    "/etc/missing",
 		"ELASTIC_ETCD_JOIN_STRATEGY=all": "all",
@@ -163,6 +163,7 @@ func (r *restarted) raisesQuota() {
 	r.atOnce()
 	r.sh(r.hosts[0], asAdmin+"etcdctl alarm disarm && etcdctl put key value", "0")
 }
+
 // threeBySetup founds a cluster with a secret on three hosts with Debian's etcd. Their timers are off.
 func (f *fleet) threeBySetup() (hosts []*machine.Machine) {
 	f.Helper()

@@ -63,6 +63,18 @@ func TestSettingsBesideSecret(t *testing.T) {
 	}
 }
 
+func TestOwnFilesAtDerivedListener(t *testing.T) {
+	u := generator.Unit{Command: []string{"/usr/bin/etcd", "--cert-file=/missing/cert.pem", "--key-file=/missing/key.pem"}}
+	for listener, want := range map[string]int{"https://10.0.0.1:2379": 2, "http://10.0.0.1:2379": 0} {
+		conf, _ := etcdconf.OfUnit(u, "").With([]joiner.Setting{{Flag: "listen-client-urls", Value: listener}})
+		found := check{Etcd: Of(u, conf)}
+		found.tls()
+		if len(found.problems) != want {
+			t.Errorf("at %s: %v", listener, found.problems)
+		}
+	}
+}
+
 func TestQuota(t *testing.T) {
 	for command, want := range map[string]joiner.Quota{
 		"":                                      {Bytes: 2 << 30, Assumed: true}, // a script

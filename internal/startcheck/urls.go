@@ -10,6 +10,8 @@ import (
 	"syscall"
 
 	"go.etcd.io/etcd/client/pkg/v3/types"
+
+	"github.com/sttts/elastic-etcd/internal/etcdconf"
 )
 
 var (
@@ -76,7 +78,11 @@ func isOwn(ip net.IP) bool {
 // secure returns the first of the flags with which etcd listens for TLS, or "".
 func (c *check) secure(flags []string) string {
 	for _, flag := range flags {
-		urls, _ := types.NewURLs(c.list(flag))
+		list := c.list(flag)
+		if s := c.settings[flag]; s.From == etcdconf.Derived { // it needs no check itself, but etcd loads files for it
+			list = strings.Split(s.Text, ",")
+		}
+		urls, _ := types.NewURLs(list)
 		if slices.ContainsFunc(urls, func(u url.URL) bool { return u.Scheme == "https" }) {
 			return flag
 		}
