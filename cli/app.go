@@ -120,7 +120,7 @@ func (a *app) root() *cli.Command {
 		Commands: slices.Concat(
 			help.Task("Start", setupCommand(a), secretCommand(a), clientCommand(a), adoptCommand(a), authCommand(a)),
 			help.Task("Operate", statusCommand(a), planCommand(a), explainCommand(a), checkConfigCommand(a), metricsCommand(a), endpointsCommand(a),
-				restartCommand(a), holdCommand(a), upgradeCommand(a), upgradeCheckCommand(a), leaveCommand(a), evictCommand(a), maintainCommand(a)),
+				restartCommand(a), holdCommand(a), upgradeCommand(a), upgradeCheckCommand(a), resizeCommand(a), leaveCommand(a), evictCommand(a), maintainCommand(a)),
 			help.Task("Back up and recover", snapshotCommand(a), restoreCommand(a), recoverCommand(a), repairCommand(a)),
 			help.Task("Other ways and plumbing", discoveryCommand(a), applyCommand(a), promoteCommand(a), fleetLockCommand(a), generatorCommand(a),
 				refuseCommand(a), completionCommand(a), completeCommand(a), versionCommand(a)),

@@ -108,7 +108,7 @@ func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat,
 	}
 	if host.KnownStatus(h.Settings.Policy, o, s).Voters > 0 && !host.WaitingCannotHelp(h.Settings.Policy, o, s) { // a cluster was found
 		s = h.WithQuotas(ctx, s)
-		s.Auth = h.AuthState(ctx, o)
+		s.Auth, s.FileSizes = h.AuthState(ctx, o), h.FileSizes(ctx, s.Cluster)
 		if warning := render.LoginsWarning(h.KeptLogins(ctx, s)); warning != "" {
 			h.Reporter.Log.Warn(warning)
 		}

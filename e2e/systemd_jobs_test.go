@@ -37,18 +37,12 @@ func (s *readmeSite) job(m *machine.Machine, file, words string, pairs ...string
 
 func (s *readmeSite) growAndShrink(hosts []*machine.Machine) {
 	added := []*machine.Machine{s.newHost(), s.newHost()}
+	s.job(hosts[0], "docs/members.md", "## Grow a cluster")
 	for _, m := range added {
-		s.job(m, "docs/members.md", "## Grow a cluster")
+		s.job(m, "docs/members.md", "Then run that line")
 	}
 	s.wantVoters(append(hosts, added...)...)
-	started := show(hosts[0], "InvocationID")
-	s.job(hosts[0], "docs/members.md", "Then give the old hosts")
-	s.sh(hosts[0], "cat "+configFile, "0", "CLUSTER_SIZE=5")
-	s.job(hosts[0], "docs/members.md", "## Shrink a cluster")
-	s.sh(hosts[0], "cat "+configFile, "0", "CLUSTER_SIZE=3")
-	if show(hosts[0], "InvocationID") != started {
-		s.Error("another list has restarted etcd")
-	}
+	s.wantIn(s.job(hosts[0], "docs/members.md", "## Shrink a cluster"), "elastic-etcd leave")
 	s.job(added[0], "docs/members.md", "### Leave for good")
 	added[1].PowerOff()
 	s.job(hosts[0], "docs/members.md", "### Take out a dead member", "10.0.0.3", added[1].Addr)

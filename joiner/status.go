@@ -40,6 +40,8 @@ type Status struct {
 	Auth AuthState
 	// StaleHosts is nil unless few entries of --hosts are members.
 	StaleHosts *StaleHosts
+	// FileSizes has the size in the settings of each member's host, as far as it is known.
+	FileSizes map[ID]int
 	// Restarts says why the etcd of a member waits for a restart. The list is empty if it does not, and
 	// nil if that is unknown. Its text comes from other hosts.
 	Restarts map[ID][]string

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/hostnote"
 	"github.com/sttts/elastic-etcd/internal/order"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -64,4 +65,19 @@ func (h *Host) warnOfSize(o joiner.Observation) {
 			h.lastWarning[joiner.SizeKey] = warning
 		}
 	}
+}
+
+// FileSizes returns the value of joiner.Status.FileSizes. It asks nobody unless the cluster has a size.
+func (h *Host) FileSizes(ctx context.Context, c joiner.Cluster) map[joiner.ID]int {
+	if c.Size == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	notes, _ := hostnote.ReadAll(ctx, h.API.Store(c.ID)) // without them, no host is named
+	sizes := map[joiner.ID]int{}
+	for member, note := range notes {
+		sizes[member] = note.Size
+	}
+	return sizes
 }

@@ -31,6 +31,7 @@ type statusJSONDoc struct {
 	NoProof    string            `json:"no_proof"`
 	Members    []memberJSON      `json:"members"`
 	Defects    []defectJSON      `json:"defects"`
+	Size       *sizeJSON         `json:"size"`
 	StaleHosts *staleHostsJSON   `json:"stale_hosts"`
 	Rotation   *rotationJSON     `json:"rotation"`
 }
@@ -102,7 +103,7 @@ func statusDocument(s joiner.Status) statusJSONDoc {
 		Cluster: c.ID, Quorum: s.Quorum, From: c.From, Leader: format.OrNull(c.Leader), Term: format.OrNull(c.Term),
 		Voters: s.Voters, Healthy: s.Healthy, Tolerance: s.Tolerance, Self: format.OrNull(s.Self), Data: s.Data, CertEnds: format.OrNull(s.CertificateEnds.UTC()),
 		Upgrade: newRolloutJSON(s), Intent: newIntentJSON(c.Intent), Begun: newIntentJSON(c.ActivePendingJoin()), NoIntent: c.NoIntent, NoProof: c.ProgressUnknown,
-		Defects: []defectJSON{}, StaleHosts: newStaleHostsJSON(s),
+		Defects: []defectJSON{}, Size: newSizeJSON(s), StaleHosts: newStaleHostsJSON(s),
 	}
 	if c.Version.Known() {
 		out.Version = format.OrNull(c.Version.String())

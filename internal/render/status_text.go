@@ -30,7 +30,7 @@ func writeStatus(w io.Writer, s joiner.Status, now time.Time, defects []string) 
 	writeMembers(&b, s, now)
 	fmt.Fprintln(&b)
 	warnings := slices.Concat(defects, staleHostsLines(s), restartLines(s))
-	for _, line := range append(warnings, dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), intentLine(s.Cluster), learnerLine(s), spaceLine(s), verdictLine(s)) {
+	for _, line := range append(warnings, sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), intentLine(s.Cluster), learnerLine(s), spaceLine(s), verdictLine(s)) {
 		if line != "" {
 			fmt.Fprintln(&b, format.Printable(line))
 		}

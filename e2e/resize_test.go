@@ -1,0 +1,94 @@
+package e2e
+
+import (
+	"encoding/json"
+	"os"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// TestResize grows a cluster whose hosts all keep the line of three. Then its size is forged, and lives
+// through the beginning of a rotation.
+func TestResize(t *testing.T) {
+	t.Parallel()
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
+		t.Run(version, func(t *testing.T) {
+			s := newSite(t)
+			hosts := s.lab.Hosts(5, version)
+			l := newSameLine(s, hosts[:3])
+			l.boot(founding, "flags", hosts[:3], "--new")
+			l.waitVoters(3)
+			l.says(hosts[1], 0, "maintain")
+
+			l.says(hosts[0], 0, "resize --dry-run 5", "would have the size 5")
+			l.says(hosts[3], 75, "plan", "the limit is 3", "elastic-etcd resize 5")
+			l.says(hosts[0], 0, "resize 4", "has the size 4", "follows it, although its file says 3", "may go by its own file", "use 3 or 5", "--cluster-size 4")
+			l.boot("join-listed", "flags", hosts[3:4])
+			l.waitVoters(4)
+			l.says(hosts[4], 75, "plan --cluster-size=7", "the limit is 4 (set by elastic-etcd resize)")
+			l.says(hosts[0], 0, "status", "the size is 4", `overrides the files of "`+hosts[1].Addr+`" (3)`)
+			l.says(hosts[2], 0, "resize 3", "(before: 4)", "elastic-etcd leave")
+
+			old := l.cas()
+			var status struct{ Cluster joiner.ID }
+			l.must(json.Unmarshal([]byte(l.says(hosts[0], 0, "status -o=json", `"members": 3`)), &status))
+			id := status.Cluster
+			c, err := clientv3.New(clientv3.Config{Endpoints: []string{"https://" + hosts[0].Addr + ":2379"}, TLS: old.ClientTLS(secret.Admin())})
+			l.must(err)
+			defer c.Close()
+			lease, err := c.Grant(t.Context(), 600)
+			l.must(err)
+			_, err = c.Put(t.Context(), order.CurrentKey, string(order.Order{Cluster: id, Title: "restart --all"}.Seal(old.OrderKeys())), clientv3.WithLease(lease.ID))
+			l.must(err)
+			l.says(hosts[0], 75, "resize 5", `"restart --all" runs`)
+			_, err = c.Revoke(t.Context(), lease.ID)
+			l.must(err)
+
+			second := l.lab.Elastic("secret", "new").Stdout
+			l.must(os.WriteFile(l.file, []byte(old[0].Secret().Reveal()+"\n"+second), 0o600))
+			l.says(hosts[0], 0, "status", "the size is 3")
+			l.says(hosts[0], 0, "maintain", "sign the size 3")
+			key, err := c.Get(t.Context(), joiner.SizeKey)
+			l.must(err)
+			if found := order.OpenSize(l.cas()[1:].OrderKeys(), id, key.Kvs[0].Value); found.Size != 3 {
+				t.Fatalf("without the old secret, the size is %+v", found)
+			}
+
+			_, err = c.Put(t.Context(), joiner.SizeKey, string(order.SealSize(nil, id, 9)))
+			l.must(err)
+			l.says(hosts[4], 75, "-o=flags", "does not count", "not signed", "the limit is 3 (--cluster-size)")
+			l.says(hosts[0], 0, "resize --unset -o=json", `"size": null`)
+			l.says(hosts[0], 0, "status -o=json", `"size": null`)
+		})
+	}
+}
+
+// says runs a command, and wants its exit code and these texts in its output or its log.
+func (l *sameLine) says(h *cluster.Host, code int, command string, texts ...string) string {
+	l.Helper()
+	r := l.run(h, strings.Fields(command)...).Wait()
+	if r.Code != code {
+		l.Fatalf("%s: want the exit code %d: %s", command, code, r)
+	}
+	for _, text := range texts {
+		if !strings.Contains(r.Stdout+r.Stderr, text) {
+			l.Fatalf("%s: want %q: %s", command, text, r)
+		}
+	}
+	return r.Stdout
+}
+
+func (l *sameLine) must(err error) {
+	l.Helper()
+	if err != nil {
+		l.Fatal(err)
+	}
+}
