@@ -40,15 +40,15 @@ func TestOperationsUpgrade(t *testing.T) {
 	}
 
 	s.sh(first, "elastic-etcd upgrade --to 3.7 --dry-run", "0", "route: etcd 3.5.16 -> "+release("3.5")+" -> "+release("3.6")+" -> "+release("3.7"), "would save a snapshot")
-	s.sh(first, "elastic-etcd upgrade --to 3.7", "78", third.Name, "not installed: elastic-etcd-etcd-3.6")
+	s.sh(first, "elastic-etcd upgrade --to 3.7", "78", third.Addr, "not installed: elastic-etcd-etcd-3.6")
 	s.addEtcdPackages(third, "3.6")
 	second.Shell("echo ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=true >>/etc/default/etcd")
-	s.sh(first, "elastic-etcd upgrade --to 3.7", "78", second.Name, "/etc/default/etcd: ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK would be ignored by etcd 3.7: upgrade to 3.6 first")
+	s.sh(first, "elastic-etcd upgrade --to 3.7", "78", second.Addr, "/etc/default/etcd: ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK would be ignored by etcd 3.7: upgrade to 3.6 first")
 	wantAll("/usr/bin/etcd")
 
 	// The new etcd fails on one host, before it opens the data.
 	third.Shell("mkdir -p /etc/systemd/system/etcd.service.d; printf '[Service]\nInaccessiblePaths=" + packagesDir + "/3.6\n' >/etc/systemd/system/etcd.service.d/broken.conf")
-	s.sh(first, "elastic-etcd upgrade --to 3.6", "78", third.Name, "saved /var/backups/etcd/", "etcd runs again as it did before")
+	s.sh(first, "elastic-etcd upgrade --to 3.6", "78", third.Addr, "saved /var/backups/etcd/", "etcd runs again as it did before")
 	s.wantEtcdProgram(third, packagesDir+"/3.5/etcd")
 	third.Shell("rm /etc/systemd/system/etcd.service.d/broken.conf")
 	s.sh(second, "elastic-etcd upgrade --to 3.6", "0", "done: etcd "+release("3.6"))
