@@ -9,14 +9,22 @@ import (
 // ReadV2 returns what a data dir has of the API v2. Read tells that only while no etcd runs: it
 // takes the whole WAL.
 func ReadV2(dataDir, walDir string) joiner.V2Data {
-	v, err := readV2(dataDir, walDir)
+	i, err := readLiveLog(dataDir, walDir)
 	if err != nil {
 		return joiner.V2Data{Unread: fmt.Sprintf("read the data dir %q: %v", dataDir, err)}
 	}
-	return v
+	return i.v2()
 }
 
-func readV2(dataDir, walDir string) (none joiner.V2Data, err error) {
+// ReplaysV2Format reports whether a start would replay an entry in the format of the API v2, which each
+// member up to etcd 3.5 writes. It is false if the data dir cannot be read.
+func ReplaysV2Format(dataDir, walDir string) bool {
+	i, err := readLiveLog(dataDir, walDir)
+	return err == nil && i.log.HasV2FormatAfter(i.mark)
+}
+
+// readLiveLog reads the WAL and its snapshot, even while etcd runs.
+func readLiveLog(dataDir, walDir string) (none *inspection, err error) {
 	p, err := openPlace(dataDir, walDir)
 	if err != nil {
 		return none, err
@@ -34,7 +42,7 @@ func readV2(dataDir, walDir string) (none joiner.V2Data, err error) {
 	if err := i.choose(); err != nil {
 		return none, err
 	}
-	return i.v2(), nil
+	return i, nil
 }
 
 // v2 returns what the snapshot that etcd loads has of the API v2, and the WAL after it.

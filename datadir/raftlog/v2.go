@@ -48,7 +48,7 @@ func (v *V2) read(d *json.Decoder, name string) error {
 	return skip(d)
 }
 
-// v2Request is an entry of a client of the API v2.
+// v2Request is an entry in the format of the API v2.
 type v2Request struct {
 	index        uint64
 	method, path string
@@ -59,7 +59,6 @@ type v2Request struct {
 var v2Methods = []string{"PUT", "POST", "DELETE", "QGET", "SYNC"}
 
 // parseV2Request parses an etcdserverpb.Request, alone or in field 2 of an InternalRaftRequest.
-// It leaves out what the members write below /0: etcd 3.6 takes that.
 func parseV2Request(e entry) (r v2Request, is bool) {
 	if e.kind != entryNormal {
 		return r, false
@@ -73,7 +72,15 @@ func parseV2Request(e entry) (r v2Request, is bool) {
 	}
 	path := sub(request, 3)
 	r = v2Request{e.index, string(sub(request, 2)), string(path[:min(len(path), maxPathSeen)])}
-	return r, slices.Contains(v2Methods, r.method) && !(r.method == "PUT" && strings.HasPrefix(r.path, "/0/"))
+	return r, slices.Contains(v2Methods, r.method)
+}
+
+// byMember reports whether a member has written the request, not a client. etcd 3.6 takes those.
+func (r v2Request) byMember() bool { return r.method == "PUT" && strings.HasPrefix(r.path, "/0/") }
+
+// HasV2FormatAfter reports whether any request of the API v2 follows a snapshot, even one of a member.
+func (l *Log) HasV2FormatAfter(m Mark) bool {
+	return len(l.v2) > 0 && l.v2[len(l.v2)-1].index > m.Index
 }
 
 // maxV2Requests bounds the requests that are remembered.
@@ -122,7 +129,7 @@ func (r v2Request) top() string {
 func (l *Log) V2After(m Mark, saved V2) (now V2, requests bool) {
 	now = V2{slices.Clone(saved.Keys), saved.Auth}
 	for _, r := range l.v2 {
-		if r.index <= m.Index {
+		if r.index <= m.Index || r.byMember() {
 			continue
 		}
 		requests = true

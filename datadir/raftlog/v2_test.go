@@ -48,6 +48,9 @@ func TestV2After(t *testing.T) {
 		if got := fmt.Sprint(l.V2After(Mark{Index: 1}, V2{Keys: []string{"/old"}})); got != want || len(l.v2) > maxV2Requests {
 			t.Errorf("%.60s: %s, want %s", requests, got, want)
 		}
+		if got := l.HasV2FormatAfter(Mark{Index: 1}); got != strings.Contains(requests, ",") {
+			t.Errorf("%.60s: a request follows the snapshot: %t", requests, got)
+		}
 	}
 }
 

@@ -157,6 +157,9 @@ func (m Member) step(ctx context.Context, f Facts, r Route, yes bool) error {
 		f.Observation = o
 		return f.MayGo(to)
 	})
+	if err == nil {
+		err = m.forceRaftSnapshot(ctx, to.Version)
+	}
 	if err != nil {
 		return err
 	}
@@ -225,7 +228,7 @@ func (m Member) await(ctx context.Context, rule func(joiner.Observation) error) 
 		if err == nil || exit.Code(err) != joiner.ExitNotNow || m.DryRun || time.Now().After(end) {
 			return err
 		}
-		if why, _, _ := strings.Cut(err.Error(), "\n"); why != logged {
+		if why, _, _ := strings.Cut(err.Error(), ";"); why != logged { // the rest may count down
 			m.Host.Reporter.Log.Info("waiting: " + why)
 			logged = why
 		}

@@ -3,11 +3,16 @@ package upgrade
 import (
 	"context"
 	"errors"
+	"math"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/etcdpkg"
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/order"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -40,6 +45,24 @@ func TestCourse(t *testing.T) {
 		if want := all[:min(fails+1, len(all))]; !slices.Equal(done, want) || (err == nil) != (fails == len(all)) {
 			t.Errorf("got %q, %v; want %q", done, err, want)
 		}
+	}
+}
+
+// TestFillLog: it writes only until the snapshot is made, outlasts a failure, and gives up in the end.
+func TestFillLog(t *testing.T) {
+	for count, want := range map[int64]int{0: 0, 3000: 0, math.MaxInt64: 75} {
+		synctest.Test(t, func(t *testing.T) {
+			var entries atomic.Int64
+			err := fillLog(t.Context(), time.Minute, func() bool { return entries.Load() < count }, func(context.Context) error {
+				if n := entries.Add(1); n == 5 || n > 10000 {
+					return errors.New("no leader")
+				}
+				return nil
+			})
+			if n := entries.Load(); exit.Code(err) != want || (err == nil && (n < count || n > 2*count)) {
+				t.Errorf("a snapshot after %d entries: wrote %d, %v", count, n, err)
+			}
+		})
 	}
 }
 
