@@ -117,7 +117,7 @@ func (c *carrying) look(ctx context.Context) order.Seen {
 	if err == nil && seen.Status.Quorum && seen.Status.Cluster.ID == c.head.Cluster {
 		c.status, c.reports = seen.Status, seen.Reports
 	} else {
-		seen.Status, c.reports = joiner.Status{}, nil
+		seen.Status, seen.Own, c.reports = joiner.Status{}, c.disk.Read(), nil
 	}
 	seen.Passed, c.looked = time.Since(c.looked), time.Now()
 	return seen

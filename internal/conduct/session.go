@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/hostnote"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/logging"
 	"github.com/sttts/elastic-etcd/internal/order"
 	"github.com/sttts/elastic-etcd/internal/patroni"
@@ -56,6 +57,7 @@ type cluster struct {
 	status  joiner.Status // the last one with a quorum
 	observe func(context.Context) (joiner.Status, error)
 	keys    func() Keys
+	disk    hoststate.LastOrder // this host's record
 	store   etcdapi.Store
 	log     logrus.FieldLogger
 	timeout time.Duration
@@ -66,8 +68,8 @@ type cluster struct {
 // Begin starts a session on the host of a member. Unless it fails, the caller must call End.
 func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 	p := h.Settings.Policy
-	if h.Settings.CAs == nil {
-		return nil, exit.Refused(fmt.Errorf("%s needs a cluster with a secret, which signs its orders; what to do: run elastic-etcd restart on each host, which is safe on all at once", o.Title))
+	if h.Settings.Certs == nil {
+		return nil, exit.Refused(fmt.Errorf("%s needs a member of a cluster with a secret, which signs its orders; what to do: run elastic-etcd restart on each host, which is safe on all at once", o.Title))
 	}
 	status, seen, err := host.AwaitStatus(ctx, p, h.Observe)
 	if err != nil {
@@ -80,6 +82,7 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 		status: status, store: h.API.Store(status.Cluster.ID), log: h.Reporter.Log, timeout: h.Settings.Timeout,
 		keys:         func() Keys { return KeysOf(h.Settings) },
 		checkPatroni: h.CheckPatroni,
+		disk:         hoststate.LastOrderIn(string(h.Settings.Certs.Dir)),
 		observe: func(ctx context.Context) (joiner.Status, error) {
 			seen, err := h.Observe(ctx)
 			status, _ := joiner.StatusOf(p, seen)

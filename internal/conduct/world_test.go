@@ -205,7 +205,7 @@ func (h *fakeHost) command(ctx context.Context, o Options, t order.Task) (Result
 
 func (h *fakeHost) begin(ctx context.Context, o Options) (*Session, error) {
 	o.Title, o.IgnorePatroni = "restart --all", true
-	return begin(ctx, o, cluster{status: h.status(), store: fakeStore{h}, log: quiet(), timeout: 5 * time.Minute, keys: h.bothKeys,
+	return begin(ctx, o, cluster{status: h.status(), store: fakeStore{h}, log: quiet(), timeout: 5 * time.Minute, keys: h.bothKeys, disk: h.disk,
 		observe: func(context.Context) (joiner.Status, error) { return h.status(), nil }})
 }
 

@@ -43,12 +43,18 @@ type Seen struct {
 	// after the last change of the reports.
 	Status  joiner.Status
 	Reports map[joiner.ID]Report // from OpenReports
+	// Own is the record of the command's own host. Without a quorum, it stands in for that host's report.
+	Own Record
 }
 
 // Note returns the command after a look at the cluster.
 func (c Command) Note(s Seen) Command {
 	if !s.Status.Quorum || s.Status.Cluster.ID != c.Order.Cluster {
 		c.blind += s.Passed
+		if own, listed := c.members[c.status.Self]; listed && s.Own.Serial == c.Order.Serial && s.Own.State == Failed {
+			own.report, c.members = Host{Member: own.ID, Record: s.Own}.Recall(), c.cloneMembers()
+			c.members[own.ID] = own
+		}
 		return c
 	}
 	if c.blind > 0 {
@@ -118,11 +124,11 @@ func refused(text, hint string) *Stop { return &Stop{joiner.ExitNeedsHuman, text
 // Next decides. It gives a turn only while every member is healthy, every host has agreed, and no
 // other turn is open.
 func (c Command) Next() Step {
-	if c.blind > 0 || !c.status.Quorum {
-		return c.withoutQuorum()
-	}
 	if failed := c.inState(Failed); len(failed) > 0 {
 		return Step{Stop: refused(c.each(failed, func(t tracked) string { return "has failed: " + t.report.Why }), "mend that host and start its etcd, "+again)}
+	}
+	if c.blind > 0 || !c.status.Quorum {
+		return c.withoutQuorum()
 	}
 	if m, open := c.UnderWay(); open {
 		return c.duringTurn(c.members[m.ID])
@@ -146,8 +152,11 @@ func (c Command) Next() Step {
 func (c Command) patience() time.Duration { return min(ReportTime, c.Timeout) }
 
 func (c Command) withoutQuorum() Step {
-	if c.blind <= c.Timeout {
+	if c.blind <= downTime {
 		return Step{}
+	}
+	if c.blind <= c.Timeout {
+		return Step{Waits: "a quorum"}
 	}
 	text := fmt.Sprintf("cluster %s has had no quorum for %s", c.Order.Cluster, c.Timeout)
 	if m, open := c.UnderWay(); open {
