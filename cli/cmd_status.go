@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/conduct"
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/help"
@@ -116,7 +117,9 @@ func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat,
 			h.WarnOfOpenPorts(ctx, o)
 			s.Restarts = restart.Waiting(ctx, h, s, cmd.ownRestart)
 		}
-		if err := cmd.print(s, cmd.withSecrets(show, cmd.secrets(ctx, h.Settings, s))); err != nil {
+		secrets := cmd.secrets(ctx, h.Settings, s)
+		secrets.Order = conduct.UnderWay(ctx, h, s)
+		if err := cmd.print(s, cmd.withSecrets(show, secrets)); err != nil {
 			return exit.Unexpected(err)
 		}
 	}

@@ -43,6 +43,6 @@ func (cmd *statusCmd) withSecrets(show statusFormat, secrets render.Secrets) sta
 		return secrets.StatusJSON
 	}
 	return func(w io.Writer, s joiner.Status, now time.Time) error {
-		return errors.Join(show(w, s, now), secrets.WriteText(w))
+		return errors.Join(show(w, s, now), render.OrderText(w, secrets.Order, s), secrets.WriteText(w))
 	}
 }

@@ -210,7 +210,7 @@ func TestPowerCutDuringTheTurn(t *testing.T) {
 func TestLongTurn(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		b := w.host("b")
-		w.change(func() { b.slow = 25 * time.Minute }) // the other runs of maintain end meanwhile, and new ones begin
+		w.change(func() { b.slow = 2 * order.ReportTime })
 		w.restartAll("a", 0)
 		w.wantStopped("bca")
 	})

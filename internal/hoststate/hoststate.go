@@ -9,6 +9,7 @@
 //	history/defrag-consent   RecordConsentRequest
 //	tls/                     CertsDir: package hostcerts writes the certificates and BeforeFile there
 //	tls/auth-due             AuthDue
+//	tls/order/               LastOrder
 //
 // Flags can move the history and the certificates elsewhere, so most functions take their directory.
 package hoststate

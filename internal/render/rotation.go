@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/order"
 	"github.com/sttts/elastic-etcd/internal/rotation"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -19,6 +20,7 @@ type Secrets struct {
 	Members  rotation.Members
 	Progress *rotation.Progress // nil if there is nothing to do
 	Advice   rotation.Advice
+	Order    *order.Progress // which only a secret can verify; nil if there is none
 }
 
 // WriteText prints how far a rotation or a move is, and the next step. Otherwise it prints nothing.
@@ -84,6 +86,7 @@ type memberSecretsJSON struct {
 // StatusJSON is the function StatusJSON with the keys about secrets filled in.
 func (s Secrets) StatusJSON(w io.Writer, status joiner.Status, _ time.Time) error {
 	doc := statusDocument(status)
+	doc.Order = newOrderJSON(s.Order, status)
 	for i := range doc.Members {
 		if at := slices.IndexFunc(s.Members, func(m rotation.Member) bool { return m.ID == doc.Members[i].ID && m.Answers }); at >= 0 {
 			m := s.Members[at]

@@ -34,6 +34,7 @@ type statusJSONDoc struct {
 	Size       *sizeJSON         `json:"size"`
 	StaleHosts *staleHostsJSON   `json:"stale_hosts"`
 	Rotation   *rotationJSON     `json:"rotation"`
+	Order      *orderJSON        `json:"order"`
 }
 
 // rolloutJSON is an upgrade or a downgrade that is not complete.
