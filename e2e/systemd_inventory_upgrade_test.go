@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/need"
 )
 
-func init() { siteMinors = "3.5 3.6 3.7" }
+func init() { siteMinors = "3.6 3.7" }
 
 // withVersion returns the arguments of a play that takes a version of etcd from the site.
 func withVersion(version string, more ...string) []string {
@@ -38,6 +38,7 @@ func TestInventoryUpgrades(t *testing.T) {
 	inv := inventory{f, f.static(3)}
 	for _, m := range inv.hosts {
 		m.Copy(old, "/usr/bin/etcd")
+		f.addEtcdPackages(m, "3.5") // as an unpacked release
 		f.reachesSite(m)
 		m.Boot()
 	}
@@ -53,7 +54,7 @@ func TestInventoryUpgrades(t *testing.T) {
 	for _, m := range inv.hosts {
 		f.wantEtcdProgram(m, packagesDir+"/3.7/etcd")
 		f.wantKey(m)
-		f.typed(m, "apt-mark showhold", "0", "elastic-etcd-etcd-3.5\nelastic-etcd-etcd-3.6\nelastic-etcd-etcd-3.7\n")
+		f.typed(m, "apt-mark showhold", "0", "elastic-etcd-etcd-3.6\nelastic-etcd-etcd-3.7\n")
 	}
 	f.sh(first, "elastic-etcd snapshot check $(ls -tr /var/backups/etcd/*.db | head -n 1)", "0", "3.5")
 	inv.wantUnchanged(withVersion("3.7")...)
@@ -68,6 +69,9 @@ func TestInventoryOnRHEL(t *testing.T) {
 	f := newFleet(t, "/")
 	f.openSite()
 	m := f.Machine()
+	m.Copy(f.elastic, "/usr/bin/elastic-etcd")
+	m.Link("/usr/bin/elastic-etcd", "/etc/systemd/system-generators/elastic-etcd-generator")
+	hasMaintain(m)
 	f.reachesSite(m)
 	m.Write("/etc/os-release", "NAME=\"Red Hat Enterprise Linux\"\nID=rhel\nVERSION_ID=9.4\n", 0o644)
 	m.Write("/etc/redhat-release", "Red Hat Enterprise Linux release 9.4 (Plow)\n", 0o644)
@@ -76,7 +80,7 @@ func TestInventoryOnRHEL(t *testing.T) {
 	m.Boot()
 	inv := inventory{f, []*machine.Machine{m}}
 	dir, _ := f.withSecret()
-	always := []string{secretIn(dir), "-e", `{"elastic_etcd_packages": ["elastic-etcd", "etcd"], "elastic_etcd_restart_if": [0, 3]}`}
+	always := []string{secretIn(dir), "-e", `{"elastic_etcd_packages": ["etcd"], "elastic_etcd_restart_if": [0, 3]}`}
 
 	t.Log(inv.play(true, withVersion("3.6", always...)...))
 	f.wantEtcdProgram(m, packagesDir+"/3.6/etcd")

@@ -1,4 +1,5 @@
 ---
+# The first host of each minor version saves a snapshot.
 # 75 means "not yet": the cluster takes some seconds to agree on the version of the step before.
 - name: Upgrade to etcd {{ item[0] ~ ' on ' ~ item[1] }}
   ansible.builtin.command: >-

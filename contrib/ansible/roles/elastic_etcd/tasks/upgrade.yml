@@ -34,11 +34,6 @@
               take each step together. Run the play for all of them, without --limit and serial.
           when: elastic_etcd_wanted | int - elastic_etcd_oldest | int > 1 and elastic_etcd_listed | length > ansible_play_batch | length
 
-        - name: Save a snapshot # noqa run-once[task]
-          ansible.builtin.command: elastic-etcd snapshot save --unit={{ elastic_etcd_unit | quote }}
-          changed_when: true
-          run_once: true
-
         # A task for each host, because with throttle the others would go on after a failure.
         - name: Upgrade one host after the other
           ansible.builtin.include_tasks: step.yml
