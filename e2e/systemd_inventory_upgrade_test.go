@@ -93,7 +93,7 @@ func TestInventoryOnRHEL(t *testing.T) {
 	t.Log(inv.play(true, withVersion(release, always...)...))
 	f.wantEtcdProgram(m, packagesDir+"/3.7/etcd")
 	f.sh(m, "ls /var/backups/etcd/*.db && cat /etc/dnf/dnf.conf", "0", "\nexcludepkgs=kernel* elastic-etcd-etcd-3.6 elastic-etcd-etcd-3.7\n")
-	f.sh(m, "dnf -y --releasever=9 reinstall elastic-etcd-etcd-3.7", "1", "exclude")
+	f.sh(m, "dnf -y --releasever=9 reinstall elastic-etcd-etcd-3.7", "1", "No match for argument")
 	inv.wantUnchanged(withVersion(release, always...)...)
 	f.wantIn(inv.play(false, withVersion("3.6", always...)...), "does not downgrade")
 
