@@ -22,6 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/render"
 	"github.com/sttts/elastic-etcd/internal/setup"
 	"github.com/sttts/elastic-etcd/internal/tokens"
+	"github.com/sttts/elastic-etcd/internal/upgrade"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -61,7 +62,7 @@ func TestJSONEverywhere(t *testing.T) {
 // TestJSONKeys: docs/json.md has every key of the objects that it describes.
 func TestJSONKeys(t *testing.T) {
 	page := jsonPage(t)
-	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, render.Resize{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, hostconf.ReportJSON{}, hostconf.FindingJSON{}, adopt.Report{}, setup.Report{}, setup.Change{}, maintain.Report{}, maintain.Action{}, endpoints.List{}, access.IssuedJSON{}, access.Client{}, access.Right{}, access.Listing{}, access.Removal{}} {
+	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, upgrade.Result{}, render.Resize{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, hostconf.ReportJSON{}, hostconf.FindingJSON{}, adopt.Report{}, setup.Report{}, setup.Change{}, maintain.Report{}, maintain.Action{}, endpoints.List{}, access.IssuedJSON{}, access.Client{}, access.Right{}, access.Listing{}, access.Removal{}} {
 		of := reflect.TypeOf(v)
 		for i := range of.NumField() {
 			field := of.Field(i)

@@ -9,6 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/etcdpkg"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -252,6 +253,8 @@ func describeDefects(s joiner.Status) (lines []string) {
 	if len(s.Exposures()) == 0 {
 		return []string{"no member is known to have a defect that a patch release of its etcd fixes"}
 	}
+	minor := joiner.Version{Major: 3, Minor: max(s.Cluster.Version.Minor, etcdpkg.Oldest.Minor)}
+	lines = []string{fmt.Sprintf("to be rid of these defects, install the package %s on all hosts, and run: elastic-etcd upgrade --to=%s", etcdpkg.PackageName(minor), minor)}
 	for _, e := range s.Exposures() {
 		lines = append(lines, defectLine(e), "  what to do: "+e.Defect.Workaround)
 	}
