@@ -31,15 +31,17 @@ func BenchmarkRolling(b *testing.B) {
 			total.tool = append(total.tool, timed(func() { hosts[0].Run("elastic-etcd", "restart", "--all") }))
 		}))
 		pauses.bare = append(pauses.bare, longestWithoutWrite(b, clients, func() {
+			asLong := time.After(total.tool[len(total.tool)-1]) // the longest of all pauses grows with the time
 			for _, m := range hosts {
 				m.Run("systemctl", "restart", "etcd")
 				waitTolerant(m)
 			}
+			<-asLong
 		}))
 		total.bare = append(total.bare, promised)
 	}
 	total.report(b, "`restart --all` of three", "one period of the timer and 10 s a member")
-	pauses.report(b, "no write is acknowledged during `restart --all`", "`systemctl restart` on one host after the other")
+	pauses.report(b, "no write is acknowledged during `restart --all`", "`systemctl restart` on one host after the other, watched for as long")
 }
 
 // bootThree sets three hosts up with a secret, and waits until each timer has run once.
