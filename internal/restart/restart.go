@@ -105,12 +105,17 @@ func (r *run) run(ctx context.Context) error {
 	}
 	// An etcd that is still stopping needs its hold, and its start releases that.
 	if r.held && (err == nil || !stopped || errors.Is(err, errFailed)) {
-		joiner.EndHold(ctx, r.h.Settings.Policy, r.h.Last, r.h)
+		r.endHold(ctx)
 	}
 	if err == nil {
 		RefreshNote(ctx, r.h, r.t)
 	}
 	return err
+}
+
+func (r *run) endHold(ctx context.Context) {
+	joiner.EndHold(ctx, r.h.Settings.Policy, r.h.Last, r.h)
+	r.held = false
 }
 
 // isDue reads the unit anew, and finds the changes.

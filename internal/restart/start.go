@@ -21,6 +21,8 @@ import (
 
 const (
 	poll = 100 * time.Millisecond
+	// etcdStart is the time for etcd itself. The decision before it may use all of --timeout.
+	etcdStart = time.Minute
 	// heartbeat is how often a wait is logged.
 	heartbeat = 10 * time.Second
 )
@@ -76,7 +78,7 @@ func (r *run) restart(ctx context.Context) error {
 // has answered this host before must do so again, because an idle log shows no difference.
 func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answered bool) error {
 	unit := format.ShellWord(r.t.Name)
-	limited, cancel := context.WithTimeout(ctx, r.h.Settings.Timeout)
+	limited, cancel := context.WithTimeout(ctx, r.h.Settings.Timeout+etcdStart)
 	defer cancel()
 	why, logged := "systemd has not started it yet", began
 	for limited.Err() == nil {
@@ -96,6 +98,10 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 			}
 		case now.Sub == "condition" && now.Status != "":
 			why = now.Status
+			// A start at other peer URLs takes the hold of its old etcd for that of another host.
+			if r.held && s.invocation != "" && strings.Contains(why, "("+string(joiner.JoinInFlight)+")") {
+				r.endHold(ctx)
+			}
 		case now.Sub == "start":
 			why = "etcd runs, and is not ready: it may be waiting for a quorum"
 		}
