@@ -87,7 +87,10 @@ func checkStart(ctx context.Context, s settings.Settings, t *target.Target) erro
 // faultsOf returns the settings and files on which etcd would end, or for which no member would trust it.
 func faultsOf(ctx context.Context, next *host.Host, unit generator.Execution) (faults []string) {
 	s := next.Settings
-	release, err := next.Etcd.Release(ctx)           // without it, only the rules of all versions apply
+	release, err := next.Etcd.Release(ctx) // without it, only the rules of all versions apply
+	if lack := next.Etcd.Lack(release.Version); lack != nil {
+		return []string{lack.Text + ": " + lack.Hint}
+	}
 	ownFiles := unit.OwnRoot || len(unit.Before) > 0 // the unit may bring its program
 	if program := next.Etcd.Binary; errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(program) && !ownFiles {
 		faults = append(faults, "there is no program "+program)

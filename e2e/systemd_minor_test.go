@@ -1,0 +1,89 @@
+package e2e
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/machine"
+)
+
+const etcdRecord = "/var/lib/elastic-etcd/etcd.service.etcd"
+
+func etcdOfPackage(minor string) string { return packagesDir + "/" + minor + "/etcd" }
+
+// withMinors boots a machine with the packages of some minors, and with the secret of its site.
+func (f *fleet) withMinors(secret string, minors ...string) *machine.Machine {
+	f.Helper()
+	m := f.withPackage()
+	f.addEtcdPackages(m, minors...)
+	m.Shell("umask 077; echo " + secret + " >/root/etcd.secret")
+	return m
+}
+
+// waitForMinor waits until the etcd of a machine serves, which must be that of a package.
+func (f *fleet) waitForMinor(m *machine.Machine, minor string) {
+	f.Helper()
+	waitActive(m)
+	f.wantEtcdProgram(m, etcdOfPackage(minor))
+}
+
+// TestSystemdChosenMinor founds a cluster with a minor that is not the newest. A host with Debian's older
+// etcd joins it, and keeps that minor whatever happens to its packages.
+func TestSystemdChosenMinor(t *testing.T) {
+	f := newDebianSite(t)
+	secret := newSecretText(f)
+	founder, debian := f.withMinors(secret, "3.6", "3.7"), f.withMinors(secret, "3.7")
+	setup := "elastic-etcd setup --secret-file etcd.secret --dead-after 1s --cluster-size 2 --hosts " + founder.Addr
+	const admin = `eval "$(elastic-etcd client env)"; `
+
+	f.sh(founder, setup+" --new --etcd-version 3.6", "0", "etcd serves")
+	f.wantEtcdProgram(founder, etcdOfPackage("3.6"))
+
+	debian.Shell(installEtcd)
+	f.sh(debian, setup+" --no-block", "0")
+	f.says(debian, "install the package elastic-etcd-etcd-3.6")
+	f.sh(founder, admin+"etcdctl member list | wc -l | grep -x 1", "0")
+	f.addEtcdPackages(debian, "3.6")
+	f.waitForMinor(debian, "3.6")
+	(&readmeSite{fleet: f}).wantVoters(founder, debian)
+
+	// An upgrade of Debian's package restarts etcd.
+	debian.Shell(installEtcd)
+	f.waitForMinor(debian, "3.6")
+	f.sh(debian, "elastic-etcd plan", "0", "etcd 3.6")
+
+	debian.Shell("mv " + packagesDir + "/3.6 /root")
+	f.sh(debian, "elastic-etcd restart --yes", "78", "elastic-etcd-etcd-3.6")
+	debian.Reboot()
+	f.says(debian, "this host last ran etcd 3.6")
+	f.sh(debian, "elastic-etcd check-config", "78", "install the package elastic-etcd-etcd-3.6")
+	debian.Shell("mv /root/3.6 " + packagesDir)
+	f.waitForMinor(debian, "3.6")
+
+	// The power fails once an upgrade is recorded, and the new etcd ends before it opens the data.
+	const begun = `echo '{"in_use":true,"minor":{"major":3,"minor":6},"upgrade":{"to":{"major":3,"minor":7}}}' >` + etcdRecord
+	debian.Shell(begun + "; echo DAEMON_ARGS=--experimental-initial-corrupt-check >>/etc/default/etcd")
+	debian.Reboot()
+	f.waitForMinor(debian, "3.6")
+	f.sh(debian, "journalctl -b -u etcd | grep 'flag provided but not defined' && ! grep upgrade "+etcdRecord, "0")
+
+	// The snapshot is restored by the etcdutl of a package, for the minor that wrote it.
+	f.sh(founder, admin+"etcdctl put city Heidelberg && elastic-etcd snapshot save", "0")
+	debian.PowerOff()
+	f.sh(founder, "systemctl stop etcd && sed -i 's/\"minor\":6/\"minor\":7/' "+etcdRecord+" && elastic-etcd restore --yes /var/backups/etcd", "0")
+	f.sh(founder, "cat "+etcdRecord+" && systemctl start etcd", "0", `"minor":{"major":3,"minor":6}`)
+	f.waitForMinor(founder, "3.6")
+	founder.Shell("mv /usr/bin/etcdctl " + packagesDir + "/3.7")
+	f.sh(founder, admin+"etcdctl get city", "0", "Heidelberg")
+}
+
+// newSecretText returns a new secret.
+func newSecretText(f *fleet) string {
+	f.Helper()
+	out, err := exec.Command(f.elastic, "secret", "new").Output()
+	if err != nil {
+		f.Fatal(err)
+	}
+	return strings.TrimSpace(string(out))
+}

@@ -1,0 +1,78 @@
+//go:build tour
+
+package e2e
+
+import (
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/machine"
+)
+
+// TestOperationsFounderMinors founds a cluster of hosts whose newest packages are two minors apart.
+func TestOperationsFounderMinors(t *testing.T) {
+	found := func(f *fleet) (hosts []*machine.Machine, setup string) {
+		secret := newSecretText(f)
+		hosts = []*machine.Machine{f.withMinors(secret, "3.5"), f.withMinors(secret, "3.5", "3.7"), f.withMinors(secret, "3.6", "3.7")}
+		return hosts, "elastic-etcd setup --secret-file etcd.secret --new --no-block --dead-after 1s --hosts " + hosts[0].Addr + "," + hosts[1].Addr + "," + hosts[2].Addr
+	}
+	t.Run("one after the other", func(t *testing.T) {
+		f := newDebianSite(t)
+		hosts, setup := found(f)
+		f.sh(hosts[0], setup, "0")
+		f.says(hosts[0], "is starting a new election")
+		f.sh(hosts[1], setup, "0")
+		f.waitForMinor(hosts[1], "3.5")
+		f.sh(hosts[2], setup, "0")
+		f.waitForMinor(hosts[2], "3.6")
+		(&readmeSite{fleet: f}).wantVoters(hosts...)
+	})
+	t.Run("without seeing each other", func(t *testing.T) {
+		f := newDebianSite(t)
+		hosts, setup := found(f)
+		for _, m := range hosts {
+			f.sh(m, setup, "0")
+			f.says(m, "is starting a new election")
+			m.Shell("systemctl stop etcd")
+		}
+		for _, m := range hosts {
+			m.Shell("systemctl start --no-block etcd")
+		}
+		for i, minor := range []string{"3.5", "3.5", "3.6"} {
+			hosts[i].WaitFor("etcd "+minor, "etcd.service", func() error {
+				_, err := hosts[i].Try("sh", "-c", "systemctl is-active etcd && readlink /proc/$(systemctl show -P MainPID etcd)/exe | grep -F /"+minor+"/")
+				return err
+			})
+		}
+		(&readmeSite{fleet: f}).wantVoters(hosts...)
+	})
+}
+
+// TestOperationsMinorOfOtherUnits upgrades and downgrades the etcd of Fedora's unit, with a configuration file.
+func TestOperationsMinorOfOtherUnits(t *testing.T) {
+	f := newDebianSite(t)
+	m := f.withMinors(newSecretText(f), "3.5", "3.6")
+	m.Shell("systemctl mask etcd.service; " + installEtcd)
+	put(m, "/etc/etcd.yml", "data-dir: /var/lib/etcd/default\n")
+	put(m, "/etc/systemd/system/etcd.service.d/override.conf", "[Service]\nExecStart=\nExecStart=/bin/bash -c \"GOMAXPROCS=$(nproc) /usr/bin/etcd --config-file /etc/etcd.yml\"\n")
+	f.sh(m, "elastic-etcd setup --secret-file etcd.secret --new --auth=no --dead-after 1s --hosts "+m.Addr, "0", "etcd serves")
+	f.wantEtcdProgram(m, "/usr/bin/etcd")
+
+	f.sh(m, "elastic-etcd upgrade --this-host --to 3.6 --yes", "0")
+	m.Reboot()
+	f.waitForMinor(m, "3.6")
+
+	waitUntil := func(what, line string) {
+		m.WaitFor(what, "etcd.service", func() error {
+			_, err := m.Try("bash", "-c", line)
+			return err
+		})
+	}
+	waitUntil("the downgrade to be enabled", `eval "$(elastic-etcd client env)"; curl -fsS --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY `+
+		`$ETCDCTL_ENDPOINTS/v3/maintenance/downgrade -d '{"action":"ENABLE","version":"3.5.0"}'`)
+	waitUntil("the downgrade to be prepared", "elastic-etcd upgrade-check --to=3.5.35")
+	m.Shell("systemctl restart etcd")
+	f.waitForMinor(m, "3.5")
+
+	m.Shell("cp " + etcdOfPackage("3.5") + " /opt/etcd; echo ELASTIC_ETCD_ETCD_BINARY=/opt/etcd >>" + configFile + "; systemctl restart etcd")
+	f.wantEtcdProgram(m, "/opt/etcd")
+}
