@@ -57,6 +57,8 @@ func TestOperationsMinorOfOtherUnits(t *testing.T) {
 	f.sh(m, "elastic-etcd setup --secret-file etcd.secret --new --auth=no --dead-after 1s --hosts "+m.Addr, "0", "etcd serves")
 	f.wantEtcdProgram(m, "/usr/bin/etcd")
 
+	f.sh(m, "elastic-etcd upgrade --this-host --to 3.5 --yes", "0")
+	f.waitForMinor(m, "3.5")
 	f.sh(m, "elastic-etcd upgrade --this-host --to 3.6 --yes", "0")
 	m.Reboot()
 	f.waitForMinor(m, "3.6")

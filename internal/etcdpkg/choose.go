@@ -47,7 +47,7 @@ func Choose(f Facts) (Package, error) {
 		return Package{Etcd: f.Binary}, nil
 	case upgrades:
 		return f.need(upgrade, "an upgrade has begun to move this host to etcd "+upgrade.String())
-	case !f.Record.InUse && !f.ownTooOld():
+	case !f.Record.InUse && f.ownFits():
 		return Package{}, nil
 	case f.Restore.Known():
 		return f.need(f.forData(f.Restore), "the snapshot is of etcd "+f.Restore.String())
@@ -71,16 +71,19 @@ func (f Facts) upgrade() (to joiner.Version, takes bool) {
 	return u.To, !failed || !mayGoBack
 }
 
-// ownTooOld reports whether the unit's own program is older than what it would have to run.
-func (f Facts) ownTooOld() bool {
-	if !f.Own.Known() {
-		return false
+// ownFits reports whether the unit keeps its own program. It does unless that is too old, or setup has
+// named another minor for a new cluster.
+func (f Facts) ownFits() bool {
+	switch {
+	case !f.Own.Known():
+		return true
+	case f.Restore.Known():
+		return !older(f.Own, f.Restore)
+	case f.HasData || f.Cluster.Known():
+		return !older(f.Own, f.Data) && !older(f.Own, f.Cluster)
 	}
-	if f.Restore.Known() {
-		return older(f.Own, f.Restore)
-	}
-	tooFarBehind := !f.HasData && slices.ContainsFunc(f.Servers, func(v joiner.Version) bool { return older(next(f.Own), v) })
-	return older(f.Own, f.Data) || older(f.Own, f.Cluster) || tooFarBehind
+	tooFarBehind := slices.ContainsFunc(f.Servers, func(v joiner.Version) bool { return older(next(f.Own), v) })
+	return !tooFarBehind && cmp.Or(f.Record.Founds, f.Own) == f.Own
 }
 
 // toResume returns the etcd of a host with data. That is the one of its last start, unless the data

@@ -64,6 +64,7 @@ func TestChoose(t *testing.T) {
 		"joiner of 3.4":             {Facts{Record: used, Versions: seen{Cluster: v(4)}, Installed: all}, "lacks 3.4"},
 
 		"own etcd founds":             {Facts{Own: v(4), Installed: all}, "own"},
+		"own etcd, another is named":  {Facts{Record: Record{Founds: v(6)}, Own: v(5), Installed: all}, "3.6"},
 		"own etcd fits":               {Facts{Own: v(5), Versions: seen{Cluster: v(5)}, Installed: all}, "own"},
 		"own etcd resumes":            {Facts{Own: v(5), Versions: member(5, 5), Installed: all}, "own"},
 		"own etcd is unknown":         {Facts{Versions: seen{Cluster: v(7)}, Installed: all}, "own"},

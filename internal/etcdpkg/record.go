@@ -18,7 +18,7 @@ import (
 // Record is the stored format of what a host remembers of its etcd. Without the file, the unit runs
 // its own program, whatever is installed.
 type Record struct {
-	// InUse says that the unit runs the packages. Otherwise it runs its own program, unless that is too old.
+	// InUse says that the unit runs the packages. Otherwise it runs its own program, unless that does not fit.
 	InUse bool `json:"in_use"`
 	// Minor is that of the last start. During an upgrade it is the old one.
 	Minor   joiner.Version `json:"minor,omitzero"`
@@ -72,9 +72,11 @@ func (h Host) Use(founds joiner.Version) error {
 	return h.write(r)
 }
 
-// Allow lets a unit take the packages if its own program is too old for its cluster or its data.
-func (h Host) Allow() error {
+// Allow lets a unit take the packages if its own program is too old for its cluster or its data, or
+// if it founds a cluster and has another minor than founds.
+func (h Host) Allow(founds joiner.Version) error {
 	r, _ := h.Read()
+	r.Founds = founds
 	return h.write(r)
 }
 

@@ -41,7 +41,7 @@ func TestStoredRecordOpens(t *testing.T) {
 
 func TestDamagedRecordLeavesTheChoiceToTheData(t *testing.T) {
 	h := Of(t.TempDir(), "etcd.service")
-	must(t, h.Allow())
+	must(t, h.Allow(v(5)))
 	must(t, os.WriteFile(h.File, []byte(`{"minor":{"major":3,"minor":5},"upgrade":7}`), 0o644))
 	wantRecord(t, h, Record{InUse: true})
 }

@@ -38,6 +38,7 @@ func (r *run) compose() (err error) {
 		r.New = true
 		delete(r.Flags, "initial-cluster-state")
 	}
+	r.takeMinor()
 	r.Flags["secret-file"] = SecretPath
 	r.file = configure.File{By: command, Earlier: earlier, Variables: r.Flags.Variables(), Drop: r.outdated(earlier)}
 	draft, err := r.draft(nil)

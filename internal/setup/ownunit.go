@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,9 +57,20 @@ WantedBy=multi-user.target
 
 func (r *run) packages() etcdpkg.Host { return etcdpkg.Of(r.root, r.unit) }
 
+// takeMinor takes a minor such as 3.6 out of the flags of a host with packages of etcd. It counts only
+// for a new cluster, and the configuration takes only whole releases.
+func (r *run) takeMinor() {
+	given := r.Flags["etcd-version"]
+	minor, err := etcdpkg.ParseMinor(given)
+	if err == nil && minor.String() == given && len(r.packages().Installed()) > 0 {
+		r.minor = given
+		delete(r.Flags, "etcd-version")
+	}
+}
+
 // namedMinor returns the minor of --etcd-version, zero if it names none.
 func (r *run) namedMinor() (joiner.Version, error) {
-	given := r.Flags["etcd-version"]
+	given := cmp.Or(r.minor, r.Flags["etcd-version"])
 	if given == "" || given == "any" {
 		return joiner.Version{}, nil
 	}
@@ -177,10 +189,12 @@ func (r *run) usePackages() error {
 func (r *run) offerPackages(d data) error {
 	text, _ := boundedfile.Read(r.path(ownUnitFile)) // most hosts have none
 	isOwn := r.unit == generator.DefaultUnit && strings.HasPrefix(string(text), ownUnitHeader)
-	_, recorded := r.packages().Read()
+	record, recorded := r.packages().Read()
+	named, _ := etcdpkg.ParseMinor(r.minor) // zero for none
+	namesAnother := named.Known() && named != record.Founds && !d.member
 	switch {
-	case recorded || r.plannedUnit != nil:
-	case isOwn:
+	case (recorded && !namesAnother) || r.plannedUnit != nil:
+	case isOwn || record.InUse:
 		r.record(UsePackages, etcdpkg.Dir)
 		if !r.DryRun {
 			return r.usePackages()
@@ -190,7 +204,7 @@ func (r *run) offerPackages(d data) error {
 		if r.DryRun {
 			return nil
 		}
-		if err := r.packages().Allow(); err != nil {
+		if err := r.packages().Allow(named); err != nil {
 			return exit.WriteFailed(err)
 		}
 	}

@@ -127,6 +127,18 @@ func TestOwnUnitIsTakenBack(t *testing.T) {
 	}
 }
 
+func TestNamedMinorStaysOutOfTheFile(t *testing.T) {
+	h := newBareHost(t, "3.6")
+	h.install("3.5")
+	for _, minor := range []string{"3.5", "3.6"} {
+		report, err := h.run(h.request().with("etcd-version", minor))
+		record, _ := etcdpkg.Of(h.root, etcdUnit).Read()
+		if err != nil || record.Founds.String() != minor || strings.Contains(report.Text, "VERSION") {
+			t.Errorf("%s: got %v, the record %v, and the file\n%s", minor, err, record, report.Text)
+		}
+	}
+}
+
 // TestUnitOfDistributionStays: it runs the packages only if its etcd is too old.
 func TestUnitOfDistributionStays(t *testing.T) {
 	h := newHost(t)

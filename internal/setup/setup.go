@@ -59,6 +59,8 @@ type run struct {
 	otherSecret secret.CAs
 	// plannedUnit stands for the unit in a dry run, if the host has none yet.
 	plannedUnit *generator.Unit
+	// minor is the value of --etcd-version, if that names a package of etcd and so stays out of the file.
+	minor string
 }
 
 // Run sets this host up, and requests the start of etcd. If it refuses, the host is as it was.
