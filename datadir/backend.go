@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"encoding/json"
@@ -21,19 +22,20 @@ const maxBackend = 64 << 30
 
 // backend is the database of an etcd 3.
 type backend struct {
-	path    string
-	there   bool
-	size    int64
-	unread  string         // why this package cannot read it, although etcd may
-	damage  string         // why etcd would crash on it
-	applied uint64         // the last entry that it contains (its consistent index)
-	term    uint64         // of that entry. etcd 3.4 does not store it
-	version joiner.Version // see versionOf
-	format  joiner.Version // as etcd 3.6 and later store it
-	cluster joiner.Version // see joiner.Disk
-	members []joiner.Member
-	removed []joiner.ID
-	lost    []joiner.ID // voters that it still lists as learners
+	path        string
+	there       bool
+	size        int64
+	unread      string         // why this package cannot read it, although etcd may
+	damage      string         // why etcd would crash on it
+	applied     uint64         // the last entry that it contains (its consistent index)
+	term        uint64         // of that entry. etcd 3.4 does not store it
+	version     joiner.Version // see versionOf
+	format      joiner.Version // as etcd 3.6 and later store it
+	cluster     joiner.Version // see joiner.Disk
+	downgrading bool           // see joiner.Disk
+	members     []joiner.Member
+	removed     []joiner.ID
+	lost        []joiner.ID // voters that it still lists as learners
 }
 
 func (p *place) readBackend(name string) (backend, error) {
@@ -118,6 +120,8 @@ func (d *backend) readMeta(file *bolt.File) error {
 	if v, ok := parseVersion(string(format)); ok {
 		d.format = v
 	}
+	downgrade, _ := file.Get("cluster", "downgrade") // the same bucket has just been read
+	d.downgrading = bytes.Contains(downgrade, []byte(`"enabled":true`))
 	cluster, _ := parseVersion(string(agreed))
 	d.cluster = cmp.Or(cluster, joiner.Version{Major: 3})
 	d.version = versionOf(cluster, d.format, len(term) >= 8)

@@ -96,7 +96,7 @@ func (r *Reader) lookInto(p *place, segments []string, d joiner.Disk) (joiner.Di
 		r.files, r.found = files, found
 	}
 	d.Last, d.LostPromotions, d.Unused = r.found.last, r.found.lost, r.found.unused
-	d.StorageVersion, d.ClusterVersion = r.found.format, r.found.cluster
+	d.StorageVersion, d.ClusterVersion, d.Downgrading = r.found.format, r.found.cluster, r.found.downgrading
 	if r.found.sound != nil {
 		d.V2 = r.found.sound.v2()
 	}

@@ -10,15 +10,16 @@ import (
 
 // finding is the verdict on the data, and what it contains. doc.go lists the verdicts.
 type finding struct {
-	who     roster
-	last    uint64         // the last entry of the WAL, 0 if not known
-	format  joiner.Version // see joiner.Disk
-	cluster joiner.Version // see joiner.Disk
-	lost    int            // see lostPromotions
-	unused  bool           // see joiner.Disk
-	damage  string         // why etcd would end
-	warning string         // what is odd or not known, and left to etcd
-	sound   *inspection    // nil unless all was read, and is intact. Its place is closed
+	who         roster
+	last        uint64         // the last entry of the WAL, 0 if not known
+	format      joiner.Version // see joiner.Disk
+	cluster     joiner.Version // see joiner.Disk
+	downgrading bool           // see joiner.Disk
+	lost        int            // see lostPromotions
+	unused      bool           // see joiner.Disk
+	damage      string         // why etcd would end
+	warning     string         // what is odd or not known, and left to etcd
+	sound       *inspection    // nil unless all was read, and is intact. Its place is closed
 }
 
 func (p *place) inspect(segments []string) (finding, error) {
@@ -33,7 +34,7 @@ func (p *place) inspect(segments []string) (finding, error) {
 	case err != nil:
 		return finding{}, err
 	}
-	return finding{who: i.roster(), last: i.lastKnown(), format: i.db.format, cluster: i.db.cluster, lost: i.lostPromotions(), unused: i.unused(), warning: i.aheadWarning(), sound: i}, nil
+	return finding{who: i.roster(), last: i.lastKnown(), format: i.db.format, cluster: i.db.cluster, downgrading: i.db.downgrading, lost: i.lostPromotions(), unused: i.unused(), warning: i.aheadWarning(), sound: i}, nil
 }
 
 // damaged is damage that would crash etcd.

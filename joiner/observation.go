@@ -115,6 +115,8 @@ type Disk struct {
 	// ClusterVersion is the version of the cluster as the data knows it, or zero. It is 3.0 until
 	// the founders have agreed on one.
 	ClusterVersion Version `json:"cluster_version,omitzero"`
+	// Downgrading reports that the data knows of an enabled downgrade.
+	Downgrading bool `json:"downgrading,omitempty"`
 	// LostPromotions counts the voters that the database still lists as learners.
 	LostPromotions int `json:"lost_promotions,omitempty"`
 	// V2 is what the data has of the API v2. It is not read while etcd runs, unless a command needs it.

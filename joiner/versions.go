@@ -11,7 +11,7 @@ type Versions struct {
 	Format   Version // see Disk.StorageVersion
 	// Cluster is the version of the cluster that the host is a member of, or would join.
 	Cluster     Version
-	Downgrading bool
+	Downgrading bool // as that cluster says, or else the data
 	// Servers are the versions of the other members, if the cluster has no version yet.
 	Servers []Version
 }
@@ -20,7 +20,7 @@ type Versions struct {
 func (o Observation) Versions(p Policy) Versions {
 	v := Versions{HasData: o.Disk.State != DiskFresh, Recovers: o.Disk.Recovery != nil, Format: o.Disk.StorageVersion}
 	if (Cluster{Version: o.Disk.ClusterVersion}).decided() {
-		v.Data = o.Disk.ClusterVersion
+		v.Data, v.Downgrading = o.Disk.ClusterVersion, o.Disk.Downgrading
 	}
 	c := o.clusterToRunIn()
 	if c.decided() {

@@ -98,7 +98,7 @@ func (f Facts) toResume() (Package, error) {
 	takesLast := last.Known() && f.allows(last) && (f.has(last) || !f.Recovers)
 	switch {
 	case f.downgrades(last):
-		return f.need(f.Cluster, "")
+		return f.need(cmp.Or(f.Cluster, f.Data), "the cluster is being downgraded")
 	case takesLast:
 		return f.need(last, "this host last ran etcd "+last.String())
 	case written.Known():
@@ -110,8 +110,9 @@ func (f Facts) toResume() (Package, error) {
 // downgrades reports whether a host that ran a minor changes to the cluster's older one. etcd
 // lowers the version of the cluster first, and then converts the data of each member.
 func (f Facts) downgrades(from joiner.Version) bool {
-	converted := !older(f.Cluster, f.Data) && !older(f.Cluster, f.Format)
-	return f.Downgrading && f.Cluster.Known() && older(f.Cluster, from) && converted && f.has(f.Cluster)
+	to := cmp.Or(f.Cluster, f.Data)
+	converted := !older(to, f.Data) && !older(to, f.Format)
+	return f.Downgrading && older(to, from) && converted && f.has(to)
 }
 
 // allows reports whether an etcd can run on the data and beside the members: it has the version of

@@ -85,6 +85,7 @@ func TestChoose(t *testing.T) {
 		"member, format is newer":      {Facts{Record: ran(6), Versions: seen{HasData: true, Data: v(6), Format: v(7)}, Installed: all}, "3.7"},
 		"member with --etcd-binary":    {Facts{Record: ran(6), Binary: "/opt/etcd", Versions: member(6, 6), Installed: all}, "/opt/etcd"},
 		"downgrade":                    {Facts{Record: ran(7), Versions: downgrade(6, 6), Installed: all}, "3.6"},
+		"downgrade without a quorum":   {Facts{Record: ran(6), Versions: seen{HasData: true, Data: v(5), Downgrading: true}, Installed: all}, "3.5"},
 		"downgrade, not converted":     {Facts{Record: ran(7), Versions: downgrade(6, 7), Installed: all}, "3.7"},
 		"downgrade, not prepared":      {Facts{Record: ran(7), Versions: downgrade(7, 7), Installed: all}, "3.7"},
 		"downgrade without a package":  {Facts{Record: ran(7), Versions: downgrade(6, 6), Installed: packages(7)}, "3.7"},
