@@ -26,7 +26,7 @@ func restartCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "restart",
 		Usage:     "restart the etcd of this host when the cluster can do without it",
-		UsageText: "elastic-etcd restart [--all] [--if-changed] [--yes] [--ignore-patroni] [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		UsageText: "elastic-etcd restart [--all] [--if-changed] [--yes] [--dry-run] [options] " + help.GlobalOptions,
 		Description: `It reloads systemd and checks that the next start would succeed. Then it takes the hold, hands
 the leadership over, restarts etcd, and waits until the member follows again. It is safe on
 all hosts at once. An etcd that is stopped is started.
