@@ -30,7 +30,7 @@ func upgradeCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "upgrade",
 		Usage:     "move all members to another version of etcd, one at a time",
-		UsageText: "elastic-etcd upgrade --to VERSION [--this-host] [--yes] [--dry-run] [-o text|json] " + help.GlobalOptions,
+		UsageText: "elastic-etcd upgrade --to VERSION [--this-host] [--yes] [--dry-run] " + help.GlobalOptions,
 		Description: `Install the packages elastic-etcd-etcd-MINOR on all hosts, and run it on one member of a cluster
 with a secret. It prints its route through each minor between. Every host checks its packages,
 settings and data against the whole route. Then it saves a snapshot, and the members restart one
