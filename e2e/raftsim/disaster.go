@@ -128,6 +128,7 @@ func (s *server) makeAlone(mark joiner.Recovered) {
 			at.disk.keys.mark = &mark
 		}
 		at.disk.keys.alarm = true
+		at.disk.keys.recoveries++
 		return nil
 	}))})
 	state.Commit = last

@@ -42,6 +42,8 @@ func (h *history) strike(s *server, then func(*host), calm ...string) {
 	h.c.Go(func() {
 		operator := h.host(URL(90))
 		h.stopAll(operator)
+		h.inFiles = min(h.inFiles, h.size) // the size in the cluster may be lost
+		h.awaitOperator()
 		then(operator)
 		h.operates, h.kept, h.calm = false, nil, nil
 	})

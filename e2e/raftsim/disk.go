@@ -33,16 +33,19 @@ type listing struct{ members []joiner.Member }
 // keys is the content of the cluster: the writes of the client, and what elastic-etcd
 // stores.
 type keys struct {
-	writes   []int
-	intent   *joiner.Intent // read-only, because snapshots share it
-	begun    *joiner.Intent
-	hold     *joiner.Intent
-	silences []silence // read-only, too
-	expires  time.Time // the intent
-	revision int64
-	mark     *joiner.Recovered
-	restored []joiner.Recovered // the marks of restores
-	alarm    bool               // joiner.RecoveryAlarm: no writes
+	writes     []int
+	intent     *joiner.Intent // read-only, because snapshots share it
+	begun      *joiner.Intent
+	hold       *joiner.Intent
+	silences   []silence // read-only, too
+	expires    time.Time // the intent
+	revision   int64
+	mark       *joiner.Recovered
+	restored   []joiner.Recovered // the marks of restores
+	order      stored
+	size       []byte // sealed
+	recoveries int    // only the judge reads it
+	alarm      bool   // joiner.RecoveryAlarm: no writes
 }
 
 func (k keys) clone() keys {

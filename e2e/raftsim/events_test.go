@@ -81,6 +81,12 @@ var events = map[string]func(h *history, s *server){
 			h.asks(s.url, "may get a newer etcd", (*host).upgrade)
 		}
 	},
+	"order":     (*history).order,
+	"disorder":  (*history).troubledOrder,
+	"interrupt": (*history).interrupt,
+	"blackout":  (*history).blackout,
+	"replay":    (*history).replay,
+	"resize":    (*history).setSize,
 	"maintain":  (*history).timer,
 	"outage":    (*history).outage,
 	"misrecord": (*history).misrecord,
@@ -97,7 +103,7 @@ var events = map[string]func(h *history, s *server){
 }
 
 // often are the events of random scripts, some more than once.
-var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "prepare", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "namesake", "unpromoted", "twice", "spare", "spare", "ruin", "maintain", "maintain", "outage", "outage", "misrecord", "misname"}
+var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "prepare", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "namesake", "unpromoted", "twice", "spare", "spare", "ruin", "maintain", "maintain", "outage", "outage", "misrecord", "misname", "order", "disorder", "disorder", "replay", "resize", "resize"}
 
 // mayLose reports whether one more disk may be lost for good. A quorum of the voters must keep
 // theirs: without it, the cluster can be lost, whatever anyone does. A host that is about to take
@@ -191,7 +197,7 @@ func (h *history) mayGrow() bool { return !h.token && h.size < 5 }
 
 // resize gives all hosts a size.
 func (h *history) resize(size int) {
-	h.size, h.c.size, h.sized = size, size, true
+	h.size, h.c.size, h.sized, h.inFiles = size, size, true, 0
 	for _, host := range h.busy {
 		host.policy.Size = size
 	}

@@ -31,6 +31,7 @@ func (h *history) heal() {
 // tend is one round of the operator.
 func (h *history) tend() {
 	c := h.c
+	h.resizeAgain()
 	h.dismissSpares()
 	for _, url := range h.homes {
 		if s := c.at(url); s != nil && s.runs() {

@@ -1,6 +1,7 @@
 package raftsim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -22,6 +23,10 @@ type history struct {
 	script
 	size     int  // of the cluster now. The script has that of the start
 	sized    bool // an operator has given the hosts the size
+	resized  bool // an operator has set it in the cluster
+	misled   bool // the size was forged, or the files have got a larger one
+	inFiles  int  // the size that the hosts have instead, or zero
+	orders   orders
 	kinds    map[string]func(*history, *server)
 	client   *client
 	log      []string             // empty if there is a survey
@@ -282,7 +287,7 @@ func (h *history) run(url, why string, command func(*host)) {
 func (h *history) host(url string) *host {
 	stop, cancel := context.WithCancel(h.stop)
 	p := joiner.Policy{
-		Name: h.nameOf(url), PeerURLs: []string{url}, DataDir: "data", Strategy: joiner.Replace, Size: h.size, DeadAfter: joiner.Duration(deadAfter),
+		Name: h.nameOf(url), PeerURLs: []string{url}, DataDir: "data", Strategy: joiner.Replace, Size: cmp.Or(h.inFiles, h.size), DeadAfter: joiner.Duration(deadAfter),
 		Promotes: true, Endpoints: true, Announces: true,
 	}
 	if h.token {

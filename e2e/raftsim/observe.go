@@ -315,10 +315,11 @@ func (h *host) addKeys(c *joiner.Cluster) {
 		switch {
 		case a.from == nil:
 			h.c.liar.addKeys(c, h)
-		case i > 0 && !sameIntent(c.Intent, a.from.disk.keys.intent):
+		case i > 0 && (!sameIntent(c.Intent, a.from.disk.keys.intent) || c.Resized != a.from.resized()):
 			c.Intent = &joiner.Intent{Unclear: "the members disagree"}
 		default:
 			c.Intent, c.PendingJoin, c.Hold = a.from.intent(), a.from.disk.keys.begun, h.checked(a.from.disk.keys.hold)
+			c.Resized = a.from.resized()
 		}
 		if a.from != nil && a.from.disk.keys.alarm {
 			c.Alarms = []string{joiner.AlarmRecovery}

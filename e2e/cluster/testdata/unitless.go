@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/conduct"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// unitless stands in for package restart on a host without systemd. It takes the hold by the same rules.
+// Then it creates a file, which the test removes once it has ended etcd.
+type unitless struct{ h *host.Host }
+
+func orUnitless(p restartPart) conduct.Part {
+	if p.t.Manager != nil {
+		return p
+	}
+	return unitless{p.h}
+}
+
+func (unitless) Check(_ context.Context, task order.Task) (bool, error) { return !task.IfChanged, nil }
+
+func (u unitless) Do(ctx context.Context, task order.Task) error {
+	p := u.h.Settings.Policy
+	p.Restart = &joiner.Restart{Outage: task.Outage}
+	plan, err := u.h.Run(ctx, func(ctx context.Context, _ joiner.Policy, w joiner.World) (joiner.Plan, error) {
+		return joiner.RunRestart(ctx, p, w)
+	})
+	if err != nil || plan.Step != joiner.StepDone {
+		return errors.Join(err, errors.New(plan.Text))
+	}
+	request := u.h.Settings.Certs.Dir.Path("restart")
+	if err := os.WriteFile(request, nil, 0o644); err != nil {
+		return err
+	}
+	limited, cancel := context.WithTimeout(ctx, u.h.Settings.Timeout)
+	defer cancel()
+	for pause.For(limited, 200*time.Millisecond) {
+		if _, err := os.Stat(request); err == nil {
+			continue
+		}
+		o, err := u.h.Observe(limited)
+		if back, _ := joiner.IsBack(p, o); err == nil && o.Disk.Running && back {
+			joiner.EndHold(ctx, p, o, u.h)
+			return nil
+		}
+	}
+	return fmt.Errorf("etcd is not back after %s", u.h.Settings.Timeout)
+}

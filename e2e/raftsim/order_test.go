@@ -1,0 +1,163 @@
+package raftsim
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/order"
+)
+
+// orders is what a history knows of its orders. Timers run only while there may be one.
+type orders struct {
+	judge     *orderJudge
+	commands  []*commanding
+	followers map[string]*host // by the peer URLs of the hosts on which maintain runs
+	records   map[string]order.Record
+	until     time.Time // the timers run, if no command lives
+	ticks     bool
+}
+
+func (o *orders) live() bool { return slices.ContainsFunc(o.commands, (*commanding).lives) }
+
+// order types restart --all on a host. Some leases outlive their command, as after elections.
+func (h *history) order(s *server) {
+	h.startTimers()
+	c := &commanding{host: h.host(s.url), judge: h.orders.judge, lease: order.LapseTime}
+	if h.event.at/7%2 == 1 {
+		c.lease = time.Hour
+	}
+	yes := h.event.at/14%4 != 3
+	h.orders.commands = append(h.orders.commands, c)
+	h.c.Go(func() {
+		h.note("restart --all on %s: %s", c.policy.Name, c.run(yes))
+		c.over = true
+	})
+}
+
+// troubledOrder lets the event after an order come in the middle of it. Half of the times, the operator
+// then types the command again.
+func (h *history) troubledOrder(s *server) {
+	h.order(s)
+	e := h.event
+	kinds := []string{"interrupt", "blackout", "replay", "kill", "cut", "split", "freeze", "disaster", "restore", "order"}
+	h.c.Go(func() {
+		turns := len(h.orders.judge.written) + e.at/10%12
+		h.until(time.Minute, func() bool { return len(h.orders.judge.written) > turns || !h.orders.live() })
+		h.happen(event{what: kinds[e.at%len(kinds)], at: h.c.random.IntN(60 * 60)})
+		if e.at/120%2 == 1 {
+			h.pause(time.Duration(h.c.random.IntN(5000)) * time.Millisecond)
+			h.happen(event{what: "order", at: h.c.random.IntN(60 * 60)})
+		}
+	})
+}
+
+// startTimers lets maintain run on every host, every few seconds.
+func (h *history) startTimers() {
+	o := &h.orders
+	if o.judge == nil {
+		o.judge, o.followers, o.records = newOrderJudge(h.c), map[string]*host{}, map[string]order.Record{}
+	}
+	if o.until = h.c.now.Add(5 * time.Second); o.ticks {
+		return
+	}
+	o.ticks = true
+	h.c.Go(func() {
+		for ; h.stop.Err() == nil && h.c.now.Before(o.until); h.pause(time.Duration(500+h.c.random.IntN(2000)) * time.Millisecond) {
+			if o.live() {
+				o.until = h.c.now.Add(5 * time.Second)
+			}
+			for _, s := range h.c.servers {
+				if s.runs() && o.followers[s.url] == nil {
+					h.followOrder(s.url)
+				}
+			}
+		}
+		o.ticks = false
+	})
+}
+
+func (h *history) followOrder(url string) {
+	f := &following{host: h.host(url), judge: h.orders.judge, records: h.orders.records}
+	f.restart = func(s *server) {
+		h.end(s.url)
+		h.c.Go(func() {
+			h.pause(time.Duration(h.c.random.IntN(2000)) * time.Millisecond)
+			if h.c.at(url) == s && !s.runs() {
+				h.boot(url, "restarts")
+			}
+		})
+	}
+	h.orders.followers[url] = f.host
+	h.c.Go(func() {
+		f.survives(func(*host) { f.run() })
+		delete(h.orders.followers, url)
+	})
+}
+
+// interrupt is Ctrl-C for all commands, or kill -9.
+func (h *history) interrupt(*server) {
+	for _, c := range h.orders.commands {
+		if c.interrupted = true; h.event.at/7%2 == 1 {
+			c.cancel()
+		}
+	}
+}
+
+// blackout ends etcd, maintain and the commands on a host, which boots again.
+func (h *history) blackout(s *server) {
+	h.end(s.url)
+	if f := h.orders.followers[s.url]; f != nil {
+		f.cancel()
+	}
+	for _, c := range h.orders.commands {
+		if c.policy.PeerURLs[0] == s.url {
+			c.cancel()
+		}
+	}
+	h.boot(s.url, "has its power back")
+}
+
+// replay writes the values that the key of the order has had once more, one after the other.
+func (h *history) replay(s *server) {
+	if h.orders.judge == nil || len(h.orders.judge.written) == 0 {
+		return
+	}
+	all, forger := h.orders.judge.written, h.host(s.url)
+	all = all[h.event.at/7%len(all):]
+	h.c.Go(func() {
+		for _, sealed := range all[:min(len(all), 20)] {
+			h.startTimers()
+			expires := h.c.now.Add(time.Hour)
+			_ = forger.write(func(k *keys) error { k.putOrder(sealed, expires); return nil })
+			forger.pause(2 * orderPoll)
+		}
+	})
+}
+
+// awaitOperator lets the time pass that a person needs for the commands of a recovery. A host takes a turn
+// that it has missed by less (order.Host.Next).
+func (h *history) awaitOperator() {
+	if len(h.orders.followers) > 0 {
+		h.pause(11 * time.Second)
+	}
+}
+
+// TestOrderCompletes: the histories do restart every member, so the rules judge that.
+func TestOrderCompletes(t *testing.T) {
+	for text, turns := range map[string]int{
+		"seed=1 size=1 0s:order:0 60s:mend:0":                           1,
+		"seed=1 size=5 0s:order:0 90s:mend:0":                           5,
+		"seed=1 size=3 0s:order:0 8s:interrupt:0 9s:order:1 60s:mend:0": 3,
+	} {
+		h := play(t, parsed(t, text), nil, nil)
+		if len(h.faults()) > 0 {
+			h.report(t)
+		}
+		log := strings.Join(h.log, "\n")
+		if strings.Count(log, "has its turn") != turns || !strings.Contains(log, ": done") {
+			t.Errorf("%s: want %d turns and an end:\n%s", text, turns, log)
+		}
+	}
+}
