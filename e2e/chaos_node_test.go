@@ -94,6 +94,8 @@ func (m *node) beside() {
 func (m *node) command(name string, more ...string) *cluster.Running {
 	m.s.Helper()
 	if m.line != nil {
+		m.h.Unitless = name == "maintain" || name == "restart"
+		defer func() { m.h.Unitless = false }()
 		return m.line.run(m.h, slices.Concat([]string{name, "-v=2"}, m.flags(), more)...)
 	}
 	return m.h.ElasticBare(slices.Concat([]string{name}, m.h.IdentityFlags(), m.s.flags(m.h, m.flags()...), more)...)

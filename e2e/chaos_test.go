@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,6 +61,8 @@ type chaos struct {
 	undo    []func()
 	done    []string // the injected faults, for the log
 	timer   upkeepTimer
+	orders  orders
+	inFiles int  // the size that the hosts keep after resize, or zero
 	floats  bool // a host has the floating address
 	*observer
 }
@@ -111,7 +114,7 @@ func (c *chaos) secure(how string) {
 }
 
 func (c *chaos) hostFlags() []string {
-	return append([]string{"-timeout=30s", fmt.Sprint("-cluster-size=", c.size), "-learner=" + c.learner}, c.access...)
+	return append([]string{"-timeout=30s", fmt.Sprint("-cluster-size=", cmp.Or(c.inFiles, c.size)), "-learner=" + c.learner}, c.access...)
 }
 
 func (c *chaos) live() {
@@ -122,11 +125,21 @@ func (c *chaos) live() {
 	c.settle("after the faults")
 	if spare := len(c.nodes) - c.size; spare >= 2 {
 		c.size += 2
+		if c.lab.Untidy() {
+			c.inFiles = c.size - 2
+			c.resize()
+		}
 		c.during(c.chaosTime() / 2)
 		c.settle("grown")
 	}
+	if c.hasOrders() {
+		c.completeOrder()
+	}
 	c.end()
 }
+
+// hasOrders is true only for "make chaos", because an order takes half a minute. It needs a secret.
+func (c *chaos) hasOrders() bool { return long() && c.lab.Untidy() }
 
 func (c *chaos) chaosTime() time.Duration {
 	if long() {
@@ -149,7 +162,11 @@ func (c *chaos) founding() {
 
 func (c *chaos) during(d time.Duration) {
 	c.Helper()
-	c.loop(d, func() bool { c.maybe(append(c.gentle(), c.wipe)); return false })
+	faults := append(c.gentle(), c.wipe)
+	if c.hasOrders() {
+		faults = append(faults, c.order, c.order, c.killMaintain)
+	}
+	c.loop(d, func() bool { c.maybe(faults); return false })
 }
 
 // loop steps all nodes until f returns true or the time is over. It reports whether f
@@ -163,6 +180,7 @@ func (c *chaos) loop(d time.Duration, f func() bool) bool {
 			m.step()
 		}
 		c.timer.step(c.nodes)
+		c.stepOrders()
 		c.note(c.nodes)
 		if f() {
 			return true

@@ -21,7 +21,7 @@ func TestResize(t *testing.T) {
 	t.Parallel()
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
-			s := newSite(t)
+			s := newSite(t, 3)
 			hosts := s.lab.Hosts(5, version)
 			l := newSameLine(s, hosts[:3])
 			l.boot(founding, "flags", hosts[:3], "--new")

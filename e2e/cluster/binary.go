@@ -65,13 +65,16 @@ var clockBinary = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if err := addUnitless(root, overlay); err != nil {
+		return "", err
+	}
 	binary := filepath.Join(work, "elastic-etcd")
 	// With -trimpath, Go takes the packages that it has compiled for the etcds.
 	return binary, BuildBinary(context.Background(), binary, "-trimpath", "-overlay", overlay)
 })
 
 // binaryWithClock returns an elastic-etcd from this repository with a clock that
-// etcds.ClockEnv shifts.
+// etcds.ClockEnv shifts. It also restarts etcd without systemd: see Host.Unitless.
 func (l *Lab) binaryWithClock() string {
 	l.t.Helper()
 	binary, err := clockBinary()

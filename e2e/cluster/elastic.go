@@ -54,7 +54,7 @@ func (h *Host) ElasticStart(args ...string) *Running {
 func (h *Host) ElasticBare(args ...string) *Running {
 	h.lab.t.Helper()
 	c := Command{Args: args, Dir: h.dir, Env: h.clockEnv()}
-	if h.Clock != 0 {
+	if h.Clock != 0 || h.Unitless {
 		c.binary = h.lab.binaryWithClock()
 	}
 	return h.lab.ElasticStart(c)

@@ -24,6 +24,8 @@ type Host struct {
 
 	// Clock shifts the wall clock of the host. Processes that run already keep theirs.
 	Clock time.Duration
+	// Unitless selects an elastic-etcd whose orders ask the test for a restart, and not systemd.
+	Unitless bool
 	// Wrapper is a command that runs etcd, such as strace with its options.
 	Wrapper []string
 

@@ -19,6 +19,10 @@
 // maintain records silent members, and records turn up that are stale, restored, copied to an old
 // lease or wrongly signed. In a quarter of the histories, etcd admits every change.
 //
+// Operators type restart --all, by the rules of package order, while commands are interrupted or
+// killed, hosts lose their power, leases outlive their command, and old orders are replayed. They also
+// type resize, while the files of the hosts say less or more, and sizes are forged.
+//
 // # What is checked
 //
 //   - No change leaves fewer healthy voters than a quorum, or more voters than the size. A change
@@ -33,6 +37,8 @@
 //     cluster has answered it from an address that it can trust.
 //   - No host is refused for good because its member runs elsewhere, unless a liar or a problem
 //     of that host is the cause.
+//   - An order stops no member while another that it has stopped is down, and breaks no quorum unless
+//     the operator has accepted that. No host obeys one twice, or after a recovery or a restore.
 //   - Within 20 minutes of the last fault, all runs have ended and the cluster has all its voters.
 //
 // An operator helps with the last rule. It boots hosts that are down, takes spare hosts away, and
@@ -82,6 +88,8 @@
 //   - Package etcdapi does not run. The hosts have their own copy of its checks right before a
 //     change, such as the age of the evidence. No host is suspended, every real cluster can store
 //     an intent, and a request that a frozen member has not read is lost.
+//   - Package conduct does not run either: order.go has a copy of its loops. The only verb is restart,
+//     and there is one secret. A recovery or a restore takes more than ten seconds.
 //   - Revision, index and term do not jump after a recovery or a restore.
 //   - There are no SRV records, no etcd 2.3, and no copied or rolled-back disks. Full disks,
 //     certificates, packaged data and downgrades exist only in what a host sees. No TLS is spoken.

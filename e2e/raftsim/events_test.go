@@ -181,6 +181,7 @@ func (h *history) dismiss(url string) {
 	if host := h.busy[url]; host != nil {
 		host.cancel()
 	}
+	h.orders.endOn(url)
 	h.c.lose(url)
 	h.homes = slices.DeleteFunc(h.homes, func(home string) bool { return home == url })
 }
@@ -240,6 +241,7 @@ func (h *history) move(s *server) {
 	}
 	i, to := slices.Index(h.homes, s.url), h.newHome()
 	h.note("%s moves to %s", s.name, to)
+	h.orders.move(s.url, to)
 	h.c.records[to], h.c.upgraded[to], s.url = h.c.records[s.url], h.c.upgraded[s.url], to
 	s.moved = true
 	if i >= 0 {

@@ -108,15 +108,27 @@ func (h *history) interrupt(*server) {
 // blackout ends etcd, maintain and the commands on a host, which boots again.
 func (h *history) blackout(s *server) {
 	h.end(s.url)
-	if f := h.orders.followers[s.url]; f != nil {
+	h.orders.endOn(s.url)
+	h.boot(s.url, "has its power back")
+}
+
+func (o *orders) endOn(url string) {
+	if f := o.followers[url]; f != nil {
 		f.cancel()
 	}
-	for _, c := range h.orders.commands {
-		if c.policy.PeerURLs[0] == s.url {
+	for _, c := range o.commands {
+		if c.policy.PeerURLs[0] == url {
 			c.cancel()
 		}
 	}
-	h.boot(s.url, "has its power back")
+}
+
+// move lets a host take its record to another address.
+func (o *orders) move(from, to string) {
+	o.endOn(from)
+	if record, has := o.records[from]; has {
+		o.records[to] = record
+	}
 }
 
 // replay writes the values that the key of the order has had once more, one after the other.
