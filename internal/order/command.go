@@ -130,7 +130,7 @@ func (c Command) Next() Step {
 	if c.blind > 0 || !c.status.Quorum {
 		return c.withoutQuorum()
 	}
-	if m, open := c.UnderWay(); open {
+	if m, open := c.UnderWay(); open && !c.missedTurn() {
 		return c.duringTurn(c.members[m.ID])
 	}
 	if stop := cmp.Or(c.memberGone(), Admit(c.status, c.Order.Task.Outage)); stop != nil {
@@ -165,10 +165,15 @@ func (c Command) withoutQuorum() Step {
 	return Step{Stop: notNow(text, "start the members that elastic-etcd status shows as down, "+again)}
 }
 
+// missedTurn reports whether the host has a new nonce, and so cannot take its turn any more. The next one
+// needs all checks again, because the cluster may have been recovered meanwhile.
+func (c Command) missedTurn() bool {
+	r := c.Report(c.Order.Turn.Member)
+	return r.State == Ready && r.Nonce != c.Order.Turn.Nonce
+}
+
 func (c Command) duringTurn(t tracked) Step {
 	switch {
-	case t.report.State == Ready && t.report.Nonce != c.Order.Turn.Nonce: // a new run of maintain
-		return Step{Turn: Turn{t.ID, t.report.Nonce}}
 	case t.silent <= max(c.patience(), 3*BeatTime):
 		return Step{}
 	case t.report.State == Ready:
