@@ -20,8 +20,8 @@ func stores(e entry) bool {
 	if e.kind != entryNormal {
 		return e.index != 1
 	}
-	if r, is := parseV2Request(e); is || r.method == "PUT" { // parseV2Request leaves out etcd's own
-		return is && r.method != "QGET" && r.method != "SYNC"
+	if r, is := parseV2Request(e); is {
+		return !r.byMember() && r.method != "QGET" && r.method != "SYNC"
 	}
 	other := false
 	err := fields(e.data, func(f field) { other = other || !slices.Contains(idleFields, f.number) })
