@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/hostconf"
 	"github.com/sttts/elastic-etcd/internal/maintain"
 	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/rotate"
 	"github.com/sttts/elastic-etcd/internal/setup"
 	"github.com/sttts/elastic-etcd/internal/tokens"
 	"github.com/sttts/elastic-etcd/internal/upgrade"
@@ -46,7 +47,7 @@ func TestJSONEverywhere(t *testing.T) {
 	var check func(name string, c *cli.Command)
 	check = func(name string, c *cli.Command) {
 		formats := slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), "o") })
-		if formats == (slices.Contains(printsNoJSON, c.Name) || strings.HasPrefix(name, "elastic-etcd secret ")) {
+		if formats == (slices.Contains(printsNoJSON, c.Name) || (strings.HasPrefix(name, "elastic-etcd secret ") && c.Name != "rotate")) {
 			t.Errorf("%s: -o is there: %v", name, formats)
 		}
 		if formats && !strings.Contains(page, "\n| `"+name+"` | ") {
@@ -62,7 +63,7 @@ func TestJSONEverywhere(t *testing.T) {
 // TestJSONKeys: docs/json.md has every key of the objects that it describes.
 func TestJSONKeys(t *testing.T) {
 	page := jsonPage(t)
-	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, upgrade.Result{}, render.Resize{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, hostconf.ReportJSON{}, hostconf.FindingJSON{}, adopt.Report{}, setup.Report{}, setup.Change{}, maintain.Report{}, maintain.Action{}, endpoints.List{}, access.IssuedJSON{}, access.Client{}, access.Right{}, access.Listing{}, access.Removal{}} {
+	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, upgrade.Result{}, render.Resize{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, hostconf.ReportJSON{}, hostconf.FindingJSON{}, adopt.Report{}, setup.Report{}, setup.Change{}, maintain.Report{}, rotate.Result{}, rotate.Stage{}, rotate.Question{}, maintain.Action{}, endpoints.List{}, access.IssuedJSON{}, access.Client{}, access.Right{}, access.Listing{}, access.Removal{}} {
 		of := reflect.TypeOf(v)
 		for i := range of.NumField() {
 			field := of.Field(i)
