@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,7 +27,8 @@ const shortWait = 4 * time.Second
 type readmeSite struct {
 	*fleet
 	secret, setup string
-	byName        bool // --hosts has names
+	byName        bool                       // --hosts has names
+	appTLS        atomic.Pointer[tls.Config] // for the next connection of startClient
 }
 
 // TestSystemdReadme takes three Debian hosts from the README's commands through a hold on all, the
@@ -70,6 +73,10 @@ func TestSystemdReadme(t *testing.T) {
 func (s *readmeSite) newHost() *machine.Machine {
 	m := s.withPackage()
 	m.Shell(installEtcd)
+	return s.withSecret(m)
+}
+
+func (s *readmeSite) withSecret(m *machine.Machine) *machine.Machine {
 	if s.secret == "" {
 		s.follow(m, "README.md", "Make a secret")
 		s.secret = m.Shell("cat /root/etcd.secret")
@@ -84,7 +91,10 @@ func (s *readmeSite) later() string { return strings.Replace(s.setup, " --new", 
 
 // found types the line on three hosts at once, and logs how long the cluster takes.
 func (s *readmeSite) found() []*machine.Machine {
-	hosts := []*machine.Machine{s.newHost(), s.newHost(), s.newHost()}
+	return s.foundOn(s.newHost(), s.newHost(), s.newHost())
+}
+
+func (s *readmeSite) foundOn(hosts ...*machine.Machine) []*machine.Machine {
 	s.setup = strings.ReplaceAll(page.After(s, "README.md", "Run this line on each").Commands[0], "10.0.0.", "10.99.0.") + " --cert-names lb.example --dead-after " + shortWait.String()
 	if s.byName {
 		s.setup = strings.ReplaceAll(s.setup, "10.99.0.", "m")
@@ -133,20 +143,29 @@ func (s *readmeSite) startPatroni(m *machine.Machine, printed string) (p *cluste
 	if !s.Run("patroni", needPatroni) || cluster.CanRunPatroni() != nil {
 		return nil
 	}
+	_, p = s.patroniBeside(m, "", printed)
+	return p
+}
+
+func (s *readmeSite) patroniBeside(m *machine.Machine, modules, printed string) (*cluster.Lab, *cluster.Patroni) {
 	_, lines, _ := strings.Cut(printed, "# For patroni.yml:\n")
 	lines, _, _ = strings.Cut(lines, "\n\n")
 	lab := cluster.New(s.T)
 	lab.PatroniWrapper = m.InNetwork()
-	p = lab.StartPatroniWith("", func(dir string) string {
-		for _, file := range strings.Fields(m.Run("ls", "/etc/patroni/etcd")) {
-			if err := os.WriteFile(filepath.Join(dir, file), []byte(m.Run("cat", "/etc/patroni/etcd/"+file)), 0o600); err != nil {
-				s.Fatal(err)
-			}
-		}
+	p := lab.StartPatroniWith(modules, func(dir string) string {
+		s.copyPatroniFiles(m, dir)
 		return strings.ReplaceAll(lines, "/etc/patroni/etcd", dir)
 	})
 	s.wantLeader(p, m)
-	return p
+	return lab, p
+}
+
+func (s *readmeSite) copyPatroniFiles(from *machine.Machine, dir string) {
+	for _, file := range strings.Fields(from.Run("ls", "/etc/patroni/etcd")) {
+		if err := os.WriteFile(filepath.Join(dir, file), []byte(from.Run("cat", "/etc/patroni/etcd/"+file)), 0o600); err != nil {
+			s.Fatal(err)
+		}
+	}
 }
 
 // wantLeader waits until Patroni renews its leader key, and PostgreSQL takes a write.

@@ -86,21 +86,17 @@ func (s *readmeSite) startClient(on *machine.Machine, machines int) *history.Cli
 	if err := json.Unmarshal([]byte(on.Shell("cd /root; elastic-etcd client add app --prefix /app/ --out app -o json 2>/dev/null")), &app); err != nil {
 		s.Fatal(err)
 	}
-	pair, err := tls.X509KeyPair([]byte(on.Run("cat", app.Cert)), []byte(on.Run("cat", app.Key)))
-	if err != nil {
-		s.Fatal(err)
-	}
+	s.loadAppTLS(on)
 	config := clientv3.Config{
-		TLS:      &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()},
 		Username: app.Name, Password: strings.TrimSpace(on.Run("cat", app.PasswordFile)),
 		DialTimeout: 3 * time.Second, Logger: zap.NewNop(),
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(s.Dial)},
 	}
-	config.TLS.RootCAs.AppendCertsFromPEM([]byte(on.Run("cat", app.CACert)))
 	s.Listen(siteAddr, 80) // for an address in the network
 	var turn atomic.Int64
 	client := history.Start(func() (history.Store, error) {
 		config := config
+		config.TLS = s.appTLS.Load()
 		config.Endpoints = []string{fmt.Sprintf("https://10.99.0.%d:2379", 1+turn.Add(1)%int64(machines))}
 		c, err := clientv3.New(config)
 		if err != nil {
@@ -111,6 +107,19 @@ func (s *readmeSite) startClient(on *machine.Machine, machines int) *history.Cli
 	})
 	s.Cleanup(client.Stop)
 	return client
+}
+
+// loadAppTLS reads the files of startClient's application.
+func (s *readmeSite) loadAppTLS(on *machine.Machine) {
+	s.Helper()
+	file := func(name string) []byte { return []byte(on.Run("cat", "/root/app/"+name)) }
+	pair, err := tls.X509KeyPair(file("client.pem"), file("client-key.pem"))
+	if err != nil {
+		s.Fatal(err)
+	}
+	config := &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()}
+	config.RootCAs.AppendCertsFromPEM(file("ca.pem"))
+	s.appTLS.Store(config)
 }
 
 // wantServed waits until the client has got more answers.

@@ -43,7 +43,8 @@ func postgresDir() string {
 // long as it holds the leader key in etcd.
 type Patroni struct {
 	*Process
-	dir, addr string
+	name, dir, addr string
+	etcd            string // the lines about it
 }
 
 // StartPatroni starts a Patroni that knows the hosts, and logs in as root if auth is on.
@@ -67,13 +68,19 @@ func (l *Lab) StartPatroni(modules string, hosts ...*Host) *Patroni {
 // function writes below dir are given to Patroni's user.
 func (l *Lab) StartPatroniWith(modules string, etcd func(dir string) string) *Patroni {
 	l.t.Helper()
+	return l.startPatroni("first", modules, etcd)
+}
+
+func (l *Lab) startPatroni(name, modules string, etcd func(dir string) string) *Patroni {
+	l.t.Helper()
 	dir, err := os.MkdirTemp("/var/tmp", "elastic-etcd-patroni-") // the user nobody cannot enter the lab's directory
 	if err != nil {
 		l.t.Fatalf("start Patroni: %v", err)
 	}
-	p := &Patroni{dir: dir, addr: l.Addr()}
+	p := &Patroni{name: name, dir: dir, addr: l.Addr()}
 	l.t.Cleanup(func() { p.remove(l.t) })
-	if err := p.install(modules, etcd(dir)); err != nil {
+	p.etcd = etcd(dir)
+	if err := p.install(modules); err != nil {
 		l.t.Fatalf("start Patroni: %v", err)
 	}
 	if p.Process, err = l.startProcess("patroni", l.nextRun("patroni"), p.command(l.PatroniWrapper)); err != nil {
@@ -84,7 +91,7 @@ func (l *Lab) StartPatroniWith(modules string, etcd func(dir string) string) *Pa
 
 // patroniConfig has the shortest times that Patroni accepts.
 const patroniConfig = `scope: test
-name: first
+name: %[5]s
 restapi: {listen: "%[1]s:8008", connect_address: "%[1]s:8008"}
 %[3]s
 bootstrap:
@@ -96,6 +103,7 @@ postgresql:
   bin_dir: %[4]q
   data_dir: %[2]s/data
   pgpass: %[2]s/pgpass
+  basebackup: {checkpoint: fast}
   pg_hba: [local all all trust, host all all 127.0.0.0/8 trust, host replication all 127.0.0.0/8 trust]
   parameters: {unix_socket_directories: %[2]s, shared_buffers: 16MB, fsync: "off"}
   authentication:
@@ -103,8 +111,8 @@ postgresql:
     replication: {username: replicator, password: test}
 `
 
-func (p *Patroni) install(modules, etcd string) error {
-	config := fmt.Sprintf(patroniConfig, p.addr, p.dir, etcd, postgresDir())
+func (p *Patroni) install(modules string) error {
+	config := fmt.Sprintf(patroniConfig, p.addr, p.dir, p.etcd, postgresDir(), p.name)
 	err := os.WriteFile(filepath.Join(p.dir, "patroni.yml"), []byte(config), 0o644)
 	if modules != "" { // python -m looks into its working directory first
 		err = errors.Join(err, os.CopyFS(filepath.Join(p.dir, "patroni"), os.DirFS(filepath.Join(modules, "patroni"))))

@@ -1,0 +1,59 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/patroni"
+)
+
+// TestPatroniIsFound hides the key of a node behind more keys than a search reads, which also share a lease, and
+// beside values that are too large to read.
+func TestPatroniIsFound(t *testing.T) {
+	t.Parallel()
+	lab := cluster.New(t)
+	h := lab.Host(etcds.Some(t.Name(), etcds.Since("3.4")...)[0])
+	lab.Found(h)
+	c := h.Client()
+	putLeased := func(value string, keys ...string) {
+		lease, err := c.Grant(t.Context(), 3600)
+		for ; err == nil && len(keys) > 0; keys = keys[min(128, len(keys)):] {
+			var puts []clientv3.Op
+			for _, key := range keys[:min(128, len(keys))] {
+				puts = append(puts, clientv3.OpPut(key, value, clientv3.WithLease(lease.ID)))
+			}
+			_, err = c.Txn(t.Context()).Then(puts...).Commit()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	crowd := make([]string, 3000)
+	for i := range crowd {
+		crowd[i] = fmt.Sprint("/registry/events/", i)
+	}
+	putLeased("", crowd...)
+	putLeased(strings.Repeat("x", 1200_000), "/club/members/ann")
+	putLeased(`{"conn_url":"postgres://10.0.0.1:5432/postgres","version":"4.0.7"}`, "/team/db/pg1/members/a")
+
+	w := watcher{t, lab, newAPI(t, etcdapi.Config{}), h.PeerURL()}
+	id := w.cluster().ID
+	var found patroni.Found
+	lab.WaitFor("a search", func(ctx context.Context) (err error) {
+		found, err = patroni.Read(ctx, w.api, id)
+		return err
+	})
+	if len(found.Clusters) != 1 || found.Clusters[0].Dir != "/team/db/pg1" || !found.Partial {
+		t.Errorf("want /team/db/pg1, and a note of what was not read; got %+v", found)
+	}
+	if on, err := w.api.AuthIsOn(t.Context(), id); on && err == nil {
+		t.Error("auth is off")
+	}
+}
