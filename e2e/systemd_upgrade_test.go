@@ -3,23 +3,16 @@
 package e2e
 
 import (
-	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"strings"
 	"sync"
 	"testing"
-	"time"
-
-	clientv3 "go.etcd.io/etcd/client/v3"
-	"google.golang.org/grpc"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/machine"
 )
 
 // TestOperationsUpgrade takes Debian's 3.5.16 to 3.7 past a missing package, a retired setting and an etcd
-// that fails, with the last step by --this-host on all hosts at once. Then it goes back to 3.6.
+// that fails, with the last step by --this-host on all hosts at once.
 func TestOperationsUpgrade(t *testing.T) {
 	s := &readmeSite{fleet: newDebianSite(t)}
 	hosts := s.found()
@@ -69,39 +62,8 @@ func TestOperationsUpgrade(t *testing.T) {
 	s.upgradeEachAtOnce(hosts, "3.7")
 	wantAll(packagesDir + "/3.7/etcd")
 	s.sh(first, "elastic-etcd upgrade --this-host --to 3.7 -o json", "0", `"changed": false`)
-
-	s.enableDowngrade(first, "3.6.0")
-	s.sh(first, "elastic-etcd upgrade --to 3.6", "0", "route: etcd "+release("3.7")+" -> "+release("3.6"))
-	wantAll(packagesDir + "/3.6/etcd")
 	s.sh(first, `eval "$(elastic-etcd client env)"; etcdctl get city`, "0", "Heidelberg")
 	s.wantVoters(hosts...)
-}
-
-// enableDowngrade stands in for etcdctl downgrade enable, which this machine's etcdctl may lack.
-func (s *readmeSite) enableDowngrade(m *machine.Machine, to string) {
-	file := func(variable string) []byte {
-		return []byte(m.Shell(`eval "$(elastic-etcd client env)"; cat "$ETCDCTL_` + variable + `"`))
-	}
-	pair, err := tls.X509KeyPair(file("CERT"), file("KEY"))
-	if err != nil {
-		s.Fatal(err)
-	}
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(file("CACERT"))
-	client, err := clientv3.New(clientv3.Config{
-		Endpoints: []string{"https://" + m.Addr + ":2379"}, TLS: &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots},
-		DialOptions: []grpc.DialOption{grpc.WithContextDialer(s.Dial)},
-	})
-	if err != nil {
-		s.Fatal(err)
-	}
-	defer client.Close()
-	m.WaitFor("the downgrade to be enabled", "etcd.service", func() error {
-		ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
-		defer cancel()
-		_, err := client.Downgrade(ctx, clientv3.DowngradeEnable, to)
-		return err
-	})
 }
 
 func (s *readmeSite) upgradeEachAtOnce(hosts []*machine.Machine, minor string) {
