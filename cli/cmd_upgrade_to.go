@@ -90,7 +90,7 @@ func (cmd *upgradeCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer h.Close()
-	run := upgrade.Run{Member: cmd.upgradePart(h, t), Goal: goal, Yes: cmd.yes, IgnorePatroni: cmd.ignorePatroni, Snapshots: backup.BeforeUpgrade(cmd.env), Out: cmd.stdout}
+	run := upgrade.Run{Member: cmd.upgradePart(h, t), Goal: goal, Yes: cmd.yes, IgnorePatroni: cmd.ignorePatroni, Root: cmd.hostRoot, Snapshots: backup.BeforeUpgrade(cmd.env), Out: cmd.stdout}
 	run.DryRun, run.Snapshots.Meter = cmd.dryRun, cmd.meter(h.Reporter.Log)
 	if asJSON {
 		run.Out = io.Discard

@@ -16,11 +16,20 @@ func ReadV2(dataDir, walDir string) joiner.V2Data {
 	return i.v2()
 }
 
-// ReplaysV2Format reports whether a start would replay an entry in the format of the API v2, which each
-// member up to etcd 3.5 writes. It is false if the data dir cannot be read.
-func ReplaysV2Format(dataDir, walDir string) bool {
+// V2Replay is what a start would replay in the format of the API v2.
+type V2Replay struct {
+	Entries  bool // any, even those that each member up to etcd 3.5 writes
+	Requests bool // of clients
+	Writes   bool // requests other than quorum reads
+}
+
+// ReadV2Replay reads it from the log after the raft snapshot, even while etcd runs.
+func ReadV2Replay(dataDir, walDir string) (V2Replay, error) {
 	i, err := readLiveLog(dataDir, walDir)
-	return err == nil && i.log.HasV2FormatAfter(i.mark)
+	if err != nil {
+		return V2Replay{}, err
+	}
+	return V2Replay{Entries: i.log.HasV2FormatAfter(i.mark), Requests: i.v2().Logged, Writes: i.log.HasV2WritesAfter(i.mark)}, nil
 }
 
 // readLiveLog reads the WAL and its snapshot, even while etcd runs.

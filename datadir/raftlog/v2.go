@@ -83,6 +83,11 @@ func (l *Log) HasV2FormatAfter(m Mark) bool {
 	return len(l.v2) > 0 && l.v2[len(l.v2)-1].index > m.Index
 }
 
+// HasV2WritesAfter reports whether a client's request of the API v2 follows a snapshot, other than a quorum read.
+func (l *Log) HasV2WritesAfter(m Mark) bool {
+	return slices.ContainsFunc(l.v2, func(r v2Request) bool { return r.index > m.Index && !r.byMember() && r.method != "QGET" })
+}
+
 // maxV2Requests bounds the requests that are remembered.
 const maxV2Requests = 1 << 12
 

@@ -54,6 +54,24 @@ func TestV2After(t *testing.T) {
 	}
 }
 
+// TestV2Writes has a snapshot of entry 1.
+func TestV2Writes(t *testing.T) {
+	for requests, want := range map[string]bool{
+		"PUT /1/before,QGET ,PUT /0/version,QGET /1/a":                     false,
+		"QGET ,PUT /1/_hidden,QGET ":                                       true,
+		"QGET ,PUT /1/a,DELETE /1/a":                                       true,
+		"QGET ,PUT /1/_hidden" + strings.Repeat(",QGET ", 3*maxV2Requests): true,
+	} {
+		w := forge.NewWAL(1, 2)
+		for i, r := range strings.Split(requests, ",") {
+			w.Entry(0, uint64(i+1), v2Entry(r))
+		}
+		if got := readAll(t, Etcd35, segments(firsts, w.Bytes)).HasV2WritesAfter(Mark{Index: 1}); got != want {
+			t.Errorf("%.60s: got %t", requests, got)
+		}
+	}
+}
+
 // TestV2Replaced: a request may be wrapped, and counts no more once a leader has replaced it.
 func TestV2Replaced(t *testing.T) {
 	w := forge.NewWAL(1, 2).Entry(0, 1, forge.Bytes(2, v2Entry("PUT /1/a"))).Entry(0, 2, v2Entry("PUT /1/b")).Entries(2, 3)

@@ -65,7 +65,7 @@ func CheckByHand(ctx context.Context, h *host.Host, t *target.Target, environ []
 	}
 	plan.Text += strings.Join(warnings, "")
 	if endsOnLog(f.Policy, o.EtcdVersion) {
-		plan = joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.VersionSkew, Exit: joiner.ExitNeedsHuman, Text: oldEntries, Hint: snapshotOnce}
+		plan = joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.VersionSkew, Exit: joiner.ExitNeedsHuman, Text: oldEntries(o.EtcdVersion), Hint: snapshotOnce(o.EtcdVersion)}
 	}
 	if to := o.EtcdVersion; to.Minor >= etcdpkg.Oldest.Minor && h.Settings.CheckPackages() == nil {
 		command := fmt.Sprintf("on all hosts, and run on one: elastic-etcd upgrade --to=%s", to)

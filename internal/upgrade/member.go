@@ -37,6 +37,10 @@ func (m Member) facts(ctx context.Context) (f Facts, err error) {
 	if f.Observation, err = m.Host.ObserveWithV2(ctx); err != nil {
 		return f, err
 	}
+	if f.Observation.Disk.V2.Logged {
+		r, err := datadir.ReadV2Replay(f.Policy.DataDir, f.Policy.WALDir)
+		f.OnlyV2Reads = err == nil && !r.Writes
+	}
 	for _, p := range m.Packages.Installed() {
 		r, err := etcdapi.LocalVersion(ctx, p.Etcd)
 		switch {
@@ -158,7 +162,7 @@ func (m Member) step(ctx context.Context, f Facts, r Route, yes bool) error {
 		return f.MayGo(to)
 	})
 	if err == nil {
-		err = m.forceRaftSnapshot(ctx, to.Version)
+		err = m.forceRaftSnapshot(ctx, from, to.Version)
 	}
 	if err != nil {
 		return err

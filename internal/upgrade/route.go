@@ -46,6 +46,7 @@ type Facts struct {
 	Policy      joiner.Policy
 	Observation joiner.Observation // with the data of the API v2
 	Installed   []joiner.Release   // what the binaries of its packages report
+	OnlyV2Reads bool               // the requests of the API v2 in its log are all quorum reads
 }
 
 // status returns the cluster, or why an upgrade cannot be planned now.
@@ -132,6 +133,9 @@ func (f Facts) Route(first joiner.Version, goal Goal) (r Route, err error) {
 		return r, err
 	}
 	o := f.Observation
+	if f.outgrowsV2Reads(s.Cluster) {
+		o.Disk.V2.Logged = false
+	}
 	if len(r.Steps) > 0 && r.Steps[0].Version == after(r.From.Version) && r.From.Minor > s.Cluster.Version.Minor {
 		o = withMembersAt(o, r.From) // the others are on their way through the former step
 	}
@@ -145,6 +149,13 @@ func (f Facts) Route(first joiner.Version, goal Goal) (r Route, err error) {
 		o = withMembersAt(o, step)
 	}
 	return r, nil
+}
+
+// outgrowsV2Reads reports whether the raft snapshot that the step to 3.6 forces leaves the API v2 behind. It does
+// not while a member serves that API, because more requests may follow.
+func (f Facts) outgrowsV2Reads(c joiner.Cluster) bool {
+	own := f.Observation.Disk
+	return f.OnlyV2Reads && own.Running && !own.V2.Saved && c.V2.At == ""
 }
 
 // running returns the release of this host's member.

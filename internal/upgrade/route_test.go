@@ -86,6 +86,26 @@ func TestRoute(t *testing.T) {
 	}
 }
 
+// TestV2Reads: the probes of /health on 3.4 do not stop an upgrade, and any other use of the API v2 does.
+func TestV2Reads(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*Facts)
+		want   int
+	}{
+		"only reads":         {func(*Facts) {}, 0},
+		"writes":             {func(f *Facts) { f.OnlyV2Reads = false }, 78},
+		"keys in a snapshot": {func(f *Facts) { f.Observation.Disk.V2.Saved = true }, 78},
+		"a member serves v2": {func(f *Facts) { f.Observation.Clusters[0].V2.At = "https://10.0.0.2:2379" }, 78},
+	} {
+		f := factsOf(t, "3.4.23 3.4.23 3.4.23", allPackages)
+		f.Observation.Disk.V2.Logged, f.OnlyV2Reads = true, true
+		c.change(&f)
+		if _, err := f.Route(minor(5), Goal{Minor: minor(7)}); exit.Code(err) != c.want {
+			t.Errorf("%s: got %v, want exit code %d", name, err, c.want)
+		}
+	}
+}
+
 // TestOneStep: what --this-host waits for, and what it refuses.
 func TestOneStep(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -23,6 +25,7 @@ type Run struct {
 	Yes           bool // accept the outage of a cluster of one or two voters
 	Snapshots     backup.Store
 	IgnorePatroni bool
+	Root          string // of this host's files
 	// Out gets the route before anything is done.
 	Out io.Writer
 
@@ -187,7 +190,17 @@ func (r *Run) begin(title string) {
 	r.result = Result{Result: conduct.Result{Command: title, DryRun: r.DryRun, Orders: []conduct.Outcome{}}, From: []string{}, Route: []string{}, Warnings: []string{}}
 }
 
+// The unit and the user of etcd stay those of Debian's package, although its program does not run any more.
+const (
+	debianPackage     = "/var/lib/dpkg/info/etcd-server.list"
+	keepDebianPackage = "keep the package etcd-server installed and held on each host that has it: its removal takes etcd's unit away, and a purge deletes /var/lib/etcd"
+)
+
 func (r *Run) end(err error) (Result, error) {
+	_, absent := os.Stat(filepath.Join(r.Root, debianPackage))
+	if err == nil && r.result.Changed && !r.DryRun && absent == nil {
+		r.result.Warnings = append(r.result.Warnings, keepDebianPackage)
+	}
 	if r.result.Complete = err == nil; err != nil {
 		r.result.Error = format.OrNull(err.Error())
 		err = exit.With(exit.Code(err), err)
@@ -246,6 +259,9 @@ func (r Result) WriteText(w io.Writer) error {
 		last = "nothing was changed: to do it, run this command without --dry-run"
 	case len(r.Route) > 0:
 		last = "done: etcd " + r.Route[len(r.Route)-1] + " runs"
+	}
+	if slices.Contains(r.Warnings, keepDebianPackage) {
+		last += "\n" + keepDebianPackage
 	}
 	_, err := fmt.Fprintln(w, last)
 	return err

@@ -4,13 +4,16 @@ import (
 	"context"
 	"errors"
 	"math"
+	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/etcdpkg"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/order"
@@ -53,7 +56,7 @@ func TestFillLog(t *testing.T) {
 	for count, want := range map[int64]int{0: 0, 3000: 0, math.MaxInt64: 75} {
 		synctest.Test(t, func(t *testing.T) {
 			var entries atomic.Int64
-			err := fillLog(t.Context(), time.Minute, func() bool { return entries.Load() < count }, func(context.Context) error {
+			err := fillLog(t.Context(), time.Minute, minor(7), func() bool { return entries.Load() < count }, func(context.Context) error {
 				if n := entries.Add(1); n == 5 || n > 10000 {
 					return errors.New("no leader")
 				}
@@ -63,6 +66,43 @@ func TestFillLog(t *testing.T) {
 				t.Errorf("a snapshot after %d entries: wrote %d, %v", count, n, err)
 			}
 		})
+	}
+}
+
+func TestEndsOn(t *testing.T) {
+	for replay, first := range map[datadir.V2Replay]int64{{}: 8, {Entries: true}: 7, {Entries: true, Requests: true}: 6} {
+		for to := int64(5); to <= 7; to++ {
+			if got := endsOn(replay, minor(to)); got != (to >= first) {
+				t.Errorf("etcd 3.%d ends on %+v: got %t", to, replay, got)
+			}
+		}
+	}
+}
+
+// TestKeepDebianPackage: only an upgrade that has succeeded on a host with that package says to keep it.
+func TestKeepDebianPackage(t *testing.T) {
+	debian := t.TempDir()
+	list := filepath.Join(debian, debianPackage)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(list), 0o755), os.WriteFile(list, nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		root    string
+		changed bool
+		failure error
+		warns   bool
+	}{
+		"Debian's package": {debian, true, nil, true},
+		"another host":     {t.TempDir(), true, nil, false},
+		"nothing to do":    {debian, false, nil, false},
+		"a failure":        {debian, true, errors.New("failed"), false},
+	} {
+		r := Run{Root: c.root, result: Result{Changed: c.changed}}
+		result, _ := r.end(c.failure)
+		var text strings.Builder
+		if err := result.WriteText(&text); err != nil || strings.Contains(text.String(), keepDebianPackage) != c.warns || (len(result.Warnings) > 0) != c.warns {
+			t.Errorf("%s: got %q, %q, %v", name, text.String(), result.Warnings, err)
+		}
 	}
 }
 
