@@ -97,6 +97,9 @@ func (h Host) BeginUpgrade(from, to joiner.Version) error {
 	case earlier == nil:
 	case earlier.To == to:
 		begun.Tx = earlier.Tx
+		if earlier.Tried && from == to && r.Minor != to { // the old minor is left behind, and is no way back
+			r.InUse = true
+		}
 	case earlier.To == from && earlier.Tried: // it succeeded, and nobody finished it
 		r.InUse = true
 	}

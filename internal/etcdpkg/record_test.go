@@ -1,6 +1,7 @@
 package etcdpkg
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -113,6 +114,19 @@ func TestInstalled(t *testing.T) {
 		t.Setenv("PATH", path)
 		if got := Etcdctl(all); got != want {
 			t.Errorf("etcdctl with PATH=%s: got %q, want %q", path, got, want)
+		}
+	}
+}
+
+// TestSecondAttempt: a host that has reached a new minor never goes back to the unit's own program.
+func TestSecondAttempt(t *testing.T) {
+	to := joiner.Version{Major: 3, Minor: 5}
+	for own, stays := range map[int64]bool{4: true, 5: false} {
+		h := Host{File: filepath.Join(t.TempDir(), "etcd.service.etcd")}
+		err := errors.Join(h.BeginUpgrade(joiner.Version{Major: 3, Minor: own}, to), h.Started(Package{Minor: to, Etcd: "/etcd"}, t.TempDir()),
+			h.BeginUpgrade(to, to), h.AbandonUpgrade())
+		if err != nil || h.InUse() != stays {
+			t.Errorf("from 3.%d: it runs the packages: %t, %v", own, h.InUse(), err)
 		}
 	}
 }

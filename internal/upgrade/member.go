@@ -191,9 +191,10 @@ func undo(packages etcdpkg.Host, stopped bool, wayBack func() error) (undone boo
 	if r.Upgrade == nil { // systemd has tried again, and that start has taken the old etcd
 		return true, nil
 	}
-	if stopped {
+	if stopped || r.Upgrade.Tx != 0 { // an earlier attempt may have opened the data
 		if err := wayBack(); err != nil {
-			return false, fmt.Errorf("%w; what to do: correct the cause, and run on that host: elastic-etcd upgrade --this-host --to=%s", err, r.Upgrade.To)
+			// upgrade needs a quorum, which a cluster of one or two has only once this member runs.
+			return false, fmt.Errorf("%w; what to do: correct the cause, and run on that host: elastic-etcd restart --if-changed && elastic-etcd upgrade --this-host --to=%s", err, r.Upgrade.To)
 		}
 	}
 	overwritten := r.InUse && r.Minor == r.Upgrade.To // a package has no older patch release beside it

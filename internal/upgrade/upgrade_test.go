@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"math"
 	"os"
@@ -133,5 +134,18 @@ func TestUndo(t *testing.T) {
 		if undone != c.undone || (r.Upgrade != nil) != c.upgrades || r.InUse != c.inUse || errors.Is(err, forbidden) != c.upgrades {
 			t.Errorf("%s: got %t, %v, and the record %+v", name, undone, err, r)
 		}
+	}
+}
+
+// TestUndoOfSecondAttempt: an attempt that ends before its start does not open the way back that the first has closed.
+func TestUndoOfSecondAttempt(t *testing.T) {
+	packages := etcdpkg.Host{File: filepath.Join(t.TempDir(), "etcd.service.etcd")}
+	first, _ := json.Marshal(etcdpkg.Record{InUse: true, Minor: minor(5), Upgrade: &etcdpkg.Upgrade{To: minor(6), Tried: true, Tx: 7}})
+	if err := errors.Join(os.WriteFile(packages.File, first, 0o644), packages.BeginUpgrade(minor(5), minor(6))); err != nil {
+		t.Fatal(err)
+	}
+	undone, err := undo(packages, false, func() error { return errors.New("the new etcd has opened the data") })
+	if r, _ := packages.Read(); undone || err == nil || r.Upgrade == nil {
+		t.Errorf("got %t, %v, and the record %+v", undone, err, r)
 	}
 }
