@@ -37,7 +37,8 @@ type patroniSite struct {
 // once, and PostgreSQL's primary keeps running.
 //
 // ELASTIC_ETCD_RESTARTS is the number of runs of restart --all. ELASTIC_ETCD_PATRONI is a directory with the Python
-// modules of Patroni 4.1.1 or later, for which no order may stop.
+// modules of Patroni 4.1.1 or later, for which no order may stop. ELASTIC_ETCD_ENTRIES is the --snapshot-count
+// from 3.5 on: 100000 is the default of that minor, and takes longer.
 func TestSystemdOrdersUnderPatroni(t *testing.T) {
 	needPatroni(t)
 	restarts, err := strconv.Atoi(cmp.Or(os.Getenv("ELASTIC_ETCD_RESTARTS"), "1"))
@@ -47,7 +48,12 @@ func TestSystemdOrdersUnderPatroni(t *testing.T) {
 	s := newPatroniSite(t, os.Getenv("ELASTIC_ETCD_PATRONI"))
 	first := s.hosts[0]
 
-	s.order(first, "elastic-etcd upgrade --to 3.7", "0")
+	// Monitoring leaves quorum reads of the API v2 in the log of 3.4, on which 3.6 would end.
+	first.Shell(`eval "$(elastic-etcd client env)"; curl -fsS --noproxy '*' --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY https://` + first.Addr + ":2379/health")
+	for _, m := range s.hosts {
+		m.Shell("echo ETCD_SNAPSHOT_COUNT=" + cmp.Or(os.Getenv("ELASTIC_ETCD_ENTRIES"), "10000") + " >>/etc/default/etcd")
+	}
+	s.order(first, "elastic-etcd upgrade --to 3.7", "0", "keep the package etcd-server")
 	for _, m := range s.hosts {
 		s.wantEtcdProgram(m, packagesDir+"/3.7/etcd")
 	}
