@@ -26,6 +26,7 @@ type restartPart struct {
 func (p restartPart) Check(ctx context.Context, task order.Task) (due bool, err error) {
 	// Only the turn reloads systemd, and then sees what has changed in the files of the unit.
 	if canTell := p.t.Manager != nil && p.t.Unit.Up && !p.t.Unit.Stale; task.IfChanged && canTell {
+		_, _ = p.h.Observe(ctx) // only the cluster shows a downgrade; Changed does without it
 		if changes, err := restart.Changed(ctx, p.h, p.t); err == nil && len(changes) == 0 {
 			return false, nil
 		}

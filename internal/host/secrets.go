@@ -21,7 +21,7 @@ func (h *Host) ChooseSecret(ctx context.Context, observe func() joiner.Observati
 		return rotation.Choice{}
 	}
 	certs.Signer, certs.Drop, certs.After = nil, nil, ""
-	state := rotation.Host{Secrets: certs.CAs.IDs(), Trusts: certs.Trusted(), Signs: certs.Signs(time.Now())}
+	state := rotation.Host{Secrets: certs.CAs.IDs(), Trusts: certs.Trusted(), Signs: certs.Signs(time.Now()), After: certs.Dir.Former()}
 	if state.Settled() {
 		return rotation.Choice{Signs: state.Secrets[0]}
 	}

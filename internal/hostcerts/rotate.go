@@ -59,6 +59,14 @@ func (h Host) Signs(now time.Time) string {
 	return ""
 }
 
+// Former returns the secret that the present certificate names as the one before, "" for none.
+func (d Dir) Former() string {
+	if cert := d.Certificate(MemberFile); cert != nil {
+		return secret.FormerOf(cert)
+	}
+	return ""
+}
+
 // former returns the secret that the member's next certificate names as the one before.
 func (h Host) former() string {
 	cert := h.Dir.Certificate(MemberFile)

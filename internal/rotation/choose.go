@@ -12,6 +12,7 @@ type Host struct {
 	Secrets []string // in the secret file; the operator wants the first to sign
 	Trusts  []string // the secrets in its CA file
 	Signs   string   // the issuer of its certificate, "" if it has none that is still usable
+	After   string   // the secret that it signed with before, if its certificate says so
 	// Alone reports that no list of the members is known, so that nobody could be asked.
 	Alone bool
 }
@@ -37,7 +38,10 @@ type Choice struct {
 // Choose returns the secrets that work with the members, as near to the file as is safe.
 func Choose(h Host, members Members) Choice {
 	c := Choice{Signs: signer(h, members)}
-	if c.Signs != h.Signs {
+	// An old copy of the file only takes the second step back. With a note, the old secret would pass for
+	// the new one, and the third step would drop the wrong one.
+	goesBack := c.Signs == h.After && slices.Contains(h.Secrets, h.Signs)
+	if c.Signs != h.Signs && !goesBack {
 		c.After = h.Signs
 		for _, m := range members.signing(c.Signs) {
 			c.After = cmp.Or(c.After, m.After)

@@ -62,6 +62,22 @@ func TestChoose(t *testing.T) {
 	}
 }
 
+// After the second step, the hosts get the file of the first one again, as from the operator's own copy.
+func TestOldCopyKeepsTheDirection(t *testing.T) {
+	h := Host{Secrets: []string{"a", "b"}, Trusts: []string{"a", "b"}, Signs: "b", After: "a"}
+	c := Choose(h, members("ab/b/a ab/b/a"))
+	back := "ab/" + c.Signs + "/" + c.After
+	for _, all := range []string{back + " ab/b/a", back + " " + back} {
+		if p := ProgressOf(h.Secrets, members(all)); p.New != "b" || p.Next != Sign {
+			t.Errorf("members %s: the next step is %s, towards %s", all, p.Next, p.New)
+		}
+	}
+	h.Secrets = []string{"a"}
+	if c := Choose(h, members("ab/b/a ab/b/a")); c.Signs != "a" || c.After != "b" {
+		t.Errorf("a host that gives the new secret up: %+v", c)
+	}
+}
+
 func TestChooseWithoutMembers(t *testing.T) {
 	c := Choose(Host{Secrets: []string{"b"}, Trusts: []string{"a", "b"}, Signs: "a", Alone: true}, nil)
 	if c.Signs != "a" || !slices.Equal(c.Keeps, []string{"a"}) {
