@@ -30,7 +30,7 @@ const (
 // Decide. It ends with StepDone once etcd may stop: under the hold, and after a leader has handed over.
 func DecideRestart(p Policy, o Observation) Plan {
 	s, _ := StatusOf(p, o)
-	own, _ := s.Cluster.member(s.Self)
+	own := s.Own()
 	r := restarting{*cmp.Or(p.Restart, &Restart{}), p, o, s, s.Cluster, own}
 	if o.isStopped(p, own) && !s.Takes(own) {
 		return *mayStopNow(fmt.Sprintf("no etcd runs on the data dir %q", p.DataDir))
@@ -153,7 +153,7 @@ func EndHold(ctx context.Context, p Policy, o Observation, w World) {
 // The policy and the observation are those of that start, but etcd still runs.
 func RefusedAfterStop(p Policy, o Observation) (plan Plan, refused bool) {
 	s, _ := StatusOf(p, o)
-	own, _ := s.Cluster.member(s.Self)
+	own := s.Own()
 	if o.Disk.State == DiskFresh && o.Disk.Moved == nil {
 		return *refuse(DataElsewhere, fmt.Sprintf("member %s runs on this host, but the data dir %q has none of its data: the start would take that for a lost disk", describe(own), p.DataDir),
 			"correct the data dir in the settings"), own.Health.Reached != ""

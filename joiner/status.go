@@ -229,6 +229,12 @@ func (s Status) Lag(m Member) (entries uint64, known bool) {
 	return s.Newest - m.Health.Match, true
 }
 
+// Own returns this host's member, or the zero value.
+func (s Status) Own() Member {
+	own, _ := s.Cluster.member(s.Self)
+	return own
+}
+
 // Takes reports whether a member is healthy, or without a quorum whether it answers.
 func (s Status) Takes(m Member) bool {
 	if !s.Quorum {

@@ -114,7 +114,8 @@ func (c *carrying) look(ctx context.Context) order.Seen {
 		err = errors.Join(err, failed)
 		c.observed = time.Now()
 	}
-	if err == nil && seen.Status.Quorum && seen.Status.Cluster.ID == c.head.Cluster {
+	answers := err == nil && seen.Status.Quorum && seen.Status.Cluster.ID == c.head.Cluster
+	if answers {
 		c.status, c.reports = seen.Status, seen.Reports
 	} else {
 		seen.Status, seen.Own, c.reports = joiner.Status{}, c.disk.Read(), nil
@@ -135,7 +136,7 @@ func (c *carrying) giveTurn(ctx context.Context, turn order.Turn) error {
 	c.rule, c.looked = c.rule.Give(turn), time.Now()
 	c.claim.announce(ctx, c.rule.Order)
 	if _, again := c.began[turn.Member]; !again {
-		m, _ := memberOf(c.status, turn.Member)
+		m, _ := c.rule.UnderWay()
 		c.began[turn.Member] = time.Now()
 		c.log.Infof("%s has its turn to %s", order.Name(m), c.rule.Order.Task)
 	}
@@ -149,7 +150,8 @@ func (c *carrying) finish(ctx context.Context) error {
 		return nil
 	}
 	err := c.store.Delete(ctx, order.UnfinishedKey)
-	for end := time.Now().Add(order.LapseTime); err != nil && time.Now().Before(end) && pause.For(ctx, pollTime); {
+	for end := time.Now().Add(order.LapseTime); err != nil && ctx.Err() == nil && time.Now().Before(end); {
+		pause.For(ctx, pollTime)
 		err = c.store.Delete(ctx, order.UnfinishedKey)
 	}
 	if err != nil {

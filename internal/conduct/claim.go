@@ -69,8 +69,17 @@ func (c *claim) announce(ctx context.Context, o order.Order) {
 
 // beat writes the order anew until ctx ends.
 func (c *claim) beat(ctx context.Context) {
-	for pause.For(ctx, order.BeatTime) {
-		_ = c.publish(ctx) // the session itself notices a lost quorum, and a lost key
+	eachBeat(ctx, func() { _ = c.publish(ctx) }) // the session itself notices a lost quorum, and a lost key
+}
+
+// eachBeat calls do after each order.BeatTime, until ctx ends.
+func eachBeat(ctx context.Context, do func()) {
+	for {
+		pause.For(ctx, order.BeatTime)
+		if ctx.Err() != nil {
+			return
+		}
+		do()
 	}
 }
 
@@ -98,7 +107,8 @@ func (c *claim) publish(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if o, err := order.OpenOrder(c.keys.Sign, k.Value); k.Revision != 0 && (err != nil || o.Session != c.order.Session) {
+		o, err := order.OpenOrder(c.keys.Sign, k.Value)
+		if ours := err == nil && o.Session == c.order.Session; k.Revision != 0 && !ours {
 			c.lost = c.second(k)
 			return c.lost
 		}

@@ -101,7 +101,8 @@ func (f *following) follow(ctx context.Context) (err error) {
 			f.obey(ctx, move)
 			f.read = time.Now()
 		}
-		if !f.await(ctx) {
+		goesOn := f.await(ctx)
+		if !goesOn {
 			return f.failed
 		}
 	}
@@ -179,7 +180,8 @@ func (f *following) obey(ctx context.Context, move order.Move) {
 		f.act(ctx, part, move)
 		return
 	}
-	if f.rule.Report = f.rule.Checked(move.Order, rand.Text(), due, err); err != nil {
+	f.rule.Report = f.rule.Checked(move.Order, rand.Text(), due, err)
+	if err != nil {
 		f.log.Warnf("this host cannot %s for the order of host %.80q: %v", move.Task, move.Order.By, err)
 	}
 }
@@ -219,13 +221,13 @@ func (f *following) whileBeating(ctx context.Context, o order.Order, work func()
 	defer beating.Wait()
 	defer stop()
 	beating.Go(func() {
-		for pause.For(beat, order.BeatTime) {
+		eachBeat(beat, func() {
 			if k, err := f.store.Get(beat, order.CurrentKey); err == nil { // it may have a new lease
 				f.current = k
 				f.rule.Report.Beat++
 				f.send(beat)
 			}
-		}
+		})
 	})
 	return work()
 }

@@ -92,8 +92,8 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 }
 
 func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
-	self, listed := memberOf(c.status, c.status.Self)
-	if !listed {
+	self := c.status.Own()
+	if self.ID == 0 {
 		return nil, exit.Refused(fmt.Errorf("this host is no member of cluster %s; what to do: run this command on a member", c.status.Cluster.ID))
 	}
 	if stop := order.Admit(c.status, o.Yes); stop != nil {
@@ -138,7 +138,8 @@ func (s *Session) End(ctx context.Context, err error) Result {
 		s.release(ctx)
 	}
 	s.remindOfPatroni()
-	if s.result.Complete = err == nil; err != nil {
+	s.result.Complete = err == nil
+	if err != nil {
 		s.result.Error = format.OrNull(err.Error())
 	}
 	return s.result
@@ -180,13 +181,4 @@ func classified(err error) error {
 		return err
 	}
 	return exit.NotNow(err)
-}
-
-func memberOf(s joiner.Status, id joiner.ID) (joiner.Member, bool) {
-	for _, m := range s.Cluster.Members {
-		if m.ID == id {
-			return m, true
-		}
-	}
-	return joiner.Member{}, false
 }

@@ -31,6 +31,15 @@ func DeniedExit(denial joiner.Plan) error {
 	return exit.With(denial.Exit, errors.New(text)).WithHintFlags(denial.HintFlags())
 }
 
+// ExitUnlessDone returns the error for a plan that does not end with StepDone. One that waits means "not now".
+func ExitUnlessDone(plan joiner.Plan) error {
+	if plan.Step == joiner.StepDone {
+		return nil
+	}
+	plan.Exit = max(plan.Exit, joiner.ExitNotNow)
+	return DeniedExit(plan)
+}
+
 // ExitIfFragile returns the result of the status command: an error if the failure of one more voter
 // would end the quorum.
 func ExitIfFragile(s joiner.Status) error {

@@ -73,12 +73,7 @@ func (r *Run) defragPolicy(ctx context.Context, o joiner.Observation) joiner.Pol
 // ownMember returns this host's member, or the zero value.
 func ownMember(p joiner.Policy, o joiner.Observation) joiner.Member {
 	s, _ := joiner.StatusOf(p, o)
-	for _, m := range s.Cluster.Members {
-		if m.ID == s.Self {
-			return m
-		}
-	}
-	return joiner.Member{}
+	return s.Own()
 }
 
 // measured is a host whose observations have the free space of its disk.

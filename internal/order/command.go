@@ -51,7 +51,8 @@ type Seen struct {
 func (c Command) Note(s Seen) Command {
 	if !s.Status.Quorum || s.Status.Cluster.ID != c.Order.Cluster {
 		c.blind += s.Passed
-		if own, listed := c.members[c.status.Self]; listed && s.Own.Serial == c.Order.Serial && s.Own.State == Failed {
+		failedHere := s.Own.Serial == c.Order.Serial && s.Own.State == Failed
+		if own, listed := c.members[c.status.Self]; listed && failedHere {
 			own.report, c.members = Host{Member: own.ID, Record: s.Own}.Recall(), c.cloneMembers()
 			c.members[own.ID] = own
 		}
@@ -66,7 +67,8 @@ func (c Command) Note(s Seen) Command {
 		if known {
 			t.silent, t.down = t.silent+s.Passed, t.down+s.Passed
 		}
-		if t.Member = m; s.Status.Takes(m) {
+		t.Member = m
+		if s.Status.Takes(m) {
 			t.down = 0
 		}
 		if r, there := s.Reports[m.ID]; there && r != t.report && !t.report.State.Finished() {

@@ -66,13 +66,14 @@ func (h Host) Next(keys Keys, sealed []byte) Move {
 	}
 	o, err := OpenOrder(keys, sealed)
 	m := Move{Action: Wait, Order: o, Task: h.taskOf(o)}
-	_, claims := err.(*SignatureError)
+	_, unsigned := err.(*SignatureError)
+	claimsThisCluster, justBegun := unsigned && o.Cluster == h.Cluster, h.Still <= LapseTime && h.Stayed <= LapseTime
 	switch {
-	case claims && o.Cluster == h.Cluster && o.Serial == "" && h.Still <= LapseTime && h.Stayed <= LapseTime:
+	case claimsThisCluster && o.Serial == "" && justBegun:
 		// The command has other secrets, or is none. It can be told so once it has given a task.
 	case err != nil:
 		m.Action, m.Why = Reject, fmt.Sprintf("the order in the key %s does not count, because %v", CurrentKey, err)
-		if claims && o.Cluster == h.Cluster && o.Serial != "" && len(o.Serial) <= maxSerial {
+		if claimsThisCluster && o.Serial != "" && len(o.Serial) <= maxSerial {
 			m.Report = Report{Member: h.Member, Serial: o.Serial, State: Unable, Why: fmt.Sprintf("the order does not count there, because %v: %s", err, sameSecrets)}
 		}
 	case o.Cluster != h.Cluster:
@@ -137,7 +138,8 @@ func (h Host) Begun(o Order) Record {
 
 // Ended returns the record to save after that.
 func (r Record) Ended(err error) Record {
-	if r.State = Done; err != nil {
+	r.State = Done
+	if err != nil {
 		r.State, r.Why = Failed, err.Error()
 	}
 	return r

@@ -30,7 +30,7 @@ func Harm(exposed []Cluster) string {
 	var names []string
 	for _, c := range exposed[:min(len(exposed), mostNamed)] {
 		name := fmt.Sprintf("%q (Patroni %s", c.Dir, c.Oldest())
-		if c.Config.Paused {
+		if c.Paused {
 			name += fmt.Sprintf(", whose node %.80q has not noticed the pause yet", c.unpaused()[0])
 		}
 		names = append(names, name+")")
@@ -45,7 +45,7 @@ func Harm(exposed []Cluster) string {
 // Pause returns the commands that make the exposed clusters safe.
 func (f ConfigFile) Pause(exposed []Cluster) (commands []string) {
 	for _, c := range exposed[:min(len(exposed), mostNamed)] {
-		if !c.Config.Paused { // patronictl would refuse
+		if !c.Paused { // patronictl would refuse
 			commands = append(commands, f.patronictl("pause --wait", c))
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -64,13 +63,11 @@ func TestRead(t *testing.T) {
 		store.values[fmt.Sprint("/registry/", i)] = ""
 	}
 	found, err := Read(t.Context(), store, 1)
-	usual := Config{TTL: 30 * time.Second, LoopWait: 10 * time.Second, RetryTimeout: 10 * time.Second}
 	want := Found{Clusters: []Cluster{
-		{Dir: "/service/7", Scope: "7", Nodes: []Node{{"n", Version{4, 0, 7}, false}}, Config: usual},
-		{Dir: "/service/citus/0", Scope: "citus", Group: "0", Nodes: []Node{{"c", Version{4, 0, 7}, false}}, Config: usual},
-		{Dir: "/service/citus/2", Scope: "citus", Group: "2", Nodes: []Node{{"w", Version{4, 0, 7}, false}}, Config: usual},
-		{Dir: "/z/db/pg1", Scope: "pg1", Leader: "a", Nodes: []Node{{"a", Version{3, 0, 2}, true}, {"b", Version{4, 1, 1}, false}},
-			Config: Config{Paused: true, Failsafe: true, TTL: 40 * time.Second, LoopWait: 5 * time.Second, RetryTimeout: 10 * time.Second}},
+		{Dir: "/service/7", Scope: "7", Nodes: []Node{{"n", Version{4, 0, 7}, false}}},
+		{Dir: "/service/citus/0", Scope: "citus", Group: "0", Nodes: []Node{{"c", Version{4, 0, 7}, false}}},
+		{Dir: "/service/citus/2", Scope: "citus", Group: "2", Nodes: []Node{{"w", Version{4, 0, 7}, false}}},
+		{Dir: "/z/db/pg1", Scope: "pg1", Nodes: []Node{{"a", Version{3, 0, 2}, true}, {"b", Version{4, 1, 1}, false}}, Paused: true},
 	}}
 	if err != nil || !reflect.DeepEqual(found, want) || store.reads > 20 {
 		t.Errorf("after %d reads: %v\n got %+v\nwant %+v", store.reads, err, found, want)
@@ -125,7 +122,7 @@ func TestAdvice(t *testing.T) {
 	clusters := []Cluster{
 		{Dir: "/service/-a; b\n", Scope: "-a; b\n", Nodes: nodes},
 		{Dir: "/service/citus/2", Scope: "citus", Group: "2", Nodes: nodes},
-		{Dir: "/service/slow", Scope: "slow", Nodes: nodes, Config: Config{Paused: true}},
+		{Dir: "/service/slow", Scope: "slow", Nodes: nodes, Paused: true},
 	}
 	want := []string{`patronictl -c /p.yml pause --wait -- '-a; b\n'`, "patronictl -c /p.yml pause --wait --group 2 citus"}
 	if got := ConfigFile("/p.yml").Pause(clusters); !slices.Equal(got, want) {

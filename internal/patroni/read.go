@@ -5,7 +5,6 @@
 package patroni
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -13,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -31,9 +29,8 @@ type Cluster struct {
 	Dir    string // NAMESPACE/SCOPE, and with Citus NAMESPACE/SCOPE/GROUP
 	Scope  string
 	Group  string // of Citus, or ""
-	Leader string // the node that has the leader key, or ""
 	Nodes  []Node
-	Config Config
+	Paused bool // by its settings, which a node may not have noticed yet
 }
 
 // Node is what Patroni calls a member.
@@ -41,12 +38,6 @@ type Node struct {
 	Name    string
 	Version Version
 	Paused  bool // it has noticed the pause
-}
-
-// Config has the dynamic settings, or Patroni's defaults.
-type Config struct {
-	Paused, Failsafe            bool
-	TTL, LoopWait, RetryTimeout time.Duration
 }
 
 // Found is the result of a search.
@@ -144,11 +135,7 @@ func readCluster(ctx context.Context, store Store, etcd joiner.ID, dir string) (
 		return c, partial, err
 	}
 	config, _, err := store.KeyValues(ctx, etcd, dir+"/config", 1)
-	if err != nil {
-		return c, partial, err
-	}
-	leader, _, err := store.KeyValues(ctx, etcd, dir+"/leader", 1)
-	c.Config, c.Leader = parseConfig(config[dir+"/config"]), string(leader[dir+"/leader"])
+	c.Paused = pausedBy(config[dir+"/config"])
 	return c, partial, err
 }
 
@@ -167,21 +154,9 @@ func parseNode(name string, value []byte) (Node, bool) {
 	return Node{Name: name, Version: version, Paused: fields.Pause}, ok
 }
 
-// parseConfig is as lenient as Patroni, which takes a number in quotes, and ignores a setting that it cannot read.
-func parseConfig(value []byte) Config {
+// pausedBy reads the dynamic settings. It is as lenient as Patroni, which ignores a setting that it cannot read.
+func pausedBy(config []byte) bool {
 	var fields map[string]json.RawMessage
-	_ = json.Unmarshal(value, &fields) // without fields, the defaults apply
-	text := func(name string) string { return strings.ToLower(strings.Trim(string(fields[name]), `"`)) }
-	isOn := func(name string) bool { return slices.Contains([]string{"true", "on", "yes", "1"}, text(name)) }
-	seconds := func(name string, byDefault uint64) time.Duration {
-		n, err := strconv.ParseUint(text(name), 10, 31)
-		if err != nil {
-			n = 0
-		}
-		return time.Duration(cmp.Or(n, byDefault)) * time.Second
-	}
-	return Config{
-		Paused: isOn("pause"), Failsafe: isOn("failsafe_mode"),
-		TTL: seconds("ttl", 30), LoopWait: seconds("loop_wait", 10), RetryTimeout: seconds("retry_timeout", 10),
-	}
+	_ = json.Unmarshal(config, &fields) // without fields, there is no pause
+	return slices.Contains([]string{"true", "on", "yes", "1"}, strings.ToLower(strings.Trim(string(fields["pause"]), `"`)))
 }

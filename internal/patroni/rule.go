@@ -66,7 +66,7 @@ func (c Cluster) Oldest() (oldest Version) {
 	return oldest
 }
 
-func (c Cluster) isPaused() bool { return c.Config.Paused && len(c.unpaused()) == 0 }
+func (c Cluster) isPaused() bool { return c.Paused && len(c.unpaused()) == 0 }
 
 // unpaused returns the names of the nodes that have not noticed a pause.
 func (c Cluster) unpaused() (names []string) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/hostnote"
+	"github.com/sttts/elastic-etcd/internal/order"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -46,7 +47,7 @@ type removal struct {
 func NewResize(s joiner.Status, notes map[joiner.ID]hostnote.Note, size int, unit string) Resize {
 	c := s.Cluster
 	r := Resize{Cluster: c.ID, Size: format.OrNull(size), Before: format.OrNull(c.Size), Remove: []removal{}}
-	for _, m := range slices.SortedFunc(slices.Values(c.Members), byName) {
+	for _, m := range order.ByName(c.Members) {
 		note, told := notes[m.ID]
 		r.Hosts = append(r.Hosts, resizedHost{m.ID, m.Name, told, format.OrNull(max(note.Size, 0))})
 	}
@@ -59,10 +60,6 @@ func NewResize(s joiner.Status, notes map[joiner.ID]hostnote.Note, size int, uni
 		r.Remove = removals(s, len(c.Members)-size, unit)
 	}
 	return r
-}
-
-func byName(a, b joiner.Member) int {
-	return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 }
 
 // largestAdvised is the largest cluster that etcd recommends.
@@ -90,9 +87,9 @@ func removals(s joiner.Status, count int, unit string) (all []removal) {
 	worth := func(m joiner.Member) int {
 		return slices.Index([]bool{!s.Takes(m), m.Learner, m.ID != s.Self && m.ID != s.Cluster.Leader, m.ID != s.Cluster.Leader, true}, true)
 	}
-	members := slices.SortedFunc(slices.Values(s.Cluster.Members), func(a, b joiner.Member) int {
-		return cmp.Or(cmp.Compare(worth(a), worth(b)), byName(b, a))
-	})
+	members := order.ByName(s.Cluster.Members)
+	slices.Reverse(members)
+	slices.SortStableFunc(members, func(a, b joiner.Member) int { return cmp.Compare(worth(a), worth(b)) })
 	leave := "elastic-etcd leave && systemctl disable --now " + format.ShellWord(cmp.Or(unit, "etcd.service"))
 	for _, m := range members[:count] {
 		if s.Takes(m) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/order"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -55,7 +56,7 @@ func sizeLine(s joiner.Status) string {
 
 // otherFileSizes returns the members whose hosts have another size in their own files.
 func otherFileSizes(s joiner.Status) []joiner.Member {
-	return slices.DeleteFunc(slices.SortedFunc(slices.Values(s.Cluster.Members), byName), func(m joiner.Member) bool {
+	return slices.DeleteFunc(order.ByName(s.Cluster.Members), func(m joiner.Member) bool {
 		return s.FileSizes[m.ID] <= 0 || s.FileSizes[m.ID] == s.Cluster.Size
 	})
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/logging"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -100,11 +99,12 @@ func (r *run) run(ctx context.Context) error {
 		err = r.restart(ctx)
 	}
 	stopped := r.result.Action != None
-	if failed := err != nil && (!stopped || errors.Is(err, errFailed)); failed && prepared {
+	underWay := err != nil && stopped && !errors.Is(err, errFailed) // systemd goes on with the restart
+	if err != nil && prepared && !underWay {
 		err = r.undo(ctx, stopped, err)
 	}
 	// An etcd that is still stopping needs its hold, and its start releases that.
-	if r.held && (err == nil || !stopped || errors.Is(err, errFailed)) {
+	if r.held && !underWay {
 		r.endHold(ctx)
 	}
 	if err == nil {
@@ -188,7 +188,7 @@ func (r *run) foresee(ctx context.Context) error {
 			return exit.Refused(err)
 		}
 		r.result.Plans = joiner.ForeseeRestart(r.policy(), o)
-		if err := errorOf(r.result.Plans[len(r.result.Plans)-1]); err != nil {
+		if err := host.ExitUnlessDone(r.result.Plans[len(r.result.Plans)-1]); err != nil {
 			return err
 		}
 	}
@@ -234,16 +234,7 @@ func (r *run) awaitTurn(ctx context.Context) error {
 		r.held = true
 		r.h.Reporter.End(plan)
 	}
-	return errorOf(plan)
-}
-
-// errorOf returns the error for a plan that does not let etcd stop.
-func errorOf(plan joiner.Plan) error {
-	if plan.Step == joiner.StepDone {
-		return nil
-	}
-	text := logging.WithHint(fmt.Sprintf("%s (%s)", plan.Text, plan.Reason), plan.Hint)
-	return exit.With(max(plan.Exit, joiner.ExitNotNow), errors.New(text)).WithHintFlags(plan.HintFlags())
+	return host.ExitUnlessDone(plan)
 }
 
 // undo takes Before back after a failure, and returns that failure with what has come of it.

@@ -99,7 +99,8 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 		case now.Sub == "condition" && now.Status != "":
 			why = now.Status
 			// A start at other peer URLs takes the hold of its old etcd for that of another host.
-			if r.held && s.invocation != "" && strings.Contains(why, "("+string(joiner.JoinInFlight)+")") {
+			waitsForHold := s.invocation != "" && strings.Contains(why, "("+string(joiner.JoinInFlight)+")")
+			if r.held && waitsForHold {
 				r.endHold(ctx)
 			}
 		case now.Sub == "start":
@@ -135,10 +136,7 @@ func (r *run) whyNotBack(ctx context.Context, mustAnswer bool) string {
 // ownMember returns this host's member in the last observation, or the zero value.
 func (r *run) ownMember() joiner.Member {
 	s, _ := joiner.StatusOf(r.h.Settings.Policy, r.h.Last)
-	if i := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.ID == s.Self }); i >= 0 {
-		return s.Cluster.Members[i]
-	}
-	return joiner.Member{}
+	return s.Own()
 }
 
 // failure returns the reason that the start itself has given: the last words of etcd if that has run,

@@ -79,7 +79,8 @@ func (c *Cluster) End(ctx context.Context, failed error) conduct.Result {
 		last := c.session.End(ctx, failed)
 		c.session, c.Result.Orders, c.Result.Patroni = nil, append(c.Result.Orders, last.Orders...), last.Patroni
 	}
-	if c.Result.Complete = failed == nil; failed != nil {
+	c.Result.Complete = failed == nil
+	if failed != nil {
 		c.Result.Error = new(failed.Error())
 	}
 	return c.Result
