@@ -237,7 +237,8 @@ func (m Member) await(ctx context.Context, rule func(joiner.Observation) error) 
 			m.Host.Reporter.Log.Info("waiting: " + why)
 			logged = why
 		}
-		if !pause.For(ctx, host.RetryPause) {
+		pause.For(ctx, host.RetryPause)
+		if ctx.Err() != nil {
 			return exit.NotNow(fmt.Errorf("interrupted: %w", err))
 		}
 	}
@@ -247,7 +248,7 @@ func (m Member) await(ctx context.Context, rule func(joiner.Observation) error) 
 func (m Member) settledFacts(ctx context.Context) (Facts, error) {
 	err := m.await(ctx, func(o joiner.Observation) error {
 		s, err := Facts{Policy: m.Host.Settings.Policy, Observation: o}.status()
-		if err == nil && o.Disk.Running && !releaseOf(ownMember(s)).Known() {
+		if err == nil && o.Disk.Running && !releaseOf(s.Own()).Known() {
 			return exit.NotNow(errors.New("the etcd of this host runs, and does not tell its version: elastic-etcd status shows why"))
 		}
 		return err

@@ -12,7 +12,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcdpkg"
 	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -53,11 +53,11 @@ type Facts struct {
 func (f Facts) status() (joiner.Status, error) {
 	s, found := joiner.StatusOf(f.Policy, f.Observation)
 	if denial, denied := joiner.ShutOut(f.Policy, f.Observation); denied {
-		return s, errorOf(denial)
+		return s, host.ExitUnlessDone(denial)
 	}
 	switch v := s.Cluster.Version; {
 	case !found || !s.Quorum:
-		return s, errorOf(joiner.WhyNot(f.Policy, f.Observation))
+		return s, host.ExitUnlessDone(joiner.WhyNot(f.Policy, f.Observation))
 	case s.Self == 0:
 		return s, exit.Refused(errors.New("this host is no member: run this command on the host of a member"))
 	case v.Major == 3 && v.Minor == 0, !v.Known():
@@ -142,7 +142,7 @@ func (f Facts) Route(first joiner.Version, goal Goal) (r Route, err error) {
 	for _, step := range r.Steps {
 		o.EtcdRelease, o.EtcdVersion = step, step.Version
 		if plan := joiner.DecideUpgrade(f.Policy, o); plan.Step == joiner.StepRefuse {
-			return r, errorOf(plan)
+			return r, host.ExitUnlessDone(plan)
 		}
 		then, _ := joiner.StatusOf(f.Policy, o)
 		r.Warnings = append(r.Warnings, then.Cluster.UnmetConditions(step.Version)...)
@@ -160,7 +160,7 @@ func (f Facts) outgrowsV2Reads(c joiner.Cluster) bool {
 
 // running returns the release of this host's member.
 func (f Facts) running(s joiner.Status) joiner.Release {
-	if r := releaseOf(ownMember(s)); r.Known() {
+	if r := releaseOf(s.Own()); r.Known() {
 		return r
 	}
 	return joiner.Release{Version: cmp.Or(f.Observation.Disk.StorageVersion, s.Cluster.Version)}
@@ -223,13 +223,13 @@ func (f Facts) MayGo(to joiner.Release) error {
 		if err := Settled(s, from.Version); err != nil && from.Minor > s.Cluster.Version.Minor {
 			return err
 		}
-		if err := converted(ownMember(s), from.Version); err != nil {
+		if err := converted(s.Own(), from.Version); err != nil {
 			return err
 		}
 	}
 	o := f.Observation
 	o.EtcdRelease, o.EtcdVersion = to, to.Version
-	return errorOf(joiner.DecideUpgrade(f.Policy, o))
+	return host.ExitUnlessDone(joiner.DecideUpgrade(f.Policy, o))
 }
 
 // Settled returns nil once a cluster has completed the step to a minor, and otherwise what is missing.
@@ -263,14 +263,6 @@ func (f Facts) installed(minor joiner.Version) (joiner.Release, bool) {
 	return joiner.Release{}, false
 }
 
-// ownMember returns the zero value on a host that is no member.
-func ownMember(s joiner.Status) joiner.Member {
-	if i := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.ID == s.Self }); i >= 0 {
-		return s.Cluster.Members[i]
-	}
-	return joiner.Member{}
-}
-
 // releaseOf returns the zero value for a member that has not told its release.
 func releaseOf(m joiner.Member) joiner.Release {
 	r, _ := joiner.ParseRelease(m.Details.Version)
@@ -279,13 +271,4 @@ func releaseOf(m joiner.Member) joiner.Release {
 
 func after(v joiner.Version) joiner.Version {
 	return joiner.Version{Major: v.Major, Minor: v.Minor + 1}
-}
-
-// errorOf returns the error for a plan that does not end with 0.
-func errorOf(plan joiner.Plan) error {
-	if plan.Step == joiner.StepDone {
-		return nil
-	}
-	text := logging.WithHint(fmt.Sprintf("%s (%s)", plan.Text, plan.Reason), plan.Hint)
-	return exit.With(max(plan.Exit, joiner.ExitNotNow), errors.New(text)).WithHintFlags(plan.HintFlags())
 }

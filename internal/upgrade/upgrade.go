@@ -173,7 +173,7 @@ func (r *Run) thisHost(ctx context.Context) error {
 		return err
 	}
 	status, _ := f.status()
-	r.announce(f, []joiner.Member{ownMember(status)}, r.Goal.Minor, route)
+	r.announce(f, []joiner.Member{status.Own()}, r.Goal.Minor, route)
 	to := route.Steps[0]
 	begun := slices.ContainsFunc(status.Cluster.Members, func(m joiner.Member) bool { return releaseOf(m) == to })
 	if !begun && (r.Yes || status.Voters >= 3) { // otherwise the restart is refused
