@@ -27,8 +27,12 @@ func endsOn(r datadir.V2Replay, to joiner.Version) bool {
 
 // endsOnLog is endsOn for the log of this host. It is false if that cannot be read.
 func endsOnLog(p joiner.Policy, to joiner.Version) bool {
-	r, _ := datadir.ReadV2Replay(p.DataDir, p.WALDir)
-	return endsOn(r, to)
+	for range 3 { // a read may fail while etcd writes
+		if r, err := datadir.ReadV2Replay(p.DataDir, p.WALDir); err == nil {
+			return endsOn(r, to)
+		}
+	}
+	return false
 }
 
 // oldEntries says why an etcd would end on the log.
