@@ -16,6 +16,7 @@ type State struct {
 	Since             time.Time // when it entered this state
 	Invocation        string    // systemd's ID of its last start
 	MainStarted       uint64    // when its ExecStart= last began, in microseconds since the boot
+	MainStatus        int32     // the exit code with which that has ended, or its signal
 }
 
 // Masked reports whether the unit is masked, for good or until the next boot.
@@ -40,6 +41,7 @@ func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
 	since, _ := props["StateChangeTimestamp"].(uint64)
 	s.Since = time.UnixMicro(int64(since))
 	s.Invocation = invocationIn(props)
+	s.MainStatus, _ = props["ExecMainStatus"].(int32)
 	s.MainStarted, _ = props["ExecMainStartTimestampMonotonic"].(uint64)
 	return s, nil
 }

@@ -1,16 +1,19 @@
 package restart
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -98,14 +101,24 @@ func TestFollowStart(t *testing.T) {
 	}
 }
 
+// TestProgramCannotRun: the last line of the log is then one of elastic-etcd, and says nothing of the cause.
+func TestProgramCannotRun(t *testing.T) {
+	r := run{t: &target.Target{Name: "etcd.service"}}
+	err := r.failure(t.Context(), &start{}, generator.State{MainStarted: 1, MainStatus: 203, Status: "resuming"}, time.Now())
+	if !errors.Is(err, errFailed) || !strings.Contains(err.Error(), "could not run its program (status 203") {
+		t.Error(err)
+	}
+}
+
 func TestLastWords(t *testing.T) {
 	for log, want := range map[string]string{
 		`{"level":"fatal","msg":"discovery failed","error":"bind: address already in use"}` + "\n" + `{"level":"info","msg":"closed"}`: "discovery failed: bind: address already in use",
 		"2026-01-01 10:00:00.1 I | etcdmain: etcd Version: 3.4.23\n2026-01-01 10:00:00.2 C | etcdmain: no such file\nbye":              "2026-01-01 10:00:00.2 C | etcdmain: no such file",
-		"panic: freepages\n\ngoroutine 1": "panic: freepages",
-		"starting\nno such image":         "no such image",
-		strings.Repeat("x", 1000):         strings.Repeat("x", maxWords),
-		"":                                "",
+		"panic: freepages\n\ngoroutine 1":                         "panic: freepages",
+		`{"level":"fatal","msg":"apply","panic":"no v2 request"}`: "apply: no v2 request",
+		"starting\nno such image":                                 "no such image",
+		strings.Repeat("x", 1000):                                 strings.Repeat("x", maxWords),
+		"":                                                        "",
 	} {
 		if got := lastWords(strings.Split(log, "\n")); got != want {
 			t.Errorf("%q, want %q", got, want)

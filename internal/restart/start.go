@@ -27,6 +27,9 @@ const (
 	heartbeat = 10 * time.Second
 )
 
+// firstStatusOfSystemd begins the exit codes with which systemd fails before it runs a program.
+const firstStatusOfSystemd = 200
+
 // errFailed is in the error of a start that has ended without an etcd.
 var errFailed = errors.New("etcd did not start")
 
@@ -143,7 +146,10 @@ func (r *run) ownMember() joiner.Member {
 // or else the status in which elastic-etcd has left the unit.
 func (r *run) failure(ctx context.Context, s *start, now generator.State, began time.Time) error {
 	why := now.Status
-	if ran := now.MainStarted != s.before.MainStarted && now.MainStarted != 0; ran || why == "" {
+	switch ran := now.MainStarted != s.before.MainStarted && now.MainStarted != 0; {
+	case ran && now.MainStatus >= firstStatusOfSystemd: // etcd has had no word
+		why = fmt.Sprintf("systemd could not run its program (status %d, which systemd-analyze exit-status explains)", now.MainStatus)
+	case ran || why == "":
 		why = cmp.Or(lastWords(logSince(ctx, r.t.Name, began)), "it has ended")
 	}
 	return exit.Refused(fmt.Errorf("%w: %s; journalctl -u %s has the log", errFailed, why, format.ShellWord(r.t.Name)))
@@ -171,9 +177,9 @@ func lastWords(lines []string) string {
 	if i := slices.IndexFunc(lines, fatal.MatchString); i >= 0 {
 		line = lines[i]
 	}
-	var entry struct{ Msg, Error string }
+	var entry struct{ Msg, Error, Panic string }
 	if json.Unmarshal([]byte(line), &entry) == nil && entry.Msg != "" {
-		line = strings.TrimSuffix(entry.Msg+": "+entry.Error, ": ")
+		line = strings.TrimSuffix(entry.Msg+": "+cmp.Or(entry.Error, entry.Panic), ": ")
 	}
 	return strings.ToValidUTF8(line[:min(len(line), maxWords)], "")
 }
