@@ -23,7 +23,7 @@ func (h *history) prepare(*server) {
 
 func (c *Cluster) addByHand(url string) {
 	change := addition(membership.Member{ID: types.ID(c.nextID()), RaftAttributes: membership.RaftAttributes{PeerURLs: []string{url}}}, false)
-	change.ID = c.propose(nil)
+	change.ID, c.addedByHand = c.propose(nil), c.now
 	leader := c.leader()
 	_ = leader.node.ProposeConfChange(change) // or the host adds itself
 	leader.work()

@@ -13,18 +13,19 @@ import (
 // judge watches a history for what must never happen.
 type judge struct {
 	*clock
-	size      int                  // the limit of the hosts
-	followed  map[uint64]time.Time // when a running member last had the whole log
-	noted     time.Time            // when that was last noted
-	resumed   map[uint64][]pause   // when it had been without it
-	disturbed time.Time            // the last event
-	harmed    time.Time            // the last event that took a healthy server away
-	judged    map[uint64]bool      // the changes that were watched already
-	gone      map[uint64]bool      // the members that were removed
-	changers  map[uint64]changer   // by the number of the change
-	applied   map[uint64]entry     // by its index in the log
-	cluster   joiner.ID            // the first one that was founded
-	faults    []string             // what must never happen, and did
+	size        int                  // the limit of the hosts
+	followed    map[uint64]time.Time // when a running member last had the whole log
+	noted       time.Time            // when that was last noted
+	resumed     map[uint64][]pause   // when it had been without it
+	disturbed   time.Time            // the last event
+	harmed      time.Time            // the last event that took a healthy server away
+	addedByHand time.Time            // when an operator last added a voter
+	judged      map[uint64]bool      // the changes that were watched already
+	gone        map[uint64]bool      // the members that were removed
+	changers    map[uint64]changer   // by the number of the change
+	applied     map[uint64]entry     // by its index in the log
+	cluster     joiner.ID            // the first one that was founded
+	faults      []string             // what must never happen, and did
 }
 
 // entry is what the members apply at one place of their logs.
@@ -90,7 +91,8 @@ func (j *judge) watch(s *server, change etcd.ConfChange) {
 // watchStop wants that the others are a quorum without a host that may stop its etcd.
 func (c *Cluster) watchStop(s *server, began time.Time) {
 	leader := c.leader()
-	if leader == nil || !s.answers() || !began.After(c.harmed) {
+	undisturbed := began.After(c.harmed) && began.After(c.addedByHand) // etcdctl asks for no hold
+	if leader == nil || !s.answers() || !undisturbed {
 		return
 	}
 	all := voters(leader)
