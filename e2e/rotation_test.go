@@ -362,6 +362,7 @@ func moveFromHTTP(t *testing.T, version string, inFile bool) {
 	derived, listens := r.etcd, (*cluster.Host).ClientURL
 	explicit := func(h *cluster.Host) map[string]string {
 		return map[string]string{
+			"name":                        h.Addr, // else all would take the name of this machine, and a late founder be refused
 			"initial-advertise-peer-urls": h.PeerURL(), "listen-peer-urls": h.PeerURL(),
 			"advertise-client-urls": h.ClientURL(), "listen-client-urls": listens(h),
 		}
