@@ -45,7 +45,7 @@ func TestNothingIsWrittenWithoutAnOrder(t *testing.T) {
 		var before int64
 		w.change(func() { before = w.revision; delete(w.keys, hostnote.Key('c')) })
 		result, err := w.host("a").command(w.ctx, Options{DryRun: true}, restart)
-		want := "would restart, one host at a time:\n  62  \"b\"  planned\n  63  \"c\"  planned: " + order.NoNote + "\n  61  \"a\"  planned\n"
+		want := "would restart, one host at a time:\n  62  \"b\"  planned\n  63  \"c\"  planned: " + order.NoNote + "\n  61  \"a\"  planned\n" + onlyThisHost
 		if text := textOf(result); err != nil || text != want {
 			w.Errorf("%v\n%s", err, text)
 		}

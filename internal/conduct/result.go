@@ -59,6 +59,8 @@ func (c *carrying) outcome() Outcome {
 	return out
 }
 
+const onlyThisHost = "A dry run checks only this host. The real run asks all hosts before the first one acts.\n"
+
 // Write prints the result as text, or as JSON.
 func (r Result) Write(w io.Writer, asJSON bool) error {
 	if asJSON {
@@ -83,6 +85,9 @@ func (r Result) Write(w io.Writer, asJSON bool) error {
 			fmt.Fprintf(t, "  %s\t%q\t%s\n", h.ID, h.Name, format.Printable(state))
 		}
 		t.Flush()
+	}
+	if r.DryRun && len(r.Orders) > 0 {
+		b.WriteString(onlyThisHost)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

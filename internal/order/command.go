@@ -261,7 +261,7 @@ func (c Command) awaitReports() (step Step, waits bool) {
 		case t.report.State == Unable:
 			return fmt.Sprintf("cannot %s: %s", c.Order.Task, t.report.Why)
 		case c.Noted[t.ID]:
-			return fmt.Sprintf("has not answered within %s: its timer is off, or its maintain fails or is busy", c.patience())
+			return fmt.Sprintf("has not answered within %s: its timer is off, its maintain fails or is busy, or it is back at an elastic-etcd that is too old for orders", c.patience())
 		}
 		return fmt.Sprintf("has not answered within %s: %s", c.patience(), NoNote)
 	})

@@ -21,5 +21,5 @@ func restartLines(s joiner.Status) (lines []string) {
 	if s.Voters < 3 {
 		command += " --yes"
 	}
-	return append(lines, "what to do: on each of these hosts, run: "+command)
+	return append(lines, "what to do: on each of these hosts, run: "+command+"; with a secret, add --all and run it on any one")
 }
