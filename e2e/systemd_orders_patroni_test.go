@@ -36,12 +36,13 @@ type patroniSite struct {
 // members and rotates the secret. It types what the orders ask for. No write is lost, no two members are down at
 // once, and PostgreSQL's primary keeps running.
 //
-// ELASTIC_ETCD_RESTARTS is the number of runs of restart --all. ELASTIC_ETCD_PATRONI is a directory with the Python
-// modules of Patroni 4.1.1 or later, for which no order may stop. ELASTIC_ETCD_ENTRIES is the --snapshot-count
+// ELASTIC_ETCD_RESTARTS is the number of runs of restart --all, five in "make tour". Without it the test ends
+// after the replacement, in half the time. ELASTIC_ETCD_PATRONI is a directory with the Python modules of
+// Patroni 4.1.1 or later, for which no order may stop. ELASTIC_ETCD_ENTRIES is the --snapshot-count
 // from 3.5 on: 100000 is the default of that minor, and takes longer.
 func TestSystemdOrdersUnderPatroni(t *testing.T) {
 	needPatroni(t)
-	restarts, err := strconv.Atoi(cmp.Or(os.Getenv("ELASTIC_ETCD_RESTARTS"), "1"))
+	restarts, err := strconv.Atoi(cmp.Or(os.Getenv("ELASTIC_ETCD_RESTARTS"), "0"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,8 +65,10 @@ func TestSystemdOrdersUnderPatroni(t *testing.T) {
 		s.order(s.hosts[1], "elastic-etcd restart --all", "0")
 		s.wantUnharmed(3)
 	}
-	s.rotate()
-	s.wantUnharmed(2 * 3)
+	if restarts > 0 {
+		s.rotate()
+		s.wantUnharmed(2 * 3)
+	}
 	if err := s.client.Check(t.TempDir()); err != nil {
 		t.Fatal(err)
 	}
