@@ -6,11 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -59,6 +61,8 @@ type run struct {
 	t      *target.Target
 	result Result
 	held   bool // this host may have the hold
+
+	handedOver time.Time // when its member gave up the leadership
 }
 
 // Run restarts the etcd of a unit, or starts it, and returns once its member follows the leader again.
@@ -214,8 +218,17 @@ func (r *run) prepare(ctx context.Context) (prepared bool, err error) {
 	if err := Check(ctx, r.h, r.t); err != nil {
 		return prepared, err
 	}
+	if err := r.awaitTurn(ctx); err != nil || time.Since(r.handedOver) > settleTime {
+		return prepared, err
+	}
+	pause.For(ctx, settleTime-time.Since(r.handedOver))
 	return prepared, r.awaitTurn(ctx)
 }
+
+// settleTime lies between a handover and the stop. etcd drops the writes that followers forward during a
+// handover, and delays renewals of leases by an election timeout. Until their clients have tried again,
+// the former leader is the only member that serves without a pause.
+const settleTime = 1500 * time.Millisecond
 
 // awaitTurn returns nil once etcd may stop.
 func (r *run) awaitTurn(ctx context.Context) error {
@@ -230,6 +243,9 @@ func (r *run) awaitTurn(ctx context.Context) error {
 		return err
 	}
 	r.result.Plans = append(append(r.result.Plans, r.h.Taken[before:]...), plan)
+	if slices.ContainsFunc(r.h.Taken[before:], func(p joiner.Plan) bool { return p.Step == joiner.StepMoveLeader }) {
+		r.handedOver = time.Now()
+	}
 	if plan.Step == joiner.StepDone {
 		r.held = true
 		r.h.Reporter.End(plan)
