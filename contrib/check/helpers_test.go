@@ -57,7 +57,7 @@ const (
 
 // TestNoFileUnchecked fails if a file is in none of the lists here.
 func TestNoFileUnchecked(t *testing.T) {
-	checked := []string{"README.md", coreosFile, cloudInitFile, flatcarFile, fcosFile, tlsInitFile, tlsButaneFile, sysextFile, updateFile, etcdTransfer, etcdQuadlet, serverQuadlet, oneshotFile, discoveryFile, socketFile, maintainFile, upkeepTimer, followFile, followTimer, metricsFile, timerFile, saveFile, dailyFile, holdFile, podmanOrder, fleetLockFile, dropInFile, exampleFile, alertsFile, dashboardFile}
+	checked := []string{"README.md", coreosFile, cloudInitFile, flatcarFile, fcosFile, tlsInitFile, tlsButaneFile, sysextFile, updateFile, etcdTransfer, etcdQuadlet, serverQuadlet, oneshotFile, discoveryFile, socketFile, maintainFile, upkeepTimer, secretUnit, followFile, followTimer, metricsFile, timerFile, saveFile, dailyFile, holdFile, podmanOrder, fleetLockFile, dropInFile, exampleFile, alertsFile, dashboardFile}
 	var found []string
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
