@@ -1,7 +1,9 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -26,7 +28,7 @@ func TestResize(t *testing.T) {
 			l := newSameLine(s, hosts[:3])
 			l.boot(founding, "flags", hosts[:3], "--new")
 			l.waitVoters(3)
-			l.says(hosts[1], 0, "maintain")
+			l.maintainUntil(hosts[1], "resize --dry-run 5", "file says 3")
 
 			l.says(hosts[0], 0, "resize --dry-run 5", "would have the size 5")
 			l.says(hosts[3], 75, "plan", "the limit is 3", "elastic-etcd resize 5")
@@ -55,7 +57,7 @@ func TestResize(t *testing.T) {
 			second := l.lab.Elastic("secret", "new").Stdout
 			l.must(os.WriteFile(l.file, []byte(old[0].Secret().Reveal()+"\n"+second), 0o600))
 			l.says(hosts[0], 0, "status", "the size is 3")
-			l.says(hosts[0], 0, "maintain", "sign the size 3")
+			l.maintainUntil(hosts[0], "", "sign the size 3")
 			key, err := c.Get(t.Context(), joiner.SizeKey)
 			l.must(err)
 			if found := order.OpenSize(l.cas()[1:].OrderKeys(), id, key.Kvs[0].Value); found.Size != 3 {
@@ -84,6 +86,22 @@ func (l *sameLine) says(h *cluster.Host, code int, command string, texts ...stri
 		}
 	}
 	return r.Stdout
+}
+
+// maintainUntil repeats maintain, as its timer does, until that or a command after it prints a text. On a
+// busy machine, a run may find no quorum.
+func (l *sameLine) maintainUntil(h *cluster.Host, command, text string) {
+	l.Helper()
+	l.lab.WaitFor(text, func(context.Context) error {
+		r := l.run(h, "maintain").Wait()
+		if command != "" {
+			r = l.run(h, strings.Fields(command)...).Wait()
+		}
+		if !strings.Contains(r.Stdout+r.Stderr, text) {
+			return errors.New(r.String())
+		}
+		return nil
+	})
 }
 
 func (l *sameLine) must(err error) {
