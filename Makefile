@@ -140,7 +140,7 @@ ETCD_3.7 := -modfile=go.37.mod -tags=grpcnotrace,etcd37
 ETCD ?= 3.6
 COUNT ?= 1000000
 SEED ?= 0
-histories: ## play COUNT histories of clusters of real raft nodes, from SEED on, or one HISTORY (ETCD=3.5, 3.6 or 3.7; 20 minutes)
+histories: ## play COUNT histories of clusters of real raft nodes, from SEED on, or one HISTORY (ETCD=3.5, 3.6 or 3.7; 35 minutes)
 	@cd e2e/raftsim && go test -c $(ETCD_$(ETCD)) -o ../../bin/histories-$(ETCD).test .
 	@cd e2e/raftsim && $(if $(HISTORY),ELASTIC_ETCD_HISTORY='$(HISTORY)' ../../bin/histories-$(ETCD).test -test.v -test.run TestHistories,./search.sh ../../bin/histories-$(ETCD).test $(SEED) $(COUNT))
 
