@@ -74,16 +74,16 @@ func TestImports(t *testing.T) {
 // floors order the packages below internal/, the lowest first, as docs/architecture.md shows them.
 var floors = [][]string{
 	{"atomicfile", "format", "order", "pause", "temporary"},
-	{"account", "address", "dial", "environ", "etcdclient", "etcdctl", "jump", "launch", "patroni", "progress", "reasons", "secret"},
+	{"account", "address", "dial", "environ", "etcdclient", "etcdctl", "incident", "jump", "launch", "patroni", "progress", "reasons", "secret"},
 	{"hostnote", "hoststate"},
-	{"etcdconf", "etcdpkg", "exit", "hostcerts", "rotation"},
+	{"etcdconf", "etcdpkg", "exit", "hostcerts", "rotation", "vitals"},
 	{"backup", "decisionlog", "etcdbin", "fleetlock", "help", "sandbox", "startcheck"},
 	{"access", "hostconf", "logging", "render", "settings"},
 	{"endpoints", "explain", "serve", "target"},
 	{"configure", "host", "resolve"},
 	{"restart"},
-	{"conduct"},
-	{"adopt", "disaster", "setup", "maintain", "rotate", "tokens", "upgrade"},
+	{"conduct", "risk"},
+	{"adopt", "disaster", "doctor", "setup", "maintain", "rotate", "tokens", "upgrade"},
 }
 
 // publicAbove is the lowest floor that a public package may not import.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/incident"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -56,6 +57,7 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepAdd:
 		return h.add(ctx, plan)
 	case joiner.StepMoveLeader:
+		h.MarkVitals(incident.Handover)
 		return h.API.MoveLeader(ctx, plan.Cluster, *plan.Member)
 	case joiner.StepPromote:
 		return h.API.Promote(ctx, plan.Cluster, *plan.Member, conditionsOf(plan))

@@ -85,6 +85,7 @@ type Members interface {
 	KeepIntent(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
 	Stir(ctx context.Context, cluster joiner.ID) error
 	Store(cluster joiner.ID) etcdapi.Store
+	Vitals(ctx context.Context, m joiner.Member) (etcdapi.Vitals, error)
 	Knock(ctx context.Context, as etcdapi.PeerDialer, members []joiner.Member) []joiner.PeerAnswer
 	patroni.Store
 	Close()

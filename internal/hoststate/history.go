@@ -20,6 +20,7 @@ const (
 const (
 	startsDir   = "starts"
 	hashesDir   = "hashes"
+	vitalsDir   = "vitals"
 	consentFile = "defrag-consent"
 )
 
@@ -31,6 +32,14 @@ func HistoryDir(setting string) string {
 		return ""
 	}
 	return setting
+}
+
+// VitalsDir returns the directory of doctor's memory for a value of --history-dir, or "".
+func VitalsDir(setting string) string {
+	if dir := HistoryDir(setting); dir != "" {
+		return filepath.Join(dir, vitalsDir)
+	}
+	return ""
 }
 
 // Comparisons is the directory with the last comparison of hashes in each cluster. The zero value

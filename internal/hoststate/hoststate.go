@@ -6,6 +6,7 @@
 //	history/                 HistoryDir: package decisionlog writes its records there
 //	history/starts/          LastStart and MoveFile
 //	history/hashes/          Comparisons
+//	history/vitals/          VitalsDir: package vitals writes doctor's memory there
 //	history/defrag-consent   RecordConsentRequest
 //	tls/                     CertsDir: package hostcerts writes the certificates and BeforeFile there
 //	tls/auth-due             AuthDue

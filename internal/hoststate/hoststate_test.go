@@ -29,6 +29,7 @@ func writeAll(t *testing.T, root string) {
 	must(t, MoveFileOf(history, "/data").Save(Move{Current: netip.MustParseAddr("10.0.0.1")}))
 	must(t, ComparisonsOf(history).Save(1, nil))
 	RecordConsentRequest(history, "why")
+	must(t, os.Mkdir(VitalsDir(history), dirMode))
 	must(t, LastOrderIn(certs).Save(order.Record{}))
 }
 

@@ -46,6 +46,7 @@ func (r defragmenter) carryOutDefrag(ctx context.Context, p joiner.Policy, plan 
 		return exit.NotNow(fmt.Errorf("interrupted: etcd may still be at work, and the hold expires within %s", joiner.IntentTime))
 	}
 	joiner.EndDefrag(ctx, p, m, h)
+	h.RecordVitals(ctx, h.Last) // the others have seen an election, and doctor should know why
 	before, after := m.Details.DBSize, ownMember(p, h.Last).Details.DBSize
 	shrunk := 0 < after && after < before
 	switch {
@@ -142,7 +143,7 @@ func (r *Run) runUrgentChores(ctx context.Context, o joiner.Observation, observe
 	long := r.chore
 	defer func() { r.chore = long }()
 	r.look = func() (joiner.Observation, error) { return o, observeErr }
-	for _, c := range []chore{{"certificates", renewCertificates}, {"silence", recordSilence}} {
+	for _, c := range []chore{{"certificates", renewCertificates}, {"vitals", recordVitals}, {"silence", recordSilence}} {
 		r.chore = c.name
 		if err := c.do(ctx, r); err != nil && ctx.Err() == nil {
 			r.Host.Reporter.Log.Warnf("%s: %v", c.name, err)

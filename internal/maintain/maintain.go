@@ -26,6 +26,7 @@ type chore struct {
 var chores = []chore{
 	{"rotation", followRotation},
 	{"certificates", renewCertificates},
+	{"vitals", recordVitals},
 	{"auth", switchAuthOn},
 	{"size", signSize},
 	{"silence", recordSilence},

@@ -98,6 +98,9 @@ func (r *run) run(ctx context.Context) error {
 	if r.DryRun {
 		return r.foresee(ctx)
 	}
+	if o, err := r.h.Observe(ctx); err == nil {
+		r.h.RecordVitals(ctx, o) // the counters end with etcd
+	}
 	prepared, err := r.prepare(ctx)
 	if err == nil {
 		err = r.restart(ctx)
@@ -113,6 +116,7 @@ func (r *run) run(ctx context.Context) error {
 	}
 	if err == nil {
 		RefreshNote(ctx, r.h, r.t)
+		r.h.RecordVitals(ctx, r.h.Last)
 	}
 	return err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/incident"
 	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -65,6 +66,7 @@ func (r *run) restart(ctx context.Context) error {
 		return exit.Unexpected(err)
 	}
 	answered, began := r.ownMember().Health.QuorumConfirmed, time.Now()
+	r.h.MarkVitals(incident.Restart)
 	if err := r.t.Manager.Restart(context.WithoutCancel(ctx), r.t.Name); err != nil {
 		return exit.Unexpected(err)
 	}

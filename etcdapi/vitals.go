@@ -1,0 +1,206 @@
+package etcdapi
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Vitals are the counters of a member that show stalls. They start anew with its process.
+type Vitals struct {
+	Version string    `json:"version"`
+	Started time.Time `json:"started"` // by the clock of its host
+	// ClockAhead is how far that clock is ahead of this host's at least. It is negative if it is behind.
+	ClockAhead time.Duration `json:"-"`
+
+	HasLeader      bool `json:"has_leader"`
+	Leads          bool `json:"leads"`
+	LeaderChanges  int  `json:"leader_changes"`
+	LateHeartbeats int  `json:"late_heartbeats"`
+	// KeepaliveBytes counts the keepalives that all peers have sent to this member.
+	KeepaliveBytes float64 `json:"keepalive_bytes"`
+
+	WALSyncs Histogram `json:"wal_syncs"`
+	Commits  Histogram `json:"commits"` // of the database
+	Defrags  Histogram `json:"defrags"` // without buckets
+
+	Peers map[joiner.ID]PeerVitals `json:"peers"`
+}
+
+// PeerVitals are the counters of a member about one of its peers.
+type PeerVitals struct {
+	Connected   bool `json:"connected"`
+	Disconnects int  `json:"disconnects"`
+	Unsent      int  `json:"unsent"`
+	// RoundTrips has no buckets. etcd adds a smoothed value every 30 seconds.
+	RoundTrips Histogram `json:"round_trips"`
+}
+
+// Histogram counts durations. All its times are seconds.
+type Histogram struct {
+	Count   int      `json:"count"`
+	Sum     float64  `json:"sum"`
+	Buckets []Bucket `json:"buckets,omitempty"` // ascending, without the last, endless one
+}
+
+// Bucket counts all durations up to a limit.
+type Bucket struct {
+	UpTo  float64 `json:"le"`
+	Count int     `json:"n"`
+}
+
+// Vitals reads the /metrics of a member. It needs no quorum, and adds no entry to the log.
+func (a *API) Vitals(ctx context.Context, m joiner.Member) (Vitals, error) {
+	ctx, cancel := a.bounded(ctx)
+	defer cancel()
+	var failure error
+	for _, url := range slices.Compact(append([]string{m.Health.Reached}, a.progressURLs(m)...)) {
+		if url == "" {
+			continue
+		}
+		asked := time.Now()
+		r, err := get(ctx, a.client, url+"/metrics")
+		if err == nil {
+			v, id := parseVitals(r.body)
+			if id == m.ID {
+				v.ClockAhead = clockAhead(r.header, asked, time.Now())
+				return v, nil
+			}
+			err = fmt.Errorf("%s/metrics are not those of member %s", url, m.ID)
+		}
+		failure = cmp.Or(failure, err)
+	}
+	return Vitals{}, cmp.Or(failure, errors.New("the member has no client URL that this host may ask"))
+}
+
+// clockAhead reads the header Date, which has whole seconds.
+func clockAhead(header http.Header, asked, answered time.Time) time.Duration {
+	date, err := http.ParseTime(header.Get("Date"))
+	if err != nil {
+		return 0
+	}
+	return max(date.Sub(answered), 0) + min(date.Add(time.Second).Sub(asked), 0)
+}
+
+// parseVitals also returns the member whose page this is. It looks only at the few lines that it needs:
+// a parser of the whole format would double the cost of an idle maintain.
+func parseVitals(page []byte) (v Vitals, member joiner.ID) {
+	v.Peers = map[joiner.ID]PeerVitals{}
+	for line := range bytes.Lines(page) {
+		if !bytes.HasPrefix(line, []byte("etcd_")) && !bytes.HasPrefix(line, []byte("process_start")) {
+			continue
+		}
+		s, valid := parseSample(string(line))
+		switch {
+		case !valid:
+		case s.name == "etcd_server_id":
+			member, _ = joiner.ParseID(s.label("server_id"))
+		case strings.HasPrefix(s.name, "etcd_network_"):
+			v.addNetwork(s)
+		default:
+			v.add(s)
+		}
+	}
+	return v, member
+}
+
+func (v *Vitals) add(s sample) {
+	switch s.name {
+	case "etcd_server_version":
+		v.Version = s.label("server_version")
+	case "process_start_time_seconds":
+		v.Started = time.UnixMilli(int64(min(s.value, 1e11) * 1000)).UTC()
+	case "etcd_server_has_leader":
+		v.HasLeader = s.value > 0
+	case "etcd_server_is_leader":
+		v.Leads = s.value > 0
+	case "etcd_server_leader_changes_seen_total":
+		v.LeaderChanges = int(s.value)
+	case "etcd_server_heartbeat_send_failures_total":
+		v.LateHeartbeats = int(s.value)
+	}
+	v.WALSyncs.add("etcd_disk_wal_fsync_duration_seconds", s)
+	v.Commits.add("etcd_disk_backend_commit_duration_seconds", s)
+	v.Defrags.addTotals("etcd_disk_backend_defrag_duration_seconds", s)
+}
+
+func (v *Vitals) addNetwork(s sample) {
+	if s.name == "etcd_network_peer_received_bytes_total" && s.label("From") == "0" { // a keepalive names no sender
+		v.KeepaliveBytes = s.value
+	}
+	id, err := joiner.ParseID(cmp.Or(s.label("Remote"), s.label("To")))
+	if err != nil || len(v.Peers) >= maxMembers {
+		return
+	}
+	p := v.Peers[id]
+	switch s.name {
+	case "etcd_network_active_peers":
+		p.Connected = s.value > 0
+	case "etcd_network_disconnected_peers_total":
+		p.Disconnects = int(s.value)
+	case "etcd_network_peer_sent_failures_total":
+		p.Unsent = int(s.value)
+	case "etcd_network_peer_round_trip_time_seconds_sum", "etcd_network_peer_round_trip_time_seconds_count":
+		p.RoundTrips.addTotals("etcd_network_peer_round_trip_time_seconds", s)
+	default:
+		return
+	}
+	v.Peers[id] = p
+}
+
+// maxBuckets is more than any histogram of etcd has.
+const maxBuckets = 32
+
+func (h *Histogram) add(name string, s sample) {
+	h.addTotals(name, s)
+	if rest, ours := strings.CutPrefix(s.name, name); !ours || rest != "_bucket" || len(h.Buckets) >= maxBuckets {
+		return
+	}
+	if upTo, valid := parseValue(s.label("le")); valid {
+		h.Buckets = append(h.Buckets, Bucket{upTo, int(s.value)})
+	}
+}
+
+func (h *Histogram) addTotals(name string, s sample) {
+	switch rest, ours := strings.CutPrefix(s.name, name); {
+	case ours && rest == "_count":
+		h.Count = int(s.value)
+	case ours && rest == "_sum":
+		h.Sum = s.value
+	}
+}
+
+// sample is a line of /metrics.
+type sample struct {
+	name, labels string
+	value        float64
+}
+
+func parseSample(line string) (s sample, valid bool) {
+	series, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+	s.name, s.labels, _ = strings.Cut(series, "{")
+	s.value, valid = parseValue(value)
+	return s, valid
+}
+
+// parseValue accepts only what a counter can be.
+func parseValue(text string) (float64, bool) {
+	value, err := strconv.ParseFloat(text, 64)
+	return value, err == nil && value >= 0 && value < math.MaxInt64/2
+}
+
+func (s sample) label(name string) string {
+	_, rest, _ := strings.Cut(s.labels, name+`="`)
+	value, _, _ := strings.Cut(rest, `"`)
+	return value[:min(len(value), 64)]
+}

@@ -1,0 +1,61 @@
+package host
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/hoststate"
+	"github.com/sttts/elastic-etcd/internal/incident"
+	"github.com/sttts/elastic-etcd/internal/vitals"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// RecordVitals takes a reading of this host's member, for doctor. It only warns of a failure: no other work
+// depends on the memory.
+func (h *Host) RecordVitals(ctx context.Context, o joiner.Observation) {
+	unshared, err := h.memory().Record(ctx, h.vitalsSource(o))
+	if err != nil {
+		h.Reporter.Log.Warnf("doctor will have a gap in its memory: %v", err)
+	}
+	if unshared != nil { // this host's user may have no right to the list
+		h.Reporter.Log.Debugf("the list of incidents in the cluster is not current: %v", unshared)
+	}
+}
+
+// MarkVitals tells doctor that the restart or the change of the leader that follows is wanted.
+func (h *Host) MarkVitals(did incident.Cause) {
+	if err := h.memory().Mark(h.vitalsSource(h.Last), did); err != nil {
+		h.Reporter.Log.Debugf("doctor may take this %s for an incident: %v", did, err)
+	}
+}
+
+// Recall returns what this host and the cluster remember. It changes nothing, and may run beside other reads.
+func (h *Host) Recall(ctx context.Context, o joiner.Observation) vitals.Recollection {
+	return h.memory().Recall(ctx, h.vitalsSource(o))
+}
+
+// ElectionTimeout returns that of this host's etcd.
+func (h *Host) ElectionTimeout() time.Duration {
+	if ms, err := strconv.ParseUint(h.Settings.EtcdConf.Get("election-timeout"), 0, 31); err == nil && ms > 0 {
+		return time.Duration(ms) * time.Millisecond
+	}
+	return incident.DefaultTimeout
+}
+
+func (h *Host) memory() vitals.Memory {
+	return vitals.Memory(hoststate.VitalsDir(h.Settings.HistoryDir))
+}
+
+func (h *Host) vitalsSource(o joiner.Observation) vitals.Source {
+	src := vitals.Source{Disk: o.Disk, Policy: h.Settings.Policy, Timeout: h.ElectionTimeout(), Vitals: h.API.Vitals}
+	s, _ := joiner.StatusOf(src.Policy, o)
+	if s.Data == joiner.OwnForeign {
+		return src
+	}
+	src.Cluster = s.Cluster
+	if s.Quorum && s.Cluster.API == "v3" {
+		src.Store = h.API.Store(s.Cluster.ID)
+	}
+	return src
+}

@@ -1,0 +1,46 @@
+package incident
+
+import "time"
+
+// Period is a stretch of time, which may be a single moment.
+type Period struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to"`
+}
+
+// Length returns how long the period is. It is negative for the overlap of periods that are apart.
+func (p Period) Length() time.Duration { return p.To.Sub(p.From) }
+
+// Touches reports whether two periods have a moment in common.
+func (p Period) Touches(q Period) bool { return p.overlap(q).Length() >= 0 }
+
+// shares reports whether two periods have more in common than the moments between the readings of two hosts.
+func (p Period) shares(q Period) bool {
+	return p.overlap(q).Length() >= min(2*time.Second, p.Length()/2, q.Length()/2)
+}
+
+func (p Period) overlap(q Period) Period { return Period{later(p.From, q.From), earlier(p.To, q.To)} }
+
+func (p Period) union(q Period) Period { return Period{earlier(p.From, q.From), later(p.To, q.To)} }
+
+func (p Period) widened(before, after time.Duration) Period {
+	return Period{p.From.Add(-before), p.To.Add(after)}
+}
+
+func moment(t time.Time) Period { return Period{t, t} }
+
+func earlier(a, b time.Time) time.Time {
+	if b.Before(a) {
+		return b
+	}
+	return a
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
+
+func (p Period) middle() time.Time { return p.From.Add(p.Length() / 2) }

@@ -1,0 +1,118 @@
+// Package vitals gives a host a memory of its member: it reads the counters of etcd and of the kernel,
+// keeps the differences that matter in a bounded file, and shares them in a bounded list in the cluster.
+// Package incident says what they mean.
+package vitals
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Source is this host's member, as an observation has just shown it.
+type Source struct {
+	Disk    joiner.Disk
+	Cluster joiner.Cluster // the zero value if no member has answered
+	Policy  joiner.Policy
+	Timeout time.Duration // etcd's election timeout
+	// Vitals is etcdapi.API.Vitals.
+	Vitals func(context.Context, joiner.Member) (etcdapi.Vitals, error)
+	// Store is nil without a quorum.
+	Store etcdapi.Store
+}
+
+// hasMember is false on a host without data, which has nothing to read.
+func (s Source) hasMember() bool { return s.Disk.MemberID != 0 }
+
+// member returns a member as the cluster lists it, or else as the data does.
+func (s Source) member(id joiner.ID) joiner.Member {
+	for _, m := range slices.Concat(s.Cluster.Members, s.Disk.Members) {
+		if m.ID == id {
+			return m
+		}
+	}
+	return joiner.Member{ID: id}
+}
+
+// reading is the state of a member and its host at one moment. It is stored until the next one.
+type reading struct {
+	Time    time.Time `json:"time"`
+	Cluster joiner.ID `json:"cluster"`
+	Member  joiner.ID `json:"member"`
+	Running bool      `json:"running"`
+	// Etcd is nil if etcd did not answer.
+	Etcd   *etcdapi.Vitals `json:"etcd,omitempty"`
+	Kernel kernel          `json:"kernel"`
+
+	Leader  joiner.ID   `json:"leader,omitempty"` // the last known one
+	NoSpace []joiner.ID `json:"nospace,omitempty"`
+	// Spares is nil if the file system does not tell them.
+	Spares []string `json:"spares"`
+	Free   int64    `json:"free"` // negative if unknown
+	// LostSince has the peers whose loss a span has reported, and that are not back.
+	LostSince map[joiner.ID]time.Time `json:"lost_since,omitempty"`
+}
+
+// read takes a reading. What cannot be read now stays as it was in the last one.
+func (s Source) read(ctx context.Context, last reading) reading {
+	r := reading{Cluster: s.Disk.ClusterID, Member: s.Disk.MemberID, Leader: last.Leader, NoSpace: last.NoSpace}
+	pid := datadir.Process(s.Policy.DataDir)
+	if r.Running = s.Disk.Running || pid != 0; r.Running {
+		if v, err := s.Vitals(ctx, s.member(r.Member)); err == nil {
+			r.Etcd = &v
+		}
+	}
+	r.Time, r.Kernel = time.Now().UTC().Round(time.Millisecond), readKernel("/", pid, s.Policy.DataDir, last.Kernel)
+	switch leads := r.Etcd != nil && r.Etcd.Leads; {
+	case leads:
+		r.Leader = r.Member
+	case s.Cluster.Leader != 0:
+		r.Leader = s.Cluster.Leader
+	}
+	if s.Store != nil {
+		r.NoSpace = withoutSpace(s.Cluster)
+	}
+	if spares, known := datadir.Spares(s.Policy.DataDir, s.Policy.WALDir); known {
+		r.Spares = append([]string{}, spares...)
+	}
+	var err error
+	if r.Free, err = datadir.LeastFree(s.Policy.DataDir, s.Policy.WALDir); err != nil {
+		r.Free = -1
+	}
+	return r
+}
+
+func withoutSpace(c joiner.Cluster) (members []joiner.ID) {
+	for _, m := range c.Members {
+		if slices.Contains(m.Alarms, "NOSPACE") {
+			members = append(members, m.ID)
+		}
+	}
+	return members
+}
+
+// sameProcess reports whether the etcd of an earlier reading still runs. The start time that etcd tells moves
+// when the clock is set, so it counts only where the kernel does not show the process.
+func (r reading) sameProcess(earlier reading) bool {
+	switch {
+	case !r.Running || !earlier.Running || r.Kernel.Boot != earlier.Kernel.Boot:
+		return false
+	case r.Kernel.Process != "" && earlier.Kernel.Process != "":
+		return r.Kernel.Process == earlier.Kernel.Process
+	case r.Etcd == nil || earlier.Etcd == nil:
+		return true
+	}
+	return r.Etcd.Started.Equal(earlier.Etcd.Started) || r.Etcd.Started.Before(earlier.Time.Add(-2*time.Second))
+}
+
+// since returns the time since an earlier reading, whatever has happened to the clock.
+func (r reading) since(earlier reading) time.Duration {
+	if r.Kernel.Boot != "" && r.Kernel.Boot == earlier.Kernel.Boot {
+		return max(r.Kernel.Uptime-earlier.Kernel.Uptime, 0)
+	}
+	return max(r.Time.Sub(earlier.Time), 0)
+}
