@@ -1,7 +1,11 @@
 // Package risk finds what endangers a cluster today. Gather reads the facts, and Find is a pure function of them.
 package risk
 
-import "github.com/sttts/elastic-etcd/internal/incident"
+import (
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/incident"
+)
 
 // Urgency orders risks. Its values are in JSON and in metrics.
 type Urgency string
@@ -23,4 +27,19 @@ type Risk struct {
 	Members []incident.Member // empty if it is about the whole cluster
 	Text    string
 	Remedy  string
+}
+
+// rules are in the order in which risks of the same urgency are listed.
+var rules = []func(Facts) []Risk{
+	evenSize,
+}
+
+// Find returns the risks, the most urgent first.
+func Find(f Facts) (all []Risk) {
+	for _, rule := range rules {
+		all = append(all, rule(f)...)
+	}
+	rank := func(r Risk) int { return slices.Index([]Urgency{Now, Soon, Advice}, r.Urgency) }
+	slices.SortStableFunc(all, func(a, b Risk) int { return rank(a) - rank(b) })
+	return all
 }
