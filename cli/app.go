@@ -119,7 +119,7 @@ func (a *app) root() *cli.Command {
 		Action:      a.withEnv(decide.run),
 		Commands: slices.Concat(
 			help.Task("Start", setupCommand(a), secretCommand(a), clientCommand(a), adoptCommand(a), authCommand(a)),
-			help.Task("Operate", statusCommand(a), planCommand(a), explainCommand(a), checkConfigCommand(a), metricsCommand(a), endpointsCommand(a),
+			help.Task("Operate", statusCommand(a), doctorCommand(a), planCommand(a), explainCommand(a), checkConfigCommand(a), metricsCommand(a), endpointsCommand(a),
 				restartCommand(a), holdCommand(a), upgradeCommand(a), upgradeCheckCommand(a), resizeCommand(a), leaveCommand(a), evictCommand(a), maintainCommand(a)),
 			help.Task("Back up and recover", snapshotCommand(a), restoreCommand(a), recoverCommand(a), repairCommand(a)),
 			help.Task("Other ways and plumbing", discoveryCommand(a), applyCommand(a), promoteCommand(a), fleetLockCommand(a), generatorCommand(a),
@@ -163,7 +163,7 @@ member if that is safe. Then it prints the configuration for etcd to standard ou
 nothing (see -o). The log goes to standard error.
 
 EXIT CODES: 0 done, 1 unexpected error, 2 wrong usage, 3 no voter may fail (status),
-6 not configured, 75 not now: try again, 78 refused: needs a human.`
+4 findings (doctor), 6 not configured, 75 not now: try again, 78 refused: needs a human.`
 
 // argument returns the only argument of a command.
 func argument(c *cli.Command, what string) (string, error) {

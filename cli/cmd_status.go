@@ -123,7 +123,11 @@ func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat,
 			return exit.Unexpected(err)
 		}
 	}
-	end := host.StatusExit(h.Settings.Policy, o, s, ends)
+	return withHintsInFile(h, host.StatusExit(h.Settings.Policy, o, s, ends))
+}
+
+// withHintsInFile makes an error advise settings instead of flags, if this host has a configuration.
+func withHintsInFile(h *host.Host, end error) error {
 	if f := (*exit.Error)(nil); h.Reporter.Configured && errors.As(end, &f) && f.Err != nil {
 		f.Err = errors.New(environ.InFile(f.Err.Error(), f.HintFlags))
 	}

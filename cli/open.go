@@ -138,7 +138,17 @@ func (a *app) observerSettings(ctx context.Context, o settings.Options) (setting
 // openReadOnly connects a command that changes nothing. Unless needsData is set, it goes on if the
 // user may not read the data directory.
 func (a *app) openReadOnly(ctx context.Context, needsData bool) (*host.Host, error) {
-	s, err := a.observerSettings(ctx, a.options.WithoutDeadAfter())
+	t, err := a.etcdUnit(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer t.Close()
+	return a.openObserver(ctx, t, needsData)
+}
+
+// openObserver is openReadOnly for a command that has further questions about the unit.
+func (a *app) openObserver(ctx context.Context, t *target.Target, needsData bool) (*host.Host, error) {
+	s, err := resolve.Resolve(ctx, a.input(t, a.options.WithoutDeadAfter()), resolve.Observer)
 	if err != nil {
 		return nil, err
 	}

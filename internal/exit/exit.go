@@ -18,6 +18,8 @@ const (
 	CodeUsage = 2
 	// CodeFragile means that the cluster has a quorum, and loses it with the next voter that fails.
 	CodeFragile = 3
+	// CodeFindings means that doctor has found an incident, or a risk that needs action.
+	CodeFindings = 4
 	// CodeGate makes an ExecCondition= fail the unit instead of skipping it, so that Restart=
 	// tries again.
 	CodeGate = 255

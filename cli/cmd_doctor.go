@@ -1,0 +1,107 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/doctor"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/explain"
+	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+type doctorCmd struct {
+	*app
+	since string
+}
+
+func doctorCommand(a *app) *cli.Command {
+	cmd := &doctorCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "doctor",
+		Usage:     "print what has disturbed the cluster, why, and what may do so next",
+		UsageText: "elastic-etcd doctor [--since TIME] [-o text|json|html] [options] " + help.GlobalOptions,
+		Description: `It prints the incidents of the whole cluster, each with its time, member, cause, evidence and
+remedy. Then it prints the present risks, the most urgent first. It changes nothing, and
+answers within five seconds.
+
+The memory comes from elastic-etcd maintain, which elastic-etcd-maintain.timer runs on each host
+every minute. Without a quorum, doctor shows what this host remembers.
+
+EXAMPLES:
+   elastic-etcd doctor
+   elastic-etcd doctor --since=168h -o html > week.html
+
+EXIT CODES:
+    0   there is nothing to do
+    4   there was an incident, or there is a risk that is more than advice
+   75   no quorum, and nothing else to show
+   78   the data dir belongs to another cluster, or the cluster denies access`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "since", Destination: &cmd.since, Value: "24h", Usage: "only incidents since this `time`: 2h, 2006-01-02 or \"2006-01-02 15:04\""},
+			&cli.StringFlag{Name: "o", Destination: &a.common.format, Value: "text", Usage: "`text|json|html`: output format"},
+			a.unitFlag(), a.configFlag(),
+		},
+		Action: a.withReadableConfig(cmd.run),
+	})
+}
+
+func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
+	if err := noArguments(c); err != nil {
+		return err
+	}
+	show, known := map[string]func(io.Writer, doctor.Report) error{"text": doctor.WriteText, "json": doctor.WriteJSON}[cmd.common.format]
+	if !known {
+		return exit.Usagef("-o=%s is not text, json or html", cmd.common.format)
+	}
+	since, err := explain.ParseSince(cmd.since, time.Now())
+	if err != nil {
+		return err
+	}
+	t, err := cmd.etcdUnit(ctx)
+	if err != nil {
+		return err
+	}
+	defer t.Close()
+	h, err := cmd.openObserver(ctx, t, false)
+	if err != nil {
+		return err
+	}
+	defer h.Close()
+	if err := cmd.confineHost(h, rightsToWatch()); err != nil {
+		return err
+	}
+	facts, o, err := doctor.Gather(ctx, h, t)
+	if err != nil {
+		return exit.Refused(err)
+	}
+	if ctx.Err() != nil { // then the members only seem to be down
+		return exit.NotNow(context.Cause(ctx))
+	}
+	end := withHintsInFile(h, host.StatusExit(h.Settings.Policy, o, facts.Status, func(joiner.Status) error { return nil }))
+	if found := facts.Status.Voters > 0 || o.Disk.MemberID != 0; !found || end != nil && exit.Code(end) != joiner.ExitNotNow {
+		return end
+	}
+	facts.Since = since
+	facts.Host = doctor.Host{HistoryDir: h.Settings.HistoryDir, Root: os.Geteuid() == 0, Timer: cmd.host != nil && t.Manager != nil, Maintain: "elastic-etcd maintain"}
+	report := doctor.New(facts)
+	var b bytes.Buffer
+	if err := show(&b, report); err != nil {
+		return exit.Unexpected(err)
+	}
+	if _, err := cmd.stdout.Write(b.Bytes()); err != nil {
+		return exit.Unexpected(fmt.Errorf("write the report: %w", err))
+	}
+	if report.NeedsAction() {
+		return exit.Silently(exit.CodeFindings)
+	}
+	return end
+}

@@ -1,0 +1,83 @@
+package doctor
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
+)
+
+// Host says how this host would get a memory.
+type Host struct {
+	HistoryDir string // the value of --history-dir
+	Root       bool
+	// Timer reports that the timer of maintain would run with the settings of this command.
+	Timer bool
+	// Maintain is the command line of maintain with these settings.
+	Maintain string
+}
+
+// Memory says how much of the past a report knows.
+type Memory struct {
+	// Since and Last are the times of this host's first and last reading. They are zero without any.
+	Since, Last time.Time
+	// Recording reports that the last reading is recent.
+	Recording bool
+	// Shared reports that the list in the cluster was read.
+	Shared bool
+	// Gaps say what the report cannot know, and Remedy how this host gets a memory.
+	Gaps   []string
+	Remedy string
+}
+
+// staleAfter is the age of a reading at which the timer has missed several runs.
+const staleAfter = 5 * time.Minute
+
+func memoryOf(f Facts) Memory {
+	m := Memory{Since: f.Past.Since, Last: f.Past.Last, Shared: f.Status.Quorum && f.Status.Cluster.API == "v3" && f.Past.ListErr == nil}
+	m.Recording = !m.Last.IsZero() && f.Now.Sub(m.Last) < staleAfter
+	gap := func(text string, args ...any) { m.Gaps = append(m.Gaps, fmt.Sprintf(text, args...)) }
+	switch {
+	case !f.Status.Quorum:
+		gap("Without a quorum, this is only what this host remembers.")
+	case f.Past.ListErr != nil:
+		gap("This is only what this host remembers, because the list in the cluster could not be read: %s.", format.OneLine(f.Past.ListErr))
+	case !m.Shared:
+		gap("This is only what this host remembers, because etcd 2 keeps no list for it.")
+	}
+
+	isMember := f.Disk.MemberID != 0 || f.Status.Self != 0
+	notRoot := !f.Host.Root && f.Host.HistoryDir == hoststate.DefaultHistoryDir
+	switch {
+	case !isMember:
+		gap("No member is known on this machine, so it has no memory of its own. Members remember only while elastic-etcd maintain runs on their hosts.")
+	case f.Past.OwnErr != nil:
+		gap("The memory of this host could not be read: %s.", format.OneLine(f.Past.OwnErr))
+	case f.Disk.Unread != "" || notRoot && f.Host.Timer:
+		gap("This user cannot read the memory of this host.")
+		m.Remedy = "Run this as root."
+	case m.Last.IsZero():
+		gap("This host has no memory, so it cannot tell what has happened to its member.")
+		m.Remedy = f.Host.remedy(notRoot)
+	case !m.Recording:
+		gap("The memory of this host ends at %s.", clock(m.Last, f.Now))
+		m.Remedy = f.Host.remedy(notRoot)
+	}
+	if m.Since.After(f.Since) {
+		gap("The memory of this host begins at %s.", clock(m.Since, f.Now))
+	}
+	return m
+}
+
+func (h Host) remedy(notRoot bool) string {
+	switch {
+	case h.HistoryDir == hoststate.NoHistory || h.HistoryDir == "":
+		return "To get a memory, remove the setting of --history-dir, which is also the variable ELASTIC_ETCD_HISTORY_DIR."
+	case h.Timer:
+		return "To get a memory, run this on each host: systemctl enable --now elastic-etcd-maintain.timer"
+	case notRoot:
+		return "To get a memory, give doctor the same --history-dir as this, and run it every minute on each host: " + h.Maintain + " --history-dir ~/.local/state/elastic-etcd"
+	}
+	return "To get a memory, run this every minute on each host, as from cron: " + h.Maintain
+}
