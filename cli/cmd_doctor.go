@@ -86,8 +86,8 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	if ctx.Err() != nil { // then the members only seem to be down
 		return exit.NotNow(context.Cause(ctx))
 	}
-	end := withHintsInFile(h, host.StatusExit(h.Settings.Policy, o, facts.Status, func(joiner.Status) error { return nil }))
-	if found := facts.Status.Voters > 0 || o.Disk.MemberID != 0; !found || end != nil && exit.Code(end) != joiner.ExitNotNow {
+	end := withHintsInFile(h, host.StatusExit(h.Settings.Policy, o, facts.Present.Status, func(joiner.Status) error { return nil }))
+	if found := facts.Present.Status.Voters > 0 || o.Disk.MemberID != 0; !found || end != nil && exit.Code(end) != joiner.ExitNotNow {
 		return end
 	}
 	facts.Since = since

@@ -2,9 +2,11 @@ package doctor
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/risk"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -16,9 +18,10 @@ func Gather(ctx context.Context, h *host.Host, t *target.Target) (f Facts, o joi
 	if o, err = h.Observe(ctx); err != nil {
 		return f, o, err
 	}
-	f.Disk = o.Disk
-	f.Status, _ = joiner.StatusOf(h.Settings.Policy, o)
-	f.Past = h.Recall(ctx, o)
-	f.Now = time.Now()
+	var reads sync.WaitGroup
+	reads.Go(func() { f.Past = h.Recall(ctx, o) })
+	f.Present = risk.Gather(ctx, h, t, o)
+	reads.Wait()
+	f.Disk, f.Now = o.Disk, time.Now()
 	return f, o, nil
 }

@@ -35,11 +35,12 @@ type Memory struct {
 const staleAfter = 5 * time.Minute
 
 func memoryOf(f Facts) Memory {
-	m := Memory{Since: f.Past.Since, Last: f.Past.Last, Shared: f.Status.Quorum && f.Status.Cluster.API == "v3" && f.Past.ListErr == nil}
+	s := f.Present.Status
+	m := Memory{Since: f.Past.Since, Last: f.Past.Last, Shared: s.Quorum && s.Cluster.API == "v3" && f.Past.ListErr == nil}
 	m.Recording = !m.Last.IsZero() && f.Now.Sub(m.Last) < staleAfter
 	gap := func(text string, args ...any) { m.Gaps = append(m.Gaps, fmt.Sprintf(text, args...)) }
 	switch {
-	case !f.Status.Quorum:
+	case !s.Quorum:
 		gap("Without a quorum, this is only what this host remembers.")
 	case f.Past.ListErr != nil:
 		gap("This is only what this host remembers, because the list in the cluster could not be read: %s.", format.OneLine(f.Past.ListErr))
@@ -47,7 +48,7 @@ func memoryOf(f Facts) Memory {
 		gap("This is only what this host remembers, because etcd 2 keeps no list for it.")
 	}
 
-	isMember := f.Disk.MemberID != 0 || f.Status.Self != 0
+	isMember := f.Disk.MemberID != 0 || s.Self != 0
 	notRoot := !f.Host.Root && f.Host.HistoryDir == hoststate.DefaultHistoryDir
 	switch {
 	case !isMember:

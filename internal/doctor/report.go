@@ -15,14 +15,11 @@ import (
 // Facts are all that a report is made of.
 type Facts struct {
 	Since, Now time.Time
-	// Status is the zero value if no member has answered.
-	Status joiner.Status
-	Disk   joiner.Disk
-	Host   Host
-	Past   vitals.Recollection
-	// ClockAhead says how far the clock of a member is ahead of this host's.
-	ClockAhead map[joiner.ID]time.Duration
-	Risks      []risk.Risk
+	Disk       joiner.Disk
+	Host       Host
+	Past       vitals.Recollection
+	// Present has a status without members if none has answered.
+	Present risk.Facts
 }
 
 // Report is what doctor prints. Its texts come from the cluster and from journals, so they are untrusted.
@@ -47,10 +44,10 @@ type Entry struct {
 
 // New returns the report on some facts.
 func New(f Facts) Report {
-	s := f.Status
+	s := f.Present.Status
 	r := Report{
 		Since: f.Since, Now: f.Now, Cluster: s.Cluster.ID, Quorum: s.Quorum, Voters: s.Voters, Healthy: s.Healthy,
-		Memory: memoryOf(f), Risks: f.Risks,
+		Memory: memoryOf(f), Risks: risk.Find(f.Present),
 	}
 	members := s.Cluster.Members
 	if len(members) == 0 {
@@ -59,7 +56,7 @@ func New(f Facts) Report {
 	for _, m := range members {
 		r.Members = append(r.Members, incident.Member{ID: m.ID, Name: m.Name})
 	}
-	for _, told := range incident.Tell(byOwnClock(f.Past.Spans, f.ClockAhead), s.Cluster.Members, f.Since) {
+	for _, told := range incident.Tell(byOwnClock(f.Past.Spans, f.Present.ClockAhead), s.Cluster.Members, f.Since) {
 		if told.Cause.Ordered() {
 			r.Upkeep = append(r.Upkeep, Entry{Incident: told})
 		} else {
