@@ -4,6 +4,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,6 +41,9 @@ type Store struct {
 	followsDir bool  // refuse to add a plain snapshot to encrypted ones
 	maxSize    int64 // in bytes; 0 means no limit
 	spare      int64 // disk space that must stay free, as a multiple of the snapshot's size
+
+	// TimerEnabled is when the snapshot timer was enabled, or zero. Only BeforeRemoval sets it.
+	TimerEnabled time.Time
 }
 
 // The defaults of snapshot save.
@@ -71,8 +75,8 @@ func BeforeRemoval(env environ.Vars, root string) Store {
 	if keep, err := strconv.Atoi(env.Get(environ.OfFlag("snapshot-keep"))); err == nil && keep > 0 {
 		s.Keep = keep
 	}
-	if _, err := os.Lstat(filepath.Join("/", root, snapshotTimer)); s.Dir == "" && err == nil {
-		s.Dir = DefaultDir
+	if link, err := os.Lstat(filepath.Join("/", root, snapshotTimer)); err == nil {
+		s.Dir, s.TimerEnabled = cmp.Or(s.Dir, DefaultDir), link.ModTime()
 	}
 	return s
 }

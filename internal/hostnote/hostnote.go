@@ -5,6 +5,7 @@ package hostnote
 import (
 	"encoding/json"
 	"strings"
+	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -23,6 +24,40 @@ type Note struct {
 	// cannot tell.
 	Restart []string `json:"restart"`
 	Size    int      `json:"size,omitempty"` // the size of the cluster in its own configuration
+	Host
+}
+
+// Host has the facts for doctor that only a member's own host knows. A zero value means unknown. They are
+// coarse, because each change of a note costs an entry in the log.
+type Host struct {
+	HeartbeatMillis uint32 `json:"heartbeat_ms,omitempty"`
+	ElectionMillis  uint32 `json:"election_ms,omitempty"`
+	DeclinesAuth    bool   `json:"declines_auth,omitempty"`
+	// SharesDisk reports that a running PostgreSQL has its data on a file system of etcd.
+	SharesDisk     bool      `json:"shares_disk,omitempty"`
+	DiskNearlyFull bool      `json:"disk_nearly_full,omitempty"`
+	Snapshots      Snapshots `json:"snapshots,omitempty"`
+	// LastSnapshot is zero while that is recent, so that a daily one does not change the note.
+	LastSnapshot time.Time `json:"last_snapshot,omitzero"`
+}
+
+// Snapshots says whether a host has a recent snapshot of its cluster, or why not.
+type Snapshots string
+
+// The states of the snapshots.
+const (
+	SnapshotRecent  Snapshots = "recent"
+	SnapshotAwaited Snapshots = "awaited" // the timer or the member is new
+	SnapshotOverdue Snapshots = "overdue" // although the timer is enabled
+	SnapshotsOff    Snapshots = "off"     // the timer is not enabled
+)
+
+// Heartbeat returns etcd's heartbeat interval.
+func (h Host) Heartbeat() time.Duration { return time.Duration(h.HeartbeatMillis) * time.Millisecond }
+
+// ElectionTimeout returns that of etcd.
+func (h Host) ElectionTimeout() time.Duration {
+	return time.Duration(h.ElectionMillis) * time.Millisecond
 }
 
 // Any client of etcd may have written a note.
@@ -37,7 +72,7 @@ func Key(member joiner.ID) string { return Prefix + member.String() }
 
 // Value returns the stored form of the note.
 func (n Note) Value() []byte {
-	value, _ := json.Marshal(n.bounded()) // cannot fail: it has only strings and numbers
+	value, _ := json.Marshal(n.bounded()) // cannot fail: it has only strings, numbers and a time that was parsed
 	return value
 }
 

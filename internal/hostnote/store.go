@@ -29,15 +29,20 @@ func ReadAll(ctx context.Context, store etcdapi.Store) (map[joiner.ID]Note, erro
 
 // Publish stores the note of a member unless the cluster has it already, and deletes the notes of
 // members that are gone. If there is nothing to do, it costs one read and no entry in the log.
-func Publish(ctx context.Context, store etcdapi.Store, members []joiner.Member, self joiner.ID, note Note) error {
+// next gets the stored note, or the zero value.
+func Publish(ctx context.Context, store etcdapi.Store, members []joiner.Member, self joiner.ID, next func(before Note) Note) error {
 	keys, err := store.List(ctx, Prefix)
 	if err != nil {
 		return err
 	}
-	own := etcdapi.Key{Name: Key(self), Value: note.Value()}
+	var stored []byte
+	if i := slices.IndexFunc(keys, func(k etcdapi.Key) bool { return k.Name == Key(self) }); i >= 0 {
+		stored = keys[i].Value
+	}
+	before, _ := Parse(stored)
 	var errs []error
-	if !slices.ContainsFunc(keys, func(k etcdapi.Key) bool { return k.Name == own.Name && bytes.Equal(k.Value, own.Value) }) {
-		errs = append(errs, store.Put(ctx, own))
+	if value := next(before).Value(); !bytes.Equal(value, stored) {
+		errs = append(errs, store.Put(ctx, etcdapi.Key{Name: Key(self), Value: value}))
 	}
 	for _, k := range keys {
 		if !slices.ContainsFunc(members, func(m joiner.Member) bool { return Key(m.ID) == k.Name }) {

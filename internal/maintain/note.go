@@ -5,6 +5,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/hostnote"
 	"github.com/sttts/elastic-etcd/internal/restart"
+	"github.com/sttts/elastic-etcd/internal/risk"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -19,7 +20,11 @@ func publishNote(ctx context.Context, r *Run) error {
 		return nil
 	}
 	note := hostnote.Note{Version: r.Version, Orders: hostnote.Protocol, Restart: restart.Reasons(ctx, h, r.Unit), Size: max(h.Settings.Policy.Size, 0)}
-	if err := hostnote.Publish(ctx, h.API.Store(s.Cluster.ID), s.Cluster.Members, s.Self, note); err != nil {
+	next := func(before hostnote.Note) hostnote.Note {
+		note.Host = risk.OfHost(ctx, h, r.Unit, s, before.Host)
+		return note
+	}
+	if err := hostnote.Publish(ctx, h.API.Store(s.Cluster.ID), s.Cluster.Members, s.Self, next); err != nil {
 		h.Reporter.Log.Debugf("the note of this host is not current: %v", err)
 	}
 	return nil

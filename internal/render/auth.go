@@ -25,7 +25,14 @@ func LoginsWarning(l joiner.KeptLogins) string {
 	if l.Bytes == 0 {
 		return ""
 	}
-	return fmt.Sprintf("logins take about %s of each member's memory, and %s if they go on at this rate, because etcd keeps each for %d seconds: "+
-		"let applications reuse their login, or set a shorter --auth-token-ttl for etcd, such as ETCD_AUTH_TOKEN_TTL=3600, and run elastic-etcd restart on each host",
+	return LoginsText(l) + ": let " + LoginsRemedy
+}
+
+// LoginsText says how much memory logins take.
+func LoginsText(l joiner.KeptLogins) string {
+	return fmt.Sprintf("logins take about %s of each member's memory, and %s if they go on at this rate, because etcd keeps each for %d seconds",
 		format.Bytes(l.Bytes), format.Bytes(l.BytesAtTTL), int64(l.TTL.Seconds()))
 }
+
+// LoginsRemedy follows the word "let".
+const LoginsRemedy = "applications reuse their login, or set a shorter --auth-token-ttl for etcd, such as ETCD_AUTH_TOKEN_TTL=3600, and run elastic-etcd restart on each host"

@@ -54,7 +54,7 @@ func NewResize(s joiner.Status, notes map[joiner.ID]hostnote.Note, size int, uni
 	r.Warnings = format.NotNull(r.warnings(size))
 	if size > len(c.Members) {
 		s.StaleHosts = &joiner.StaleHosts{Size: size, HasSecret: true}
-		r.Setup = format.OrNull(newHostLine(s))
+		r.Setup = format.OrNull(NewHostLine(s))
 	}
 	if size > 0 && size < len(c.Members) {
 		r.Remove = removals(s, len(c.Members)-size, unit)

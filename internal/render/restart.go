@@ -17,9 +17,13 @@ func restartLines(s joiner.Status) (lines []string) {
 	if len(lines) == 0 {
 		return nil
 	}
-	command := "elastic-etcd restart --if-changed"
+	return append(lines, "what to do: on each of these hosts, run: "+RestartCommand(s)+"; with a secret, add --all and run it on any one")
+}
+
+// RestartCommand restarts the etcd of one host if its settings have changed.
+func RestartCommand(s joiner.Status) string {
 	if s.Voters < 3 {
-		command += " --yes"
+		return "elastic-etcd restart --if-changed --yes"
 	}
-	return append(lines, "what to do: on each of these hosts, run: "+command+"; with a secret, add --all and run it on any one")
+	return "elastic-etcd restart --if-changed"
 }

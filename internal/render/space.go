@@ -11,7 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func quotaText(d joiner.Details) string {
+// QuotaText says how much of its quota a database takes.
+func QuotaText(d joiner.Details) string {
 	if percent, known := d.QuotaPercent(); known {
 		return fmt.Sprintf("%d%% of %s", percent, format.Bytes(d.DBQuota))
 	}

@@ -26,26 +26,27 @@ func newStaleHostsJSON(s joiner.Status) *staleHostsJSON {
 	}
 	out := &staleHostsJSON{Listed: s.StaleHosts.Listed, Members: s.StaleHosts.Members, Hosts: strings.Join(hostEntries(s.Cluster), ",")}
 	if s.StaleHosts.HasSecret {
-		out.Setup = format.OrNull(newHostLine(s))
+		out.Setup = format.OrNull(NewHostLine(s))
 	}
 	return out
 }
 
 // staleHostsLines warns of a stale --hosts, and says what a new host needs instead.
 func staleHostsLines(s joiner.Status) []string {
-	stale := s.StaleHosts
-	if stale == nil {
+	if s.StaleHosts == nil {
 		return nil
 	}
-	return []string{
-		fmt.Sprintf("warning: --hosts names %d of the %d members, and a new host finds the cluster only while one that it names runs", stale.Members, len(s.Cluster.Members)),
-		"  for a new host, use: " + newHostLine(s),
-	}
+	return []string{"warning: " + StaleHostsText(s), "  for a new host, use: " + NewHostLine(s)}
 }
 
-// newHostLine returns the setup command for a new host. setup needs a secret, so without one it returns
+// StaleHostsText describes s.StaleHosts, which must not be nil.
+func StaleHostsText(s joiner.Status) string {
+	return fmt.Sprintf("--hosts names %d of the %d members, and a new host finds the cluster only while one that it names runs", s.StaleHosts.Members, len(s.Cluster.Members))
+}
+
+// NewHostLine returns the setup command for a new host. setup needs a secret, so without one it returns
 // only the options.
-func newHostLine(s joiner.Status) string {
+func NewHostLine(s joiner.Status) string {
 	entries := hostEntries(s.Cluster)
 	line := "--hosts " + format.ShellWord(strings.Join(entries, ","))
 	if size := s.StaleHosts.Size; size >= 0 && size != len(entries) {

@@ -146,7 +146,7 @@ func TestCondition(t *testing.T) {
 	} {
 		m := s.Cluster.Members[0]
 		c.change(&m)
-		if got := condition(s, m); got != c.want {
+		if got := Condition(s, m); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
 	}
@@ -171,7 +171,7 @@ func TestStatusCertificates(t *testing.T) {
 		}
 	}
 	for left, want := range map[time.Duration]string{0: "EXPIRED", 1: "less than 1 day left", day: "1 day left"} {
-		if got := validity(noon.Add(left), noon); got != want {
+		if got := Validity(noon.Add(left), noon); got != want {
 			t.Errorf("%s: got %q, want %q", left, got, want)
 		}
 	}

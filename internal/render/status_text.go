@@ -31,7 +31,7 @@ func writeStatus(w io.Writer, s joiner.Status, now time.Time, defects []string) 
 	writeMembers(&b, s, now)
 	fmt.Fprintln(&b)
 	warnings := slices.Concat(defects, staleHostsLines(s), restartLines(s))
-	for _, line := range append(warnings, sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), intentLine(s.Cluster), learnerLine(s), spaceLine(s), verdictLine(s)) {
+	for _, line := range append(warnings, sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), intentLine(s.Cluster), learnerLine(s), spaceLine(s), VerdictLine(s)) {
 		if line != "" {
 			fmt.Fprintln(&b, format.Printable(line))
 		}
@@ -81,12 +81,12 @@ func writeMembers(b *strings.Builder, s joiner.Status, now time.Time) {
 		if m.ID == s.Self {
 			name += " (this host)"
 		}
-		cells := []string{m.ID.String(), name, roleText(s.Cluster, m), condition(s, m), versionText(m), sizes(m.Details), strings.Join(m.PeerURLs, " ")}
+		cells := []string{m.ID.String(), name, roleText(s.Cluster, m), Condition(s, m), versionText(m), sizes(m.Details), strings.Join(m.PeerURLs, " ")}
 		if withQuotas {
-			cells = slices.Insert(cells, afterSizes, quotaText(m.Details))
+			cells = slices.Insert(cells, afterSizes, QuotaText(m.Details))
 		}
 		if withDates {
-			cells = append(cells, validity(m.Details.CertificateEnds, now))
+			cells = append(cells, Validity(m.Details.CertificateEnds, now))
 		}
 		format.Row(t, cells...)
 	}
@@ -128,9 +128,9 @@ func sizes(d joiner.Details) string {
 	return fmt.Sprintf("%s (%s)", format.Bytes(d.DBSize), format.Bytes(d.DBInUse))
 }
 
-// condition describes the health of a member: alarms first, then what this host and the
+// Condition describes the health of a member: alarms first, then what this host and the
 // leader see.
-func condition(s joiner.Status, m joiner.Member) string {
+func Condition(s joiner.Status, m joiner.Member) string {
 	parts := append([]string(nil), m.Alarms...)
 	for _, text := range []string{answering(s, m), logText(s, m)} {
 		if text != "" {
@@ -222,11 +222,11 @@ func certificateLine(s joiner.Status, now time.Time) string {
 	if s.CertificateEnds.IsZero() {
 		return ""
 	}
-	return "the peer certificate of this host: " + validity(s.CertificateEnds, now)
+	return "the peer certificate of this host: " + Validity(s.CertificateEnds, now)
 }
 
-// validity says how many whole days are left until a certificate expires.
-func validity(ends, now time.Time) string {
+// Validity says how many whole days are left until a certificate expires.
+func Validity(ends, now time.Time) string {
 	switch left := ends.Sub(now); {
 	case ends.IsZero():
 		return "unknown"
@@ -347,7 +347,8 @@ func rolloutLine(s joiner.Status) string {
 	return text + fmt.Sprintf(", and the cluster stays at %s until all do", s.Cluster.Version)
 }
 
-func verdictLine(s joiner.Status) string {
+// VerdictLine says how many voters are healthy, and how many may fail.
+func VerdictLine(s joiner.Status) string {
 	healthy := fmt.Sprintf("%d of %s", s.Healthy, format.Count(s.Voters, "voter", "voters"))
 	if !s.Quorum {
 		return fmt.Sprintf("NO QUORUM: %s answer this host, and %d must agree", healthy, quorum(s))

@@ -34,7 +34,7 @@ func FrameOf(p joiner.Policy, s joiner.Status, end error, now time.Time) Frame {
 			f.foot = append(f.foot, format.Printable(line))
 		}
 	}
-	f.verdict = format.Printable(verdictLine(s))
+	f.verdict = format.Printable(VerdictLine(s))
 	return f
 }
 

@@ -2,13 +2,16 @@ package risk
 
 import (
 	"context"
+	"encoding/json"
 	"maps"
 	"sync"
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/hostnote"
+	"github.com/sttts/elastic-etcd/internal/incident"
 	"github.com/sttts/elastic-etcd/internal/patroni"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -17,55 +20,154 @@ import (
 // Facts are what the rules know. A zero value means that the fact is unknown, and gives no risk.
 type Facts struct {
 	Now time.Time
-	// Status has the state of auth, too.
+	// Status has the quotas and the state of auth, too.
 	Status joiner.Status
-	// ElectionTimeout is that of this host's etcd. Those of the others are in their notes.
+	// Silent reports that this host has data of a cluster of which no member answers.
+	Silent bool
+
+	// These are of this host. The election timeouts of the others are in their notes.
 	ElectionTimeout time.Duration
-	// ClockAhead is how far the clock of each member that has answered is ahead of this host's at least.
+	HasSecret       bool
+	DeclinesAuth    bool
+	CertLifetime    time.Duration // of the certificates from the secret
+	Unit            string        // of etcd
+	Units           map[string]generator.State
+	Own             *hostnote.Host // newer than its note
+
+	// These have the members that have answered. ClockAhead is how far a clock is ahead of this host's at least.
 	ClockAhead map[joiner.ID]time.Duration
 	Vitals     map[joiner.ID]etcdapi.Vitals
+	AnswerTime map[joiner.ID]time.Duration
+
 	// Notes is nil if they could not be read.
 	Notes   map[joiner.ID]hostnote.Note
+	Hashes  Hashes
+	Logins  joiner.KeptLogins
 	Patroni []patroni.Cluster
+}
+
+// Hashes is the part of maintain.Comparison that says whose data differs.
+type Hashes struct {
+	Differing []incident.Member `json:"differing"`
+	Tied      bool              `json:"tied"`
+}
+
+// host returns what is known of the host of a member.
+func (f Facts) host(member joiner.ID) hostnote.Host {
+	if member == f.Status.Self && f.Own != nil {
+		return *f.Own
+	}
+	return f.Notes[member].Host
 }
 
 // maxMembers bounds the requests, because a list of members may be forged.
 const maxMembers = 16
 
 // Gather reads the facts, all at once. It returns with what it has when ctx ends. It changes neither h
-// nor the cluster, so other reads may run beside it.
+// nor the cluster, so other reads may run beside it. It ignores errors: this host's user may lack a right.
 func Gather(ctx context.Context, h *host.Host, t *target.Target, o joiner.Observation) Facts {
-	s, _ := joiner.StatusOf(h.Settings.Policy, o)
-	s = host.KnownStatus(h.Settings.Policy, o, s)
-	g := &gathering{facts: Facts{Now: time.Now(), Status: s, ElectionTimeout: h.ElectionTimeout(),
-		ClockAhead: map[joiner.ID]time.Duration{}, Vitals: map[joiner.ID]etcdapi.Vitals{}}}
-	for _, m := range s.Cluster.Members[:min(len(s.Cluster.Members), maxMembers)] {
-		g.reads.Go(func() {
-			if v, err := h.API.Vitals(ctx, m); err == nil {
-				g.add(func(f *Facts) { f.Vitals[m.ID], f.ClockAhead[m.ID] = v, v.ClockAhead })
-			}
-		})
+	p := h.Settings.Policy
+	s, _ := joiner.StatusOf(p, o)
+	s = host.KnownStatus(p, o, s)
+	_, denied := joiner.ShutOut(p, o)
+	g := &gathering{facts: Facts{
+		Now: time.Now(), Status: s, Silent: s.Voters == 0 && o.Disk.MemberID != 0 && !denied,
+		ElectionTimeout: h.ElectionTimeout(), HasSecret: h.Settings.CAs != nil, DeclinesAuth: h.Settings.DeclinesAuth, Unit: t.Name,
+		Units: map[string]generator.State{}, Vitals: map[joiner.ID]etcdapi.Vitals{},
+		ClockAhead: map[joiner.ID]time.Duration{}, AnswerTime: map[joiner.ID]time.Duration{},
+	}}
+	if certs := h.Settings.Certs; certs != nil {
+		g.facts.CertLifetime = certs.Lifetime
 	}
-	if s.Quorum && s.Cluster.API == "v3" {
+	hasKeys := s.Quorum && s.Cluster.API == "v3"
+	g.readMembers(ctx, h, s)
+	g.readHosts(ctx, h, t, s, hasKeys)
+	if hasKeys {
 		g.readKeys(ctx, h, o, s)
 	}
 	return g.await(ctx)
 }
 
-// readKeys ignores errors, because this host's user may have no right to the keys.
+// readMembers does not wait for a member that has just been silent.
+func (g *gathering) readMembers(ctx context.Context, h *host.Host, s joiner.Status) {
+	for _, m := range s.Cluster.Members[:min(len(s.Cluster.Members), maxMembers)] {
+		if m.Health.Reached == "" {
+			continue
+		}
+		g.reads.Go(func() {
+			asked := time.Now()
+			v, err := h.API.Vitals(ctx, m)
+			if took := time.Since(asked); err == nil {
+				g.add(func(f *Facts) { f.Vitals[m.ID], f.ClockAhead[m.ID], f.AnswerTime[m.ID] = v, v.ClockAhead, took })
+			}
+		})
+	}
+	g.reads.Go(func() {
+		members := h.WithQuotas(ctx, s).Cluster.Members
+		g.add(func(f *Facts) { f.Status.Cluster.Members = members })
+	})
+}
+
+func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *target.Target, s joiner.Status, hasKeys bool) {
+	g.reads.Go(func() {
+		var notes map[joiner.ID]hostnote.Note
+		if hasKeys {
+			notes, _ = hostnote.ReadAll(ctx, h.API.Store(s.Cluster.ID))
+			g.add(func(f *Facts) { f.Notes = notes })
+		}
+		if s.Data == joiner.OwnMember {
+			own := OfHost(ctx, h, t, s, notes[s.Self].Host)
+			g.add(func(f *Facts) { f.Own = &own })
+		}
+	})
+	if t.Manager == nil || s.Self == 0 {
+		return
+	}
+	for _, unit := range []string{maintainTimer, maintainService, snapshotTimer, snapshotService} {
+		g.reads.Go(func() {
+			if state, err := t.Manager.State(ctx, unit); err == nil {
+				g.add(func(f *Facts) { f.Units[unit] = state })
+			}
+		})
+	}
+}
+
 func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) {
+	cluster := s.Cluster.ID
 	g.reads.Go(func() {
-		auth := h.AuthState(ctx, o)
-		g.add(func(f *Facts) { f.Status.Auth = auth })
+		s := s
+		s.Auth = authState(ctx, h, o, cluster)
+		g.add(func(f *Facts) { f.Status.Auth = s.Auth })
+		if h.Settings.CAs != nil { // the estimate assumes the settings of a secret
+			logins := h.KeptLogins(ctx, s)
+			g.add(func(f *Facts) { f.Logins = logins })
+		}
 	})
 	g.reads.Go(func() {
-		notes, _ := hostnote.ReadAll(ctx, h.API.Store(s.Cluster.ID))
-		g.add(func(f *Facts) { f.Notes = notes })
+		var hashes Hashes
+		record, _ := h.API.LastComparison(ctx, cluster)
+		if err := json.Unmarshal(record, &hashes); err == nil {
+			g.add(func(f *Facts) { f.Hashes = hashes })
+		}
 	})
 	g.reads.Go(func() {
-		found, _ := patroni.Read(ctx, h.API, s.Cluster.ID)
+		found, _ := patroni.Read(ctx, h.API, cluster)
 		g.add(func(f *Facts) { f.Patroni = found.Clusters })
 	})
+}
+
+// authState is Host.AuthState, also without a secret.
+func authState(ctx context.Context, h *host.Host, o joiner.Observation, cluster joiner.ID) joiner.AuthState {
+	if h.Settings.CAs != nil {
+		return h.AuthState(ctx, o)
+	}
+	switch on, err := h.API.AuthIsOn(ctx, cluster); {
+	case err != nil:
+		return ""
+	case on:
+		return joiner.AuthOn
+	}
+	return joiner.AuthOff
 }
 
 // gathering collects the results of concurrent reads.
@@ -95,6 +197,6 @@ func (g *gathering) await(ctx context.Context) Facts {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	f := g.facts
-	f.ClockAhead, f.Vitals = maps.Clone(f.ClockAhead), maps.Clone(f.Vitals)
+	f.ClockAhead, f.Vitals, f.AnswerTime, f.Units = maps.Clone(f.ClockAhead), maps.Clone(f.Vitals), maps.Clone(f.AnswerTime), maps.Clone(f.Units)
 	return f
 }

@@ -1,16 +1,184 @@
 package risk
 
-import "fmt"
+// These rules are about the members and their data. status shows most of their facts, too.
 
-// EvenSize is the code of an even number of voters.
-const EvenSize Code = "even-size"
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
 
-func evenSize(f Facts) []Risk {
-	voters := f.Status.Voters
-	if voters == 0 || voters%2 == 1 {
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/incident"
+	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func quorum(f Facts) (all []Risk) {
+	s := f.Status
+	const startOrRecover = "Start etcd on the other hosts, and check the network between them. If most are gone for good, see: elastic-etcd recover --help"
+	down := func(m joiner.Member) bool { return !m.Learner && !s.Takes(m) }
+	switch {
+	case f.Silent:
+		return aboutCluster(NoQuorum, Now, "no member answers this host", startOrRecover)
+	case s.Voters == 0:
+		return nil
+	case !s.Quorum:
+		return []Risk{{NoQuorum, Now, f.members(down), render.VerdictLine(s), startOrRecover}}
+	}
+	urgency := Soon
+	if s.Tolerance < 1 {
+		urgency = Now
+	}
+	start := "Start etcd on its host."
+	if f.Unit != "" {
+		start = "Start " + f.Unit + " on its host, where elastic-etcd plan says what keeps it down."
+	}
+	for _, m := range s.Cluster.Members {
+		if down(m) {
+			text := fmt.Sprintf("%s does not count for the quorum (%s); %s", named(m), render.Condition(s, m), render.VerdictLine(s))
+			all = append(all, aboutMember(m, MemberDown, urgency, text, start+" If the host is gone for good, replace it, or run: elastic-etcd evict "+m.ID.String()))
+		}
+	}
+	return all
+}
+
+// size is silent while a member joins, because the number of voters is about to change.
+func size(f Facts) []Risk {
+	s := f.Status
+	if !s.Quorum || s.Cluster.InFlight() || s.Voters != len(s.Cluster.Members) {
 		return nil
 	}
-	return []Risk{{Code: EvenSize, Urgency: Advice,
-		Text:   fmt.Sprintf("%d voters survive no more faults than %d", voters, voters-1),
-		Remedy: "add a member, or remove one"}}
+	grow := func(to int) string {
+		if f.HasSecret {
+			return fmt.Sprintf("For %d, run this, and then the line that it prints: elastic-etcd resize %[1]d", to)
+		}
+		return fmt.Sprintf("For %d, give all hosts --cluster-size=%[1]d, and let a new one join.", to)
+	}
+	switch {
+	case s.Voters == 1:
+		return aboutCluster(SingleVoter, Advice, "a cluster of 1 member survives no failure", grow(3))
+	case s.Voters%2 == 0:
+		return aboutCluster(EvenSize, Soon, fmt.Sprintf("a cluster of %d members survives no more failures than one of %d", s.Voters, s.Voters-1),
+			"Use an odd number. "+grow(s.Voters+1))
+	}
+	return nil
+}
+
+func alarms(f Facts) (all []Risk) {
+	remedies := map[string]string{
+		joiner.AlarmNoSpace:  "Run: elastic-etcd maintain --nospace",
+		joiner.AlarmRecovery: "Run the same elastic-etcd recover apply again.",
+	}
+	for _, alarm := range f.Status.Alarms() {
+		raisers := f.members(func(m joiner.Member) bool { return slices.Contains(m.Alarms, alarm) })
+		remedy := cmp.Or(remedies[alarm], "Replace the member whose data is wrong. To find it, run: elastic-etcd maintain --hashes=now")
+		all = append(all, Risk{Alarm, Now, raisers, "the cluster has the alarm " + alarm + ", and takes no writes", remedy})
+	}
+	return all
+}
+
+// hashesDiffer leaves out the members that were removed since the comparison.
+func hashesDiffer(f Facts) []Risk {
+	const again = " Then run: elastic-etcd maintain --hashes=now"
+	suspects := f.members(func(m joiner.Member) bool {
+		return f.Status.Voters > 1 && slices.ContainsFunc(f.Hashes.Differing, func(d incident.Member) bool { return d.ID == m.ID })
+	})
+	if f.Hashes.Tied {
+		return about(suspects, HashesDiffer, Now, "the data of "+names(suspects)+" differs, and no majority tells which is right",
+			"Compare their keys, and replace the wrong member."+again)
+	}
+	return about(suspects, HashesDiffer, Now, "the data of "+names(suspects)+" differs from that of the others",
+		"Replace that member, by elastic-etcd leave on its host."+again)
+}
+
+func nearQuota(f Facts) (all []Risk) {
+	if slices.Contains(f.Status.Alarms(), joiner.AlarmNoSpace) {
+		return nil
+	}
+	for _, m := range f.Status.Cluster.Members {
+		percent, known := m.Details.QuotaPercent()
+		if !known || percent < 80 {
+			continue
+		}
+		urgency := Soon
+		if percent >= 95 {
+			urgency = Now
+		}
+		remedy := "Delete keys, set auto-compaction-retention for etcd, or raise its quota-backend-bytes."
+		if db := m.Details; db.DBInUse > 0 && db.DBInUse <= db.DBSize/5*4 {
+			remedy = "Much of the file is free. On its host, run: elastic-etcd maintain --defrag=now"
+		}
+		text := fmt.Sprintf("the database of %s takes %s, and at 100%% the cluster takes no writes", named(m), render.QuotaText(m.Details))
+		all = append(all, aboutMember(m, NearQuota, urgency, text, remedy))
+	}
+	return all
+}
+
+func certificates(f Facts) (all []Risk) {
+	notice, remedy := 14*24*time.Hour, "Renew it. etcd reads the new file by itself."
+	if f.CertLifetime > 0 { // it is renewed after half of that
+		notice, remedy = min(notice, f.CertLifetime/3), "On its host, check that "+maintainTimer+" runs, and run: elastic-etcd maintain"
+	}
+	for _, m := range f.Status.Cluster.Members {
+		ends := m.Details.CertificateEnds
+		if ends.IsZero() && m.ID == f.Status.Self {
+			ends = f.Status.CertificateEnds
+		}
+		left := ends.Sub(f.Now)
+		if ends.IsZero() || left >= notice {
+			continue
+		}
+		urgency := Soon
+		if left < notice/7 {
+			urgency = Now
+		}
+		all = append(all, aboutMember(m, CertificateEnds, urgency, fmt.Sprintf("the certificate of %s: %s", named(m), render.Validity(ends, f.Now)), remedy))
+	}
+	return all
+}
+
+func authOff(f Facts) []Risk {
+	decliners := f.members(func(m joiner.Member) bool { return f.host(m.ID).DeclinesAuth })
+	switch auth := f.Status.Auth; {
+	case auth == joiner.AuthDue:
+		return aboutCluster(AuthOff, Soon, "auth is due and still off", "Run: elastic-etcd maintain")
+	case auth != joiner.AuthOff, f.DeclinesAuth, len(decliners) > 0:
+		return nil
+	case f.HasSecret:
+		return aboutCluster(AuthOff, Soon, "auth is off: every certificate from the secret may use all keys",
+			"If that is wanted, set ELASTIC_ETCD_AUTH=no. Otherwise give each application its login, and run: elastic-etcd auth enable")
+	}
+	return aboutCluster(AuthOff, Advice, "auth is off: every client that the port admits may use all keys",
+		"If that is wanted, set ELASTIC_ETCD_AUTH=no. Otherwise give each application a user, and switch auth on with etcdctl.")
+}
+
+func keptLogins(f Facts) []Risk {
+	if f.Logins.Bytes == 0 {
+		return nil
+	}
+	return aboutCluster(KeptLogins, Soon, render.LoginsText(f.Logins), "Let "+render.LoginsRemedy+".")
+}
+
+func staleHosts(f Facts) []Risk {
+	if f.Status.StaleHosts == nil {
+		return nil
+	}
+	return aboutCluster(StaleHosts, Soon, render.StaleHostsText(f.Status), "On new hosts and on this one, use: "+render.NewHostLine(f.Status))
+}
+
+// defects are advice, because the etcd of each stable distribution has some, and most matter only in rare operations.
+func defects(f Facts) []Risk {
+	var list []string
+	affected := map[joiner.ID]bool{}
+	for _, e := range f.Status.Exposures() {
+		list = append(list, e.Defect.Name)
+		for _, m := range e.Members {
+			affected[m.ID] = true
+		}
+	}
+	members := f.members(func(m joiner.Member) bool { return affected[m.ID] })
+	text := fmt.Sprintf("the etcd of %s has %s: %s", names(members), format.Count(len(list), "known defect", "known defects"), strings.Join(list, ", "))
+	return about(members, Defects, Advice, text, "To see what they do, and how to be rid of them, run: elastic-etcd status --defects")
 }

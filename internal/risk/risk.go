@@ -3,8 +3,10 @@ package risk
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/incident"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Urgency orders risks. Its values are in JSON and in metrics.
@@ -20,6 +22,32 @@ const (
 // Code names a kind of risk. Its values are in JSON and in metrics.
 type Code string
 
+// The codes. docs/doctor.md describes them.
+const (
+	NoQuorum         Code = "no-quorum"
+	MemberDown       Code = "member-down"
+	Alarm            Code = "alarm"
+	HashesDiffer     Code = "hashes-differ"
+	NearQuota        Code = "near-quota"
+	DiskNearlyFull   Code = "disk-nearly-full"
+	CertificateEnds  Code = "certificate-ends"
+	EvenSize         Code = "even-size"
+	SingleVoter      Code = "single-voter"
+	AuthOff          Code = "auth-off"
+	SlowSyncs        Code = "slow-syncs"
+	ClocksApart      Code = "clocks-apart"
+	TimeoutsTooShort Code = "timeouts-too-short"
+	TimeoutsDiffer   Code = "timeouts-differ"
+	TimerOff         Code = "timer-off"
+	TimerFails       Code = "timer-fails"
+	SnapshotOld      Code = "snapshot-old"
+	KeptLogins       Code = "kept-logins"
+	RestartDue       Code = "restart-due"
+	StaleHosts       Code = "stale-hosts"
+	Defects          Code = "defects"
+	SharedDisk       Code = "shared-disk"
+)
+
 // Risk is one finding. Its texts contain names from the cluster, so they are untrusted.
 type Risk struct {
 	Code    Code
@@ -31,7 +59,25 @@ type Risk struct {
 
 // rules are in the order in which risks of the same urgency are listed.
 var rules = []func(Facts) []Risk{
-	evenSize,
+	quorum,
+	alarms,
+	hashesDiffer,
+	nearQuota,
+	diskNearlyFull,
+	certificates,
+	size,
+	authOff,
+	slowSyncs,
+	clocksApart,
+	timeoutsTooShort,
+	timeoutsDiffer,
+	timers,
+	snapshots,
+	keptLogins,
+	restartDue,
+	staleHosts,
+	defects,
+	sharedDisk,
 }
 
 // Find returns the risks, the most urgent first.
@@ -42,4 +88,42 @@ func Find(f Facts) (all []Risk) {
 	rank := func(r Risk) int { return slices.Index([]Urgency{Now, Soon, Advice}, r.Urgency) }
 	slices.SortStableFunc(all, func(a, b Risk) int { return rank(a) - rank(b) })
 	return all
+}
+
+// members returns those that a condition holds for, in the order of the cluster's list.
+func (f Facts) members(holds func(joiner.Member) bool) (found []incident.Member) {
+	for _, m := range f.Status.Cluster.Members {
+		if holds(m) {
+			found = append(found, named(m))
+		}
+	}
+	return found
+}
+
+func named(m joiner.Member) incident.Member { return incident.Member{ID: m.ID, Name: m.Name} }
+
+// about returns a risk of some members, or none if there are none.
+func about(members []incident.Member, code Code, urgency Urgency, text, remedy string) []Risk {
+	if len(members) == 0 {
+		return nil
+	}
+	return []Risk{{code, urgency, members, text, remedy}}
+}
+
+// aboutMember returns a risk of one member.
+func aboutMember(m joiner.Member, code Code, urgency Urgency, text, remedy string) Risk {
+	return Risk{code, urgency, []incident.Member{named(m)}, text, remedy}
+}
+
+// aboutCluster returns a risk that is not that of certain members.
+func aboutCluster(code Code, urgency Urgency, text, remedy string) []Risk {
+	return []Risk{{code, urgency, nil, text, remedy}}
+}
+
+func names(members []incident.Member) string {
+	all := make([]string, len(members))
+	for i, m := range members {
+		all[i] = m.String()
+	}
+	return strings.Join(all, ", ")
 }
