@@ -78,6 +78,8 @@ func TestWrongUsage(t *testing.T) {
 		{"plan -name=a --auth=off", "--auth=off is not yes or no"},
 		{"client add --prefix=/a/ --out=x", "takes one NAME"},
 		{"client add app --out=x", "no --prefix"},
+		{"client add app --metrics-only --prefix=/a/ --out=x", "makes no login"},
+		{"client add root --metrics-only --out=x", "certificate of the hosts"},
 		{"client add app --prefix=/a/", "no --out"},
 		{"client add app --prefix=/a/ --out=x --installed-in=x", "must be an absolute path"},
 		{"plan -name=a --address=127.0.0.1 --cert-names=lb:2379", "no DNS name or address"},

@@ -28,6 +28,7 @@ type clientCmd struct {
 	prefixes                      []string
 	out, installedIn              string
 	readOnly, replace, noPassword bool
+	metricsOnly                   bool
 }
 
 func clientCommand(a *app) *cli.Command {
@@ -65,12 +66,16 @@ and for etcdctl. The certificate is valid for ten years. Run again, it changes n
 For an application that has no setting for a password, --no-password writes the name into the
 certificate as its common name, which etcd takes for the login.
 
+For Prometheus, give --metrics-only instead of --prefix. That certificate is no login, and the
+printed lines are those for prometheus.yml.
+
 EXAMPLE:
    elastic-etcd client add patroni --prefix /service/ --out /etc/patroni/etcd`,
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "prefix", Destination: &cmd.prefixes, Usage: "the client may use the keys with this `prefix`; can be repeated"},
 			cmd.outFlag(), cmd.installedInFlag(),
 			&cli.BoolFlag{Name: "no-password", Destination: &cmd.noPassword, Usage: "make the certificate the login, for an application without a password, such as kube-apiserver; gRPC only, so not for Patroni"},
+			&cli.BoolFlag{Name: "metrics-only", Destination: &cmd.metricsOnly, Usage: "make a certificate without a login, with which Prometheus can scrape etcd's /metrics"},
 			&cli.BoolFlag{Name: "read-only", Destination: &cmd.readOnly, Usage: "let it read and watch these keys, but not write them"},
 			&cli.BoolFlag{Name: "replace", Destination: &cmd.replace, Usage: "give a client that exists these rights instead, and a new password unless --out has its own"},
 			cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag(),
@@ -85,16 +90,29 @@ func (cmd *clientCmd) add(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	client, err := access.NewClientOf(name, cmd.prefixes, cmd.readOnly)
+	client, err := cmd.requested(name)
 	if err != nil {
 		return err
-	}
-	if cmd.noPassword {
-		client = client.WithoutPassword()
 	}
 	return cmd.issue(ctx, name, func(h *host.Host, cluster *access.Cluster, out access.Out) (access.Issued, error) {
 		return cluster.Add(ctx, access.Addition{Client: client, Out: out, Replace: cmd.replace, Auth: h.AuthRequest(access.NewClient)})
 	})
+}
+
+// requested returns the client that the flags of add describe.
+func (cmd *clientCmd) requested(name string) (access.Client, error) {
+	forLogin := len(cmd.prefixes) > 0 || cmd.readOnly || cmd.noPassword || cmd.replace
+	switch {
+	case cmd.metricsOnly && forLogin:
+		return access.Client{}, exit.Usagef("--metrics-only makes no login, so it does not go with --prefix, --read-only, --no-password or --replace")
+	case cmd.metricsOnly:
+		return access.NewMetricsClient(name)
+	}
+	client, err := access.NewClientOf(name, cmd.prefixes, cmd.readOnly)
+	if cmd.noPassword {
+		client = client.WithoutPassword()
+	}
+	return client, err
 }
 
 func (cmd *clientCmd) renewCommand() *cli.Command {

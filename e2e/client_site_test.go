@@ -135,9 +135,9 @@ func (s *clientSite) admin(h *cluster.Host) *clientv3.Client {
 
 // application is the output of client add -o json.
 type application struct {
-	Name, CACert, Cert, Key, Patroni, Etcdctl string
-	PasswordFile                              string `json:"password_file"`
-	Auth                                      bool
+	Name, CACert, Cert, Key, Patroni, Etcdctl, Prometheus string
+	PasswordFile                                          string `json:"password_file"`
+	Auth                                                  bool
 
 	log string
 }

@@ -90,12 +90,21 @@ func TestClientConfined(t *testing.T) {
 			s.wantStrangersOut(app)
 			s.wantConfinedByGRPC(app, defective)
 			s.wantConfinedByGateway(app, defective)
+			scraper := s.add(h, "prometheus", "--metrics-only")
+			if strings.Contains(scraper.log, "even the certificate of prometheus can read and write all keys") != defective {
+				t.Errorf("want a warning that it gives keys: %t, got %s", defective, scraper.log)
+			}
+			s.wantMetricsOnly(scraper, defective)
+			s.want(s.run(h, "client", "remove", "prometheus"), 0)
+			s.add(h, "prometheus", "--prefix=/", "--no-password", "--out=later") // its rights are not those of the first certificate
+			s.wantMetricsOnly(scraper, defective)
 			if found, err := admin.Get(t.Context(), "/other"); err != nil || len(found.Kvs) != 1 || found.Kvs[0].Version != 1 {
 				t.Errorf("the other key has changed: %v, %v", found, err)
 			}
 			if list, err := admin.MemberList(t.Context()); err != nil || len(list.Members) != 1 {
 				t.Errorf("the members have changed: %v, %v", list, err)
 			}
+			s.wantWarnedOfFullDatabase(scraper)
 		})
 	}
 }
@@ -130,7 +139,11 @@ func (s *clientSite) wantStrangersOut(app application) {
 
 func (s *clientSite) wantConfinedByGRPC(app application, defective bool) {
 	ctx, config := s.Context(), s.tls(app.CACert, app.Cert, app.Key)
-	for user, password := range map[string]string{app.Name: s.read(app.PasswordFile), "": ""} {
+	logins := map[string]string{"": ""}
+	if app.PasswordFile != "" {
+		logins[app.Name] = s.read(app.PasswordFile)
+	}
+	for user, password := range logins {
 		c := s.dial(s.hosts[0], config, user, password)
 		if _, err := c.Put(ctx, "/app/key", "value"); (err == nil) != (user != "") {
 			s.Errorf("user %q within the prefix: %v", user, err)
@@ -155,6 +168,11 @@ func (s *clientSite) wantConfinedByGRPC(app application, defective bool) {
 		refused("add a member", err)
 		_, err = c.AuthDisable(ctx)
 		refused("switch auth off", err)
+		snapshot, err := c.Snapshot(ctx)
+		if err == nil {
+			_, err = io.ReadAll(snapshot)
+		}
+		refused("snapshot", err)
 
 		answer, err := c.Do(ctx, txn(clientv3.OpTxn(nil, []clientv3.Op{get, clientv3.OpPut("/beyond", "")}, nil)))
 		if !defective {
@@ -174,12 +192,16 @@ func (s *clientSite) wantConfinedByGateway(app application, defective bool) {
 	key := func(name string) string {
 		return fmt.Sprintf(`{"key": %q}`, base64.StdEncoding.EncodeToString([]byte(name)))
 	}
-	body, err := post("auth/authenticate", "", fmt.Sprintf(`{"name": %q, "password": %q}`, app.Name, s.read(app.PasswordFile)))
-	var login struct{ Token string }
-	if err = errors.Join(err, json.Unmarshal([]byte(body), &login)); err != nil {
-		s.Fatal(err)
+	tokens := []string{""}
+	if app.PasswordFile != "" {
+		body, err := post("auth/authenticate", "", fmt.Sprintf(`{"name": %q, "password": %q}`, app.Name, s.read(app.PasswordFile)))
+		var login struct{ Token string }
+		if err = errors.Join(err, json.Unmarshal([]byte(body), &login)); err != nil {
+			s.Fatal(err)
+		}
+		tokens = append(tokens, login.Token)
 	}
-	for _, token := range []string{login.Token, ""} {
+	for _, token := range tokens {
 		if body, err := post("kv/put", token, key("/app/key")); (err == nil) != (token != "") {
 			s.Errorf("token %q within the prefix: %s, %v", token, body, err)
 		}

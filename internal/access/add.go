@@ -24,6 +24,9 @@ type Addition struct {
 // Add writes the files first, and then creates the role and the user. So a password that the cluster
 // knows is never lost, and a repetition of the call completes one that was interrupted.
 func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
+	if a.Client.MetricsOnly {
+		return c.addForMetrics(ctx, a)
+	}
 	var has present
 	err := retry(ctx, "read the users", func(ctx context.Context) (err error) {
 		has, err = c.checkAddition(ctx, a)
@@ -114,6 +117,8 @@ func obstacle(a Addition, p present) string {
 	switch {
 	case p.otherHolder != "":
 		return fmt.Sprintf("the user %q has a role named %s: choose another name", p.otherHolder, name)
+	case p.user != nil && p.user.MetricsOnly:
+		return fmt.Sprintf("the client %s exists, and is for metrics only: choose another name", name)
 	case p.user != nil && slices.ContainsFunc(p.user.Roles, foreignRole):
 		return fmt.Sprintf("the user %s exists with the roles %q, which client add has not made: choose another name. For a certificate alone, run: %s", name, p.user.Roles, a.renewal())
 	case a.Replace:
@@ -181,7 +186,7 @@ func (c *Cluster) Renew(ctx context.Context, name string, out Out) (Issued, erro
 // issue signs with the CA of a member's own certificate. During a rotation, that is one which all
 // members accept. The new certificate begins when that one does, in case this host's clock is ahead.
 func (c *Cluster) issue(ctx context.Context, client Client, out Out, password string, auth Auth) (Issued, error) {
-	if client.NoPassword {
+	if client.NoPassword || client.MetricsOnly {
 		password = ""
 	}
 	voter := c.voter.Load()
@@ -190,5 +195,8 @@ func (c *Cluster) issue(ctx context.Context, client Client, out Out, password st
 	if err != nil {
 		return Issued{}, exit.WriteFailed(err)
 	}
-	return Issued{Client: client, Out: out, Password: password, Endpoints: Endpoints(c.Status.Cluster), Auth: auth, Etcd: c.Status.Cluster.Version, Secret: signer.ID, Ends: cert.NotAfter, namespace: c.namespaceLines(ctx, client)}, nil
+	return Issued{
+		Client: client, Out: out, Password: password, Endpoints: Endpoints(c.Status.Cluster), Auth: auth, Etcd: c.Status.Cluster.Version, Secret: signer.ID, Ends: cert.NotAfter,
+		namespace: c.namespaceLines(ctx, client), targets: scrapeTargets(c.Status.Cluster), withoutLogin: keysWithoutLogin(c.Status, auth),
+	}, nil
 }

@@ -21,6 +21,8 @@ type Client struct {
 	Rights []Right  `json:"rights"`
 	// NoPassword reports that its certificate is its login.
 	NoPassword bool `json:"no_password"`
+	// MetricsOnly reports that it has no login at all.
+	MetricsOnly bool `json:"metrics_only"`
 }
 
 // Right is a permission for the keys from Key up to End, or for Key alone if End is "".
@@ -62,6 +64,8 @@ func (c Client) Describe() string {
 	switch {
 	case slices.Contains(c.Roles, root):
 		return "everything"
+	case len(words) == 0 && c.MetricsOnly:
+		return "metrics only"
 	case len(words) == 0:
 		return "nothing"
 	}
@@ -73,6 +77,13 @@ func (c Client) Describe() string {
 
 // validName has no colon, at which etcdctl splits a login, and the length of an X.509 organization.
 var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$`)
+
+func checkName(name string) error {
+	if !validName.MatchString(name) {
+		return exit.Usagef("%q is no name for a client: use up to 64 letters, digits and ._@-, beginning with a letter or digit", name)
+	}
+	return nil
+}
 
 // CheckReserved rejects the names that the certificates of the hosts have. The JSON gateway calls etcd
 // with the member's certificate, so a user of that name would be everyone without a login.
@@ -86,8 +97,8 @@ func CheckReserved(name string) error {
 // NewClientOf checks what the operator asks for.
 func NewClientOf(name string, prefixes []string, readOnly bool) (Client, error) {
 	c := Client{Name: name, Roles: []string{name}}
-	if !validName.MatchString(name) {
-		return c, exit.Usagef("%q is no name for a client: use up to 64 letters, digits and ._@-, beginning with a letter or digit", name)
+	if err := checkName(name); err != nil {
+		return c, err
 	}
 	if len(prefixes) == 0 {
 		return c, exit.Usagef("no --prefix: give the beginning of the keys that %s may use, such as --prefix=/service/ for Patroni", name)

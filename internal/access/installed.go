@@ -31,6 +31,9 @@ func (i Issued) Warnings() (all []string) {
 	if closed := closedAbove(string(i.installed())); closed != "" {
 		all = append(all, fmt.Sprintf("the printed paths lead through %s, which other users cannot enter, so the application may be unable to read its files. To print the place that you copy them to, add an option such as --installed-in=/etc/%s/etcd", closed, format.ShellWord(i.Client.Name)))
 	}
+	if i.Client.MetricsOnly && i.withoutLogin != "" {
+		all = append(all, fmt.Sprintf("in this cluster, even the certificate of %s %s. To scrape without a certificate, give etcd an http URL in --listen-metrics-urls", i.Client.Name, i.withoutLogin))
+	}
 	if i.formerLogins {
 		all = append(all, fmt.Sprintf("each earlier certificate that was the login of %s has these rights too, until the secret is rotated. To lock it out, remove this client and choose another name", i.Client.Name))
 	}

@@ -26,12 +26,17 @@ type Issued struct {
 	// InstalledIn is where the application will find the files, "" for Out.
 	InstalledIn Out
 
-	namespace    string // the lines about Patroni's
-	formerLogins bool   // certificates of an earlier client are logins of this one
+	namespace    string   // the lines about Patroni's
+	formerLogins bool     // certificates of an earlier client are logins of this one
+	targets      []string // for Prometheus
+	withoutLogin string   // see keysWithoutLogin
 }
 
-// Text returns the lines for Patroni and for etcdctl.
+// Text returns the lines for Patroni and for etcdctl, or those for Prometheus.
 func (i Issued) Text() string {
+	if i.Client.MetricsOnly {
+		return i.textForMetrics()
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "# client %s: %s\n", i.Client.Name, i.Client.Describe())
 	fmt.Fprintf(&b, "# Its files are in %s. Copy them to %s on the application's hosts,\n", i.Out, cmp.Or(i.InstalledIn, "that path"))
@@ -75,8 +80,11 @@ func (i Issued) patroni() string {
 // yamlString quotes always, since YAML takes a name such as no or 1 for something else. Go's escapes are YAML's too.
 func yamlString(s string) string { return strconv.Quote(s) }
 
-// etcdctl returns a command that reads the client's keys.
+// etcdctl returns a command that reads the client's keys, or "" if it has no login.
 func (i Issued) etcdctl() string {
+	if i.Client.MetricsOnly {
+		return ""
+	}
 	a := etcdctl.Access{Endpoint: strings.Join(i.Endpoints, ","), CA: i.installed().path(caFile), Cert: i.installed().path(certFile), Key: i.installed().path(keyFile), ByVariables: true}
 	if !i.Client.NoPassword {
 		a.User = i.Client.Name
@@ -104,6 +112,7 @@ type IssuedJSON struct {
 	Ends         time.Time `json:"certificate_ends"`
 	Patroni      *string   `json:"patroni"`
 	Etcdctl      string    `json:"etcdctl"`
+	Prometheus   *string   `json:"prometheus"`
 }
 
 // JSON returns the same for programs.
@@ -112,6 +121,7 @@ func (i Issued) JSON() IssuedJSON {
 		Client: i.Client, Auth: i.Auth.On, Endpoints: i.Endpoints,
 		CA: i.Out.path(caFile), Cert: i.Out.path(certFile), Key: i.Out.path(keyFile),
 		InstalledIn: string(i.installed()), Secret: i.Secret, Ends: i.Ends, Patroni: format.OrNull(i.patroni()), Etcdctl: i.etcdctl(),
+		Prometheus: format.OrNull(i.prometheus()),
 	}
 	if i.Password != "" {
 		doc.PasswordFile = new(i.Out.path(passwordFile))

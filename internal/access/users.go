@@ -47,6 +47,7 @@ func (c *Cluster) user(ctx context.Context, name string) (*Client, error) {
 		return nil, unless(err, rpctypes.ErrUserNotFound)
 	}
 	user := Client{Name: name, Roles: append([]string{}, answer.Roles...), Rights: []Right{}, NoPassword: slices.Contains(answer.Roles, markOf(name))}
+	user.MetricsOnly = slices.Equal(user.Roles, []string{metricsRole})
 	for _, role := range user.Roles {
 		rights, err := c.rightsOf(ctx, role)
 		if err != nil {
