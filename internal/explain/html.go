@@ -1,33 +1,24 @@
 package explain
 
 import (
-	"bytes"
-	"crypto/sha256"
-	"embed"
-	"encoding/base64"
-	"html/template"
+	_ "embed"
 	"io"
 
-	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/timeline"
 )
 
-//go:embed explain.html explain.css
-var timelineFiles embed.FS
+//go:embed explain.html
+var pageBody string
 
-// timeline is the data of the HTML page, which is meant to be attached to a ticket. The page has no
-// script and loads nothing, and its Content Security Policy enforces that even if a browser should
-// take a member's name for markup.
-type timeline struct {
-	Title   string
+// page is the data of the HTML page.
+type page struct {
 	Nothing string // why there is no run
 	Runs    []timelineRun
-	Style   template.CSS
-	Hash    string // of Style, for the Content Security Policy
 }
 
 type timelineRun struct {
 	Decisions []shownDecision
-	Picture   picture
+	Picture   *timeline.Picture
 }
 
 // First returns the first decision, for the heading.
@@ -41,28 +32,18 @@ type shownDecision struct {
 
 // WriteHTML prints a self-contained page with a timeline for each run.
 func WriteHTML(w io.Writer, q Query, found []Decision) error {
-	style, _ := timelineFiles.ReadFile("explain.css") // embedded
-	sum := sha256.Sum256(style)
-	page := timeline{Title: "elastic-etcd: decisions", Style: template.CSS(style), Hash: base64.StdEncoding.EncodeToString(sum[:])}
+	title := "elastic-etcd: decisions"
 	if q.Member != "" {
-		page.Title += " about " + q.Member
+		title += " about " + q.Member
 	}
+	var p page
 	if len(found) == 0 {
-		page.Nothing = q.nothing()
+		p.Nothing = q.nothing()
 	}
 	for _, run := range runs(found) {
-		page.Runs = append(page.Runs, newTimelineRun(run))
+		p.Runs = append(p.Runs, newTimelineRun(run))
 	}
-	form, err := template.ParseFS(timelineFiles, "explain.html")
-	if err != nil {
-		return err
-	}
-	var b bytes.Buffer
-	if err := form.Execute(&b, page); err != nil {
-		return err
-	}
-	_, err = io.WriteString(w, format.PrintableLines(b.String()))
-	return err
+	return timeline.WritePage(w, title, pageBody, p)
 }
 
 func newTimelineRun(run []Decision) timelineRun {
