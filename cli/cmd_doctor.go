@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -13,8 +15,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/doctor"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/explain"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -58,7 +62,7 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	show, known := map[string]func(io.Writer, doctor.Report) error{"text": doctor.WriteText, "json": doctor.WriteJSON}[cmd.common.format]
+	show, known := map[string]func(io.Writer, doctor.Report) error{"text": doctor.WriteText, "json": doctor.WriteJSON, "html": doctor.WriteHTML}[cmd.common.format]
 	if !known {
 		return exit.Usagef("-o=%s is not text, json or html", cmd.common.format)
 	}
@@ -76,6 +80,7 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer h.Close()
+	ownHost := cmd.describeHost(ctx, c, t)
 	if err := cmd.confineHost(h, rightsToWatch()); err != nil {
 		return err
 	}
@@ -87,11 +92,11 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 		return exit.NotNow(context.Cause(ctx))
 	}
 	end := withHintsInFile(h, host.StatusExit(h.Settings.Policy, o, facts.Present.Status, func(joiner.Status) error { return nil }))
-	if found := facts.Present.Status.Voters > 0 || o.Disk.MemberID != 0; !found || end != nil && exit.Code(end) != joiner.ExitNotNow {
+	knowsCluster := facts.Present.Status.Voters > 0 || o.Disk.MemberID != 0
+	if refused := end != nil && exit.Code(end) != joiner.ExitNotNow; refused || !knowsCluster {
 		return end
 	}
-	facts.Since = since
-	facts.Host = doctor.Host{HistoryDir: h.Settings.HistoryDir, Root: os.Geteuid() == 0, Timer: cmd.host != nil && t.Manager != nil, Maintain: "elastic-etcd maintain"}
+	facts.Since, facts.Host = since, ownHost
 	report := doctor.New(facts)
 	var b bytes.Buffer
 	if err := show(&b, report); err != nil {
@@ -101,7 +106,36 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 		return exit.Unexpected(fmt.Errorf("write the report: %w", err))
 	}
 	if report.NeedsAction() {
+		if end != nil { // it says why there is no quorum
+			return exit.With(exit.CodeFindings, end)
+		}
 		return exit.Silently(exit.CodeFindings)
 	}
 	return end
+}
+
+// describeHost finds out how this host would get a memory.
+func (cmd *doctorCmd) describeHost(ctx context.Context, c *cli.Command, t *target.Target) doctor.Host {
+	h := doctor.Host{HistoryDir: cmd.options.HistoryDir, Root: os.Geteuid() == 0, Maintain: cmd.maintainLine(c)}
+	if cmd.host != nil && t.Manager != nil {
+		ctx, cancel := context.WithTimeout(ctx, time.Second/2)
+		defer cancel()
+		timer, _ := t.Manager.State(ctx, doctor.Timer)
+		h.Timer, h.TimerRuns = timer.Load == "loaded", timer.Active == "active"
+	}
+	return h
+}
+
+// maintainLine returns the command maintain with the flags and variables of this one. It leaves out those of the
+// discovery, which a member does not need, and which may be secret.
+func (cmd *doctorCmd) maintainLine(c *cli.Command) string {
+	line := "elastic-etcd maintain"
+	for _, f := range slices.Concat(c.Root().Flags, c.Flags) {
+		name := f.Names()[0]
+		given := f.IsSet() && (cmd.host == nil || slices.Contains(cmd.host.Overridden, name))
+		if given && !strings.HasPrefix(name, "discovery") && !slices.Contains([]string{"o", "v", "since"}, name) {
+			line += " --" + name + "=" + format.ShellWord(fmt.Sprint(c.Value(name)))
+		}
+	}
+	return line
 }

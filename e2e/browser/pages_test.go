@@ -1,10 +1,11 @@
-// Package browser tests the pages of the discovery service in a real Chromium.
+// Package browser tests the pages of the discovery service and of doctor in a real Chromium.
 package browser
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
@@ -41,7 +42,10 @@ func TestPages(t *testing.T) {
 	ctx := start(t)
 	base, tokens := serve(t)
 	background := map[string]string{}
-	for name, path := range map[string]string{"about": "/", "open": tokens[0], "full": tokens[1], "hostile": tokens[2], "none": "/" + strings.Repeat("0", 32)} {
+	for name, path := range map[string]string{
+		"about": "/", "open": tokens[0], "full": tokens[1], "hostile": tokens[2], "none": "/" + strings.Repeat("0", 32),
+		"doctor": "/doctor/few", "doctor-hostile": "/doctor/many",
+	} {
 		for scheme, width := range map[string]int64{"dark": 360, "light": 1200} {
 			p := &page{t: t, name: name + "-" + scheme, base: base, missing: name == "none"}
 			background[scheme] = p.load(ctx, path, width, scheme)
@@ -84,7 +88,11 @@ func serve(t *testing.T) (base string, tokens []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	service := httptest.NewServer(s)
+	mux := http.NewServeMux()
+	mux.Handle("/", s)
+	mux.Handle("/doctor/few", doctorPage(t, []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}, 4))
+	mux.Handle("/doctor/many", doctorPage(t, hostile, 60))
+	service := httptest.NewServer(mux)
 	t.Cleanup(service.Close)
 	var hosts []string
 	for i := range 4 {

@@ -8,12 +8,15 @@ import (
 	"github.com/sttts/elastic-etcd/internal/hoststate"
 )
 
+// Timer is the unit that runs maintain.
+const Timer = "elastic-etcd-maintain.timer"
+
 // Host says how this host would get a memory.
 type Host struct {
 	HistoryDir string // the value of --history-dir
 	Root       bool
-	// Timer reports that the timer of maintain would run with the settings of this command.
-	Timer bool
+	// Timer reports that the timer of maintain is installed, and would have the settings of this command.
+	Timer, TimerRuns bool
 	// Maintain is the command line of maintain with these settings.
 	Maintain string
 }
@@ -49,21 +52,23 @@ func memoryOf(f Facts) Memory {
 	}
 
 	isMember := f.Disk.MemberID != 0 || s.Self != 0
-	notRoot := !f.Host.Root && f.Host.HistoryDir == hoststate.DefaultHistoryDir
 	switch {
 	case !isMember:
 		gap("No member is known on this machine, so it has no memory of its own. Members remember only while elastic-etcd maintain runs on their hosts.")
 	case f.Past.OwnErr != nil:
 		gap("The memory of this host could not be read: %s.", format.OneLine(f.Past.OwnErr))
-	case f.Disk.Unread != "" || notRoot && f.Host.Timer:
+	case f.Disk.Unread != "" && f.Host.Root:
+		gap("The memory of this host is left out, because its data dir is not known.")
+		m.Remedy = "Give --data-dir, as for elastic-etcd maintain."
+	case f.Disk.Unread != "" || (f.Host.Timer && f.Host.needsOwnDir()):
 		gap("This user cannot read the memory of this host.")
 		m.Remedy = "Run this as root."
 	case m.Last.IsZero():
 		gap("This host has no memory, so it cannot tell what has happened to its member.")
-		m.Remedy = f.Host.remedy(notRoot)
+		m.Remedy = f.Host.remedy()
 	case !m.Recording:
 		gap("The memory of this host ends at %s.", clock(m.Last, f.Now))
-		m.Remedy = f.Host.remedy(notRoot)
+		m.Remedy = f.Host.remedy()
 	}
 	if m.Since.After(f.Since) {
 		gap("The memory of this host begins at %s.", clock(m.Since, f.Now))
@@ -71,13 +76,18 @@ func memoryOf(f Facts) Memory {
 	return m
 }
 
-func (h Host) remedy(notRoot bool) string {
+// needsOwnDir reports that this user keeps nothing in the default directory.
+func (h Host) needsOwnDir() bool { return !h.Root && h.HistoryDir == hoststate.DefaultHistoryDir }
+
+func (h Host) remedy() string {
 	switch {
 	case h.HistoryDir == hoststate.NoHistory || h.HistoryDir == "":
 		return "To get a memory, remove the setting of --history-dir, which is also the variable ELASTIC_ETCD_HISTORY_DIR."
+	case h.TimerRuns:
+		return "The timer takes a reading every minute. If this stays, see: journalctl -u elastic-etcd-maintain.service"
 	case h.Timer:
-		return "To get a memory, run this on each host: systemctl enable --now elastic-etcd-maintain.timer"
-	case notRoot:
+		return "To get a memory, run this on each host: systemctl enable --now " + Timer
+	case h.needsOwnDir():
 		return "To get a memory, give doctor the same --history-dir as this, and run it every minute on each host: " + h.Maintain + " --history-dir ~/.local/state/elastic-etcd"
 	}
 	return "To get a memory, run this every minute on each host, as from cron: " + h.Maintain

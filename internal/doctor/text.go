@@ -19,20 +19,17 @@ func WriteText(w io.Writer, r Report) error {
 	if r.Memory.Remedy != "" {
 		p.line("%s", r.Memory.Remedy)
 	}
-	for _, e := range r.Incidents {
+	d := r.digest()
+	for _, e := range d.Told {
 		p.line("")
-		p.line("%s  %s (%s)", e.when(r.Now), e.Summary, e.Cause)
+		p.line("%s  %s", e.when(r.Now), e.headline())
 		p.field("course", e.course(r.Now))
 		p.field("evidence", e.Evidence...)
 		p.field("Patroni", e.Patroni...)
 		p.field("remedy", e.Remedy)
 	}
-	if len(r.Upkeep) > 0 {
-		p.heading("Upkeep, which needs nothing:")
-	}
-	for _, e := range r.Upkeep {
-		p.line("  %-22s  %s (%s)", e.when(r.Now), e.Summary, e.Cause)
-	}
+	p.list("More of the same:", d.More)
+	p.list("Upkeep, which needs nothing:", d.Upkeep)
 	if len(r.Risks) == 0 {
 		p.heading("No risk was found.")
 	} else {
@@ -55,6 +52,15 @@ func (p *printer) line(text string, args ...any) {
 func (p *printer) heading(text string) {
 	p.line("")
 	p.line("%s", text)
+}
+
+func (p *printer) list(heading string, lines []string) {
+	if len(lines) > 0 {
+		p.heading(heading)
+	}
+	for _, text := range lines {
+		p.line("  %s", text)
+	}
 }
 
 // field prints the lines that are not empty, with a label before the first.

@@ -39,6 +39,11 @@ func (e Entry) when(now time.Time) string {
 	return e.Time.In(now.Location()).Format("2006-01-02 about 15:04")
 }
 
+func (e Entry) headline() string { return fmt.Sprintf("%s (%s)", e.Summary, e.Cause) }
+
+// roughly rounds a duration to seconds.
+func roughly(d time.Duration) time.Duration { return max(d.Round(time.Second), time.Second) }
+
 // course says how long an entry took, and whether there was an election.
 func (e Entry) course(now time.Time) string {
 	var parts []string
@@ -46,11 +51,11 @@ func (e Entry) course(now time.Time) string {
 	case e.Ongoing:
 		parts = append(parts, "not over at the last reading")
 	case e.Lasted > 0:
-		parts = append(parts, "lasted about "+max(e.Lasted.Round(time.Second), time.Second).String())
+		parts = append(parts, "lasted about "+roughly(e.Lasted).String())
 	}
 	if e.Election {
 		parts = append(parts, "with an election")
-	} else {
+	} else if !e.Ongoing {
 		parts = append(parts, "no election")
 	}
 	if !e.Exact {
