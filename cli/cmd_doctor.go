@@ -116,8 +116,8 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 
 // describeHost finds out how this host would get a memory.
 func (cmd *doctorCmd) describeHost(ctx context.Context, c *cli.Command, t *target.Target) doctor.Host {
-	h := doctor.Host{HistoryDir: cmd.options.HistoryDir, Root: os.Geteuid() == 0, Maintain: cmd.maintainLine(c)}
-	if cmd.host != nil && t.Manager != nil {
+	h := doctor.Host{HistoryDir: cmd.options.HistoryDir, Root: os.Geteuid() == 0, Configured: cmd.host != nil, Maintain: cmd.maintainLine(c)}
+	if h.Configured && t.Manager != nil {
 		ctx, cancel := context.WithTimeout(ctx, time.Second/2)
 		defer cancel()
 		timer, _ := t.Manager.State(ctx, doctor.Timer)

@@ -41,18 +41,18 @@ var hostile = []string{
 func TestPages(t *testing.T) {
 	ctx := start(t)
 	base, tokens := serve(t)
-	background := map[string]string{}
 	for name, path := range map[string]string{
 		"about": "/", "open": tokens[0], "full": tokens[1], "hostile": tokens[2], "none": "/" + strings.Repeat("0", 32),
 		"doctor": "/doctor/few", "doctor-hostile": "/doctor/many",
 	} {
+		ink := map[string]string{}
 		for scheme, width := range map[string]int64{"dark": 360, "light": 1200} {
 			p := &page{t: t, name: name + "-" + scheme, base: base, missing: name == "none"}
-			background[scheme] = p.load(ctx, path, width, scheme)
+			ink[scheme] = p.load(ctx, path, width, scheme)
 		}
-	}
-	if background["light"] == background["dark"] {
-		t.Errorf("light and dark look the same: %v", background)
+		if ink["light"] == ink["dark"] {
+			t.Errorf("%s: light and dark look the same: %v", name, ink)
+		}
 	}
 }
 
@@ -123,7 +123,7 @@ type page struct {
 	asked   int
 }
 
-func (p *page) load(ctx context.Context, path string, width int64, scheme string) (background string) {
+func (p *page) load(ctx context.Context, path string, width int64, scheme string) (ink string) {
 	p.t.Helper()
 	ctx, cancel := chromedp.NewContext(ctx) // a new tab
 	defer cancel()
@@ -138,11 +138,11 @@ func (p *page) load(ctx context.Context, path string, width int64, scheme string
 		p.t.Errorf("%s: %d pixels wide, want at most %d; %d requests; %v", p.name, scrolls, width, p.asked, err)
 	}
 	p.shoot(ctx)
-	background, err = chromedp.Run(ctx, chromedp.Evaluate[string]("getComputedStyle(document.body).backgroundColor"))
+	ink, err = chromedp.Run(ctx, chromedp.Evaluate[string]("getComputedStyle(document.body).color"))
 	if err != nil {
 		p.t.Error(err)
 	}
-	return background
+	return ink
 }
 
 func (p *page) shoot(ctx context.Context) {

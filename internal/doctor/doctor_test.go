@@ -142,7 +142,7 @@ func TestMemory(t *testing.T) {
 		"journalctl -u elastic-etcd-maintain.service\n":        func(f *Facts) { forget(f); f.Host.TimerRuns = true },
 		"from cron: elastic-etcd maintain --name=n1\n":         func(f *Facts) { forget(f); f.Host.Timer = false },
 		"--name=n1 --history-dir ~/":                           func(f *Facts) { forget(f); f.Host.Timer, f.Host.Root = false, false },
-		"Run this as root":                                     func(f *Facts) { forget(f); f.Host.Root = false },
+		"Run this as root":                                     func(f *Facts) { forget(f); f.Host.Root, f.Host.Configured = false, true },
 		"Give --data-dir":                                      func(f *Facts) { forget(f); f.Disk = joiner.Disk{Unread: "no path"} },
 		"remove the setting of --history-dir":                  func(f *Facts) { forget(f); f.Host.HistoryDir = hoststate.NoHistory },
 		"No member is known on this machine":                   func(f *Facts) { forget(f); f.Disk, f.Present.Status.Self = joiner.Disk{}, 0 },

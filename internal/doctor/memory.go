@@ -15,6 +15,7 @@ const Timer = "elastic-etcd-maintain.timer"
 type Host struct {
 	HistoryDir string // the value of --history-dir
 	Root       bool
+	Configured bool // the host has a configuration, which is for root
 	// Timer reports that the timer of maintain is installed, and would have the settings of this command.
 	Timer, TimerRuns bool
 	// Maintain is the command line of maintain with these settings.
@@ -60,7 +61,7 @@ func memoryOf(f Facts) Memory {
 	case f.Disk.Unread != "" && f.Host.Root:
 		gap("The memory of this host is left out, because its data dir is not known.")
 		m.Remedy = "Give --data-dir, as for elastic-etcd maintain."
-	case f.Disk.Unread != "" || (f.Host.Timer && f.Host.needsOwnDir()):
+	case f.Disk.Unread != "" || (f.Host.Configured && f.Host.needsOwnDir()):
 		gap("This user cannot read the memory of this host.")
 		m.Remedy = "Run this as root."
 	case m.Last.IsZero():

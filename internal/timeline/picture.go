@@ -60,7 +60,7 @@ const (
 	barHeight  = 16
 	digitWidth = 12
 	eventWidth = 4  // at least
-	nameLength = 18 // characters
+	nameLength = 16 // characters
 )
 
 // New returns an empty picture. Its labels divide the period into parts, and show times in a layout and in the zone of to.
@@ -81,7 +81,7 @@ func (p *Picture) AddRow(name string) *Row {
 // AddMark adds a mark with the next number. It must not be earlier than the last.
 func (p *Picture) AddMark(at time.Time) {
 	number := len(p.Marks) + 1
-	room := digitWidth * (len(strconv.Itoa(number)) + 1) / 2
+	room := digitWidth * len(strconv.Itoa(number))
 	p.Marks = append(p.Marks, Mark{number, p.x(at), max(p.x(at), p.lastNumberX()+room)})
 }
 
