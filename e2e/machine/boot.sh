@@ -64,6 +64,9 @@ exec 3>&-
 
 # No unit starts before the machine has its interfaces. The route of eth1 comes last (net.go).
 until grep -q '^eth1' /proc/net/route; do sleep 0.02; done
+# An etcd with a raised priority would take the processors from other tests, so a test must ask for that.
+dropped=-sys_time,-sys_module,-sys_rawio,-syslog
+[ -e /etc/keep-sys-nice ] || dropped+=,-sys_nice
 exec env -i container=elastic-etcd-test PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
-    setpriv --bounding-set=-sys_time,-sys_module,-sys_rawio,-syslog \
+    setpriv --bounding-set="$dropped" \
     "$init" --show-status=no --unit=multi-user.target </dev/null
