@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ import (
 type setupCmd struct {
 	*app
 	dryRun, noBlock, noStart, unitOnly bool
+	dailySnapshot                      string
 }
 
 func setupCommand(a *app) *cli.Command {
@@ -36,6 +38,10 @@ func setupCommand(a *app) *cli.Command {
 enables and starts etcd and the timer that renews its certificates, and says what etcd waits
 for. Run the same line on each host, in any order. Only the hosts that found the cluster get
 --new, which holds until the host is a member. The file keeps the other global options.
+
+A new host also gets a daily snapshot, a priority for etcd and, with etcd 3.4, pre-vote. Decline
+them with --daily-snapshot=no, --priority=no and --pre-vote=no. Another run changes these only
+if it has the flag, so a host that was set up without them opts in with yes.
 
 If the host has no unit for etcd, it creates the user, the data directory and the unit for the
 packages elastic-etcd-etcd-MINOR. With --unit-only it does nothing else.
@@ -54,6 +60,7 @@ EXIT CODES:
    75   the host is set up, but etcd does not serve after --dead-after and --timeout, and goes on
    78   the host has other data, another configuration or another secret, or etcd was refused`,
 		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "daily-snapshot", Destination: &cmd.dailySnapshot, Usage: "`yes|no`: enable or disable the timer that saves a snapshot every day (default: yes on a new host)"},
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "show the changes, and make none"},
 			&cli.BoolFlag{Name: "no-block", Destination: &cmd.noBlock, Usage: "do not wait for etcd, as in user data or a playbook"},
 			&cli.BoolFlag{Name: "no-start", Destination: &cmd.noStart, Usage: "enable etcd without starting it, so that restore can follow"},
@@ -73,8 +80,8 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	request := setup.Request{Flags: givenFlags(c), New: cmd.options.Fleet.New, DryRun: cmd.dryRun, NoStart: cmd.noStart, UnitOnly: cmd.unitOnly}
-	if err := checkUnitOnly(request); err != nil {
+	request := setup.Request{Flags: givenFlags(c), New: cmd.options.Fleet.New, DryRun: cmd.dryRun, NoStart: cmd.noStart, UnitOnly: cmd.unitOnly, DailySnapshot: cmd.dailySnapshot}
+	if err := cmp.Or(settings.CheckYesOrNo("daily-snapshot", cmd.dailySnapshot), checkUnitOnly(request)); err != nil {
 		return err
 	}
 	if request.Secret, err = exit.OnSignal(ctx, cmd.readSecret); err != nil {
@@ -111,6 +118,9 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 // checkUnitOnly rejects the flags that --unit-only would drop.
 func checkUnitOnly(r setup.Request) error {
 	dropped := slices.DeleteFunc(r.Flags.Names(), func(flag string) bool { return flag == "unit" || flag == "etcd-version" })
+	if r.DailySnapshot != "" {
+		dropped = slices.Insert(dropped, 0, "daily-snapshot")
+	}
 	if r.UnitOnly && len(dropped) > 0 {
 		return exit.Usagef("--unit-only writes no configuration, so --%s would have no effect: leave one of them out", dropped[0])
 	}

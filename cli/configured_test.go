@@ -112,6 +112,7 @@ func TestBadConfiguration(t *testing.T) {
 		"foo\n":              {78, ":1: the line is not ELASTIC_ETCD_NAME=value"},
 		"ETCD_NAME=a\nfoo\n": {78, "check-config"},
 		"ETCD_NAME=a\nELASTIC_ETCD_CLUSTER_SIZE=many\n":                                 {2, ":2: could not parse"},
+		"ETCD_NAME=a\nELASTIC_ETCD_PRIORITY=high\n":                                     {2, ":2: --priority=high"},
 		"ETCD_NAME=a\nELASTIC_ETCD_AUTH=off\n":                                          {2, ":2: --auth=off"},
 		"ETCD_NAME=a\nELASTIC_ETCD_TIMEOUT=5s\n":                                        {2, ":2: --timeout=5s"},
 		"ETCD_NAME=a\nELASTIC_ETCD_DISCOVRY=http://127.0.0.1:1/x\n":                     {6, ":2: ELASTIC_ETCD_DISCOVRY is not a variable of elastic-etcd: did you mean ELASTIC_ETCD_DISCOVERY?"},

@@ -55,6 +55,8 @@ func (a *app) fleetFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "new", Destination: &o.New, Usage: "let the listed hosts found the cluster, if it never existed"},
 		a.stringFlag(&a.options.Auth, "auth", "yes", "`yes|no`: switch auth on in a cluster that the secret founds; no keeps mutual TLS alone"),
 		a.durationFlag(&o.Compaction, "auto-compaction", 0, "how long etcd keeps old revisions, unless its own settings say; setup sets an hour"),
+		a.stringFlag(&a.options.Priority, "priority", "", "`yes|no`: let the unit prefer etcd for processor time, I/O and memory; setup sets yes on a new host"),
+		a.stringFlag(&a.options.PreVote, "pre-vote", "", "`yes|no`: switch etcd's pre-vote on, unless its own settings say; setup sets yes on a new host with etcd 3.4"),
 		a.stringFlag(&o.TLSDir, "tls-dir", "", "`directory` for the certificates from the secret (default: /var/lib/elastic-etcd/tls for a unit, else DATA-DIR.tls)"),
 		a.stringFlag(&o.CertNames, "cert-names", "", "`list` of more DNS names and addresses for the member's certificate, comma-separated, such as a load balancer's"),
 		a.boolFlag(&o.CloseHTTP, "close-http", false, "end a move from http: applications need it no longer"),

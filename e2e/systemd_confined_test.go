@@ -55,10 +55,8 @@ func TestSystemdConfined(t *testing.T) {
 func TestSystemdTimersAsShell(t *testing.T) {
 	f := newDebianSite(t)
 	m := f.withPackage()
-	for _, unit := range []string{"snapshot", "metrics"} {
-		path := "/usr/lib/systemd/system/elastic-etcd-" + unit + ".service"
-		m.Copy("../contrib/systemd"+path, path)
-	}
+	const metrics = "/usr/lib/systemd/system/elastic-etcd-metrics.service"
+	m.Copy("../contrib/systemd"+metrics, metrics)
 	m.Shell(installEtcd)
 	m.Shell(`printf '#!/bin/sh\ncp /root/token /etc/elastic-etcd/rclone.conf\n' >/usr/local/bin/upload; chmod 755 /usr/local/bin/upload`)
 	f.sh(m, `systemctl daemon-reload; umask 077; elastic-etcd secret new | tee token >secret

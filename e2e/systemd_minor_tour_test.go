@@ -52,10 +52,12 @@ func TestOperationsMinorOfOtherUnits(t *testing.T) {
 	f := newDebianSite(t)
 	m := f.withMinors(newSecretText(f), "3.5", "3.6")
 	m.Shell("systemctl mask etcd.service; " + installEtcd)
+	f.useEtcd34(m)
 	put(m, "/etc/etcd.yml", "data-dir: /var/lib/etcd/default\n")
 	put(m, "/etc/systemd/system/etcd.service.d/override.conf", "[Service]\nExecStart=\nExecStart=/bin/bash -c \"GOMAXPROCS=$(nproc) /usr/bin/etcd --config-file /etc/etcd.yml\"\n")
 	f.sh(m, "elastic-etcd setup --secret-file etcd.secret --new --auth=no --dead-after 1s --hosts "+m.Addr, "0", "etcd serves")
 	f.wantEtcdProgram(m, "/usr/bin/etcd")
+	f.sh(m, "cat /run/elastic-etcd/etcd.service.yml", "0", "pre-vote: true")
 
 	f.sh(m, "elastic-etcd upgrade --this-host --to 3.5 --yes", "0")
 	f.waitForMinor(m, "3.5")

@@ -61,6 +61,16 @@ func (m *Manager) Enable(ctx context.Context, units ...string) error {
 	return nil
 }
 
+// Disable is the opposite of Enable.
+func (m *Manager) Disable(ctx context.Context, units ...string) error {
+	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
+	defer cancel()
+	if _, err := m.conn.DisableUnitFilesContext(ctx, units, false); err != nil {
+		return fmt.Errorf("disable %s: %w", strings.Join(units, " and "), err)
+	}
+	return nil
+}
+
 // SetMasked masks or unmasks a unit, without a reload. runtime selects the mask below /run.
 func (m *Manager) SetMasked(ctx context.Context, unit string, masked, runtime bool) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)

@@ -78,22 +78,35 @@ var startTimeout = regexp.MustCompile(`(?m)^\s*(Default)?Timeout(Start)?Sec\s*=`
 // settings of systemd set a start timeout.
 func (h Host) hasStartTimeout(unit, file string) bool {
 	const manager = "/etc/systemd/system.conf"
-	files, dirs := []string{file, filepath.Join(h.Root, manager)}, []string{filepath.Join(h.Root, manager+".d")}
+	ofManager := readTexts(filepath.Join(h.Root, manager), filepath.Join(h.Root, manager+".d"))
+	return slices.ContainsFunc(append(h.unitTexts(unit, file), ofManager...), startTimeout.Match)
+}
+
+// unitTexts returns the content of a unit's file and of its drop-ins.
+func (h Host) unitTexts(unit, file string) [][]byte {
+	var dirs []string
 	for _, name := range namesOf(unit) {
 		for _, dir := range h.searchPath() {
 			dirs = append(dirs, filepath.Join(h.Root, dir, name+".d"))
 		}
 	}
+	return readTexts(file, dirs...)
+}
+
+// readTexts returns the content of a file, and of the drop-ins in some directories.
+func readTexts(file string, dirs ...string) (texts [][]byte) {
+	files := []string{file}
 	for _, dir := range dirs {
 		names, _ := piecesIn(dir)
 		for _, name := range names {
 			files = append(files, filepath.Join(dir, name))
 		}
 	}
-	return slices.ContainsFunc(files, func(file string) bool {
+	for _, file := range files {
 		text, _ := boundedfile.Read(file) // systemd cannot read it either
-		return startTimeout.Match(text)
-	})
+		texts = append(texts, text)
+	}
+	return texts
 }
 
 // namesOf returns the possible file names of a unit. An instance may use the file of

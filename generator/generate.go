@@ -49,7 +49,7 @@ func Generate(h Host, normal string, others ...string) error {
 	file, err := h.finds(j.unit, append([]string{normal}, others...))
 	if file != "" {
 		j.patient = !h.hasStartTimeout(j.unit, file)
-		return errors.Join(config.slipped(), j.wire())
+		return errors.Join(config.slipped(), j.wire(), j.prioritize(file))
 	}
 	return errors.Join(config.slipped(), j.wire(), j.refuseOthers(err))
 }

@@ -28,7 +28,7 @@ func (c completed) forStart() (settings.Settings, error) {
 		return s, err
 	}
 	s = withEtcd(c.withDerived(s), c.Unit.Name, c.conf)
-	s.Derived = slices.Concat(s.Derived, compaction(c.conf, c.options.Fleet.Compaction))
+	s.Derived = slices.Concat(s.Derived, compaction(c.conf, c.options.Fleet.Compaction), c.preVote())
 	s.Next = c.next(s.Policy)
 	if c.self.known() && !c.hasData(c.options) {
 		s.CheckAddress = func() error { return c.checkAddress(c.self.address) }
@@ -43,6 +43,16 @@ func (c completed) forStart() (settings.Settings, error) {
 		}
 	}
 	return s, err
+}
+
+// preVote returns etcd's setting for --pre-vote=yes, unless etcd has its own. Members without it
+// answer a pre-vote too, so they need not agree.
+func (c completed) preVote() []joiner.Setting {
+	if c.options.PreVote != "yes" {
+		return nil
+	}
+	_, used := c.conf.With([]joiner.Setting{{Flag: "pre-vote", Value: "true"}})
+	return used
 }
 
 // readToStart is settings.Read, except that a host with data starts without its password: it needs

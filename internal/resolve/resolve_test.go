@@ -63,6 +63,8 @@ func inputs(dir string) []namedInput {
 		}},
 		{"hosts", fleet},
 		{"hosts and compaction", func(in *Input) { fleet(in); in.Options.Fleet.Compaction = time.Hour }},
+		{"hosts and pre-vote", func(in *Input) { fleet(in); in.Options.PreVote = "yes" }},
+		{"hosts and etcd's own pre-vote", func(in *Input) { fleet(in); in.Options.PreVote, in.Unit = "yes", unitWith("PRE_VOTE=false") }},
 		{"hosts and etcd's variables", func(in *Input) { fleet(in); in.Env = []string{"ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379"} }},
 		{"hosts and a forced cluster", func(in *Input) { fleet(in); in.Env = []string{"ETCD_FORCE_NEW_CLUSTER=true"} }},
 		{"a secret", secure},

@@ -45,6 +45,9 @@ func inputsOf(s settings.Settings) inputs {
 		values[derived.Flag] = derived.Value
 	}
 	maps.Copy(values, map[string]string{"name": p.Name, "data-dir": p.DataDir, "wal-dir": p.WALDir, "initial-advertise-peer-urls": strings.Join(p.PeerURLs, ",")})
+	if s.Prioritized { // systemd sets most of it only at a start
+		values["priority"] = "yes"
+	}
 	for name, value := range values {
 		if value != "" {
 			in.Settings[name] = digest([]byte(value))

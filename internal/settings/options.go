@@ -23,6 +23,7 @@ type Options struct {
 	EtcdBinary, EtcdVersion string
 	Auth                    string
 	Landlock                string
+	Priority, PreVote       string
 
 	Sources SourceOptions
 	Fleet   FleetOptions

@@ -3,6 +3,7 @@
 package settings
 
 import (
+	"cmp"
 	"crypto/tls"
 	"net/netip"
 	"os"
@@ -48,6 +49,7 @@ type Settings struct {
 	Thorough        bool         // wait for every address to answer
 	NoDataDir       string       // why the data dir is unknown, if this host should have one
 	DeclinesAuth    bool         // --auth=no
+	Prioritized     bool         // --priority=yes
 	TrustsUnsigned  bool         // --trust-unsigned-records
 	CheckAddress    func() error // fails if a host without data would now derive another address; may be nil
 	ReturnsTo       netip.Addr   // the address that the running member has left while it was missing, once it is back
@@ -93,9 +95,10 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	if s.ClientPort < 1 || s.ClientPort > 65535 {
 		return s, exit.Usagef("--client-port=%d is not a port (1 to 65535)", s.ClientPort).About("client-port")
 	}
-	if s.DeclinesAuth = o.Auth == "no"; !s.DeclinesAuth && o.Auth != "yes" && o.Auth != "" {
-		return s, exit.Usagef("--auth=%s is not yes or no", o.Auth).About("auth")
+	if err := cmp.Or(CheckYesOrNo("auth", o.Auth), CheckYesOrNo("priority", o.Priority), CheckYesOrNo("pre-vote", o.PreVote)); err != nil {
+		return s, err
 	}
+	s.DeclinesAuth, s.Prioritized = o.Auth == "no", o.Priority == "yes"
 	s.OwnCerts = preflight.Files(o.Peer)
 	err := CheckLandlock(o.Landlock)
 	if err != nil {
@@ -124,6 +127,14 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	s.Etcd, s.Policy.AnyVersion, err = ReadEtcd(o)
 	s.EtcdBinary = s.Etcd.Binary
 	return s, err
+}
+
+// CheckYesOrNo rejects any other value of a flag, except for none.
+func CheckYesOrNo(flag, value string) error {
+	if value != "" && value != "yes" && value != "no" {
+		return exit.Usagef("--%s=%s is not yes or no", flag, value).About(flag)
+	}
+	return nil
 }
 
 // ReadEtcd returns how to find the version of this host's etcd. anyVersion reports

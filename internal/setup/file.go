@@ -144,15 +144,10 @@ const retention = "1h"
 
 // complete adds the settings that setup chooses, unless the operator has.
 func (r *run) complete(s settings.Settings, t *target.Target, draft *hostconf.Config) {
-	add := func(flag, value string) {
-		if name := environ.OfFlag(flag); draft.Variables().Get(name) == "" {
-			r.file.Variables = append(r.file.Variables, configure.Variable{Name: name, Value: value})
-		}
-	}
 	if s.Policy.Size > 0 {
-		add("cluster-size", strconv.Itoa(s.Policy.Size))
+		r.addUnlessSet(draft, "cluster-size", strconv.Itoa(s.Policy.Size))
 	}
 	if t.Etcd.Explicit("auto-compaction-retention") == "" {
-		add("auto-compaction", retention)
+		r.addUnlessSet(draft, "auto-compaction", retention)
 	}
 }

@@ -52,7 +52,9 @@ type testHost struct {
 	units   map[string]generator.State
 	calls   []string // the changes that systemd was asked for
 	hasUser bool
-	etcds   []string // the services that run an etcd
+	etcds   []string          // the services that run an etcd
+	minor   int64             // of etcd 3
+	etcdEnv map[string]string // more variables of its unit
 	// before runs at the start of such a call.
 	before map[string]func()
 	// draftErr and hostErr are the results of the checks before and after the file is written.
@@ -62,7 +64,7 @@ type testHost struct {
 // newHost returns a host with the packages of etcd and elastic-etcd, whose units are disabled.
 func newHost(t *testing.T) *testHost {
 	disabled := generator.State{Load: "loaded", Active: "inactive", File: "disabled"}
-	h := &testHost{T: t, root: t.TempDir(), secret: newSecret(t), units: map[string]generator.State{etcdUnit: disabled, timer: disabled}}
+	h := &testHost{T: t, minor: 5, root: t.TempDir(), secret: newSecret(t), units: map[string]generator.State{etcdUnit: disabled, timer: disabled, snapshotTimer: disabled}}
 	h.must(os.Chmod(h.root, 0o755))
 	h.write("/usr/lib/systemd/system-generators/"+generator.Name, "", 0o755)
 	h.must(os.MkdirAll(h.root+filepath.Dir(configure.Path), 0o755))
@@ -151,7 +153,7 @@ func (h *testHost) setUp(req Request, want ...Action) Report {
 // found sets a new host up as a founder.
 func (h *testHost) found() {
 	h.Helper()
-	h.setUp(h.request(), InstallSecret, Write, AllowFounding, Enable, Enable, Start, Start)
+	h.setUp(h.request(), InstallSecret, Write, AllowFounding, ScheduleSnapshots, Enable, Enable, Start, Start)
 }
 
 func actionsOf(r Report) (all []Action) {
@@ -244,9 +246,17 @@ func (h *testHost) Enable(_ context.Context, units ...string) error {
 	return nil
 }
 
+func (h *testHost) Disable(_ context.Context, units ...string) error {
+	for _, unit := range units {
+		h.call("disable", unit)
+		h.change(unit, func(s *generator.State) { s.File = "disabled" })
+	}
+	return nil
+}
+
 func (h *testHost) Restart(_ context.Context, unit string) error {
 	h.call("restart", unit)
-	active := map[string]string{etcdUnit: "activating", timer: "active"}[unit]
+	active := map[string]string{etcdUnit: "activating", timer: "active", snapshotTimer: "active"}[unit]
 	h.change(unit, func(s *generator.State) { s.Active = active })
 	return nil
 }
@@ -269,9 +279,11 @@ func (h *testHost) Reload(context.Context) error {
 }
 
 func (h *testHost) Host(ctx context.Context, unit string) (configure.Host, error) {
+	env := map[string]string{"ETCD_DATA_DIR": h.root + dataDir}
+	maps.Copy(env, h.etcdEnv)
 	t := target.Of(generator.Unit{
 		Name: unit, Loaded: true, Wired: h.has(configure.Path), Command: []string{"/usr/bin/etcd"},
-		Environment: map[string]string{"ETCD_DATA_DIR": h.root + dataDir},
+		Environment: env,
 	})
 	return configure.Host{Root: h.root, Target: t, Reload: h.Reload, ReconnectAndReload: func() error { return h.Reload(ctx) }}, nil
 }
@@ -288,6 +300,7 @@ func (c checker) Settings(_ context.Context, draft *hostconf.Config) (s settings
 	if dir := draft.Variables().Get(environ.OfFlag("data-dir")); dir != "" {
 		s.Policy.DataDir = dir
 	}
+	s.Etcd.Given, s.Etcd.Version.Version = true, joiner.Version{Major: 3, Minor: c.host.minor}
 	static, err := discovery.NewStatic(strings.Join(list, ","), settings.DefaultClusterToken)
 	s.Sources.Hints = append(s.Sources.Hints, static)
 	return s, err

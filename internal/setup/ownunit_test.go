@@ -54,7 +54,7 @@ func (h *testHost) wantProgram(minor string) {
 
 func TestOwnUnit(t *testing.T) {
 	h := newBareHost(t, "3.5", "3.7")
-	want := append(slices.Clone(ownUnitActions), InstallSecret, Write, AllowFounding, Enable, Enable, Start, Start)
+	want := append(slices.Clone(ownUnitActions), InstallSecret, Write, AllowFounding, ScheduleSnapshots, Enable, Enable, Start, Start)
 	dry := h.request()
 	dry.DryRun = true
 	shown, err := h.leavesNoTrace(dry)
@@ -144,7 +144,7 @@ func TestUnitOfDistributionStays(t *testing.T) {
 	h := newHost(t)
 	h.write("/usr/bin/etcd", "", 0o755)
 	h.install("3.6")
-	h.setUp(h.request(), InstallSecret, Write, AllowFounding, AllowPackages, Enable, Enable, Start, Start)
+	h.setUp(h.request(), InstallSecret, Write, AllowFounding, AllowPackages, ScheduleSnapshots, Enable, Enable, Start, Start)
 	if record, exists := etcdpkg.Of(h.root, etcdUnit).Read(); h.has(ownUnitFile) || !exists || record.InUse {
 		t.Errorf("the record is %v, and the host has\n%s", record, h.state())
 	}

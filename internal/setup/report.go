@@ -14,42 +14,46 @@ type Action string
 
 // The actions, in the order in which a run takes them.
 const (
-	Unmask          Action = "unmask"
-	CreateUser      Action = "create-user"
-	CreateDir       Action = "create-dir"
-	CreateUnit      Action = "create-unit"
-	UsePackages     Action = "use-packages"
-	ArchiveUnformed Action = "archive-unformed"
-	ArchiveSecret   Action = "archive-secret"
-	InstallSecret   Action = "install-secret"
-	Write           Action = "write"
-	Archive         Action = "archive"
-	AllowFounding   Action = "allow-founding"
-	ForbidFounding  Action = "forbid-founding"
-	AllowPackages   Action = "allow-packages"
-	Enable          Action = "enable"
-	Start           Action = "start"
-	Stop            Action = "stop"
+	Unmask            Action = "unmask"
+	CreateUser        Action = "create-user"
+	CreateDir         Action = "create-dir"
+	CreateUnit        Action = "create-unit"
+	UsePackages       Action = "use-packages"
+	ArchiveUnformed   Action = "archive-unformed"
+	ArchiveSecret     Action = "archive-secret"
+	InstallSecret     Action = "install-secret"
+	Write             Action = "write"
+	Archive           Action = "archive"
+	AllowFounding     Action = "allow-founding"
+	ForbidFounding    Action = "forbid-founding"
+	AllowPackages     Action = "allow-packages"
+	ScheduleSnapshots Action = "schedule-snapshots"
+	Disable           Action = "disable"
+	Enable            Action = "enable"
+	Start             Action = "start"
+	Stop              Action = "stop"
 )
 
 // wording has the line of each action, when it is done and in a dry run.
 var wording = map[Action][2]string{
-	Unmask:          {"Unmasked %s.", "Would unmask %s."},
-	CreateUser:      {"Created the user %s.", "Would create the user %s."},
-	CreateDir:       {"Created %s for etcd's data.", "Would create %s for etcd's data."},
-	CreateUnit:      {"Created the unit %s.", "Would create the unit %s."},
-	UsePackages:     {"The unit runs the packages of etcd in %s.", "Would let the unit run the packages of etcd in %s."},
-	AllowPackages:   {"If the unit's own etcd is too old for the cluster, it runs a package in %s.", "Would let the unit run a package in %s, if its own etcd is too old for the cluster."},
-	ArchiveUnformed: {"Archived the data of a cluster that never formed as %s.", "Would stop etcd, and archive the data of a cluster that never formed in %s."},
-	ArchiveSecret:   {"Kept the former secret as %s.", "Would stop etcd, and keep the former secret as %s."},
-	Stop:            {"Stopped %s.", "Would stop %s."},
-	InstallSecret:   {"Installed the secret as %s, for root alone.", "Would install the secret as %s, for root alone."},
-	Write:           {"Wrote %s:", "Would write %s:"},
-	Archive:         {"Archived the empty cluster of etcd's package as %s.", "Would stop the empty cluster of etcd's package, and archive it in %s."},
-	AllowFounding:   {"This host may found the cluster, until it is a member (%s).", "Would let this host found the cluster, until it is a member (%s)."},
-	ForbidFounding:  {"This host may not found a cluster any more (removed %s).", "Would keep this host from founding a cluster (remove %s)."},
-	Enable:          {"Enabled %s.", "Would enable %s."},
-	Start:           {"Started %s.", "Would start %s."},
+	Unmask:            {"Unmasked %s.", "Would unmask %s."},
+	CreateUser:        {"Created the user %s.", "Would create the user %s."},
+	CreateDir:         {"Created %s for etcd's data.", "Would create %s for etcd's data."},
+	CreateUnit:        {"Created the unit %s.", "Would create the unit %s."},
+	UsePackages:       {"The unit runs the packages of etcd in %s.", "Would let the unit run the packages of etcd in %s."},
+	AllowPackages:     {"If the unit's own etcd is too old for the cluster, it runs a package in %s.", "Would let the unit run a package in %s, if its own etcd is too old for the cluster."},
+	ArchiveUnformed:   {"Archived the data of a cluster that never formed as %s.", "Would stop etcd, and archive the data of a cluster that never formed in %s."},
+	ArchiveSecret:     {"Kept the former secret as %s.", "Would stop etcd, and keep the former secret as %s."},
+	Stop:              {"Stopped %s.", "Would stop %s."},
+	InstallSecret:     {"Installed the secret as %s, for root alone.", "Would install the secret as %s, for root alone."},
+	Write:             {"Wrote %s:", "Would write %s:"},
+	Archive:           {"Archived the empty cluster of etcd's package as %s.", "Would stop the empty cluster of etcd's package, and archive it in %s."},
+	AllowFounding:     {"This host may found the cluster, until it is a member (%s).", "Would let this host found the cluster, until it is a member (%s)."},
+	ForbidFounding:    {"This host may not found a cluster any more (removed %s).", "Would keep this host from founding a cluster (remove %s)."},
+	ScheduleSnapshots: {"A timer saves a snapshot every day in %s, for root alone. Copy them off this host: see \"Back up\" in the manual.", "Would let a timer save a snapshot every day in %s, for root alone."},
+	Disable:           {"Disabled and stopped %s.", "Would disable and stop %s."},
+	Enable:            {"Enabled %s.", "Would enable %s."},
+	Start:             {"Started %s.", "Would start %s."},
 }
 
 // Change is an action, with its file or unit.

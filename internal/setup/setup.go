@@ -33,6 +33,8 @@ type Request struct {
 	NoStart bool
 	// UnitOnly makes only what a host needs to run the packages of etcd, for a configuration from elsewhere.
 	UnitOnly bool
+	// DailySnapshot is yes or no. Empty means yes on a new host, and no change on any other.
+	DailySnapshot string
 }
 
 // Checker reads a configuration as a start of etcd does. The command line implements it, because it
@@ -61,6 +63,8 @@ type run struct {
 	plannedUnit *generator.Unit
 	// minor is the value of --etcd-version, if that names a package of etcd and so stays out of the file.
 	minor string
+	// snapshotDir is where the timer would save snapshots.
+	snapshotDir string
 }
 
 // Run sets this host up, and requests the start of etcd. If it refuses, the host is as it was.
@@ -141,6 +145,10 @@ func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error
 	if d, err = r.findData(ctx, s, t); err != nil {
 		return d, err
 	}
+	if r.file.Earlier == "" && !d.member {
+		r.chooseDefaults(ctx, s, t, draft)
+	}
+	r.snapshotDir = snapshotDirOf(draft)
 	r.warn(listWarnings(draft.Variables().Get(environ.OfFlag("hosts")), listed, s.Policy, r.New && !d.member)...)
 	if draft, err = r.draft(given); err != nil {
 		return d, err

@@ -35,8 +35,8 @@ func TestOrder(t *testing.T) {
 		"stop " + etcdUnit:    want(map[string]bool{SecretPath: true, configure.Path: true, dataDir + "/member": true, markFile: false}),
 		"restart " + etcdUnit: want(map[string]bool{dataDir + "/member": false, dataDir + "/member.package-*/wal/*.wal": true, markFile: true}),
 	}
-	h.setUp(h.request(), InstallSecret, Write, Archive, AllowFounding, Enable, Enable, Start, Start)
-	h.wantCalls("reload", "stop "+etcdUnit, "enable "+etcdUnit, "enable "+timer, "reload", "restart "+timer, "restart "+etcdUnit)
+	h.setUp(h.request(), InstallSecret, Write, Archive, AllowFounding, ScheduleSnapshots, Enable, Enable, Start, Start)
+	h.wantCalls("reload", "stop "+etcdUnit, "enable "+snapshotTimer, "reload", "restart "+snapshotTimer, "enable "+etcdUnit, "enable "+timer, "reload", "restart "+timer, "restart "+etcdUnit)
 }
 
 // TestSecretIsPrivate: the secret is in one file, which only root can read.
@@ -130,6 +130,7 @@ func TestDryRun(t *testing.T) {
 		"only our etcd":  func(h *testHost, _ *Request) { h.units[etcdUnit] = noUnit; h.install("3.6") },
 		"both etcds":     func(h *testHost, _ *Request) { h.write("/usr/bin/etcd", "", 0o755); h.install("3.6") },
 		"without --new":  func(h *testHost, r *Request) { h.found(); r.New = false },
+		"no snapshots":   func(h *testHost, r *Request) { h.found(); r.DailySnapshot = "no" },
 		"for a restore":  func(h *testHost, r *Request) { h.found(); r.New, r.NoStart = false, true },
 		"another secret": func(h *testHost, r *Request) { h.found(); r.Secret = newSecret(h.T) },
 		"another list": func(h *testHost, r *Request) {
@@ -166,7 +167,7 @@ func TestDryRunOfMaskedUnit(t *testing.T) {
 	dry.DryRun = true
 	h.setUp(dry, Unmask)
 	h.wantCalls()
-	h.setUp(h.request(), Unmask, InstallSecret, Write, AllowFounding, Enable, Enable, Start, Start)
+	h.setUp(h.request(), Unmask, InstallSecret, Write, AllowFounding, ScheduleSnapshots, Enable, Enable, Start, Start)
 }
 
 // TestWriteBeforeTheStop: a client writes to the package's cluster after setup has found it empty.
@@ -250,7 +251,7 @@ func TestNoStart(t *testing.T) {
 	h := newHost(t)
 	req := h.request()
 	req.New, req.NoStart = false, true
-	report := h.setUp(req, InstallSecret, Write, Enable, Enable, Start)
+	report := h.setUp(req, InstallSecret, Write, ScheduleSnapshots, Enable, Enable, Start)
 	if etcd := h.units[etcdUnit]; !report.Stopped || etcd.Active != "inactive" || etcd.File != "enabled" {
 		t.Errorf("etcd is %+v, and reported as stopped: %t", etcd, report.Stopped)
 	}

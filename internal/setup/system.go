@@ -19,6 +19,7 @@ type systemd interface {
 	State(ctx context.Context, unit string) (generator.State, error)
 	SetMasked(ctx context.Context, unit string, masked, runtime bool) error
 	Enable(ctx context.Context, units ...string) error
+	Disable(ctx context.Context, units ...string) error
 	Restart(ctx context.Context, unit string) error
 	StopAndWait(ctx context.Context, unit string) error
 	Reload(ctx context.Context) error

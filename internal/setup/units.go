@@ -59,10 +59,13 @@ func (r *run) withAnyUnit(ctx context.Context) error {
 	return r.steps(ctx)
 }
 
-// start enables etcd and the timer, and requests their start. It never restarts an etcd that serves,
+// start enables etcd and the timers, and requests their start. It never restarts an etcd that serves,
 // and with NoStart it leaves any other stopped.
 func (r *run) start(ctx context.Context, d data) error {
 	changed := len(r.report.Changes) > 0
+	if err := r.scheduleSnapshots(ctx); err != nil { // which is no change for etcd
+		return err
+	}
 	etcd, err := r.systemd.State(ctx, r.unit)
 	maintain, timerErr := r.systemd.State(ctx, timer)
 	if err := errors.Join(err, timerErr); err != nil {

@@ -1,0 +1,20 @@
+package generator
+
+import (
+	"runtime"
+	"syscall"
+)
+
+// tryPermissions makes the calls that systemd would make for etcd. A generator has the capabilities
+// and the filter of system calls that a service starts with. Both calls affect only one thread.
+func tryPermissions() permissions {
+	const ioprioWhoProcess, bestEffortHighest = 1, 2 << 13 // ioprio_set(2)
+	result := make(chan permissions)
+	go func() {
+		runtime.LockOSThread() // never unlocked, so that no other goroutine gets the thread
+		err := syscall.Setpriority(syscall.PRIO_PROCESS, 0, etcdNice)
+		_, _, errno := syscall.Syscall(syscall.SYS_IOPRIO_SET, ioprioWhoProcess, 0, bestEffortHighest)
+		result <- permissions{nice: err == nil, ioPriority: errno == 0}
+	}()
+	return <-result
+}
