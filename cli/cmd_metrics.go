@@ -10,13 +10,17 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/doctor"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/hoststate"
+	"github.com/sttts/elastic-etcd/internal/incident"
 	"github.com/sttts/elastic-etcd/internal/maintain"
 	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/risk"
 	"github.com/sttts/elastic-etcd/internal/sandbox"
+	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -38,9 +42,9 @@ func metricsCommand(a *app) *cli.Command {
 		Name:      "metrics",
 		Usage:     "print metrics of this host and its cluster for Prometheus",
 		UsageText: "elastic-etcd metrics [--metrics-dir DIRECTORY] [--unit UNIT] " + help.GlobalOptions,
-		Description: `It queries the cluster once, as status does. With --metrics-dir it writes the metrics to
-` + statusMetricsFile + ` in that directory, for the textfile collector of node_exporter.
-Run it every minute, by elastic-etcd-metrics.timer.
+		Description: `It queries the cluster once, as status does, and adds the incidents and risks of doctor.
+With --metrics-dir it writes the metrics to ` + statusMetricsFile + ` in that directory, for the
+textfile collector of node_exporter. Run it every minute, by elastic-etcd-metrics.timer.
 
 With ELASTIC_ETCD_METRICS_DIR in the configuration of the host, apply also writes its last
 decision there, to ` + decisionMetricsFile + `.
@@ -66,13 +70,18 @@ func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	h, err := cmd.openReadOnly(ctx, false)
+	t, err := cmd.etcdUnit(ctx)
+	if err != nil {
+		return err
+	}
+	defer t.Close()
+	h, err := cmd.openObserver(ctx, t, false)
 	if err != nil {
 		return err
 	}
 	defer h.Close()
 	needs, comparisons := rightsForMetrics(cmd.options, h.Settings, cmd.env, cmd.dir), hoststate.ComparisonsOf(h.Settings.HistoryDir)
-	needs.Reads = sandbox.Distinct(append(needs.Reads, string(comparisons))...)
+	needs.Reads = sandbox.Distinct(append(needs.Reads, string(comparisons), hoststate.VitalsDir(h.Settings.HistoryDir), "/sys")...) // a reading has etcd's cgroup and disk
 	if err := cmd.confineHost(h, needs); err != nil {
 		return err
 	}
@@ -84,9 +93,17 @@ func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
 		h.Reporter.Log.Warnf("the metrics of the cluster are left out: %v", host.DeniedExit(denial))
 	}
 	code := exit.Code(host.StatusExit(h.Settings.Policy, o, s, host.ExitIfFragile))
-	all := render.StatusMetrics(h.WithQuotas(ctx, host.KnownStatus(h.Settings.Policy, o, s)), code, time.Now())
-	all = append(all, render.AuthMetrics(h.AuthState(ctx, o), h.Settings.DeclinesAuth)...)
+	facts := factsForMetrics(ctx, h, t, o)
+	all := render.StatusMetrics(facts.Present.Status, code, facts.Now)
+	if facts.Present.HasSecret {
+		all = append(all, render.AuthMetrics(facts.Present.Status.Auth, h.Settings.DeclinesAuth)...)
+	}
 	cluster := cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
+	if cluster != 0 {
+		report := doctor.New(facts)
+		all = append(all, render.IncidentMetrics(cluster, incidentsOf(report), report.Memory.Last, report.Now)...)
+		all = append(all, render.RiskMetrics(cluster, risksOf(report))...)
+	}
 	last := maintain.KnownComparison(ctx, h, o)
 	text, err := render.MetricsText(append(all, render.HashMetrics(cluster, last.Compared, last.Suspects())...))
 	if err != nil {
@@ -96,6 +113,33 @@ func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
 		return writeMetrics(cmd.dir, statusMetricsFile, text)
 	}
 	return cmd.deliver("the metrics", text)
+}
+
+// factsTimeout leaves a slow cluster more time than doctor does, and is well within the limit of the unit.
+const factsTimeout = 15 * time.Second
+
+// factsForMetrics returns the facts of doctor for an observation that is already made.
+func factsForMetrics(ctx context.Context, h *host.Host, t *target.Target, o joiner.Observation) doctor.Facts {
+	ctx, cancel := context.WithTimeout(ctx, factsTimeout)
+	defer cancel()
+	present := risk.Gather(ctx, h, t, o)
+	past := h.Recall(ctx, o)
+	now := time.Now()
+	return doctor.Facts{Since: now.Add(-24 * time.Hour), Now: now, Disk: o.Disk, Past: past, Present: present}
+}
+
+func incidentsOf(r doctor.Report) (all []incident.Incident) {
+	for _, entry := range r.Incidents {
+		all = append(all, entry.Incident)
+	}
+	return all
+}
+
+func risksOf(r doctor.Report) (all []render.Risk) {
+	for _, found := range r.Risks {
+		all = append(all, render.Risk{Code: string(found.Code), Urgency: string(found.Urgency)})
+	}
+	return all
 }
 
 // writeMetrics replaces a file atomically, so that node_exporter never reads a part of it.

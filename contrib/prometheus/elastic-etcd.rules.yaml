@@ -80,6 +80,35 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has uploaded no snapshot of etcd in the last two days"
           description: "Run on the host: systemctl status elastic-etcd-snapshot.timer elastic-etcd-snapshot.service"
+      # The incident may be over, so this does not wait. Member and cause are no labels of the alert: they
+      # can change while the hosts' reports arrive, and one stall would then be several alerts.
+      - alert: EtcdIncident
+        expr: time() - max by (cluster_id) (elastic_etcd_incident_timestamp_seconds) < 900
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            etcd cluster {{ $labels.cluster_id }} had an incident
+            {{- range printf "topk(1, elastic_etcd_incident_timestamp_seconds{cluster_id=%q})" $labels.cluster_id | query -}}
+            : {{ .Labels.cause }}{{ with .Labels.name }}, on member {{ . }}{{ end }}{{ end }}
+          description: "Run on a member: elastic-etcd doctor"
+      - alert: EtcdUrgentRisk
+        # Other rules cover the codes that are left out.
+        expr: max by (cluster_id, code) (elastic_etcd_risk{urgency="now", code!~"no-quorum|member-down|hashes-differ|near-quota|certificate-ends"})
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "etcd cluster {{ $labels.cluster_id }} has the urgent risk {{ $labels.code }}"
+          description: "Run on a member: elastic-etcd doctor"
+      - alert: EtcdReadingsOld
+        expr: elastic_etcd_status_timestamp_seconds - elastic_etcd_reading_timestamp_seconds > 900
+        for: 5m # after a boot, the metrics may be written before the first reading
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has not watched its etcd for {{ $value | humanizeDuration }}, so incidents may go unnoticed"
+          description: "Run on the host: systemctl status elastic-etcd-maintain.timer elastic-etcd-maintain.service"
       - alert: EtcdMetricsOld
         expr: time() - elastic_etcd_status_timestamp_seconds > 900
         labels:

@@ -49,7 +49,11 @@ func StatusMetrics(s joiner.Status, exit int, now time.Time) []prometheus.Collec
 }
 
 func hostGauge(name, help string, value float64) prometheus.Collector {
-	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "elastic_etcd_" + name, Help: help}, func() float64 { return value })
+	return gauge(name, help, nil, value)
+}
+
+func gauge(name, help string, labels prometheus.Labels, value float64) prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "elastic_etcd_" + name, Help: help, ConstLabels: labels}, func() float64 { return value })
 }
 
 func seconds(t time.Time) float64 { return float64(t.Unix()) }

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/incident"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -27,7 +28,9 @@ func allMetrics(t *testing.T) string {
 		c.Members[0].Name, c.Members[0].Details = "n1", joiner.Details{DBSize: 30, DBInUse: 20, DBQuota: 40}
 	})
 	decided := DecisionMetrics(joiner.Plan{Step: joiner.StepEmit, Reason: joiner.ResumeMember}, 0, noon)
-	text, err := MetricsText(slices.Concat(decided, AuthMetrics(joiner.AuthOn, false), UploadMetrics(noon), HashMetrics(0xc1, noon, []joiner.Member{{ID: 2, Name: "\"\xff"}}), StatusMetrics(s, exit.CodeFragile, noon)))
+	past := IncidentMetrics(0xc1, []incident.Incident{{Time: noon, Cause: incident.Paused, Lasted: time.Second}}, noon, noon)
+	risks := RiskMetrics(0xc1, []Risk{{"alarm", "now"}, {"alarm", "now"}})
+	text, err := MetricsText(slices.Concat(decided, past, risks, AuthMetrics(joiner.AuthOn, false), UploadMetrics(noon), HashMetrics(0xc1, noon, []joiner.Member{{ID: 2, Name: "\"\xff"}}), StatusMetrics(s, exit.CodeFragile, noon)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +44,7 @@ func TestMetricsText(t *testing.T) {
 		`status_exit_code 3`, `status_timestamp_seconds 1.7954352e+09`, `voters 3`, `healthy_voters 2`, `tolerance 0`,
 		`db_size_bytes{cluster_id="c1",member="1",name="n1"} 30`, `db_in_use_bytes{cluster_id="c1",member="1",name="n1"} 20`,
 		`db_quota_bytes{cluster_id="c1",member="1",name="n1"} 40`, "hash_differs{cluster_id=\"c1\",member=\"2\",name=\"\\\"\ufffd\"} 1",
-		`intent_age_seconds 90`, `certificate_expiry_timestamp_seconds 1.7955216e+09`,
+		`risk{cluster_id="c1",code="alarm",urgency="now"} 1`, `intent_age_seconds 90`, `certificate_expiry_timestamp_seconds 1.7955216e+09`,
 	} {
 		if !strings.Contains(text, "\nelastic_etcd_"+want+"\n") {
 			t.Errorf("no %s in\n%s", want, text)

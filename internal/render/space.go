@@ -59,5 +59,5 @@ func HashMetrics(cluster joiner.ID, compared time.Time, differing []joiner.Membe
 // memberGauge avoids the label cluster, which many sites attach to all their targets.
 func memberGauge(name, help string, cluster joiner.ID, m joiner.Member, value float64) prometheus.Collector {
 	labels := prometheus.Labels{"cluster_id": cluster.String(), "member": m.ID.String(), "name": format.Printable(string([]rune(m.Name)))} // as valid UTF-8
-	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "elastic_etcd_" + name, Help: help, ConstLabels: labels}, func() float64 { return value })
+	return gauge(name, help, labels, value)
 }

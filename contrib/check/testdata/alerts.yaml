@@ -89,3 +89,40 @@ tests:
         exp_samples:
           - {labels: '{instance="never"}', value: 1}
           - {labels: '{instance="stopped"}', value: 1}
+  - name: a stall of ten seconds at 10m, whose cause the hosts learn one after the other
+    interval: 1m
+    input_series:
+      - {series: 'elastic_etcd_incident_timestamp_seconds{instance="n1", cluster_id="c1", cause="unknown"}', values: _x11 590 stale}
+      - {series: 'elastic_etcd_incident_timestamp_seconds{instance="n1", cluster_id="c1", member="2", name="n2", cause="slow-disk"}', values: _x12 600x48}
+      - {series: 'elastic_etcd_incident_timestamp_seconds{instance="n3", cluster_id="c1", member="2", name="n2", cause="slow-disk"}', values: _x12 600x48}
+      - {series: 'elastic_etcd_incident_timestamp_seconds{instance="n3", cluster_id="c1", member="3", name="n3", cause="killed"}', values: -3600x60}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: EtcdIncident}
+      - eval_time: 11m
+        alertname: EtcdIncident
+        exp_alerts:
+          - exp_labels: {cluster_id: c1, severity: warning}
+            exp_annotations: {summary: "etcd cluster c1 had an incident: unknown", description: "Run on a member: elastic-etcd doctor"}
+      - eval_time: 24m
+        alertname: EtcdIncident
+        exp_alerts:
+          - exp_labels: {cluster_id: c1, severity: warning}
+            exp_annotations: {summary: "etcd cluster c1 had an incident: slow-disk, on member n2", description: "Run on a member: elastic-etcd doctor"}
+      - {eval_time: 26m, alertname: EtcdIncident}
+  - name: risks and readings
+    interval: 1m
+    input_series:
+      - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="disk-nearly-full", urgency="now"}', values: 1x30}
+      - {series: 'elastic_etcd_risk{instance="n3", cluster_id="c1", code="disk-nearly-full", urgency="now"}', values: 1x30}
+      - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="no-quorum", urgency="now"}', values: 1x30}
+      - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="even-size", urgency="soon"}', values: 1x30}
+      - {series: 'elastic_etcd_status_timestamp_seconds{instance="n1"}', values: 0+60x30}
+      - {series: 'elastic_etcd_reading_timestamp_seconds{instance="n1"}', values: 0+60x30}
+      - {series: 'elastic_etcd_status_timestamp_seconds{instance="n3"}', values: 0+60x30}
+      - {series: 'elastic_etcd_reading_timestamp_seconds{instance="n3"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (alertname, instance, code) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="EtcdUrgentRisk", code="disk-nearly-full"}', value: 1}
+          - {labels: '{alertname="EtcdReadingsOld", instance="n3"}', value: 1}
