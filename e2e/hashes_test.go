@@ -46,6 +46,7 @@ func TestHashes(t *testing.T) {
 	}
 	alter("balance=100", "balance=900")
 	s.wantInOrder(h.Elastic("maintain", "--hashes=now"), 78, named)
+	s.wantRisks(hosts[1], fmt.Sprintf("hashes-differ now [%s]", odd.Name))
 	for _, each := range hosts {
 		s.wantInOrder(each.Elastic("metrics"), 0, "elastic_etcd_hash_differs{", fmt.Sprintf("name=%q} 1\n", odd.Name))
 		s.wantInOrder(each.Elastic("maintain"), 78, named)
