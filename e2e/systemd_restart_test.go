@@ -85,6 +85,8 @@ func (r *restarted) showsWhatWaits() {
 		m.Shell(runMaintain)
 	}
 	r.wantWaiting(first, 3)
+	r.sh(first, "elastic-etcd doctor -o json", "4", `"restart-due"`)
+	r.sh(first, asAdmin+"etcdctl get --prefix _elastic-etcd/hosts/", "0", `"heartbeat_ms":100,"election_ms":1000`, `"snapshots":`)
 	r.sh(first, "elastic-etcd status -o json", "0", `"settings have changed: auto-compaction-mode, auto-compaction-retention"`)
 	r.sh(first, asAdmin+"etcdctl get --prefix --keys-only _elastic-etcd/hosts/ | grep -c hosts", "0", "3\n")
 	revision := asAdmin + `etcdctl get key -w fields | grep '"Revision"'`
