@@ -39,7 +39,7 @@ func Harm(exposed []Cluster) string {
 		names = append(names, fmt.Sprintf("%d more", left))
 	}
 	return fmt.Sprintf("a restart of etcd may demote and restart the primary of %s: a member forgets all logins when it restarts, and Patroni before %s does not log in again to renew its leader key",
-		strings.Join(names, " and "), logsInAgain)
+		strings.Join(names, " and "), LogsInAgain)
 }
 
 // Pause returns the commands that make the exposed clusters safe.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -54,6 +55,7 @@ func TestRead(t *testing.T) {
 	store := &keys{values: map[string]string{
 		"/z/db/pg1/members/a": node("3.0.2", true), "/z/db/pg1/members/b": node("4.1.1.post1", false), "/z/db/pg1/leader": "a",
 		"/z/db/pg1/config":           `{"ttl":"40","loop_wait":5,"retry_timeout":-1,"pause":true,"failsafe_mode":"on","postgresql":{}}`,
+		"/z/db/pg1/history":          `[[1,83886240,"no recovery target specified","2026-03-10T03:12:41Z","a"]]`,
 		"/service/citus/0/members/c": node("4.0.7", false), "/service/citus/2/members/w": node("4.0.7", false), "/service/citus/2/config": "[",
 		"/service/7/members/n":  node("4.0.7", false),
 		"/service/ended/config": "{}",
@@ -63,11 +65,14 @@ func TestRead(t *testing.T) {
 		store.values[fmt.Sprint("/registry/", i)] = ""
 	}
 	found, err := Read(t.Context(), store, 1)
+	usual := Timeouts{30 * time.Second, 10 * time.Second, 10 * time.Second}
 	want := Found{Clusters: []Cluster{
-		{Dir: "/service/7", Scope: "7", Nodes: []Node{{"n", Version{4, 0, 7}, false}}},
-		{Dir: "/service/citus/0", Scope: "citus", Group: "0", Nodes: []Node{{"c", Version{4, 0, 7}, false}}},
-		{Dir: "/service/citus/2", Scope: "citus", Group: "2", Nodes: []Node{{"w", Version{4, 0, 7}, false}}},
-		{Dir: "/z/db/pg1", Scope: "pg1", Nodes: []Node{{"a", Version{3, 0, 2}, true}, {"b", Version{4, 1, 1}, false}}, Paused: true},
+		{Dir: "/service/7", Scope: "7", Nodes: []Node{{"n", Version{4, 0, 7}, false}}, Timeouts: usual},
+		{Dir: "/service/citus/0", Scope: "citus", Group: "0", Nodes: []Node{{"c", Version{4, 0, 7}, false}}, Timeouts: usual},
+		{Dir: "/service/citus/2", Scope: "citus", Group: "2", Nodes: []Node{{"w", Version{4, 0, 7}, false}}, Timeouts: usual},
+		{Dir: "/z/db/pg1", Scope: "pg1", Nodes: []Node{{"a", Version{3, 0, 2}, true}, {"b", Version{4, 1, 1}, false}}, Paused: true,
+			Failsafe: true, Timeouts: Timeouts{40 * time.Second, 5 * time.Second, 10 * time.Second},
+			Promotions: []Promotion{{time.Date(2026, 3, 10, 3, 12, 41, 0, time.UTC), "a"}}},
 	}}
 	if err != nil || !reflect.DeepEqual(found, want) || store.reads > 20 {
 		t.Errorf("after %d reads: %v\n got %+v\nwant %+v", store.reads, err, found, want)
@@ -130,5 +135,50 @@ func TestAdvice(t *testing.T) {
 	}
 	if harm := Harm(clusters); strings.ContainsAny(harm, "\n\x1b") || !strings.Contains(harm, `"/service/slow" (Patroni 3.0.2, whose node "a\x1b" has not noticed`) {
 		t.Error(harm)
+	}
+}
+
+func TestTimeouts(t *testing.T) {
+	old, current := Version{3, 1, 2}, Version{3, 2, 0}
+	for _, c := range []struct {
+		version      Version
+		config, want string
+	}{
+		{old, `{"ttl":10,"loop_wait":2.9,"retry_timeout":" 20"}`, "{10s 2s 20s}"},
+		{old, `{"ttl":1e300,"loop_wait":"NaN","retry_timeout":{}}`, "{24h0m0s 10s 10s}"},
+		{current, `{"ttl":10,"loop_wait":2,"retry_timeout":1}`, "{20s 2s 3s}"},
+		{current, `{"retry_timeout":12}`, "{30s 6s 12s}"},
+		{current, `{"retry_timeout":60}`, "{30s 1s 14s}"},
+	} {
+		cluster := Cluster{Nodes: []Node{{Version: c.version}}}
+		cluster.setConfig([]byte(c.config))
+		if got := fmt.Sprint(cluster.Timeouts); got != c.want {
+			t.Errorf("Patroni %s with %s: %s, want %s", c.version, c.config, got, c.want)
+		}
+	}
+}
+
+func TestHistory(t *testing.T) {
+	const line = `[4,1,"why","2026-03-10T04:12:41.503918+01:00","b"]`
+	got := parseHistory([]byte(`[[1,1,"why"],7,[2,1,"why","noon","a"],[3,1,"why","2026-03-09T00:00:00+00:00"],` + line + `]`))
+	if len(got) != 2 || got[0].Node != "" || got[1].Node != "b" || got[1].Time.UTC().Format(time.TimeOnly) != "03:12:41" {
+		t.Errorf("got %v", got)
+	}
+	if got := parseHistory([]byte("[" + strings.Repeat(line+",", 1000) + line + "]")); len(got) != maxPromotions {
+		t.Errorf("it keeps %d promotions", len(got))
+	}
+}
+
+func TestGroupsAreBounded(t *testing.T) {
+	var clusters []Cluster
+	for i := range 1000 {
+		clusters = append(clusters, Cluster{Dir: fmt.Sprint("/", i), Scope: fmt.Sprint(i)})
+	}
+	groups := GroupBy(clusters, func(c Cluster) string { return strings.TrimPrefix(c.Dir[len(c.Dir)-1:], "0") })
+	if len(groups) != mostGroups || groups[0].String() != "/1, /11, /21, /31, /41 and 95 more: 1" {
+		t.Fatalf("got %v", groups)
+	}
+	if advice := ConfigFile("/p.yml").HowToSet(groups[0], "ttl=30"); strings.Count(advice, "patronictl") != mostPerGroup {
+		t.Error(advice)
 	}
 }

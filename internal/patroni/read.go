@@ -31,6 +31,10 @@ type Cluster struct {
 	Group  string // of Citus, or ""
 	Nodes  []Node
 	Paused bool // by its settings, which a node may not have noticed yet
+
+	Failsafe   bool
+	Timeouts   Timeouts // as Patroni applies them
+	Promotions []Promotion
 }
 
 // Node is what Patroni calls a member.
@@ -135,7 +139,12 @@ func readCluster(ctx context.Context, store Store, etcd joiner.ID, dir string) (
 		return c, partial, err
 	}
 	config, _, err := store.KeyValues(ctx, etcd, dir+"/config", 1)
-	c.Paused = pausedBy(config[dir+"/config"])
+	if err != nil {
+		return c, partial, err
+	}
+	c.setConfig(config[dir+"/config"])
+	history, _, err := store.KeyValues(ctx, etcd, dir+"/history", 1)
+	c.Promotions = parseHistory(history[dir+"/history"])
 	return c, partial, err
 }
 
@@ -152,11 +161,4 @@ func parseNode(name string, value []byte) (Node, bool) {
 	}
 	version, ok := parseVersion(fields.Version)
 	return Node{Name: name, Version: version, Paused: fields.Pause}, ok
-}
-
-// pausedBy reads the dynamic settings. It is as lenient as Patroni, which ignores a setting that it cannot read.
-func pausedBy(config []byte) bool {
-	var fields map[string]json.RawMessage
-	_ = json.Unmarshal(config, &fields) // without fields, there is no pause
-	return slices.Contains([]string{"true", "on", "yes", "1"}, strings.ToLower(strings.Trim(string(fields["pause"]), `"`)))
 }

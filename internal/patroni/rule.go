@@ -10,8 +10,8 @@ import (
 // lease, and an older Patroni does not log in again for that. It then takes its leader key for lost, and
 // restarts PostgreSQL as a replica, also in failsafe mode. Only a pause keeps it from that.
 
-// logsInAgain is the first Patroni that logs in again to renew its lease.
-var logsInAgain = Version{4, 1, 1}
+// LogsInAgain is the first Patroni that logs in again to renew its lease.
+var LogsInAgain = Version{4, 1, 1}
 
 // Restart has the facts about a restart of members.
 type Restart struct {
@@ -33,7 +33,7 @@ type Verdict struct {
 func Judge(clusters []Cluster, r Restart) (v Verdict) {
 	for _, c := range clusters {
 		switch {
-		case !r.needsLogin() || !c.Oldest().Before(logsInAgain):
+		case !r.needsLogin() || !c.Oldest().Before(LogsInAgain):
 		case c.isPaused():
 			v.Paused = append(v.Paused, c)
 		default:
