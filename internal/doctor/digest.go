@@ -99,6 +99,11 @@ func (r Report) lines(entries []Entry) (lines []string) {
 			line += ", with an election"
 		}
 		lines = append(lines, line)
+		if e.Cause.Ordered() { // upkeep is never shown in full
+			for _, text := range e.Patroni {
+				lines = append(lines, "  Patroni in "+text)
+			}
+		}
 	}
 	return lines
 }

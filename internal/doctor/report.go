@@ -56,11 +56,14 @@ func New(f Facts) Report {
 	for _, m := range members {
 		r.Members = append(r.Members, incident.Member{ID: m.ID, Name: m.Name})
 	}
-	for _, told := range incident.Tell(byOwnClock(f.Past.Spans, f.Present.ClockAhead), s.Cluster.Members, f.Since) {
+	spans := byOwnClock(f.Past.Spans, f.Present.ClockAhead)
+	all := incident.Tell(spans, s.Cluster.Members, f.Since)
+	forPatroni := patroniLines(all, spans, f.Present)
+	for i, told := range all {
 		if told.Cause.Ordered() {
-			r.Upkeep = append(r.Upkeep, Entry{Incident: told})
+			r.Upkeep = append(r.Upkeep, Entry{told, forPatroni[i]})
 		} else {
-			r.Incidents = append(r.Incidents, Entry{Incident: told})
+			r.Incidents = append(r.Incidents, Entry{told, forPatroni[i]})
 		}
 	}
 	return r

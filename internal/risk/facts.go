@@ -44,6 +44,8 @@ type Facts struct {
 	Hashes  Hashes
 	Logins  joiner.KeptLogins
 	Patroni []patroni.Cluster
+	// PatroniFile is the path in the commands for Patroni.
+	PatroniFile patroni.ConfigFile
 }
 
 // Hashes is the part of maintain.Comparison that says whose data differs.
@@ -152,7 +154,7 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 	})
 	g.reads.Go(func() {
 		found, _ := patroni.Read(ctx, h.API, cluster)
-		g.add(func(f *Facts) { f.Patroni = found.Clusters })
+		g.add(func(f *Facts) { f.Patroni, f.PatroniFile = found.Clusters, patroni.LocalConfigFile() })
 	})
 }
 
