@@ -28,6 +28,7 @@ const (
 type Lab struct {
 	// PatroniWrapper is a command that runs the Patroni of StartPatroni, as in another network.
 	PatroniWrapper []string
+	patroniAddr    string // "" gives each Patroni an address of its own
 
 	t        T
 	dir      string

@@ -64,6 +64,13 @@ func (l *Lab) StartPatroni(modules string, hosts ...*Host) *Patroni {
 	})
 }
 
+// StartPatroni starts the one Patroni of a Net, at the port Observer.
+func (n *Net) StartPatroni(modules string, hosts ...*Host) *Patroni {
+	n.t.Helper()
+	n.patroniAddr = n.Observer.Addr
+	return n.Lab.StartPatroni(modules, hosts...)
+}
+
 // StartPatroniWith starts a Patroni whose lines about etcd a function returns. The files that the
 // function writes below dir are given to Patroni's user.
 func (l *Lab) StartPatroniWith(modules string, etcd func(dir string) string) *Patroni {
@@ -77,7 +84,10 @@ func (l *Lab) startPatroni(name, modules string, etcd func(dir string) string) *
 	if err != nil {
 		l.t.Fatalf("start Patroni: %v", err)
 	}
-	p := &Patroni{name: name, dir: dir, addr: l.Addr()}
+	p := &Patroni{name: name, dir: dir, addr: l.patroniAddr}
+	if p.addr == "" {
+		p.addr = l.Addr()
+	}
 	l.t.Cleanup(func() { p.remove(l.t) })
 	p.etcd = etcd(dir)
 	if err := p.install(modules); err != nil {

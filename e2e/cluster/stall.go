@@ -1,0 +1,47 @@
+package cluster
+
+import (
+	"fmt"
+	"os/exec"
+	"sync"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// StallDisks lets no write reach the disks of the hosts, as if they were on one storage that hangs. It needs
+// what SlowDisk needs. The stall ends with the returned function or with the test. A process of its own ends it,
+// so also if the test is killed: nothing can end an etcd that waits for its disk.
+func (n *Net) StallDisks(hosts ...*Host) (end func()) {
+	n.t.Helper()
+	const limit = `for disk; do echo "$disk $0" >/sys/fs/cgroup/blkio/blkio.throttle.write_bps_device; done`
+	var disks []string
+	for _, h := range hosts {
+		var stat unix.Stat_t
+		n.onDisk(h, "find", func() error { return unix.Stat(h.DataDir, &stat) })
+		disks = append(disks, fmt.Sprintf("%d:%d", unix.Major(stat.Dev), unix.Minor(stat.Dev)))
+	}
+	limiter := func(script, bytesPerSecond string) *exec.Cmd {
+		return exec.Command("sh", append([]string{"-c", script, bytesPerSecond}, disks...)...)
+	}
+	lift := limiter("read -r nothing; "+limit, "0")
+	lift.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // out of the reach of Ctrl-C
+	input, err := lift.StdinPipe()
+	if err == nil {
+		err = lift.Start()
+	}
+	if err != nil {
+		n.t.Fatalf("stall the disks: %v", err)
+	}
+	end = sync.OnceFunc(func() {
+		input.Close()
+		if err := lift.Wait(); err != nil {
+			n.t.Fatalf("end the stall of the disks: %v", err)
+		}
+	})
+	n.t.Cleanup(end)
+	if out, err := limiter(limit, "2").CombinedOutput(); err != nil {
+		n.t.Fatalf("stall the disks: %v: %s", err, out)
+	}
+	return end
+}
