@@ -41,7 +41,6 @@ type Vitals struct {
 type PeerVitals struct {
 	Connected   bool `json:"connected"`
 	Disconnects int  `json:"disconnects"`
-	Unsent      int  `json:"unsent"`
 	// RoundTrips has no buckets. etcd adds a smoothed value every 30 seconds.
 	RoundTrips Histogram `json:"round_trips"`
 }
@@ -148,8 +147,6 @@ func (v *Vitals) addNetwork(s sample) {
 		p.Connected = s.value > 0
 	case "etcd_network_disconnected_peers_total":
 		p.Disconnects = int(s.value)
-	case "etcd_network_peer_sent_failures_total":
-		p.Unsent = int(s.value)
 	case "etcd_network_peer_round_trip_time_seconds_sum", "etcd_network_peer_round_trip_time_seconds_count":
 		p.RoundTrips.addTotals("etcd_network_peer_round_trip_time_seconds", s)
 	default:

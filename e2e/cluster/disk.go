@@ -101,3 +101,18 @@ func (n *Net) SlowDisk(h *Host, perSecond int) {
 		return os.WriteFile(throttle, []byte(limit), 0)
 	})
 }
+
+// MemoryDisk is Disk in memory: the load of other tests does not slow it down.
+func (n *Net) MemoryDisk(h *Host) {
+	n.t.Helper()
+	n.onDisk(h, "unshare", func() error { return unix.Unshare(unix.CLONE_NEWNS) })
+	n.OnHost(h, `mount --make-rprivate / && mkdir -p "$1" && mount -t tmpfs -o size=512m,mode=700 tmpfs "$1"`, h.DataDir)
+}
+
+// OnHost runs a script in the namespaces of the host's processes.
+func (n *Net) OnHost(h *Host, script string, args ...string) {
+	n.t.Helper()
+	if err := n.Port(h).Do(func() error { return shell(script, args...) }); err != nil {
+		n.t.Fatalf("on %s, %s: %v", h.Name, script, err)
+	}
+}

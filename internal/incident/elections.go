@@ -16,16 +16,6 @@ func (t *teller) tellElections() {
 			}
 		}
 	}
-	for _, span := range all {
-		missedLeader := span.LeaderChanges > 0 && span.Leader != 0 && !span.sawElection()
-		if missedLeader && span.TCPTimeouts >= cutTimeouts && t.disturbance(span.Period) == nil {
-			s := t.begin(span.Member, span.Period)
-			s.Peers = []Member{t.member(span.Leader)}
-			s.conclude(LostLink, "the link between %s and %s failed for moments", s.Member, s.Peers[0])
-			s.note("it missed the leader, and its host sent %d packets again that got no answer", span.TCPTimeouts)
-			s.quote(span, LoggedElection)
-		}
-	}
 }
 
 // disturbance returns a story of that time that can cost a leader its quorum, or nil.
@@ -55,7 +45,7 @@ func (t *teller) explainElection(seen Span) {
 	own, told := t.during(former, seen.Period)
 	s = t.begin(former, seen.Period)
 	s.Election = true
-	asked, ours := t.marked(Handover, 0, seen.widened(peerTimeout, 0))
+	asked, ours := t.marked(Handover, 0, seen.widened(longStall, 0))
 	switch {
 	case ours:
 		s.conclude(Handover, "elastic-etcd moved the leadership away from %s", s.Member)
@@ -63,17 +53,14 @@ func (t *teller) explainElection(seen Span) {
 	case t.removed(former):
 		s.conclude(Removal, "%s gave up the leadership, and has been removed", s.Member)
 	case told && own.LateHeartbeats > 0:
-		s.explainLateLeader(own)
-	case told && own.TCPTimeouts >= cutTimeouts:
-		s.conclude(LostLink, "the links of the leader %s failed for moments", s.Member)
-		s.note("it sent its heartbeats on time, and its host sent %d packets again that got no answer", own.TCPTimeouts)
+		s.explainLateLeader(own, t.heardByPeers(own))
 	default:
 		s.conclude(Unknown, "%s lost the leadership", s.Member)
 		s.Member, s.Peers = Member{}, []Member{s.Member}
 		if told {
 			s.note("it saw no slow disk, no pause and no lost peer: a short cut looks like this, and so does etcdctl move-leader")
 		} else {
-			s.note("its host has told nothing of that time")
+			s.note(toldNothing)
 		}
 	}
 	if !s.Cause.Ordered() {
@@ -82,7 +69,7 @@ func (t *teller) explainElection(seen Span) {
 }
 
 // explainLateLeader is for a leader whose loop stood still, and that its peers did not lose.
-func (s *story) explainLateLeader(own Span) {
+func (s *story) explainLateLeader(own Span, heard bool) {
 	late, _ := own.logged(LoggedHeartbeat)
 	s.note("it was the leader, and its heartbeats were late")
 	s.quote(own, LoggedHeartbeat)
@@ -91,7 +78,7 @@ func (s *story) explainLateLeader(own Span) {
 	case len(starved) > 0:
 		s.concludePause(own)
 		s.Evidence = append(s.Evidence, starved...)
-	case s.Lasted > peerTimeout+2*time.Second: // a write that blocks is in no counter of etcd
+	case s.Lasted > longStall+2*time.Second && heard: // a write that blocks is in no counter of etcd
 		s.conclude(SlowDisk, "the disk of %s was slow", s.Member)
 		s.note("its peers heard it all the time, so the process ran, and waited for a write")
 	default:

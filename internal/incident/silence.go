@@ -34,7 +34,7 @@ func (t *teller) outages() (all []*outage) {
 			}
 			o := all[i]
 			if !l.Since.IsZero() { // the spans between are not kept
-				o.lasted = max(o.lasted, peerTimeout) + max(span.From.Sub(o.To), 0)
+				o.lasted = max(o.lasted, longStall) + max(span.From.Sub(o.To), 0)
 			}
 			o.To, o.still = span.To, l.Still
 			o.refused, o.held = o.refused || l.Refused, o.held || span.Held == l.Peer
@@ -165,7 +165,7 @@ func (t *teller) beginSilence(s silence) *story {
 			onset = onset.overlap(o.onset)
 		}
 	}
-	told := t.begin(s.member, onset.widened(peerTimeout, -min(peerTimeout, onset.Length())))
+	told := t.begin(s.member, onset.widened(longStall, -min(longStall, onset.Length())))
 	told.reach, told.Window.To = s.core, s.core.To
 	if s.told {
 		told.reach = told.reach.union(s.own.Period)
@@ -184,26 +184,22 @@ func (t *teller) beginSilence(s silence) *story {
 	return told
 }
 
-// cutTimeouts is a number of TCP timeouts that a cut of five seconds exceeds: etcd has two streams to each
-// peer, and the kernel repeats a segment four times in that time.
-const cutTimeouts = 6
-
 // pauseEvidence returns what shows that the member did not run. Only its host can tell that from a cut.
 func (s silence) pauseEvidence() (evidence []string) {
 	own, name := s.own, Member{s.member, s.own.Name}
 	if !s.told || len(s.keptBy) > 0 {
 		return nil
 	}
-	if direct := own.directPauseEvidence(max(s.lasted(), peerTimeout) / 2); len(direct) > 0 {
+	if direct := own.directPauseEvidence(max(s.lasted(), longStall) / 2); len(direct) > 0 {
 		return direct
 	}
-	if len(s.outages) < 2 || own.TCPTimeouts >= cutTimeouts {
+	if len(s.outages) < 2 || own.unanswered() {
 		return nil
 	}
 	switch led := own.Leader == own.Member; {
 	case led && own.LateHeartbeats > 0:
 		return []string{fmt.Sprintf("%s was the leader, and its own heartbeats were late: one that is cut off sends them on time", name)}
-	case !led && own.LeaderChanges == 0 && !own.Leaderless && max(s.lasted(), peerTimeout) > 2*own.timeout():
+	case !led && !own.missedLeader() && max(s.lasted(), longStall) > 2*own.timeout():
 		return []string{fmt.Sprintf("%s itself never missed the leader, as it would have if it had run behind a cut", name)}
 	}
 	return nil
@@ -212,7 +208,7 @@ func (s silence) pauseEvidence() (evidence []string) {
 func (t *teller) explainSilence(s silence, mutual bool) {
 	told, own := t.beginSilence(s), s.own
 	peers := t.named(s.witnesses())
-	missedLeader := own.Leader != own.Member && own.NextLeader == own.Leader && (own.LeaderChanges > 0 || own.Leaderless)
+	missedLeader := own.Leader != own.Member && own.NextLeader == own.Leader && own.missedLeader()
 	switch {
 	case t.removed(s.member) && !mutual:
 		told.conclude(Removal, "%s fell silent, and has been removed", told.Member)
@@ -220,14 +216,14 @@ func (t *teller) explainSilence(s silence, mutual bool) {
 	case !mutual && s.any(func(o *outage) bool { return o.held }):
 		told.conclude(Stop, "%s stopped while its host had the hold", told.Member)
 		told.absent = true
-	case mutual && (len(s.keptBy) > 0 || own.TCPTimeouts >= cutTimeouts || missedLeader):
+	case own.unanswered() || mutual && (len(s.keptBy) > 0 || missedLeader):
 		told.conclude(LostLink, "the link between %s and %s was lost", told.Member, list(peers))
 		told.Peers = peers
 		if len(s.keptBy) > 0 {
 			told.note("%s heard both ends all the time", list(t.named(s.keptBy)))
 		}
-		if own.TCPTimeouts >= cutTimeouts {
-			told.note("its host ran meanwhile, and sent %d packets again that got no answer", own.TCPTimeouts)
+		if own.unanswered() {
+			told.noteUnanswered(own)
 		}
 		if missedLeader {
 			told.note("it ran meanwhile: it missed the leader, which the others kept")
@@ -244,6 +240,6 @@ func (t *teller) explainSilence(s silence, mutual bool) {
 		if s.any(func(o *outage) bool { return o.refused }) {
 			told.note("its host refused connections, so etcd did not run there")
 		}
-		told.note("its host has told nothing of that time: it is down, its timer is off, or its next run is still to come")
+		told.note(toldNothing)
 	}
 }

@@ -22,7 +22,8 @@ type Span struct {
 	Leader     joiner.ID `json:"leader,omitempty"`
 	NextLeader joiner.ID `json:"next_leader,omitempty"`
 	// Held is the member whose host had the hold at the end.
-	Held joiner.ID `json:"held,omitempty"`
+	Held  joiner.ID   `json:"held,omitempty"`
+	Peers []joiner.ID `json:"peers,omitempty"`
 	Counts
 	Lost []Loss `json:"lost,omitempty"`
 
@@ -52,7 +53,6 @@ type Counts struct {
 	// Unheard is for how long the keepalives of peers did not arrive, summed over the peers. It is exact to
 	// about two seconds for each.
 	Unheard joiner.Duration `json:"unheard,omitempty"`
-	Unsent  int             `json:"unsent,omitempty"` // messages to peers
 	// RoundTrips has the peers to which the round trip was long.
 	RoundTrips map[joiner.ID]joiner.Duration `json:"round_trips,omitempty"`
 	// Syncs are the slow syncs of the log or of the database, whichever took longer.
@@ -60,9 +60,9 @@ type Counts struct {
 	Defrag joiner.Duration `json:"defrag,omitempty"`
 
 	// The rest is from the kernel, and counts only what is far above the usual.
-	TCPTimeouts int             `json:"tcp_timeouts,omitempty"`
-	IOWait      joiner.Duration `json:"io_wait,omitempty"`
-	Starved     Starvation      `json:"starved,omitzero"`
+	Unanswered int             `json:"unanswered,omitempty"`
+	IOWait     joiner.Duration `json:"io_wait,omitempty"`
+	Starved    Starvation      `json:"starved,omitzero"`
 }
 
 // Syncs are the writes to the disk that took a quarter of a second or more.
@@ -84,7 +84,7 @@ func (s Starvation) longest() time.Duration {
 	return time.Duration(max(s.Queued, s.Throttled, s.Stolen, s.Memory))
 }
 
-// Loss is a connection to a peer that broke. etcd notices a silent peer after five seconds.
+// Loss is a connection to a peer that broke.
 type Loss struct {
 	Peer joiner.ID `json:"peer"`
 	Name string    `json:"name,omitempty"`
@@ -142,14 +142,16 @@ func (s Span) timeout() time.Duration {
 
 // Eventful reports whether the span is worth keeping and sharing.
 func (s Span) Eventful() bool {
-	return s.Grave() || s.LeaderChanges > 0 || s.Leaderless || s.Defrag > 0 || s.stalls() || s.starves()
+	network := s.missedLeader() || s.Unheard > 0 || len(s.RoundTrips) > 0 && s.unanswered()
+	return s.Grave() || network || s.Defrag > 0 || s.stalls() || s.starves()
 }
 
 // Grave reports whether the span should outlast those of a host that is merely slow all day.
 func (s Span) Grave() bool {
 	process := s.End != nil || !s.Started.IsZero() || s.Hung || s.Did != ""
 	full := len(s.NoSpace) > 0 || s.DiskFull
-	return process || full || len(s.Lost) > 0 || s.sawElection() || time.Duration(s.Syncs.Longest) >= peerTimeout
+	silence := len(s.Lost) > 0 || 0 < s.Unheard && time.Duration(s.Unheard) < 50*time.Second // not each minute of a long one
+	return process || full || silence || s.sawElection() || time.Duration(s.Syncs.Longest) >= longStall
 }
 
 // BearsOn reports whether a quiet span is evidence about what another host has reported.
@@ -157,12 +159,12 @@ func (s Span) BearsOn(other Span) bool {
 	if other.Member == s.Member || other.Did != "" || !s.Touches(other.Period) {
 		return false
 	}
-	feltIt := s.Unheard > 0 || len(s.RoundTrips) > 0
-	return other.Grave() || other.Eventful() && feltIt
+	feltIt := s.unanswered() || len(s.RoundTrips) > 0
+	return other.Grave() || other.sawCut() || other.Eventful() && feltIt
 }
 
-// peerTimeout is how long etcd waits for a word from a peer before it gives up the connection.
-const peerTimeout = 5 * time.Second
+// longStall is one that the peers of a member notice: they miss its keepalives, and etcd 3.4 hangs up.
+const longStall = 5 * time.Second
 
 // stalls reports whether the disk was slow against the election timeout. A long timeout does not
 // make clients more patient, so it counts as two seconds at most.
@@ -174,7 +176,7 @@ func (s Span) stalls() bool {
 // starves reports whether etcd's own limits or its neighbours kept it from running for long. A busy
 // hypervisor steals as much in a minute without harm.
 func (s Span) starves() bool {
-	return time.Duration(max(s.Starved.Queued, s.Starved.Throttled)) >= peerTimeout
+	return time.Duration(max(s.Starved.Queued, s.Starved.Throttled)) >= longStall
 }
 
 // sawElection is false for a follower that has only found its leader again.

@@ -2,6 +2,7 @@ package incident
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/format"
@@ -35,7 +36,7 @@ func explainsStall(s *story) bool {
 }
 
 // explainStall tells a slow disk from a short pause. The keepalives of a member do not wait for its disk, so
-// a sync that outlasts the patience of its peers, and is not noticed by them, was slow itself.
+// a long sync in which its peers missed none was slow itself.
 func (t *teller) explainStall(run []Span) {
 	own := run[0]
 	for _, next := range run[1:] {
@@ -56,7 +57,7 @@ func (t *teller) explainStall(run []Span) {
 	s.quote(own, LoggedSync)
 	s.lasted(syncs)
 	kernelWaited := time.Duration(own.IOWait) >= syncs/2
-	outlastsPeers := longest > peerTimeout+2*time.Second && len(t.members) != 1
+	outlastsPeers := longest > longStall+2*time.Second && t.heardByPeers(own)
 	switch felt := t.feltByPeers(own); {
 	case !felt && (outlastsPeers || kernelWaited || own.Syncs.Count >= 3):
 		s.conclude(SlowDisk, "the disk of %s was slow", s.Member)
@@ -73,6 +74,14 @@ func (t *teller) explainStall(run []Span) {
 		s.conclude(Unknown, "%s stalled", s.Member)
 		s.note("the kernel saw no such wait for I/O: a pause of the process in the middle of a sync looks the same")
 	}
+}
+
+// heardByPeers reports whether another member has told of that time, and has missed no keepalive.
+func (t *teller) heardByPeers(own Span) bool {
+	return slices.ContainsFunc(own.Peers, func(id joiner.ID) bool {
+		seen, told := t.during(id, own.Period)
+		return told && seen.heardAll()
+	})
 }
 
 // feltByPeers reports whether others found the member slow in what does not wait for its disk.

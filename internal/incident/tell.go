@@ -19,6 +19,8 @@ func Tell(spans []Span, members []joiner.Member, since time.Time) []Incident {
 	t.tellFull()
 	t.tellDefragmentations()
 	t.tellSilences()
+	t.tellMissedKeepalives()
+	t.tellCuts()
 	t.tellStalls()
 	t.tellElections()
 
@@ -131,9 +133,8 @@ func (s Span) plus(next Span) Span {
 	s.LeaderChanges += next.LeaderChanges
 	s.LateHeartbeats += next.LateHeartbeats
 	s.Unheard += next.Unheard
-	s.Unsent += next.Unsent
 	s.Defrag += next.Defrag
-	s.TCPTimeouts += next.TCPTimeouts
+	s.Unanswered += next.Unanswered
 	s.IOWait += next.IOWait
 	s.Syncs = Syncs{s.Syncs.Count + next.Syncs.Count, s.Syncs.Total + next.Syncs.Total, max(s.Syncs.Longest, next.Syncs.Longest)}
 	s.Starved = Starvation{
@@ -199,7 +200,7 @@ func (s *story) at(exact time.Time) {
 // quote adds what the journal of a span has on some topics, and takes the time from it.
 func (s *story) quote(of Span, topics ...Topic) {
 	for _, topic := range topics {
-		if l, found := of.logged(topic); found && s.Window.widened(peerTimeout, 0).Touches(Period{l.Time, l.Time.Add(time.Duration(l.Took))}) {
+		if l, found := of.logged(topic); found && s.Window.widened(longStall, 0).Touches(Period{l.Time, l.Time.Add(time.Duration(l.Took))}) {
 			s.at(l.Time)
 			s.note("the journal of %s has: %s", Member{of.Member, of.Name}, l.Text)
 		}

@@ -18,6 +18,8 @@ var remedies = map[Cause]string{
 	Unknown:      "Read the logs of etcd and of the kernel on these hosts for that time.",
 }
 
+const toldNothing = "its host has told nothing of that time: it is down, its timer is off, or its next run is still to come"
+
 const starvedRemedy = "Give etcd more processor time and memory: lift its limit, raise its priority, or move its neighbours."
 
 func (s *story) conclude(c Cause, summary string, args ...any) {

@@ -27,6 +27,9 @@ func (s Source) between(last reading, now *reading) incident.Span {
 	if clockWasSet := (span.Length() - elapsed).Abs() > 2*time.Second; clockWasSet || span.Length() < 0 {
 		span.From = now.Time.Add(-elapsed)
 	}
+	if last.Etcd != nil {
+		span.Peers = slices.DeleteFunc(slices.Sorted(maps.Keys(last.Etcd.Peers)), func(id joiner.ID) bool { return !last.Etcd.Peers[id].Connected })
+	}
 	if hold := s.Cluster.Hold; hold != nil {
 		span.Held = hold.Member
 	}
@@ -89,7 +92,6 @@ func etcdCounts(last, now etcdapi.Vitals) incident.Counts {
 		c.Defrag = max(seconds(now.Defrags.Sum-last.Defrags.Sum), joiner.Duration(time.Millisecond))
 	}
 	for id, peer := range now.Peers {
-		c.Unsent += peer.Unsent - last.Peers[id].Unsent
 		if trip, long := longRoundTrip(last.Peers[id].RoundTrips, peer.RoundTrips); long {
 			if c.RoundTrips == nil {
 				c.RoundTrips = map[joiner.ID]joiner.Duration{}
@@ -198,7 +200,7 @@ func addKernelCounts(c *incident.Counts, last, now kernel, elapsed time.Duration
 		}
 		return joiner.Duration(min(d, elapsed).Round(100 * time.Millisecond))
 	}
-	c.TCPTimeouts = int(max(now.TCPTimeouts-last.TCPTimeouts, 0))
+	c.Unanswered = int(max(now.Unanswered-last.Unanswered, 0))
 	c.IOWait = notable(max(now.IOWait-last.IOWait, now.DiskBusy-last.DiskBusy))
 	c.Starved.Stolen, c.Starved.Memory = notable(now.Stolen-last.Stolen), notable(now.Memory-last.Memory)
 	// On a busy host, thousands of short waits add up to as much as one long one, and do no harm.

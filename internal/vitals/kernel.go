@@ -30,7 +30,7 @@ type kernel struct {
 	IOWait    time.Duration `json:"io_wait"`
 	DiskBusy  time.Duration `json:"disk_busy"`
 
-	TCPTimeouts int64 `json:"tcp_timeouts"`
+	Unanswered int64 `json:"unanswered"`
 
 	// OOMFile counts the victims of the OOM killer in etcd's cgroup, and OOMInode tells it from a later one.
 	OOMFile      string `json:"oom_file,omitempty"`
@@ -63,7 +63,7 @@ func readKernel(root procfs, pid int, dataDir string, last kernel) kernel {
 		process = fmt.Sprintf("/proc/%d", pid)
 		k.addProcess(root, process)
 	}
-	k.TCPTimeouts = root.tcpTimeouts(process)
+	k.Unanswered = root.unanswered(process)
 	return k
 }
 
@@ -165,10 +165,15 @@ func (root procfs) diskBusy(dir string) time.Duration {
 	return time.Duration(number(strings.Fields(root.text(path)), 9)) * time.Millisecond
 }
 
-// tcpTimeouts counts the segments that got no acknowledgement in time, in the network of a process. The
-// kernel of a paused process still acknowledges all.
-func (root procfs) tcpTimeouts(process string) int64 {
-	names, rest, _ := strings.Cut(root.text(process+"/net/netstat"), "\n")
+// unanswered counts the packets that got no acknowledgement in time or had no route, in the network of a process.
+// The kernel of a paused process still acknowledges all.
+func (root procfs) unanswered(process string) int64 {
+	return root.column(process+"/net/netstat", "TCPTimeouts") + root.column(process+"/net/snmp", "OutNoRoutes")
+}
+
+// column reads a file that begins with a line of names and a line of values.
+func (root procfs) column(path, name string) int64 {
+	names, rest, _ := strings.Cut(root.text(path), "\n")
 	values, _, _ := strings.Cut(rest, "\n")
-	return number(strings.Fields(values), slices.Index(strings.Fields(names), "TCPTimeouts"))
+	return number(strings.Fields(values), slices.Index(strings.Fields(names), name))
 }

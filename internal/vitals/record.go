@@ -62,8 +62,9 @@ func (s *state) advance(ctx context.Context, src Source) (span incident.Span, ne
 	if before != nil {
 		span.From, span.Hung, span.Stopped = before.From, true, span.Stopped || before.Stopped
 	}
+	unanswered := span.Unanswered
+	span.Unanswered = max(unanswered-int(2*s.usuallyUnanswered()*span.Length().Seconds()), 0)
 	if span.Eventful() {
-		span.TCPTimeouts = max(span.TCPTimeouts-s.usualTCPTimeouts(span.Length()), 0)
 		span.Journal = journal(ctx, src.Policy.Unit, span.Period)
 	}
 	if span.Open {
@@ -71,19 +72,19 @@ func (s *state) advance(ctx context.Context, src Source) (span incident.Span, ne
 		return span, before == nil
 	}
 	s.Last, s.Open = now, nil
+	s.Unanswered = append(s.Unanswered[max(len(s.Unanswered)-maxQuiet+1, 0):], float64(unanswered)/max(span.Length().Seconds(), 1))
 	if !span.Eventful() && now.Etcd != nil {
 		s.Quiet = append(s.Quiet[max(len(s.Quiet)-maxQuiet+1, 0):], span)
 	}
 	return span, span.Eventful()
 }
 
-// usualTCPTimeouts returns how many of them other programs of this host may cause in a time.
-func (s *state) usualTCPTimeouts(within time.Duration) int {
-	var most float64
-	for _, quiet := range s.Quiet {
-		most = max(most, float64(quiet.TCPTimeouts)/max(quiet.Length().Seconds(), 1))
+// usuallyUnanswered returns how many packets a second the other programs of this host send in vain.
+func (s *state) usuallyUnanswered() float64 {
+	if len(s.Unanswered) < 3 {
+		return 0
 	}
-	return int(2 * most * within.Seconds())
+	return slices.Sorted(slices.Values(s.Unanswered))[(len(s.Unanswered)-1)/2]
 }
 
 // withSpan adds a span to those that wait for a quorum. If there are too many, the first ones show best how

@@ -1,0 +1,57 @@
+package cluster
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// Cgroup is a control group of version 1 with the etcd of one host in it.
+type Cgroup struct {
+	t   T
+	dir string
+}
+
+// CanConfine reports why Confine does not work here, or nil.
+func CanConfine(controller string) error {
+	f, err := os.OpenFile(filepath.Join("/sys/fs/cgroup", controller, "tasks"), os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	return f.Close()
+}
+
+// Confine moves the running etcd into a new group of a controller, such as cpu.
+func (h *Host) Confine(controller string) Cgroup {
+	t := h.lab.t
+	t.Helper()
+	root := filepath.Join("/sys/fs/cgroup", controller)
+	dir, err := os.MkdirTemp(root, "elastic-etcd-test-")
+	if err != nil {
+		t.Fatalf("create a cgroup: %v", err)
+	}
+	t.Cleanup(func() {
+		left, _ := os.ReadFile(filepath.Join(dir, "cgroup.procs"))
+		for pid := range strings.FieldsSeq(string(left)) {
+			_ = os.WriteFile(filepath.Join(root, "cgroup.procs"), []byte(pid), 0) // it may have ended
+		}
+		_ = os.Remove(dir)
+	})
+	g := Cgroup{t, dir}
+	g.Set("cgroup.procs", fmt.Sprint(h.etcd.Pid()))
+	return g
+}
+
+// Set writes one of its files.
+func (g Cgroup) Set(file, value string) {
+	g.t.Helper()
+	if err := g.TrySet(file, value); err != nil {
+		g.t.Fatalf("%v", err)
+	}
+}
+
+// TrySet is Set that returns the error.
+func (g Cgroup) TrySet(file, value string) error {
+	return os.WriteFile(filepath.Join(g.dir, file), []byte(value), 0)
+}
