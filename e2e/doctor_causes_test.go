@@ -21,9 +21,10 @@ import (
 // TestDoctorCauses does harm to one member of three while a client writes, and asks doctor on another. It plays
 // the usual way to each cause on one release, and with ELASTIC_ETCD_ALL_VERSIONS all ways on all. With
 // ELASTIC_ETCD_RECORD=DIR it saves what the hosts have seen, as cases for internal/incident/testdata.
+//
+// It does not run beside other tests, whose load would be a cause of its own.
 func TestDoctorCauses(t *testing.T) {
 	netns.Need(t)
-	t.Parallel()
 	for _, w := range harms {
 		for _, role := range []string{"leader", "follower"} {
 			name := w.cause + "_" + w.name + "_" + role

@@ -14,6 +14,9 @@ import (
 // RecordVitals takes a reading of this host's member, for doctor. It only warns of a failure: no other work
 // depends on the memory.
 func (h *Host) RecordVitals(ctx context.Context, o joiner.Observation) {
+	if h.memory() == "" {
+		return
+	}
 	unshared, err := h.memory().Record(ctx, h.vitalsSource(o))
 	if err != nil {
 		h.Reporter.Log.Warnf("doctor will have a gap in its memory: %v", err)
@@ -25,6 +28,9 @@ func (h *Host) RecordVitals(ctx context.Context, o joiner.Observation) {
 
 // MarkVitals tells doctor that the restart or the change of the leader that follows is wanted.
 func (h *Host) MarkVitals(did incident.Cause) {
+	if h.memory() == "" {
+		return
+	}
 	if err := h.memory().Mark(h.vitalsSource(h.Last), did); err != nil {
 		h.Reporter.Log.Debugf("doctor may take this %s for an incident: %v", did, err)
 	}

@@ -23,6 +23,31 @@ func (s Span) sawCut() bool {
 	return s.unanswered() && s.missedLeader() && s.Leader != 0 && (s.Leader == s.Member || !s.sawElection())
 }
 
+// tellLinksDown tells of the hosts whose own interface was down. They send no packet, just as a paused machine.
+// But their etcd runs, and gives up on all peers before those give up on it.
+func (t *teller) tellLinksDown() {
+	for _, own := range t.all() {
+		if len(own.Peers) < 2 || len(own.Lost) < len(own.Peers) || own.Hung || t.silenceExplained(own.Period) {
+			continue
+		}
+		told, waiting := 0, 0
+		for _, id := range own.Peers {
+			if seen, has := t.during(id, own.Period); has {
+				told++
+				if seen.unanswered() && seen.Unheard > 0 && len(seen.Lost) == 0 {
+					waiting++
+				}
+			}
+		}
+		if told > 0 && waiting == told {
+			s := t.begin(own.Member, own.Period)
+			s.concludeCut(t.named(own.Peers))
+			s.note("its etcd ran, and could connect to no peer, while their packets to it got no answer")
+			s.absent = true
+		}
+	}
+}
+
 // tellCuts tells of the lost links that the connections have survived. The leader's view comes first: behind its
 // cut, the followers miss it, too.
 func (t *teller) tellCuts() {
@@ -70,26 +95,26 @@ func (t *teller) explainCut(own Span) {
 		s.note("it ran, and missed the leader")
 	}
 	s.quote(own, LoggedElection)
-	s.Ongoing = own.Leaderless && t.away(own.Member)
 	if own.Leaderless { // its next spans belong to this cut
-		s.reach.To = t.leaderFound(own)
+		var back bool
+		s.reach.To, back = t.leaderFound(own)
+		s.Ongoing = !back && t.away(own.Member)
 	}
 }
 
 // leaderFound returns the end of the span in which a member without a leader has one again.
-func (t *teller) leaderFound(own Span) time.Time {
+func (t *teller) leaderFound(own Span) (_ time.Time, back bool) {
 	for _, next := range t.spans[own.Member] {
 		if next.To.After(own.To) && (next.LeaderChanges > 0 || next.End != nil) {
-			return next.To
+			return next.To, true
 		}
 	}
-	return own.To.Add(time.Hour)
+	return own.To.Add(time.Hour), false
 }
 
 func (t *teller) beginCut(own Span, peers []joiner.ID) *story {
 	s := t.begin(own.Member, own.Period)
-	s.Peers = t.named(peers)
-	s.conclude(LostLink, "the link between %s and %s was lost", s.Member, list(s.Peers))
+	s.concludeCut(t.named(peers))
 	s.noteUnanswered(own)
 	return s
 }

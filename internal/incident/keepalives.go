@@ -79,9 +79,10 @@ func (h hush) missedByAll(id joiner.ID) bool {
 // pauseEvidence returns what shows that a member whom all have missed did not run.
 func (h hush) pauseEvidence(id joiner.ID) []string {
 	own, told := h.views[id]
+	ranMeanwhile := own.unanswered() || own.Leaderless || len(own.Lost) > 0
 	heardTheOthers := time.Duration(own.Unheard) < h.silentFor(id)*time.Duration(len(h.members)-1)*3/4
 	switch kernelAnswered := len(h.those(id, Span.unanswered)) == 0; {
-	case own.unanswered() || own.Leaderless || !heardTheOthers:
+	case ranMeanwhile || !heardTheOthers:
 		return nil
 	case kernelAnswered && (told || h.views[h.those(id, missedKeepalives)[0]].Leader != id):
 		return []string{"its kernel took their packets meanwhile, so the link was up and the process stood still"}

@@ -217,8 +217,7 @@ func (t *teller) explainSilence(s silence, mutual bool) {
 		told.conclude(Stop, "%s stopped while its host had the hold", told.Member)
 		told.absent = true
 	case own.unanswered() || mutual && (len(s.keptBy) > 0 || missedLeader):
-		told.conclude(LostLink, "the link between %s and %s was lost", told.Member, list(peers))
-		told.Peers = peers
+		told.concludeCut(peers)
 		if len(s.keptBy) > 0 {
 			told.note("%s heard both ends all the time", list(t.named(s.keptBy)))
 		}

@@ -18,6 +18,7 @@ func Tell(spans []Span, members []joiner.Member, since time.Time) []Incident {
 	t.tellEnds()
 	t.tellFull()
 	t.tellDefragmentations()
+	t.tellLinksDown()
 	t.tellSilences()
 	t.tellMissedKeepalives()
 	t.tellCuts()
@@ -95,6 +96,7 @@ func (t *teller) named(ids []joiner.ID) (members []Member) {
 	for _, id := range ids {
 		members = append(members, t.member(id))
 	}
+	slices.SortStableFunc(members, func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
 	return members
 }
 

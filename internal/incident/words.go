@@ -12,7 +12,7 @@ var remedies = map[Cause]string{
 	LostLink: "Check the network between these hosts for that time: firewalls, switches, VPNs, and links that were full.",
 	Killed:   "Read etcd's log on that host for that time, and find what sent a signal.",
 	OutOfMemory: "Give the host or etcd's unit more memory, or limit its neighbours. " +
-		"OOMScoreAdjust=-900 in etcd's unit makes the kernel choose another process.",
+		"With OOMScoreAdjust=-900, which setup --priority=yes sets, the kernel chooses another process.",
 	FullDatabase: "If the alarm is still raised, run: elastic-etcd maintain --nospace. Then set auto-compaction-retention, or a larger quota.",
 	FullDisk:     "Free space on that disk, and keep other programs off it. Delete nothing in etcd's data dir.",
 	Unknown:      "Read the logs of etcd and of the kernel on these hosts for that time.",
@@ -30,6 +30,14 @@ func (s *story) concludePause(own Span) {
 	s.conclude(Paused, "etcd on %s, or its whole machine, was paused", s.Member)
 	if !own.Stopped && own.Starved.longest() >= own.timeout() {
 		s.Summary, s.Remedy = fmt.Sprintf("etcd on %s was starved", s.Member), starvedRemedy
+	}
+}
+
+func (s *story) concludeCut(peers []Member) {
+	s.Peers = peers
+	s.conclude(LostLink, "%s was cut off from %s", s.Member, list(peers))
+	if len(peers) == 1 {
+		s.Summary = fmt.Sprintf("the link between %s and %s was lost", s.Member, peers[0])
 	}
 }
 

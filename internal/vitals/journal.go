@@ -61,7 +61,7 @@ func topics() []topic {
 		{incident.LoggedLoss, false, re(`lost (?:the )?TCP streaming connection.*i/o timeout|i/o timeout.*lost (?:the )?TCP streaming`), 5 * time.Second},
 		{incident.LoggedElection, false, re(`raft\.node: \w+ (?:lost|changed) leader \w+`), 0},
 		{incident.LoggedQuota, false, re(`exceeded backend quota`), 0},
-		{incident.LoggedDiskFull, false, re(`no space left on device`), 0},
+		{incident.LoggedDiskFull, false, re(`(?:"level":"(?:fatal|panic)"|^panic: | C \| ).*no space left on device`), 0},
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/incident"
 )
 
-// Memory is the directory in which a host remembers. The zero value remembers nothing.
+// Memory is the directory in which a host remembers. The zero value only recalls the list in the cluster.
 type Memory string
 
 // The files of a Memory.

@@ -20,7 +20,7 @@ const shareTime = 3 * time.Second
 // Record takes a reading, keeps what has happened since the last one, and shares that. The cluster may refuse
 // it, as when it is full: unshared is that error.
 func (m Memory) Record(ctx context.Context, src Source) (unshared, err error) {
-	if m == "" || !src.hasMember() {
+	if !src.hasMember() {
 		return nil, nil
 	}
 	err = m.update(func(s *state) (err error) {
@@ -40,7 +40,7 @@ func (m Memory) Record(ctx context.Context, src Source) (unshared, err error) {
 
 // Mark notes that elastic-etcd now does what would otherwise look like an incident. The next Record shares it.
 func (m Memory) Mark(src Source, did incident.Cause) error {
-	if m == "" || !src.hasMember() {
+	if !src.hasMember() {
 		return nil
 	}
 	now := time.Now().UTC().Round(time.Millisecond)

@@ -1,0 +1,65 @@
+package incident
+
+import (
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+
+func minute(n time.Duration) Period {
+	return Period{noon.Add(n * time.Minute), noon.Add((n + 1) * time.Minute)}
+}
+
+// The recorded cases have no journal and no marks.
+func TestEnds(t *testing.T) {
+	at := func(second time.Duration, topic Topic) Line {
+		return Line{Topic: topic, Time: noon.Add(second * time.Second)}
+	}
+	restartAt := func(second time.Duration) []Span {
+		return []Span{{Member: 1, Period: moment(noon.Add(second * time.Second)), Did: Restart}}
+	}
+	for name, c := range map[string]struct {
+		span   Span
+		marks  []Span
+		want   Cause
+		second time.Duration
+	}{
+		"our restart":               {Span{End: &End{Orderly: true}}, restartAt(5), Restart, 5},
+		"killed after our restart":  {Span{End: &End{Abrupt: true}}, restartAt(-5), Killed, 30},
+		"stopped before our start":  {Span{End: &End{Orderly: true}}, restartAt(61), Stop, 30},
+		"killed, then restarted":    {Span{End: &End{Orderly: true}, Journal: []Line{at(7, LoggedSignal), at(40, LoggedStop)}}, nil, Killed, 7},
+		"too slow to stop":          {Span{End: &End{Abrupt: true}, Journal: []Line{at(7, LoggedStop), at(40, LoggedSignal)}}, nil, Stop, 7},
+		"OOM in the journal":        {Span{End: &End{}, Journal: []Line{at(7, LoggedOOM), at(7, LoggedSignal)}}, nil, OutOfMemory, 7},
+		"OOM of a neighbour":        {Span{End: &End{Orderly: true, OOMKills: 1}}, nil, Stop, 30},
+		"killed on a full disk":     {Span{End: &End{Abrupt: true}, DiskFull: true, Journal: []Line{at(7, LoggedSignal)}}, nil, Killed, 7},
+		"a disk that is free again": {Span{End: &End{Abrupt: true}, Journal: []Line{at(7, LoggedDiskFull), at(7, LoggedFailure)}}, nil, FullDisk, 7},
+		"a power cut":               {Span{End: &End{Abrupt: true, Rebooted: true}}, nil, Killed, 30},
+		"no evidence":               {Span{End: &End{}}, nil, Unknown, 30},
+	} {
+		c.span.Member, c.span.Period = 1, minute(0)
+		told := Tell(append(c.marks, c.span, c.span), nil, noon)
+		if len(told) != 1 || told[0].Cause != c.want || told[0].Time.Sub(noon) != c.second*time.Second {
+			t.Errorf("%s: want %s after %d s, got\n%s", name, c.want, c.second, text(told))
+		}
+	}
+}
+
+func TestElectionWithoutAFault(t *testing.T) {
+	seen := Span{Member: 2, Period: minute(0), Leader: 1, NextLeader: 2, Counts: Counts{LeaderChanges: 1}}
+	handover := Span{Member: 1, Period: moment(noon.Add(time.Second)), Did: Handover}
+	for want, told := range map[Cause][]Incident{
+		Handover: Tell([]Span{seen, handover}, nil, noon),
+		Removal:  Tell([]Span{seen}, []joiner.Member{{ID: 2}}, noon),
+		Unknown:  Tell([]Span{seen}, []joiner.Member{{ID: 1}, {ID: 2}}, noon),
+	} {
+		if len(told) != 1 || told[0].Cause != want || !told[0].Election {
+			t.Errorf("want %s, got\n%s", want, text(told))
+		}
+	}
+	if told := Tell([]Span{seen}, nil, minute(2).From); len(told) != 0 {
+		t.Errorf("before --since:\n%s", text(told))
+	}
+}
