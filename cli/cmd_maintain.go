@@ -37,6 +37,8 @@ func maintainCommand(a *app) *cli.Command {
 after half of their lifetime, which needs no quorum and no restart. In a cluster that a
 secret has founded, it switches auth on, once.
 
+It takes a reading of its member, from which elastic-etcd doctor tells what has happened.
+
 It records in the cluster that a member is down, so that no later command waits --dead-after anew.
 
 With --endpoints-file it keeps that file current, as elastic-etcd endpoints --write does.
