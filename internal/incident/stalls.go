@@ -59,7 +59,7 @@ func (t *teller) explainStall(run []Span) {
 	kernelWaited := time.Duration(own.IOWait) >= syncs/2
 	outlastsPeers := longest > longStall+2*time.Second && t.heardByPeers(own)
 	switch felt := t.feltByPeers(own); {
-	case !felt && (outlastsPeers || kernelWaited || own.Syncs.Count >= 3):
+	case outlastsPeers || !felt && (kernelWaited || own.Syncs.Count >= 3):
 		s.conclude(SlowDisk, "the disk of %s was slow", s.Member)
 		if kernelWaited {
 			s.note("the kernel waited %s for I/O", about(time.Duration(own.IOWait)))

@@ -168,12 +168,16 @@ func (root procfs) diskBusy(dir string) time.Duration {
 // unanswered counts the packets that got no acknowledgement in time or had no route, in the network of a process.
 // The kernel of a paused process still acknowledges all.
 func (root procfs) unanswered(process string) int64 {
-	return root.column(process+"/net/netstat", "TCPTimeouts") + root.column(process+"/net/snmp", "OutNoRoutes")
+	// The last two count what the host's own firewall has dropped.
+	return root.columns(process+"/net/snmp", "OutNoRoutes") + root.columns(process+"/net/netstat", "TCPTimeouts", "TCPRetransFail", "TCPWinProbe")
 }
 
-// column reads a file that begins with a line of names and a line of values.
-func (root procfs) column(path, name string) int64 {
+// columns adds up some of a file that begins with a line of names and a line of values.
+func (root procfs) columns(path string, wanted ...string) (sum int64) {
 	names, rest, _ := strings.Cut(root.text(path), "\n")
 	values, _, _ := strings.Cut(rest, "\n")
-	return number(strings.Fields(values), slices.Index(strings.Fields(names), name))
+	for _, name := range wanted {
+		sum += number(strings.Fields(values), slices.Index(strings.Fields(names), name))
+	}
+	return sum
 }
