@@ -88,7 +88,11 @@ func (t *teller) heardByPeers(own Span) bool {
 func (t *teller) feltByPeers(own Span) bool {
 	for _, id := range t.reporters() {
 		seen, _ := t.during(id, own.Period)
-		if id != own.Member && (seen.RoundTrips[own.Member] > 0 || seen.Unheard > 0 && len(seen.Lost) == 0) {
+		slowest := seen.RoundTrips[own.Member] > 0
+		for peer, trip := range seen.RoundTrips {
+			slowest = slowest && (peer == own.Member || 2*trip < seen.RoundTrips[own.Member]) // or the network was slow
+		}
+		if id != own.Member && (slowest || seen.Unheard > 0 && len(seen.Lost) == 0) {
 			return true
 		}
 	}
