@@ -31,7 +31,7 @@ func TestDoctorCauses(t *testing.T) {
 			if w.rare && !etcds.All() {
 				continue
 			}
-			for _, version := range etcds.Some(name, etcds.Since("3.5")...) {
+			for _, version := range etcds.Some(name, etcds.Since("3.4")...) {
 				t.Run(name+"_"+version, func(t *testing.T) {
 					if w.needs != nil {
 						w.needs(t)

@@ -209,6 +209,9 @@ func (t *teller) explainSilence(s silence, mutual bool) {
 	told, own := t.beginSilence(s), s.own
 	peers := t.named(s.witnesses())
 	missedLeader := own.Leader != own.Member && own.NextLeader == own.Leader && own.missedLeader()
+	// The peers of a paused machine send in vain, too, and it loses them all when it wakes.
+	witness, _ := t.during(s.outages[0].witness, s.core)
+	bothEndsRan := own.unanswered() && (len(peers) > 1 || witness.unanswered())
 	switch {
 	case t.removed(s.member) && !mutual:
 		told.conclude(Removal, "%s fell silent, and has been removed", told.Member)
@@ -216,7 +219,7 @@ func (t *teller) explainSilence(s silence, mutual bool) {
 	case !mutual && s.any(func(o *outage) bool { return o.held }):
 		told.conclude(Stop, "%s stopped while its host had the hold", told.Member)
 		told.absent = true
-	case own.unanswered() || mutual && (len(s.keptBy) > 0 || missedLeader):
+	case bothEndsRan || mutual && (len(s.keptBy) > 0 || missedLeader):
 		told.concludeCut(peers)
 		if len(s.keptBy) > 0 {
 			told.note("%s heard both ends all the time", list(t.named(s.keptBy)))

@@ -158,7 +158,7 @@ func unheard(last, now etcdapi.Vitals, elapsed time.Duration) joiner.Duration {
 	}
 	var peers time.Duration
 	for id, peer := range last.Peers {
-		if peer.Connected || now.Peers[id].Connected {
+		if later, listed := now.Peers[id]; listed && (peer.Connected || later.Connected) {
 			peers++
 		}
 	}

@@ -67,6 +67,7 @@ func TestBetween(t *testing.T) {
 		"one keepalive comes later": {func(r *reading) { r.Etcd.KeepaliveBytes -= 4 * 20 }, quiet},
 		"a peer is paused": {func(r *reading) { r.Etcd.KeepaliveBytes -= 6 * 2 * 20 },
 			func(s incident.Span) bool { return s.Unheard == seconds(10) && s.Grave() }},
+		"a peer is removed":  {func(r *reading) { delete(r.Etcd.Peers, 3); r.Etcd.KeepaliveBytes -= 30 * 2 * 20 }, quiet},
 		"an unknown release": {func(r *reading) { r.Etcd.Version, r.Etcd.KeepaliveBytes = "3.9.0", 0 }, quiet},
 		"a busy host":        {func(r *reading) { r.Kernel.Queued, r.Kernel.Turns = 30*time.Second, 10000 }, quiet},
 		"starved": {func(r *reading) { r.Kernel.Queued, r.Kernel.Turns = 30*time.Second, 100 },

@@ -5,6 +5,7 @@ package vitals
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -38,6 +39,10 @@ func (s Source) member(id joiner.ID) joiner.Member {
 	return joiner.Member{ID: id}
 }
 
+func (s Source) removed(id joiner.ID) bool {
+	return len(s.Cluster.Members) > 0 && !slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.ID == id })
+}
+
 // reading is the state of a member and its host at one moment. It is stored until the next one.
 type reading struct {
 	Time    time.Time `json:"time"`
@@ -64,6 +69,7 @@ func (s Source) read(ctx context.Context, last reading) reading {
 	if r.Running = s.Disk.Running || pid != 0; r.Running {
 		if v, err := s.Vitals(ctx, s.member(r.Member)); err == nil {
 			r.Etcd = &v
+			maps.DeleteFunc(v.Peers, func(id joiner.ID, _ etcdapi.PeerVitals) bool { return s.removed(id) }) // etcd keeps their counters
 		}
 	}
 	r.Time, r.Kernel = time.Now().UTC().Round(time.Millisecond), readKernel("/", pid, s.Policy.DataDir, last.Kernel)
