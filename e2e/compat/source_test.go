@@ -62,11 +62,21 @@ func (n names) addHostMetrics(p *packages.Package) {
 			prefixes[p.Types.Scope().Innermost(sum.Pos())] = stringOf(p, sum.X)
 		}
 	}
-	for expr := range p.TypesInfo.Types {
-		if call, isCall := expr.(*ast.CallExpr); isCall && len(call.Args) > 0 {
+	for range 2 { // the first round finds the functions that hand their own argument on
+		for expr := range p.TypesInfo.Types {
+			call, isCall := expr.(*ast.CallExpr)
+			if !isCall || len(call.Args) == 0 {
+				continue
+			}
 			name, _ := call.Fun.(*ast.Ident)
-			if f, isFunc := p.TypesInfo.Uses[name].(*types.Func); isFunc && prefixes[f.Scope()] != "" {
-				n.addHostMetric(p, prefixes[f.Scope()]+stringOf(p, call.Args[0]), nil)
+			f, isFunc := p.TypesInfo.Uses[name].(*types.Func)
+			if !isFunc || prefixes[f.Scope()] == "" {
+				continue
+			}
+			metric := stringOf(p, call.Args[0])
+			n.addHostMetric(p, prefixes[f.Scope()]+metric, nil)
+			if metric == "" {
+				prefixes[p.Types.Scope().Innermost(call.Pos())] = prefixes[f.Scope()]
 			}
 		}
 	}
