@@ -70,6 +70,9 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
+	if since.After(time.Now()) { // a typing error would look like good health
+		return exit.Usagef("--since=%s is in the future", cmd.since)
+	}
 	t, err := cmd.etcdUnit(ctx)
 	if err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 // of a member that runs behind a cut arrive late, but a paused one never sends them. They name no sender, so the
 // paused member is the one whom all others have missed.
 
-// hush is a time in which members have missed keepalives.
+// hush is one span in which a member has missed keepalives. Its neighbours may have other causes.
 type hush struct {
 	Period
 	members []joiner.ID
@@ -21,24 +21,37 @@ type hush struct {
 
 func (t *teller) tellMissedKeepalives() {
 	for _, id := range t.reporters() {
-		for i, span := range t.spans[id] {
+		for _, span := range t.spans[id] {
 			if span.Unheard == 0 || len(span.Lost) > 0 || t.silenceExplained(span.Period) {
 				continue
 			}
 			h := hush{Period: span.Period, members: append([]joiner.ID{id}, span.Peers...), views: map[joiner.ID]Span{}}
-			for _, next := range t.spans[id][i+1:] {
-				if next.Unheard == 0 || !next.Touches(h.Period) {
-					break
-				}
-				h.To = next.To
-			}
 			slices.Sort(h.members)
 			for _, m := range h.members {
 				if view, told := t.during(m, h.Period); told {
 					h.views[m] = view
 				}
 			}
-			t.explainHush(h, span.Period)
+			before := len(t.stories)
+			t.explainHush(h)
+			t.joinToEarlier(before)
+		}
+	}
+}
+
+// joinToEarlier makes one story of a silence that goes on from span to span. The first n stories are older.
+func (t *teller) joinToEarlier(n int) {
+	if len(t.stories) != n+1 {
+		return
+	}
+	last := t.stories[n]
+	for _, s := range t.stories[:n] {
+		goesOn := s.absent && s.about == last.about && s.Cause == last.Cause && s.reach.Touches(last.reach)
+		if goesOn && last.Lasted >= last.Window.Length()/2 {
+			s.reach.To, s.Window.To, s.Ongoing = last.reach.To, last.Window.To, last.Ongoing
+			s.Lasted += last.Lasted
+			t.stories = t.stories[:n]
+			return
 		}
 	}
 }
@@ -54,20 +67,22 @@ func (h hush) those(but joiner.ID, has func(Span) bool) []joiner.ID {
 
 func missedKeepalives(s Span) bool { return s.Unheard > 0 }
 
-// silentFor returns how long the others have missed a member at least.
-func (h hush) silentFor(id joiner.ID) (least time.Duration) {
-	for i, witness := range h.those(id, missedKeepalives) {
-		if unheard := time.Duration(h.views[witness].Unheard); i == 0 || unheard < least {
-			least = unheard
-		}
+// silentFor returns for how long the others have missed keepalives at most. One may have seen only a part.
+func (h hush) silentFor(id joiner.ID) (most time.Duration) {
+	for _, witness := range h.those(id, missedKeepalives) {
+		most = max(most, time.Duration(h.views[witness].Unheard))
 	}
-	return least
+	return most
 }
 
 // missedByAll reports whether the views fit the silence of one member better than a cut between others.
 func (h hush) missedByAll(id joiner.ID) bool {
 	witnesses := h.those(id, missedKeepalives)
 	if len(witnesses) < min(2, len(h.members)-1) || len(witnesses) < len(h.those(id, func(Span) bool { return true })) {
+		return false
+	}
+	// Each member misses all pauses but its own. So the one that has missed most was not paused.
+	if time.Duration(h.views[id].Unheard) > h.silentFor(id)-longStall {
 		return false
 	}
 	if led := h.views[witnesses[0]].Leader == id; led {
@@ -80,9 +95,8 @@ func (h hush) missedByAll(id joiner.ID) bool {
 func (h hush) pauseEvidence(id joiner.ID) []string {
 	own, told := h.views[id]
 	ranMeanwhile := own.unanswered() || own.Leaderless || len(own.Lost) > 0
-	heardTheOthers := time.Duration(own.Unheard) < h.silentFor(id)*time.Duration(len(h.members)-1)*3/4
 	switch kernelAnswered := len(h.those(id, Span.unanswered)) == 0; {
-	case ranMeanwhile || !heardTheOthers:
+	case ranMeanwhile:
 		return nil
 	case kernelAnswered && (told || h.views[h.those(id, missedKeepalives)[0]].Leader != id):
 		return []string{"its kernel took their packets meanwhile, so the link was up and the process stood still"}
@@ -92,10 +106,10 @@ func (h hush) pauseEvidence(id joiner.ID) []string {
 	return nil
 }
 
-func (t *teller) explainHush(h hush, onset Period) {
+func (t *teller) explainHush(h hush) {
 	seenPaused := h.those(0, func(s Span) bool { return len(s.directPauseEvidence(max(h.silentFor(s.Member), longStall)/2)) > 0 })
 	for _, id := range seenPaused {
-		s := t.beginHush(h, id, onset)
+		s := t.beginHush(h, id)
 		s.concludePause(h.views[id])
 		s.Evidence = append(s.Evidence, h.views[id].directPauseEvidence(longStall/2)...)
 	}
@@ -104,12 +118,12 @@ func (t *teller) explainHush(h hush, onset Period) {
 	switch {
 	case len(seenPaused) > 0:
 	case len(suspects) == 1 && len(h.pauseEvidence(suspects[0])) > 0:
-		s := t.beginHush(h, suspects[0], onset)
+		s := t.beginHush(h, suspects[0])
 		s.concludePause(h.views[s.about])
 		s.Evidence = append(s.Evidence, h.pauseEvidence(s.about)...)
 	case len(h.those(0, Span.sawCut)) > 0: // a cut that still lasted at a reading, which tellCuts tells
 	case len(suspects) == 1:
-		s := t.beginHush(h, suspects[0], onset)
+		s := t.beginHush(h, suspects[0])
 		s.conclude(Unknown, "%s was silent", s.Member)
 		if _, told := h.views[s.about]; told {
 			s.note("the counters of its host fit both a pause and a cut")
@@ -117,16 +131,16 @@ func (t *teller) explainHush(h hush, onset Period) {
 			s.note(toldNothing)
 		}
 	case len(witnesses) > 1 || h.silentFor(0) > longStall+2*time.Second: // less may be a slow reading
-		s := t.begin(0, onset)
+		s := t.begin(0, h.Period)
 		s.conclude(Unknown, "%s missed the keepalives of a peer", list(t.named(witnesses)))
 		s.note("what the hosts have told does not show whose")
 		s.Peers, s.reach, s.absent = t.named(h.members), h.Period, true
-		s.lasted(h.silentFor(0))
+		s.lasted(min(h.silentFor(0), h.Length()))
 	}
 }
 
-func (t *teller) beginHush(h hush, id joiner.ID, onset Period) *story {
-	witnesses := h.those(id, missedKeepalives)
+func (t *teller) beginHush(h hush, id joiner.ID) *story {
+	witnesses, onset := h.those(id, missedKeepalives), h.Period
 	for _, witness := range witnesses {
 		onset = onset.overlap(h.views[witness].Period)
 		if onset.Length() < 0 {
@@ -141,11 +155,16 @@ func (t *teller) beginHush(h hush, id joiner.ID, onset Period) *story {
 	}
 	last := t.spans[id]
 	s.Ongoing = t.away(id) && (own.Open || !told && (len(last) == 0 || last[len(last)-1].To.Before(h.To)))
+	silent := h.silentFor(id) - time.Duration(own.Unheard)
+	if outlastsSpan := own.Hung || own.Length() > 3*h.Length(); outlastsSpan && len(witnesses) > 0 {
+		seen, _ := t.during(witnesses[0], own.Period)
+		silent = max(silent, time.Duration(seen.Unheard))
+	}
 	if len(witnesses) > 0 {
-		s.note("%s got none of its keepalives for %s", list(t.named(witnesses)), about(h.silentFor(id)))
+		s.note("%s got none of its keepalives for %s", list(t.named(witnesses)), about(silent))
 	}
 	s.quote(own, LoggedHeartbeat)
-	s.lasted(h.silentFor(id))
+	s.lasted(max(silent, 0))
 	s.Window.To = later(s.Window.To, h.To)
 	return s
 }

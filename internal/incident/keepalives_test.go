@@ -1,0 +1,47 @@
+package incident
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// round returns the spans of members 1 to 3 for one minute in which they have missed keepalives for some seconds.
+func round(n time.Duration, unheard ...time.Duration) (spans []Span) {
+	for i, seconds := range unheard {
+		id := joiner.ID(i + 1)
+		peers := slices.DeleteFunc([]joiner.ID{1, 2, 3}, func(peer joiner.ID) bool { return peer == id })
+		spans = append(spans, Span{Member: id, Period: minute(n), Leader: 3, NextLeader: 3, Peers: peers, Counts: Counts{Unheard: joiner.Duration(seconds * time.Second)}})
+	}
+	return spans
+}
+
+func TestNeighbouringFaults(t *testing.T) {
+	killed := round(1, 6, 6, 0)
+	killed[2].End = &End{Abrupt: true}
+	for i := range 2 {
+		killed[i].Lost, killed[i].LeaderChanges, killed[i].NextLeader = []Loss{{Peer: 3}}, 1, 1
+	}
+	// Members 1 and 3 are paused for 21 and 12 seconds, so that member 2 has no leader.
+	both := round(0, 12, 33, 21)
+	both[1].LeaderChanges = 1
+	for want, spans := range map[string][]Span{
+		"paused 2 9s, killed 3 0s":  slices.Concat(round(0, 9, 0, 9), killed),
+		"paused 2 9s, paused 1 20s": slices.Concat(round(0, 9, 0, 9), round(1, 0, 20, 20)),
+		"paused 2 2m9s":             slices.Concat(round(0, 9, 0, 9), round(1, 60, 0, 60), round(2, 60, 0, 60)),
+		"paused 3 12s":              both,
+		"unknown 0 10s":             round(0, 10, 10, 10),
+	} {
+		var got []string
+		for _, i := range Tell(spans, nil, noon) {
+			got = append(got, fmt.Sprint(i.Cause, " ", i.Member, " ", i.Lasted))
+		}
+		if strings.Join(got, ", ") != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
