@@ -118,6 +118,7 @@ bench: build etcd ## print the table of docs/performance.md, on an idle machine 
 	@{ go test -count=1 -v -run '^TestRoundTrips' ./etcdapi; cd e2e; go test -count=1 -v -run '^TestJoinEntries$$' .; \
 		$(BENCH) -bench Size .; \
 		$(BENCH) -bench 'Join|Resume|Restart|BenchmarkFound|Generator|Reload|BenchmarkIdle' -benchtime 30x .; \
+		$(BENCH) -bench BenchmarkDoctor -benchtime 5x .; \
 		$(BENCH) -bench 'Replace|Register|Wait|Defrag' -benchtime 3x .; \
 		$(BENCH) -bench Chores -benchtime 3x .; \
 		$(BENCH) -bench Rolling -benchtime 3x .; \

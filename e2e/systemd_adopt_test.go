@@ -44,6 +44,7 @@ func TestSystemdAdopt(t *testing.T) {
 			t.Errorf("elastic-etcd did not start etcd:\n%s", log)
 		}
 	}
+	f.doctorGetsMemory(hosts[0])
 	f.givesUp(hosts[2])
 	f.wantHealthy(hosts)
 	load.end(hosts)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/machine"
 	"github.com/sttts/elastic-etcd/internal/secret"
@@ -66,7 +67,8 @@ func TestSystemdOrderFaults(t *testing.T) {
 	timerEvery(a, "4s")
 	timerEvery(b, "4s")
 	waitAllHealthy(a)
-	before := etcdRuns(hosts)
+	f.doctorTellsEnds(a, b)
+	before, ordered := etcdRuns(hosts), time.Now()
 
 	// c has left no note, like a host with an older elastic-etcd. So this order waits.
 	f.sh(a, restartAll+" --dry-run", "0", "would restart", `"`+c.Addr+`"  planned: its elastic-etcd is too old`)
@@ -127,6 +129,7 @@ func TestSystemdOrderFaults(t *testing.T) {
 	if now := etcdRuns(hosts); now[0] != before[0] || now[1] == before[1] || now[2] != before[2] {
 		t.Errorf("only the second host has changed, but the runs of etcd were %q, and are %q", before, now)
 	}
+	f.doctorTellsRestarts(hosts, broken, ordered)
 }
 
 func (f *fleet) leaderAmong(hosts []*machine.Machine) *machine.Machine {

@@ -92,8 +92,8 @@ func (r Report) lines(entries []Entry) (lines []string) {
 	}
 	for _, e := range entries {
 		line := fmt.Sprintf("%-22s  %s", e.when(r.Now), e.headline())
-		if e.Lasted > 0 {
-			line += ", " + roughly(e.Lasted).String()
+		if e.lasted() > 0 {
+			line += ", " + e.lasted().String()
 		}
 		if e.Election && !e.Cause.Ordered() {
 			line += ", with an election"

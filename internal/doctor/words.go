@@ -41,8 +41,8 @@ func (e Entry) when(now time.Time) string {
 
 func (e Entry) headline() string { return fmt.Sprintf("%s (%s)", e.Summary, e.Cause) }
 
-// roughly rounds a duration to seconds.
-func roughly(d time.Duration) time.Duration { return max(d.Round(time.Second), time.Second) }
+// lasted returns the duration in whole seconds, and 0 if it is shorter or unknown.
+func (e Entry) lasted() time.Duration { return e.Lasted.Round(time.Second) }
 
 // course says how long an entry took, and whether there was an election.
 func (e Entry) course(now time.Time) string {
@@ -50,8 +50,8 @@ func (e Entry) course(now time.Time) string {
 	switch {
 	case e.Ongoing:
 		parts = append(parts, "not over at the last reading")
-	case e.Lasted > 0:
-		parts = append(parts, "lasted about "+roughly(e.Lasted).String())
+	case e.lasted() > 0:
+		parts = append(parts, "lasted about "+e.lasted().String())
 	}
 	if e.Election {
 		parts = append(parts, "with an election")
