@@ -12,12 +12,14 @@ const stopTime = 2 * time.Minute
 
 func (t *teller) tellEnds() {
 	for _, id := range t.reporters() {
+		var lastEnd time.Time
 		for i, span := range t.spans[id] {
 			if span.End == nil {
 				continue
 			}
 			s := t.begin(id, span.Period)
-			t.explainEnd(s, span)
+			t.explainEnd(s, span, Period{later(lastEnd, span.From.Add(-stopTime)), span.To})
+			lastEnd = span.To
 			s.absent = true
 			since := t.spans[id][i:]
 			back := slices.IndexFunc(since, func(later Span) bool { return !later.Started.IsZero() })
@@ -38,7 +40,8 @@ func (t *teller) tellEnds() {
 	}
 }
 
-func (t *teller) explainEnd(s *story, span Span) {
+// explainEnd takes a request to restart within a period for the cause. One restart explains only one end.
+func (t *teller) explainEnd(s *story, span Span, requestedIn Period) {
 	end := *span.End
 	stop, stopping := span.logged(LoggedStop)
 	failedFirst := func(topic Topic) bool {
@@ -50,7 +53,7 @@ func (t *teller) explainEnd(s *story, span Span) {
 	orderly := !failed && (stopping || end.Orderly)
 	_, loggedOOM := span.logged(LoggedOOM)
 	_, loggedFull := span.logged(LoggedDiskFull)
-	asked, ours := t.marked(Restart, span.Member, span.widened(stopTime, 0))
+	asked, ours := t.marked(Restart, span.Member, requestedIn)
 
 	switch {
 	case loggedOOM || end.OOMKills > 0 && !orderly:

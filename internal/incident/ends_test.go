@@ -47,6 +47,14 @@ func TestEnds(t *testing.T) {
 	}
 }
 
+func TestRestartExplainsOneEnd(t *testing.T) {
+	mark, end := Span{Member: 1, Period: moment(noon.Add(time.Second)), Did: Restart}, &End{Orderly: true}
+	told := Tell([]Span{mark, {Member: 1, Period: minute(0), End: end}, {Member: 1, Period: minute(1), End: end}}, nil, noon)
+	if len(told) != 2 || told[0].Cause != Restart || told[1].Cause != Stop {
+		t.Errorf("got\n%s", text(told))
+	}
+}
+
 func TestElectionWithoutAFault(t *testing.T) {
 	seen := Span{Member: 2, Period: minute(0), Leader: 1, NextLeader: 2, Counts: Counts{LeaderChanges: 1}}
 	handover := Span{Member: 1, Period: moment(noon.Add(time.Second)), Did: Handover}
