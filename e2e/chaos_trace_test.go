@@ -215,7 +215,7 @@ func (w *tracer) readHistory(host int, h *cluster.Host) error {
 	files, _ := filepath.Glob(h.Dir() + "/history/*/*.json")
 	var decisions []decision
 	for _, file := range files {
-		if filepath.Base(filepath.Dir(file)) == "hashes" { // what maintain remembers
+		if dir := filepath.Base(filepath.Dir(file)); dir == "hashes" || dir == "vitals" { // what maintain remembers
 			continue
 		}
 		text, err := os.ReadFile(file)
