@@ -1,0 +1,5 @@
+//go:build !linux
+
+package selinux
+
+func attribute(string) []byte { return nil }
