@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"os"
 
 	"github.com/urfave/cli/v3"
@@ -35,10 +36,31 @@ func (a *app) newSecret(_ context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
+	line := secret.New().Reveal() + "\n"
 	if f, is := a.stdout.(*os.File); is {
 		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
 			_ = f.Chmod(info.Mode() & 0o700) // if the file system has no modes, its first use names that
+			if !endsWithNewline(f, info.Size()) {
+				line = "\n" + line
+			}
 		}
 	}
-	return a.deliver("the secret", []byte(secret.New().Reveal()+"\n"))
+	return a.deliver("the secret", []byte(line))
+}
+
+// endsWithNewline reports whether text that is appended to a file begins on a line of its own. The
+// shell has opened the file only for writing, so it is opened again. If that fails, the answer is
+// false, because an empty line does no harm.
+func endsWithNewline(f *os.File, size int64) bool {
+	if size == 0 {
+		return true
+	}
+	readable, err := os.Open(fmt.Sprintf("/proc/self/fd/%d", f.Fd()))
+	if err != nil {
+		return false
+	}
+	defer readable.Close()
+	var last [1]byte
+	_, err = readable.ReadAt(last[:], size-1)
+	return err == nil && last[0] == '\n'
 }

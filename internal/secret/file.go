@@ -37,20 +37,18 @@ func ParseFile(name string, content []byte) (all CAs, err error) {
 	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
 	for n, line := range lines {
 		line, _, _ = strings.Cut(line, "#")
-		line = strings.Map(withoutWrapping, line)
-		if line == "" {
-			continue
-		}
-		s, err := Parse(line)
-		if err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", name, n+1, err)
-		}
-		ca, err := s.CA()
-		if err != nil {
-			return nil, err
-		}
-		if !slices.ContainsFunc(all, func(other *CA) bool { return other.ID == ca.ID }) {
-			all = append(all, ca)
+		for _, word := range splitSecrets(strings.Map(withoutWrapping, line)) {
+			s, err := Parse(word)
+			if err != nil {
+				return nil, fmt.Errorf("%s:%d: %w", name, n+1, err)
+			}
+			ca, err := s.CA()
+			if err != nil {
+				return nil, err
+			}
+			if !slices.ContainsFunc(all, func(other *CA) bool { return other.ID == ca.ID }) {
+				all = append(all, ca)
+			}
 		}
 	}
 	switch {
@@ -60,6 +58,15 @@ func ParseFile(name string, content []byte) (all CAs, err error) {
 		return nil, fmt.Errorf("%s has %d secrets: it holds one, and two during a rotation", name, len(all))
 	}
 	return all, nil
+}
+
+// splitSecrets returns the secrets of a line that has no blanks. It has two if cat or tee has
+// appended one to a file without a final newline.
+func splitSecrets(line string) []string {
+	if strings.HasPrefix(line, prefix) {
+		line = strings.ReplaceAll(line, prefix, " "+prefix)
+	}
+	return strings.Fields(line)
 }
 
 // withoutWrapping drops blanks, quotes and invisible marks such as a BOM. No secret has them.

@@ -66,7 +66,7 @@ func TestFileAsSaved(t *testing.T) {
 	}
 	for _, text := range []string{
 		line, line + "\r\n", "\ufeff" + line + "\n", `"` + line + `"`, "  '" + line + "' \t\n\n", "“" + line + "”\u00a0", strings.ToUpper(line),
-		"# production\r" + line + " # since May\r", line + "\n" + line, string(wide),
+		"# production\r" + line + " # since May\r", line + "\n" + line, line + line, string(wide),
 	} {
 		if cas, err := ParseFile("f", []byte(text)); err != nil || cas.String() != ca.ID {
 			t.Errorf("%q: %s, %v", text, cas, err)
