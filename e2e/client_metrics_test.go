@@ -41,6 +41,9 @@ func (s *clientSite) wantWarnedOfFullDatabase(scraper application) {
 	if warned := strings.Contains(scraper.log, "even the certificate"); warned != (err == nil) {
 		s.Errorf("switch auth off under NOSPACE: %v, but client add has logged: %s", err, scraper.log)
 	}
+	if listed := strings.Contains(scraper.log, "nospace-skips-auth"); listed != (err == nil) {
+		s.Errorf("switch auth off under NOSPACE: %v, but the table of defects says: %t", err, listed)
+	}
 }
 
 // TestScrape follows docs/metrics.md with a real Prometheus, which gets the printed lines as they are.

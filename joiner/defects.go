@@ -93,7 +93,7 @@ func (d Defect) Numbers() string {
 // Defects returns all known defects.
 func Defects() []Defect {
 	return []Defect{promotionLost(), promotionReplayed(), unstartedPromoted(), membersReturn(), updateForgets(), addsRefused(), peerStaysLost(), removalPanics(), forcedLearners(), nestedUnchecked(), defragCorrupts(),
-		watchLeaks(), txnDiverges(), leasesRevoked(), passwordEmptied(), fullDiskPanics()}
+		watchLeaks(), nospaceSkipsAuth(), txnDiverges(), leasesRevoked(), passwordEmptied(), fullDiskPanics()}
 }
 
 func promotionLost() Defect {
@@ -226,6 +226,18 @@ func watchLeaks() Defect {
 		Upstream:   []int{},
 		Advisory:   "GHSA-xg4h-6gfc-h4m8",
 		Workaround: "upgrade etcd, or give logins only to applications that may see all keys",
+		Handling:   "client add and client remove warn",
+	}
+}
+
+func nospaceSkipsAuth() Defect {
+	return Defect{
+		Name: "nospace-skips-auth", During: []Operation{DuringAccess},
+		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}},
+		FixedMinor: Version{3, 6},
+		Effect:     "under the alarm NOSPACE, every client that the port admits can delete keys and switch auth off, even with a certificate that has no login. Such a client can also fill the database with leases",
+		Upstream:   []int{22386},
+		Workaround: "upgrade etcd to 3.6, or give certificates only to applications that may change all keys",
 		Handling:   "client add and client remove warn",
 	}
 }

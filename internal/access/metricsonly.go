@@ -70,13 +70,15 @@ func (c *Cluster) addForMetrics(ctx context.Context, a Addition) (Issued, error)
 
 // keysWithoutLogin returns how a certificate that is no login reaches the keys of a cluster, or "".
 func keysWithoutLogin(s joiner.Status, auth Auth) string {
-	unchecked := func(e joiner.Exposure) bool { return e.Defect.Name == "nested-txn-unchecked" }
+	has := func(defect string) bool {
+		return slices.ContainsFunc(accessDefects(s.Cluster), func(e joiner.Exposure) bool { return e.Defect.Name == defect })
+	}
 	switch {
 	case !auth.On:
 		return "can read and write all keys while auth is off"
-	case slices.ContainsFunc(s.Exposures(), unchecked):
+	case has("nested-txn-unchecked"):
 		return "can read and write all keys until etcd is upgraded, by its defect nested-txn-unchecked"
-	case s.Cluster.Version.Major == 3 && s.Cluster.Version.Minor < 6:
+	case has("nospace-skips-auth"):
 		return "can delete keys and switch auth off while the database is full (NOSPACE), until etcd is upgraded to 3.6"
 	}
 	return ""

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,10 +17,24 @@ func (c *Cluster) Warnings(auth Auth) (all []string) {
 	if !auth.On {
 		all = append(all, AuthIsOff)
 	}
-	for _, e := range c.Status.Exposures() {
-		if d := e.Defect; slices.Contains(d.During, joiner.DuringAccess) {
-			m := e.Members[0]
-			all = append(all, fmt.Sprintf("etcd %s of member %q has a defect (%s, %s): %s. It is fixed in %s", m.Details.Version, m.Name, d.Name, d.Numbers(), d.Effect, strings.Join(d.Fixed(), ", ")))
+	for _, e := range accessDefects(c.Status.Cluster) {
+		d, m := e.Defect, e.Members[0]
+		fixedIn := cmp.Or(strings.Join(d.Fixed(), ", "), d.FixedMinor.String())
+		all = append(all, fmt.Sprintf("etcd %s of member %q has a defect (%s, %s): %s. It is fixed in %s", m.Details.Version, m.Name, d.Name, d.Numbers(), d.Effect, fixedIn))
+	}
+	return all
+}
+
+// accessDefects returns the defects by which a client of this cluster gets more than its rights.
+// Unlike Status.Exposures, it includes those that only a later minor version fixes.
+func accessDefects(c joiner.Cluster) (all []joiner.Exposure) {
+	for _, d := range joiner.Defects() {
+		affected := slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool {
+			release, _ := joiner.ParseRelease(m.Details.Version) // an unknown release has no defect
+			return !d.Affects(release)
+		})
+		if len(affected) > 0 && slices.Contains(d.During, joiner.DuringAccess) {
+			all = append(all, joiner.Exposure{Defect: d, Members: affected})
 		}
 	}
 	return all
