@@ -32,6 +32,7 @@ var caseWords = map[string]func(*scene, args){
 	"knows":        (*scene).readKnows,
 	"record":       (*scene).readRecord,
 	"moved":        (*scene).readMoved,
+	"unmounted":    (*scene).readUnmounted,
 	"lacks":        (*scene).readLacks,
 	"recovery":     (*scene).readRecovery,
 	"token":        foundBy(KindV2, ""),
@@ -274,6 +275,11 @@ func each[T any](list func(*Observation) *[]T) func(*scene, args) {
 func (s *scene) readLacks(a args) {
 	s.obs.EtcdLacks = &Lack{}
 	s.set(s.obs.EtcdLacks, a...)
+}
+
+func (s *scene) readUnmounted(a args) {
+	s.obs.Disk.Unmounted = &Unmounted{}
+	s.set(s.obs.Disk.Unmounted, a...)
 }
 
 func (s *scene) readMoved(a args) {

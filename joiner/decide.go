@@ -22,6 +22,8 @@ func decide(p Policy, o Observation) *Plan {
 			func() *Plan {
 				return resume(p, o, ResumeRunning, "etcd is already running on the data dir: nothing is changed")
 			})
+	case o.Disk.Unmounted != nil:
+		return o.Disk.Unmounted.refusal()
 	case o.EtcdLacks != nil:
 		return wait(VersionUnknown, o.EtcdLacks.Text, o.EtcdLacks.Hint)
 	case o.Disk.State == DiskDamaged:

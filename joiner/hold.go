@@ -11,6 +11,9 @@ import (
 // from changing the members until this etcd is back, or until the intent expires. After that,
 // the record of the hold keeps them from stopping (holdrecord.go).
 func DecideHold(p Policy, o Observation) Plan {
+	if refusal := CopiedData(p, o); refusal != nil {
+		return holdOfCopy(p, *refusal)
+	}
 	s, found := StatusOf(p, o)
 	own, _ := s.Cluster.member(s.Self)
 	switch {
@@ -81,6 +84,8 @@ func IsBack(p Policy, o Observation) (back bool, why Plan) {
 	s, _ := StatusOf(p, o)
 	m, listed := s.Cluster.member(s.Self)
 	switch {
+	case !s.Quorum && o.Disk.Unmounted != nil:
+		return false, *o.Disk.Unmounted.refusal()
 	case !s.Quorum && o.Disk.State == DiskFresh && o.withoutEtcd(p): // its etcd has never run
 		return true, Plan{}
 	case s.Cluster.ID == 0:

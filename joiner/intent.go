@@ -275,7 +275,11 @@ func (c Cluster) heldIntent(p Policy) *Intent {
 // that the next host needs.
 func (o Observation) abandonPlan(p Policy) *Plan {
 	for _, c := range o.Clusters {
-		if plan := c.releaseHold(p, o.selfIn(p, c, o.dataIn(c, true))); plan != nil && p.Releases {
+		data := o.dataIn(p, c, true)
+		if data == OwnCopy && c.lists(p.identity()) { // what is in this host's name is the original's
+			continue
+		}
+		if plan := c.releaseHold(p, o.selfIn(p, c, data)); plan != nil && p.Releases {
 			return plan
 		}
 		listed := false

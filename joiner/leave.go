@@ -16,7 +16,7 @@ func decideLeave(p Policy, o Observation) *Plan {
 		return whyNot(p, o)
 	}
 	m, listed := o.self(p, c)
-	given := p
+	given, copied := p, CopiedData(p, o)
 	if listed {
 		p = p.as(m)
 	}
@@ -25,6 +25,8 @@ func decideLeave(p Policy, o Observation) *Plan {
 		return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members that the data dir %q knows confirm this", c.ID, o.Disk.MemberID, c.Word, p.DataDir), advise("start the other members, or pass the CA of the cluster (%s)", flagCACert))
 	case !listed:
 		return left(p, c)
+	case copied != nil:
+		return refuse(LeaveUnclear, copied.Text, advise("to take that member out, run elastic-etcd leave on its host; %s", copied.advice()))
 	case !o.isSelf(given, m):
 		return refuse(LeaveUnclear, fmt.Sprintf("member %s has the peer URLs %q, which do not match all settings of this host (data dir %q, name %q, peer URLs %q)", describe(m), m.PeerURLs, p.DataDir, p.Name, p.PeerURLs),
 			advise("pass the data dir of this host's etcd (%s), and this host's %s and %s", flagDataDir, flagName, flagPeerURLs))

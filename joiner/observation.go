@@ -153,6 +153,11 @@ type Disk struct {
 	Unread string `json:"unread,omitempty"`
 	// Moved is where the data was at the last start, if that was at other paths.
 	Moved *Moved `json:"moved,omitempty"`
+	// Unmounted is set while the disk of the data is missing. The data dir is then not read.
+	Unmounted *Unmounted `json:"unmounted,omitempty"`
+	// MemberRemote reports that no etcd runs on this data, and that its member answers at an address
+	// that this machine does not have.
+	MemberRemote bool `json:"member_remote,omitempty"`
 	// Restored reports that elastic-etcd restored the data from a snapshot.
 	Restored bool `json:"restored,omitempty"`
 	// Restore is the mark of that restore: which clusters and members it left behind.

@@ -12,6 +12,9 @@ func DecidePromotion(p Policy, o Observation) Plan {
 }
 
 func decidePromotion(p Policy, o Observation) *Plan {
+	if plan := CopiedData(p, o); plan != nil {
+		return plan
+	}
 	if o.Disk.State == DiskDamaged { // etcd may also be creating its files right now
 		return wait(PromoteNotStarted, fmt.Sprintf("the data dir %q is damaged: %s", p.DataDir, o.Disk.Detail), advise("check the log of this host's etcd; if it uses --wal-dir, pass the same %s here", flagWALDir))
 	}

@@ -6,6 +6,8 @@ package joiner
 const (
 	// The data dir is corrupt, truncated, incomplete or rolled back, and etcd would crash on it.
 	DataDamaged Reason = "data-damaged"
+	// The disk of the data dir or the WAL dir is not mounted.
+	DiskNotMounted Reason = "disk-not-mounted"
 	// Another etcd runs on the data dir, and a second one would wait for its lock.
 	DataInUse Reason = "data-in-use"
 	// The data dir belongs to another cluster than the one that answers.

@@ -15,6 +15,8 @@ func decideRepair(p Policy, o Observation) *Plan {
 	case o.Disk.Running:
 		return refuse(RepairRunning, fmt.Sprintf("etcd is running on the data dir %q: its data is not archived", p.DataDir),
 			"stop etcd, then run elastic-etcd repair again"+p.systemctl("stop"))
+	case o.Disk.Unmounted != nil:
+		return o.Disk.Unmounted.refusal()
 	case o.Disk.State == DiskFresh:
 		return o.givenUp(p)
 	case disputed:

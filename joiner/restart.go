@@ -29,6 +29,9 @@ const (
 // DecideRestart returns the next plan of a host that restarts its etcd. It is a pure function, like
 // Decide. It ends with StepDone once etcd may stop: under the hold, and after a leader has handed over.
 func DecideRestart(p Policy, o Observation) Plan {
+	if plan := CopiedData(p, o); plan != nil {
+		return *plan
+	}
 	s, _ := StatusOf(p, o)
 	own := s.Own()
 	r := restarting{*cmp.Or(p.Restart, &Restart{}), p, o, s, s.Cluster, own}
@@ -154,7 +157,7 @@ func EndHold(ctx context.Context, p Policy, o Observation, w World) {
 func RefusedAfterStop(p Policy, o Observation) (plan Plan, refused bool) {
 	s, _ := StatusOf(p, o)
 	own := s.Own()
-	if o.Disk.State == DiskFresh && o.Disk.Moved == nil {
+	if o.Disk.State == DiskFresh && o.Disk.Moved == nil && o.Disk.Unmounted == nil {
 		return *refuse(DataElsewhere, fmt.Sprintf("member %s runs on this host, but the data dir %q has none of its data: the start would take that for a lost disk", describe(own), p.DataDir),
 			"correct the data dir in the settings"), own.Health.Reached != ""
 	}

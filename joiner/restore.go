@@ -41,7 +41,7 @@ func (r Restoring) LeavesBehind(d Disk) []ID {
 func DecideRestore(p Policy, o Observation) Plan { return o.nameArchives(*decideRestore(p, o)) }
 
 func decideRestore(p Policy, o Observation) *Plan {
-	if plan := first(func() *Plan { return o.stillRuns(p) }, func() *Plan { return o.mayRestore(p) }); plan != nil {
+	if plan := first(o.Disk.Unmounted.refusal, func() *Plan { return o.stillRuns(p) }, func() *Plan { return o.mayRestore(p) }); plan != nil {
 		return plan
 	}
 	if o.Disk.State != DiskFresh {

@@ -25,6 +25,10 @@ type Status struct {
 	Data OwnData
 	// Unread explains why the data dir was not read, or is "".
 	Unread string
+	// Original is the member whose data this host has a copy of. It is zero unless Data is OwnCopy.
+	Original ID
+	// Unmounted is the missing disk of this host's data, or nil.
+	Unmounted *Unmounted
 	// Voters counts the listed voters. Healthy counts the healthy ones, or without a
 	// quorum those that answer.
 	Voters, Healthy int
@@ -69,16 +73,22 @@ const (
 	OwnForeign OwnData = "foreign" // data of another cluster
 	OwnDamaged OwnData = "damaged" // unreadable
 	OwnUnread  OwnData = "unread"  // not read: this user may not, or the data dir is not known
+
+	OwnCopy      OwnData = "copy"      // a copy of the data of a member that runs on another host
+	OwnUnmounted OwnData = "unmounted" // the disk of the data is not mounted
 )
 
 // StatusOf returns the status of this host's cluster: the cluster of its data, or else
 // of its sources. ok is false if none is found.
 func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	if s.Cluster, s.Quorum, ok = o.shown(p); !ok {
-		return Status{CertificateEnds: o.Preflight.CertificateEnds}, false
+		return Status{CertificateEnds: o.Preflight.CertificateEnds, Unmounted: o.Disk.Unmounted}, false
 	}
 	c := s.Cluster
-	s.Data, s.Unread = o.dataIn(c, s.Quorum), o.Disk.Unread
+	s.Data, s.Unread, s.Unmounted = o.dataIn(p, c, s.Quorum), o.Disk.Unread, o.Disk.Unmounted
+	if s.Data == OwnCopy {
+		s.Original = o.Disk.MemberID
+	}
 	s.Self = o.selfIn(p, c, s.Data)
 	s.Identified = o.identifies(p, s.Self)
 	s.CertificateEnds = o.Preflight.CertificateEnds
@@ -184,9 +194,14 @@ func (o Observation) unproven(id ID) (c Cluster, ok bool) {
 	return Cluster{ID: id, From: v.From, ProgressUnknown: "the cluster has no quorum", Members: v.Members}, true
 }
 
-func (o Observation) dataIn(c Cluster, proven bool) OwnData {
+func (o Observation) dataIn(p Policy, c Cluster, proven bool) OwnData {
 	_, listed := c.member(o.Disk.MemberID)
+	_, isCopy := o.original(p, c)
 	switch {
+	case o.Disk.Unmounted != nil:
+		return OwnUnmounted
+	case isCopy:
+		return OwnCopy
 	case o.Disk.Unread != "":
 		return OwnUnread
 	case o.Disk.State == DiskDamaged:
@@ -270,6 +285,9 @@ func (s Status) Clear() bool {
 func WhyNot(p Policy, o Observation) Plan { return *whyNot(p, o) }
 
 func whyNot(p Policy, o Observation) *Plan {
+	if plan := o.Disk.Unmounted.refusal(); plan != nil {
+		return plan
+	}
 	if len(o.joinable()) > 1 && o.Disk.State != DiskData {
 		return ambiguous(o)
 	}

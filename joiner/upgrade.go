@@ -10,6 +10,9 @@ import (
 // whose release the observation has. It is a pure function, like Decide. Its plan changes
 // nothing. The answer is no lock: hold keeps other hosts from doing the same.
 func DecideUpgrade(p Policy, o Observation) Plan {
+	if plan := CopiedData(p, o); plan != nil {
+		return *plan
+	}
 	s, found := StatusOf(p, o)
 	if !found || !s.Quorum {
 		return WhyNot(p, o)
