@@ -27,6 +27,15 @@ type Written struct {
 	Creates   bool // the command creates it if it is missing
 }
 
+// mkdir returns a script that creates the directory in $0. The unit's UMask=0077 would hide it and its
+// new parents from the applications that read the endpoints, and from node_exporter.
+func (w Written) mkdir() string {
+	if w.Flag == "snapshot-dir" || w.Flag == "history-dir" {
+		return `umask 022; mkdir -p -m 700 "$0"`
+	}
+	return `umask 022; mkdir -p "$0"`
+}
+
 const snapshotUnit = "elastic-etcd-snapshot.service"
 
 // Sandboxes returns the units that read the configuration. setting returns the value of a flag.
@@ -97,7 +106,7 @@ func (j job) openings(s Sandbox) (options []*unit.UnitOption) {
 	}
 	for _, w := range s.Writes {
 		dir := filepath.Clean(w.Dir)
-		mkdir, err := commandLine([]string{"-+/bin/mkdir", "-p", dir})
+		mkdir, err := commandLine([]string{"-+/bin/sh", "-c", w.mkdir(), dir})
 		if err != nil || !filepath.IsAbs(dir) || dir == "/" || strings.HasPrefix(dir+"/", open) {
 			continue // check-config names a directory that stays closed
 		}

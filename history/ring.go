@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/atomicfile"
 )
 
 // Ring is a directory of files, named by time and label. Several processes may use it
@@ -43,7 +45,7 @@ func (r Ring) Keep(name string, data []byte) error {
 	if int64(len(data)) > r.Bytes {
 		return fmt.Errorf("keep %s: %d bytes are more than the %d of all files", name, len(data), r.Bytes)
 	}
-	if err := os.MkdirAll(r.Dir, 0o700); err != nil {
+	if err := r.makeDir(); err != nil {
 		return fmt.Errorf("make the directory of the history: %w", err)
 	}
 	if err := r.write(name, data); err != nil {
@@ -133,4 +135,13 @@ func (r Ring) removeUnfinished() error {
 		}
 	}
 	return err
+}
+
+// makeDir creates the directory for this user only. Its parents stay open, because etcd's
+// certificates are beside it.
+func (r Ring) makeDir() error {
+	if err := atomicfile.MakeDirs(filepath.Dir(filepath.Clean(r.Dir))); err != nil {
+		return err
+	}
+	return os.MkdirAll(r.Dir, 0o700)
 }

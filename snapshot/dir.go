@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/atomicfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -37,6 +38,9 @@ type Dir struct {
 func Open(path string) (*Dir, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
+		return nil, err
+	}
+	if err := atomicfile.MakeDirs(filepath.Dir(path)); err != nil { // others may use the parents
 		return nil, err
 	}
 	if err := os.MkdirAll(path, 0o700); err != nil {

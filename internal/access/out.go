@@ -145,7 +145,7 @@ func (o Out) write(client Client, password string, cas secret.CAs, signer *secre
 // writeAll removes the files that it has created if it cannot write all.
 func (o Out) writeAll(files []file) error {
 	var created []string
-	if err := os.MkdirAll(filepath.Dir(string(o)), 0o755); err != nil {
+	if err := atomicfile.MakeDirs(filepath.Dir(string(o))); err != nil {
 		return err
 	}
 	if err := os.Mkdir(string(o), 0o700); err == nil {

@@ -53,7 +53,7 @@ func write(path string, content []byte, setRights func(*os.File) error) (changed
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return false, notWritten(path, err)
 	}
-	if err := makeDir(filepath.Dir(path)); err != nil {
+	if err := MakeDirs(filepath.Dir(path)); err != nil {
 		return false, notWritten(path, err)
 	}
 	if err := replace(path, content, setRights); err != nil {
@@ -68,7 +68,7 @@ func CanWrite(path string, size int) error {
 	if _, err := boundedfile.Read(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return notWritten(path, err)
 	}
-	if err := makeDir(filepath.Dir(path)); err != nil {
+	if err := MakeDirs(filepath.Dir(path)); err != nil {
 		return notWritten(path, err)
 	}
 	f, err := temporary(path)
@@ -94,18 +94,6 @@ func notWritten(path string, err error) error {
 // .conf, so systemd never reads a partial file.
 func temporary(path string) (*os.File, error) {
 	return os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*.tmp")
-}
-
-// makeDir creates a directory that every user can read, whatever the umask is:
-// systemctl cat shows units to all users.
-func makeDir(dir string) error {
-	if _, err := os.Stat(dir); err == nil {
-		return nil
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	return os.Chmod(dir, 0o755)
 }
 
 // replace writes a temporary file and renames it.

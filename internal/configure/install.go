@@ -111,7 +111,7 @@ func missing(paths ...string) []string {
 func (c Change) write() error {
 	if c.Binary != "" {
 		link := c.host.path(GeneratorLink)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(link), 0o755), os.Symlink(c.Binary, link)); err != nil {
+		if err := errors.Join(atomicfile.MakeDirs(filepath.Dir(link)), os.Symlink(c.Binary, link)); err != nil {
 			return exit.WriteFailed(err)
 		}
 	}

@@ -1,12 +1,11 @@
 package hoststate
 
 import (
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
+
+	"github.com/sttts/elastic-etcd/internal/atomicfile"
 )
 
 // BeforeFile is in the directory of the certificates. It has the settings from before the secret with
@@ -26,7 +25,7 @@ func CertsDir(root, unit string) string {
 func MakeCertsDir(path string) error { return makeCertsDir(Dir, filepath.Clean(path)) }
 
 func makeCertsDir(stateDir, path string) error {
-	if err := makeDir(path); err != nil || filepath.Dir(path) != stateDir {
+	if err := atomicfile.MakeDirs(path); err != nil || filepath.Dir(path) != stateDir {
 		return err
 	}
 	// A host whose first file was a record of the history has a directory for root alone.
@@ -34,22 +33,4 @@ func makeCertsDir(stateDir, path string) error {
 		_ = os.Chmod(stateDir, dirMode) // if this fails, etcd names the file that it cannot read
 	}
 	return nil
-}
-
-// makeDir creates a directory and its parents. One that exists keeps its mode.
-func makeDir(path string) error {
-	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := makeDir(filepath.Dir(path)); err != nil {
-		return err
-	}
-	if err := os.Mkdir(path, dirMode); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	dir, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Chmod(dirMode), dir.Close())
 }

@@ -27,7 +27,7 @@ var ErrFollowed = errors.New("another run of maintain follows the order")
 
 // Lock makes this process the only one of its host that follows orders, until it closes the result.
 func (d LastOrder) Lock() (io.Closer, error) {
-	if err := makeDir(string(d)); err != nil {
+	if err := atomicfile.MakeDirs(string(d)); err != nil {
 		return nil, err
 	}
 	// The file is private, or any user could hold the lock.
