@@ -46,6 +46,8 @@ type app struct {
 	options    settings.Options
 	logOptions logging.Options
 	common     commonOptions
+	// inherited is env as this process got it, before variables were added or dropped.
+	inherited environ.Vars
 	// wrapperPassesEnv is about the unit, not about the cluster: see etcdconf.Config.Vouched.
 	wrapperPassesEnv bool
 
@@ -68,6 +70,7 @@ func Run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 }
 
 func (a *app) run(ctx context.Context) int {
+	a.inherited = a.env
 	a.env = hostconf.CompleteEnv(ctx, a.hostRoot, a.env)
 	err := a.root().Run(ctx, multiCall(a.args))
 	if a.helpErr != nil {

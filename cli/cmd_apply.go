@@ -24,6 +24,7 @@ type applyCmd struct {
 	unit                     target.ApplyOptions
 	standby, promotes, retry bool
 	metricsDir               string
+	loaded                   bool // CheckLoaded has passed. With --retry, files may change after systemd has read them.
 }
 
 func applyCommand(a *app) *cli.Command {
@@ -103,7 +104,14 @@ func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 	if err := t.UseFile(cmd.common.etcdFile); err != nil {
 		return none, err
 	}
-	if t.Gates, t.HostRoot = cmd.isGate(), cmd.hostRoot; t.Gates {
+	t.Gates, t.HostRoot = cmd.isGate(), cmd.hostRoot
+	if !cmd.loaded {
+		if err := t.CheckLoaded(ctx, cmd.inherited); err != nil {
+			return none, err
+		}
+		cmd.loaded = true
+	}
+	if t.Gates {
 		if err := t.Reloadable(); err != nil && t.Unit.KeptDown() { // forgetRefusal reloads systemd
 			return none, err
 		}

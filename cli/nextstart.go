@@ -27,6 +27,9 @@ func (a *app) nextStart(ctx context.Context, t *target.Target) (settings.Setting
 	case err != nil:
 		return settings.Settings{}, fmt.Errorf("%w: %s", host.ErrMistakes, format.OneLine(err))
 	}
+	if err := t.CheckLoadable(conf); err != nil {
+		return settings.Settings{}, fmt.Errorf("%w: %w", host.ErrMistakes, err)
+	}
 	next := t.AtNextStart(conf)
 	s, err := configuredSettingsWith(ctx, conf, next, variablesOfUnit(next, conf))
 	return s, cmp.Or(next.CheckEnvironment(), conf.Locate(err))

@@ -3,6 +3,7 @@ package generator
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -31,6 +32,9 @@ type Config struct {
 	Vars  map[string]string // variables of all files; the last value counts
 	Lines []Assignment      // of all files, in their order
 	Slips []Slip            // lines that are valid, but hardly mean what systemd reads
+	// Lost reports that systemd would drop settings, because it cannot read or parse a file. A bad line
+	// that leaves the others intact does not count.
+	Lost bool
 }
 
 // Assignment is one line of the configuration.
@@ -50,6 +54,7 @@ func ReadConfig(root string) (Config, error) {
 	root = filepath.Join("/", root) // not the working directory
 	c := Config{Vars: map[string]string{}}
 	files, err := configFiles(root)
+	c.Lost = err != nil
 	errs := []error{err}
 	for _, file := range files {
 		errs = append(errs, onlyRootsConfig(root, file), c.read(filepath.Join(root, file)))
@@ -83,7 +88,7 @@ func configFiles(root string) ([]string, error) {
 			files, errs = []string{main}, append(errs, err)
 		}
 		names, err := piecesIn(filepath.Join(root, dir, ConfigName+".d"))
-		errs = append(errs, err)
+		errs = append(errs, err, checkLink(filepath.Join(root, dir)), checkLink(filepath.Join(root, dir, ConfigName+".d")))
 		for _, name := range names {
 			pieces[name] = filepath.Join(dir, ConfigName+".d", name)
 		}
@@ -125,6 +130,16 @@ func isMask(path string) bool {
 	return err == nil && target == os.DevNull
 }
 
+// checkLink returns an error for a dangling link. Its target may be on a disk that is not mounted, so
+// it must not pass for a host without a configuration.
+func checkLink(path string) error {
+	target, notLink := os.Readlink(path)
+	if _, err := os.Stat(path); notLink == nil && errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s is a link to %s, which does not exist: restore that, or remove the link", path, target)
+	}
+	return nil
+}
+
 func exists(path string) (bool, error) {
 	_, err := os.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -145,9 +160,24 @@ const maxLine = 64 << 10
 func (c *Config) read(path string) error {
 	content, err := boundedfile.Read(path)
 	if err != nil {
-		return err
+		c.Lost = true
+		return cmp.Or(checkLink(path), err)
 	}
-	return c.parse(path, content)
+	before := len(c.Lines)
+	err = c.parse(path, content)
+	if err != nil && dropsLines(string(content), c.Lines[before:]) {
+		c.Lost = true
+	}
+	return err
+}
+
+// dropsLines reports whether systemd reads nothing from a file with bad lines, or misses a good one.
+func dropsLines(content string, good []Assignment) bool {
+	loaded := parseEnvFile(content, false)
+	return len(loaded) == 0 || slices.ContainsFunc(good, func(l Assignment) bool {
+		_, set := loaded[l.Name]
+		return !set
+	})
 }
 
 // DraftConfig returns the configuration that this host would have with this text as its main file

@@ -1,7 +1,10 @@
 package generator
 
 import (
+	"errors"
 	"maps"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -92,4 +95,30 @@ func FuzzConfigLine(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestLostSettings(t *testing.T) {
+	for text, want := range map[string]bool{
+		disco:                              false,
+		disco + "export ETCD_NAME=n1\n":    false,
+		"HTTP_PROXY=http://proxy:3128\n":   false,
+		"export " + disco:                  true,
+		disco + "ETCD_NAME=\xff\n":         true,
+		disco + "# \x00\n":                 true,
+		"ETCD_NAME=\"unfinished\n" + disco: true,
+	} {
+		if c, _ := ReadConfig(tree(t, map[string]string{etc: text})); c.Lost != want {
+			t.Errorf("%q: lost is %t, want %t", text, c.Lost, want)
+		}
+	}
+	for _, link := range []string{etc, etc + ".d", etc + ".d/site.conf", filepath.Dir(etc)} {
+		root := tree(t, nil)
+		path := filepath.Join(root, link)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.Symlink(root+"/unmounted", path)); err != nil {
+			t.Fatal(err)
+		}
+		if c, err := ReadConfig(root); !c.Lost || err == nil || !strings.Contains(err.Error(), path+" is a link to") {
+			t.Errorf("a dangling link at %s: lost is %t, and the error %v", link, c.Lost, err)
+		}
+	}
 }

@@ -79,7 +79,7 @@ func TestNoEtcdUngated(t *testing.T) {
 			refused: []string{"e.service", "etcd.service"}, why: "elastic-etcd.conf:2"},
 		{name: "a masked unit is not started", files: map[string]string{etc: "x\n", "etc/systemd/system/e.service": "-> /dev/null", lib + "e.service": unitOfEtcd},
 			refused: []string{"etcd.service"}, why: "elastic-etcd.conf:1"},
-		{name: "a configuration that is a link to nowhere", files: map[string]string{etc: "-> /nonexistent/file"}, refused: []string{"etcd.service"}, why: "no such file"},
+		{name: "a configuration that is a link to nowhere", files: map[string]string{etc: "-> /nonexistent/file"}, refused: []string{"etcd.service"}, why: "which does not exist"},
 		{name: "a directory in the place of the configuration", files: map[string]string{etc + "/x": ""}, refused: []string{"etcd.service"}, why: "is a directory"},
 		{name: "a file in the place of the pieces", files: map[string]string{etc + ".d": ""}, refused: []string{"etcd.service"}, why: "not a directory"},
 		{name: "no kernel command line, not configured", files: map[string]string{"proc/cmdline": "-> nothing"}, why: "no such file"},

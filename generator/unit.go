@@ -14,6 +14,8 @@ type Unit struct {
 	Enabled          bool              // it starts at boot
 	Environment      map[string]string // of Environment= lines
 	EnvironmentFiles []string          // in the order in which systemd reads them
+	Unset            []string          // of UnsetEnvironment=
+	Decision         []string          // the command of elastic-etcd that runs before etcd, if the unit has one
 	Command          []string          // of the first ExecStart=, unexpanded; starts with the path of the program
 	Before           [][]string        // the commands of ExecStartPre=, in the same form
 	WorkingDirectory string
@@ -41,6 +43,14 @@ func (u Unit) KeptDown() bool {
 	return slices.Contains(u.DropIns, DropInPath(RuntimeDir, u.Name, RefusedName))
 }
 
+// Refusal returns why the generator keeps the unit down, "" if it does not.
+func (u Unit) Refusal() string {
+	if len(u.Decision) == 3 && u.Decision[1] == "refuse" {
+		return u.Decision[2]
+	}
+	return ""
+}
+
 // readUnit reads the properties of D-Bus. Missing ones, and those of another type than
 // documented, stay empty.
 func readUnit(name string, props map[string]any) Unit {
@@ -65,6 +75,12 @@ func readUnit(name string, props map[string]any) Unit {
 	requires, _ := props["Requires"].([]string)
 	u.Wired = slices.Contains(requires, "elastic-etcd.service") || calls(props["ExecCondition"]) || calls(props["ExecStartPre"]) ||
 		slices.ContainsFunc(u.DropIns, func(path string) bool { return filepath.Base(path) == WiringName })
+	u.Unset, _ = props["UnsetEnvironment"].([]string)
+	for _, c := range slices.Concat(rows(props["ExecCondition"]), rows(props["ExecStartPre"])) {
+		if len(c) > 1 && calls([][]any{c}) {
+			u.Decision = command(c)
+		}
+	}
 	env, _ := props["Environment"].([]string)
 	for _, e := range env {
 		name, value, _ := strings.Cut(e, "=")

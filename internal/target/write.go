@@ -55,7 +55,10 @@ func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(strin
 	if err := t.Reloadable(); err != nil {
 		return err
 	}
-	return reloadWithRetry(ctx, t.Manager.Reload, t.Patience, logf)
+	if err := reloadWithRetry(ctx, t.Manager.Reload, t.Patience, logf); err != nil {
+		return err
+	}
+	return t.checkDelivered(ctx, d.Variables)
 }
 
 // writeSettings writes the files that the drop-in refers to, and returns its options.
