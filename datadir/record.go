@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/datadir/bolt"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -136,21 +137,51 @@ func (p *place) readRecord(walDir string, d joiner.Disk) (*joiner.Record, error)
 	if err != nil || r == nil {
 		return nil, wrap("founder record in "+p.dataDir, err)
 	}
-	r.Spent = spent(p.data, walDir, d, r)
+	r.Spent = p.spent(walDir, d, r)
 	return r, nil
 }
 
 // spent reports whether etcd may have run since the record was written.
-func spent(root *os.Root, walDir string, d joiner.Disk, r *joiner.Record) bool {
+func (p *place) spent(walDir string, d joiner.Disk, r *joiner.Record) bool {
 	switch {
 	case r.Spent:
 		return true
 	case d.State != joiner.DiskFresh: // a WAL exists
 		return true
-	case !r.WALMarker && ran23(root): // a WAL of etcd 2.3 existed
+	case !r.WALMarker && ran23(p.data): // a WAL of etcd 2.3 existed
+		return true
+	case markersIntact(p.data, walDir, r):
+		return false
+	case r.Nonce == "" || !holds(p.data, markerFile, r.Nonce): // member/ was replaced
 		return true
 	}
-	return !markersIntact(root, walDir, r) // member/ was replaced, or a WAL of etcd 3 existed
+	// etcd 3 has deleted the marker in the WAL dir. Either it failed to put its WAL there, or the
+	// WAL is lost.
+	return d.Running || !p.failedBeforeRaft()
+}
+
+// failedBeforeRaft reports whether the database proves that its etcd never sent a raft message, and
+// so neither voted nor acknowledged a write.
+//
+// etcd 3.4 to 3.7 create the database, then the WAL, then commit the bucket "key" with an fsync
+// (mvcc.New), and only then start their transport and their raft loop (etcdserver.NewServer). That
+// the database has no members would be no proof, because etcd commits those up to 100 ms after it
+// has applied them. A missing database proves nothing either: it may be lost with the WAL.
+func (p *place) failedBeforeRaft() bool {
+	if p.snap == nil {
+		return false
+	}
+	f, info, err := p.openSnap("db")
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	db, err := bolt.Open(f, info.Size())
+	if err != nil {
+		return false
+	}
+	started, err := db.Has("key")
+	return err == nil && !started
 }
 
 // ran23 reports whether etcd 2.3 wrote a WAL that is now lost. etcd 2.3 creates

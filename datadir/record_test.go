@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"os"
@@ -376,6 +377,38 @@ func TestWALMarker(t *testing.T) {
 			t.Fatal(err)
 		}
 		wantSpent(t, dir, wal, true)
+	}
+}
+
+// TestWALMarkerDeleted: etcd deletes the marker before its WAL is in place. Only the database shows
+// whether it got any further.
+func TestWALMarkerDeleted(t *testing.T) {
+	const db = "member/snap/db"
+	for name, c := range map[string]struct {
+		files map[string]string
+		lose  string
+		spent bool
+	}{
+		"etcd failed to rename its WAL":          {files: map[string]string{db: database(t), "member/wal.tmp/" + filepath.Base(seg0): wal(1, 2, 0)}},
+		"etcd ran, and committed no member yet":  {files: map[string]string{db: database(t, "key")}, spent: true},
+		"the database is lost too":               {files: map[string]string{"member/snap/": ""}, spent: true},
+		"the database is truncated":              {files: map[string]string{db: ""}, spent: true},
+		"etcd failed after member/ was replaced": {files: map[string]string{db: database(t)}, lose: markerFile, spent: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, r := filepath.Join(t.TempDir(), "data"), mine
+			r.WALMarker = true
+			if err := WriteRecord(dir, "", r); err != nil {
+				t.Fatal(err)
+			}
+			plant(t, dir, c.files)
+			for _, lost := range []string{defaultWAL, cmp.Or(c.lose, defaultWAL)} {
+				if err := os.RemoveAll(filepath.Join(dir, lost)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			wantSpent(t, dir, "", c.spent)
+		})
 	}
 }
 

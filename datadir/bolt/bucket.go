@@ -29,6 +29,12 @@ func (f *File) Each(bucket string, do func(key, value []byte) error) error {
 	})
 }
 
+// Has reports whether a top level bucket exists, even if it is empty.
+func (f *File) Has(bucket string) (bool, error) {
+	_, found, err := f.walker(maxBucket).find(bucket)
+	return found, err
+}
+
 // find returns the first page of a top level bucket.
 func (w *walker) find(bucket string) (top page, found bool, err error) {
 	root, err := w.page(w.f.root, 0)

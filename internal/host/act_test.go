@@ -166,7 +166,7 @@ func TestDo(t *testing.T) {
 }
 
 // TestFounderSteps: a founder writes its record before it registers, and marks the
-// acknowledged registration. With data, the record is spent.
+// acknowledged registration. A start makes it final that the record is spent.
 func TestFounderSteps(t *testing.T) {
 	h, sent, _ := actor(t)
 	recorded := func() joiner.Record {
@@ -186,7 +186,8 @@ func TestFounderSteps(t *testing.T) {
 		}
 	}
 	r := recorded()
-	h.Last.Disk = joiner.Disk{State: joiner.DiskData, Record: &r}
+	r.Spent = true // as after the loss of the WAL and the database
+	h.Last.Disk = joiner.Disk{State: joiner.DiskFresh, Record: &r}
 	sent.list = nil
 	h.Settle(t.Context(), decided(joiner.StepEmit))
 	if r := recorded(); !r.Spent || !slices.Equal(sent.list, []string{"register n4=http://10.0.0.4:2380"}) {

@@ -9,13 +9,15 @@ import (
 )
 
 // Settle does the follow-up work of a decision: it logs warnings, marks the founder record as spent
-// once etcd has written data, records the start, registers a member that has joined, and helps it
+// once etcd may have run, records the start, registers a member that has joined, and helps it
 // start. A failure here does not change the decision.
 func (h *Host) Settle(ctx context.Context, plan joiner.Plan) {
 	for _, warning := range joiner.Warnings(h.Settings.Policy, h.Last) {
 		h.Reporter.Log.Warn(warning)
 	}
-	if r := h.Last.Disk.Record; r != nil && h.Last.Disk.State == joiner.DiskData {
+	// Also without data: if the next etcd failed early, its new database would pass for proof that
+	// none has ever run here.
+	if r := h.Last.Disk.Record; r != nil && r.Spent {
 		if err := datadir.MarkSpent(h.Settings.Policy.DataDir); err != nil {
 			h.Reporter.Log.Warnf("%v", err)
 		}
