@@ -67,6 +67,9 @@ func discoveryUnusable(p Policy, o Observation) *Plan {
 }
 
 func (o Observation) discoveryDown() *Plan {
+	if o.Discovery.FromDNS {
+		return wait(DiscoveryDown, o.Discovery.Error, "check the DNS records of that name, and the DNS servers of this host")
+	}
 	return wait(DiscoveryDown, "no answer from the discovery service: "+o.Discovery.Error,
 		advise("check the %s flags, the service itself, and any HTTP proxy (HTTP_PROXY, HTTPS_PROXY, NO_PROXY)", flagDiscovery))
 }
@@ -415,17 +418,16 @@ func (f founding) listed() *Plan {
 	switch {
 	case !f.list.has(f.mine):
 		return f.notListed()
-	case f.p.Size > f.list.size && f.o.Discovery.Kind == KindSRV:
-		return wait(FoundersMissing, fmt.Sprintf("%s: %d of %d founders (%s)", f.list.source, f.list.size, f.p.Size, f.list.names()),
-			advise("add the DNS records of the other founders, or pass their number as %s", flagClusterSize))
+	case f.p.Size > f.list.size && f.o.Discovery.dependsOnDNS():
+		return f.tooFewInDNS()
 	case f.record():
-		return nil
+		return f.awaitStableDNS()
 	case f.o.hasStarted():
 		return noQuorum(f.o)
 	case f.spent():
 		return f.lostDisk()
 	}
-	if plan := first(f.heard, f.registrable, f.hanging, f.silent); plan != nil {
+	if plan := first(f.heard, f.registrable, f.hanging, f.silent, f.awaitStableDNS); plan != nil {
 		return plan
 	}
 	return f.list.recording(f.mine)
@@ -476,7 +478,7 @@ func (o Observation) listGiven(p Policy) (text string, warn bool) {
 		mend = "--new is given: leave it out once the cluster is running (after setup, that happens by itself)"
 	}
 	risk := "a founder that loses its disk, and reaches no other member during --dead-after, founds a second cluster without the acknowledged writes"
-	if o.Discovery.Size == 1 && !p.Endpoints && len(o.Hints) == 0 {
+	if namesNoOthers := o.Discovery.Size == 1 && !p.Endpoints && len(o.Hints) == 0; namesNoOthers && !o.Discovery.FromDNS {
 		risk = "this host founds a second cluster if it loses its disk, even while the others run, because the list has no address of theirs"
 	}
 	return fmt.Sprintf("%s can found a cluster, as %s. Otherwise %s", o.Discovery.Name(), mend, risk), true

@@ -68,6 +68,7 @@ func (o Observation) namesOther(c Cluster) bool {
 // lists reports whether at least half of the founders in a static list are members of
 // the cluster. Members change over time, so a full match is not required. A recovered
 // cluster starts again with one member. So it is enough if all its members are listed.
+// A list from DNS may have grown since the bootstrap, so there half of the members suffice too.
 func (o Observation) lists(c Cluster) bool {
 	if !o.Discovery.Listed() {
 		return true
@@ -80,7 +81,8 @@ func (o Observation) lists(c Cluster) bool {
 		}
 	}
 	recovered := slices.ContainsFunc(o.Recoveries, func(r Recovery) bool { return r.Unread == "" && c.Word.has(r.From) })
-	return 2*n >= len(o.Discovery.Entries) || recovered && n == len(c.Members)
+	hasGrown := o.Discovery.dependsOnDNS() && 2*n >= len(c.Members)
+	return 2*n >= len(o.Discovery.Entries) || hasGrown || (recovered && n == len(c.Members))
 }
 
 // isOurs reports whether a cluster is certainly this host's cluster. One of these

@@ -129,7 +129,7 @@ func (o Observation) pendingCondition() pendingCondition {
 	if o.Disk.State == DiskData {
 		return pendingCondition{election: true}
 	}
-	if !o.Discovery.Listed() {
+	if !o.Discovery.Listed() || o.Discovery.Error != "" { // the list may change while DNS fails
 		return pendingCondition{}
 	}
 	id, _ := o.Discovery.founded()

@@ -178,7 +178,7 @@ type Record struct {
 	WALMarker bool `json:"wal_marker,omitempty"`
 	// Registered reports that the discovery service has acknowledged the registration.
 	Registered bool `json:"registered,omitempty"`
-	// Spent reports that etcd has run since: a WAL has existed, or the member directory
+	// Spent reports that etcd may have run since: a WAL may have existed, or the member directory
 	// created with the record is missing. A spent record without a WAL means that this
 	// host lost its data.
 	Spent bool `json:"spent"`
@@ -198,6 +198,9 @@ type Discovery struct {
 	Missing bool    `json:"missing,omitempty"` // the service does not know the token
 	Invalid string  `json:"invalid,omitempty"` // why the answer is unusable
 	Refuses bool    `json:"refuses,omitempty"` // the error is a denied access or a TLS failure
+	// FromDNS reports that the entries of a static list come from DNS names that may stand for a
+	// group of hosts. It is not set for KindSRV, which always comes from DNS.
+	FromDNS bool `json:"from_dns,omitempty"`
 }
 
 // Entry is one registration in the discovery service. Every client that knows the token
