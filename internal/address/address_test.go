@@ -16,7 +16,7 @@ func (d dns) LookupNetIP(_ context.Context, _, host string) (all []netip.Addr, _
 	return all, nil
 }
 
-var names = dns{"me": "127.0.1.1", "a.example": "10.0.0.1 fd00::1", "b.example": "10.0.0.2", "all.example": "10.0.0.2 10.0.0.1 fd00::1"}
+var names = dns{"me": "127.0.1.1", "a.example": "10.0.0.1 fd00::1", "b.example": "10.0.0.2", "all.example": "10.0.0.2 10.0.0.1 fd00::1", "more.example": "10.0.0.2 10.0.0.3"}
 
 func listed(t *testing.T, m Machine, list string) []Host {
 	t.Helper()
@@ -42,6 +42,8 @@ func TestHosts(t *testing.T) {
 		"A.example.,b.example,unknown":           "a.example=x://a.example:2380 b.example=x://b.example:2380 unknown=x://unknown:2380",
 		"all.example":                            "10.0.0.1=x://10.0.0.1:2380 10.0.0.2=x://10.0.0.2:2380",
 		"b.example":                              "10.0.0.2=x://10.0.0.2:2380",
+		"all.example,10.0.0.1,10.0.0.3":          "10.0.0.2=x://10.0.0.2:2380 10.0.0.1=x://10.0.0.1:2380 10.0.0.3=x://10.0.0.3:2380",
+		"all.example,more.example":               "10.0.0.1=x://10.0.0.1:2380 10.0.0.2=x://10.0.0.2:2380 10.0.0.3=x://10.0.0.3:2380",
 	} {
 		var got []string
 		for _, h := range listed(t, Machine{}, list) {
@@ -57,6 +59,19 @@ func TestHosts(t *testing.T) {
 	} {
 		if _, err := ParseHosts(list); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", list, err)
+		}
+	}
+}
+
+func TestMayGrow(t *testing.T) {
+	m := Machine{Name: "me"}
+	for list, want := range map[string]bool{
+		"b.example": true, "all.example": true, "a.example,b.example": true, "b.example,10.0.0.3": true, "me,all.example": true,
+		"10.0.0.1,10.0.0.2": false, "a=a.example,b=b.example": false, "me": false, "me,a.example,unknown": false, "localhost": false,
+	} {
+		hosts, err := ParseHosts(list)
+		if got := m.MayGrow(m.Localize(Resolve(t.Context(), names, hosts))); err != nil || got != want {
+			t.Errorf("%s: %t, %v", list, got, err)
 		}
 	}
 }

@@ -134,22 +134,35 @@ func Resolve(ctx context.Context, r Resolver, hosts []Host) []Host {
 }
 
 // Expand replaces each DNS name that stands for a fleet by its addresses, and reports whether there
-// was one. That is a name with several addresses, or one that is the whole list.
+// was one. That is a name with several addresses, or one that is the whole list. A host that
+// several entries lead to is listed once.
 func Expand(hosts []Host) (all []Host, fleet bool) {
 	for _, h := range hosts {
-		addrs := ofFirstFamily(h.Addrs)
-		several := !h.OwnName && len(slices.DeleteFunc(slices.Clone(addrs), netip.Addr.IsLoopback)) > 1
-		isFleet := !h.isAddress() && h.Name == "" && (several || len(hosts) == 1)
+		isFleet := !h.isAddress() && h.Name == "" && (h.hasSeveralHosts() || len(hosts) == 1)
 		fleet = fleet || isFleet
 		if !isFleet || h.OwnName {
 			all = append(all, h)
 			continue
 		}
-		for _, ip := range addrs {
-			all = append(all, Host{Host: ip.String(), Port: h.Port, Addrs: []netip.Addr{ip}})
+		for _, ip := range ofFirstFamily(h.Addrs) {
+			one := Host{Host: ip.String(), Port: h.Port, Addrs: []netip.Addr{ip}}
+			hasOwnEntry := slices.ContainsFunc(hosts, func(other Host) bool { return len(hosts) > 1 && other.isOnlyAt(ip, h.Port) })
+			if !hasOwnEntry && !slices.ContainsFunc(all, one.SamePlace) {
+				all = append(all, one)
+			}
 		}
 	}
 	return all, fleet
+}
+
+// hasSeveralHosts reports whether the entry resolves to the addresses of several hosts.
+func (h Host) hasSeveralHosts() bool {
+	return !h.OwnName && len(slices.DeleteFunc(ofFirstFamily(h.Addrs), netip.Addr.IsLoopback)) > 1
+}
+
+// isOnlyAt reports whether an entry stands for one host, which has this address and port.
+func (h Host) isOnlyAt(ip netip.Addr, port int) bool {
+	return h.Port == port && slices.Equal(ofFirstFamily(h.Addrs), []netip.Addr{ip})
 }
 
 // ofFirstFamily returns the IPv4 addresses of a sorted list, or all if it has none.

@@ -81,6 +81,16 @@ func (m Machine) Ambiguous(hosts []Host) (Host, bool) {
 	return Host{}, false
 }
 
+// MayGrow reports whether a localized list has a DNS name that may stand for a group of hosts, and so
+// gain addresses. A name with one address may be a group whose other hosts have not booted yet. That
+// is ruled out by NAME= before it, or if the list has this host's own name: then it lists host names.
+func (m Machine) MayGrow(hosts []Host) bool {
+	bare := slices.DeleteFunc(slices.Clone(hosts), func(h Host) bool { return h.isAddress() || h.Name != "" || h.Host == "localhost" })
+	hasSeveral := slices.ContainsFunc(bare, Host.hasSeveralHosts)
+	listsHostNames := slices.ContainsFunc(bare, func(h Host) bool { return m.isNamed(h.Host) })
+	return hasSeveral || (len(bare) > 0 && !listsHostNames)
+}
+
 // Entry returns the index of the entry that stands for the host with this address, or -1. Of several
 // members on one host, the name picks one.
 func Entry(hosts []Host, own netip.Addr, name string) int {

@@ -40,25 +40,6 @@ func (f facts) completed(self identity, m move) completed {
 	return c
 }
 
-// withList turns --hosts into a list of members, and into the size unless something else gives that.
-func (c completed) withList(o settings.Options) settings.Options {
-	if len(c.listed) == 0 {
-		return o
-	}
-	var entries []string
-	for _, h := range c.listed {
-		if c.self.known() && h.SamePlace(c.self.entry) {
-			h.Name = c.self.name
-		}
-		entries = append(entries, h.MemberName()+"="+address.URL(c.scheme(o, "peer-"), h.Host, h.Port))
-	}
-	o.Sources.InitialCluster = strings.Join(entries, ",")
-	if !c.openList && !hasToken(o) && !o.Given.ClusterSize {
-		o.ClusterSize = len(c.listed)
-	}
-	return o
-}
-
 func hasToken(o settings.Options) bool {
 	return o.Sources.DiscoveryURL != "" || o.Sources.V3.Token != ""
 }

@@ -3,7 +3,6 @@ package resolve
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net"
 	"net/url"
 	"path/filepath"
@@ -30,8 +29,7 @@ type facts struct {
 	secret    secret.Source
 	secretErr error // not every purpose ends on it
 
-	listed   []address.Host // --hosts
-	openList bool           // DNS says who the hosts are, and so not how many there should be
+	hostList
 	known    []address.Host // listed, or else those of --initial-cluster
 	explicit []address.Host // those of the peer URLs that the operator has set
 	services []address.Host // those of the other sources, if neither of the two above has one
@@ -90,11 +88,11 @@ func checkFleet(o settings.Options) error {
 func (f facts) withNetwork(ctx context.Context) (_ facts, err error) {
 	o := f.Options
 	f.machine, f.machineErr = address.ThisMachine()
-	if f.listed, f.openList, err = f.listedHosts(ctx); err != nil {
+	if f.hostList, err = f.listedHosts(ctx); err != nil {
 		return f, err
 	}
 	if len(f.listed) == 0 && o.Fleet.Hosts != "" && !f.hasData(o) {
-		return f, exit.NotNow(fmt.Errorf("--hosts=%s has no address in DNS", o.Fleet.Hosts)).About("hosts")
+		return f, exit.NotNow(f.errNoAddress()).About("hosts")
 	}
 	if !f.mayBeMember() {
 		return f, nil
@@ -132,23 +130,6 @@ func (f facts) explicitPeerURLs() string {
 		return f.Options.PeerURLs
 	}
 	return f.etcd.Explicit("initial-advertise-peer-urls")
-}
-
-// listedHosts reads --hosts. open reports that a DNS name stands for several hosts.
-func (f facts) listedHosts(ctx context.Context) (hosts []address.Host, open bool, err error) {
-	o := f.Options
-	if o.Fleet.Hosts == "" {
-		return nil, false, nil
-	}
-	if hosts, err = address.ParseHosts(o.Fleet.Hosts); err != nil {
-		return nil, false, exit.Usagef("--hosts: %w", err).About("hosts")
-	}
-	clientPort := o.Sources.ClientPort
-	if slices.ContainsFunc(hosts, func(h address.Host) bool { return h.Port == clientPort }) { // as Patroni lists them
-		return nil, false, exit.Usagef("--hosts has the port %d, which is that for clients: leave it out, or give the port for peers (%d by default)", clientPort, address.PeerPort).About("hosts")
-	}
-	hosts, open = address.Expand(f.lookUp(ctx, hosts))
-	return hosts, open, nil
 }
 
 // hostsOf returns the hosts in a list of URLs, with their addresses.

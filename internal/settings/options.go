@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"context"
 	"strings"
 	"time"
 
@@ -58,6 +59,10 @@ type SourceOptions struct {
 	DiscoveryURL, Endpoints, Command string
 	ClientPort                       int
 	fromHosts                        bool // InitialCluster is derived from --hosts
+
+	// ResolveHosts returns InitialCluster with the present answers of DNS. It is nil unless a name in
+	// --hosts may stand for a group of hosts.
+	ResolveHosts func(context.Context) (string, error)
 
 	InitialCluster, InitialClusterState, InitialClusterToken string
 	SRVDomain, SRVName, SRVServer                            string

@@ -16,6 +16,8 @@ const DefaultClusterToken = "etcd-cluster"
 type Sources struct {
 	Founding FoundingSource
 	Hints    []discovery.Hinter // sources that only supply addresses of possible members
+	// HostsMayGrow reports that a DNS name in --hosts may stand for a group of hosts.
+	HostsMayGrow bool
 }
 
 // FoundingSource is the source that determines the founders of a new cluster.
@@ -37,7 +39,7 @@ var sourceReaders = []func(SourceOptions, Settings) (*source, error){readV2, rea
 
 // readSources reads all sources. At most one of them may found a cluster; the others are hints.
 func readSources(o SourceOptions, s Settings) (Sources, error) {
-	var all Sources
+	all := Sources{HostsMayGrow: o.ResolveHosts != nil}
 	state := o.InitialClusterState
 	if state != joiner.StateNew && state != joiner.StateExisting {
 		return all, exit.Usagef("--initial-cluster-state=%s is not new or existing", format.Printable(state)).About("initial-cluster-state")
@@ -120,6 +122,9 @@ func readStatic(o SourceOptions, _ Settings) (*source, error) {
 	if o.fromHosts {
 		flag = joiner.SourceHosts
 		list.FromHosts()
+	}
+	if o.ResolveHosts != nil {
+		open = func() (discovery.Source, error) { return dnsHosts{list, o.ResolveHosts, token}, nil }
 	}
 	if isNew(o) {
 		return &source{FoundingSource{flag, token, open}, nil, true}, nil

@@ -144,7 +144,8 @@ const retention = "1h"
 
 // complete adds the settings that setup chooses, unless the operator has.
 func (r *run) complete(s settings.Settings, t *target.Target, draft *hostconf.Config) {
-	if s.Policy.Size > 0 {
+	// The length of a list that may grow is not kept: each start counts it again.
+	if s.Policy.Size > 0 && !s.Sources.HostsMayGrow {
 		r.addUnlessSet(draft, "cluster-size", strconv.Itoa(s.Policy.Size))
 	}
 	if t.Etcd.Explicit("auto-compaction-retention") == "" {

@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // command names the author of the configuration.
@@ -150,6 +151,10 @@ func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error
 	}
 	r.snapshotDir = snapshotDirOf(draft)
 	r.warn(listWarnings(draft.Variables().Get(environ.OfFlag("hosts")), listed, s.Policy, r.New && !d.member)...)
+	listedInDNS := s.Sources.HostsMayGrow || draft.Variables().Get(environ.OfFlag("discovery-srv")) != ""
+	if listedInDNS && r.New && !d.member {
+		r.warn(joiner.DNSBootstrapWarning(s.Policy))
+	}
 	if draft, err = r.draft(given); err != nil {
 		return d, err
 	}
