@@ -28,9 +28,16 @@ func (m *Manager) Unmounted(ctx context.Context, dir string) (string, error) {
 		return "", fmt.Errorf("ask systemd about mounts: %w", err)
 	}
 	for _, mount := range mounts {
-		if mount.LoadState == "loaded" && mount.ActiveState != "active" {
+		if mount.LoadState == "loaded" && mount.ActiveState != "active" && m.isConfigured(ctx, mount.Name) {
 			return points[mount.Name], nil
 		}
 	}
 	return "", nil
+}
+
+// isConfigured reports whether a mount unit has a file, as from /etc/fstab. systemd also makes a unit
+// for each mount of another program, and may keep it after the unmount.
+func (m *Manager) isConfigured(ctx context.Context, name string) bool {
+	path, err := m.conn.GetUnitPropertyContext(ctx, name, "FragmentPath")
+	return err != nil || path.Value.Value() != ""
 }

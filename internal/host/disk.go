@@ -28,6 +28,9 @@ func (h *Host) ReadDisk() (joiner.Disk, error) {
 	if h.Settings.Policy.DataDir == "" {
 		return joiner.Disk{State: joiner.DiskFresh, Unread: h.Settings.NoDataDir}, nil
 	}
+	if u := h.unmounted(); u != nil {
+		return joiner.Disk{State: joiner.DiskFresh, Unmounted: u}, nil
+	}
 	d, err := h.Disk.Read(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir)
 	if errors.Is(err, fs.ErrPermission) && os.Geteuid() != 0 {
 		err = fmt.Errorf("%w: run this command with sudo", err)

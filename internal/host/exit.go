@@ -12,7 +12,10 @@ import (
 // StatusExit returns the error, with its exit code, that a command ends with for this status. If
 // this host's cluster is accessible and has a quorum, the result is that of withQuorum.
 func StatusExit(p joiner.Policy, o joiner.Observation, s joiner.Status, withQuorum func(joiner.Status) error) error {
+	copied := joiner.CopiedData(p, o)
 	switch denial, denied := joiner.ShutOut(p, o); {
+	case copied != nil:
+		return DeniedExit(*copied)
 	case denied:
 		return DeniedExit(denial)
 	case !s.Quorum:

@@ -142,6 +142,7 @@ func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
 	if err == nil && plan.Step == joiner.StepEmit {
 		plan.Config.More = h.Settings.Derived
 		h.chooseToStart(ctx)
+		h.RecordMounts()
 	}
 	if err == nil && plan.Step == joiner.StepEmit && h.Last.Disk.State == joiner.DiskFresh {
 		if err := h.makeDirs(); err != nil { // for a member that was added by hand

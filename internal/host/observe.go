@@ -45,6 +45,7 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	probed := h.API.Look(ctx, at)
 	o.Disputes, o.Recoveries = probed.Disputes, probed.Recoveries
 	o.Clusters, o.Views, o.Failures, o.Contacts, o.Named = probed.Clusters, probed.Views, probed.Failures, probed.Contacts, probed.Named
+	h.checkForCopy(ctx, &o)
 	h.warnOfSize(o)
 	o.Preflight = <-selfCheck
 	h.addQuotas(ctx, &o)

@@ -59,6 +59,9 @@ func (h *Host) vitalsSource(o joiner.Observation) vitals.Source {
 	if s.Data == joiner.OwnForeign {
 		return src
 	}
+	if s.Data == joiner.OwnCopy { // the history of the original is not that of this host
+		src.Disk = joiner.Disk{State: joiner.DiskFresh}
+	}
 	src.Cluster = s.Cluster
 	if s.Quorum && s.Cluster.API == "v3" {
 		src.Store = h.API.Store(s.Cluster.ID)

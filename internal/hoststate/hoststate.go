@@ -4,7 +4,7 @@
 //	UNIT.new                 NewMark
 //	UNIT.etcd                EtcdRecord: package etcdpkg writes it
 //	history/                 HistoryDir: package decisionlog writes its records there
-//	history/starts/          LastStart and MoveFile
+//	history/starts/          LastStart, MountRecord and MoveFile
 //	history/hashes/          Comparisons
 //	history/vitals/          VitalsDir: package vitals writes doctor's memory there
 //	history/defrag-consent   RecordConsentRequest

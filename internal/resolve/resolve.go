@@ -10,9 +10,11 @@ package resolve
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 
 	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/target"
 )
@@ -42,13 +44,38 @@ type Input struct {
 	Unit    *target.Target // the zero value if etcd has no unit
 	// Marked lets the --new that setup has kept for the unit count.
 	Marked bool
-	// Logf reports a wait for this host's address. Only Start needs it.
+	// Logf reports a wait for this host's disk or address. Only Start needs it.
 	Logf func(format string, args ...any)
 }
 
 // Resolve returns the settings. An explicit setting wins over one of etcd's unit, and that over a
 // derived one.
+//
+// Much is derived from the data, so a start first waits for its disk.
 func Resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings, error) {
+	d := in.disks()
+	look := d.missing
+	if purpose == Start {
+		look = d.await
+	}
+	unmounted := look(ctx)
+	cannotStart := purpose == Start && unmounted != nil
+	if cannotStart { // nothing is written to the empty mount point
+		purpose = Rehearsal
+	}
+	s, err := resolve(ctx, in, purpose)
+	if err != nil && cannotStart { // the error may be an effect of the missing disk, and must not be final
+		return s, exit.NotNow(fmt.Errorf("%s: %s", unmounted.Text(), unmounted.Hint()))
+	}
+	if d.dataDir != s.Policy.DataDir && unmounted == nil {
+		d = in.disksOf(s.Policy.DataDir, s.Policy.WALDir)
+		unmounted = d.missing(ctx)
+	}
+	s.Mounts, s.Unmounted, s.UnderSystemd = d.record, unmounted, in.Unit.Manager != nil
+	return s, err
+}
+
+func resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings, error) {
 	if purpose == Observer && in.deniedEtcdFile() {
 		return withoutEtcdFile(in)
 	}

@@ -43,17 +43,20 @@ type Settings struct {
 	Timeout         time.Duration
 	HistoryDir      string
 	LastStart       hoststate.LastStart
-	Slips           []string     // mistyped lines in the files of the unit
-	Doubts          []string     // what may be wrong with the way in which etcd starts, or may be meant
-	CipherSuites    []uint16     // etcd's --cipher-suites
-	Thorough        bool         // wait for every address to answer
-	NoDataDir       string       // why the data dir is unknown, if this host should have one
-	DeclinesAuth    bool         // --auth=no
-	Prioritized     bool         // --priority=yes
-	TrustsUnsigned  bool         // --trust-unsigned-records
-	CheckAddress    func() error // fails if a host without data would now derive another address; may be nil
-	ReturnsTo       netip.Addr   // the address that the running member has left while it was missing, once it is back
-	SkipsDeniedData bool         // continue without the data dir if this user may not read it
+	Mounts          hoststate.MountRecord
+	Unmounted       *joiner.Unmounted // the disk of the data, if it was missing when the settings were derived
+	UnderSystemd    bool              // systemd runs etcd's unit, and answers this process
+	Slips           []string          // mistyped lines in the files of the unit
+	Doubts          []string          // what may be wrong with the way in which etcd starts, or may be meant
+	CipherSuites    []uint16          // etcd's --cipher-suites
+	Thorough        bool              // wait for every address to answer
+	NoDataDir       string            // why the data dir is unknown, if this host should have one
+	DeclinesAuth    bool              // --auth=no
+	Prioritized     bool              // --priority=yes
+	TrustsUnsigned  bool              // --trust-unsigned-records
+	CheckAddress    func() error      // fails if a host without data would now derive another address; may be nil
+	ReturnsTo       netip.Addr        // the address that the running member has left while it was missing, once it is back
+	SkipsDeniedData bool              // continue without the data dir if this user may not read it
 }
 
 // TLS are the certificates of a command and of this host's etcd, and the secret that they come from.

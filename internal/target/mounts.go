@@ -20,13 +20,20 @@ func (notMounted) Unwrap() error { return syscall.EAGAIN }
 // checkMounted returns an error while a disk of etcd is missing, because its empty mount point looks
 // like lost data. The generator orders the unit only after the directories of our own configuration.
 func (t *Target) checkMounted(c joiner.EtcdConfig) error {
-	if t.Manager == nil {
-		return nil
-	}
 	for _, dir := range []string{c.DataDir, c.WALDir} {
-		if point, _ := t.Manager.Unmounted(context.Background(), dir); point != "" { // without an answer, there is no evidence
+		if point := t.Unmounted(context.Background(), dir); point != "" {
 			return notMounted{dir, point}
 		}
 	}
 	return nil
+}
+
+// Unmounted returns a mount point at or above dir that systemd knows and has not mounted. It returns ""
+// if there is none, or if systemd does not answer.
+func (t *Target) Unmounted(ctx context.Context, dir string) string {
+	if t.Manager == nil {
+		return ""
+	}
+	point, _ := t.Manager.Unmounted(ctx, dir)
+	return point
 }

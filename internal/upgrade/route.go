@@ -55,6 +55,9 @@ func (f Facts) status() (joiner.Status, error) {
 	if denial, denied := joiner.ShutOut(f.Policy, f.Observation); denied {
 		return s, host.ExitUnlessDone(denial)
 	}
+	if copied := joiner.CopiedData(f.Policy, f.Observation); copied != nil {
+		return s, host.ExitUnlessDone(*copied)
+	}
 	switch v := s.Cluster.Version; {
 	case !found || !s.Quorum:
 		return s, host.ExitUnlessDone(joiner.WhyNot(f.Policy, f.Observation))

@@ -1,0 +1,43 @@
+package host
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/address"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// checkForCopy completes an observation in which the member of this host's data answers, although no
+// etcd ran on that data before the probe. joiner.CopiedData draws the conclusion.
+func (h *Host) checkForCopy(ctx context.Context, o *joiner.Observation) {
+	at := o.AnswersWithoutData(h.Settings.Policy)
+	if at == "" {
+		return
+	}
+	if again, err := h.ReadDisk(); err == nil && again.Running { // it has started during the probe
+		o.Disk.Running = true
+		return
+	}
+	o.Disk.MemberRemote = onAnotherMachine(ctx, at)
+}
+
+// onAnotherMachine reports whether this machine has none of the addresses of a URL. It returns false if that is unknown.
+func onAnotherMachine(ctx context.Context, rawURL string) bool {
+	u, err := url.Parse(rawURL)
+	if err != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	addrs, err := net.DefaultResolver.LookupNetIP(ctx, "ip", u.Hostname())
+	if err != nil {
+		return false
+	}
+	machine, err := address.ThisMachine()
+	return err == nil && !slices.ContainsFunc(addrs, func(a netip.Addr) bool { return a.Unmap().IsLoopback() || machine.Has(a.Unmap()) })
+}
