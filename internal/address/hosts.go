@@ -14,6 +14,8 @@ import (
 	"sync"
 	"time"
 	"unicode"
+
+	"github.com/sttts/elastic-etcd/internal/format"
 )
 
 // PeerPort is etcd's default port for peers.
@@ -59,9 +61,9 @@ const maxHosts = 64
 // dnsName matches a host name. Its last label is no number, so a mistyped address is none.
 var dnsName = regexp.MustCompile(`^([a-z0-9_]([a-z0-9_-]*[a-z0-9])?\.)*[a-z0-9_-]*[a-z][a-z0-9_-]*$`)
 
-// ParseHosts reads [NAME=]HOST[:PORT], separated by commas or blanks.
+// ParseHosts reads [NAME=]HOST[:PORT], separated by commas, blanks or line breaks.
 func ParseHosts(list string) (hosts []Host, err error) {
-	for entry := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }) {
+	for entry := range strings.FieldsFuncSeq(format.OneLineList(list), func(r rune) bool { return r == ',' || unicode.IsSpace(r) }) {
 		h, err := parseHost(entry)
 		if err != nil {
 			return nil, fmt.Errorf("%.80q %w", entry, err)

@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 )
 
 // Flags holds the values of global flags, by their names.
@@ -22,6 +23,11 @@ var pathFlags = []string{
 	"discovery-cacert", "discovery-cert", "discovery-key", "discovery-password-file",
 }
 
+// listFlags take a list, which may come with an entry on each line. The configuration has one line for it.
+var listFlags = []string{
+	"hosts", "endpoints", "initial-cluster", "initial-advertise-peer-urls", "discovery-endpoints", "cert-names", "unrelated",
+}
+
 // Kept returns the flags as the configuration keeps them, or an error if one has a password.
 func (f Flags) Kept() (Flags, error) {
 	if err := f.checkLogin(); err != nil {
@@ -31,6 +37,11 @@ func (f Flags) Kept() (Flags, error) {
 		return nil, exit.Usagef("every user can read the configuration: put the password for discovery into a file of mode 0600, and give --discovery-password-file=FILE")
 	}
 	kept := maps.Clone(f)
+	for _, flag := range listFlags {
+		if list, given := kept[flag]; given {
+			kept[flag] = format.OneLineList(list)
+		}
+	}
 	for _, flag := range pathFlags {
 		path := kept[flag]
 		switchedOff := flag == "history-dir" && path == "no"

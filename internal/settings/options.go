@@ -7,6 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -140,10 +141,10 @@ func (o Options) DataDirOrDefault() string {
 	return o.DataDir
 }
 
-// SplitList splits the value of a comma-separated flag. It trims spaces and drops empty items.
+// SplitList splits the value of a flag at commas and line breaks. It trims spaces and drops empty items.
 func SplitList(s string) []string {
 	var items []string
-	for _, item := range strings.Split(s, ",") {
+	for _, item := range strings.Split(format.OneLineList(s), ",") {
 		if item = strings.TrimSpace(item); item != "" {
 			items = append(items, item)
 		}

@@ -113,7 +113,7 @@ func readStatic(o SourceOptions, _ Settings) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, err := discovery.NewStatic(o.InitialCluster, token)
+	list, err := discovery.NewStatic(format.OneLineList(o.InitialCluster), token)
 	if err != nil {
 		return nil, exit.Usagef("--initial-cluster: %w", err).About("initial-cluster")
 	}
