@@ -41,6 +41,9 @@ It takes a reading of its member, from which elastic-etcd doctor tells what has 
 
 It records in the cluster that a member is down, so that no later command waits --dead-after anew.
 
+It promotes this host's learner once that has caught up, as elastic-etcd promote does. In a
+full cluster whose voters are all alive, the learner stays one.
+
 With --endpoints-file it keeps that file current, as elastic-etcd endpoints --write does.
 
 Once a day it compares the hashes of the members. It fails for as long as one differs, and

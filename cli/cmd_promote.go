@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/internal/restart"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -22,7 +22,7 @@ import (
 
 type promoteCmd struct {
 	*app
-	noBlock bool
+	noBlock, retry bool
 }
 
 func promoteCommand(a *app) *cli.Command {
@@ -30,15 +30,15 @@ func promoteCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "promote",
 		Usage:     "promote this host's learner to a voter once it has caught up",
-		UsageText: "elastic-etcd promote [-o text|json] [--unit UNIT [--no-block]] " + help.GlobalOptions,
+		UsageText: "elastic-etcd promote [-o text|json] [--retry] [--unit UNIT [--no-block]] " + help.GlobalOptions,
 		Description: `Run it while etcd runs. It waits until the learner has caught up, removes the dead member
 that it replaces, and promotes it. Then other hosts may change the membership. It can be
 interrupted and run again. For a voter there is nothing to do. On a host that has founded
 a cluster with a secret, it then switches auth on.
 
-With --no-block it continues in the unit elastic-etcd-promote-UNIT, and exits with 0 once
-that is started. So in an ExecStartPost=-+, neither a failure nor a large snapshot affects
-the start of etcd.
+With --no-block it continues with --retry in the unit elastic-etcd-promote-UNIT, and exits
+with 0 once that is started. So in an ExecStartPost=-+, neither a failure nor a large
+snapshot affects the start of etcd.
 
 EXAMPLE, in the unit of etcd:
    ExecStartPost=-+/usr/bin/elastic-etcd promote --no-block --unit=etcd.service`,
@@ -47,6 +47,7 @@ EXAMPLE, in the unit of etcd:
 			a.unitFlag(),
 			a.configFlag(),
 			&cli.BoolFlag{Name: "no-block", Destination: &cmd.noBlock, Usage: "continue in a separate unit"},
+			&cli.BoolFlag{Name: "retry", Destination: &cmd.retry, Usage: "after --timeout, try again every 5 s until the result is final"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			a.ignoresConfig = cmd.noBlock // it runs in a unit, which has the configuration as variables
@@ -60,7 +61,7 @@ func (cmd *promoteCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	if !cmd.noBlock {
-		return cmd.withOwnMember(ctx, cmd.options, func(h *host.Host, t *target.Target) error { return cmd.promote(ctx, h, t) })
+		return cmd.promoteWithRetry(ctx)
 	}
 	if flag := secretIn(cmd.args); flag != "" {
 		return exit.Usagef("--no-block starts a unit with this command line, which every user can read: move the password of %s to a file (--password-file), or to a variable in an EnvironmentFile= of the unit", flag)
@@ -76,11 +77,34 @@ func (cmd *promoteCmd) run(ctx context.Context, c *cli.Command) error {
 	return cmd.startBeside(ctx, t)
 }
 
+// promoteWithRetry repeats the promotion if --retry is given. systemd cannot do that, because version
+// 239 does not let a transient unit tell a temporary failure from a final one.
+func (cmd *promoteCmd) promoteWithRetry(ctx context.Context) error {
+	for {
+		err := cmd.withOwnMember(ctx, cmd.options, func(h *host.Host, t *target.Target) error { return cmd.promote(ctx, h, t) })
+		if !cmd.retry || !exit.Retryable(err) {
+			return err
+		}
+		if failure, ok := errors.AsType[*exit.Error](err); ok {
+			cmd.reportFailure(failure)
+		}
+		pause.For(ctx, generator.RetryPause)
+		if ctx.Err() == nil {
+			continue
+		}
+		if generator.Stopping() { // any other exit code would mark the unit as failed
+			return nil
+		}
+		return exit.Silently(joiner.ExitNotNow)
+	}
+}
+
 // promote completes a start: that of a learner, and that of a cluster which is to get auth.
 func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *target.Target) error {
 	if err := cmd.confineHost(h, rightsToMaintain(h.Settings)); err != nil {
 		return err
 	}
+	cmd.restrict = nil // the limits last, and the kernel stacks only 16 of them
 	plan, err := h.RunAsMember(ctx, t, joiner.RunPromotion)
 	if err == nil && plan.Exit == joiner.ExitDone {
 		h.WarnOfOpenPorts(ctx, h.Last)
@@ -99,36 +123,23 @@ func (cmd *promoteCmd) startBeside(ctx context.Context, t *target.Target) error 
 	if err != nil {
 		return err
 	}
-	binary, err := os.Executable()
-	if err != nil {
-		return exit.Unexpected(err)
-	}
-	unit := t.Name
-	name := generator.BesideName("elastic-etcd-promote", unit)
-	err = t.Manager.StartBeside(ctx, generator.Beside{
-		Unit: unit, Name: name,
-		Description: "Make the etcd learner of " + unit + " a voter",
-		Command:     append([]string{binary}, withoutNoBlock(cmd.args[1:])...),
-		Environment: envForUnit(cmd.env),
-		Again:       joiner.ExitNotNow,
-		Final:       []int{exit.CodeUsage, joiner.ExitNotConfigured, joiner.ExitNeedsHuman},
-	})
+	err = host.StartPromotion(ctx, t.Manager, t.Name, withRetry(cmd.args[1:]), envForUnit(cmd.env))
 	if errors.Is(err, generator.ErrDown) {
 		return exit.NotNow(fmt.Errorf("%w: promote needs a running etcd", err))
 	}
 	if err != nil {
 		return exit.Unexpected(err)
 	}
-	log.Infof("promote continues in unit %s", name)
+	log.Infof("promote continues in unit %s", host.PromotionUnit(t.Name))
 	return nil
 }
 
-// withoutNoBlock returns the command line without --no-block.
-func withoutNoBlock(args []string) []string {
-	return slices.DeleteFunc(slices.Clone(args), func(arg string) bool {
+// withRetry returns the command line with --retry in the place of --no-block.
+func withRetry(args []string) []string {
+	return append(slices.DeleteFunc(slices.Clone(args), func(arg string) bool {
 		name, _, _ := strings.Cut(strings.TrimLeft(arg, "-"), "=")
-		return strings.HasPrefix(arg, "-") && name == "no-block"
-	})
+		return arg == "--" || (strings.HasPrefix(arg, "-") && (name == "no-block" || name == "retry"))
+	}), "--retry")
 }
 
 // secretIn returns the flag of a command line that contains a password.

@@ -56,8 +56,8 @@ EXAMPLES:
    elastic-etcd setup --secret-file etcd.secret --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --no-start
 
 EXIT CODES:
-    0   etcd serves; with --no-block, it is starting; with --no-start, the host is set up
-   75   the host is set up, but etcd does not serve after --dead-after and --timeout, and goes on
+    0   etcd serves as a voter; with --no-block, it is starting; with --no-start, the host is set up
+   75   the host is set up, but is no voter after --dead-after and --timeout, and goes on trying
    78   the host has other data, another configuration or another secret, or etcd was refused`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "daily-snapshot", Destination: &cmd.dailySnapshot, Usage: "`yes|no`: enable or disable the timer that saves a snapshot every day (default: yes on a new host)"},
@@ -173,6 +173,7 @@ func (cmd *setupCmd) wait(ctx context.Context, report setup.Report, s settings.S
 	_, terminal := render.TerminalSize(cmd.stderr)
 	w := setup.Watch{Unit: report.Unit, LacksNew: report.LacksNew, DeadAfter: time.Duration(s.Policy.DeadAfter), Timeout: s.Timeout, Out: cmd.stderr, Terminal: terminal && cmd.env.Get("TERM") != "dumb"}
 	w.Obstacles = func(ctx context.Context) string { return setup.Obstacles(ctx, s) }
+	w.IsVoter = func(ctx context.Context) bool { return setup.IsVoter(ctx, s) }
 	return w.Wait(ctx)
 }
 

@@ -71,11 +71,15 @@ func TestSystemdPromotionGoesOn(t *testing.T) {
 			f.Fatalf("the output does not name the unit: %s", said)
 		}
 		second.WaitFor("the promotion to be tried again", promotionUnit, func() error {
-			if restarts, state := showOf(second, promotionUnit, "NRestarts"), showOf(second, promotionUnit, "ActiveState"); restarts == "0" || state != "active" {
-				return fmt.Errorf("the unit is %s after %s restarts", state, restarts)
+			said, _ := second.Try("journalctl", "-b", "--no-pager", "-o", "cat", "--unit="+promotionUnit, "ELASTIC_ETCD_EXIT=75")
+			if state := showOf(second, promotionUnit, "ActiveState"); strings.Count(said, "no quorum") < 2 || state != "active" {
+				return fmt.Errorf("the unit is %s after these tries: %s", state, said)
 			}
 			return nil
 		})
+		if unit := second.Run("systemctl", "cat", promotionUnit); strings.Contains(unit, "ExitStatus=") {
+			f.Fatalf("systemd 239 refuses a transient unit with a list of exit codes: %s", unit)
+		}
 		f.endsWithEtcd(second, promote)
 
 		first.Boot()

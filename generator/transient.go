@@ -18,10 +18,15 @@ type Beside struct {
 	Description string
 	Command     []string // absolute path first
 	Environment []string // NAME=value
-	// Again is the exit code after which systemd runs the command again. It does not
-	// mark the unit as failed.
+	// Again is an exit code after which systemd runs the command again, and does not mark
+	// the unit as failed. Without Again and Final, systemd does so only after a crash.
+	//
+	// Deprecated: systemd 239 refuses a transient unit with a list of exit codes. Let the
+	// command retry by itself.
 	Again int
 	// Final are the exit codes after which systemd does not run it again.
+	//
+	// Deprecated: see Again.
 	Final []int
 }
 
@@ -53,7 +58,7 @@ func (m *Manager) StartBeside(ctx context.Context, b Beside) error {
 }
 
 func (b Beside) properties(u Unit) []dbus.Property {
-	return []dbus.Property{
+	return append([]dbus.Property{
 		dbus.PropDescription(b.Description),
 		dbus.PropType("simple"),
 		dbus.PropExecStart(unexpanded(b.Command), false), // true would ignore failures, like "-", whatever the parameter is called
@@ -62,8 +67,16 @@ func (b Beside) properties(u Unit) []dbus.Property {
 		property("Environment", b.Environment),
 		property("EnvironmentFiles", optional(u.EnvironmentFiles)),
 		property("NotifyAccess", "main"),
-		property("Restart", "on-failure"),
 		property("RestartUSec", uint64(RetryPause.Microseconds())),
+	}, b.restartProperties()...)
+}
+
+func (b Beside) restartProperties() []dbus.Property {
+	if b.Again == 0 && len(b.Final) == 0 {
+		return []dbus.Property{property("Restart", "on-abnormal")}
+	}
+	return []dbus.Property{
+		property("Restart", "on-failure"),
 		property("RestartForceExitStatus", statuses([]int{b.Again})),
 		property("SuccessExitStatus", statuses([]int{b.Again})),
 		property("RestartPreventExitStatus", statuses(b.Final)),

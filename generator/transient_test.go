@@ -3,6 +3,7 @@ package generator
 import (
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/coreos/go-systemd/v22/dbus"
@@ -25,6 +26,15 @@ func TestBesideIsTriedAgain(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		if got[name] != want[name] {
 			t.Errorf("%s is %s, want %s", name, got[name], want[name])
+		}
+	}
+}
+
+// The systemd 239 of RHEL 8 refuses a transient unit with a list of exit codes.
+func TestBesideHasNoExitCodes(t *testing.T) {
+	for _, p := range (Beside{Unit: "etcd.service", Command: []string{"/bin/x"}}).properties(Unit{}) {
+		if strings.HasSuffix(p.Name, "ExitStatus") || (p.Name == "Restart" && p.Value.Value() != "on-abnormal") {
+			t.Errorf("the unit has %s=%s", p.Name, p.Value)
 		}
 	}
 }

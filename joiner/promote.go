@@ -2,6 +2,7 @@ package joiner
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 )
 
@@ -9,6 +10,19 @@ import (
 // member is a voter. It is a pure function, like Decide.
 func DecidePromotion(p Policy, o Observation) Plan {
 	return o.unrecorded(o.onWord(*decidePromotion(p, o)))
+}
+
+// CaughtUpLearner returns this host's member if it is a learner that runs here and has caught up.
+func CaughtUpLearner(o Observation) (Member, bool) {
+	c, _ := o.cluster(o.Disk.ClusterID)
+	m, _ := c.member(o.Disk.MemberID)
+	return m, o.Disk.Running && m.Learner && promoting{joining{o: o, c: c}, m}.caughtUp()
+}
+
+// TryPromotion is RunPromotion for a timer. It ends at the first wait, because the next run tries again.
+func TryPromotion(ctx context.Context, p Policy, w World) (Plan, error) {
+	plan, _, err := loop(ctx, &p, w, RulesPromote, func(plan Plan) bool { return plan.Final() || plan.Step == StepWait })
+	return plan, err
 }
 
 func decidePromotion(p Policy, o Observation) *Plan {

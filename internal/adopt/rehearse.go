@@ -55,7 +55,7 @@ func (a *adoption) warnOfCluster(s joiner.Status, self joiner.Member) {
 		}
 	}
 	if self.Learner {
-		a.warnf("this member is a learner, and the next start of etcd promotes it to a voter")
+		a.warnf("this member is a learner, and the next start of etcd promotes it to a voter, as does elastic-etcd maintain")
 	}
 	if s.Voters < 3 {
 		a.warnf("a cluster of %s loses its quorum with one disk, and no host can join then: save snapshots with elastic-etcd snapshot save", format.Count(s.Voters, "voter", "voters"))

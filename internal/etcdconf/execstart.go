@@ -38,6 +38,13 @@ func withOwnCommand(u generator.Unit) generator.Unit {
 	return u
 }
 
+// HasPrivilegedCommand reports whether ExecStart= has the prefix + or !, with which User= does not
+// apply. It reads the files of the unit, because systemd before 243 does not report prefixes.
+func (c Config) HasPrivilegedCommand() bool {
+	own, err := readExecStart(c.unit)
+	return err == nil && (strings.Contains(own.prefix, "+") || strings.Count(own.prefix, "!") == 1)
+}
+
 func isCommandDropIn(path string) bool { return filepath.Base(path) == CommandName }
 
 // readExecStart reads the command from the files of a unit, without our drop-in.

@@ -30,6 +30,7 @@ var chores = []chore{
 	{"auth", switchAuthOn},
 	{"size", signSize},
 	{"silence", recordSilence},
+	{"learner", promoteLearner}, // after silence, whose record shows that the member to replace is dead
 	{"note", publishNote},
 	{"endpoints", writeEndpoints},
 	{"hashes", compareHashes},

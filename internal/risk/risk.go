@@ -26,6 +26,7 @@ type Code string
 const (
 	NoQuorum         Code = "no-quorum"
 	MemberDown       Code = "member-down"
+	LearnerStays     Code = "learner-stays"
 	Alarm            Code = "alarm"
 	HashesDiffer     Code = "hashes-differ"
 	NearQuota        Code = "near-quota"
@@ -60,6 +61,7 @@ type Risk struct {
 // rules are in the order in which risks of the same urgency are listed.
 var rules = []func(Facts) []Risk{
 	quorum,
+	learners,
 	alarms,
 	hashesDiffer,
 	nearQuota,

@@ -79,6 +79,17 @@ func stop(f *Facts, id int) {
 	f.Status.Tolerance--
 }
 
+// withLearner makes n3 a learner, whose host may hold the membership-change lock.
+func withLearner(f *Facts, uptime time.Duration, locks bool) *joiner.Member {
+	m := member(f, 3)
+	m.Learner, f.Status.Voters, f.Status.Healthy, f.Status.Tolerance = true, 2, 2, 0
+	f.Vitals[3] = etcdapi.Vitals{Started: noon.Add(-uptime)}
+	if locks {
+		f.Status.Cluster.Intent = &joiner.Intent{Name: m.Name, PeerURLs: m.PeerURLs, Purpose: joiner.ToJoin, Left: joiner.Duration(joiner.IntentTime)}
+	}
+	return m
+}
+
 func TestFind(t *testing.T) {
 	const off, overdue = hostnote.SnapshotsOff, hostnote.SnapshotOverdue
 	for name, c := range map[string]struct {
@@ -94,14 +105,19 @@ func TestFind(t *testing.T) {
 			tell(f, func(n *hostnote.Note) { n.Restart, n.DiskNearlyFull = []string{"why"}, true }, 2)
 		}, "disk-nearly-full now [n2]; auth-off soon []; restart-due soon [n2]; defects advice [n1]", "nested-txn-unchecked"},
 
-		"nobody answers":    {func(f *Facts) { *f = Facts{Silent: true} }, "no-quorum now []", ""},
-		"no quorum":         {func(f *Facts) { stop(f, 2); stop(f, 3); f.Status.Quorum = false }, "no-quorum now [n2 n3]", "1 of 3"},
-		"one of three down": {func(f *Facts) { stop(f, 2) }, "member-down now [n2]", "elastic-etcd evict 2"},
-		"one of five down":  {func(f *Facts) { *f = *sound(5); stop(f, 2) }, "member-down soon [n2]", "refuses connections"},
-		"one":               {func(f *Facts) { *f = *sound(1) }, "single-voter advice []", "resize 3"},
-		"two, own CA":       {func(f *Facts) { *f = *sound(2); f.HasSecret = false }, "even-size soon []", "--cluster-size=3"},
-		"four":              {func(f *Facts) { *f = *sound(4) }, "even-size soon []", "resize 5"},
-		"the third joins":   {func(f *Facts) { member(f, 3).Learner, f.Status.Voters = true, 2 }, "", ""},
+		"nobody answers":               {func(f *Facts) { *f = Facts{Silent: true} }, "no-quorum now []", ""},
+		"no quorum":                    {func(f *Facts) { stop(f, 2); stop(f, 3); f.Status.Quorum = false }, "no-quorum now [n2 n3]", "1 of 3"},
+		"one of three down":            {func(f *Facts) { stop(f, 2) }, "member-down now [n2]", "elastic-etcd evict 2"},
+		"one of five down":             {func(f *Facts) { *f = *sound(5); stop(f, 2) }, "member-down soon [n2]", "refuses connections"},
+		"one":                          {func(f *Facts) { *f = *sound(1) }, "single-voter advice []", "resize 3"},
+		"two, own CA":                  {func(f *Facts) { *f = *sound(2); f.HasSecret = false }, "even-size soon []", "--cluster-size=3"},
+		"four":                         {func(f *Facts) { *f = *sound(4) }, "even-size soon []", "resize 5"},
+		"the third joins":              {func(f *Facts) { withLearner(f, time.Second, true) }, "", ""},
+		"it receives a large snapshot": {func(f *Facts) { withLearner(f, time.Hour, true).Health.Following = false }, "", ""},
+		"its promotion has failed":     {func(f *Facts) { withLearner(f, time.Minute, true) }, "learner-stays soon [n3]", "elastic-etcd promote"},
+		"it stays a learner":           {func(f *Facts) { withLearner(f, day, false) }, "learner-stays soon [n3]", "elastic-etcd promote"},
+		"the learner is down":          {func(f *Facts) { withLearner(f, day, false).Health = joiner.Health{} }, "learner-stays soon [n3]", "evict 3"},
+		"a learner too many":           {func(f *Facts) { withLearner(f, day, false); f.Size = 2 }, "learner-stays advice [n3]", "elastic-etcd leave"},
 
 		"full":             {func(f *Facts) { m := member(f, 2); m.Alarms, m.Details.DBSize = []string{"NOSPACE"}, 1000 }, "alarm now [n2]", "--nospace"},
 		"corrupt":          {func(f *Facts) { f.Status.Cluster.Alarms = []string{"CORRUPT"} }, "alarm now []", "--hashes=now"},

@@ -25,11 +25,9 @@ const (
 	election = 3 * time.Second
 	// surveyPause is the time between two questions to the other members.
 	surveyPause = 2 * time.Second
-	// promotion bounds the wait for promote. etcd serves meanwhile, so it is no failure if it passes.
-	promotion = 30 * time.Second
 )
 
-// Watch follows the start of etcd, and says what it waits for. It changes nothing, so it may end at
+// Watch follows the start of etcd, and says what it waits for. It does no step itself, so it may end at
 // any time.
 type Watch struct {
 	Unit               string
@@ -39,6 +37,8 @@ type Watch struct {
 	LacksNew           bool // as in Report
 	// Obstacles says why an etcd that runs has no quorum, or returns "". It may take seconds.
 	Obstacles func(context.Context) string
+	// IsVoter reports whether this host's member is known to be a voter.
+	IsVoter func(context.Context) bool
 
 	topic, line string // what was printed last
 	at          time.Time
@@ -63,8 +63,7 @@ func (w *Watch) Wait(ctx context.Context) error {
 			return exit.NotNow(fmt.Errorf("etcd does not serve yet, and goes on trying: systemctl status %s shows what it waits for", format.ShellWord(w.Unit)))
 		case err != nil: // systemd drops requests while it reloads
 		case state.Active == "active" && !state.Queued:
-			w.awaitPromotion(ctx, m)
-			return nil
+			return w.awaitVoter(ctx, manager{m}, end)
 		case (state.Active == "failed" || state.Active == "inactive") && !state.Queued:
 			why := cmp.Or(state.Status, "it is "+state.Active)
 			return exit.Refused(errors.New("this host is set up, but etcd did not start: " + why + "; journalctl -u " + format.ShellWord(w.Unit) + " has the log"))
@@ -96,22 +95,6 @@ func (w *Watch) survey(ctx context.Context, s generator.State) {
 			}
 		}()
 	}
-}
-
-// awaitPromotion waits for the unit that makes a learner a voter, and switches auth on.
-func (w *Watch) awaitPromotion(ctx context.Context, m *generator.Manager) {
-	unit := generator.BesideName("elastic-etcd-promote", w.Unit)
-	for start := time.Now(); time.Since(start) < promotion; pause.For(ctx, poll) {
-		state, err := m.State(ctx, unit)
-		underWay := state.Active == "active" || state.Active == "activating" || state.Queued
-		if err != nil || !underWay {
-			return
-		}
-		if time.Since(start) > time.Second {
-			w.say("promote", "etcd runs, and its member is catching up")
-		}
-	}
-	w.say("later", "That goes on in "+unit+".")
 }
 
 // waiting matches the status of a decision that waits. Its time is that of one try, which systemd repeats.

@@ -32,6 +32,7 @@ func Of(u generator.Unit, conf etcdconf.Config) Etcd {
 	if wrapped && !slices.Contains(engines, program) && !onlyStarts(u.Command[0]) {
 		e.process.Before = append(slices.Clip(e.process.Before), u.Command[:1])
 	}
+	e.process.Privileged = e.process.Privileged || conf.HasPrivilegedCommand()
 	if !e.process.Privileged && !e.process.OwnRoot {
 		user := conf.User
 		if user.Dynamic {
