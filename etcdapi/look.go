@@ -146,6 +146,7 @@ func (l *probe) cluster(b belief) joiner.Cluster {
 		l.addFindings(c.ID, &c.Members[i], e)
 		c.Members[i].Alarms = e.alarms[c.Members[i].ID]
 	}
+	l.addConnections(&c, e.connections)
 	c.Alarms = b.othersAlarms(e.alarms)
 	return c
 }

@@ -80,6 +80,8 @@ type evidence struct {
 	intents
 	denial   *joiner.Barred
 	silences recorded
+
+	connections connections
 }
 
 // gather collects the evidence on a cluster: which logs follow, and which host is
@@ -97,6 +99,8 @@ func (a *API) gather(ctx context.Context, b belief, more []string) evidence {
 	reading.Go(func() { silences = a.readSilences(ctx, b) })
 	var proof linear
 	reading.Go(func() { proof = a.askLinear(ctx, b, a.thorough) })
+	var connected connections
+	reading.Go(func() { connected = a.readConnections(ctx, b.Members) })
 	alarms, err := a.alarms(ctx, b)
 	e := evidence{err: err}
 	if err == nil {
@@ -110,7 +114,7 @@ func (a *API) gather(ctx context.Context, b belief, more []string) evidence {
 	if keys := a.barred(kept.failed); keys != nil { // also of a user that was admitted earlier
 		denial, keys.Intent = keys, true
 	}
-	e.denial, e.intents, e.silences = denial, kept, silences
+	e.denial, e.intents, e.silences, e.connections = denial, kept, silences, connected
 	return e
 }
 

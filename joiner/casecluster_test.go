@@ -1,6 +1,7 @@
 package joiner
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/cockroachdb/datadriven"
@@ -102,6 +103,19 @@ func (s *scene) readWitness(a args) {
 }
 
 func witness(n int) Witness { return Witness{URL: clientURL(n), Member: founderID(n)} }
+
+// readDisconnected reads which members the etcd of each host is not connected to, as in n1=(n2, n3) n4=none.
+func (s *scene) readDisconnected(a args) {
+	c := s.last()
+	for _, arg := range a {
+		connected := map[ID]bool{}
+		for _, m := range c.Members {
+			connected[m.ID] = !slices.Contains(arg.Vals, m.Name)
+		}
+		i := slices.IndexFunc(c.Members, func(m Member) bool { return m.Name == arg.Key })
+		c.Members[i].Connections = connected
+	}
+}
 
 func (s *scene) readDenied(a args) {
 	s.last().Denied = &Barred{}

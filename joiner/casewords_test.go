@@ -43,6 +43,7 @@ var caseWords = map[string]func(*scene, args){
 	"hint":         each(func(o *Observation) *[]Hint { return &o.Hints }),
 	"cluster":      (*scene).readCluster,
 	"witness":      (*scene).readWitness,
+	"disconnected": (*scene).readDisconnected,
 	"denied":       (*scene).readDenied,
 	"intent":       (*scene).readIntent,
 	"held":         (*scene).readHeld,

@@ -189,7 +189,7 @@ func (d defragmenting) withoutTolerance() *Plan {
 		}
 	}
 	if may, why := d.s.MayStop(); !may && d.s.Voters >= 3 {
-		return wait(QuorumAtRisk, "this host's member may not pause: "+why, statusHint)
+		return wait(QuorumAtRisk, "this host's member may not pause: "+why, d.s.stopHint())
 	}
 	return nil
 }
@@ -202,7 +202,9 @@ func (d defragmenting) next() *Plan {
 	}
 	others := slices.DeleteFunc(c.onlyVoters(), func(m Member) bool { return m.ID == d.own.ID })
 	if c.Leader == d.own.ID && len(others) > 0 { // while a leader is blocked, no member renews a lease
-		next := slices.MinFunc(others, func(a, b Member) int { return cmp.Compare(a.Details.unused(), b.Details.unused()) }) // it need not hand over soon
+		next := slices.MaxFunc(others, func(a, b Member) int { // one with a compact database need not hand over soon
+			return cmp.Or(c.compareAsLeaders(d.own.ID, a, b), cmp.Compare(b.Details.unused(), a.Details.unused()))
+		})
 		return &Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: c.ID, Member: &next,
 			Text: fmt.Sprintf("this host leads cluster %s: moving the leadership to member %s", c.ID, describe(next))}
 	}

@@ -59,10 +59,10 @@ func (s Status) hold(p Policy, stopped bool) *Plan {
 	switch {
 	case !may && s.Quorum && (s.Voters < 3 && !c.grows(p) || !listed): // waiting does not help
 		return refuse(HoldRefused, "this host's etcd may not stop: "+why, "if the cluster may be down meanwhile, stop it all the same")
-	case !may && s.Quorum && c.mayBeForged():
+	case !may && s.Quorum && c.mayBeForged() && !c.hasClosedLeader():
 		return c.atRisk("a stop of this host's etcd", "start a member that is down")
 	case !may:
-		return wait(QuorumAtRisk, "this host's etcd may not stop: "+why, statusHint)
+		return wait(QuorumAtRisk, "this host's etcd may not stop: "+why, s.stopHint())
 	case !listed || m.Learner || (stopped && !s.Takes(m)):
 		return mayStopNow(why)
 	case c.deniesIntent():

@@ -44,6 +44,8 @@ func decideLeave(p Policy, o Observation) *Plan {
 			"to shut down the cluster, stop etcd and keep or archive its data dir")
 	case c.Denied != nil:
 		return joining{p, o, c}.admitted()
+	case !m.Learner && c.dependsOn(m, c.voters()-1):
+		return wait(QuorumAtRisk, "this host may not leave: "+c.whyDependent(m), OpenPortsHint)
 	case !c.safeToLeave(m):
 		return c.atRisk("the removal of this host", "start the other members first")
 	}
@@ -58,7 +60,7 @@ func decideLeave(p Policy, o Observation) *Plan {
 		return plan
 	}
 	return &Plan{Step: StepRemove, Reason: LeaveMember, Cluster: c.ID, Seen: c.ids(), Intent: c.heldIntent(p), Member: &m,
-		Text: fmt.Sprintf("removing this host, member %s, from cluster %s", describe(m), c.ID)}
+		Text: fmt.Sprintf("removing this host, member %s, from cluster %s%s", describe(m), c.ID, c.warningWithout(m))}
 }
 
 // SettleLeave is Settle for a host that leaves. It also keeps the name and the peer URLs
@@ -162,15 +164,13 @@ func (c Cluster) movesLeader() bool {
 	return c.everyServer(func(v Version) bool { return v.atLeast(firstToMove) })
 }
 
-// successor returns the healthy voter with the most complete log.
+// successor returns the best connected healthy voter, and among equals that with the most complete log.
 func (c Cluster) successor(leaver Member) (Member, bool) {
-	able := slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool {
-		return m.ID == leaver.ID || m.Learner || !m.Started() || !c.participates(m)
-	})
+	able := c.healthyVoters(leaver.ID)
 	if len(able) == 0 {
 		return Member{}, false
 	}
 	return slices.MaxFunc(able, func(a, b Member) int {
-		return cmp.Or(cmp.Compare(a.Health.Match, b.Health.Match), cmp.Compare(b.ID, a.ID))
+		return cmp.Or(c.compareAsLeaders(leaver.ID, a, b), cmp.Compare(a.Health.Match, b.Health.Match), cmp.Compare(b.ID, a.ID))
 	}), true
 }

@@ -282,6 +282,9 @@ type Member struct {
 	// down. 3.5.30, 3.6.11, 3.7 and later do.
 	AddsWhileDown bool   `json:"adds_while_down,omitempty"`
 	Health        Health `json:"health"`
+	// Connections says for each other member whether this member's etcd has an active connection to it
+	// (etcd_network_active_peers). It is nil if that is unknown.
+	Connections map[ID]bool `json:"connections,omitempty"`
 }
 
 // Started reports whether the member has ever published its client URLs. The name is no
@@ -305,6 +308,9 @@ type Health struct {
 	// Other is an address of this member at which another member answers. It is set
 	// only if every other address does the same or refuses connections.
 	Other string `json:"other,omitempty"`
+	// PeerPortClosed reports that this host cannot connect to the member's peer port, although
+	// another member of the cluster runs on this host.
+	PeerPortClosed bool `json:"peer_port_closed,omitempty"`
 	// Silent is how long no URL of the member has answered this host.
 	Silent Duration `json:"silent,omitempty"`
 	// Unstarted is how long an unstarted entry has shown no answer and no progress,

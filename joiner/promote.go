@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 )
 
 // DecidePromotion returns the next plan of a host whose etcd has started, until its
@@ -147,6 +148,10 @@ func (j promoting) decide() *Plan {
 	}
 	if !j.c.safeToPromote() {
 		return j.c.atRisk("one more voter", "start a member that is down")
+	}
+	if j.c.weakenedBy(j.m) {
+		return j.c.unlessHeld(j.p, wait(QuorumAtRisk, fmt.Sprintf("with learner %s as a voter, cluster %s would survive fewer failures: %s",
+			describe(j.m), j.c.ID, strings.Join(j.c.promoted(j.m).peerWarnings(0), "; ")), OpenPortsHint))
 	}
 	if plan := j.hold(); plan != nil {
 		return plan

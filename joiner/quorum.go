@@ -42,12 +42,7 @@ func (c Cluster) onlyVoters() []Member {
 // healthy counts the healthy voters. The leader's progress decides. If it is unknown, a
 // voter counts if it answered this host with a quorum.
 func (c Cluster) healthy() int {
-	n := 0
-	for _, m := range c.Members {
-		if !m.Learner && m.Started() && c.participates(m) {
-			n++
-		}
-	}
+	n := len(c.healthyVoters(0))
 	if c.mayBeForged() && n > 1 {
 		n--
 	}
@@ -57,6 +52,8 @@ func (c Cluster) healthy() int {
 // mayBeForged reports whether another host may answer at the address of a dead member.
 // Neither TLS nor the leader's log excludes this here.
 func (c Cluster) mayBeForged() bool { return c.ProgressUnknown != "" && !c.verified() }
+
+func (c Cluster) isHealthy(m Member) bool { return m.Started() && c.participates(m) }
 
 func (c Cluster) participates(m Member) bool {
 	if c.ProgressUnknown == "" {
@@ -91,13 +88,14 @@ func (c Cluster) safeToRemove(m Member) bool {
 	return keepsQuorum(c.healthyWithout(m), c.voters()-1)
 }
 
-// healthyWithout counts the healthy voters after the removal of the voter m.
+// healthyWithout counts the healthy voters that can work with each other once the voter m has stopped
+// or is removed. Every step that stops or removes a voter is decided on this number.
 func (c Cluster) healthyWithout(m Member) int {
 	healthy := c.healthy()
-	if m.Started() && c.participates(m) {
+	if c.isHealthy(m) {
 		healthy--
 	}
-	return healthy
+	return healthy - c.outOfReach(c.healthyVoters(m.ID))
 }
 
 type verdict int

@@ -32,8 +32,8 @@ type Status struct {
 	// Voters counts the listed voters. Healthy counts the healthy ones, or without a
 	// quorum those that answer.
 	Voters, Healthy int
-	// Tolerance is how many healthy voters can fail without the loss of the quorum. It
-	// is negative if there is no quorum.
+	// Tolerance is how many healthy voters can fail, whichever they are, before the others
+	// cannot form a quorum with each other. It is negative if there is no quorum.
 	Tolerance int
 	// CertificateEnds is when the peer certificate of this host stops being valid. Zero
 	// means unknown.
@@ -94,10 +94,12 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	s.CertificateEnds = o.Preflight.CertificateEnds
 	s.Backed = len(o.Disk.Members) == 0 || o.Disk.Trusts(c)
 	s.Voters, s.Healthy, s.Newest = c.voters(), s.taking(), c.newest()
-	s.Tolerance = s.Healthy - quorum(s.Voters)
 	if !s.Quorum {
-		s.Tolerance = min(s.Tolerance, -1)
-	} else if s.Data != OwnForeign {
+		s.Tolerance = min(s.Healthy-quorum(s.Voters), -1)
+		return s, true
+	}
+	s.Tolerance = c.tolerance()
+	if s.Data != OwnForeign {
 		s.StaleHosts = o.staleHosts(p, c)
 	}
 	return s, true
@@ -255,7 +257,7 @@ func (s Status) Takes(m Member) bool {
 	if !s.Quorum {
 		return m.Started() && m.Health.Reached != ""
 	}
-	return m.Started() && s.Cluster.participates(m)
+	return s.Cluster.isHealthy(m)
 }
 
 // Exposures returns the known defects in the etcd versions of the members.
@@ -382,7 +384,7 @@ func (s Status) canStop() (may bool, why advice) {
 func (s Status) mayStop() (may bool, why advice) {
 	c := s.Cluster
 	m, listed := c.member(s.Self)
-	left, needed := c.healthy(), quorum(s.Voters)
+	left, needed := c.healthyWithout(m), quorum(s.Voters)
 	switch {
 	case !listed && !s.Identified:
 		return false, advise("it is not known which member belongs to this host (pass %s or %s, or --unit)", flagDataDir, flagPeerURLs)
@@ -390,13 +392,15 @@ func (s Status) mayStop() (may bool, why advice) {
 		return true, advise("this host is not a member of cluster %s", c.ID)
 	case m.Learner:
 		return true, advise("this host's member %s is a learner and does not vote", describe(m))
-	case m.Started() && c.participates(m):
-		left--
+	case c.dependsOn(m, s.Voters):
+		return false, advise("%s", c.whyDependent(m))
 	}
 	text := advise("%d of %d voters would remain healthy, and the quorum is %d", max(left, 0), s.Voters, needed)
 	switch {
 	case left >= needed:
-		return true, text
+		return true, advise("%s%s", text, c.warningWithout(m))
+	case c.hasClosedLeader():
+		return false, advise("%s: only the leader knows who else is healthy, and new connections to it fail", text)
 	case s.Healthy < s.Voters:
 		return false, advise("%s: start the other members first (elastic-etcd status shows which)", text)
 	}

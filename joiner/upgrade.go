@@ -189,7 +189,7 @@ func (u upgrading) mayStop() *Plan {
 	case u.s.Voters < 3 && u.s.Healthy == u.s.Voters && !u.c.grows(u.p):
 		return u.ready("the cluster is down until this etcd is back, as always in a cluster of one or two", false)
 	}
-	return wait(QuorumAtRisk, "this host's etcd may not stop: "+why, statusHint)
+	return wait(QuorumAtRisk, "this host's etcd may not stop: "+why, u.s.stopHint())
 }
 
 // ready ends with the commands to run. A hold lasts two minutes, so the download comes first.

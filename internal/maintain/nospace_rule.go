@@ -96,12 +96,7 @@ func nextLeader(s joiner.Status, m joiner.Member) (joiner.Member, bool) {
 	if m.ID != s.Cluster.Leader {
 		return joiner.Member{}, false
 	}
-	for _, other := range votersOf(s.Cluster.Members) {
-		if other.ID != m.ID && follows(s, other) {
-			return other, true
-		}
-	}
-	return joiner.Member{}, false
+	return s.Cluster.Successor(answers)
 }
 
 // fullMembers returns those that are known to be near their quota.

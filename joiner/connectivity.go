@@ -1,0 +1,255 @@
+package joiner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A member that replicates the leader's log can reach the leader, but not necessarily the other
+// members. Two members can exchange raft messages if at least one of them can connect to the other.
+// So a member whose peer port is closed by a firewall works with every open member, over connections
+// that it makes itself, but two closed members are partitioned from each other. If their leader stops,
+// they cannot elect another.
+//
+// The evidence is Member.Connections, which each etcd reports of itself. That of a closed member usually
+// cannot be read, and is inferred from the others. Only positive evidence counts: without it, two
+// healthy members are assumed to reach each other, and the operator gets a warning.
+
+// lacks reports whether the etcd of m says that it has no connection to other.
+func (m Member) lacks(other Member) bool { return m.Connections != nil && !m.Connections[other.ID] }
+
+// lostByAll reports whether m is disconnected according to every healthy member whose connections
+// are known, and there is at least one.
+func (c Cluster) lostByAll(m Member) bool {
+	reporting := slices.DeleteFunc(slices.Clone(c.Members), func(by Member) bool {
+		return by.ID == m.ID || by.Connections == nil || !c.isHealthy(by)
+	})
+	return len(reporting) > 0 && !slices.ContainsFunc(reporting, func(by Member) bool { return !by.lacks(m) })
+}
+
+// isClosed reports whether a running member accepts no new connection at its peer port.
+func (c Cluster) isClosed(m Member) bool { return m.Health.PeerPortClosed || c.lostByAll(m) }
+
+// cannotConnect reports whether the etcd of one member cannot connect to another.
+func (c Cluster) cannotConnect(from, to Member) bool {
+	if from.Connections != nil {
+		return from.lacks(to)
+	}
+	return c.isClosed(to)
+}
+
+// partitioned reports whether there is evidence that two healthy members cannot reach each other.
+//
+// A connection outlives the closing of a port. If both ports are closed only to this host's new
+// connections, while every etcd that reports is still connected to them, then so are they to each other.
+func (c Cluster) partitioned(a, b Member) bool {
+	if a.ID == b.ID || a.ID == c.Leader || b.ID == c.Leader { // a healthy member follows the leader
+		return false
+	}
+	reportedByEtcd := a.lacks(b) || b.lacks(a) || c.lostByAll(a) || c.lostByAll(b)
+	return reportedByEtcd && c.cannotConnect(a, b) && c.cannotConnect(b, a)
+}
+
+// healthyVoters returns the voters that count for the quorum, except the member but.
+func (c Cluster) healthyVoters(but ID) []Member {
+	return slices.DeleteFunc(c.onlyVoters(), func(m Member) bool { return m.ID == but || !c.isHealthy(m) })
+}
+
+// votesFor counts the voters that a candidate reaches, including itself.
+func (c Cluster) votesFor(candidate Member, voters []Member) int {
+	votes := 0
+	for _, m := range voters {
+		if !c.partitioned(candidate, m) {
+			votes++
+		}
+	}
+	return votes
+}
+
+// outOfReach counts the voters that even the best connected one of them cannot reach. Raft needs no
+// more than one voter that reaches a quorum.
+func (c Cluster) outOfReach(voters []Member) int {
+	most := 0
+	for _, m := range voters {
+		most = max(most, c.votesFor(m, voters))
+	}
+	return len(voters) - most
+}
+
+// mostVotersSearched bounds the search in survives, whose cost is exponential. A member list may be forged.
+const mostVotersSearched = 11
+
+// tolerance returns how many of the healthy voters may fail, whichever they are, before the others
+// cannot form a quorum with each other. It is negative if they cannot now.
+func (c Cluster) tolerance() int {
+	healthy := c.healthyVoters(0)
+	failures := len(healthy) - quorum(c.voters())
+	if len(healthy) > mostVotersSearched || c.partitions(healthy) == nil {
+		return failures
+	}
+	for failures > 0 && !c.survives(nil, healthy, failures) {
+		failures--
+	}
+	return failures
+}
+
+// survives reports whether a quorum remains if any of the voters in mayFail fail, up to a number.
+// The voters in staying do not fail.
+func (c Cluster) survives(staying, mayFail []Member, failures int) bool {
+	if failures == 0 || len(mayFail) == 0 {
+		left := slices.Concat(staying, mayFail)
+		return len(left)-c.outOfReach(left) >= quorum(c.voters())
+	}
+	return c.survives(staying, mayFail[1:], failures-1) && c.survives(slices.Concat(staying, mayFail[:1]), mayFail[1:], failures)
+}
+
+// Partition is a pair of healthy voters that cannot reach each other.
+type Partition [2]Member
+
+func (p Partition) String() string {
+	return fmt.Sprintf("%s and %s cannot reach each other", p[0].short(), p[1].short())
+}
+
+func (c Cluster) partitions(voters []Member) (all []Partition) {
+	for i, a := range voters {
+		for _, b := range voters[i+1:] {
+			if c.partitioned(a, b) {
+				all = append(all, Partition{a, b})
+			}
+		}
+	}
+	return all
+}
+
+// Partitions returns the pairs of healthy voters that cannot reach each other.
+func (s Status) Partitions() []Partition {
+	if !s.Quorum {
+		return nil
+	}
+	return s.Cluster.partitions(s.Cluster.healthyVoters(0))
+}
+
+// Closed returns the members that take part in the cluster, but accept no new connection at their peer port.
+func (s Status) Closed() []Member {
+	if !s.Quorum {
+		return nil
+	}
+	return s.Cluster.closedMembers()
+}
+
+// closedMembers includes a leader whose progress cannot be read: a quorum has answered, so it runs.
+func (c Cluster) closedMembers() []Member {
+	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool {
+		runs := c.isHealthy(m) || (m.ID == c.Leader && c.hasClosedLeader())
+		return !runs || !c.isClosed(m)
+	})
+}
+
+// OpenPortsHint says what to do about closed members and partitions.
+const OpenPortsHint = "let all members connect to each other's peer and client ports; with firewalld, run on each host: " +
+	"firewall-cmd --permanent --add-service=etcd-client --add-service=etcd-server && firewall-cmd --reload"
+
+// PeerWarnings describes the closed members and the partitions, one in each line.
+func (s Status) PeerWarnings() []string {
+	if !s.Quorum {
+		return nil
+	}
+	return s.Cluster.peerWarnings(0)
+}
+
+// peerWarnings leaves out the partitions of the member but.
+func (c Cluster) peerWarnings(but ID) (all []string) {
+	if closed := c.closedMembers(); len(closed) > 0 {
+		all = append(all, "new connections to the peer port of "+shortAll(closed)+" fail")
+	}
+	for _, p := range c.partitions(c.healthyVoters(but)) {
+		all = append(all, p.String())
+	}
+	return all
+}
+
+func shortAll(members []Member) string {
+	names := make([]string, len(members))
+	for i, m := range members {
+		names[i] = m.short()
+	}
+	return strings.Join(names, ", ")
+}
+
+// dependsOn reports whether the other healthy voters are enough for a quorum of this many voters,
+// but cannot form one with each other.
+func (c Cluster) dependsOn(m Member, voters int) bool {
+	left := c.healthyWithout(m)
+	return left < quorum(voters) && left+c.outOfReach(c.healthyVoters(m.ID)) >= quorum(voters)
+}
+
+// whyDependent explains dependsOn.
+func (c Cluster) whyDependent(m Member) string {
+	return "the other voters could not form a quorum with each other: " + strings.Join(c.peerWarnings(m.ID), "; ")
+}
+
+// warningWithout returns what to append to the permission to stop or remove m, or "".
+func (c Cluster) warningWithout(m Member) string {
+	all := c.peerWarnings(m.ID)
+	unseen := slices.DeleteFunc(c.healthyVoters(m.ID), func(other Member) bool {
+		return other.Connections != nil || other.Health.Reached != ""
+	})
+	pairs := len(unseen) * (len(unseen) - 1) / 2
+	if m.ID == c.Leader && len(c.partitions(unseen)) < pairs {
+		all = append(all, shortAll(unseen)+" do not answer this host, so it is not known whether they reach each other")
+	}
+	if all == nil {
+		return ""
+	}
+	return " (warning: " + strings.Join(all, "; ") + ")"
+}
+
+// hasClosedLeader reports whether the leader's progress is unknown because its ports are closed.
+func (c Cluster) hasClosedLeader() bool {
+	leader, _ := c.member(c.Leader)
+	return c.ProgressUnknown != "" && leader.ID != 0 && c.lostByAll(leader)
+}
+
+// stopHint says what to do if MayStop refuses.
+func (s Status) stopHint() string {
+	if s.Quorum && (s.Cluster.dependsOn(s.Own(), s.Voters) || s.Cluster.hasClosedLeader()) {
+		return OpenPortsHint
+	}
+	return statusHint
+}
+
+// compareAsLeaders orders voters by how well they could lead the cluster without the member leaving.
+// A leader must reach a quorum. It should be open, because only it tells other hosts who is healthy.
+func (c Cluster) compareAsLeaders(leaving ID, a, b Member) int {
+	voters := c.healthyVoters(leaving)
+	return cmp.Or(cmp.Compare(c.votesFor(a, voters), c.votesFor(b, voters)), compareBool(c.isClosed(b), c.isClosed(a)))
+}
+
+// Successor returns the healthy voter that should get the leadership from the leader, among those for
+// which able is true. It prefers one that reaches the most voters, and then an open one.
+func (c Cluster) Successor(able func(Member) bool) (Member, bool) {
+	some := slices.DeleteFunc(c.healthyVoters(c.Leader), func(m Member) bool { return !able(m) })
+	if len(some) == 0 {
+		return Member{}, false
+	}
+	return slices.MaxFunc(some, func(a, b Member) int { return c.compareAsLeaders(c.Leader, a, b) }), true
+}
+
+// promoted returns the cluster after the promotion of a learner.
+func (c Cluster) promoted(learner Member) Cluster {
+	c.Members = slices.Clone(c.Members)
+	for i := range c.Members {
+		if c.Members[i].ID == learner.ID {
+			c.Members[i].Learner = false
+		}
+	}
+	return c
+}
+
+// weakenedBy reports whether the cluster would survive fewer failures with the learner as a voter.
+// That happens if the quorum grows, and the learner cannot reach the voters that would need it.
+func (c Cluster) weakenedBy(learner Member) bool {
+	return c.isHealthy(learner) && c.promoted(learner).tolerance() < c.tolerance()
+}
