@@ -78,6 +78,7 @@ func TestInventoryOnRHEL(t *testing.T) {
 	m.Write("/etc/dnf/dnf.conf", "[main]\nexcludepkgs=kernel*\n", 0o644)
 	m.Write("/etc/yum.repos.d/redhat.repo", "", 0o644)
 	m.Boot()
+	login(m, ownShell)
 	inv := inventory{f, []*machine.Machine{m}}
 	dir, _ := f.withSecret()
 	always := []string{secretIn(dir), "-e", `{"elastic_etcd_packages": ["etcd"], "elastic_etcd_restart_if": [0, 3]}`}

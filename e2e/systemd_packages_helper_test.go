@@ -30,9 +30,10 @@ func (f *fleet) addEtcdPackages(m *machine.Machine, minors ...string) {
 	}
 }
 
-// wantEtcdProgram checks which file the running etcd of a machine was started from.
+// wantEtcdProgram checks which file the running etcd of a machine was started from. A package has a link to it.
 func (f *fleet) wantEtcdProgram(m *machine.Machine, want string) {
 	f.Helper()
+	want = strings.TrimSpace(m.Run("readlink", "--canonicalize-missing", want))
 	if got := strings.TrimSpace(m.Run("readlink", "/proc/"+show(m, "MainPID")+"/exe")); got != want {
 		f.Fatalf("%s runs %s, want %s", m.Name, got, want)
 	}

@@ -101,6 +101,11 @@ ETCD_ADVERTISE_CLIENT_URLS="http://localhost:2379"
 `
 )
 
+// ownShell makes a package provide /bin/sh, as bash does on RHEL. On Debian, the database of rpm is empty.
+const ownShell = `printf 'Name: shell\nVersion: 1\nRelease: 1\nSummary: shell\nLicense: none\nProvides: /bin/sh\n%%description\n%%files\n' >/tmp/shell.spec
+rpm --quiet --query shell || { rpmbuild --quiet -bb --define '_topdir /tmp/shell' /tmp/shell.spec && rpm --install /tmp/shell/RPMS/*/*.rpm; }
+`
+
 // asFedora makes a Debian with dnf look like a Fedora with its package etcd.
 func (f *fleet) asFedora(m *machine.Machine) {
 	f.Helper()
@@ -112,7 +117,7 @@ func (f *fleet) asFedora(m *machine.Machine) {
 }
 
 func (f *fleet) byDNF(m *machine.Machine, token string) string {
-	return "id etcd || useradd --system etcd; install -d -o etcd /var/lib/etcd\n" + // as the package of Fedora does
+	return ownShell + "id etcd || useradd --system etcd; install -d -o etcd /var/lib/etcd\n" + // as the package of Fedora does
 		commands(f.T, "docs/install.md", "On Fedora and RHEL") + f.configured(m, token) +
 		commands(f.T, "docs/systemd.md", "3. Check it, and start etcd")
 }

@@ -15,6 +15,19 @@ homepage: https://github.com/sttts/elastic-etcd
 license: Apache-2.0
 recommends:
   - systemd
+scripts:
+  postinstall: scripts/postinstall.sh
+  preremove: scripts/preremove.sh
+  postremove: scripts/postremove.sh
+overrides:
+  rpm:
+    depends:
+      - /bin/sh # for the scripts
+rpm:
+  group: System Environment/Daemons
+  summary: found, join or resume an etcd cluster when a host boots
+  # Not the name of the build machine.
+  buildhost: localhost
 # Single files, not a tree: an rpm would own /usr/bin otherwise.
 contents:
   - src: ${STAGE}/usr/bin/elastic-etcd
@@ -38,6 +51,7 @@ contents:
     dst: /usr/share/doc/elastic-etcd
     type: tree
     expand: true
+    packager: deb
   - src: ${STAGE}/usr/share/bash-completion/completions/elastic-etcd
     dst: /usr/share/bash-completion/completions/elastic-etcd
     expand: true
@@ -55,17 +69,10 @@ contents:
   - src: ${STAGE}/usr/share/man/
     dst: /usr/share/man
     expand: true
+    packager: deb
   # An empty directory for the configuration of the host.
   - dst: /etc/elastic-etcd
     type: dir
     file_info:
       mode: 0755
-scripts:
-  postinstall: scripts/postinstall.sh
-  preremove: scripts/preremove.sh
-  postremove: scripts/postremove.sh
-rpm:
-  group: System Environment/Daemons
-  summary: found, join or resume an etcd cluster when a host boots
-  # Not the name of the build machine.
-  buildhost: localhost
+  # release.sh appends the documentation of the rpm, because nfpm marks only single files as such.

@@ -57,12 +57,20 @@ done
 
 # Outside of a module, nfpm gets its own dependencies.
 (cd "$work" && GOBIN=$work go install "$nfpm")
-cp packaging/nfpm.yaml "$work/nfpm.yaml"
 cp -r packaging/scripts "$work/scripts"
+
+rpm_docs() { # stage: prints the entries of nfpm.yaml for the documentation of the rpm
+    (cd "$1" && find usr/share/doc/elastic-etcd -type d && find usr/share/doc/elastic-etcd usr/share/man -type f) | while read -r file; do
+        type=doc
+        [ ! -d "$1/$file" ] || type=dir
+        [ "${file##*/}" != LICENSE ] || type=license
+        printf '  - {src: "${STAGE}/%s", dst: "/%s", type: %s, expand: true, packager: rpm}\n' "$file" "$file" $type
+    done
+}
 
 package() { # deb|rpm arch
     (cd "$work" && VERSION=$plain ARCH=$2 STAGE=$work/stage-$2 SOURCE_DATE_EPOCH=$epoch \
-        ./nfpm package --config nfpm.yaml --packager "$1" --target "$out" >"nfpm-$1-$2.log" 2>&1) ||
+        ./nfpm package --config "nfpm-$2.yaml" --packager "$1" --target "$out" >"nfpm-$1-$2.log" 2>&1) ||
         { cat "$work/nfpm-$1-$2.log" >&2; exit 1; }
 }
 
@@ -77,6 +85,7 @@ pack() { # arch
     cp -r LICENSE README.md SECURITY.md CHANGELOG.md CONTRIBUTING.md docs "$work/contrib" "$work/$name"
     tar -C "$work" --sort=name --format=ustar --owner=0 --group=0 --numeric-owner --mode=u+rwX,go=rX --mtime="@$epoch" -cf - "$name" |
         gzip -n >"$out/$name.tar.gz"
+    rpm_docs "$stage" | cat packaging/nfpm.yaml - >"$work/nfpm-$1.yaml"
     package deb "$1"
     package rpm "$1"
 }

@@ -15,6 +15,7 @@ const (
 	etcdMinor   = "3.6"
 	etcdPackage = "elastic-etcd-etcd-" + etcdMinor
 	etcdDir     = "/usr/lib/elastic-etcd/etcd/" + etcdMinor
+	etcdLibexec = "/usr/libexec/elastic-etcd/etcd-" + etcdMinor
 )
 
 // cheapEtcd returns the variables that make a release pack it, from what "make etcd" has compiled.
@@ -39,22 +40,48 @@ func wantEtcd(t *testing.T, root string) {
 			t.Errorf("%s: %d %s%s", command, code, stdout, stderr)
 		}
 	}
+	for _, program := range []string{"/etcd", "/etcdctl", "/etcdutl"} {
+		if target, err := os.Readlink(root + etcdDir + program); target != etcdLibexec+program {
+			t.Errorf("%s leads to %q: %v", etcdDir+program, target, err)
+		}
+		if info, err := os.Lstat(root + etcdLibexec + program); err != nil || info.Mode() != 0o755 {
+			t.Errorf("%s is no program for all users: %v, %v", etcdLibexec+program, info, err)
+		}
+	}
 	if !strings.Contains(bytesOf(t, root+etcdDir+"/LICENSE"), "Apache License") {
 		t.Error("the package lacks the licence of etcd")
 	}
 }
 
-// TestEtcdPackageStaysInItsDirectory: so it conflicts with no other minor and with no package of a
-// distribution. It has no script that could start anything.
-func TestEtcdPackageStaysInItsDirectory(t *testing.T) {
+// earlierDeb returns a package of the minor whose etcd is a file in etcdDir, and not a link.
+func earlierDeb(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	write(t, dir+"/tree"+etcdDir+"/etcd", 0o755, "#!/bin/sh\n")
+	write(t, dir+"/tree/DEBIAN/control", 0o644, "Package: "+etcdPackage+"\nVersion: 3.6.0\nArchitecture: all\nMaintainer: test\nDescription: etcd\n")
+	shell(t, `chmod -R go=rX "$0" && dpkg-deb --build "$0/tree" "$0/earlier.deb"`, dir)
+	return dir + "/earlier.deb"
+}
+
+// earlierRPM is earlierDeb for rpm.
+func earlierRPM(t *testing.T) string {
+	t.Helper()
+	return buildRPM(t, "Name: "+etcdPackage+"\nVersion: 3.6.0\n", "%install\ninstall -D /dev/null %{buildroot}"+etcdDir+"/etcd\n%files\n"+etcdDir+"\n")
+}
+
+// TestEtcdPackageStaysInItsDirectories: so it conflicts with no other minor and with no package of a
+// distribution. Its programs are where SELinux labels them as such, and it has no script that could
+// start anything.
+func TestEtcdPackageStaysInItsDirectories(t *testing.T) {
 	need(t, "dpkg-deb", "dpkg")
 	deb := filepath.Join(released(t), etcdPackage+"_"+etcdRelease(t)+"_"+runtime.GOARCH+".deb")
-	files := shell(t, `dpkg-deb --contents "$0" | awk '!/^d/ { print $1, $2, $6 }'`, deb)
-	want := "-rw-r--r-- root/root ." + etcdDir + "/LICENSE\n"
-	for _, program := range []string{"etcd", "etcdctl", "etcdutl"} {
-		want += "-rwxr-xr-x root/root ." + etcdDir + "/" + program + "\n"
+	files := shell(t, `dpkg-deb --contents "$0" | awk '!/^d/ { print substr($1, 1, 1), $2, $6 $7 $8 }'`, deb)
+	var links, programs string
+	for _, program := range []string{"/etcd", "/etcdctl", "/etcdutl"} {
+		links += "l root/root ." + etcdDir + program + "->" + etcdLibexec + program + "\n"
+		programs += "- root/root ." + etcdLibexec + program + "\n"
 	}
-	if files != want {
+	if want := "- root/root ." + etcdDir + "/LICENSE\n" + links + programs; files != want {
 		t.Errorf("the package has\n%swant\n%s", files, want)
 	}
 	if control := shell(t, `dpkg-deb --ctrl-tarfile "$0" | tar -t`, deb); strings.Contains(control, "inst") {

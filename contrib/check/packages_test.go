@@ -183,7 +183,7 @@ func newRoot(t *testing.T) string {
 		write(t, root+file, 0o755, string(b))
 	}
 	// Directories of other packages: an rpm removes only what it owns.
-	for _, dir := range []string{"/proc", "/tmp", "/etc", "/usr/bin", "/usr/lib/systemd/system", "/usr/lib/systemd/system-generators",
+	for _, dir := range []string{"/proc", "/tmp", "/etc", "/usr/bin", "/usr/libexec", "/usr/lib/systemd/system", "/usr/lib/systemd/system-generators",
 		"/usr/share/bash-completion/completions", "/usr/share/doc", "/usr/share/fish/vendor_completions.d", "/usr/share/zsh/site-functions",
 		"/usr/share/man/man5", "/usr/share/man/man7", "/usr/share/man/man8"} {
 		if err := os.MkdirAll(root+dir, 0o755); err != nil {
@@ -319,6 +319,7 @@ func TestDeb(t *testing.T) {
 			t.Fatalf("dpkg %q: %d\n%s%s", args, code, stdout, stderr)
 		}
 	}
+	dpkg("--install", earlierDeb(t))
 	dpkg("--install", filepath.Join(released(t), etcdPackage+"_"+etcdRelease(t)+"_"+runtime.GOARCH+".deb"))
 	wantEtcd(t, root)
 	file := filepath.Join(released(t), "elastic-etcd_1.2.3.rc.1_"+runtime.GOARCH+".deb")
@@ -338,21 +339,53 @@ func TestDeb(t *testing.T) {
 	gone(t, root, before)
 }
 
+// buildRPM returns an rpm with these tags and sections.
+func buildRPM(t *testing.T, tags, sections string) string {
+	t.Helper()
+	need(t, "rpmbuild", "rpm")
+	dir := t.TempDir()
+	write(t, dir+"/test.spec", 0o644, tags+"Release: 1\nSummary: test\nLicense: Apache-2.0\n%description\ntest\n"+sections)
+	shell(t, `rpmbuild --quiet -bb --define "_topdir $0" --define "_dbpath $0/db" --define "_rpmfilename test.rpm" "$0/test.spec"`, dir)
+	return dir + "/RPMS/test.rpm"
+}
+
+// shellRPM returns an rpm that provides the shell of a root, as bash does on RHEL.
+func shellRPM(t *testing.T) string {
+	t.Helper()
+	return buildRPM(t, "Name: shell\nVersion: 1\nProvides: /bin/sh\n", "%files\n")
+}
+
+// wantMarks checks that an rpm requires the shell of its scripts, and marks its licence and its documentation.
+func wantMarks(t *testing.T, file, licence string, docs ...string) {
+	t.Helper()
+	for option, want := range map[string][]string{"--requires": {"/bin/sh"}, "--licensefiles": {licence}, "--docfiles": docs} {
+		got := strings.Fields(shell(t, `rpm --dbpath "$0" --query "$1" --package "$2"`, t.TempDir(), option, file))
+		for _, line := range want {
+			if !slices.Contains(got, line) {
+				t.Errorf("rpm %s of %s lacks %s: %q", option, filepath.Base(file), line, got)
+			}
+		}
+	}
+}
+
 func TestRPM(t *testing.T) {
 	need(t, "rpm", "rpm")
 	root := newRoot(t)
 	before := tree(t, root)
 	rpm := func(args ...string) {
 		t.Helper()
-		// --nodeps: no package owns the shell in the root. For rpm, a failing script is
-		// only a warning.
-		if stdout, stderr, code := run(t, exec.Command("rpm", append([]string{"--root=" + root, "--dbpath=/var/lib/rpm", "--nodeps"}, args...)...)); code != 0 || strings.Contains(stderr, "error:") || strings.Contains(stderr, "warning:") {
+		// For rpm, a failing script is only a warning.
+		if stdout, stderr, code := run(t, exec.Command("rpm", append([]string{"--root=" + root, "--dbpath=/var/lib/rpm"}, args...)...)); code != 0 || strings.Contains(stderr, "error:") || strings.Contains(stderr, "warning:") {
 			t.Fatalf("rpm %q: %d\n%s%s", args, code, stdout, stderr)
 		}
 	}
 	arch := map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[runtime.GOARCH]
 	file := filepath.Join(released(t), "elastic-etcd-1.2.3.rc.1-1."+arch+".rpm")
-	rpm("--install", file, filepath.Join(released(t), etcdPackage+"-"+etcdRelease(t)+"-1."+arch+".rpm"))
+	etcd := filepath.Join(released(t), etcdPackage+"-"+etcdRelease(t)+"-1."+arch+".rpm")
+	wantMarks(t, file, "/usr/share/doc/elastic-etcd/LICENSE", "/usr/share/doc/elastic-etcd/docs/install.md", "/usr/share/man/man8/elastic-etcd.8")
+	wantMarks(t, etcd, etcdDir+"/LICENSE")
+	rpm("--install", shellRPM(t), earlierRPM(t))
+	rpm("--upgrade", file, etcd)
 	wantEtcd(t, root)
 	installed(t, root, before)
 	rpm("--upgrade", "--force", file)

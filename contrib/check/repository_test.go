@@ -149,6 +149,7 @@ func TestDNFRepository(t *testing.T) {
 		root := newRoot(t)
 		write(t, root+"/etc/yum.repos.d/empty.repo", 0o644, "")
 		shell(t, documented(t, "docs/install.md", "curl -fsSLo /etc/yum", "/etc", root+"/etc", example, url))
+		shell(t, `rpm --root="$0" --install "$1"`, root, shellRPM(t))
 		command := documented(t, "docs/install.md", "dnf install elastic-etcd", "dnf", `dnf -y --installroot="$0" --releasever=1`)
 		stdout, stderr, code := run(t, exec.Command("sh", "-c", command+" "+etcdPackage, root))
 		return root, stdout, stderr, code

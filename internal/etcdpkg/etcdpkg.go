@@ -13,7 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Dir has a directory for each minor, such as 3.6.
+// Dir has a directory for each minor, such as 3.6. It holds a release that a user has unpacked, or the
+// links of a package, whose programs are below /usr/libexec because of SELinux.
 const Dir = "/usr/lib/elastic-etcd/etcd"
 
 // Oldest is the first minor that has a package.

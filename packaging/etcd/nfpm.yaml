@@ -20,10 +20,37 @@ contents:
     type: dir
   - dst: /usr/lib/elastic-etcd/etcd/@MINOR@
     type: dir
-  - src: etcd/*
-    dst: /usr/lib/elastic-etcd/etcd/@MINOR@/
+  - dst: /usr/libexec/elastic-etcd
+    type: dir
+  - dst: /usr/libexec/elastic-etcd/etcd-@MINOR@
+    type: dir
+  # SELinux labels a file below /usr/lib as a library. systemd runs such a program in its own domain,
+  # in which etcd cannot work.
+  - src: etcd/etcd*
+    dst: /usr/libexec/elastic-etcd/etcd-@MINOR@/
+  # Each program has a link of its own, because neither dpkg nor rpm replaces a directory by a link.
+  # The targets are absolute, because the directory may be a user's link to another place.
+  - src: /usr/libexec/elastic-etcd/etcd-@MINOR@/etcd
+    dst: /usr/lib/elastic-etcd/etcd/@MINOR@/etcd
+    type: symlink
+  - src: /usr/libexec/elastic-etcd/etcd-@MINOR@/etcdctl
+    dst: /usr/lib/elastic-etcd/etcd/@MINOR@/etcdctl
+    type: symlink
+  - src: /usr/libexec/elastic-etcd/etcd-@MINOR@/etcdutl
+    dst: /usr/lib/elastic-etcd/etcd/@MINOR@/etcdutl
+    type: symlink
+  - src: etcd/LICENSE
+    dst: /usr/lib/elastic-etcd/etcd/@MINOR@/LICENSE
+    packager: deb
+  - src: etcd/LICENSE
+    dst: /usr/lib/elastic-etcd/etcd/@MINOR@/LICENSE
+    type: license
 scripts:
   preremove: preremove.sh
+overrides:
+  rpm:
+    depends:
+      - /bin/sh # for the scripts
 rpm:
   group: System Environment/Daemons
   summary: etcd @MINOR@ with etcdctl and etcdutl, for elastic-etcd

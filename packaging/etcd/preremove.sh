@@ -3,10 +3,13 @@
 # could not start again without it. In a chroot or an image, systemd does not run.
 set -e
 etcd=/usr/lib/elastic-etcd/etcd/@MINOR@/etcd
+target=/usr/libexec/elastic-etcd/etcd-@MINOR@/etcd
 case $1 in
 remove | 0)
-    # An update of the package has deleted the file of an etcd that started before it.
-    if [ -d /run/systemd/system ] && readlink /proc/[0-9]*/exe 2>/dev/null | grep -qxF -e $etcd -e "$etcd (deleted)"; then
+    # An update of the package has deleted the file of an etcd that started before it. That file may
+    # have been where the link is.
+    if [ -d /run/systemd/system ] && readlink /proc/[0-9]*/exe 2>/dev/null |
+        grep -qxF -e $etcd -e "$etcd (deleted)" -e $target -e "$target (deleted)"; then
         cat >&2 <<EOF
 elastic-etcd-etcd-@MINOR@ is not removed: $etcd runs, and could not start again.
 what to do: upgrade the cluster to another minor version first, or stop etcd for good

@@ -7,7 +7,7 @@
       vars:
         elastic_etcd_serves: true
 
-    # After an update of its package, the link ends with "(deleted)".
+    # The program of a package is below /usr/libexec. After an update of the package, the link ends with "(deleted)".
     - name: Ask which program etcd runs
       ansible.builtin.shell: readlink /proc/$(systemctl show --value -p MainPID {{ elastic_etcd_unit | quote }})/exe
       register: elastic_etcd_program
@@ -19,7 +19,7 @@
       ansible.builtin.set_fact:
         elastic_etcd_steps: >-
           {{ elastic_etcd_route | select('version', elastic_etcd_own, '>=')
-             | reject('eq', elastic_etcd_program.stdout | regex_replace('^' ~ elastic_etcd_dir ~ '/(.*)/etcd$', '\1')) | list }}
+             | reject('eq', elastic_etcd_program.stdout | regex_replace('^(?:' ~ elastic_etcd_dir ~ '/|/usr/libexec/elastic-etcd/etcd-)(.*)/etcd$', '\1')) | list }}
       vars:
         elastic_etcd_own: >-
           {{ elastic_etcd_listed | selectattr('self') | map(attribute='version') | select | map('regex_search', '^[0-9]+[.][0-9]+') | first | default('0') }}
