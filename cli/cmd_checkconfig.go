@@ -153,7 +153,7 @@ func etcdFindings(ctx context.Context, conf *hostconf.Config, s settings.Setting
 	if lack := etcd.Lack(release.Version); lack != nil {
 		all = append(all, hostconf.Finding{Text: lack.Text + ": " + lack.Hint})
 	}
-	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: etcd.Itself(), Version: release.Version, Release: release}) {
+	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: etcd.Itself(), Package: etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
 		all = append(all, hostconf.Finding{Place: conf.LineAt(p.Place, p.Flag), Text: p.Text, Warning: p.Doubt})
 	}
 	faults, _ := s.Next.Certificate(s.OwnCerts, s.Policy.PeerURLs, release.Version, time.Now())

@@ -12,6 +12,10 @@ type Execution struct {
 	Privileged bool       // the permissions of files do not bind the process
 	OwnRoot    bool       // RootDirectory= or RootImage=
 	OwnNetwork bool       // it has a network namespace of its own
+	OwnDomain  bool       // SELinuxContext=
+
+	Decider     string   // the elastic-etcd that systemd runs before a start, "" if it runs none
+	Credentials []string // the files of LoadCredential=, which systemd reads
 
 	Managed  []string // StateDirectory= and the like, which systemd makes and gives to the user
 	Mounted  []string // where the process sees other files than the host has
@@ -33,6 +37,14 @@ func readExecution(props map[string]any) (e Execution) {
 	e.Privileged = isPrivileged(props)
 	e.OwnRoot = isSet(props["RootDirectory"]) || isSet(props["RootImage"])
 	e.OwnNetwork = props["PrivateNetwork"] == true || isSet(props["NetworkNamespacePath"])
+	context, _ := props["SELinuxContext"].([]any) // whether errors are ignored, and the label
+	e.OwnDomain = slices.ContainsFunc(context, isSet)
+	for _, c := range slices.Concat(rows(props["ExecStartPre"]), rows(props["ExecCondition"])) {
+		if calls([][]any{c}) {
+			e.Decider, _ = first(c).(string)
+		}
+	}
+	e.Credentials = column(props["LoadCredential"], 1)
 	for _, kind := range managedBelow {
 		for _, name := range paths(props[kind[0]]) {
 			e.Managed = append(e.Managed, filepath.Join(kind[1], name))

@@ -40,6 +40,20 @@ func TestReadUnit(t *testing.T) {
 	}
 }
 
+func TestReadWhatSELinuxJudges(t *testing.T) {
+	e := readExecution(map[string]any{
+		"SELinuxContext": []any{false, "system_u:system_r:etcd_t:s0"},
+		"ExecCondition":  [][]any{{"/opt/bin/elastic-etcd", []string{"elastic-etcd", "apply"}}, {"/bin/true"}},
+		"LoadCredential": [][]any{{"key", "/etc/etcd/key.pem"}},
+	})
+	if !e.OwnDomain || e.Decider != "/opt/bin/elastic-etcd" || !slices.Equal(e.Credentials, []string{"/etc/etcd/key.pem"}) {
+		t.Errorf("read %+v", e)
+	}
+	if readExecution(map[string]any{"SELinuxContext": []any{false, ""}}).OwnDomain {
+		t.Error("an empty SELinuxContext= names a domain")
+	}
+}
+
 // TestUnitIsWired: a unit may call elastic-etcd in any of these ways.
 func TestUnitIsWired(t *testing.T) {
 	run := func(path string) [][]any { return [][]any{{"/bin/true"}, {path, []string{path, "apply"}}} }

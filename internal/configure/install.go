@@ -15,16 +15,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/target"
 )
-
-// GeneratorLink is where a host without the package gets its generator. It is below /etc, because
-// /usr is read-only on Flatcar and Fedora CoreOS.
-const GeneratorLink = "/etc/systemd/system-generators/" + generator.Name
 
 // Change is what a host gets.
 type Change struct {
 	Text   string // of Path
-	Binary string // the target of GeneratorLink; empty if the host needs none
+	Binary string // the target of target.GeneratorLink; empty if the host needs none
 
 	host    Host
 	earlier string // the text that Path has, if the change replaces it
@@ -56,7 +53,7 @@ func (h Host) Prepare(f File) (c Change, err error) {
 }
 
 // linkNote tells the link of a change from one that the administrator has made.
-const linkNote = "# It has also made the link " + GeneratorLink + ".\n"
+const linkNote = "# It has also made the link " + target.GeneratorLink + ".\n"
 
 func (h Host) hasGenerator() bool {
 	return slices.ContainsFunc([]string{"/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"}, func(dir string) bool {
@@ -83,7 +80,7 @@ func onlyRoots(root, path string) error {
 // Install makes the change, reloads systemd and calls check. If anything fails, it removes what it
 // has made, because a wrong configuration keeps etcd down at its next start.
 func (c Change) Install(ctx context.Context, check func(context.Context) error) error {
-	file, link := c.host.path(Path), c.host.path(GeneratorLink)
+	file, link := c.host.path(Path), c.host.path(target.GeneratorLink)
 	made := missing(filepath.Dir(file), file, filepath.Dir(link), link)
 	err := c.write()
 	if err == nil {
@@ -110,7 +107,7 @@ func missing(paths ...string) []string {
 
 func (c Change) write() error {
 	if c.Binary != "" {
-		link := c.host.path(GeneratorLink)
+		link := c.host.path(target.GeneratorLink)
 		if err := errors.Join(atomicfile.MakeDirs(filepath.Dir(link)), os.Symlink(c.Binary, link)); err != nil {
 			return exit.WriteFailed(err)
 		}
@@ -151,7 +148,7 @@ func (c Change) remove(made []string) error {
 func Undo(unit, text string) string {
 	words := []string{"rm", "-f", Path}
 	if strings.Contains(text, linkNote) {
-		words = append(words, GeneratorLink)
+		words = append(words, target.GeneratorLink)
 	}
 	dropIns := filepath.Dir(generator.DropInPath(generator.RuntimeDir, unit, generator.DropInName))
 	return strings.Join(append(words, format.ShellWord(dropIns)+"/*elastic-etcd*", "&& systemctl daemon-reload"), " ")

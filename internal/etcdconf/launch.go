@@ -222,6 +222,14 @@ func (c Config) runsAs() User {
 // Program returns the file that can be asked for etcd's version, "" if there is none.
 func (c Config) Program() string { return cmp.Or(c.program, c.unit.Program()) }
 
+// Executed returns what systemd executes by the unit's own ExecStart=: etcd, or whatever starts it.
+func (c Config) Executed() string {
+	if len(c.unit.Command) == 0 {
+		return ""
+	}
+	return c.unit.Command[0]
+}
+
 // ImageVersion returns the release that the tag of etcd's image names, "" for none.
 func (c Config) ImageVersion() string { return c.imageVersion }
 

@@ -23,7 +23,7 @@ const startCheckAge = 3 * time.Second
 // unstartable returns what would make the etcd of this host fail, and what only deserves a warning.
 // A host with data only gets warnings, and does not delay its start to run etcd for them.
 func (h *Host) unstartable(ctx context.Context, o joiner.Observation) (faults []joiner.Fault, cautions []string) {
-	program := startcheck.Program{Version: o.EtcdVersion, Release: o.EtcdRelease}
+	program := startcheck.Program{Package: h.Etcd.Chosen.Etcd, Version: o.EtcdVersion, Release: o.EtcdRelease}
 	if o.Disk.State != joiner.DiskData {
 		program.Path = h.Etcd.Itself()
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/selinux"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/startcheck"
 	"github.com/sttts/elastic-etcd/internal/target"
@@ -77,6 +78,9 @@ func (c completed) readToStart() (settings.Settings, error) {
 func (c completed) next(p joiner.Policy) startcheck.Etcd {
 	e := startcheck.Of(c.Unit.Unit, c.confOrEnviron())
 	e.DataDir, e.WALDir, e.Certs = p.DataDir, p.WALDir, c.self.certs
+	if c.Unit.Manager != nil {
+		e.SELinux = selinux.Host{Root: c.Root}
+	}
 	return e
 }
 

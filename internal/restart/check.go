@@ -95,7 +95,7 @@ func faultsOf(ctx context.Context, next *host.Host, unit generator.Execution) (f
 	if program := next.Etcd.Binary; errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(program) && !ownFiles {
 		faults = append(faults, "there is no program "+program)
 	}
-	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: next.Etcd.Itself(), Version: release.Version, Release: release}) {
+	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: next.Etcd.Itself(), Package: next.Etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
 		if !p.Doubt && !p.Caution {
 			faults = append(faults, strings.TrimPrefix(p.Place+": "+p.Text, ": "))
 		}

@@ -43,6 +43,9 @@ type Problem struct {
 
 func (p *Problem) Error() string { return p.Text }
 
+// String returns the problem and its cure in one line.
+func (p *Problem) String() string { return p.Text + ": run " + p.Cure }
+
 // Unreadable returns a problem if SELinux is enforcing and denies systemd to read a file, such as
 // that of EnvironmentFile= or LoadCredential=. Our own commands can usually read it all the same.
 func Unreadable(k Kernel, path string) *Problem {
@@ -53,6 +56,63 @@ func Unreadable(k Kernel, path string) *Problem {
 	return &Problem{
 		Text: fmt.Sprintf("SELinux does not let systemd read %s, because it has the label %s", path, label.Type()),
 		Cure: relabel(path, "etc_t", configDirs),
+	}
+}
+
+// Unexecutable returns a problem if SELinux is enforcing and denies systemd to execute a program.
+func Unexecutable(k Kernel, program string) *Problem {
+	systemd, program, label := labels(k, program)
+	if label == "" || !k.Denies(systemd, label, "file", "execute") {
+		return nil
+	}
+	return &Problem{
+		Text: fmt.Sprintf("SELinux does not let systemd run %s, because it has the label %s", program, label.Type()),
+		Cure: relabel(program, "bin_t", programDirs),
+	}
+}
+
+// What etcd and elastic-etcd need of any domain, and the policy of RHEL denies that of systemd: to
+// connect to a port such as 2380, and to remove a directory below /var/lib.
+const (
+	ordinaryPort Label = "system_u:object_r:unreserved_port_t:s0"
+	stateDir     Label = "system_u:object_r:var_lib_t:s0"
+)
+
+// UnfitForService returns a problem if systemd cannot execute a program, or if the label leaves the
+// process in systemd's own domain, and the policy keeps it from working there. That is the fate of a
+// program below /usr/lib, which has the label of a library.
+func UnfitForService(k Kernel, program string) *Problem {
+	if p := Unexecutable(k, program); p != nil {
+		return p
+	}
+	systemd, program, label := labels(k, program)
+	if label == "" || k.Transition(systemd, label).Type() != systemd.Type() {
+		return nil
+	}
+	if !k.Denies(systemd, ordinaryPort, "tcp_socket", "name_connect") && !k.Denies(systemd, stateDir, "dir", "rmdir") {
+		return nil
+	}
+	return &Problem{
+		Text: fmt.Sprintf("%s has the SELinux label %s, so systemd runs it in the domain %s, which restricts its connections and files", program, label.Type(), systemd.Type()),
+		Cure: relabel(program, "bin_t", programDirs),
+	}
+}
+
+// Unwritable returns a problem if the policy confines the service of a program, and denies it to create
+// files in a directory. The policy of RHEL does not confine etcd, but a local module may.
+func Unwritable(k Kernel, program, dir string) *Problem {
+	systemd, _, ofProgram := labels(k, program)
+	_, dir, label := labels(k, dir)
+	if ofProgram == "" || label == "" {
+		return nil
+	}
+	domain := k.Transition(systemd, ofProgram)
+	if domain == "" || domain.Type() == systemd.Type() || !k.Denies(domain, label, "dir", "search", "write", "add_name") {
+		return nil
+	}
+	return &Problem{
+		Text: fmt.Sprintf("SELinux does not let the domain %s write to %s, because it has the label %s", domain.Type(), dir, label.Type()),
+		Cure: "restorecon -R -F " + format.ShellWord(dir),
 	}
 }
 
@@ -68,8 +128,11 @@ func labels(k Kernel, path string) (systemd Label, file string, label Label) {
 	return systemd, path, k.File(path)
 }
 
-// configDirs are where the policy's default label suits a configuration.
-var configDirs = regexp.MustCompile(`^/(etc|run|usr)/`)
+// The places whose default label suits a configuration, and a program.
+var (
+	configDirs  = regexp.MustCompile(`^/(etc|run|usr)/`)
+	programDirs = regexp.MustCompile(`^/(usr|usr/local|var/usrlocal|opt|var/opt)/(bin|sbin|libexec)/|^/usr/lib/systemd/system-generators/`)
+)
 
 // relabel returns the command that gives a file a type. Where the default label of the path suits,
 // restorecon is enough. Elsewhere it would restore the label that has failed.

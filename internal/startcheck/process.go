@@ -20,6 +20,8 @@ type process struct {
 	user    *etcdconf.User // nil if unknown
 	dir     string         // the working directory, "" if unknown
 	command []string
+	program string   // what the unit's own ExecStart= executes, which may be a shell or a script
+	files   []string // the unit's file and its drop-ins
 }
 
 // unallocated stands for an ID that systemd chooses at the start. No file has it.

@@ -19,7 +19,7 @@ func Of(u generator.Unit, conf etcdconf.Config) Etcd {
 	if conf.Launch == etcdconf.NoUnit {
 		return e
 	}
-	e.process = process{Execution: u.Execution, dir: conf.Dir(), command: u.Command}
+	e.process = process{Execution: u.Execution, dir: conf.Dir(), command: u.Command, program: conf.Executed(), files: append([]string{u.File}, u.DropIns...)}
 	program := filepath.Base(u.Command[0])
 	e.unsure = !conf.Followed()
 	switch {

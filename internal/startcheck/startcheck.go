@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/account"
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/hostcerts"
+	"github.com/sttts/elastic-etcd/internal/selinux"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
@@ -23,7 +24,8 @@ import (
 // Etcd is the etcd that is about to start. The zero value has no problem.
 type Etcd struct {
 	DataDir, WALDir string
-	Certs           hostcerts.Dir // of the secret, "" without one
+	Certs           hostcerts.Dir  // of the secret, "" without one
+	SELinux         selinux.Kernel // nil if labels are not checked
 
 	settings    map[string]setting // by the name of the flag
 	fromFile    bool               // they stand in a --config-file, which has rules of its own
@@ -52,6 +54,7 @@ type Problem struct {
 // Program is the etcd binary.
 type Program struct {
 	Path    string // "" if it must not be run
+	Package string // the program of a package that replaces the unit's own etcd, if any
 	Version joiner.Version
 	Release joiner.Release // with the patch level, if that is known
 }
@@ -80,6 +83,7 @@ func (e Etcd) run(ctx context.Context, p Program) *check {
 	c.settings = maps.Clone(e.settings)
 	c.findUser()
 	c.dirs()
+	c.labels(p.Package)
 	if p.Version.Major == 2 { // other flags and other rules
 		return c
 	}

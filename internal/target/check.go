@@ -6,7 +6,12 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/selinux"
 )
+
+// GeneratorLink is where a host without the package gets its generator. It is below /etc, because
+// /usr is read-only on Flatcar and Fedora CoreOS.
+const GeneratorLink = "/etc/systemd/system-generators/" + generator.Name
 
 // CheckWiring returns a finding if the configured unit is missing, or would start etcd without
 // elastic-etcd.
@@ -17,6 +22,9 @@ func (t *Target) CheckWiring(conf *hostconf.Config) []hostconf.Finding {
 	case !t.Unit.Loaded:
 		return []hostconf.Finding{{Text: "unit " + conf.Unit + " not found: install a package of etcd, such as elastic-etcd-etcd-3.7, and run elastic-etcd setup --unit-only; or install the distribution's etcd; or set ELASTIC_ETCD_UNIT=NAME.service to the unit that starts it"}}
 	case !t.Unit.Wired:
+		if p := selinux.Unexecutable(selinux.Host{Root: conf.Root}, GeneratorLink); p != nil {
+			return []hostconf.Finding{{Text: conf.Unit + " does not call elastic-etcd: " + p.String() + " && systemctl daemon-reload"}}
+		}
 		return []hostconf.Finding{{Text: conf.Unit + " does not call elastic-etcd yet: run systemctl daemon-reload"}}
 	}
 	return nil

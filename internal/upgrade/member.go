@@ -77,7 +77,7 @@ func (m Member) check(ctx context.Context, f Facts, first joiner.Version, goal G
 	var programs []startcheck.Program
 	for _, step := range r.Steps {
 		p, _ := etcdpkg.Find(m.Packages.Installed(), step.Version)
-		programs = append(programs, startcheck.Program{Path: p.Etcd, Version: step.Version, Release: step})
+		programs = append(programs, startcheck.Program{Path: p.Etcd, Package: p.Etcd, Version: step.Version, Release: step})
 	}
 	problems := next.Next.CheckRoute(ctx, present, programs...)
 	if len(programs) > 0 && !slices.ContainsFunc(problems, startcheck.Problem.Stops) { // the present etcd may have them, too

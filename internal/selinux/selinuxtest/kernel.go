@@ -7,8 +7,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/selinux"
 )
 
-// Enforcing is a selinux.Kernel that answers as the policy of RHEL 9 does for a few types. It maps
-// paths to types, such as admin_home_t. Other files have no label.
+// Enforcing is a selinux.Kernel that answers as the policy of RHEL 9 does for a few types, with a local
+// module that confines etcd_exec_t. It maps paths to types, such as admin_home_t. Other files have no label.
 type Enforcing map[string]string
 
 func (Enforcing) Systemd() selinux.Label { return "system_u:system_r:init_t:s0" }
@@ -21,12 +21,21 @@ func (e Enforcing) File(path string) selinux.Label {
 }
 
 func (Enforcing) Denies(process, object selinux.Label, _ string, _ ...string) bool {
-	return process.Type() == "init_t" && slices.Contains([]string{"admin_home_t", "user_home_t"}, object.Type())
+	switch process.Type() {
+	case "init_t":
+		return slices.Contains([]string{"admin_home_t", "user_home_t", "unreserved_port_t"}, object.Type())
+	case "etcd_t":
+		return object.Type() != "etcd_var_lib_t"
+	}
+	return false
 }
 
 func (Enforcing) Transition(process, program selinux.Label) selinux.Label {
-	if program.Type() == "bin_t" {
+	switch program.Type() {
+	case "bin_t", "shell_exec_t":
 		return "system_u:system_r:unconfined_service_t:s0"
+	case "etcd_exec_t":
+		return "system_u:system_r:etcd_t:s0"
 	}
 	return process
 }
