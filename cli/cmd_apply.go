@@ -148,6 +148,11 @@ func (cmd *applyCmd) configure(ctx context.Context, h *host.Host, t *target.Targ
 			return plan, err
 		}
 		t.Etcd.Release, t.Etcd.Binary = h.Last.EtcdRelease, h.Etcd.Chosen.Etcd
+		proxy := t.PlanProxy(ctx, h.Settings, h.Last, *plan.Config)
+		if proxy.Warning != "" {
+			h.Reporter.Log.Warn(proxy.Warning)
+		}
+		t.NoProxy = proxy.NoProxy
 		t.Patience = max(h.Settings.Timeout-time.Since(start), target.ShortestPatience)
 		if err := t.Write(ctx, *plan.Config, h.Reporter.Log.Infof); err != nil {
 			return plan, err

@@ -22,6 +22,7 @@ func TestCheckConfig(t *testing.T) {
 		good + "ELASTIC_ETCD_DISCOVERY=ftp://h/x\n":            {78, ":4: --discovery: "},
 		good + "ELASTIC_ETCD_CACERT=/nonexistent\n":            {78, "/nonexistent"},
 		good + "ELASTIC_ETCD_LEARNER=no\n":                     {78, ":4: --learner"},
+		good + "ELASTIC_ETCD_PEER_PROXY=on\n":                  {78, ":4: --peer-proxy=on is not auto, yes or no"},
 		good + "ELASTIC_ETCD_LANDLOCK=on\n":                    {78, ":4: --landlock=on is not auto, yes or no"},
 		good + "\nfoo\nbar\n":                                  {78, ":6: the line is not ELASTIC_ETCD_NAME=value"},
 		"\ufeff" + good:                                        {78, ":1: the file starts with a byte order mark: save it as UTF-8 without BOM"},

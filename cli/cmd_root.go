@@ -76,6 +76,7 @@ func (cmd *printCmd) print(ctx context.Context, h *host.Host, out output) error 
 	if err != nil {
 		return exit.Refused(err)
 	}
+	artefact = append(artefact, cmd.noProxyLines(ctx, h, out, *plan.Config)...)
 	if err := cmd.deliver("the configuration", artefact); err != nil {
 		return err
 	}

@@ -76,6 +76,7 @@ func (a *app) hostFlags() []cli.Flag {
 		a.stringFlag(&o.EtcdBinary, "etcd-binary", "", "etcd `file` to ask for its version, and to run in place of a package of etcd (default: the program of the unit, or etcd or etcd2 in PATH)"),
 		a.stringFlag(&o.EtcdVersion, "etcd-version", "", "`version` of this host's etcd; any: join without knowing it; with the packages of etcd, the minor for a new cluster"),
 		a.boolFlag(&a.wrapperPassesEnv, "wrapper-passes-env", false, "do not warn of a wrapper of etcd that cannot be read: it hands the unit's variables to etcd at each start"),
+		a.stringFlag(&o.PeerProxy, "peer-proxy", "auto", "`auto|yes|no`: let etcd dial its peers through HTTP_PROXY and HTTPS_PROXY; auto: if its own unit sets them, unless only the other way works"),
 		a.stringFlag(&o.Landlock, "landlock", "auto", "`auto|yes|no`: let the kernel refuse what the command does not need; auto: unless system calls are filtered already"),
 	)
 }

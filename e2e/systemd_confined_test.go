@@ -69,4 +69,5 @@ func TestSystemdTimersAsShell(t *testing.T) {
 	f.sh(m, `systemctl daemon-reload; ! elastic-etcd check-config | grep cannot`, "0")
 	f.sh(m, `rm /etc/etcd-tls/admin.pem; systemctl start elastic-etcd-{maintain,snapshot,metrics}.service || journalctl -n 40
 		ls /etc/etcd-tls/admin.pem '/back ups'/*.db /etc/elastic-etcd/rclone.conf /home/app/endpoints /tmp/metrics/elastic-etcd-status.prom`, "0")
+	f.sh(m, `stat -c %a /home/app /home/app/endpoints '/back ups' | xargs`, "0", "755 644 700") // the units have UMask=0077
 }

@@ -73,6 +73,7 @@ func TestSystemdReadme(t *testing.T) {
 func (s *readmeSite) newHost() *machine.Machine {
 	m := s.withPackage()
 	m.Shell(installEtcd)
+	defaultProxy(m, "http://127.0.0.1:9") // nothing listens there
 	return s.withSecret(m)
 }
 

@@ -18,6 +18,7 @@ type Unit struct {
 	Decision         []string          // the command of elastic-etcd that runs before etcd, if the unit has one
 	Command          []string          // of the first ExecStart=, unexpanded; starts with the path of the program
 	Before           [][]string        // the commands of ExecStartPre=, in the same form
+	OtherCommands    bool              // it runs programs other than ExecStart= and elastic-etcd
 	WorkingDirectory string
 	File             string // the unit file
 	DropIns          []string
@@ -80,6 +81,9 @@ func readUnit(name string, props map[string]any) Unit {
 		if len(c) > 1 && calls([][]any{c}) {
 			u.Decision = command(c)
 		}
+	}
+	for _, directive := range []string{"ExecCondition", "ExecStartPre", "ExecStartPost", "ExecStop", "ExecStopPost"} {
+		u.OtherCommands = u.OtherCommands || slices.ContainsFunc(rows(props[directive]), func(c []any) bool { return !calls([][]any{c}) })
 	}
 	env, _ := props["Environment"].([]string)
 	for _, e := range env {

@@ -21,16 +21,23 @@ var (
 	decided = append([]string{"name", "data-dir", "wal-dir", "initial-advertise-peer-urls"}, bootstrap...)
 )
 
-// Files are the paths that hold a decision for an etcd with a configuration file.
+// Files are the paths that hold a decision for an etcd with a configuration file, or with a proxy.
 type Files struct {
 	Merged  string // the copy of that file
 	Pointer string // the environment file that sets ETCD_CONFIG_FILE to the copy
+	NoProxy string // the environment file that sets NO_PROXY
 }
 
 // FilesOf returns the paths for a unit, below a root directory.
 func FilesOf(root, unit string) Files {
 	base := filepath.Join(root, "/run/elastic-etcd", unit)
-	return Files{Merged: base + ".yml", Pointer: base + ".yml.env"}
+	return Files{Merged: base + ".yml", Pointer: base + ".yml.env", NoProxy: base + ".noproxy.env"}
+}
+
+// IsNoProxyFile reports whether a path is the Files.NoProxy of any unit.
+func IsNoProxyFile(path string) bool {
+	is, _ := filepath.Match(FilesOf("", "*").NoProxy, path) // the pattern is well-formed
+	return is
 }
 
 // Delivery is what must be written so that etcd starts with a decision.

@@ -80,8 +80,9 @@ type Config struct {
 func OfUnit(u generator.Unit, ownFile string) Config {
 	u = withOwnCommand(u)
 	own := cmp.Or(ownFile, "/run/elastic-etcd/"+u.Name+".env")
-	c := ofProcess(u, u.Process(ownFile, FilesOf("", u.Name).Pointer), files{own: own})
-	roots := ofProcess(u, u.OnlyRoots().Process(ownFile, FilesOf("", u.Name).Pointer), files{own: own, onlyRoots: true})
+	written := []string{ownFile, FilesOf("", u.Name).Pointer, FilesOf("", u.Name).NoProxy}
+	c := ofProcess(u, u.Process(written...), files{own: own})
+	roots := ofProcess(u, u.OnlyRoots().Process(written...), files{own: own, onlyRoots: true})
 	for _, flag := range slices.Concat(c.Flags(), roots.Flags()) {
 		if v := c.values[flag]; v.Text != roots.Get(flag) || c.Path(flag) != roots.Path(flag) {
 			v.Untrusted = true

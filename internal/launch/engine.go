@@ -88,6 +88,11 @@ func (r *reader) containerEnv(s, host *state, o options) {
 	if o.has("--env-host") {
 		s.vars = maps.Clone(host.vars)
 	}
+	if s.container.Engine == "podman" && o.last("--http-proxy") != "false" {
+		for _, name := range strings.Fields("HTTP_PROXY HTTPS_PROXY NO_PROXY http_proxy https_proxy no_proxy") {
+			s.pass(host, name, host.at, true)
+		}
+	}
 	for _, file := range o.values("--env-file") {
 		content, err := r.file(host, file)
 		if errors.Is(err, fs.ErrNotExist) {

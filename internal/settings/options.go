@@ -24,6 +24,7 @@ type Options struct {
 	DataCheck               string
 	EtcdBinary, EtcdVersion string
 	Auth                    string
+	PeerProxy               string
 	Landlock                string
 	Priority, PreVote       string
 

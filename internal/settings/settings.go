@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/hostcerts"
 	"github.com/sttts/elastic-etcd/internal/hoststate"
+	"github.com/sttts/elastic-etcd/internal/proxyenv"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/startcheck"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -53,6 +54,7 @@ type Settings struct {
 	NoDataDir       string            // why the data dir is unknown, if this host should have one
 	DeclinesAuth    bool              // --auth=no
 	Prioritized     bool              // --priority=yes
+	PeerProxy       proxyenv.Mode     // --peer-proxy
 	TrustsUnsigned  bool              // --trust-unsigned-records
 	CheckAddress    func() error      // fails if a host without data would now derive another address; may be nil
 	ReturnsTo       netip.Addr        // the address that the running member has left while it was missing, once it is back
@@ -105,6 +107,9 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	s.OwnCerts = preflight.Files(o.Peer)
 	err := CheckLandlock(o.Landlock)
 	if err != nil {
+		return s, err
+	}
+	if s.PeerProxy, err = readPeerProxy(o.PeerProxy); err != nil {
 		return s, err
 	}
 	if s.Credentials, err = o.Login.Credentials(env); err != nil {

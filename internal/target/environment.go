@@ -32,7 +32,7 @@ func DropUntrustedEnv(ctx context.Context, env environ.Vars) (environ.Vars, erro
 	}
 	unsafeFiles := unit.Strangers()
 	if len(unsafeFiles) == 0 {
-		return env, nil
+		return restoreNoProxy(ctx, env, unit), nil
 	}
 	trusted := unit.Trusted()
 	if err := rejectUntrusted(env, trusted, unsafeFiles); err != nil {
@@ -40,7 +40,7 @@ func DropUntrustedEnv(ctx context.Context, env environ.Vars) (environ.Vars, erro
 	}
 	env = trustedOnly(env, trusted)
 	replaceEnviron(env)
-	return env, nil
+	return restoreNoProxy(ctx, env, unit), nil
 }
 
 // CheckEnvironment returns the error that DropUntrustedEnv would return in a gate of the unit.

@@ -30,7 +30,8 @@ type Target struct {
 
 	DropIn  string         // the path of the drop-in
 	EnvFile string         // the path of the environment file, for when a drop-in is not enough
-	Files   etcdconf.Files // for an etcd with a configuration file
+	Files   etcdconf.Files // for an etcd with a configuration file, or with a proxy
+	NoProxy string         // what Write sets NO_PROXY to: see PlanProxy
 
 	Gates    bool          // this process is an ExecCondition= of the unit
 	HostRoot string        // the root directory of the host's configuration

@@ -49,7 +49,12 @@ func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(strin
 	if err != nil {
 		return exit.WriteFailed(err)
 	}
-	if !t.reload || !changed && loaded && t.Unit.Has(d.Variables, t.DropIn, options.EnvironmentFile) {
+	hasNoProxy, err := t.writeNoProxy()
+	if err != nil {
+		return exit.WriteFailed(err)
+	}
+	upToDate := !changed && loaded && hasNoProxy && t.Unit.Has(d.Variables, t.DropIn, options.EnvironmentFile)
+	if !t.reload || upToDate {
 		return nil
 	}
 	if err := t.Reloadable(); err != nil {

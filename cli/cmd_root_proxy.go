@@ -1,0 +1,35 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/proxyenv"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/unitfile"
+)
+
+// noProxyLines returns what the output needs so that an etcd with the environment of this process
+// bypasses its proxy. If the format cannot set a variable, it warns instead.
+func (cmd *printCmd) noProxyLines(ctx context.Context, h *host.Host, out output, c joiner.EtcdConfig) []byte {
+	f := h.Settings.ProxyFacts(h.Last, c)
+	f.Vars = proxyenv.Read(cmd.env.Get)
+	f.Shared = out.format == unitfile.DropIn // the unit may pull an image
+	f.Verdict = f.Probe(ctx)
+	value := f.NoProxy()
+	if value == "" {
+		return nil
+	}
+	lines, err := unitfile.RenderNoProxy(out.format, value, out.options)
+	if err != nil {
+		effect := "would dial later members through the proxy of this environment"
+		if proxied := f.Vars.Proxied(slices.Concat(f.Gateway, f.Peers)); len(proxied) > 0 {
+			effect = fmt.Sprintf("would dial %s through %s", proxied[0], f.Vars.Describe(proxied[0]))
+		}
+		h.Reporter.Log.Warnf("etcd %s, and %v. Unless the proxy is meant for etcd (--peer-proxy=yes), run this before etcd: export NO_PROXY=%s", effect, err, format.ShellWord(value))
+	}
+	return lines
+}

@@ -1,0 +1,166 @@
+// Package proxyenv keeps an HTTP proxy that is meant for the Internet out of etcd's connections.
+//
+// etcd obeys HTTP_PROXY and HTTPS_PROXY when it dials its peers, and its JSON gateway obeys
+// HTTPS_PROXY when it dials the member's own client port. Neither reads ALL_PROXY. The cure is a
+// value for NO_PROXY, because that leaves the address of the proxy to the other programs of a unit.
+package proxyenv
+
+import (
+	"cmp"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+
+	"golang.org/x/net/http/httpproxy"
+)
+
+// Mode is the value of --peer-proxy.
+type Mode string
+
+// The modes. The zero value is Auto, too.
+const (
+	Auto Mode = "auto"
+	Yes  Mode = "yes"
+	No   Mode = "no"
+)
+
+// Chosen reports whether the operator has decided.
+func (m Mode) Chosen() bool { return m == Yes || m == No }
+
+// The names of the variables.
+var (
+	ProxyNames   = []string{"HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy"}
+	NoProxyNames = []string{"NO_PROXY", "no_proxy"}
+)
+
+// Vars are the proxy variables of a process.
+type Vars struct{ HTTP, HTTPS, NoProxy string }
+
+// Read returns the variables as Go reads them: upper case takes precedence.
+func Read(get func(name string) string) Vars {
+	either := func(name string) string { return cmp.Or(get(name), get(strings.ToLower(name))) }
+	return Vars{HTTP: either("HTTP_PROXY"), HTTPS: either("HTTPS_PROXY"), NoProxy: either("NO_PROXY")}
+}
+
+// proxy returns the proxy for a URL, or nil for a direct connection.
+func (v Vars) proxy(target string) *url.URL {
+	u, err := url.Parse(target)
+	if err != nil {
+		return nil
+	}
+	config := httpproxy.Config{HTTPProxy: v.HTTP, HTTPSProxy: v.HTTPS, NoProxy: v.NoProxy}
+	proxy, _ := config.ProxyFunc()(u) // it fails only in a CGI program
+	return proxy
+}
+
+// Proxied returns the URLs that a process with these variables dials through a proxy.
+func (v Vars) Proxied(urls []string) []string {
+	return slices.DeleteFunc(slices.Clone(urls), func(target string) bool { return v.proxy(target) == nil })
+}
+
+// Describe names the proxy for a URL and its variable, without a password.
+func (v Vars) Describe(target string) string {
+	proxy := v.proxy(target)
+	switch {
+	case proxy == nil:
+		return "no proxy"
+	case strings.HasPrefix(target, "https:"):
+		return "the proxy " + proxy.Host + " (HTTPS_PROXY)"
+	}
+	return "the proxy " + proxy.Host + " (HTTP_PROXY)"
+}
+
+// Gateway returns what the JSON gateway dials for etcd's client URLs. gRPC selects its proxy as for
+// https, even without TLS.
+func Gateway(clientURLs []string) (urls []string) {
+	for _, raw := range clientURLs {
+		if u, err := url.Parse(raw); err == nil && strings.HasPrefix(u.Scheme, "http") {
+			urls = append(urls, "https://"+u.Host)
+		}
+	}
+	return urls
+}
+
+// Facts describe the next start of etcd.
+type Facts struct {
+	Mode Mode
+	Vars Vars // what etcd would get
+	// OfUnit reports that etcd's own unit or script sets the proxy. Otherwise it is a default of the
+	// host, which every service or shell inherits.
+	OfUnit bool
+	// Shared reports that other programs get the same variables, and may need the proxy, as podman
+	// does to pull an image.
+	Shared         bool
+	Peers, Gateway []string // the URLs that etcd dials
+	Verdict        Verdict  // of a probe of the peers
+}
+
+// KeepsProxy reports whether etcd goes on dialling its peers as its variables say. Without a setting,
+// what is known to work takes precedence over the guess from where the proxy was set.
+func (f Facts) KeepsProxy() bool {
+	switch {
+	case f.Mode.Chosen():
+		return f.Mode == Yes
+	case f.Verdict != Unknown:
+		return f.Verdict == Needed
+	}
+	return f.OfUnit
+}
+
+// NoProxy returns the value of NO_PROXY that etcd needs, or "" if it can keep its own.
+func (f Facts) NoProxy() string {
+	// Today's NO_PROXY may cover all members, and miss the next one.
+	unlimited := Vars{HTTP: f.Vars.HTTP, HTTPS: f.Vars.HTTPS}
+	switch {
+	case f.Vars.NoProxy == "*", len(unlimited.Proxied(slices.Concat(f.Peers, f.Gateway))) == 0:
+		return ""
+	case f.KeepsProxy():
+		return f.extended(hostPorts(f.Vars.Proxied(f.Gateway)))
+	case f.Shared:
+		return f.extended(append([]string{"0.0.0.0/0", "::/0"}, domains(slices.Concat(f.Peers, f.Gateway))...))
+	}
+	return "*"
+}
+
+// extended returns NO_PROXY with more entries, or "" if there are none.
+func (f Facts) extended(entries []string) string {
+	if len(entries) == 0 {
+		return ""
+	}
+	slices.Sort(entries)
+	return strings.TrimPrefix(f.Vars.NoProxy+","+strings.Join(slices.Compact(entries), ","), ",")
+}
+
+func hostPorts(urls []string) (all []string) {
+	for _, raw := range urls {
+		all = append(all, strings.TrimPrefix(raw, "https://"))
+	}
+	return all
+}
+
+// domains returns entries for the host names in the URLs. A name below a domain of its own, such as
+// n1.db.example.org, stands for that domain, because later members will probably be there too.
+func domains(urls []string) (all []string) {
+	for _, raw := range urls {
+		u, err := url.Parse(raw)
+		if err != nil {
+			continue
+		}
+		name := u.Hostname()
+		_, parent, _ := strings.Cut(name, ".")
+		switch _, notAddress := netip.ParseAddr(name); {
+		case notAddress == nil, name == "", strings.ContainsFunc(name, isNotInName):
+		case strings.Contains(parent, "."):
+			all = append(all, "."+parent)
+		default:
+			all = append(all, name)
+		}
+	}
+	return all
+}
+
+// isNotInName guards the list, because a peer URL comes from other hosts.
+func isNotInName(r rune) bool {
+	return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_", r)
+}
