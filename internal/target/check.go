@@ -14,7 +14,7 @@ import (
 const GeneratorLink = "/etc/systemd/system-generators/" + generator.Name
 
 // CheckWiring returns a finding if the configured unit is missing, or would start etcd without
-// elastic-etcd.
+// elastic-etcd or without its settings.
 func (t *Target) CheckWiring(conf *hostconf.Config) []hostconf.Finding {
 	switch {
 	case t.Manager == nil: // systemd does not run
@@ -27,7 +27,7 @@ func (t *Target) CheckWiring(conf *hostconf.Config) []hostconf.Finding {
 		}
 		return []hostconf.Finding{{Text: conf.Unit + " does not call elastic-etcd yet: run systemctl daemon-reload"}}
 	}
-	return nil
+	return t.loadFindings(conf)
 }
 
 // CheckIgnored warns of the variables of etcd in the configuration if etcd reads only its own file.

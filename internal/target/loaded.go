@@ -82,20 +82,13 @@ func checkLoadable(kernel selinux.Kernel, u generator.Unit, conf *hostconf.Confi
 	return nil
 }
 
-// LoadFindings is CheckLoadable for check-config. It adds the causes for which systemd does not
+// loadFindings is CheckLoadable for check-config. It adds the causes for which systemd does not
 // even run the decision.
-func (t *Target) LoadFindings(ctx context.Context, conf *hostconf.Config) []hostconf.Finding {
-	if t.Manager == nil {
-		return nil
-	}
-	now, err := t.Reread(ctx) // t has the files of conf added
-	if err == nil {
-		err = errors.Join(now.CheckLoadable(conf), checkOwnFiles(now.Unit))
-	}
-	if err != nil {
+func (t *Target) loadFindings(conf *hostconf.Config) []hostconf.Finding {
+	if err := errors.Join(checkLoadable(selinux.Host{}, t.loaded, conf), checkOwnFiles(t.loaded)); err != nil {
 		return []hostconf.Finding{{Text: format.OneLine(err)}}
 	}
-	if why := now.Unit.Refusal(); why != "" {
+	if why := t.loaded.Refusal(); why != "" {
 		return []hostconf.Finding{{Warning: true, Text: fmt.Sprintf("the generator keeps %s down since the last reload (%s): once that is corrected, run systemctl daemon-reload", t.Name, why)}}
 	}
 	return nil

@@ -87,8 +87,8 @@ func (p Proxy) Check(ctx context.Context) error {
 	return fmt.Errorf("%s, which does not connect it: %s", p.uses(p.vars.Proxied(p.dials)[0]), p.cure)
 }
 
-// CheckProxy warns if the next etcd would use a proxy. It does not use the network.
-func (t *Target) CheckProxy(s settings.Settings) []hostconf.Finding {
+// checkProxy warns if the next etcd would use a proxy. It does not use the network.
+func (t *Target) checkProxy(s settings.Settings) []hostconf.Finding {
 	offline := func(proxyenv.Facts) proxyenv.Verdict { return proxyenv.Unknown }
 	if p := t.planProxy(s.ProxyFacts(joiner.Observation{}, s.FounderConfig()), offline, t.defaults()); p.Warning != "" {
 		return []hostconf.Finding{{Text: p.Warning, Warning: true}}

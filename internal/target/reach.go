@@ -10,9 +10,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/settings"
 )
 
-// CheckReach returns a finding if a decision would not reach etcd. For a host with data it is a
-// warning, because that host resumes. So is a wrapper that cannot be read.
+// CheckReach returns findings if a decision would not reach etcd, or etcd might not reach its peers.
 func (t *Target) CheckReach(s settings.Settings) []hostconf.Finding {
+	return append(t.checkDecision(s), t.checkProxy(s)...)
+}
+
+// checkDecision returns a finding if a decision would not reach etcd. For a host with data it is a
+// warning, because that host resumes. So is a wrapper that cannot be read.
+func (t *Target) checkDecision(s settings.Settings) []hostconf.Finding {
 	if doubt := t.Etcd.Doubt(s.FounderConfig()); doubt != "" {
 		return []hostconf.Finding{{Text: doubt, Warning: true}}
 	}

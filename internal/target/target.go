@@ -40,8 +40,9 @@ type Target struct {
 	CertsDir hostcerts.Dir // "" if the certificates lie beside the data dir
 	Unknown  bool          // systemd runs, but could not be asked about the unit
 
-	envFileGiven bool // --env-file was given
-	reload       bool // reload systemd after writing the drop-in
+	loaded       generator.Unit // as systemd has reported it, without what Configured adds
+	envFileGiven bool           // --env-file was given
+	reload       bool           // reload systemd after writing the drop-in
 }
 
 // ApplyOptions say where the apply command writes the configuration of a unit.
@@ -144,6 +145,7 @@ func (t *Target) load(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	t.loaded = unit
 	t.use(unit)
 	if !t.Unit.Loaded {
 		return fmt.Errorf("there is no unit %s: give --unit=UNIT", t.Name)
