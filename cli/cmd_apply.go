@@ -23,6 +23,7 @@ type applyCmd struct {
 	*app
 	unit                     target.ApplyOptions
 	standby, promotes, retry bool
+	awaitMounts              bool
 	metricsDir               string
 	loaded                   bool // CheckLoaded has passed. With --retry, files may change after systemd has read them.
 }
@@ -48,6 +49,7 @@ EXAMPLE, in the unit of etcd:
 			&cli.BoolFlag{Name: "standby", Destination: &cmd.standby, Usage: "wait for a place in a full cluster, without a time limit; if its size is not given, it is the number of members at first", Sources: a.variable("standby")},
 			&cli.BoolFlag{Name: "promotes", Destination: &cmd.promotes, Usage: "join as a learner: elastic-etcd promote follows once etcd runs"},
 			&cli.BoolFlag{Name: "retry", Destination: &cmd.retry, Usage: "try again every 5 s until the answer is final, for a oneshot unit that etcd requires"},
+			&cli.BoolFlag{Name: "await-mounts", Destination: &cmd.awaitMounts, Usage: "for an OnFailure=: decide nothing, but start the unit again once the disks that it requires are mounted"},
 			a.metricsDirFlag(&cmd.metricsDir),
 			&cli.BoolFlag{Name: "gate", Usage: "for an ExecCondition=: fail the unit, and let systemd try again unless the refusal is final"},
 		},
@@ -56,6 +58,9 @@ EXAMPLE, in the unit of etcd:
 }
 
 func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
+	if cmd.awaitMounts {
+		return cmd.startOnceMounted(ctx)
+	}
 	conf, _ := hostconf.Read(cmd.hostRoot)
 	if conf != nil {
 		cmd.showMistakes(conf)
@@ -79,6 +84,22 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 		return exit.With(exit.CodeGate, f.Err)
 	}
 	return err
+}
+
+// startOnceMounted repeats a start that systemd has canceled because a mount failed.
+func (cmd *applyCmd) startOnceMounted(ctx context.Context) error {
+	if err := generator.CheckUnit(cmd.unit.Unit); err != nil {
+		return exit.Usagef("--unit: %w", err)
+	}
+	m, err := generator.Connect(ctx)
+	if err != nil {
+		return exit.NotNow(err)
+	}
+	defer m.Close()
+	if err := m.StartOnceMounted(ctx, cmd.unit.Unit, cmd.warnf); err != nil && ctx.Err() == nil {
+		return exit.NotNow(err)
+	}
+	return nil
 }
 
 // tryOnce decides, configures the unit and writes the metrics.

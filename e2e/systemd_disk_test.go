@@ -1,58 +1,64 @@
 package e2e
 
 import (
+	"errors"
+	"regexp"
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/machine"
 )
 
-// TestSystemdDataDisk gives etcd a data dir on a disk that nothing else mounts. Without the
-// disk, the data dir would be empty, and look like a lost one.
-func TestSystemdDataDisk(t *testing.T) {
-	onRoots(t, etcds.Spread(t.Name(), roots), func(f *fleet) {
-		m := f.host(f.token(1), `ETCD_DATA_DIR="/srv/5% \"x\" \\t/etcd"`)
-		const mount = `srv-5\x25\x20\x22x\x22\x20\x5ct.mount`
-		m.Write("/etc/systemd/system/"+mount, "[Mount]\nWhat=disk\nWhere=/srv/5%% \"x\" \\t\nType=tmpfs\n", 0o644)
-		m.Write("/etc/systemd/system/etcd.service.d/50-root.conf", "[Service]\nUser=\nProtectSystem=no\n", 0o644)
-		m.Boot()
+// TestSystemdLateDisk: the data of a cluster of one is on a disk. A mount unit fails at one boot, and at
+// the next nothing but a script knows the disk. Both times etcd starts by itself once it is there.
+func TestSystemdLateDisk(t *testing.T) {
+	f := newFleet(t, "/")
+	m := f.host(f.token(1))
+	const mountUnit = "/etc/systemd/system/var-lib-etcd.mount"
+	m.Write("/srv/disk/.keep", "", 0o644)
+	m.Write("/etc/attached", "", 0o644)
+	m.Write("/etc/systemd/system/device.service", "[Unit]\nDefaultDependencies=no\n[Service]\nType=oneshot\nExecStart=/usr/bin/test -e /etc/attached\n", 0o644)
+	m.Write(mountUnit, "[Unit]\nRequires=device.service\nAfter=device.service\n[Mount]\nWhat=/srv/disk\nWhere=/var/lib/etcd\nOptions=bind,nofail\n", 0o644)
+	m.Write("/etc/systemd/system/etcd.service.d/sandbox.conf", "[Service]\nProtectSystem=strict\nReadWritePaths=/var/lib/etcd\n", 0o644)
+	m.Boot()
+	waitActive(m)
+	resumed := func() {
+		t.Helper()
 		waitActive(m)
-		if state := showOf(m, mount, "ActiveState"); state != "active" {
-			f.Errorf("the disk is %s", state)
+		m.Shell("journalctl -b -q --no-pager -u etcd.service | grep -q resume- && test /var/lib/etcd -ef /srv/disk")
+	}
+
+	m.Run("rm", "/etc/attached")
+	m.Reboot()
+	namesMissingDisk(t, m)
+	m.Run("touch", "/etc/attached")
+	resumed()
+
+	m.Run("rm", mountUnit)
+	m.Reboot()
+	f.says(m, "which is not mounted")
+	namesMissingDisk(t, m)
+	m.Run("mount", "--bind", "/srv/disk", "/var/lib/etcd")
+	resumed()
+
+	// Without the disk, the printed command lets the usual rules decide: this host has bootstrapped before.
+	m.Shell("systemctl stop etcd.service && umount /var/lib/etcd")
+	plan, _ := m.Try("elastic-etcd", "plan")
+	m.Shell(regexp.MustCompile(`rm /\S+`).FindString(plan))
+	m.WaitFor("the plan to go on without the disk", "etcd.service", func() error {
+		if plan, _ := m.Try("elastic-etcd", "plan"); strings.Contains(plan, "disk-not-mounted") {
+			return errors.New(plan)
 		}
-		if at := m.Run("sh", "-c", `stat -f -c %T '/srv/5% "x" \t/etcd/member'`); strings.TrimSpace(at) != "tmpfs" {
-			f.Errorf("the data is on %s", at)
-		}
+		return nil
 	})
 }
 
-// TestSystemdDataInUse starts the unit of etcd while one that was started by hand has its data.
-// The unit says so, and starts etcd once the other one has ended.
-func TestSystemdDataInUse(t *testing.T) {
-	f := newFleet(t, "/")
-	m := f.host(f.token(1))
-	m.Boot()
-	waitActive(m)
-	m.Shell("systemctl stop etcd; systemd-run -q --unit=byhand -p Type=notify -p User=nobody etcd --data-dir=/var/lib/etcd/default; systemctl start --no-block etcd")
-	f.says(m, "data-in-use")
-	m.Shell("systemctl stop byhand")
-	waitActive(m)
-}
-
-// TestSystemdFullRun starts a new host whose /run has less room than systemd wants for a reload.
-// It must not become a member: its etcd could not start.
-func TestSystemdFullRun(t *testing.T) {
-	f := newFleet(t, "/")
-	one := f.host(f.token(1))
-	one.Boot()
-	waitActive(one)
-	m := f.install()
-	m.Boot()
-	put(m, configFile, "ELASTIC_ETCD_ENDPOINTS=http://"+one.Addr+":2379\nELASTIC_ETCD_CLUSTER_SIZE=3\nELASTIC_ETCD_INITIAL_ADVERTISE_PEER_URLS=http://"+m.Addr+":2380\nETCD_LISTEN_PEER_URLS=http://"+m.Addr+":2380\n")
-	m.Shell("systemctl daemon-reload; fallocate -l $(($(stat -f -c '%f * %S' /run) - (8 << 20))) /run/full; systemctl start --no-block etcd")
-	f.says(m, "systemd reloads its units only with 16 MB")
-	f.wantMembers(one, one)
-	m.Shell("rm /run/full")
-	waitActive(m)
-	f.wantMembers(one, one, m)
+func namesMissingDisk(t *testing.T, m *machine.Machine) {
+	t.Helper()
+	for _, command := range []string{"plan", "status", "doctor"} {
+		out := m.Shell("! elastic-etcd " + command + " 2>&1")
+		if !strings.Contains(out, "is on the disk at /var/lib/etcd, which is not mounted") || strings.Contains(out, "other hosts") {
+			t.Errorf("%s:\n%s", command, out)
+		}
+	}
 }

@@ -163,7 +163,7 @@ func FuzzWiring(f *testing.F) {
 			}
 			return
 		}
-		want := []string{"Unit Wants", "Unit After", "Unit Before", "Unit StartLimitIntervalSec", "Service NotifyAccess", "Service Restart", "Service RestartSec", "Service EnvironmentFile", "Service ExecCondition", "Service ExecStartPost"}
+		want := []string{"Unit Wants", "Unit After", "Unit Before", "Unit StartLimitIntervalSec", "Unit OnFailure", "Service NotifyAccess", "Service Restart", "Service RestartSec", "Service EnvironmentFile", "Service ExecCondition", "Service ExecStartPost"}
 		if !slices.Equal(lines, want) || strings.Count(string(content), "\n") != len(want)+4 {
 			t.Errorf("%s", content)
 		}

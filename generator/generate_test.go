@@ -52,6 +52,7 @@ Wants=network-online.target
 After=network-online.target
 Before=elastic-etcd-hold.service
 StartLimitIntervalSec=0
+OnFailure=elastic-etcd-disk-etcd.service
 RequiresMountsFor="/var/lib/etcd"
 
 [Service]
@@ -81,7 +82,7 @@ func TestGenerate(t *testing.T) {
 				usr + ".d/60-c.conf": disco, etc + ".d/60-c.conf": "-> /dev/null", etc + ".d/README": "not read",
 				"etc/systemd/system/etcd2.service": ""},
 			path: "etcd2.service.d/10-elastic-etcd.conf",
-			want: head + "TimeoutStartSec=10min\nEnvironmentFile=-/etc/elastic-etcd/elastic-etcd.conf\nEnvironmentFile=-/etc/elastic-etcd/elastic-etcd.conf.d/20-a.conf\nEnvironmentFile=-/run/elastic-etcd/elastic-etcd.conf.d/50-b.conf\n" +
+			want: strings.Replace(head, "disk-etcd", "disk-etcd2", 1) + "TimeoutStartSec=10min\nEnvironmentFile=-/etc/elastic-etcd/elastic-etcd.conf\nEnvironmentFile=-/etc/elastic-etcd/elastic-etcd.conf.d/20-a.conf\nEnvironmentFile=-/run/elastic-etcd/elastic-etcd.conf.d/50-b.conf\n" +
 				`ExecCondition=+/usr/bin/elastic-etcd "apply" "--gate" "--promotes" "--unit=etcd2.service"` + "\n" + `ExecStartPost=-+/usr/bin/elastic-etcd "promote" "--no-block" "--unit=etcd2.service"` + "\n"},
 		{name: "kernel command line alone", files: map[string]string{"proc/cmdline": "ro elastic_etcd.discovery=http://d/%h$x elastic-etcd.cluster_size=5 elastic_etcd.standby=true"}, path: "etcd.service.d/10-elastic-etcd.conf",
 			want: head + `ExecCondition=+/usr/bin/elastic-etcd "apply" "--gate" "--promotes" "--unit=etcd.service" "--discovery=http://d/%%h$$x" "--cluster-size=5" "--standby=true"` + "\n" + `ExecStartPost=-+/usr/bin/elastic-etcd "promote" "--no-block" "--unit=etcd.service" "--discovery=http://d/%%h$$x" "--cluster-size=5"` + "\n"},
@@ -124,7 +125,7 @@ func checkOutput(t *testing.T, dir, path, want string, prefix bool) {
 	t.Helper()
 	found := ""
 	err := filepath.WalkDir(dir, func(file string, d os.DirEntry, err error) error {
-		if err != nil || d.IsDir() || d.Name() == sandboxName {
+		if err != nil || d.IsDir() || d.Name() == sandboxName || strings.HasPrefix(d.Name(), "elastic-etcd-disk-") {
 			return err
 		}
 		found, err = filepath.Rel(dir, file)

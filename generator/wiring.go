@@ -63,6 +63,7 @@ func (w Wiring) wired() ([]byte, error) {
 		unit.NewUnitOption("Unit", "After", "network-online.target"),
 		unit.NewUnitOption("Unit", "Before", "elastic-etcd-hold.service"), // whatever the name of etcd's unit is
 		unit.NewUnitOption("Unit", "StartLimitIntervalSec", "0"),
+		unit.NewUnitOption("Unit", "OnFailure", diskUnit(w.Unit)),
 	}
 	for _, dir := range w.Dirs {
 		if !cannotStand(dir) {
@@ -97,7 +98,7 @@ func (w Wiring) wired() ([]byte, error) {
 }
 
 // onlyApply are the flags of apply that promote does not have.
-var onlyApply = []string{"runtime-dir", "root", "no-reload", "env-file", "standby", "promotes", "retry", "metrics-dir", "gate"}
+var onlyApply = []string{"runtime-dir", "root", "no-reload", "env-file", "standby", "promotes", "retry", "metrics-dir", "gate", "await-mounts"}
 
 // forPromote returns the flags without those that only apply has. With one of them,
 // promote would end at once, and this host would stay a learner.

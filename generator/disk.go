@@ -1,0 +1,89 @@
+package generator
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/coreos/go-systemd/v22/unit"
+
+	"github.com/sttts/elastic-etcd/internal/pause"
+)
+
+// If a mount that a unit requires fails, systemd cancels the start of that unit, and neither Restart= nor
+// the arrival of the disk repeats it. But it does start the unit's OnFailure=, which here waits for the disk.
+// Wants= in place of RequiresMountsFor= would not do, because StateDirectory= and WorkingDirectory= require
+// their mounts, too.
+
+// diskUnit returns the name of the unit that waits for the disks of etcd's unit.
+func diskUnit(etcd string) string { return BesideName("elastic-etcd-disk", etcd) }
+
+// writeDiskUnit writes that unit. It is a part of etcd's, so that systemctl stop ends the wait.
+func (j job) writeDiskUnit() error {
+	line, err := commandLine([]string{j.host.Binary, "apply", "--await-mounts", "--unit=" + j.unit})
+	if err != nil {
+		return err
+	}
+	content, err := serialize(j.source(), []*unit.UnitOption{
+		unit.NewUnitOption("Unit", "Description", "Start "+j.unit+" once its disk is mounted"),
+		unit.NewUnitOption("Unit", "PartOf", j.unit),
+		unit.NewUnitOption("Unit", "StartLimitIntervalSec", "0"),
+		unit.NewUnitOption("Service", "ExecStart", line),
+		unit.NewUnitOption("Service", "Restart", "on-failure"),
+		unit.NewUnitOption("Service", "RestartSec", RetryPause.String()),
+	})
+	if err == nil {
+		_, err = Write(filepath.Join(j.normal, diskUnit(j.unit)), content, 0o644)
+	}
+	return err
+}
+
+// StartOnceMounted tries the mounts that a unit requires until they are active, and then requests the
+// start of the unit. It does nothing if none is missing, because then the unit has failed for another reason.
+func (m *Manager) StartOnceMounted(ctx context.Context, name string, logf func(format string, args ...any)) error {
+	missing, err := m.missingMounts(ctx, name)
+	if err != nil || len(missing) == 0 {
+		return err
+	}
+	logf("%s needs a disk that is not mounted (%s), and starts once it is; elastic-etcd plan says how to go on without it", name, strings.Join(missing, ", "))
+	for len(missing) > 0 {
+		for _, mount := range missing {
+			_, _ = m.conn.StartUnitContext(ctx, mount, "fail", nil) // the journal has the errors of the mount
+		}
+		pause.For(ctx, RetryPause)
+		if ctx.Err() != nil { // etcd's unit was stopped
+			return nil
+		}
+		if missing, err = m.missingMounts(ctx, name); err != nil {
+			return err
+		}
+	}
+	if _, err := m.conn.StartUnitContext(ctx, name, "fail", nil); err != nil {
+		return fmt.Errorf("start %s: %w", name, err)
+	}
+	return nil
+}
+
+// missingMounts returns the mount units that a unit requires, and that are not active.
+func (m *Manager) missingMounts(ctx context.Context, name string) (missing []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
+	defer cancel()
+	props, err := m.conn.GetUnitPropertiesContext(ctx, name)
+	if err != nil {
+		return nil, fmt.Errorf("ask systemd about %s: %w", name, err)
+	}
+	required, _ := props["Requires"].([]string)
+	required = slices.DeleteFunc(required, func(other string) bool { return !strings.HasSuffix(other, ".mount") })
+	mounts, err := m.conn.ListUnitsByNamesContext(ctx, required)
+	if err != nil {
+		return nil, fmt.Errorf("ask systemd about mounts: %w", err)
+	}
+	for _, mount := range mounts {
+		if mount.ActiveState != "active" {
+			missing = append(missing, mount.Name)
+		}
+	}
+	return missing, nil
+}
