@@ -165,7 +165,7 @@ func TestCorruptForAll(t *testing.T) {
 }
 
 // TestLeaveCopy runs leave on a copy of a member's data. This must not remove the
-// member.
+// member, and no other command may take the host for that member.
 func TestLeaveCopy(t *testing.T) {
 	s := newSite(t, 3)
 	hosts := s.lab.Hosts(3, "3.6")
@@ -175,4 +175,10 @@ func TestLeaveCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.unchanged(hosts[1], func() { s.wantEnd(s.leave(double), 78, "leave-unclear") })
+	for command, code := range map[string]int{"status": 78, "doctor": 78, "maintain": 78, "promote": 78, "hold": 0} {
+		r := s.lab.Elastic(command, "-data-dir="+double.DataDir, "-name="+double.Name, "-initial-advertise-peer-urls="+double.PeerURL())
+		if r.Code != code || !strings.Contains(r.Stderr, "is a copy of that of member") || strings.Contains(r.Stdout, "(this host)") {
+			t.Errorf("%s on the copy: %s", command, r)
+		}
+	}
 }

@@ -26,6 +26,7 @@ type chore struct {
 var chores = []chore{
 	{"rotation", followRotation},
 	{"certificates", renewCertificates},
+	{"data", checkData}, // on a host with a copy of a member's data, the run ends here
 	{"vitals", recordVitals},
 	{"auth", switchAuthOn},
 	{"size", signSize},
@@ -57,8 +58,9 @@ type Run struct {
 	// Open is conduct.Follower.Open. Without it, no order is followed.
 	Open func(context.Context) (conduct.Fresh, error)
 
-	report Report
-	chore  string // the one that runs
+	report  Report
+	chore   string // the one that runs
+	hasCopy bool   // see checkData
 	// look returns the observation that all chores share. Its first call makes it.
 	look func() (joiner.Observation, error)
 }
@@ -70,6 +72,9 @@ func (r *Run) All(ctx context.Context) (Report, error) {
 	var failures []error
 	code := joiner.ExitNotNow
 	for _, c := range chores {
+		if r.hasCopy { // the other chores would act in the name of the original
+			break
+		}
 		r.chore = c.name
 		err := c.do(ctx, r)
 		if err == nil {
