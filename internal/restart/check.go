@@ -80,8 +80,10 @@ func checkStart(ctx context.Context, s settings.Settings, t *target.Target) erro
 		return exit.With(refusal.Exit, errors.New(logging.WithHint(refusal.Text, refusal.Hint)))
 	case len(rejecting) > 0:
 		return errors.New(rejecting[0].String())
+	case err != nil:
+		return err
 	}
-	return err
+	return t.PlanProxy(ctx, s, next.Last, s.FounderConfig()).Check(ctx)
 }
 
 // faultsOf returns the settings and files on which etcd would end, or for which no member would trust it.
