@@ -56,7 +56,7 @@ func (a *app) checkConfig(ctx context.Context, c *cli.Command) error {
 	if conf == nil {
 		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: run elastic-etcd setup, or write /etc/elastic-etcd/elastic-etcd.conf, as in /usr/share/elastic-etcd/elastic-etcd.conf.example"))
 	}
-	all := append(findings(ctx, conf, err), upkeepFindings(conf)...)
+	all := slices.Concat(findings(ctx, conf, err), upkeepFindings(conf), firewallFindings(ctx, conf))
 	write := conf.WriteFindings
 	if asJSON {
 		write = conf.WriteFindingsJSON

@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
 	"github.com/sttts/elastic-etcd/internal/render"
@@ -25,6 +26,7 @@ import (
 type setupCmd struct {
 	*app
 	dryRun, noBlock, noStart, unitOnly bool
+	openFirewall                       bool
 	dailySnapshot                      string
 }
 
@@ -42,6 +44,9 @@ for. Run the same line on each host, in any order. Only the hosts that found the
 A new host also gets a daily snapshot, a priority for etcd and, with etcd 3.4, pre-vote. Decline
 them with --daily-snapshot=no, --priority=no and --pre-vote=no. Another run changes these only
 if it has the flag, so a host that was set up without them opts in with yes.
+
+If firewalld or ufw closes etcd's ports, it prints the command that opens them. It runs that
+command only with --open-firewall.
 
 If the host has no unit for etcd, it creates the user, the data directory and the unit for the
 packages elastic-etcd-etcd-MINOR. With --unit-only it does nothing else.
@@ -64,6 +69,7 @@ EXIT CODES:
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "show the changes, and make none"},
 			&cli.BoolFlag{Name: "no-block", Destination: &cmd.noBlock, Usage: "do not wait for etcd, as in user data or a playbook"},
 			&cli.BoolFlag{Name: "no-start", Destination: &cmd.noStart, Usage: "enable etcd without starting it, so that restore can follow"},
+			&cli.BoolFlag{Name: "open-firewall", Destination: &cmd.openFirewall, Usage: "open etcd's ports in firewalld or ufw, now and permanently"},
 			&cli.BoolFlag{Name: "unit-only", Destination: &cmd.unitOnly, Usage: "only let the host run the packages of etcd, for a configuration that you write yourself"},
 			a.unitFlagWithUsage("`unit` that runs etcd (default: etcd.service)"),
 			a.formatFlag(),
@@ -80,7 +86,7 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	request := setup.Request{Flags: givenFlags(c), New: cmd.options.Fleet.New, DryRun: cmd.dryRun, NoStart: cmd.noStart, UnitOnly: cmd.unitOnly, DailySnapshot: cmd.dailySnapshot}
+	request := setup.Request{Flags: givenFlags(c), New: cmd.options.Fleet.New, DryRun: cmd.dryRun, NoStart: cmd.noStart, UnitOnly: cmd.unitOnly, DailySnapshot: cmd.dailySnapshot, OpenFirewall: cmd.openFirewall}
 	if err := cmp.Or(settings.CheckYesOrNo("daily-snapshot", cmd.dailySnapshot), checkUnitOnly(request)); err != nil {
 		return err
 	}
@@ -101,13 +107,10 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	starts := !cmd.dryRun && !cmd.noStart && !cmd.unitOnly
 	if starts && !cmd.noBlock {
-		err = cmd.wait(ctx, report, checker.settings)
-		report.Serves = err == nil
+		err = cmd.awaitService(ctx, &report, checker.settings, asJSON)
 	}
 	if asJSON {
 		unwritten = report.WriteJSON(cmd.stdout)
-	} else if report.Serves {
-		fmt.Fprintln(cmd.stdout, "etcd serves. elastic-etcd status shows the cluster.")
 	}
 	if err == nil && unwritten != nil {
 		return exit.Unexpected(fmt.Errorf("write the report: %w", unwritten))
@@ -120,6 +123,9 @@ func checkUnitOnly(r setup.Request) error {
 	dropped := slices.DeleteFunc(r.Flags.Names(), func(flag string) bool { return flag == "unit" || flag == "etcd-version" })
 	if r.DailySnapshot != "" {
 		dropped = slices.Insert(dropped, 0, "daily-snapshot")
+	}
+	if r.OpenFirewall {
+		dropped = slices.Insert(dropped, 0, "open-firewall")
 	}
 	if r.UnitOnly && len(dropped) > 0 {
 		return exit.Usagef("--unit-only writes no configuration, so --%s would have no effect: leave one of them out", dropped[0])
@@ -167,6 +173,29 @@ func readSecretOnce(path string) (secret.CAs, error) {
 		return nil, fmt.Errorf("%s has more than %d KiB, so it is not a secret", name, maxSecretInput>>10)
 	}
 	return secret.ParseFile(name, text)
+}
+
+// awaitService waits until etcd serves, and then says whether other hosts can connect to it.
+func (cmd *setupCmd) awaitService(ctx context.Context, report *setup.Report, s settings.Settings, asJSON bool) error {
+	if asJSON { // the report comes only after a wait that the firewall may prolong
+		for _, warning := range report.Firewall {
+			cmd.complain("warning: " + warning)
+		}
+	}
+	if err := cmd.wait(ctx, *report, s); err != nil {
+		return err
+	}
+	report.Serves = true
+	switch cause := setup.Unreachable(ctx, s); {
+	case asJSON && cause != "" && !slices.Contains(report.Warnings, cause):
+		report.Warnings = append(report.Warnings, cause)
+	case asJSON:
+	case cause != "":
+		fmt.Fprintln(cmd.stdout, "etcd serves, but "+format.PrintableLines(cause))
+	default:
+		fmt.Fprintln(cmd.stdout, "etcd serves. elastic-etcd status shows the cluster.")
+	}
+	return nil
 }
 
 func (cmd *setupCmd) wait(ctx context.Context, report setup.Report, s settings.Settings) error {

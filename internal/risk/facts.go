@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/firewall"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/hostnote"
 	"github.com/sttts/elastic-etcd/internal/incident"
@@ -33,6 +34,7 @@ type Facts struct {
 	CertLifetime    time.Duration // of the certificates from the secret
 	Unit            string        // of etcd
 	Units           map[string]generator.State
+	Firewall        []firewall.Finding
 	Own             *hostnote.Host // newer than its note
 
 	// These have the members that have answered. ClockAhead is how far a clock is ahead of this host's at least.
@@ -123,6 +125,12 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *target.Targe
 			g.add(func(f *Facts) { f.Own = &own })
 		}
 	})
+	if s.Data == joiner.OwnMember {
+		g.reads.Go(func() {
+			findings := host.InspectFirewall(ctx, h.Settings, s.Cluster.Members)
+			g.add(func(f *Facts) { f.Firewall = findings })
+		})
+	}
 	if t.Manager == nil || s.Self == 0 {
 		return
 	}

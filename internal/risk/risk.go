@@ -27,6 +27,7 @@ const (
 	NoQuorum         Code = "no-quorum"
 	MemberDown       Code = "member-down"
 	LearnerStays     Code = "learner-stays"
+	FirewallClosed   Code = "firewall-closed"
 	Alarm            Code = "alarm"
 	HashesDiffer     Code = "hashes-differ"
 	NearQuota        Code = "near-quota"
@@ -62,6 +63,7 @@ type Risk struct {
 var rules = []func(Facts) []Risk{
 	quorum,
 	learners,
+	closedPorts,
 	alarms,
 	hashesDiffer,
 	nearQuota,

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/firewall"
 	"github.com/sttts/elastic-etcd/internal/hostnote"
 	"github.com/sttts/elastic-etcd/internal/incident"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -118,6 +119,11 @@ func TestFind(t *testing.T) {
 		"it stays a learner":           {func(f *Facts) { withLearner(f, day, false) }, "learner-stays soon [n3]", "elastic-etcd promote"},
 		"the learner is down":          {func(f *Facts) { withLearner(f, day, false).Health = joiner.Health{} }, "learner-stays soon [n3]", "evict 3"},
 		"a learner too many":           {func(f *Facts) { withLearner(f, day, false); f.Size = 2 }, "learner-stays advice [n3]", "elastic-etcd leave"},
+
+		"closed after a reboot": {func(f *Facts) {
+			f.Firewall = []firewall.Finding{{Firewall: "firewalld", Temporary: []int{2380}, Commands: [][]string{{"firewall-cmd"}}}}
+		}, "firewall-closed soon [n1]", "2380 open only until"},
+		"an unread firewall": {func(f *Facts) { f.Firewall = []firewall.Finding{{Unread: os.ErrPermission}} }, "", ""},
 
 		"full":             {func(f *Facts) { m := member(f, 2); m.Alarms, m.Details.DBSize = []string{"NOSPACE"}, 1000 }, "alarm now [n2]", "--nospace"},
 		"corrupt":          {func(f *Facts) { f.Status.Cluster.Alarms = []string{"CORRUPT"} }, "alarm now []", "--hashes=now"},

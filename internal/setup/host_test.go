@@ -47,14 +47,15 @@ const (
 // for the Checker.
 type testHost struct {
 	*testing.T
-	root    string
-	secret  secret.CAs
-	units   map[string]generator.State
-	calls   []string // the changes that systemd was asked for
-	hasUser bool
-	etcds   []string          // the services that run an etcd
-	minor   int64             // of etcd 3
-	etcdEnv map[string]string // more variables of its unit
+	root     string
+	secret   secret.CAs
+	units    map[string]generator.State
+	calls    []string // the changes that systemd was asked for
+	hasUser  bool
+	firewall testFirewall
+	etcds    []string          // the services that run an etcd
+	minor    int64             // of etcd 3
+	etcdEnv  map[string]string // more variables of its unit
 	// before runs at the start of such a call.
 	before map[string]func()
 	// draftErr and hostErr are the results of the checks before and after the file is written.
@@ -135,7 +136,7 @@ func (h *testHost) request() Request {
 
 func (h *testHost) run(req Request) (Report, error) {
 	h.calls = nil
-	r := &run{Request: req, check: checker{h}, systemd: h, root: h.root}
+	r := &run{Request: req, check: checker{h}, systemd: h, firewall: &h.firewall, root: h.root}
 	return r.setUp(h.Context())
 }
 

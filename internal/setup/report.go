@@ -27,6 +27,7 @@ const (
 	AllowFounding     Action = "allow-founding"
 	ForbidFounding    Action = "forbid-founding"
 	AllowPackages     Action = "allow-packages"
+	OpenFirewall      Action = "open-firewall"
 	ScheduleSnapshots Action = "schedule-snapshots"
 	Disable           Action = "disable"
 	Enable            Action = "enable"
@@ -50,6 +51,7 @@ var wording = map[Action][2]string{
 	Archive:           {"Archived the empty cluster of etcd's package as %s.", "Would stop the empty cluster of etcd's package, and archive it in %s."},
 	AllowFounding:     {"This host may found the cluster, until it is a member (%s).", "Would let this host found the cluster, until it is a member (%s)."},
 	ForbidFounding:    {"This host may not found a cluster any more (removed %s).", "Would keep this host from founding a cluster (remove %s)."},
+	OpenFirewall:      {"Opened the firewall by: %s", "Would open the firewall by: %s"},
 	ScheduleSnapshots: {"A timer saves a snapshot every day in %s, for root alone. Copy them off this host: see \"Back up\" in the manual.", "Would let a timer save a snapshot every day in %s, for root alone."},
 	Disable:           {"Disabled and stopped %s.", "Would disable and stop %s."},
 	Enable:            {"Enabled %s.", "Would enable %s."},
@@ -74,6 +76,7 @@ type Report struct {
 	Changes  []Change `json:"changes"`
 	Warnings []string `json:"warnings"`
 	Serves   bool     `json:"serves"`
+	Firewall []string `json:"-"` // those of the warnings that are about the firewall
 	Stopped  bool     `json:"-"` // etcd was left stopped on a host that has no data
 	LacksNew bool     `json:"-"` // with --new, this host would be a founder
 }

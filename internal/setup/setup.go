@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/configure"
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/firewall"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
 	"github.com/sttts/elastic-etcd/internal/secret"
@@ -36,6 +37,8 @@ type Request struct {
 	UnitOnly bool
 	// DailySnapshot is yes or no. Empty means yes on a new host, and no change on any other.
 	DailySnapshot string
+	// OpenFirewall opens etcd's ports in firewalld or ufw.
+	OpenFirewall bool
 }
 
 // Checker reads a configuration as a start of etcd does. The command line implements it, because it
@@ -53,6 +56,7 @@ type run struct {
 	Request
 	check    Checker
 	systemd  systemd
+	firewall hostFirewall
 	root     string // the directory that contains /etc and /var; empty for /
 	unit     string
 	file     configure.File
@@ -64,6 +68,8 @@ type run struct {
 	plannedUnit *generator.Unit
 	// minor is the value of --etcd-version, if that names a package of etcd and so stays out of the file.
 	minor string
+	// settings are those of the configuration, as if it were installed.
+	settings settings.Settings
 	// snapshotDir is where the timer would save snapshots.
 	snapshotDir string
 }
@@ -78,7 +84,7 @@ func Run(ctx context.Context, req Request, check Checker) (Report, error) {
 		return Report{}, exit.Unexpected(err)
 	}
 	defer m.Close()
-	r := &run{Request: req, check: check, systemd: manager{m}}
+	r := &run{Request: req, check: check, systemd: manager{m}, firewall: localFirewall{firewall.Exec}}
 	return r.setUp(ctx)
 }
 
@@ -149,7 +155,7 @@ func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error
 	if r.file.Earlier == "" && !d.member {
 		r.chooseDefaults(ctx, s, t, draft)
 	}
-	r.snapshotDir = snapshotDirOf(draft)
+	r.settings, r.snapshotDir = s, snapshotDirOf(draft)
 	r.warn(listWarnings(draft.Variables().Get(environ.OfFlag("hosts")), listed, s.Policy, r.New && !d.member)...)
 	listedInDNS := s.Sources.HostsMayGrow || draft.Variables().Get(environ.OfFlag("discovery-srv")) != ""
 	if listedInDNS && r.New && !d.member {

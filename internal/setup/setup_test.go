@@ -133,6 +133,7 @@ func TestDryRun(t *testing.T) {
 		"no snapshots":   func(h *testHost, r *Request) { h.found(); r.DailySnapshot = "no" },
 		"for a restore":  func(h *testHost, r *Request) { h.found(); r.New, r.NoStart = false, true },
 		"another secret": func(h *testHost, r *Request) { h.found(); r.Secret = newSecret(h.T) },
+		"a firewall":     func(h *testHost, r *Request) { h.firewall.closed, r.OpenFirewall = true, true },
 		"another list": func(h *testHost, r *Request) {
 			h.found()
 			h.runsOn(unformedData, "activating")

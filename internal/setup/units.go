@@ -63,7 +63,10 @@ func (r *run) withAnyUnit(ctx context.Context) error {
 // and with NoStart it leaves any other stopped.
 func (r *run) start(ctx context.Context, d data) error {
 	changed := len(r.report.Changes) > 0
-	if err := r.scheduleSnapshots(ctx); err != nil { // which is no change for etcd
+	if err := r.checkFirewall(ctx); err != nil { // neither this nor the next is a change for etcd
+		return err
+	}
+	if err := r.scheduleSnapshots(ctx); err != nil {
 		return err
 	}
 	etcd, err := r.systemd.State(ctx, r.unit)

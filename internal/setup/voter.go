@@ -53,12 +53,15 @@ func (w *Watch) awaitVoter(ctx context.Context, m promoter, end time.Time) error
 		}
 		switch {
 		case ctx.Err() != nil || time.Now().After(end):
-			return exit.NotNow(fmt.Errorf("etcd runs, but its member is not a voter yet: %s; the promotion goes on, and elastic-etcd status shows when it is done", why))
+			return exit.NotNow(fmt.Errorf("etcd runs, but its member is not a voter yet: %s; to wait for longer, run: elastic-etcd promote", why))
 		case err != nil: // systemd drops requests while it reloads
+		case state.Masked():
+			why = unit + " is masked"
+			w.say("masked", "etcd runs, and its member is not a voter yet: "+why)
 		case !started && !host.IsUnderWay(state):
 			started = true
 			if err := m.StartPromotion(ctx, w.Unit); err != nil {
-				why = err.Error() + "; to promote it, run: elastic-etcd promote"
+				why = err.Error()
 			}
 		case state.Active == "failed":
 			return exit.Refused(fmt.Errorf("etcd runs, but its member is not a voter: %s; journalctl -u %s has the log", cmp.Or(state.Status, "the promotion has failed"), format.ShellWord(unit)))

@@ -44,6 +44,7 @@ func TestOnlyAVoterSucceeds(t *testing.T) {
 		"nothing promotes":   {promoteUnit{}, time.Second, 0, 1, ""},
 		"no free slot":       {promoteUnit{state: full}, never, 75, 0, "cluster c1 is full"},
 		"systemd refuses":    {promoteUnit{refusal: errors.New("invalid status code")}, never, 75, 1, "invalid status code"},
+		"the unit is masked": {promoteUnit{state: generator.State{Load: "masked"}}, never, 75, 0, "is masked"},
 		"promote is refused": {promoteUnit{state: failed, next: failed}, never, 78, 1, "not a member"},
 	} {
 		synctest.Test(t, func(t *testing.T) {

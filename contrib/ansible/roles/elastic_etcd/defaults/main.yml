@@ -14,6 +14,10 @@ elastic_etcd_discovery: ""
 elastic_etcd_address: "{{ ansible_facts['default_ipv4']['address'] }}"
 elastic_etcd_scheme: "{{ 'https' if elastic_etcd_secret else 'http' }}"
 
+# Whether the role opens etcd's ports in firewalld or ufw, if one of them is active and closes them.
+# Otherwise it only prints the command.
+elastic_etcd_open_firewall: false
+
 # More settings for /etc/elastic-etcd/elastic-etcd.conf, as NAME: value. They replace those
 # that the role sets.
 elastic_etcd_settings: {}

@@ -20,6 +20,9 @@ argument_specs:
         type: str
         choices: [http, https]
         description: The scheme of etcd's URLs
+      elastic_etcd_open_firewall:
+        type: bool
+        description: Whether to open etcd's ports in firewalld or ufw
       elastic_etcd_settings:
         type: dict
         description: More settings for elastic-etcd.conf

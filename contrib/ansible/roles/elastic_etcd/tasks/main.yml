@@ -73,7 +73,15 @@
 
 - name: Check the configuration
   ansible.builtin.command: elastic-etcd check-config
+  register: elastic_etcd_check
   changed_when: false
+
+# check-config knows the ports and the zone, and ends its warning with the command that opens them.
+- name: Handle a closed firewall
+  ansible.builtin.include_tasks: firewall.yml
+  loop: "{{ elastic_etcd_check.stdout_lines | default([]) | select('match', 'warning: (firewalld|ufw) ') | list }}"
+  loop_control:
+    loop_var: elastic_etcd_warning
 
 - name: Renew the certificates
   ansible.builtin.systemd:

@@ -1,0 +1,90 @@
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/cluster"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/machine"
+	"github.com/sttts/elastic-etcd/e2e/need"
+)
+
+// unpackFirewalls installs the packages in /root/debs without their scripts, and does what those would.
+const unpackFirewalls = `for deb in /root/debs/*.deb; do dpkg-deb --fsys-tarfile $deb | tar -x -C / --keep-directory-symlink; done
+cd /usr/share/polkit-1/actions && ln -sf org.fedoraproject.FirewallD1.server.policy.choice org.fedoraproject.FirewallD1.policy
+cp /usr/share/ufw/iptables/*.rules /usr/share/ufw/ufw.conf /etc/ufw/
+systemctl daemon-reload && systemctl reload dbus`
+
+// withFirewalls boots two hosts with the same secret and our package of etcd. The second also has
+// Debian's firewalld and ufw, both inactive. They are not installed on the machine that runs the
+// tests, whose ports they would close.
+func withFirewalls(t *testing.T) (f *fleet, open, guarded *machine.Machine) {
+	t.Parallel()
+	need.Programs(t, "a firewall", "etcdctl", "dpkg-deb", "nft", "iptables", "pkaction")
+	cache, _ := etcds.CacheDir()
+	debs, _ := filepath.Glob(filepath.Join(cache, "../debian/firewalls/*.deb"))
+	if len(debs) == 0 {
+		t.Skip("NOT TESTED: this needs Debian's packages of firewalld and ufw (.ci/run downloads them)")
+	}
+	etcd, err := etcds.Binary("3.6")
+	if err != nil {
+		t.Fatal(err)
+	}
+	f = &fleet{T: t, Site: machine.New(t, "/"), elastic: cluster.New(t).Binary()}
+	open, guarded = f.withPackage(), f.withPackage()
+	secret := open.Run("elastic-etcd", "secret", "new")
+	for _, m := range []*machine.Machine{open, guarded} {
+		m.Copy(etcd, packagesDir+"/3.6/etcd")
+		put(m, "/root/etcd.secret", secret)
+		m.Shell("chmod 600 /root/etcd.secret")
+	}
+	for _, deb := range debs {
+		guarded.Copy(deb, "/root/debs/"+filepath.Base(deb))
+	}
+	guarded.Shell(unpackFirewalls)
+	return f, open, guarded
+}
+
+// TestSystemdSetupOnRHEL joins a host behind a real firewall, and one whose unit of promote cannot start.
+func TestSystemdSetupOnRHEL(t *testing.T) {
+	f, first, m := withFirewalls(t)
+	setup := "elastic-etcd setup --dead-after 1s --secret-file etcd.secret --cluster-size 2 --hosts " + first.Addr
+	f.sh(first, "elastic-etcd setup --dead-after 1s --secret-file etcd.secret --new --hosts "+first.Addr, "0", "etcd serves")
+	f.sh(first, "elastic-etcd resize 2", "0")
+	connect := fmt.Sprintf("timeout 2 bash -c ': </dev/tcp/%s/2379 && : </dev/tcp/%[1]s/2380' || false", m.Addr)
+	remedyIn := func(out string) string {
+		return regexp.MustCompile(`To open the firewall, run: (.*)`).FindStringSubmatch(out)[1]
+	}
+
+	m.Shell("systemctl start firewalld && systemctl mask " + promotionUnit)
+	f.sh(m, setup+" --dry-run", "0", "firewalld has closed TCP ports 2379 and 2380", "--permanent --zone=public")
+	f.sh(m, setup+" --no-block && systemctl mask --now elastic-etcd-maintain.timer", "0", "firewalld has closed")
+	waitActive(m)
+	f.sh(first, connect, "1")
+	f.sh(m, interruptedAt("not a voter yet", setup), "75", "is not a voter yet")
+	f.sh(m, "until elastic-etcd doctor -o json | grep learner-stays; do sleep 2; done", "0")
+	f.sh(m, "systemctl start elastic-etcd-maintain.service && elastic-etcd status", "3", "2 of 2 voters healthy")
+
+	f.sh(m, remedyIn(f.sh(m, setup, "0", "etcd serves, but firewalld has closed")), "0")
+	f.sh(first, connect, "0")
+	m.Shell("firewall-cmd --permanent --remove-port=2380/tcp")
+	f.sh(m, "elastic-etcd check-config", "0", "keeps TCP port 2380 open only until")
+	f.sh(m, setup+" --open-firewall && firewall-cmd --reload", "0", "Opened the firewall", "etcd serves.")
+	f.sh(first, connect, "0")
+
+	m.Shell("systemctl stop firewalld && ufw --force enable")
+	f.sh(first, connect, "1")
+	f.sh(m, remedyIn(f.sh(m, "elastic-etcd check-config", "0", "ufw has closed")), "0")
+	f.sh(first, connect, "0")
+	if out := f.sh(m, setup, "0", "etcd serves."); strings.Contains(out, "firewall") {
+		t.Error("setup warns of a firewall that is open")
+	}
+
+	m.Shell("ufw disable && nft 'add table inet own; add chain inet own in { type filter hook input priority 0; }; add rule inet own in tcp dport 2380 reject with tcp reset'")
+	m.Shell("systemctl restart etcd")
+	f.sh(m, setup, "0", "etcd serves, but no other member has connected")
+}

@@ -1,0 +1,212 @@
+package firewall
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+)
+
+const firewallCmd = "firewall-cmd"
+
+// inspectFirewalld compares the runtime and the permanent configuration with the traffic.
+func inspectFirewalld(ctx context.Context, run Runner, t Traffic) Finding {
+	f := Finding{Firewall: "firewalld"}
+	if _, err := run(ctx, firewallCmd, "--state"); err != nil {
+		return f
+	}
+	runtime, permanent, defaultZone, err := readZones(ctx, run)
+	if err != nil {
+		f.Unread, f.Commands = err, addPorts(map[string][]int{"": t.Ports})
+		return f
+	}
+	// NetworkManager binds an interface to its zone only at runtime, and does so again at each boot.
+	zoneNow := cmp.Or(runtime.ofInterface(t.Interface), defaultZone)
+	zoneLater := cmp.Or(permanent.ofInterface(t.Interface), zoneNow)
+	services := &services{ask: func(name string) (string, error) { return run(ctx, firewallCmd, "--info-service="+name) }}
+	toAdd := map[string][]int{}
+	for _, port := range t.Ports {
+		for _, source := range t.sources() {
+			c := connection{source, port, services}
+			now, later := runtime.judge(c, zoneNow), permanent.judge(c, zoneLater)
+			if !now.admitted {
+				f.Closed = appendNew(f.Closed, port)
+			} else if !later.admitted {
+				f.Temporary = appendNew(f.Temporary, port)
+			}
+			for _, v := range []verdict{now, later} {
+				if v.denial != "" {
+					f.Denials = appendNew(f.Denials, v.denial)
+				} else if !v.admitted {
+					toAdd[v.zone] = appendNew(toAdd[v.zone], port)
+				}
+			}
+		}
+	}
+	f.Temporary = slices.DeleteFunc(f.Temporary, func(port int) bool { return slices.Contains(f.Closed, port) })
+	f.Commands = addPorts(toAdd)
+	return f
+}
+
+// readZones asks its questions at once, because each takes a good part of a second.
+func readZones(ctx context.Context, run Runner) (runtime, permanent zones, defaultZone string, err error) {
+	var out [3]string
+	var errs [3]error
+	var wg sync.WaitGroup
+	for i, args := range [][]string{{"--list-all-zones"}, {"--permanent", "--list-all-zones"}, {"--get-default-zone"}} {
+		wg.Go(func() { out[i], errs[i] = run(ctx, append([]string{firewallCmd}, args...)...) })
+	}
+	wg.Wait()
+	runtime, permanent, defaultZone = parseSections(out[0]), parseSections(out[1]), strings.TrimSpace(out[2])
+	if err = cmp.Or(errs[:]...); err == nil && runtime.named(defaultZone).fields == nil {
+		err = errors.New("firewall-cmd does not list its default zone")
+	}
+	return runtime, permanent, defaultZone, err
+}
+
+// addPorts returns the commands that open ports in zones. They change both configurations instead of
+// reloading, because a reload drops all other runtime rules, which may be what admits SSH.
+func addPorts(byZone map[string][]int) (commands [][]string) {
+	for _, zone := range slices.Sorted(maps.Keys(byZone)) {
+		var args []string
+		if zone != "" {
+			args = append(args, "--zone="+zone)
+		}
+		for _, port := range byZone[zone] {
+			args = append(args, fmt.Sprintf("--add-port=%d/tcp", port))
+		}
+		commands = append(commands, append([]string{firewallCmd}, args...), append([]string{firewallCmd, "--permanent"}, args...))
+	}
+	return commands
+}
+
+// section is a zone or a service, as firewall-cmd prints it.
+type section struct {
+	name      string
+	fields    map[string][]string // such as "ports"
+	richRules []string
+}
+
+func parseSections(text string) (all []section) {
+	for line := range strings.Lines(text) {
+		words := strings.Fields(line)
+		switch last := len(all) - 1; {
+		case len(words) == 0:
+		case strings.HasPrefix(line, words[0]):
+			all = append(all, section{name: words[0], fields: map[string][]string{}})
+		case last < 0:
+		case words[0] == "rule":
+			all[last].richRules = append(all[last].richRules, strings.TrimSpace(line))
+		default:
+			all[last].fields[strings.TrimSuffix(words[0], ":")] = words[1:]
+		}
+	}
+	return all
+}
+
+// listsPort reports whether the ports or the protocols of a section include a TCP port.
+func (s section) listsPort(port int) bool {
+	return slices.Contains(s.fields["protocols"], "tcp") || slices.ContainsFunc(s.fields["ports"], func(entry string) bool {
+		ports, isTCP := strings.CutSuffix(entry, "/tcp")
+		return isTCP && inRange(ports, "-", port)
+	})
+}
+
+// services asks for the definition of a service when it is first needed.
+type services struct {
+	ask   func(name string) (string, error)
+	known map[string][]section
+}
+
+// stockServices are in the zones of a new installation, and have nothing to do with etcd. Each question
+// starts a Python program, and doctor has only five seconds.
+var stockServices = []string{"cockpit", "dhcpv6-client", "mdns", "samba-client", "ssh"}
+
+// maxIncludes bounds the depth of services that include others.
+const maxIncludes = 4
+
+// cover reports whether one of the named services has a port.
+func (s *services) cover(names []string, port, depth int) bool {
+	if s.known == nil {
+		s.known = map[string][]section{}
+	}
+	return depth < maxIncludes && slices.ContainsFunc(names, func(name string) bool {
+		if _, asked := s.known[name]; !asked && !slices.Contains(stockServices, name) {
+			text, _ := s.ask(name) // a service that firewalld does not know opens nothing
+			s.known[name] = parseSections(text)
+		}
+		return slices.ContainsFunc(s.known[name], func(service section) bool {
+			return service.listsPort(port) || s.cover(service.fields["includes"], port, depth+1)
+		})
+	})
+}
+
+// connection is an attempt to connect to this host.
+type connection struct {
+	source   netip.Addr
+	port     int
+	services *services
+}
+
+// verdict is what a zone does with a connection.
+type verdict struct {
+	zone     string
+	admitted bool
+	denial   string // the rich rule that rejects it
+}
+
+// zones is the runtime or the permanent configuration.
+type zones []section
+
+func (all zones) named(name string) section {
+	if i := slices.IndexFunc(all, func(z section) bool { return z.name == name }); i >= 0 {
+		return all[i]
+	}
+	return section{name: name}
+}
+
+func (all zones) ofInterface(name string) string {
+	for _, z := range all {
+		for _, bound := range z.fields["interfaces"] {
+			if prefix, wildcard := strings.CutSuffix(bound, "+"); bound == name || (wildcard && strings.HasPrefix(name, prefix)) {
+				return z.name
+			}
+		}
+	}
+	return ""
+}
+
+// judge applies the zone of the source, or else that of the interface. A zone whose sources may or
+// may not include this one counts if it admits the connection, so that a firewall which is set up
+// correctly causes no warning.
+func (all zones) judge(c connection, interfaceZone string) verdict {
+	for _, z := range all {
+		for _, source := range z.fields["sources"] {
+			if in, known := inNetwork(source, c.source); in || (!known && z.judge(c).admitted) {
+				return z.judge(c)
+			}
+		}
+	}
+	return all.named(interfaceZone).judge(c)
+}
+
+func (s section) judge(c connection) verdict {
+	if rule, found := firstRichRule(s.richRules, c); found {
+		if rule.accepts {
+			return verdict{zone: s.name, admitted: true}
+		}
+		if rule.priority <= 0 || !s.admits(c) { // a positive priority comes after the ports and the services
+			return verdict{zone: s.name, denial: rule.text}
+		}
+	}
+	return verdict{zone: s.name, admitted: slices.Contains(s.fields["target"], "ACCEPT") || s.admits(c)}
+}
+
+func (s section) admits(c connection) bool {
+	return s.listsPort(c.port) || c.services.cover(s.fields["services"], c.port, 0)
+}
