@@ -17,7 +17,10 @@ import (
 
 func quorum(f Facts) (all []Risk) {
 	s := f.Status
-	const startOrRecover = "Start etcd on the other hosts, and check the network between them. If most are gone for good, see: elastic-etcd recover --help"
+	startOrRecover := "Start etcd on the other hosts, and check the network between them. If most are gone for good, see: elastic-etcd recover --help"
+	if s.Unmounted != nil { // its data may complete the quorum
+		startOrRecover = mountFirst(*s.Unmounted)
+	}
 	down := func(m joiner.Member) bool { return !m.Learner && !s.Takes(m) }
 	switch {
 	case f.Silent:
@@ -38,11 +41,20 @@ func quorum(f Facts) (all []Risk) {
 	for _, m := range s.Cluster.Members {
 		if down(m) {
 			text := fmt.Sprintf("%s does not count for the quorum (%s); %s", named(m), render.Condition(s, m), render.VerdictLine(s))
-			all = append(all, aboutMember(m, MemberDown, urgency, text, start+" If the host is gone for good, replace it, or run: elastic-etcd evict "+m.ID.String()))
+			remedy := start + " If the host is gone for good, replace it, or run: elastic-etcd evict " + m.ID.String()
+			if m.ID == s.Self && s.Unmounted != nil {
+				remedy = mountFirst(*s.Unmounted)
+			}
+			all = append(all, aboutMember(m, MemberDown, urgency, text, remedy))
 		}
+	}
+	if own := s.Own(); s.Unmounted != nil && (own.ID == 0 || !down(own)) {
+		all = append(all, aboutCluster(MemberDown, Soon, "etcd cannot start on this host", mountFirst(*s.Unmounted))...)
 	}
 	return all
 }
+
+func mountFirst(u joiner.Unmounted) string { return "On this host, " + u.Text() + ": " + u.Hint() }
 
 // size is silent while a member joins, because the number of voters is about to change.
 func size(f Facts) []Risk {
