@@ -32,9 +32,12 @@ var troubles = []trouble{
 
 	{name: "its disk is full", fatal: true, sees: func(o *joiner.Observation) { o.Disk.Short = "the disk is full" }},
 	{name: "its disk is read-only", fatal: true, sees: func(o *joiner.Observation) { o.Disk.ReadOnly = "data" }},
-	{name: "its data is damaged", fatal: true, sees: func(o *joiner.Observation) {
-		if o.Disk.State == joiner.DiskData {
+	{name: "its data is damaged, or its disk is not mounted", fatal: true, sees: func(o *joiner.Observation) {
+		switch o.Disk.State {
+		case joiner.DiskData:
 			o.Disk.State, o.Disk.Detail = joiner.DiskDamaged, "a record is torn"
+		case joiner.DiskFresh:
+			o.Disk.Unmounted = &joiner.Unmounted{Dir: "data", Point: "/disk", File: "record"}
 		}
 	}},
 	{name: "its etcd ends at once", fatal: true},
