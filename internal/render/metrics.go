@@ -3,6 +3,7 @@ package render
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -40,12 +41,19 @@ func StatusMetrics(s joiner.Status, exit int, now time.Time) []prometheus.Collec
 	if s.Voters == 0 {
 		return all
 	}
-	return append(append(all, spaceMetrics(s.Cluster)...),
+	return append(slices.Concat(all, spaceMetrics(s.Cluster), closedMetrics(s)),
 		hostGauge("voters", "Voters of the cluster.", float64(s.Voters)),
 		hostGauge("healthy_voters", "Healthy voters. Without a quorum: voters that answer this host.", float64(s.Healthy)),
 		hostGauge("tolerance", "Healthy voters that may fail before the quorum is lost. Below 0 without a quorum.", float64(s.Tolerance)),
 		hostGauge("intent_age_seconds", "Time since a host began the current change of the membership. 0 without one.", s.Cluster.Intent.Age(now).Seconds()),
 	)
+}
+
+func closedMetrics(s joiner.Status) (all []prometheus.Collector) {
+	for _, m := range s.Closed() {
+		all = append(all, memberGauge("peer_port_closed", "A running member that accepts no new connection at its peer port. The value is 1.", s.Cluster.ID, m, 1))
+	}
+	return all
 }
 
 func hostGauge(name, help string, value float64) prometheus.Collector {

@@ -26,6 +26,7 @@ func allMetrics(t *testing.T) string {
 		c.Intent = &joiner.Intent{Name: "n4", Since: noon.Add(-90 * time.Second), Left: second}
 		o.Preflight.CertificateEnds = noon.Add(day)
 		c.Members[0].Name, c.Members[0].Details = "n1", joiner.Details{DBSize: 30, DBInUse: 20, DBQuota: 40}
+		c.Members[0].Health.PeerPortClosed = true
 	})
 	decided := DecisionMetrics(joiner.Plan{Step: joiner.StepEmit, Reason: joiner.ResumeMember}, 0, noon)
 	past := IncidentMetrics(0xc1, []incident.Incident{{Time: noon, Cause: incident.Paused, Lasted: time.Second}}, noon, noon)
@@ -44,6 +45,7 @@ func TestMetricsText(t *testing.T) {
 		`status_exit_code 3`, `status_timestamp_seconds 1.7954352e+09`, `voters 3`, `healthy_voters 2`, `tolerance 0`,
 		`db_size_bytes{cluster_id="c1",member="1",name="n1"} 30`, `db_in_use_bytes{cluster_id="c1",member="1",name="n1"} 20`,
 		`db_quota_bytes{cluster_id="c1",member="1",name="n1"} 40`, "hash_differs{cluster_id=\"c1\",member=\"2\",name=\"\\\"\ufffd\"} 1",
+		`peer_port_closed{cluster_id="c1",member="1",name="n1"} 1`,
 		`risk{cluster_id="c1",code="alarm",urgency="now"} 1`, `intent_age_seconds 90`, `certificate_expiry_timestamp_seconds 1.7955216e+09`,
 	} {
 		if !strings.Contains(text, "\nelastic_etcd_"+want+"\n") {

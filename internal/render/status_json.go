@@ -2,6 +2,7 @@ package render
 
 import (
 	"io"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/format"
@@ -67,29 +68,31 @@ type intentJSON struct {
 }
 
 type memberJSON struct {
-	ID         joiner.ID          `json:"id"`
-	Name       string             `json:"name"`
-	PeerURLs   []string           `json:"peer_urls"`
-	ClientURLs []string           `json:"client_urls"`
-	Role       string             `json:"role"`
-	Started    bool               `json:"started"`
-	Self       bool               `json:"self"`
-	Healthy    bool               `json:"healthy"`
-	Reached    *string            `json:"reached"`
-	Unclear    string             `json:"unclear"`
-	Refused    bool               `json:"refused"`
-	Following  *bool              `json:"following"`
-	Stalled    *joiner.Duration   `json:"stalled"`
-	Lag        *uint64            `json:"lag"`
-	Unapplied  *uint64            `json:"unapplied"`
-	Version    *string            `json:"version"`
-	DBSize     *int64             `json:"db_size"`
-	DBInUse    *int64             `json:"db_in_use"`
-	DBQuota    *int64             `json:"db_quota"`
-	Alarms     []string           `json:"alarms"`
-	CertEnds   *time.Time         `json:"certificate_ends"`
-	Restart    []string           `json:"restart"`
-	Secrets    *memberSecretsJSON `json:"secrets"`
+	ID          joiner.ID          `json:"id"`
+	Name        string             `json:"name"`
+	PeerURLs    []string           `json:"peer_urls"`
+	ClientURLs  []string           `json:"client_urls"`
+	Role        string             `json:"role"`
+	Started     bool               `json:"started"`
+	Self        bool               `json:"self"`
+	Healthy     bool               `json:"healthy"`
+	Reached     *string            `json:"reached"`
+	Unclear     string             `json:"unclear"`
+	Refused     bool               `json:"refused"`
+	Closed      bool               `json:"closed"`
+	CannotReach []joiner.ID        `json:"cannot_reach"`
+	Following   *bool              `json:"following"`
+	Stalled     *joiner.Duration   `json:"stalled"`
+	Lag         *uint64            `json:"lag"`
+	Unapplied   *uint64            `json:"unapplied"`
+	Version     *string            `json:"version"`
+	DBSize      *int64             `json:"db_size"`
+	DBInUse     *int64             `json:"db_in_use"`
+	DBQuota     *int64             `json:"db_quota"`
+	Alarms      []string           `json:"alarms"`
+	CertEnds    *time.Time         `json:"certificate_ends"`
+	Restart     []string           `json:"restart"`
+	Secrets     *memberSecretsJSON `json:"secrets"`
 }
 
 // StatusJSON prints a status for scripts.
@@ -156,6 +159,7 @@ func newMemberJSON(s joiner.Status, m joiner.Member) memberJSON {
 		ID: m.ID, Name: m.Name, PeerURLs: format.NotNull(m.PeerURLs), ClientURLs: format.NotNull(m.ClientURLs),
 		Role: role(s.Cluster, m), Started: m.Started(), Self: m.ID == s.Self, Healthy: s.Takes(m),
 		Reached: format.OrNull(h.Reached), Unclear: h.Unclear, Refused: h.Refused,
+		Closed: slices.Contains(idsOf(s.Closed()), m.ID), CannotReach: partitionedFrom(s, m),
 		Version: format.OrNull(d.Version), DBSize: format.OrNull(d.DBSize), DBInUse: format.OrNull(d.DBInUse), Alarms: m.Alarms,
 		DBQuota: format.OrNull(d.DBQuota), CertEnds: format.OrNull(d.CertificateEnds.UTC()),
 	}
@@ -170,6 +174,20 @@ func newMemberJSON(s joiner.Status, m joiner.Member) memberJSON {
 		out.Alarms = format.NotNull(m.Alarms)
 	}
 	return out
+}
+
+// partitionedFrom returns the healthy voters that m cannot reach.
+func partitionedFrom(s joiner.Status, m joiner.Member) []joiner.ID {
+	ids := []joiner.ID{}
+	for _, p := range s.Partitions() {
+		switch m.ID {
+		case p[0].ID:
+			ids = append(ids, p[1].ID)
+		case p[1].ID:
+			ids = append(ids, p[0].ID)
+		}
+	}
+	return ids
 }
 
 // alarmsKnown reports whether the alarms could be read. etcd 2 has none, and a member without a

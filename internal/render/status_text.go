@@ -30,7 +30,7 @@ func writeStatus(w io.Writer, s joiner.Status, now time.Time, defects []string) 
 	fmt.Fprintf(&b, "%s\n\n", format.Printable(clusterLine(s)))
 	writeMembers(&b, s, now)
 	fmt.Fprintln(&b)
-	warnings := slices.Concat(defects, staleHostsLines(s), restartLines(s))
+	warnings := slices.Concat(defects, staleHostsLines(s), restartLines(s), peerLines(s))
 	for _, line := range append(warnings, sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), intentLine(s.Cluster), learnerLine(s), spaceLine(s), VerdictLine(s)) {
 		if line != "" {
 			fmt.Fprintln(&b, format.Printable(line))
@@ -38,6 +38,15 @@ func writeStatus(w io.Writer, s joiner.Status, now time.Time, defects []string) 
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// peerLines names the members that are closed or cannot reach each other.
+func peerLines(s joiner.Status) []string {
+	lines := s.PeerWarnings()
+	if lines == nil {
+		return nil
+	}
+	return append(lines, "  what to do: "+joiner.OpenPortsHint)
 }
 
 var authLines = map[joiner.AuthState]string{
@@ -376,6 +385,8 @@ func tolerance(s joiner.Status) string {
 		return fmt.Sprintf("fewer than the quorum of %d", quorum(s))
 	case s.Tolerance == 0 && s.Voters <= 2 && s.Healthy == s.Voters:
 		return fmt.Sprintf("no fault tolerance: a cluster of %d never has any", s.Voters)
+	case s.Tolerance == 0 && s.Healthy > quorum(s):
+		return "no fault tolerance: some cannot reach each other, so the failure of one voter can take the quorum"
 	case s.Tolerance == 0:
 		return "no fault tolerance left: the next voter that fails takes the quorum"
 	case s.Tolerance == 1:
