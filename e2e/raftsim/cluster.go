@@ -29,6 +29,7 @@ type Cluster struct {
 	far       map[string]bool          // URLs on the smaller side of a split network
 	unseen    map[link]bool            // members that only one host cannot reach
 	broken    map[link]bool            // pairs of hosts that do not reach each other
+	closed    map[string]time.Time     // URLs whose firewall rejects new inbound connections, and since when
 	proposals []func(at *server) error // by their number in the log
 	images    []image                  // by the number in a snapshot
 	founding  map[joiner.ID]*origin
@@ -97,7 +98,7 @@ func clientURL(peer string) string { return strings.TrimSuffix(peer, ":2380") + 
 func newCluster(random *rand.Rand, size int) *Cluster {
 	k := newClock()
 	return &Cluster{
-		clock: k, random: random, ran: map[string]bool{}, progress: map[uint64]progress{}, cut: map[string]time.Time{}, far: map[string]bool{}, unseen: map[link]bool{}, broken: map[link]bool{}, records: map[string]*joiner.Record{}, clientWrites: map[uint64]int{}, founding: map[joiner.ID]*origin{}, changes: map[string]*changeRead{}, troubles: map[string]trouble{}, upgraded: map[string]bool{}, judge: newJudge(k, size),
+		clock: k, random: random, ran: map[string]bool{}, progress: map[uint64]progress{}, cut: map[string]time.Time{}, far: map[string]bool{}, unseen: map[link]bool{}, broken: map[link]bool{}, closed: map[string]time.Time{}, records: map[string]*joiner.Record{}, clientWrites: map[uint64]int{}, founding: map[joiner.ID]*origin{}, changes: map[string]*changeRead{}, troubles: map[string]trouble{}, upgraded: map[string]bool{}, judge: newJudge(k, size),
 	}
 }
 

@@ -15,7 +15,8 @@
 // leave. Some have a full disk, another etcd, wrong settings, no size, the name of a member, or
 // old addresses. Operators add a voter by hand, evict, repair, recover a lost quorum and restore
 // a snapshot. Servers and runs are killed, servers freeze, disks are lost, links break, the
-// network splits, clocks drift, messages are lost or late, and a liar answers. The timer of
+// network splits, firewalls reject new inbound connections, clocks drift,
+// messages are lost or late, and a liar answers. The timer of
 // maintain records silent members, and records turn up that are stale, restored, copied to an old
 // lease or wrongly signed. In a quarter of the histories, etcd admits every change.
 //
@@ -28,6 +29,8 @@
 //   - No change leaves fewer healthy voters than a quorum, or more voters than the size. A change
 //     is judged only if no server failed after its host began to probe, because the host cannot
 //     have seen that.
+//   - No member stops or leaves if the other voters cannot form a quorum with each other, and its
+//     host can know that.
 //   - No member is removed that followed the log within -dead-after.
 //   - One token has one cluster, and all members apply the same entries.
 //   - The client's reads are linearizable. Acknowledged writes stay, except those that a recovery

@@ -18,6 +18,7 @@ var events = map[string]func(h *history, s *server){
 	"drift":  func(h *history, s *server) { s.drift = h.event.at%151 - 50 }, // from half to twice the speed
 	"split":  (*history).split,
 	"unlink": (*history).unlink,
+	"close":  (*history).close,
 	"mend":   func(h *history, _ *server) { h.wholeNetwork() },
 	"boot": func(h *history, s *server) {
 		if !s.runs() {
@@ -89,6 +90,7 @@ var events = map[string]func(h *history, s *server){
 	"resize":    (*history).setSize,
 	"maintain":  (*history).timer,
 	"outage":    (*history).outage,
+	"firewalls": (*history).firewalls,
 	"misrecord": (*history).misrecord,
 	"return":    (*history).comesBack,
 	"move":      (*history).move,
@@ -103,7 +105,7 @@ var events = map[string]func(h *history, s *server){
 }
 
 // often are the events of random scripts, some more than once.
-var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "prepare", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "namesake", "unpromoted", "twice", "spare", "spare", "ruin", "maintain", "maintain", "outage", "outage", "misrecord", "misname", "order", "disorder", "disorder", "replay", "resize", "resize"}
+var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "prepare", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "namesake", "unpromoted", "twice", "spare", "spare", "ruin", "maintain", "maintain", "outage", "outage", "misrecord", "misname", "order", "disorder", "disorder", "replay", "resize", "resize", "close", "firewalls"}
 
 // mayLose reports whether one more disk may be lost for good. A quorum of the voters must keep
 // theirs: without it, the cluster can be lost, whatever anyone does. A host that is about to take
@@ -366,7 +368,35 @@ func (h *history) unlink(s *server) {
 	if len(others) > 0 {
 		other := others[h.event.at/len(h.c.servers)%len(others)]
 		h.note("%s and %s do not reach each other", s.name, other.name)
-		h.c.broken[link{s.url, other.url}] = true
+		h.c.broken[link{s.url, other.url}], h.c.harmed = true, h.c.now
+	}
+}
+
+// close lets the firewall of a host reject new inbound connections. Half of the times, the established
+// ones are lost, too, as after a reboot.
+func (h *history) close(s *server) {
+	h.c.closed[s.url] = h.c.now
+	if h.event.at/60%2 == 0 {
+		h.c.closed[s.url] = s.since
+	}
+	h.c.harmed = h.c.now
+}
+
+// firewalls closes all followers, or all but one. Then the leader's host reboots or leaves.
+func (h *history) firewalls(spared *server) {
+	leader := h.c.leader()
+	if leader == nil {
+		return
+	}
+	for _, s := range h.c.servers {
+		if s != leader && (s != spared || h.event.at/120%2 == 0) {
+			h.close(s)
+		}
+	}
+	if h.event.at/240%3 == 2 {
+		h.leave(leader)
+	} else {
+		h.asks(leader.url, "reboots", (*host).reboot)
 	}
 }
 

@@ -236,6 +236,7 @@ func (h *history) wholeNetwork() {
 	clear(h.c.far)
 	clear(h.c.unseen)
 	clear(h.c.broken)
+	clear(h.c.closed)
 	if h.token {
 		h.c.registry.down = false
 	}

@@ -326,5 +326,5 @@ func (h *host) Wait(ctx context.Context, d time.Duration) bool {
 // reaches reports whether a server answers this host, if it answers at all.
 func (h *host) reaches(s *server) bool {
 	url := h.policy.PeerURLs[0]
-	return h.c.linked(s.url, url) && !h.c.unseen[link{url, s.url}]
+	return h.c.accepts(url, s.url) && !h.c.unseen[link{url, s.url}]
 }

@@ -86,6 +86,9 @@ func (j *judge) watch(s *server, change etcd.ConfChange) {
 	if by.began.After(j.harmed) && s.c.healthy(before) >= quorum(len(before)) && s.c.healthy(after) < quorum(len(after)) {
 		j.fault("a change (%s of %x) left %d healthy of %d voters", change.Type, change.NodeID, s.c.healthy(after), len(after))
 	}
+	if by.leaves && by.began.After(j.harmed) && s.c.partitionsShow() && s.c.mayElect(before, len(before)) && !s.c.mayElect(after, len(after)) {
+		j.fault("member %x has left, and the other voters cannot form a quorum with each other", change.NodeID)
+	}
 }
 
 // watchStop wants that the others are a quorum without a host that may stop its etcd.
@@ -100,6 +103,24 @@ func (c *Cluster) watchStop(s *server, began time.Time) {
 	if c.healthy(all) >= quorum(len(all)) && c.healthy(without) < quorum(len(all)) {
 		c.fault("member %x may stop, which leaves %d healthy of %d voters", s.id, c.healthy(without), len(all))
 	}
+	if c.partitionsShow() && c.mayElect(all, len(all)) && !c.mayElect(without, len(all)) {
+		c.fault("member %x may stop, and the other voters cannot form a quorum with each other", s.id)
+	}
+}
+
+// mayElect reports whether one of these servers reaches a quorum of so many voters among them.
+func (c *Cluster) mayElect(ids []uint64, voters int) bool {
+	some := slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool { return !s.healthy() || !slices.Contains(ids, s.id) })
+	return slices.ContainsFunc(some, func(candidate *server) bool {
+		reached := slices.DeleteFunc(slices.Clone(some), func(s *server) bool { return !c.linked(candidate.url, s.url) })
+		return len(reached) >= quorum(voters)
+	})
+}
+
+// partitionsShow reports whether a host can know which members cannot reach each other. It cannot read
+// the connections of a member that it does not reach, and infers them only if firewalls are the only fault.
+func (c *Cluster) partitionsShow() bool {
+	return len(c.unseen) == 0 && !c.lied && (len(c.closed) == 0 || len(c.broken) == 0)
 }
 
 // votersAfter returns the voters after a change.

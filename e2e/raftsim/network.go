@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/raftsim/etcd"
+	"github.com/sttts/elastic-etcd/joiner"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 )
 
@@ -51,6 +52,9 @@ func (c *Cluster) hangs(id uint64) bool {
 func (c *Cluster) handOver(m *etcd.Message) bool {
 	from, to := c.byID(m.From), c.byID(m.To)
 	if to == nil || !to.answers() || from == nil || from.cluster != to.cluster || !c.linked(from.url, to.url) || !from.finds(to) && !to.finds(from) || c.gone[m.From] && to.members.IsIDRemoved(types.ID(m.From)) {
+		return false
+	}
+	if m.Type == etcd.MsgSnap && c.isClosed(to.url) { // a snapshot needs a connection of its own
 		return false
 	}
 	defer to.crash()
@@ -113,10 +117,45 @@ func (c *Cluster) cutOff(url string) {
 func (c *Cluster) isCut(url string) bool { return !c.cut[url].IsZero() }
 
 // parted reports whether any two hosts do not reach each other.
-func (c *Cluster) parted() bool { return len(c.cut)+len(c.far)+len(c.broken) > 0 }
+func (c *Cluster) parted() bool { return len(c.cut)+len(c.far)+len(c.broken)+len(c.closed) > 0 }
 
+// linked reports whether the servers of two hosts can exchange messages. One of them must be able to connect.
 func (c *Cluster) linked(one, other string) bool {
-	return !c.parted() || !c.isCut(one) && !c.isCut(other) && c.far[one] == c.far[other] && !c.broken[link{one, other}] && !c.broken[link{other, one}]
+	return !c.parted() || c.connects(one, other) || c.connects(other, one)
+}
+
+// routed reports whether packets get from one host to another, and back.
+func (c *Cluster) routed(one, other string) bool {
+	return !c.isCut(one) && !c.isCut(other) && c.far[one] == c.far[other] && !c.broken[link{one, other}] && !c.broken[link{other, one}]
+}
+
+func (c *Cluster) isClosed(url string) bool { return !c.closed[url].IsZero() }
+
+// accepts reports whether a new connection gets from one host to another.
+func (c *Cluster) accepts(from, to string) bool {
+	return !c.parted() || (c.routed(from, to) && (from == to || !c.isClosed(to)))
+}
+
+// connects reports whether the server of one host has a connection to that of another. A firewall
+// keeps those that are older than itself.
+func (c *Cluster) connects(from, to string) bool {
+	if c.accepts(from, to) {
+		return true
+	}
+	ranBefore := func(s *server) bool { return s != nil && s.since.Before(c.closed[to]) }
+	return c.routed(from, to) && ranBefore(c.at(from)) && ranBefore(c.at(to))
+}
+
+// connections returns what etcd_network_active_peers says on a server. It shows a broken link at once,
+// which a real etcd does only if its connection is closed or reset.
+func (s *server) connections() map[joiner.ID]bool {
+	active := map[joiner.ID]bool{}
+	for _, m := range s.list() {
+		if to := s.c.byID(uint64(m.ID)); to != s {
+			active[m.ID] = to != nil && to.runs() && s.finds(to) && s.c.connects(s.url, to.url)
+		}
+	}
+	return active
 }
 
 // cutNoticed is how long the leader takes to notice that a member gets no packets.

@@ -297,12 +297,31 @@ func (h *host) cluster(b joiner.Belief, all []answer, newest uint64, asked time.
 		times.Asked[c.Members[i].ID] = asked
 		h.meet(&c.Members[i], all)
 	}
+	h.addConnections(&c, all)
 	c.ProgressUnknown = h.addProgress(&c, newest)
 	h.ledger.Note(times, &c)
 	if h.distort != nil {
 		return changedBy(h.distort, c)
 	}
 	return c
+}
+
+// addConnections adds what the members report of their peers, and which peer ports are closed to this
+// host (etcdapi, addConnections). That is left out while the network is whole, when nothing depends on it.
+func (h *host) addConnections(c *joiner.Cluster, all []answer) {
+	if !h.c.parted() {
+		return
+	}
+	own := h.c.at(h.policy.PeerURLs[0])
+	runsHere := own != nil && own.runs() && memberIn(c.Members, joiner.ID(own.id)) != nil
+	for i := range c.Members {
+		m := &c.Members[i]
+		if a := answerOf(m, all); a != nil && a.from != nil {
+			m.Connections = a.from.connections()
+		}
+		s := h.c.byID(uint64(m.ID))
+		m.Health.PeerPortClosed = runsHere && s != own && (s == nil || !s.runs() || !h.reaches(s))
+	}
 }
 
 // addKeys adds the intent and the alarm, as the leader tells them, or else all witnesses.
