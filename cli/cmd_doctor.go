@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/risk"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -84,6 +85,7 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	defer h.Close()
 	ownHost := cmd.describeHost(ctx, c, t)
+	proxy := risk.ReadProxy(h.Settings)
 	if err := cmd.confineHost(h, rightsToWatch()); err != nil {
 		return err
 	}
@@ -100,6 +102,7 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 		return end
 	}
 	facts.Since, facts.Host = since, ownHost
+	facts.Present.Proxy = proxy
 	report := doctor.New(facts)
 	var b bytes.Buffer
 	if err := show(&b, report); err != nil {

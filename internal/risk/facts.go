@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/hostnote"
 	"github.com/sttts/elastic-etcd/internal/incident"
 	"github.com/sttts/elastic-etcd/internal/patroni"
+	"github.com/sttts/elastic-etcd/internal/proxyenv"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -36,6 +37,7 @@ type Facts struct {
 	Units           map[string]generator.State
 	Firewall        []firewall.Finding
 	Own             *hostnote.Host // newer than its note
+	Proxy           proxyenv.Facts // of its running etcd: see ReadProxy
 
 	// These have the members that have answered. ClockAhead is how far a clock is ahead of this host's at least.
 	ClockAhead map[joiner.ID]time.Duration

@@ -47,6 +47,7 @@ const (
 	RestartDue       Code = "restart-due"
 	StaleHosts       Code = "stale-hosts"
 	Defects          Code = "defects"
+	Proxied          Code = "proxied"
 	SharedDisk       Code = "shared-disk"
 )
 
@@ -85,6 +86,7 @@ var rules = []func(Facts) []Risk{
 	restartDue,
 	staleHosts,
 	defects,
+	proxied,
 	sharedDisk,
 }
 
