@@ -268,8 +268,8 @@ func (cmd *clientCmd) envCommand() *cli.Command {
 		Name:      "env",
 		Usage:     "print the variables with which etcdctl is root at this host's member",
 		UsageText: "elastic-etcd client env [options] " + help.GlobalOptions,
-		Description: `They name the admin's files, and contain nothing secret. No member is asked. If PATH has no
-etcdctl, they add the directory of the newest package of etcd to it.
+		Description: `They name the admin's files, and contain nothing secret. No member is asked. They put the newest
+package of etcd first in PATH, because the distribution's etcdctl lacks newer commands.
 
 EXAMPLE:
    eval "$(elastic-etcd client env)"; etcdctl get --prefix /`,

@@ -33,7 +33,7 @@ func (a Access) assignments() (words []string) {
 func (a Access) Exports() string {
 	words := a.assignments()
 	if a.Program != "" {
-		words = append(words, `PATH="$PATH":`+format.ShellWord(filepath.Dir(a.Program)))
+		words = append(words, "PATH="+format.ShellWord(filepath.Dir(a.Program))+`:"$PATH"`)
 	}
 	return "unset ETCDCTL_USER ETCDCTL_PASSWORD\nexport " + strings.Join(words, "\nexport ") + "\n"
 }

@@ -80,13 +80,16 @@ func Etcdutl(installed []Package, data joiner.Version) string {
 	return ""
 }
 
-// Etcdctl returns the etcdctl of the newest package if there is none in PATH, and otherwise "".
+// Etcdctl returns the etcdctl of the newest package. It takes precedence over the distribution's, which
+// may lack commands such as downgrade. It returns "" if there is none, or if PATH leads to it already.
 func Etcdctl(installed []Package) string {
-	if _, err := exec.LookPath("etcdctl"); err == nil {
-		return ""
-	}
+	inPath, _ := exec.LookPath("etcdctl")
 	for _, p := range slices.Backward(installed) {
-		if p.Etcdctl != "" {
+		switch p.Etcdctl {
+		case "":
+		case inPath:
+			return ""
+		default:
 			return p.Etcdctl
 		}
 	}

@@ -110,7 +110,7 @@ func TestInstalled(t *testing.T) {
 			t.Errorf("etcdutl for %s: got %q, want %q", data, got, want)
 		}
 	}
-	for path, want := range map[string]string{dir: all[0].Etcdctl, dir + "/3.7": ""} {
+	for path, want := range map[string]string{dir: all[0].Etcdctl, dir + "/3.7": all[0].Etcdctl, dir + "/3.6": ""} {
 		t.Setenv("PATH", path)
 		if got := Etcdctl(all); got != want {
 			t.Errorf("etcdctl with PATH=%s: got %q, want %q", path, got, want)
