@@ -78,6 +78,29 @@ func TestSystemdChosenMinor(t *testing.T) {
 	f.sh(founder, admin+"etcdctl get city", "0", "Heidelberg")
 }
 
+// TestSystemdJoinWithDebiansEtcd sets up a new host with the README's package, which is too new for a
+// cluster on Debian's etcd. The host joins once that etcd is installed, and etcdctl is still the package's.
+func TestSystemdJoinWithDebiansEtcd(t *testing.T) {
+	f := newDebianSite(t)
+	secret := newSecretText(f)
+	founder, late := f.withMinors(secret), f.withMinors(secret, "3.6")
+	setup := "elastic-etcd setup --secret-file etcd.secret --dead-after 1s --cluster-size 2 --hosts " + founder.Addr
+
+	founder.Shell(installEtcd)
+	f.sh(founder, setup+" --new", "0", "etcd serves")
+	f.sh(late, setup+" --no-block", "0", "Created the unit")
+	f.says(late, "the cluster has version 3.5")
+	late.Shell(installEtcd)
+	waitActive(late)
+	f.wantEtcdProgram(late, "/usr/bin/etcd")
+	(&readmeSite{fleet: f}).wantVoters(founder, late)
+
+	f.sh(late, "elastic-etcd restart --yes", "0")
+	f.wantEtcdProgram(late, "/usr/bin/etcd")
+	late.Shell("cp /usr/bin/etcdctl " + packagesDir + "/3.6") // the tests build none
+	f.sh(late, `eval "$(elastic-etcd client env)"; command -v etcdctl`, "0", packagesDir+"/3.6/etcdctl")
+}
+
 // newSecretText returns a new secret.
 func newSecretText(f *fleet) string {
 	f.Helper()

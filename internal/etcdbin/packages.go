@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/etcdpkg"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -30,7 +31,7 @@ func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.V
 		own, _ := p.Own.Release(ctx) // if that is unknown, the unit keeps it
 		f.Own = own.Version
 	}
-	chosen, err := etcdpkg.Choose(f)
+	chosen, err := p.choose(ctx, f)
 	s.Given, s.Version, s.Binary, s.Unit = false, joiner.Release{}, chosen.Etcd, ""
 	s.Chosen, s.Lacks = chosen, nil
 	if missing, is := err.(*etcdpkg.Missing); is {
@@ -38,6 +39,27 @@ func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.V
 	} else if chosen.Etcd == "" {
 		s.Given, s.Version, s.Binary, s.Unit = p.Own.Given, p.Own.Version, p.Own.Binary, p.Own.Unit
 	}
+}
+
+// choose falls back on the distribution's etcd if no package fits, as on a new host for a cluster
+// with etcd 3.4. Only then are those programs run for their version, which would delay every start.
+func (p *Packages) choose(ctx context.Context, f etcdpkg.Facts) (etcdpkg.Package, error) {
+	chosen, missing := etcdpkg.Choose(f)
+	if missing == nil {
+		return chosen, nil
+	}
+	for _, path := range p.SystemEtcds {
+		if !isEtcd(path) { // a script might ignore --version, and start etcd
+			continue
+		}
+		if release, err := etcdapi.LocalVersion(ctx, path); err == nil {
+			f.Installed = append(f.Installed, etcdpkg.Package{Minor: release.Version, Etcd: path})
+		}
+	}
+	if other, err := etcdpkg.Choose(f); err == nil {
+		return other, nil
+	}
+	return chosen, missing
 }
 
 // Lack returns why the host has no etcd to start, or nil. found is the version that Binary reports.

@@ -33,7 +33,7 @@ func (m *Missing) Error() string {
 // Hint says what to do.
 func (m *Missing) Hint() string {
 	if older(m.Minor, Oldest) {
-		return fmt.Sprintf("etcd %s has no package: upgrade the cluster to %s first, or unpack a release of etcd into %s/%[1]s", m.Minor, Oldest, Dir)
+		return fmt.Sprintf("install the distribution's etcd %s as on the other hosts (on Debian: apt install etcd-server), or unpack a release of etcd into %s/%[1]s. Our packages begin with %[3]s", m.Minor, Dir, Oldest)
 	}
 	return "install the package " + PackageName(m.Minor)
 }

@@ -34,11 +34,18 @@ type Upgrade struct {
 }
 
 // Host is the packages and the record of one unit.
-type Host struct{ Dir, File string }
+type Host struct {
+	Dir, File string
+	// SystemEtcds are the places of an etcd that the distribution or the administrator has installed.
+	SystemEtcds []string
+}
 
 // Of returns the Host of a unit, below a root directory.
 func Of(root, unit string) Host {
-	return Host{Dir: filepath.Join("/", root, Dir), File: hoststate.EtcdRecord(root, unit)}
+	return Host{
+		Dir: filepath.Join("/", root, Dir), File: hoststate.EtcdRecord(root, unit),
+		SystemEtcds: []string{filepath.Join("/", root, "usr/local/bin/etcd"), filepath.Join("/", root, "usr/bin/etcd")},
+	}
 }
 
 // Installed returns the packages of this host, the oldest first.
