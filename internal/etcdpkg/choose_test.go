@@ -123,8 +123,8 @@ func TestChoose(t *testing.T) {
 }
 
 func TestMissingNamesThePackage(t *testing.T) {
-	for minor, want := range map[int64]string{6: "install the package elastic-etcd-etcd-3.6", 4: "upgrade the cluster to 3.5 first, or unpack a release of etcd into " + Dir + "/3.4"} {
-		if got := (&Missing{Minor: v(minor)}).Hint(); !strings.HasSuffix(got, want) {
+	for minor, want := range map[int64]string{6: "install the package elastic-etcd-etcd-3.6", 4: "install the distribution's etcd 3.4"} {
+		if got := (&Missing{Minor: v(minor)}).Hint(); !strings.HasPrefix(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
