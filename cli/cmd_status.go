@@ -113,9 +113,6 @@ func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat,
 		if warning := render.LoginsWarning(h.KeptLogins(ctx, s)); warning != "" {
 			h.Reporter.Log.Warn(warning)
 		}
-		if u := s.Unmounted; u != nil && s.Quorum { // without a quorum, the error says so
-			h.Reporter.Log.Warnf("%s: %s", u.Text(), u.Hint())
-		}
 		if !cmd.canStop { // scripts repeat that
 			h.WarnOfOpenPorts(ctx, o)
 			s.Restarts = restart.Waiting(ctx, h, s, cmd.ownRestart)

@@ -215,6 +215,10 @@ func dataLine(s joiner.Status) string {
 		return "the data dir of this host belongs to this cluster, but its member is not listed"
 	case joiner.OwnForeign:
 		return "the data dir of this host belongs to ANOTHER cluster"
+	case joiner.OwnCopy:
+		return fmt.Sprintf("the data dir of this host is a COPY of that of member %s, which runs on another host", s.Original)
+	case joiner.OwnUnmounted:
+		return s.Unmounted.Text() + ": " + s.Unmounted.Hint()
 	case joiner.OwnDamaged:
 		return "the data dir of this host is damaged"
 	case joiner.OwnUnread:
