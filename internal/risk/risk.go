@@ -28,6 +28,7 @@ const (
 	MemberDown       Code = "member-down"
 	LearnerStays     Code = "learner-stays"
 	FirewallClosed   Code = "firewall-closed"
+	PeersUnreachable Code = "peers-unreachable"
 	Alarm            Code = "alarm"
 	HashesDiffer     Code = "hashes-differ"
 	NearQuota        Code = "near-quota"
@@ -63,6 +64,7 @@ type Risk struct {
 // rules are in the order in which risks of the same urgency are listed.
 var rules = []func(Facts) []Risk{
 	quorum,
+	peersUnreachable,
 	learners,
 	closedPorts,
 	alarms,
