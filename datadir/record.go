@@ -4,8 +4,10 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/datadir/bolt"
@@ -60,6 +62,21 @@ func WriteRecord(dataDir, walDir string, r joiner.Record) error {
 		}
 		return store(root, &r)
 	})
+}
+
+// SetAsideEmptyWAL renames a WAL without any entry or vote, so that etcd bootstraps again. The new name
+// is that of etcd's temporary WAL dir, which etcd replaces when it creates a WAL. An archive would not
+// do: while the cause of the failure lasts, every start leaves such a WAL of 64 MB.
+func SetAsideEmptyWAL(dataDir, walDir string) error {
+	d, _, err := idle(dataDir, walDir)
+	if err != nil {
+		return err
+	}
+	wal := filepath.Clean(walDirOf(dataDir, walDir))
+	if !d.Unused {
+		return fmt.Errorf("the WAL in %q is not empty", wal)
+	}
+	return move{wal, wal + ".tmp"}.do()
 }
 
 // writeWALMarker writes the marker into the WAL dir, which may be on another disk.

@@ -68,6 +68,27 @@ func dataDirLife(t *testing.T, lab *cluster.Lab, version, walDir string) {
 	d.want("after etcd was killed", joiner.DiskData, false)
 	d.archiveAndFoundAnew(lab)
 	d.loseWAL()
+	if !strings.HasPrefix(version, "2.") && walDir == "" {
+		disk{t, lab.Host(version), ""}.loseWALMarker(lab)
+	}
+}
+
+// loseWALMarker checks the order of etcd's first start, on which the founder record relies once its
+// marker in the WAL dir is gone: only an etcd that has created its WAL commits the bucket "key".
+func (d disk) loseWALMarker(lab *cluster.Lab) {
+	d.t.Helper()
+	if err := datadir.WriteRecord(d.h.DataDir, "", joiner.Record{Token: "static", MemberID: 1, WALMarker: true}); err != nil {
+		d.t.Fatal(err)
+	}
+	wal := filepath.Join(d.h.DataDir, "member", "wal")
+	d.failToStart()
+	removeAll(d.t, wal)
+	d.wantSpent("after etcd failed before its WAL was in place", false)
+	d.start("--initial-cluster="+cluster.InitialCluster(d.h), "--initial-cluster-token=static")
+	lab.WaitHealthy(1, d.h)
+	d.h.Kill()
+	removeAll(d.t, wal)
+	d.wantSpent("after etcd ran and lost its WAL", true)
 }
 
 // disk is the data dir and the WAL dir of one host.

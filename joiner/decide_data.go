@@ -180,7 +180,7 @@ func withDataAlone(p Policy, o Observation) *Plan {
 	if plan := o.packaged(p); plan != nil {
 		return plan
 	}
-	if plan := o.electing(); plan != nil {
+	if plan := cmp.Or(o.bootstrapAgain(p), o.electing()); plan != nil {
 		return plan
 	}
 	if plan := first(func() *Plan { return o.formerServes(p) }, func() *Plan { return o.ofAnother(p) }); plan != nil {

@@ -25,6 +25,9 @@ func (o Observation) after(p Policy, plan Plan) Observation {
 	switch plan.Step {
 	case StepRecord:
 		id, _ := ParseID(plan.Entry.Key)
+		if o.Disk.Unused {
+			o.Disk = Disk{State: DiskFresh}
+		}
 		o.Disk.Record = &Record{Token: o.Discovery.Token, MemberID: id}
 	case StepRegister:
 		o.Discovery.Entries = append(slices.Clone(o.Discovery.Entries), *plan.Entry)

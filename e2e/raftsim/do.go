@@ -104,6 +104,12 @@ func (h *host) record(plan joiner.Plan) error {
 		h.c.registry = nil // -initial-cluster-state=existing
 		return errChanged
 	}
+	if s := h.c.at(url); s != nil { // its WAL is set aside
+		if !h.disk().Unused {
+			h.c.fault("member %x bootstraps again, and forgets its log", s.id)
+		}
+		h.c.drop(url)
+	}
 	id, err := joiner.ParseID(plan.Entry.Key)
 	h.c.records[url] = &joiner.Record{Token: token, MemberID: id}
 	return err

@@ -52,6 +52,11 @@ func (h *Host) writeFounderRecord(e joiner.Entry) error {
 		Token: h.Last.Discovery.Token, MemberID: id,
 		WALMarker: h.Last.EtcdVersion.Major >= 3, // etcd 2 would read the marker as a WAL
 	}
+	if h.Last.Disk.Unused {
+		if err := datadir.SetAsideEmptyWAL(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir); err != nil {
+			return recordFailed(err)
+		}
+	}
 	if err := h.Settings.Next.Owner().WriteRecord(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, r); err != nil {
 		return recordFailed(err)
 	}
