@@ -114,6 +114,7 @@ func (a *app) startSettings(ctx context.Context, in resolve.Input, purpose resol
 	s.Policy.Promotes = a.host != nil
 	conf, _ := hostconf.Read(a.hostRoot)
 	s.Slips, s.Doubts = t.Slips(conf)
+	s.Doubts = append(s.Doubts, s.Ignored...)
 	s.LastStart = t.LastStart(s)
 	if err != nil {
 		return s, err

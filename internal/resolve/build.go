@@ -30,7 +30,7 @@ func (c completed) forStart() (settings.Settings, error) {
 	}
 	s = withEtcd(c.withDerived(s), c.Unit.Name, c.conf)
 	s.Derived = slices.Concat(s.Derived, compaction(c.conf, c.options.Fleet.Compaction), c.preVote())
-	s.Next = c.next(s.Policy)
+	s.Next, s.Ignored = c.next(s.Policy), c.ignored(s.Policy)
 	if c.self.known() && !c.hasData(c.options) {
 		s.CheckAddress = func() error { return c.checkAddress(c.self.address) }
 		if err := c.checkFounders(); err != nil {

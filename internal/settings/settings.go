@@ -48,6 +48,7 @@ type Settings struct {
 	Unmounted       *joiner.Unmounted // the disk of the data, if it was missing when the settings were derived
 	UnderSystemd    bool              // systemd runs etcd's unit, and answers this process
 	Slips           []string          // mistyped lines in the files of the unit
+	Ignored         []string          // settings of this member that another setting overrides
 	Doubts          []string          // what may be wrong with the way in which etcd starts, or may be meant
 	CipherSuites    []uint16          // etcd's --cipher-suites
 	Thorough        bool              // wait for every address to answer
