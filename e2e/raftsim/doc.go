@@ -94,7 +94,7 @@
 //   - Package conduct does not run either: order.go has a copy of its loops. The only verb is restart,
 //     and there is one secret. A recovery or a restore takes more than ten seconds.
 //   - Revision, index and term do not jump after a recovery or a restore.
-//   - There are no SRV records, no etcd 2.3, and no copied or rolled-back disks. Full disks,
+//   - DNS misleads one host at most. There is no etcd 2.3, and no copied or rolled-back disks. Full disks,
 //     certificates, packaged data and downgrades exist only in what a host sees. No TLS is spoken.
 //   - There is one cluster, with the rules of one etcd version: an upgraded host only reports the
 //     next minor version. One host at a time moves to another address.

@@ -28,7 +28,7 @@ var (
 func (h *host) Observe(context.Context) (joiner.Observation, error) {
 	defer h.c.follow()
 	h.began, h.news = h.c.now, h.c.news()
-	h.discovery = h.c.registry.discovery().After(h.discovery)
+	h.discovery = h.discover().After(h.discovery)
 	o := joiner.Observation{Disk: h.disk(), Discovery: h.discovery, Elapsed: joiner.Duration(h.c.now.Sub(h.started))}
 	o.EtcdVersion, _ = h.c.etcdOf(h.policy.PeerURLs[0])
 	o.Contacts, o.Named = len(h.c.servers), h.named()

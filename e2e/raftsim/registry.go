@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
 	"go.etcd.io/etcd/client/pkg/v3/types"
@@ -21,6 +22,7 @@ type registry struct {
 	down    bool
 	list    bool // it is no service, but -initial-cluster
 	used    bool // the cluster of that list has had a leader
+	dns     bool // that list is a DNS name, which gains an address as each host boots
 }
 
 // founderList returns what -initial-cluster says.
@@ -58,6 +60,26 @@ func (r *registry) discovery() joiner.Discovery {
 		return joiner.Discovery{Kind: joiner.KindV2, Token: token, Error: errDown.Error()}
 	}
 	return joiner.Discovery{Kind: joiner.KindV2, Token: token, Size: r.size, Entries: slices.Clone(r.entries)}
+}
+
+// discover returns what the source answers to this host. In DNS, the first host sees only its own
+// address for a while. Without a size, a stable answer is all that protects it, so then that ends
+// within --dead-after (docs/discovery.md).
+func (h *host) discover() joiner.Discovery {
+	r := h.c.registry
+	d := r.discovery()
+	if r == nil || !r.dns {
+		return d
+	}
+	d.Source, d.FromDNS = joiner.SourceHosts, true
+	lag := time.Duration(h.policy.DeadAfter) / 2
+	if h.policy.Size >= r.size {
+		lag *= 5
+	}
+	if isFirst := joiner.Registration(h.policy.Name, h.policy.PeerURLs, token) == r.entries[0]; isFirst && h.c.elapsed < lag {
+		d.Size, d.Entries = 1, r.entries[:1]
+	}
+	return d
 }
 
 func (r *registry) register(e joiner.Entry) error {

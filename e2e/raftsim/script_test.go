@@ -17,6 +17,7 @@ type script struct {
 	token     bool // the hosts found the cluster, with a discovery token
 	founded   bool // they have done that before the history begins
 	list      bool // the hosts found the cluster, with a list of the founders
+	dns       bool // that list comes from DNS, whose answer is incomplete at first
 	unchanged bool // their settings still have that list, until the faults end
 	stale     bool // the administrator names the first hosts, whichever there are now
 	unsized   bool // the hosts have no -cluster-size, until an operator gives them one
@@ -44,7 +45,7 @@ func (e event) String() string {
 
 // switches returns those of a script by their words.
 func (s *script) switches() map[string]*bool {
-	return map[string]*bool{"token": &s.token, "founded": &s.founded, "list": &s.list, "unchanged": &s.unchanged, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax, "brisk": &s.brisk}
+	return map[string]*bool{"token": &s.token, "founded": &s.founded, "list": &s.list, "dns": &s.dns, "unchanged": &s.unchanged, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax, "brisk": &s.brisk}
 }
 
 func (s script) String() string {
@@ -127,6 +128,7 @@ func randomScript(seed uint64) script {
 	s.unsized = !s.token && r.IntN(4) == 0
 	s.founded = s.token && r.IntN(2) == 0
 	s.unchanged = s.list && r.IntN(2) == 0
+	s.dns = s.list && seed%3 == 1
 	if s.token && !s.founded || s.list && !s.unchanged {
 		s.events[0].after %= foundingTime
 	}
