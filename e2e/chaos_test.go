@@ -71,6 +71,7 @@ type chaos struct {
 type crowd struct{ hosts, size int }
 
 func chaosRound(t *testing.T, seed uint64) {
+	netns.NeedFirewall(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	if seed%3 == 2 {
 		(&chaos{random: random}).untidyRound(t, seed)
@@ -307,7 +308,7 @@ func (c *chaos) maybe(faults []func(*node) string) {
 }
 
 func (c *chaos) gentle() []func(*node) string {
-	faults := []func(*node) string{c.kill, c.killElastic, c.freeze, c.cut, c.lossy}
+	faults := []func(*node) string{c.kill, c.killElastic, c.freeze, c.cut, c.lossy, c.firewall}
 	if c.lab.Untidy() { // twice, as only these rounds have them
 		faults = append(faults, c.float, c.float, c.shiftClock, c.shiftClock, c.powerCut, c.powerCut)
 	}
@@ -359,6 +360,25 @@ func (c *chaos) cut(m *node) string {
 	}
 	c.net.Around(p, netns.Cut)
 	return "cut off"
+}
+
+// firewall rejects new inbound connections. Half of the times etcd is killed, too, and loses the established ones.
+func (c *chaos) firewall(m *node) string {
+	c.Helper()
+	p := c.net.Port(m.h)
+	if err := p.CloseFirewall(); err != nil {
+		c.Fatal(err)
+	}
+	c.undo = append(c.undo, func() {
+		if err := p.OpenFirewall(); err != nil {
+			c.Fatal(err)
+		}
+	})
+	m.faulty = true
+	if c.random.IntN(2) == 0 && c.kill(m) != "" {
+		return "killed behind a firewall"
+	}
+	return "behind a firewall"
 }
 
 func (c *chaos) lossy(m *node) string {

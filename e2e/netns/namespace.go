@@ -93,12 +93,15 @@ func (n *Namespace) close() {
 }
 
 // ip runs commands of ip(8) in the namespace.
-func (n *Namespace) ip(lines ...string) error {
+func (n *Namespace) ip(lines ...string) error { return n.batch("ip", "-batch", lines...) }
+
+// batch runs a program in the namespace. The flag makes it read the lines from its standard input.
+func (n *Namespace) batch(program, flag string, lines ...string) error {
 	return n.Do(func() error {
-		cmd := exec.Command("ip", "-batch", "-")
+		cmd := exec.Command(program, flag, "-")
 		cmd.Stdin = strings.NewReader(strings.Join(lines, "\n"))
 		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("ip: %w: %s", err, out)
+			return fmt.Errorf("%s: %w: %s", program, err, out)
 		}
 		return nil
 	})
