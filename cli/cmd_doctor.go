@@ -85,7 +85,7 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	defer h.Close()
 	ownHost := cmd.describeHost(ctx, c, t)
-	proxy := risk.ReadProxy(h.Settings)
+	proxy := risk.ReadProxy(h.Settings, t)
 	if err := cmd.confineHost(h, rightsToWatch()); err != nil {
 		return err
 	}

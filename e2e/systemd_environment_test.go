@@ -63,7 +63,7 @@ func TestSystemdProxy(t *testing.T) {
 		f.typed(b, "elastic-etcd restart --yes", "78", "through the proxy "+siteAddr)
 		b.Shell("systemctl restart etcd")
 		f.typed(b, `tr '\0' '\n' </proc/`+show(b, "MainPID")+"/environ", "0", "NO_PROXY=localhost,"+b.Addr+":2379\n")
-		f.typed(b, "sed -i /PEER_PROXY/d "+configFile+"; elastic-etcd doctor | grep 'dials its peers'", "0", siteAddr)
+		f.typed(b, "sed -i /PEER_PROXY/d "+configFile+"; { elastic-etcd doctor || true; }", "0", "dials its peers through the proxy "+siteAddr)
 
 		// The NO_PROXY of the last start reaches the next decision too, which must not obey it.
 		a.Shell("systemctl stop etcd; mv /var/lib/etcd/default /var/lib/etcd/lost")

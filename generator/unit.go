@@ -29,6 +29,7 @@ type Unit struct {
 	Stale            bool   // a file of the unit has changed since systemd read it
 	Wired            bool   // it calls elastic-etcd before each start
 	Deciding         bool   // systemd runs its ExecCondition= now
+	MainPID          uint32 // 0 if it does not run
 	Invocation       string // systemd's ID of its last start
 
 	joined bool // read files as systemd before 254 does, see envParser
@@ -63,6 +64,7 @@ func readUnit(name string, props map[string]any) Unit {
 		u.Up = true
 	}
 	u.Deciding = props["SubState"] == "condition"
+	u.MainPID, _ = props["MainPID"].(uint32)
 	u.Invocation = invocationIn(props)
 	u.WorkingDirectory, _ = props["WorkingDirectory"].(string)
 	u.User, _ = props["User"].(string)

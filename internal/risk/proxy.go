@@ -9,17 +9,23 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/proxyenv"
 	"github.com/sttts/elastic-etcd/internal/render"
 	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // ReadProxy returns the proxy variables of this host's running etcd, and none if this user may not
 // read them. Call it before Landlock is on, which hides the environment of other processes.
-func ReadProxy(s settings.Settings) proxyenv.Facts {
+func ReadProxy(s settings.Settings, t *target.Target) proxyenv.Facts {
 	f := s.ProxyFacts(joiner.Observation{}, joiner.EtcdConfig{})
-	text, _ := os.ReadFile(filepath.Join("/proc", strconv.Itoa(datadir.Process(s.Policy.DataDir)), "environ"))
+	pid := datadir.Process(s.Policy.DataDir)
+	if pid == 0 && t.Etcd.Launch == etcdconf.Direct { // not every file system shows who has the lock
+		pid = int(t.Unit.MainPID)
+	}
+	text, _ := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "environ"))
 	f.Vars = proxyenv.Read(environ.Vars(strings.Split(string(text), "\x00")).Get)
 	return f
 }
