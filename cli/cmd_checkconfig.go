@@ -88,7 +88,7 @@ func checkSettings(ctx context.Context, conf *hostconf.Config) []hostconf.Findin
 	}
 	defer t.Close()
 	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf), t.CheckSlips(conf))
-	s, err := configuredSettings(ctx, conf, t)
+	s, err := configuredSettings(ctx, conf, t.AtNextStart(conf))
 	all = append(all, checkPasswordFiles(conf)...) // after the settings, which say with whose rights a file is read
 	if err == nil {
 		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s), resolve.CheckCompaction(conf, s))
