@@ -68,7 +68,7 @@ type process struct {
 }
 
 // etcdProcesses returns the etcds that run in services. It skips those that it cannot ask about.
-func etcdProcesses(ctx context.Context, m *generator.Manager) []process {
+func etcdProcesses(ctx context.Context, m target.Manager) []process {
 	var all []process
 	links, _ := filepath.Glob("/proc/[0-9]*/exe")
 	for _, link := range links {

@@ -25,6 +25,7 @@ type Host struct {
 	Disk     datadir.Reader
 	Sources  discovery.Several
 	API      Members
+	Observer Observer        // nil on a real machine
 	Etcd     etcdbin.Program // the etcd binary that would start here
 	Reporter *logging.Reporter
 	// Deliverable checks that etcd's configuration could be written. It is nil if the command

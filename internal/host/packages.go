@@ -12,6 +12,9 @@ import (
 // On a host with the packages of etcd, the result says which of them fits. The checks of the data and
 // of the settings depend on that etcd, so it observes again if the choice has changed.
 func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
+	if h.Observer != nil {
+		return h.observeThrough(ctx)
+	}
 	o, err := h.observe(ctx)
 	if err != nil || h.Etcd.Packages == nil {
 		return o, err

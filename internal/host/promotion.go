@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/target"
 )
 
 // PromotionUnit returns the transient unit in which promote runs after each start of etcd's unit.
@@ -14,7 +15,7 @@ func PromotionUnit(etcdUnit string) string {
 
 // StartPromotion runs this program with the arguments of a promote command in the PromotionUnit,
 // unless that runs already.
-func StartPromotion(ctx context.Context, m *generator.Manager, etcdUnit string, args, env []string) error {
+func StartPromotion(ctx context.Context, m target.Manager, etcdUnit string, args, env []string) error {
 	binary, err := os.Executable()
 	if err != nil {
 		return err

@@ -18,9 +18,14 @@ type Paths struct {
 	Defaults map[string]string // the values of flags that the configuration does not set
 }
 
+// UnitReader returns a unit as systemd has loaded it.
+type UnitReader interface {
+	Unit(ctx context.Context, name string) (generator.Unit, error)
+}
+
 // CheckSandboxes warns of each path that works in a shell, but not in a unit of elastic-etcd as
 // systemd has loaded it. That may be an old copy, or a host without the generator.
-func (c *Config) CheckSandboxes(ctx context.Context, m *generator.Manager, p Paths) (all []Finding) {
+func (c *Config) CheckSandboxes(ctx context.Context, m UnitReader, p Paths) (all []Finding) {
 	if m == nil || !c.installed {
 		return nil
 	}

@@ -37,7 +37,7 @@ func Check(ctx context.Context, h *host.Host, t *target.Target) error {
 	}
 	s, err := h.NextStart(ctx, t)
 	if err == nil && t.Unit.Up { // an etcd that is down has nothing to lose, and its start knows best
-		err = checkStart(ctx, s, t)
+		err = checkStart(ctx, h, s, t)
 	}
 	return wouldFail(err)
 }
@@ -59,10 +59,10 @@ func wouldFail(err error) error {
 
 // checkStart goes beyond the decision of a start, which lets a member with data try whatever is
 // wrong. It reports only what is certain.
-func checkStart(ctx context.Context, s settings.Settings, t *target.Target) error {
+func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *target.Target) error {
 	quiet := logrus.New()
 	quiet.SetOutput(io.Discard)
-	next, err := host.New(s, logging.NewReporter(quiet))
+	next, err := h.With(s, logging.NewReporter(quiet))
 	if err != nil {
 		return err
 	}

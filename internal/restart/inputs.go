@@ -10,6 +10,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -107,7 +108,9 @@ func casIn(path string) (names []string) {
 }
 
 // recordPath is below /run, because no etcd outlives a boot.
-func recordPath(unit string) string { return "/run/elastic-etcd/" + unit + ".started" }
+func recordPath(t *target.Target) string {
+	return filepath.Join(t.HostRoot, "/run/elastic-etcd", t.Name+".started")
+}
 
 // RecordStart records with what the etcd of a unit starts now.
 func RecordStart(h *host.Host, t *target.Target) error {
@@ -119,14 +122,14 @@ func RecordStart(h *host.Host, t *target.Target) error {
 	}
 	text, err := json.Marshal(in)
 	if err == nil {
-		_, err = atomicfile.Write(recordPath(t.Name), append(text, '\n'), 0o600)
+		_, err = atomicfile.Write(recordPath(t), append(text, '\n'), 0o600)
 	}
 	return err
 }
 
 // runningInputs returns the inputs of the etcd that a unit runs, if its start has recorded them.
 func runningInputs(t *target.Target) (in inputs, known bool) {
-	text, err := boundedfile.Read(recordPath(t.Name))
+	text, err := boundedfile.Read(recordPath(t))
 	if err != nil || json.Unmarshal(text, &in) != nil {
 		return inputs{}, false
 	}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/pause"
@@ -73,13 +72,12 @@ func Run(ctx context.Context, h *host.Host, t *target.Target, o Options) (Result
 		return r.result, ErrNoUnit
 	}
 	// The connection of t ends with ctx. It would then be unknown whether systemd has got a request.
-	systemd, err := generator.Connect(context.WithoutCancel(ctx))
+	own, err := t.Reconnect(context.WithoutCancel(ctx))
 	if err != nil {
 		return r.result, exit.Unexpected(err)
 	}
-	defer systemd.Close()
-	own := *t
-	own.Manager, r.t = systemd, &own
+	defer own.Close()
+	r.t = own
 	err = r.run(ctx)
 	if err != nil && ctx.Err() != nil && r.result.Action == None {
 		err = exit.NotNow(errors.New("interrupted: etcd was not restarted"))

@@ -25,8 +25,8 @@ import (
 type Target struct {
 	Name    string // empty if there is no unit
 	Unit    generator.Unit
-	Etcd    etcdconf.Config    // what the unit sets for etcd
-	Manager *generator.Manager // nil without a connection to systemd
+	Etcd    etcdconf.Config // what the unit sets for etcd
+	Manager Manager         // nil without a connection to systemd
 
 	DropIn  string         // the path of the drop-in
 	EnvFile string         // the path of the environment file, for when a drop-in is not enough
@@ -134,7 +134,7 @@ func (t *Target) use(u generator.Unit) { t.Unit, t.Etcd = u, etcdconf.OfUnit(u, 
 // load connects to systemd and reads the unit. This happens before any change to the cluster, so
 // that the membership stays as it is if systemd cannot be reached.
 func (t *Target) load(ctx context.Context) (err error) {
-	t.Manager, err = generator.Connect(ctx)
+	err = t.connect(ctx)
 	switch {
 	case err != nil && !systemdRuns():
 		return fmt.Errorf("no unit %s, because systemd does not run on this host: use elastic-etcd -o flags instead of apply, and other commands without --unit", t.Name)
