@@ -81,7 +81,7 @@ var floors = [][]string{
 	{"access", "hostconf", "logging", "render", "settings"},
 	{"endpoints", "explain", "serve", "target"},
 	{"configure", "host", "resolve"},
-	{"restart"},
+	{"hosttest", "restart"},
 	{"conduct", "risk"},
 	{"adopt", "disaster", "doctor", "setup", "maintain", "rotate", "tokens", "upgrade"},
 }
@@ -114,11 +114,13 @@ func TestFloors(t *testing.T) {
 	}
 }
 
-// TestSimulatorForTestsOnly: no program has the simulator.
+// TestSimulatorForTestsOnly: no program has a simulator.
 func TestSimulatorForTestsOnly(t *testing.T) {
 	for pkg, p := range listed(t) {
-		if slices.Contains(p.Imports, module+"joiner/simulator") {
-			t.Errorf("%s imports the simulator", pkg)
+		for _, simulator := range []string{"joiner/simulator", "internal/hosttest"} {
+			if slices.Contains(p.Imports, module+simulator) {
+				t.Errorf("%s imports %s", pkg, simulator)
+			}
 		}
 	}
 }
