@@ -87,7 +87,7 @@ func checkSettings(ctx context.Context, conf *hostconf.Config) []hostconf.Findin
 		return []hostconf.Finding{{Text: err.Error()}}
 	}
 	defer t.Close()
-	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf), t.CheckSlips(conf))
+	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf), t.CheckSlips(conf), t.CheckDependents(ctx))
 	s, err := configuredSettings(ctx, conf, t.AtNextStart(conf))
 	all = append(all, checkPasswordFiles(conf)...) // after the settings, which say with whose rights a file is read
 	if err == nil {

@@ -13,6 +13,7 @@ import (
 func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *target.Target) error {
 	o := conduct.Options{Title: "restart --all", DryRun: cmd.restart.DryRun, Yes: cmd.restart.Yes, IgnorePatroni: cmd.ignorePatroni, Own: restartPart{h, t}}
 	return cmd.giveOrders(ctx, h, o, func(s *conduct.Session) error {
+		restart.WarnOfAllDependents(ctx, h, t, s.Status())
 		return s.Carry(ctx, order.Task{Verb: order.Restart, IfChanged: cmd.restart.IfChanged})
 	})
 }

@@ -86,21 +86,46 @@ func (m *Manager) SetMasked(ctx context.Context, unit string, masked, runtime bo
 	return nil
 }
 
-// Restart requests the start of a unit, after its stop if it is up, and does not wait for it.
+// Restart requests the start of a unit, after its stop if it is up, and does not wait for it. The units
+// that depend on it keep running, unless Dependents.SurviveRestart says otherwise.
 func (m *Manager) Restart(ctx context.Context, unit string) error {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()
-	if _, err := m.conn.RestartUnitContext(ctx, unit, "replace", nil); err != nil {
+	d, err := m.Dependents(ctx, unit)
+	if err != nil {
+		return err
+	}
+	switch {
+	case d.down && len(d.Running) > 0: // unlike a restart, a start is not passed on
+		_, err = m.conn.StartUnitContext(ctx, unit, modeReplace, nil)
+	case d.SurviveRestart():
+		_, err = m.conn.RestartUnitContext(ctx, unit, d.jobMode(), nil)
+	default:
+		_, err = m.conn.RestartUnitContext(ctx, unit, modeReplace, nil)
+	}
+	if err != nil {
 		return fmt.Errorf("start %s: %w", unit, err)
 	}
 	return nil
 }
 
-// StopAndWait stops a unit, like systemctl stop.
+// requestStop leaves the dependents of a unit running. systemd still stops those with BindsTo=.
+func (m *Manager) requestStop(ctx context.Context, unit string, done chan<- string) error {
+	d, err := m.Dependents(ctx, unit)
+	if err != nil {
+		return err
+	}
+	if _, err := m.conn.StopUnitContext(ctx, unit, d.jobMode(), done); err != nil {
+		return fmt.Errorf("stop %s: %w", unit, err)
+	}
+	return nil
+}
+
+// StopAndWait is Stop, and returns once the unit has stopped.
 func (m *Manager) StopAndWait(ctx context.Context, unit string) error {
 	done := make(chan string, 1)
-	if _, err := m.conn.StopUnitContext(ctx, unit, "replace", done); err != nil {
-		return fmt.Errorf("stop %s: %w", unit, err)
+	if err := m.requestStop(ctx, unit, done); err != nil {
+		return err
 	}
 	select {
 	case result := <-done:

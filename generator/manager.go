@@ -86,14 +86,11 @@ func (m *Manager) Reload(ctx context.Context) error {
 }
 
 // Stop requests the stop of a unit, and does not wait for it. systemd then does not
-// restart the unit.
+// restart the unit. The units that depend on it keep running, except those with BindsTo=.
 func (m *Manager) Stop(ctx context.Context, unit string) error {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()
-	if _, err := m.conn.StopUnitContext(ctx, unit, "replace", nil); err != nil {
-		return fmt.Errorf("stop %s: %w", unit, err)
-	}
-	return nil
+	return m.requestStop(ctx, unit, nil)
 }
 
 // Unit returns how systemd would start a service now.

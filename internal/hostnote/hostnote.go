@@ -39,6 +39,8 @@ type Host struct {
 	Snapshots      Snapshots `json:"snapshots,omitempty"`
 	// LastSnapshot is zero while that is recent, so that a daily one does not change the note.
 	LastSnapshot time.Time `json:"last_snapshot,omitzero"`
+	// Dependents are the running units that systemd stops with etcd, separated by commas.
+	Dependents string `json:"dependents,omitempty"`
 }
 
 // Snapshots says whether a host has a recent snapshot of its cluster, or why not.
@@ -85,7 +87,7 @@ func Parse(value []byte) (n Note, valid bool) {
 }
 
 func (n Note) bounded() Note {
-	n.Version = shortened(n.Version)
+	n.Version, n.Dependents = shortened(n.Version), shortened(n.Dependents)
 	if n.Restart != nil {
 		reasons := []string{}
 		for _, reason := range n.Restart[:min(len(n.Restart), maxReasons)] {

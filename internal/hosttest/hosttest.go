@@ -37,6 +37,8 @@ type World struct {
 	State   generator.State   // of that unit
 	Next    settings.Settings // of the next start
 
+	Dependents generator.Dependents // of the unit of etcd
+
 	// On has what happens at the start of a call, by the name of its event. An error fails the call.
 	On map[Event]func() error
 	// Boot is what systemd makes of a request to restart. The default is Started.
@@ -58,6 +60,7 @@ const (
 	Snapshot   Event = "snapshot"
 	Reload     Event = "reload"
 	Restart    Event = "restart"
+	Stop       Event = "stop"
 )
 
 // The events that only read.

@@ -57,4 +57,10 @@ func (s systemd) Reload(context.Context) error {
 
 func (s systemd) Restart(context.Context, string) error { return s.change(Restart, s.Boot) }
 
+func (s systemd) Stop(context.Context, string) error { return s.change(Stop, s.Stopped) }
+
+func (s systemd) Dependents(context.Context, string) (generator.Dependents, error) {
+	return s.World.Dependents, nil
+}
+
 func (s systemd) Close() {}

@@ -22,8 +22,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/target"
 )
 
-// Check returns an error if the unit cannot be restarted, or if its etcd would not come back. It
-// changes nothing.
+// Check returns an error if the unit cannot be restarted without stopping others, or if its etcd would
+// not come back. It changes nothing.
 func Check(ctx context.Context, h *host.Host, t *target.Target) error {
 	if t.Manager == nil {
 		return ErrNoUnit
@@ -34,6 +34,9 @@ func Check(ctx context.Context, h *host.Host, t *target.Target) error {
 	}
 	if !t.Unit.Loaded {
 		return exit.Refused(fmt.Errorf("%s is masked, or has a mistake: systemctl status %s says which", t.Name, format.ShellWord(t.Name)))
+	}
+	if err := t.CanRestartAlone(ctx); err != nil {
+		return err
 	}
 	s, err := h.NextStart(ctx, t)
 	if err == nil && t.Unit.Up { // an etcd that is down has nothing to lose, and its start knows best

@@ -62,6 +62,7 @@ type run struct {
 	held   bool // this host may have the hold
 
 	handedOver time.Time // when its member gave up the leadership
+	stoppedFor []string  // the dependents for which etcd was stopped after a failed start
 }
 
 // Run restarts the etcd of a unit, or starts it, and returns once its member follows the leader again.
@@ -78,7 +79,7 @@ func Run(ctx context.Context, h *host.Host, t *target.Target, o Options) (Result
 	}
 	defer own.Close()
 	r.t = own
-	err = r.run(ctx)
+	err = r.withStoppedRetries(r.run(ctx))
 	if err != nil && ctx.Err() != nil && r.result.Action == None {
 		err = exit.NotNow(errors.New("interrupted: etcd was not restarted"))
 	}
@@ -92,6 +93,7 @@ func (r *run) run(ctx context.Context) error {
 	}
 	if r.t.Unit.Up {
 		r.h.WarnOfPatroni(ctx, r.Before != nil)
+		warnOfDependents(ctx, r.h, r.t)
 	}
 	if r.DryRun {
 		return r.foresee(ctx)

@@ -70,7 +70,7 @@ func (r *run) restart(ctx context.Context) error {
 	if err := r.t.Manager.Restart(context.WithoutCancel(ctx), r.t.Name); err != nil {
 		return exit.Unexpected(err)
 	}
-	r.result.Action = r.action()
+	r.result.Action, r.stoppedFor = r.action(), nil
 	r.h.Reporter.Log.Infof("%sing %s", r.result.Action, r.t.Name)
 	if err := r.awaitReturn(ctx, &start{before: before}, began, answered); err != nil {
 		return err
@@ -92,6 +92,7 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 		switch {
 		case err != nil: // systemd drops requests while it reloads
 		case s.failed(now):
+			r.stopRetries(ctx, s, now)
 			return r.failure(ctx, s, now, began)
 		case s.runs(now):
 			missing := r.whyNotBack(limited, answered)

@@ -38,7 +38,7 @@ func OfHost(ctx context.Context, h *host.Host, t *target.Target, s joiner.Status
 	ctx, cancel := context.WithTimeout(ctx, filesTimeout)
 	defer cancel()
 	read := make(chan hostnote.Host, 1)
-	go func() { read <- readHost(h, t, s, before) }()
+	go func() { read <- readHost(ctx, h, t, s, before) }()
 	select {
 	case now := <-read:
 		return now
@@ -47,11 +47,14 @@ func OfHost(ctx context.Context, h *host.Host, t *target.Target, s joiner.Status
 	}
 }
 
-func readHost(h *host.Host, t *target.Target, s joiner.Status, before hostnote.Host) hostnote.Host {
+func readHost(ctx context.Context, h *host.Host, t *target.Target, s joiner.Status, before hostnote.Host) hostnote.Host {
 	p, now := h.Settings.Policy, before
 	now.DeclinesAuth = h.Settings.DeclinesAuth
 	now.HeartbeatMillis, now.ElectionMillis = readTimeouts(h, t)
 	now.SharesDisk = sharesDisk("/proc", p.DataDir, p.WALDir)
+	if d, err := t.Dependents(ctx); err == nil {
+		now.Dependents = strings.Join(d.Running, ", ")
+	}
 	if free, err := datadir.LeastFree(p.DataDir, p.WALDir); err == nil {
 		now.DiskNearlyFull = nearlyFull(free, s.Own().Details, before.DiskNearlyFull)
 	}

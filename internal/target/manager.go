@@ -11,6 +11,7 @@ type Manager interface {
 	Unit(ctx context.Context, name string) (generator.Unit, error)
 	UnitOf(ctx context.Context, pid int) (*generator.Unit, error)
 	State(ctx context.Context, unit string) (generator.State, error)
+	Dependents(ctx context.Context, unit string) (generator.Dependents, error)
 	Unmounted(ctx context.Context, dir string) (string, error)
 	DefaultEnvironment() (map[string]string, error)
 	Reload(ctx context.Context) error

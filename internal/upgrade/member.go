@@ -68,6 +68,9 @@ func (m Member) check(ctx context.Context, f Facts, first joiner.Version, goal G
 	if err != nil {
 		return r, err
 	}
+	if err := m.Unit.CanRestartAlone(ctx); err != nil && len(r.Steps) > 0 {
+		return r, err
+	}
 	present := startcheck.Program{Version: r.From.Version, Release: r.From}
 	if next.Etcd.Binary != "" {
 		if installed, _ := etcdapi.LocalVersion(ctx, next.Etcd.Binary); installed == r.From {

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/internal/restart"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -68,6 +69,7 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 	arrived := !r.isDue(ctx, route, first) && allRun(status, route.From) && route.From.Version == r.Goal.Minor
 	if !arrived {
 		r.announce(f, status.Cluster.Members, first, route)
+		restart.WarnOfAllDependents(ctx, r.Host, r.Unit, status)
 	}
 	session, err := conduct.Begin(ctx, r.Host, conduct.Options{Title: r.result.Command, DryRun: r.DryRun, Yes: r.Yes, IgnorePatroni: r.IgnorePatroni})
 	if err != nil {

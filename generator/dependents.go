@@ -1,0 +1,175 @@
+package generator
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Dependents are the running units to which systemd passes on a stop or a restart of a unit.
+type Dependents struct {
+	Unit  string
+	Names []string // of Unit, with its aliases
+	// Running has the services, scopes and mounts, however indirect their dependency is. It lacks the units
+	// of elastic-etcd, and the Prerequisites.
+	Running []string
+	// Causes are the direct dependencies on Unit that lead to them.
+	Causes []Dependency
+	// Prerequisites are the units that systemd runs between the stop and the start of Unit, such as a
+	// required oneshot service. It is only filled if Running is.
+	Prerequisites []string
+
+	down bool // Unit is inactive or has failed
+}
+
+// Dependency is a setting by which a unit stops with another.
+type Dependency struct {
+	Unit    string   // the one that stops
+	Setting string   // such as Requires
+	Files   []string // the unit files and drop-ins that may have the setting
+}
+
+// propagations maps the properties of a unit that list its dependents to the settings of those.
+var propagations = []struct{ property, setting string }{
+	{"RequiredBy", "Requires"},
+	{"RequisiteOf", "Requisite"},
+	{"BoundBy", "BindsTo"},
+	{"ConsistsOf", "PartOf"},
+	{"PropagatesStopTo", "StopPropagatedFrom"}, // systemd 249 and later
+}
+
+// The modes of systemd's jobs. A job that ignores requirements reaches no other unit: it neither stops
+// the dependents, nor starts what the unit itself requires. The order of units still applies.
+const (
+	modeReplace            = "replace"
+	modeIgnoreRequirements = "ignore-requirements"
+)
+
+// SurviveRestart reports whether Manager.Restart leaves them running. It cannot if the unit has
+// prerequisites, because no mode of a job starts those and spares the dependents.
+func (d Dependents) SurviveRestart() bool { return len(d.Prerequisites) == 0 }
+
+// jobMode returns the mode for a stop or a restart that leaves the dependents running.
+func (d Dependents) jobMode() string {
+	if len(d.Running) == 0 {
+		return modeReplace
+	}
+	return modeIgnoreRequirements
+}
+
+// Dependents asks systemd for those of a unit.
+func (m *Manager) Dependents(ctx context.Context, unit string) (Dependents, error) {
+	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
+	defer cancel()
+	units := unitGraph{known: map[string]properties{}, read: func(name string) (properties, error) {
+		return m.conn.GetUnitPropertiesContext(ctx, name)
+	}}
+	d := units.dependentsOf(unit)
+	if units.err != nil {
+		return Dependents{}, fmt.Errorf("ask systemd which units depend on %s: %w", unit, units.err)
+	}
+	return d, nil
+}
+
+// properties are those of a unit, as D-Bus has them.
+type properties map[string]any
+
+func (p properties) list(name string) []string {
+	list, _ := p[name].([]string)
+	return slices.Sorted(slices.Values(list))
+}
+
+func (p properties) isDown() bool {
+	return p["ActiveState"] == "inactive" || p["ActiveState"] == "failed"
+}
+
+func (p properties) files() []string {
+	dropIns := p.list("DropInPaths")
+	if fragment, _ := p["FragmentPath"].(string); fragment != "" {
+		return append([]string{fragment}, dropIns...)
+	}
+	return dropIns
+}
+
+// unitGraph reads each unit once, and keeps the first error.
+type unitGraph struct {
+	read  func(unit string) (properties, error)
+	known map[string]properties
+	err   error
+}
+
+func (g *unitGraph) get(unit string) properties {
+	if _, known := g.known[unit]; !known && g.err == nil {
+		g.known[unit], g.err = g.read(unit)
+	}
+	return g.known[unit]
+}
+
+func (g *unitGraph) dependentsOf(unit string) Dependents {
+	own := g.get(unit)
+	d := Dependents{Unit: unit, Names: own.list("Names"), down: own.isDown()}
+	earlier := startedBefore(own)
+	var allReached []string
+	for _, p := range propagations {
+		for _, direct := range own.list(p.property) {
+			reached := g.reach(direct, slices.Clone(d.Names))[len(d.Names):]
+			allReached = append(allReached, reached...)
+			running := slices.DeleteFunc(reached, func(u string) bool { return !doesWork(u) || slices.Contains(earlier, u) })
+			if len(running) == 0 {
+				continue
+			}
+			cause := Dependency{Unit: direct, Setting: p.setting, Files: g.get(direct).files()}
+			if p.property == "PropagatesStopTo" { // either unit may have that dependency
+				cause.Files = append(cause.Files, own.files()...)
+			}
+			d.Running, d.Causes = append(d.Running, running...), append(d.Causes, cause)
+		}
+	}
+	if len(d.Running) == 0 {
+		return d
+	}
+	d.Running = slices.Compact(slices.Sorted(slices.Values(d.Running)))
+	for _, other := range earlier {
+		if slices.Contains(allReached, other) || g.wouldStart(own, other) {
+			d.Prerequisites = append(d.Prerequisites, other)
+		}
+	}
+	return d
+}
+
+// reach appends a unit and all that stop with it to seen. systemd passes no restart on through a unit that is down.
+func (g *unitGraph) reach(unit string, seen []string) []string {
+	if strings.HasPrefix(unit, "elastic-etcd") || slices.Contains(seen, unit) || g.get(unit).isDown() {
+		return seen
+	}
+	seen = append(seen, unit)
+	for _, p := range propagations {
+		for _, next := range g.get(unit).list(p.property) {
+			seen = g.reach(next, seen)
+		}
+	}
+	return seen
+}
+
+// doesWork reports whether the restart of a unit interrupts anything, unlike that of a target or a timer.
+func doesWork(unit string) bool {
+	return slices.Contains([]string{".service", ".scope", ".mount"}, filepath.Ext(unit))
+}
+
+// startedBefore returns the units that a start of this one pulls in, and waits for.
+func startedBefore(p properties) []string {
+	pulledIn := slices.Concat(p.list("Requires"), p.list("BindsTo"), p.list("Wants"))
+	return slices.DeleteFunc(p.list("After"), func(unit string) bool { return !slices.Contains(pulledIn, unit) })
+}
+
+// wouldStart reports whether the next start of a unit runs another. A target that it merely wants, such as
+// network-online.target, matters only at boot.
+func (g *unitGraph) wouldStart(own properties, other string) bool {
+	required := slices.Contains(slices.Concat(own.list("Requires"), own.list("BindsTo")), other)
+	if !required && !doesWork(other) {
+		return false
+	}
+	return g.get(other).isDown() && g.get(other)["LoadState"] == "loaded"
+}
