@@ -13,6 +13,7 @@ install -D -m 0755 "$binary" "$to/usr/bin/elastic-etcd"
 install -D -m 0755 "$generator" "$to/usr/lib/systemd/system-generators/elastic-etcd-generator"
 install -D -m 0644 -t "$to/usr/lib/systemd/system" contrib/systemd/usr/lib/systemd/system/*.service contrib/systemd/usr/lib/systemd/system/*.socket contrib/systemd/usr/lib/systemd/system/*.timer
 install -D -m 0644 -t "$to/usr/lib/systemd/system/libpod-.scope.d" contrib/systemd/usr/lib/systemd/system/libpod-.scope.d/*
+install -D -m 0644 -t "$to/etc/needrestart/conf.d" contrib/needrestart/elastic-etcd.conf
 
 install -D -m 0644 -t "$share/elastic-etcd" contrib/systemd/usr/share/elastic-etcd/*
 for file in README.md \

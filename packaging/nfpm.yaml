@@ -70,6 +70,15 @@ contents:
     dst: /usr/share/man
     expand: true
     packager: deb
+  # An rpm removes only the directories that it owns, and needrestart may not be installed.
+  - dst: /etc/needrestart
+    type: dir
+  - dst: /etc/needrestart/conf.d
+    type: dir
+  - src: ${STAGE}/etc/needrestart/conf.d/elastic-etcd.conf
+    dst: /etc/needrestart/conf.d/elastic-etcd.conf
+    type: config|noreplace
+    expand: true
   # An empty directory for the configuration of the host.
   - dst: /etc/elastic-etcd
     type: dir

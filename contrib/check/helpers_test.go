@@ -53,11 +53,13 @@ const (
 	exampleFile   = "systemd/usr/share/elastic-etcd/elastic-etcd.conf.example"
 	alertsFile    = "prometheus/elastic-etcd.rules.yaml"
 	dashboardFile = "prometheus/elastic-etcd.dashboard.json" // tested in cli
+
+	needrestartFile = "needrestart/elastic-etcd.conf" // tested in e2e
 )
 
 // TestNoFileUnchecked fails if a file is in none of the lists here.
 func TestNoFileUnchecked(t *testing.T) {
-	checked := []string{"README.md", coreosFile, cloudInitFile, flatcarFile, fcosFile, tlsInitFile, tlsButaneFile, sysextFile, updateFile, etcdTransfer, etcdQuadlet, serverQuadlet, oneshotFile, discoveryFile, socketFile, maintainFile, upkeepTimer, secretUnit, followFile, followTimer, metricsFile, timerFile, saveFile, dailyFile, holdFile, podmanOrder, fleetLockFile, dropInFile, exampleFile, alertsFile, dashboardFile}
+	checked := []string{"README.md", coreosFile, cloudInitFile, flatcarFile, fcosFile, tlsInitFile, tlsButaneFile, sysextFile, updateFile, etcdTransfer, etcdQuadlet, serverQuadlet, oneshotFile, discoveryFile, socketFile, maintainFile, upkeepTimer, secretUnit, followFile, followTimer, metricsFile, timerFile, saveFile, dailyFile, holdFile, podmanOrder, fleetLockFile, dropInFile, exampleFile, alertsFile, dashboardFile, needrestartFile}
 	var found []string
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {

@@ -234,7 +234,7 @@ func installed(t *testing.T, root string, before []string) {
 		"/usr/lib/systemd/system/elastic-etcd-snapshot.timer", "/usr/lib/systemd/system/libpod-.scope.d/10-elastic-etcd-hold.conf",
 		"/usr/share/elastic-etcd/elastic-etcd.conf.example", "/usr/share/elastic-etcd/contrib/" + fcosFile, "/usr/share/elastic-etcd/contrib/" + etcdQuadlet,
 		"/usr/share/elastic-etcd/contrib/" + dropInFile, "/usr/share/elastic-etcd/contrib/" + alertsFile, "/usr/share/doc/elastic-etcd/LICENSE",
-		"/usr/share/bash-completion/completions/elastic-etcd",
+		"/usr/share/bash-completion/completions/elastic-etcd", "/etc/needrestart/conf.d/elastic-etcd.conf",
 		"/usr/share/man/man5/elastic-etcd.conf.5", "/usr/share/man/man7/elastic-etcd.7", "/usr/share/man/man8/elastic-etcd.8", "/usr/share/man/man8/elastic-etcd-status.8",
 	} {
 		if _, err := os.Stat(root + file); err != nil {
