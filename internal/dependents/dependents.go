@@ -35,9 +35,9 @@ func Refusal(root fs.FS, d generator.Dependents) error {
 }
 
 // RestartedByRetries reports whether one of them still runs after a failed start of etcd, and would be
-// stopped by systemd's next try. The failure itself stops a unit that is bound to etcd.
+// stopped by systemd's next try. The failure itself stops a unit with BindsTo= or StopPropagatedFrom=.
 func RestartedByRetries(d generator.Dependents) bool {
-	return slices.ContainsFunc(d.Causes, func(c generator.Dependency) bool { return c.Setting != "BindsTo" })
+	return slices.ContainsFunc(d.Causes, func(c generator.Dependency) bool { return c.Setting != "BindsTo" && c.Setting != "StopPropagatedFrom" })
 }
 
 func causes(d generator.Dependents) string {
