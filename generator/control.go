@@ -17,6 +17,7 @@ type State struct {
 	Invocation        string    // systemd's ID of its last start
 	MainStarted       uint64    // when its ExecStart= last began, in microseconds since the boot
 	MainStatus        int32     // the exit code with which that has ended, or its signal
+	Outcome           Outcome   // of its last start
 }
 
 // Masked reports whether the unit is masked, for good or until the next boot.
@@ -43,6 +44,7 @@ func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
 	s.Invocation = invocationIn(props)
 	s.MainStatus, _ = props["ExecMainStatus"].(int32)
 	s.MainStarted, _ = props["ExecMainStartTimestampMonotonic"].(uint64)
+	s.Outcome = readOutcome(props)
 	return s, nil
 }
 

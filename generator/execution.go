@@ -17,6 +17,8 @@ type Execution struct {
 	Decider     string   // the elastic-etcd that systemd runs before a start, "" if it runs none
 	Credentials []string // the files of LoadCredential=, which systemd reads
 
+	EnvironmentFiles []string // those without the prefix -, which must exist
+
 	Managed  []string // StateDirectory= and the like, which systemd makes and gives to the user
 	Mounted  []string // where the process sees other files than the host has
 	Hidden   []string // ProtectHome= and InaccessiblePaths=
@@ -45,6 +47,11 @@ func readExecution(props map[string]any) (e Execution) {
 		}
 	}
 	e.Credentials = column(props["LoadCredential"], 1)
+	for _, file := range rows(props["EnvironmentFiles"]) { // the path, and whether it may be missing
+		if path, _ := first(file).(string); len(file) > 1 && file[1] == false {
+			e.EnvironmentFiles = append(e.EnvironmentFiles, path)
+		}
+	}
 	for _, kind := range managedBelow {
 		for _, name := range paths(props[kind[0]]) {
 			e.Managed = append(e.Managed, filepath.Join(kind[1], name))

@@ -1,7 +1,6 @@
 package startcheck
 
 import (
-	"path/filepath"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/selinux"
@@ -14,10 +13,7 @@ func (c *check) labels(packaged string) {
 		return
 	}
 	p := c.process
-	program := p.program
-	if packaged != "" && slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(program)) {
-		program = packaged
-	}
+	program := p.executed(packaged)
 	if !p.OwnDomain {
 		c.checkLabels(selinux.UnfitForService, program, p.Decider)
 		c.checkLabels(func(k selinux.Kernel, dir string) *selinux.Problem { return selinux.Unwritable(k, program, dir) }, c.DataDir, c.WALDir)

@@ -22,6 +22,10 @@ type process struct {
 	command []string
 	program string   // what the unit's own ExecStart= executes, which may be a shell or a script
 	files   []string // the unit's file and its drop-ins
+
+	etcd         string     // the etcd that program is or starts, "" if unknown
+	startPre     [][]string // Before, without a script that starts etcd
+	switchesUser bool       // program runs as another user than etcd, as sudo does
 }
 
 // unallocated stands for an ID that systemd chooses at the start. No file has it.

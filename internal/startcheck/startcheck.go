@@ -83,6 +83,8 @@ func (e Etcd) run(ctx context.Context, p Program) *check {
 	c.settings = maps.Clone(e.settings)
 	c.findUser()
 	c.dirs()
+	c.programs(p.Package)
+	c.filesOfSystemd()
 	c.labels(p.Package)
 	if p.Version.Major == 2 { // other flags and other rules
 		return c
