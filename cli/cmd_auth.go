@@ -12,7 +12,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/host"
 )
 
+type authCmd struct {
+	*app
+	ignorePatroni bool
+}
+
 func authCommand(a *app) *cli.Command {
+	cmd := &authCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "auth",
 		Usage:     "switch auth on in a cluster that is older than its secret",
@@ -27,27 +33,38 @@ EXAMPLE:
 			UsageText: "elastic-etcd auth enable [--unit UNIT] " + help.GlobalOptions,
 			Description: `From then on, etcd refuses every application that does not log in. So first give each one
 its login with elastic-etcd client add. All members must run with the secret. A new user root
-gets no password, and one that exists keeps its own.
+gets no password, and one that exists keeps its own. An old Patroni must be paused first.
 
 EXAMPLE:
    elastic-etcd auth enable`,
-			Flags:  []cli.Flag{a.unitFlag(), a.configFlag()},
-			Action: a.withWholeConfig(a.enableAuth),
+			Flags:  []cli.Flag{ignorePatroniFlag(&cmd.ignorePatroni), a.unitFlag(), a.configFlag()},
+			Action: a.withWholeConfig(cmd.enable),
 		})},
 		Action: needsCommand,
 	})
 }
 
-func (a *app) enableAuth(ctx context.Context, c *cli.Command) error {
+func (cmd *authCmd) enable(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	return a.asAdmin(ctx, "", func(h *host.Host, cluster *access.Cluster) error {
+	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *access.Cluster) (err error) {
+		var afterwards []string
+		if !cmd.ignorePatroni {
+			if afterwards, err = h.GuardPatroniFromAuth(ctx, cluster.Status.Cluster); err != nil {
+				return err
+			}
+		}
 		auth, err := cluster.SettleAuth(ctx, h.AuthRequest(access.Request))
 		if err == nil && !auth.Switched {
 			h.Reporter.Log.Infof("auth is on already in cluster %s", cluster.Status.Cluster.ID)
 		}
 		h.ReportAuth(cluster, auth)
+		if auth.Switched {
+			for _, step := range afterwards {
+				h.Reporter.Log.Warn(step)
+			}
+		}
 		return err
 	})
 }

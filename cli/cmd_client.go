@@ -95,6 +95,7 @@ func (cmd *clientCmd) add(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	return cmd.issue(ctx, name, func(h *host.Host, cluster *access.Cluster, out access.Out) (access.Issued, error) {
+		warnOfPatronisPrefix(h, client)
 		return cluster.Add(ctx, access.Addition{Client: client, Out: out, Replace: cmd.replace, Auth: h.AuthRequest(access.NewClient)})
 	})
 }

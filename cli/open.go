@@ -36,7 +36,7 @@ func (a *app) open(s settings.Settings) (*host.Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	h.NextStart = a.nextStart
+	h.NextStart, h.Root = a.nextStart, a.hostRoot
 	return h, nil
 }
 

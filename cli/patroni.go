@@ -1,8 +1,31 @@
 package cli
 
-import "github.com/urfave/cli/v3"
+import (
+	"slices"
+	"strings"
 
-// ignorePatroniFlag is for each command whose orders restart members.
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/access"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/patroni"
+)
+
+// ignorePatroniFlag is for each command that restarts members or switches auth on.
 func ignorePatroniFlag(to *bool) cli.Flag {
-	return &cli.BoolFlag{Name: "ignore-patroni", Destination: to, Usage: "restart all members even if an old Patroni that is not paused may demote its primary"}
+	return &cli.BoolFlag{Name: "ignore-patroni", Destination: to, Usage: "go on even if an old Patroni may demote its primary, or fail at its next start"}
+}
+
+// warnOfPatronisPrefix catches the usual mistake on Debian, whose configurations do not use Patroni's default namespace.
+func warnOfPatronisPrefix(h *host.Host, client access.Client) {
+	if !strings.Contains(client.Name, "patroni") || client.MetricsOnly {
+		return
+	}
+	dirs := patroni.LocalDirs(h.Root)
+	isCovered := func(dir string) bool {
+		return slices.ContainsFunc(client.Rights, func(r access.Right) bool { return r.Prefix && strings.HasPrefix(dir, r.Key) })
+	}
+	if len(dirs) > 0 && !slices.ContainsFunc(dirs, isCovered) {
+		h.Reporter.Log.Warnf("the Patroni of this host keeps its keys in %q, to which %s has no right; what to do: if the client is for that one, run client add with that --prefix and --replace", dirs[0], client.Name)
+	}
 }

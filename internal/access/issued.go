@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcdctl"
 	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/patroni"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -40,8 +41,8 @@ func (i Issued) Text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# client %s: %s\n", i.Client.Name, i.Client.Describe())
 	fmt.Fprintf(&b, "# Its files are in %s. Copy them to %s on the application's hosts,\n", i.Out, cmp.Or(i.InstalledIn, "that path"))
-	if patroni := i.patroni(); patroni != "" {
-		fmt.Fprintf(&b, "# and give them to its user: chown -R postgres %s\n\n# For patroni.yml:\n%s", format.ShellWord(string(i.installed())), patroni)
+	if lines := i.patroni(); lines != "" {
+		fmt.Fprintf(&b, "# and give them to its user: chown -R postgres %s\n\n# For patroni.yml:\n%s", format.ShellWord(string(i.installed())), lines)
 	} else {
 		b.WriteString("# and give them to its user.\n")
 	}
@@ -54,7 +55,7 @@ func (i Issued) Text() string {
 
 // patroni returns the lines for patroni.yml, or "" for a client with which Patroni cannot work.
 //
-// Without use_proxies, Patroni before 4.1.1 lists the members before it logs in, which etcd refuses
+// Without use_proxies, an old Patroni lists the members before it logs in, which etcd refuses
 // since 3.4.42, 3.5.28 and 3.6.9. It is printed for an older etcd too, or its update would stop Patroni.
 func (i Issued) patroni() string {
 	if len(i.Client.patroniPrefixes()) == 0 || i.Password == "" {
@@ -64,14 +65,18 @@ func (i Issued) patroni() string {
 	b.WriteString(i.namespace)
 	hosts := strings.ReplaceAll(strings.Join(i.Endpoints, ","), "https://", "")
 	fmt.Fprintf(&b, "etcd3:\n  hosts: %s\n  protocol: https\n", yamlString(hosts))
-	b.WriteString("  use_proxies: true  # Patroni before 4.1.1 needs it, and then uses these hosts alone\n")
+	b.WriteString("  use_proxies: true  # " + patroni.Old + " needs it, and then uses these hosts alone\n")
 	for _, line := range [][2]string{{"cacert", i.installed().path(caFile)}, {"cert", i.installed().path(certFile)}, {"key", i.installed().path(keyFile)}} {
 		fmt.Fprintf(&b, "  %s: %s\n", line[0], yamlString(line[1]))
 	}
 	indent := "  "
-	if !i.Auth.On && i.Etcd.Major == 3 && i.Etcd.Minor >= 6 {
+	switch {
+	case i.Auth.On:
+	case i.Etcd.Major == 3 && i.Etcd.Minor >= 6:
 		indent = "  # "
-		b.WriteString("  # Add the login when auth is switched on. Until then, Patroni before 4.1.1 does not start with it.\n")
+		b.WriteString("  # Add the login when auth is switched on. Until then, " + patroni.Old + " does not start with it.\n")
+	default:
+		b.WriteString("  # While auth is off, " + patroni.Old + " starts with this login only up to etcd 3.5.\n")
 	}
 	fmt.Fprintf(&b, "%susername: %s\n%[1]spassword: %[3]s\n", indent, yamlString(i.Client.Name), yamlString(i.Password))
 	return b.String()

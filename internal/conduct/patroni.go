@@ -2,6 +2,7 @@ package conduct
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -18,47 +19,54 @@ type PatroniSteps struct {
 	Resume []string `json:"resume"` // afterwards
 }
 
-const (
-	ignorePatroni = "--ignore-patroni"
-	guardAttempts = 3 // a read fails if its member has just lost the leadership
-)
-
-// Guard refuses a task whose restarts may cost a cluster of Patroni its primary. Carry calls it before each turn,
-// and in a dry run. Unless the task has IfChanged, it also does so before it waits for the hosts.
+// Guard refuses a task that may cost a cluster of Patroni its primary, or keep it from starting. Carry calls it before
+// each turn, and in a dry run. Unless the task has IfChanged, it also does so before it waits for the hosts.
 func (s *Session) Guard(ctx context.Context, t order.Task) error {
 	if s.IgnorePatroni || t.Verb == order.Prefer {
 		return nil
 	}
-	v, err := s.checkPatroni(ctx, s.status.Cluster, t.Verb == order.Upgrade)
-	for attempt := 1; err != nil && attempt < guardAttempts; attempt++ {
-		pause.For(ctx, time.Second)
-		_, _ = s.observe(ctx) // finds the leader anew; the next read reports a failure
-		v, err = s.checkPatroni(ctx, s.status.Cluster, t.Verb == order.Upgrade)
-	}
+	v, err := s.judgePatroni(ctx, t)
 	if err != nil {
-		return exit.NotNow(fmt.Errorf("%w; what to do: run this command again, or with %s", err, ignorePatroni))
+		return exit.NotNow(fmt.Errorf("%w; what to do: run this command again, or with %s", err, patroni.Override))
+	}
+	for _, warning := range v.Warnings() {
+		if !slices.Contains(s.result.PatroniWarnings, warning) {
+			s.result.PatroniWarnings = append(s.result.PatroniWarnings, warning)
+			s.log.Warn(warning)
+		}
 	}
 	// A node that loses its lease has no key, so the session remembers whom it has seen.
-	for _, c := range slices.Concat(v.Paused, v.Exposed) {
+	for _, c := range v.NeedPause() {
 		if !slices.ContainsFunc(s.oldPatronis, func(seen patroni.Cluster) bool { return seen.Dir == c.Dir }) {
 			s.oldPatronis = append(s.oldPatronis, c)
 		}
 	}
-	file := patroni.LocalConfigFile()
 	if len(s.oldPatronis) > 0 {
-		s.result.Patroni = &PatroniSteps{Pause: append([]string{}, file.Pause(v.Exposed)...), Resume: file.Resume(s.oldPatronis)}
+		s.result.Patroni = &PatroniSteps{Pause: append([]string{}, patroni.Pause(v.Exposed)...), Resume: patroni.Resume(s.oldPatronis)}
 	}
 	s.exposed = len(v.Exposed) > 0
-	if !s.exposed {
-		return nil
+	if refusal := v.Refusal(s.oldPatronis); refusal != "" {
+		return exit.Refused(errors.New(refusal))
 	}
-	return exit.Refused(fmt.Errorf("%s; what to do: %s; then run this command again, or take the risk with %s. Afterwards, %s",
-		patroni.Harm(v.Exposed), file.HowToPause(v.Exposed), ignorePatroni, file.HowToResume(s.oldPatronis)))
+	return nil
+}
+
+func (s *Session) judgePatroni(ctx context.Context, t order.Task) (patroni.Verdict, error) {
+	v, err := s.checkPatroni(ctx, s.status.Cluster, t.Verb == order.Upgrade)
+	for attempt := 1; err != nil && attempt < patroni.Attempts; attempt++ {
+		pause.For(ctx, time.Second)
+		_, _ = s.observe(ctx) // finds the leader anew; the next read reports a failure
+		v, err = s.checkPatroni(ctx, s.status.Cluster, t.Verb == order.Upgrade)
+	}
+	return v, err
 }
 
 // remindOfPatroni says how to end a pause that the session has relied on.
 func (s *Session) remindOfPatroni() {
-	if len(s.oldPatronis) > 0 && !s.exposed && !s.DryRun {
-		s.log.Warn("Patroni is paused, and does not fail over. When no member is restarting, " + patroni.LocalConfigFile().HowToResume(s.oldPatronis))
+	if s.exposed || s.DryRun {
+		return
+	}
+	for _, reminder := range (patroni.Verdict{Paused: s.oldPatronis}).Reminders() {
+		s.log.Warn(reminder)
 	}
 }

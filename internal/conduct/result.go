@@ -23,6 +23,8 @@ type Result struct {
 	Orders   []Outcome `json:"orders"`
 	// Patroni is set if an old Patroni needs a pause.
 	Patroni *PatroniSteps `json:"patroni,omitempty"`
+	// PatroniWarnings say what an old Patroni needs besides.
+	PatroniWarnings []string `json:"patroni_warnings,omitempty"`
 }
 
 // Outcome is what became of one order. The hosts are in the order of their turns.

@@ -130,7 +130,7 @@ func (a absence) lines(o outage, f risk.Facts) (lines []string) {
 	for _, g := range patroni.GroupBy(f.Patroni, func(c patroni.Cluster) string { return failsafe(c, o) }) {
 		line := g.String()
 		if c := g.Clusters[0]; !c.Failsafe && c.HasFailsafe() {
-			line += ". To set it, " + f.PatroniFile.HowToSet(g, "failsafe_mode=true")
+			line += ". To set it, " + g.HowToSet("failsafe_mode=true")
 		}
 		lines = append(lines, line)
 	}
@@ -190,7 +190,7 @@ func failsafe(c patroni.Cluster, o outage) string {
 	case o.length < c.Timeouts.Retry:
 		return ""
 	case !c.HasFailsafe():
-		return fmt.Sprintf("Patroni %s has no failsafe_mode, with which later ones keep the primary writable", c.Oldest())
+		return "Patroni 2 has no failsafe_mode, with which later ones keep the primary writable"
 	case c.Failsafe:
 		return "failsafe_mode is on today, which keeps the primary writable, " + c.FailsafeCondition()
 	}

@@ -63,14 +63,14 @@ func TestPatroniLines(t *testing.T) {
 		"a leader that revokes": {all: []told{with(both[0], func(i *told) { i.Election = true })},
 			change: func(f *risk.Facts, _ *patroni.Cluster) { f.Status.Cluster.Members[0].Details.Version = "3.4.23" }, want: []string{"revoke all leases"}},
 		"failsafe mode": {all: both, change: func(_ *risk.Facts, c *patroni.Cluster) { c.Failsafe = true }, want: []string{lost, "failsafe_mode is on today"}},
-		"Patroni 3":     {all: both, change: func(_ *risk.Facts, c *patroni.Cluster) { c.Nodes[0].Version[0] = 3 }, want: []string{lost, "before 4.1.3"}},
+		"Patroni 3":     {all: both, change: func(_ *risk.Facts, c *patroni.Cluster) { c.Nodes[0].Version[0] = 3 }, want: []string{lost, "Patroni 3.1.1 misses some errors of etcd, and then demotes it all the same, which 3.3.10 has fixed"}},
 		"Patroni 2":     {all: both, change: func(_ *risk.Facts, c *patroni.Cluster) { c.Nodes[0].Version[0] = 2 }, want: []string{lost, "has no failsafe_mode"}},
 		"a promotion after a restart": {all: []told{exact(1, incident.Restart, 0, 2)}, change: func(_ *risk.Facts, c *patroni.Cluster) {
 			c.Promotions = []patroni.Promotion{{Time: at(-10), Node: "early"}, {Time: at(35), Node: "db2"}}
 		}, want: []string{"promoted db2 at 2026-03-10 03:00:35"}},
 		"a later promotion": {all: both[:1], change: func(_ *risk.Facts, c *patroni.Cluster) { c.Promotions = []patroni.Promotion{{Time: at(600)}} }, want: []string{alone}},
 	} {
-		f := risk.Facts{Now: at(3600), PatroniFile: "/p.yml", Patroni: []patroni.Cluster{{Dir: "/service/pg1", Scope: "pg1", Nodes: []patroni.Node{{Version: patroni.LogsInAgain}},
+		f := risk.Facts{Now: at(3600), Patroni: []patroni.Cluster{{Dir: "/service/pg1", Scope: "pg1", Local: patroni.Local{File: "/p.yml"}, Nodes: []patroni.Node{{Version: patroni.Version{4, 1, 1}}},
 			Timeouts: patroni.Timeouts{TTL: 30 * time.Second, LoopWait: 10 * time.Second, Retry: 10 * time.Second}}}}
 		if f.Status.Voters = c.voters; c.voters == 0 {
 			f.Status.Voters = 3

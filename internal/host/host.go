@@ -28,6 +28,7 @@ type Host struct {
 	Observer Observer        // nil on a real machine
 	Etcd     etcdbin.Program // the etcd binary that would start here
 	Reporter *logging.Reporter
+	Root     string // the directory that contains /etc, or "" for /
 	// Deliverable checks that etcd's configuration could be written. It is nil if the command
 	// writes none.
 	Deliverable func() error

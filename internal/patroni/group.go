@@ -50,10 +50,7 @@ func (g Group) String() string {
 
 // HowToSet returns the advice to change dynamic settings, such as ttl=30, of the clusters that a group names.
 // Without --quiet, patronictl wants a pager.
-func (f ConfigFile) HowToSet(g Group, settings ...string) string {
-	var commands []string
-	for _, c := range g.named() {
-		commands = append(commands, f.patronictl("edit-config --force --quiet --set "+strings.Join(settings, " --set "), c))
-	}
-	return "on a node of Patroni, run: " + strings.Join(commands, "; ")
+func (g Group) HowToSet(settings ...string) string {
+	verb := "edit-config --force --quiet --set " + strings.Join(settings, " --set ")
+	return onNode(g.named()) + strings.Join(patronictl(verb, g.named()), "; ")
 }

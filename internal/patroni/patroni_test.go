@@ -84,57 +84,128 @@ func TestCheck(t *testing.T) {
 	old, halted := node("3.0.2", false), node("3.0.2", true)
 	for name, c := range map[string]struct {
 		first, second, config, etcds string
-		upgrade, authOff             bool
+		upgrade, authOff, enables    bool
 		want                         string
 	}{
-		"old":                       {first: old, second: old, etcds: "3.7.0", want: exposed},
-		"the last old one":          {first: node("4.1.0", false), etcds: "3.6.9", want: exposed},
-		"an old replica":            {first: node("4.1.1", false), second: old, etcds: "3.5.28", want: exposed},
-		"failsafe mode":             {first: old, config: `{"failsafe_mode":true}`, etcds: "3.4.42", want: exposed},
-		"one newer member":          {first: old, etcds: "3.5.16 3.5.30 3.5.16", want: exposed},
-		"an upgrade of an old etcd": {first: old, etcds: "3.4.23", upgrade: true, want: exposed},
-		"a pause on its way":        {first: halted, second: old, config: `{"pause":true}`, etcds: "3.7.3", want: exposed},
-		"a resume on its way":       {first: halted, second: halted, config: `{}`, etcds: "3.7.3", want: exposed},
-		"paused":                    {first: halted, second: halted, config: `{"pause":true}`, etcds: "3.7.3", want: paused},
-		"new":                       {first: node("4.1.1", false), second: node("4.10.0", false), etcds: "3.7.3", want: safe},
-		"auth is off":               {first: old, etcds: "3.7.3", authOff: true, want: safe},
-		"renewals without a login":  {first: old, etcds: "3.4.41 3.5.27 3.6.8", want: safe},
-		"no node runs":              {config: `{}`, etcds: "3.7.3", want: safe},
+		"old":                        {first: old, second: old, etcds: "3.7.0", want: exposed},
+		"the last old one":           {first: node("4.1.0", false), etcds: "3.6.9", want: exposed},
+		"an old replica":             {first: node("4.1.1", false), second: old, etcds: "3.5.28", want: exposed},
+		"failsafe mode":              {first: old, config: `{"failsafe_mode":true}`, etcds: "3.4.42", want: exposed},
+		"one newer member":           {first: old, etcds: "3.5.16 3.5.30 3.5.16", want: exposed},
+		"an upgrade of an old etcd":  {first: old, etcds: "3.4.23", upgrade: true, want: exposed},
+		"a pause on its way":         {first: halted, second: old, config: `{"pause":true}`, etcds: "3.7.3", want: exposed},
+		"a resume on its way":        {first: halted, second: halted, config: `{}`, etcds: "3.7.3", want: exposed},
+		"paused":                     {first: halted, second: halted, config: `{"pause":true}`, etcds: "3.7.3", want: paused},
+		"new":                        {first: node("4.1.1", false), second: node("4.10.0", false), etcds: "3.7.3", want: safe},
+		"auth is off":                {first: old, etcds: "3.7.3", authOff: true, want: safe},
+		"renewals without a login":   {first: old, etcds: "3.4.41 3.5.27", want: safe},
+		"3.6 without that demand":    {first: old, etcds: "3.6.8", want: safe},
+		"backported":                 {first: node("3.3.9", false), second: node("4.0.8", false), etcds: "3.7.3", want: safe},
+		"old beside a lower version": {first: node("3.3.9", false), second: node("4.0.7", false), etcds: "3.7.3", want: exposed},
+		"auth enable":                {first: old, etcds: "3.5.28", authOff: true, enables: true, want: exposed},
+		"auth enable on 3.6":         {first: old, etcds: "3.6.0", authOff: true, enables: true, want: exposed},
+		"auth enable on an old etcd": {first: old, etcds: "3.5.27", authOff: true, enables: true, want: safe},
+		"auth enable a second time":  {first: old, etcds: "3.7.3", enables: true, want: safe},
+		"no node runs":               {config: `{}`, etcds: "3.7.3", want: safe},
 	} {
 		store := &keys{authOff: c.authOff, values: map[string]string{"/service/s/members/a": c.first, "/service/s/members/b": c.second, "/service/s/config": c.config}}
-		r := Restart{Upgrade: c.upgrade, Etcds: []joiner.Release{{}}}
-		for _, text := range strings.Fields(c.etcds) {
-			release, _ := joiner.ParseRelease(text)
-			r.Etcds = append(r.Etcds, release)
+		ch := Change{Running: releases(c.etcds), EnablesAuth: c.enables}
+		if c.upgrade {
+			ch.Next = Latest(joiner.Version{Major: 3, Minor: 5})
 		}
-		v, partial, err := Check(t.Context(), store, 1, r)
+		v, partial, err := Check(t.Context(), store, 1, t.TempDir(), ch)
 		got := map[[2]int]string{{1, 0}: exposed, {0, 1}: paused, {0, 0}: safe}[[2]int{len(v.Exposed), len(v.Paused)}]
 		if got != c.want || partial || err != nil {
 			t.Errorf("%s: %s, want %s (%v, %v)", name, got, c.want, partial, err)
 		}
-		if c.want == safe && !c.authOff && store.asked > 0 {
+		if c.first != old && c.want == safe && store.asked > 0 {
 			t.Errorf("%s: it has asked about auth without need", name)
 		}
 	}
 	broken := errors.New("no leader")
-	if _, _, err := Check(t.Context(), &keys{broken: broken}, 1, Restart{Upgrade: true}); !errors.Is(err, broken) {
+	if _, _, err := Check(t.Context(), &keys{broken: broken}, 1, t.TempDir(), Change{Running: releases("3.7.3")}); !errors.Is(err, broken) {
 		t.Errorf("a failed read gives %v", err)
+	}
+}
+
+func TestFix(t *testing.T) {
+	for version, want := range map[string]string{
+		"2.1.7": "3.3.9", "3.0.2": "3.3.9", "3.3.8": "3.3.9", "3.3.9": "", "3.3.11": "", "4.0.0": "4.0.8", "4.0.7": "4.0.8",
+		"4.0.8": "", "4.0.10": "", "4.1.0": "4.1.1", "4.1.1": "", "4.2.0": "", "5.0.0": "",
+	} {
+		v, _ := parseVersion(version)
+		if upgrade, needed := LoginFix.For(v); needed != (want != "") || (needed && upgrade.String() != want) {
+			t.Errorf("%s needs %s (%t), want %q", version, upgrade, needed, want)
+		}
+	}
+}
+
+func releases(text string) (all []joiner.Release) {
+	for _, field := range strings.Fields(text) {
+		release, _ := joiner.ParseRelease(field)
+		all = append(all, release)
+	}
+	return all
+}
+
+func TestObstacles(t *testing.T) {
+	const refused, warned, silent = "refused", "warned", "silent"
+	login, proxies := &Config{Name: "a", HasLogin: true}, &Config{Name: "a", HasLogin: true, UsesProxies: true}
+	for name, c := range map[string]struct {
+		auth           bool
+		from, to, want string
+		own            *Config
+	}{
+		"to 3.6 with a login":           {false, "3.5.35", "3.6.0", refused, login},
+		"to 3.7 in one command":         {false, "3.4.23", "3.7.3", refused, login},
+		"to 3.6 without a login":        {false, "3.5.35", "3.6.16", warned, &Config{Name: "a"}},
+		"to 3.6, Patroni is elsewhere":  {false, "3.5.35", "3.6.16", warned, nil},
+		"to 3.6, this node is not old":  {false, "3.5.35", "3.6.16", warned, &Config{Name: "b", HasLogin: true}},
+		"to 3.5 with a login":           {false, "3.4.23", "3.5.35", silent, login},
+		"on 3.6 already, with a login":  {false, "3.6.16", "3.7.3", warned, login},
+		"on 3.6 already":                {false, "3.6.16", "3.7.3", silent, nil},
+		"a patch without use_proxies":   {true, "3.5.27", "3.5.28", refused, login},
+		"a minor without use_proxies":   {true, "3.4.23", "3.5.35", refused, login},
+		"a patch with use_proxies":      {true, "3.6.8", "3.6.9", warned, proxies},
+		"an older patch":                {true, "3.5.16", "3.5.27", silent, login},
+		"a restart with use_proxies":    {true, "3.6.16", "3.6.16", silent, proxies},
+		"a restart without use_proxies": {true, "3.6.16", "3.6.16", warned, login},
+	} {
+		paused := Cluster{Dir: "/service/s", Paused: true, Local: Local{Node: c.own}, Nodes: []Node{{"a", Version{4, 0, 7}, true}, {"b", Version{4, 0, 8}, true}}}
+		v := Judge([]Cluster{paused}, Change{Auth: c.auth, Running: releases(c.from), Replaced: releases(c.from), Next: releases(c.to)[0]})
+		said, got := v.Refusal(nil), refused
+		if said == "" {
+			said, got = strings.Join(v.Warnings(), ""), warned
+		}
+		if said == "" {
+			got = silent
+		}
+		remedy := map[bool]string{true: "add use_proxies: true", false: "remove username and password"}[c.auth]
+		if got != c.want || (got != silent && !strings.Contains(said, remedy)) {
+			t.Errorf("%s: %s, want %s: %s", name, got, c.want, said)
+		}
 	}
 }
 
 func TestAdvice(t *testing.T) {
 	nodes := []Node{{Name: "a\x1b", Version: Version{3, 0, 2}}}
 	clusters := []Cluster{
-		{Dir: "/service/-a; b\n", Scope: "-a; b\n", Nodes: nodes},
+		{Dir: "/service/-a; b\n", Scope: "-a; b\n", Nodes: nodes, Local: Local{File: "/a b.yml", Units: []string{"patroni@a b"}}},
 		{Dir: "/service/citus/2", Scope: "citus", Group: "2", Nodes: nodes},
-		{Dir: "/service/slow", Scope: "slow", Nodes: nodes, Paused: true},
+		{Dir: "/service/slow", Scope: "slow", Nodes: nodes, Paused: true, Local: Local{File: "/slow.yml", Units: []string{"one", "two"}}},
 	}
-	want := []string{`patronictl -c /p.yml pause --wait -- '-a; b\n'`, "patronictl -c /p.yml pause --wait --group 2 citus"}
-	if got := ConfigFile("/p.yml").Pause(clusters); !slices.Equal(got, want) {
+	want := []string{`patronictl -c '/a b.yml' pause --wait -- '-a; b\n'`, "patronictl -c FILE pause --wait --group 2 citus"}
+	if got := Pause(clusters); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if harm := Harm(clusters); strings.ContainsAny(harm, "\n\x1b") || !strings.Contains(harm, `"/service/slow" (Patroni 3.0.2, whose node "a\x1b" has not noticed`) {
-		t.Error(harm)
+	refusal := Verdict{Exposed: clusters}.Refusal(clusters)
+	for _, part := range []string{
+		`"/service/slow" (Patroni 3.0.2, whose node "a\x1b" has not noticed`, "with its configuration as FILE",
+		"run: systemctl restart 'patroni@a b'; systemctl restart UNIT", "; systemctl restart one two; ", "patronictl -c /slow.yml list slow shows",
+	} {
+		if strings.ContainsAny(refusal, "\n\x1b") || !strings.Contains(refusal, part) {
+			t.Errorf("want %q in %q", part, refusal)
+		}
 	}
 }
 
@@ -178,7 +249,7 @@ func TestGroupsAreBounded(t *testing.T) {
 	if len(groups) != mostGroups || groups[0].String() != "/1, /11, /21, /31, /41 and 95 more: 1" {
 		t.Fatalf("got %v", groups)
 	}
-	if advice := ConfigFile("/p.yml").HowToSet(groups[0], "ttl=30"); strings.Count(advice, "patronictl") != mostPerGroup {
+	if advice := groups[0].HowToSet("ttl=30"); strings.Count(advice, "patronictl") != mostPerGroup {
 		t.Error(advice)
 	}
 }

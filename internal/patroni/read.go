@@ -1,5 +1,6 @@
-// Package patroni reads the clusters of Patroni from their keys in etcd, and decides whether a restart of
-// etcd's members would cost one of them its primary. It writes no key.
+// Package patroni reads the clusters of Patroni from their keys in etcd, and decides whether a change of
+// etcd would cost one of them its primary, or keep it from starting. It finds their files and units on this host for
+// the commands that it prints. It writes no key.
 //
 // Any application may have written these keys. So all reads are bounded, and all names are untrusted text.
 package patroni
@@ -35,6 +36,8 @@ type Cluster struct {
 	Failsafe   bool
 	Timeouts   Timeouts // as Patroni applies them
 	Promotions []Promotion
+
+	Local Local // set by Locate
 }
 
 // Node is what Patroni calls a member.

@@ -3,7 +3,6 @@ package patroni
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,9 +18,9 @@ func (t Timeouts) LeastTTL() time.Duration { return t.LoopWait + 2*t.Retry }
 
 // The releases of Patroni that matter when etcd fails.
 var (
-	hasFailsafe     = Version{3, 0, 0}
-	adjustsTimeouts = Version{3, 2, 0}
-	failsafeEngages = Version{4, 1, 3} // on more errors of the v3 API since 4.0.7, and now also if etcd loses its leader during a renewal
+	hasFailsafe     = Fix{{3, 0, 0}}
+	adjustsTimeouts = Fix{{3, 2, 0}}
+	failsafeEngages = Fix{{3, 3, 10}, {4, 0, 9}, {4, 1, 3}} // also if etcd loses its leader during a renewal
 )
 
 // setConfig reads the dynamic settings. It is as lenient as Patroni, which ignores a setting that it cannot read.
@@ -29,9 +28,6 @@ func (c *Cluster) setConfig(config []byte) {
 	var fields map[string]json.RawMessage
 	_ = json.Unmarshal(config, &fields) // without fields, the defaults apply
 	text := func(name string) string { return strings.Trim(string(fields[name]), `" `) }
-	isOn := func(name string) bool {
-		return slices.Contains([]string{"true", "on", "yes", "1"}, strings.ToLower(text(name)))
-	}
 	seconds := func(name string, usual time.Duration) time.Duration {
 		const day = 24 * 60 * 60
 		if n, err := strconv.ParseFloat(text(name), 64); err == nil && n >= 1 {
@@ -39,10 +35,10 @@ func (c *Cluster) setConfig(config []byte) {
 		}
 		return usual * time.Second
 	}
-	c.Paused = isOn("pause")
-	c.Failsafe = isOn("failsafe_mode") && c.HasFailsafe()
+	c.Paused = isTrue(text("pause"))
+	c.Failsafe = isTrue(text("failsafe_mode")) && c.HasFailsafe()
 	c.Timeouts = Timeouts{TTL: seconds("ttl", 30), LoopWait: seconds("loop_wait", 10), Retry: seconds("retry_timeout", 10)}
-	if !c.Oldest().Before(adjustsTimeouts) {
+	if c.has(adjustsTimeouts) {
 		c.Timeouts = c.Timeouts.adjusted()
 	}
 }
@@ -59,13 +55,14 @@ func (t Timeouts) adjusted() Timeouts {
 }
 
 // HasFailsafe reports whether all nodes know the setting failsafe_mode.
-func (c Cluster) HasFailsafe() bool { return !c.Oldest().Before(hasFailsafe) }
+func (c Cluster) HasFailsafe() bool { return c.has(hasFailsafe) }
 
 // FailsafeCondition says when failsafe_mode keeps the primary.
 func (c Cluster) FailsafeCondition() string {
 	condition := "provided that it can reach all other nodes of Patroni"
-	if c.Oldest().Before(failsafeEngages) {
-		condition += fmt.Sprintf(" (Patroni before %s misses some errors of etcd, and then demotes it all the same)", failsafeEngages)
+	if version, lacks := c.Lacks(failsafeEngages); lacks {
+		fixed, _ := failsafeEngages.For(version)
+		condition += fmt.Sprintf(" (Patroni %s misses some errors of etcd, and then demotes it all the same, which %s has fixed)", version, fixed)
 	}
 	return condition
 }
@@ -73,7 +70,7 @@ func (c Cluster) FailsafeCondition() string {
 // Promotion is a switch to a new timeline. A primary that was demoted and is promoted again makes one too.
 type Promotion struct {
 	Time time.Time // by the clock of that node
-	Node string    // empty before Patroni 2.1
+	Node string    // empty before Patroni 2.1.1
 }
 
 const maxPromotions = 100

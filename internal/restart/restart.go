@@ -23,6 +23,8 @@ type Options struct {
 	IfChanged bool // leave a running etcd alone unless Changed finds something
 	// WithoutHold is for a caller that knows that no other member depends on this one.
 	WithoutHold bool
+	// ProtectPatroni refuses a restart that would hurt an old Patroni. Otherwise that is a warning.
+	ProtectPatroni bool
 	// Before prepares the next start under the hold, as by a change of the binary. The start is checked
 	// after it, and not in a dry run.
 	Before func(context.Context) error
@@ -91,8 +93,10 @@ func (r *run) run(ctx context.Context) error {
 	if err != nil || !due {
 		return err
 	}
+	if err := r.guardPatroni(ctx); err != nil {
+		return err
+	}
 	if r.t.Unit.Up {
-		r.h.WarnOfPatroni(ctx, r.Before != nil)
 		warnOfDependents(ctx, r.h, r.t)
 	}
 	if r.DryRun {

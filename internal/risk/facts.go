@@ -49,8 +49,6 @@ type Facts struct {
 	Hashes  Hashes
 	Logins  joiner.KeptLogins
 	Patroni []patroni.Cluster
-	// PatroniFile is the path in the commands for Patroni.
-	PatroniFile patroni.ConfigFile
 }
 
 // Hashes is the part of maintain.Comparison that says whose data differs.
@@ -165,7 +163,8 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 	})
 	g.reads.Go(func() {
 		found, _ := patroni.Read(ctx, h.API, cluster)
-		g.add(func(f *Facts) { f.Patroni, f.PatroniFile = found.Clusters, patroni.LocalConfigFile() })
+		clusters := patroni.Locate(h.Root, found.Clusters)
+		g.add(func(f *Facts) { f.Patroni = clusters })
 	})
 }
 

@@ -24,18 +24,19 @@ func setting(name string, d time.Duration) string { return fmt.Sprintf("%s=%d", 
 
 // patroniTooOld counts a paused cluster too, because the pause will end.
 func patroniTooOld(f Facts) (risks []Risk) {
-	r := patroni.Restart{Auth: f.Status.Auth == joiner.AuthOn}
-	for _, m := range f.Status.Cluster.Members {
-		if release, err := joiner.ParseRelease(m.Details.Version); err == nil {
-			r.Etcds = append(r.Etcds, release)
-		}
+	if f.Status.Auth == "" {
+		return nil
 	}
-	v := patroni.Judge(f.Patroni, r)
+	v := patroni.Judge(f.Patroni, patroni.Change{Auth: f.Status.Auth == joiner.AuthOn, Running: patroni.Releases(f.Status.Cluster.Members)})
+	for _, o := range v.Obstacles {
+		risks = append(risks, aboutCluster(PatroniTooOld, Soon, o.Harm(), o.Remedy())...)
+	}
 	for _, g := range patroni.GroupBy(append(v.Exposed, v.Paused...), func(c patroni.Cluster) string {
+		version, _ := c.Lacks(patroni.LoginFix)
 		return fmt.Sprintf("version %s does not log in again to renew its leader key, as this etcd with auth demands, "+
-			"so a restart or a crash of one member may demote the primary, also in failsafe_mode", c.Oldest())
+			"so a restart or a crash of one member may demote the primary, also in failsafe_mode", version)
 	}) {
-		remedy := fmt.Sprintf("upgrade Patroni to %s or later. Until then, pause it before a member restarts: restart --all prints the steps", patroni.LogsInAgain)
+		remedy := g.Clusters[0].HowToUpgrade() + ". Until then, pause it before a member restarts: restart --all prints the steps"
 		risks = append(risks, aboutPatroni(g, PatroniTooOld, Soon, remedy)...)
 	}
 	return risks
@@ -59,7 +60,7 @@ func patroniImpatient(f Facts) (risks []Risk) {
 			c.Timeouts.Retry = retry
 			ttl = max(ttl, c.Timeouts.TTL, c.Timeouts.LeastTTL())
 		}
-		remedy := "lower etcd's election timeout, or accept a slower failover of PostgreSQL and, " + f.PatroniFile.HowToSet(g, setting("retry_timeout", retry), setting("ttl", ttl))
+		remedy := "lower etcd's election timeout, or accept a slower failover of PostgreSQL and, " + g.HowToSet(setting("retry_timeout", retry), setting("ttl", ttl))
 		risks = append(risks, aboutPatroni(g, PatroniRetryTimeout, Soon, remedy)...)
 	}
 	return risks
@@ -74,7 +75,7 @@ func patroniTTL(f Facts) (risks []Risk) {
 		}
 		return fmt.Sprintf("the ttl of %s is less than loop_wait and twice retry_timeout, %s, so the leader key may expire while the primary still takes writes", t.TTL, t.LeastTTL())
 	}) {
-		risks = append(risks, aboutPatroni(g, PatroniTTL, Soon, f.PatroniFile.HowToSet(g, setting("ttl", g.Clusters[0].Timeouts.LeastTTL())))...)
+		risks = append(risks, aboutPatroni(g, PatroniTTL, Soon, g.HowToSet(setting("ttl", g.Clusters[0].Timeouts.LeastTTL())))...)
 	}
 	return risks
 }
@@ -86,7 +87,7 @@ func patroniFailsafeOff(f Facts) (risks []Risk) {
 		}
 		return "failsafe_mode is off, so the primary may become read-only when etcd is out of reach for longer than retry_timeout"
 	}) {
-		risks = append(risks, aboutPatroni(g, PatroniFailsafeOff, Advice, f.PatroniFile.HowToSet(g, "failsafe_mode=true"))...)
+		risks = append(risks, aboutPatroni(g, PatroniFailsafeOff, Advice, g.HowToSet("failsafe_mode=true"))...)
 	}
 	return risks
 }

@@ -18,8 +18,13 @@ func TestPatroni(t *testing.T) {
 		change     func(*Facts, *patroni.Cluster)
 		want, says string
 	}{
-		"sound": {func(*Facts, *patroni.Cluster) {}, "", ""},
-		"old":   {func(_ *Facts, c *patroni.Cluster) { runs(c, patroni.Version{4, 1, 0}) }, "patroni-too-old soon", "upgrade Patroni to 4.1.1"},
+		"sound":                   {func(*Facts, *patroni.Cluster) {}, "", ""},
+		"old":                     {func(_ *Facts, c *patroni.Cluster) { runs(c, patroni.Version{4, 1, 0}) }, "patroni-too-old soon", "upgrade Patroni to 4.1.1"},
+		"with the backported fix": {func(_ *Facts, c *patroni.Cluster) { runs(c, patroni.Version{4, 0, 8}) }, "", ""},
+		"old, with a login while auth is off": {func(f *Facts, c *patroni.Cluster) {
+			runs(c, patroni.Version{4, 0, 7})
+			f.Status.Auth, c.Local.Node = joiner.AuthOff, &patroni.Config{HasLogin: true}
+		}, "patroni-too-old soon", "remove username and password from the section etcd3 of /p.yml, or upgrade Patroni to 4.0.8"},
 		"old and paused": {func(_ *Facts, c *patroni.Cluster) {
 			c.Paused, c.Nodes = true, []patroni.Node{{Version: patroni.Version{3, 0, 2}, Paused: true}}
 		}, "patroni-too-old soon", "Patroni in /service/pg1: version 3.0.2"},
@@ -38,10 +43,9 @@ func TestPatroni(t *testing.T) {
 		"a short ttl":                     {func(_ *Facts, c *patroni.Cluster) { c.Timeouts.TTL = 29 * time.Second }, "patroni-ttl soon", "--set ttl=30 pg1"},
 	} {
 		f := sound(3)
-		f.PatroniFile = "/p.yml"
-		f.Patroni = []patroni.Cluster{{Dir: "/service/pg1", Scope: "pg1", Failsafe: true,
+		f.Patroni = []patroni.Cluster{{Dir: "/service/pg1", Scope: "pg1", Local: patroni.Local{File: "/p.yml"}, Failsafe: true,
 			Timeouts: patroni.Timeouts{TTL: 30 * time.Second, LoopWait: 10 * time.Second, Retry: 10 * time.Second}}}
-		runs(&f.Patroni[0], patroni.LogsInAgain)
+		runs(&f.Patroni[0], patroni.Version{4, 1, 1})
 		c.change(f, &f.Patroni[0])
 		var got []string
 		var texts string

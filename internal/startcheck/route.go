@@ -81,7 +81,7 @@ func (c *check) besideSuccessor(r Retired) {
 func (c *check) remedy(r Retired, flag string, present *check) string {
 	switch {
 	case flag == "enable-v2" && !r.isIdle(c.text(flag)):
-		return "move the clients of the API v2 to v3, and remove it (docs/restart.md)"
+		return "move the clients of the API v2 to v3, such as a Patroni with the section etcd, and remove it (docs/restart.md)"
 	case r.Flag == "" && c.version.Minor < present.version.Minor:
 		return "remove it" + c.predecessors(flag)
 	case r.Successor == "" && r.Gate == "", r.isIdle(c.text(flag)):

@@ -21,7 +21,7 @@ func TestCheckRoute(t *testing.T) {
 	}{
 		{[]int64{5, 6}, "--enable-v2=false", inCommand + "--enable-v2 is not a flag of etcd 3.6, which would end on it: remove it"},
 		{[]int64{5, 6}, "ETCD_ENABLE_V2=false", "warning: " + inVariables + "ETCD_ENABLE_V2 will be ignored by etcd 3.6, which changes nothing: remove it afterwards"},
-		{[]int64{5, 6, 7}, "ETCD_ENABLE_V2=1", inVariables + "ETCD_ENABLE_V2 would be ignored by etcd 3.6: move the clients of the API v2 to v3, and remove it (docs/restart.md)"},
+		{[]int64{5, 6, 7}, "ETCD_ENABLE_V2=1", inVariables + "ETCD_ENABLE_V2 would be ignored by etcd 3.6: move the clients of the API v2 to v3, such as a Patroni with the section etcd, and remove it (docs/restart.md)"},
 		{[]int64{6, 7}, "ETCD_ENABLE_V2=true ETCD_TYPO=1 --proxy=off --discovery=http://x", ""},
 		{[]int64{5, 6}, "--experimental-initial-corrupt-check", ""},
 		{[]int64{6, 7}, "--experimental-initial-corrupt-check", inCommand + "--experimental-initial-corrupt-check is not a flag of etcd 3.7, which would end on it: replace it by --feature-gates=InitialCorruptCheck=true"},

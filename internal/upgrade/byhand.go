@@ -63,6 +63,9 @@ func CheckByHand(ctx context.Context, h *host.Host, t *target.Target, environ []
 	if plan.Reason != joiner.UpgradeReady {
 		return plan, nil
 	}
+	for _, warning := range h.PatroniWarnings(ctx) {
+		warnings = append(warnings, "; warning: "+warning)
+	}
 	plan.Text += strings.Join(warnings, "")
 	if endsOnLog(f.Policy, o.EtcdVersion) {
 		plan = joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.VersionSkew, Exit: joiner.ExitNeedsHuman, Text: oldEntries(o.EtcdVersion), Hint: snapshotOnce(o.EtcdVersion)}

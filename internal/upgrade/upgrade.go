@@ -176,6 +176,9 @@ func (r *Run) thisHost(ctx context.Context) error {
 	}
 	status, _ := f.status()
 	r.announce(f, []joiner.Member{status.Own()}, r.Goal.Minor, route)
+	if r.result.PatroniWarnings, err = r.Host.GuardPatroni(ctx, r.Goal.Minor, r.IgnorePatroni); err != nil {
+		return err
+	}
 	to := route.Steps[0]
 	begun := slices.ContainsFunc(status.Cluster.Members, func(m joiner.Member) bool { return releaseOf(m) == to })
 	if !begun && (r.Yes || status.Voters >= 3) { // otherwise the restart is refused

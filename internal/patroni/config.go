@@ -1,0 +1,86 @@
+package patroni
+
+import (
+	"cmp"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+)
+
+// Config is what matters here of a node's local configuration. It keeps no password.
+type Config struct {
+	Name, Namespace, Scope string
+	CitusGroup             string
+	HasLogin, UsesProxies  bool
+}
+
+// dir returns the directory of the node's cluster in etcd.
+func (c Config) dir() string {
+	return path.Join("/", cmp.Or(c.Namespace, defaultNamespace), c.Scope, c.CitusGroup)
+}
+
+// readConfig reads a file, or as Patroni does, the YAML files of a directory in their order.
+func readConfig(root, name string) (c Config, ok bool) {
+	files := []string{name}
+	if info, err := os.Stat(filepath.Join(root, name)); err == nil && info.IsDir() {
+		files = yamlFiles(root, name)
+	}
+	var stored struct {
+		Name, Namespace, Scope string
+		Citus                  struct{ Group string }
+		Etcd3                  struct {
+			Username, Password, URL, Proxy string
+			UseProxies                     string `json:"use_proxies"`
+		}
+	}
+	for _, file := range files {
+		text := readText(root, file)
+		if err := yaml.Unmarshal([]byte(text), &stored); err != nil || text == "" {
+			return Config{}, false
+		}
+	}
+	etcd := stored.Etcd3
+	return Config{
+		Name: stored.Name, Namespace: stored.Namespace, Scope: stored.Scope, CitusGroup: stored.Citus.Group,
+		HasLogin:    (etcd.Username != "" && etcd.Password != "") || strings.Contains(etcd.URL+etcd.Proxy, "@"),
+		UsesProxies: isTrue(etcd.UseProxies) || etcd.Proxy != "",
+	}, true
+}
+
+// with applies the variables of a process, which override its files.
+func (c Config) with(environ []string) Config {
+	get := func(name string) string { return variable(environ, "PATRONI_"+name) }
+	c.Name = cmp.Or(get("NAME"), c.Name)
+	c.Namespace = cmp.Or(get("NAMESPACE"), c.Namespace)
+	c.Scope = cmp.Or(get("SCOPE"), c.Scope)
+	c.CitusGroup = cmp.Or(get("CITUS_GROUP"), c.CitusGroup)
+	c.HasLogin = c.HasLogin || get("ETCD3_PASSWORD") != ""
+	c.UsesProxies = c.UsesProxies || isTrue(get("ETCD3_USE_PROXIES")) || get("ETCD3_PROXY") != ""
+	return c
+}
+
+func variable(environ []string, name string) string {
+	for _, entry := range environ {
+		if value, found := strings.CutPrefix(entry, name+"="); found {
+			return value
+		}
+	}
+	return ""
+}
+
+func isTrue(text string) bool {
+	return slices.Contains([]string{"true", "on", "yes", "1"}, strings.ToLower(text))
+}
+
+func yamlFiles(root, dir string) (files []string) {
+	for _, name := range names(root, dir) {
+		if ext := path.Ext(name); ext == ".yml" || ext == ".yaml" {
+			files = append(files, path.Join(dir, name))
+		}
+	}
+	return files
+}

@@ -1,0 +1,162 @@
+package patroni
+
+import (
+	"cmp"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+)
+
+// Local is what this host has of a cluster. A field is empty if the host does not show it.
+type Local struct {
+	File  string   // the configuration with which patronictl finds the cluster
+	Units []string // of its nodes on this host
+	Node  *Config  // of a node that runs here
+}
+
+// instance is a configuration of Patroni on this host.
+type instance struct {
+	Config
+	file, unit string
+	runs       bool
+}
+
+// Locate returns the clusters with what this host has of each. The host's files are below root.
+func Locate(root string, clusters []Cluster) []Cluster {
+	if len(clusters) == 0 {
+		return nil
+	}
+	located, all := slices.Clone(clusters), instances(root)
+	for i := range located {
+		located[i].locate(slices.DeleteFunc(slices.Clone(all), func(in instance) bool { return in.dir() != located[i].Dir }))
+	}
+	return located
+}
+
+// LocalDirs returns the directory in etcd of each cluster that this host has a configuration for, with a final slash.
+func LocalDirs(root string) (dirs []string) {
+	for _, in := range instances(root) {
+		dirs = append(dirs, in.dir()+"/")
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs)
+}
+
+// locate prefers the nodes that run, and then the file that is named after the scope, because others may be copies.
+func (c *Cluster) locate(own []instance) {
+	if len(own) == 0 {
+		return
+	}
+	named := slices.IndexFunc(own, func(in instance) bool { return stem(in.file) == in.Scope })
+	switch {
+	case own[0].runs:
+		own = slices.DeleteFunc(own, func(in instance) bool { return !in.runs })
+		c.Local.Node = &own[0].Config
+	case named >= 0:
+		own = own[named : named+1]
+	case len(own) > 1:
+		own = []instance{{Config: own[0].Config, file: own[0].file}} // any of them serves patronictl, but the unit is unknown
+	}
+	c.Scope, c.Group, c.Local.File = own[0].Scope, own[0].CitusGroup, own[0].file // the keys do not show where a scope begins
+	for _, in := range own {
+		if in.unit != "" && !slices.Contains(c.Local.Units, in.unit) {
+			c.Local.Units = append(c.Local.Units, in.unit)
+		}
+	}
+}
+
+// instances returns those that run, and then those in the places that Debian, PGDG and Patroni's own unit use.
+func instances(root string) (all []instance) {
+	root = cmp.Or(root, "/")
+	for _, pid := range names(root, "/proc") {
+		if in, ok := running(root, pid); ok {
+			all = append(all, in)
+		}
+	}
+	for _, file := range append(yamlFiles(root, "/etc/patroni"), "/etc/patroni.yml") {
+		if config, ok := readConfig(root, file); ok && config.Scope != "" {
+			all = append(all, instance{Config: config, file: file, unit: unitFor(root, file)})
+		}
+	}
+	return all
+}
+
+// running returns the Patroni that a process is. Only one that the system's service manager has started counts: any
+// user can run a program of that name, and the paths of one in a container are not this host's.
+func running(root, pid string) (in instance, ok bool) {
+	if _, err := strconv.Atoi(pid); err != nil {
+		return in, false
+	}
+	args := strings.Split(readText(root, "/proc/"+pid+"/cmdline"), "\x00")
+	program := slices.IndexFunc(args, func(arg string) bool { return stem(arg) == "patroni" })
+	if program < 0 || program+1 == len(args) || args[program+1] == "" {
+		return in, false
+	}
+	environ := strings.Split(readText(root, "/proc/"+pid+"/environ"), "\x00")
+	in.unit = systemUnit(readText(root, "/proc/"+pid+"/cgroup"))
+	if in.unit == "" || variable(environ, "INVOCATION_ID") == "" { // a child of cron or sshd has their cgroup, but not that
+		return in, false
+	}
+	if in.file = args[program+1]; !path.IsAbs(in.file) {
+		dir, _ := os.Readlink(filepath.Join(root, "proc", pid, "cwd"))
+		in.file = path.Join("/", dir, in.file)
+	}
+	stored, ok := readConfig(root, in.file)
+	in.Config, in.runs = stored.with(environ), true
+	if in.Namespace != stored.Namespace { // patronictl would look in the wrong one
+		in.file = ""
+	}
+	return in, ok && in.Scope != ""
+}
+
+// systemUnit returns the system service in the text of /proc/PID/cgroup, without its suffix, or "".
+func systemUnit(cgroups string) string {
+	for line := range strings.Lines(cgroups) {
+		slice, last := path.Split(strings.TrimSpace(line))
+		if unit, isService := strings.CutSuffix(last, ".service"); isService && !strings.Contains(slice, "/user.slice/") {
+			return unit
+		}
+	}
+	return ""
+}
+
+// unitFor returns the installed unit that names a file, or "". Debian has patroni for config.yml, and patroni@NAME for
+// NAME.yml. With another file, both do nothing, and systemctl reports success.
+func unitFor(root, file string) string {
+	text := func(unit string) string {
+		var versions []string
+		for _, dir := range []string{"/etc", "/usr/lib", "/lib"} {
+			versions = append(versions, readText(root, dir+"/systemd/system/"+unit+".service"))
+		}
+		return cmp.Or(versions...)
+	}
+	switch name := stem(file); {
+	case strings.Contains(text("patroni"), file):
+		return "patroni"
+	case name != "patroni" && strings.Contains(strings.ReplaceAll(text("patroni@"), "%i", name), file):
+		return "patroni@" + name
+	}
+	return ""
+}
+
+func stem(file string) string { return strings.TrimSuffix(path.Base(file), path.Ext(file)) }
+
+// readText returns "" for a file that cannot be read.
+func readText(root, file string) string {
+	text, _ := boundedfile.Read(filepath.Join(root, file))
+	return string(text)
+}
+
+// names returns the sorted entries of a directory.
+func names(root, dir string) (all []string) {
+	entries, _ := os.ReadDir(filepath.Join(root, dir))
+	for _, e := range entries {
+		all = append(all, e.Name())
+	}
+	return all
+}
