@@ -110,6 +110,9 @@ func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *target.Targ
 		h.WarnOfOpenPorts(ctx, h.Last)
 		restart.RefreshNote(ctx, h, t)
 		err = h.AwaitAuth(ctx)
+		if lost := h.Serving().Recheck(ctx); lost != nil { // the command that has restarted etcd may be gone
+			h.Reporter.Log.Warn(lost)
+		}
 	}
 	if err != nil {
 		return err

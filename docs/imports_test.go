@@ -77,7 +77,7 @@ var floors = [][]string{
 	{"account", "address", "dial", "environ", "etcdclient", "etcdctl", "firewall", "incident", "jump", "launch", "patroni", "progress", "proxyenv", "reasons", "secret", "selinux", "timeline"},
 	{"hostnote", "hoststate"},
 	{"etcdconf", "etcdpkg", "exit", "hostcerts", "rotation", "vitals"},
-	{"backup", "decisionlog", "dependents", "etcdbin", "fleetlock", "help", "sandbox", "startcheck"},
+	{"backup", "decisionlog", "dependents", "etcdbin", "fleetlock", "help", "sandbox", "serving", "startcheck"},
 	{"access", "hostconf", "logging", "render", "settings"},
 	{"endpoints", "explain", "serve", "target"},
 	{"configure", "host", "resolve"},
