@@ -43,6 +43,10 @@ elastic_etcd_packages:
 # a moment.
 elastic_etcd_restart_if: [0]
 
+# A restart or an upgrade fails the play if it would hurt an old Patroni (before 3.3.9, 4.0.8 or 4.1.1),
+# and prints what to do. true takes the risk.
+elastic_etcd_ignore_patroni: false
+
 # How many seconds a play waits for etcd. Founders first watch for other members for a minute.
 elastic_etcd_start_timeout: 300
 

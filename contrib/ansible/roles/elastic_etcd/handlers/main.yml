@@ -5,17 +5,22 @@
 # The role does not upgrade elastic-etcd, so a host may have one without the command restart. There,
 # hold keeps the others from stopping. If the cluster cannot record that (78), the first answer must
 # still be true.
+#
+# Ansible forgets a handler that has failed. So the file in /run names the run of etcd that needs the
+# restart, and the next play finds it there.
 - name: Restart etcd # noqa risky-shell-pipe
   ansible.builtin.shell: |
+    systemctl show --value -p InvocationID {{ elastic_etcd_unit | quote }} >/run/elastic-etcd-restart-due
     elastic-etcd status --can-stop
     code=$?
+    ignore={{ '--ignore-patroni' if elastic_etcd_ignore_patroni | bool else '' }}
     case $code in
     {{ elastic_etcd_restart_if | join('|') }}) ;;
     *) exit 75 ;;
     esac
     if elastic-etcd --help | grep -q '^ *restart '; then
-      [ $code != 0 ] || exec elastic-etcd restart --unit={{ elastic_etcd_unit | quote }}
-      [ $code != 3 ] || exec elastic-etcd restart --yes --unit={{ elastic_etcd_unit | quote }}
+      [ $code != 0 ] || exec elastic-etcd restart $ignore --unit={{ elastic_etcd_unit | quote }}
+      [ $code != 3 ] || exec elastic-etcd restart --yes $ignore --unit={{ elastic_etcd_unit | quote }}
     elif [ $code = 0 ]; then
       elastic-etcd hold --timeout=1m --unit={{ elastic_etcd_unit | quote }} ||
         { [ $? = 78 ] && elastic-etcd status --can-stop; } || exit 75
@@ -28,3 +33,9 @@
   throttle: 1
   changed_when: true
   when: elastic_etcd_before.runs and not elastic_etcd_founds | default(false)
+
+- name: Show what Patroni needs after the restart
+  ansible.builtin.debug:
+    msg: "{{ elastic_etcd_restart.stderr_lines | select('search', 'Patroni') | list }}"
+  listen: Restart etcd
+  when: "'Patroni' in elastic_etcd_restart.stderr | default('')"

@@ -40,6 +40,9 @@ argument_specs:
         type: list
         elements: int
         description: Exit codes of "elastic-etcd status --can-stop" with which etcd restarts
+      elastic_etcd_ignore_patroni:
+        type: bool
+        description: Restart and upgrade etcd even if that may hurt an old Patroni
       elastic_etcd_start_timeout:
         type: int
         description: How many seconds a play waits for etcd

@@ -101,6 +101,17 @@
     elastic_etcd_serves: false
   when: elastic_etcd_etcd_version != '' and not elastic_etcd_before.runs and not elastic_etcd_founds
 
+- name: Find a restart that an earlier play has left undone
+  ansible.builtin.shell: >-
+    run=$(systemctl show --value -p InvocationID {{ elastic_etcd_unit | quote }}) &&
+    [ -n "$run" ] && grep -qxF "$run" /run/elastic-etcd-restart-due
+  register: elastic_etcd_undone
+  changed_when: elastic_etcd_undone.rc == 0
+  failed_when: false
+  check_mode: false
+  notify: Restart etcd
+  when: elastic_etcd_before.runs
+
 - name: Run etcd
   ansible.builtin.import_tasks: start.yml
 
