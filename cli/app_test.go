@@ -22,6 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/isolated"
 )
 
 // elastic runs one command line as main does. On a busy machine, its -timeout may end before
@@ -43,9 +44,18 @@ func elasticOnce(t *testing.T, env []string, args ...string) (code int, stdout, 
 	t.Helper()
 	var out, log bytes.Buffer
 	env = append(slices.Clone(env), "ELASTIC_ETCD_HISTORY_DIR=no") // the first one counts
-	code = Run(t.Context(), append([]string{"elastic-etcd"}, args...), env, &out, &log)
+	code = runIsolated(t.Context(), t, append([]string{"elastic-etcd"}, args...), env, &out, &log)
 	return code, out.String(), log.String()
 }
+
+// runIsolated is Run on a host without files. Its default client port is closed, because an etcd of this
+// machine may listen at 2379.
+func runIsolated(ctx context.Context, t *testing.T, args, env []string, stdout, stderr io.Writer) int {
+	env = append(slices.Clone(env), closedClientPort)
+	return (&app{args: args, env: env, stdout: stdout, stderr: stderr, hostRoot: t.TempDir()}).run(ctx)
+}
+
+const closedClientPort = "ELASTIC_ETCD_CLIENT_PORT=1"
 
 // deadDiscovery returns a discovery URL that refuses connections. At 127.0.0.1, the server of
 // another test could get its port.
@@ -166,7 +176,7 @@ func TestCommandLineOf2016(t *testing.T) {
 	t.Parallel()
 	var cases sync.WaitGroup
 	for _, dash := range []string{"-", "--"} {
-		line := "-v=6 -logtostderr -o flags -discovery=" + deadDiscovery(t) + " -name=master2 -client-port=2379 -initial-advertise-peer-urls=http://1.2.3.4:2380" +
+		line := "-v=6 -logtostderr -o flags -discovery=" + deadDiscovery(t) + " -name=master2 -client-port=2 -initial-advertise-peer-urls=http://127.9.9.4:1" +
 			" -alsologtostderr=false -log_backtrace_at=:0 -stderrthreshold=2 -vmodule= -join-strategy=dumb -cluster-size=-1 -data-dir=" + t.TempDir() + " -timeout=300ms -dead-after=200ms"
 		args := strings.Fields(strings.ReplaceAll(line, " -", " "+dash))
 		cases.Go(func() {
@@ -187,8 +197,8 @@ func TestVariables(t *testing.T) {
 	t.Setenv(environ.Password, "of the process")
 	var env []string
 	for name, value := range map[string]string{
-		"JOIN_STRATEGY": "prune", "CLIENT_PORT": "4001", "CLUSTER_SIZE": "5", "DATA_DIR": "data", "NAME": "n7",
-		"INITIAL_ADVERTISE_PEER_URLS": "http://10.0.0.7:2380", "DISCOVERY": deadDiscovery(t), "TIMEOUT": "300ms", "DEAD_AFTER": "200ms",
+		"JOIN_STRATEGY": "prune", "CLIENT_PORT": "2", "CLUSTER_SIZE": "5", "DATA_DIR": "data", "NAME": "n7",
+		"INITIAL_ADVERTISE_PEER_URLS": "http://127.9.9.7:1", "DISCOVERY": deadDiscovery(t), "TIMEOUT": "300ms", "DEAD_AFTER": "200ms",
 	} {
 		env = append(env, "ELASTIC_ETCD_"+name+"="+value)
 	}
@@ -196,7 +206,7 @@ func TestVariables(t *testing.T) {
 	if code != 75 {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
-	for _, want := range []string{`"prune"`, `"size": 5`, `"data"`, `"n7"`, `"http://10.0.0.7:2380"`} {
+	for _, want := range []string{`"prune"`, `"size": 5`, `"data"`, `"n7"`, `"http://127.9.9.7:1"`} {
 		if !strings.Contains(stdout, want) {
 			t.Errorf("the policy lacks %s: %s", want, stdout)
 		}
@@ -217,7 +227,7 @@ func TestInterrupted(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
 	var out, log bytes.Buffer
-	code := Run(ctx, []string{"elastic-etcd", "-name=a", "-data-dir=" + t.TempDir(), "-discovery=" + deadDiscovery(t), "-history-dir=no"}, nil, &out, &log)
+	code := runIsolated(ctx, t, []string{"elastic-etcd", "-name=a", "-data-dir=" + t.TempDir(), "-discovery=" + deadDiscovery(t), "-history-dir=no"}, nil, &out, &log)
 	if code != 75 || out.Len() != 0 || !strings.Contains(log.String(), "interrupted") {
 		t.Errorf("exit code %d, %q, %q", code, out.String(), log.String())
 	}
@@ -316,7 +326,7 @@ func TestInterruptedAtOnce(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
 	var out, log bytes.Buffer
-	if code := Run(ctx, []string{"elastic-etcd", "promote", "--unit=etcd.service", "--history-dir=no"}, nil, &out, &log); code != 75 {
+	if code := runIsolated(ctx, t, []string{"elastic-etcd", "promote", "--unit=etcd.service", "--history-dir=no"}, nil, &out, &log); code != 75 {
 		t.Errorf("exit code %d: %s", code, log.String())
 	}
 }
@@ -349,7 +359,7 @@ func TestTimeoutWithoutVerdict(t *testing.T) {
 // parsed returns the app after it has read a command line and its variables.
 func parsed(t *testing.T, args ...string) *app {
 	t.Helper()
-	a := &app{stdout: io.Discard, stderr: io.Discard}
+	a := &app{stdout: io.Discard, stderr: io.Discard, hostRoot: t.TempDir()}
 	root := a.root()
 	idle(root)
 	if err := root.Run(t.Context(), append([]string{"elastic-etcd"}, args...)); err != nil {
@@ -373,5 +383,5 @@ func TestMain(m *testing.M) {
 		fmt.Println("etcd Version: " + string(version))
 		return
 	}
-	os.Exit(m.Run())
+	os.Exit(isolated.Run(m))
 }

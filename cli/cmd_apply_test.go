@@ -24,7 +24,7 @@ func TestGate(t *testing.T) {
 		{append([]string{"--gate"}, foreign...), exit.CodeUsage},
 	} {
 		dir := t.TempDir()
-		args := append([]string{"apply", "--no-reload", "--root=" + dir, "-name=n1", "-data-dir=" + dir + "/data", "-initial-advertise-peer-urls=http://10.0.0.1:2380",
+		args := append([]string{"apply", "--no-reload", "--root=" + dir, "-name=n1", "-data-dir=" + dir + "/data", "-initial-advertise-peer-urls=http://127.9.9.1:1",
 			"-discovery=" + deadDiscovery(t), "-timeout=300ms", "-dead-after=200ms", "-etcd-version=any"}, c.flags...)
 		cases.Go(func() {
 			if code, _, said := elastic(t, nil, args...); code != c.code {

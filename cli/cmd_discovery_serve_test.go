@@ -103,7 +103,7 @@ func TestDiscoveryServeVariables(t *testing.T) {
 		cases.Go(func() {
 			ctx, cancel := context.WithCancel(t.Context())
 			log := &endAt{text: c.says, end: cancel}
-			code := Run(ctx, append([]string{"elastic-etcd", "discovery", "serve", "--listen=127.0.0.1:0"}, c.args...), c.env, io.Discard, log)
+			code := runIsolated(ctx, t, append([]string{"elastic-etcd", "discovery", "serve", "--listen=127.0.0.1:0"}, c.args...), c.env, io.Discard, log)
 			if cancel(); code != 0 || !strings.Contains(log.String(), c.says) {
 				t.Errorf("%q %q: exit code %d, %q", c.env, c.args, code, log.String())
 			}
@@ -119,7 +119,7 @@ func TestDiscoveryServeLogsDates(t *testing.T) {
 	for _, dir := range [][]string{nil, {"--log_dir=."}} {
 		ctx, cancel := context.WithCancel(t.Context())
 		log := &endAt{text: "serving", end: cancel}
-		code := Run(ctx, slices.Concat([]string{"elastic-etcd"}, dir, []string{"discovery", "serve", "--listen=127.0.0.1:0"}), nil, io.Discard, log)
+		code := runIsolated(ctx, t, slices.Concat([]string{"elastic-etcd"}, dir, []string{"discovery", "serve", "--listen=127.0.0.1:0"}), nil, io.Discard, log)
 		cancel()
 		for line := range strings.Lines(log.String()) {
 			if at, _, _ := strings.Cut(line, " "); code != 0 || !isDate(at) {
@@ -141,7 +141,7 @@ func TestDiscoveryServeProbes(t *testing.T) {
 		cases.Go(func() {
 			ctx, cancel := context.WithCancel(t.Context())
 			log := &endAt{text: "serving", end: cancel}
-			code := Run(ctx, append([]string{"elastic-etcd", "discovery", "serve", "--listen=127.0.0.1:0", "--endpoints=http://127.0.0.1:1"}, args...), nil, io.Discard, log)
+			code := runIsolated(ctx, t, append([]string{"elastic-etcd", "discovery", "serve", "--listen=127.0.0.1:0", "--endpoints=http://127.0.0.1:1"}, args...), nil, io.Discard, log)
 			cancel()
 			if first, _, _ := strings.Cut(log.String(), "\n"); code != 0 || !strings.Contains(first, " warning ") || !strings.Contains(first, "connection refused") {
 				t.Errorf("%q: exit code %d: %s", args, code, log.String())

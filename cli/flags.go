@@ -117,7 +117,7 @@ func (a *app) loggingFlags() []cli.Flag {
 	o := &a.logOptions
 	return help.Group("Log",
 		&cli.IntFlag{Name: "v", Destination: &o.Verbosity, Usage: "log `level`: 0 decisions, 2 observations, 6 everything"},
-		a.stringFlag(&a.options.HistoryDir, "history-dir", hoststate.DefaultHistoryDir, "keep decisions in this `directory`, for explain; no: keep none. Only root uses the default"),
+		a.stringFlag(&a.options.HistoryDir, "history-dir", a.hostRoot+hoststate.DefaultHistoryDir, "keep decisions in this `directory`, for explain; no: keep none. Only root uses the default"),
 		&cli.StringFlag{Name: "log_dir", Destination: &o.Dir, Usage: "also write the log to elastic-etcd.log in this `directory`"},
 		&cli.StringFlag{Name: "stderrthreshold", Destination: &o.StderrThreshold, Value: "INFO", Hidden: true},
 		&cli.BoolFlag{Name: "logtostderr", Destination: &o.ToStderr, Hidden: true},

@@ -35,7 +35,7 @@ func TestTokenIsShortened(t *testing.T) {
 	url, _ := testService(t, server.Options{})
 	token := strings.TrimSpace(want(t, 0, "", nil, "discovery", "new", "--server="+url))
 	word := token[strings.LastIndex(token, "/")+1:]
-	host := []string{"-name=n1", "-initial-advertise-peer-urls=http://127.0.0.1:2380", "-data-dir=" + t.TempDir() + "/n1", "-etcd-version=any", "-dead-after=200ms", "-v=9"}
+	host := []string{"-name=n1", "-initial-advertise-peer-urls=http://127.9.9.1:1", "-data-dir=" + t.TempDir() + "/n1", "-etcd-version=any", "-dead-after=200ms", "-v=9"}
 	var cases sync.WaitGroup
 	for _, c := range []struct {
 		url  string

@@ -79,7 +79,7 @@ var floors = [][]string{
 	{"etcdconf", "etcdpkg", "exit", "hostcerts", "rotation", "vitals"},
 	{"backup", "decisionlog", "dependents", "etcdbin", "fleetlock", "help", "sandbox", "serving", "startcheck"},
 	{"access", "hostconf", "logging", "render", "settings"},
-	{"endpoints", "explain", "serve", "target"},
+	{"endpoints", "explain", "isolated", "serve", "target"},
 	{"configure", "host", "resolve"},
 	{"hosttest", "restart"},
 	{"conduct", "risk"},
@@ -114,10 +114,10 @@ func TestFloors(t *testing.T) {
 	}
 }
 
-// TestSimulatorForTestsOnly: no program has a simulator.
+// TestSimulatorForTestsOnly: no program has a simulator, or another part of the tests.
 func TestSimulatorForTestsOnly(t *testing.T) {
 	for pkg, p := range listed(t) {
-		for _, simulator := range []string{"joiner/simulator", "internal/hosttest"} {
+		for _, simulator := range []string{"joiner/simulator", "internal/hosttest", "internal/isolated"} {
 			if slices.Contains(p.Imports, module+simulator) {
 				t.Errorf("%s imports %s", pkg, simulator)
 			}

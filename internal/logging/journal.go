@@ -17,10 +17,13 @@ import (
 // each run.
 const MessageID = "5f2a6c31d0b94e0c8a3c7e914d2f6b08"
 
+// JournalEnabled reports whether decisions go to the journal. Unit tests switch that off.
+var JournalEnabled = journal.Enabled
+
 // JournalDecision writes a decision to the journal, with fields to search for, and with the path of
 // its file in the history. It reports whether that succeeded.
 func JournalDecision(plan joiner.Plan, file string) bool {
-	if !journal.Enabled() {
+	if !JournalEnabled() {
 		return false
 	}
 	priority := journal.PriInfo
