@@ -50,7 +50,11 @@ func (m members) Observe(_ context.Context, s settings.Settings) (joiner.Observa
 	}
 	c := m.Cluster
 	c.Members = slices.Clone(c.Members)
-	return joiner.Observation{Disk: m.Disk, Clusters: []joiner.Cluster{c}, EtcdRelease: s.Etcd.Version, EtcdVersion: s.Etcd.Version.Version}, nil
+	o := joiner.Observation{Disk: m.Disk, Clusters: []joiner.Cluster{c}, EtcdRelease: s.Etcd.Version, EtcdVersion: s.Etcd.Version.Version}
+	if m.NoQuorum {
+		o.Clusters, o.Views = nil, []joiner.View{{ClusterID: c.ID, Members: c.Members}}
+	}
+	return o, nil
 }
 
 func (m members) Claim(_ context.Context, _ joiner.ID, i *joiner.Intent) error {

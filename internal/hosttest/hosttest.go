@@ -30,12 +30,13 @@ type World struct {
 	Host *host.Host
 	Unit *target.Target
 
-	Cluster joiner.Cluster
-	Disk    joiner.Disk
-	Keys    Store
-	Loaded  generator.Unit    // the unit of etcd, as systemd reports it
-	State   generator.State   // of that unit
-	Next    settings.Settings // of the next start
+	Cluster  joiner.Cluster
+	NoQuorum bool // the members answer, but none confirms a quorum
+	Disk     joiner.Disk
+	Keys     Store
+	Loaded   generator.Unit    // the unit of etcd, as systemd reports it
+	State    generator.State   // of that unit
+	Next     settings.Settings // of the next start
 
 	Dependents generator.Dependents // of the unit of etcd
 
@@ -57,7 +58,6 @@ const (
 	Lock       Event = "lock"
 	Unlock     Event = "unlock"
 	MoveLeader Event = "move-leader"
-	Snapshot   Event = "snapshot"
 	Reload     Event = "reload"
 	Restart    Event = "restart"
 	Stop       Event = "stop"
