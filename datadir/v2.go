@@ -58,5 +58,5 @@ func readLiveLog(dataDir, walDir string) (none *inspection, err error) {
 func (i *inspection) v2() joiner.V2Data {
 	saved := i.snap.Store.V2
 	now, logged := i.log.V2After(i.mark, saved)
-	return joiner.V2Data{Keys: now.Keys, Auth: now.Auth, Saved: !saved.Empty(), Logged: logged}
+	return joiner.V2Data{Keys: now.Keys, Auth: now.Auth, Saved: !saved.Empty(), Logged: logged, OldEntries: i.log.HasV2FormatAfter(i.mark)}
 }

@@ -99,11 +99,7 @@ func (s *site) wantV2Verdict(h *cluster.Host, ends bool, says string) {
 	})
 	h.Stop()
 	start := s.elastic(h, "-etcd-version="+to)
-	oracle := s.lab.Host("3.6")
-	if err := os.CopyFS(oracle.DataDir, os.DirFS(h.DataDir)); err != nil {
-		s.Fatal(err)
-	}
-	oracle.Launch(nil, slices.Concat(oracle.IdentityFlags(), oracle.MachineFlags())...)
+	oracle := s.onCopy(h, "3.6")
 	if !ends {
 		s.wantTexts(check, 0)
 		s.want(start, 0, resume)
@@ -115,6 +111,47 @@ func (s *site) wantV2Verdict(h *cluster.Host, ends bool, says string) {
 	if oracle.WaitExit(); !strings.Contains(oracle.Log(), "detected disallowed") {
 		s.Fatalf("etcd 3.6 has ended for another reason: %s", oracle.Log())
 	}
+}
+
+// TestOldEntriesBefore37 compares the verdict on entries of etcd 3.5 with etcd 3.7: first while they are in
+// the log, then after the restart that the hint names.
+func TestOldEntriesBefore37(t *testing.T) {
+	s := newSite(t, 1)
+	old := s.lab.Host("3.5")
+	s.startWithV2(old)
+	s.waitVersion(old, "3.5")
+	old.Stop()
+	h := s.onCopy(old, "3.6")
+	s.waitVersion(h, "3.6")
+	h.Stop()
+	to, err := etcds.Full("3.7")
+	if err != nil {
+		t.Fatal(err)
+	}
+	start := func() cluster.Result { return s.elastic(old, "-etcd-version="+to, "-data-dir="+h.DataDir) }
+
+	s.wantTexts(start(), 78, "reason=version-skew", "entries of etcd 3.5", "ETCD_SNAPSHOT_COUNT=1")
+	oracle := s.onCopy(h, "3.7")
+	if oracle.WaitExit(); !strings.Contains(oracle.Log(), "unmarshal") {
+		t.Fatalf("etcd 3.7 has exited for another reason: %s", oracle.Log())
+	}
+
+	h.Start(append(h.IdentityFlags(), "--snapshot-count=1")...)
+	h.Put("key", "value")
+	h.Stop()
+	s.want(start(), 0, resume)
+	s.onCopy(h, "3.7").Put("key", "value")
+}
+
+// onCopy launches an etcd of a version on a copy of the data of a stopped host.
+func (s *site) onCopy(h *cluster.Host, version string) *cluster.Host {
+	s.Helper()
+	other := s.lab.Host(version)
+	if err := os.CopyFS(other.DataDir, os.DirFS(h.DataDir)); err != nil {
+		s.Fatal(err)
+	}
+	other.Launch(nil, slices.Concat(other.IdentityFlags(), other.MachineFlags())...)
+	return other
 }
 
 // TestV2Cluster: a host with etcd 3.6 does not replace a member of a cluster with keys of the

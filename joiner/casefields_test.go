@@ -73,7 +73,7 @@ func idOf(name string) string {
 // readV2 reads what there is of the API v2, as in v2=(keys logged).
 func readV2(vals []string) V2Data {
 	has := func(word string) bool { return slices.Contains(strings.Fields(strings.Join(vals, " ")), word) }
-	v := V2Data{Auth: has("auth"), Saved: has("saved"), Logged: has("logged")}
+	v := V2Data{Auth: has("auth"), Saved: has("saved"), Logged: has("logged"), OldEntries: has("old-entries")}
 	if has("keys") {
 		v.Keys = []string{"/service"}
 	}

@@ -131,7 +131,7 @@ func recoveredTwice(p Policy, o Observation, c Cluster, other Member) *Plan {
 
 // startable replaces a plan to start etcd by a refusal if etcd would end on its data.
 func (o Observation) startable(p Policy, plan *Plan) *Plan {
-	if refusal := p.unlessLenient(cmp.Or(o.endsByLearners(p), o.endsByV2(p))); refusal != nil && plan.Step == StepEmit {
+	if refusal := p.unlessLenient(cmp.Or(o.endsByLearners(p), o.endsByV2(p), o.endsByOldEntries(p))); refusal != nil && plan.Step == StepEmit {
 		return refusal
 	}
 	return plan

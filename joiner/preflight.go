@@ -285,7 +285,7 @@ func Warnings(p Policy, o Observation) []string {
 			list = append(list, a.String())
 		}
 	}
-	for _, warning := range []func(Policy) (string, bool){o.ageWarning, o.otherToken, o.otherURLs, o.renumbered, o.movedAway, o.listGiven, o.dnsWarning, o.unreachedHosts, o.v2Warning, o.quotaWarning} {
+	for _, warning := range []func(Policy) (string, bool){o.ageWarning, o.otherToken, o.otherURLs, o.renumbered, o.movedAway, o.listGiven, o.dnsWarning, o.unreachedHosts, o.v2Warning, o.oldEntriesWarning, o.quotaWarning} {
 		if text, warn := warning(p); warn {
 			list = append(list, text)
 		}

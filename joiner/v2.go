@@ -15,6 +15,9 @@ type V2Data struct {
 	// were deleted since. Logged reports that its WAL has requests of the API v2 after that.
 	Saved  bool `json:"saved,omitempty"`
 	Logged bool `json:"logged,omitempty"`
+	// OldEntries reports that the WAL has any entry in the format of the API v2 after that snapshot.
+	// Each member with etcd 3.5 or older writes one when it starts, even if no client uses that API.
+	OldEntries bool `json:"old_entries,omitempty"`
 	// At is the client URL of a member that serves the API v2, and has told the keys.
 	At string `json:"at,omitempty"`
 	// Unread explains why a data dir was not read for this, or is "".
@@ -66,6 +69,36 @@ func (o Observation) endsByV2(p Policy) *Plan {
 		return nil
 	}
 	return refuse(VersionSkew, o.endText(p), "nothing is lost: install etcd 3.5 again, and start it; before the upgrade, "+o.Disk.V2.wayOut())
+}
+
+// CrashesOnOldEntries reports whether etcd panics in this version when it replays V2Data.OldEntries.
+func (v Version) CrashesOnOldEntries() bool { return v.atLeast(Version{3, 7}) }
+
+// oldEntriesWarning says that the etcd of this host would crash on its log. That is no obstacle to
+// planning an upgrade, which makes etcd save a raft snapshot first.
+func (o Observation) oldEntriesWarning(p Policy) (text string, warn bool) {
+	if !o.Disk.V2.OldEntries || !o.EtcdVersion.CrashesOnOldEntries() {
+		return "", false
+	}
+	return fmt.Sprintf("etcd %s would crash at startup, because the write-ahead log in %q has entries of etcd 3.5 or older after its last raft snapshot", o.etcd(), p.DataDir), true
+}
+
+// endsByOldEntries refuses to start an etcd that would crash on this host's log.
+func (o Observation) endsByOldEntries(p Policy) *Plan {
+	text, crashes := o.oldEntriesWarning(p)
+	switch {
+	case !crashes:
+		return nil
+	case o.clusterToRunIn().Version.CrashesOnOldEntries():
+		return refuse(VersionSkew, text, "an older etcd cannot run in this cluster, so archive this data and get a copy from the other members: elastic-etcd repair --yes")
+	}
+	return refuse(VersionSkew, text, "nothing is lost: go back to the etcd that this host ran before, and use elastic-etcd upgrade; "+
+		"for an upgrade by hand, wait until all members run 3.6, and then restart this one once with ETCD_SNAPSHOT_COUNT=1, and once more without it")
+}
+
+// NeedsOwnV2 reports whether the start of this host's etcd in a cluster depends on Disk.V2.
+func (o Observation) NeedsOwnV2(c Cluster) bool {
+	return o.LeavesV2(c) || (o.EtcdVersion.CrashesOnOldEntries() && !c.Version.CrashesOnOldEntries())
 }
 
 // LeavesV2 reports whether the etcd of this host knows no API v2, while a cluster may still have

@@ -9,6 +9,8 @@ type Versions struct {
 	Recovers bool    // a recovery from the data is confirmed
 	Data     Version // of the cluster, as the data knows it
 	Format   Version // see Disk.StorageVersion
+	// OldEntries is V2Data.OldEntries of the data.
+	OldEntries bool
 	// Cluster is the version of the cluster that the host is a member of, or would join.
 	Cluster     Version
 	Downgrading bool // as that cluster says, or else the data
@@ -18,7 +20,7 @@ type Versions struct {
 
 // Versions returns them. It believes the answers that Decide would believe.
 func (o Observation) Versions(p Policy) Versions {
-	v := Versions{HasData: o.Disk.State != DiskFresh, Recovers: o.Disk.Recovery != nil, Format: o.Disk.StorageVersion}
+	v := Versions{HasData: o.Disk.State != DiskFresh, Recovers: o.Disk.Recovery != nil, Format: o.Disk.StorageVersion, OldEntries: o.Disk.V2.OldEntries}
 	if (Cluster{Version: o.Disk.ClusterVersion}).decided() {
 		v.Data, v.Downgrading = o.Disk.ClusterVersion, o.Disk.Downgrading
 	}

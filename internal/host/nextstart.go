@@ -18,7 +18,7 @@ func (h *Host) RehearseRestart(ctx context.Context) (refusal *joiner.Plan, rejec
 	if err != nil {
 		return nil, nil, err
 	}
-	if slices.ContainsFunc(o.Clusters, o.LeavesV2) {
+	if slices.ContainsFunc(o.Clusters, o.NeedsOwnV2) {
 		o.Disk.V2 = h.ownV2(o.Disk)
 	}
 	if plan, refused := joiner.RefusedAfterStop(h.Settings.Policy, o); refused {
