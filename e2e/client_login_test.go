@@ -1,8 +1,13 @@
 package e2e
 
 import (
+	"errors"
 	"strings"
 	"testing"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
 )
@@ -33,11 +38,12 @@ func TestClientWithoutPassword(t *testing.T) {
 	}
 }
 
-// TestClientDuringUpgrade: a password that goes through etcd 3.5 is empty at a member with 3.4.
+// TestClientDuringUpgrade: a password that goes through etcd 3.5 is empty at a member with 3.4, and
+// neither version takes the tokens of the other.
 func TestClientDuringUpgrade(t *testing.T) {
 	s := newClientSite(t, 3, "3.4")
 	s.found()
-	s.add(nil, "first", "--prefix=/a/")
+	first := s.add(nil, "first", "--prefix=/a/")
 	restart := func(h *cluster.Host) {
 		s.launch(h, s.want(s.run(h, "-o=flags"), 0).Stdout)
 		s.waitServing()
@@ -47,6 +53,7 @@ func TestClientDuringUpgrade(t *testing.T) {
 		h.Version = "3.5"
 		restart(h)
 	}
+	s.wantTokensOfOwnVersion("first", s.read(first.PasswordFile))
 	s.hosts[2].Stop()
 	s.want(s.run(nil, "client", "add", "app", "--prefix=/a/", "--out=app"), 75, "finish the upgrade")
 	restart(s.hosts[2])
@@ -55,6 +62,32 @@ func TestClientDuringUpgrade(t *testing.T) {
 	for _, h := range s.hosts {
 		if _, err := s.admin(h).Authenticate(t.Context(), "app", s.read(app.PasswordFile)); err != nil {
 			t.Errorf("%s refuses the password: %v", h.Name, err)
+		}
+	}
+}
+
+// wantTokensOfOwnVersion logs in at each member, and writes with that token at each. A token ends with a
+// raft index, which each member adds by itself: 3.4 takes that of the login, and 3.5 the one before.
+func (s *clientSite) wantTokensOfOwnVersion(user, password string) {
+	s.Helper()
+	for _, issuer := range s.hosts {
+		login, err := s.admin(issuer).Authenticate(s.Context(), user, password)
+		if err != nil {
+			s.Fatal(err)
+		}
+		withToken := metadata.AppendToOutgoingContext(s.Context(), rpctypes.TokenFieldNameGRPC, login.Token)
+		for _, h := range s.hosts {
+			if _, err := s.admin(h).Get(s.Context(), "/a/key"); err != nil { // the member has applied the login
+				s.Fatal(err)
+			}
+			_, err := etcdserverpb.NewKVClient(s.admin(h).ActiveConnection()).Put(withToken, &etcdserverpb.PutRequest{Key: []byte("/a/key")})
+			var want error
+			if h.Version != issuer.Version {
+				want = rpctypes.ErrInvalidAuthToken
+			}
+			if !errors.Is(rpctypes.Error(err), want) {
+				s.Errorf("a token of etcd %s at etcd %s: got %v, want %v", issuer.Version, h.Version, err, want)
+			}
 		}
 	}
 }
