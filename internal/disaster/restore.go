@@ -49,6 +49,7 @@ func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err e
 		return plan, err
 	}
 	h.Reporter.Log.Info(plan.Text)
+	warnOfNewerEtcd(h, snap)
 	bump := r.bump()
 	r.Etcdutl.Owner = h.Settings.Next.Owner()
 	done, err := r.Etcdutl.Restore(ctx, r.File, *plan.Config, former, snap.MemberIDs(), bump)
@@ -111,5 +112,13 @@ func warnOfLostV2(h *host.Host, snap backup.Snapshot) {
 		h.Reporter.Log.Warn(text)
 	} else if d.State != joiner.DiskData && snap.Etcd.HasV2() {
 		h.Reporter.Log.Info("if the cluster had keys of the API v2, they are not restored, because snapshots do not include them")
+	}
+}
+
+// warnOfNewerEtcd warns that the restore also upgrades the cluster. An operator who restores in order to
+// undo an upgrade would not expect that.
+func warnOfNewerEtcd(h *host.Host, snap backup.Snapshot) {
+	if etcd := h.Last.EtcdVersion; etcd.Known() && etcd.Minor > snap.Etcd.Minor {
+		h.Reporter.Log.Warnf("the snapshot is of etcd %s, and this host will start it with etcd %s, which upgrades the cluster; to stay with %[1]s, install that etcd and restore again", snap.Etcd, etcd)
 	}
 }

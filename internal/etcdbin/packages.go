@@ -42,10 +42,11 @@ func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.V
 }
 
 // choose falls back on the distribution's etcd if no package fits, as on a new host for a cluster
-// with etcd 3.4. Only then are those programs run for their version, which would delay every start.
+// with etcd 3.4, or for a snapshot of that. Only then are those programs run for their version, which
+// would delay every start.
 func (p *Packages) choose(ctx context.Context, f etcdpkg.Facts) (etcdpkg.Package, error) {
 	chosen, missing := etcdpkg.Choose(f)
-	if missing == nil {
+	if missing == nil && !f.IsSecondBest(chosen) {
 		return chosen, nil
 	}
 	for _, path := range p.SystemEtcds {

@@ -41,6 +41,40 @@ func (m *Missing) Hint() string {
 // Choose returns the etcd that the next start of a host gets. The zero Package stands for the unit's
 // own program, and one without a minor for --etcd-binary. The error is a *Missing.
 func Choose(f Facts) (Package, error) {
+	chosen, err := f.choose()
+	if f.crashes(chosen) && f.has(replaysOldEntries) && f.allows(replaysOldEntries) {
+		return f.need(replaysOldEntries, "")
+	}
+	return chosen, err
+}
+
+// replaysOldEntries is the last minor version that starts on a log with entries of etcd 3.5.
+var replaysOldEntries = joiner.Version{Major: 3, Minor: 6}
+
+// crashes reports whether an etcd that Choose may return would crash on the log of this host.
+func (f Facts) crashes(p Package) bool {
+	if p == (Package{}) {
+		p.Minor = f.Own
+	}
+	return f.OldEntries && !f.Restore.Known() && p.Minor.CrashesOnOldEntries()
+}
+
+// IsSecondBest reports whether Choose has returned p only because the right minor version is not
+// installed. A restore or a recovery would then upgrade the cluster, although nobody has asked for that.
+func (f Facts) IsSecondBest(p Package) bool {
+	switch {
+	case f.crashes(p):
+		return true
+	case !p.Minor.Known():
+		return false
+	case f.Restore.Known():
+		return p.Minor != f.Restore
+	}
+	intended := f.Record.Upgrade != nil || p.Minor == f.Record.Minor
+	return f.Data.Known() && older(f.Data, p.Minor) && !intended
+}
+
+func (f Facts) choose() (Package, error) {
 	upgrade, upgrades := f.upgrade()
 	switch {
 	case f.Binary != "":

@@ -33,6 +33,9 @@ func TestChoose(t *testing.T) {
 	downgrade := func(cluster, format int64) seen {
 		return seen{HasData: true, Data: v(cluster), Cluster: v(cluster), Format: v(format), Downgrading: true}
 	}
+	oldLog := func(cluster int64) seen {
+		return seen{HasData: true, Data: v(6), Cluster: v(cluster), OldEntries: true}
+	}
 	upgrading := func(r Record, to int64, tried bool) Record {
 		r.Upgrade = &Upgrade{To: v(to), Tried: tried}
 		return r
@@ -101,6 +104,14 @@ func TestChoose(t *testing.T) {
 		"upgrade, removed too late":    {Facts{Record: upgrading(ran(5), 6, true), Opened: true, Versions: data(5), Installed: packages(5)}, "lacks 3.6"},
 		"upgrade that skips a minor":   {Facts{Record: upgrading(ran(5), 7, false), Versions: data(5), Installed: all}, "3.5"},
 
+		"old entries, upgrade":          {Facts{Record: upgrading(ran(6), 7, true), Opened: true, Versions: oldLog(6), Installed: all}, "3.6"},
+		"old entries, own etcd":         {Facts{Own: v(7), Versions: oldLog(6), Installed: all}, "3.6"},
+		"old entries, own etcd alone":   {Facts{Own: v(7), Versions: oldLog(6)}, "own"},
+		"old entries, no 3.6":           {Facts{Record: ran(7), Versions: oldLog(6), Installed: packages(5, 7)}, "3.7"},
+		"old entries, cluster at 3.7":   {Facts{Record: ran(7), Versions: oldLog(7), Installed: all}, "3.7"},
+		"old entries, --etcd-binary":    {Facts{Own: v(7), Binary: "/opt/etcd", Versions: oldLog(6), Installed: all}, "/opt/etcd"},
+		"old entries, before a restore": {Facts{Record: ran(6), Restore: v(7), Versions: oldLog(6), Installed: all}, "3.7"},
+
 		"restore":                  {Facts{Record: ran(7), Restore: v(5), Versions: data(7), Installed: all}, "3.5"},
 		"restore by the next":      {Facts{Record: used, Restore: v(5), Installed: packages(6, 7)}, "3.6"},
 		"restore of 3.4":           {Facts{Record: used, Restore: v(4), Installed: packages(7)}, "lacks 3.5"},
@@ -118,6 +129,30 @@ func TestChoose(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%s: got %s (%v), want %s", name, got, err, c.want)
+		}
+	}
+}
+
+func TestIsSecondBest(t *testing.T) {
+	ran := func(minor int64) Record { return Record{InUse: true, Minor: v(minor)} }
+	of34 := joiner.Versions{HasData: true, Data: v(4)}
+	for name, c := range map[string]struct {
+		Facts
+		want bool
+	}{
+		"a snapshot of 3.4":      {Facts{Record: ran(5), Restore: v(4)}, true},
+		"a snapshot of 3.5":      {Facts{Record: ran(7), Restore: v(5)}, false},
+		"a recovery of 3.4":      {Facts{Record: ran(4), Versions: joiner.Versions{HasData: true, Recovers: true, Data: v(4)}}, true},
+		"the record is lost":     {Facts{Record: Record{InUse: true}, Versions: of34}, true},
+		"an upgrade":             {Facts{Record: Record{Minor: v(4), Upgrade: &Upgrade{To: v(5)}}, Versions: of34}, false},
+		"ahead of the cluster":   {Facts{Record: ran(5), Versions: of34}, false},
+		"the unit's own program": {Facts{Own: v(5), Restore: v(4)}, false},
+		"a founder":              {Facts{Record: Record{InUse: true}}, false},
+		"3.7 on old entries":     {Facts{Record: ran(7), Versions: joiner.Versions{HasData: true, Data: v(6), OldEntries: true}}, true},
+	} {
+		c.Installed = packages(5, 7)
+		if p, err := Choose(c.Facts); err != nil || c.IsSecondBest(p) != c.want {
+			t.Errorf("%s: etcd %s (%v), want second best: %v", name, p.Minor, err, c.want)
 		}
 	}
 }
