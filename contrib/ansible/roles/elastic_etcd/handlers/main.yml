@@ -10,9 +10,9 @@
 # restart, and the next play finds it there.
 - name: Restart etcd # noqa risky-shell-pipe
   ansible.builtin.shell: |
-    systemctl show --value -p InvocationID {{ elastic_etcd_unit | quote }} >/run/elastic-etcd-restart-due
     elastic-etcd status --can-stop
     code=$?
+    systemctl show --value -p InvocationID {{ elastic_etcd_unit | quote }} >/run/elastic-etcd-restart-due
     ignore={{ '--ignore-patroni' if elastic_etcd_ignore_patroni | bool else '' }}
     case $code in
     {{ elastic_etcd_restart_if | join('|') }}) ;;

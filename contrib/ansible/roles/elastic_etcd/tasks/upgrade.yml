@@ -19,7 +19,8 @@
       ansible.builtin.set_fact:
         elastic_etcd_steps: >-
           {{ elastic_etcd_route | select('version', elastic_etcd_own, '>=')
-             | reject('eq', elastic_etcd_program.stdout | regex_replace('^(?:' ~ elastic_etcd_dir ~ '/|/usr/libexec/elastic-etcd/etcd-)(.*)/etcd$', '\1')) | list }}
+             | reject('eq', elastic_etcd_program.stdout
+               | regex_replace('^(?:' ~ elastic_etcd_dir ~ '/|/usr/libexec/elastic-etcd/etcd-)(.*)/etcd$', '\1')) | list }}
       vars:
         elastic_etcd_own: >-
           {{ elastic_etcd_listed | selectattr('self') | map(attribute='version') | select | map('regex_search', '^[0-9]+[.][0-9]+') | first | default('0') }}
