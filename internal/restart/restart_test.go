@@ -1,19 +1,16 @@
 package restart
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/settings"
-	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -98,15 +95,6 @@ func TestFollowStart(t *testing.T) {
 		if ends != len(c.states)-2 || failed != c.fails {
 			t.Errorf("%s: ends at state %d, failed %t", name, ends+1, failed)
 		}
-	}
-}
-
-// TestProgramCannotRun: the last line of the log is then one of elastic-etcd, and says nothing of the cause.
-func TestProgramCannotRun(t *testing.T) {
-	r := run{t: &target.Target{Name: "etcd.service"}}
-	err := r.failure(t.Context(), &start{}, generator.State{MainStarted: 1, MainStatus: 203, Status: "resuming"}, time.Now())
-	if !errors.Is(err, errFailed) || !strings.Contains(err.Error(), "could not run its program (status 203") {
-		t.Error(err)
 	}
 }
 

@@ -3,12 +3,8 @@ package restart
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os/exec"
-	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -27,9 +23,6 @@ const (
 	// heartbeat is how often a wait is logged.
 	heartbeat = 10 * time.Second
 )
-
-// firstStatusOfSystemd begins the exit codes with which systemd fails before it runs a program.
-const firstStatusOfSystemd = 200
 
 // errFailed is in the error of a start that has ended without an etcd.
 var errFailed = errors.New("etcd did not start")
@@ -143,46 +136,4 @@ func (r *run) whyNotBack(ctx context.Context, mustAnswer bool) string {
 func (r *run) ownMember() joiner.Member {
 	s, _ := joiner.StatusOf(r.h.Settings.Policy, r.h.Last)
 	return s.Own()
-}
-
-// failure returns the reason that the start itself has given: the last words of etcd if that has run,
-// or else the status in which elastic-etcd has left the unit.
-func (r *run) failure(ctx context.Context, s *start, now generator.State, began time.Time) error {
-	why := now.Status
-	switch ran := now.MainStarted != s.before.MainStarted && now.MainStarted != 0; {
-	case ran && now.MainStatus >= firstStatusOfSystemd: // etcd has had no word
-		why = fmt.Sprintf("systemd could not run its program (status %d, which systemd-analyze exit-status explains)", now.MainStatus)
-	case ran || why == "":
-		why = cmp.Or(lastWords(logSince(ctx, r.t.Name, began)), "it has ended")
-	}
-	return exit.Refused(fmt.Errorf("%w: %s; journalctl -u %s has the log", errFailed, why, format.ShellWord(r.t.Name)))
-}
-
-// logSince returns the last lines that the processes of a unit have written, none without a journal.
-func logSince(ctx context.Context, unit string, since time.Time) []string {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	_ = exec.CommandContext(ctx, "journalctl", "--sync").Run() // the last line may still be on its way
-	out, _ := exec.CommandContext(ctx, "journalctl", "--quiet", "--output=cat", "--lines=500", "--unit="+unit,
-		fmt.Sprintf("--since=@%d.%06d", since.Unix(), since.Nanosecond()/1e3), "_TRANSPORT=stdout").Output()
-	return strings.Split(strings.TrimSpace(string(out)), "\n")
-}
-
-// fatal matches the line with which etcd ends: from zap, from the logger of etcd 3.4, or from Go.
-var fatal = regexp.MustCompile(`"level":"(fatal|panic)"| C \| |^panic: |^flag provided but not defined|^invalid .*value `)
-
-// maxWords bounds a line of etcd's log in a message, in bytes.
-const maxWords = 400
-
-// lastWords returns why etcd has ended according to its log.
-func lastWords(lines []string) string {
-	line := lines[len(lines)-1]
-	if i := slices.IndexFunc(lines, fatal.MatchString); i >= 0 {
-		line = lines[i]
-	}
-	var entry struct{ Msg, Error, Panic string }
-	if json.Unmarshal([]byte(line), &entry) == nil && entry.Msg != "" {
-		line = strings.TrimSuffix(entry.Msg+": "+cmp.Or(entry.Error, entry.Panic), ": ")
-	}
-	return strings.ToValidUTF8(line[:min(len(line), maxWords)], "")
 }
