@@ -17,10 +17,19 @@ func main() {
 	// final answer. The memory may have passwords, so there is no core file.
 	debug.SetTraceback("crash")
 	_ = syscall.Setrlimit(syscall.RLIMIT_CORE, &syscall.Rlimit{})
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	os.Exit(cli.Main(untilSignal()))
+}
+
+// untilSignal returns a context that SIGINT, SIGTERM and SIGHUP cancel, so that the command can release
+// its locks. A second SIGINT or SIGTERM kills the process. SIGHUP never does, because one lost
+// connection sends it several times: by the kernel, by the shell, and by logind after its SIGTERM.
+func untilSignal() context.Context {
 	signal.Ignore(syscall.SIGPIPE) // a restart of the journal must not end a wait
-	context.AfterFunc(ctx, stop)   // a second signal ends the process at once
-	code := cli.Main(ctx)
-	stop()
-	os.Exit(code)
+	stopped, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(stopped, stop)
+	if signal.Ignored(syscall.SIGHUP) { // by nohup
+		return stopped
+	}
+	ctx, _ := signal.NotifyContext(stopped, syscall.SIGHUP) // the handler stays until the process exits
+	return ctx
 }

@@ -35,6 +35,9 @@ With --all, in a cluster with a secret, it orders the same of every member, one 
 leader last. Each host's maintain finds the order within a minute. Nothing restarts until all
 hosts have reported that they could. After a failure or Ctrl-C, the same command goes on.
 
+No etcd stops after the command has ended, as by Ctrl-C or a lost connection. To let it
+outlive the connection, start it with nohup.
+
 EXAMPLES:
    elastic-etcd restart
    elastic-etcd restart --all --if-changed
@@ -52,7 +55,7 @@ EXIT CODES:
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.restart.DryRun, Usage: "print what would be done, and change nothing"},
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		},
-		Action: a.withWholeConfig(cmd.run),
+		Action: a.withWholeConfig(a.whileAttended(cmd.run)),
 	})
 }
 

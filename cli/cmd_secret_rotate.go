@@ -61,7 +61,7 @@ EXIT CODES:
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print the steps that are left, and change nothing"},
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		},
-		Action: a.withWholeConfig(cmd.run),
+		Action: a.withWholeConfig(a.whileAttended(cmd.run)),
 	})
 }
 

@@ -58,7 +58,7 @@ EXIT CODES:
 			ignorePatroniFlag(&cmd.ignorePatroni),
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		},
-		Action: a.withWholeConfig(cmd.run),
+		Action: a.withWholeConfig(a.whileAttended(cmd.run)),
 	})
 }
 

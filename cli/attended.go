@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"context"
+	"io"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/urfave/cli/v3"
+	"golang.org/x/sys/unix"
+
+	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/pause"
+)
+
+// hangupPoll is how often a command checks that its output is still open.
+const hangupPoll = 50 * time.Millisecond
+
+// whileAttended interrupts a command that restarts etcd once its pipe or terminal is closed. That is the
+// only sign of a lost ssh connection without a terminal, which sends no SIGHUP. Under nohup the command
+// goes on, and also as a service, because the journal may restart.
+func (a *app) whileAttended(action cli.ActionFunc) cli.ActionFunc {
+	return func(ctx context.Context, c *cli.Command) error {
+		if signal.Ignored(syscall.SIGHUP) || logging.UnderJournal() {
+			return action(ctx, c)
+		}
+		ctx, cancel := untilHangup(ctx, a.stdout, a.stderr)
+		defer cancel()
+		return action(ctx, c)
+	}
+}
+
+// untilHangup returns a context that is canceled once the other end of one of the outputs is closed.
+func untilHangup(ctx context.Context, outputs ...io.Writer) (context.Context, context.CancelFunc) {
+	var fds []unix.PollFd
+	for _, w := range outputs {
+		if f, isFile := w.(*os.File); isFile {
+			fds = append(fds, unix.PollFd{Fd: int32(f.Fd())})
+		}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		defer cancel()
+		for ctx.Err() == nil && !hasHungUp(fds) {
+			pause.For(ctx, hangupPoll)
+		}
+	}()
+	return ctx, cancel
+}
+
+func hasHungUp(fds []unix.PollFd) bool {
+	if _, err := unix.Poll(fds, 0); err != nil {
+		return false
+	}
+	for _, fd := range fds {
+		if fd.Revents&(unix.POLLERR|unix.POLLHUP) != 0 {
+			return true
+		}
+	}
+	return false
+}
