@@ -41,6 +41,8 @@ It takes a reading of its member, from which elastic-etcd doctor tells what has 
 
 It records in the cluster that a member is down, so that no later command waits --dead-after anew.
 
+It releases the restart lock of a restart on this host that was killed, but never that of hold.
+
 It promotes this host's learner once that has caught up, as elastic-etcd promote does. In a
 full cluster whose voters are all alive, the learner stays one.
 

@@ -49,7 +49,7 @@ func (c Cluster) takeHold(p Policy, self Member) *Plan {
 	if held != nil {
 		return held
 	}
-	want := Intent{Name: p.signature(), PeerURLs: p.identity(), Purpose: ToStop, Member: self.ID, FleetLock: p.FleetLock}
+	want := Intent{Name: p.signature(), PeerURLs: p.identity(), Purpose: ToStop, Member: self.ID, FleetLock: p.FleetLock, PID: p.restartPID()}
 	if c.Intent != nil {
 		want.Revision = c.Intent.Revision
 	}
@@ -60,15 +60,28 @@ func (c Cluster) takeHold(p Policy, self Member) *Plan {
 		return c.claim(IntentClaim, want, fmt.Sprintf("claiming the intent in cluster %s: %s", c.ID, ToStop.shown()))
 	}
 	want.FleetLock = want.FleetLock && c.Hold.FleetLock // else the client would release the hold of an operator
-	if i := c.heldIntent(p); i != nil && i.Purpose == ToStop && i.Left > Duration(IntentTime-ChangeTime) && want.FleetLock == c.Hold.FleetLock {
+	if c.Hold.PID == 0 {                                // the lock of an operator outlasts a restart that is interrupted or killed
+		want.PID = 0
+	}
+	sameOwner := want.FleetLock == c.Hold.FleetLock && want.PID == c.Hold.PID
+	if i := c.heldIntent(p); i != nil && i.Purpose == ToStop && i.Left > Duration(IntentTime-ChangeTime) && sameOwner {
 		return nil
 	}
 	return c.renewal(want)
 }
 
+// heldForAnotherProcess reports whether the run is a restart, and the restart lock is not its own.
+func (c Cluster) heldForAnotherProcess(p Policy) bool {
+	pid := p.restartPID()
+	return pid != 0 && c.Hold != nil && c.Hold.PID != pid
+}
+
 // releaseHold returns the step that deletes the record of this member's hold with its intent, or nil.
 func (c Cluster) releaseHold(p Policy, self ID) *Plan {
 	if c.Hold == nil || c.Hold.Member != self || c.NoIntent != "" || p.FleetLock && !c.Hold.FleetLock {
+		return nil
+	}
+	if c.heldForAnotherProcess(p) {
 		return nil
 	}
 	record := *c.Hold

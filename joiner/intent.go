@@ -35,6 +35,10 @@ type Intent struct {
 	Member    ID    `json:"member,omitzero"`
 	Process   int64 `json:"process,omitempty"`
 	FleetLock bool  `json:"fleet_lock,omitempty"`
+	// PID is the process that has taken the restart lock in order to restart etcd itself. Once that
+	// process has exited, its host may release the lock. It is zero for the lock of the command hold,
+	// whose caller may stop etcd at any later time.
+	PID int `json:"pid,omitempty"`
 	// Run is set if the intent belongs to one run alone, and not to its host: see Defrag.Run.
 	Run string `json:"run,omitempty"`
 
@@ -281,6 +285,9 @@ func (o Observation) abandonPlan(p Policy) *Plan {
 		}
 		if plan := c.releaseHold(p, o.selfIn(p, c, data)); plan != nil && p.Releases {
 			return plan
+		}
+		if c.heldForAnotherProcess(p) {
+			continue
 		}
 		listed := false
 		for _, m := range c.Members {

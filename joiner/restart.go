@@ -16,7 +16,12 @@ type Restart struct {
 	Began Duration `json:"began,omitempty"`
 	// KeepsLead reports that the leadership could not be moved. etcd tries that itself when it stops.
 	KeepsLead bool `json:"keeps_lead,omitempty"`
+	// PID is the process of this run, which it records in the restart lock: see Intent.PID.
+	PID int `json:"pid,omitempty"`
 }
+
+// restartPID returns Restart.PID, or zero if the run is no restart.
+func (p Policy) restartPID() int { return cmp.Or(p.Restart, &Restart{}).PID }
 
 // A cluster with the alarm NOSPACE takes no writes, so it grants no hold. Its voters take turns by the
 // clock instead, in the order of their IDs. Each may stop in the first part of its turn, and the next
@@ -145,7 +150,8 @@ func RunRestart(ctx context.Context, p Policy, w World) (Plan, error) {
 	return plan, err
 }
 
-// EndHold releases the hold of this host, if it has one. It works after ctx has ended, too.
+// EndHold releases the hold of this host, if it has one. If the policy has a Restart.PID, it releases
+// only the lock of that process. It works after ctx has ended, too.
 func EndHold(ctx context.Context, p Policy, o Observation, w World) {
 	p = p.settleHold(o)
 	p.Releases = true

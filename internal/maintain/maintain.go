@@ -28,6 +28,7 @@ var chores = []chore{
 	{"certificates", renewCertificates},
 	{"data", checkData}, // on a host with a copy of a member's data, the run ends here
 	{"vitals", recordVitals},
+	{"lock", releaseStaleLock}, // before those that wait for the restart lock
 	{"auth", switchAuthOn},
 	{"size", signSize},
 	{"silence", recordSilence},

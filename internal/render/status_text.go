@@ -310,8 +310,8 @@ func intentLine(c joiner.Cluster) string {
 	switch {
 	case c.NoIntent != "":
 		return "hosts cannot coordinate membership changes: " + c.NoIntent
-	case held && (i == nil || i.Purpose == joiner.ToStop):
-		return fmt.Sprintf("%q has a hold: no other host may stop until its etcd has started again, or it runs elastic-etcd hold --release", holder.Name)
+	case held && (i == nil || i.Purpose == joiner.ToStop || i.Left <= 0):
+		return restartLockLine(holder, *c.Hold)
 	case i == nil:
 		return pendingJoinLine(c)
 	case i.Unclear != "":
@@ -328,6 +328,14 @@ func intentLine(c joiner.Cluster) string {
 		return fmt.Sprintf("%q is changing the membership (%s, replaces %s), for %s at most", i.Name, i.Purpose, i.Replaces, i.Left.Round())
 	}
 	return fmt.Sprintf("%q is changing the membership (%s), for %s at most", i.Name, i.Purpose, i.Left.Round())
+}
+
+func restartLockLine(holder joiner.Member, lock joiner.Intent) string {
+	line := fmt.Sprintf("%q has a hold: no other host may stop until its etcd has started again, or it runs elastic-etcd hold --release", holder.Name)
+	if lock.PID != 0 {
+		line += fmt.Sprintf("; if its restart (process %d) was killed, its next run of maintain releases the lock", lock.PID)
+	}
+	return line
 }
 
 // learnerLine says how to promote a learner that has caught up. It is empty while a host changes

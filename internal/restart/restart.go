@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -107,6 +108,9 @@ func (r *run) run(ctx context.Context) error {
 	}
 	prepared, err := r.prepare(ctx)
 	if err == nil {
+		err = PassGate(ctx)
+	}
+	if err == nil {
 		err = r.restart(ctx)
 	}
 	stopped := r.result.Action != None
@@ -125,8 +129,13 @@ func (r *run) run(ctx context.Context) error {
 	return err
 }
 
+// endHold releases the restart lock. One from the command hold stays if etcd was not stopped.
 func (r *run) endHold(ctx context.Context) {
-	joiner.EndHold(ctx, r.h.Settings.Policy, r.h.Last, r.h)
+	p := r.h.Settings.Policy
+	if r.result.Action == None {
+		p = r.policy()
+	}
+	joiner.EndHold(ctx, p, r.h.Last, r.h)
 	r.held = false
 }
 
@@ -183,7 +192,7 @@ func (r *run) action() Action {
 
 func (r *run) policy() joiner.Policy {
 	p := r.h.Settings.Policy
-	p.Restart = &joiner.Restart{Outage: r.Yes, Began: joiner.Duration(time.Now().UnixNano())}
+	p.Restart = &joiner.Restart{Outage: r.Yes, Began: joiner.Duration(time.Now().UnixNano()), PID: os.Getpid()}
 	return p
 }
 

@@ -46,6 +46,7 @@ const (
 	SnapshotOld      Code = "snapshot-old"
 	KeptLogins       Code = "kept-logins"
 	RestartDue       Code = "restart-due"
+	RestartLockOld   Code = "restart-lock-old"
 	StaleHosts       Code = "stale-hosts"
 	Defects          Code = "defects"
 	Proxied          Code = "proxied"
@@ -86,6 +87,7 @@ var rules = []func(Facts) []Risk{
 	snapshots,
 	keptLogins,
 	restartDue,
+	oldRestartLock,
 	staleHosts,
 	defects,
 	proxied,

@@ -1,0 +1,37 @@
+package risk
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func TestOldRestartLock(t *testing.T) {
+	for name, c := range map[string]struct {
+		age               time.Duration
+		leased, restarted bool
+		want              bool
+	}{
+		"just taken":                {age: time.Minute, leased: true},
+		"forgotten":                 {age: time.Hour, want: true},
+		"by a clock that is ahead":  {age: -time.Hour, want: true},
+		"elections prolong a lease": {age: time.Hour, leased: true, want: true},
+		"its etcd has restarted":    {age: time.Hour, restarted: true},
+	} {
+		f := sound(3)
+		cluster := &f.Status.Cluster
+		cluster.Hold = &joiner.Intent{Member: cluster.Members[1].ID, Purpose: joiner.ToStop, Since: f.Now.Add(-c.age), Restarted: c.restarted}
+		if c.leased {
+			cluster.Intent = &joiner.Intent{Purpose: joiner.ToStop, Left: joiner.Duration(time.Minute)}
+		}
+		named := slices.ContainsFunc(Find(*f), func(r Risk) bool {
+			return r.Code == RestartLockOld && r.Members[0].ID == cluster.Hold.Member && strings.HasSuffix(r.Remedy, "hold --release")
+		})
+		if named != c.want {
+			t.Errorf("%s: named is %v", name, named)
+		}
+	}
+}
