@@ -34,7 +34,7 @@ func (a *app) openForOrder(ctx context.Context) (conduct.Fresh, error) {
 		t.Close()
 		return conduct.Fresh{}, err
 	}
-	return conduct.Fresh{Keys: conduct.KeysOf(h.Settings), Parts: a.parts(h, t), Close: func() { h.Close(); t.Close() }}, nil
+	return conduct.Fresh{Keys: conduct.KeysOf(h.Settings), Parts: a.parts(h, t), Reporter: h.Reporter, Close: func() { h.Close(); t.Close() }}, nil
 }
 
 // giveOrders runs work in a session, and prints what became of its orders.

@@ -80,7 +80,7 @@ func TestSystemdOrderFaults(t *testing.T) {
 	f.sh(b, "elastic-etcd status -o json", "0", `"command": "restart --all"`, `"state": "ready"`)
 	f.sh(b, restartAll, "75", "another order is under way", named(a))
 	f.sh(a, "systemctl stop typed; cat typed", "0", "interrupted: no host is under way")
-	f.sh(b, restartAll+" --timeout=3s", "75", named(c)+" has not answered within 3s: its elastic-etcd is too old")
+	f.sh(b, restartAll+" --timeout=3s", "75", "--timeout=3s is too short", named(c)+" has not answered yet")
 
 	forged := `{"payload":"{\"serial\":\"1\",\"task\":{\"verb\":\"restart\"}}","signatures":{"0123abcd":"00"}}`
 	f.sh(c, `eval "$(elastic-etcd client env)"; etcdctl put _elastic-etcd/order/current '`+forged+`'`, "0")
@@ -130,6 +130,11 @@ func TestSystemdOrderFaults(t *testing.T) {
 		t.Errorf("only the second host has changed, but the runs of etcd were %q, and are %q", before, now)
 	}
 	f.doctorTellsRestarts(hosts, broken, ordered)
+
+	before = etcdRuns(hosts)
+	rolling := rollingRestart{f, hosts}
+	rolling.endAfterTurnIsGiven("SIGKILL")
+	rolling.wantRestarted(before, 0)
 }
 
 func (f *fleet) leaderAmong(hosts []*machine.Machine) *machine.Machine {

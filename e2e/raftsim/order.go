@@ -2,6 +2,7 @@ package raftsim
 
 import (
 	"bytes"
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -165,7 +166,7 @@ func (c *commanding) publish() {
 	o := c.rule.Order
 	o.Beat = c.beat
 	sealed, expires := o.Seal(orderKeys), c.c.now.Add(c.lease)
-	c.judge.written = append(c.judge.written, sealed)
+	c.judge.written, c.judge.alive[o.Serial] = append(c.judge.written, sealed), c.c.now
 	_ = c.write(func(k *keys) error {
 		if k.order.revision == found.revision {
 			k.putOrder(sealed, expires)
@@ -309,8 +310,12 @@ func (f *following) obey(move order.Move) {
 	f.log(f.policy.Name + " has its turn")
 	f.judge.watchTurn(move.Order, f.rule.Member, f.in)
 	f.records[url] = f.rule.Begun(move.Order)
-	err := f.whileBeating(move.Order, func() error { return f.restartEtcd(move.Task) })
-	if f.stop.Err() == nil { // or the power is gone
+	err := f.whileBeating(move.Order, func() error { return f.restartEtcd(move.Order) })
+	switch {
+	case f.stop.Err() != nil: // the power is gone
+	case errors.Is(err, errGivenUp):
+		f.rule.Report, f.records[url] = f.rule.Checked(move.Order, f.c.nonce(), true, nil), f.rule.Record
+	default:
 		f.rule.Record = f.records[url].Ended(err)
 		f.rule.Report, f.records[url] = f.rule.Recall(), f.rule.Record
 	}
@@ -328,14 +333,43 @@ func (f *following) whileBeating(o order.Order, work func() error) error {
 	return work()
 }
 
+var errGivenUp = errors.New("the command has ended")
+
+// confirmStop waits for a heartbeat of the command. Like one of an older release, the command here
+// writes none out of turn.
+func (f *following) confirmStop(o order.Order) bool {
+	var first []byte
+	for end := f.c.now.Add(order.ConfirmTime); f.c.now.Before(end) && f.stop.Err() == nil; f.pause(orderPoll) {
+		found, _, answered := f.readOrder()
+		switch {
+		case !answered:
+		case first == nil:
+			first = found.current
+		case order.Underway{Order: o}.Confirmed(orderKeys, first, found.current):
+			return true
+		}
+	}
+	return false
+}
+
 // restartEtcd is restart.Run.
-func (f *following) restartEtcd(t order.Task) error {
+func (f *following) restartEtcd(o order.Order) error {
+	t := o.Task
 	f.policy.Restart = &joiner.Restart{Outage: t.Outage}
 	plan, s := f.command(orderTimeout, joiner.RunRestart), f.c.at(f.policy.PeerURLs[0])
 	if plan.Step != joiner.StepDone || s == nil || f.stop.Err() != nil {
 		return errUnreachable
 	}
+	ready := f.c.now
+	if !f.confirmStop(o) {
+		if seen, err := f.Observe(f.stop); err == nil && f.stop.Err() == nil {
+			joiner.EndHold(f.stop, f.policy, seen, f.host)
+		}
+		return errGivenUp
+	}
+	f.judge.watchConfirmed(o, f.rule.Member, ready)
 	f.judge.watchStop(s, f.began, t.Outage)
+	f.log(f.policy.Name + " stops for the order")
 	f.restart(s)
 	for end := f.c.now.Add(orderTimeout); f.c.now.Before(end) && f.stop.Err() == nil; f.pause(orderPoll) {
 		if !f.runsEtcd() {
@@ -356,7 +390,8 @@ type orderJudge struct {
 	c       *Cluster
 	written [][]byte              // every value that an order has had
 	eras    map[string]era        // by the serial of an order
-	obeyed  map[obedience]bool    // the turns that were begun
+	alive   map[string]time.Time  // when its command last wrote it
+	obeyed  map[obedience]bool    // the turns that have stopped an etcd
 	stopped map[*server]time.Time // by an order, with the start of the etcd that it has stopped
 }
 
@@ -366,7 +401,7 @@ type obedience struct {
 }
 
 func newOrderJudge(c *Cluster) *orderJudge {
-	return &orderJudge{c: c, eras: map[string]era{}, obeyed: map[obedience]bool{}, stopped: map[*server]time.Time{}}
+	return &orderJudge{c: c, eras: map[string]era{}, alive: map[string]time.Time{}, obeyed: map[obedience]bool{}, stopped: map[*server]time.Time{}}
 }
 
 // began notes the cluster in which a command first sees the members.
@@ -376,13 +411,21 @@ func (j *orderJudge) began(o order.Order, in era) {
 	}
 }
 
-// watchTurn wants that a host obeys an order once, and only in the cluster in which it was given.
+// watchTurn wants that a host obeys an order only in the cluster in which it was given.
 func (j *orderJudge) watchTurn(o order.Order, member joiner.ID, in era) {
+	if j.eras[o.Serial] != in {
+		j.c.fault("member %s obeys an order from before a recovery or a restore", member)
+	}
+}
+
+// watchConfirmed wants that a host stops its etcd once for an order, and only if the command was alive
+// when the host was ready to. A write of the command may arrive a moment later.
+func (j *orderJudge) watchConfirmed(o order.Order, member joiner.ID, ready time.Time) {
 	if j.obeyed[obedience{o.Serial, member}] {
 		j.c.fault("member %s obeys an order twice", member)
 	}
-	if j.eras[o.Serial] != in {
-		j.c.fault("member %s obeys an order from before a recovery or a restore", member)
+	if ready.Sub(j.alive[o.Serial]) > probeTimeout {
+		j.c.fault("member %s stops after the command has ended", member)
 	}
 	j.obeyed[obedience{o.Serial, member}] = true
 }

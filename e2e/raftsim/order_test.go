@@ -168,7 +168,7 @@ func TestOrderCompletes(t *testing.T) {
 			h.report(t)
 		}
 		log := strings.Join(h.log, "\n")
-		if strings.Count(log, "has its turn") != turns || !strings.Contains(log, ": done") {
+		if strings.Count(log, "stops for the order") != turns || !strings.Contains(log, ": done") {
 			t.Errorf("%s: want %d turns and an end:\n%s", text, turns, log)
 		}
 	}

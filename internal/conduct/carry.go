@@ -80,9 +80,11 @@ func (c *carrying) joinSeries(ctx context.Context) error {
 
 func (c *carrying) run(ctx context.Context) error {
 	for {
+		before := c.rule.Report(c.rule.Order.Turn.Member)
 		c.rule = c.rule.Note(c.look(ctx))
 		c.logProgress()
 		step := c.rule.Next()
+		c.warnOfLock(step.Locked)
 		switch lost := c.claim.check(); {
 		case ctx.Err() != nil:
 			return c.interrupted()
@@ -96,6 +98,8 @@ func (c *carrying) run(ctx context.Context) error {
 			if err := c.giveTurn(ctx, step.Turn); err != nil {
 				return err
 			}
+		case c.rule.OwesHeartbeat(before):
+			c.claim.announce(ctx, c.rule.Order)
 		}
 		c.waitFor(step.Waits)
 		pause.For(ctx, pollTime)
@@ -163,7 +167,7 @@ func (c *carrying) finish(ctx context.Context) error {
 func (c *carrying) interrupted() error {
 	text := "no host is under way, and none begins"
 	if m, open := c.rule.UnderWay(); open {
-		text = order.Name(m) + " finishes its turn if it has begun, and no other host begins"
+		text = order.Name(m) + " finishes its turn only if it has stopped its etcd already, and no other host begins"
 	}
 	return exit.NotNow(errors.New("interrupted: " + text + "; what to do: to go on, run this command again"))
 }
@@ -220,5 +224,13 @@ func (c *carrying) rehearse(ctx context.Context) error {
 		outcome.Hosts = append(outcome.Hosts, h)
 	}
 	c.result.Orders = append(c.result.Orders, outcome)
-	return c.Guard(ctx, t)
+	if err := c.Guard(ctx, t); err != nil {
+		return err
+	}
+	lock := order.Locked(c.status, t)
+	if t.IfChanged && !due { // it may be that no host needs the lock
+		c.warnOfLock(lock)
+		return nil
+	}
+	return stopped(lock)
 }

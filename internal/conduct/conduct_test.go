@@ -44,7 +44,7 @@ func TestNothingIsWrittenWithoutAnOrder(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		var before int64
 		w.change(func() { before = w.revision; delete(w.keys, hostnote.Key('c')) })
-		result, err := w.host("a").command(w.ctx, Options{DryRun: true}, restart)
+		result, err := w.host("a").command(w.ctx, Options{DryRun: true}, restartTask)
 		want := "would restart, one host at a time:\n  62  \"b\"  planned\n  63  \"c\"  planned: " + order.NoNote + "\n  61  \"a\"  planned\n" + onlyThisHost
 		if text := textOf(result); err != nil || text != want {
 			w.Errorf("%v\n%s", err, text)
@@ -146,10 +146,10 @@ func TestSecondOrder(t *testing.T) {
 		first, err := w.host("a").begin(w.ctx, Options{})
 		w.wantError(err, 0)
 		w.restartAll("b", 75, `another order is under way: "restart --all", typed on host "a"`)
-		w.wantError(first.Agree(w.ctx, restart), 0)
+		w.wantError(first.Agree(w.ctx, restartTask), 0)
 		w.wantStopped("")
 		began := time.Now()
-		w.wantError(first.Carry(w.ctx, restart), 0)
+		w.wantError(first.Carry(w.ctx, restartTask), 0)
 		if took := time.Since(began); took > 3*(restartTime+time.Second) {
 			w.Errorf("the hosts have not stayed: a later order took %s on the simulated clock", took)
 		}
@@ -163,7 +163,7 @@ func TestInterrupt(t *testing.T) {
 		ctx, interrupt := context.WithCancel(w.ctx)
 		b := w.host("b")
 		w.change(func() { b.during = interrupt })
-		_, err := b.command(ctx, Options{}, restart)
+		_, err := b.command(ctx, Options{}, restartTask)
 		w.wantError(err, 75, `interrupted: host "b" finishes its turn`)
 		w.wantStopped("b")
 		if text := textOf(w.restartAll("c", 0)); !strings.Contains(text, `"b"  unchanged: it has had its turn`) {
@@ -179,7 +179,7 @@ func TestPowerCutOfTheTypingHost(t *testing.T) {
 		a, b := w.host("a"), w.host("b")
 		var powerOn func()
 		w.change(func() { b.during = func() { powerOn = a.cutPower(); kill() } })
-		_, _ = a.command(ctx, Options{}, restart)
+		_, _ = a.command(ctx, Options{}, restartTask)
 		time.Sleep(5 * time.Second)
 		powerOn()
 		w.change(func() { w.leases[w.keys[order.CurrentKey].Lease] = time.Now().Add(time.Hour) }) // as by elections
@@ -231,12 +231,12 @@ func TestOutage(t *testing.T) {
 		inWorld(t, names, func(w *world) {
 			h := w.host(stopped[:1])
 			w.change(func() { h.slow = 2 * order.LapseTime })
-			_, err := h.command(w.ctx, Options{Yes: true}, restart)
+			_, err := h.command(w.ctx, Options{Yes: true}, restartTask)
 			w.wantError(err, 0)
 			w.wantStopped(stopped)
 
 			w.change(func() { h.fails = errors.New("port in use") })
-			_, err = h.command(w.ctx, Options{Yes: true}, restart)
+			_, err = h.command(w.ctx, Options{Yes: true}, restartTask)
 			w.wantError(err, 78, `host "`+h.name+`" has failed: port in use`)
 			w.change(func() { h.down = false })
 		})
@@ -247,7 +247,7 @@ func TestOutageThatLasts(t *testing.T) {
 	inWorld(t, "ab", func(w *world) {
 		b := w.host("b")
 		w.change(func() { b.fails = errors.New("port in use") })
-		_, err := w.host("a").command(w.ctx, Options{Yes: true}, restart)
+		_, err := w.host("a").command(w.ctx, Options{Yes: true}, restartTask)
 		w.wantError(err, 75, `no quorum for 5m0s, since the turn of host "b"`)
 		w.wantStopped("b")
 	})
@@ -304,7 +304,7 @@ func TestStolenSecret(t *testing.T) {
 		time.Sleep(2 * period)
 		b := w.host("b")
 		w.change(func() { b.keys = twoKeys })
-		w.wantError(thief.Carry(w.ctx, restart), 78, `host "b" cannot restart`, "not signed with the secret bbbbbbbb")
+		w.wantError(thief.Carry(w.ctx, restartTask), 78, `host "b" cannot restart`, "not signed with the secret bbbbbbbb")
 		thief.End(w.ctx, nil)
 		w.wantStopped("")
 		w.change(func() {

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -16,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/hoststate"
+	"github.com/sttts/elastic-etcd/internal/logging"
 	"github.com/sttts/elastic-etcd/internal/order"
 	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -26,7 +26,8 @@ type Part interface {
 	// Check changes nothing. It reports whether the host has something to do, or why it could not. It is
 	// called when the order arrives, and again right before Do.
 	Check(context.Context, order.Task) (due bool, err error)
-	// Do returns once the task is done, and this host's member follows again.
+	// Do returns once the task is done, and this host's member follows again. Its context is canceled if the
+	// command ends before etcd stops. It must stop etcd only by restart.Run with that context.
 	Do(context.Context, order.Task) error
 }
 
@@ -34,7 +35,9 @@ type Part interface {
 type Fresh struct {
 	Keys  Keys
 	Parts map[order.Verb]Part
-	Close func()
+	// Reporter is the one to which the parts report their waits.
+	Reporter *logging.Reporter
+	Close    func()
 }
 
 // Follower is one run of maintain on the host of a member.
@@ -177,57 +180,11 @@ func (f *following) obey(ctx context.Context, move order.Move) {
 		due, err = part.Check(ctx, move.Task)
 	}
 	if move.Action == order.Act && due && err == nil {
-		f.act(ctx, part, move)
+		f.act(ctx, part, fresh.Reporter, move)
 		return
 	}
 	f.rule.Report = f.rule.Checked(move.Order, rand.Text(), due, err)
 	if err != nil {
 		f.log.Warnf("this host cannot %s for the order of host %.80q: %v", move.Task, move.Order.By, err)
 	}
-}
-
-func (f *following) act(ctx context.Context, part Part, move order.Move) {
-	record := f.rule.Begun(move.Order)
-	if err := f.disk.Save(record); err != nil {
-		f.rule.Report = f.rule.Checked(move.Order, "", false, fmt.Errorf("record the order: %w", err))
-		return
-	}
-	f.log.Infof("this host has its turn to %s, by the order of host %.80q", move.Task, move.Order.By)
-	err := f.whileBeating(ctx, move.Order, func() error { return part.Do(ctx, move.Task) })
-	f.rule.Record = record.Ended(err)
-	f.rule.Report = f.rule.Recall()
-	if unsaved := f.disk.Save(f.rule.Record); unsaved != nil {
-		f.log.Warnf("record the end of the turn: %v", unsaved)
-	}
-	if err != nil {
-		f.failed = classified(fmt.Errorf("%s: %w", move.Task, err))
-	} else {
-		f.Did("%s, by the order of host %.80q", move.Task, move.Order.By)
-	}
-	if ctx.Err() != nil { // the unit stops, and the command would wait in vain
-		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), order.BeatTime)
-		defer cancel()
-		f.send(last)
-	}
-}
-
-// whileBeating renews the report during the work, so that the command can tell a long turn from a host
-// that has lost its power.
-func (f *following) whileBeating(ctx context.Context, o order.Order, work func() error) error {
-	f.rule.Report = order.Report{Member: f.rule.Member, Serial: o.Serial, State: order.Acting}
-	f.send(ctx)
-	beat, stop := context.WithCancel(ctx)
-	var beating sync.WaitGroup
-	defer beating.Wait()
-	defer stop()
-	beating.Go(func() {
-		eachBeat(beat, func() {
-			if k, err := f.store.Get(beat, order.CurrentKey); err == nil { // it may have a new lease
-				f.current = k
-				f.rule.Report.Beat++
-				f.send(beat)
-			}
-		})
-	})
-	return work()
 }

@@ -44,6 +44,7 @@ type Session struct {
 	head   order.Order // without a task
 	result Result
 	waits  string // what the log last said that the session waits for
+	locked string // what it last said about the restart lock
 
 	oldPatronis []patroni.Cluster // those that need a pause
 	exposed     bool              // one of them has stopped the session
@@ -130,7 +131,7 @@ func (s *Session) Agree(ctx context.Context, t order.Task) error { return s.give
 func (s *Session) Carry(ctx context.Context, t order.Task) error { return s.give(ctx, t, false) }
 
 // End ends the session, and returns its result. err is the error with which the command ends, if any.
-// A host that is under way finishes its turn, and no other begins.
+// A host that has stopped its etcd starts it again, and no other etcd stops.
 func (s *Session) End(ctx context.Context, err error) Result {
 	if s.stopBeat != nil {
 		s.stopBeat()
@@ -167,11 +168,22 @@ func (s *Session) noted(ctx context.Context) map[joiner.ID]bool {
 func (s *Session) waitFor(what string) {
 	if what != "" && what != s.waits {
 		s.waits = what
-		s.log.Info("waiting for " + what)
+		s.log.Info("waiting for " + format.Printable(what))
+	}
+}
+
+// warnOfLock names the host that has the restart lock, once.
+func (s *Session) warnOfLock(lock *order.Stop) {
+	if lock != nil && lock.Text != s.locked {
+		s.locked = lock.Text
+		s.log.Warn(format.Printable(logging.WithHint(lock.Text, lock.Hint)))
 	}
 }
 
 func stopped(stop *order.Stop) error {
+	if stop == nil {
+		return nil
+	}
 	return exit.With(stop.Exit, errors.New(format.Printable(logging.WithHint(stop.Text, stop.Hint))))
 }
 

@@ -18,8 +18,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/hostnote"
 	"github.com/sttts/elastic-etcd/internal/hoststate"
+	"github.com/sttts/elastic-etcd/internal/logging"
 	"github.com/sttts/elastic-etcd/internal/order"
 	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/restart"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -47,8 +49,24 @@ type world struct {
 	keys     map[string]etcdapi.Key
 	leases   map[int64]time.Time
 	revision int64
-	stopped  []string // the hosts whose etcd was stopped by an order
+	stopped  []string       // the hosts whose etcd was stopped by an order
+	lock     *joiner.Intent // the restart lock, as the command hold takes it
+	timeout  time.Duration  // --timeout of the commands
+	log      *logrus.Logger // of the commands
+
+	// onStep is called as a host reaches each of the steps. It is set before the command starts.
+	onStep func(host, step string)
 }
+
+// The steps of a host.
+const (
+	stepCheck = "checks its next start"
+	stepTurn  = "begins its turn"
+	stepWait  = "waits for the restart lock"
+	stepGate  = "is ready to stop etcd"
+	stepDown  = "has stopped etcd"
+	stepBack  = "is back"
+)
 
 type fakeHost struct {
 	w                      *world
@@ -59,6 +77,7 @@ type fakeHost struct {
 	down, learner, changed bool
 	unable, fails          error
 	slow                   time.Duration // added to its restart
+	blocked                bool          // its turn waits, as for a lock that the command has not seen
 	during                 func()        // runs once, while its etcd is down
 	off                    bool          // it has no power
 	stopTimer              func()
@@ -69,7 +88,8 @@ type fakeHost struct {
 func inWorld(t *testing.T, names string, test func(w *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
-		w := &world{T: t, ctx: ctx, cluster: 0xc1, leader: names[:1], keys: map[string]etcdapi.Key{}, leases: map[int64]time.Time{}}
+		w := &world{T: t, ctx: ctx, cluster: 0xc1, leader: names[:1], keys: map[string]etcdapi.Key{}, leases: map[int64]time.Time{},
+			timeout: 5 * time.Minute, log: quiet(), onStep: func(string, string) {}}
 		defer w.running.Wait()
 		defer cancel()
 		for _, name := range strings.Split(names, "") {
@@ -125,20 +145,36 @@ func (h *fakeHost) bothKeys() (k Keys) {
 
 func (h *fakeHost) maintain(ctx context.Context) error {
 	open := func(context.Context) (Fresh, error) {
-		return Fresh{Keys: h.bothKeys(), Parts: map[order.Verb]Part{order.Restart: h}, Close: func() {}}, nil
+		reporter := logging.NewReporter(quiet())
+		return Fresh{Keys: h.bothKeys(), Parts: map[order.Verb]Part{order.Restart: fakePart{h, reporter}}, Reporter: reporter, Close: func() {}}, nil
 	}
 	f := following{Follower: Follower{Open: open, Did: func(string, ...any) {}}, store: fakeStore{h}, keys: h.bothKeys(), log: quiet(), disk: h.disk,
 		rule: order.Host{Cluster: h.status().Cluster.ID, Member: h.id}}
 	return f.follow(ctx)
 }
 
-func (h *fakeHost) Check(_ context.Context, t order.Task) (due bool, err error) {
+// fakePart restarts the etcd of a fakeHost.
+type fakePart struct {
+	*fakeHost
+	reporter *logging.Reporter
+}
+
+func (h fakePart) Check(_ context.Context, t order.Task) (due bool, err error) {
+	h.w.onStep(h.name, stepCheck)
 	h.w.change(func() { due, err = h.changed || !t.IfChanged, h.unable })
 	return due, err
 }
 
 // Do takes no hold, so the order alone must keep a second member from stopping.
-func (h *fakeHost) Do(ctx context.Context, _ order.Task) (err error) {
+func (h fakePart) Do(ctx context.Context, _ order.Task) (err error) {
+	h.w.onStep(h.name, stepTurn)
+	if err := h.awaitLock(ctx); err != nil {
+		return err
+	}
+	h.w.onStep(h.name, stepGate)
+	if err := restart.PassGate(ctx); err != nil {
+		return err
+	}
 	var during func()
 	var slow time.Duration
 	h.w.change(func() {
@@ -151,11 +187,28 @@ func (h *fakeHost) Do(ctx context.Context, _ order.Task) (err error) {
 	if during != nil {
 		during()
 	}
+	h.w.onStep(h.name, stepDown)
 	if !pause.For(ctx, restartTime+slow) {
 		return ctx.Err()
 	}
 	h.w.change(func() { h.down = err != nil })
+	h.w.onStep(h.name, stepBack)
 	return err
+}
+
+func (h fakePart) awaitLock(ctx context.Context) error {
+	for {
+		var blocked bool
+		h.w.change(func() { blocked = h.blocked })
+		if !blocked {
+			return nil
+		}
+		h.reporter.Step(joiner.Plan{Step: joiner.StepWait, Reason: joiner.JoinInFlight, Text: "another host defragments its member"})
+		h.w.onStep(h.name, stepWait)
+		if !pause.For(ctx, time.Second) {
+			return ctx.Err()
+		}
+	}
 }
 
 // cutPower ends all that the host does. Its disk is then as it was at that moment.
@@ -179,7 +232,7 @@ func (h *fakeHost) status() (s joiner.Status) {
 }
 
 func (w *world) status() joiner.Status {
-	s := joiner.Status{Cluster: joiner.Cluster{ID: w.cluster, Leader: joiner.ID(w.leader[0]), Alarms: w.alarms}}
+	s := joiner.Status{Cluster: joiner.Cluster{ID: w.cluster, Leader: joiner.ID(w.leader[0]), Alarms: w.alarms, Hold: w.lock}}
 	for _, h := range w.hosts {
 		s.Cluster.Members = append(s.Cluster.Members, joiner.Member{ID: h.id, Name: h.name, Learner: h.learner, ClientURLs: []string{"https://" + h.name}, Health: joiner.Health{Following: !h.down}})
 		if !h.learner {
@@ -205,16 +258,16 @@ func (h *fakeHost) command(ctx context.Context, o Options, t order.Task) (Result
 
 func (h *fakeHost) begin(ctx context.Context, o Options) (*Session, error) {
 	o.Title, o.IgnorePatroni = "restart --all", true
-	return begin(ctx, o, cluster{status: h.status(), store: fakeStore{h}, log: quiet(), timeout: 5 * time.Minute, keys: h.bothKeys, disk: h.disk,
+	return begin(ctx, o, cluster{status: h.status(), store: fakeStore{h}, log: h.w.log, timeout: h.w.timeout, keys: h.bothKeys, disk: h.disk,
 		observe: func(context.Context) (joiner.Status, error) { return h.status(), nil }})
 }
 
-var restart = order.Task{Verb: order.Restart}
+var restartTask = order.Task{Verb: order.Restart}
 
 // restartAll runs the command on a host. It must end with this code, and its error must have the parts.
 func (w *world) restartAll(on string, code int, parts ...string) Result {
 	w.Helper()
-	result, err := w.host(on).command(w.ctx, Options{}, restart)
+	result, err := w.host(on).command(w.ctx, Options{}, restartTask)
 	w.wantError(err, code, parts...)
 	return result
 }

@@ -22,6 +22,8 @@ type Reporter struct {
 	// Configured reports that this host has a configuration file. Hints then also name the
 	// variables that stand for their flags there.
 	Configured bool
+	// OnStep receives each step and each wait of a run that goes on. It may be nil.
+	OnStep func(joiner.Plan)
 
 	reason joiner.Reason // of the last line
 	at     time.Time     // time of the last line
@@ -37,6 +39,9 @@ func NewReporter(log *logrus.Logger) *Reporter { return &Reporter{Log: log} }
 func (r *Reporter) Step(plan joiner.Plan) {
 	if plan.Final() {
 		return // the command reports it by End
+	}
+	if r.OnStep != nil {
+		r.OnStep(plan)
 	}
 	file := ""
 	if plan.Step.Lasting() {

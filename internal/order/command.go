@@ -19,7 +19,7 @@ type Command struct {
 	Order Order
 	// AgreeOnly ends the order once all hosts could act.
 	AgreeOnly bool
-	// Timeout bounds the wait for a quorum, and shortens that for a host.
+	// Timeout bounds each wait: for a quorum, for the restart lock, and for a host to answer or to stop its etcd.
 	Timeout time.Duration
 	// Noted has the members whose hosts have left a note that they follow orders. It only changes messages.
 	Noted map[joiner.ID]bool
@@ -27,6 +27,7 @@ type Command struct {
 	status  joiner.Status
 	members map[joiner.ID]tracked // all that were listed during this order
 	blind   time.Duration         // for how long no quorum has answered
+	locked  time.Duration         // for how long the restart lock has kept the next turn from being given
 }
 
 // tracked is a member with the last report of its host. Its times count only while a quorum answers.
@@ -34,6 +35,8 @@ type tracked struct {
 	joiner.Member
 	report       Report
 	silent, down time.Duration
+	blocked      time.Duration // for how long its host has waited during its turns
+	turns        int           // how many it was given
 }
 
 // Seen is one look of the command at the cluster.
@@ -61,11 +64,18 @@ func (c Command) Note(s Seen) Command {
 	if c.blind > 0 {
 		s.Passed = 0
 	}
+	c.locked += s.Passed
+	if c.lock() == nil {
+		c.locked = 0
+	}
 	c.blind, c.status, c.members = 0, s.Status, c.cloneMembers()
 	for _, m := range s.Status.Cluster.Members {
 		t, known := c.members[m.ID]
 		if known {
 			t.silent, t.down = t.silent+s.Passed, t.down+s.Passed
+		}
+		if t.report.Waits() {
+			t.blocked += s.Passed
 		}
 		t.Member = m
 		if s.Status.Takes(m) {
@@ -83,7 +93,7 @@ func (c Command) Note(s Seen) Command {
 func (c Command) Give(turn Turn) Command {
 	c.Order.Turn, c.members = turn, c.cloneMembers()
 	t := c.members[turn.Member]
-	t.silent = 0
+	t.silent, t.turns = 0, t.turns+1
 	c.members[turn.Member] = t
 	return c
 }
@@ -110,6 +120,8 @@ type Step struct {
 	Stop *Stop // the order ends before that
 	// Waits says what for, if that is worth a line.
 	Waits string
+	// Locked is set between turns while a host has the restart lock, also if the command waits for more.
+	Locked *Stop
 }
 
 // Stop is why an order ends early, or cannot begin.
@@ -123,8 +135,8 @@ const again = "then run this command again"
 func notNow(text, hint string) *Stop  { return &Stop{joiner.ExitNotNow, text, hint} }
 func refused(text, hint string) *Stop { return &Stop{joiner.ExitNeedsHuman, text, hint} }
 
-// Next decides. It gives a turn only while every member is healthy, every host has agreed, and no
-// other turn is open.
+// Next decides. It gives a turn only while every member is healthy, every host has agreed, no
+// other turn is open, and no host has the restart lock.
 func (c Command) Next() Step {
 	if failed := c.inState(Failed); len(failed) > 0 {
 		return Step{Stop: refused(c.each(failed, func(t tracked) string { return "has failed: " + t.report.Why }), "mend that host and start its etcd, "+again)}
@@ -138,6 +150,15 @@ func (c Command) Next() Step {
 	if stop := cmp.Or(c.memberGone(), Admit(c.status, c.Order.Task.Outage)); stop != nil {
 		return Step{Stop: stop}
 	}
+	step := c.betweenTurns()
+	step.Locked = c.lock()
+	return step
+}
+
+// maxTurns limits how often a host is given its turn anew, after it has missed it or given it up.
+const maxTurns = 5
+
+func (c Command) betweenTurns() Step {
 	if step, waits := c.awaitMembers(); waits {
 		return step
 	}
@@ -145,11 +166,21 @@ func (c Command) Next() Step {
 		return step
 	}
 	ready := c.inState(Ready)
-	if c.AgreeOnly || len(ready) == 0 {
+	switch lock := c.lock(); {
+	case c.AgreeOnly || len(ready) == 0:
 		return Step{Done: true}
+	case lock != nil && c.locked > c.Timeout:
+		return Step{Stop: notNow(fmt.Sprintf("gave up after %s: %s", c.Timeout, lock.Text), lock.Hint+"; "+again)}
+	case lock != nil:
+		return Step{}
+	case ready[0].turns >= maxTurns:
+		return Step{Stop: notNow(fmt.Sprintf("%s has missed its turn %d times, because it and this command did not hear from each other in time", Name(ready[0].Member), maxTurns),
+			"elastic-etcd doctor shows whether a disk or the network is slow; correct that, "+again)}
 	}
 	return Step{Turn: Turn{ready[0].ID, ready[0].report.Nonce}}
 }
+
+func (c Command) lock() *Stop { return Locked(c.status, c.Order.Task) }
 
 func (c Command) patience() time.Duration { return min(ReportTime, c.Timeout) }
 
@@ -175,14 +206,20 @@ func (c Command) missedTurn() bool {
 }
 
 func (c Command) duringTurn(t tracked) Step {
+	patience := max(c.patience(), LapseTime) // the host checks its next start before it reports
 	switch {
-	case t.silent <= max(c.patience(), 3*BeatTime):
+	case t.report.Waits() && t.blocked > c.Timeout:
+		return Step{Stop: notNow(fmt.Sprintf("%s could not stop its etcd within %s: %s", Name(t.Member), c.Timeout, t.report.Why),
+			"remove that cause or pass a longer --timeout, "+again)}
+	case t.silent <= patience && t.report.Waits():
+		return Step{Waits: fmt.Sprintf("%s, which cannot stop its etcd yet: %s", Name(t.Member), t.report.Why)}
+	case t.silent <= patience:
 		return Step{}
 	case t.report.State == Ready:
-		return Step{Stop: notNow(fmt.Sprintf("%s has agreed, but has not begun its turn within %s", Name(t.Member), c.patience()),
+		return Step{Stop: notNow(fmt.Sprintf("%s has agreed, but has not begun its turn within %s", Name(t.Member), patience),
 			"check that the host is up, and that elastic-etcd-maintain.timer runs there; "+again)}
 	}
-	return Step{Stop: notNow(fmt.Sprintf("%s has begun its turn, and has reported nothing for %s: it may have lost its power or its network", Name(t.Member), c.patience()),
+	return Step{Stop: notNow(fmt.Sprintf("%s has begun its turn, and has reported nothing for %s: it may have lost its power or its network", Name(t.Member), patience),
 		"bring that host and its etcd up, "+again)}
 }
 
@@ -256,19 +293,32 @@ func (c Command) awaitReports() (step Step, waits bool) {
 	if len(missing)+len(unable) == 0 {
 		return Step{}, false
 	}
+	return Step{Stop: c.withoutAgreement(unable, missing)}, true
+}
+
+// withoutAgreement names the hosts that cannot do the task, and those that have not answered. Silence is
+// no fault of a host before its timer was due.
+func (c Command) withoutAgreement(unable, missing []tracked) *Stop {
+	tooEarly := c.Timeout < ReportTime
 	text := c.each(slices.Concat(unable, missing), func(t tracked) string {
 		switch {
 		case t.report.State == Unable:
 			return fmt.Sprintf("cannot %s: %s", c.Order.Task, t.report.Why)
+		case tooEarly:
+			return "has not answered yet"
 		case c.Noted[t.ID]:
 			return fmt.Sprintf("has not answered within %s: its timer is off, its maintain fails or is busy, or it is back at an elastic-etcd that is too old for orders", c.patience())
 		}
 		return fmt.Sprintf("has not answered within %s: %s", c.patience(), NoNote)
 	})
-	if len(unable) > 0 {
-		return Step{Stop: refused(text, "mend that, "+again)}, true
+	switch {
+	case len(unable) > 0:
+		return refused(text, "mend that, "+again)
+	case tooEarly:
+		return notNow(fmt.Sprintf("--timeout=%s is too short, because each host looks for a rolling operation only once a minute: %s", c.Timeout, text),
+			fmt.Sprintf("run this command again with --timeout=%s or more", ReportTime))
 	}
-	return Step{Stop: notNow(text, "on that host, install this version of elastic-etcd, and run systemctl enable --now elastic-etcd-maintain.timer; "+again)}, true
+	return notNow(text, "on that host, install this version of elastic-etcd, and run systemctl enable --now elastic-etcd-maintain.timer; "+again)
 }
 
 // NoNote is what is known about a host that has left no note in the cluster.

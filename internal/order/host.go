@@ -45,7 +45,9 @@ const (
 	Leave Action = "leave"  // the order is over, or this run is
 	Check Action = "check"  // find out whether Move.Task could be done, and report by Host.Checked
 	Say   Action = "report" // write Move.Report
-	Act   Action = "act"    // save Host.Begun, do Move.Task, save Record.Ended, and report by Host.Recall
+	// Act saves Host.Begun, does Move.Task, saves Record.Ended, and reports by Host.Recall. A host that
+	// gives the turn up (Underway) restores its record instead, and reports by Host.Checked.
+	Act Action = "act"
 	// Reject writes Move.Report if there is one, and leaves with Move.Why as an error.
 	Reject Action = "reject"
 )

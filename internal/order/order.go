@@ -5,7 +5,8 @@
 // The command writes an Order. Each host answers with a Report that has a random nonce. Once all could
 // act, the command gives one of them the Turn, which repeats that nonce. So only a living command makes
 // a host act: an order that is replayed, restored from a snapshot or kept by a prolonged lease has no
-// nonce of a present report.
+// nonce of a present report. Right before it stops etcd, the host makes sure once more that the command
+// is alive (Underway).
 package order
 
 import (
@@ -89,9 +90,13 @@ type Report struct {
 	Serial string    `json:"serial"`
 	State  State     `json:"state"`
 	Nonce  string    `json:"nonce,omitempty"`
-	Why    string    `json:"why,omitempty"` // untrusted text
-	Beat   int       `json:"beat,omitempty"`
+	// Why is untrusted text. In the state Acting, it says what the host waits for before it can stop etcd.
+	Why  string `json:"why,omitempty"`
+	Beat int    `json:"beat,omitempty"`
 }
+
+// Waits reports whether the host has its turn, and cannot stop its etcd yet.
+func (r Report) Waits() bool { return r.State == Acting && r.Why != "" }
 
 // maxWhy keeps a report below maxSealed, even if each character needs two escapes.
 const maxWhy = 1500 // bytes

@@ -68,6 +68,9 @@ func (t Task) Validate() error {
 	return nil
 }
 
+// Restarts reports whether a host restarts its etcd for the task, and so needs the restart lock.
+func (t Task) Restarts() bool { return t.Verb != Prefer }
+
 // String returns the task as in "upgrade to 3.6".
 func (t Task) String() string {
 	switch {

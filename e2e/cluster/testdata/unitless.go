@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/order"
 	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/restart"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -35,6 +36,10 @@ func (u unitless) Do(ctx context.Context, task order.Task) error {
 	})
 	if err != nil || plan.Step != joiner.StepDone {
 		return errors.Join(err, errors.New(plan.Text))
+	}
+	if err := restart.PassGate(ctx); err != nil {
+		joiner.EndHold(ctx, p, u.h.Last, u.h)
+		return err
 	}
 	request := u.h.Settings.Certs.Dir.Path("restart")
 	if err := os.WriteFile(request, nil, 0o644); err != nil {
