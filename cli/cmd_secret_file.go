@@ -3,11 +3,15 @@ package cli
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/hostcerts"
+	"github.com/sttts/elastic-etcd/internal/hoststate"
+	"github.com/sttts/elastic-etcd/internal/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
@@ -65,6 +69,25 @@ func (a *app) readSecrets() (secret.CAs, error) {
 	return cas, nil
 }
 
+// withoutDropped leaves out a secret that this host knows to be dropped, unless the file has no other.
+func (a *app) withoutDropped(cas secret.CAs) secret.CAs {
+	dir := a.options.Fleet.TLSDir
+	switch {
+	case dir != "":
+	case a.host != nil:
+		dir = hoststate.CertsDir(a.host.Root, a.host.Unit)
+	case a.options.Given.DataDir:
+		dir = filepath.Clean(a.options.DataDir) + ".tls"
+	}
+	dropped := hostcerts.Dir(dir).Dropped()
+	warning := rotation.IgnoredLine(a.options.Fleet.SecretFile, cas, dropped)
+	if warning == "" {
+		return cas
+	}
+	a.complain("warning: " + warning)
+	return cas.Except(dropped)
+}
+
 func (a *app) printCAs(_ context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
@@ -74,7 +97,7 @@ func (a *app) printCAs(_ context.Context, c *cli.Command) error {
 		return err
 	}
 	var text []byte
-	for _, ca := range cas { // the empty line is for a file without a final newline, to which this is appended
+	for _, ca := range a.withoutDropped(cas) { // the empty line is for a file without a final newline, to which this is appended
 		text = fmt.Appendf(text, "\n# the CA of the secret %s\n%s", ca.ID, secret.CertificatePEM(ca.Cert))
 	}
 	return a.deliver("the CAs", text)
@@ -91,7 +114,11 @@ func (a *app) editSecrets(edit func(all secret.CAs, id string) (secret.CAs, erro
 		if err != nil {
 			return err
 		}
-		after, err := edit(before, id)
+		inUse := a.withoutDropped(before)
+		after, err := edit(inUse, id)
+		if err != nil && inUse.ByID(id) == nil && before.ByID(id) != nil {
+			err = fmt.Errorf("the cluster has dropped the secret %s, and never signs with it again", id)
+		}
 		if err != nil {
 			return exit.Refused(fmt.Errorf("%s: %w", file, err))
 		}

@@ -99,6 +99,9 @@ func (cmd *rotateCmd) walk(ctx context.Context, h *host.Host, t *target.Target) 
 		}
 	}
 	result, failed := w.Run(ctx)
+	if result.Finished && !cmd.dryRun {
+		cluster.RecordDropped(ctx)
+	}
 	if err := cmd.write(cluster.End(ctx, failed), result); err != nil {
 		return cmp.Or[error](failed, exit.Unexpected(fmt.Errorf("write the report: %w", err)))
 	}

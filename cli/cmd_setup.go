@@ -186,6 +186,10 @@ func (cmd *setupCmd) awaitService(ctx context.Context, report *setup.Report, s s
 		return err
 	}
 	report.Serves = true
+	if warning := setup.IgnoredSecret(s); warning != "" && !slices.Contains(report.Warnings, warning) {
+		report.Warnings = append(report.Warnings, warning)
+		cmd.complain("warning: " + warning)
+	}
 	switch cause := setup.Unreachable(ctx, s); {
 	case asJSON && cause != "" && !slices.Contains(report.Warnings, cause):
 		report.Warnings = append(report.Warnings, cause)

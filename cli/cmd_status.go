@@ -117,7 +117,7 @@ func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat,
 			h.WarnOfOpenPorts(ctx, o)
 			s.Restarts = restart.Waiting(ctx, h, s, cmd.ownRestart)
 		}
-		secrets := cmd.secrets(ctx, h.Settings, s)
+		secrets := cmd.secrets(ctx, h, s)
 		secrets.Order = conduct.UnderWay(ctx, h, s)
 		if err := cmd.print(s, cmd.withSecrets(show, secrets)); err != nil {
 			return exit.Unexpected(err)

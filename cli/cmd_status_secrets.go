@@ -6,21 +6,22 @@ import (
 	"io"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/dial"
 	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/render"
 	"github.com/sttts/elastic-etcd/internal/rotation"
-	"github.com/sttts/elastic-etcd/internal/rotation/ask"
-	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // secrets asks the members which secrets they trust and sign with. Without a secret it asks nobody.
-func (cmd *statusCmd) secrets(ctx context.Context, s settings.Settings, status joiner.Status) (found render.Secrets) {
-	if s.CAs == nil {
+func (cmd *statusCmd) secrets(ctx context.Context, h *host.Host, status joiner.Status) (found render.Secrets) {
+	if h.Settings.CAs == nil {
 		return found
 	}
-	found.Members = ask.Members(ctx, dial.For(status), s.CAs, status.Cluster.Members)
+	members, dropped := h.AskSecrets(ctx, status)
+	h.Ignore(dropped)
+	found.Members = members
+	s := h.Settings
 	if found.Progress = rotation.ProgressOf(s.CAs.IDs(), found.Members); found.Progress == nil {
 		return found
 	}

@@ -284,6 +284,7 @@ func (r *rolling) maintain(code int, hosts ...*cluster.Host) {
 }
 
 // TestRotation takes each of the three steps too early first, and replaces a host in the middle.
+// Afterwards the old secret comes back.
 func TestRotation(t *testing.T) {
 	t.Parallel()
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
@@ -297,6 +298,8 @@ func TestRotation(t *testing.T) {
 		r.start(hosts, "--new")
 		r.keepWriting()
 		r.wantNext("done")
+		earlier := filepath.Join(t.TempDir(), "tls")
+		r.asPrinted([]string{fmt.Sprintf("cp -a %s.tls %s", hosts[2].DataDir, earlier)})
 
 		r.setSecrets(next)
 		r.restart("another cluster", hosts[0])
@@ -339,7 +342,58 @@ func TestRotation(t *testing.T) {
 		r.restart("", hosts[1:]...)
 		r.wantNext("done")
 		r.wantRefused(signedBy(old, both))
+
+		r.oldLineComesBack(old, next)
+		r.revertedHostComesBack(hosts[2], earlier, old, next)
 	}
+}
+
+// oldLineComesBack gives hosts the file with both secrets again. The first has its own record. For the
+// last, only the key in the cluster is left, because no certificate names the old secret any more.
+func (r *rolling) oldLineComesBack(old, next *secret.CA) {
+	r.Helper()
+	ignored := "the secret " + old.ID + " is ignored"
+	r.setSecrets(old, next)
+	r.restart(ignored, r.hosts[0])
+	r.maintain(0, r.hosts[0])
+	r.wantNext("done")
+	for i, h := range r.hosts[1:] {
+		if err := os.RemoveAll(h.DataDir + ".tls"); err != nil {
+			r.Fatal(err)
+		}
+		if i == 0 {
+			r.setSecrets(next)
+			r.restart("", h)
+		} else {
+			r.setSecrets(next, old)
+			r.restart(ignored, h)
+		}
+	}
+	r.wantSigner(next, r.hosts...)
+	r.wantRefused(signedBy(old, secret.CAs{old, next}))
+}
+
+// revertedHostComesBack starts a host with its secret and certificates from before the rotation.
+func (r *rolling) revertedHostComesBack(h *cluster.Host, earlier string, old, next *secret.CA) {
+	r.Helper()
+	h.Kill()
+	r.asPrinted([]string{fmt.Sprintf("rm -r %s.tls && cp -a %s %[1]s.tls", h.DataDir, earlier)})
+	r.setSecrets(old)
+	result := r.command(h, "-o=env").Wait()
+	if result.Code != 0 {
+		r.Fatalf("start %s: %s", h.Name, result)
+	}
+	h.Launch(strings.Fields(strings.ReplaceAll(result.Stdout, `"`, "")))
+	r.setSecrets(next)
+	r.lab.WaitFor("the advice for the reverted host", func(context.Context) error {
+		if status := r.command(r.hosts[0], "status").Wait(); !strings.Contains(status.Stdout, "put the secret "+next.ID+" into") {
+			return fmt.Errorf("it is: %s", status)
+		}
+		return nil
+	})
+	r.restart("", h)
+	r.wantNext("done")
+	r.wantRefused(signedBy(old, secret.CAs{old, next}))
 }
 
 // TestMoveFromHTTP moves a cluster whose URLs follow from --hosts, and one that has them in its file.

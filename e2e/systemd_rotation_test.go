@@ -68,6 +68,7 @@ func (f *fleet) rotateSecret(hosts []*machine.Machine, file, next string) {
 	typed(rotate+" --dry-run", "0", "would take step 1 of 3", "would stop", renew)
 	typed(rotate, "78", odd.Addr, "not signed with the secret")
 	odd.Shell("echo " + next + " >>" + file)
+	both := odd.Run("cat", file)
 	typed(rotate+" --yes", "78", renew, "--clients-have=both-cas")
 	first.Shell("cd /root && " + renew)
 
@@ -90,6 +91,14 @@ func (f *fleet) rotateSecret(hosts []*machine.Machine, file, next string) {
 		if left := strings.TrimSpace(h.Run("cat", file)); left != next {
 			f.Errorf("the secret file of %s does not have the new secret alone", h.Name)
 		}
+	}
+
+	odd.Write(file, both, 0o600)
+	if out := odd.Shell("elastic-etcd secret ca 2>&1"); strings.Count(out, "BEGIN CERTIFICATE") != 1 || !strings.Contains(out, "is ignored") {
+		f.Errorf("with the old file, secret ca prints:\n%s", out)
+	}
+	if out := odd.Shell(rotate + " 2>&1 || true"); !strings.Contains(out, "no rotation is under way") {
+		f.Errorf("with the old file, secret rotate prints:\n%s", out)
 	}
 }
 

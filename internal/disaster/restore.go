@@ -45,6 +45,9 @@ func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err e
 		h.Reporter.Log.Warn(text)
 	}
 	r.warnOfAuth(h)
+	if text := twoSecretsWarning(h.Settings); text != "" {
+		h.Reporter.Log.Warn(text)
+	}
 	if plan, err = h.Run(ctx, joiner.RunRestore); err != nil || plan.Step != joiner.StepEmit {
 		return plan, err
 	}

@@ -95,7 +95,7 @@ func (h *Host) AdminOf(o joiner.Observation) (*access.Cluster, error) {
 	if err := StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
 		return nil, err
 	}
-	return access.Dial(h.withHTTPS(s), h.Settings.CAs)
+	return access.Dial(h.withHTTPS(s), h.withoutDropped(s))
 }
 
 // AuthState returns "" without a secret, and if the cluster does not answer.

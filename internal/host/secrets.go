@@ -2,12 +2,14 @@ package host
 
 import (
 	"context"
+	"errors"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/dial"
+	"github.com/sttts/elastic-etcd/internal/hostcerts"
 	"github.com/sttts/elastic-etcd/internal/rotation"
 	"github.com/sttts/elastic-etcd/internal/rotation/ask"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -21,26 +23,32 @@ func (h *Host) ChooseSecret(ctx context.Context, observe func() joiner.Observati
 		return rotation.Choice{}
 	}
 	certs.Signer, certs.Drop, certs.After = nil, nil, ""
-	state := rotation.Host{Secrets: certs.CAs.IDs(), Trusts: certs.Trusted(), Signs: certs.Signs(time.Now()), After: certs.Dir.Former()}
-	if state.Settled() {
+	if state := stateOf(certs); state.Settled() {
 		return rotation.Choice{Signs: state.Secrets[0]}
 	}
 	o := observe()
-	members, known := h.whoMustAccept(o)
-	state.Alone = !known
+	members, size := h.whoMustAccept(o)
+	status, _ := joiner.StatusOf(h.Settings.Policy, o)
+	seen, dropped := h.askSecrets(ctx, status, members, size)
+	h.Ignore(dropped)
+	state := stateOf(certs)
+	state.Alone = size == 0
 	if o.Disk.State == joiner.DiskFresh { // its certificate has never served
 		state.Signs = ""
 	}
-	status, _ := joiner.StatusOf(h.Settings.Policy, o)
-	choice := rotation.Choose(state, ask.Members(ctx, dial.For(status), certs.CAs, members))
+	choice := rotation.Choose(state, seen)
 	certs.Signer, certs.After = certs.CAs.ByID(choice.Signs), choice.After
 	certs.Drop = slices.DeleteFunc(state.Trusts, func(id string) bool { return slices.Contains(choice.Keeps, id) })
 	return choice
 }
 
+func stateOf(certs *hostcerts.Host) rotation.Host {
+	return rotation.Host{Secrets: certs.CAs.IDs(), Trusts: certs.Trusted(), Signs: certs.Signs(time.Now()), After: certs.Dir.Former()}
+}
+
 // whoMustAccept returns the members of this host's cluster. Its own is among them unless it is about
-// to start, and so to read the CA file.
-func (h *Host) whoMustAccept(o joiner.Observation) (members []joiner.Member, known bool) {
+// to start, and so to read the CA file. size counts it in either case, and is 0 if no list is known.
+func (h *Host) whoMustAccept(o joiner.Observation) (members []joiner.Member, size int) {
 	s, found := joiner.StatusOf(h.Settings.Policy, o)
 	members, self := s.Cluster.Members, s.Self
 	ownClusterAnswers := found && s.Quorum && s.Cluster.ID == o.Disk.ClusterID
@@ -50,7 +58,7 @@ func (h *Host) whoMustAccept(o joiner.Observation) (members []joiner.Member, kno
 	starts := func(m joiner.Member) bool {
 		return h.resumes && (m.ID == self || slices.Equal(m.PeerURLs, h.Settings.Policy.PeerURLs))
 	}
-	return slices.DeleteFunc(slices.Clone(members), starts), len(members) > 0
+	return slices.DeleteFunc(slices.Clone(members), starts), len(members)
 }
 
 // signToJoin gives a host without data the certificate that the members accept, before it shows them
@@ -81,7 +89,7 @@ func (h *Host) chooseToStart(ctx context.Context) {
 	if choice.Early != "" {
 		h.Reporter.Log.Warn(choice.Early)
 	}
-	if err := h.Settings.Certs.RecordStart(); err != nil {
+	if err := errors.Join(h.Settings.Certs.RecordStart(), h.recordDroppedAtStart()); err != nil {
 		h.Reporter.Log.Warn(err)
 	}
 }

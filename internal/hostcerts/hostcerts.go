@@ -50,6 +50,8 @@ type Host struct {
 	// Drop are the secrets that leave the CA file. A secret that was only removed from the secret
 	// file stays there, because members may still sign with it.
 	Drop []string
+	// Dropped are the secrets that the cluster has dropped for good. See Ignore.
+	Dropped secret.Dropped
 	// Before are etcd's settings from before the secret, for RecordStart.
 	Before map[string]string
 
@@ -72,7 +74,9 @@ var ErrOtherSecret = errors.New("the secret is that of another cluster")
 // would cut this host off from its cluster.
 func (h Host) CheckSecret() error {
 	trusted := h.Dir.certificates(CAFile)
-	ofSecrets := slices.DeleteFunc(trusted, func(cert *x509.Certificate) bool { return secret.IssuerOf(cert) == "" })
+	ofSecrets := slices.DeleteFunc(trusted, func(cert *x509.Certificate) bool {
+		return secret.IssuerOf(cert) == "" || h.Dropped.HasID(secret.IssuerOf(cert))
+	})
 	if len(ofSecrets) == 0 || slices.ContainsFunc(ofSecrets, func(cert *x509.Certificate) bool { return h.CAs.SignerOf(cert) != nil }) {
 		return nil
 	}

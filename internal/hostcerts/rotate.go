@@ -28,7 +28,9 @@ func (h Host) trusted() (all []*x509.Certificate) {
 	}
 	if h.CheckSecret() == nil {
 		for _, cert := range h.Dir.certificates(CAFile) {
-			if id := secret.IssuerOf(cert); id != "" && h.CAs.ByID(id) == nil && !slices.Contains(h.Drop, id) {
+			id := secret.IssuerOf(cert)
+			leaves := slices.Contains(h.Drop, id) || h.Dropped.HasID(id)
+			if id != "" && h.CAs.ByID(id) == nil && !leaves {
 				all = append(all, cert)
 			}
 		}

@@ -12,6 +12,9 @@ import (
 // which etcd last started, as a JSON object.
 const BeforeFile = "before.json"
 
+// DroppedFile is in the directory of the certificates, too. It has the secrets that the cluster has dropped.
+const DroppedFile = "dropped.json"
+
 // CertsDir returns the directory for the certificates of a unit, below a root directory.
 func CertsDir(root, unit string) string {
 	name := "tls"

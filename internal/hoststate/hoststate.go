@@ -8,7 +8,7 @@
 //	history/hashes/          Comparisons
 //	history/vitals/          VitalsDir: package vitals writes doctor's memory there
 //	history/defrag-consent   RecordConsentRequest
-//	tls/                     CertsDir: package hostcerts writes the certificates and BeforeFile there
+//	tls/                     CertsDir: package hostcerts writes the certificates, BeforeFile and DroppedFile there
 //	tls/auth-due             AuthDue
 //	tls/order/               LastOrder
 //

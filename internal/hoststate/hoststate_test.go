@@ -22,6 +22,7 @@ func writeAll(t *testing.T, root string) {
 	history, certs := filepath.Join(root, DefaultHistoryDir), CertsDir(root, "etcd.service")
 	must(t, MakeCertsDir(certs))
 	must(t, os.WriteFile(filepath.Join(certs, BeforeFile), nil, publicMode))
+	must(t, os.WriteFile(filepath.Join(certs, DroppedFile), nil, privateMode))
 	must(t, AuthDueIn(certs).Record(joiner.EtcdConfig{InitialClusterState: joiner.StateNew, InitialCluster: []joiner.Peer{{Name: "a"}}}))
 	must(t, NewMarkOf(root, "UNIT").Set("a"))
 	must(t, os.WriteFile(EtcdRecord(root, "UNIT"), nil, publicMode))

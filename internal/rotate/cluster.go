@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/order"
 	"github.com/sttts/elastic-etcd/internal/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Cluster is the World of a member's host. It signs with the secrets that the file had at the start of
@@ -24,6 +25,7 @@ type Cluster struct {
 	Result conduct.Result
 
 	session *conduct.Session
+	status  joiner.Status // of the last Observe
 }
 
 // Applications returns what the cluster knows of them.
@@ -38,7 +40,7 @@ func (c *Cluster) Applications(ctx context.Context) (access.Applications, error)
 
 // Observe reads the file anew, because the orders change it.
 func (c *Cluster) Observe(ctx context.Context) ([]string, rotation.Members, error) {
-	members, _, err := askMembers(ctx, c.Host)
+	s, err := askMembers(ctx, c.Host)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -46,10 +48,25 @@ func (c *Cluster) Observe(ctx context.Context) ([]string, rotation.Members, erro
 	switch {
 	case err != nil:
 		return nil, nil, exit.Refused(err)
-	case len(members) == 0:
+	case len(s.members) == 0:
 		return nil, nil, exit.NotNow(errors.New("no member answers: elastic-etcd status says why"))
 	}
-	return all.IDs(), members, nil
+	c.status = s.status
+	if left := all.Except(s.dropped); len(left) > 0 {
+		all = left
+	}
+	return all.IDs(), s.members, nil
+}
+
+// RecordDropped writes the cluster's record at the end of a rotation, so that a host which joins at
+// once finds it. If that fails, the next maintain of any host writes it.
+func (c *Cluster) RecordDropped(ctx context.Context) {
+	if c.Host.Settings.Certs == nil {
+		return
+	}
+	if _, err := c.Host.ShareDropped(ctx, c.status, false); err != nil {
+		c.Host.Reporter.Log.Warnf("the dropped secret is not recorded in the cluster yet: %v", err)
+	}
 }
 
 // Resign signs the size that resize has set.

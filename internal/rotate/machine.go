@@ -7,13 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/dial"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/internal/restart"
 	"github.com/sttts/elastic-etcd/internal/rotation"
-	"github.com/sttts/elastic-etcd/internal/rotation/ask"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -22,22 +20,29 @@ import (
 // answerTime is how long a member may take to answer, as when it has just restarted.
 const answerTime = 15 * time.Second
 
-// askMembers returns what the ports of the members show, and the ID of this host's member.
-func askMembers(ctx context.Context, h *host.Host) (members rotation.Members, self joiner.ID, err error) {
+// seen is what a host finds out about the secrets of its cluster.
+type seen struct {
+	status  joiner.Status
+	members rotation.Members
+	dropped secret.Dropped
+}
+
+// askMembers returns what the ports of the members show.
+func askMembers(ctx context.Context, h *host.Host) (seen, error) {
 	for end := time.Now().Add(answerTime); ; {
 		s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 		if err != nil {
-			return nil, 0, exit.Refused(err)
+			return seen{}, exit.Refused(err)
 		}
-		members = ask.Members(ctx, dial.For(s), h.Settings.CAs, s.Cluster.Members)
+		members, dropped := h.AskSecrets(ctx, s)
 		complete := len(members) > 0 && !slices.ContainsFunc(members, func(m rotation.Member) bool { return !m.Answers })
 		switch {
 		case ctx.Err() != nil:
-			return nil, 0, exit.NotNow(errors.New("interrupted: the same command goes on from here"))
+			return seen{}, exit.NotNow(errors.New("interrupted: the same command goes on from here"))
 		case complete:
-			return members, s.Self, nil
+			return seen{s, members, dropped}, nil
 		case time.Now().After(end) || host.WaitingCannotHelp(h.Settings.Policy, o, s):
-			return members, s.Self, host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })
+			return seen{s, members, dropped}, host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })
 		}
 		pause.For(ctx, host.RetryPause)
 	}
@@ -45,7 +50,11 @@ func askMembers(ctx context.Context, h *host.Host) (members rotation.Members, se
 
 // NewPart returns the part of this host, whose secret is in file.
 func NewPart(h *host.Host, t *target.Target, file string) Part {
-	return Part{Machine: machine{h, t, file}, File: file}
+	p := Part{Machine: machine{h, t, file}, File: file}
+	if h.Settings.Certs != nil {
+		p.Dropped = h.Settings.Certs.Dropped
+	}
+	return p
 }
 
 // machine is a host with systemd.
@@ -56,9 +65,9 @@ type machine struct {
 }
 
 func (m machine) Own(ctx context.Context) (rotation.Member, error) {
-	members, self, err := askMembers(ctx, m.h)
-	if i := slices.IndexFunc(members, func(m rotation.Member) bool { return m.ID == self && m.Answers }); i >= 0 {
-		return members[i], nil
+	s, err := askMembers(ctx, m.h)
+	if i := slices.IndexFunc(s.members, func(m rotation.Member) bool { return m.ID == s.status.Self && m.Answers }); i >= 0 {
+		return s.members[i], nil
 	}
 	return rotation.Member{}, exit.NotNow(errors.Join(errors.New("its own member does not answer it"), err))
 }
@@ -79,6 +88,7 @@ func (m machine) Sign(ctx context.Context, all secret.CAs) error {
 		return exit.Refused(errors.New("its etcd has no certificates from the secret"))
 	}
 	certs.CAs = all
+	certs.Ignore(certs.Dropped)
 	if choice := m.h.ChooseSecret(ctx, func() joiner.Observation { return m.h.Last }); choice.Waits != "" {
 		return exit.NotNow(errors.New(choice.Waits))
 	}

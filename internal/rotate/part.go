@@ -27,6 +27,8 @@ type Machine interface {
 type Part struct {
 	Machine Machine
 	File    string
+	// Dropped are the secrets that this host ignores.
+	Dropped secret.Dropped
 }
 
 // work is what is left of a task on this host.
@@ -42,6 +44,9 @@ func (p Part) workOf(ctx context.Context, t order.Task) (w work, err error) {
 		return w, exit.Refused(err)
 	}
 	w.after, err = Edit{t.Verb, t.Secret}.result(before)
+	if ignoredFirst := t.Verb == order.Drop && before[0].ID == t.Secret && p.Dropped.Has(before[0]); ignoredFirst {
+		w.after, err = before, nil // the unit never removes the first secret, and a restart ends the trust in it
+	}
 	if err != nil {
 		return w, exit.Refused(fmt.Errorf("%s: %w", p.File, err))
 	}

@@ -23,21 +23,24 @@ type Advice struct {
 // Advise words the next step.
 func (p Progress) Advise(at Place) Advice {
 	var a Advice
-	switch p.Procedure {
-	case Rotation:
+	switch {
+	case p.Next == Replace:
+		a = p.replaceAdvice(at)
+		a.Title = "members with the dropped secret " + p.Old
+	case p.Procedure == Rotation:
 		a = p.rotate(at)
 		if at.Unit != "" && p.Next != Restore {
 			a.Text = slices.Insert(a.Text, 0, "to go on, run on one member, once every host's file has the new secret: elastic-etcd secret rotate", "", "or by hand:")
 		}
 		a.Title = fmt.Sprintf("rotation from the secret %s to %s", p.Old, p.New)
-	case FromHTTP:
+	case p.Procedure == FromHTTP:
 		a = p.leaveHTTP(at)
 		a.Title = "move from http onto the secret " + p.New
-	case FromOwnCA:
+	case p.Procedure == FromOwnCA:
 		a = p.leaveOwnCA(at)
 		a.Title = "move from the cluster's own CA onto the secret " + p.New
 	}
-	if silent := p.Members.where(func(m Member) bool { return !m.Answers }); len(silent) > 0 {
+	if silent := p.Members.where(func(m Member) bool { return !m.Answers }); len(silent) > 0 && p.Next != Replace {
 		a.Text = slices.Insert(a.Text, 0, "first start or evict these members, as no step completes without them: "+list(silent))
 	}
 	return a

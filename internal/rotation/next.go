@@ -20,6 +20,7 @@ type Step string
 // The steps, in their order. A move from http has no Drop.
 const (
 	Restore Step = "restore" // no step of a procedure: this host's file lacks a secret that is in use
+	Replace Step = "replace" // nor is this: members sign with a secret that the cluster has dropped
 	Trust   Step = "trust"
 	Sign    Step = "sign"
 	Drop    Step = "drop"
@@ -38,7 +39,7 @@ type Progress struct {
 
 // ProgressOf returns the next step for a secret file with these secrets, nil if there is none.
 func ProgressOf(secrets []string, members Members) *Progress {
-	for _, rule := range []func([]string, Members) *Progress{lacking, rotating, fromHTTP, fromOwnCA} {
+	for _, rule := range []func([]string, Members) *Progress{returned, lacking, rotating, fromHTTP, fromOwnCA} {
 		if p := rule(secrets, members); p != nil {
 			p.Members = members
 			return p

@@ -31,6 +31,8 @@ type Member struct {
 	Signs []string
 	// After is the secret that it signed with before, if its certificate says so.
 	After string
+	// Dropped are the secrets that it trusts or signs with although the cluster has dropped them.
+	Dropped []string
 }
 
 // Members are the members that must agree to a step.

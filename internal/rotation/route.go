@@ -47,6 +47,8 @@ func RouteOf(secrets []string, members Members, used bool) (Route, error) {
 		return Route{}, ErrNoRotation
 	case p.Procedure != Rotation:
 		return Route{}, errors.New("the cluster is still moving onto its secret, and elastic-etcd status prints the next step of that")
+	case p.Next == Replace:
+		return Route{}, fmt.Errorf("%s; give their hosts the secret %s, as elastic-etcd status describes", p.cutOff(), p.New)
 	case !slices.Contains(secrets, p.New):
 		return Route{}, fmt.Errorf("this host's secret file lacks the new secret %s, which members trust: give it the file with both secrets", p.New)
 	case !slices.Contains(secrets, p.Old) && p.Next != Drop:

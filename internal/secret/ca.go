@@ -7,7 +7,6 @@ import (
 	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/hex"
 	"encoding/pem"
 	"fmt"
 	"math/big"
@@ -44,7 +43,7 @@ func (s Secret) CA() (*CA, error) {
 		return nil, err
 	}
 	sum := sha256.Sum256(point)
-	ca := &CA{ID: hex.EncodeToString(sum[:4]), secret: s, key: func() *ecdsa.PrivateKey { return key }}
+	ca := &CA{ID: idOf(point), secret: s, key: func() *ecdsa.PrivateKey { return key }}
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1),
 		Subject:      pkix.Name{CommonName: caName + ca.ID},

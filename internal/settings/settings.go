@@ -70,7 +70,8 @@ type TLS struct {
 	PeerAutoTLS        bool                // the peer ports have self-signed certificates
 	Dialer             *etcdapi.PeerDialer // how this host's etcd connects to its peers; nil unless it is about to start
 	Secret             bool                // -secret-file is given
-	CAs                secret.CAs          // of that file; nil without one, or if it cannot be used
+	SecretFile         string              // its name in messages
+	CAs                secret.CAs          // of that file, without dropped ones; nil without one, or if it cannot be used
 	Certs              *hostcerts.Host     // what this host signs for its etcd; nil without CAs, and on a host that is no member
 	ClientTLS, PeerTLS *tls.Config         // signed in memory; if nil, Client and Peer are read
 	OwnCAFiles         []string            // the files of etcd and of this command that have another CA beside the secret

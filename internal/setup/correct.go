@@ -66,7 +66,7 @@ func stamp() string { return time.Now().UTC().Format("20060102T150405Z") }
 
 // checkReplaceable refuses another secret on a host whose data may be needed by a cluster.
 func (r *run) checkReplaceable(d data, p joiner.Policy) error {
-	if r.otherSecret == nil || !d.member || d.unformed {
+	if r.otherSecret == nil || !d.member || d.unformed || d.missedRotation {
 		return nil
 	}
 	return exit.Refused(fmt.Errorf(`this host is a member of a cluster with another secret, that in %s, and with this one it would lose its cluster: give the other hosts that secret, or see "Rotate the secret" in the manual; to give up the data of this host instead, because its secret was the wrong one, run: %s`,
@@ -83,7 +83,7 @@ func (r *run) correct(ctx context.Context, d data) error {
 		if err := r.systemd.StopAndWait(ctx, r.unit); err != nil {
 			return exit.Unexpected(err)
 		}
-		if err := stillUnformed(d); err != nil {
+		if err := stillUnformed(d); err != nil && !d.missedRotation {
 			return exit.Refused(fmt.Errorf("the data in %q stays, because %w; %s is stopped, and systemctl start %[3]s starts it again", d.dir, err, format.ShellWord(r.unit)))
 		}
 	}

@@ -30,6 +30,8 @@ type data struct {
 	member      bool          // of the cluster that this host was set up for
 	unformed    bool          // of a founder that never heard of a leader
 	outdated    bool          // unformed, and not of the cluster that this run asks for
+	// missedRotation reports that the cluster has replaced the installed secret by the given one.
+	missedRotation bool
 }
 
 // findData returns an error for data that is neither a package's nor from an earlier setup.
@@ -60,6 +62,7 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *target.Targe
 	if d.member && asksForOtherCluster {
 		r.warnf("this host is a member of cluster %s already, and stays in it despite --new and the new list. If that cluster was founded by mistake, give up its data, and then run setup again: %s", d.disk.ClusterID, r.giveUp(s.Policy))
 	}
+	d.missedRotation = r.missedRotation(ctx, d, s.CAs)
 	return d, r.checkReplaceable(d, s.Policy)
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcdpkg"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/hostconf"
+	"github.com/sttts/elastic-etcd/internal/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/target"
@@ -47,6 +48,7 @@ const (
 // for the Checker.
 type testHost struct {
 	*testing.T
+	others   rotation.Members // what the ports of the other members show
 	root     string
 	secret   secret.CAs
 	units    map[string]generator.State
@@ -136,7 +138,7 @@ func (h *testHost) request() Request {
 
 func (h *testHost) run(req Request) (Report, error) {
 	h.calls = nil
-	r := &run{Request: req, check: checker{h}, systemd: h, firewall: &h.firewall, root: h.root}
+	r := &run{ports: h.ports, Request: req, check: checker{h}, systemd: h, firewall: &h.firewall, root: h.root}
 	return r.setUp(h.Context())
 }
 
@@ -301,6 +303,7 @@ func (c checker) Settings(_ context.Context, draft *hostconf.Config) (s settings
 	if dir := draft.Variables().Get(environ.OfFlag("data-dir")); dir != "" {
 		s.Policy.DataDir = dir
 	}
+	s.CAs = draft.Secret.CAs
 	s.Etcd.Given, s.Etcd.Version.Version = true, joiner.Version{Major: 3, Minor: c.host.minor}
 	static, err := discovery.NewStatic(strings.Join(list, ","), settings.DefaultClusterToken)
 	s.Sources.Hints = append(s.Sources.Hints, static)

@@ -20,6 +20,9 @@ const SecretPath = "/etc/elastic-etcd/secret"
 // checkSecret compares the given secret with the installed one. During a rotation that file has two,
 // and either of them is the same cluster's. Whether another one may replace it depends on the data.
 func (r *run) checkSecret() error {
+	if err := r.leaveOutDropped(); err != nil {
+		return err
+	}
 	installed, err := secret.ReadFile(r.path(SecretPath))
 	switch missing := errors.Is(err, fs.ErrNotExist); {
 	case missing && r.Secret == nil:
@@ -32,15 +35,19 @@ func (r *run) checkSecret() error {
 	unknown := slices.DeleteFunc(slices.Clone(r.Secret), func(ca *secret.CA) bool {
 		return slices.ContainsFunc(installed, func(have *secret.CA) bool { return have.ID == ca.ID })
 	})
-	switch len(unknown) {
-	case 0:
-		r.Secret = nil
-		return nil
-	case len(r.Secret):
-		r.Secret, r.otherSecret = nil, r.Secret
+	if len(unknown) > 0 {
+		r.otherSecret, r.besideInstalled = unknown, len(unknown) < len(r.Secret)
+	}
+	r.Secret = nil
+	return nil
+}
+
+// checkNoRotation refuses a new secret beside the installed one, unless the cluster has that rotation behind it.
+func (r *run) checkNoRotation(d data) error {
+	if !r.besideInstalled || d.missedRotation {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("--secret-file has the secret %s beside that of this host, and setup does not rotate: to begin a rotation, copy the file over %s on every host, and run elastic-etcd secret rotate; if the rotation is over, leave out --secret-file", unknown[0].ID, SecretPath))
+	return exit.Refused(fmt.Errorf("--secret-file has the secret %s beside that of this host, and setup does not rotate: to begin a rotation, copy the file over %s on every host, and run elastic-etcd secret rotate; if the rotation is over, leave out --secret-file", r.otherSecret, SecretPath))
 }
 
 // secretToBe returns the secret that the host will have.

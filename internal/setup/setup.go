@@ -57,6 +57,7 @@ type run struct {
 	check    Checker
 	systemd  systemd
 	firewall hostFirewall
+	ports    portsFunc
 	root     string // the directory that contains /etc and /var; empty for /
 	unit     string
 	file     configure.File
@@ -64,6 +65,8 @@ type run struct {
 	report   Report
 	// otherSecret is the given secret if it is to replace the installed one. The checks use the latter.
 	otherSecret secret.CAs
+	// besideInstalled reports that the given file also has the installed secret.
+	besideInstalled bool
 	// plannedUnit stands for the unit in a dry run, if the host has none yet.
 	plannedUnit *generator.Unit
 	// minor is the value of --etcd-version, if that names a package of etcd and so stays out of the file.
@@ -84,7 +87,7 @@ func Run(ctx context.Context, req Request, check Checker) (Report, error) {
 		return Report{}, exit.Unexpected(err)
 	}
 	defer m.Close()
-	r := &run{Request: req, check: check, systemd: manager{m}, firewall: localFirewall{firewall.Exec}}
+	r := &run{Request: req, check: check, systemd: manager{m}, firewall: localFirewall{firewall.Exec}, ports: askPorts}
 	return r.setUp(ctx)
 }
 
@@ -149,7 +152,8 @@ func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error
 	r.complete(s, t, draft)
 	r.report.LacksNew = !r.New && isListed(listed, s.Policy.PeerURLs)
 	r.report.Member, r.report.PeerURLs = format.OrNull(s.Policy.Name), s.Policy.PeerURLs
-	if d, err = r.findData(ctx, s, t); err != nil {
+	d, err = r.findData(ctx, s, t)
+	if err := cmp.Or(r.checkNoRotation(d), err); err != nil {
 		return d, err
 	}
 	if r.file.Earlier == "" && !d.member {
