@@ -22,7 +22,7 @@ pack() { # minor arch
     install -m 0644 "$(server "$1" '{{.Dir}}')/LICENSE" "$work/etcd"
     version=$(server "$1" '{{.Version}}')
     epoch=$(server "$1" '{{.Time.Unix}}')
-    for file in etcd/nfpm.yaml etcd/preremove.sh; do
+    for file in etcd/nfpm.yaml etcd/preremove.sh etcd/needrestart.conf; do
         sed "s/@MINOR@/$1/g; s/@VERSION@/${version#v}/g; s/@ARCH@/$2/g" "packaging/$file" >"$work/${file##*/}"
     done
     for format in deb rpm; do

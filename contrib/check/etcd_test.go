@@ -48,6 +48,9 @@ func wantEtcd(t *testing.T, root string) {
 			t.Errorf("%s is no program for all users: %v, %v", etcdLibexec+program, info, err)
 		}
 	}
+	if conf := bytesOf(t, root+"/etc/needrestart/conf.d/"+etcdPackage+".conf"); strings.Contains(conf, "@MINOR@") {
+		t.Errorf("the file for needrestart is not filled in:\n%s", conf)
+	}
 	if !strings.Contains(bytesOf(t, root+etcdDir+"/LICENSE"), "Apache License") {
 		t.Error("the package lacks the licence of etcd")
 	}

@@ -45,6 +45,13 @@ contents:
   - src: etcd/LICENSE
     dst: /usr/lib/elastic-etcd/etcd/@MINOR@/LICENSE
     type: license
+  - dst: /etc/needrestart
+    type: dir
+  - dst: /etc/needrestart/conf.d
+    type: dir
+  - src: needrestart.conf
+    dst: /etc/needrestart/conf.d/elastic-etcd-etcd-@MINOR@.conf
+    type: config|noreplace
 scripts:
   preremove: preremove.sh
 overrides:
