@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/internal/restart"
 	"github.com/sttts/elastic-etcd/internal/rotate"
 	"github.com/sttts/elastic-etcd/internal/rotation"
 	"github.com/sttts/elastic-etcd/internal/target"
@@ -84,7 +85,11 @@ func (cmd *rotateCmd) walk(ctx context.Context, h *host.Host, t *target.Target) 
 	cluster := &rotate.Cluster{Host: h, File: cmd.options.Fleet.SecretFile}
 	cluster.Result = conduct.Result{Command: rotateTitle, DryRun: cmd.dryRun, Orders: []conduct.Outcome{}}
 	cluster.Begin = func(ctx context.Context, first order.Task) (*conduct.Session, error) {
-		return conduct.Begin(ctx, h, conduct.Options{Title: rotateTitle, DryRun: cmd.dryRun, Yes: cmd.yes, IgnorePatroni: cmd.ignorePatroni, Own: cmd.parts(h, t)[first.Verb]})
+		s, err := conduct.Begin(ctx, h, conduct.Options{Title: rotateTitle, DryRun: cmd.dryRun, Yes: cmd.yes, IgnorePatroni: cmd.ignorePatroni, Own: cmd.parts(h, t)[first.Verb]})
+		if err == nil {
+			restart.WarnOfAllDependents(ctx, h, t, s.Status())
+		}
+		return s, err
 	}
 	w := rotate.Walk{World: cluster, File: cluster.File, Command: cmd.again(), DryRun: cmd.dryRun, Confirmed: rotation.Confirmation(cmd.clientsHave)}
 	w.Announce = func(title string) { h.Reporter.Log.Info(title) }

@@ -79,6 +79,7 @@ var rules = []func(Facts) []Risk{
 	clocksApart,
 	timeoutsTooShort,
 	timeoutsDiffer,
+	stopsWithEtcd,
 	patroniTooOld,
 	patroniImpatient,
 	patroniTTL,

@@ -174,6 +174,7 @@ func TestFind(t *testing.T) {
 		"own note is outdated":     {func(f *Facts) { f.Own = &hostnote.Host{HeartbeatMillis: 500} }, "timeouts-differ soon [n1 n2 n3]", "TIMEOUT=2500"},
 		"an older note":            {func(f *Facts) { f.Notes[2] = hostnote.Note{} }, "", ""},
 		"beside PostgreSQL":        {func(f *Facts) { tell(f, func(n *hostnote.Note) { n.SharesDisk = true }, 1, 3) }, "shared-disk advice [n1 n3]", ""},
+		"a unit requires etcd":     {func(f *Facts) { tell(f, func(n *hostnote.Note) { n.Dependents = "patroni.service" }, 2) }, "stops-with-etcd soon [n2]", "check-config"},
 
 		"timer disabled": {func(f *Facts) {
 			f.Units[maintainTimer] = generator.State{Load: "loaded", File: "disabled"}
