@@ -28,8 +28,8 @@ func restartCommand(a *app) *cli.Command {
 		Usage:     "restart the etcd of this host when the cluster can do without it",
 		UsageText: "elastic-etcd restart [--all] [--if-changed] [--yes] [--dry-run] [options] " + help.GlobalOptions,
 		Description: `It reloads systemd and checks that the next start would succeed. Then it takes the hold, hands
-the leadership over, restarts etcd, and waits until the member follows again. It is safe on
-all hosts at once. An etcd that is stopped is started.
+the leadership over, restarts etcd, and waits until the member follows again and serves
+what it did before. It is safe on all hosts at once. An etcd that is stopped is started.
 
 With --all, in a cluster with a secret, it orders the same of every member, one at a time and the
 leader last. Each host's maintain finds the order within a minute. Nothing restarts until all
@@ -46,11 +46,13 @@ EXIT CODES:
     0   the member is back, or nothing has changed
    75   etcd could not stop, or is not back, within --timeout; with --all: a host is down or
         does not answer, or another order is under way
-   78   the next start would fail or has failed, the outage needs --yes, or Patroni a pause`,
+   78   the next start would fail or has failed, a member would serve or serves less than before,
+        the outage needs --yes, or Patroni a pause`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "all", Destination: &cmd.all, Usage: "restart every member, one after the other"},
 			&cli.BoolFlag{Name: "if-changed", Destination: &cmd.restart.IfChanged, Usage: "do nothing unless the binary, the settings or the trusted CAs differ from those of the running etcd"},
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.restart.Yes, Usage: "accept the outage of a cluster of one or two voters"},
+			&cli.BoolFlag{Name: "ignore-lost-endpoints", Destination: &cmd.restart.IgnoreLostEndpoints, Usage: "go on although a member stops serving the JSON gateway, the v2 API or a client URL"},
 			ignorePatroniFlag(&cmd.ignorePatroni),
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.restart.DryRun, Usage: "print what would be done, and change nothing"},
 			a.formatFlag(), a.unitFlag(), a.configFlag(),

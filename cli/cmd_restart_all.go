@@ -11,10 +11,15 @@ import (
 )
 
 func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *target.Target) error {
-	o := conduct.Options{Title: "restart --all", DryRun: cmd.restart.DryRun, Yes: cmd.restart.Yes, IgnorePatroni: cmd.ignorePatroni, Own: restartPart{h, t}}
+	o := conduct.Options{Title: "restart --all", DryRun: cmd.restart.DryRun, Yes: cmd.restart.Yes, IgnorePatroni: cmd.ignorePatroni, Own: servingPart{restartPart{h, t}, h, t}}
 	return cmd.giveOrders(ctx, h, o, func(s *conduct.Session) error {
 		restart.WarnOfAllDependents(ctx, h, t, s.Status())
-		return s.Carry(ctx, order.Task{Verb: order.Restart, IfChanged: cmd.restart.IfChanged})
+		if cmd.restart.IgnoreLostEndpoints && !cmd.restart.DryRun { // a host without a change takes no turn
+			if err := h.Serving().Forget(ctx); err != nil {
+				return err
+			}
+		}
+		return s.Carry(ctx, order.Task{Verb: order.Restart, IfChanged: cmd.restart.IfChanged, IgnoreLostEndpoints: cmd.restart.IgnoreLostEndpoints})
 	})
 }
 
@@ -36,6 +41,6 @@ func (p restartPart) Check(ctx context.Context, task order.Task) (due bool, err 
 }
 
 func (p restartPart) Do(ctx context.Context, task order.Task) error {
-	_, err := restart.Run(ctx, p.h, p.t, restart.Options{Yes: task.Outage, IfChanged: task.IfChanged})
+	_, err := restart.Run(ctx, p.h, p.t, restart.Options{Yes: task.Outage, IfChanged: task.IfChanged, IgnoreLostEndpoints: task.IgnoreLostEndpoints})
 	return err
 }

@@ -13,10 +13,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/conduct"
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/logging"
 	"github.com/sttts/elastic-etcd/internal/render"
 	"github.com/sttts/elastic-etcd/internal/restart"
+	"github.com/sttts/elastic-etcd/internal/risk"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -115,6 +118,9 @@ func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat,
 		}
 		if !cmd.canStop { // scripts repeat that
 			h.WarnOfOpenPorts(ctx, o)
+			for _, dead := range risk.OfGateways(s, h.DeadGateways(ctx, s)) {
+				h.Reporter.Log.Warn(logging.WithHint(format.Printable(dead.Text), dead.Remedy))
+			}
 			s.Restarts = restart.Waiting(ctx, h, s, cmd.ownRestart)
 		}
 		secrets := cmd.secrets(ctx, h, s)

@@ -9,18 +9,39 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/internal/restart"
 	"github.com/sttts/elastic-etcd/internal/rotate"
 	"github.com/sttts/elastic-etcd/internal/target"
 )
 
 // parts returns what this host does for each verb of an order.
 func (a *app) parts(h *host.Host, t *target.Target) map[order.Verb]conduct.Part {
-	return map[order.Verb]conduct.Part{
+	parts := map[order.Verb]conduct.Part{
 		order.Restart: restartPart{h, t},
 		order.Prefer:  rotate.NewPart(h, t, a.options.Fleet.SecretFile),
 		order.Drop:    rotate.NewPart(h, t, a.options.Fleet.SecretFile),
 		order.Upgrade: a.upgradePart(h, t),
 	}
+	for verb, part := range parts {
+		parts[verb] = servingPart{part, h, t}
+	}
+	return parts
+}
+
+// servingPart keeps a host from agreeing to a task while its member serves less than before its last restart.
+// The part itself would often find nothing left to do there, and the next host would go on.
+type servingPart struct {
+	conduct.Part
+	h *host.Host
+	t *target.Target
+}
+
+func (p servingPart) Check(ctx context.Context, task order.Task) (due bool, err error) {
+	due, err = p.Part.Check(ctx, task)
+	if err != nil || task.IgnoreLostEndpoints {
+		return due, err
+	}
+	return due, restart.CheckServing(ctx, p.h, p.t, due && task.Verb != order.Prefer)
 }
 
 // openForOrder is conduct.Follower.Open.

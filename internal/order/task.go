@@ -31,6 +31,8 @@ type Task struct {
 	Outage bool `json:"outage,omitempty"`
 	// IfChanged leaves an etcd alone that already runs as its next start would.
 	IfChanged bool `json:"if_changed,omitempty"`
+	// IgnoreLostEndpoints is the operator's consent that members serve less after their restart.
+	IgnoreLostEndpoints bool `json:"ignore_lost_endpoints,omitempty"`
 
 	later bool // it has a key that a later elastic-etcd has added
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/serving"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/target"
 )
@@ -33,6 +34,8 @@ type inputs struct {
 	Binary     string              `json:"binary"`
 	Settings   map[string]string   `json:"settings"` // digests, as a value may be a password
 	CAs        map[string][]string `json:"cas"`      // by the flag of their file
+	// Listeners are the client URLs at which it listens. Settings has their changes.
+	Listeners []string `json:"listeners,omitempty"`
 }
 
 var caFlags = []string{"trusted-ca-file", "peer-trusted-ca-file"}
@@ -40,7 +43,7 @@ var caFlags = []string{"trusted-ca-file", "peer-trusted-ca-file"}
 // inputsOf returns the inputs of a start with these settings.
 func inputsOf(s settings.Settings) inputs {
 	etcd, p := s.EtcdConf, s.Policy
-	in := inputs{Binary: binaryOf(s), Settings: map[string]string{}, CAs: map[string][]string{}}
+	in := inputs{Binary: binaryOf(s), Settings: map[string]string{}, CAs: map[string][]string{}, Listeners: serving.Listeners(etcd)}
 	values := etcd.Lasting()
 	for _, derived := range s.Derived {
 		values[derived.Flag] = derived.Value

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/serving"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -22,6 +23,8 @@ type Options struct {
 	DryRun    bool
 	Yes       bool // accept the outage of a cluster of one or two voters
 	IfChanged bool // leave a running etcd alone unless Changed finds something
+	// IgnoreLostEndpoints accepts that this member, or another, serves less than before its restart.
+	IgnoreLostEndpoints bool
 	// WithoutHold is for a caller that knows that no other member depends on this one.
 	WithoutHold bool
 	// ProtectPatroni refuses a restart that would hurt an old Patroni. Otherwise that is a warning.
@@ -66,6 +69,8 @@ type run struct {
 
 	handedOver time.Time // when its member gave up the leadership
 	stoppedFor []string  // the dependents for which etcd was stopped after a failed start
+
+	served []serving.Endpoint // what its member must serve again
 }
 
 // Run restarts the etcd of a unit, or starts it, and returns once its member follows the leader again.
@@ -91,8 +96,11 @@ func Run(ctx context.Context, h *host.Host, t *target.Target, o Options) (Result
 
 func (r *run) run(ctx context.Context) error {
 	due, err := r.isDue(ctx)
-	if err != nil || !due {
+	if err != nil {
 		return err
+	}
+	if !due {
+		return r.confirmServed(ctx)
 	}
 	if err := r.guardPatroni(ctx); err != nil {
 		return err
@@ -108,7 +116,7 @@ func (r *run) run(ctx context.Context) error {
 	}
 	prepared, err := r.prepare(ctx)
 	if err == nil {
-		err = PassGate(ctx)
+		err = r.clearForStop(ctx)
 	}
 	if err == nil {
 		err = r.restart(ctx)
@@ -122,14 +130,29 @@ func (r *run) run(ctx context.Context) error {
 	if r.held && !underWay {
 		r.endHold(ctx)
 	}
-	if err == nil {
-		RefreshNote(ctx, r.h, r.t)
-		r.h.RecordVitals(ctx, r.h.Last)
+	if err != nil {
+		return err
 	}
+	err = r.confirmServed(ctx)
+	RefreshNote(ctx, r.h, r.t)
+	r.h.RecordVitals(ctx, r.h.Last)
 	return err
 }
 
 // endHold releases the restart lock. One from the command hold stays if etcd was not stopped.
+// clearForStop records what the member serves. That may wait for another host, so only afterwards does it
+// confirm that the command of a rolling operation still runs.
+func (r *run) clearForStop(ctx context.Context) error {
+	err := r.recordServed(ctx)
+	if err == nil {
+		err = PassGate(ctx)
+	}
+	if err != nil {
+		_ = r.h.Serving().Recheck(context.WithoutCancel(ctx)) // deletes the record, for which other hosts would wait
+	}
+	return err
+}
+
 func (r *run) endHold(ctx context.Context) {
 	p := r.h.Settings.Policy
 	if r.result.Action == None {
@@ -208,6 +231,9 @@ func (r *run) foresee(ctx context.Context) error {
 		if err != nil {
 			return exit.Refused(err)
 		}
+		if err := r.readServed(ctx); err != nil {
+			return err
+		}
 		r.result.Plans = joiner.ForeseeRestart(r.policy(), o)
 		if err := host.ExitUnlessDone(r.result.Plans[len(r.result.Plans)-1]); err != nil {
 			return err
@@ -233,6 +259,9 @@ func (r *run) prepare(ctx context.Context) (prepared bool, err error) {
 		return prepared, err
 	}
 	if err := Check(ctx, r.h, r.t); err != nil {
+		return prepared, err
+	}
+	if err := r.readServed(ctx); err != nil {
 		return prepared, err
 	}
 	if err := r.awaitTurn(ctx); err != nil || time.Since(r.handedOver) > settleTime {

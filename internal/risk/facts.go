@@ -44,6 +44,9 @@ type Facts struct {
 	Vitals     map[joiner.ID]etcdapi.Vitals
 	AnswerTime map[joiner.ID]time.Duration
 
+	// DeadGateways is the result of Host.DeadGateways.
+	DeadGateways map[joiner.ID]string
+
 	// Notes is nil if they could not be read.
 	Notes   map[joiner.ID]hostnote.Note
 	Hashes  Hashes
@@ -153,6 +156,10 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 			logins := h.KeptLogins(ctx, s)
 			g.add(func(f *Facts) { f.Logins = logins })
 		}
+	})
+	g.reads.Go(func() {
+		dead := h.DeadGateways(ctx, s)
+		g.add(func(f *Facts) { f.DeadGateways = dead })
 	})
 	g.reads.Go(func() {
 		var hashes Hashes

@@ -69,6 +69,7 @@ var rules = []func(Facts) []Risk{
 	learners,
 	closedPorts,
 	alarms,
+	deadGateways,
 	hashesDiffer,
 	nearQuota,
 	diskNearlyFull,

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/internal/restart"
+	"github.com/sttts/elastic-etcd/internal/serving"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/internal/startcheck"
 	"github.com/sttts/elastic-etcd/internal/target"
@@ -170,7 +171,7 @@ func (m Member) step(ctx context.Context, f Facts, r Route, yes bool) error {
 	if err != nil {
 		return err
 	}
-	_, err = restart.Run(ctx, m.Host, m.Unit, restart.Options{
+	result, err := restart.Run(ctx, m.Host, m.Unit, restart.Options{
 		Yes: yes, DryRun: m.DryRun,
 		Before: func(context.Context) error {
 			if err := m.Packages.BeginUpgrade(from, to.Version); err != nil {
@@ -182,6 +183,9 @@ func (m Member) step(ctx context.Context, f Facts, r Route, yes bool) error {
 			return undo(m.Packages, stopped, func() error { return m.wayBack(ctx, from) })
 		},
 	})
+	if errors.Is(err, serving.ErrLost) && result.Action != restart.None { // the new etcd runs all the same
+		return errors.Join(err, m.finish(to))
+	}
 	if err != nil || m.DryRun {
 		return err
 	}

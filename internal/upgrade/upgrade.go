@@ -171,7 +171,11 @@ func (r *Run) thisHost(ctx context.Context) error {
 		return err
 	}
 	route, err := r.check(ctx, f, r.Goal.Minor, r.Goal)
-	if err != nil || !r.isDue(ctx, route, r.Goal.Minor) {
+	if err != nil {
+		return err
+	}
+	due := r.isDue(ctx, route, r.Goal.Minor)
+	if err := restart.CheckServing(ctx, r.Host, r.Unit, due); err != nil || !due {
 		return err
 	}
 	status, _ := f.status()
