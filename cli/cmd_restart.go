@@ -90,6 +90,7 @@ func (cmd *restartCmd) run(ctx context.Context, c *cli.Command) error {
 
 // restartThisHost runs without Landlock, because the check of the next start runs the unit's program.
 func (cmd *restartCmd) restartThisHost(ctx context.Context, h *host.Host, t *target.Target, asJSON bool) error {
+	cmd.restart.ProtectPatroni = !cmd.ignorePatroni
 	result, failed := restart.Run(ctx, h, t, cmd.restart)
 	var err error
 	if asJSON {

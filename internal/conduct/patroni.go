@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/etcdpkg"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/order"
 	"github.com/sttts/elastic-etcd/internal/patroni"
@@ -51,12 +52,14 @@ func (s *Session) Guard(ctx context.Context, t order.Task) error {
 	return nil
 }
 
+// judgePatroni judges an upgrade by its goal, so that it is refused before the first step.
 func (s *Session) judgePatroni(ctx context.Context, t order.Task) (patroni.Verdict, error) {
-	v, err := s.checkPatroni(ctx, s.status.Cluster, t.Verb == order.Upgrade)
+	goal, _ := etcdpkg.ParseMinor(t.Goal) // only an upgrade has one
+	v, err := s.checkPatroni(ctx, s.status.Cluster, goal)
 	for attempt := 1; err != nil && attempt < patroni.Attempts; attempt++ {
 		pause.For(ctx, time.Second)
 		_, _ = s.observe(ctx) // finds the leader anew; the next read reports a failure
-		v, err = s.checkPatroni(ctx, s.status.Cluster, t.Verb == order.Upgrade)
+		v, err = s.checkPatroni(ctx, s.status.Cluster, goal)
 	}
 	return v, err
 }

@@ -27,3 +27,18 @@ func TestGuardAsksForAPause(t *testing.T) {
 		t.Errorf("with a pause: %v, %s", err, &w.Log)
 	}
 }
+
+func TestGuardJudgesAnUpgradeByItsGoal(t *testing.T) {
+	w := hosttest.New(t, 1)
+	w.Member(1).Details.Version = "3.4.23"
+	w.AddPatroni(t, "3.0.2").AuthOff = true
+	s := sessionOn(w)
+	for range 2 {
+		if err := s.Guard(t.Context(), order.Task{Verb: order.Upgrade, Version: "3.5", Goal: "3.7.3"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if strings.Count(w.Log.String(), "remove username and password") != 1 || len(s.result.PatroniWarnings) != 1 {
+		t.Errorf("want one warning, got %s", &w.Log)
+	}
+}

@@ -69,7 +69,7 @@ func TestPatroniIsCheckedBeforeEachTurn(t *testing.T) {
 				s, err := w.host("a").begin(w.ctx, Options{DryRun: c.dryRun})
 				w.wantError(err, 0)
 				s.IgnorePatroni = false
-				s.checkPatroni = func(context.Context, joiner.Cluster, bool) (v patroni.Verdict, err error) {
+				s.checkPatroni = func(context.Context, joiner.Cluster, joiner.Version) (v patroni.Verdict, err error) {
 					w.change(func() {
 						if len(w.stopped) >= len(c.stopped) {
 							v, err = c.verdict, c.err

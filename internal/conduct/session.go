@@ -63,7 +63,7 @@ type cluster struct {
 	log     logrus.FieldLogger
 	timeout time.Duration
 
-	checkPatroni func(ctx context.Context, c joiner.Cluster, upgrade bool) (patroni.Verdict, error)
+	checkPatroni func(ctx context.Context, c joiner.Cluster, goal joiner.Version) (patroni.Verdict, error)
 }
 
 // Begin starts a session on the host of a member. Unless it fails, the caller must call End.

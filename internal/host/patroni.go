@@ -12,13 +12,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// CheckPatroni finds the clusters of Patroni that a restart of all members would hurt. It expects the other hosts to
-// start the same etcd as this one.
-func (h *Host) CheckPatroni(ctx context.Context, c joiner.Cluster, upgrade bool) (patroni.Verdict, error) {
-	var goal joiner.Version
-	if upgrade {
-		goal = joiner.Version{Major: 3, Minor: 5} // the oldest that has a package
-	}
+// CheckPatroni finds the clusters of Patroni that a restart of all members would hurt. goal is the minor of an upgrade,
+// if any. It expects the other hosts to start the same etcd as this one.
+func (h *Host) CheckPatroni(ctx context.Context, c joiner.Cluster, goal joiner.Version) (patroni.Verdict, error) {
 	return h.judgePatroni(ctx, c.ID, h.restartOf(c.Members, c, goal))
 }
 

@@ -46,7 +46,7 @@ func tlsSettings(dir hostcerts.Dir) (all []joiner.Setting) {
 			joiner.Setting{Flag: prefix + "key-file", Value: dir.Path(hostcerts.MemberKeyFile)},
 			joiner.Setting{Flag: prefix + "client-cert-auth", Value: "true"})
 	}
-	// A login expires at each member that a client does not use. Patroni before 4.1.1 does not log in
+	// A login expires at each member that a client does not use. An old Patroni does not log in
 	// again to renew its lease, so it would lose its primary together with its member.
 	all = append(all, joiner.Setting{Flag: "auth-token-ttl", Value: loginSeconds})
 	// The peer port knows no users. Without this, an application would count as a member there.
