@@ -35,7 +35,7 @@ func configuredHost(t *testing.T, files map[string]string) string {
 func onHost(t *testing.T, root string, env environ.Vars, line string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, log bytes.Buffer
-	env = append(slices.Clone(env), "ELASTIC_ETCD_HISTORY_DIR=no") // root would write to that of this machine
+	env = append(slices.Clone(env), "ELASTIC_ETCD_HISTORY_DIR=no", closedClientPort) // root would write to the history of this machine
 	a := &app{args: strings.Fields("elastic-etcd " + line), env: env, stdout: &out, stderr: &log, hostRoot: root}
 	code = a.run(t.Context())
 	return code, out.String(), log.String()
