@@ -103,10 +103,13 @@ func (g Guard) AwaitOthers(ctx context.Context) error {
 	return exit.NotNow(ctx.Err())
 }
 
-// Record stores what the member serves, right before its stop. It returns that, together with what an
-// earlier restart has lost.
+// Record stores what the member must serve after its restart, right before the stop, and returns that.
 func (g Guard) Record(ctx context.Context, served []Endpoint) []Endpoint {
-	r := record{Endpoints: union(g.own(ctx).Endpoints, served)}
+	earlier := g.own(ctx)
+	if earlier.Lost != "" { // a repair may take away what only the faulty start has added
+		served = nil
+	}
+	r := record{Endpoints: union(earlier.Endpoints, served)}
 	if g.Store == nil || len(r.Endpoints) == 0 {
 		return r.Endpoints
 	}
