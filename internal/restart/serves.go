@@ -90,3 +90,9 @@ func (r *run) confirmServed(ctx context.Context) error {
 		return guard.Confirm(ctx, r.served)
 	}
 }
+
+// hasLostClientPort reports whether the member served gRPC at an advertised URL, and does so at none now.
+func (r *run) hasLostClientPort(ctx context.Context) bool {
+	isGRPC := func(e serving.Endpoint) bool { return e.API == serving.GRPC && e.Advertised }
+	return slices.ContainsFunc(r.served, isGRPC) && !slices.ContainsFunc(r.h.Serving().Served(ctx, nil), isGRPC)
+}

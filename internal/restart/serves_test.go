@@ -78,6 +78,19 @@ func TestRestartThatLosesAnEndpoint(t *testing.T) {
 		wantRestart(t, w, Options{IgnoreLostEndpoints: true})
 		wantRestart(t, w, Options{})
 	})
+	inWorld(t, "a repair takes back a wrong port", func(t *testing.T, w *hosttest.World) {
+		startsAt := func(url string) {
+			w.Boot = func() {
+				w.Member(1).ClientURLs = []string{url}
+				w.Started()
+			}
+		}
+		startsAt("http://192.0.2.1:2479")
+		_, err := Run(t.Context(), w.Host, w.Unit, Options{})
+		wantLost(t, err, ownURL)
+		startsAt(ownURL)
+		wantRestart(t, w, Options{})
+	})
 	inWorld(t, "after a failed start", func(t *testing.T, w *hosttest.World) {
 		w.Boot = w.Crashed
 		_, _ = Run(t.Context(), w.Host, w.Unit, Options{})

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/incident"
 	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/serving"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -78,10 +79,13 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 	unit := format.ShellWord(r.t.Name)
 	limited, cancel := context.WithTimeout(ctx, r.h.Settings.Timeout+etcdStart)
 	defer cancel()
-	why, logged := "systemd has not started it yet", began
+	why, logged, silentSince := "systemd has not started it yet", began, began
 	for limited.Err() == nil {
 		now, err := r.t.Manager.State(limited, r.t.Name)
 		s.note(now)
+		if !s.runs(now) {
+			silentSince = time.Now()
+		}
 		switch {
 		case err != nil: // systemd drops requests while it reloads
 		case s.failed(now):
@@ -89,7 +93,11 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 			return r.failure(ctx, s, now, began)
 		case s.runs(now):
 			missing := r.whyNotBack(limited, answered)
-			if missing == "" {
+			if missing != noAnswer || r.ownMember().Health.Reached == "" {
+				silentSince = time.Now()
+			}
+			longSilent := time.Since(silentSince) > serving.Grace
+			if missing == "" || (longSilent && r.hasLostClientPort(limited)) { // confirmServed reports that loss
 				return nil
 			}
 			if limited.Err() == nil {
@@ -117,6 +125,8 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 	return exit.NotNow(fmt.Errorf("etcd is not back after %s: %s; it goes on trying, and journalctl -u %s has its log", time.Since(began).Round(time.Second), why, unit))
 }
 
+const noAnswer = "its member does not answer this host"
+
 // whyNotBack returns "" if this host's member takes part in its cluster again.
 func (r *run) whyNotBack(ctx context.Context, mustAnswer bool) string {
 	o, err := r.h.Observe(ctx)
@@ -127,7 +137,7 @@ func (r *run) whyNotBack(ctx context.Context, mustAnswer bool) string {
 		return why.Text
 	}
 	if mustAnswer && !r.ownMember().Health.QuorumConfirmed {
-		return "its member does not answer this host"
+		return noAnswer
 	}
 	return ""
 }
