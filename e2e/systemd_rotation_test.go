@@ -93,7 +93,7 @@ func (f *fleet) rotateSecret(hosts []*machine.Machine, file, next string) {
 		}
 	}
 
-	odd.Write(file, both, 0o600)
+	odd.Run("sh", "-c", `printf %s "$1" >"$0"`, file, both)
 	if out := odd.Shell("elastic-etcd secret ca 2>&1"); strings.Count(out, "BEGIN CERTIFICATE") != 1 || !strings.Contains(out, "is ignored") {
 		f.Errorf("with the old file, secret ca prints:\n%s", out)
 	}
