@@ -84,7 +84,8 @@ func TestEtcdPackageStaysInItsDirectories(t *testing.T) {
 		links += "l root/root ." + etcdDir + program + "->" + etcdLibexec + program + "\n"
 		programs += "- root/root ." + etcdLibexec + program + "\n"
 	}
-	if want := "- root/root ." + etcdDir + "/LICENSE\n" + links + programs; files != want {
+	needrestart := "- root/root ./etc/needrestart/conf.d/" + etcdPackage + ".conf\n"
+	if want := needrestart + "- root/root ." + etcdDir + "/LICENSE\n" + links + programs; files != want {
 		t.Errorf("the package has\n%swant\n%s", files, want)
 	}
 	if control := shell(t, `dpkg-deb --ctrl-tarfile "$0" | tar -t`, deb); strings.Contains(control, "inst") {
