@@ -279,7 +279,7 @@ func installed(t *testing.T, root string, before []string) {
 	} else {
 		verify(t, map[string]string{"etcd.service": debianEtcd, "etcd.service.d/10-elastic-etcd.conf": string(b)}, "/usr/bin/etcd", "/usr/bin/elastic-etcd")
 	}
-	for _, left := range []string{conf, root + "/tmp/etcd.service.d"} {
+	for _, left := range []string{conf, root + "/tmp/etcd.service.d", root + "/tmp/elastic-etcd-disk-etcd.service"} {
 		if err := os.RemoveAll(left); err != nil {
 			t.Fatal(err)
 		}
