@@ -50,7 +50,9 @@ func (w *world) endCommandAt(signal, name, step string) {
 	_, err := process.command(ctx, Options{}, restartTask)
 	w.wantError(err, 75, "interrupted")
 	time.Sleep(time.Second)
-	w.wantStopped(stopped)
+	var stoppedAtEnd string
+	w.change(func() { stoppedAtEnd = stopped }) // a host's goroutine has written it
+	w.wantStopped(stoppedAtEnd)
 	w.restartAll("b", 0)
 	w.wantStopped("bca")
 	w.change(func() {
