@@ -126,7 +126,7 @@ func (h *history) found() {
 // founder that never comes, and another host instead.
 func (h *history) listFounders() {
 	h.c.registry = founderList(h.homes)
-	h.c.registry.dns = h.dns
+	h.c.registry.dns, h.c.registry.unsized = h.dns, h.unsized
 	if h.size > 2 && h.seed%2 == 0 {
 		h.homes = h.homes[1:]
 		h.newHome()

@@ -23,6 +23,7 @@ type registry struct {
 	list    bool // it is no service, but -initial-cluster
 	used    bool // the cluster of that list has had a leader
 	dns     bool // that list is a DNS name, which gains an address as each host boots
+	unsized bool // the hosts boot without a size. A run that has begun does not learn one that is set later
 }
 
 // founderList returns what -initial-cluster says.
@@ -73,7 +74,7 @@ func (h *host) discover() joiner.Discovery {
 	}
 	d.Source, d.FromDNS = joiner.SourceHosts, true
 	lag := time.Duration(h.policy.DeadAfter) / 2
-	if h.policy.Size >= r.size {
+	if !r.unsized && h.policy.Size >= r.size {
 		lag *= 5
 	}
 	if isFirst := joiner.Registration(h.policy.Name, h.policy.PeerURLs, token) == r.entries[0]; isFirst && h.c.elapsed < lag {
