@@ -27,7 +27,7 @@ func (h *Host) Serving() serving.Guard {
 // prober poses as an application where it can, because with auth on the JSON gateway rejects the admin's
 // certificate.
 func (h *Host) prober() serving.Prober {
-	if simulated, canProbe := h.API.(serving.Prober); canProbe {
+	if simulated, canProbe := h.Observer.(serving.Prober); canProbe {
 		return simulated
 	}
 	s := h.Settings
