@@ -66,10 +66,17 @@ type cluster struct {
 	checkPatroni func(ctx context.Context, c joiner.Cluster, goal joiner.Version) (patroni.Verdict, error)
 }
 
+// Host is the part of host.Host that a session uses.
+type Host interface {
+	host.View
+	CheckPatroni(ctx context.Context, c joiner.Cluster, goal joiner.Version) (patroni.Verdict, error)
+}
+
 // Begin starts a session on the host of a member. Unless it fails, the caller must call End.
-func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
-	p := h.Settings.Policy
-	if h.Settings.Certs == nil {
+func Begin(ctx context.Context, h Host, o Options) (*Session, error) {
+	own := h.Config()
+	p := own.Settings.Policy
+	if own.Settings.Certs == nil {
 		return nil, exit.Refused(fmt.Errorf("%s needs a member of a cluster with a secret, which signs its orders; what to do: run elastic-etcd restart on each host, which is safe on all at once", o.Title))
 	}
 	status, seen, err := host.AwaitStatus(ctx, p, h.Observe)
@@ -80,10 +87,10 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 		return nil, err
 	}
 	return begin(ctx, o, cluster{
-		status: status, store: h.API.Store(status.Cluster.ID), log: h.Reporter.Log, timeout: h.Settings.Timeout,
-		keys:         func() Keys { return KeysOf(h.Settings) },
+		status: status, store: h.Store(status.Cluster.ID), log: own.Reporter.Log, timeout: own.Settings.Timeout,
+		keys:         func() Keys { return KeysOf(h.Config().Settings) },
 		checkPatroni: h.CheckPatroni,
-		disk:         hoststate.LastOrderIn(string(h.Settings.Certs.Dir)),
+		disk:         hoststate.LastOrderIn(string(own.Settings.Certs.Dir)),
 		observe: func(ctx context.Context) (joiner.Status, error) {
 			seen, err := h.Observe(ctx)
 			status, _ := joiner.StatusOf(p, seen)

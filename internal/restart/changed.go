@@ -33,12 +33,12 @@ const (
 var unknown = Change{Unknown, "it is not known with what etcd has started: an older elastic-etcd has started it, or none"}
 
 // Changed returns how the next start of the unit would differ from the etcd that it runs.
-func Changed(ctx context.Context, h *host.Host, t *target.Target) ([]Change, error) {
+func Changed(ctx context.Context, h host.View, t *target.Target) ([]Change, error) {
 	running, known := runningInputs(t)
 	if !known {
 		return []Change{unknown}, nil
 	}
-	s, err := h.NextStart(ctx, t)
+	s, err := h.Config().NextStart(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -47,8 +47,8 @@ func Changed(ctx context.Context, h *host.Host, t *target.Target) ([]Change, err
 
 // Reasons returns why this host's etcd waits for a restart, as hostnote.Note.Restart has it. Only the
 // configuration of a host says what the next start gets: without one, its flags may be any.
-func Reasons(ctx context.Context, h *host.Host, t *target.Target) []string {
-	if t.Manager == nil || !t.Unit.Up || !h.Reporter.Configured {
+func Reasons(ctx context.Context, h host.View, t *target.Target) []string {
+	if t.Manager == nil || !t.Unit.Up || !h.Config().Reporter.Configured {
 		return nil
 	}
 	changes, err := Changed(ctx, h, t)
@@ -64,19 +64,19 @@ func Reasons(ctx context.Context, h *host.Host, t *target.Target) []string {
 
 // nextInputs is inputsOf with the package of etcd that the start would choose, and with the CAs that it
 // would first write from the secret.
-func nextInputs(ctx context.Context, h *host.Host, s settings.Settings) inputs {
-	if h.Last.Disk.State != "" { // only the cluster shows a downgrade
-		s.Etcd.Choose(ctx, h.Last.Versions(s.Policy), joiner.Version{})
+func nextInputs(ctx context.Context, h host.View, s settings.Settings) inputs {
+	if h.Latest().Disk.State != "" { // only the cluster shows a downgrade
+		s.Etcd.Choose(ctx, h.Latest().Versions(s.Policy), joiner.Version{})
 	}
 	in := inputsOf(s)
 	if s.Certs == nil {
 		return in
 	}
 	(&host.Host{Settings: s}).ChooseSecret(ctx, func() joiner.Observation {
-		if h.Last.Disk.State == "" {
+		if h.Latest().Disk.State == "" {
 			_, _ = h.Observe(ctx) // without members, no CA is dropped
 		}
-		return h.Last
+		return h.Latest()
 	})
 	for _, flag := range caFlags {
 		if s.EtcdConf.Path(flag) == s.Certs.Dir.Path(hostcerts.CAFile) {

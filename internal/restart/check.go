@@ -24,7 +24,7 @@ import (
 
 // Check returns an error if the unit cannot be restarted without stopping others, or if its etcd would
 // not come back. It changes nothing.
-func Check(ctx context.Context, h *host.Host, t *target.Target) error {
+func Check(ctx context.Context, h Host, t *target.Target) error {
 	if t.Manager == nil {
 		return ErrNoUnit
 	}
@@ -38,7 +38,7 @@ func Check(ctx context.Context, h *host.Host, t *target.Target) error {
 	if err := t.CanRestartAlone(ctx); err != nil {
 		return err
 	}
-	s, err := h.NextStart(ctx, t)
+	s, err := h.Config().NextStart(ctx, t)
 	if err == nil && t.Unit.Up { // an etcd that is down has nothing to lose, and its start knows best
 		err = checkStart(ctx, h, s, t)
 	}
@@ -62,7 +62,7 @@ func wouldFail(err error) error {
 
 // checkStart goes beyond the decision of a start, which lets a member with data try whatever is
 // wrong. It reports only what is certain.
-func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *target.Target) error {
+func checkStart(ctx context.Context, h Host, s settings.Settings, t *target.Target) error {
 	quiet := logrus.New()
 	quiet.SetOutput(io.Discard)
 	next, err := h.With(s, logging.NewReporter(quiet))

@@ -17,25 +17,25 @@ import (
 
 // warnOfDependents names the units of this host that the restart leaves running, and that a failure
 // would still stop. Check refuses a restart that cannot leave them running.
-func warnOfDependents(ctx context.Context, h *host.Host, t *target.Target) {
+func warnOfDependents(ctx context.Context, h host.View, t *target.Target) {
 	if t.CanRestartAlone(ctx) != nil {
 		return
 	}
 	for _, f := range t.CheckDependents(ctx) {
-		h.Reporter.Log.Warn(f.Text)
+		h.Config().Reporter.Log.Warn(f.Text)
 	}
 }
 
 // WarnOfAllDependents names the units that stop with etcd on every host, before a rolling operation.
 // Those of the other hosts are as old as their last run of maintain.
-func WarnOfAllDependents(ctx context.Context, h *host.Host, t *target.Target, s joiner.Status) {
+func WarnOfAllDependents(ctx context.Context, h host.View, t *target.Target, s joiner.Status) {
 	warnOfDependents(ctx, h, t)
 	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
 	defer cancel()
-	notes, _ := hostnote.ReadAll(ctx, h.API.Store(s.Cluster.ID)) // each host checks its own units in any case
+	notes, _ := hostnote.ReadAll(ctx, h.Store(s.Cluster.ID)) // each host checks its own units in any case
 	for _, m := range s.Cluster.Members {
 		if units := notes[m.ID].Dependents; units != "" && m.ID != s.Self {
-			h.Reporter.Log.Warnf("on host %q, systemd stops %s if etcd fails to start. To see how to remove that dependency, run there: elastic-etcd check-config",
+			h.Config().Reporter.Log.Warnf("on host %q, systemd stops %s if etcd fails to start. To see how to remove that dependency, run there: elastic-etcd check-config",
 				m.Name, format.Printable(units))
 		}
 	}
@@ -46,7 +46,7 @@ func WarnOfAllDependents(ctx context.Context, h *host.Host, t *target.Target, s 
 // if the cluster needs this member, or if etcd has not run, because the start may then only be waiting.
 func (r *run) stopRetries(ctx context.Context, s *start, now generator.State) {
 	const fewestVoters = 3 // of a cluster that has a quorum without this member
-	status, _ := joiner.StatusOf(r.h.Settings.Policy, r.h.Last)
+	status, _ := joiner.StatusOf(r.h.Settings.Policy, r.h.Latest())
 	ran := now.MainStarted != s.before.MainStarted && now.MainStarted != 0
 	pausing := strings.HasPrefix(now.Sub, "auto-restart")
 	dispensable := r.held && status.Voters >= fewestVoters

@@ -116,9 +116,9 @@ func recordPath(t *target.Target) string {
 }
 
 // RecordStart records with what the etcd of a unit starts now.
-func RecordStart(h *host.Host, t *target.Target) error {
-	s := h.Settings
-	s.Etcd = h.Etcd.Source // with the package that the decision has chosen
+func RecordStart(h host.View, t *target.Target) error {
+	s := h.Config().Settings
+	s.Etcd = h.Config().Etcd.Source // with the package that the decision has chosen
 	in := inputsOf(s)
 	if t.Gates {
 		in.Invocation = t.Unit.Invocation

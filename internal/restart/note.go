@@ -15,14 +15,14 @@ const noteTimeout = 3 * time.Second
 
 // RefreshNote takes the reasons for a restart out of this host's note once etcd has started, so that
 // the other hosts need not wait for the timer. That makes up for a failure, too.
-func RefreshNote(ctx context.Context, h *host.Host, t *target.Target) {
-	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
+func RefreshNote(ctx context.Context, h host.View, t *target.Target) {
+	s, _ := joiner.StatusOf(h.Config().Settings.Policy, h.Latest())
 	if t.Manager == nil || !s.Quorum || s.Self == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
 	defer cancel()
-	err := hostnote.Amend(ctx, h.API.Store(s.Cluster.ID), s.Self, func(n *hostnote.Note) {
+	err := hostnote.Amend(ctx, h.Store(s.Cluster.ID), s.Self, func(n *hostnote.Note) {
 		if current := n.Restart != nil && len(n.Restart) == 0; current {
 			return
 		}
@@ -31,18 +31,18 @@ func RefreshNote(ctx context.Context, h *host.Host, t *target.Target) {
 		}
 	})
 	if err != nil {
-		h.Reporter.Log.Debugf("the note of this host stays as it is: %v", err)
+		h.Config().Reporter.Log.Debugf("the note of this host stays as it is: %v", err)
 	}
 }
 
 // Waiting returns the value of joiner.Status.Restarts. own is the result of Reasons, and beats the
 // note of this host unless it is nil.
-func Waiting(ctx context.Context, h *host.Host, s joiner.Status, own []string) map[joiner.ID][]string {
+func Waiting(ctx context.Context, h host.View, s joiner.Status, own []string) map[joiner.ID][]string {
 	all := map[joiner.ID][]string{}
 	if s.Quorum {
 		ctx, cancel := context.WithTimeout(ctx, noteTimeout)
 		defer cancel()
-		notes, _ := hostnote.ReadAll(ctx, h.API.Store(s.Cluster.ID)) // a user may lack the right
+		notes, _ := hostnote.ReadAll(ctx, h.Store(s.Cluster.ID)) // a user may lack the right
 		for member, note := range notes {
 			all[member] = note.Restart
 		}

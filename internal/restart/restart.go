@@ -62,7 +62,7 @@ type Result struct {
 // run is one restart.
 type run struct {
 	Options
-	h      *host.Host
+	h      configured
 	t      *target.Target
 	result Result
 	held   bool // this host may have the hold
@@ -75,8 +75,8 @@ type run struct {
 
 // Run restarts the etcd of a unit, or starts it, and returns once its member follows the leader again.
 // It is safe on all hosts at once. h is this host's member, as for a hold. Errors have an exit code.
-func Run(ctx context.Context, h *host.Host, t *target.Target, o Options) (Result, error) {
-	r := &run{Options: o, h: h, result: Result{Unit: t.Name, DryRun: o.DryRun, Action: None, Changes: []Change{}, Plans: []joiner.Plan{}}}
+func Run(ctx context.Context, h Host, t *target.Target, o Options) (Result, error) {
+	r := &run{Options: o, h: configure(h), result: Result{Unit: t.Name, DryRun: o.DryRun, Action: None, Changes: []Change{}, Plans: []joiner.Plan{}}}
 	if t.Manager == nil {
 		return r.result, ErrNoUnit
 	}
@@ -135,11 +135,10 @@ func (r *run) run(ctx context.Context) error {
 	}
 	err = r.confirmServed(ctx)
 	RefreshNote(ctx, r.h, r.t)
-	r.h.RecordVitals(ctx, r.h.Last)
+	r.h.RecordVitals(ctx, r.h.Latest())
 	return err
 }
 
-// endHold releases the restart lock. One from the command hold stays if etcd was not stopped.
 // clearForStop records what the member serves. That may wait for another host, so only afterwards does it
 // confirm that the command of a rolling operation still runs.
 func (r *run) clearForStop(ctx context.Context) error {
@@ -153,12 +152,13 @@ func (r *run) clearForStop(ctx context.Context) error {
 	return err
 }
 
+// endHold releases the restart lock. One from the command hold stays if etcd was not stopped.
 func (r *run) endHold(ctx context.Context) {
 	p := r.h.Settings.Policy
 	if r.result.Action == None {
 		p = r.policy()
 	}
-	joiner.EndHold(ctx, p, r.h.Last, r.h)
+	joiner.EndHold(ctx, p, r.h.Latest(), r.h)
 	r.held = false
 }
 
@@ -197,7 +197,7 @@ func (r *run) reread(ctx context.Context) error {
 // reload lets systemd read the files of the unit, unless the configuration has mistakes. The generator
 // would then keep etcd down after its next crash.
 func (r *run) reload(ctx context.Context) error {
-	if _, err := r.h.NextStart(ctx, r.t); errors.Is(err, host.ErrMistakes) {
+	if _, err := r.h.Config().NextStart(ctx, r.t); errors.Is(err, host.ErrMistakes) {
 		return wouldFail(err)
 	}
 	if err := r.t.Reload(ctx); err != nil {
@@ -281,15 +281,15 @@ func (r *run) awaitTurn(ctx context.Context) error {
 	if !r.t.Unit.Up || r.WithoutHold {
 		return nil
 	}
-	before := len(r.h.Taken)
+	before := len(r.h.Steps())
 	plan, err := r.h.Run(ctx, func(ctx context.Context, _ joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		return joiner.RunRestart(ctx, r.policy(), w)
 	})
 	if err != nil {
 		return err
 	}
-	r.result.Plans = append(append(r.result.Plans, r.h.Taken[before:]...), plan)
-	if slices.ContainsFunc(r.h.Taken[before:], func(p joiner.Plan) bool { return p.Step == joiner.StepMoveLeader }) {
+	r.result.Plans = append(append(r.result.Plans, r.h.Steps()[before:]...), plan)
+	if slices.ContainsFunc(r.h.Steps()[before:], func(p joiner.Plan) bool { return p.Step == joiner.StepMoveLeader }) {
 		r.handedOver = time.Now()
 	}
 	if plan.Step == joiner.StepDone {

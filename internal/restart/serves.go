@@ -5,14 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/serving"
 	"github.com/sttts/elastic-etcd/internal/target"
 )
 
 // CheckServing is a host's check for a rolling operation, before any member stops. It fails if the next start
 // is certain to lose an endpoint, or if the last one has. restarts says that this host would restart etcd.
-func CheckServing(ctx context.Context, h *host.Host, t *target.Target, restarts bool) error {
+func CheckServing(ctx context.Context, h Host, t *target.Target, restarts bool) error {
 	if t.Manager == nil || !t.Unit.Up {
 		return nil
 	}
@@ -33,8 +32,8 @@ func CheckServing(ctx context.Context, h *host.Host, t *target.Target, restarts 
 }
 
 // servedUntilStop returns what the running etcd serves, and an error if the next one cannot serve all of that.
-func servedUntilStop(ctx context.Context, h *host.Host, t *target.Target) ([]serving.Endpoint, error) {
-	next, err := h.NextStart(ctx, t)
+func servedUntilStop(ctx context.Context, h Host, t *target.Target) ([]serving.Endpoint, error) {
+	next, err := h.Config().NextStart(ctx, t)
 	if err != nil {
 		return nil, wouldFail(err)
 	}
@@ -42,7 +41,7 @@ func servedUntilStop(ctx context.Context, h *host.Host, t *target.Target) ([]ser
 	if running, known := runningInputs(t); known && running.Listeners != nil {
 		listeners = running.Listeners
 	}
-	next.EtcdConf.Release = h.Last.EtcdRelease
+	next.EtcdConf.Release = h.Latest().EtcdRelease
 	guard := h.Serving()
 	served := guard.Served(ctx, listeners)
 	return served, guard.CheckNext(served, next.EtcdConf)

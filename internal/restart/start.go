@@ -144,6 +144,6 @@ func (r *run) whyNotBack(ctx context.Context, mustAnswer bool) string {
 
 // ownMember returns this host's member in the last observation, or the zero value.
 func (r *run) ownMember() joiner.Member {
-	s, _ := joiner.StatusOf(r.h.Settings.Policy, r.h.Last)
+	s, _ := joiner.StatusOf(r.h.Settings.Policy, r.h.Latest())
 	return s.Own()
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcdpkg"
-	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/startcheck"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -39,18 +38,19 @@ func Named(ctx context.Context, version string, own etcdbin.Source, installed []
 
 // CheckByHand decides whether the operator may now replace this host's etcd by the one of its settings.
 // Without a unit or a configuration file, etcd is taken to have the variables of environ.
-func CheckByHand(ctx context.Context, h *host.Host, t *target.Target, environ []string) (joiner.Plan, error) {
+func CheckByHand(ctx context.Context, h Host, t *target.Target, environ []string) (joiner.Plan, error) {
 	o, err := h.ObserveWithV2(ctx)
 	if err != nil {
 		return joiner.Plan{}, err
 	}
-	conf, f := h.Settings.EtcdConf, Facts{Policy: h.Settings.Policy, Observation: o}
+	own := h.Config()
+	conf, f := own.Settings.EtcdConf, Facts{Policy: own.Settings.Policy, Observation: o}
 	if t.Name == "" && len(conf.Flags()) == 0 {
 		conf = etcdconf.OfEnviron(environ)
 	}
 	s, _ := joiner.StatusOf(f.Policy, o)
 	from := f.running(s)
-	next := startcheck.Program{Path: h.Etcd.Itself(), Version: o.EtcdVersion, Release: o.EtcdRelease}
+	next := startcheck.Program{Path: own.Etcd.Itself(), Version: o.EtcdVersion, Release: o.EtcdRelease}
 	var warnings []string
 	for _, p := range startcheck.Of(t.Unit, conf).CheckRoute(ctx, startcheck.Program{Version: from.Version, Release: from}, next) {
 		if p.Stops() {
@@ -70,9 +70,9 @@ func CheckByHand(ctx context.Context, h *host.Host, t *target.Target, environ []
 	if endsOnLog(f.Policy, o.EtcdVersion) {
 		plan = joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.VersionSkew, Exit: joiner.ExitNeedsHuman, Text: oldEntries(o.EtcdVersion), Hint: snapshotOnce(o.EtcdVersion)}
 	}
-	if to := o.EtcdVersion; to.Minor >= etcdpkg.Oldest.Minor && h.Settings.CheckPackages() == nil {
+	if to := o.EtcdVersion; to.Minor >= etcdpkg.Oldest.Minor && own.Settings.CheckPackages() == nil {
 		command := fmt.Sprintf("on all hosts, and run on one: elastic-etcd upgrade --to=%s", to)
-		if h.Settings.CAs == nil {
+		if own.Settings.CAs == nil {
 			command = fmt.Sprintf("on each host, and run there: elastic-etcd upgrade --this-host --to=%s", to)
 		}
 		plan.Hint = fmt.Sprintf("install the package %s %s; or by hand: %s", etcdpkg.PackageName(to), command, plan.Hint)

@@ -25,7 +25,7 @@ import (
 
 // Member is the etcd of this host, with its packages.
 type Member struct {
-	Host     *host.Host
+	Host     Host
 	Unit     *target.Target
 	Packages etcdpkg.Host
 	DryRun   bool
@@ -33,8 +33,8 @@ type Member struct {
 
 // facts observes the cluster, and asks each package for its release.
 func (m Member) facts(ctx context.Context) (f Facts, err error) {
-	f.Policy = m.Host.Settings.Policy
-	f.Policy.DropsV2 = f.Policy.DropsV2 || m.Host.Settings.EtcdConf.Get("v2-deprecation") == settings.SkipV2Check
+	f.Policy = m.settings().Policy
+	f.Policy.DropsV2 = f.Policy.DropsV2 || m.settings().EtcdConf.Get("v2-deprecation") == settings.SkipV2Check
 	if f.Observation, err = m.Host.ObserveWithV2(ctx); err != nil {
 		return f, err
 	}
@@ -46,9 +46,9 @@ func (m Member) facts(ctx context.Context) (f Facts, err error) {
 		r, err := etcdapi.LocalVersion(ctx, p.Etcd)
 		switch {
 		case err != nil:
-			m.Host.Reporter.Log.Warnf("the package %s does not count: %v", etcdpkg.PackageName(p.Minor), err)
+			m.log().Warnf("the package %s does not count: %v", etcdpkg.PackageName(p.Minor), err)
 		case r.Version != p.Minor:
-			m.Host.Reporter.Log.Warnf("the package %s does not count: %s is etcd %s", etcdpkg.PackageName(p.Minor), p.Etcd, r)
+			m.log().Warnf("the package %s does not count: %s is etcd %s", etcdpkg.PackageName(p.Minor), p.Etcd, r)
 		default:
 			f.Installed = append(f.Installed, r)
 		}
@@ -110,11 +110,11 @@ func (m Member) nextStart(ctx context.Context) (s settings.Settings, err error) 
 	if err != nil {
 		return s, err
 	}
-	if s, err = m.Host.NextStart(ctx, t); err != nil || !t.Unit.Stale {
+	if s, err = m.Host.Config().NextStart(ctx, t); err != nil || !t.Unit.Stale {
 		return s, err
 	}
 	if m.DryRun {
-		m.Host.Reporter.Log.Warnf("the files of %s have changed, and a dry run sees that only after systemctl daemon-reload", t.Name)
+		m.log().Warnf("the files of %s have changed, and a dry run sees that only after systemctl daemon-reload", t.Name)
 		return s, nil
 	}
 	if err := t.Reload(ctx); err != nil {
@@ -123,7 +123,7 @@ func (m Member) nextStart(ctx context.Context) (s settings.Settings, err error) 
 	if t, err = t.Reread(ctx); err != nil {
 		return s, err
 	}
-	return m.Host.NextStart(ctx, t)
+	return m.Host.Config().NextStart(ctx, t)
 }
 
 // walFile is the size of a file of etcd's log, in bytes. Each start allocates one, and a new minor writes a
@@ -220,8 +220,8 @@ func (m Member) finish(to joiner.Release) error {
 
 // wayBack returns nil if the old etcd may start again, after the new one has failed.
 func (m Member) wayBack(ctx context.Context, from joiner.Version) error {
-	s, _, err := host.AwaitStatus(ctx, m.Host.Settings.Policy, m.Host.Observe)
-	failed := etcdpkg.Failed{From: from, Opened: m.Packages.Opened(m.Host.Settings.Policy.DataDir), Self: s.Self}
+	s, _, err := host.AwaitStatus(ctx, m.settings().Policy, m.Host.Observe)
+	failed := etcdpkg.Failed{From: from, Opened: m.Packages.Opened(m.settings().Policy.DataDir), Self: s.Self}
 	if err == nil && s.Quorum {
 		failed.Cluster = &s.Cluster
 	}
@@ -230,7 +230,7 @@ func (m Member) wayBack(ctx context.Context, from joiner.Version) error {
 
 // await observes until a rule has no objection, has one that does not pass, or --timeout is over.
 func (m Member) await(ctx context.Context, rule func(joiner.Observation) error) error {
-	end, logged := time.Now().Add(m.Host.Settings.Timeout), ""
+	end, logged := time.Now().Add(m.settings().Timeout), ""
 	for {
 		o, err := m.Host.Observe(ctx)
 		if err != nil {
@@ -241,7 +241,7 @@ func (m Member) await(ctx context.Context, rule func(joiner.Observation) error) 
 			return err
 		}
 		if why, _, _ := strings.Cut(err.Error(), ";"); why != logged { // the rest may count down
-			m.Host.Reporter.Log.Info("waiting: " + why)
+			m.log().Info("waiting: " + why)
 			logged = why
 		}
 		pause.For(ctx, host.RetryPause)
@@ -254,7 +254,7 @@ func (m Member) await(ctx context.Context, rule func(joiner.Observation) error) 
 // settledFacts is facts, once the cluster has a quorum and a version. Other hosts may be restarting.
 func (m Member) settledFacts(ctx context.Context) (Facts, error) {
 	err := m.await(ctx, func(o joiner.Observation) error {
-		s, err := Facts{Policy: m.Host.Settings.Policy, Observation: o}.status()
+		s, err := Facts{Policy: m.settings().Policy, Observation: o}.status()
 		if err == nil && o.Disk.Running && !releaseOf(s.Own()).Known() {
 			return exit.NotNow(errors.New("the etcd of this host runs, and does not tell its version: elastic-etcd status shows why"))
 		}

@@ -22,7 +22,7 @@ func (m Member) Do(ctx context.Context, t order.Task) error {
 		return err
 	}
 	for _, warning := range route.Warnings {
-		m.Host.Reporter.Log.Warn(format.Printable(warning))
+		m.log().Warn(format.Printable(warning))
 	}
 	return m.step(ctx, f, route, t.Outage)
 }

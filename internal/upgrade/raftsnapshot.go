@@ -55,19 +55,19 @@ const writers, entriesEach = 32, 128
 // forceRaftSnapshot adds entries to the log until this host's member has made a raft snapshot. They delete a
 // key that does not exist, so they change no key and no revision.
 func (m Member) forceRaftSnapshot(ctx context.Context, from, to joiner.Version) error {
-	p, store := m.Host.Settings.Policy, m.Host.API.Store(m.Host.Last.Disk.ClusterID)
+	p, store := m.settings().Policy, m.Host.Store(m.Host.Latest().Disk.ClusterID)
 	if m.DryRun || to != after(from) || !endsOnLog(p, to) {
 		return nil
 	}
-	if !m.Host.Last.Disk.Running {
+	if !m.Host.Latest().Disk.Running {
 		return exit.Refused(fmt.Errorf("%s; what to do: start its etcd %s, and run this command again", oldEntries(to), from))
 	}
-	m.Host.Reporter.Log.Info(oldEntries(to) + ": adding empty entries until etcd makes a snapshot")
+	m.log().Info(oldEntries(to) + ": adding empty entries until etcd makes a snapshot")
 	due := func() bool { // a read may fail while etcd writes, and that shows no snapshot
 		r, err := datadir.ReadV2Replay(p.DataDir, p.WALDir)
 		return err != nil || endsOn(r, to)
 	}
-	return fillLog(ctx, m.Host.Settings.Timeout, to, due, func(ctx context.Context) error {
+	return fillLog(ctx, m.settings().Timeout, to, due, func(ctx context.Context) error {
 		return store.Delete(ctx, order.Prefix+"none")
 	})
 }

@@ -50,7 +50,7 @@ func (r *Run) WholeCluster(ctx context.Context) (Result, error) {
 }
 
 func (r *Run) wholeCluster(ctx context.Context) error {
-	if r.Host.Settings.CAs == nil {
+	if r.settings().CAs == nil {
 		return exit.Refused(errors.New("upgrade needs a cluster with a secret, which signs its orders; what to do: for one minor after the other, run this on each host, which is safe on all at once: elastic-etcd upgrade --this-host --to=MINOR"))
 	}
 	f, err := r.facts(ctx)
@@ -154,7 +154,7 @@ func (r *Run) awaitVersion(ctx context.Context, minor joiner.Version) error {
 		return nil
 	}
 	return r.await(ctx, func(o joiner.Observation) error {
-		s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
+		s, _ := joiner.StatusOf(r.settings().Policy, o)
 		return Settled(s, minor)
 	})
 }
@@ -235,7 +235,7 @@ func (r *Run) announce(f Facts, members []joiner.Member, first joiner.Version, o
 	fmt.Fprintf(r.Out, "route: etcd %s -> %s\n", strings.Join(r.result.From, " and "), strings.Join(r.result.Route, " -> "))
 	r.result.Warnings = append(r.result.Warnings, own.Warnings...)
 	for _, warning := range own.Warnings {
-		r.Host.Reporter.Log.Warn(format.Printable(warning))
+		r.log().Warn(format.Printable(warning))
 	}
 }
 
