@@ -147,9 +147,10 @@ func (c Cluster) closedMembers() []Member {
 	})
 }
 
-// OpenPortsHint says what to do about closed members and partitions.
+// OpenPortsHint says what to do about closed members and partitions. Its command does not reload firewalld,
+// because that drops all other runtime rules, which may be what admits SSH.
 const OpenPortsHint = "let all members connect to each other's peer and client ports; with firewalld, run on each host: " +
-	"firewall-cmd --permanent --add-service=etcd-client --add-service=etcd-server && firewall-cmd --reload"
+	"firewall-cmd --add-port=2379/tcp --add-port=2380/tcp && firewall-cmd --permanent --add-port=2379/tcp --add-port=2380/tcp"
 
 // PeerWarnings describes the closed members and the partitions, one in each line.
 func (s Status) PeerWarnings() []string {
