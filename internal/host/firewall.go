@@ -6,29 +6,36 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/firewall"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// InspectFirewall returns what keeps other hosts from this host's etcd. Those are the hosts of the
-// members, or without any, those of --hosts.
+// InspectFirewall returns what keeps other hosts from this host's etcd. members may be nil.
 func InspectFirewall(ctx context.Context, s settings.Settings, members []joiner.Member) []firewall.Finding {
 	if !firewall.IsReadable() {
 		return nil
 	}
-	var peers []string
-	for _, m := range members {
-		peers = append(peers, m.PeerURLs...)
-	}
-	for _, source := range s.Sources.Hints {
-		if list, static := source.(*discovery.Static); static && len(members) == 0 {
-			peers = append(peers, list.Hint(ctx).PeerURLs...)
-		}
-	}
 	listens := slices.Concat(PeerListenURLs(s), listenURLs(s, "listen-client-urls", s.OwnClientURLs), listenURLs(s, "listen-client-http-urls", nil))
-	return firewall.Runner(firewall.Exec).Inspect(ctx, firewall.TrafficOf(ctx, listens, s.Policy.PeerURLs, peers))
+	return firewall.Runner(firewall.Exec).Inspect(ctx, firewall.TrafficOf(ctx, listens, s.Policy.PeerURLs, peersToAdmit(s, members)))
+}
+
+// peersToAdmit returns those of the members, or else those of --hosts, or else those in the data. If the
+// peers were unknown, a rule for any network, such as that of podman, would pass for one that admits them.
+func peersToAdmit(s settings.Settings, members []joiner.Member) (urls []string) {
+	switch {
+	case len(members) > 0:
+	case len(s.Sources.Listed) > 0:
+		return s.Sources.Listed
+	case s.Policy.DataDir != "":
+		disk, _ := datadir.Read(s.Policy.DataDir, s.Policy.WALDir) // data that cannot be read names no member
+		members = disk.Members
+	}
+	for _, m := range members {
+		urls = append(urls, m.PeerURLs...)
+	}
+	return urls
 }
 
 // PeerListenURLs returns the URLs at which this host's etcd listens for other members.

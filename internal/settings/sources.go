@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"context"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/discovery"
@@ -16,6 +17,7 @@ const DefaultClusterToken = "etcd-cluster"
 type Sources struct {
 	Founding FoundingSource
 	Hints    []discovery.Hinter // sources that only supply addresses of possible members
+	Listed   []string           // the peer URLs in --hosts or --initial-cluster
 	// HostsMayGrow reports that a DNS name in --hosts may stand for a group of hosts.
 	HostsMayGrow bool
 }
@@ -32,6 +34,7 @@ type source struct {
 	FoundingSource
 	hint   discovery.Hinter // nil if the source supplies no further addresses
 	founds bool
+	listed []string // see Sources.Listed
 }
 
 // sourceReaders has a function for each kind of source, which returns nil if its flag is not given.
@@ -61,9 +64,11 @@ func readSources(o SourceOptions, s Settings) (Sources, error) {
 
 // add adds a source, which may be nil. It rejects a second one that would found a cluster.
 func (s *Sources) add(src *source) error {
-	switch {
-	case src == nil:
+	if src == nil {
 		return nil
+	}
+	s.Listed = append(s.Listed, src.listed...)
+	switch {
 	case !src.founds:
 		s.Hints = append(s.Hints, src.hint)
 		return nil
@@ -126,10 +131,11 @@ func readStatic(o SourceOptions, _ Settings) (*source, error) {
 	if o.ResolveHosts != nil {
 		open = func() (discovery.Source, error) { return dnsHosts{list, o.ResolveHosts, token}, nil }
 	}
+	listed := list.Hint(context.Background()).PeerURLs
 	if isNew(o) {
-		return &source{FoundingSource{flag, token, open}, nil, true}, nil
+		return &source{FoundingSource: FoundingSource{flag, token, open}, founds: true, listed: listed}, nil
 	}
-	return &source{hint: list}, nil
+	return &source{hint: list, listed: listed}, nil
 }
 
 // readSRV reads -discovery-srv. Its records are always a hint, and also found a cluster with
@@ -150,7 +156,7 @@ func readSRV(o SourceOptions, s Settings) (*source, error) {
 		return nil, exit.Usagef("--discovery-srv: %w", err).About("discovery-srv")
 	}
 	open := func() (discovery.Source, error) { return records, nil }
-	return &source{FoundingSource{"--discovery-srv", token, open}, records, isNew(o)}, nil
+	return &source{FoundingSource: FoundingSource{"--discovery-srv", token, open}, hint: records, founds: isNew(o)}, nil
 }
 
 // readCommand reads -discovery-command, which is only ever a hint.
