@@ -139,7 +139,7 @@ func refused(text, hint string) *Stop { return &Stop{joiner.ExitNeedsHuman, text
 // other turn is open, and no host has the restart lock.
 func (c Command) Next() Step {
 	if failed := c.inState(Failed); len(failed) > 0 {
-		return Step{Stop: refused(c.each(failed, func(t tracked) string { return "has failed: " + t.report.Why }), "mend that host and start its etcd, "+again)}
+		return Step{Stop: refused(c.each(failed, func(t tracked) string { return "has failed: " + t.report.Why }), "fix that host and start its etcd, "+again)}
 	}
 	if c.blind > 0 || !c.status.Quorum {
 		return c.withoutQuorum()
@@ -313,7 +313,7 @@ func (c Command) withoutAgreement(unable, missing []tracked) *Stop {
 	})
 	switch {
 	case len(unable) > 0:
-		return refused(text, "mend that, "+again)
+		return refused(text, "fix that, "+again)
 	case tooEarly:
 		return notNow(fmt.Sprintf("--timeout=%s is too short, because each host looks for a rolling operation only once a minute: %s", c.Timeout, text),
 			fmt.Sprintf("run this command again with --timeout=%s or more", ReportTime))

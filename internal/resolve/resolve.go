@@ -54,11 +54,11 @@ type Input struct {
 // Much is derived from the data, so a start first waits for its disk.
 func Resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings, error) {
 	d := in.disks()
-	look := d.missing
+	findUnmounted := d.missing
 	if purpose == Start {
-		look = d.await
+		findUnmounted = d.await
 	}
-	unmounted := look(ctx)
+	unmounted := findUnmounted(ctx)
 	cannotStart := purpose == Start && unmounted != nil
 	if cannotStart { // nothing is written to the empty mount point
 		purpose = Rehearsal
