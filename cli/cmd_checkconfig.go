@@ -137,6 +137,9 @@ func settingsFindings(s settings.Settings) []hostconf.Finding {
 	for _, text := range s.Ignored {
 		all = append(all, hostconf.Finding{Text: text, Warning: true})
 	}
+	if text := s.IgnoredSecret.Warning; text != "" {
+		all = append(all, hostconf.Finding{Text: text, Warning: true})
+	}
 	if s.Sources.Founding.Flag == "" && len(s.Sources.Hints) == 0 && len(s.Endpoints) == 0 {
 		all = append(all, hostconf.Finding{Text: "no setting says where the cluster is: set ELASTIC_ETCD_HOSTS, or ELASTIC_ETCD_DISCOVERY=URL, which elastic-etcd discovery new prints"})
 	}

@@ -27,6 +27,9 @@ func (a *app) open(s settings.Settings) (*host.Host, error) {
 	for _, warning := range s.Warnings {
 		log.Warn(warning)
 	}
+	if warning := s.IgnoredSecret.Warning; warning != "" {
+		log.Warn(warning)
+	}
 	r := logging.NewReporter(log)
 	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), log)
 	if conf, _ := hostconf.Read(a.hostRoot); conf != nil {

@@ -58,11 +58,9 @@ func (h *Host) revocation(id string) secret.Revocation {
 // Ignore takes dropped secrets out of this command's settings, and warns if the file has one.
 func (h *Host) Ignore(dropped secret.Dropped) {
 	s := &h.Settings
-	if warning := rotation.IgnoredLine(s.SecretFile, s.CAs, dropped); warning != "" {
-		s.CAs = s.CAs.Except(dropped)
-		if h.Reporter != nil {
-			h.Reporter.Log.Warn(warning)
-		}
+	warning := s.IgnoreDropped(dropped)
+	if warning != "" && h.Reporter != nil {
+		h.Reporter.Log.Warn(warning)
 	}
 	if s.Certs != nil {
 		s.Certs.Ignore(dropped)

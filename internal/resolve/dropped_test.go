@@ -34,7 +34,10 @@ func TestDroppedSecretIsIgnored(t *testing.T) {
 		if err != nil || len(s.CAs) != 1 || s.CAs[0].ID == old.ID || len(s.Certs.Trusted()) != 1 {
 			t.Fatalf("with the dropped secret %s, the host has %v: %v", place, s.CAs, err)
 		}
-		if warnings := strings.Join(s.Warnings, "\n"); !strings.Contains(warnings, old.ID) || !strings.Contains(warnings, "the "+place+" secret") {
+		if len(s.Warnings) > 0 || s.IgnoredSecret.ID != old.ID {
+			t.Errorf("the ignored secret is %q, and the mistakes are %q; want %s and none", s.IgnoredSecret.ID, s.Warnings, old.ID)
+		}
+		if warnings := s.IgnoredSecret.Warning; !strings.Contains(warnings, old.ID) || !strings.Contains(warnings, "the "+place+" secret") {
 			t.Errorf("with the dropped secret %s, the warnings are %q", place, warnings)
 		}
 	}

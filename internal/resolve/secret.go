@@ -22,7 +22,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/hostcerts"
-	"github.com/sttts/elastic-etcd/internal/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -64,9 +63,8 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 		}
 		return s, exit.Usagef("--secret-file: %w", err).About("secret-file")
 	}
-	cas := c.secret.CAs
 	if c.self.certs != "" {
-		certs := &hostcerts.Host{Dir: c.self.certs, CAs: cas, Names: c.certNames(s), HostNames: c.machine.HostNames(), Owner: c.keyOwner(s), Lifetime: c.options.Fleet.CertLifetime}
+		certs := &hostcerts.Host{Dir: c.self.certs, CAs: c.secret.CAs, Names: c.certNames(s), HostNames: c.machine.HostNames(), Owner: c.keyOwner(s), Lifetime: c.options.Fleet.CertLifetime}
 		if err := c.ignoreDropped(certs); err != nil {
 			return s, err
 		}
@@ -74,12 +72,12 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 		if err := certs.CheckSecret(); err != nil && datadir.HasData(s.Policy.DataDir, s.Policy.WALDir) {
 			return s, exit.Refused(fmt.Errorf("%s: %w: put this cluster's secret there, during a rotation together with the new one; to replace a lost secret on all hosts at once, remove %s", c.secret.Name, err, format.ShellWord(string(certs.Dir)))).About("secret-file")
 		}
-		if warning := rotation.IgnoredLine(c.secret.Name, cas, certs.Dropped); warning != "" {
-			s.Warnings = append(s.Warnings, warning)
-		}
-		s.Certs, certs.Before, cas = certs, c.before(s), certs.CAs
+		s.Certs, certs.Before = certs, c.before(s)
 	}
-	s.SecretFile, s.CAs = c.secret.Name, cas
+	s.SecretFile, s.CAs = c.secret.Name, c.secret.CAs
+	if s.Certs != nil {
+		s.IgnoreDropped(s.Certs.Dropped)
+	}
 	return s, nil
 }
 

@@ -72,6 +72,7 @@ type TLS struct {
 	Secret             bool                // -secret-file is given
 	SecretFile         string              // its name in messages
 	CAs                secret.CAs          // of that file, without dropped ones; nil without one, or if it cannot be used
+	IgnoredSecret      IgnoredSecret       // a dropped one that the file still has
 	Certs              *hostcerts.Host     // what this host signs for its etcd; nil without CAs, and on a host that is no member
 	ClientTLS, PeerTLS *tls.Config         // signed in memory; if nil, Client and Peer are read
 	OwnCAFiles         []string            // the files of etcd and of this command that have another CA beside the secret
