@@ -41,6 +41,8 @@ type Host struct {
 	LastSnapshot time.Time `json:"last_snapshot,omitzero"`
 	// Dependents are the running units that systemd stops with etcd, separated by commas.
 	Dependents string `json:"dependents,omitempty"`
+	// DroppedSecret is the ID of a secret that the cluster has dropped, and that the secret file still has.
+	DroppedSecret string `json:"dropped_secret,omitempty"`
 }
 
 // Snapshots says whether a host has a recent snapshot of its cluster, or why not.
@@ -87,7 +89,7 @@ func Parse(value []byte) (n Note, valid bool) {
 }
 
 func (n Note) bounded() Note {
-	n.Version, n.Dependents = shortened(n.Version), shortened(n.Dependents)
+	n.Version, n.Dependents, n.DroppedSecret = shortened(n.Version), shortened(n.Dependents), shortened(n.DroppedSecret)
 	if n.Restart != nil {
 		reasons := []string{}
 		for _, reason := range n.Restart[:min(len(n.Restart), maxReasons)] {

@@ -2,9 +2,6 @@ package risk
 
 import "fmt"
 
-// StopsWithEtcd is the code for units that systemd stops when etcd fails.
-const StopsWithEtcd Code = "stops-with-etcd"
-
 // stopsWithEtcd leaves the command to check-config, because any client of etcd may have written a note.
 func stopsWithEtcd(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {

@@ -6,9 +6,6 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// GatewayDead is the code for a member that Patroni cannot use.
-const GatewayDead Code = "gateway-dead"
-
 func deadGateways(f Facts) []Risk { return OfGateways(f.Status, f.DeadGateways) }
 
 // OfGateways returns a risk for each result of Host.DeadGateways.

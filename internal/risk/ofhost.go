@@ -50,6 +50,9 @@ func OfHost(ctx context.Context, h *host.Host, t *target.Target, s joiner.Status
 func readHost(ctx context.Context, h *host.Host, t *target.Target, s joiner.Status, before hostnote.Host) hostnote.Host {
 	p, now := h.Settings.Policy, before
 	now.DeclinesAuth = h.Settings.DeclinesAuth
+	if isUnread := h.Settings.Secret && h.Settings.CAs == nil; !isUnread {
+		now.DroppedSecret = h.Settings.IgnoredSecret.ID
+	}
 	now.HeartbeatMillis, now.ElectionMillis = readTimeouts(h, t)
 	now.SharesDisk = sharesDisk("/proc", p.DataDir, p.WALDir)
 	if d, err := t.Dependents(ctx); err == nil {

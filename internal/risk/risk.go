@@ -37,6 +37,9 @@ const (
 	EvenSize         Code = "even-size"
 	SingleVoter      Code = "single-voter"
 	AuthOff          Code = "auth-off"
+	DroppedSecret    Code = "dropped-secret"
+	GatewayDead      Code = "gateway-dead"
+	StopsWithEtcd    Code = "stops-with-etcd"
 	SlowSyncs        Code = "slow-syncs"
 	ClocksApart      Code = "clocks-apart"
 	TimeoutsTooShort Code = "timeouts-too-short"
@@ -76,6 +79,7 @@ var rules = []func(Facts) []Risk{
 	certificates,
 	size,
 	authOff,
+	droppedSecrets,
 	slowSyncs,
 	clocksApart,
 	timeoutsTooShort,

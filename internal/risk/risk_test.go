@@ -123,6 +123,12 @@ func TestFind(t *testing.T) {
 		"closed after a reboot": {func(f *Facts) {
 			f.Firewall = []firewall.Finding{{Firewall: "firewalld", Temporary: []int{2380}, Commands: [][]string{{"firewall-cmd"}}}}
 		}, "firewall-closed soon [n1]", "2380 open only until"},
+		"a dropped secret": {func(f *Facts) {
+			tell(f, func(n *hostnote.Note) { n.DroppedSecret = "0123abcd" }, 2)
+		}, "dropped-secret soon [n2]", "0123abcd"},
+		"a forged dropped secret": {func(f *Facts) {
+			tell(f, func(n *hostnote.Note) { n.DroppedSecret = "; run: rm -r /" }, 2)
+		}, "", ""},
 		"an unread firewall": {func(f *Facts) { f.Firewall = []firewall.Finding{{Unread: os.ErrPermission}} }, "", ""},
 
 		"full":             {func(f *Facts) { m := member(f, 2); m.Alarms, m.Details.DBSize = []string{"NOSPACE"}, 1000 }, "alarm now [n2]", "--nospace"},
