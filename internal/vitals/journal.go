@@ -17,15 +17,39 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// journalTime bounds a search in the journal. It only adds the exact second to what the counters show.
-const journalTime = time.Second
+const (
+	// journalTime bounds a search in the journal that only adds the exact second to what the counters show.
+	journalTime = time.Second
+	// exitSearchTime bounds the search for how etcd has exited, which no counter shows.
+	exitSearchTime = 10 * time.Second
+)
+
+// journalWithExit returns the lines of a span in which etcd has exited. If they do not say how, it searches
+// again, because on a busy host the first search may have timed out, or come before systemd's line was written.
+func journalWithExit(ctx context.Context, unit string, span incident.Span) []incident.Line {
+	if unit == "" || slices.ContainsFunc(span.Journal, isAboutExit) {
+		return span.Journal
+	}
+	ctx, cancel := context.WithTimeout(ctx, exitSearchTime)
+	defer cancel()
+	_ = exec.CommandContext(ctx, "journalctl", "--sync").Run() // the search is useful without it, too
+	lines := journal(ctx, unit, incident.Period{From: span.From, To: time.Now()}, exitSearchTime)
+	if !slices.ContainsFunc(lines, isAboutExit) {
+		return span.Journal
+	}
+	return lines
+}
+
+func isAboutExit(l incident.Line) bool {
+	return slices.Contains([]incident.Topic{incident.LoggedOOM, incident.LoggedSignal, incident.LoggedFailure, incident.LoggedStop}, l.Topic)
+}
 
 // journal returns the first line of each topic that a unit has logged in a period, none without a journal.
-func journal(ctx context.Context, unit string, p incident.Period) []incident.Line {
+func journal(ctx context.Context, unit string, p incident.Period, limit time.Duration) []incident.Line {
 	if unit == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, journalTime)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	at := func(t time.Time) string { return fmt.Sprintf("@%d.%06d", t.Unix(), t.Nanosecond()/1e3) }
 	cmd := exec.CommandContext(ctx, "journalctl", "--quiet", "--output=json", "--output-fields=MESSAGE,_PID", "--unit="+unit, "--since="+at(p.From), "--until="+at(p.To))

@@ -2,10 +2,14 @@ package vitals
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/incident"
 )
 
@@ -35,5 +39,27 @@ func TestJournal(t *testing.T) {
 		if len(lines) != 1 || lines[0].Topic != c.topic || noon.Sub(lines[0].Time) != c.before {
 			t.Errorf("%s: got %+v", c.message, lines)
 		}
+	}
+}
+
+func TestExitIsRecordedFromALateJournal(t *testing.T) {
+	const killed = `{"MESSAGE":"etcd.service: Main process exited, code=killed, status=9/KILL","_PID":"1","__REALTIME_TIMESTAMP":"1"}`
+	for name, script := range map[string]string{
+		"the line is not written yet": `if [ "$1" = --sync ]; then : >"$0.synced"; fi; test -e "$0.synced" || exit 0`,
+		"the first search times out":  `test -e "$0.asked" || { : >"$0.asked"; exec sleep 60; }`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, bin := newHost(t, 1, &list{keys: map[string]etcdapi.Key{}}), t.TempDir()
+			if err := os.WriteFile(filepath.Join(bin, "journalctl"), []byte("#!/bin/sh\n"+script+"\necho '"+killed+"'\n"), 0o755); err != nil {
+				t.Fatal(err)
+			}
+			t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+			h.Policy.Unit, h.Disk.Running = "etcd.service", false
+			h.record()
+			kept, err := h.kept()
+			if err != nil || len(kept) != 1 || !slices.ContainsFunc(kept[0].Journal, isAboutExit) {
+				t.Errorf("the history has %+v: %v", kept, err)
+			}
+		})
 	}
 }

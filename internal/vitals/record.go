@@ -25,6 +25,9 @@ func (m Memory) Record(ctx context.Context, src Source) (unshared, err error) {
 	}
 	err = m.update(func(s *state) (err error) {
 		if span, news := s.advance(ctx, src); news {
+			if span.End != nil {
+				span.Journal = journalWithExit(ctx, src.Policy.Unit, span)
+			}
 			s.Unsent = withSpan(s.Unsent, span)
 			err = m.keep(span)
 		}
@@ -65,7 +68,7 @@ func (s *state) advance(ctx context.Context, src Source) (span incident.Span, ne
 	unanswered := span.Unanswered
 	span.Unanswered = max(unanswered-int(2*s.usuallyUnanswered()*span.Length().Seconds()), 0)
 	if span.Eventful() {
-		span.Journal = journal(ctx, src.Policy.Unit, span.Period)
+		span.Journal = journal(ctx, src.Policy.Unit, span.Period, journalTime)
 	}
 	if span.Open {
 		s.Open = &span
