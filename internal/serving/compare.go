@@ -20,8 +20,15 @@ func inParallel[T any](items []T, f func(T) error) []error {
 	return results
 }
 
+// probeAll repeats a request that has timed out, because a busy host is no evidence of a missing endpoint.
 func probeAll(ctx context.Context, p Prober, endpoints []Endpoint) []error {
-	return inParallel(endpoints, func(e Endpoint) error { return p.Probe(ctx, e.API, e.URL) })
+	return inParallel(endpoints, func(e Endpoint) error {
+		err := p.Probe(ctx, e.API, e.URL)
+		if errors.Is(err, errTimeout) {
+			return p.Probe(ctx, e.API, e.URL)
+		}
+		return err
+	})
 }
 
 // served returns what a member serves at the URLs that it advertises, and at those where it listens. The v2

@@ -164,6 +164,10 @@ func (g Guard) settle(ctx context.Context, r record, grace time.Duration) error 
 	lost := losses(ctx, g.Prober, endpoints)
 	for end := time.Now().Add(grace); len(lost) > 0 && time.Now().Before(end) && ctx.Err() == nil; {
 		pause.For(ctx, 5*poll)
+		endpoints = nil // one answer is enough, so slow answers at different times add up to no loss
+		for _, l := range lost {
+			endpoints = append(endpoints, l.Endpoint)
+		}
 		lost = losses(ctx, g.Prober, endpoints)
 	}
 	if ctx.Err() != nil {
