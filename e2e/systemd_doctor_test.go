@@ -2,6 +2,8 @@ package e2e
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/machine"
@@ -11,7 +13,10 @@ import (
 func (f *fleet) awaitDoctor(asked, about *machine.Machine, cause string) (r doctorReport, found doctorEntry) {
 	f.Helper()
 	asked.WaitFor("doctor to tell of "+cause, "elastic-etcd-maintain.service", func() error {
-		out := asked.Shell("elastic-etcd doctor -o json 2>/dev/null || test $? = 4")
+		out, err := asked.Try("sh", "-c", "elastic-etcd doctor -o json 2>/dev/null || test $? = 4")
+		if err != nil { // as during an election
+			return err
+		}
 		r = parseDoctor(f, out)
 		if found, _ = lastOf(append(r.Upkeep, r.Incidents...), about.Addr, cause); found.Cause == "" {
 			return fmt.Errorf("not in %s", out)
@@ -19,6 +24,19 @@ func (f *fleet) awaitDoctor(asked, about *machine.Machine, cause string) (r doct
 		return nil
 	})
 	return r, found
+}
+
+// awaitFindings waits until doctor exits with status 4, and prints all parts. A single run proves nothing on
+// a busy machine, because doctor leaves out what it cannot read within five seconds.
+func (f *fleet) awaitFindings(m *machine.Machine, parts ...string) {
+	f.Helper()
+	m.WaitFor(fmt.Sprintf("doctor to report %q", parts), "elastic-etcd-maintain.service", func() error {
+		out, err := m.Try("sh", "-c", "elastic-etcd doctor; test $? = 4")
+		if err == nil && slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(out, part) }) {
+			return fmt.Errorf("not in %s", out)
+		}
+		return err
+	})
 }
 
 // doctorTellsEnds ends an etcd in two ways. The readings come from the timer, and so from the sandbox of its service.
@@ -32,7 +50,7 @@ func (f *fleet) doctorTellsEnds(asked, m *machine.Machine) {
 	if _, e := f.awaitDoctor(asked, m, "killed"); !e.Exact || e.Time.Before(before) {
 		f.Errorf("want the second from the journal, after %s: %+v", before, e)
 	}
-	f.sh(asked, "elastic-etcd doctor", "4", "etcd on "+m.Addr+" was killed", "status=9/KILL")
+	f.awaitFindings(asked, "etcd on "+m.Addr+" was killed", "status=9/KILL")
 	m.Shell("systemctl start etcd")
 	waitAllHealthy(asked)
 }
@@ -50,7 +68,7 @@ func (f *fleet) doctorTellsRestarts(hosts []*machine.Machine, failed *machine.Ma
 			f.Errorf("restart --all has left an incident: %+v", e)
 		}
 	}
-	f.sh(hosts[0], "elastic-etcd doctor", "4")
+	f.awaitFindings(hosts[0], "elastic-etcd restarted etcd on "+failed.Addr)
 }
 
 // doctorGetsMemory follows the advice of doctor on an adopted host.

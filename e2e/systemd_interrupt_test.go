@@ -29,7 +29,7 @@ func (r rollingRestart) awaitOutput(text string) {
 }
 
 func (r rollingRestart) end(signal string) {
-	r.hosts[0].Run("systemctl", "kill", "--signal="+signal, "rolling")
+	r.hosts[0].Run("systemctl", "kill", "--kill-whom=main", "--signal="+signal, "rolling")
 	r.await(r.hosts[0], "! systemctl is-active rolling")
 	if signal != "SIGKILL" {
 		r.sh(r.hosts[0], "cat rolling", "0", "interrupted")

@@ -90,10 +90,11 @@ func TestSystemdOrderFaults(t *testing.T) {
 	}
 
 	// No check finds a port that is taken. The leader has the last turn, so the others have had theirs.
+	// etcd opens this port before it joins its peers, so none of systemd's further tries looks like a healthy member.
 	timerEvery(c, "4s")
 	broken := f.leaderAmong(hosts)
 	others := slices.DeleteFunc(slices.Clone(hosts), func(m *machine.Machine) bool { return m == broken })
-	broken.Shell("echo ETCD_LISTEN_METRICS_URLS=http://" + broken.Addr + ":2380 >>" + configFile)
+	broken.Shell("echo ETCD_LISTEN_CLIENT_HTTP_URLS=https://" + broken.Addr + ":2380 >>" + configFile)
 	var failed struct {
 		Error  string
 		Orders []struct {
@@ -109,7 +110,7 @@ func TestSystemdOrderFaults(t *testing.T) {
 	halfway := etcdRuns(others)
 	f.sh(others[1], restartAll, "75", "the etcd of "+named(broken)+" is down")
 
-	broken.Shell("sed -i /METRICS_URLS/d " + configFile + "; systemctl daemon-reload; systemctl reset-failed etcd; systemctl restart etcd")
+	broken.Shell("sed -i /CLIENT_HTTP_URLS/d " + configFile + "; systemctl daemon-reload; systemctl reset-failed etcd; systemctl restart etcd")
 	waitAllHealthy(broken)
 	mended := show(broken, "InvocationID")
 	f.sh(broken, restartAll, "0", "continues the unfinished order", named(broken)+" is done")

@@ -54,5 +54,5 @@ func TestSystemdServes(t *testing.T) {
 	f.sh(a, "elastic-etcd status 2>&1 | grep -c gateway", "1")
 	f.sh(a, `eval "$(elastic-etcd client env)"; etcdctl put /pg/one/config {} && etcdctl put /pg/one/initialize 7`, "0")
 	f.sh(a, "elastic-etcd status 2>&1", "0", "the JSON gateway of "+other.Addr+" does not work")
-	f.sh(a, "elastic-etcd doctor -o json", "4", `"gateway-dead"`)
+	f.awaitFindings(a, "(gateway-dead)")
 }
