@@ -33,7 +33,7 @@ type Config struct {
 	Lines []Assignment      // of all files, in their order
 	Slips []Slip            // lines that are valid, but hardly mean what systemd reads
 	// Lost reports that systemd would drop settings, because it cannot read or parse a file. A bad line
-	// that leaves the others intact does not count.
+	// that leaves the others intact does not set it.
 	Lost bool
 }
 

@@ -28,7 +28,7 @@ func (f *following) act(ctx context.Context, part Part, reporter *logging.Report
 		f.rule.Report = f.rule.Checked(move.Order, "", false, fmt.Errorf("record the order: %w", err))
 		return
 	}
-	f.log.Infof("this host has its turn to %s, by the order of host %.80q", move.Task, move.Order.By)
+	f.log.Infof("this host begins to %s, in the rolling operation that was started from host %.80q", move.Task, move.Order.By)
 	t := &turn{following: f, underway: order.Underway{Order: move.Order}}
 	reporter.OnStep = t.noteStep
 	err := t.run(ctx, func(ctx context.Context) error { return part.Do(ctx, move.Task) })

@@ -56,7 +56,7 @@ func unescape(field string) string {
 }
 
 // diskOf returns the mount that provides a path without symbolic links. It descends from the root as the
-// kernel does, so a mount that a later one hides does not count.
+// kernel does, so a mount that a later one hides is ignored.
 //
 // Two kinds of mounts are no disks. autofs only stands in for one. And a sandbox, such as that of
 // ReadWritePaths=, binds a directory onto itself, whether or not the disk is there.
