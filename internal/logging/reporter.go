@@ -66,6 +66,16 @@ func (r *Reporter) Step(plan joiner.Plan) {
 	r.advise(plan, long)
 }
 
+// Waiting reports a wait that no plan describes, in the log and to OnStep. The empty text ends that wait.
+func (r *Reporter) Waiting(why string) {
+	if why != "" {
+		r.Log.Info("waiting: " + why)
+	}
+	if r.OnStep != nil {
+		r.OnStep(joiner.Plan{Step: joiner.StepWait, Reason: joiner.Reason(why), Text: why})
+	}
+}
+
 // advise logs the hint of a wait once, when the wait has lasted for a heartbeat. A shorter wait
 // needs no advice.
 func (r *Reporter) advise(plan joiner.Plan, long bool) {

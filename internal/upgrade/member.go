@@ -229,8 +229,11 @@ func (m Member) wayBack(ctx context.Context, from joiner.Version) error {
 }
 
 // await observes until a rule has no objection, has one that does not pass, or --timeout is over.
+// In a rolling operation, the command shows this wait, and bounds it by its own --timeout.
 func (m Member) await(ctx context.Context, rule func(joiner.Observation) error) error {
 	end, logged := time.Now().Add(m.settings().Timeout), ""
+	reporter := m.Host.Config().Reporter
+	defer reporter.Waiting("")
 	for {
 		o, err := m.Host.Observe(ctx)
 		if err != nil {
@@ -241,7 +244,7 @@ func (m Member) await(ctx context.Context, rule func(joiner.Observation) error) 
 			return err
 		}
 		if why, _, _ := strings.Cut(err.Error(), ";"); why != logged { // the rest may count down
-			m.log().Info("waiting: " + why)
+			reporter.Waiting(why)
 			logged = why
 		}
 		pause.For(ctx, host.RetryPause)
