@@ -8,6 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/incident"
+	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -57,12 +58,27 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepAdd:
 		return h.add(ctx, plan)
 	case joiner.StepMoveLeader:
-		h.MarkVitals(incident.Handover)
-		return h.API.MoveLeader(ctx, plan.Cluster, *plan.Member)
+		return h.moveLeader(ctx, plan)
 	case joiner.StepPromote:
 		return h.API.Promote(ctx, plan.Cluster, *plan.Member, conditionsOf(plan))
 	}
 	return fmt.Errorf("step %q cannot be carried out", plan.Step)
+}
+
+// TransferPause is how long a former leader keeps serving before it may stop, leave or be defragmented. etcd
+// drops the writes that followers forward during a leadership transfer, and delays renewals of leases by an
+// election timeout. Until their clients have tried again, the former leader is the only member that serves
+// without a pause.
+const TransferPause = 1500 * time.Millisecond
+
+// moveLeader returns after TransferPause, so the next decision is based on a new observation.
+func (h *Host) moveLeader(ctx context.Context, plan joiner.Plan) error {
+	h.MarkVitals(incident.Handover)
+	if err := h.API.MoveLeader(ctx, plan.Cluster, *plan.Member); err != nil {
+		return err
+	}
+	pause.For(ctx, TransferPause)
+	return nil
 }
 
 // add adds this host as a member. It rechecks the etcd version first, because an unsuitable one

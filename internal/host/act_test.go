@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/sirupsen/logrus"
 
@@ -163,6 +165,19 @@ func TestDo(t *testing.T) {
 			t.Errorf("%s: logged %s", c.step, text)
 		}
 	}
+}
+
+func TestFormerLeaderServesAfterATransfer(t *testing.T) {
+	h, sent, _ := actor(t)
+	synctest.Test(t, func(t *testing.T) {
+		for failure, want := range map[error]time.Duration{nil: TransferPause, errors.New("refused"): 0} {
+			sent.err = failure
+			began := time.Now()
+			if err := h.Do(t.Context(), decided(joiner.StepMoveLeader)); time.Since(began) != want {
+				t.Errorf("the step has returned %v after %s, want after %s", err, time.Since(began), want)
+			}
+		}
+	})
 }
 
 // TestFounderSteps: a founder writes its record before it registers, and marks the

@@ -17,7 +17,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/logging"
-	"github.com/sttts/elastic-etcd/internal/restart"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -48,7 +47,7 @@ func defragment(ctx context.Context, r *Run) error {
 		return r.reportForecast(plans)
 	}
 	plan, err := r.Host.Run(ctx, func(ctx context.Context, _ joiner.Policy, _ joiner.World) (joiner.Plan, error) {
-		return joiner.RunDefrag(ctx, p, settling{w})
+		return joiner.RunDefrag(ctx, p, w)
 	})
 	switch {
 	case err != nil:
@@ -95,18 +94,6 @@ func (m measured) withFreeSpace(o joiner.Observation) (_ joiner.Observation, err
 		}
 	}
 	return o, nil
-}
-
-// settling is a host that waits after a leadership transfer. The clients of the other members may be
-// waiting for writes that etcd has dropped, so defragmenting at once would leave no client served.
-type settling struct{ measured }
-
-func (s settling) Do(ctx context.Context, plan joiner.Plan) error {
-	err := s.measured.Do(ctx, plan)
-	if err == nil && plan.Step == joiner.StepMoveLeader {
-		restart.Settle(ctx)
-	}
-	return err
 }
 
 // reportForecast reports the steps of a dry run, or returns what prevents them.

@@ -7,12 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/internal/serving"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -67,8 +65,7 @@ type run struct {
 	result Result
 	held   bool // this host may have the hold
 
-	handedOver time.Time // when its member gave up the leadership
-	stoppedFor []string  // the dependents for which etcd was stopped after a failed start
+	stoppedFor []string // the dependents for which etcd was stopped after a failed start
 
 	served []serving.Endpoint // what its member must serve again
 }
@@ -264,17 +261,8 @@ func (r *run) prepare(ctx context.Context) (prepared bool, err error) {
 	if err := r.readServed(ctx); err != nil {
 		return prepared, err
 	}
-	if err := r.awaitTurn(ctx); err != nil || time.Since(r.handedOver) > settleTime {
-		return prepared, err
-	}
-	pause.For(ctx, settleTime-time.Since(r.handedOver))
 	return prepared, r.awaitTurn(ctx)
 }
-
-// settleTime lies between a handover and the stop. etcd drops the writes that followers forward during a
-// handover, and delays renewals of leases by an election timeout. Until their clients have tried again,
-// the former leader is the only member that serves without a pause.
-const settleTime = 1500 * time.Millisecond
 
 // awaitTurn returns nil once etcd may stop.
 func (r *run) awaitTurn(ctx context.Context) error {
@@ -289,9 +277,6 @@ func (r *run) awaitTurn(ctx context.Context) error {
 		return err
 	}
 	r.result.Plans = append(append(r.result.Plans, r.h.Steps()[before:]...), plan)
-	if slices.ContainsFunc(r.h.Steps()[before:], func(p joiner.Plan) bool { return p.Step == joiner.StepMoveLeader }) {
-		r.handedOver = time.Now()
-	}
 	if plan.Step == joiner.StepDone {
 		r.held = true
 		r.h.Reporter.End(plan)

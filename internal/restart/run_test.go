@@ -90,7 +90,7 @@ func TestWhenEtcdMayStop(t *testing.T) {
 			leads(w)
 			began := time.Now()
 			w.On[hosttest.Observe] = func() error {
-				if time.Since(began) >= settleTime {
+				if time.Since(began) >= host.TransferPause {
 					w.Down(3)
 				}
 				return nil
@@ -128,7 +128,7 @@ func TestFormerLeaderServesAfterTheHandover(t *testing.T) {
 		var moved, stopped time.Time
 		w.On[hosttest.MoveLeader] = func() error { moved = time.Now(); return nil }
 		w.On[hosttest.Restart] = func() error { stopped = time.Now(); return nil }
-		if _, err := Run(t.Context(), w.Host, w.Unit, Options{}); err != nil || stopped.Sub(moved) < settleTime {
+		if _, err := Run(t.Context(), w.Host, w.Unit, Options{}); err != nil || stopped.Sub(moved) < host.TransferPause {
 			t.Errorf("etcd stops %s after the handover: %v", stopped.Sub(moved), err)
 		}
 	})
