@@ -14,16 +14,19 @@ import (
 
 // checkForCopy completes an observation in which the member of this host's data answers, although no
 // etcd ran on that data before the probe. joiner.CopiedData draws the conclusion.
-func (h *Host) checkForCopy(ctx context.Context, o *joiner.Observation) {
+//
+// If etcd has started during the probe, the observation is outdated as a whole: that start may have
+// changed the data, as it does in a recovery, and the probe has withheld the password from this host.
+func (h *Host) checkForCopy(ctx context.Context, o *joiner.Observation) (outdated bool) {
 	at := o.AnswersWithoutData(h.Settings.Policy)
 	if at == "" {
-		return
+		return false
 	}
-	if again, err := h.ReadDisk(); err == nil && again.Running { // it has started during the probe
-		o.Disk.Running = true
-		return
+	if again, err := h.ReadDisk(); err == nil && again.Running {
+		return true
 	}
 	o.Disk.MemberRemote = onAnotherMachine(ctx, at)
+	return false
 }
 
 // onAnotherMachine reports whether this machine has none of the addresses of a URL. It returns false if that is unknown.

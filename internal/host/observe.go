@@ -45,9 +45,12 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	probed := h.API.Look(ctx, at)
 	o.Disputes, o.Recoveries = probed.Disputes, probed.Recoveries
 	o.Clusters, o.Views, o.Failures, o.Contacts, o.Named = probed.Clusters, probed.Views, probed.Failures, probed.Contacts, probed.Named
-	h.checkForCopy(ctx, &o)
-	h.warnOfSize(o)
 	o.Preflight = <-selfCheck
+	outdated := h.checkForCopy(ctx, &o)
+	if outdated {
+		return h.observe(ctx)
+	}
+	h.warnOfSize(o)
 	h.addQuotas(ctx, &o)
 	h.signToJoin(ctx, o)
 	o.Preflight.Peers = h.knockToJoin(ctx, o)
