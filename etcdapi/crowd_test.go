@@ -101,6 +101,26 @@ func TestSilentStrangerIsAwaitedOnce(t *testing.T) {
 	}
 }
 
+// TestForgedClientURLsCutNobodyShort: the peer port of a member has answered, and its client port has not
+// yet. That answer is needless only if the believed list is the member's own, with its addresses.
+func TestForgedClientURLsCutNobodyShort(t *testing.T) {
+	peer, client := endpoint{peerPort, "http://127.9.9.1:2380"}, endpoint{clientPort, "http://127.9.9.1:2379"}
+	version := versions{agreed: joiner.Version{Major: 3, Minor: 6}}
+	listAt := func(clientURL string) []joiner.Member {
+		return []joiner.Member{{ID: 1, Name: "one", PeerURLs: []string{peer.url}, ClientURLs: []string{clientURL}}}
+	}
+	for believedURL, awaited := range map[string]bool{client.url: false, "http://127.9.9.66:2379": true} {
+		l := newProbe(t.Context(), newTestAPI(t, patient), Where{})
+		l.pending[client], l.guesses[client] = true, []endpoint{peer}
+		l.answers = []answer{{endpoint: peer, cluster: 0xc1, list: listAt(client.url), versions: version}}
+		b := joiner.Belief{Cluster: 0xc1, Leader: 1, Members: listAt(believedURL)}
+		l.beliefs[b.Cluster], l.evidence[b.Key()] = belief{Belief: b}, evidence{linear: linear{proven: map[joiner.ID]bool{1: true}}}
+		if l.done() == awaited {
+			t.Errorf("the believed list has %s; want the client port awaited: %t", believedURL, awaited)
+		}
+	}
+}
+
 // TestSlowAreRemembered, as long as they are asked.
 func TestSlowAreRemembered(t *testing.T) {
 	t.Parallel()

@@ -135,12 +135,13 @@ func (l *probe) trusts(ans answer) bool {
 	return slices.ContainsFunc(l.beliefs[ans.cluster].witnesses, func(w answer) bool { return w.endpoint == ans.endpoint })
 }
 
-// agrees reports whether the member itself returned the believed list.
+// agrees reports whether the member itself returned the believed list. The addresses count too,
+// because a forged list may repeat the members with client URLs of its own.
 func (l *probe) agrees(b belief, m joiner.Member, c endpoint) bool {
+	sameState := func(x, y joiner.Member) bool { return x.Learner == y.Learner && x.Started() == y.Started() }
 	return slices.ContainsFunc(l.answers, func(ans answer) bool {
-		return ans.endpoint.sameHost([]endpoint{c}) && l.by(ans, b.Cluster, m) && slices.EqualFunc(ans.list, b.Members, func(x, y joiner.Member) bool {
-			return x.ID == y.ID && x.Learner == y.Learner && x.Started() == y.Started()
-		})
+		sameList := sameMembers(ans.list, b.Members) && slices.EqualFunc(ans.list, b.Members, sameState)
+		return sameList && ans.endpoint.sameHost([]endpoint{c}) && l.by(ans, b.Cluster, m)
 	})
 }
 
