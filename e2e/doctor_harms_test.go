@@ -106,7 +106,7 @@ var harms = []harm{
 	}},
 	{cause: "out-of-memory", name: "cgroup", controller: "memory", needs: needCgroup("memory"), do: func(p *patient) {
 		p.group.Set("memory.swappiness", "0")
-		p.group.Set("memory.limit_in_bytes", "8M")
+		p.group.LimitMemory()
 		p.fillUntil("the end of etcd", func(error) bool { return !p.victim.Running() })
 		p.resume()
 	}},

@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 )
 
 // Cgroup is a control group of version 1 with the etcd of one host in it.
@@ -47,6 +49,19 @@ func (h *Host) Confine(controller string) Cgroup {
 func (g Cgroup) Set(file, value string) {
 	g.t.Helper()
 	if err := g.TrySet(file, value); err != nil {
+		g.t.Fatalf("%v", err)
+	}
+}
+
+// LimitMemory sets a limit of memory that etcd soon reaches. The kernel refuses one below what the group
+// has allocated, which depends on the garbage collector and on transparent huge pages.
+func (g Cgroup) LimitMemory() {
+	g.t.Helper()
+	var err error = syscall.EBUSY
+	for megabytes := 8; errors.Is(err, syscall.EBUSY); megabytes += 4 {
+		err = g.TrySet("memory.limit_in_bytes", fmt.Sprintf("%dM", megabytes))
+	}
+	if err != nil {
 		g.t.Fatalf("%v", err)
 	}
 }
