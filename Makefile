@@ -22,7 +22,9 @@ GOLANGCI    := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 # Runs the end-to-end tests. The order is random: else the tests on hosts, which mostly wait,
 # would all be last.
 GOTESTSUM := gotest.tools/gotestsum@v1.13.0
-E2E = go run $(GOTESTSUM) --jsonfile=../bin/e2e.json --format=standard-quiet --hide-summary=output --packages=. -- -count=1 -shuffle=on
+# $(1) is the file in bin for the logs, $(2) are more flags. A failed run ends with the messages of the failed tests.
+E2E = go run $(GOTESTSUM) --jsonfile=../bin/$(1) --format=standard-quiet --hide-summary=output --packages=. -- -count=1 -shuffle=on $(2) \
+	|| { go run ./cmd/failures <../bin/$(1); exit 1; }
 
 # The tests that only ran out of time, see e2e/timelimit. Up to five get a second try, without the others.
 LATE := $(CURDIR)/bin/e2e.late
@@ -82,9 +84,10 @@ provisioning: build
 	@cd e2e && go test -count=1 ./browser
 
 endtoend: build etcd units
-	@: >$(LATE); $(SLACK) cd e2e && ELASTIC_ETCD_TRY_AGAIN=$(LATE) $(E2E) -parallel 12 -timeout 45m
+	@: >$(LATE); $(SLACK) cd e2e && ELASTIC_ETCD_TRY_AGAIN=$(LATE) $(call E2E,e2e.json,-parallel 12 -timeout 45m)
 	@late=$$(sort -u $(LATE)); [ -z "$$late" ] || { echo "OUT OF TIME (bin/e2e.json has the logs):" $$late; \
-		[ $$(echo "$$late" | wc -l) -le 5 ] && cd e2e && go test -count=1 -parallel 4 -timeout 20m -run "^($$(echo $$late | tr ' ' '|'))$$" .; }
+		[ $$(echo "$$late" | wc -l) -le 5 ] || exit 1; \
+		cd e2e && $(call E2E,e2e-again.json,-parallel 4 -timeout 20m -run "^($$(echo $$late | tr ' ' '|'))$$"); }
 	@echo "the slowest end-to-end tests (bin/e2e.json has their logs, with the processor time of each program):"
 	@go run $(GOTESTSUM) tool slowest --jsonfile=bin/e2e.json --num=10
 
