@@ -51,6 +51,9 @@ func (m members) Observe(_ context.Context, s settings.Settings) (joiner.Observa
 	c := m.Cluster
 	c.Members = slices.Clone(c.Members)
 	o := joiner.Observation{Disk: m.Disk, Clusters: []joiner.Cluster{c}, EtcdRelease: s.Etcd.Version, EtcdVersion: s.Etcd.Version.Version}
+	if s.Policy.DataDir != m.Host.Settings.Policy.DataDir { // any other directory is empty
+		o.Disk = joiner.Disk{State: joiner.DiskFresh}
+	}
 	if m.NoQuorum {
 		o.Clusters, o.Views = nil, []joiner.View{{ClusterID: c.ID, Members: c.Members}}
 	}

@@ -43,6 +43,7 @@ func TestChoose(t *testing.T) {
 		{"dropped during step 1", "b", "a", "ab/a a/a", "a keeps a waits"},
 		{"dropped during step 2", "b", "a", "ab/a ab/a", "b after a keeps a"},
 		{"dropped while one is down", "b", "b", "ab/b down", "b keeps a"},
+		{"its own signer is dropped", "b", "a", "a/o a/o", "a keeps a waits"},
 		{"dropped in time", "b", "b", "ab/b b/b", "b"},
 	} {
 		choice := Choose(Host{Secrets: strings.Split(c.file, ""), Trusts: []string{"a", "b"}, Signs: c.signs}, members(c.members))
@@ -83,6 +84,31 @@ func TestChooseWithoutMembers(t *testing.T) {
 	if c.Signs != "a" || !slices.Equal(c.Keeps, []string{"a"}) {
 		t.Errorf("a host that can ask nobody has changed something: %+v", c)
 	}
+	c = Choose(Host{Secrets: []string{"b"}, Trusts: []string{"a", "b"}, Signs: "b", Alone: true}, nil)
+	if !slices.Equal(c.Keeps, []string{"a"}) {
+		t.Errorf("a host that can ask nobody stops trusting a secret: %+v", c)
+	}
+}
+
+// Without the secret, a host cannot try whether members accept it. That they trust it must count instead.
+func TestCertificateOfARemovedSecretStays(t *testing.T) {
+	all := members("ab/a a/a")
+	all[0].Accepts, all[1].Accepts = []string{"b"}, nil
+	if c := Choose(Host{Secrets: []string{"b"}, Trusts: []string{"a", "b"}, Signs: "a"}, all); c.Signs != "a" || !strings.Contains(c.Early, "put that line back") {
+		t.Errorf("got %+v", c)
+	}
+}
+
+func TestSettled(t *testing.T) {
+	for _, c := range []struct {
+		file, trusts, signs string
+		want                bool
+	}{{"a", "a", "a", true}, {"a", "", "", true}, {"ab", "a", "a", false}, {"a", "ab", "a", false}, {"a", "a", "b", false}} {
+		h := Host{Secrets: strings.Split(c.file, ""), Trusts: strings.Split(c.trusts, ""), Signs: c.signs}
+		if h.Settled() != c.want {
+			t.Errorf("%+v is settled: %t", h, !c.want)
+		}
+	}
 }
 
 func TestProgress(t *testing.T) {
@@ -102,6 +128,15 @@ func TestProgress(t *testing.T) {
 		{"b", "b/b/a ab/b/a", "rotation a>b drop [n1]"},
 		{"b", "ab/b/a ab/a", "rotation a>b sign [n1]"},
 		{"b", "ab/a a/a", "rotation a>b restore [n0 n1]"},
+		{"a", "ab/b/a ab/b/a", "rotation b>a restore [n0 n1]"},
+		{"a", "ab/a ab/a", "rotation b>a drop [n0 n1]"},
+		{"ba", "ab/b/a a/a", "rotation a>b trust [n1]"},
+		{"ab", "ab/b/a ab/b/a", "rotation a>b sign []"},
+		{"ab", "oab/o oab/o", "from-own-ca >a sign [n0 n1]"},
+		{"a", "http:a/a http:a/a", "from-http >a sign [n0 n1]"},
+		{"a", "a/a down http:a/a", "from-http >a sign [n2]"},
+		{"a", "o/o down", "from-own-ca >a trust [n0 n1 (no answer)]"},
+		{"a", "/o /o", "from-own-ca >a trust [n0 n1]"},
 		{"a", "http:a/a http:", "from-http >a trust [n1]"},
 		{"a", "a/a http:a/a", "from-http >a sign [n1]"},
 		{"a", "oa/o o/o", "from-own-ca >a trust [n1]"},
