@@ -39,20 +39,17 @@ func TestCommandEndsAtEachStep(t *testing.T) {
 
 func (w *world) endCommandAt(signal, name, step string) {
 	process, ctx, end := w.commandProcess("a", signal)
-	h, stopped := w.host(name), ""
+	h, stopped := w.host(name), make(chan string, 1)
 	w.change(func() { h.blocked = step == stepWait })
 	w.onStep = func(host, reached string) {
 		if host == name && reached == step && ctx.Err() == nil {
 			end()
-			w.change(func() { h.blocked, stopped = false, strings.Join(w.stopped, "") })
+			w.change(func() { h.blocked = false; stopped <- strings.Join(w.stopped, "") })
 		}
 	}
 	_, err := process.command(ctx, Options{}, restartTask)
 	w.wantError(err, 75, "interrupted")
-	time.Sleep(time.Second)
-	var stoppedAtEnd string
-	w.change(func() { stoppedAtEnd = stopped }) // a host's goroutine has written it
-	w.wantStopped(stoppedAtEnd)
+	w.wantStopped(<-stopped)
 	w.restartAll("b", 0)
 	w.wantStopped("bca")
 	w.change(func() {
