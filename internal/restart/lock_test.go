@@ -94,3 +94,24 @@ func TestRestartThatGivesUpLeavesNoRecord(t *testing.T) {
 		}
 	})
 }
+
+// systemd drops requests while it reloads. That is no failed start, after which the lock would be released.
+func TestUnansweredRequestDoesNotEndTheStart(t *testing.T) {
+	simulated(t, "during the start", 3, func(t *testing.T, w *hosttest.World) {
+		w.Boot = func() {
+			w.State = generator.State{Invocation: "start-2", Active: "activating", Sub: "start", MainStarted: 1}
+			reads := 0
+			w.On[hosttest.ReadState] = func() error {
+				switch reads++; reads {
+				case 2:
+					return errInjected
+				case 3:
+					w.Started()
+				}
+				return nil
+			}
+		}
+		_, err := Run(t.Context(), w.Host, w.Unit, Options{})
+		outcome{events: "reload lock restart unlock"}.check(t, w, err)
+	})
+}

@@ -1,0 +1,135 @@
+package patroni
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+var errNoLeader = errors.New("no leader")
+
+// flaky is a store in which one read fails, or hangs.
+type flaky struct {
+	*keys
+	left    int // the reads before that one
+	hangs   bool
+	reached bool
+}
+
+func (f *flaky) read(ctx context.Context) error {
+	if f.left--; f.left != -1 {
+		return ctx.Err()
+	}
+	if f.reached = true; f.hangs {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	return errNoLeader
+}
+
+func (f *flaky) KeyNames(ctx context.Context, id joiner.ID, prefix string, limit int) ([]string, bool, error) {
+	if err := f.read(ctx); err != nil {
+		return nil, false, err
+	}
+	return f.keys.KeyNames(ctx, id, prefix, limit)
+}
+
+func (f *flaky) KeyValues(ctx context.Context, id joiner.ID, prefix string, limit int) (map[string][]byte, bool, error) {
+	if err := f.read(ctx); err != nil {
+		return nil, false, err
+	}
+	return f.keys.KeyValues(ctx, id, prefix, limit)
+}
+
+func (f *flaky) LeasedKeyNames(ctx context.Context, id joiner.ID, limit int) ([]string, bool, error) {
+	if err := f.read(ctx); err != nil {
+		return nil, false, err
+	}
+	return f.keys.LeasedKeyNames(ctx, id, limit)
+}
+
+func (f *flaky) AuthIsOn(ctx context.Context, id joiner.ID) (bool, error) {
+	if !f.hangs && f.read(ctx) != nil {
+		return false, errNoLeader
+	}
+	return f.keys.AuthIsOn(ctx, id)
+}
+
+// numbered returns n keys with the same value.
+func numbered(n int, format, value string) map[string]string {
+	values := map[string]string{}
+	for i := range n {
+		values[fmt.Sprintf(format, i)] = value
+	}
+	return values
+}
+
+// crowded has an old Patroni behind more keys than one read returns.
+func crowded() *keys {
+	values := numbered(maxKeys+1, "/registry/%d", "")
+	values["/service/s/members/a"] = node("3.0.2", false)
+	return &keys{values: values}
+}
+
+// A search that has not seen every key must never pass for one that has found no old Patroni.
+func TestEachFailedReadIsReported(t *testing.T) {
+	for _, hangs := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			for n := 0; ; n++ {
+				store := &flaky{keys: crowded(), left: n, hangs: hangs}
+				v, partial, err := Check(t.Context(), store, 1, t.TempDir(), Change{Running: releases("3.7.3")})
+				switch {
+				case !store.reached:
+					if len(v.Exposed) != 1 || partial || err != nil {
+						t.Errorf("without a failure: %+v, partial is %t: %v", v, partial, err)
+					}
+					return
+				case hangs && (!partial || err != nil), !hangs && !errors.Is(err, errNoLeader):
+					t.Errorf("read %d, hangs is %t: partial is %t: %v", n, hangs, partial, err)
+				}
+			}
+		})
+	}
+}
+
+func TestInterruptedSearchIsAnError(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	interrupt()
+	if _, _, err := Check(ctx, &flaky{keys: crowded(), left: -1}, 1, t.TempDir(), Change{Running: releases("3.7.3")}); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+}
+
+// manyLeases is a store with more leases than a search reads.
+type manyLeases struct{ *keys }
+
+func (manyLeases) LeasedKeyNames(context.Context, joiner.ID, int) ([]string, bool, error) {
+	return nil, true, nil
+}
+
+func TestSearchThatReachesALimitIsPartial(t *testing.T) {
+	old := node("3.0.2", false)
+	largeFirst := numbered(maxNodes+1, "/service/a/members/%d", old)
+	maps.Copy(largeFirst, numbered(1, "/service/b/members/%d", old))
+	for name, c := range map[string]struct {
+		store    Store
+		clusters int
+		partial  bool
+	}{
+		"many clusters":                  {&keys{values: numbered(maxClusters+1, "/service/%d/members/a", old)}, maxClusters, true},
+		"many nodes":                     {&keys{values: largeFirst}, 2, true},
+		"many keys and leases":           {manyLeases{crowded()}, 1, true},
+		"many leases, and few keys":      {manyLeases{&keys{values: numbered(1, "/db/%d/members/a", old)}}, 1, false},
+		"a directory with a forged name": {&keys{values: numbered(1, "/"+strings.Repeat("x", maxDir)+"%d/members/a", old)}, 0, false},
+	} {
+		if found, err := Read(t.Context(), c.store, 1); len(found.Clusters) != c.clusters || found.Partial != c.partial || err != nil {
+			t.Errorf("%s: %d clusters, partial is %t: %v", name, len(found.Clusters), found.Partial, err)
+		}
+	}
+}
