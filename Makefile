@@ -158,7 +158,7 @@ bin/cases.cover: # without the proofs: they need z3, and so would the count
 bin/histories.cover:
 	@mkdir -p bin && cd e2e/raftsim && ELASTIC_ETCD_HISTORIES=50000 go test -coverpkg=github.com/sttts/elastic-etcd/joiner -coverprofile=../../$@ -timeout 1h -run 'TestHistories|TestEveryReason' .
 
-# Break the decision on purpose, one line at a time: a test must find each (long). LAYER=histories runs only these tests, BREAK=words only these breaks.
+# Break the safety rules on purpose, one line at a time: a test must find each (long). LAYER=histories runs only these tests, BREAK=words only these breaks.
 breaks:
 	@cd e2e/raftsim && go run ./cmd/breaks -only=$(LAYER) -named='$(BREAK)'
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,9 +19,10 @@ type layer struct {
 	passed    bool           // without a break
 }
 
+var test = regexp.MustCompile(`--- FAIL: (\w+)`) // a timeout is no proof
+
 // layers returns the layers, the fastest first.
 func layers() []*layer {
-	test := regexp.MustCompile(`--- FAIL: (\w+)`) // a timeout is no proof
 	return []*layer{
 		{name: "cases", dir: "../..", fails: test, args: []string{"-short", "./joiner", "./recovery"}},
 		{name: "adapter", dir: "../..", fails: test, args: []string{"-short", "./etcdapi"}},
@@ -36,6 +38,11 @@ func historyOf(c change) *layer {
 		name: "histories", dir: ".", fails: regexp.MustCompile(`(.*` + regexp.QuoteMeta(c.shows) + `.*)`),
 		args: []string{"-run=TestHistories", "."}, env: []string{"ELASTIC_ETCD_HISTORY=" + c.history, "ELASTIC_ETCD_TRIES=20"},
 	}
+}
+
+// packageOf returns the layer of the unit tests beside the broken file.
+func packageOf(c change) *layer {
+	return &layer{name: "package", dir: "../..", fails: test, args: []string{"-short", "./" + path.Dir(c.file)}}
 }
 
 // find runs the tests on a break. They must pass without it, or they would find every break.

@@ -1,4 +1,4 @@
-// Breaks applies the deliberate breaks of testdata/breaks.txt to the decision, one by one,
+// Breaks applies the deliberate breaks of testdata/breaks.txt to the safety rules, one by one,
 // and reports which test finds each. It changes no source file: the compiler gets an overlay.
 // It runs in the directory e2e/raftsim, and ends with 1 if a break is not found.
 package main
@@ -71,6 +71,8 @@ func try(c change, layers []*layer) (f finding, err error) {
 	overlay, err := c.overlay(dir)
 	if c.history != "" {
 		layers = []*layer{historyOf(c)}
+	} else if strings.HasPrefix(c.file, "internal/") {
+		layers = []*layer{packageOf(c)}
 	}
 	for i := 0; i < len(layers) && err == nil && f.proof == ""; i++ {
 		err = layers[i].find(overlay, &f)
