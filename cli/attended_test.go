@@ -23,15 +23,15 @@ func TestClosedOutputInterrupts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := untilHangup(t.Context(), io.Discard, file, pipe)
 		defer cancel()
-		time.Sleep(2 * hangupPoll)
+		synctest.Wait() // for the first poll
 		if ctx.Err() != nil {
 			t.Error("it is interrupted while all outputs are open")
 		}
 		reader.Close()
-		for end := time.Now().Add(time.Hour); ctx.Err() == nil; time.Sleep(hangupPoll) { // a child of another test may have a copy for a moment
-			if time.Now().After(end) {
-				t.Fatal("it goes on although nothing reads the pipe")
-			}
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Hour): // of virtual time: a child of another test may have a copy for a moment
+			t.Error("it goes on although nothing reads the pipe")
 		}
 	})
 }
