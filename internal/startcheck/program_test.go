@@ -11,8 +11,27 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
 )
 
+// dirOpenTo returns a temporary directory that user may enter, even if TMPDIR is private.
+func dirOpenTo(t *testing.T, user account.Account) string {
+	t.Helper()
+	parent := os.TempDir()
+	if d, _ := user.Denied(parent, account.Search); d != nil {
+		parent = "/tmp"
+	}
+	dir, err := os.MkdirTemp(parent, "programs")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	if err := os.Chmod(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
 func TestPrograms(t *testing.T) {
-	dir := t.TempDir()
+	user := account.Account{UID: os.Getuid() + 1, GID: os.Getgid() + 1}
+	dir := dirOpenTo(t, user)
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -27,13 +46,7 @@ func TestPrograms(t *testing.T) {
 		must(os.Chmod(filepath.Dir(path), dirMode))
 		return path
 	}
-	must(os.Chmod(dir, 0o755))
-	must(os.Chmod(filepath.Dir(dir), 0o755))
 	open, private, behind := file("open/etcd", "ELF", 0o711, 0o755), file("private/etcd", "ELF", 0o700, 0o755), file("closed/etcd", "ELF", 0o755, 0o700)
-	user := account.Account{UID: os.Getuid() + 1, GID: os.Getgid() + 1}
-	if d, _ := user.Denied(dir, account.Search); d != nil {
-		t.Skipf("other users may not enter %s", d.Path)
-	}
 	link := filepath.Join(dir, "etcd")
 	must(os.Symlink(behind, link))
 	for name, c := range map[string]struct {
