@@ -3,6 +3,7 @@ package etcdapi
 import (
 	"context"
 	"errors"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +30,18 @@ func TestParseIntent(t *testing.T) {
 		if got.Name != want.Name || got.Purpose != want.Purpose || got.Lease != 0 || got.Revision != 0 || got.Left != 0 || got.Unclear != "" {
 			t.Errorf("%s: got %+v", value, got)
 		}
+	}
+}
+
+// The sample is never rewritten: hosts of different versions share a cluster.
+func TestSampleOfRestartLock(t *testing.T) {
+	value, err := os.ReadFile("testdata/hold-1.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	lock := parseIntent(value)
+	if lock.Purpose != joiner.ToStop || lock.Member != 0x2a || lock.PID != 4711 || intentValue(*lock)+"\n" != string(value) {
+		t.Errorf("read %+v, and written as %s", lock, intentValue(*lock))
 	}
 }
 

@@ -42,15 +42,31 @@ func TestLongReasonStillOpens(t *testing.T) {
 	}
 }
 
-// The sample was signed by another program, with the keys of this test.
-func TestStoredOrder(t *testing.T) {
-	sealed, err := os.ReadFile("testdata/order-1.json")
+// sample returns a file that another program has signed, with the keys of this test.
+func sample(t *testing.T, name string) []byte {
+	t.Helper()
+	sealed, err := os.ReadFile("testdata/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return sealed
+}
+
+func TestStoredOrder(t *testing.T) {
 	want := Order{Cluster: 0xc1, Session: "S", By: "n1", Title: "upgrade --to 3.7", Beat: 4, Serial: "B", Series: "A", Task: Task{Verb: Upgrade, Version: "3.6", Goal: "3.7"}, Turn: Turn{0x2a, "N"}}
-	if got, err := OpenOrder(both, sealed); err != nil || got != want {
+	if got, err := OpenOrder(both, sample(t, "order-1.json")); err != nil || got != want {
 		t.Errorf("got %+v, %v", got, err)
+	}
+	want.Title, want.Task = "restart --all", Task{Verb: Restart, IgnoreLostEndpoints: true}
+	if got, err := OpenOrder(both, sample(t, "order-2.json")); err != nil || got != want {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+func TestStoredReport(t *testing.T) {
+	want := Report{Member: 0x2a, Serial: "B", State: Acting, Nonce: "N", Why: "n3 holds the restart lock", Beat: 4}
+	if got := OpenReports(both, Order{Serial: "B"}, map[string][]byte{ReportKey(0x2a): sample(t, "report-1.json")})[0x2a]; got != want || !got.Waits() {
+		t.Errorf("got %+v", got)
 	}
 }
 

@@ -3,6 +3,7 @@ package restart
 import (
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -18,6 +20,22 @@ func write(t *testing.T, path, content string) {
 	t.Helper()
 	if err := os.WriteFile(path, []byte(content), 0o755); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// The sample is never rewritten: an update of elastic-etcd leaves etcd running.
+func TestSampleOfStart(t *testing.T) {
+	unit := generator.Unit{Invocation: "5b1d0c3e7a9f4e26b8c4d2f1a0e9b7c6"}
+	got, known := runningInputs(&target.Target{Name: "etcd.service", HostRoot: "testdata", Unit: unit})
+	want := inputs{
+		Invocation: unit.Invocation,
+		Binary:     "25391288-" + digest([]byte("etcd")),
+		Settings:   map[string]string{"name": digest([]byte("n1"))},
+		CAs:        map[string][]string{"trusted-ca-file": {"5e1c07aa"}, "peer-trusted-ca-file": {"5e1c07aa"}},
+		Listeners:  []string{"https://0.0.0.0:2379"},
+	}
+	if !known || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, known %t", got, known)
 	}
 }
 
