@@ -139,7 +139,7 @@ func TestPlaceOfOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	for flag, path := range map[string]string{"--env-file": dir + "/theirs/env", "--runtime-dir": dir + "/theirs"} {
-		code, _, said := elastic(t, nil, "apply", "-name=n1", "--no-reload", flag+"="+path)
+		code, _, said := elastic(t, []string{"ELASTIC_ETCD_RUNTIME_DIR=/nonexistent"}, "apply", "-name=n1", "--no-reload", flag+"="+path)
 		if code != joiner.ExitNeedsHuman || !strings.Contains(said, dir+"/theirs can be written by users other than its owner") {
 			t.Errorf("%s: code %d, %s", flag, code, said)
 		}

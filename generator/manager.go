@@ -11,6 +11,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	godbus "github.com/godbus/dbus/v5"
+
+	"github.com/sttts/elastic-etcd/internal/sysroot"
 )
 
 // managerTimeout bounds a request to systemd. A reload takes 0.1 s, or as long as the
@@ -20,9 +22,9 @@ const managerTimeout = 100 * time.Second
 // Manager is a connection to systemd.
 type Manager struct{ conn *dbus.Conn }
 
-// systemBus is the address of the system bus. DBUS_SYSTEM_BUS_ADDRESS is ignored,
+// systemBus is the socket of the system bus. DBUS_SYSTEM_BUS_ADDRESS is ignored,
 // because a file of another user may set it, and root acts on the answers.
-const systemBus = "unix:path=/var/run/dbus/system_bus_socket"
+const systemBus = "/var/run/dbus/system_bus_socket"
 
 // helloTimeout bounds the greeting of the bus. Early at boot, its socket exists before
 // the bus answers.
@@ -31,9 +33,12 @@ const helloTimeout = 20 * time.Second
 // Connect connects to systemd over the system bus. Without a bus, early at boot or in a
 // restricted unit, it uses the private socket of PID 1.
 func Connect(ctx context.Context) (*Manager, error) {
-	conn, err := dbus.NewConnection(func() (*godbus.Conn, error) { return dialBus(ctx, systemBus) })
+	conn, err := dbus.NewConnection(func() (*godbus.Conn, error) { return dialBus(ctx, "unix:path="+sysroot.Path(systemBus)) })
 	if err == nil {
 		return &Manager{conn}, nil
+	}
+	if !Booted() {
+		return nil, fmt.Errorf("connect to systemd: %w", err)
 	}
 	conn, private := dbus.NewSystemdConnectionContext(ctx)
 	if private != nil {

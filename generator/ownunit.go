@@ -8,12 +8,13 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/sysroot"
 )
 
 // OwnUnit returns the service that this process belongs to, "" if there is none, as in
 // a login session.
 func OwnUnit() string {
-	text, err := boundedfile.Read("/proc/self/cgroup")
+	text, err := boundedfile.Read(sysroot.Path("/proc/self/cgroup"))
 	if err != nil {
 		return ""
 	}
@@ -32,6 +33,6 @@ func serviceIn(cgroups string) string {
 
 // Booted reports whether systemd runs this host (sd_booted(3)).
 func Booted() bool {
-	_, err := os.Stat(filepath.Dir(RuntimeDir))
+	_, err := os.Stat(sysroot.Path(filepath.Dir(RuntimeDir)))
 	return !errors.Is(err, fs.ErrNotExist)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/sysroot"
 )
 
 var dnsLabel = regexp.MustCompile(`^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$`)
@@ -22,8 +23,8 @@ func IsDNSName(name string) bool {
 // HostNames returns the short and the fully qualified name of this host, or none while it has no name
 // of its own. It does not ask DNS, which may be slow or down when etcd starts.
 func (m Machine) HostNames() []string {
-	hosts, _ := boundedfile.Read("/etc/hosts") // without these files, the host name is all that is known
-	resolver, _ := boundedfile.Read("/etc/resolv.conf")
+	hosts, _ := boundedfile.Read(sysroot.Path("/etc/hosts")) // without these files, the host name is all that is known
+	resolver, _ := boundedfile.Read(sysroot.Path("/etc/resolv.conf"))
 	return hostNames(m.Name, string(hosts), string(resolver))
 }
 

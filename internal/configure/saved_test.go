@@ -28,7 +28,7 @@ func TestSavedByAnEditor(t *testing.T) {
 		if !WrittenBy("setup", saved, sign) || WrittenBy("adopt", saved, "ELASTIC_ETCD_ENDPOINTS=") {
 			t.Errorf("%s: the author is not recognised", name)
 		}
-		if conf, err := generator.DraftConfig(Path, saved); err != nil || len(conf.Slips) > 0 || conf.Vars["ELASTIC_ETCD_HOSTS"] != "a,b,c" {
+		if conf, err := generator.DraftConfigBelow(t.TempDir(), Path, saved); err != nil || len(conf.Slips) > 0 || conf.Vars["ELASTIC_ETCD_HOSTS"] != "a,b,c" {
 			t.Errorf("%s: read as %+v, %v", name, conf, err)
 		}
 		again := f

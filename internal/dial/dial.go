@@ -125,7 +125,13 @@ func (d Dialer) listenersFor(address string) []netip.AddrPort {
 	return listenersOn(uint16(port))
 }
 
+// Guard can fail a connection to a host:port before it is made. Unit tests keep off the machine's etcd with it.
+var Guard = func(address string) error { return nil }
+
 func (d Dialer) open(ctx context.Context, address string) (net.Conn, error) {
+	if err := Guard(address); err != nil {
+		return nil, err
+	}
 	return d.Net.DialContext(ctx, "tcp", address)
 }
 

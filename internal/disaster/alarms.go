@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcdpkg"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/sysroot"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -17,7 +18,7 @@ import (
 // operator has to log in as root.
 func etcdctlAccess(s settings.Settings, endpoint string, authEnabled bool) etcdctl.Access {
 	a := etcdctl.Access{Endpoint: endpoint, User: s.Credentials.User, ByVariables: s.CAs != nil}
-	a.Program = etcdpkg.Etcdctl(etcdpkg.Installed(etcdpkg.Dir))
+	a.Program = etcdpkg.Etcdctl(etcdpkg.Installed(sysroot.Path(etcdpkg.Dir)))
 	if !strings.HasPrefix(endpoint, "http://") {
 		a.CA, a.Cert, a.Key = s.Client.CA, s.Client.Cert, s.Client.Key
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/sysroot"
 )
 
 // CommandName is the drop-in that replaces a unit's ExecStart=. It sorts after override.conf of
@@ -135,7 +136,7 @@ func specifiers(name string) map[string]string {
 		known["%H"] = host
 		known["%l"], _, _ = strings.Cut(host, ".")
 	}
-	if id, err := boundedfile.Line("/etc/machine-id"); err == nil {
+	if id, err := boundedfile.Line(sysroot.Path("/etc/machine-id")); err == nil {
 		known["%m"] = id
 	}
 	return known

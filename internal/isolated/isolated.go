@@ -1,16 +1,21 @@
 // Package isolated keeps unit tests away from the etcd, the Patroni and the systemd of the machine on which
-// they run. It covers what a process inherits. For files, each test passes a root directory of its own.
+// they run. It covers what a process inherits, etcd's ports, and the paths of sysroot. For other files, each
+// test passes a root directory of its own.
 package isolated
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/dial"
 	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/sysroot"
 )
 
 var (
@@ -23,9 +28,11 @@ var (
 // Run runs the tests of a package, and returns the exit code for its TestMain.
 func Run(m *testing.M) int {
 	logging.JournalEnabled = func() bool { return false }
+	dial.Guard = refuseEtcdPorts
 	dir, err := os.MkdirTemp("", "path")
 	if err == nil {
 		defer os.RemoveAll(dir)
+		sysroot.Dir = filepath.Join(dir, "root")
 		err = isolate(dir)
 	}
 	if err != nil {
@@ -33,6 +40,15 @@ func Run(m *testing.M) int {
 		return 1
 	}
 	return m.Run()
+}
+
+// refuseEtcdPorts makes etcd's default ports look closed. Samples of data dirs have members at those, and
+// an etcd of this machine may listen on all addresses. The servers of tests have ports of their own.
+func refuseEtcdPorts(address string) error {
+	if _, port, _ := net.SplitHostPort(address); port != "2379" && port != "2380" {
+		return nil
+	}
+	return &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
 }
 
 // isolate changes the environment of this process. dir is an empty directory for the new PATH.

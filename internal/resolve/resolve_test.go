@@ -56,7 +56,7 @@ func inputs(dir string) []namedInput {
 		{"nothing", func(*Input) {}},
 		{"a name and endpoints", func(in *Input) { in.Options.Name, in.Options.Sources.Endpoints = "n1", "10.0.0.2" }},
 		{"a unit", func(in *Input) {
-			in.Unit = unitWith("NAME=n1", "DATA_DIR=/srv/n1", "WAL_DIR=/srv/wal", "INITIAL_ADVERTISE_PEER_URLS=http://10.0.0.1:2380", "ADVERTISE_CLIENT_URLS=http://10.0.0.1:2379")
+			in.Unit = unitWith("NAME=n1", "DATA_DIR=/nonexistent/n1", "WAL_DIR=/nonexistent/wal", "INITIAL_ADVERTISE_PEER_URLS=http://10.0.0.1:2380", "ADVERTISE_CLIENT_URLS=http://10.0.0.1:2379")
 		}},
 		{"a unit with peer files", func(in *Input) {
 			in.Unit = unitWith("NAME=n1", "INITIAL_ADVERTISE_PEER_URLS=https://10.0.0.1:2380", "PEER_CERT_FILE=/peer.pem", "PEER_KEY_FILE=/peer.key", "PEER_TRUSTED_CA_FILE=/ca.pem")

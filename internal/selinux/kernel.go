@@ -1,11 +1,14 @@
 package selinux
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/sysroot"
 )
 
 // Host is the Kernel whose /sys and /proc are below Root. The zero value is this machine.
@@ -66,7 +69,7 @@ func (h Host) ask(file string, process, object Label, class string) string {
 const maxLabel = 4096
 
 func (h Host) selinuxfs(names ...string) string {
-	return filepath.Join("/", h.Root, "sys/fs/selinux", filepath.Join(names...))
+	return filepath.Join("/", cmp.Or(h.Root, sysroot.Dir), "sys/fs/selinux", filepath.Join(names...))
 }
 
 // text returns the value in a file of the kernel, and "" if it cannot be read.

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/environ"
 	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/sysroot"
 )
 
 // DropUntrustedEnv rejects or drops the variables that a non-root user could have set, if this
@@ -58,7 +59,7 @@ func (t *Target) CheckEnvironment() error {
 
 // systemdRuns reports whether the host was booted with systemd, as sd_booted(3) does.
 func systemdRuns() bool {
-	_, err := os.Lstat("/run/systemd/system")
+	_, err := os.Lstat(sysroot.Path(generator.RuntimeDir))
 	return err == nil
 }
 

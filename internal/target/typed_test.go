@@ -12,7 +12,7 @@ import (
 
 func TestCommentBehindTheConfigFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "etcd")
-	if err := os.WriteFile(file, []byte("\nETCD_CONFIG_FILE=/etc/etcd.yml # new\n"), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte("\nETCD_CONFIG_FILE="+file+".yml # new\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	u := generator.Unit{Name: "etcd.service", Command: []string{"/usr/bin/etcd"}, EnvironmentFiles: []string{file}}

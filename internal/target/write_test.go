@@ -36,7 +36,7 @@ func TestDeliverable(t *testing.T) {
 		"a new directory":                           {Target{DropIn: good, EnvFile: bad}, true},
 		"no directory":                              {Target{DropIn: bad}, false},
 		"a directory in its place":                  {Target{DropIn: dir}, false},
-		"a shell that gives etcd a file":            {Target{DropIn: good, Unit: generator.Unit{Command: []string{"/bin/sh", "-c", "exec /usr/bin/etcd --config-file=/etc/etcd.yml"}}}, false},
+		"a shell that gives etcd a file":            {Target{DropIn: good, Unit: generator.Unit{Command: []string{"/bin/sh", "-c", "exec /usr/bin/etcd --config-file=/nonexistent/etcd.yml"}}}, false},
 		"no directory for the file that is asked":   {Target{DropIn: good, EnvFile: bad, envFileGiven: true}, false},
 		"no directory for the file that is needed":  {Target{DropIn: good, EnvFile: bad, Unit: unit}, false},
 		"a directory for the file that is not read": {Target{DropIn: good, EnvFile: filepath.Join(dir, "y", "env"), envFileGiven: true}, true},
