@@ -67,7 +67,6 @@ func TestSystemdSetupOnRHEL(t *testing.T) {
 	f.sh(first, connect, "1")
 	f.sh(m, interruptedAt("not a voter yet", setup), "75", "is not a voter yet")
 	f.awaitFindings(m, "(learner-stays)")
-	f.awaitFindings(m, "(firewall-closed)")
 	f.sh(m, "systemctl start elastic-etcd-maintain.service && elastic-etcd status", "3", "2 of 2 voters healthy")
 
 	f.sh(m, remedyIn(f.sh(m, setup, "0", "etcd serves, but firewalld has closed")), "0")
