@@ -71,7 +71,7 @@ func (m *node) decided(r cluster.Result) {
 	}
 	m.starts++
 	if m.line != nil {
-		m.h.Launch(nil, strings.Fields(r.Stdout)...)
+		m.h.Launch(advisedEnv(r), strings.Fields(r.Stdout)...)
 	} else {
 		m.h.StartWith(r.Stdout)
 	}

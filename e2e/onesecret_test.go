@@ -60,9 +60,9 @@ func (l *sameLine) boot(reason, format string, hosts []*cluster.Host, more ...st
 		r := runs[i].Wait()
 		l.want(r, 0, reason)
 		if format == "flags" {
-			hosts[i].Launch(nil, strings.Fields(r.Stdout)...)
+			hosts[i].Launch(advisedEnv(r), strings.Fields(r.Stdout)...)
 		} else {
-			hosts[i].Launch(nil, "--config-file="+l.saved(r.Stdout))
+			hosts[i].Launch(advisedEnv(r), "--config-file="+l.saved(r.Stdout))
 		}
 	}
 }
@@ -258,7 +258,7 @@ func TestBadSecret(t *testing.T) {
 				if s.want(r, 0, resume); !strings.Contains(r.Stderr, c.says) {
 					t.Fatalf("a member, %s: %s", c.says, r)
 				}
-				hosts[0].Launch(nil, strings.Fields(r.Stdout)...)
+				hosts[0].Launch(advisedEnv(r), strings.Fields(r.Stdout)...)
 				l.waitVoters(1)
 			}
 		})

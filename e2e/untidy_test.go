@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"net"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -19,6 +20,16 @@ func newUntidySite(t *testing.T) (*site, *cluster.Net) {
 	t.Parallel()
 	n := cluster.NewUntidyNet(t)
 	return &site{T: t, lab: n.Lab}, n
+}
+
+var noProxyAdvice = regexp.MustCompile(`run this before etcd: export NO_PROXY='([^']*)'`)
+
+// advisedEnv returns the variable that a run of elastic-etcd has told the operator to export, if any.
+func advisedEnv(r cluster.Result) []string {
+	if advice := noProxyAdvice.FindStringSubmatch(r.Stderr); advice != nil {
+		return []string{"NO_PROXY=" + advice[1]}
+	}
+	return nil
 }
 
 // byName lets --hosts have the names of these hosts.

@@ -53,7 +53,7 @@ func (h *Host) ElasticStart(args ...string) *Running {
 // ElasticBare starts elastic-etcd on the host with exactly these arguments.
 func (h *Host) ElasticBare(args ...string) *Running {
 	h.lab.t.Helper()
-	c := Command{Args: args, Dir: h.dir, Env: h.clockEnv()}
+	c := Command{Args: args, Dir: h.dir, Env: append(h.lab.proxyEnv(), h.clockEnv()...)}
 	if h.Clock != 0 || h.Unitless {
 		c.binary = h.lab.binaryWithClock()
 	}

@@ -130,7 +130,7 @@ func (h *Host) Launch(env []string, args ...string) {
 	args = slices.Concat(h.Wrapper, []string{binary}, args)
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir = h.dir
-	cmd.Env = environment(slices.Concat(frugal(), env, h.clockEnv()))
+	cmd.Env = environment(slices.Concat(frugal(), h.lab.proxyEnv(), env, h.clockEnv()))
 	name := fmt.Sprintf("etcd %s on %s (%s)", h.Version, h.Name, h.Addr)
 	h.etcd, err = h.lab.startProcess(name, filepath.Join(h.dir, "etcd.log"), cmd)
 	if err != nil {

@@ -12,9 +12,9 @@ import (
 )
 
 // NewUntidyNet creates a Net whose hosts are like real ones. Each has an address that is not
-// loopback, a docker0, a second interface, a host name, and Debian's /etc/hosts with the names of
-// the others. This process reaches them only through Dial, so there is no discovery service and no
-// etcd 2.3.
+// loopback, a docker0, a second interface, a host name, Debian's /etc/hosts with the names of the
+// others, and a dead proxy in its environment. This process reaches them only through Dial, so there
+// is no discovery service and no etcd 2.3.
 func NewUntidyNet(t T) *Net {
 	t.Helper()
 	return newNet(t, true)
@@ -32,6 +32,15 @@ func (n *Net) clutter(port *netns.Port, name string, number int) error {
 		return err
 	}
 	return port.Clutter(fmt.Sprintf("192.168.99.%d/24", number))
+}
+
+// proxyEnv returns the variables that all programs of an untidy host inherit.
+func (l *Lab) proxyEnv() []string {
+	if !l.Untidy() {
+		return nil
+	}
+	const dead = "http://127.0.0.1:9"
+	return []string{"HTTP_PROXY=" + dead, "HTTPS_PROXY=" + dead, "NO_PROXY=localhost"}
 }
 
 // Dial connects this process to a TCP port of a host.
