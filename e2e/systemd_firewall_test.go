@@ -49,6 +49,25 @@ func withFirewalls(t *testing.T) (f *fleet, open, guarded *machine.Machine) {
 	return f, open, guarded
 }
 
+// cachingWrapper runs the program that it replaces once for each list of arguments, and repeats that output.
+const cachingWrapper = `#!/bin/sh
+saved="$0.out $*"
+test -e "$saved" || { out=$("$0.real" "$@") && echo "$out" >"$saved"; } || exit
+exec cat "$saved"
+`
+
+// doctorNamesClosedFirewall gives doctor the output that firewall-cmd and ufw have just printed for check-config.
+// While the machine is busy, these Python programs never answer within the five seconds of doctor.
+func (f *fleet) doctorNamesClosedFirewall(m *machine.Machine) {
+	f.Helper()
+	const forBoth = "for program in /usr/bin/firewall-cmd /usr/sbin/ufw; do "
+	put(m, "/root/wrapper", cachingWrapper)
+	m.Shell(forBoth + "mv $program $program.real; install /root/wrapper $program; done")
+	f.sh(m, "elastic-etcd check-config", "0", "firewalld has closed")
+	f.awaitFindings(m, "(firewall-closed)")
+	m.Shell(forBoth + `ls "$program.out"*; mv $program.real $program; done`)
+}
+
 // TestSystemdSetupOnRHEL joins a host behind a real firewall, and one whose unit of promote cannot start.
 func TestSystemdSetupOnRHEL(t *testing.T) {
 	f, first, m := withFirewalls(t)
@@ -67,6 +86,7 @@ func TestSystemdSetupOnRHEL(t *testing.T) {
 	f.sh(first, connect, "1")
 	f.sh(m, interruptedAt("not a voter yet", setup), "75", "is not a voter yet")
 	f.awaitFindings(m, "(learner-stays)")
+	f.doctorNamesClosedFirewall(m)
 	f.sh(m, "systemctl start elastic-etcd-maintain.service && elastic-etcd status", "3", "2 of 2 voters healthy")
 
 	f.sh(m, remedyIn(f.sh(m, setup, "0", "etcd serves, but firewalld has closed")), "0")
