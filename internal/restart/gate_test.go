@@ -50,3 +50,13 @@ func TestLockOfHoldOutlastsARestartThatGivesUp(t *testing.T) {
 		}
 	})
 }
+
+func TestEtcdThatStartsDuringTheGateKeepsRunning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := hosttest.New(t, 3)
+		w.Stopped()
+		ctx := WithGate(t.Context(), func(context.Context) error { w.Started(); return nil })
+		_, err := Run(ctx, w.Host, w.Unit, Options{})
+		outcome{"reload", 75, "has started meanwhile"}.check(t, w, err)
+	})
+}

@@ -139,14 +139,27 @@ func (r *run) run(ctx context.Context) error {
 // clearForStop records what the member serves. That may wait for another host, so only afterwards does it
 // confirm that the command of a rolling operation still runs.
 func (r *run) clearForStop(ctx context.Context) error {
+	wasDown := !r.h.Latest().Disk.Running
 	err := r.recordServed(ctx)
 	if err == nil {
 		err = PassGate(ctx)
+	}
+	if err == nil && wasDown {
+		err = r.confirmStillDown(ctx)
 	}
 	if err != nil {
 		_ = r.h.Serving().Recheck(context.WithoutCancel(ctx)) // deletes the record, for which other hosts would wait
 	}
 	return err
+}
+
+// confirmStillDown protects an etcd that systemd or an operator has started since this run found it down.
+// The run has no restart lock for it, and the cluster may depend on it by now.
+func (r *run) confirmStillDown(ctx context.Context) error {
+	if o, err := r.h.Observe(ctx); err == nil && o.Disk.Running {
+		return exit.NotNow(errors.New("etcd was down, and has started meanwhile, so it was not restarted: run this command again"))
+	}
+	return nil
 }
 
 // endHold releases the restart lock. One from the command hold stays if etcd was not stopped.
