@@ -196,7 +196,12 @@ func (h *history) grow(*server) {
 	}
 }
 
-func (h *history) mayGrow() bool { return !h.token && h.size < 5 }
+// mayGrow is false during a bootstrap from DNS: the hosts would rightly wait for an address that the
+// simulated name never gets.
+func (h *history) mayGrow() bool {
+	awaitsDNS := h.dns && h.founding()
+	return !h.token && h.size < 5 && !awaitsDNS
+}
 
 // resize gives all hosts a size.
 func (h *history) resize(size int) {

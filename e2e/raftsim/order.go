@@ -333,7 +333,10 @@ func (f *following) whileBeating(o order.Order, work func() error) error {
 	return work()
 }
 
-var errGivenUp = errors.New("the command has ended")
+var (
+	errGivenUp = errors.New("the command has ended")
+	errStarted = errors.New("etcd was down, and has started meanwhile")
+)
 
 // confirmStop waits for a heartbeat of the command. Like one of an older release, the command here
 // writes none out of turn.
@@ -360,8 +363,12 @@ func (f *following) restartEtcd(o order.Order) error {
 	if plan.Step != joiner.StepDone || s == nil || f.stop.Err() != nil {
 		return errUnreachable
 	}
-	ready := f.c.now
-	if !f.confirmStop(o) {
+	ready, wasDown := f.c.now, !f.runsEtcd()
+	confirmed := f.confirmStop(o)
+	if confirmed && wasDown && f.runsEtcd() {
+		return errStarted
+	}
+	if !confirmed {
 		if seen, err := f.Observe(f.stop); err == nil && f.stop.Err() == nil {
 			joiner.EndHold(f.stop, f.policy, seen, f.host)
 		}
