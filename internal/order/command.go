@@ -318,7 +318,8 @@ func (c Command) withoutAgreement(unable, missing []tracked) *Stop {
 		return notNow(fmt.Sprintf("--timeout=%s is too short, because each host looks for a rolling operation only once a minute: %s", c.Timeout, text),
 			fmt.Sprintf("run this command again with --timeout=%s or more", ReportTime))
 	}
-	return notNow(text, "on that host, install this version of elastic-etcd, and run systemctl enable --now elastic-etcd-maintain.timer; "+again)
+	return notNow(text, "on that host, install this version of elastic-etcd, and run systemctl enable --now elastic-etcd-maintain.timer; "+
+		"if the timer runs already, journalctl -u elastic-etcd-maintain.service shows why it does not answer; "+again)
 }
 
 // NoNote is what is known about a host that has left no note in the cluster.
