@@ -53,6 +53,7 @@ func (a *app) fleetFlags() []cli.Flag {
 		tracked(&a.options.Given.Source, a.stringFlag(&o.Hosts, "hosts", "", "`list` of the hosts, comma-separated: ADDRESS, NAME=ADDRESS or DNS names; their number is the default size")),
 		a.stringFlag(&o.Address, "address", "", "`address`, subnet or interface of this host (default: the one in --hosts, or on the route to them)"),
 		&cli.BoolFlag{Name: "new", Destination: &o.New, Usage: "let the listed hosts found the cluster, if it never existed"},
+		a.boolFlag(&o.Group, "group", false, "an auto-scaling group creates and destroys the hosts: each leaves the cluster when it powers off, and the cluster follows the size of the group"),
 		a.stringFlag(&a.options.Auth, "auth", "yes", "`yes|no`: switch auth on in a cluster that the secret founds; no keeps mutual TLS alone"),
 		a.durationFlag(&o.Compaction, "auto-compaction", 0, "how long etcd keeps old revisions, unless its own settings say; setup sets an hour"),
 		a.stringFlag(&a.options.Priority, "priority", "", "`yes|no`: let the unit prefer etcd for processor time, I/O and memory; setup sets yes on a new host"),

@@ -90,6 +90,8 @@ type Policy struct {
 	StartsEtcd bool `json:"starts_etcd,omitempty"`
 	// Snapshots reports whether this host keeps snapshots of the cluster.
 	Snapshots bool `json:"snapshots,omitempty"`
+	// Group reports that an auto-scaling group creates and destroys the hosts: see group.go.
+	Group bool `json:"group,omitempty"`
 	// Standby waits for room in a full cluster.
 	Standby bool `json:"standby,omitempty"`
 	// Restore is what elastic-etcd restore restores. Nil for all other commands.

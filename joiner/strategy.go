@@ -76,6 +76,8 @@ func knownSize(p Policy, o Observation, c Cluster) (size int, known bool) {
 		return c.Size, true
 	case p.Size >= 0:
 		return p.Size, true
+	case p.Group:
+		return GroupSize, true
 	case o.Discovery.Size > 0:
 		return o.Discovery.Size, true
 	case c.Intent.live() && c.Intent.Unclear == "" && c.Intent.Size > 0:
@@ -132,6 +134,8 @@ func (j joining) allowed() string {
 		by = "set by elastic-etcd resize"
 	case j.p.sized():
 		by = "--cluster-size"
+	case j.p.Group:
+		by = "the default of --group"
 	case j.p.Size < 0 && d.Size > 0 && d.Listed():
 		by = "the number of its founders"
 	case j.p.Size < 0 && d.Size > 0:

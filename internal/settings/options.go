@@ -79,7 +79,7 @@ type SourceOptions struct {
 // name, URLs and certificates. Package resolve does that.
 type FleetOptions struct {
 	SecretFile, Address, Hosts string
-	New                        bool
+	New, Group                 bool
 	CloseHTTP                  bool
 	TLSDir, CertNames          string
 	CertLifetime, Compaction   time.Duration

@@ -18,6 +18,7 @@ func readPolicy(o Options) (joiner.Policy, error) {
 		KeepStale: o.StaleData == "refuse",
 		Unrelated: SplitList(o.Unrelated),
 		HasSecret: o.Fleet.SecretFile != "",
+		Group:     o.Fleet.Group,
 	}
 	if err := checkName(p.Name); err != nil {
 		return p, err
@@ -47,6 +48,9 @@ func readPolicy(o Options) (joiner.Policy, error) {
 	var err error
 	if p.Strategy, err = joiner.ParseStrategy(o.Strategy); err != nil {
 		return p, exit.Usagef("--join-strategy: %w", err).About("join-strategy")
+	}
+	if p.Group && p.Strategy == joiner.Replace { // a group is rarely full, and only then would a dead member be replaced
+		p.Strategy = joiner.Prune
 	}
 	if p.Learner, err = joiner.ParseLearnerMode(o.Learner); err != nil {
 		return p, exit.Usagef("--learner: %w", err).About("learner")
