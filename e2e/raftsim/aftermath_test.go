@@ -38,7 +38,7 @@ func (h *history) mayEndEarly() bool {
 // names, times and the lengths of logs.
 func (h *history) aftermath() []byte {
 	c := h.c
-	state := []byte{byte(h.size), bits(h.token, h.listed(), h.operates, h.c.lied, c.raised, c.leader() == nil, h.givenUp != nil), bits(h.tls, h.lax)}
+	state := []byte{byte(h.size), bits(h.token, h.listed(), h.operates, h.c.lied, c.raised, c.leader() == nil, h.givenUp != nil), bits(h.tls, h.lax, h.group)}
 	var list []joiner.Member
 	if len(c.servers) > 0 {
 		s := c.newest()

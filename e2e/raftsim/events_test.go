@@ -226,7 +226,7 @@ func (h *history) spare(*server) { h.asks(h.newHome(), "is a spare", (*host).boo
 // dismissSpares takes the hosts without a place away, once the cluster has all its voters.
 func (h *history) dismissSpares() {
 	leader := h.c.leader()
-	if len(h.homes) <= h.size || h.operates || leader == nil || h.c.healthy(voters(leader)) < h.size {
+	if len(h.homes) <= h.wanted() || h.operates || leader == nil || h.c.healthy(voters(leader)) < h.wanted() {
 		return
 	}
 	for _, url := range slices.Clone(h.homes) {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // heal waits until the cluster is whole again, and has all acknowledged writes. A host whose data
@@ -125,7 +127,15 @@ func (h *history) whole() bool {
 		return false
 	}
 	all := voters(leader)
-	return len(all) == h.size && len(leader.list()) == h.size && h.c.healthy(all) == h.size
+	return len(all) == h.wanted() && len(leader.list()) == h.wanted() && h.c.healthy(all) == h.wanted()
+}
+
+// wanted returns the number of voters of a whole cluster. That of a group follows its hosts.
+func (h *history) wanted() int {
+	if h.group {
+		return min(len(h.homes), joiner.GroupSize)
+	}
+	return h.size
 }
 
 // state describes what whole misses.
@@ -134,5 +144,5 @@ func (h *history) state() string {
 	for _, s := range h.c.servers {
 		all = append(all, fmt.Sprintf("%s (member %x of %s, leads %v, answers %v, lists %d, %d of them voters)", s.name, s.id, s.cluster, s.leads(), s.answers(), len(s.list()), len(voters(s))))
 	}
-	return fmt.Sprintf("want %d members, have %s; elastic-etcd runs for %v", h.size, strings.Join(all, ", "), slices.Sorted(maps.Keys(h.busy)))
+	return fmt.Sprintf("want %d members, have %s; elastic-etcd runs for %v", h.wanted(), strings.Join(all, ", "), slices.Sorted(maps.Keys(h.busy)))
 }

@@ -71,6 +71,9 @@ func play(t *testing.T, s script, distort func(*joiner.Cluster), counts *survey)
 		h = &history{script: s, size: s.size, kinds: events, counts: counts, busy: map[string]*host{}, tried: map[string]time.Time{}, distort: distort}
 		c := newCluster(rand.New(rand.NewPCG(s.seed, 1)), h.size)
 		c.tls, c.lax, c.brisk, c.unread = h.tls, h.lax, h.brisk, counts != nil
+		if h.group {
+			c.size = joiner.GroupSize
+		}
 		if h.stale {
 			c.first = h.size
 		}
@@ -294,6 +297,9 @@ func (h *history) host(url string) *host {
 	}
 	if h.token {
 		p.Size, p.Endpoints = joiner.SizeOfDiscovery, false
+	}
+	if h.group {
+		p.Group, p.Strategy = true, joiner.Prune
 	}
 	t := h.c.troubles[url]
 	if h.unsized && !h.sized && t.sees == nil { // or it may count members that are not as it sees them

@@ -16,6 +16,7 @@ type script struct {
 	size      int
 	token     bool // the hosts found the cluster, with a discovery token
 	founded   bool // they have done that before the history begins
+	group     bool // they have --group, and a token: each host becomes a member, up to joiner.GroupSize
 	list      bool // the hosts found the cluster, with a list of the founders
 	dns       bool // that list comes from DNS, whose answer is incomplete at first
 	unchanged bool // their settings still have that list, until the faults end
@@ -45,7 +46,7 @@ func (e event) String() string {
 
 // switches returns those of a script by their words.
 func (s *script) switches() map[string]*bool {
-	return map[string]*bool{"token": &s.token, "founded": &s.founded, "list": &s.list, "dns": &s.dns, "unchanged": &s.unchanged, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax, "brisk": &s.brisk}
+	return map[string]*bool{"token": &s.token, "founded": &s.founded, "group": &s.group, "list": &s.list, "dns": &s.dns, "unchanged": &s.unchanged, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax, "brisk": &s.brisk}
 }
 
 func (s script) String() string {
@@ -84,6 +85,7 @@ func parseScript(text string) (s script, err error) {
 	if s.size == 0 {
 		return randomScript(s.seed), nil
 	}
+	s.token = s.token || s.group
 	return s, nil
 }
 
