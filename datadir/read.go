@@ -50,6 +50,7 @@ func (r *Reader) Read(dataDir, walDir string) (joiner.Disk, error) {
 	if d.State == joiner.DiskFresh {
 		d.Short = short(p.walDir)
 	}
+	d.Departure = p.departure(d)
 	d.NoArchive = noArchive(dataDir, walDir, d)
 	d.Archives = archivesOf(dataDir, walDir)
 	if d.State == joiner.DiskData {

@@ -164,6 +164,8 @@ type Disk struct {
 	Restore Recovered `json:"restore,omitzero"`
 	// Recovery is the record of a recovery of this member's cluster that is not complete.
 	Recovery *RecoveryRecord `json:"recovery,omitempty"`
+	// Departure is set if this member left the cluster when its host powered off.
+	Departure *Departure `json:"departure,omitempty"`
 }
 
 // Record is the founder record, a file in the data dir. A host writes it before it

@@ -1,0 +1,43 @@
+package datadir
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// departureFile is the record of a departure, in the directory member/. So it is archived with the
+// data, and never describes the member that this host becomes later.
+const departureFile = "elastic-etcd-left.json"
+
+// RecordDeparture records that this host's member has left its cluster at a power-off. Call it only
+// after the cluster has confirmed the removal. c is the cluster before or after it. etcd may still run.
+func RecordDeparture(dataDir string, c joiner.Cluster, member joiner.ID, now time.Time) error {
+	b, err := json.Marshal(c.DepartureOf(member, now))
+	if err != nil {
+		return wrap("record the departure", err)
+	}
+	return locking(filepath.Join(dataDir, "member"), "record the departure", func(root *os.Root) error {
+		return writeFile(root, departureFile, append(b, '\n'))
+	})
+}
+
+// departure returns the record that belongs to the data d, or nil. A record that cannot be read
+// counts as missing, because a power cut may leave none either.
+func (p *place) departure(d joiner.Disk) *joiner.Departure {
+	if p.data == nil || d.MemberID == 0 {
+		return nil
+	}
+	b, err := readFile(p.data, filepath.Join("member", departureFile))
+	var r joiner.Departure
+	if err != nil || json.Unmarshal(b, &r) != nil {
+		return nil
+	}
+	if r.Cluster != d.ClusterID || r.Member != d.MemberID || len(r.Voters) == 0 {
+		return nil
+	}
+	return &r
+}
