@@ -55,6 +55,9 @@ It defragments the member of this host if much of its database is free: one memb
 and a leader hands over first. --defrag=now ignores the thresholds and the hours. All safety
 checks still apply.
 
+If the snapshot timer is enabled, the leader's host saves the first snapshot of a cluster. With
+--group it also saves one whenever the cluster's last is older than a day.
+
 It restarts an etcd that had to start at another address, once its own is back.
 
 It does this host's part of an order, such as that of restart --all, and stays until that ends.

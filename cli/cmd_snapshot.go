@@ -119,13 +119,13 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, c *cli.Command) error {
 	if err := cmd.print(saved, asJSON); err != nil {
 		return err
 	}
-	if program == "" {
-		return nil
+	if program != "" {
+		if err := backup.RunProgram(ctx, program, saved.File, cmd.env, cmd.stderr); err != nil {
+			return exit.NotNow(fmt.Errorf("%s is saved, but %s failed: %w", saved.File, program, err))
+		}
+		cmd.recordUpload(log, time.Now())
 	}
-	if err := backup.RunProgram(ctx, program, saved.File, cmd.env, cmd.stderr); err != nil {
-		return exit.NotNow(fmt.Errorf("%s is saved, but %s failed: %w", saved.File, program, err))
-	}
-	cmd.recordUpload(log, time.Now())
+	h.RecordSnapshot(ctx)
 	return nil
 }
 

@@ -37,6 +37,7 @@ var chores = []chore{
 	{"endpoints", writeEndpoints},
 	{"hashes", compareHashes},
 	{"defrag", defragment},
+	{"snapshot", startSnapshot},  // after defrag, which would wait for it
 	{"address", returnToAddress}, // after those that need etcd, because it restarts it
 	{"order", followOrders},      // last, because it stays
 }

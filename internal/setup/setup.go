@@ -161,6 +161,7 @@ func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error
 	}
 	r.settings, r.snapshotDir = s, snapshotDirOf(draft)
 	r.warn(listWarnings(draft.Variables().Get(environ.OfFlag("hosts")), listed, s.Policy, r.New && !d.member)...)
+	r.warn(uploadWarnings(s.Policy.Group, draft.Variables())...)
 	listedInDNS := s.Sources.HostsMayGrow || draft.Variables().Get(environ.OfFlag("discovery-srv")) != ""
 	if listedInDNS && r.New && !d.member {
 		r.warn(joiner.DNSBootstrapWarning(s.Policy))

@@ -1,0 +1,37 @@
+package backup
+
+import (
+	"encoding/json"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// RecordKey is the key of the Record. It has no lease, because each new leader would extend that.
+const RecordKey = "_elastic-etcd/snapshot"
+
+// Record says when a member of a group last saved a snapshot and, if it has a program for that, uploaded
+// it. The hosts of a group may live for less than a day, so their own files cannot show that.
+//
+// It is a stored format. It is not signed: a forged one can only suppress the snapshots that are taken in
+// addition to the daily one of each host.
+type Record struct {
+	// Cluster keeps a restored cluster from relying on the record that came with its snapshot.
+	Cluster joiner.ID `json:"cluster"`
+	Saved   time.Time `json:"saved"`
+}
+
+// Value returns the stored form.
+func (r Record) Value() []byte {
+	value, _ := json.Marshal(r) // cannot fail: it has only a string and a time of this century
+	return value
+}
+
+// LastSaved returns the time in a stored record, or zero if the value is no record of this cluster.
+func LastSaved(value []byte, cluster joiner.ID) time.Time {
+	var r Record
+	if json.Unmarshal(value, &r) != nil || r.Cluster != cluster {
+		return time.Time{}
+	}
+	return r.Saved
+}

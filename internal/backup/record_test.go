@@ -1,0 +1,25 @@
+package backup
+
+import (
+	"bytes"
+	"os"
+	"testing"
+	"time"
+)
+
+func TestRecordOfFormat1(t *testing.T) {
+	sample, err := os.ReadFile("testdata/record-1.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := Record{Cluster: 0xbed5749cfd4adebc, Saved: time.Date(2026, 12, 27, 3, 14, 15, 0, time.UTC)}
+	if got := LastSaved(sample, want.Cluster); !got.Equal(want.Saved) || !bytes.Equal(want.Value(), sample) {
+		t.Errorf("the sample reads as %s, and is written as %s", got, want.Value())
+	}
+	if got := LastSaved(sample, 0xc1); !got.IsZero() {
+		t.Errorf("the record of another cluster reads as %s", got)
+	}
+	if got := LastSaved([]byte("yesterday"), want.Cluster); !got.IsZero() {
+		t.Errorf("a value that is no record reads as %s", got)
+	}
+}
