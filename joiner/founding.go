@@ -463,7 +463,7 @@ func (f founding) silent() *Plan {
 // mayHaveOthers reports whether the cluster of a static list may have other members. One that
 // was founded by one host may have grown since, if its size leaves room or other sources name members.
 func (o Observation) mayHaveOthers(p Policy) bool {
-	mayGrow := p.Size > 1 || p.Size == 0 // zero is no limit
+	mayGrow := p.Group || p.Size > 1 || p.Size == 0 // zero is no limit
 	return o.Discovery.Size > 1 || mayGrow || p.Endpoints || len(o.Hints) > 0
 }
 

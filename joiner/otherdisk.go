@@ -222,5 +222,5 @@ func (o Observation) namesLarger(p Policy) bool {
 		return found
 	}
 	return o.Discovery.Size > 1 || o.Discovery.registers() && o.Discovery.Size != 1 || slices.ContainsFunc(o.Hints, others) ||
-		!p.Defaulted && (p.Size > 1 || p.Endpoints)
+		!p.Defaulted && (p.Size > 1 || p.Group || p.Endpoints)
 }

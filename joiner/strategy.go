@@ -67,6 +67,15 @@ func (j joining) size() int {
 	return len(j.c.Members)
 }
 
+// sizeToRestore returns the size for the join record. The size of a group is only a maximum, so its
+// join is over once the host has joined, however many dead members it has removed.
+func (j joining) sizeToRestore() int {
+	if j.p.Group {
+		return 0
+	}
+	return j.size()
+}
+
 // knownSize returns the size from resize, the flags, the discovery source, the intent or the
 // join record. The host that wrote an intent determined the size before its first
 // change, so the size stays valid after the intent expires.
@@ -259,7 +268,7 @@ func (j joining) remove(m Member, r Reason, why string) *Plan {
 	if other, ok := j.longest(j.blockers(m.ID), undecided); ok {
 		return j.watching(other, "etcd admits no new member while it is down")
 	}
-	if plan := j.c.ensureIntent(j.p, Intent{Purpose: ToJoin, Size: j.size(), Of: j.c.beginning()}); plan != nil {
+	if plan := j.c.ensureIntent(j.p, Intent{Purpose: ToJoin, Size: j.sizeToRestore(), Of: j.c.beginning()}); plan != nil {
 		return plan
 	}
 	return j.removal(m, r, why)
@@ -309,7 +318,7 @@ func (m Member) short() string {
 
 // ensureIntent ensures that this host holds the intent to join.
 func (j joining) ensureIntent(replaces ID) *Plan {
-	return j.c.ensureIntent(j.p, Intent{Purpose: ToJoin, Replaces: replaces, Size: j.size()})
+	return j.c.ensureIntent(j.p, Intent{Purpose: ToJoin, Replaces: replaces, Size: j.sizeToRestore()})
 }
 
 func (c Cluster) ids() []ID {

@@ -108,7 +108,7 @@ func (a *adoption) takeMembers(c joiner.Cluster) {
 	slices.Sort(urls)
 	endpoints := strings.Join(union(settings.SplitList(a.flags["endpoints"]), nonEmpty(urls...)), ",")
 	a.flags["endpoints"], a.options.Sources.Endpoints = endpoints, endpoints
-	if a.flags["cluster-size"] == "" {
+	if a.flags["cluster-size"] == "" && !a.options.Fleet.Group {
 		a.flags["cluster-size"], a.options.ClusterSize = strconv.Itoa(len(c.Members)), len(c.Members)
 	}
 }

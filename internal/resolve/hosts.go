@@ -52,7 +52,8 @@ func (c completed) withList(o settings.Options) settings.Options {
 	if c.mayGrow {
 		o.Sources.ResolveHosts = func(ctx context.Context) (string, error) { return c.resolveAgain(ctx, scheme) }
 	}
-	if !c.openList && !hasToken(o) && !o.Given.ClusterSize {
+	outgrowsList := o.Fleet.Group && !c.mayGrow // a name in DNS grows with the group
+	if !c.openList && !hasToken(o) && !o.Given.ClusterSize && !outgrowsList {
 		o.ClusterSize = len(c.listed)
 	}
 	return o

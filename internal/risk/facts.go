@@ -30,6 +30,7 @@ type Facts struct {
 	// These are of this host. The election timeouts of the others are in their notes.
 	ElectionTimeout time.Duration
 	Size            int // of the cluster, by the settings; below 1 if they have none
+	Group           bool
 	HasSecret       bool
 	DeclinesAuth    bool
 	CertLifetime    time.Duration // of the certificates from the secret
@@ -80,7 +81,7 @@ func Gather(ctx context.Context, h *host.Host, t *target.Target, o joiner.Observ
 	_, denied := joiner.ShutOut(p, o)
 	g := &gathering{facts: Facts{
 		Now: time.Now(), Status: s, Silent: s.Voters == 0 && o.Disk.MemberID != 0 && !denied,
-		ElectionTimeout: h.ElectionTimeout(), Size: p.Size, HasSecret: h.Settings.CAs != nil, DeclinesAuth: h.Settings.DeclinesAuth, Unit: t.Name,
+		ElectionTimeout: h.ElectionTimeout(), Size: p.Size, Group: p.Group, HasSecret: h.Settings.CAs != nil, DeclinesAuth: h.Settings.DeclinesAuth, Unit: t.Name,
 		Units: map[string]generator.State{}, Vitals: map[joiner.ID]etcdapi.Vitals{},
 		ClockAhead: map[joiner.ID]time.Duration{}, AnswerTime: map[joiner.ID]time.Duration{},
 	}}

@@ -63,6 +63,9 @@ func size(f Facts) []Risk {
 		return nil
 	}
 	grow := func(to int) string {
+		if f.Group {
+			return fmt.Sprintf("For %d, set the size of the group to %[1]d.", to)
+		}
 		if f.HasSecret {
 			return fmt.Sprintf("For %d, run this, and then the line that it prints: elastic-etcd resize %[1]d", to)
 		}
@@ -72,7 +75,11 @@ func size(f Facts) []Risk {
 	case s.Voters == 1:
 		return aboutCluster(SingleVoter, Advice, "a cluster of 1 member survives no failure", grow(3))
 	case s.Voters%2 == 0:
-		return aboutCluster(EvenSize, Soon, fmt.Sprintf("a cluster of %d members survives no more failures than one of %d", s.Voters, s.Voters-1),
+		urgency := Soon
+		if f.Group && s.Voters > 2 { // normal while a new host runs beside the one that it replaces
+			urgency = Advice
+		}
+		return aboutCluster(EvenSize, urgency, fmt.Sprintf("a cluster of %d members survives no more failures than one of %d", s.Voters, s.Voters-1),
 			"Use an odd number. "+grow(s.Voters+1))
 	}
 	return nil

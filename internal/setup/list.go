@@ -20,7 +20,7 @@ func listWarnings(hosts string, listed []string, p joiner.Policy, founds bool) (
 	switch {
 	case p.Size == 2:
 		warnings = append(warnings, "a cluster of 2 members stops if either of them fails, and cannot replace it: use 3 hosts")
-	case p.Size > 0 && p.Size%2 == 0:
+	case p.Size > 0 && p.Size%2 == 0 && !p.Group: // for a group, it is a maximum
 		warnings = append(warnings, fmt.Sprintf("a cluster of %d members survives no more failures than one of %d: use %[2]d or %d hosts", p.Size, p.Size-1, p.Size+1))
 	}
 	if founds && len(listed) > 0 && !isListed(listed, p.PeerURLs) {
