@@ -174,7 +174,11 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		for _, warning := range append(cluster.Warnings(issued.Auth), issued.Warnings()...) {
 			h.Reporter.Log.Warn(warning)
 		}
-		if voters, size := cluster.Status.Voters, cmp.Or(cluster.Status.Cluster.Size, h.Settings.Policy.Size); voters < size {
+		size := cmp.Or(cluster.Status.Cluster.Size, h.Settings.Policy.Size)
+		if h.Settings.Policy.Group { // its size is a maximum
+			size, _ = h.Last.Discovery.GroupMinimum()
+		}
+		if voters := cluster.Status.Voters; voters < size {
 			h.Reporter.Log.Warnf("the cluster has %d of its %d voters, and the printed lines name only those: once all have joined, give the application what elastic-etcd endpoints prints", voters, size)
 		}
 		if cmd.common.format == "json" {

@@ -39,6 +39,9 @@ func (c Cluster) unlessHeld(p Policy, plan *Plan) *Plan {
 // evictees returns the members that may be taken out, or a refusal. There is none if the
 // member was removed since it was first seen.
 func (j joining) evictees() ([]Member, *Plan) {
+	if j.p.EvictsDue {
+		return DueForEviction(j.p, j.o), nil
+	}
 	if j.p.Evicts == "" {
 		return j.c.Members, nil
 	}
@@ -142,6 +145,9 @@ func (j joining) runsOnThisHost(m Member) bool {
 }
 
 func (j joining) evicted() *Plan {
+	if j.p.EvictsDue {
+		return &Plan{Step: StepDone, Reason: EvictDone, Exit: ExitDone, Text: fmt.Sprintf("no member of cluster %s is due for eviction", j.c.ID)}
+	}
 	text := fmt.Sprintf("no member of cluster %s is dead", j.c.ID)
 	if j.p.Evicts != "" {
 		text = fmt.Sprintf("%q is not a member of cluster %s any more", j.p.Evicts, j.c.ID)

@@ -123,6 +123,8 @@ type Policy struct {
 	// have the name.
 	Evicts   string `json:"evicts,omitempty"`
 	EvictsID ID     `json:"evicts_id,omitempty"`
+	// EvictsDue limits evict to the members of DueForEviction.
+	EvictsDue bool `json:"evicts_due,omitempty"`
 	// Endpoints reports whether the administrator configured client URLs.
 	Endpoints bool `json:"endpoints,omitempty"`
 }

@@ -1,0 +1,72 @@
+package joiner
+
+import "context"
+
+// A group that shrinks by killing hosts sends no new host that would remove their members. Each dead
+// voter raises the quorum, so maintain evicts it. Nobody has said that its host is gone, so this
+// waits much longer than evict does, and keeps the cluster at its minimum size.
+
+// evictionFactor is how many times --dead-after a member must be down before maintain evicts it.
+const evictionFactor = 10
+
+// defaultMinimum is the minimum number of voters of a group that has no token.
+const defaultMinimum = 3
+
+// evictAfter must be shorter than the life of the record that measures it.
+func (p Policy) evictAfter() Duration {
+	return min(evictionFactor*p.DeadAfter, Duration(SilenceTime/2))
+}
+
+// GroupMinimum returns the number of voters below which maintain evicts none. It is unknown if there is
+// a token that does not report its size.
+func (d Discovery) GroupMinimum() (voters int, known bool) {
+	if !d.registers() {
+		return defaultMinimum, true
+	}
+	return d.Size, d.Size > 0
+}
+
+// DueForEviction returns the members that maintain evicts if they still prove to be dead.
+func DueForEviction(p Policy, o Observation) []Member {
+	if !p.Group || !p.removes() || !o.IsMember() {
+		return nil
+	}
+	c, _ := o.cluster(o.Disk.ClusterID)
+	minimum, known := o.Discovery.GroupMinimum()
+	voters := c.voters()
+	var due []Member
+	for _, m := range c.Members {
+		switch {
+		case !c.isAbandoned(p, m):
+		case m.Learner:
+			due = append(due, m)
+		case known && voters > minimum:
+			due = append(due, m)
+			voters--
+		}
+	}
+	return due
+}
+
+// isAbandoned reports whether nothing suggests that the host of a member will start it again.
+func (c Cluster) isAbandoned(p Policy, m Member) bool {
+	hasRestartLock := c.Hold != nil && c.Hold.Member == m.ID && !c.Hold.Restarted
+	if c.ProgressUnknown != "" || m.Health.showsLife() || hasRestartLock {
+		return false
+	}
+	// An entry that has never started gets no record of silence. Its host has had the time of its intent.
+	if !m.Started() {
+		return !c.joins(m, p)
+	}
+	// A new leader starts the record anew, which can only delay the eviction.
+	return m.Health.Recorded >= p.evictAfter()
+}
+
+// TryEviction is RunEvict for a timer, and for the members that are due. It ends at the first wait,
+// because the next run tries again.
+func TryEviction(ctx context.Context, p Policy, w World) (Plan, error) {
+	p.EvictsDue = true
+	plan, o, err := loop(ctx, &p, w, RulesEvict, func(plan Plan) bool { return plan.Final() || plan.Step == StepWait })
+	abandonIntent(ctx, p, plan, o, w)
+	return plan, err
+}
