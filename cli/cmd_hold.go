@@ -45,6 +45,9 @@ func (cmd *holdCmd) run(ctx context.Context, c *cli.Command) error {
 		}
 		return err
 	}
+	if !cmd.release && cmd.leavesInstead(ctx) {
+		return nil
+	}
 	return cmd.changeOwnMember(ctx, cmd.options.WithoutDeadAfter(), func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		p.Releases = cmd.release
 		return joiner.RunHold(ctx, p, w)

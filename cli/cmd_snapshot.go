@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -63,18 +64,20 @@ EXAMPLE:
 
 EXIT CODES: 75 if no quorum answers, or there is no room. Also if the program fails: then the
 snapshot stays.`,
-		Flags: []cli.Flag{
-			a.formatFlag(),
-			&cli.StringFlag{Name: "dir", Destination: &cmd.dir, Value: backup.DefaultDir, Usage: "`directory` of the snapshots", Sources: a.variable("snapshot-dir")},
-			&cli.IntFlag{Name: "keep", Destination: &cmd.keep, Value: backup.DefaultKeep, Usage: "`number` of snapshots to keep of this cluster", Sources: a.variable("snapshot-keep")},
-			&cli.StringSliceFlag{Name: "recipient", Destination: &cmd.recipients, Usage: "encrypt for this public `key` of age, or the keys in this file; repeat it, or use commas", Sources: a.variable("snapshot-recipient")},
-			&cli.StringFlag{Name: "run", Destination: &cmd.program, Usage: "run this program with the path of the new `file`", Sources: a.variable("snapshot-run")},
-			a.metricsDirFlag(&cmd.metricsDir),
-			a.unitFlag(),
-			a.configFlag(),
-		},
+		Flags:  slices.Concat([]cli.Flag{a.formatFlag()}, cmd.flags(), []cli.Flag{a.unitFlag(), a.configFlag()}),
 		Action: a.withReadableConfig(cmd.run),
 	})
+}
+
+func (cmd *snapshotSaveCmd) flags() []cli.Flag {
+	a := cmd.app
+	return []cli.Flag{
+		&cli.StringFlag{Name: "dir", Destination: &cmd.dir, Value: backup.DefaultDir, Usage: "`directory` of the snapshots", Sources: a.variable("snapshot-dir")},
+		&cli.IntFlag{Name: "keep", Destination: &cmd.keep, Value: backup.DefaultKeep, Usage: "`number` of snapshots to keep of this cluster", Sources: a.variable("snapshot-keep")},
+		&cli.StringSliceFlag{Name: "recipient", Destination: &cmd.recipients, Usage: "encrypt for this public `key` of age, or the keys in this file; repeat it, or use commas", Sources: a.variable("snapshot-recipient")},
+		&cli.StringFlag{Name: "run", Destination: &cmd.program, Usage: "run this program with the path of the new `file`", Sources: a.variable("snapshot-run")},
+		a.metricsDirFlag(&cmd.metricsDir),
+	}
 }
 
 func (cmd *snapshotSaveCmd) run(ctx context.Context, c *cli.Command) error {

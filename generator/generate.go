@@ -84,7 +84,7 @@ func (j job) wire() error {
 		return err
 	}
 	_, err = Write(DropInPath(j.normal, j.unit, WiringName), content, 0o644)
-	return errors.Join(err, j.writeDiskUnit(), j.openSandboxes())
+	return errors.Join(err, j.writeDiskUnit(), j.wantLeaveUnit(), j.openSandboxes())
 }
 
 // usualDataDir is what the units of distributions use, or the directory above.

@@ -17,7 +17,7 @@ import (
 // configuration makes it write.
 type Sandbox struct {
 	Unit   string
-	Timed  bool // a timer starts it, so it is never enabled itself
+	Timed  bool // a timer or another unit starts it, so it is never enabled itself
 	Writes []Written
 }
 
@@ -62,6 +62,9 @@ func Sandboxes(setting func(flag string) string) []Sandbox {
 		// The archives of the data lie beside it.
 		{"elastic-etcd.service", false, []Written{parent("data-dir"), parent("wal-dir"), parent("tls-dir"), created(history), dir("metrics-dir")}},
 	}
+	if inGroup(setting) {
+		all = append(all, Sandbox{LeaveUnit, true, []Written{dir("data-dir"), created(history), created(dir("snapshot-dir")), dir("metrics-dir")}})
+	}
 	for i := range all {
 		all[i].Writes = slices.DeleteFunc(all[i].Writes, func(w Written) bool { return w.Dir == "" })
 	}
@@ -92,7 +95,7 @@ func (j job) openSandboxes() error {
 // because a generator runs before the disks are mounted.
 func (j job) openings(s Sandbox) (options []*unit.UnitOption) {
 	add := func(name, value string) { options = append(options, unit.NewUnitOption("Service", name, value)) }
-	uploads := s.Unit == snapshotUnit && j.setting("snapshot-run") != "" // its credentials are usually in /root
+	uploads := (s.Unit == snapshotUnit || s.Unit == LeaveUnit) && j.setting("snapshot-run") != "" // its credentials are usually in /root
 	if uploads || j.namesPathBelow(homes...) {
 		add("ProtectHome", "read-only")
 	}

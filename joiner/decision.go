@@ -20,6 +20,8 @@ const (
 	RulesDefrag  Rules = "defrag"
 	RulesRepair  Rules = "repair"
 	RulesRestore Rules = "restore"
+
+	RulesPowerOff Rules = "power-off" // of leave --at-poweroff
 )
 
 // Decision is a plan with all that it rests on.
@@ -35,7 +37,7 @@ func (r Rules) settle(p Policy, o Observation) Policy {
 	switch r {
 	case RulesHold, RulesRestart, RulesDefrag:
 		return p.settleHold(o)
-	case RulesLeave:
+	case RulesLeave, RulesPowerOff:
 		return p.SettleLeave(o)
 	case RulesEvict:
 		return p.settleEvict(o)
@@ -50,6 +52,8 @@ func (r Rules) Decide(p Policy, o Observation) Plan {
 		return DecidePromotion(p, o)
 	case RulesLeave:
 		return DecideLeave(p, o)
+	case RulesPowerOff:
+		return DecidePowerOff(p, o)
 	case RulesEvict:
 		return DecideEvict(p, o)
 	case RulesHold:

@@ -29,9 +29,9 @@ type Intent struct {
 	// Since is when the host claimed the intent, by its own clock. It is never compared
 	// with the clock of another host.
 	Since time.Time `json:"since,omitzero"`
-	// Member is the member whose etcd is to stop. Process is when that etcd was started, in
-	// milliseconds since 1970, or zero if that is unknown. FleetLock reports that a FleetLock client
-	// has asked.
+	// Member is the member whose etcd is to stop, or whose host powers off. Process is when that etcd
+	// was started, in milliseconds since 1970, or zero if that is unknown. FleetLock reports that a
+	// FleetLock client has asked.
 	Member    ID    `json:"member,omitzero"`
 	Process   int64 `json:"process,omitempty"`
 	FleetLock bool  `json:"fleet_lock,omitempty"`
@@ -118,6 +118,9 @@ func (i *Intent) by(p Policy) bool {
 func (i *Intent) done(c Cluster) bool {
 	if i.Unclear == "" && i.Purpose == ToStop {
 		return c.restartedAfter(i)
+	}
+	if i.Unclear == "" && i.Purpose == ToLeave && i.Member != 0 { // its host may have lost the power before the release
+		return !slices.Contains(c.ids(), i.Member)
 	}
 	if i.Unclear != "" || i.Purpose != ToJoin && i.Purpose != ToPromote {
 		return false

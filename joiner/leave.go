@@ -11,20 +11,49 @@ import (
 func DecideLeave(p Policy, o Observation) Plan { return o.unrecorded(o.onWord(*decideLeave(p, o))) }
 
 func decideLeave(p Policy, o Observation) *Plan {
+	j, m, plan := o.leaver(p)
+	if plan != nil {
+		return plan
+	}
+	p, c := j.p, j.c
+	switch {
+	case !m.Learner && c.voters() == 1:
+		return refuse(LeaveLast, fmt.Sprintf("member %s is the last voter of cluster %s", describe(m), c.ID),
+			"to shut down the cluster, stop etcd and keep or archive its data dir")
+	case c.Denied != nil:
+		return j.admitted()
+	case !m.Learner && c.dependsOn(m, c.voters()-1):
+		return wait(QuorumAtRisk, "this host may not leave: "+c.whyDependent(m), OpenPortsHint)
+	case !c.safeToLeave(m):
+		return c.atRisk("the removal of this host", "start the other members first")
+	}
+	if plan := cmp.Or(c.heldAgainst(m), c.ensureIntent(p, Intent{Purpose: ToLeave})); plan != nil {
+		return plan
+	}
+	return cmp.Or(c.handOver(m), j.snapshotFirst(m), c.ownRemoval(p, m))
+}
+
+// leaver returns this host's member with its cluster, and the policy with the identity of that member.
+// If there is no member that certainly belongs to this host, it returns a plan instead.
+func (o Observation) leaver(p Policy) (joining, Member, *Plan) {
 	c, found := o.leaving()
 	if !found {
-		return whyNot(p, o)
+		return joining{}, Member{}, whyNot(p, o)
 	}
 	m, listed := o.self(p, c)
-	given, copied := p, CopiedData(p, o)
-	if listed {
-		p = p.as(m)
-	}
 	switch {
 	case !listed && o.Disk.State == DiskData && !o.Disk.Trusts(c):
-		return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members that the data dir %q knows confirm this", c.ID, o.Disk.MemberID, c.Word, p.DataDir), advise("start the other members, or pass the CA of the cluster (%s)", flagCACert))
+		return joining{}, m, wait(ClusterNoQuorum, fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members that the data dir %q knows confirm this", c.ID, o.Disk.MemberID, c.Word, p.DataDir), advise("start the other members, or pass the CA of the cluster (%s)", flagCACert))
 	case !listed:
-		return left(p, c)
+		return joining{}, m, left(p, c)
+	}
+	return joining{p.as(m), o, c}, m, o.unclearLeaver(p, c, m)
+}
+
+// unclearLeaver returns a plan if the member m may be that of another host, or nil.
+func (o Observation) unclearLeaver(given Policy, c Cluster, m Member) *Plan {
+	p, copied := given.as(m), CopiedData(given, o)
+	switch {
 	case copied != nil:
 		return refuse(LeaveUnclear, copied.Text, advise("to take that member out, run elastic-etcd leave on its host; %s", copied.advice()))
 	case !o.isSelf(given, m):
@@ -39,26 +68,20 @@ func decideLeave(p Policy, o Observation) *Plan {
 	case o.Disk.State == DiskData && !o.Disk.Running && (m.Health.Reached != "" || c.participates(m)):
 		return refuse(LeaveUnclear, fmt.Sprintf("no etcd runs on the data dir %q, but its member %s %s: this host has a copy of the data of another one", p.DataDir, describe(m), signOfLife(m)),
 			"to archive the copy, run: elastic-etcd repair; to take the member out, run elastic-etcd leave on its host")
-	case !m.Learner && c.voters() == 1:
-		return refuse(LeaveLast, fmt.Sprintf("member %s is the last voter of cluster %s", describe(m), c.ID),
-			"to shut down the cluster, stop etcd and keep or archive its data dir")
-	case c.Denied != nil:
-		return joining{p, o, c}.admitted()
-	case !m.Learner && c.dependsOn(m, c.voters()-1):
-		return wait(QuorumAtRisk, "this host may not leave: "+c.whyDependent(m), OpenPortsHint)
-	case !c.safeToLeave(m):
-		return c.atRisk("the removal of this host", "start the other members first")
 	}
-	if plan := cmp.Or(c.heldAgainst(m), c.ensureIntent(p, Intent{Purpose: ToLeave})); plan != nil {
-		return plan
-	}
+	return nil
+}
+
+// handOver returns the step that transfers the leadership away from this host's member m, or nil.
+func (c Cluster) handOver(m Member) *Plan {
 	if next, found := c.successor(m); c.Leader == m.ID && found && c.movesLeader() {
 		return &Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: c.ID, Member: &next,
 			Text: fmt.Sprintf("this host leads cluster %s: moving the leadership to member %s", c.ID, describe(next))}
 	}
-	if plan := (joining{p, o, c}).snapshotFirst(m); plan != nil {
-		return plan
-	}
+	return nil
+}
+
+func (c Cluster) ownRemoval(p Policy, m Member) *Plan {
 	return &Plan{Step: StepRemove, Reason: LeaveMember, Cluster: c.ID, Seen: c.ids(), Intent: c.heldIntent(p), Member: &m,
 		Text: fmt.Sprintf("removing this host, member %s, from cluster %s%s", describe(m), c.ID, c.warningWithout(m))}
 }

@@ -92,6 +92,8 @@ type Policy struct {
 	Snapshots bool `json:"snapshots,omitempty"`
 	// Group reports that an auto-scaling group creates and destroys the hosts: see group.go.
 	Group bool `json:"group,omitempty"`
+	// PowersOff reports that the run is that of a host that powers off: see poweroff.go.
+	PowersOff bool `json:"powers_off,omitempty"`
 	// Standby waits for room in a full cluster.
 	Standby bool `json:"standby,omitempty"`
 	// Restore is what elastic-etcd restore restores. Nil for all other commands.
@@ -142,10 +144,13 @@ func (p Policy) signature() string { return cmp.Or(p.OwnName, p.Name) }
 
 // run returns what identifies an intent that no other run on this host may use or release, or "".
 func (p Policy) run() string {
-	if p.Defrag == nil {
-		return ""
+	switch {
+	case p.PowersOff:
+		return powerOffRun
+	case p.Defrag != nil:
+		return p.Defrag.Run
 	}
-	return p.Defrag.Run
+	return ""
 }
 
 // as returns the policy with the identity of this host's member.

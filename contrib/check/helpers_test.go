@@ -47,6 +47,7 @@ const (
 	dailyFile     = "systemd/usr/lib/systemd/system/elastic-etcd-snapshot.timer"
 	secretUnit    = "systemd/usr/lib/systemd/system/elastic-etcd-secret@.service"
 	holdFile      = "systemd/usr/lib/systemd/system/elastic-etcd-hold.service"
+	leaveFile     = "systemd/usr/lib/systemd/system/elastic-etcd-leave.service"
 	podmanOrder   = "systemd/usr/lib/systemd/system/libpod-.scope.d/10-elastic-etcd-hold.conf"
 	fleetLockFile = "systemd/usr/lib/systemd/system/elastic-etcd-fleetlock.service"
 	dropInFile    = "systemd/etc/systemd/system/etcd.service.d/10-elastic-etcd.conf"
@@ -59,7 +60,7 @@ const (
 
 // TestNoFileUnchecked fails if a file is in none of the lists here.
 func TestNoFileUnchecked(t *testing.T) {
-	checked := []string{"README.md", coreosFile, cloudInitFile, flatcarFile, fcosFile, tlsInitFile, tlsButaneFile, sysextFile, updateFile, etcdTransfer, etcdQuadlet, serverQuadlet, oneshotFile, discoveryFile, socketFile, maintainFile, upkeepTimer, secretUnit, followFile, followTimer, metricsFile, timerFile, saveFile, dailyFile, holdFile, podmanOrder, fleetLockFile, dropInFile, exampleFile, alertsFile, dashboardFile, needrestartFile}
+	checked := []string{"README.md", coreosFile, cloudInitFile, flatcarFile, fcosFile, tlsInitFile, tlsButaneFile, sysextFile, updateFile, etcdTransfer, etcdQuadlet, serverQuadlet, oneshotFile, discoveryFile, socketFile, maintainFile, upkeepTimer, secretUnit, followFile, followTimer, metricsFile, timerFile, saveFile, dailyFile, holdFile, leaveFile, podmanOrder, fleetLockFile, dropInFile, exampleFile, alertsFile, dashboardFile, needrestartFile}
 	var found []string
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {

@@ -116,6 +116,7 @@ func TestUnitsVerify(t *testing.T) {
 		{"snapshot", map[string]string{"elastic-etcd-snapshot.service": read(t, saveFile), "elastic-etcd-snapshot.timer": read(t, dailyFile)}},
 		{"secret", map[string]string{"elastic-etcd-secret@drop-5e1c07aa.service": read(t, secretUnit)}},
 		{"hold", map[string]string{"elastic-etcd-hold.service": read(t, holdFile)}},
+		{"leave", map[string]string{"elastic-etcd-leave.service": read(t, leaveFile), "etcd.service": debianEtcd}},
 		{"fleetlock", map[string]string{"elastic-etcd-fleetlock.service": read(t, fleetLockFile)}},
 		{"drop-in", map[string]string{"etcd.service": debianEtcd, "etcd.service.d/10-elastic-etcd.conf": read(t, dropInFile)}},
 	} {
@@ -131,7 +132,7 @@ func TestUnitsVerify(t *testing.T) {
 // lower.
 func TestHardened(t *testing.T) {
 	need(t, "systemd-analyze", "systemd")
-	for file, most := range map[string]int{discoveryFile: 15, oneshotFile: 25, maintainFile: 25, followFile: 25, metricsFile: 25, saveFile: 25, holdFile: 25, fleetLockFile: 25, secretUnit: 15} { // in tenths
+	for file, most := range map[string]int{discoveryFile: 15, oneshotFile: 25, maintainFile: 25, followFile: 25, metricsFile: 25, saveFile: 25, holdFile: 25, leaveFile: 25, fleetLockFile: 25, secretUnit: 15} { // in tenths
 		stdout, stderr, code := run(t, exec.Command("systemd-analyze", "security", "--offline=true", "--no-pager",
 			fmt.Sprintf("--threshold=%d", most), filepath.Join("..", file)))
 		if code != 0 || stderr != "" {

@@ -49,10 +49,11 @@ func (c *Config) CheckSandboxes(ctx context.Context, m UnitReader, p Paths) (all
 	return all
 }
 
-// readOnlyBy has the flags that name files of only one unit.
+// readOnlyBy has the flags that name files which not all units read.
 var readOnlyBy = map[string][]string{
 	"elastic-etcd-maintain.service": {"endpoints-run"},
 	"elastic-etcd-snapshot.service": {"snapshot-run", "snapshot-recipient"},
+	generator.LeaveUnit:             {"snapshot-run", "snapshot-recipient"},
 }
 
 func (c *Config) checkSandbox(s generator.Sandbox, e generator.Execution, reads []string) (all []Finding) {

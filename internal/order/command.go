@@ -144,7 +144,7 @@ func (c Command) Next() Step {
 	if c.blind > 0 || !c.status.Quorum {
 		return c.withoutQuorum()
 	}
-	if m, open := c.UnderWay(); open && !c.missedTurn() {
+	if m, open := c.UnderWay(); open && !c.missedTurn() && lists(c.status.Cluster, m.ID) {
 		return c.duringTurn(c.members[m.ID])
 	}
 	if stop := cmp.Or(c.memberGone(), Admit(c.status, c.Order.Task.Outage)); stop != nil {

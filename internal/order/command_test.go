@@ -95,6 +95,11 @@ func TestWhenTheCommandGivesATurn(t *testing.T) {
 			r.after(0)
 			r.seen.Status.Cluster.Members = r.seen.Status.Cluster.Members[:2]
 		}, 0, `exit 75: host "c" has left`},
+		"b has left in its turn": {func(r *rollout) {
+			r.turnOfB(Acting)
+			r.after(0)
+			r.seen.Status.Cluster.Members = slices.Delete(slices.Clone(r.seen.Status.Cluster.Members), 1, 2)
+		}, 0, `exit 75: host "b" has left`},
 
 		"b has not begun":    {func(r *rollout) { r.turnOfB(Ready) }, time.Minute, "wait"},
 		"b never begins":     {func(r *rollout) { r.turnOfB(Ready) }, long, `exit 75: host "b" has agreed, but`},

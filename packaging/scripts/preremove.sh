@@ -20,7 +20,7 @@ EOF
     fi
     # This changes only files, so it works in an image, too.
     if command -v systemctl >/dev/null; then
-        systemctl --no-reload disable elastic-etcd-discovery.service elastic-etcd.service elastic-etcd-hold.service elastic-etcd-fleetlock.service elastic-etcd-endpoints.timer elastic-etcd-maintain.timer elastic-etcd-metrics.timer elastic-etcd-snapshot.timer || :
+        systemctl --no-reload disable elastic-etcd-discovery.service elastic-etcd.service elastic-etcd-hold.service elastic-etcd-leave.service elastic-etcd-fleetlock.service elastic-etcd-endpoints.timer elastic-etcd-maintain.timer elastic-etcd-metrics.timer elastic-etcd-snapshot.timer || :
     fi
     ;;
 esac

@@ -1,0 +1,76 @@
+package cli
+
+import (
+	"context"
+	"errors"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// leaveAtPowerOff is the ExecStop= of the leave unit. A host whose etcd runs and cannot leave takes the
+// quorum with it, so it saves a snapshot. It does that itself, because systemd starts no unit during a shutdown.
+func (a *app) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
+	log, err := a.logger()
+	if err != nil {
+		return err
+	}
+	if !a.options.Fleet.Group {
+		log.Info("this host stays a member, because --group is not set")
+		return nil
+	}
+	off, err := generator.PowersOff(ctx)
+	if err != nil {
+		return exit.NotNow(err)
+	}
+	if !off {
+		log.Info("this host stays a member, because it does not power off")
+		return nil
+	}
+	save, err := a.configuredSnapshot()
+	if err != nil {
+		log.Warnf("no snapshot can be saved: %v", err)
+	}
+	var plan joiner.Plan
+	err = a.withOwnMember(ctx, a.options, func(h *host.Host, _ *target.Target) (err error) {
+		if plan, err = h.LeaveAtPowerOff(ctx); err != nil {
+			return err
+		}
+		return a.finish(h, plan)
+	})
+	left, etcdWasStopped := plan.Reason == joiner.LeaveDone, plan.Reason == joiner.HoldDone
+	if left || etcdWasStopped || save == nil {
+		return err
+	}
+	return errors.Join(save.run(ctx, c), err)
+}
+
+// configuredSnapshot returns the command snapshot save with the settings of this host.
+func (a *app) configuredSnapshot() (*snapshotSaveCmd, error) {
+	save := &snapshotSaveCmd{app: a}
+	flags := save.flags()
+	for _, f := range flags {
+		if err := f.PreParse(); err != nil { // sets its default
+			return nil, err
+		}
+	}
+	if err := readVariables(flags); err != nil {
+		return nil, err
+	}
+	return save, nil
+}
+
+// leavesInstead reports whether this is the ExecStop= of a unit on a host of a group that powers off. A
+// restart lock would only delay that host, and those that leave with it.
+func (cmd *holdCmd) leavesInstead(ctx context.Context) bool {
+	if !cmd.options.Fleet.Group || cmd.env.Get("SERVICE_RESULT") == "" {
+		return false
+	}
+	off, _ := generator.PowersOff(ctx)
+	return off
+}

@@ -1,0 +1,68 @@
+package generator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/coreos/go-systemd/v22/dbus"
+	"github.com/coreos/go-systemd/v22/unit"
+)
+
+// LeaveUnit takes a host of a group out of its cluster when it powers off.
+const LeaveUnit = "elastic-etcd-leave.service"
+
+// leaveName is the drop-in that pulls in LeaveUnit.
+const leaveName = "10-elastic-etcd-leave.conf"
+
+func inGroup(setting func(flag string) string) bool {
+	group, _ := strconv.ParseBool(setting("group"))
+	return group
+}
+
+// wantLeaveUnit makes LeaveUnit start with etcd on a host of a group. Unlike Requires=, Wants= does not
+// stop it with etcd. The timer of maintain starts it on a host that got --group while its etcd was running.
+func (j job) wantLeaveUnit() error {
+	if !inGroup(j.setting) {
+		return nil
+	}
+	wants := unit.NewUnitOption("Unit", "Wants", LeaveUnit)
+	var errs []error
+	for name, options := range map[string][]*unit.UnitOption{
+		j.unit:                          {wants, unit.NewUnitOption("Unit", "Before", LeaveUnit)},
+		"elastic-etcd-maintain.service": {wants},
+	} {
+		content, err := serialize(j.source(), options)
+		if err == nil {
+			_, err = Write(DropInPath(j.normal, name, leaveName), content, 0o644)
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+// PowersOff reports whether systemd is shutting the host down to power it off or to halt it.
+func PowersOff(ctx context.Context) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
+	defer cancel()
+	m, err := Connect(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer m.Close()
+	jobs, err := m.conn.ListJobsContext(ctx)
+	if err != nil {
+		return false, fmt.Errorf("ask systemd for its jobs: %w", err)
+	}
+	return powersOff(jobs), nil
+}
+
+// powersOff is false if a reboot is queued as well, because either may come first.
+func powersOff(jobs []dbus.JobStatus) bool {
+	starts := func(targets ...string) bool {
+		return slices.ContainsFunc(jobs, func(j dbus.JobStatus) bool { return j.JobType == "start" && slices.Contains(targets, j.Unit) })
+	}
+	return starts("poweroff.target", "halt.target") && !starts("reboot.target", "kexec.target", "soft-reboot.target")
+}

@@ -1,0 +1,57 @@
+package host
+
+import (
+	"context"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// LeaveAtPowerOff takes this host's member out of the cluster if it can, and records that beside its
+// data. It leaves the unit of etcd alone: systemd does not restart a unit that it is about to stop.
+func (h *Host) LeaveAtPowerOff(ctx context.Context) (joiner.Plan, error) {
+	h.Settings.Timeout = min(h.Settings.Timeout, joiner.PowerOffTime+time.Duration(h.Settings.Policy.DeadAfter))
+	h.Settings.Policy.Standby = false // it would wait without a limit
+	d := &departing{Host: h}
+	plan, err := h.Run(ctx, func(ctx context.Context, p joiner.Policy, _ joiner.World) (joiner.Plan, error) {
+		return joiner.RunPowerOff(ctx, p, d)
+	})
+	if plan.Reason == joiner.LeaveDone { // the answer to the removal may have been lost
+		d.recordDeparture()
+	}
+	return plan, err
+}
+
+// departing is a Host that records its departure as soon as the removal is confirmed, because the power
+// may be cut at any moment.
+type departing struct {
+	*Host
+	unrecorded *joiner.Decision // the last one to remove this host's member, until the record is written
+}
+
+func (d *departing) Decided(decision joiner.Decision) {
+	if decision.Plan.Reason == joiner.LeaveMember {
+		d.unrecorded = &decision
+	}
+	d.Host.Decided(decision)
+}
+
+func (d *departing) Do(ctx context.Context, plan joiner.Plan) error {
+	err := d.Host.Do(ctx, plan)
+	if err == nil && plan.Reason == joiner.LeaveMember {
+		d.recordDeparture()
+	}
+	return err
+}
+
+func (d *departing) recordDeparture() {
+	if d.unrecorded == nil {
+		return
+	}
+	c, _ := d.unrecorded.Cluster()
+	if err := datadir.RecordDeparture(d.Settings.Policy.DataDir, c, d.unrecorded.Plan.Member.ID, time.Now()); err != nil {
+		d.Reporter.Log.Warnf("this host has left, but its next start will not know that: %v", err)
+	}
+	d.unrecorded = nil
+}

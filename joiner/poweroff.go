@@ -1,0 +1,151 @@
+package joiner
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// A host that powers off goes whether the cluster agrees or not. So these rules compare leaving with
+// being down, where those of leave compare it with staying up. The removal of a voter that is about to
+// be down never raises the quorum. It only does harm if the others lack a quorum even then: as a member,
+// this host could restore it by booting again.
+
+// PowerOffTime is how long a host should need to leave, because clouds cut the power soon after they
+// ask for a shutdown. A host that cannot leave yet waits for --dead-after on top of that.
+const PowerOffTime = 20 * time.Second
+
+// powerOffPatience limits the waits that only improve the result, so that time remains for the rest.
+const powerOffPatience = Duration(PowerOffTime / 2)
+
+// powerOffRun is Intent.Run of a host that powers off. It keeps promote and maintain on the same host
+// from using or releasing the intent.
+const powerOffRun = "power-off"
+
+// RunPowerOff is RunLeave for a host that powers off. Its result has the reason LeaveDone if the host
+// has left. Once the cluster has confirmed the removal, the run waits for nothing, because the remaining
+// voters may be powering off, too.
+func RunPowerOff(ctx context.Context, p Policy, w World) (Plan, error) {
+	p.PowersOff = true
+	var previous Plan
+	removed := false
+	plan, o, err := loop(ctx, &p, w, RulesPowerOff, func(plan Plan) bool {
+		removed = removed || (previous.Reason == LeaveMember && plan.Cause == nil)
+		previous = plan
+		return plan.Final() || (removed && !plan.Step.Changes())
+	})
+	abandonIntent(ctx, p, plan, o, w)
+	if removed {
+		return *leftAtPowerOff(o.Disk.ClusterID), nil
+	}
+	return plan, err
+}
+
+// DecidePowerOff returns the next plan of a host of a group that powers off. It is a pure function,
+// like Decide.
+func DecidePowerOff(p Policy, o Observation) Plan {
+	p.PowersOff, p.Snapshots = true, false // there is no time for a snapshot before a removal
+	return o.unrecorded(o.onWord(*decidePowerOff(p, o)))
+}
+
+func decidePowerOff(p Policy, o Observation) *Plan {
+	c, found := o.leaving()
+	_, listed := c.member(o.Disk.MemberID)
+	wasRemoved := found && o.Disk.State == DiskData && !listed // its etcd exits then
+	if !o.Disk.Running && !wasRemoved {
+		return &Plan{Step: StepDone, Reason: HoldDone, Exit: ExitDone,
+			Text: fmt.Sprintf("no etcd runs on the data dir %q, so this host powers off without leaving its cluster", p.DataDir)}
+	}
+	j, m, plan := o.leaver(p)
+	switch {
+	case plan == nil:
+		j.c.Intent = j.c.intentAtPowerOff(j.p)
+		return j.c.unlessHeld(j.p, poweringOff{j, m}.decide())
+	case plan.Reason == LeaveDone:
+		return leftAtPowerOff(c.ID)
+	}
+	return plan
+}
+
+func leftAtPowerOff(cluster ID) *Plan {
+	return &Plan{Step: StepDone, Reason: LeaveDone, Exit: ExitDone,
+		Text: fmt.Sprintf("this host has left cluster %s; if it boots again, it joins as a new member", cluster)}
+}
+
+// intentAtPowerOff returns the intent as it counts for a host that powers off: as expired, unless it
+// is its own or covers a removal. Removals stay serialized, or the last two voters could both leave.
+func (c Cluster) intentAtPowerOff(p Policy) *Intent {
+	i := c.Intent
+	if !i.live() || i.Unclear != "" || i.by(p) || c.mayRemoveUnder(i) {
+		return i
+	}
+	expired := *i
+	expired.Left = 0
+	return &expired
+}
+
+// mayRemoveUnder reports whether the host of an intent may be removing a member. One that has not renewed
+// it for ChangeTime has probably lost its power, unless it is to leave and its member still takes part.
+func (c Cluster) mayRemoveUnder(i *Intent) bool {
+	renewed := i.Left > Duration(IntentTime-ChangeTime)
+	holderRuns := slices.ContainsFunc(c.Members, func(m Member) bool { return sameURLs(m.PeerURLs, i.PeerURLs) && c.participates(m) })
+	return (i.Purpose == ToEvict && renewed) || (i.Purpose == ToLeave && (renewed || holderRuns))
+}
+
+// poweringOff holds the input of a host whose member m is listed, and runs.
+type poweringOff struct {
+	joining
+	m Member
+}
+
+func (j poweringOff) decide() *Plan {
+	if !j.m.Learner && j.c.voters() == 1 {
+		return j.stayAsLastVoter()
+	}
+	if plan := first(j.admitted, j.removeDeadVoter); plan != nil {
+		return plan
+	}
+	if !j.c.safeToLeave(j.m) {
+		return j.c.atRisk("the removal of this host", "start the other members; if this host powers off before that, it stays a member, and restores the quorum when it boots")
+	}
+	return cmp.Or(j.claim(), j.c.handOver(j.m), j.c.ownRemoval(j.p, j.m))
+}
+
+func (j poweringOff) claim() *Plan {
+	return j.c.ensureIntent(j.p, Intent{Purpose: ToLeave, Member: j.m.ID, Run: powerOffRun})
+}
+
+// removeDeadVoter returns the next step towards the removal of a dead voter, or nil. It precedes the
+// transfer of the leadership, because a new leader has no evidence of who is dead.
+func (j poweringOff) removeDeadVoter() *Plan {
+	if j.m.Learner {
+		return nil
+	}
+	others := slices.DeleteFunc(j.c.onlyVoters(), j.runsOnThisHost)
+	if m, found := j.longest(others, dead); found && j.c.safeToRemove(m) {
+		return cmp.Or(j.claim(), j.removal(m, EvictDead, isDead(m)))
+	}
+	if j.c.safeToLeave(j.m) { // only a verdict that is about to fall is worth the wait
+		others = slices.DeleteFunc(others, func(m Member) bool {
+			return m.Health.untilDead(j.p) > j.p.recheck() || j.o.Elapsed >= powerOffPatience
+		})
+	}
+	if m, found := j.longest(others, undecided); found {
+		return watchingMember(j.c, m, "it would be removed before this host leaves")
+	}
+	return nil
+}
+
+// stayAsLastVoter gives a learner that runs a moment to become a voter, because the cluster then
+// outlives this host.
+func (j poweringOff) stayAsLastVoter() *Plan {
+	i := slices.IndexFunc(j.c.Members, func(m Member) bool { return m.Learner && j.c.participates(m) })
+	if i >= 0 && j.o.Elapsed < powerOffPatience {
+		return wait(LearnerInFlight, fmt.Sprintf("this host is the last voter of cluster %s, and can leave only if learner %s is promoted", j.c.ID, describe(j.c.Members[i])),
+			"check the etcd log of that learner")
+	}
+	return &Plan{Step: StepDone, Reason: LeaveLast, Exit: ExitDone,
+		Text: fmt.Sprintf("member %s is the last voter of cluster %s, and stays: the cluster is down until this host boots again", describe(j.m), j.c.ID)}
+}
