@@ -160,7 +160,12 @@ func etcdFindings(ctx context.Context, conf *hostconf.Config, s settings.Setting
 		all = append(all, hostconf.Finding{Text: lack.Text + ": " + lack.Hint})
 	}
 	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: etcd.Itself(), Package: etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
-		all = append(all, hostconf.Finding{Place: conf.LineAt(p.Place, p.Flag), Text: p.Text, Warning: p.Doubt})
+		onMissingDisk := s.Unmounted != nil && (p.Flag == "data-dir" || p.Flag == "wal-dir")
+		if conf.Provisional && onMissingDisk { // the problem is that of the empty mount point
+			continue
+		}
+		mayPass := conf.Provisional && p.Passing
+		all = append(all, hostconf.Finding{Place: conf.LineAt(p.Place, p.Flag), Text: p.Text, Warning: p.Doubt || mayPass})
 	}
 	faults, _ := s.Next.Certificate(s.OwnCerts, s.Policy.PeerURLs, release.Version, time.Now())
 	for _, fault := range faults {

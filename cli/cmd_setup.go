@@ -41,6 +41,14 @@ enables and starts etcd and the timer that renews its certificates, and says wha
 for. Run the same line on each host, in any order. Only the hosts that found the cluster get
 --new, which holds until the host is a member. The file keeps the other global options.
 
+If an address, a DNS record or a disk is missing, it sets the host up all the same, and etcd's
+unit waits for it. Only wrong input fails at once.
+
+With --group, an auto-scaling group creates and destroys the hosts, and all run the same line,
+with a token and without --new. A host leaves the cluster when it powers off, and a new one joins,
+up to seven members. For a lifecycle hook, run setup without --no-block: it exits with 0 only once
+this host is a voter. --group=false switches it off again.
+
 A new host also gets a daily snapshot, a priority for etcd and, with etcd 3.4, pre-vote. Decline
 them with --daily-snapshot=no, --priority=no and --pre-vote=no. Another run changes these only
 if it has the flag, so a host that was set up without them opts in with yes.
@@ -59,9 +67,11 @@ EXAMPLES:
    elastic-etcd setup --secret-file etcd.secret --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --new
    cat etcd.secret | elastic-etcd setup --secret-file=- --hosts 10.0.0.1,10.0.0.2,10.0.0.3
    elastic-etcd setup --secret-file etcd.secret --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --no-start
+   elastic-etcd setup --secret-file etcd.secret --discovery URL --group --no-block
 
 EXIT CODES:
     0   etcd serves as a voter; with --no-block, it is starting; with --no-start, the host is set up
+    2   wrong input, such as --group with --new and a list; nothing was changed
    75   the host is set up, but is no voter after --dead-after and --timeout, and goes on trying
    78   the host has other data, another configuration or another secret, or etcd was refused`,
 		Flags: []cli.Flag{
@@ -185,6 +195,7 @@ func (cmd *setupCmd) awaitService(ctx context.Context, report *setup.Report, s s
 	if err := cmd.wait(ctx, *report, s); err != nil {
 		return err
 	}
+	s = withoutPlaceholders(ctx, s)
 	report.Serves = true
 	if warning := setup.IgnoredSecret(s); warning != "" && !slices.Contains(report.Warnings, warning) {
 		report.Warnings = append(report.Warnings, warning)
@@ -205,8 +216,8 @@ func (cmd *setupCmd) awaitService(ctx context.Context, report *setup.Report, s s
 func (cmd *setupCmd) wait(ctx context.Context, report setup.Report, s settings.Settings) error {
 	_, terminal := render.TerminalSize(cmd.stderr)
 	w := setup.Watch{Unit: report.Unit, LacksNew: report.LacksNew, DeadAfter: time.Duration(s.Policy.DeadAfter), Timeout: s.Timeout, Out: cmd.stderr, Terminal: terminal && cmd.env.Get("TERM") != "dumb"}
-	w.Obstacles = func(ctx context.Context) string { return setup.Obstacles(ctx, s) }
-	w.IsVoter = func(ctx context.Context) bool { return setup.IsVoter(ctx, s) }
+	w.Obstacles = func(ctx context.Context) string { return setup.Obstacles(ctx, withoutPlaceholders(ctx, s)) }
+	w.IsVoter = func(ctx context.Context) bool { return setup.IsVoter(ctx, withoutPlaceholders(ctx, s)) }
 	return w.Wait(ctx)
 }
 
@@ -227,7 +238,27 @@ func (*setupChecker) Draft(ctx context.Context, draft *hostconf.Config, t *targe
 	return checkDraft(ctx, draft, t)
 }
 
-func (*setupChecker) Host(ctx context.Context) ([]string, error) { return checkHost(ctx) }
+func (*setupChecker) Host(ctx context.Context) ([]string, error) {
+	conf, err := hostconf.Read("")
+	if conf == nil {
+		return checkHost(ctx) // which says why
+	}
+	conf.Provisional = true
+	return sortFindings(findings(ctx, conf, err))
+}
+
+// withoutPlaceholders reads the settings again if they were derived before the address or DNS was there.
+func withoutPlaceholders(ctx context.Context, s settings.Settings) settings.Settings {
+	if s.Awaited == "" {
+		return s
+	}
+	if conf, _ := hostconf.Read(""); conf != nil {
+		if current, err := new(setupChecker).Settings(ctx, conf); err == nil {
+			return current
+		}
+	}
+	return s
+}
 
 // checkDraft checks a configuration that is not written yet. That the unit does not call
 // elastic-etcd is no mistake then.

@@ -86,7 +86,7 @@ func (a *app) etcdWithoutUnit() *target.Target {
 
 // input returns what this command knows before it reads anything about etcd.
 func (a *app) input(t *target.Target, o settings.Options) resolve.Input {
-	return resolve.Input{Options: o, Env: a.env, Root: a.hostRoot, Unit: t, Logf: a.warnf}
+	return resolve.Input{Options: o, Env: a.env, Root: a.hostRoot, Unit: t, Logf: a.warnf, Provisional: a.host != nil && a.host.Provisional}
 }
 
 // warnf logs before the command has opened its host. A wrong flag of the log is reported then.

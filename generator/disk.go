@@ -17,8 +17,8 @@ import (
 // Wants= in place of RequiresMountsFor= would not do, because StateDirectory= and WorkingDirectory= require
 // their mounts, too.
 
-// diskUnit returns the name of the unit that waits for the disks of etcd's unit.
-func diskUnit(etcd string) string { return BesideName("elastic-etcd-disk", etcd) }
+// DiskUnit returns the name of the unit that waits for the disks of etcd's unit.
+func DiskUnit(etcd string) string { return BesideName("elastic-etcd-disk", etcd) }
 
 // writeDiskUnit writes that unit. It is a part of etcd's, so that systemctl stop ends the wait.
 func (j job) writeDiskUnit() error {
@@ -35,7 +35,7 @@ func (j job) writeDiskUnit() error {
 		unit.NewUnitOption("Service", "RestartSec", RetryPause.String()),
 	})
 	if err == nil {
-		_, err = Write(filepath.Join(j.normal, diskUnit(j.unit)), content, 0o644)
+		_, err = Write(filepath.Join(j.normal, DiskUnit(j.unit)), content, 0o644)
 	}
 	return err
 }

@@ -63,7 +63,7 @@ func (w Wiring) wired() ([]byte, error) {
 		unit.NewUnitOption("Unit", "After", "network-online.target"),
 		unit.NewUnitOption("Unit", "Before", "elastic-etcd-hold.service"), // whatever the name of etcd's unit is
 		unit.NewUnitOption("Unit", "StartLimitIntervalSec", "0"),
-		unit.NewUnitOption("Unit", "OnFailure", diskUnit(w.Unit)),
+		unit.NewUnitOption("Unit", "OnFailure", DiskUnit(w.Unit)),
 	}
 	for _, dir := range w.Dirs {
 		if !cannotStand(dir) {

@@ -18,7 +18,8 @@ type Observer func(context.Context) (joiner.Status, joiner.Observation, error)
 // Find returns the voters on any host. A member's data names its cluster. Other hosts ask -endpoints
 // and the last members, as an application can, and their other sources only if that fails.
 func Find(ctx context.Context, s settings.Settings, observe Observer, last Memory, accept joiner.ID) (List, error) {
-	api, err := etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, Client: s.Client, ClientTLS: s.ClientTLS, CipherSuites: s.CipherSuites, As: s.Credentials})
+	// Without PeerTLS, New would read the files of s.Client, and a host that has only the secret has none.
+	api, err := etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, Client: s.Client, ClientTLS: s.ClientTLS, PeerTLS: s.ClientTLS, CipherSuites: s.CipherSuites, As: s.Credentials})
 	if err != nil {
 		return List{}, exit.Usagef("%w", err)
 	}

@@ -27,6 +27,8 @@ type Config struct {
 	Secret *secret.Source
 	// PlannedUnit likewise stands for the unit, on a host that has none yet.
 	PlannedUnit *generator.Unit
+	// Provisional makes the checks accept whatever a start of etcd would wait for, as setup does.
+	Provisional bool
 
 	files     generator.Config
 	kernel    generator.Cmdline

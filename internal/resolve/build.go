@@ -1,6 +1,7 @@
 package resolve
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/url"
@@ -31,6 +32,7 @@ func (c completed) forStart() (settings.Settings, error) {
 	s = withEtcd(c.withDerived(s), c.Unit.Name, c.conf)
 	s.Derived = slices.Concat(s.Derived, compaction(c.conf, c.options.Fleet.Compaction), c.preVote())
 	s.Next, s.Ignored = c.next(s.Policy), c.ignored(s.Policy)
+	s.Awaited = cmp.Or(c.awaited, c.self.awaited)
 	if c.self.known() && !c.hasData(c.options) {
 		s.CheckAddress = func() error { return c.checkAddress(c.self.address) }
 		if err := c.checkFounders(); err != nil {

@@ -36,7 +36,7 @@ func (f facts) derive() (self identity, err error) {
 	if !o.Fleet.Given() || !f.mayBeMember() {
 		return identity{}, nil
 	}
-	self.place = f.place()
+	self.place = f.orPlaceholder(f.place())
 	if self.err != nil {
 		if f.purpose == Observer && o.Fleet.Address == "" {
 			return identity{}, nil

@@ -56,6 +56,7 @@ type place struct {
 	former  netip.Addr // the address at which the cluster knows the member, if that is known
 	missing bool       // the host lacks former, and address would stand in for it
 	err     error      // why there is no address
+	awaited string     // why address is a placeholder
 }
 
 // place chooses the address. A member keeps the one that it has, unless a setting names another.

@@ -30,6 +30,7 @@ type facts struct {
 	secretErr error // not every purpose ends on it
 
 	hostList
+	awaited  string         // why listed is a placeholder
 	known    []address.Host // listed, or else those of --initial-cluster
 	explicit []address.Host // those of the peer URLs that the operator has set
 	services []address.Host // those of the other sources, if neither of the two above has one
@@ -91,6 +92,7 @@ func (f facts) withNetwork(ctx context.Context) (_ facts, err error) {
 	if f.hostList, err = f.listedHosts(ctx); err != nil {
 		return f, err
 	}
+	f = f.withPlaceholderList()
 	if len(f.listed) == 0 && o.Fleet.Hosts != "" && !f.hasData(o) {
 		return f, exit.NotNow(f.errNoAddress()).About("hosts")
 	}

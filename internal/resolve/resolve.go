@@ -44,6 +44,8 @@ type Input struct {
 	Unit    *target.Target // the zero value if etcd has no unit
 	// Marked lets the --new that setup has kept for the unit count.
 	Marked bool
+	// Provisional lets a Rehearsal go on without an address or a DNS record that may still come.
+	Provisional bool
 	// Logf reports a wait for this host's disk or address. Only Start needs it.
 	Logf func(format string, args ...any)
 }

@@ -46,6 +46,7 @@ type Settings struct {
 	LastStart       hoststate.LastStart
 	Mounts          hoststate.MountRecord
 	Unmounted       *joiner.Unmounted // the disk of the data, if it was missing when the settings were derived
+	Awaited         string            // why the list or the address of this host is a placeholder; only for setup
 	UnderSystemd    bool              // systemd runs etcd's unit, and answers this process
 	Slips           []string          // mistyped lines in the files of the unit
 	Ignored         []string          // settings of this member that another setting overrides

@@ -53,7 +53,8 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *target.Targe
 	if err != nil {
 		return d, exit.Unexpected(err)
 	}
-	differs := foundedOtherwise(d.disk, s.Sources.Founding.Token, listedURLs(ctx, s), s.Policy.PeerURLs)
+	isKnown := s.Awaited == "" // placeholders differ from any data
+	differs := isKnown && foundedOtherwise(d.disk, s.Sources.Founding.Token, listedURLs(ctx, s), s.Policy.PeerURLs)
 	d.unformed = d.member && datadir.Unformed(d.dir, d.walDir) == nil
 	d.outdated = d.unformed && (differs || r.NoStart)
 	serves := state.Active == "active" // even if the flags name another data dir

@@ -46,7 +46,7 @@ func (r *run) compose() (err error) {
 		return err
 	}
 	r.unit = draft.Unit
-	return cmp.Or(r.checkOverridden(draft), r.checkSource(draft.Variables()), r.checkSecret())
+	return cmp.Or(r.checkOverridden(draft), r.checkSource(draft.Variables()), r.checkGroup(draft.Variables()), r.checkSecret())
 }
 
 // earlierText returns the file of an earlier run, "" if there is none. Another main file is an error.
@@ -69,11 +69,16 @@ func (r *run) outdated(earlier string) (names []string) {
 	conf, _ := hostconf.DraftText(r.root, configure.Path, earlier)
 	had := func(flag string) string { return conf.Variables().Get(environ.OfFlag(flag)) }
 	drop := slices.DeleteFunc(given.Names(), func(flag string) bool { return given[flag] != "" })
-	if slices.ContainsFunc(sourceFlags, func(flag string) bool { return given[flag] != "" && given[flag] != had(flag) }) {
+	changes := func(flag string) bool { return given[flag] != "" && given[flag] != had(flag) }
+	changesSource := slices.ContainsFunc(sourceFlags, changes)
+	if changesSource {
 		drop = append(drop, sourceFlags...)
-		if hosts, _ := address.ParseHosts(had("hosts")); had("cluster-size") == strconv.Itoa(len(hosts)) { // it followed from the list
-			drop = append(drop, "cluster-size")
-		}
+	}
+	hosts, _ := address.ParseHosts(had("hosts"))
+	sizeIsFromList := had("cluster-size") == strconv.Itoa(len(hosts))
+	entersGroup := changes("group") && given["group"] == "true" // a group outgrows its list
+	if sizeIsFromList && (changesSource || entersGroup) {
+		drop = append(drop, "cluster-size")
 	}
 	if given["unit"] == generator.DefaultUnit {
 		names = append(names, environ.OfFlag("unit"))
@@ -96,7 +101,7 @@ func (r *run) draft(given *secret.Source) (*hostconf.Config, error) {
 	if err != nil {
 		return nil, exit.Refused(err)
 	}
-	conf.Secret, conf.PlannedUnit = given, r.plannedUnit
+	conf.Secret, conf.PlannedUnit, conf.Provisional = given, r.plannedUnit, true
 	return conf, nil
 }
 

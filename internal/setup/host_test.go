@@ -58,6 +58,7 @@ type testHost struct {
 	etcds    []string          // the services that run an etcd
 	minor    int64             // of etcd 3
 	etcdEnv  map[string]string // more variables of its unit
+	awaited  string            // why it has no address yet
 	// before runs at the start of such a call.
 	before map[string]func()
 	// draftErr and hostErr are the results of the checks before and after the file is written.
@@ -294,7 +295,7 @@ func (h *testHost) Host(ctx context.Context, unit string) (configure.Host, error
 // checker knows the flags hosts and data-dir.
 type checker struct{ host *testHost }
 
-func (c checker) Settings(_ context.Context, draft *hostconf.Config) (s settings.Settings, err error) {
+func (c checker) Settings(ctx context.Context, draft *hostconf.Config) (s settings.Settings, err error) {
 	var list []string
 	for _, host := range settings.SplitList(draft.Variables().Get(environ.OfFlag("hosts"))) {
 		list = append(list, host+"=https://"+host+":2380")
@@ -303,6 +304,11 @@ func (c checker) Settings(_ context.Context, draft *hostconf.Config) (s settings
 	if dir := draft.Variables().Get(environ.OfFlag("data-dir")); dir != "" {
 		s.Policy.DataDir = dir
 	}
+	if s.Awaited = c.host.awaited; s.Awaited != "" {
+		s.Policy.PeerURLs = []string{"https://0.0.0.0:2380"}
+	}
+	host, _ := c.host.Host(ctx, etcdUnit)
+	s.EtcdConf = host.Target.Etcd
 	s.CAs = draft.Secret.CAs
 	s.Etcd.Given, s.Etcd.Version.Version = true, joiner.Version{Major: 3, Minor: c.host.minor}
 	static, err := discovery.NewStatic(strings.Join(list, ","), settings.DefaultClusterToken)

@@ -148,10 +148,7 @@ func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error
 	if err != nil {
 		return d, err
 	}
-	listed := listedURLs(ctx, s)
 	r.complete(s, t, draft)
-	r.report.LacksNew = !r.New && isListed(listed, s.Policy.PeerURLs)
-	r.report.Member, r.report.PeerURLs = format.OrNull(s.Policy.Name), s.Policy.PeerURLs
 	d, err = r.findData(ctx, s, t)
 	if err := cmp.Or(r.checkNoRotation(d), err); err != nil {
 		return d, err
@@ -160,7 +157,8 @@ func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error
 		r.chooseDefaults(ctx, s, t, draft)
 	}
 	r.settings, r.snapshotDir = s, snapshotDirOf(draft)
-	r.warn(listWarnings(draft.Variables().Get(environ.OfFlag("hosts")), listed, s.Policy, r.New && !d.member)...)
+	r.reportHost(ctx, s, draft, d)
+	r.warnOfHealthCheck(s)
 	r.warn(uploadWarnings(s.Policy.Group, draft.Variables())...)
 	listedInDNS := s.Sources.HostsMayGrow || draft.Variables().Get(environ.OfFlag("discovery-srv")) != ""
 	if listedInDNS && r.New && !d.member {
@@ -172,6 +170,21 @@ func (r *run) rehearse(ctx context.Context, t *target.Target) (d data, err error
 	warnings, err := r.check.Draft(ctx, draft, t)
 	r.warn(warnings...)
 	return d, err
+}
+
+// reportHost says who this host is, and what its start will wait for.
+func (r *run) reportHost(ctx context.Context, s settings.Settings, draft *hostconf.Config, d data) {
+	listed, isKnown := listedURLs(ctx, s), s.Awaited == ""
+	if isKnown {
+		r.report.LacksNew = !r.New && isListed(listed, s.Policy.PeerURLs)
+		r.report.Member, r.report.PeerURLs = format.OrNull(s.Policy.Name), s.Policy.PeerURLs
+	} else {
+		r.warnf("%s. A start of etcd waits for that; if the setting is wrong, correct it and run setup again", s.Awaited)
+	}
+	if u := s.Unmounted; u != nil {
+		r.warnf("%s. A start of etcd waits for that, and setup has not seen the data on that disk", u.Text())
+	}
+	r.warn(listWarnings(draft.Variables().Get(environ.OfFlag("hosts")), listed, s.Policy, isKnown && r.New && !d.member)...)
 }
 
 // configure installs the secret and the file, and archives the cluster of a package. The file comes

@@ -11,7 +11,6 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/datadir"
-	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
@@ -28,7 +27,7 @@ const promotion = 30 * time.Second
 
 // promoter is what the wait for a voter asks of systemd.
 type promoter interface {
-	State(ctx context.Context, unit string) (generator.State, error)
+	unitReader
 	StartPromotion(ctx context.Context, etcdUnit string) error
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -64,7 +65,9 @@ func (w *Watch) Wait(ctx context.Context) error {
 		case err != nil: // systemd drops requests while it reloads
 		case state.Active == "active" && !state.Queued:
 			return w.awaitVoter(ctx, manager{m}, end)
-		case (state.Active == "failed" || state.Active == "inactive") && !state.Queued:
+		case isDown(state) && !staysDown(ctx, m, w.Unit):
+			w.say("dead", waitsForHost)
+		case isDown(state):
 			why := cmp.Or(state.Status, "it is "+state.Active)
 			return exit.Refused(errors.New("this host is set up, but etcd did not start: " + why + "; journalctl -u " + format.ShellWord(w.Unit) + " has the log"))
 		default:
@@ -72,6 +75,25 @@ func (w *Watch) Wait(ctx context.Context) error {
 			w.say(w.describe(state, time.Now()))
 		}
 	}
+}
+
+const waitsForHost = "Waiting for the network and the disks"
+
+func isDown(s generator.State) bool {
+	return (s.Active == "failed" || s.Active == "inactive") && !s.Queued
+}
+
+// unitReader is the part of systemd that reports the state of a unit.
+type unitReader interface {
+	State(ctx context.Context, unit string) (generator.State, error)
+}
+
+// staysDown reports whether nothing will start etcd again. If a mount fails, systemd cancels the start,
+// and another unit repeats it once the disk is there. That unit ends after it has done so, and so is read first.
+func staysDown(ctx context.Context, m unitReader, unit string) bool {
+	disk, diskErr := m.State(ctx, generator.DiskUnit(unit))
+	etcd, err := m.State(ctx, unit)
+	return diskErr == nil && err == nil && !host.IsUnderWay(disk) && isDown(etcd)
 }
 
 // survey keeps w.obstacles current while etcd runs and does not serve. It never blocks.
@@ -118,7 +140,7 @@ func (w *Watch) describe(s generator.State, now time.Time) (topic, line string) 
 	case strings.HasPrefix(s.Sub, "auto-restart"):
 		return s.Sub, "systemd tries again: " + cmp.Or(s.Status, "etcd has ended, and journalctl -u "+format.ShellWord(w.Unit)+" says why")
 	case s.Sub == "dead":
-		return s.Sub, "Waiting for the network and the disks"
+		return s.Sub, waitsForHost
 	}
 	return w.topic, w.line
 }
