@@ -105,6 +105,17 @@ func (r *registry) forget(m joiner.Member) {
 	r.entries = slices.DeleteFunc(r.entries, func(e joiner.Entry) bool { return slices.Contains(gone, e) })
 }
 
+// update makes the changes of maintain in a group.
+func (r *registry) update(u joiner.TokenUpdate) {
+	if r == nil || r.down {
+		return
+	}
+	if u.Register != nil {
+		_ = r.register(*u.Register) // the next run tries again
+	}
+	r.entries = slices.DeleteFunc(r.entries, func(e joiner.Entry) bool { return slices.Contains(u.Delete, e) })
+}
+
 // has reports whether a peer URL is registered.
 func (r *registry) has(url string) bool {
 	return slices.ContainsFunc(r.entries, func(e joiner.Entry) bool {

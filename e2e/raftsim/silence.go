@@ -80,10 +80,15 @@ func (k *keys) putSilence(s silence) {
 	k.silences = append(slices.DeleteFunc(slices.Clone(k.silences), func(o silence) bool { return o.Key == s.Key }), s)
 }
 
-// maintain is one run of the timer (internal/maintain, recordSilence).
+// maintain is one run of the timer (internal/maintain, recordSilence and followGroup).
 func (h *host) maintain() {
 	h.begin()
 	o, err := h.Observe(h.stop)
 	must(err)
 	h.KeepSilences(h.stop, o.SilenceUpkeep())
+	h.c.registry.update(joiner.UpdateToken(h.policy, o))
+	if len(joiner.DueForEviction(h.policy, o)) > 0 {
+		h.policy.Own, h.policy.OwnName = []string{"evict-" + h.policy.Name}, h.policy.Name
+		h.command(30*time.Second, joiner.TryEviction)
+	}
 }

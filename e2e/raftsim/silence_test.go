@@ -12,9 +12,12 @@ import (
 // timer runs maintain on a host some times, beside whatever else runs there. As with the defaults,
 // its pause is about -dead-after.
 func (h *history) timer(s *server) {
-	host := h.host(s.url)
+	host, most := h.host(s.url), 4
+	if h.group { // until well after an eviction is due
+		most = 20
+	}
 	h.c.Go(func() {
-		for runs := 0; runs < 4 && !h.ended && host.stop.Err() == nil; runs++ {
+		for runs := 0; runs < most && !h.ended && host.stop.Err() == nil; runs++ {
 			host.maintain()
 			host.pause(deadAfter/2 + time.Duration(h.c.random.Int64N(int64(deadAfter))))
 		}
