@@ -36,7 +36,7 @@ SLACK = echo 1000000 2>/dev/null >/proc/self/timerslack_ns;
 GOFMT = test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
 
 .DEFAULT_GOAL := help
-.PHONY: help build etcd rootfs demo quick test units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos recover verdicts defects fuzz tour clean
+.PHONY: help build etcd rootfs demo quick test units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group recover verdicts defects fuzz tour clean
 
 # Targets with "###" come first. The long runs without a mark are in docs/verification.md.
 help:
@@ -125,6 +125,7 @@ bench: build etcd ## print the table of docs/performance.md, on an idle machine 
 		$(BENCH) -bench 'Replace|Register|Wait|Defrag' -benchtime 3x .; \
 		$(BENCH) -bench Chores -benchtime 3x .; \
 		$(BENCH) -bench Rolling -benchtime 3x .; \
+		$(BENCH) -bench Termination -benchtime 5x .; \
 		$(BENCH) -bench Silence -benchtime 1x .; \
 		$(BENCH) -bench BenchmarkData -benchtime 1x .; } | $(ROWS)
 
@@ -175,6 +176,11 @@ tour: build etcd ## install hosts from a web site in every way that the pages de
 ROUNDS ?= 20
 chaos: build etcd ## let hosts found, grow and be replaced while everything breaks (root, long; ROUNDS=n, SEED=n repeats a round)
 	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_ROUNDS=$(ROUNDS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -count=1 -v -parallel 8 -timeout 12h -run '^Test(Chaos$(if $(filter-out 0,$(SEED)),,|Faults|Crash))$$' .
+
+# Launch, terminate, kill and reboot the hosts of a group at random (long; EVENTS=n, SEED=n).
+EVENTS ?= 100
+chaos-group: build etcd
+	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_EVENTS=$(EVENTS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -count=1 -v -timeout 12h -run '^TestChaosGroup$$' .
 
 # Lose most members under load and recover, beside etcd's --force-new-cluster (long; ROUNDS=n).
 recover: build etcd

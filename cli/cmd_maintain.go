@@ -46,6 +46,10 @@ It releases the restart lock of a restart on this host that was killed, but neve
 It promotes this host's learner once that has caught up, as elastic-etcd promote does. In a
 full cluster whose voters are all alive, the learner stays one.
 
+With --group it evicts a member that has been dead for ten times --dead-after, but keeps as many
+voters as the size of the discovery token. It also registers its member in the token if that is
+missing, and deletes the registrations of former members.
+
 With --endpoints-file it keeps that file current, as elastic-etcd endpoints --write does.
 
 Once a day it compares the hashes of the members. It fails for as long as one differs, and
