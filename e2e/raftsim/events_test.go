@@ -82,6 +82,12 @@ var events = map[string]func(h *history, s *server){
 			h.asks(s.url, "may get a newer etcd", (*host).upgrade)
 		}
 	},
+	"poweroff":    (*history).switchOff,
+	"terminate":   (*history).terminate,
+	"scalein":     (*history).scaleIn,
+	"shutdown":    (*history).shutDown,
+	"launchfirst": (*history).launchFirst,
+
 	"order":     (*history).order,
 	"disorder":  (*history).troubledOrder,
 	"interrupt": (*history).interrupt,

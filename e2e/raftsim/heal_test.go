@@ -123,7 +123,7 @@ func (h *history) advise() {
 // whole reports whether the cluster has its size, and all members run and vote.
 func (h *history) whole() bool {
 	leader := h.c.leader()
-	if leader == nil || len(h.busy) > 0 || h.operates {
+	if leader == nil || len(h.busy)+len(h.poweringOff) > 0 || h.operates {
 		return false
 	}
 	all := voters(leader)

@@ -55,6 +55,8 @@ type history struct {
 	abridged bool                 // it has ended there
 	lasted   time.Duration
 	distort  func(*joiner.Cluster)
+
+	poweringOff []string // the peer URLs of the hosts whose leave unit runs
 }
 
 // play plays the history of a script. The survey may be nil.

@@ -294,7 +294,7 @@ func (h *host) founds(config *joiner.EtcdConfig, other *server) bool {
 
 // Decided implements joiner.World.
 func (h *host) Decided(d joiner.Decision) {
-	h.leaves = d.Rules == joiner.RulesLeave
+	h.leaves = d.Rules == joiner.RulesLeave || d.Rules == joiner.RulesPowerOff
 	h.heard = h.heard || len(d.Observation.Clusters) > 0 || slices.ContainsFunc(d.Observation.Views, hasRun)
 	h.hung = slices.ContainsFunc(d.Observation.Failures, func(f joiner.Failure) bool { return f.Hangs })
 	if d.Policy.StartsEtcd && d.Observation.Disk.Running && d.Plan.Step == joiner.StepEmit {

@@ -134,6 +134,9 @@ func randomScript(seed uint64) script {
 	if s.token && !s.founded || s.list && !s.unchanged {
 		s.events[0].after %= foundingTime
 	}
+	if s.token && seed%5 == 0 {
+		return s.inGroup(r)
+	}
 	return s
 }
 
