@@ -29,8 +29,9 @@ func recoverCommand(a *app) *cli.Command {
 		Description: `Use it only if most members are lost for good. If their hosts are only down, start them:
 then nothing is lost.
 
-Stop etcd on all hosts. Collect on each host whose disk can be read, and bring the files to
-one of them. There the plan says what is lost, and what to do next.
+In an auto-scaling group, suspend the replacements first. Stop etcd on all hosts. Collect on each
+host whose disk can be read, and bring the files to one of them. There the plan says what is lost,
+and what to do next.
 
 EXAMPLE, with n2 and n3 lost for good:
    elastic-etcd recover collect --out=n1.json

@@ -30,6 +30,9 @@ new cluster with this host as its only member, and calls etcdutl for that. It pr
 hosts join. If FILE is a directory, it restores the newest snapshot in it. If it is -, it reads
 standard input. A snapshot that is encrypted with age needs --identity.
 
+On a host with --group, a secret and a token, the other hosts join with their settings unchanged,
+unless --unrelated is given. Suspend the group's replacements first.
+
 The cluster gets a new ID. Its revision, raft index and raft term begin above all that clients have
 seen. So a watch from an old revision ends with "compacted", and no client needs a restart. An alarm
 NOSPACE or CORRUPT in the snapshot remains, and the command says how to clear it.

@@ -37,6 +37,8 @@ type answer struct {
 	leaves bool                   // see leftByRestore
 	alarms map[joiner.ID][]string // of all members
 	brief  bool                   // only a member list is wanted, see askBriefly
+	// checked reports that the marks were read, and succeeds what they say, see withSuccession.
+	checked, succeeds bool
 	// certificateEnds is zero for plain http.
 	certificateEnds time.Time
 	autoTLS         bool // a peer port with the certificate of --peer-auto-tls

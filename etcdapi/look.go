@@ -21,6 +21,8 @@ type Snapshot struct {
 	Failures []joiner.Failure
 	// Recoveries has the marks of recoveries, see needsMark.
 	Recoveries []joiner.Recovery
+	// Checked and Successors are those of joiner.Discovery.
+	Checked, Successors []joiner.ID
 	// Contacts counts the addresses that were asked, Named those that the operator
 	// gave.
 	Contacts, Named int
@@ -55,6 +57,8 @@ type Where struct {
 	Resumes bool
 	// Discovery has the founders of this host's token.
 	Discovery joiner.Discovery
+	// SuccessionKeys verify that a cluster succeeds the token's. Without them, none is asked.
+	SuccessionKeys joiner.SuccessionKeys
 
 	outdated bool // see sourcesOutdated
 }
@@ -88,6 +92,7 @@ func (a *API) Look(ctx context.Context, where Where) Snapshot {
 	}
 	s := Snapshot{Clusters: l.clusters(), Disputes: l.disputes, Views: l.views(), Recoveries: l.recoveries(ctx, answers), Contacts: len(l.depths), Named: len(l.named)}
 	s.Failures = l.failures(s.Clusters)
+	s.addSuccessors(answers)
 	a.updateLedgers(l, s.Clusters)
 	return s
 }

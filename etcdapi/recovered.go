@@ -35,6 +35,7 @@ var errMarkChanged = errors.New("another host has changed the key meanwhile")
 // withMark adds the mark of a recovery to an answer, if a decision may need it. The member
 // needs no quorum for this: the others of the recovered cluster may be down.
 func (l *probe) withMark(ctx context.Context, ans answer) answer {
+	ans = l.withSuccession(ctx, ans)
 	if ans.port == clientPort && len(ans.list) > 0 && l.servesOther(ans) {
 		ans.leaves, ans.unread = l.leftByRestore(ctx, ans)
 	}

@@ -25,9 +25,22 @@ func (p Policy) unitName() string {
 
 // Restored returns the last plan of a restore. Its text says how the other hosts join.
 func Restored(p Policy, o Observation, restored Plan) Plan {
-	return Plan{Step: StepDone, Reason: RestoreDone, Exit: ExitDone, Cluster: restored.Cluster,
-		Text: fmt.Sprintf("the snapshot %q is restored as cluster %s; start etcd here%s; then on each other host, move the old data away (with the same data dir as here: %s), %s, and start etcd",
-			p.Restore.File, restored.Cluster, p.systemctl("start"), p.moveAway("old"), othersJoin(p, o, restored))}
+	text := fmt.Sprintf("the snapshot %q is restored as cluster %s", p.Restore.File, restored.Cluster)
+	steps := fmt.Sprintf("start etcd here%s; then on each other host, move the old data away (with the same data dir as here: %s), %s, and start etcd",
+		p.systemctl("start"), p.moveAway("old"), othersJoin(p, o, restored))
+	switch _, succeeds := SuccessionOf(p, o, restored.Cluster); {
+	case !p.Group:
+	case succeeds:
+		text, steps = text+", which succeeds the cluster of "+o.Discovery.Name(), stepsInGroup(p)
+	case o.Discovery.Founded(restored.Cluster):
+		steps = stepsInGroup(p)
+	case o.Discovery.registers():
+		text += ", which the hosts of the group do not join by their token, because " + cmp.Or(p.noSuccessor(), "the discovery service does not know its founders")
+		fallthrough
+	default:
+		steps = p.suspendFirst() + steps + "; finally resume the group's replacements"
+	}
+	return Plan{Step: StepDone, Reason: RestoreDone, Exit: ExitDone, Cluster: restored.Cluster, Text: text + "; " + steps}
 }
 
 // othersJoin returns the settings that lead the other hosts to the restored cluster.
@@ -54,6 +67,8 @@ func othersJoin(p Policy, o Observation, restored Plan) string {
 func (o Observation) toRestored(p Policy, r Recovery) string {
 	start := "start etcd" + p.systemctl("start")
 	switch hosts, hasHosts := o.hostsHint(); {
+	case o.Discovery.LeadsTo(r.Restored) && p.Group:
+		return start
 	case !hasHosts || o.Discovery.Kind != "":
 		return "give this host the settings that elastic-etcd restore printed, and " + start
 	case onHosts(r.From.URL, hosts.PeerURLs):

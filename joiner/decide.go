@@ -33,6 +33,9 @@ func decide(p Policy, o Observation) *Plan {
 	case o.Disk.Moved != nil:
 		return o.Disk.Moved.refusal(p)
 	}
+	if plan := o.rivalOfSuccessor(p); plan != nil {
+		return plan
+	}
 	switch c, several := o.ours(); {
 	case several:
 		return ambiguous(o)
@@ -59,13 +62,12 @@ func inUse(p Policy) *Plan {
 }
 
 // ours returns the cluster to join, or nil if no such cluster has a quorum. If there
-// are several, the cluster formed by the token's founders wins.
+// are several, the token's cluster wins, unless it has two.
 func (o Observation) ours() (c *Cluster, several bool) {
 	some := o.joinable()
-	for i := range some {
-		if o.Discovery.Founded(some[i].ID) {
-			return &some[i], false
-		}
+	ofToken := func(c Cluster) bool { return o.Discovery.LeadsTo(c.ID) }
+	if i := slices.IndexFunc(some, ofToken); i >= 0 {
+		return &some[i], slices.ContainsFunc(some[i+1:], ofToken)
 	}
 	if len(some) == 0 {
 		return nil, false

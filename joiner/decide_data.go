@@ -342,7 +342,7 @@ func resume(p Policy, o Observation, r Reason, text string) *Plan {
 		Name: p.Name, DataDir: p.DataDir, WALDir: p.WALDir,
 		InitialAdvertisePeerURLs: p.PeerURLs, InitialClusterState: StateExisting,
 	}}
-	if r == ResumeMember {
+	if r == ResumeMember || o.restoredAsSuccessor(p) { // no quorum can confirm the only member before it starts
 		plan.Entry = announcement(p, o)
 	}
 	return plan

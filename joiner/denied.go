@@ -147,7 +147,7 @@ func (o Observation) AccessDenied() (f Failure, hint string, found bool) {
 // registration outlives its host and may lead to an unrelated etcd. So registered
 // addresses count only if a quorum of the founders' addresses deny access.
 func (o Observation) isDenied(f Failure) bool {
-	ours := func(id ID) bool { return id == o.Disk.ClusterID || o.Discovery.Founded(id) }
+	ours := func(id ID) bool { return id == o.Disk.ClusterID || o.Discovery.LeadsTo(id) }
 	return f.Named || !o.Discovery.registers() || slices.ContainsFunc(f.Of, ours) || o.foundersDeny()
 }
 

@@ -6,9 +6,9 @@ import (
 )
 
 // A discovery token belongs to one cluster: the cluster whose ID derives from the
-// founders' registrations. Registrations outlive their hosts, and another cluster may
-// use such an address later. Without a token, only addresses that the administrator
-// configured identify the cluster.
+// founders' registrations, or in a group its successor (successor.go). Registrations outlive
+// their hosts, and another cluster may use such an address later. Without a token, only
+// addresses that the administrator configured identify the cluster.
 
 // Founded reports whether the founders of this token formed the cluster. The spelling
 // of the token does not matter.
@@ -53,7 +53,7 @@ func (d Discovery) registers() bool { return d.Kind != "" && !d.Listed() }
 // leads to a different cluster without a quorum, or if a founding list does not match
 // the members. A cluster restored from a backup has a new ID.
 func (o Observation) mayJoin(c Cluster) bool {
-	return o.Discovery.Founded(c.ID) || c.Named && !o.namesOther(c) && o.lists(c)
+	return o.Discovery.LeadsTo(c.ID) || c.Named && !o.namesOther(c) && o.lists(c)
 }
 
 // namesOther reports whether a configured address leads to a cluster other than c that
@@ -87,7 +87,7 @@ func (o Observation) lists(c Cluster) bool {
 
 // isOurs reports whether a cluster is certainly this host's cluster. One of these
 // holds:
-//   - The token's founders formed it.
+//   - It is the token's cluster.
 //   - It lists this host's peer URLs.
 //   - It answers at most of the configured addresses.
 //
@@ -99,7 +99,7 @@ func (o Observation) isOurs(c Cluster, p Policy) bool {
 	case !o.mayJoin(c):
 		return false
 	case c.certain():
-		return most || o.Discovery.Founded(c.ID) || c.lists(p.PeerURLs)
+		return most || o.Discovery.LeadsTo(c.ID) || c.lists(p.PeerURLs)
 	}
 	return most && c.NamedAt > 1
 }

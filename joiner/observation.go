@@ -203,6 +203,10 @@ type Discovery struct {
 	// FromDNS reports that the entries of a static list come from DNS names that may stand for a
 	// group of hosts. It is not set for KindSRV, which always comes from DNS.
 	FromDNS bool `json:"from_dns,omitempty"`
+	// Checked lists the clusters that were asked whether they succeed the token's (see Succession), and
+	// Successors those that do. Only a host of a group asks.
+	Checked    []ID `json:"checked,omitempty"`
+	Successors []ID `json:"successors,omitempty"`
 }
 
 // Entry is one registration in the discovery service. Every client that knows the token

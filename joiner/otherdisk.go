@@ -65,6 +65,10 @@ func (o Observation) otherToken(p Policy) (text string, warn bool) {
 	if !o.alone() || !known || !o.Discovery.registers() || other == o.Disk.ClusterID || o.answers(o.Disk.ClusterID) {
 		return "", false
 	}
+	mayBeSuccessor := p.Group && !o.Disk.Restored && !o.answers(other) // the data of a host that joined does not tell
+	if mayBeSuccessor || o.restoredAsSuccessor(p) {
+		return "", false
+	}
 	text = fmt.Sprintf("%s belongs to cluster %s, but the data dir %q belongs to cluster %s", o.Discovery.Name(), other, p.DataDir, o.Disk.ClusterID)
 	if o.Disk.Restored {
 		return text + ", which was restored from a snapshot: remove the old token from the settings of all hosts, and keep the data", true

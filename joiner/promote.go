@@ -117,7 +117,7 @@ func promoted(p Policy, o Observation, c Cluster, m Member) *Plan {
 		return plan
 	}
 	plan := &Plan{Step: StepDone, Reason: PromoteDone, Exit: ExitDone, Text: fmt.Sprintf("member %s of cluster %s is a voter", describe(m), c.ID)}
-	if p.Announces && sameURLs(m.PeerURLs, p.PeerURLs) && o.Discovery.Founded(c.ID) {
+	if p.Announces && sameURLs(m.PeerURLs, p.PeerURLs) && o.Discovery.LeadsTo(c.ID) {
 		plan.Entry = announcement(p, o)
 	}
 	return plan

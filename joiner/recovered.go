@@ -20,6 +20,8 @@ type Recovered struct {
 	// the snapshot.
 	Former []ID      `json:"former,omitempty"`
 	Time   time.Time `json:"time,omitzero"` // shown, and decides nothing
+	// Succession is set by a restore in a group.
+	Succession Succession `json:"succession,omitzero"`
 }
 
 // RestoredFrom returns the mark of a restore, and its key. All members in the snapshot and of the
@@ -28,7 +30,7 @@ type Recovered struct {
 // earlier ones.
 func RestoredFrom(former, members []ID, at time.Time) (key string, mark Recovered) {
 	mark = Recovered{Plan: "restore", Former: former, Time: at}
-	return restoredKeys + at.UTC().Format("20060102T150405Z"), mark.After(Recovered{Barred: members})
+	return RestoredKeys + at.UTC().Format("20060102T150405Z"), mark.After(Recovered{Barred: members})
 }
 
 // LeftByRestore reports whether a restore left a member of a cluster behind.
@@ -51,7 +53,8 @@ func overlaps(some, others []ID) bool {
 	return slices.ContainsFunc(some, func(id ID) bool { return slices.Contains(others, id) })
 }
 
-const restoredKeys = "_elastic-etcd/restored/"
+// RestoredKeys is the prefix of the marks of restores.
+const RestoredKeys = "_elastic-etcd/restored/"
 
 // RestoredKeysEnd is the end of the range that begins with RecoveredKey and has the marks of
 // all recoveries and restores.

@@ -23,6 +23,8 @@ type Restoring struct {
 	// Token is a new cluster token. With it, the restored cluster and its member get IDs
 	// that no former member knows.
 	Token string `json:"token"`
+	// Signs reports that this host has a secret, with which it can sign a Succession.
+	Signs bool `json:"signs,omitempty"`
 }
 
 // LeavesBehind returns the clusters whose members must stay down after this restore: that of the
@@ -44,6 +46,9 @@ func decideRestore(p Policy, o Observation) *Plan {
 	if plan := first(o.Disk.Unmounted.refusal, func() *Plan { return o.stillRuns(p) }, func() *Plan { return o.mayRestore(p) }); plan != nil {
 		return plan
 	}
+	if plan := o.maySucceed(p); plan != nil {
+		return plan
+	}
 	if o.Disk.State != DiskFresh {
 		return o.makeWay(p)
 	}
@@ -56,9 +61,9 @@ func decideRestore(p Policy, o Observation) *Plan {
 // stillRuns refuses while an etcd of the former cluster runs or may run, or one of a cluster that was
 // restored from it. A member without a quorum counts, too: the others may come back.
 func (o Observation) stillRuns(p Policy) *Plan {
-	stopAll := "stop etcd on all hosts, then restore again" + p.systemctl("stop")
+	stopAll := p.suspendFirst() + "stop etcd on all hosts, then restore again" + p.systemctl("stop")
 	former := func(id ID, named bool) bool {
-		return id == o.Disk.ClusterID || (named || o.Discovery.Founded(id)) && !p.disowns(id)
+		return id == o.Disk.ClusterID || (named || o.Discovery.LeadsTo(id)) && !p.disowns(id)
 	}
 	for _, c := range o.Clusters {
 		if former(c.ID, c.Named) {
@@ -120,7 +125,7 @@ func (s Sighting) doubted() *Plan {
 // denials returns the further servers that deny access, such as at guessed client ports. Only an
 // address that other clusters alone list leads to no former member.
 func (o Observation) denials(p Policy) (seen []Sighting) {
-	former := func(id ID) bool { return id == o.Disk.ClusterID || id == p.Restore.Cluster || o.Discovery.Founded(id) }
+	former := func(id ID) bool { return id == o.Disk.ClusterID || id == p.Restore.Cluster || o.Discovery.LeadsTo(id) }
 	for _, f := range o.Failures {
 		asked := slices.ContainsFunc(o.Sightings, func(s Sighting) bool { return s.URL == f.URL })
 		if !asked && f.Denied != "" && (f.Named || len(f.Of) == 0 || slices.ContainsFunc(f.Of, former)) {
@@ -149,11 +154,15 @@ func (o Observation) restoredAlready(p Policy) *Plan {
 // FormerMembers returns the members that a restore asks: those of this host's data and of the
 // snapshot. A trial at localhost is no rival of members elsewhere, and does not ask them.
 func (p Policy) FormerMembers(d Disk) []Member {
+	return append(slices.Clip(d.Members), slices.DeleteFunc(slices.Clone(p.Former), p.spares)...)
+}
+
+// spares reports whether this restore is a trial at localhost, and the member is elsewhere.
+func (p Policy) spares(m Member) bool {
 	atLocalhost := func(urls []string) bool {
 		return !slices.ContainsFunc(urls, func(u string) bool { return !slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, hostOf(u)) })
 	}
-	spared := func(m Member) bool { return atLocalhost(p.PeerURLs) && !atLocalhost(m.PeerURLs) }
-	return append(slices.Clip(d.Members), slices.DeleteFunc(slices.Clone(p.Former), spared)...)
+	return atLocalhost(p.PeerURLs) && !atLocalhost(m.PeerURLs)
 }
 
 // mayRestore refuses if etcd could not run on the restored data, or not as a member that

@@ -538,7 +538,7 @@ func (c Cluster) certain() bool { return Belief{Word: c.Word}.Certain() }
 // disputed returns the dispute about the cluster of this host's data or sources.
 func (o Observation) disputed() (Dispute, bool) {
 	i := slices.IndexFunc(o.Disputes, func(d Dispute) bool {
-		return d.Cluster == o.Disk.ClusterID || o.Discovery.Founded(d.Cluster) || d.One.Named || d.Other.Named
+		return d.Cluster == o.Disk.ClusterID || o.Discovery.LeadsTo(d.Cluster) || d.One.Named || d.Other.Named
 	})
 	if i < 0 {
 		return Dispute{}, false

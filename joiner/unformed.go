@@ -23,7 +23,7 @@ func (o Observation) unformed(id ID) (View, bool) {
 // host's data has not formed.
 func (o Observation) formedInstead() (Cluster, bool) {
 	_, unformed := o.unformed(o.Disk.ClusterID)
-	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool { return c.Named || o.Discovery.Founded(c.ID) })
+	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool { return c.Named || o.Discovery.LeadsTo(c.ID) })
 	if !unformed || i < 0 {
 		return Cluster{}, false
 	}

@@ -246,6 +246,9 @@ func unused(h Host, then Survivor) *Refusal {
 
 // Ended says what is left to do once the plan is done on this host.
 func (p Plan) Ended(h Host) string {
+	if h.Member == p.Chosen.Member && p.Chosen.Group {
+		return fmt.Sprintf("cluster %s serves again, with this host as its only member (plan %s); now start etcd on the hosts where you stopped it, and resume the group's replacements: all join as new members", p.Cluster, p.ID)
+	}
 	if h.Member == p.Chosen.Member {
 		return fmt.Sprintf("cluster %s serves again, with this host as its only member (plan %s); now start etcd on the other hosts, without their old data: they join as new members", p.Cluster, p.ID)
 	}

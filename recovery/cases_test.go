@@ -138,6 +138,8 @@ func readSurvivor(t *testing.T, name string, args []datadriven.CmdArg) Survivor 
 			s.Next = members(arg.Vals...)
 		case "later":
 			s.Taken = s.Taken.Add(time.Hour)
+		case "group":
+			s.Group = true
 		case "damaged":
 			damaged = true
 		default:

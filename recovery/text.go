@@ -239,18 +239,38 @@ func (p Plan) steps(file string) []string {
 		"On every host but " + p.Chosen.at() + ", keep etcd off: the old members can form the old cluster again." + p.stops(),
 		fmt.Sprintf("Copy the plan to %s, if it is not there yet:\n  scp %s %s:", p.Chosen.at(), shellWord(file), cmp.Or(plainOr(p.Chosen.Host), "HOST")),
 		fmt.Sprintf("On %s, run:\n  elastic-etcd recover apply %s --confirm %s", p.Chosen.at(), name, p.ID),
-		fmt.Sprintf("On each other host without --hosts or --discovery, set ELASTIC_ETCD_CLUSTER_SIZE=%d in its configuration.", len(p.Chosen.last())),
 	}
+	if p.Chosen.Group {
+		return p.stepsInGroup(steps, name)
+	}
+	steps = append(steps, fmt.Sprintf("On each other host without --hosts or --discovery, set ELASTIC_ETCD_CLUSTER_SIZE=%d in its configuration.", len(p.Chosen.last())))
+	steps = append(steps, p.rejoins()...)
+	if gone := p.gone(); len(gone) > 0 {
+		steps = append(steps, fmt.Sprintf("For each member without data (%s), boot a fresh host. It joins by itself.", names(gone)))
+	}
+	return append(steps, "When all have joined, check the result:\n  elastic-etcd recover verify "+name, p.enable())
+}
+
+// stepsInGroup completes the steps up to recover apply for an auto-scaling group. The check is not a step of
+// its own, because missing hosts come only once the replacements are resumed.
+func (p Plan) stepsInGroup(untilApply []string, name string) []string {
+	return slices.Concat(
+		[]string{"Suspend the group's replacements, if you have not yet: its health check would replace the hosts whose etcd is stopped, and their data would be lost."},
+		untilApply, p.rejoins(),
+		[]string{p.enable(), "Resume the group's replacements. New hosts join by themselves. When all have joined, check the result:\n  elastic-etcd recover verify " + name})
+}
+
+func (p Plan) enable() string {
+	return fmt.Sprintf("On %s, let etcd start at boot again%s", p.Chosen.at(), cmp.Or(p.Chosen.systemctl(":\n  ", "enable"), "."))
+}
+
+func (p Plan) rejoins() (steps []string) {
 	for _, s := range p.Survivors {
 		if s.Member != p.Chosen.Member {
 			steps = append(steps, s.rejoin())
 		}
 	}
-	if gone := p.gone(); len(gone) > 0 {
-		steps = append(steps, fmt.Sprintf("For each member without data (%s), boot a fresh host. It joins by itself.", names(gone)))
-	}
-	return append(steps, "When all have joined, check the result:\n  elastic-etcd recover verify "+name,
-		fmt.Sprintf("On %s, let etcd start at boot again%s", p.Chosen.at(), cmp.Or(p.Chosen.systemctl(":\n  ", "enable"), ".")))
+	return steps
 }
 
 // rejoin says how a survivor that is left behind becomes a new member.

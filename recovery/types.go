@@ -26,6 +26,8 @@ type Survivor struct {
 	Host    string `json:"host"`
 	Unit    string `json:"unit,omitempty"`
 	DataDir string `json:"data_dir"`
+	// Group reports that the host belongs to an auto-scaling group. It changes only the steps to print.
+	Group bool `json:"group,omitempty"`
 	// Etcd is the release of the etcd on that host, or zero if it is unknown.
 	Etcd joiner.Release `json:"etcd,omitzero"`
 

@@ -73,11 +73,11 @@ func (u Etcdutl) CheckVersion(data joiner.Version) error {
 	return exit.Refused(fmt.Errorf("etcdutl %s (%s) is too old for a snapshot from etcd %s: give --etcdutl=FILE from etcd %s", u.version, u.path, data, data))
 }
 
-// Restore creates the data directory of a new member from a snapshot, and records in it that the
-// snapshot's members and the former clusters are left behind. bump is the number of revisions to
-// skip. etcdutl gets open files instead of paths, because the etcd user could replace the parent
+// Restore creates the data directory of a new member from a snapshot, and writes the mark of the restore
+// into it, under key. bump is the number of revisions to skip.
+// etcdutl gets open files instead of paths, because the etcd user could replace the parent
 // directories while it runs.
-func (u Etcdutl) Restore(ctx context.Context, snapshot *os.File, c joiner.EtcdConfig, former, members []joiner.ID, bump int64) (done datadir.Finished, err error) {
+func (u Etcdutl) Restore(ctx context.Context, snapshot *os.File, c joiner.EtcdConfig, key string, mark joiner.Recovered, bump int64) (done datadir.Finished, err error) {
 	site, err := u.Owner.NewSite(c.DataDir, c.WALDir)
 	if err != nil {
 		return done, err
@@ -98,7 +98,6 @@ func (u Etcdutl) Restore(ctx context.Context, snapshot *os.File, c joiner.EtcdCo
 	if err := u.run(ctx, args, files); err != nil {
 		return done, err
 	}
-	key, mark := joiner.RestoredFrom(former, members, time.Now()) // a checked snapshot has members
 	if done, err = site.Finish("data/member", "wal", key, mark, snapshot); err != nil {
 		return done, err
 	}

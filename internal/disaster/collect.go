@@ -32,7 +32,7 @@ func Collect(ctx context.Context, o settings.Options, t *target.Target, log *log
 	if s, err = datadir.ReadSurvivor(dataDir, o.WALDir); err != nil {
 		return s, err
 	}
-	s.Taken, s.Unit = time.Now().UTC().Truncate(time.Second), t.Name
+	s.Taken, s.Unit, s.Group = time.Now().UTC().Truncate(time.Second), t.Name, o.Fleet.Group
 	s.Host, _ = os.Hostname()
 	if dir, err := filepath.Abs(s.DataDir); err == nil {
 		s.DataDir = dir

@@ -33,6 +33,8 @@ type Restore struct {
 func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err error) {
 	p, snap := &h.Settings.Policy, r.Snapshot
 	p.Restore, p.Former = restorePolicy(snap), snap.Listed
+	keys := joiner.SuccessionKeys(h.Settings.CAs.SuccessionKeys())
+	p.Restore.Signs = len(keys) > 0
 	for _, file := range r.Identities {
 		p.Restore.Flags += "--identity=" + format.ShellWord(file) + " "
 	}
@@ -55,7 +57,11 @@ func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err e
 	warnOfNewerEtcd(h, snap)
 	bump := r.bump()
 	r.Etcdutl.Owner = h.Settings.Next.Owner()
-	done, err := r.Etcdutl.Restore(ctx, r.File, *plan.Config, former, snap.MemberIDs(), bump)
+	key, mark := joiner.RestoredFrom(former, snap.MemberIDs(), time.Now()) // a checked snapshot has members
+	if succession, succeeds := joiner.SuccessionOf(*p, h.Last, plan.Cluster); succeeds {
+		mark.Succession = keys.Sign(succession)
+	}
+	done, err := r.Etcdutl.Restore(ctx, r.File, *plan.Config, key, mark, bump)
 	if err != nil {
 		return plan, notRestored(err)
 	}

@@ -42,7 +42,11 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 		o.Disk.Short = "" // datadir.Room has checked that, and counts what a killed restore left as free
 		o.Disk.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, o.Disk)
 	}
+	if h.Settings.Policy.Group {
+		at.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
+	}
 	probed := h.API.Look(ctx, at)
+	o.Discovery.Checked, o.Discovery.Successors = probed.Checked, probed.Successors
 	o.Disputes, o.Recoveries = probed.Disputes, probed.Recoveries
 	o.Clusters, o.Views, o.Failures, o.Contacts, o.Named = probed.Clusters, probed.Views, probed.Failures, probed.Contacts, probed.Named
 	o.Preflight = <-selfCheck

@@ -69,9 +69,13 @@ func (c *Cluster) RecordDropped(ctx context.Context) {
 	}
 }
 
-// Resign signs the size that resize has set.
+// Resign signs the size that resize has set, and the record of a restore in a group.
 func (c *Cluster) Resign(ctx context.Context) error {
-	if err := c.Host.ResignSize(ctx, c.Host.Last.Disk.ClusterID); err != nil {
+	cluster := c.Host.Last.Disk.ClusterID
+	if err := c.Host.ResignSize(ctx, cluster); err != nil {
+		return exit.NotNow(err)
+	}
+	if err := c.Host.ResignSuccession(ctx, cluster); err != nil {
 		return exit.NotNow(err)
 	}
 	return nil

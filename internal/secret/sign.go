@@ -6,9 +6,14 @@ import (
 )
 
 // SilenceKeys returns the keys that sign records of silence, one for each secret.
-func (all CAs) SilenceKeys() (keys [][]byte) {
+func (all CAs) SilenceKeys() [][]byte { return all.keysFor("elastic-etcd 1 silence") }
+
+// SuccessionKeys returns the keys that sign that a restored cluster succeeds another, one for each secret.
+func (all CAs) SuccessionKeys() [][]byte { return all.keysFor("elastic-etcd 1 succession") }
+
+func (all CAs) keysFor(info string) (keys [][]byte) {
 	for _, ca := range all {
-		key, err := hkdf.Key(sha256.New, ca.secret.key(), nil, "elastic-etcd 1 silence", keySize)
+		key, err := hkdf.Key(sha256.New, ca.secret.key(), nil, info, keySize)
 		if err == nil { // the key of the CA was derived in the same way
 			keys = append(keys, key)
 		}

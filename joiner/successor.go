@@ -1,0 +1,183 @@
+package joiner
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+)
+
+// A restored cluster has a new ID, which does not follow from the founders of the token. The hosts of
+// a group cannot be given other settings, so a restore in a group records that the new cluster
+// succeeds the token's. Hosts without --group neither write nor read that record.
+
+// Succession is that record. It is part of the mark of the restore, and docs/trust.md specifies it.
+type Succession struct {
+	// Cluster is the restored cluster. Its snapshots contain the record too, but each cluster that
+	// is restored from them has another ID, so the record is not valid there.
+	Cluster ID `json:"cluster"`
+	// Of is the cluster that the founders of the token formed, also after several restores.
+	Of         ID       `json:"of"`
+	Signatures []string `json:"signatures,omitempty"`
+}
+
+// SuccessionKeys has one key for each secret of a host. One valid signature is enough, so hosts
+// agree at every stage of a rotation.
+type SuccessionKeys [][]byte
+
+func (s Succession) signature(key []byte) string {
+	mac := hmac.New(sha256.New, key)
+	mac.Write(fmt.Appendf(nil, "%s %s", s.Cluster, s.Of))
+	return hex.EncodeToString(mac.Sum(nil))
+}
+
+// Sign returns the record with a signature of each key.
+func (keys SuccessionKeys) Sign(s Succession) Succession {
+	s.Signatures = nil
+	for _, key := range keys {
+		s.Signatures = append(s.Signatures, s.signature(key))
+	}
+	return s
+}
+
+// signers counts the keys that have signed the record for this cluster.
+func (keys SuccessionKeys) signers(s Succession, cluster ID) (n int) {
+	for _, key := range keys {
+		want := []byte(s.signature(key))
+		signed := slices.ContainsFunc(s.Signatures, func(got string) bool { return hmac.Equal([]byte(got), want) })
+		if signed && s.Cluster == cluster {
+			n++
+		}
+	}
+	return n
+}
+
+// Succeeds reports whether the marks that were read from a cluster make it a successor of the token's.
+func (keys SuccessionKeys) Succeeds(d Discovery, cluster ID, marks []Recovered) bool {
+	return slices.ContainsFunc(marks, func(mark Recovered) bool {
+		return d.Founded(mark.Succession.Of) && keys.signers(mark.Succession, cluster) > 0
+	})
+}
+
+// LacksSignature reports whether a record is valid for this cluster, but would not be once one of the
+// secrets is dropped.
+func (keys SuccessionKeys) LacksSignature(s Succession, cluster ID) bool {
+	n := keys.signers(s, cluster)
+	return 0 < n && n < len(keys)
+}
+
+// LeadsTo reports whether a cluster is the token's: its founders formed it, or it is a successor.
+func (d Discovery) LeadsTo(cluster ID) bool {
+	return d.Founded(cluster) || slices.Contains(d.Successors, cluster)
+}
+
+// MayBeSuccessor reports whether a cluster's marks could make it the token's.
+func (d Discovery) MayBeSuccessor(cluster ID) bool {
+	founded, known := d.founded()
+	return d.registers() && known && founded != cluster
+}
+
+// answeringClusters returns a view for each answer, with or without a quorum.
+func (o Observation) answeringClusters() []View {
+	var all []View
+	for _, c := range o.Clusters {
+		all = append(all, View{From: c.From, ClusterID: c.ID})
+	}
+	return append(all, o.Views...)
+}
+
+// unchecked reports whether a cluster may be a successor whose record could not be read. An etcd that
+// has started without a quorum answers only at its peer port.
+func (o Observation) unchecked(p Policy, cluster ID) bool {
+	return o.Discovery.MayBeSuccessor(cluster) && !slices.Contains(o.Discovery.Checked, cluster) && !p.disowns(cluster)
+}
+
+// rivalOfSuccessor keeps a host without data from joining while a successor and another cluster of the
+// token answer. A member without a quorum is enough, because its peers may come back.
+func (o Observation) rivalOfSuccessor(p Policy) *Plan {
+	all := o.answeringClusters()
+	i := slices.IndexFunc(all, func(v View) bool { return slices.Contains(o.Discovery.Successors, v.ClusterID) })
+	if i < 0 {
+		return nil
+	}
+	successor := all[i]
+	text := fmt.Sprintf("cluster %s at %s was restored as the successor of the cluster of %s", successor.ClusterID, successor.From, o.Discovery.Name())
+	for _, v := range all {
+		switch {
+		case v.ClusterID == successor.ClusterID:
+		case o.Discovery.LeadsTo(v.ClusterID):
+			return wait(ClustersAmbiguous, fmt.Sprintf("%s, but cluster %s at %s belongs to that token too: this host joins neither", text, v.ClusterID, v.From),
+				"decide which of the two to keep, and terminate the hosts of the other, or stop etcd there")
+		case o.unchecked(p, v.ClusterID):
+			text := fmt.Sprintf("%s, but cluster %s at %s may be a successor too, because its keys cannot be read: this host joins neither", text, v.ClusterID, v.From)
+			return wait(ClustersAmbiguous, text, uncheckedHint(v))
+		}
+	}
+	return nil
+}
+
+func uncheckedHint(v View) advice {
+	return advise("stop the etcd at %s; if its cluster has nothing to do with this one, pass %s=%s", v.From, flagUnrelated, v.ClusterID)
+}
+
+// noSuccessor returns why a restore in a group must not succeed the token's cluster, or "".
+func (p Policy) noSuccessor() string {
+	switch {
+	case len(p.Unrelated) > 0:
+		return "--unrelated is given"
+	case slices.ContainsFunc(p.Former, p.spares):
+		return "it is a trial at localhost"
+	case !p.Restore.Signs:
+		return "this host has no secret"
+	}
+	return ""
+}
+
+// maySucceed waits until a restore in a group knows that no other cluster of the token runs. Without
+// the registrations it knows neither the cluster to succeed, nor the addresses of the latest members.
+func (o Observation) maySucceed(p Policy) *Plan {
+	if !p.Group || !o.Discovery.registers() || p.noSuccessor() != "" {
+		return nil
+	}
+	if o.Discovery.Error != "" {
+		return wait(DiscoveryDown, "the other hosts of the group could not join a cluster that is restored without the discovery service: "+o.Discovery.Error,
+			"bring the service back, and restore again; or restore with --group=false, and give the other hosts the settings that it prints")
+	}
+	for _, v := range o.answeringClusters() {
+		if o.unchecked(p, v.ClusterID) {
+			return notNow(RestoreRunning, fmt.Sprintf("cluster %s answers at %s, and its keys cannot be read: it may be an earlier successor of the cluster of %s", v.ClusterID, v.From, o.Discovery.Name()), uncheckedHint(v))
+		}
+	}
+	return nil
+}
+
+// SuccessionOf returns the unsigned record for the cluster of a restore, if it gets one.
+func SuccessionOf(p Policy, o Observation, restored ID) (Succession, bool) {
+	if !p.Group || p.noSuccessor() != "" || !o.Discovery.MayBeSuccessor(restored) {
+		return Succession{}, false
+	}
+	founded, _ := o.Discovery.founded()
+	return Succession{Cluster: restored, Of: founded}, true
+}
+
+// restoredAsSuccessor reports whether this host's own restore made its data a successor of the token's
+// cluster. Only root and etcd can write that mark, so its signature is not checked.
+func (o Observation) restoredAsSuccessor(p Policy) bool {
+	s := o.Disk.Restore.Succession
+	return p.Group && s.Cluster == o.Disk.ClusterID && o.Discovery.Founded(s.Of)
+}
+
+// suspendFirst begins the steps that stop etcd in a group, whose health check would replace the host.
+func (p Policy) suspendFirst() string {
+	if !p.Group {
+		return ""
+	}
+	return "suspend the group's replacements, if you have not yet; then "
+}
+
+// stepsInGroup says what follows a restore that the other hosts find by their token.
+func stepsInGroup(p Policy) string {
+	return fmt.Sprintf("%sstart etcd here%s; hosts without data join by themselves; terminate each host that has old data, or move that away (with the same data dir as here: %s) and start etcd there; finally resume the group's replacements",
+		p.suspendFirst(), p.systemctl("start"), p.moveAway("old"))
+}
