@@ -24,6 +24,9 @@
 // killed, hosts lose their power, leases outlive their command, and old orders are replayed. They also
 // type resize, while the files of the hosts say less or more, and sizes are forged.
 //
+// The hosts of a group power off: one, two or all at once, also while another host joins. Some boot
+// again, and the others are terminated. A host is only terminated if the cluster can spare its disk.
+//
 // # What is checked
 //
 //   - No change leaves fewer healthy voters than a quorum, or more voters than the size. A change
