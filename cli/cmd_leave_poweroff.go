@@ -24,7 +24,7 @@ func (a *app) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
 		log.Info("this host stays a member, because --group is not set")
 		return nil
 	}
-	off, err := generator.PowersOff(ctx)
+	off, err := powersOff(ctx)
 	if err != nil {
 		return exit.NotNow(err)
 	}
@@ -48,6 +48,15 @@ func (a *app) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	return errors.Join(save.run(ctx, c), err)
+}
+
+// powersOff trusts its caller on a host without systemd, where only a shutdown script passes --at-poweroff.
+func powersOff(ctx context.Context) (bool, error) {
+	off, err := generator.PowersOff(ctx)
+	if err != nil && !generator.Booted() {
+		return true, nil
+	}
+	return off, err
 }
 
 // configuredSnapshot returns the command snapshot save with the settings of this host.
