@@ -11,11 +11,12 @@ type TokenUpdate struct {
 // UpdateToken returns what this host's maintain changes in the token. The registrations must have been
 // read before the members: a host registers after it was added, and would otherwise seem to have left.
 func UpdateToken(p Policy, o Observation) (u TokenUpdate) {
+	o.Discovery.Error = "" // what it has are then the registrations of an earlier answer
 	d := o.Discovery
 	c, _ := o.cluster(o.Disk.ClusterID)
 	self, isMember := c.member(o.Disk.MemberID)
 	runsHere := isMember && self.Started() && o.Disk.Running
-	isOurToken := d.registers() && d.Error == "" && d.Founded(c.ID)
+	isOurToken := d.registers() && d.Founded(c.ID)
 	if !p.Group || !runsHere || !isOurToken {
 		return u
 	}

@@ -19,8 +19,8 @@ const serviceTimeout = 5 * time.Second
 // maxDeletions keeps a run within the rate limit of the discovery service. The next run goes on.
 const maxDeletions = 5
 
-// lookWithToken returns the shared observation with the content of the token. That observation does not
-// wait for a slow discovery service, so this asks it again.
+// lookWithToken returns an observation with the content of the token. An observation does not wait for
+// a slow discovery service, but keeps what an earlier one has read (Discovery.After).
 func (r *Run) lookWithToken(ctx context.Context) (joiner.Observation, error) {
 	o, err := r.look()
 	if err != nil || o.Discovery.Error == "" || !o.IsMember() {
@@ -28,11 +28,12 @@ func (r *Run) lookWithToken(ctx context.Context) (joiner.Observation, error) {
 	}
 	limited, cancel := context.WithTimeout(ctx, serviceTimeout)
 	defer cancel()
-	if d := r.Host.Sources.Founding.Look(limited); d.Error == "" {
-		o.Discovery = d
-		r.Host.Last.Discovery = d // later observations keep its size: see Discovery.After
+	d := r.Host.Sources.Founding.Look(limited)
+	if d.Error != "" {
+		return o, nil
 	}
-	return o, nil
+	r.Host.Last.Discovery = d
+	return r.Host.Observe(ctx)
 }
 
 // followGroup does what nobody logs in for: it keeps the token current, and evicts the members of hosts
@@ -53,16 +54,7 @@ func followGroup(ctx context.Context, r *Run) error {
 
 // updateToken registers this host's member if it is missing, and deletes the registrations of former members.
 func (r *Run) updateToken(ctx context.Context, o joiner.Observation) error {
-	p, token := r.Host.Settings.Policy, o.Discovery
-	u := joiner.UpdateToken(p, o)
-	if len(u.Delete) > 0 { // the members must be read after the registrations
-		var err error
-		if o, err = r.Host.Observe(ctx); err != nil {
-			return err
-		}
-		o.Discovery = token
-		u = joiner.UpdateToken(p, o)
-	}
+	u := joiner.UpdateToken(r.Host.Settings.Policy, o)
 	ctx, cancel := context.WithTimeout(ctx, serviceTimeout)
 	defer cancel()
 	return errors.Join(r.register(ctx, u.Register), r.deregister(ctx, u.Delete))

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/settings"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -15,6 +16,7 @@ import (
 type fakeToken struct {
 	*fakeCluster
 	joiner.Discovery
+	host   *host.Host
 	down   bool
 	joined func() // runs after each answer
 }
@@ -34,7 +36,7 @@ func newToken(c *fakeCluster, later ...string) *fakeToken {
 
 func (f *fakeToken) Observe(ctx context.Context, _ settings.Settings) (joiner.Observation, error) {
 	o, err := f.fakeCluster.Observe(ctx)
-	o.Discovery = joiner.Discovery{Kind: f.Kind, Error: "context canceled"}
+	o.Discovery = joiner.Discovery{Kind: f.Kind, Error: "context canceled"}.After(f.host.Last.Discovery)
 	return o, err
 }
 
@@ -61,7 +63,7 @@ func (f *fakeToken) Forgettable(joiner.Entry) error { return nil }
 func (f *fakeToken) run(ctx context.Context) *Run {
 	r := newRun()
 	r.Host.Settings.Policy = joiner.Policy{Group: true, Strategy: joiner.Prune, DeadAfter: joiner.Duration(time.Minute)}
-	r.Host.Observer, r.Host.Sources.Founding = f, f
+	r.Host.Observer, r.Host.Sources.Founding, f.host = f, f, r.Host
 	r.look = func() (joiner.Observation, error) { return r.Host.Observe(ctx) }
 	return r
 }
