@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/pause"
 	"github.com/sttts/elastic-etcd/internal/restart"
 	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/upgrade"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -109,6 +110,7 @@ func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *target.Targ
 	if err == nil && plan.Exit == joiner.ExitDone {
 		h.WarnOfOpenPorts(ctx, h.Last)
 		restart.RefreshNote(ctx, h, t)
+		upgrade.PublishIfReady(ctx, h)
 		err = h.AwaitAuth(ctx)
 		if lost := h.Serving().Recheck(ctx); lost != nil { // the command that has restarted etcd may be gone
 			h.Reporter.Log.Warn(lost)

@@ -83,7 +83,8 @@ var floors = [][]string{
 	{"configure", "host", "resolve"},
 	{"hosttest", "restart"},
 	{"conduct", "risk"},
-	{"adopt", "disaster", "doctor", "setup", "maintain", "rotate", "tokens", "upgrade"},
+	{"adopt", "disaster", "doctor", "setup", "rotate", "tokens", "upgrade"},
+	{"maintain"},
 }
 
 // publicAbove is the lowest floor that a public package may not import.

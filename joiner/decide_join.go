@@ -98,7 +98,7 @@ func (j joining) adopt(m Member) *Plan {
 
 // mayAdopt returns a refusal if this host's etcd could not or must not start as this entry.
 func (j joining) mayAdopt(m Member) *Plan {
-	return first(j.o.deliverable, j.o.launchable, j.withinQuota, j.listable, j.anyDialable, func() *Plan { return j.mayStart(m) }, j.withoutV2)
+	return first(j.o.deliverable, j.o.launchable, j.withinQuota, j.listable, j.anyDialable, j.imageFits, func() *Plan { return j.mayStart(m) }, j.withoutV2)
 }
 
 // unproven reports whether an entry only seems unused. It may have got the log, and lost it before

@@ -268,6 +268,10 @@ type Cluster struct {
 	// V2 is what the members tell of the API v2. They are asked only if a command needs it.
 	V2 V2Data `json:"v2,omitzero"`
 
+	// UpgradeObstacle is a reason against the next minor version that no other field shows, such as an
+	// old Patroni, or "". Only a new host of a group that has this version looks for one.
+	UpgradeObstacle string `json:"upgrade_obstacle,omitempty"`
+
 	// Denied explains why this host may not change the membership, or is nil.
 	Denied *Barred `json:"barred,omitempty"`
 }
@@ -288,6 +292,8 @@ type Member struct {
 	// down. 3.5.30, 3.6.11, 3.7 and later do.
 	AddsWhileDown bool   `json:"adds_while_down,omitempty"`
 	Health        Health `json:"health"`
+	// Readiness is read only by a new host of a group that has the next minor version.
+	Readiness Readiness `json:"readiness,omitempty"`
 	// Connections says for each other member whether this member's etcd has an active connection to it
 	// (etcd_network_active_peers). It is nil if that is unknown.
 	Connections map[ID]bool `json:"connections,omitempty"`

@@ -54,7 +54,7 @@ func (f Fault) String() string { return f.What + ": " + f.Wrong }
 // before the first change, as an etcd that is added and never starts costs the members
 // quorum.
 func (j joining) clearToJoin() *Plan {
-	return first(j.o.asMeant, j.admitted, j.o.writable, j.o.roomy, j.o.deliverable, j.p.named, j.reachable, j.sameScheme, j.certifiedToJoin, j.o.launchable, j.o.resolved, j.dialable, j.welcome, j.noAlarm, j.withinQuota, j.listable, j.version, j.withoutV2)
+	return first(j.o.asMeant, j.admitted, j.imageFits, j.o.writable, j.o.roomy, j.o.deliverable, j.p.named, j.reachable, j.sameScheme, j.certifiedToJoin, j.o.launchable, j.o.resolved, j.dialable, j.welcome, j.noAlarm, j.withinQuota, j.listable, j.version, j.withoutV2)
 }
 
 // writable refuses if the data dir is read-only: etcd could never start.

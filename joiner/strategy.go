@@ -11,7 +11,7 @@ func (j joining) admit() *Plan {
 	if j.p.Strategy == Prepare {
 		return j.notPrepared()
 	}
-	if plan := first(j.admitted, j.promoteLeft); plan != nil { // a spare must not find out on the day that it is needed
+	if plan := first(j.admitted, j.imageFits, j.promoteLeft); plan != nil { // a spare must not find out on the day that it is needed
 		return plan
 	}
 	if j.p.Strategy == Prune {

@@ -16,6 +16,10 @@ type Versions struct {
 	Downgrading bool // as that cluster says, or else the data
 	// Servers are the versions of the other members, if the cluster has no version yet.
 	Servers []Version
+	// JoinsGroup reports that this is a new host of a group, and that Cluster is known. NoUpgrade then
+	// says why it must not join with the next minor version, or is "".
+	JoinsGroup bool
+	NoUpgrade  string
 }
 
 // Versions returns them. It believes the answers that Decide would believe.
@@ -27,6 +31,9 @@ func (o Observation) Versions(p Policy) Versions {
 	c := o.clusterToRunIn()
 	if c.decided() {
 		v.Cluster, v.Downgrading = c.Version, c.Downgrading
+	}
+	if p.Group && !v.HasData && c.decided() {
+		v.JoinsGroup, v.NoUpgrade = true, joining{p, o, c}.noUpgrade()
 	}
 	if v.Data.Known() || v.Cluster.Known() {
 		return v

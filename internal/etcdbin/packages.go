@@ -63,6 +63,19 @@ func (p *Packages) choose(ctx context.Context, f etcdpkg.Facts) (etcdpkg.Package
 	return chosen, missing
 }
 
+// Offers reports whether Choose could take a minor version from the packages, or as the unit's own program.
+func (s Source) Offers(ctx context.Context, minor joiner.Version) bool {
+	p := s.Packages
+	if p == nil {
+		return false
+	}
+	if _, found := etcdpkg.Find(p.Installed(), minor); found || p.InUse() {
+		return found
+	}
+	own, _ := p.Own.Release(ctx) // zero if it is unknown
+	return own.Version == minor
+}
+
 // Lack returns why the host has no etcd to start, or nil. found is the version that Binary reports.
 func (s Source) Lack(found joiner.Version) *joiner.Lack {
 	if want := s.Chosen.Minor; want.Known() && found.Known() && found != want {

@@ -65,6 +65,8 @@ func (f Facts) IsSecondBest(p Package) bool {
 	switch {
 	case f.crashes(p):
 		return true
+	case f.joinsGroup() && f.Binary == "":
+		return !f.mayJoinGroup(p)
 	case !p.Minor.Known():
 		return false
 	case f.Restore.Known():
@@ -81,6 +83,8 @@ func (f Facts) choose() (Package, error) {
 		return Package{Etcd: f.Binary}, nil
 	case upgrades:
 		return f.need(upgrade, "an upgrade has begun to move this host to etcd "+upgrade.String())
+	case f.joinsGroup():
+		return f.toJoinGroup()
 	case !f.Record.InUse && f.ownFits():
 		return Package{}, nil
 	case f.Restore.Known():

@@ -46,6 +46,7 @@ type Host struct {
 	knocked      knocks              // see knock
 	quotas       map[joiner.ID]int64 // see addQuotas
 	chosenAt     time.Time           // see signToJoin
+	image        image               // see addUpgradeFacts
 	startCheck   startCheck          // see unstartable
 	snapshotAt   time.Time           // when a snapshot before a removal was last attempted
 	snapshotOf   joiner.ID           // the cluster of that snapshot

@@ -61,6 +61,7 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	o.EtcdMissing, o.EtcdLate = h.Etcd.Missing(o.EtcdRelease), h.Etcd.TemporaryError()
 	if !o.Disk.Running { // otherwise no etcd is about to start
 		h.addV2Data(ctx, &o)
+		h.addUpgradeFacts(ctx, &o)
 	}
 	o.Forgotten, o.Saved = h.registrationMissingFor(o), h.triedSnapshot(o.Clusters)
 	h.Last = o

@@ -23,13 +23,16 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 	if r := h.Settings.Policy.Restore; r != nil {
 		restore = r.Version
 	}
-	before := h.Etcd.Binary
-	h.Etcd.Choose(ctx, o.Versions(h.Settings.Policy), restore)
+	before, versions := h.Etcd.Binary, h.versions(o)
+	h.Etcd.Choose(ctx, versions, restore)
 	h.Settings.Etcd = h.Etcd.Source
 	if h.Etcd.Binary != before {
 		if o, err = h.observe(ctx); err != nil {
 			return o, err
 		}
+	}
+	if isNew := h.recordFaultOfNext(o, versions); isNew {
+		return h.Observe(ctx)
 	}
 	o.EtcdLacks = h.Etcd.Lack(o.EtcdVersion)
 	h.Last = o
@@ -39,6 +42,7 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 // RecordEtcd records which etcd the unit runs on the data from now on. A failure is only a warning,
 // because the data and the cluster show the next start which one fits.
 func (h *Host) RecordEtcd() {
+	h.warnOfOldVersion()
 	if err := h.Etcd.RecordStart(h.Last.EtcdVersion); err != nil {
 		h.Reporter.Log.Warnf("the minor of this host's etcd is not recorded: %v", err)
 	}

@@ -34,6 +34,7 @@ var chores = []chore{
 	{"silence", recordSilence},
 	{"learner", promoteLearner}, // after silence, whose record shows that the member to replace is dead
 	{"note", publishNote},
+	{"readiness", publishReadiness},
 	{"endpoints", writeEndpoints},
 	{"hashes", compareHashes},
 	{"defrag", defragment},

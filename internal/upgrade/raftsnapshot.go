@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/order"
 	"github.com/sttts/elastic-etcd/internal/pause"
@@ -63,11 +64,16 @@ func (m Member) forceRaftSnapshot(ctx context.Context, from, to joiner.Version) 
 		return exit.Refused(fmt.Errorf("%s; what to do: start its etcd %s, and run this command again", oldEntries(to), from))
 	}
 	m.log().Info(oldEntries(to) + ": adding empty entries until etcd makes a snapshot")
+	return addEntries(ctx, p, store, m.settings().Timeout, to)
+}
+
+// addEntries writes until the log of this host has nothing on which etcd would crash in a version.
+func addEntries(ctx context.Context, p joiner.Policy, store etcdapi.Store, timeout time.Duration, to joiner.Version) error {
 	due := func() bool { // a read may fail while etcd writes, and that shows no snapshot
 		r, err := datadir.ReadV2Replay(p.DataDir, p.WALDir)
 		return err != nil || endsOn(r, to)
 	}
-	return fillLog(ctx, m.settings().Timeout, to, due, func(ctx context.Context) error {
+	return fillLog(ctx, timeout, to, due, func(ctx context.Context) error {
 		return store.Delete(ctx, order.Prefix+"none")
 	})
 }

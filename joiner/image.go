@@ -1,0 +1,141 @@
+package joiner
+
+import (
+	"fmt"
+	"slices"
+)
+
+// A group upgrades etcd by replacing its hosts with those of a new image. A new host joins with the next
+// minor version, and etcd raises the cluster version once the last old member has left. Nobody runs
+// upgrade, so the new host checks the conditions of that command before it changes any member.
+
+// Readiness is what the host of a member has published about its data: whether the next minor version of
+// etcd could run on it. It is empty if there is no current statement.
+type Readiness string
+
+// The kinds of readiness.
+const (
+	Ready         Readiness = "ready"
+	HasV2Data     Readiness = "v2-data"
+	HasOldEntries Readiness = "old-entries" // in the log, after the last raft snapshot
+)
+
+// Next returns the next minor version.
+func (v Version) Next() Version { return v.next() }
+
+// NeedsReadiness reports whether the upgrade to this version has conditions that only the data of the
+// members shows.
+func (v Version) NeedsReadiness() bool { return v == firstWithoutV2 || v == Version{3, 7} }
+
+// imageFits makes the host of a group wait while its etcd must not join. It is no refusal, because the
+// cluster may change, and nobody would start the unit again.
+func (j joining) imageFits() *Plan {
+	mine, theirs := j.o.EtcdVersion, j.c.Version
+	listed := slices.ContainsFunc(j.c.Members, func(m Member) bool { return j.isOwn(m) && !m.Started() })
+	switch {
+	case !j.p.Group || j.p.AnyVersion || !mine.Known() || !j.c.decided() || j.c.Downgrading:
+		return nil // see version
+	case !mine.atLeast(theirs):
+		return j.imageTooOld(fmt.Sprintf("cluster %s has version %s", j.c.ID, theirs), theirs)
+	case mine == theirs && !listed && j.upgraded(): // etcd may raise the version before this host has started
+		return j.imageTooOld(fmt.Sprintf("all running members of cluster %s have version %s", j.c.ID, theirs.next()), theirs.next())
+	case mine == theirs:
+		return nil
+	case mine != theirs.next():
+		return waitForImage(fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: an upgrade cannot skip a minor version", mine, j.c.ID, theirs),
+			fmt.Sprintf("replace all hosts with an image that has etcd %s first", theirs.next()))
+	case listed && j.o.Added: // the conditions held a moment ago, and the cluster waits for this member
+		return nil
+	}
+	return j.upgradeObstacle()
+}
+
+func (j joining) imageTooOld(because string, needed Version) *Plan {
+	return waitForImage(fmt.Sprintf("this host's etcd has version %s, and %s: no old member is left, so an older image cannot undo the upgrade", j.o.EtcdVersion, because),
+		fmt.Sprintf("launch hosts from an image that has etcd %s; going back needs a login on the members (docs/restart.md)", needed))
+}
+
+func waitForImage(text, hint string) *Plan {
+	plan := wait(VersionSkew, text, hint)
+	plan.outlook = lasting
+	return plan
+}
+
+func (j joining) isOwn(m Member) bool { return sameURLs(m.PeerURLs, j.p.PeerURLs) }
+
+// notUpgraded returns the members that may run the version of the cluster. It leaves out those that
+// have never started or are dead, because they cannot become the leader that sends its data to this host.
+func (j joining) notUpgraded() []Member {
+	return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
+		return m.Version == j.c.Version.next() || !m.Started() || verdictOn(j.p, j.c, m) == dead
+	})
+}
+
+// upgraded reports whether all running members have the next minor version.
+func (j joining) upgraded() bool {
+	return len(j.notUpgraded()) == 0 && slices.ContainsFunc(j.c.Members, func(m Member) bool { return m.Version == j.c.Version.next() })
+}
+
+// upgradeObstacle returns the first condition that keeps a new host from joining with the next minor
+// version, or nil. It does not depend on this host's etcd, because the choice of that depends on it.
+func (j joining) upgradeObstacle() *Plan {
+	if j.upgraded() {
+		return nil
+	}
+	old := j.notUpgraded()
+	if j.c.UpgradeObstacle != "" {
+		return j.notYet(j.c.UpgradeObstacle, "correct what this line names")
+	}
+	if v2 := j.c.V2; v2.At != "" && j.c.Version.next() == firstWithoutV2 {
+		return j.notYet(v2.At+" serves the API v2, and one write by it would crash the new etcd", "move the clients to the API v3, and remove --enable-v2 from all members (docs/restart.md)")
+	}
+	for _, m := range old {
+		if plan := j.memberObstacle(m); plan != nil {
+			return plan
+		}
+	}
+	if m, found := j.longest(old, undecided); found {
+		return watchingMember(j.c, m, "the upgrade depends on it unless it is dead")
+	}
+	return nil
+}
+
+// memberObstacle returns why an old member is not ready for the next minor version.
+func (j joining) memberObstacle(m Member) *Plan {
+	to, who := j.c.Version.next(), "member "+describe(m)
+	least := LeastBefore(to) // it has none of the defects that harm an upgrade
+	switch {
+	case verdictOn(j.p, j.c, m) == undecided:
+		return nil
+	case !m.release().Known():
+		return j.notYet(who+" does not report its version to this host", "let this host reach the client URL of that member")
+	case m.release().Patch < least.Patch:
+		return j.notYet(fmt.Sprintf("%s runs etcd %s, and all members need %s or later first", who, m.release(), least),
+			fmt.Sprintf("replace all hosts with an image that has the latest etcd %s first", j.c.Version))
+	case !to.NeedsReadiness(), m.Readiness == Ready:
+		return nil
+	case m.Readiness == HasV2Data:
+		return j.notYet(who+" has data of the API v2, on which the new etcd would crash",
+			fmt.Sprintf("to see how to remove it, run on that host: elastic-etcd upgrade-check --to=%s.0", to))
+	case m.Readiness == HasOldEntries:
+		return j.notYet(who+" has entries of an older etcd after its last raft snapshot, on which the new etcd would crash",
+			"its host tries every hour to make etcd save a raft snapshot; to see why that fails, run there: journalctl -u elastic-etcd-maintain.service")
+	}
+	return j.notYet("the host of "+who+" has not published whether its data is ready",
+		"wait a minute; if this stays, check that the host was set up with --group and the same secret, that its clock is right, and that elastic-etcd-maintain.timer runs there")
+}
+
+func (j joining) notYet(why, hint string) *Plan {
+	return waitForImage(fmt.Sprintf("cluster %s cannot be upgraded from etcd %s to %s yet: %s", j.c.ID, j.c.Version, j.c.Version.next(), why), hint)
+}
+
+// noUpgrade returns the value of Versions.NoUpgrade.
+func (j joining) noUpgrade() string {
+	if j.c.Downgrading {
+		return "a downgrade is in progress"
+	}
+	if plan := j.upgradeObstacle(); plan != nil {
+		return plan.Text
+	}
+	return ""
+}
