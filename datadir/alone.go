@@ -36,8 +36,10 @@ func (r *Reader) MakeAlone(dataDir, walDir string, mark joiner.Recovered) error 
 		if err != nil || record == nil || record.Plan != mark.Plan {
 			return cmp.Or(err, errGivenUp)
 		}
-		err = r.makeAlone(p, mark)
-		if err != nil || record.CarriedOut {
+		if err := r.makeAlone(p, mark); err != nil {
+			return err
+		}
+		if err := remove(root, departureFile); err != nil || record.CarriedOut {
 			return err
 		}
 		record.CarriedOut = true
@@ -53,7 +55,7 @@ func (r *Reader) makeAlone(p *place, mark joiner.Recovered) error {
 	case s.log.Padded():
 		return s.recover()
 	}
-	_, others, err := s.alone(s.self)
+	_, others, err := s.alone(s.self, false)
 	if err != nil {
 		return err
 	}
@@ -73,8 +75,8 @@ func (i *inspection) isAlone(self joiner.ID) bool {
 var errOwnRemoval = errors.New("its log has the removal of this member")
 
 // alone returns what is left to do after the whole log: the promotion of this member if it is a
-// learner, and the members to remove.
-func (i *inspection) alone(self joiner.ID) (promotion []byte, others []uint64, err error) {
+// learner, and the members to remove. reinstates reports that its own removal is undone.
+func (i *inspection) alone(self joiner.ID, reinstates bool) (promotion []byte, others []uint64, err error) {
 	r, pending, ok := i.settled()
 	if !ok {
 		return nil, nil, errChanges
@@ -83,8 +85,11 @@ func (i *inspection) alone(self joiner.ID) (promotion []byte, others []uint64, e
 		r.apply(c)
 	}
 	m, listed := r.members[self]
-	if !listed {
+	if !listed && !reinstates {
 		return nil, nil, errOwnRemoval
+	}
+	if !listed { // its removal is undone. etcd rejects the promotion of a voter
+		m = member{Member: joiner.Member{ID: self, Learner: true}}
 	}
 	if m.Learner {
 		promotion = contextOf(m.Member, true)

@@ -15,14 +15,16 @@ import (
 
 // maxArchives is how many archives may exist before an operator must clean up. Each may
 // have gigabytes. Those of unused data are counted apart: a liar can cause them, and they
-// must not prevent the archive of real data.
+// must not prevent the archive of real data. Those of members that left at a power-off have no
+// limit but the free space, because nobody logs in to the hosts of a group.
 const maxArchives = 3
 
 // Archive renames the data of a removed member, or data that an operator gives up, so
 // that the host is fresh. It deletes nothing.
 //
-// member/ becomes member.removed-<UTC time>, or member.unused-<UTC time> if its member never
-// took part in a cluster. A separate WAL dir is renamed in the same way. Each archive stays
+// member/ becomes member.removed-<UTC time>, member.left-<UTC time> if its member left at a
+// power-off, or member.unused-<UTC time> if it never took part in a cluster.
+// A separate WAL dir is renamed in the same way. Each archive stays
 // in the same parent directory, since a data dir may be a mount point. Archive moves both or
 // neither, and returns the archives that exist then. It refuses to make more than
 // maxArchives. After a crash, another call completes the work.
@@ -85,12 +87,16 @@ var ErrRunning = errors.New("a running etcd uses it")
 // The name of an archive contains the time at which it was made.
 const (
 	removedSuffix = ".removed-"
+	leftSuffix    = ".left-"
 	unusedSuffix  = ".unused-"
 	stampFormat   = "20060102T150405Z"
 )
 
 func suffixOf(d joiner.Disk) string {
-	if d.Unused {
+	switch {
+	case d.Departure != nil:
+		return leftSuffix
+	case d.Unused:
 		return unusedSuffix
 	}
 	return removedSuffix
@@ -162,7 +168,7 @@ func resolve(path string) string {
 
 func roomFor(dir, suffix string) error {
 	old, err := archives(dir, suffix)
-	if err != nil || len(old) < maxArchives {
+	if err != nil || len(old) < maxArchives || suffix == leftSuffix {
 		return wrap("archive", err)
 	}
 	return fmt.Errorf("archive %q: there are %d archives already: %s", dir, len(old), strings.Join(old, ", "))
@@ -193,11 +199,21 @@ func archivesOf(dataDir, walDir string) []string {
 	return paths[:min(len(paths), maxListed)]
 }
 
-// stamped returns the archives of a directory since a time, the newest last.
-func stamped(dir string, since time.Time) (paths []string) {
-	list, _ := archives(dir, removedSuffix)
+// stamped returns the archives of a directory since a time, the newest last. Of those from
+// power-offs, which may be many, it returns only the newest.
+func stamped(dir string, since time.Time) []string {
+	left := stampedAs(dir, leftSuffix, since)
+	paths := append(stampedAs(dir, removedSuffix, since), left[max(0, len(left)-1):]...)
+	stamp := func(path string) string { return path[len(path)-len(stampFormat):] }
+	slices.SortStableFunc(paths, func(a, b string) int { return strings.Compare(stamp(a), stamp(b)) })
+	return paths
+}
+
+// stampedAs returns the archives of a directory with one suffix since a time, the newest last.
+func stampedAs(dir, suffix string, since time.Time) (paths []string) {
+	list, _ := archives(dir, suffix)
 	for _, name := range list {
-		stamp := strings.TrimPrefix(name, filepath.Base(dir)+removedSuffix)
+		stamp := strings.TrimPrefix(name, filepath.Base(dir)+suffix)
 		if at, err := time.Parse(stampFormat, stamp); err == nil && at.Format(stampFormat) == stamp && !at.Before(since) {
 			paths = append(paths, filepath.Join(filepath.Dir(dir), name))
 		}

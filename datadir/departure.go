@@ -41,3 +41,23 @@ func (p *place) departure(d joiner.Disk) *joiner.Departure {
 	}
 	return &r
 }
+
+// LeftArchives describes the archives of members that left at a power-off.
+type LeftArchives struct {
+	Count int      // of members
+	Paths []string // of their directories member/, and of their separate WAL dirs
+	Size  int64    // bytes
+}
+
+// ReadLeftArchives skips what it cannot read.
+func ReadLeftArchives(dataDir, walDir string) (a LeftArchives) {
+	dirs, _ := placesOf(dataDir, walDir)
+	for _, dir := range dirs {
+		paths := stampedAs(dir, leftSuffix, time.Time{})
+		a.Count, a.Paths = max(a.Count, len(paths)), append(a.Paths, paths...)
+	}
+	for _, path := range a.Paths {
+		a.Size += int64(usedIn(path))
+	}
+	return a
+}

@@ -28,6 +28,9 @@ type Reader struct {
 	// Lenient leaves damage to etcd: see joiner.Disk.Detail. Data without a WAL that names its
 	// member stays DiskDamaged, because etcd cannot go on as that member.
 	Lenient bool
+	// PeerURLs are those of this host. MakeAlone needs them for a member that has left, because its
+	// data may have dropped them.
+	PeerURLs []string
 
 	files   string // fingerprint of the files at the last inspection
 	found   finding

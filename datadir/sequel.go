@@ -41,6 +41,10 @@ type sequel struct {
 	moved    bool         // nextSnapshot is written
 	segment  *raftlog.Sequel
 	alarms   []jump.Alarm // that remain
+
+	// reinstates reports that the member has left, and that its removal is undone. peerURLs are those of its host.
+	reinstates bool
+	peerURLs   []string
 }
 
 // The names of the unfinished files. etcd deletes the first two when it starts, and ignores the third.
@@ -72,8 +76,11 @@ func (r *Reader) newSequel(p *place, key string, mark joiner.Recovered) (*sequel
 	before := p.fingerprint(segments)
 	s := &sequel{self: d.MemberID, key: key, value: mark, now: time.Now()}
 	s.unchanged = func() bool { return !p.dbLocked() && p.fingerprint(segments) == before }
-	s.inspection, err = r.examine(p, segments, before)
-	return s, err
+	if s.inspection, err = r.examine(p, segments, before); err != nil {
+		return s, err
+	}
+	s.reinstates, s.peerURLs = s.left(d) != nil, r.PeerURLs
+	return s, nil
 }
 
 // recover changes a copy of the database, since the old log must never meet the new database.
@@ -217,6 +224,9 @@ func (s *sequel) write(db jump.Database) error {
 	if err != nil {
 		return err
 	}
+	if err := s.reinstate(db); err != nil {
+		return err
+	}
 	if err := s.leaveAlone(); err != nil {
 		return err
 	}
@@ -245,6 +255,9 @@ func (s *sequel) carry(shift jump.Shift, state *jump.State) (applied uint64, err
 	last := uint64(math.MaxUint64)
 	if s.ahead() { // a later leader may have replaced the others
 		last = min(s.log.Commit, s.db.applied)
+	}
+	if s.reinstates {
+		s.segment.Keep = uint64(s.self)
 	}
 	applied, err = s.segment.Carry(s.db.applied, last, func(index uint64, request []byte) []byte {
 		switch {
@@ -284,7 +297,7 @@ func (s *sequel) catchUp() {
 
 // leaveAlone adds what etcd writes for --force-new-cluster, and promotes a learner first.
 func (s *sequel) leaveAlone() error {
-	promotion, others, err := s.alone(s.self)
+	promotion, others, err := s.alone(s.self, s.reinstates)
 	if promotion != nil {
 		s.segment.Change(raftlog.Change{Kind: raftlog.AddMember, Member: uint64(s.self), JSON: promotion})
 	}

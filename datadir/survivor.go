@@ -66,7 +66,7 @@ func (r *Reader) survivor(p *place) (s recovery.Survivor, err error) {
 	if err != nil {
 		return s, err
 	}
-	s = recovery.Survivor{Cluster: d.ClusterID, Member: d.MemberID, Written: p.written(segments)}
+	s = recovery.Survivor{Cluster: d.ClusterID, Member: d.MemberID, Written: p.written(segments), Left: i.left(d)}
 	return s, i.describe(&s)
 }
 

@@ -1,6 +1,11 @@
 package joiner
 
-import "time"
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
 
 // Departure is the record that a host of a group writes after the cluster has confirmed the removal
 // of its member at a power-off. The data alone often does not show the removal, because the leader
@@ -29,4 +34,88 @@ func (c Cluster) DepartureOf(member ID, at time.Time) Departure {
 		}
 	}
 	return d
+}
+
+// hasLeft reports whether the member of this host's data has left for good, so that etcd would only exit
+// on that data. In a group, data that shows the removal replaces a record that a power cut has
+// prevented. Data whose log merely ends with the removal does not: the others may need it to commit that.
+func (o Observation) hasLeft(p Policy) bool {
+	d := o.Disk
+	isRemoved := d.Departure != nil || (p.Group && d.Removed)
+	return isRemoved && !d.Recovery.Open() && !o.IsMember()
+}
+
+// afterDeparture decides for a host whose member has left. etcd never starts on its data, so that cannot
+// form a second cluster, and it takes no second witness to archive it. But it stays in place until a
+// cluster can admit this host, because a recovery needs it if the last voter never returns.
+func (o Observation) afterDeparture(p Policy) *Plan {
+	c, found := o.clusterToRejoin()
+	if !found {
+		return o.awaitLastVoter()
+	}
+	// The last voter may have moved, and this host got its address. It updates its entry once it runs.
+	isInTheWay := func(m Member) bool { return overlap(m.PeerURLs, p.PeerURLs) && m.Health.Reached != "" }
+	if i := slices.IndexFunc(c.Members, isInTheWay); i >= 0 {
+		return watch(fmt.Sprintf("cluster %s lists member %s, which answers at %s, with a peer URL of this host: waiting until that member has updated its address",
+			c.ID, describe(c.Members[i]), c.Members[i].Health.Reached)).withHint(advise("if that member has not moved, give this host other peer URLs (%s)", flagPeerURLs))
+	}
+	if o.Disk.NoArchive != "" && !p.keepsData() {
+		return wait(DataUnarchivable, fmt.Sprintf("%s, and its data in %q cannot be archived: %s", o.Disk.departed(), p.DataDir, o.Disk.NoArchive),
+			"the cluster has a quorum, so delete older archives (*.left-*, *.removed-*), or make room otherwise; this host then joins as a new member")
+	}
+	plan := removed(p, o, Cluster{ID: o.Disk.ClusterID})
+	if plan.Step == StepArchive {
+		plan.Cluster = c.ID
+	}
+	return plan
+}
+
+// clusterToRejoin returns the cluster of this host's data if that has a quorum, or else the one that a new
+// host would join, as after a restore.
+func (o Observation) clusterToRejoin() (Cluster, bool) {
+	if c, found := o.cluster(o.Disk.ClusterID); found {
+		return c, true
+	}
+	if c, several := o.ours(); c != nil && !several && c.certain() {
+		return *c, true
+	}
+	return Cluster{}, false
+}
+
+// awaitLastVoter names the voters that remained. If there are several, all but one may have left later.
+func (o Observation) awaitLastVoter() *Plan {
+	if d, found := o.disputed(); found {
+		return listsDiffer(d)
+	}
+	voters := o.Disk.remainingVoters()
+	whom, boot := "the last voter, which is among ", "boot the hosts of these members"
+	if len(voters) == 1 {
+		whom, boot = "the last voter, ", "boot the host of that member"
+	}
+	reason := ClusterUnreachable
+	if o.answers(o.Disk.ClusterID) {
+		reason = ClusterNoQuorum
+	}
+	text := fmt.Sprintf("%s, and no quorum of that cluster answers: waiting for %s%s%s", o.Disk.departed(), whom, strings.Join(voters, ", "), o.failure())
+	return wait(reason, strings.Join(append([]string{text}, o.unanswered()...), "; "),
+		boot+"; if the last voter is lost for good, suspend the group's replacements, and run on each host that has data: elastic-etcd recover collect")
+}
+
+func (d Disk) departed() string {
+	if d.Departure == nil {
+		return fmt.Sprintf("member %s was removed from cluster %s", d.MemberID, d.ClusterID)
+	}
+	return fmt.Sprintf("member %s left cluster %s when this host powered off", d.MemberID, d.ClusterID)
+}
+
+// remainingVoters describes the voters after the removal of this host's member.
+func (d Disk) remainingVoters() (described []string) {
+	left := Cluster{Members: d.Members}.DepartureOf(d.MemberID, time.Time{})
+	if d.Departure != nil {
+		left = *d.Departure
+	}
+	for _, v := range left.Voters {
+		described = append(described, fmt.Sprintf("%s at %s", describe(Member{ID: v.ID, Name: v.Name}), someURLs(v.PeerURLs)))
+	}
+	return described
 }

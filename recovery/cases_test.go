@@ -136,6 +136,8 @@ func readSurvivor(t *testing.T, name string, args []datadriven.CmdArg) Survivor 
 			s.Members = members(arg.Vals...)
 		case "next":
 			s.Next = members(arg.Vals...)
+		case "left":
+			s.Left = &Left{Time: night, Voters: members(arg.Vals...)}
 		case "later":
 			s.Taken = s.Taken.Add(time.Hour)
 		case "group":

@@ -41,11 +41,12 @@ type given struct {
 	Options
 }
 
-// newestFirst sorts by the data. Of equal ones a voter is better, then the lower ID, so that
-// each order of the files leads to the same plan. A file that was given twice counts once.
+// newestFirst sorts by the data. Of equal ones a member that has not left is better, then a voter,
+// then the lower ID, so that each order of the files leads to the same plan.
+// A file that was given twice counts once.
 func newestFirst(survivors []Survivor) []Survivor {
 	sorted := slices.SortedFunc(slices.Values(survivors), func(a, b Survivor) int {
-		return cmp.Or(b.compareData(a), compareBools(a.isLearner(), b.isLearner()),
+		return cmp.Or(b.compareData(a), compareBools(a.Left != nil, b.Left != nil), compareBools(a.isLearner(), b.isLearner()),
 			cmp.Compare(a.Member, b.Member), cmp.Compare(a.Hash, b.Hash))
 	})
 	return slices.CompactFunc(sorted, func(a, b Survivor) bool { return a.Hash == b.Hash })
@@ -76,9 +77,9 @@ func (g given) others() []Member {
 	return without(union(lists...), func(m Member) bool { return m.ID == g.survivors[0].Member })
 }
 
-// here are the members of a list that have a file.
+// here are the members of a list that have a file, and have not left.
 func (g given) here(list []Member) []Member {
-	return without(list, func(m Member) bool { return !g.isHere(m.ID) })
+	return without(list, func(m Member) bool { return !g.canVote(m) })
 }
 
 func (g given) isHere(id joiner.ID) bool {

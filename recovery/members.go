@@ -21,7 +21,7 @@ func (s Survivor) last() []Member { return s.lists()[len(s.lists())-1] }
 
 // all are the members in all lists of a survivor, those of the last one first.
 func (s Survivor) all() []Member {
-	return union(s.last(), s.Members)
+	return union(s.last(), s.Members, s.inForce()[0])
 }
 
 // union joins lists. The first entry of a member counts.

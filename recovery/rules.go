@@ -93,11 +93,11 @@ func needOneHistory(g given) *Refusal {
 
 func needMember(g given) *Refusal {
 	newest := g.survivors[0]
-	if !newest.isRemoved() {
+	if newest.isUsable() {
 		return nil
 	}
 	for _, s := range g.survivors {
-		if !s.isRemoved() {
+		if s.isUsable() {
 			return refusef(MemberRemoved, fmt.Sprintf("leave out its file, and add --lost=%s: %s has the newest data then", g.lostAs(newest.member()), s.called()),
 				"the newest data is that of %s, which was removed from the cluster: etcd does not start on it", newest.called())
 		}
@@ -110,7 +110,7 @@ func needMember(g given) *Refusal {
 // survivors need one of both lists: they vote by the first, and then go on with the next.
 func needNoQuorum(g given) *Refusal {
 	var here, all []Member
-	for _, list := range g.survivors[0].lists() {
+	for _, list := range g.survivors[0].inForce() {
 		if all = voters(list); len(g.here(all)) < quorum(list) {
 			return nil
 		}
@@ -203,7 +203,7 @@ func needVoter(g given) *Refusal {
 		return nil
 	}
 	for _, s := range g.survivors {
-		if !s.isLearner() && !s.isRemoved() {
+		if !s.isLearner() && s.isUsable() {
 			return refusef(OnlyLearner, fmt.Sprintf("add --from-learner to go on with %s. To go on with %s and lose these entries, leave out the file of %s, and add --lost=%s", newest.called(), s.called(), newest.called(), g.lostAs(newest.member())),
 				"the newest data is that of %s, which is a learner: it ends with %s, and %s, a voter, ends with %s", newest.called(), newest.end(), s.called(), s.end())
 		}

@@ -86,6 +86,8 @@ func (p Plan) role(s Survivor) string {
 		return "becomes the cluster (a learner)"
 	case s.Member == p.Chosen.Member:
 		return "becomes the cluster"
+	case s.Left != nil:
+		return "it left when its host powered off"
 	case s.isRemoved() || !has(p.Chosen.all(), s.Member):
 		return "an old copy: it was removed before"
 	case s.compareData(p.Chosen) == 0:
@@ -148,7 +150,10 @@ func (s Survivor) recoveredWithout(other Survivor) bool {
 func (p Plan) MayLoseWrites() bool { return p.lostQuorum() != nil }
 
 func (p Plan) mayBeLost() []string {
-	if gone := p.lostQuorum(); gone != nil {
+	switch gone := p.lostQuorum(); {
+	case gone != nil && p.Chosen.Left != nil:
+		return []string{p.lostAfterDeparture(gone)}
+	case gone != nil:
 		return []string{fmt.Sprintf("Acknowledged writes after entry %d, if there were any: %s could acknowledge them without these disks. The data does not say how old that entry is.",
 			p.Chosen.LastIndex, names(gone))}
 	}
@@ -160,9 +165,8 @@ func (p Plan) mayBeLost() []string {
 // chosen one has it.
 func (p Plan) lostQuorum() []Member {
 	g := given{survivors: p.Survivors}
-	for _, list := range p.Chosen.lists() {
-		all := voters(list)
-		gone := without(all, func(m Member) bool { return g.isHere(m.ID) })
+	for _, list := range p.Chosen.inForce() {
+		gone := without(voters(list), g.canVote)
 		if len(gone) >= quorum(list) {
 			return gone
 		}
@@ -197,6 +201,9 @@ func (p Plan) barred() []string {
 
 func (p Plan) notes() []string {
 	notes := p.outdated()
+	if p.Chosen.Left != nil { // its lists differ from the others because of that
+		return append(notes, fmt.Sprintf("%s had left the cluster, and the recovery undoes that. The last voter is a quorum by itself: if its host boots again and does not reach the recovered cluster, there are two clusters. Destroy that host first.", p.Chosen.called()))
+	}
 	if differ := p.otherLists(); len(differ) > 0 {
 		notes = append(notes, fmt.Sprintf("%s lists other members than %s: the members were being changed. The newest list counts, that of %s: %s.",
 			enumerated(differ), p.Chosen.called(), p.Chosen.called(), names(p.Chosen.last())))
@@ -275,6 +282,9 @@ func (p Plan) rejoins() (steps []string) {
 
 // rejoin says how a survivor that is left behind becomes a new member.
 func (s Survivor) rejoin() string {
+	if s.Left != nil {
+		return fmt.Sprintf("Do nothing on %s: it has left, so it joins by itself while its unit runs.", s.at())
+	}
 	if start := s.systemctl(" && ", "enable --now"); start != "" {
 		return fmt.Sprintf("When that is done, on %s, run:\n  elastic-etcd repair --yes%s", s.at(), start)
 	}
@@ -286,7 +296,7 @@ func (p Plan) stops() string {
 	var b strings.Builder
 	before := " "
 	for _, s := range p.Survivors {
-		if stop := s.systemctl(before+"On "+s.at()+":\n  ", "disable --now"); stop != "" && s.Member != p.Chosen.Member {
+		if stop := s.systemctl(before+"On "+s.at()+":\n  ", "disable --now"); stop != "" && s.Member != p.Chosen.Member && s.Left == nil {
 			b.WriteString(stop)
 			before = "\n"
 		}

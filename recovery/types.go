@@ -39,6 +39,8 @@ type Survivor struct {
 	// Next is the list after all changes in the log, if that is another one. It applies
 	// once the whole log counts.
 	Next []Member `json:"next,omitempty"`
+	// Left is set if the member left the cluster when its host powered off.
+	Left *Left `json:"left,omitempty"`
 
 	// LastTerm and LastIndex are those of the last entry of the log, or of its snapshot if
 	// no entry follows that. Commit is the last entry that this data knows to be committed.

@@ -17,6 +17,8 @@ type Sequel struct {
 	Previous Tail
 	// Last is the index of the last entry so far.
 	Last uint64
+	// Keep is a member whose removal Carry leaves out, or zero.
+	Keep uint64
 
 	log      *Log
 	from, to Mark
@@ -53,7 +55,7 @@ func (s *Sequel) Carry(applied, last uint64, revise func(index uint64, request [
 	now := s.Last
 	err := s.log.each(s.from, func(e entry) error {
 		switch {
-		case e.index > last:
+		case e.index > last, s.removesKept(e):
 		case e.kind != entryNormal:
 			s.add(e.kind, e.data)
 		default:
@@ -67,6 +69,14 @@ func (s *Sequel) Carry(applied, last uint64, revise func(index uint64, request [
 		return s.err
 	})
 	return now, err
+}
+
+func (s *Sequel) removesKept(e entry) bool {
+	if s.Keep == 0 || e.kind != entryConfChange {
+		return false
+	}
+	c, is := confChange(e.data)
+	return is && c.Kind == RemoveMember && c.Member == s.Keep
 }
 
 // Request adds a request.

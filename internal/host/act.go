@@ -39,6 +39,7 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepArchive:
 		return h.Archive(plan)
 	case joiner.StepRecover:
+		h.Disk.PeerURLs = p.PeerURLs
 		return refuseUnlessTemporary(h.Disk.MakeAlone(p.DataDir, p.WALDir, h.Last.Disk.Recovery.Mark(time.Now())), "if the data cannot be used, run elastic-etcd recover plan again without this host")
 	case joiner.StepRegister:
 		return h.register(ctx, *plan.Entry)

@@ -43,6 +43,9 @@ type Host struct {
 	Dependents string `json:"dependents,omitempty"`
 	// DroppedSecret is the ID of a secret that the cluster has dropped, and that the secret file still has.
 	DroppedSecret string `json:"dropped_secret,omitempty"`
+	// LeftArchives counts the archives from power-offs. ArchivesFillDisk reports that they take more space than is free.
+	LeftArchives     int  `json:"left_archives,omitempty"`
+	ArchivesFillDisk bool `json:"archives_fill_disk,omitempty"`
 }
 
 // Snapshots says whether a host has a recent snapshot of its cluster, or why not.

@@ -14,7 +14,7 @@ func (t *teller) tellEnds() {
 	for _, id := range t.reporters() {
 		var lastEnd time.Time
 		for i, span := range t.spans[id] {
-			if span.End == nil {
+			if span.End == nil || t.hasLeft(span) {
 				continue
 			}
 			s := t.begin(id, span.Period)

@@ -31,12 +31,13 @@ const (
 	Handover        Cause = "handover" // of the leadership, by elastic-etcd
 	Defragmentation Cause = "defragmentation"
 	Stop            Cause = "stop"    // by systemctl, or for a reboot
-	Removal         Cause = "removal" // of a member that has told nothing
+	Removal         Cause = "removal" // of a member that has left a group, or has told nothing
+	Join            Cause = "join"    // of a voter in a group
 )
 
 // Ordered reports whether somebody wanted this, so that there is nothing to do.
 func (c Cause) Ordered() bool {
-	return c == Restart || c == Handover || c == Defragmentation || c == Stop || c == Removal
+	return c == Restart || c == Handover || c == Defragmentation || c == Stop || c == Removal || c == Join
 }
 
 // Member names a member. Its name comes from the cluster, and is untrusted.

@@ -35,6 +35,10 @@ type Span struct {
 	End     *End      `json:"end,omitempty"`
 	Started time.Time `json:"started,omitzero"` // if another etcd has begun to answer
 
+	// Left and Joined list the changes of the voters. Only the hosts of a group record them.
+	Left   []Member `json:"left,omitempty"`
+	Joined []Member `json:"joined,omitempty"`
+
 	// NoSpace lists the members for which that alarm is new.
 	NoSpace []joiner.ID `json:"nospace,omitempty"`
 	// DiskFull reports that the disk has become too full for another file of etcd's log, or was so when etcd ended.
@@ -143,7 +147,7 @@ func (s Span) timeout() time.Duration {
 // Eventful reports whether the span is worth keeping and sharing.
 func (s Span) Eventful() bool {
 	network := s.missedLeader() || s.Unheard > 0 || len(s.RoundTrips) > 0 && s.unanswered()
-	return s.Grave() || network || s.Defrag > 0 || s.stalls() || s.starves()
+	return s.Grave() || network || len(s.Left)+len(s.Joined) > 0 || s.Defrag > 0 || s.stalls() || s.starves()
 }
 
 // Grave reports whether the span should outlast those of a host that is merely slow all day.

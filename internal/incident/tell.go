@@ -15,6 +15,7 @@ func Tell(spans []Span, members []joiner.Member, since time.Time) []Incident {
 	t := newTeller(spans, members, since)
 	// Each rule leaves out what an earlier one has explained: the end of a member is also a silence,
 	// and a silence also an election.
+	t.tellMembership()
 	t.tellEnds()
 	t.tellFull()
 	t.tellDefragmentations()

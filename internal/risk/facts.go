@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/firewall"
@@ -38,6 +39,7 @@ type Facts struct {
 	Units           map[string]generator.State
 	Firewall        []firewall.Finding
 	Own             *hostnote.Host // newer than its note
+	LeftArchives    []string       // the paths of its archives from power-offs
 	Proxy           proxyenv.Facts // of its running etcd: see ReadProxy
 
 	// These have the members that have answered. ClockAhead is how far a clock is ahead of this host's at least.
@@ -126,7 +128,8 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *target.Targe
 		}
 		if s.Data == joiner.OwnMember {
 			own := OfHost(ctx, h, t, s, notes[s.Self].Host)
-			g.add(func(f *Facts) { f.Own = &own })
+			archives := datadir.ReadLeftArchives(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir)
+			g.add(func(f *Facts) { f.Own, f.LeftArchives = &own, archives.Paths })
 		}
 	})
 	if s.Data == joiner.OwnMember {

@@ -60,6 +60,8 @@ func readHost(ctx context.Context, h *host.Host, t *target.Target, s joiner.Stat
 	}
 	if free, err := datadir.LeastFree(p.DataDir, p.WALDir); err == nil {
 		now.DiskNearlyFull = nearlyFull(free, s.Own().Details, before.DiskNearlyFull)
+		archives := datadir.ReadLeftArchives(p.DataDir, p.WALDir)
+		now.LeftArchives, now.ArchivesFillDisk = archives.Count, archives.Size > free
 	}
 	dir := cmp.Or(h.Settings.Snapshots.Dir, backup.DefaultDir)
 	if member, err := os.Stat(filepath.Join(p.DataDir, "member")); err == nil && readable(dir) {

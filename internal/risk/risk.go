@@ -33,6 +33,7 @@ const (
 	HashesDiffer     Code = "hashes-differ"
 	NearQuota        Code = "near-quota"
 	DiskNearlyFull   Code = "disk-nearly-full"
+	LeftArchives     Code = "left-archives"
 	CertificateEnds  Code = "certificate-ends"
 	EvenSize         Code = "even-size"
 	SingleVoter      Code = "single-voter"
@@ -76,6 +77,7 @@ var rules = []func(Facts) []Risk{
 	hashesDiffer,
 	nearQuota,
 	diskNearlyFull,
+	leftArchives,
 	certificates,
 	size,
 	authOff,

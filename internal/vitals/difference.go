@@ -30,6 +30,7 @@ func (s Source) between(last reading, now *reading) incident.Span {
 	if last.Etcd != nil {
 		span.Peers = slices.DeleteFunc(slices.Sorted(maps.Keys(last.Etcd.Peers)), func(id joiner.ID) bool { return !last.Etcd.Peers[id].Connected })
 	}
+	span.Left, span.Joined = voterChanges(last.Voters, now.Voters, span.Peers)
 	if hold := s.Cluster.Hold; hold != nil {
 		span.Held = hold.Member
 	}

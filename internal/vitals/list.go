@@ -36,6 +36,11 @@ func parseSpan(value []byte) (s incident.Span, valid bool) {
 	for i := range s.Lost {
 		s.Lost[i].Name = shortened(s.Lost[i].Name)
 	}
+	for _, members := range [][]incident.Member{s.Left, s.Joined} {
+		for i := range members {
+			members[i].Name = shortened(members[i].Name)
+		}
+	}
 	for i := range s.Journal {
 		s.Journal[i].Text = shortened(s.Journal[i].Text)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/incident"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -55,6 +56,8 @@ type reading struct {
 
 	Leader  joiner.ID   `json:"leader,omitempty"` // the last known one
 	NoSpace []joiner.ID `json:"nospace,omitempty"`
+	// Voters is set on the hosts of a group.
+	Voters []incident.Member `json:"voters,omitempty"`
 	// Spares is nil if the file system does not tell them.
 	Spares []string `json:"spares"`
 	Free   int64    `json:"free"` // negative if unknown
@@ -64,12 +67,12 @@ type reading struct {
 
 // read takes a reading. What cannot be read now stays as it was in the last one.
 func (s Source) read(ctx context.Context, last reading) reading {
-	r := reading{Cluster: s.Disk.ClusterID, Member: s.Disk.MemberID, Leader: last.Leader, NoSpace: last.NoSpace}
+	r := reading{Cluster: s.Disk.ClusterID, Member: s.Disk.MemberID, Leader: last.Leader, NoSpace: last.NoSpace, Voters: s.voters(last.Voters)}
 	pid := datadir.Process(s.Policy.DataDir)
 	if r.Running = s.Disk.Running || pid != 0; r.Running {
 		if v, err := s.Vitals(ctx, s.member(r.Member)); err == nil {
 			r.Etcd = &v
-			maps.DeleteFunc(v.Peers, func(id joiner.ID, _ etcdapi.PeerVitals) bool { return s.removed(id) }) // etcd keeps their counters
+			maps.DeleteFunc(v.Peers, func(id joiner.ID, _ etcdapi.PeerVitals) bool { return s.removed(id) || s.isJoining(id) }) // etcd keeps the counters of removed ones
 		}
 	}
 	r.Time, r.Kernel = time.Now().UTC().Round(time.Millisecond), readKernel("/", pid, s.Policy.DataDir, last.Kernel)

@@ -1,0 +1,54 @@
+package datadir
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/datadir/raftlog"
+	"github.com/sttts/elastic-etcd/internal/jump"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/recovery"
+)
+
+// The data of a member that left may have its own removal. The last host to leave always has it, because a
+// cluster of two commits nothing without both. etcd exits on such data, so a recovery undoes the removal:
+// the new segment leaves out its entry, and the database gets the member back.
+
+// canReinstate reports whether a removal of this member, if the data has one, can be undone. It cannot
+// once a raft snapshot includes it, or if the database has entries that the WAL lacks.
+func (i *inspection) canReinstate(self joiner.ID) bool {
+	if r, _, _ := i.settled(); r.has(self) {
+		return true
+	}
+	committed, pending, ok := i.log.Changes(i.mark.Index)
+	isOwnRemoval := func(c raftlog.Change) bool { return c.Kind == raftlog.RemoveMember && joiner.ID(c.Member) == self }
+	return ok && !i.ahead() && slices.ContainsFunc(slices.Concat(committed, pending), isOwnRemoval)
+}
+
+// left returns what a recovery has to know of a departure. It returns nil if there was none, or if its
+// removal cannot be undone: the data then counts as that of any removed member.
+func (i *inspection) left(d joiner.Disk) *recovery.Left {
+	departure := i.p.departure(d)
+	if departure == nil || !i.canReinstate(d.MemberID) {
+		return nil
+	}
+	left := &recovery.Left{Time: departure.Time}
+	for _, v := range departure.Voters {
+		left.Voters = append(left.Voters, recovery.Member{ID: v.ID, Name: v.Name, PeerURLs: v.PeerURLs})
+	}
+	return left
+}
+
+var errNoPeerURLs = errors.New("its member has left, and the peer URLs of this host are unknown")
+
+// reinstate puts the member back into a database that has applied its removal. etcd publishes its name when
+// it starts.
+func (s *sequel) reinstate(db jump.Database) error {
+	if r := newRoster(s.db.members, s.db.removed); !s.reinstates || !r.removed[s.self] {
+		return nil
+	}
+	if len(s.peerURLs) == 0 {
+		return errNoPeerURLs
+	}
+	return db.Reinstate(uint64(s.self), s.peerURLs)
+}
