@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/datadriven"
 )
@@ -34,6 +35,7 @@ var caseWords = map[string]func(*scene, args){
 	"moved":        (*scene).readMoved,
 	"unmounted":    (*scene).readUnmounted,
 	"lacks":        (*scene).readLacks,
+	"left":         (*scene).readLeft,
 	"recovery":     (*scene).readRecovery,
 	"token":        foundBy(KindV2, ""),
 	"list":         foundBy(KindStatic, "-initial-cluster"),
@@ -229,6 +231,16 @@ func (s *scene) readKnows(a args) {
 func (s *scene) readRecord(a args) {
 	s.obs.Disk.Record = &Record{Token: token, MemberID: founderID(s.host)}
 	s.set(s.obs.Disk.Record, a...)
+}
+
+// readLeft reads the record of a departure, with the voters that remained.
+func (s *scene) readLeft(a args) {
+	c := Cluster{ID: clusterID}
+	for _, voter := range a {
+		c.Members = append(c.Members, s.known([]string{voter.Key})...)
+	}
+	left := c.DepartureOf(s.obs.Disk.MemberID, time.Time{})
+	s.obs.Disk.Departure = &left
 }
 
 // readRecovery reads the record of a recovery from this host's data, of three members.

@@ -26,6 +26,8 @@ func decide(p Policy, o Observation) *Plan {
 		return o.Disk.Unmounted.refusal()
 	case o.EtcdLacks != nil:
 		return wait(VersionUnknown, o.EtcdLacks.Text, o.EtcdLacks.Hint)
+	case o.hasLeft(p):
+		return o.afterDeparture(p)
 	case o.Disk.State == DiskDamaged:
 		return o.damaged(p)
 	case o.Disk.State == DiskData:

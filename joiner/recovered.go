@@ -220,7 +220,7 @@ func (o Observation) recovering(p Policy) *Plan {
 func (d Disk) recovered() Disk {
 	r := *d.Recovery
 	r.Listed, r.CarriedOut = nil, true
-	d.Recovery, d.RemovalLogged = &r, false
+	d.Recovery, d.Departure, d.Removed, d.RemovalLogged = &r, nil, false, false
 	d.Members = slices.DeleteFunc(slices.Clone(d.Members), func(m Member) bool { return m.ID != d.MemberID })
 	return d
 }

@@ -24,7 +24,7 @@ func leftArchives(f Facts) (all []Risk) {
 		}
 		remedy := "The cluster has newer copies, so delete it. "
 		if !hasCopies {
-			remedy = "Delete it once two voters are healthy and no alarm is raised. "
+			remedy = "Delete it once two voters are healthy, no alarm is raised and no data differs. "
 		}
 		all = append(all, aboutMember(m, LeftArchives, urgency, text, remedy+f.deleteArchives(m)))
 	}

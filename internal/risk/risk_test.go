@@ -182,6 +182,16 @@ func TestFind(t *testing.T) {
 		"beside PostgreSQL":        {func(f *Facts) { tell(f, func(n *hostnote.Note) { n.SharesDisk = true }, 1, 3) }, "shared-disk advice [n1 n3]", ""},
 		"a unit requires etcd":     {func(f *Facts) { tell(f, func(n *hostnote.Note) { n.Dependents = "patroni.service" }, 2) }, "stops-with-etcd soon [n2]", "check-config"},
 
+		"archives here": {func(f *Facts) {
+			f.Own, f.LeftArchives = &hostnote.Host{LeftArchives: 1}, []string{"/my data/member.left-1"}
+		}, "left-archives advice [n1]", "so delete it. Run: rm -r -- '/my data/member.left-1'"},
+		"archives fill a disk": {func(f *Facts) {
+			tell(f, func(n *hostnote.Note) { n.LeftArchives, n.ArchivesFillDisk = 9, true }, 2)
+		}, "left-archives soon [n2]", "run on that host: elastic-etcd doctor"},
+		"archives are still needed": {func(f *Facts) {
+			f.Own, f.Hashes.Differing = &hostnote.Host{LeftArchives: 1}, []incident.Member{{ID: 2, Name: "n2"}}
+		}, "hashes-differ now [n2]; left-archives advice [n1]", "Delete it once"},
+
 		"timer disabled": {func(f *Facts) {
 			f.Units[maintainTimer] = generator.State{Load: "loaded", File: "disabled"}
 			delete(f.Notes, 1)
