@@ -3,12 +3,15 @@ package cli
 import (
 	"context"
 	"errors"
+	"io/fs"
+	"os"
 
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/sysroot"
 	"github.com/sttts/elastic-etcd/internal/target"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -52,11 +55,11 @@ func (a *app) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
 
 // powersOff trusts its caller on a host without systemd, where only a shutdown script passes --at-poweroff.
 func powersOff(ctx context.Context) (bool, error) {
-	off, err := generator.PowersOff(ctx)
-	if err != nil && !generator.Booted() {
+	// This is the test of sd_booted(3). Such a host may have other files in /run/systemd, as those of elogind.
+	if _, err := os.Stat(sysroot.Path(generator.RuntimeDir)); errors.Is(err, fs.ErrNotExist) {
 		return true, nil
 	}
-	return off, err
+	return generator.PowersOff(ctx)
 }
 
 // configuredSnapshot returns the command snapshot save with the settings of this host.
