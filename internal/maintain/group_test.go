@@ -69,7 +69,7 @@ func (f *fakeToken) run(ctx context.Context) *Run {
 }
 
 func TestTokenOfGroup(t *testing.T) {
-	n4 := joiner.Member{ID: 4, PeerURLs: []string{"http://n4.invalid:2380"}}
+	n4 := joiner.Member{ID: 4, PeerURLs: []string{"http://n4.invalid:2380"}, Health: joiner.Health{Following: true}}
 	for name, tc := range map[string]struct {
 		later  []string
 		change func(*fakeToken, *Run)

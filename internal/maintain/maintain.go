@@ -33,6 +33,7 @@ var chores = []chore{
 	{"size", signSize},
 	{"silence", recordSilence},
 	{"learner", promoteLearner}, // after silence, whose record shows that the member to replace is dead
+	{"group", followGroup},
 	{"note", publishNote},
 	{"readiness", publishReadiness},
 	{"endpoints", writeEndpoints},
