@@ -2,8 +2,10 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -116,6 +118,9 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	to.Meter = cmd.meter(h.Reporter.Log)
 	saved, err := h.SaveSnapshot(ctx, to)
+	if errors.Is(err, fs.ErrPermission) && to.Dir == backup.DefaultDir {
+		return exit.Refused(fmt.Errorf("%w: run this as root, or give a directory of your own as --dir", err))
+	}
 	if err != nil {
 		return err
 	}

@@ -191,11 +191,13 @@ func (s Settings) FounderConfig() joiner.EtcdConfig {
 }
 
 // ReadOnly returns the settings for a command that changes nothing. Such a command waits for every
-// member to answer. If -endpoints names the cluster, it does not also probe the default peer URL on
-// this host.
+// member to answer. If --endpoints names the cluster, or another source together with the secret, it
+// does not also probe the default peer URL on this host, which may be any machine.
 func (s Settings) ReadOnly() Settings {
 	s.Thorough = true
-	if len(s.Endpoints) > 0 && !s.Policy.Announces {
+	hasSource := s.Sources.Founding.Flag != "" || len(s.Sources.Hints) > 0
+	namesCluster := len(s.Endpoints) > 0 || (s.Secret && hasSource)
+	if namesCluster && !s.Policy.Announces {
 		s.Policy.PeerURLs = nil
 	}
 	return s
