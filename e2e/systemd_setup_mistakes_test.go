@@ -116,3 +116,23 @@ func TestSystemdSetupForRestore(t *testing.T) {
 	tls := "/var/lib/elastic-etcd/tls/"
 	f.sh(old, "etcdctl --endpoints=https://"+old.Addr+":2379 --cacert="+tls+"ca.pem --cert="+tls+"admin.pem --key="+tls+"admin-key.pem get key", "0", "saved")
 }
+
+// TestSystemdSetupTooEarly runs setup as user data may: before the disk is there, and before DNS has the name.
+func TestSystemdSetupTooEarly(t *testing.T) {
+	f := newDebianSite(t)
+	m := f.withEtcd(1)[0]
+	put(m, "/etc/systemd/system/data.mount", "[Unit]\nAssertPathExists=/run/attached\n[Mount]\nWhat=/disk\nWhere=/data\nOptions=bind\n")
+	m.Shell("mkdir /data; install -d -o etcd /disk; systemctl daemon-reload")
+	const setup = "elastic-etcd setup --dead-after 1s --secret-file etcd.secret --hosts etcd.group.test --cluster-size 1 --data-dir /data --new"
+	f.leavesNoTrace(m, setup+" --no-block --join-strategy=all", "2", "--join-strategy")
+	f.sh(m, setup+" --no-block", "0", "has no address in DNS", "not mounted")
+	f.sh(m, interruptedAt("Waiting for the network and the disks", setup), "75", "goes on trying")
+	m.Shell("touch /run/attached")
+	f.says(m, "has no address in DNS")
+
+	// A lifecycle hook follows in runcmd, which cloud-final.service runs after multi-user.target.
+	hook := "systemd-run --wait --pipe --same-dir -p Type=oneshot -p After=multi-user.target " + setup
+	f.sh(m, ": >/tmp/out; "+hook+" >/tmp/out 2>&1 & while kill -0 $! && ! grep -q 'Nothing was changed' /tmp/out; do sleep 0.2; done; "+
+		"echo "+m.Addr+" etcd.group.test >>/etc/hosts; wait $!; code=$?; cat /tmp/out; (exit $code)", "0", "etcd serves")
+	f.sh(m, "ls /disk", "0", "member")
+}
