@@ -31,6 +31,7 @@ var chores = []chore{
 	{"lock", releaseStaleLock}, // before those that wait for the restart lock
 	{"auth", switchAuthOn},
 	{"size", signSize},
+	{"succession", signSuccession},
 	{"silence", recordSilence},
 	{"learner", promoteLearner}, // after silence, whose record shows that the member to replace is dead
 	{"group", followGroup},
