@@ -1,0 +1,29 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/backup"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func TestOnlyGroupsLeaveAtPowerOff(t *testing.T) {
+	code, _, stderr := elastic(t, nil, "leave", "--at-poweroff", "--endpoints=http://127.0.0.1:1")
+	if code != joiner.ExitDone || !strings.Contains(stderr, "stays a member, because --group is not set") {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+}
+
+func TestSnapshotAtPowerOffHasTheSettingsOfTheHost(t *testing.T) {
+	a := &app{env: []string{"ELASTIC_ETCD_SNAPSHOT_RECIPIENT=age1a,age1b", "ELASTIC_ETCD_SNAPSHOT_RUN=/usr/bin/upload"}}
+	save, err := a.configuredSnapshot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	hasDefaults := save.dir == backup.DefaultDir && save.keep == backup.DefaultKeep
+	if !hasDefaults || save.program != "/usr/bin/upload" || !slices.Equal(save.recipients, []string{"age1a", "age1b"}) {
+		t.Errorf("got dir %q, keep %d, program %q, recipients %q", save.dir, save.keep, save.program, save.recipients)
+	}
+}
