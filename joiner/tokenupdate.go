@@ -16,16 +16,25 @@ func UpdateToken(p Policy, o Observation) (u TokenUpdate) {
 	c, _ := o.cluster(o.Disk.ClusterID)
 	self, isMember := c.member(o.Disk.MemberID)
 	runsHere := isMember && self.Started() && o.Disk.Running
-	isOurToken := d.registers() && d.Founded(c.ID)
+	isOurToken := d.registers() && d.LeadsTo(c.ID)
 	if !p.Group || !runsHere || !isOurToken {
 		return u
 	}
 	u.Register = announcement(Policy{Name: self.Name, PeerURLs: self.PeerURLs}, o)
-	if c.InFlight() { // a host that came too late to be a founder has registered, and may be waiting to join
+	// A host that came too late to be a founder has registered, and may be waiting for another's join.
+	if c.InFlight() || o.sharesToken(p, c) {
 		return u
 	}
 	u.Delete = slices.DeleteFunc(slices.Clone(d.Entries[d.Size:]), c.hasMemberOf)
 	return u
+}
+
+// sharesToken reports whether another cluster answers that may be the token's, as after a restore beside
+// the old one. New hosts must find both, so that they join neither.
+func (o Observation) sharesToken(p Policy, c Cluster) bool {
+	return slices.ContainsFunc(o.answeringClusters(), func(v View) bool {
+		return v.ClusterID != c.ID && (o.Discovery.LeadsTo(v.ClusterID) || o.unchecked(p, v.ClusterID))
+	})
 }
 
 // hasMemberOf reports whether a registration leads to a member.
