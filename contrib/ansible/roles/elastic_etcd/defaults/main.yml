@@ -18,8 +18,12 @@ elastic_etcd_scheme: "{{ 'https' if elastic_etcd_secret else 'http' }}"
 # Otherwise it only prints the command.
 elastic_etcd_open_firewall: false
 
+# Whether a new host saves a snapshot every day. On a host whose etcd has run, the role leaves
+# elastic-etcd-snapshot.timer as it is.
+elastic_etcd_daily_snapshot: true
+
 # More settings for /etc/elastic-etcd/elastic-etcd.conf, as NAME: value. They replace those
-# that the role sets.
+# that the role sets, such as ELASTIC_ETCD_PRIORITY: "yes" on a new host.
 elastic_etcd_settings: {}
 
 # A repository with elastic-etcd, such as https://packages.example.org. "" adds none.

@@ -23,6 +23,9 @@ argument_specs:
       elastic_etcd_open_firewall:
         type: bool
         description: Whether to open etcd's ports in firewalld or ufw
+      elastic_etcd_daily_snapshot:
+        type: bool
+        description: Whether a new host saves a snapshot every day
       elastic_etcd_settings:
         type: dict
         description: More settings for elastic-etcd.conf

@@ -16,6 +16,7 @@
     mode: "0600"
   vars:
     elastic_etcd_lines: "{{ elastic_etcd_configured }}"
+    elastic_etcd_note: "{{ elastic_etcd_defaults_note if elastic_etcd_has_defaults else '' }}"
   notify: Restart etcd
 
 # A file of its own, because only the next start needs it: a new member restarts no other.

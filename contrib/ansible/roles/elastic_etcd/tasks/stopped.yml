@@ -8,6 +8,7 @@
   register: elastic_etcd_data
   changed_when: false
   failed_when: not elastic_etcd_data.stdout
+  check_mode: false
 
 - name: Refuse a member that is stopped
   ansible.builtin.fail:

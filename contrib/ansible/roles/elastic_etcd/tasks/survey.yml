@@ -13,6 +13,8 @@
     cat <<END
     config: $config
     installed: $(is [ "$(systemctl show --value -p LoadState "$unit")" = loaded ])
+    has_program: $(is [ -n "$(command -v elastic-etcd)" ])
+    has_defaults: $(is grep -qxF {{ elastic_etcd_defaults_note | quote }} $conf)
     runs: $(is [ "$state" != inactive -a "$state" != failed ])
     any_etcd_runs: $(is grep -qx etcd /proc/[0-9]*/comm)
     has_run: $(is [ "$state" = active -o $config = other -o -e {{ elastic_etcd_mark }} ])
@@ -33,6 +35,7 @@
     elastic_etcd_before: "{{ elastic_etcd_survey.stdout | from_yaml }}"
     elastic_etcd_founds: false
     elastic_etcd_blank: false
+    elastic_etcd_steps: []
 
 - name: Use the inventory
   when: elastic_etcd_by_inventory

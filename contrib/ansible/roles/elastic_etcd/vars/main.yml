@@ -20,6 +20,21 @@ elastic_etcd_adopts: >-
 # It may have such settings, and only its data can tell.
 elastic_etcd_stopped: >-
   {{ elastic_etcd_by_inventory and elastic_etcd_before.config == 'none' and elastic_etcd_before.installed and not elastic_etcd_before.runs }}
+# etcd has never run on this host.
+elastic_etcd_unused: "{{ not (elastic_etcd_before.has_run or elastic_etcd_before.has_data or elastic_etcd_before.runs) }}"
+# Check mode installs nothing, so it cannot try the tasks that need the programs or the configuration.
+# A stopped etcd with data is left to stopped.yml, which refuses it.
+elastic_etcd_prepared: "{{ elastic_etcd_before.config != 'none' and elastic_etcd_before.installed and elastic_etcd_before.has_program }}"
+elastic_etcd_previews: "{{ ansible_check_mode and not elastic_etcd_prepared and not (elastic_etcd_stopped and elastic_etcd_before.has_data) }}"
+
+# A new host gets the defaults of "elastic-etcd setup", and a comment in its configuration records that.
+# Any other host stays without them, because a change of its configuration would restart etcd.
+# Pre-vote matters only to etcd 3.4, but the configuration is written before etcd is installed.
+elastic_etcd_defaults:
+  ELASTIC_ETCD_PRIORITY: "yes"
+  ELASTIC_ETCD_PRE_VOTE: "yes"
+elastic_etcd_defaults_note: "# This host has the defaults of elastic-etcd setup."
+elastic_etcd_has_defaults: "{{ elastic_etcd_before.has_defaults or (elastic_etcd_before.config == 'none' and elastic_etcd_unused) }}"
 
 elastic_etcd_url: "{{ elastic_etcd_scheme }}://{{ '[' ~ elastic_etcd_address ~ ']' if ':' in elastic_etcd_address else elastic_etcd_address }}"
 elastic_etcd_derived:
@@ -35,7 +50,8 @@ elastic_etcd_secured:
   ELASTIC_ETCD_ADDRESS: "{{ elastic_etcd_address }}"
   ETCD_AUTO_COMPACTION_RETENTION: 1h
 elastic_etcd_configured: >-
-  {{ elastic_etcd_derived | ansible.builtin.combine(elastic_etcd_secured if elastic_etcd_has_secret else {}, elastic_etcd_settings) }}
+  {{ elastic_etcd_derived | ansible.builtin.combine(elastic_etcd_defaults if elastic_etcd_has_defaults else {},
+     elastic_etcd_secured if elastic_etcd_has_secret else {}, elastic_etcd_settings) }}
 
 # Conditions and messages use these, so that none can show the secret.
 elastic_etcd_has_secret: "{{ elastic_etcd_secret | length > 0 }}"

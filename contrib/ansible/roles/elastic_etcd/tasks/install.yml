@@ -1,0 +1,78 @@
+---
+# The first that fails ends the role. A loop of one task would go on and install an etcd
+# without elastic-etcd, which founds a cluster of its own.
+- name: Install the packages
+  ansible.builtin.include_tasks: package.yml
+  loop: "{{ elastic_etcd_packages | reject('in', ['etcd', 'etcd-server'] if elastic_etcd_adopts or elastic_etcd_etcd_version else []) | list }}"
+
+- name: Use our packages of etcd
+  ansible.builtin.include_tasks: packaged.yml
+  when: elastic_etcd_etcd_version != '' or elastic_etcd_packages | select('search', 'elastic-etcd-etcd-') | list != []
+
+- name: Hold the packages of etcd
+  ansible.builtin.import_tasks: hold.yml
+
+- name: Configure a host whose etcd is installed and stopped
+  ansible.builtin.include_tasks: stopped.yml
+  when: elastic_etcd_stopped
+
+- name: Adopt the etcd of the host
+  ansible.builtin.include_tasks: adopt.yml
+  when: elastic_etcd_adopts
+
+- name: Read the configuration into the units
+  ansible.builtin.systemd:
+    daemon_reload: true
+
+- name: Check the configuration
+  ansible.builtin.command: elastic-etcd check-config
+  register: elastic_etcd_check
+  changed_when: false
+
+# check-config knows the ports and the zone, and ends its warning with the command that opens them.
+- name: Handle a closed firewall
+  ansible.builtin.include_tasks: firewall.yml
+  loop: "{{ elastic_etcd_check.stdout_lines | default([]) | select('match', 'warning: (firewalld|ufw) ') | list }}"
+  loop_control:
+    loop_var: elastic_etcd_warning
+
+- name: Renew the certificates
+  ansible.builtin.systemd:
+    name: elastic-etcd-maintain.timer
+    enabled: true
+    state: started
+  when: elastic_etcd_has_secret
+
+# Only until etcd has run, so that systemctl can switch the timer off for good.
+- name: Give a new host the daily snapshot
+  ansible.builtin.include_tasks: snapshots.yml
+  when: elastic_etcd_daily_snapshot | bool and elastic_etcd_has_defaults and elastic_etcd_unused
+
+- name: Decide whether this play founds the cluster
+  ansible.builtin.include_tasks: founding.yml
+  when: elastic_etcd_by_inventory and not elastic_etcd_before.has_run
+
+# A host joins with the version of its cluster, which may be older than the wanted one.
+- name: Install the version of the cluster
+  ansible.builtin.include_tasks: route.yml
+  vars:
+    elastic_etcd_serves: false
+  when: elastic_etcd_etcd_version != '' and not elastic_etcd_before.runs and not elastic_etcd_founds
+
+- name: Find a restart that an earlier play has left undone
+  ansible.builtin.shell: >-
+    run=$(systemctl show --value -p InvocationID {{ elastic_etcd_unit | quote }}) &&
+    [ -n "$run" ] && grep -qxF "$run" /run/elastic-etcd-restart-due
+  register: elastic_etcd_undone
+  changed_when: elastic_etcd_undone.rc == 0
+  failed_when: false
+  check_mode: false
+  notify: Restart etcd
+  when: elastic_etcd_before.runs
+
+- name: Run etcd
+  ansible.builtin.import_tasks: start.yml
+
+- name: Bring etcd to its version
+  ansible.builtin.include_tasks: upgrade.yml
+  when: elastic_etcd_etcd_version != ''
