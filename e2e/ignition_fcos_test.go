@@ -25,6 +25,7 @@ func TestFedoraCoreOS(t *testing.T) {
 		waitActive(m)
 	}
 	f.wantWhatSecretGives(hosts[0], hostTLSDir, secret)
+	f.wantResultOfSetup(hosts[0], "etcd.service")
 	f.wantContained(hosts[0], "podman", "systemd-etcd", hostTLSDir)
 	f.wantReboot(hosts[0], "200")
 	f.wantReboot(hosts[1], "409")

@@ -14,13 +14,15 @@ import (
 )
 
 // TestIgnition boots three hosts with the disks that Ignition creates from contrib's
-// Flatcar file. They found a secure cluster. One host reboots, and one is lost and replaced. Until
-// then, no other one goes down. The test uses its own etcd unit instead of the distribution's.
+// Flatcar file, one of them from an earlier release. They bootstrap a secure cluster. One host reboots, and one
+// is lost and replaced. Until then, no other one goes down. The test uses its own etcd unit instead of the distribution's.
 func TestIgnition(t *testing.T) {
 	f := newFleet(t, "/")
 	dir, secret := f.withSecret()
-	disk := f.ignite(dir, f.example("ignition/flatcar.bu", f.token(3)), f.elastic)
-	hosts := []*machine.Machine{f.flatcar(disk), f.flatcar(disk), f.flatcar(disk)}
+	token := f.token(3)
+	disk := f.ignite(dir, f.example("ignition/flatcar.bu", token), f.elastic)
+	earlier := f.ignite(dir, f.example(earlierExamples+"flatcar-without-generator.bu", token), f.elastic)
+	hosts := []*machine.Machine{f.flatcar(disk), f.flatcar(disk), f.flatcar(earlier)}
 	for _, h := range hosts {
 		h.Boot()
 	}
@@ -29,6 +31,7 @@ func TestIgnition(t *testing.T) {
 	}
 	wantVoters(hosts[0], 3)
 	f.wantWhatSecretGives(hosts[0], flatcarTLSDir, secret)
+	f.wantResultOfSetup(hosts[0], "etcd-member.service")
 	hosts[0].Reboot()
 	waitMember(hosts[0])
 	hosts[1].PowerOff()
@@ -42,6 +45,9 @@ func TestIgnition(t *testing.T) {
 	waitMember(hosts[0])
 	wantVoters(fresh, 3)
 }
+
+// earlierExamples has examples from which hosts were made, so they never change. It is relative to contrib.
+const earlierExamples = "../e2e/testdata/userdata/"
 
 const flatcarTLSDir = "/etc/ssl/certs/elastic-etcd"
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/e2e/machine"
+	"github.com/sttts/elastic-etcd/internal/setup"
 )
 
 // hostTLSDir is where a host keeps what it signs with the secret.
@@ -59,6 +60,62 @@ func (f *fleet) wantWhatSecretGives(m *machine.Machine, tlsDir, secret string) {
 	}
 	if !strings.Contains(logs, "\x00ETCD_AUTO_COMPACTION_RETENTION=1h\x00") {
 		f.Errorf("the etcd of %s does not compact", m.Name)
+	}
+}
+
+// wantResultOfSetup compares a host that Ignition or Ansible has set up with what setup would do on a new
+// host: etcd's unit has the same priority, and the host has the same settings and running units.
+func (f *fleet) wantResultOfSetup(m *machine.Machine, unit string) {
+	f.Helper()
+	want := f.dryRunOfSetup()
+	config := strings.ReplaceAll(m.Run("cat", configFile), `"`, "")
+	for line := range strings.Lines(want.Text) {
+		switch name, _, _ := strings.Cut(line, "="); name {
+		case "ELASTIC_ETCD_DISCOVERY": // each cluster has its own
+		case "ELASTIC_ETCD_AUTO_COMPACTION": // see wantWhatSecretGives
+		case "ELASTIC_ETCD_PRIORITY":
+			if weight, score := showOf(m, unit, "CPUWeight"), showOf(m, unit, "OOMScoreAdjust"); weight != "1000" || score != "-900" {
+				f.Errorf("%s of %s has CPUWeight=%s and OOMScoreAdjust=%s", unit, m.Name, weight, score)
+			}
+		default:
+			if !strings.HasPrefix(line, "#") && !strings.Contains("\n"+config, "\n"+line) {
+				f.Errorf("setup writes %s%s has\n%s", line, m.Name, config)
+			}
+		}
+	}
+	for _, change := range want.Changes {
+		switch change.Action {
+		case setup.InstallSecret, setup.Write: // compared above
+		case setup.ScheduleSnapshots:
+			m.Shell("systemctl is-active elastic-etcd-snapshot.timer && systemctl start elastic-etcd-snapshot.service && ls " + change.What + "/*.db")
+		case setup.Enable, setup.Start:
+			m.Run("systemctl", "is-active", strings.Replace(change.What, "etcd.service", unit, 1))
+		default:
+			f.Errorf("setup does something that this test does not compare: %v", change)
+		}
+	}
+	m.Shell("systemctl cat elastic-etcd-secret@.service elastic-etcd-leave.service") // for a rotation, and for --group
+}
+
+// dryRunOfSetup returns what setup would do with a secret and a token on a new host with the package.
+func (f *fleet) dryRunOfSetup() (report setup.Report) {
+	f.Helper()
+	hasUnits(f.disco)
+	out := f.disco.Shell("systemctl daemon-reload; umask 077; elastic-etcd secret new >/run/etcd.secret\n" +
+		"elastic-etcd setup --dry-run -o json --secret-file /run/etcd.secret --discovery " + f.token(1) + " 2>/dev/null")
+	if err := json.Unmarshal([]byte(out), &report); err != nil || report.Text == "" {
+		f.Fatalf("%v: %s", err, out)
+	}
+	return report
+}
+
+// hasUnits installs the units of the package that a member uses.
+func hasUnits(m *machine.Machine) {
+	for _, name := range []string{"maintain", "snapshot", "secret@", "leave"} {
+		files, _ := filepath.Glob("../contrib/systemd/usr/lib/systemd/system/elastic-etcd-" + name + ".*")
+		for _, file := range files {
+			m.Copy(file, strings.TrimPrefix(file, "../contrib/systemd"))
+		}
 	}
 }
 

@@ -26,6 +26,7 @@ func TestSystemdInventory(t *testing.T) {
 	}
 	wantVoters(a, 2)
 	f.wantWhatSecretGives(a, hostTLSDir, secret)
+	f.wantResultOfSetup(a, "etcd.service")
 	f.typed(a, "grep -rs STATE=new /etc/elastic-etcd /run/elastic-etcd/*.conf.d", "1", "")
 
 	b.PowerOff()
@@ -42,7 +43,7 @@ func secretIn(dir string) string {
 func (f *fleet) booted() *machine.Machine {
 	f.Helper()
 	m := f.install()
-	hasMaintain(m)
+	hasUnits(m)
 	m.Write("/etc/resolv.conf", "", 0o644)
 	m.Boot()
 	return m

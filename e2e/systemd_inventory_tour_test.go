@@ -84,15 +84,23 @@ func TestInventoryFoundsOnce(t *testing.T) {
 }
 
 // TestInventoryKeepsSecret: a play changes nothing with the same secret, and fails with another or none.
+// Check mode passes before and after the first play.
 func TestInventoryKeepsSecret(t *testing.T) {
 	need.Programs(t, "the role for Ansible", "ansible-playbook")
 	f := newFleet(t, "/")
 	inv := inventory{f, []*machine.Machine{f.booted()}}
 	own, _ := f.withSecret()
 	other, _ := f.withSecret()
+	f.wantIn(inv.play(true, secretIn(own), "--check"), "would now install the packages, and start etcd")
+	f.typed(inv.hosts[0], "test -e /etc/elastic-etcd", "1", "")
 	inv.play(true, secretIn(own))
 	f.wantIn(inv.play(false, secretIn(other)), "is from another cluster")
 	f.wantIn(inv.play(false), "would lose TLS")
+	inv.wantUnchanged(secretIn(own))
+	inv.wantUnchanged(secretIn(own), "--check")
+
+	// A host without the defaults of setup, as an earlier role has left it, stays so.
+	inv.hosts[0].Shell("sed -Ei '/defaults|PRIORITY|PRE_VOTE/d' " + configFile + " && systemctl disable --now elastic-etcd-snapshot.timer")
 	inv.wantUnchanged(secretIn(own))
 }
 

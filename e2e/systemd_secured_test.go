@@ -49,22 +49,29 @@ func TestSecured(t *testing.T) {
 	}
 }
 
-// TestSecuredBySecret founds a cluster from the examples for cloud-init and Flatcar as they are.
-// docker runs the etcd of Flatcar.
+// TestSecuredBySecret bootstraps a cluster from the examples for cloud-init and Flatcar as they are, and from
+// the cloud-init.yaml of an earlier release. docker runs the etcd of Flatcar.
 func TestSecuredBySecret(t *testing.T) {
-	need.Programs(t, "the examples", "cloud-init", "dockerd", "/usr/bin/docker")
+	need.Programs(t, "the examples", "cloud-init", "dockerd", "/usr/bin/docker", "/usr/bin/rclone", "age-keygen")
 	f := newFleet(t, "/")
 	s := f.secure()
 	dir, secret := f.withSecret()
-	userData := "cp " + dir + "/etcd.secret .\n(" + s.followed("cloud-init.yaml", "cloud-config/cloud-init.yaml") + ")"
+	s.sh("cp " + dir + "/etcd.secret . && age-keygen -o etcd-backup.key")
+	userData := strings.NewReplacer("@SNAPSHOT_REMOTE@", "/var/backups/remote",
+		"@SNAPSHOT_RECIPIENT@", strings.TrimSpace(f.pipe(s.dir+"/etcd-backup.key", ".", "age-keygen", "-y")),
+	).Replace(s.followed("cloud-init.yaml", "cloud-config/cloud-init.yaml"))
 	flatcar := f.flatcarWithDocker(f.ignite(dir, f.example("ignition/flatcar.bu", s.token), f.elastic))
-	others := []*machine.Machine{s.withUserData(userData), s.withUserData(userData)}
-	for _, m := range others {
+	current := s.withPackages("3.6", "("+userData+")")
+	earlier := s.host("etcd.service", "("+s.followed("cloud-init.yaml", earlierExamples+"cloud-init-without-setup.yaml")+")"+seedUserData)
+	earlier.Copy(s.elastic, "/usr/local/bin/elastic-etcd") // the download
+	for _, m := range []*machine.Machine{current, earlier} {
 		m.Boot()
 		m.Shell(runCloudInit)
 	}
 	wantVoters(flatcar, 3)
-	f.wantWhatSecretGives(others[0], hostTLSDir, secret)
+	f.wantWhatSecretGives(current, hostTLSDir, secret)
+	f.wantWhatSecretGives(earlier, hostTLSDir, secret)
+	current.Shell("systemctl start elastic-etcd-snapshot.service && ls /var/backups/remote/etcd-*.db.age")
 	f.wantWhatSecretGives(flatcar, flatcarTLSDir, secret)
 	f.wantContained(flatcar, "/usr/bin/docker --host=unix:///run/docker.sock", "etcd-member", flatcarTLSDir)
 }
@@ -174,29 +181,37 @@ func (s *secured) ignition(file string) string {
 
 func (s *secured) byCloudInit() *machine.Machine {
 	s.Helper()
-	return s.withUserData(s.written("cloud-init.yaml", "cloud-config/cloud-init.yaml") + s.followed("tls-and-auth.yaml", "cloud-config/tls-and-auth.yaml") + "mv n1.mime user-data")
+	return s.withPackages("3.5", "("+s.followed("tls-and-auth.yaml", "cloud-config/tls-and-auth.yaml")+"mv n1.yaml user-data)")
 }
 
 // runCloudInit does what the units of cloud-init do at a boot.
 const runCloudInit = "cloud-init init --local; cloud-init init; cloud-init modules --mode=config; cloud-init modules --mode=final"
 
-// withUserData creates a host for cloud-init. The script makes the file user-data.
-func (s *secured) withUserData(script string) *machine.Machine {
-	s.Helper()
-	m := s.host("etcd.service", script+`
-		seed=disk/var/lib/cloud/seed/nocloud
-		mkdir -p $seed disk/etc/cloud/cloud.cfg.d
-		mv user-data $seed
-		echo "instance-id: n1" >$seed/meta-data
-		cat >disk/etc/cloud/cloud.cfg.d/99-test.cfg <<EOF
+// seedUserData ends a script that has made the file user-data. It gives that to cloud-init.
+const seedUserData = `
+seed=disk/var/lib/cloud/seed/nocloud
+mkdir -p $seed disk/etc/cloud/cloud.cfg.d
+mv user-data $seed
+echo "instance-id: n1" >$seed/meta-data
+cat >disk/etc/cloud/cloud.cfg.d/99-test.cfg <<EOF
 datasource_list: [NoCloud]
 network: {config: disabled}
 cloud_init_modules: [write-files]
 cloud_config_modules: [runcmd]
-cloud_final_modules: [write-files-deferred, scripts-user]
+cloud_final_modules: [scripts-user]
 EOF
-`)
-	m.Copy(s.elastic, "/usr/local/bin/elastic-etcd") // the download
+`
+
+// withPackages creates a host for cloud-init whose image has our packages. The script makes the file user-data.
+func (s *secured) withPackages(minor, script string) *machine.Machine {
+	s.Helper()
+	m := s.Machine()
+	s.disk(m, script+seedUserData)
+	m.Copy(s.elastic, "/usr/bin/elastic-etcd")
+	m.Link("/usr/bin/elastic-etcd", "/etc/systemd/system-generators/elastic-etcd-generator")
+	hasUnits(m)
+	s.addEtcdPackages(m, minor)
+	s.quickly(m)
 	return m
 }
 

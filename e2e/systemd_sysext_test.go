@@ -65,6 +65,7 @@ func (f *fleet) ignited(images string) {
 		return err
 	})
 	f.wantWhatSecretGives(m, hostTLSDir, secret)
+	f.wantResultOfSetup(m, "etcd.service")
 }
 
 // updated installs the images with the commands of docs/provisioning.md. With forged checksums

@@ -1,11 +1,9 @@
 package check
 
 import (
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -94,19 +92,6 @@ func TestCloudInitSchema(t *testing.T) {
 	}
 }
 
-func TestCloudInitUnits(t *testing.T) {
-	files := hostFiles(t, cloudInitFile)
-	if want := "ELASTIC_ETCD_DISCOVERY=" + token + "\n"; !strings.HasPrefix(files["/etc/elastic-etcd/elastic-etcd.conf"], want) {
-		t.Errorf("elastic-etcd.conf is %q, without %q", files["/etc/elastic-etcd/elastic-etcd.conf"], want)
-	}
-	verify(t, map[string]string{
-		"etcd.service":                        debianEtcd,
-		"etcd.service.d/10-elastic-etcd.conf": files["/etc/systemd/system/etcd.service.d/10-elastic-etcd.conf"],
-		"elastic-etcd-maintain.service":       files["/etc/systemd/system/elastic-etcd-maintain.service"],
-		"elastic-etcd-maintain.timer":         files["/etc/systemd/system/elastic-etcd-maintain.timer"],
-	}, "/usr/bin/etcd", "/usr/local/bin/elastic-etcd", "/usr/local/sbin/elastic-etcd-fetch")
-}
-
 // TestCloudInitSecret runs the command in the comment, with the two lines of a rotation.
 func TestCloudInitSecret(t *testing.T) {
 	const secrets = "# old\nelastic-etcd-1-old\n\"elastic-etcd-1-new\"\n"
@@ -115,38 +100,40 @@ func TestCloudInitSecret(t *testing.T) {
 	write(t, dir+"/etcd.secret", 0o600, secrets)
 	shell(t, `cd "$0" && sed -n 's/^#   //p' cloud-init.yaml | sh -e`, dir)
 	userData := bytesOf(t, dir+"/user-data")
-	if got := cloudConfigFiles(t, userData)["/etc/elastic-etcd/secret"]; got != secrets || strings.Count(userData, "elastic-etcd-1-new") != 1 {
+	if got := cloudConfigFiles(t, userData)["/run/etcd.secret"]; got != secrets || strings.Count(userData, "elastic-etcd-1-new") != 1 {
 		t.Errorf("the host gets the secret %q from\n%s", got, userData)
 	}
 }
 
-// TestCloudInitRuns runs the commands. None may wait for the network: a reboot meanwhile would
-// end them for good.
-func TestCloudInitRuns(t *testing.T) {
-	var c map[string]any
-	if err := yaml.Unmarshal([]byte(filled(t, cloudInitFile)), &c); err != nil {
-		t.Fatal(err)
-	}
-	// The schema allows any key at the top level.
-	if keys := slices.Sorted(maps.Keys(c)); !slices.Equal(keys, []string{"packages", "runcmd", "write_files"}) {
-		t.Fatalf("keys are %q", keys)
-	}
-	dir := t.TempDir()
-	for _, program := range []string{"apt-mark", "systemctl"} {
-		write(t, dir+"/"+program, 0o755, "#!/bin/sh\necho \"$@\"\n")
-	}
-	var got string
-	for _, command := range c["runcmd"].([]any) {
-		var args []string
-		for _, word := range command.([]any) {
-			args = append(args, word.(string))
+// TestCloudInitRetries runs the commands as cloud-init does, in one script. Each download fails once,
+// and setup runs after the packages are there. A host that has them downloads nothing.
+func TestCloudInitRetries(t *testing.T) {
+	for file, setup := range map[string]string{
+		cloudInitFile: "elastic-etcd setup --secret-file /run/etcd.secret --discovery " + token + " --group --no-block\n",
+		tlsInitFile:   "elastic-etcd setup --unit-only\nchown etcd /etc/etcd/host-key.pem\nsystemctl enable --now --no-block etcd.service elastic-etcd-maintain.timer elastic-etcd-snapshot.timer\n",
+	} {
+		var c struct{ Runcmd []string }
+		if err := yaml.Unmarshal([]byte(filled(t, file)), &c); err != nil {
+			t.Fatal(err)
 		}
-		cmd := exec.Command(args[0], args[1:]...)
-		cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
-		stdout, stderr, _ := run(t, cmd)
-		got += stdout + stderr
-	}
-	if want := "hold etcd-server\ndaemon-reload\nenable etcd.service elastic-etcd-maintain.timer\nrestart --no-block etcd.service elastic-etcd-maintain.timer\n"; got != want {
-		t.Errorf("apt-mark and systemctl are called with %q", got)
+		dir := t.TempDir()
+		for _, program := range []string{"elastic-etcd", "chown", "systemctl"} {
+			write(t, dir+"/bin/"+program, 0o755, "#!/bin/sh\necho "+program+` "$@"`)
+		}
+		write(t, dir+"/bin/sleep", 0o755, "#!/bin/sh\necho again")
+		write(t, dir+"/bin/curl", 0o755, "#!/bin/sh\n[ ! -e curl-failed ] || exec touch sources\ntouch curl-failed; exit 7")
+		write(t, dir+"/bin/apt-get", 0o755, `#!/bin/sh
+			[ "$1" = install ] || exec cp sources index
+			[ -e index ] || exit 100
+			[ -e apt-failed ] || { touch apt-failed; exit 100; }
+			mkdir -p usr/bin usr/lib/elastic-etcd/etcd/3.7
+			touch usr/bin/elastic-etcd usr/bin/rclone usr/lib/elastic-etcd/etcd/3.7/etcd`)
+		for _, want := range []string{"again\nagain\n" + setup, setup} {
+			cmd := exec.Command("/bin/sh", "-c", strings.ReplaceAll(strings.Join(c.Runcmd, "\n"), " /usr/", " usr/"))
+			cmd.Dir, cmd.Env = dir, append(os.Environ(), "PATH="+dir+"/bin:"+os.Getenv("PATH"))
+			if stdout, stderr, _ := run(t, cmd); stdout+stderr != want {
+				t.Errorf("%s runs\n%s%s\nwant\n%s", file, stdout, stderr, want)
+			}
+		}
 	}
 }

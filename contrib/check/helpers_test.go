@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -107,7 +108,7 @@ func filled(t *testing.T, file string) string {
 	if err != nil {
 		t.Fatalf("fill.sh: %v: %s", err, &stderr)
 	}
-	if bytes.Contains(out, []byte("@VERSION@")) || bytes.Contains(out, []byte("@SHA256")) || bytes.Contains(out, []byte("@DISCOVERY")) {
+	if regexp.MustCompile(`@(VERSION|SHA256|DISCOVERY|UNITS)`).Match(out) {
 		t.Errorf("%s has a placeholder left:\n%s", file, out)
 	}
 	return string(out)

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"io"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -102,27 +103,48 @@ func TestIgnitionUnfilled(t *testing.T) {
 	}
 }
 
-// dropIns returns the units and drop-ins of a configuration by path.
-func dropIns(c types.Config) map[string]string {
+// unitsOf returns the units and drop-ins of a configuration by their paths below /etc/systemd/system.
+func unitsOf(t *testing.T, c types.Config) map[string]string {
+	t.Helper()
 	units := map[string]string{}
-	for _, u := range c.Systemd.Units {
-		if u.Contents != nil {
-			units[u.Name] = *u.Contents
+	for path, content := range ignitionFiles(t, c) {
+		if name, isUnit := strings.CutPrefix(path, "/etc/systemd/system/"); isUnit {
+			units[strings.Replace(name, "@.", "@instance.", 1)] = content // systemd verifies no template
 		}
+	}
+	for _, u := range c.Systemd.Units {
 		for _, d := range u.Dropins {
 			units[u.Name+".d/"+d.Name] = *d.Contents
+		}
+		if len(u.Dropins) == 0 && units[u.Name] == "" {
+			t.Errorf("%s is enabled, and has no file", u.Name)
 		}
 	}
 	return units
 }
 
 func TestFlatcarUnits(t *testing.T) {
-	units := dropIns(translate(t, filled(t, flatcarFile)))
-	if units["etcd-member.service.d/10-elastic-etcd.conf"] == "" {
-		t.Fatalf("no drop-in: %v", units)
-	}
+	units := unitsOf(t, translate(t, filled(t, flatcarFile)))
 	units["etcd-member.service"] = flatcarEtcdMember
 	verify(t, units, "/usr/lib/flatcar/etcd-wrapper", "/opt/bin/elastic-etcd", "/bin/true")
+}
+
+// TestIgnitionUnits: a host gets the units of the package, in user data that AWS accepts.
+func TestIgnitionUnits(t *testing.T) {
+	comments := regexp.MustCompile(`(?m)^(#.*)?\n`)
+	for file, binary := range map[string]string{flatcarFile: "/opt/bin/elastic-etcd", fcosFile: "/usr/local/bin/elastic-etcd"} {
+		text := filled(t, file)
+		files := ignitionFiles(t, translate(t, text))
+		for _, unit := range []string{maintainFile, upkeepTimer, saveFile, dailyFile, secretUnit, metricsFile, timerFile, leaveFile} {
+			want := strings.ReplaceAll(comments.ReplaceAllString(read(t, unit), ""), "/usr/bin/elastic-etcd", binary)
+			if got := files["/etc/systemd/system/"+filepath.Base(unit)]; got != want {
+				t.Errorf("%s has %s as\n%s\nwant\n%s", file, unit, got, want)
+			}
+		}
+		if raw, _, _ := butane.TranslateBytes([]byte(text), besideSecret(t)); len(raw) > 16<<10 {
+			t.Errorf("%s makes %d bytes of user data", file, len(raw))
+		}
+	}
 }
 
 // A container has the certificates, without the admin's key.
@@ -140,12 +162,12 @@ func TestQuadlet(t *testing.T) {
 			t.Errorf("no %q in %s", want, start)
 		}
 	}
-	units := dropIns(config)
+	units := unitsOf(t, config)
 	if units["etcd.service.d/10-elastic-etcd.conf"] == "" || units["etcd.service"] != "" {
 		t.Fatalf("not only a drop-in: %v", units)
 	}
 	units["etcd.service"] = text
-	verify(t, units, "/usr/bin/podman", "/bin/rm", "/usr/local/bin/elastic-etcd")
+	verify(t, units, "/usr/bin/podman", "/bin/rm", "/bin/true", "/usr/local/bin/elastic-etcd")
 }
 
 // generated returns the unit that podman generates from a container, and its command.

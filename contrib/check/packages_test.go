@@ -147,14 +147,11 @@ func TestArchive(t *testing.T) {
 	if got := fmt.Sprintf("%x", sha256.Sum256([]byte(tar("elastic-etcd")))); got != all[name] {
 		t.Errorf("the binary in the archive has checksum %s, not %s", got, all[name])
 	}
-	for _, file := range []string{coreosFile, cloudInitFile, flatcarFile, fcosFile} {
+	for _, file := range []string{coreosFile, flatcarFile, fcosFile} {
 		text := tar("contrib/" + file)
 		if !strings.Contains(text, all["elastic-etcd-"+version+"-linux-amd64"]) || !strings.Contains(text, "/"+version+"/") || !strings.Contains(text, "@DISCOVERY_URL@") || strings.Contains(text, "@VERSION@") {
 			t.Errorf("%s is not filled in:\n%s", file, text)
 		}
-	}
-	if text := tar("contrib/" + cloudInitFile); !strings.Contains(text, all["elastic-etcd-"+version+"-linux-arm64"]) {
-		t.Error("no checksum for arm64")
 	}
 }
 

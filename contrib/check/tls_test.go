@@ -40,8 +40,10 @@ func TestSameSettings(t *testing.T) {
 		for _, m := range regexp.MustCompile(`(?m)^ +((?:ELASTIC_)?ETCD_\w+)(?:=|: )"?([^"\n]*)"?$`).FindAllStringSubmatch(read(t, file), -1) {
 			all[m[1]] = strings.Replace(m[2], "/etc/ssl/certs/etcd/", "/etc/etcd/", 1)
 		}
-		delete(all, "ELASTIC_ETCD_ADDRESS")           // Ansible has it in the inventory
-		delete(all, "ETCD_AUTO_COMPACTION_RETENTION") // the others have it in the file that they add to
+		// These do not concern TLS, and each tool has its own place for them.
+		for _, name := range []string{"ELASTIC_ETCD_ADDRESS", "ELASTIC_ETCD_DISCOVERY", "ELASTIC_ETCD_PRIORITY", "ELASTIC_ETCD_AUTO_COMPACTION", "ETCD_AUTO_COMPACTION_RETENTION"} {
+			delete(all, name)
+		}
 		return all
 	}
 	want := settings(tlsButaneFile)

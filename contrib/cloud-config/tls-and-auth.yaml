@@ -1,18 +1,17 @@
 #cloud-config
 #
-# For sites that allow no CA key on hosts: cloud-init.yaml with certificates of your own instead
-# of the secret, and the password that elastic-etcd needs once authentication is on.
-# docs/tls-and-auth.md says how to make the certificates, and how to switch authentication on
-# afterwards. For each host:
+# For sites that allow no CA key on hosts: instead of cloud-init.yaml, with certificates of your
+# own and the password that elastic-etcd needs once authentication is on. docs/tls-and-auth.md
+# says how to make the certificates, and how to switch authentication on afterwards. Replace
+# REPOSITORY_URL and DISCOVERY_URL as in cloud-init.yaml. Then, for each host:
 #
 #   host=n1 address=10.0.0.1
-#   grep -v SECRET cloud-init.yaml >etcd.yaml
+#   umask 077
 #   sed -f - tls-and-auth.yaml >$host.yaml <<END
+#   /^#/b
 #   s|@ADDRESS@|$address|; s|@CA@|$(base64 -w0 ca.pem)|; s|@CERT@|$(base64 -w0 $host/host.pem)|
 #   s|@KEY@|$(base64 -w0 $host/host-key.pem)|; s|@PASSWORD@|$(base64 -w0 password)|
 #   END
-#   cloud-init devel make-mime -a etcd.yaml:cloud-config -a $host.yaml:cloud-config >$host.mime
-merge_how: list(append)+dict(recurse_list)+str()
 
 write_files:
   - path: /etc/etcd/ca.pem
@@ -25,15 +24,15 @@ write_files:
     encoding: b64
     content: "@KEY@"
     permissions: "0600"
-    owner: etcd
-    defer: true # until the package has created the user
   - path: /etc/elastic-etcd/password
     encoding: b64
     content: "@PASSWORD@"
     permissions: "0600"
   - path: /etc/elastic-etcd/elastic-etcd.conf
-    append: true
     content: |
+      ELASTIC_ETCD_DISCOVERY=@DISCOVERY_URL@
+      ELASTIC_ETCD_AUTO_COMPACTION=1h
+      ELASTIC_ETCD_PRIORITY=yes
       ELASTIC_ETCD_ADDRESS=@ADDRESS@
       ELASTIC_ETCD_CACERT=/etc/etcd/ca.pem
       ELASTIC_ETCD_CERT=/etc/etcd/host.pem
@@ -49,3 +48,14 @@ write_files:
       ETCD_PEER_KEY_FILE=/etc/etcd/host-key.pem
       ETCD_PEER_CLIENT_CERT_AUTH=true
       ETCD_PEER_CERT_ALLOWED_CN=etcd-member
+
+runcmd:
+  # "packages:" would give up after one failed download. An image that has the packages downloads nothing.
+  - |
+    until ls /usr/bin/elastic-etcd /usr/lib/elastic-etcd/etcd/*/etcd >/dev/null 2>&1; do
+      curl -fsSL -m 60 -o /etc/apt/sources.list.d/elastic-etcd.sources '@REPOSITORY_URL@/elastic-etcd.sources' && apt-get update
+      DEBIAN_FRONTEND=noninteractive apt-get install -y elastic-etcd elastic-etcd-etcd-3.7 || sleep 10
+    done
+  # Without a secret, setup makes only the user and the unit of etcd.
+  - elastic-etcd setup --unit-only && chown etcd /etc/etcd/host-key.pem
+  - systemctl enable --now --no-block etcd.service elastic-etcd-maintain.timer elastic-etcd-snapshot.timer
