@@ -77,6 +77,9 @@ func (h *history) restart(url string) {
 		h.c.lose(url)
 	}
 	s := h.c.at(url)
+	if s == nil && h.group { // no host publishes here that its data is ready, so a newer image would wait for good
+		h.c.upgraded[url] = h.c.raised
+	}
 	if s == nil || !s.former() || h.c.now.Sub(h.c.disturbed) < time.Minute {
 		h.boot(url, "boots")
 		return

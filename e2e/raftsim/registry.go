@@ -70,7 +70,7 @@ func (h *host) discover() joiner.Discovery {
 	r := h.c.registry
 	d := r.discovery()
 	if r == nil || !r.dns {
-		return d
+		return h.withSuccessors(d)
 	}
 	d.Source, d.FromDNS = joiner.SourceHosts, true
 	lag := time.Duration(h.policy.DeadAfter) / 2
@@ -79,6 +79,25 @@ func (h *host) discover() joiner.Discovery {
 	}
 	if isFirst := joiner.Registration(h.policy.Name, h.policy.PeerURLs, token) == r.entries[0]; isFirst && h.c.elapsed < lag {
 		d.Size, d.Entries = 1, r.entries[:1]
+	}
+	return d
+}
+
+// successionKeys are those of the one secret.
+var successionKeys = joiner.SuccessionKeys(secret.Keys)
+
+// withSuccessors adds what the servers that a host of a group reaches say of the token.
+func (h *host) withSuccessors(d joiner.Discovery) joiner.Discovery {
+	known := d.After(h.discovery)
+	for _, s := range h.c.servers {
+		answers := s.runs() && !s.frozen && h.reaches(s)
+		if !h.policy.Group || !h.c.tls || !answers || !known.MayBeSuccessor(s.cluster) {
+			continue
+		}
+		d.Checked = append(d.Checked, s.cluster)
+		if successionKeys.Succeeds(known, s.cluster, s.disk.keys.restored) {
+			d.Successors = append(d.Successors, s.cluster)
+		}
 	}
 	return d
 }

@@ -1,8 +1,12 @@
 package raftsim
 
 import (
+	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
+	"testing"
 	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -11,9 +15,9 @@ import (
 )
 
 // restore is disaster with an operator who restores a snapshot, as docs/disaster.md says. With a
-// token, all hosts would need other settings.
+// token, all hosts would need other settings, unless they are a group with a secret.
 func (h *history) restore(s *server) {
-	if !h.token && !s.disk.keys.alarm {
+	if (!h.token || (h.group && h.tls)) && !s.disk.keys.alarm {
 		h.strike(s, func(o *host) { h.restoreFrom(o, s) })
 	}
 }
@@ -66,14 +70,15 @@ func (h *history) returnAll(o *host, all []*server) {
 // then has the data of the restored cluster.
 func (h *host) restores(s *server) (done bool) {
 	h.policy.Restore = &joiner.Restoring{File: "snapshot", Version: h.c.version(), Members: len(s.list()), Cluster: s.cluster, Member: joiner.ID(s.id), Token: strconv.FormatUint(h.c.nextID(), 10)}
-	h.policy.Former = s.list()
+	h.policy.Former, h.policy.Restore.Signs = s.list(), h.c.tls
 	former := h.policy.Restore.LeavesBehind(h.disk()) // before the data is archived
 	h.survives(func(*host) {
 		h.command(time.Second, joiner.RunRestore)
 		h.policy.Consents = true
 		plan := h.command(time.Minute, joiner.RunRestore)
 		if done = plan.Step == joiner.StepEmit; done {
-			h.c.restore(plan, s, former)
+			succession, _ := joiner.SuccessionOf(h.policy, joiner.Observation{Discovery: h.discovery}, plan.Cluster)
+			h.c.restore(plan, s, former, succession)
 			h.decided(joiner.Decision{Plan: joiner.Restored(h.policy, joiner.Observation{}, plan)})
 		}
 	})
@@ -81,7 +86,7 @@ func (h *host) restores(s *server) (done bool) {
 }
 
 // restore starts a cluster of one member with the keys that a server had.
-func (c *Cluster) restore(plan joiner.Plan, from *server, former []joiner.ID) {
+func (c *Cluster) restore(plan joiner.Plan, from *server, former []joiner.ID, succession joiner.Succession) {
 	p := plan.Config.InitialCluster[0]
 	m := membership.Member{ID: types.ID(joiner.FounderID(p.URLs, plan.Config.InitialClusterToken)), Attributes: membership.Attributes{Name: p.Name}, RaftAttributes: membership.RaftAttributes{PeerURLs: p.URLs}}
 	c.cluster = plan.Cluster
@@ -91,8 +96,32 @@ func (c *Cluster) restore(plan joiner.Plan, from *server, former []joiner.ID) {
 		members = append(members, m.ID)
 	}
 	_, mark := joiner.RestoredFrom(former, members, c.now)
+	if succession.Cluster != 0 {
+		mark.Succession = successionKeys.Sign(succession)
+		_ = c.registry.register(joiner.Registration(p.Name, p.URLs, token)) // as its start does
+	}
 	s := c.at(p.URLs[0])
 	s.disk.keys, s.disk.restore = from.disk.keys.clone(), &mark
 	s.disk.keys.restored = append(slices.Clip(s.disk.keys.restored), mark)
 	s.snapshot(s.disk.applied, 0) // the log has no keys
+}
+
+// TestRestoreInGroup: after one restore or two, between other faults, the group becomes whole with the same token.
+func TestRestoreInGroup(t *testing.T) {
+	restores := 0
+	for seed := range uint64(4 * seedsPerScript) {
+		r := rand.New(rand.NewPCG(seed, 4))
+		s := parsed(t, fmt.Sprintf("seed=%d size=3 token tls group founded 0s:maintain:0", seed))
+		for _, what := range []string{often[r.IntN(len(often))], "restore", often[r.IntN(len(often))], "restore", "mend"} {
+			s = s.with(event{after: 5 * randomPause(r), what: what, at: r.IntN(60 * 60)})
+		}
+		h := play(t, s, nil, nil)
+		if len(h.faults()) > 0 {
+			h.report(t)
+		}
+		restores += strings.Count(strings.Join(h.log, "\n"), "joins the restored cluster")
+	}
+	if restores == 0 {
+		t.Error("no snapshot was restored")
+	}
 }
