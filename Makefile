@@ -171,7 +171,7 @@ versions: build etcd ## run every end-to-end test on all etcds and all roots, wh
 	@$(SLACK) cd e2e && ELASTIC_ETCD_ALL_VERSIONS=1 go test -tags=grpcnotrace,tour -count=1 -parallel 8 -timeout 2h ./...
 
 tour: build etcd ## install hosts from a web site in every way that the pages describe, and type their other commands (root, long)
-	@cd e2e && ELASTIC_ETCD_RESTARTS=5 go test -tags=grpcnotrace,tour -count=1 -v -parallel 2 -timeout 1h -run '^Test(Tour|SystemdOrdersUnderPatroni|Secured.*|FedoraCoreOS|Operations.*|Inventory.*)$$' .
+	@cd e2e && ELASTIC_ETCD_RESTARTS=5 go test -tags=grpcnotrace,tour -count=1 -v -parallel 2 -timeout 1h -run '^Test(Tour|SystemdOrdersUnderPatroni|Secured.*|FedoraCoreOS|Operations.*|Inventory.*|Group.*)$$' .
 
 ROUNDS ?= 20
 chaos: build etcd ## let hosts found, grow and be replaced while everything breaks (root, long; ROUNDS=n, SEED=n repeats a round)

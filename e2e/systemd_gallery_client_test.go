@@ -15,13 +15,15 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/cluster"
 )
 
+// reconnectSoon lets a client notice at once that a member is back.
+var reconnectSoon = grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: time.Second / 4, Multiplier: 1, MaxDelay: time.Second / 4}, MinConnectTimeout: 5 * time.Second}
+
 // client connects to members of the host's cluster, as root if it shall log in.
 func (h *shapedHost) client(login bool, addrs ...string) (c *clientv3.Client) {
 	h.Helper()
-	soon := grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: time.Second / 4, Multiplier: 1, MaxDelay: time.Second / 4}, MinConnectTimeout: 5 * time.Second}
 	config := clientv3.Config{
 		Logger: zap.NewNop(), DialTimeout: 5 * time.Second,
-		DialOptions: []grpc.DialOption{grpc.WithContextDialer(h.site.Dial), grpc.WithConnectParams(soon)},
+		DialOptions: []grpc.DialOption{grpc.WithContextDialer(h.site.Dial), grpc.WithConnectParams(reconnectSoon)},
 	}
 	for _, addr := range addrs {
 		config.Endpoints = append(config.Endpoints, h.url(addr, 2379))
@@ -65,6 +67,7 @@ func (h *shapedHost) enableAuth() {
 // keyWriter writes the keys w/0, w/1 and so on. It tries each until the cluster acknowledges it.
 type keyWriter struct {
 	acknowledged atomic.Int64
+	longestPause atomic.Int64 // between two acknowledgements, in nanoseconds
 	cancel       context.CancelFunc
 }
 
@@ -77,10 +80,13 @@ func (h *shapedHost) startWriter() *keyWriter {
 }
 
 func (w *keyWriter) run(ctx context.Context, c *clientv3.Client) {
+	last := time.Now()
 	for pace := time.Tick(200 * time.Millisecond); ctx.Err() == nil; <-pace {
 		attempt, cancel := context.WithTimeout(ctx, 2*time.Second)
 		if _, err := c.Put(attempt, fmt.Sprint("w/", w.acknowledged.Load()), ""); err == nil {
 			w.acknowledged.Add(1)
+			w.longestPause.Store(max(w.longestPause.Load(), int64(time.Since(last))))
+			last = time.Now()
 		}
 		cancel()
 	}
@@ -111,13 +117,21 @@ func (h *shapedHost) hasAll(n int64) {
 		got, err = h.own.Get(ctx, "w/", clientv3.WithPrefix())
 		return err
 	})
+	if lost := lostKeys(got, n); len(lost) > 0 {
+		h.Errorf("of %d acknowledged writes, these are lost: %q", n, lost)
+	}
+}
+
+// lostKeys returns those of the writer's first n keys that a response lacks.
+func lostKeys(got *clientv3.GetResponse, n int64) (lost []string) {
 	has := map[string]bool{}
 	for _, kv := range got.Kvs {
 		has[string(kv.Key)] = true
 	}
 	for i := range n {
 		if key := fmt.Sprint("w/", i); !has[key] {
-			h.Errorf("%s of %d acknowledged writes is lost", key, n)
+			lost = append(lost, key)
 		}
 	}
+	return lost
 }
