@@ -48,7 +48,8 @@ full cluster whose voters are all alive, the learner stays one.
 
 With --group it evicts a member that has been dead for ten times --dead-after, but keeps as many
 voters as the size of the discovery token. It also registers its member in the token if that is
-missing, and deletes the registrations of former members.
+missing, and deletes the registrations of former members. Once an hour it publishes whether the
+next minor version of etcd could run on its data, and forces a raft snapshot if that is needed.
 
 With --endpoints-file it keeps that file current, as elastic-etcd endpoints --write does.
 
