@@ -80,6 +80,12 @@ func (s *server) survivor() recovery.Survivor {
 	if len(s.disk.unapplied()) > 0 {
 		found.Next = next
 	}
+	if left := s.disk.departure; left != nil && has(next, s.id) { // makeAlone does not undo a removal
+		found.Left = &recovery.Left{}
+		for _, v := range left.Voters {
+			found.Left.Voters = append(found.Left.Voters, recovery.Member{ID: v.ID, Name: v.Name, PeerURLs: v.PeerURLs})
+		}
+	}
 	return found.Sealed()
 }
 

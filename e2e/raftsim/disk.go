@@ -18,6 +18,8 @@ type disk struct {
 	keys    keys
 	// recovery is the record of a recovery that an operator has begun.
 	recovery *joiner.RecoveryRecord
+	// departure is the record of a host that left at a power-off.
+	departure *joiner.Departure
 	// restore is the mark of the restore that made the disk.
 	restore *joiner.Recovered
 }

@@ -60,7 +60,7 @@ func (h *host) do(plan joiner.Plan) error {
 		s.makeAlone(s.disk.recovery.Mark(h.c.now))
 		done := *s.disk.recovery
 		done.CarriedOut = true
-		s.disk.recovery = &done
+		s.disk.recovery, s.disk.departure = &done, nil
 		return nil
 	case joiner.StepRecord:
 		return h.record(plan)

@@ -87,6 +87,7 @@ var events = map[string]func(h *history, s *server){
 	"scalein":     (*history).scaleIn,
 	"shutdown":    (*history).shutDown,
 	"launchfirst": (*history).launchFirst,
+	"powercycle":  (*history).powerCycle,
 
 	"order":     (*history).order,
 	"disorder":  (*history).troubledOrder,
@@ -248,6 +249,10 @@ func (h *history) move(s *server) {
 	if h.kept != nil || s == h.givenUp || s.disk.keys.alarm || !h.allFound() {
 		return
 	}
+	h.relocate(s)
+}
+
+func (h *history) relocate(s *server) {
 	h.end(s.url)
 	if host := h.busy[s.url]; host != nil {
 		host.cancel()

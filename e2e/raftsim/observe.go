@@ -515,7 +515,7 @@ func (h *host) disk() joiner.Disk {
 		d.Gone = append(d.Gone, joiner.ID(id))
 	}
 	slices.Sort(d.Gone)
-	d.Removed = slices.Contains(d.Gone, d.MemberID)
+	d.Removed, d.Departure = slices.Contains(d.Gone, d.MemberID), s.disk.departure
 	if last > s.disk.applied || s.disk.recovery != nil {
 		s.addUnapplied(&d)
 	}

@@ -34,6 +34,7 @@ func (h *history) powerOff(s *server, afterwards func(left bool)) {
 	h.poweringOff = append(h.poweringOff, url)
 	h.orders.endOn(url)
 	unit := h.host(url)
+	h.recordsDeparture(unit, s)
 	h.c.Go(func() {
 		var plan joiner.Plan
 		unit.survives(func(*host) { plan = unit.command(joiner.PowerOffTime+deadAfter, joiner.RunPowerOff) })
