@@ -24,14 +24,18 @@ func inGroup(setting func(flag string) string) bool {
 
 // wantLeaveUnit makes LeaveUnit start with etcd on a host of a group. Unlike Requires=, Wants= does not
 // stop it with etcd. The timer of maintain starts it on a host that got --group while its etcd was running.
+//
+// etcd exits with status 0 when it learns that its member was removed: after an eviction, or after a
+// power-off that left no record. Only its next start joins again, and nobody logs in to start it.
 func (j job) wantLeaveUnit() error {
 	if !inGroup(j.setting) {
 		return nil
 	}
 	wants := unit.NewUnitOption("Unit", "Wants", LeaveUnit)
+	restart := unit.NewUnitOption("Service", "RestartForceExitStatus", "0")
 	var errs []error
 	for name, options := range map[string][]*unit.UnitOption{
-		j.unit:                          {wants, unit.NewUnitOption("Unit", "Before", LeaveUnit)},
+		j.unit:                          {wants, unit.NewUnitOption("Unit", "Before", LeaveUnit), restart},
 		"elastic-etcd-maintain.service": {wants},
 	} {
 		content, err := serialize(j.source(), options)

@@ -48,7 +48,7 @@ func TestOnlyGroupsWantTheLeaveUnit(t *testing.T) {
 			t.Fatal(err)
 		}
 		for file, lines := range map[string][]string{
-			DropInPath(out, "db.service", leaveName):                    {"Wants=" + LeaveUnit, "Before=" + LeaveUnit},
+			DropInPath(out, "db.service", leaveName):                    {"Wants=" + LeaveUnit, "Before=" + LeaveUnit, "RestartForceExitStatus=0"},
 			DropInPath(out, "elastic-etcd-maintain.service", leaveName): {"Wants=" + LeaveUnit},
 			DropInPath(out, LeaveUnit, sandboxName):                     {`ReadWritePaths="-/srv/etcd"`, `ReadWritePaths="-/backup"`, "ProtectHome=read-only"},
 		} {
