@@ -72,7 +72,8 @@ func (h *history) waitsToHeal() {
 // restart boots a host, with an etcd that is new enough, and without the data from before a restore.
 // Once it has stayed down for a minute with the data of a former member, an operator repairs it.
 func (h *history) restart(url string) {
-	h.c.upgraded[url] = h.c.upgraded[url] || h.c.raised
+	hasNewImage := h.group && slices.Contains(slices.Collect(maps.Values(h.c.upgraded)), true)
+	h.c.upgraded[url] = h.c.upgraded[url] || h.c.raised || hasNewImage
 	if s := h.c.at(url); s != nil && s.cluster != h.c.cluster {
 		h.c.lose(url)
 	}

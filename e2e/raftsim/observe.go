@@ -404,6 +404,9 @@ func (h *host) meet(m *joiner.Member, all []answer) {
 		return
 	}
 	m.Health.Reached, m.Health.QuorumConfirmed, m.AddsWhileDown = a.URL, !a.Alone, true
+	if h.policy.Group { // the simulated logs have nothing of the API v2
+		m.Readiness = joiner.Ready
+	}
 	if a.from == nil {
 		m.Version, m.Details.Version = h.c.etcdOf(m.PeerURLs[0])
 	} else {
