@@ -23,6 +23,7 @@ archive the data and join again.
 
 With --group, elastic-etcd-leave.service runs it with --at-poweroff. It then removes dead voters
 first, and waits for no restart and no join. If this host has to stay, it saves a snapshot.
+Without systemd it cannot tell a reboot from a power-off, and always leaves.
 
 EXAMPLE:
    elastic-etcd leave && systemctl disable --now etcd`,

@@ -26,6 +26,7 @@
 //
 // The hosts of a group power off: one, two or all at once, also while another host joins. Some boot
 // again, and the others are terminated. A host is only terminated if the cluster can spare its disk.
+// In a group, maintain also evicts dead members and updates the token.
 //
 // # What is checked
 //

@@ -69,6 +69,7 @@ func inputs(dir string) []namedInput {
 		{"hosts and a forced cluster", func(in *Input) { fleet(in); in.Env = []string{"ETCD_FORCE_NEW_CLUSTER=true"} }},
 		{"a secret", secure},
 		{"a founder", func(in *Input) { secure(in); in.Options.Fleet.New = true }},
+		{"a group outgrows its list", func(in *Input) { fleet(in); in.Options.Fleet.Group = true }},
 		{"a host outside the list", func(in *Input) { secure(in); in.Options.Fleet.Address = "127.0.0.9" }},
 		{"named hosts with ports", func(in *Input) { secure(in); in.Options.Fleet.Hosts = "a=127.0.0.1:1,b=127.0.0.2:2" }},
 		{"a secret and the stock values of a package", func(in *Input) {

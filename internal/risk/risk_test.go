@@ -113,6 +113,8 @@ func TestFind(t *testing.T) {
 		"one":                          {func(f *Facts) { *f = *sound(1) }, "single-voter advice []", "resize 3"},
 		"two, own CA":                  {func(f *Facts) { *f = *sound(2); f.HasSecret = false }, "even-size soon []", "--cluster-size=3"},
 		"four":                         {func(f *Facts) { *f = *sound(4) }, "even-size soon []", "resize 5"},
+		"four in a group":              {func(f *Facts) { *f = *sound(4); f.Group = true }, "even-size advice []", "size of the group to 5"},
+		"two in a group":               {func(f *Facts) { *f = *sound(2); f.Group = true }, "even-size soon []", "size of the group to 3"},
 		"the third joins":              {func(f *Facts) { withLearner(f, time.Second, true) }, "", ""},
 		"it receives a large snapshot": {func(f *Facts) { withLearner(f, time.Hour, true).Health.Following = false }, "", ""},
 		"its promotion has failed":     {func(f *Facts) { withLearner(f, time.Minute, true) }, "learner-stays soon [n3]", "elastic-etcd promote"},
