@@ -118,10 +118,3 @@ func hasUnits(m *machine.Machine) {
 		}
 	}
 }
-
-// hasMaintain installs the units that renew certificates, as the package does.
-func hasMaintain(m *machine.Machine) {
-	for _, unit := range []string{"elastic-etcd-maintain.service", "elastic-etcd-maintain.timer"} {
-		m.Copy("../contrib/systemd/usr/lib/systemd/system/"+unit, "/usr/lib/systemd/system/"+unit)
-	}
-}

@@ -104,3 +104,10 @@ func TestInventoryOnRHEL(t *testing.T) {
 	}
 	f.wantEnviron(m, "etcd.service", "ETCD_LOG_LEVEL=warn")
 }
+
+// hasMaintain installs the units that renew certificates, as the package does.
+func hasMaintain(m *machine.Machine) {
+	for _, unit := range []string{"elastic-etcd-maintain.service", "elastic-etcd-maintain.timer"} {
+		m.Copy("../contrib/systemd/usr/lib/systemd/system/"+unit, "/usr/lib/systemd/system/"+unit)
+	}
+}
