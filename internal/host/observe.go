@@ -35,6 +35,11 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	if o.Disk.Unread != "" { // the running etcd knows the members, too
 		at.OwnClients = h.Settings.OwnClientURLs
 	}
+	// The data names all members. The token also names initial members whose hosts are gone, and each
+	// observation would wait for these while the cloud's time for a shutdown runs out.
+	if h.Settings.Policy.PowersOff && o.Disk.State == joiner.DiskData {
+		at.Registered = nil
+	}
 	if r := h.Settings.Policy.Restore; r != nil { // this host's data may come from an earlier restore
 		at.Data, at.Self = cmp.Or(r.Cluster, at.Data), cmp.Or(r.Member, at.Self)
 		at.Known, at.Restores = h.Settings.Policy.FormerMembers(o.Disk), true

@@ -13,6 +13,7 @@ import (
 func (h *Host) LeaveAtPowerOff(ctx context.Context) (joiner.Plan, error) {
 	h.Settings.Timeout = min(h.Settings.Timeout, joiner.PowerOffTime+time.Duration(h.Settings.Policy.DeadAfter))
 	h.Settings.Policy.Standby = false // it would wait without a limit
+	h.Settings.Policy.PowersOff = true
 	d := &departing{Host: h}
 	plan, err := h.Run(ctx, func(ctx context.Context, p joiner.Policy, _ joiner.World) (joiner.Plan, error) {
 		return joiner.RunPowerOff(ctx, p, d)
