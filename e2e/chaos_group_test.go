@@ -51,10 +51,6 @@ func TestChaosGroup(t *testing.T) {
 // maxHosts spares the machine. The limit of a group has cases in package joiner.
 const maxHosts = 5
 
-// maxLeaving is how many hosts power off at the same time. They leave one after the other, and each gives
-// up after 20 s plus --dead-after, which is short here. On a busy machine, one takes five seconds.
-const maxLeaving = 3
-
 // groupChaos has the random events. Each returns what it has done, or "".
 type groupChaos struct {
 	*hostGroup
@@ -131,7 +127,7 @@ func (g *groupChaos) terminateSome(most int) []*node {
 		return nil
 	}
 	// A host whose etcd does not run cannot leave, so its termination would be a kill.
-	gone := g.pick(slices.DeleteFunc(g.running(), func(m *node) bool { return m == stays[0] }), min(most, maxLeaving-len(g.leaving)))
+	gone := g.pick(slices.DeleteFunc(g.running(), func(m *node) bool { return m == stays[0] }), most)
 	g.terminate(gone...)
 	return gone
 }

@@ -11,12 +11,11 @@ import (
 // LeaveAtPowerOff takes this host's member out of the cluster if it can, and records that beside its
 // data. It leaves the unit of etcd alone: systemd does not restart a unit that it is about to stop.
 func (h *Host) LeaveAtPowerOff(ctx context.Context) (joiner.Plan, error) {
-	h.Settings.Timeout = min(h.Settings.Timeout, joiner.PowerOffTime+time.Duration(h.Settings.Policy.DeadAfter))
 	h.Settings.Policy.Standby = false // it would wait without a limit
 	h.Settings.Policy.PowersOff = true
 	d := &departing{Host: h}
 	plan, err := h.Run(ctx, func(ctx context.Context, p joiner.Policy, _ joiner.World) (joiner.Plan, error) {
-		return joiner.RunPowerOff(ctx, p, d)
+		return joiner.RunPowerOff(ctx, p, &patient{World: d, limit: joiner.PowerOffTime + time.Duration(p.DeadAfter), since: time.Now()})
 	})
 	if plan.Reason == joiner.LeaveDone { // the answer to the removal may have been lost
 		d.recordDeparture()

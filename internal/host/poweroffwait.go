@@ -1,0 +1,39 @@
+package host
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// patient limits the waits of a host that powers off. Hosts that power off together leave one after the
+// other, and one that gave up in that queue would stay behind as a dead voter. So the limit starts again
+// with each member that is removed.
+type patient struct {
+	joiner.World
+	limit   time.Duration
+	since   time.Time
+	members []joiner.Member // in the last observation that had a quorum
+}
+
+func (p *patient) Decided(decision joiner.Decision) {
+	if c, found := decision.Cluster(); found {
+		if lostMember(p.members, c.Members) {
+			p.since = time.Now()
+		}
+		p.members = c.Members
+	}
+	p.World.Decided(decision)
+}
+
+func (p *patient) Wait(ctx context.Context, d time.Duration) bool {
+	return time.Since(p.since) < p.limit && p.World.Wait(ctx, d)
+}
+
+func lostMember(before, now []joiner.Member) bool {
+	return slices.ContainsFunc(before, func(old joiner.Member) bool {
+		return !slices.ContainsFunc(now, func(m joiner.Member) bool { return m.ID == old.ID })
+	})
+}
