@@ -296,8 +296,12 @@ func (f founding) surplus() *Plan {
 	if plan := first(f.renamed, f.tooPlain); plan != nil {
 		return plan
 	}
+	hint := "start the founders"
+	if f.p.Group { // its initial members may have been replaced long ago
+		hint = "boot the hosts that were members last; if all are destroyed, suspend the group's replacements, and restore a snapshot on one host (docs/group.md)"
+	}
 	return wait(ClusterUnreachable, fmt.Sprintf("%d founders registered (%s), without this host: it waits for their cluster%s",
-		f.list.size, f.list.names(), f.o.failure()), "start the founders")
+		f.list.size, f.list.names(), f.o.failure()), hint)
 }
 
 // differs returns a plan if a running member contradicts the list of founders.
