@@ -102,14 +102,18 @@ func (f *fake) mux(as joiner.ID) http.Handler {
 	})
 }
 
+// allMembers includes the companion.
+func (f *fake) allMembers() []joiner.Member {
+	if f.second == "" {
+		return f.members
+	}
+	return append(slices.Clone(f.members), joiner.Member{ID: companion, Name: "three", PeerURLs: []string{"http://127.9.9.3:1"}, ClientURLs: []string{f.second}})
+}
+
 func (f *fake) list(w http.ResponseWriter) {
 	w.Header().Set(clusterHeader, f.cluster.String())
 	list := []map[string]any{}
-	members := f.members
-	if f.second != "" {
-		members = append(slices.Clone(members), joiner.Member{ID: companion, Name: "three", PeerURLs: []string{"http://127.9.9.3:1"}, ClientURLs: []string{f.second}})
-	}
-	for _, m := range members {
+	for _, m := range f.allMembers() {
 		list = append(list, map[string]any{"id": m.ID, "name": m.Name, "peerURLs": m.PeerURLs, "clientURLs": m.ClientURLs})
 	}
 	json.NewEncoder(w).Encode(map[string]any{"members": list})

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -107,8 +108,10 @@ func TestMutePort(t *testing.T) {
 		t.Run(fmt.Sprint("match ", match), func(t *testing.T) {
 			mute := httptest.NewServer(neverAnswers(t))
 			t.Cleanup(mute.Close)
-			peer := peerOfTwo(t, func(w http.ResponseWriter, _ *http.Request) { http.Error(w, refusal, http.StatusNotFound) })
+			routes := http.NewServeMux()
+			peer := servePeerOfTwo(t, routes, "127.0.0.1", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, refusal, http.StatusNotFound) })
 			first := pair(t, []string{peer}, []string{mute.URL})
+			routes.HandleFunc("GET /members", say("c1", listAtPeerPort(first.allMembers())))
 			first.vars = []string{vars(1, 10, map[joiner.ID]uint64{1: 10, 2: match})}
 			_, s := lookAt(t, newTestAPI(t, timeout, first.url))
 			if waited := failureOf(s, mute.URL) != ""; waited != (match < 10) {
@@ -151,7 +154,21 @@ func peerOfTwo(t *testing.T, streams http.HandlerFunc) string {
 
 func peerOfTwoAt(t *testing.T, ip string, streams http.HandlerFunc) string {
 	t.Helper()
-	mux := http.NewServeMux()
+	return servePeerOfTwo(t, http.NewServeMux(), ip, streams)
+}
+
+// listAtPeerPort returns a member list as a peer port serves it.
+func listAtPeerPort(members []joiner.Member) string {
+	var list []string
+	for _, m := range members {
+		list = append(list, fmt.Sprintf(`{"id":%d,"peerURLs":[%q],"clientURLs":[%q]}`, uint64(m.ID), m.PeerURLs[0], m.ClientURLs[0]))
+	}
+	return "[" + strings.Join(list, ",") + "]"
+}
+
+// servePeerOfTwo adds the routes of a peer port to mux. "GET /members" takes precedence over its list.
+func servePeerOfTwo(t *testing.T, mux *http.ServeMux, ip string, streams http.HandlerFunc) string {
+	t.Helper()
 	l, err := net.Listen("tcp", net.JoinHostPort(ip, "0"))
 	if err != nil {
 		t.Fatal(err)
