@@ -1,6 +1,9 @@
 package incident
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // tellMembership reports the voters that have left or joined a group, each once although every host sees it.
 func (t *teller) tellMembership() {
@@ -32,6 +35,14 @@ func (t *teller) beginOnce(m Member, cause Cause, p Period) *story {
 		s.Time = s.Window.middle()
 	}
 	return nil
+}
+
+// isOfJoin reports whether a connection that came back was lost during the join of one of its ends. A new
+// member reconnects to all peers once it has received a raft snapshot.
+func (t *teller) isOfJoin(o *outage) bool {
+	isJoin := func(s *story) bool { return s.Cause == Join }
+	around := o.onset.widened(time.Minute, time.Minute) // the promotion may fall into the next span
+	return !o.still && (t.storyOf(o.peer, around, isJoin) != nil || t.storyOf(o.witness, around, isJoin) != nil)
 }
 
 // hasLeft reports whether the member of a span left in it, so that its etcd had to exit.

@@ -15,8 +15,8 @@ func TestTerminationAndReplacement(t *testing.T) {
 		{Member: 1, Name: "n1", Period: minute(0), End: &End{Abrupt: true, Rebooted: true}},
 		{Member: 2, Period: minute(0), Left: n1, Leader: 1, NextLeader: 2, Counts: Counts{LeaderChanges: 1, Unanswered: 20}},
 		{Member: 3, Period: minute(0), Left: n1, Leader: 1, NextLeader: 2, Counts: Counts{LeaderChanges: 1}, Lost: []Loss{{Peer: 1, Still: true}}},
-		{Member: 2, Period: minute(1), Joined: n4},
-		{Member: 3, Period: minute(1), Joined: n4},
+		{Member: 2, Period: minute(1), Joined: n4, Lost: []Loss{{Peer: 4}}},
+		{Member: 3, Period: minute(1), Joined: n4, Lost: []Loss{{Peer: 4}}},
 	}, nil, noon)
 	if len(told) != 2 || told[0].Summary != "n1 left the cluster" || told[1].Summary != "n4 joined the cluster" {
 		t.Fatalf("got\n%s", text(told))

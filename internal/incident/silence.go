@@ -99,7 +99,7 @@ func (s silence) lasted() time.Duration {
 // tellSilences looks for pauses first. A member that was paused finds all its connections broken, and must
 // not count as a witness against the others.
 func (t *teller) tellSilences() {
-	left := t.outages()
+	left := slices.DeleteFunc(t.outages(), t.isOfJoin)
 	slices.SortStableFunc(left, func(a, b *outage) int { return cmp.Compare(a.Length(), b.Length()) })
 	left = t.withoutAbsent(left)
 	for _, o := range left {
