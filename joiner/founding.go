@@ -61,7 +61,7 @@ func discoveryUnusable(p Policy, o Observation) *Plan {
 			advise("start the members at the configured addresses (%s, or another source of members); a new token would create a second cluster", flagEndpoints))
 	case d.Missing:
 		return refuse(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s", strings.TrimPrefix(d.Name(), "discovery ")),
-			advise("if the cluster exists, name its members (%s) and their number (%s): a new token would found a second cluster; otherwise create a token and pass the same one to all hosts: elastic-etcd discovery new", flagEndpoints, flagClusterSize))
+			advise("check the token for a typing mistake; if the service has lost it and the cluster exists, name its members (%s) and their number (%s): a new token would found a second cluster; otherwise create a token and pass the same one to all hosts: elastic-etcd discovery new", flagEndpoints, flagClusterSize))
 	}
 	return nil
 }

@@ -305,6 +305,9 @@ func whyNot(p Policy, o Observation) *Plan {
 	if o.Discovery.Error != "" && len(o.Views) == 0 {
 		return nameDenied(p, o, o.discoveryDown())
 	}
+	if o.Discovery.Missing && o.Contacts == 0 {
+		return wait(ClusterUnreachable, "no address of a member is known: "+o.Discovery.failure(), advise("check the URL of the token, or pass %s", flagEndpoints))
+	}
 	return nameDenied(p, o, withoutOwnQuorum(p, o))
 }
 

@@ -64,7 +64,7 @@ func size(f Facts) []Risk {
 	}
 	grow := func(to int) string {
 		if f.Group {
-			return fmt.Sprintf("For %d, set the size of the group to %[1]d.", to)
+			return fmt.Sprintf("Unless the group is replacing a host, set its number of hosts to %d.", to)
 		}
 		if f.HasSecret {
 			return fmt.Sprintf("For %d, run this, and then the line that it prints: elastic-etcd resize %[1]d", to)

@@ -38,5 +38,5 @@ func (r *run) warnOfHealthCheck(s settings.Settings) {
 		r.warnf("%s: set ETCD_LISTEN_METRICS_URLS=http://0.0.0.0:2381 in the configuration, and check %s on that port", why, HealthPath)
 		return
 	}
-	r.warnf("%s: check %s on port %d", why, HealthPath, ports[0])
+	r.warnf("%s: this host is ready for that, so make sure that the group checks %s on port %d", why, HealthPath, ports[0])
 }
