@@ -11,6 +11,8 @@ func WithGate(ctx context.Context, gate func(context.Context) error) context.Con
 	return context.WithValue(ctx, gateKey{}, gate)
 }
 
+func hasGate(ctx context.Context) bool { return ctx.Value(gateKey{}) != nil }
+
 // PassGate calls the gate of the context, if it has one.
 func PassGate(ctx context.Context) error {
 	if gate, has := ctx.Value(gateKey{}).(func(context.Context) error); has {

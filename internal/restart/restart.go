@@ -144,7 +144,7 @@ func (r *run) clearForStop(ctx context.Context) error {
 	if err == nil {
 		err = PassGate(ctx)
 	}
-	if err == nil && wasDown {
+	if err == nil && wasDown && hasGate(ctx) {
 		err = r.confirmStillDown(ctx)
 	}
 	if err != nil {
@@ -153,7 +153,7 @@ func (r *run) clearForStop(ctx context.Context) error {
 	return err
 }
 
-// confirmStillDown protects an etcd that systemd or an operator has started since this run found it down.
+// confirmStillDown protects an etcd that systemd or an operator has started while this run waited at the gate.
 // The run has no restart lock for it, and the cluster may depend on it by now.
 func (r *run) confirmStillDown(ctx context.Context) error {
 	if o, err := r.h.Observe(ctx); err == nil && o.Disk.Running {
