@@ -82,6 +82,8 @@ type Plan struct {
 	Intent *Intent `json:"intent,omitempty"`
 	// RecordRun: before the data is archived, record that its member ran. Without its data,
 	// this host then neither founds a cluster nor starts as the same member.
+	// Before the add to a successor, it spends the founder record of an initial member that never ran, which
+	// would otherwise bootstrap the former cluster if its etcd failed to start and no member answered.
 	RecordRun bool `json:"record_run,omitempty"`
 	// Learner reports whether this host is added as a learner.
 	Learner bool        `json:"learner,omitempty"`

@@ -373,7 +373,8 @@ func (j joining) addition(learner bool, r Reason, why string) *Plan {
 		as = "learner, for elastic-etcd promote to make a voter"
 	}
 	return &Plan{Step: StepAdd, Reason: r, Cluster: j.c.ID, Seen: j.c.ids(), Intent: j.c.heldIntent(j.p), Learner: learner,
-		Text: fmt.Sprintf("%s: adding this host as a %s", why, as)}
+		RecordRun: slices.Contains(j.o.Discovery.Successors, j.c.ID),
+		Text:      fmt.Sprintf("%s: adding this host as a %s", why, as)}
 }
 
 func (j joining) sizeText() string {

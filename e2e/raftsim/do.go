@@ -67,6 +67,9 @@ func (h *host) do(plan joiner.Plan) error {
 	case joiner.StepRegister:
 		return h.register(*plan.Entry)
 	}
+	if url := h.policy.PeerURLs[0]; plan.RecordRun {
+		h.c.records[url] = spent(h.c.records[url])
+	}
 	at, lies := h.linear(plan.Cluster, avoided(plan))
 	switch {
 	case lies:

@@ -57,6 +57,9 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepUpdate:
 		return h.API.Update(ctx, plan.Cluster, *plan.Member, p.PeerURLs, conditionsOf(plan))
 	case joiner.StepAdd:
+		if err := h.spendRecord(plan); err != nil {
+			return err
+		}
 		return h.add(ctx, plan)
 	case joiner.StepMoveLeader:
 		return h.moveLeader(ctx, plan)

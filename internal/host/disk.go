@@ -102,6 +102,17 @@ func (h *Host) recordRun() error {
 	return datadir.RecordRun(h.Settings.Policy.DataDir, h.Last.Discovery.Token, h.Last.Disk.MemberID)
 }
 
+// spendRecord marks the founder record as spent, if the plan asks for that and this host has one.
+func (h *Host) spendRecord(plan joiner.Plan) error {
+	if !plan.RecordRun {
+		return nil
+	}
+	if err := datadir.MarkSpent(h.Settings.Policy.DataDir); err != nil {
+		return recordFailed(err)
+	}
+	return nil
+}
+
 // refuseUnlessTemporary turns an error from the data dir into a refusal, unless it may go away by
 // itself, as a full disk may. flags are the flags that hint mentions.
 func refuseUnlessTemporary(err error, hint string, flags ...string) error {

@@ -250,3 +250,20 @@ func TestUnitIsNotStopped(t *testing.T) {
 		}
 	}
 }
+
+func TestAddToASuccessorSpendsTheFounderRecord(t *testing.T) {
+	for _, successor := range []bool{false, true} {
+		h, _, _ := actor(t)
+		dir := t.TempDir()
+		h.Settings.Policy.DataDir = dir
+		if err := datadir.WriteRecord(dir, "", joiner.Record{Token: "a token", MemberID: 7}); err != nil {
+			t.Fatal(err)
+		}
+		if err := h.Do(t.Context(), joiner.Plan{Step: joiner.StepAdd, Learner: true, RecordRun: successor}); err != nil {
+			t.Fatal(err)
+		}
+		if d, err := datadir.Read(dir, ""); err != nil || d.Record.Spent != successor {
+			t.Errorf("successor: %t; the record is %+v (%v)", successor, d.Record, err)
+		}
+	}
+}
