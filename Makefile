@@ -180,7 +180,7 @@ chaos: build etcd ## let hosts found, grow and be replaced while everything brea
 # Launch, terminate, kill and reboot the hosts of a group at random (long; EVENTS=n, SEED=n).
 EVENTS ?= 100
 chaos-group: build etcd
-	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_EVENTS=$(EVENTS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -count=1 -v -timeout 12h -run '^TestChaosGroup$$' .
+	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_EVENTS=$(EVENTS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -tags=grpcnotrace,tour -count=1 -v -timeout 12h -run '^TestChaosGroup$$' .
 
 # Lose most members under load and recover, beside etcd's --force-new-cluster (long; ROUNDS=n).
 recover: build etcd

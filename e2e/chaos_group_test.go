@@ -1,6 +1,9 @@
+//go:build tour
+
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -161,9 +164,17 @@ func nodeNames(nodes []*node) string {
 	return strings.Join(all, " ")
 }
 
-func hostsOfNodes(nodes []*node) (hosts []*cluster.Host) {
+// terminate begins to power hosts off. Each is destroyed when its leave has exited.
+func (g *hostGroup) terminate(nodes ...*node) {
 	for _, m := range nodes {
-		hosts = append(hosts, m.h)
+		g.retire(m, (*cluster.Process).TryStop)
+		g.leaving[m] = leaveAtPowerOff(g.lab, m.h, g.flags(m.h, g.hostFlags()...)...)
 	}
-	return hosts
+}
+
+func (g *hostGroup) checkQuorum() error {
+	if _, listed := g.voters(); listed == 0 {
+		return errors.New("no member serves a read")
+	}
+	return nil
 }

@@ -73,7 +73,7 @@ func TestMembersThatCannotReachEachOther(t *testing.T) {
 	leader.Resume()
 	s.lab.WaitHealthy(3, hosts...)
 
-	if s.lab.WaitLeader(hosts...) == followers[0] { // a leader must be open to tell who is healthy
+	for s.lab.WaitLeader(hosts...) == followers[0] { // a leader must be open to tell who is healthy, and this one may win again
 		rebootClosed(followers[0])
 	}
 	leader, others := s.victim(hosts, true)

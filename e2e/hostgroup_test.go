@@ -3,7 +3,6 @@ package e2e
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -83,14 +82,6 @@ func (g *hostGroup) setNodes(nodes []*node) {
 	g.nodes = nodes
 	if g.load != nil {
 		g.load.use(hostsOfNodes(nodes))
-	}
-}
-
-// terminate begins to power hosts off. Each is destroyed when its leave has exited.
-func (g *hostGroup) terminate(nodes ...*node) {
-	for _, m := range nodes {
-		g.retire(m, (*cluster.Process).TryStop)
-		g.leaving[m] = leaveAtPowerOff(g.lab, m.h, g.flags(m.h, g.hostFlags()...)...)
 	}
 }
 
@@ -200,13 +191,6 @@ func (g *hostGroup) voters() (voters []*node, listed int) {
 	return nil, 0
 }
 
-func (g *hostGroup) checkQuorum() error {
-	if _, listed := g.voters(); listed == 0 {
-		return errors.New("no member serves a read")
-	}
-	return nil
-}
-
 // settle waits until the members are exactly the hosts of the group, and all are healthy voters.
 func (g *hostGroup) settle() {
 	g.Helper()
@@ -274,4 +258,11 @@ func (g *hostGroup) editToken(method string, e joiner.Entry) {
 	if res.StatusCode >= http.StatusMultipleChoices {
 		g.Fatalf("%s %s: %s", method, e.Value, res.Status)
 	}
+}
+
+func hostsOfNodes(nodes []*node) (hosts []*cluster.Host) {
+	for _, m := range nodes {
+		hosts = append(hosts, m.h)
+	}
+	return hosts
 }
