@@ -23,7 +23,7 @@ const chaosEvents = "ELASTIC_ETCD_CHAOS_EVENTS"
 // A seed repeats the choices, but not their timing.
 func TestChaosGroup(t *testing.T) {
 	if os.Getenv(chaosEvents) == "" {
-		t.Skip("make chaos-group runs it")
+		t.Skip("NOT TESTED: it needs the number of events in " + chaosEvents + ", which make chaos-group sets")
 	}
 	seed := uint64(time.Now().UnixNano() % 1e6)
 	if os.Getenv(chaosSeed) != "" {

@@ -53,7 +53,8 @@ func (d Discovery) registers() bool { return d.Kind != "" && !d.Listed() }
 // leads to a different cluster without a quorum, or if a founding list does not match
 // the members. A cluster restored from a backup has a new ID.
 func (o Observation) mayJoin(c Cluster) bool {
-	return o.Discovery.LeadsTo(c.ID) || c.Named && !o.namesOther(c) && o.lists(c)
+	isConfigured := c.Named && !o.namesOther(c) && o.lists(c)
+	return o.Discovery.LeadsTo(c.ID) || isConfigured
 }
 
 // namesOther reports whether a configured address leads to a cluster other than c that
