@@ -22,7 +22,9 @@ const (
 	OutOfMemory  Cause = "out-of-memory"
 	FullDatabase Cause = "full-database"
 	FullDisk     Cause = "full-disk"
-	Unknown      Cause = "unknown" // the evidence does not decide
+	Overload     Cause = "overload"    // by the requests of clients
+	Unreachable  Cause = "unreachable" // at the client port, although etcd worked with its peers
+	Unknown      Cause = "unknown"     // the evidence does not decide
 )
 
 // The causes that somebody has ordered.
@@ -62,8 +64,12 @@ type Incident struct {
 	// Window is the period of the readings that show it.
 	Window Period
 	// Lasted is roughly for how long the member did not work, and 0 if that is unknown.
-	Lasted  time.Duration
+	Lasted time.Duration
+	// Longest is the longest time without a break. It is less than Lasted if that is the sum of many short stalls.
+	Longest time.Duration
 	Ongoing bool // at the last reading
+	// InOutage reports that it is among the causes of an outage.
+	InOutage bool
 	// Member is where it happened. It is the zero value if the evidence does not tell.
 	Member Member
 	// Peers are the other ends of a lost link, or all that may be to blame if Member is unknown.
@@ -76,3 +82,6 @@ type Incident struct {
 	Evidence []string
 	Remedy   string // empty if there is nothing to do
 }
+
+// Harmless reports whether the event was planned and cost no writes.
+func (i Incident) Harmless() bool { return i.Cause.Ordered() && !i.InOutage }
