@@ -14,12 +14,12 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/doctor"
 	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/explain"
 	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/help"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/risk"
 	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/timespec"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -67,9 +67,9 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	if !known {
 		return exit.Usagef("-o=%s is not text, json or html", cmd.common.format)
 	}
-	since, err := explain.ParseSince(cmd.since, time.Now())
+	since, err := timespec.Parse(cmd.since, time.Now())
 	if err != nil {
-		return err
+		return exit.Usagef("--since=%q: %v", cmd.since, err)
 	}
 	if since.After(time.Now()) { // a typing error would look like good health
 		return exit.Usagef("--since=%s is in the future", cmd.since)

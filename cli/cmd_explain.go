@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/exit"
 	"github.com/sttts/elastic-etcd/internal/explain"
+	"github.com/sttts/elastic-etcd/internal/timespec"
 )
 
 type explainCmd struct {
@@ -37,7 +38,7 @@ EXAMPLES:
    elastic-etcd explain --member=n3 -o html > n3.html`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "member", Destination: &cmd.member, Usage: "only decisions about the member `NAME|ID`, or by its host"},
-			&cli.StringFlag{Name: "since", Destination: &cmd.since, Usage: "only decisions since this `time`: 2h, 2006-01-02 or \"2006-01-02 15:04\""},
+			&cli.StringFlag{Name: "since", Destination: &cmd.since, Usage: "only decisions since this `time`: " + timespec.Examples},
 			&cli.StringFlag{Name: "o", Destination: &cmd.format, Value: "text", Usage: "`text|json|html`: output format"},
 			a.configFlag(),
 		},
@@ -52,8 +53,8 @@ func (cmd *explainCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	q := explain.Query{Member: cmd.member, Files: c.Args().Slice(), Dir: cmd.options.HistoryDir}
 	var err error
-	if q.Since, err = explain.ParseSince(cmd.since, time.Now()); err != nil {
-		return err
+	if q.Since, err = timespec.Parse(cmd.since, time.Now()); err != nil {
+		return exit.Usagef("--since=%q: %v", cmd.since, err)
 	}
 	found, err := exit.OnSignal(ctx, func() ([]explain.Decision, error) {
 		found, err := q.Find(func(err error) { cmd.complain("skipped: " + err.Error()) })

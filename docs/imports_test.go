@@ -73,7 +73,7 @@ func TestImports(t *testing.T) {
 
 // floors order the packages below internal/, the lowest first, as docs/architecture.md shows them.
 var floors = [][]string{
-	{"atomicfile", "format", "mounts", "order", "pause", "sysroot", "temporary"},
+	{"atomicfile", "format", "mounts", "order", "pause", "sysroot", "temporary", "timespec"},
 	{"account", "address", "dial", "environ", "etcdclient", "etcdctl", "firewall", "incident", "jump", "launch", "patroni", "progress", "proxyenv", "reasons", "secret", "selinux", "timeline"},
 	{"hostnote", "hoststate"},
 	{"etcdconf", "etcdpkg", "exit", "hostcerts", "rotation", "vitals"},

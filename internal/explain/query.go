@@ -62,19 +62,3 @@ func runs(found []Decision) [][]Decision {
 	}
 	return groups
 }
-
-// ParseSince parses the value of --since: a time, or a duration before now.
-func ParseSince(text string, now time.Time) (time.Time, error) {
-	if text == "" {
-		return time.Time{}, nil
-	}
-	if ago, err := time.ParseDuration(text); err == nil {
-		return now.Add(-max(ago, -ago)), nil
-	}
-	for _, layout := range []string{time.DateOnly, "2006-01-02 15:04", time.DateTime, time.RFC3339} {
-		if at, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
-			return at, nil
-		}
-	}
-	return time.Time{}, exit.Usagef("--since=%s is not a time such as 2h, 2006-01-02 or \"2006-01-02 15:04\"", text)
-}
