@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http/httptrace"
@@ -49,6 +50,7 @@ func overDates(err error, dates *certfile.Dates) error {
 // handshake records how the TLS handshake of one request ended.
 type handshake struct {
 	mu       sync.Mutex // protects the fields below
+	lookup   string     // the name that is being resolved
 	accepted bool       // the port has accepted the connection
 	done     bool
 	err      error
@@ -61,7 +63,18 @@ func (h *handshake) watch(ctx context.Context) context.Context {
 		defer h.mu.Unlock()
 		h.accepted = true
 	}
+	setLookup := func(name string) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.lookup = name
+	}
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		DNSStart: func(info httptrace.DNSStartInfo) { setLookup(info.Host) },
+		DNSDone: func(info httptrace.DNSDoneInfo) {
+			if info.Err == nil {
+				setLookup("")
+			}
+		},
 		TLSHandshakeStart: accept,
 		GotConn:           func(httptrace.GotConnInfo) { accept() },
 		TLSHandshakeDone: func(_ tls.ConnectionState, err error) {
@@ -86,6 +99,8 @@ func (h *handshake) explain(ctx context.Context, err error) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
+	case !h.accepted && h.lookup != "" && ctx.Err() != nil: // a silent resolver would pass for a silent member
+		return unconnected{fmt.Errorf("lookup %s: %w", h.lookup, context.Cause(ctx))}
 	case !h.accepted:
 		return unconnected{cmp.Or(context.Cause(ctx), err)}
 	case ctx.Err() != nil:

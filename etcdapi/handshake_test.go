@@ -1,9 +1,11 @@
 package etcdapi
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"testing"
 )
 
@@ -35,5 +37,21 @@ func TestHangUp(t *testing.T) {
 				t.Errorf("got %v", err)
 			}
 		})
+	}
+}
+
+func TestSilentResolverIsNamed(t *testing.T) {
+	for want, resolves := range map[string]bool{"lookup db2: too late": false, "too late": true} {
+		var h handshake
+		ctx, cancel := context.WithCancelCause(t.Context())
+		trace := httptrace.ContextClientTrace(h.watch(ctx))
+		trace.DNSStart(httptrace.DNSStartInfo{Host: "db2"})
+		if resolves {
+			trace.DNSDone(httptrace.DNSDoneInfo{})
+		}
+		cancel(errors.New("too late"))
+		if err := h.explain(ctx, ctx.Err()); err.Error() != want || !errors.As(err, new(unconnected)) {
+			t.Errorf("got %v, want %s", err, want)
+		}
 	}
 }

@@ -43,6 +43,8 @@ type PeerVitals struct {
 	Disconnects int  `json:"disconnects"`
 	// RoundTrips has no buckets. etcd adds a smoothed value every 30 seconds.
 	RoundTrips Histogram `json:"round_trips"`
+	// RoundTripBuckets are apart from it, because the history does not store them.
+	RoundTripBuckets []Bucket `json:"-"`
 }
 
 // Histogram counts durations. All its times are seconds.
@@ -80,6 +82,28 @@ func (a *API) Vitals(ctx context.Context, m joiner.Member) (Vitals, error) {
 		failure = cmp.Or(failure, err)
 	}
 	return Vitals{}, cmp.Or(failure, errors.New("the member has no client URL that this host may ask"))
+}
+
+// RoundTrip measures the way to a member that has answered, and returns 0 if that fails. It takes the
+// fastest of three small requests, because a new connection, a lost packet or a busy host only adds time.
+func (a *API) RoundTrip(ctx context.Context, m joiner.Member) (fastest time.Duration) {
+	ctx, cancel := a.bounded(ctx)
+	defer cancel()
+	for _, url := range slices.Compact(append([]string{m.Health.Reached}, a.progressURLs(m)...)) {
+		for range 3 {
+			asked := time.Now()
+			if _, err := get(ctx, a.client, url+"/version"); err != nil {
+				break
+			}
+			if took := time.Since(asked); fastest == 0 || took < fastest {
+				fastest = took
+			}
+		}
+		if fastest > 0 {
+			break
+		}
+	}
+	return fastest
 }
 
 // clockAhead reads the header Date, which has whole seconds.
@@ -149,6 +173,8 @@ func (v *Vitals) addNetwork(s sample) {
 		p.Disconnects = int(s.value)
 	case "etcd_network_peer_round_trip_time_seconds_sum", "etcd_network_peer_round_trip_time_seconds_count":
 		p.RoundTrips.addTotals("etcd_network_peer_round_trip_time_seconds", s)
+	case "etcd_network_peer_round_trip_time_seconds_bucket":
+		p.RoundTripBuckets = appendBucket(p.RoundTripBuckets, s)
 	default:
 		return
 	}
@@ -160,12 +186,17 @@ const maxBuckets = 32
 
 func (h *Histogram) add(name string, s sample) {
 	h.addTotals(name, s)
-	if rest, ours := strings.CutPrefix(s.name, name); !ours || rest != "_bucket" || len(h.Buckets) >= maxBuckets {
-		return
+	if rest, ours := strings.CutPrefix(s.name, name); ours && rest == "_bucket" {
+		h.Buckets = appendBucket(h.Buckets, s)
 	}
-	if upTo, valid := parseValue(s.label("le")); valid {
-		h.Buckets = append(h.Buckets, Bucket{upTo, int(s.value)})
+}
+
+func appendBucket(buckets []Bucket, s sample) []Bucket {
+	upTo, valid := parseValue(s.label("le"))
+	if !valid || len(buckets) >= maxBuckets {
+		return buckets
 	}
+	return append(buckets, Bucket{upTo, int(s.value)})
 }
 
 func (h *Histogram) addTotals(name string, s sample) {

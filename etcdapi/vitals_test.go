@@ -34,6 +34,14 @@ func TestParseVitals(t *testing.T) {
 	}
 }
 
+func TestParseRoundTripBuckets(t *testing.T) {
+	const name = "etcd_network_peer_round_trip_time_seconds"
+	v, _ := parseVitals([]byte(name + `_bucket{To="a",le="0.0004"} 7` + "\n" + name + `_bucket{To="a",le="+Inf"} 9` + "\n"))
+	if got := v.Peers[0xa].RoundTripBuckets; len(got) != 1 || got[0] != (Bucket{0.0004, 7}) {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func TestParseForgedVitals(t *testing.T) {
 	v, member := parseVitals([]byte("etcd_server_id{server_id=\"x\"} 1\netcd_server_leader_changes_seen_total NaN\n" +
 		"etcd_server_heartbeat_send_failures_total 1e300\netcd_disk_wal_fsync_duration_seconds_sum -1\netcd_\n"))
