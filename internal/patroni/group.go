@@ -51,6 +51,10 @@ func (g Group) String() string {
 // HowToSet returns the advice to change dynamic settings, such as ttl=30, of the clusters that a group names.
 // Without --quiet, patronictl wants a pager.
 func (g Group) HowToSet(settings ...string) string {
-	verb := "edit-config --force --quiet --set " + strings.Join(settings, " --set ")
+	return g.HowToRun("edit-config --force --quiet --set " + strings.Join(settings, " --set "))
+}
+
+// HowToRun returns the advice to run a command of patronictl for the clusters that a group names.
+func (g Group) HowToRun(verb string) string {
 	return onNode(g.named()) + strings.Join(patronictl(verb, g.named()), "; ")
 }

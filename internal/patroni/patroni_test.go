@@ -56,7 +56,7 @@ func TestRead(t *testing.T) {
 		"/z/db/pg1/members/a": node("3.0.2", true), "/z/db/pg1/members/b": node("4.1.1.post1", false), "/z/db/pg1/leader": "a",
 		"/z/db/pg1/config":           `{"ttl":"40","loop_wait":5,"retry_timeout":-1,"pause":true,"failsafe_mode":"on","postgresql":{}}`,
 		"/z/db/pg1/history":          `[[1,83886240,"no recovery target specified","2026-03-10T03:12:41Z","a"]]`,
-		"/service/citus/0/members/c": node("4.0.7", false), "/service/citus/2/members/w": node("4.0.7", false), "/service/citus/2/config": "[",
+		"/service/citus/0/members/c": node("4.0.7", false), "/service/citus/2/members/w": node("4.0.7", false), "/service/citus/2/config": "[", "/service/citus/2/leader": "w",
 		"/service/7/members/n":  node("4.0.7", false),
 		"/service/ended/config": "{}",
 		"/club/members/ann":     `{"version":"1.0.0"}`, "/club/members/bob": "\xff", "/club/members/eve": node("new", false),
@@ -74,7 +74,7 @@ func TestRead(t *testing.T) {
 			Failsafe: true, Timeouts: Timeouts{40 * time.Second, 5 * time.Second, 10 * time.Second},
 			Promotions: []Promotion{{time.Date(2026, 3, 10, 3, 12, 41, 0, time.UTC), "a"}}},
 	}}
-	if err != nil || !reflect.DeepEqual(found, want) || store.reads > 20 {
+	if err != nil || !reflect.DeepEqual(found, want) || store.reads > 30 {
 		t.Errorf("after %d reads: %v\n got %+v\nwant %+v", store.reads, err, found, want)
 	}
 }

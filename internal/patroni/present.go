@@ -2,6 +2,7 @@ package patroni
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -25,4 +26,17 @@ func HasKeys(ctx context.Context, store Store, etcd joiner.ID) bool {
 	}
 	found, _ := Read(ctx, store, etcd)
 	return len(found.Clusters) > 0
+}
+
+// usualNamespace matches Patroni's default, Debian's, and those of the common installers.
+var usualNamespace = regexp.MustCompile(`^/(service|db|pg)$|postgres|patroni`)
+
+// UsesV2 reports whether a top-level directory of the v2 store seems to be Patroni's. local is the result of LocalDirs.
+// A directory that also has a cluster in the v3 store is taken for the remains of a migration.
+func UsesV2(v2, local []string, v3 []Cluster) bool {
+	return slices.ContainsFunc(v2, func(top string) bool {
+		isBelow := func(dir string) bool { return strings.HasPrefix(dir, top+"/") }
+		migrated := slices.ContainsFunc(v3, func(c Cluster) bool { return isBelow(c.Dir) })
+		return !migrated && (usualNamespace.MatchString(top) || slices.ContainsFunc(local, isBelow))
+	})
 }

@@ -33,6 +33,7 @@ type Cluster struct {
 	Nodes  []Node
 	Paused bool // by its settings, which a node may not have noticed yet
 
+	Leaderless bool // no node has the leader key, although one should
 	Failsafe   bool
 	Timeouts   Timeouts // as Patroni applies them
 	Promotions []Promotion
@@ -80,7 +81,7 @@ func Read(ctx context.Context, store Store, etcd joiner.ID) (Found, error) {
 		}
 		found.Partial = found.Partial || more
 		if len(c.Nodes) > 0 {
-			c.Scope, c.Group = scopeOf(dir, dirs)
+			c.Scope, c.Group = scopeOf(dir, names)
 			found.Clusters = append(found.Clusters, c)
 		}
 	}
@@ -122,9 +123,10 @@ func clusterDirs(names []string) []string {
 }
 
 // scopeOf takes a directory apart. With Citus, each group has a number below the scope, and the coordinator's is 0.
-func scopeOf(dir string, all []string) (scope, group string) {
+func scopeOf(dir string, keys []string) (scope, group string) {
 	parent, last := path.Dir(dir), path.Base(dir)
-	if _, err := strconv.ParseUint(last, 10, 31); err == nil && slices.Contains(all, parent+"/0") {
+	ofCoordinator := func(key string) bool { return strings.HasPrefix(key, parent+"/0/") }
+	if _, err := strconv.ParseUint(last, 10, 31); err == nil && slices.ContainsFunc(keys, ofCoordinator) {
 		return path.Base(parent), last
 	}
 	return last, ""
@@ -141,14 +143,30 @@ func readCluster(ctx context.Context, store Store, etcd joiner.ID, dir string) (
 	if err != nil || len(c.Nodes) == 0 {
 		return c, partial, err
 	}
-	config, _, err := store.KeyValues(ctx, etcd, dir+"/config", 1)
-	if err != nil {
-		return c, partial, err
+	keys := map[string][]byte{}
+	for _, name := range []string{"config", "history", "initialize", "leader"} {
+		values, _, err := store.KeyValues(ctx, etcd, dir+"/"+name, 1)
+		if err != nil {
+			return c, partial, err
+		}
+		maps.Copy(keys, values)
 	}
-	c.setConfig(config[dir+"/config"])
-	history, _, err := store.KeyValues(ctx, etcd, dir+"/history", 1)
-	c.Promotions = parseHistory(history[dir+"/history"])
-	return c, partial, err
+	c.setConfig(keys[dir+"/config"])
+	c.Promotions = parseHistory(keys[dir+"/history"])
+	c.Leaderless = len(keys[dir+"/leader"]) == 0 && needsLeader(dir, keys)
+	return c, partial, nil
+}
+
+// needsLeader reports whether a cluster should have a primary. While the first node runs initdb, the key initialize is
+// empty, and config is written afterwards. The nodes of a standby cluster follow the remote primary without a leader, too.
+func needsLeader(dir string, keys map[string][]byte) bool {
+	var config struct {
+		Standby map[string]json.RawMessage `json:"standby_cluster"`
+	}
+	_ = json.Unmarshal(keys[dir+"/config"], &config) // as in setConfig
+	systemID, claimed := keys[dir+"/initialize"]
+	initialized := len(systemID) > 0 || (!claimed && len(keys[dir+"/config"]) > 0)
+	return initialized && len(config.Standby) == 0
 }
 
 // parseNode reports false for the key of another application. Each Patroni that speaks the v3 API writes these fields.

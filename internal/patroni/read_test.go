@@ -133,3 +133,40 @@ func TestSearchThatReachesALimitIsPartial(t *testing.T) {
 		}
 	}
 }
+
+func TestLeaderless(t *testing.T) {
+	for name, c := range map[string]struct {
+		keys map[string]string
+		want bool
+	}{
+		"with a leader":       {map[string]string{"initialize": "7", "config": "{}", "leader": "a"}, false},
+		"without one":         {map[string]string{"initialize": "7", "config": "{}"}, true},
+		"only a similar key":  {map[string]string{"initialize": "7", "leaders": "a"}, true},
+		"initialize was lost": {map[string]string{"config": "{}"}, true},
+		"before initdb":       {nil, false},
+		"during initdb":       {map[string]string{"initialize": "", "config": "{}"}, false},
+		"a standby cluster":   {map[string]string{"initialize": "7", "config": `{"standby_cluster":{"port":5432}}`}, false},
+		"a promoted standby":  {map[string]string{"initialize": "7", "config": `{"standby_cluster":null}`}, true},
+	} {
+		values := map[string]string{"/service/s/members/a": node("4.1.1", false)}
+		for key, value := range c.keys {
+			values["/service/s/"+key] = value
+		}
+		if found, err := Read(t.Context(), &keys{values: values}, 1); err != nil || found.Clusters[0].Leaderless != c.want {
+			t.Errorf("%s: %+v, %v", name, found, err)
+		}
+	}
+}
+
+func TestCitusWorkerWhileTheCoordinatorIsDown(t *testing.T) {
+	store := &keys{values: map[string]string{"/service/citus/0/config": "{}", "/service/citus/2/members/w": node("4.1.1", false)}}
+	if found, err := Read(t.Context(), store, 1); err != nil || found.Clusters[0].Scope != "citus" || found.Clusters[0].Group != "2" {
+		t.Errorf("%+v, %v", found, err)
+	}
+}
+
+func TestV2KeysAfterAMigration(t *testing.T) {
+	if UsesV2([]string{"/db"}, nil, []Cluster{{Dir: "/db/pg1"}}) {
+		t.Error("the keys that a migration has left pass for a cluster")
+	}
+}

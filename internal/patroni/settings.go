@@ -73,7 +73,7 @@ type Promotion struct {
 	Node string    // empty before Patroni 2.1.1
 }
 
-const maxPromotions = 100
+const maxPromotions = 1000
 
 // parseHistory returns the last promotions. A line is [timeline, LSN, reason, time, node], and may end after the reason.
 func parseHistory(history []byte) (promotions []Promotion) {

@@ -55,6 +55,8 @@ type Facts struct {
 	Hashes  Hashes
 	Logins  joiner.KeptLogins
 	Patroni []patroni.Cluster
+
+	PatroniUnread string // why Patroni may lack clusters
 }
 
 // Hashes is the part of maintain.Comparison that says whose data differs.
@@ -93,6 +95,7 @@ func Gather(ctx context.Context, h *host.Host, t *target.Target, o joiner.Observ
 	hasKeys := s.Quorum && s.Cluster.API == "v3"
 	g.readMembers(ctx, h, s)
 	g.readHosts(ctx, h, t, s, hasKeys)
+	g.reads.Go(func() { g.readPatroni(ctx, h, s) })
 	if hasKeys {
 		g.readKeys(ctx, h, o, s)
 	}
@@ -171,11 +174,6 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 		if err := json.Unmarshal(record, &hashes); err == nil {
 			g.add(func(f *Facts) { f.Hashes = hashes })
 		}
-	})
-	g.reads.Go(func() {
-		found, _ := patroni.Read(ctx, h.API, cluster)
-		clusters := patroni.Locate(h.Root, found.Clusters)
-		g.add(func(f *Facts) { f.Patroni = clusters })
 	})
 }
 
