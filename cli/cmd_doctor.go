@@ -25,33 +25,37 @@ import (
 
 type doctorCmd struct {
 	*app
-	since string
+	since, until string
 }
 
 func doctorCommand(a *app) *cli.Command {
 	cmd := &doctorCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "doctor",
-		Usage:     "print what has disturbed the cluster, why, and what may do so next",
-		UsageText: "elastic-etcd doctor [--since TIME] [-o text|json|html] [options] " + help.GlobalOptions,
-		Description: `It prints the incidents of the whole cluster, each with its time, member, cause, evidence and
-remedy. Then it prints the present risks, the most urgent first. It changes nothing, and
-answers within five seconds.
+		Usage:     "print when etcd accepted no writes, why, and whether Patroni failed over",
+		UsageText: "elastic-etcd doctor [--since TIME] [--until TIME] [-o text|json|html] [options] " + help.GlobalOptions,
+		Description: `It first prints the outages, in which etcd accepted no writes, each with its time, length,
+cause and what to do, and the failovers of Patroni. Then it prints trouble that caused no
+outage, planned events, and the present risks. It changes nothing, and answers within five seconds.
 
-The memory comes from elastic-etcd maintain, which elastic-etcd-maintain.timer runs on each host
-every minute. Without a quorum, doctor shows what this host remembers.
+The history comes from elastic-etcd maintain, which elastic-etcd-maintain.timer runs on each host
+every minute. Without a quorum, doctor has only the history of this host.
+
+A TIME is in this host's time zone unless it names one. You can paste it from PostgreSQL's log.
 
 EXAMPLES:
    elastic-etcd doctor
-   elastic-etcd doctor --since=168h -o html > week.html
+   elastic-etcd doctor --since="2026-12-18 03:00" --until="2026-12-18 04:00"
+   elastic-etcd doctor --since=7d -o html > week.html
 
 EXIT CODES:
     0   there is nothing to do
-    4   there was an incident, or there is a risk that is more than advice
+    4   there was an outage or an incident, or there is a risk that is more than advice
    75   no quorum, and nothing else to show
    78   the data dir belongs to another cluster, or the cluster denies access`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "since", Destination: &cmd.since, Value: "24h", Usage: "only incidents since this `time`: 2h, 2006-01-02 or \"2006-01-02 15:04\""},
+			&cli.StringFlag{Name: "since", Destination: &cmd.since, Value: "24h", Usage: "begin the report at this `time`: " + timespec.Examples},
+			&cli.StringFlag{Name: "until", Destination: &cmd.until, Usage: "end the report at this `time`. Without --since, it begins 24 hours earlier. The risks are still today's"},
 			&cli.StringFlag{Name: "o", Destination: &a.common.format, Value: "text", Usage: "`text|json|html`: output format"},
 			a.unitFlag(), a.configFlag(),
 		},
@@ -67,12 +71,9 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	if !known {
 		return exit.Usagef("-o=%s is not text, json or html", cmd.common.format)
 	}
-	since, err := timespec.Parse(cmd.since, time.Now())
+	since, until, err := cmd.period(c.IsSet("since"), time.Now())
 	if err != nil {
-		return exit.Usagef("--since=%q: %v", cmd.since, err)
-	}
-	if since.After(time.Now()) { // a typing error would look like good health
-		return exit.Usagef("--since=%s is in the future", cmd.since)
+		return err
 	}
 	t, err := cmd.etcdUnit(ctx)
 	if err != nil {
@@ -101,7 +102,7 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	if refused := end != nil && exit.Code(end) != joiner.ExitNotNow; refused || !knowsCluster {
 		return end
 	}
-	facts.Since, facts.Host = since, ownHost
+	facts.Since, facts.Until, facts.Host = since, until, ownHost
 	facts.Present.Proxy = proxy
 	report := doctor.New(facts)
 	var b bytes.Buffer
@@ -120,7 +121,33 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	return end
 }
 
-// describeHost finds out how this host would get a memory.
+// period returns the times of --since and --until. until is zero for a report that reaches to the present.
+// An empty period is an error, because it would look like good health.
+func (cmd *doctorCmd) period(hasSince bool, now time.Time) (since, until time.Time, err error) {
+	if since, err = timespec.Parse(cmd.since, now); err != nil {
+		return since, until, exit.Usagef("--since=%q: %v", cmd.since, err)
+	}
+	if since.After(now) {
+		return since, until, exit.Usagef("--since=%s is in the future", cmd.since)
+	}
+	if cmd.until == "" {
+		return since, until, nil
+	}
+	switch until, err = timespec.Parse(cmd.until, now); {
+	case err != nil:
+		return since, until, exit.Usagef("--until=%q: %v", cmd.until, err)
+	case !until.Before(now):
+		return since, time.Time{}, nil
+	case !hasSince:
+		return until.Add(-24 * time.Hour), until, nil
+	case !until.After(since):
+		const layout = time.DateTime + " MST"
+		return since, until, exit.Usagef("--until (%s) is not after --since (%s)", until.In(now.Location()).Format(layout), since.In(now.Location()).Format(layout))
+	}
+	return since, until, nil
+}
+
+// describeHost finds out how this host would get a history.
 func (cmd *doctorCmd) describeHost(ctx context.Context, c *cli.Command, t *target.Target) doctor.Host {
 	h := doctor.Host{HistoryDir: cmd.options.HistoryDir, Root: os.Geteuid() == 0, Configured: cmd.host != nil, Maintain: cmd.maintainLine(c)}
 	if h.Configured && t.Manager != nil {
@@ -139,7 +166,7 @@ func (cmd *doctorCmd) maintainLine(c *cli.Command) string {
 	for _, f := range slices.Concat(c.Root().Flags, c.Flags) {
 		name := f.Names()[0]
 		given := f.IsSet() && (cmd.host == nil || slices.Contains(cmd.host.Overridden, name))
-		if given && !strings.HasPrefix(name, "discovery") && !slices.Contains([]string{"o", "v", "since"}, name) {
+		if given && !strings.HasPrefix(name, "discovery") && !slices.Contains([]string{"o", "v", "since", "until"}, name) {
 			line += " --" + name + "=" + format.ShellWord(fmt.Sprint(c.Value(name)))
 		}
 	}

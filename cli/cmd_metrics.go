@@ -101,7 +101,8 @@ func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
 	cluster := cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
 	if cluster != 0 {
 		report := doctor.New(facts)
-		all = append(all, render.IncidentMetrics(cluster, incidentsOf(report), report.Memory.Last, report.Now)...)
+		all = append(all, render.IncidentMetrics(cluster, incidentsOf(report), report.History.Last, report.Now)...)
+		all = append(all, render.OutageMetrics(cluster, outagesOf(report), report.History.Last, report.Now)...)
 		all = append(all, render.RiskMetrics(cluster, risksOf(report))...)
 	}
 	last := maintain.KnownComparison(ctx, h, o)
@@ -131,6 +132,13 @@ func factsForMetrics(ctx context.Context, h *host.Host, t *target.Target, o join
 func incidentsOf(r doctor.Report) (all []incident.Incident) {
 	for _, entry := range r.Incidents {
 		all = append(all, entry.Incident)
+	}
+	return all
+}
+
+func outagesOf(r doctor.Report) (all []incident.Outage) {
+	for _, o := range r.Outages {
+		all = append(all, o.Outage)
 	}
 	return all
 }

@@ -115,13 +115,13 @@ func TestDoctorAlone(t *testing.T) {
 
 	out := s.doctor(h, tls...)
 	advice := regexp.MustCompile(`every minute on each host, as from cron: elastic-etcd (maintain .*)`).FindStringSubmatch(out)
-	if advice == nil || !strings.Contains(out, "This host has no memory") {
-		t.Fatal("want advice on how to get a memory")
+	if advice == nil || !strings.Contains(out, "This host has no history") {
+		t.Fatal("want advice on how to get a history")
 	}
 	maintain := func() cluster.Result { return h.Shell(s.lab.Binary() + " " + advice[1]).Wait() }
 	s.wantInOrder(maintain(), 0)
-	if out := s.doctor(h, tls...); !strings.Contains(out, "The memory of this host begins at") || strings.Contains(out, "To get a memory") {
-		t.Error("want a memory that begins now")
+	if out := s.doctor(h, tls...); !strings.Contains(out, "The history of this host begins at") || strings.Contains(out, "To record a history") {
+		t.Error("want a history that begins now")
 	}
 
 	h.Kill()
@@ -137,7 +137,7 @@ func TestDoctorAlone(t *testing.T) {
 	for _, state := range []string{"has no quorum", "no member answers"} {
 		r := h.Elastic(append(tls, "doctor")...)
 		t.Log(r)
-		s.wantInOrder(r, 4, state, "only what this host remembers", "etcd on "+h.Name+" was killed")
+		s.wantInOrder(r, 4, state, "only the history of this host", "etcd on "+h.Name+" was killed")
 		h.Freeze()
 	}
 }

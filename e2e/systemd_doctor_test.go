@@ -76,8 +76,8 @@ func (f *fleet) doctorGetsMemory(m *machine.Machine) {
 	f.Helper()
 	const doctor = "elastic-etcd doctor || test $? = 4"
 	m.Shell("rm -r /var/lib/elastic-etcd/history/vitals") // restart has taken a reading
-	f.sh(m, doctor, "0", "3 of 3 voters healthy", "This host has no memory")
+	f.sh(m, doctor, "0", "3 of 3 voters healthy", "This host has no history")
 	f.sh(m, "setpriv --reuid=nobody --regid=nogroup --clear-groups "+doctor, "0", "3 of 3 voters healthy", "Run this as root")
-	f.sh(m, `eval "$(elastic-etcd doctor | sed -n 's/^To get a memory, .*: //p')"`, "0")
-	f.sh(m, doctor, "0", "The memory of this host begins at", "elastic-etcd restarted etcd on "+m.Name)
+	f.sh(m, `eval "$(elastic-etcd doctor | sed -n 's/^To record a history, .*: //p')"`, "0")
+	f.sh(m, doctor, "0", "The history of this host begins at", "elastic-etcd restarted etcd on "+m.Name)
 }

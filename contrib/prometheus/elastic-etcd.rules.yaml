@@ -92,6 +92,14 @@ groups:
             {{- range printf "topk(1, elastic_etcd_incident_timestamp_seconds{cluster_id=%q})" $labels.cluster_id | query -}}
             : {{ .Labels.cause }}{{ with .Labels.name }}, on member {{ . }}{{ end }}{{ end }}
           description: "Run on a member: elastic-etcd doctor"
+      # A shorter outage is an ordinary election of etcd's leader, which clients retry.
+      - alert: EtcdOutage
+        expr: max by (cluster_id) (elastic_etcd_outage_min_duration_seconds >= 5 and time() - elastic_etcd_outage_timestamp_seconds - elastic_etcd_outage_max_duration_seconds < 900)
+        labels:
+          severity: warning
+        annotations:
+          summary: "etcd cluster {{ $labels.cluster_id }} accepted no writes for at least {{ $value | humanizeDuration }}"
+          description: "Run on a member: elastic-etcd doctor"
       - alert: EtcdUrgentRisk
         # Other rules cover the codes that are left out.
         expr: max by (cluster_id, code) (elastic_etcd_risk{urgency="now", code!~"no-quorum|member-down|hashes-differ|near-quota|certificate-ends"})

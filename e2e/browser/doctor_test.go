@@ -7,20 +7,21 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/doctor"
 	"github.com/sttts/elastic-etcd/internal/incident"
+	"github.com/sttts/elastic-etcd/internal/patroni"
 	"github.com/sttts/elastic-etcd/internal/risk"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// doctorPage serves a report with n incidents, spread over a day and over members with these names.
+// doctorPage serves a report with n incidents, spread over a week and over members with these names.
 func doctorPage(t *testing.T, names []string, n int) http.HandlerFunc {
 	now := time.Now()
-	r := doctor.Report{Since: now.Add(-24 * time.Hour), Now: now, Cluster: 0xc1, Quorum: true, Voters: len(names), Healthy: len(names)}
-	r.Memory.Since = r.Since
+	r := doctor.Report{Since: now.Add(-7 * 24 * time.Hour), Until: now, Now: now, HasPatroni: true, Cluster: 0xc1, Quorum: true, Voters: len(names), Healthy: len(names)}
+	r.History.Since, r.History.Recording = r.Since, true
 	for i, name := range names {
 		r.Members = append(r.Members, incident.Member{ID: joiner.ID(i + 1), Name: name})
 	}
 	entry := func(i int, cause incident.Cause, summary string) doctor.Entry {
-		m, at := r.Members[i%len(names)], r.Since.Add(time.Duration(i+1)*23*time.Hour/time.Duration(n))
+		m, at := r.Members[i%len(names)], r.Since.Add(time.Duration(i+1)*160*time.Hour/time.Duration(n))
 		return doctor.Entry{Incident: incident.Incident{
 			Time: at, Window: incident.Period{From: at, To: at.Add(time.Minute)}, Lasted: time.Duration(i%7) * time.Second, Election: i%3 == 0,
 			Member: m, Cause: cause, Summary: m.Name + summary, Evidence: []string{"the journal has: " + m.Name}, Remedy: "Check that host.",
@@ -30,8 +31,15 @@ func doctorPage(t *testing.T, names []string, n int) http.HandlerFunc {
 		r.Incidents = append(r.Incidents, entry(i, incident.LostLink, " lost a link"))
 	}
 	r.Incidents[0].Peers, r.Incidents[0].Patroni = r.Members[1:2], []string{"it outlasted the retry_timeout of " + names[0]}
-	r.Upkeep = []doctor.Entry{entry(0, incident.Defragmentation, " was defragmented")}
-	r.Upkeep[0].Time = r.Since.Add(time.Hour)
+	r.Planned = []doctor.Entry{entry(0, incident.Defragmentation, " was defragmented")}
+	r.Planned[0].Time = r.Since.Add(time.Hour)
+	cause := &r.Incidents[1]
+	cause.InOutage = true
+	r.Outages = []doctor.Outage{{Patroni: []string{"the outage outlasted the retry_timeout of " + names[0]}, Outage: incident.Outage{
+		Period: incident.Period{From: cause.Time, To: cause.Time.Add(12 * time.Second)}, AtLeast: 11 * time.Second, AtMost: 12 * time.Second,
+		Causes: []incident.Incident{cause.Incident}, Summary: cause.Summary + ", so there was no quorum", Remedies: []string{cause.Remedy},
+	}}}
+	r.Failovers = []doctor.Failover{{Promotion: patroni.Promotion{Time: now.Add(-30 * time.Hour), Node: names[0]}, Cluster: "/service/pg1"}}
 	r.Risks = []risk.Risk{{Code: "restart-due", Urgency: risk.Soon, Text: names[1] + " waits for a restart", Remedy: "elastic-etcd restart --all"}}
 	return func(w http.ResponseWriter, _ *http.Request) {
 		if err := doctor.WriteHTML(w, r); err != nil {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -16,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/incident"
+	"github.com/sttts/elastic-etcd/internal/patroni"
 	"github.com/sttts/elastic-etcd/internal/risk"
 	"github.com/sttts/elastic-etcd/internal/vitals"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -55,6 +57,42 @@ func eventful() Facts {
 	return f
 }
 
+func at(second int) time.Time { return night.Add(time.Duration(second) * time.Second) }
+
+func event(member joiner.ID, cause incident.Cause, began, seconds int) incident.Incident {
+	m := incident.Member{ID: member, Name: "10.0.0." + member.String()}
+	return incident.Incident{
+		Member: m, Cause: cause, Time: at(began), Exact: true, Lasted: time.Duration(seconds) * time.Second,
+		Window: incident.Period{From: at(began - 20), To: at(began + seconds + 20)}, Summary: string(cause) + " on " + m.Name,
+	}
+}
+
+// outage returns an analysis with one outage, which may be as long as the time from began to ended.
+func outage(began, ended, atLeast int, causes ...incident.Incident) incident.Analysis {
+	for i := range causes {
+		causes[i].InOutage = true
+	}
+	o := incident.Outage{Period: incident.Period{From: at(began), To: at(ended)}, AtLeast: time.Duration(atLeast) * time.Second, Causes: causes}
+	o.AtMost = o.Period.Length()
+	return incident.Analysis{Outages: []incident.Outage{o}, Incidents: slices.Clone(causes)}
+}
+
+// badNight is the report that the manual shows.
+func badNight() Report {
+	first, third, slow, defragmented := event(1, incident.Stop, 721, 135), event(3, incident.Stop, 725, 140), event(2, incident.SlowDisk, 3600, 2), event(3, incident.Defragmentation, 7200, 2)
+	first.Summary, third.Summary, defragmented.Summary = "etcd on 10.0.0.1 was stopped", "etcd on 10.0.0.3 was stopped", "the database of 10.0.0.3 was defragmented"
+	slow.Summary, slow.Evidence, slow.Remedy = "the disk of 10.0.0.2 stalled", []string{"its longest sync took 2s"}, "Find what else used that disk then."
+	a := outage(725, 856, 131, first, third)
+	a.Outages[0].Summary = "10.0.0.1 and 10.0.0.3 were stopped at the same time, so there was no quorum"
+	a.Outages[0].Remedies = []string{"Restart one member at a time: elastic-etcd restart --all"}
+	a.Incidents = append(a.Incidents, slow, defragmented)
+	f := withPatroni(871)
+	f.Present.Patroni[0].Failsafe = true
+	r := assemble(f, a)
+	r.Risks = nil
+	return r
+}
+
 func printed(t *testing.T, write func(io.Writer, Report) error, r Report) string {
 	t.Helper()
 	var b strings.Builder
@@ -75,7 +113,7 @@ func wantIn(t *testing.T, text string, parts ...string) {
 
 func TestHealthy(t *testing.T) {
 	r := New(healthy())
-	const want = "Cluster 109e75cdc22e5dd2: 3 of 3 voters healthy.\nNo incident is known since 2026-12-17 09:00 UTC.\n\nNo risk was found.\n"
+	const want = "No outage of etcd since 2026-12-17 09:00 UTC.\n\nCluster 109e75cdc22e5dd2: 3 of 3 voters healthy now.\nNo risk was found.\n"
 	if got := printed(t, WriteText, r); got != want || r.NeedsAction() {
 		t.Errorf("needs action: %v\n%s", r.NeedsAction(), got)
 	}
@@ -85,21 +123,21 @@ func TestHealthy(t *testing.T) {
 }
 
 func TestNeedsAction(t *testing.T) {
-	r := New(eventful())
-	if len(r.Incidents) != 1 || len(r.Upkeep) != 1 || !r.NeedsAction() {
-		t.Fatalf("want an incident, and upkeep: %+v", r)
+	r := assemble(healthy(), incident.Analysis{Incidents: []incident.Incident{event(2, incident.Killed, 0, 7), event(3, incident.Restart, 600, 2)}})
+	if len(r.Incidents) != 1 || len(r.Planned) != 1 || !r.NeedsAction() {
+		t.Fatalf("want an incident, and a planned event: %+v", r)
 	}
-	r.Incidents = nil
+	r.Incidents, r.Failovers = nil, []Failover{{}}
 	for urgency, want := range map[risk.Urgency]bool{risk.Advice: false, risk.Soon: true, risk.Now: true} {
 		if r.Risks = []risk.Risk{{Urgency: urgency}}; r.NeedsAction() != want {
-			t.Errorf("upkeep and a risk of urgency %s: want %v", urgency, want)
+			t.Errorf("a planned event and a risk of urgency %s: want %v", urgency, want)
 		}
 	}
 }
 
 // TestManual: the manual shows what doctor prints, and has every key of its JSON.
 func TestManual(t *testing.T) {
-	r := New(eventful())
+	r := badNight()
 	page.Pasted(t, "docs/doctor.md", "# elastic-etcd doctor\n").Check(t, printed(t, WriteText, r))
 	manual, err := os.ReadFile("../../docs/json.md")
 	if err != nil {
@@ -107,14 +145,14 @@ func TestManual(t *testing.T) {
 	}
 	_, section, _ := strings.Cut(string(manual), "## `elastic-etcd doctor`")
 	section, _, _ = strings.Cut(section, "\n## ")
-	r.Risks = []risk.Risk{{}}
+	r.Risks, r.Outages, r.Failovers = []risk.Risk{{}}, []Outage{{}}, []Failover{{}}
 	for _, key := range regexp.MustCompile(`"(\w+)":`).FindAllStringSubmatch(printed(t, WriteJSON, r), -1) {
 		wantIn(t, section, "`"+key[1]+"`")
 	}
 }
 
 func TestJSON(t *testing.T) {
-	r := New(eventful())
+	r := assemble(healthy(), incident.Analysis{Incidents: []incident.Incident{event(2, incident.Killed, 12, 7)}})
 	r.Incidents = append(r.Incidents, Entry{Incident: incident.Incident{Cause: incident.Unknown, Peers: r.Members[:2]}})
 	var got struct{ Incidents []json.RawMessage }
 	if err := json.Unmarshal([]byte(printed(t, WriteJSON, r)), &got); err != nil {
@@ -135,7 +173,7 @@ func TestClocks(t *testing.T) {
 	}
 }
 
-func TestMemory(t *testing.T) {
+func TestHistory(t *testing.T) {
 	forget := func(f *Facts) { f.Past = vitals.Recollection{} }
 	for want, change := range map[string]func(*Facts){
 		"systemctl enable --now elastic-etcd-maintain.timer\n": forget,
@@ -146,11 +184,11 @@ func TestMemory(t *testing.T) {
 		"Give --data-dir":                                      func(f *Facts) { forget(f); f.Disk = joiner.Disk{Unread: "no path"} },
 		"remove the setting of --history-dir":                  func(f *Facts) { forget(f); f.Host.HistoryDir = hoststate.NoHistory },
 		"No member is known on this machine":                   func(f *Facts) { forget(f); f.Disk, f.Present.Status.Self = joiner.Disk{}, 0 },
-		"ends at 2026-12-18 03:00:00.\nTo get a memory":        func(f *Facts) { f.Past.Last = night },
+		"ends at 2026-12-18 03:00:00.\nTo record a history":    func(f *Facts) { f.Past.Last = night },
 		"begins at 2026-12-18 03:00:00":                        func(f *Facts) { f.Past.Since = night },
 		"the list in the cluster could not be read: denied":    func(f *Facts) { f.Past.ListErr = errors.New("denied") },
 		"this host could not be read: denied":                  func(f *Facts) { f.Past.OwnErr = errors.New("denied") },
-		"Without a quorum, this is only what this host":        func(f *Facts) { f.Present.Status.Quorum = false },
+		"Without a quorum, this is only the history":           func(f *Facts) { f.Present.Status.Quorum = false },
 		"Cluster 109e75cdc22e5dd2: no member answers":          func(f *Facts) { f.Present.Status = joiner.Status{} },
 	} {
 		f := healthy()
@@ -159,24 +197,72 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// TestSlowAllDay: hundreds of short stalls hide neither the long one, nor an election, nor another cause.
-func TestSlowAllDay(t *testing.T) {
-	r := New(eventful())
-	for i := range 300 {
-		at := r.Since.Add(time.Duration(i) * 4 * time.Minute)
-		r.Incidents = append(r.Incidents, Entry{Incident: incident.Incident{
-			Time: at, Window: incident.Period{From: at, To: at.Add(time.Minute)}, Lasted: time.Second, Election: i%50 == 1,
-			Member: r.Members[2], Cause: incident.SlowDisk, Summary: "slow", Remedy: "mend it",
-		}})
+func TestOutage(t *testing.T) {
+	r := badNight()
+	if len(r.Incidents) != 3 || len(r.Planned) != 1 || !r.NeedsAction() {
+		t.Errorf("the stops that caused the outage must be incidents: %+v", r)
 	}
-	r.Incidents[100].Lasted = 14 * time.Second
-	text := printed(t, WriteText, r)
-	wantIn(t, text, "(killed)", "lasted about 14s", "292 times from 2026-12-17 about 09:00", "2026-12-18 about 04:56  slow (slow-disk)\n")
-	if lines, elections := strings.Count(text, "\n"), strings.Count(text, "with an election"); lines > 50 || elections != 6 {
-		t.Errorf("%d lines, and %d of 6 elections:\n%s", lines, elections, text)
+	wantIn(t, printed(t, WriteText, r), "1 outage of etcd since 2026-12-17 09:00 UTC: 2026-12-18 03:12:05 to 03:14:16 (about 2m11s).\nPatroni failed over once, at 2026-12-18 03:14:31.\n")
+	wantIn(t, strings.Join(strings.Fields(printed(t, WriteJSON, r)), ""), `"until":"2026-12-18T09:00:00Z"`, `"outage":true`,
+		`"exact":true,"seconds":131,"min_seconds":131,"max_seconds":131,"ongoing":false,"causes":["stop"],"members":["10.0.0.1","10.0.0.3"]`,
+		`"failovers":[{"time":"2026-12-18T03:14:31Z","cluster":"/service/pg1","node":"node2","explained":true}]`)
+	wantIn(t, strings.Join(r.Incidents[0].Patroni, "\n"), "outlasted", "promoted node2")
+
+	rough := outage(0, 60, 10, event(1, incident.Unknown, 0, 0))
+	wantIn(t, printed(t, WriteText, assemble(healthy(), rough)), "between 2026-12-18 03:00:00 and 03:01:00 (for 10s to 1m0s): etcd accepted no writes")
+	wantIn(t, printed(t, WriteJSON, assemble(healthy(), rough)), `"seconds": null`)
+	rough.Outages[0].Ongoing = true
+	wantIn(t, printed(t, WriteText, assemble(healthy(), rough)), "at least 10s, and not over at 03:01:00")
+}
+
+// TestOnlyWhatWasSeen: a report that lacks information gives no all-clear.
+func TestOnlyWhatWasSeen(t *testing.T) {
+	for want, change := range map[string]func(*Report){
+		"but the history is incomplete":        func(r *Report) { r.History.Gaps = []string{"a gap"} },
+		"so reports may be missing":            func(r *Report) { r.Healthy = 2 },
+		"not all members could be checked":     func(r *Report) { r.Healthy = 2 },
+		"etcd may be down now":                 func(r *Report) { r.Quorum = false },
+		"cannot be read without a quorum":      func(r *Report) { r.Quorum = false },
+		"09:00 UTC to 2026-12-18 03:00 UTC.\n": func(r *Report) { r.Until = night },
+		"--until does not apply to the risks":  func(r *Report) { r.Until = night },
+	} {
+		r := New(healthy())
+		change(&r)
+		wantIn(t, printed(t, WriteText, r), want)
 	}
-	if html := printed(t, WriteHTML, r); strings.Count(html, `<rect class="silent"`) != 301 || strings.Count(html, `class="number"`) != 5 {
-		t.Errorf("want a bar for each incident, and a number for those that are told: %s", html)
+}
+
+// TestBadMonth: thousands of short outages and stalls hide neither the long ones, nor the last, nor another cause.
+func TestBadMonth(t *testing.T) {
+	f := withPatroni()
+	f.Since = now.AddDate(0, 0, -30)
+	f.Past.Since = f.Since
+	var a incident.Analysis
+	for i := range 7200 {
+		began, seconds := (i-7199)*350, 1
+		if i == 100 {
+			seconds = 14
+		}
+		one := outage(began, began+seconds, seconds, event(1, incident.Paused, began, seconds))
+		a.Outages, a.Incidents = append(a.Outages, one.Outages...), append(a.Incidents, one.Incidents[0], event(3, incident.SlowDisk, began+100, seconds))
+	}
+	a.Incidents = append(a.Incidents, event(2, incident.Killed, 300, 1))
+	r := assemble(f, a)
+	text, html := printed(t, WriteText, r), printed(t, WriteHTML, r)
+	wantIn(t, text, "7200 outages", "(about 14s): etcd", "2026-12-18 03:00:00 to", "7190 more", "(slow-disk), for about 14s", "7200 times from", "(killed)")
+	if lines := strings.Count(text, "\n"); lines > 80 || len(html) > 20_000 {
+		t.Errorf("%d bytes of HTML, and %d lines:\n%s", len(html), lines, text)
+	}
+}
+
+func TestPicture(t *testing.T) {
+	r := badNight()
+	slices.Reverse(r.Members)
+	r.Members[0].Name = "10.0.0.10"
+	r.Incidents, r.Planned = nil, nil
+	html := printed(t, WriteHTML, r)
+	if !regexp.MustCompile(`(?s)class="band".*>10.0.0.1<.*>10.0.0.2<.*>10.0.0.10<.*>Patroni</text><rect class="failover"`).MatchString(html) {
+		t.Errorf("want a band, the sorted members and a failover: %s", html)
 	}
 }
 
@@ -187,6 +273,8 @@ func TestTextStaysText(t *testing.T) {
 	f.Present.Status.Cluster.Members[2].Name = hostile
 	r := New(f)
 	r.Incidents[0].Patroni, r.Risks = []string{"of Patroni " + hostile}, []risk.Risk{{Text: hostile, Remedy: hostile}}
+	r.Outages = []Outage{{incident.Outage{Summary: hostile, Remedies: []string{hostile}, Causes: []incident.Incident{r.Incidents[0].Incident}}, []string{"of Patroni " + hostile}}}
+	r.Failovers = []Failover{{Promotion: patroni.Promotion{Node: hostile}, Cluster: hostile}}
 	text, html := printed(t, WriteText, r), printed(t, WriteHTML, r)
 	if strings.ContainsAny(text+html+printed(t, WriteJSON, r), "\x1b\u202e") || strings.Contains(text, "\nforged") || strings.Contains(html, "<script") {
 		t.Errorf("%s\n%s", text, html)

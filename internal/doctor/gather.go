@@ -24,7 +24,7 @@ const (
 	grace = 200 * time.Millisecond
 )
 
-// Gather reads the facts of the cluster, and changes nothing. The caller adds Since and Host.
+// Gather reads the facts of the cluster, and changes nothing. The caller adds Since, Until and Host.
 func Gather(ctx context.Context, h *host.Host, t *target.Target) (Facts, joiner.Observation, error) {
 	began := time.Now()
 	o, err := observe(ctx, h.Settings.Policy, began.Add(lookAgainFor), h.Observe)

@@ -1,13 +1,13 @@
 package doctor
 
 import (
+	"cmp"
 	_ "embed"
 	"io"
 	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/incident"
-	"github.com/sttts/elastic-etcd/internal/risk"
 	"github.com/sttts/elastic-etcd/internal/timeline"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -15,64 +15,44 @@ import (
 //go:embed doctor.html
 var pageBody string
 
-// pageData is the data of the HTML page.
-type pageData struct {
-	Now, State, Count string
-	Memory            Memory
-	Picture           *timeline.Picture
-	Told              []shownEntry
-	More, Upkeep      []string
-	Risks             []risk.Risk
-}
-
-type shownEntry struct {
-	Entry
-	When, Course string
-}
-
 // WriteHTML prints a self-contained page with a timeline of all members.
 func WriteHTML(w io.Writer, r Report) error {
-	d := r.digest()
-	p := pageData{
-		Now: r.Now.Format(time.DateTime + " MST"), State: r.state(), Count: r.count(), Memory: r.Memory,
-		Picture: r.draw(), More: d.More, Upkeep: d.Upkeep, Risks: r.Risks,
-	}
-	for _, e := range d.Told {
-		p.Told = append(p.Told, shownEntry{e, e.when(r.Now), e.course(r.Now)})
-		p.Picture.AddMark(e.Time)
-	}
-	return timeline.WritePage(w, "elastic-etcd doctor", pageBody, p)
+	return timeline.WritePage(w, "elastic-etcd doctor", pageBody, struct {
+		Report
+		Summary            []string
+		State, RiskHeading string
+		Sections           []section
+		Picture            *timeline.Picture
+	}{r, r.summary(), r.state(), r.riskHeading(), r.sections(), r.draw()})
 }
 
-// draw returns a picture with a bar for each entry. A member that is gone has a row if an entry names it.
+// draw returns a picture with a band for each outage, and a bar for each other event.
 func (r Report) draw() *timeline.Picture {
-	entries := slices.Concat(r.Upkeep, r.Incidents) // an incident covers the upkeep beside it
-	from := r.firstKnown(entries)
-	pic, rows := timeline.New(from, r.Now, "Jan 2 15:04", 4), map[joiner.ID]*timeline.Row{}
-	for _, m := range r.Members {
-		rows[m.ID] = pic.AddRow(m.String())
-		rows[m.ID].AddBar("up", timeline.Thin, from, r.Now)
-	}
-	add := func(class string, m incident.Member, e Entry) {
-		if rows[m.ID] == nil {
-			rows[m.ID] = pic.AddRow(m.String())
-		}
-		end := e.Time.Add(e.Lasted)
-		if e.Ongoing {
-			end = r.Now
-		}
-		rows[m.ID].AddEvent(class, e.Time, end)
-	}
+	entries := slices.Concat(r.Planned, r.Incidents) // an incident covers a planned event beside it
+	pic := timeline.New(r.firstKnown(entries), r.Until.In(r.Now.Location()), "Jan 2 15:04", 4)
+	rows := r.addRows(pic, entries)
 	for _, e := range entries {
-		for _, peer := range e.Peers {
-			add("stalled", peer, e)
+		class, end := "stalled", r.end(e.Time.Add(e.Lasted), e.Ongoing)
+		if e.Harmless() {
+			class = "new"
 		}
-		switch {
-		case e.Member.ID == 0:
-		case e.Cause.Ordered():
-			add("new", e.Member, e)
-		default:
-			add("silent", e.Member, e)
+		for _, peer := range e.Peers {
+			rows[peer.ID].AddEvent("stalled peer", e.Time, end)
+		}
+		if e.Member.ID != 0 {
+			rows[e.Member.ID].AddEvent(class, e.Time, end)
+		}
+	}
+	for _, o := range r.Outages {
+		pic.Bands.AddEvent("silent", o.From, r.end(o.To, o.Ongoing))
+	}
+	for _, o := range selected(r.Outages, Outage.weight) {
+		pic.AddMark(o.From)
+	}
+	if r.HasPatroni {
+		row := pic.AddRow("Patroni")
+		for _, f := range r.Failovers {
+			row.AddEvent("failover", f.Time, f.Time)
 		}
 	}
 	return pic
@@ -80,14 +60,45 @@ func (r Report) draw() *timeline.Picture {
 
 // firstKnown returns the beginning of the picture, which leaves out the time before anything is known.
 func (r Report) firstKnown(entries []Entry) time.Time {
-	first := r.Memory.Since
+	known := []time.Time{cmp.Or(r.History.Since, r.Since)}
 	for _, e := range entries {
-		if first.IsZero() || e.Window.From.Before(first) {
-			first = e.Window.From
+		known = append(known, e.Window.From)
+	}
+	for _, f := range r.Failovers {
+		known = append(known, f.Time)
+	}
+	return slices.MaxFunc([]time.Time{r.Since, slices.MinFunc(known, time.Time.Compare)}, time.Time.Compare)
+}
+
+// addRows adds a row for each member by its name, also for a former one that an entry names.
+func (r Report) addRows(pic *timeline.Picture, entries []Entry) map[joiner.ID]*timeline.Row {
+	members, rows := slices.Clone(r.Members), map[joiner.ID]*timeline.Row{}
+	for _, e := range entries {
+		members = append(members, e.Peers...)
+		if e.Member.ID != 0 {
+			members = append(members, e.Member)
 		}
 	}
-	if first.Before(r.Since) {
-		return r.Since
+	// The shorter name comes first, so that db9 precedes db10.
+	slices.SortStableFunc(members, func(a, b incident.Member) int {
+		return cmp.Or(len(a.String())-len(b.String()), cmp.Compare(a.String(), b.String()))
+	})
+	for _, m := range members {
+		if rows[m.ID] == nil {
+			rows[m.ID] = pic.AddRow(m.String())
+		}
 	}
-	return first
+	for _, m := range r.Members {
+		if !r.History.Since.IsZero() {
+			rows[m.ID].AddBar("up", timeline.Thin, r.History.Since, r.end(r.History.Last, r.History.Recording))
+		}
+	}
+	return rows
+}
+
+func (r Report) end(last time.Time, ongoing bool) time.Time {
+	if ongoing {
+		return r.Now
+	}
+	return last
 }

@@ -3,8 +3,8 @@ package doctor
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/incident"
@@ -13,182 +13,151 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// patroniLines says what each incident meant for the clusters of Patroni, by their settings of today. The keys do
-// not record a demotion, so it never claims one.
-func patroniLines(all []incident.Incident, spans []incident.Span, f risk.Facts) [][]string {
-	lines := make([][]string, len(all))
-	if len(f.Patroni) == 0 {
-		return lines
-	}
-	absences := make([]absence, len(all))
-	for i, told := range all {
-		absences[i] = absenceOf(told, spans, f)
-	}
-	for i, a := range absences {
-		lines[i] = a.lines(a.withoutQuorum(absences, f.Status.Voters), f)
-	}
-	return lines
+// Failover is a promotion in Patroni's history, which records a switchover in the same way.
+type Failover struct {
+	patroni.Promotion
+	Cluster string  // its directory in etcd
+	after   eventID // the outage or incident that it followed, if any
 }
 
-// absence is the time for which an incident kept a voter from its work.
-type absence struct {
-	incident.Incident
-	onset incident.Period // in which it began
-	// length is 0 if the voter went on working. If it is not measured, it is the most that the readings allow.
-	length   time.Duration
-	measured bool
+// eventID identifies an incident, or with its time alone an outage.
+type eventID struct {
+	time   int64
+	member joiner.ID
+	cause  incident.Cause
 }
 
-func absenceOf(i incident.Incident, spans []incident.Span, f risk.Facts) absence {
-	a := absence{Incident: i, onset: incident.Period{From: i.Time, To: i.Time}, measured: true}
-	if !i.Exact {
-		a.onset = incident.Period{From: i.Window.From, To: i.Time.Add(i.Time.Sub(i.Window.From))}
-	}
-	voters := f.Status.Voters
-	isVoter := slices.ContainsFunc(f.Status.Cluster.Members, func(m joiner.Member) bool { return m.ID == i.Member.ID && !m.Learner })
-	reachedQuorum := i.Cause == incident.LostLink && voters-len(i.Peers) > voters/2
-	switch {
-	case !isVoter || reachedQuorum || i.Cause == incident.FullDatabase: // which still renews leases
-	case i.Ongoing:
-		a.length = f.Now.Sub(i.Time)
-	case i.Lasted > 0:
-		a.length = inOnePiece(i, spans)
-	case i.Cause == incident.Killed || i.Cause == incident.OutOfMemory:
-		a.length, a.measured = i.Window.Length(), false
-	}
-	return a
+func idOf(i incident.Incident) eventID { return eventID{i.Time.UnixNano(), i.Member.ID, i.Cause} }
+
+// Explained reports whether it followed an outage, or an incident that can have caused it.
+func (f Failover) Explained() bool { return f.after != eventID{} }
+
+func (f Failover) text(now time.Time) string {
+	return fmt.Sprintf("%.100s: Patroni promoted %.80s at %s", f.Cluster, cmp.Or(f.Node, "a node"), clock(f.Time, now))
 }
 
-// inOnePiece returns the longest stall of an incident. If no peer has lost the member, Lasted may be the sum of
-// many short ones, between which it served Patroni.
-func inOnePiece(i incident.Incident, spans []incident.Span) time.Duration {
-	var longest time.Duration
-	isSum := false
-	for _, s := range spans {
-		if !s.Touches(i.Window) {
+// failovers returns the promotions in a period, the oldest first.
+func failovers(clusters []patroni.Cluster, in incident.Period, a incident.Analysis) (all []Failover) {
+	for _, c := range clusters {
+		for _, p := range c.Promotions {
+			if in.Touches(incident.Period{From: p.Time.Add(-clockSlack), To: p.Time}) {
+				all = append(all, Failover{p, c.Dir, explain(p.Time, c.Timeouts, a)})
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Failover) int { return a.Time.Compare(b.Time) })
+	return all
+}
+
+// explain returns the outage that a promotion followed, or else the last incident that can have caused it.
+// Patroni promotes a node once etcd accepts writes and the leader key has expired.
+func explain(promoted time.Time, t patroni.Timeouts, a incident.Analysis) eventID {
+	const toPromote, mostCandidates = 30 * time.Second, 200
+	before := incident.Period{From: promoted.Add(-t.TTL - t.LoopWait - toPromote), To: promoted.Add(clockSlack)}
+	n := sort.Search(len(a.Outages), func(i int) bool { return a.Outages[i].From.After(before.To) })
+	if n > 0 && a.Outages[n-1].Touches(before) {
+		return eventID{time: a.Outages[n-1].From.UnixNano()}
+	}
+	n = sort.Search(len(a.Incidents), func(i int) bool { return a.Incidents[i].Time.After(promoted.Add(leadTime)) })
+	for _, i := range slices.Backward(a.Incidents[max(n-mostCandidates, 0):n]) {
+		// A member that stays down explains a failover only at the beginning.
+		during := incident.Period{From: i.Window.From, To: i.Time.Add(i.Time.Sub(i.Window.From))}
+		if i.Exact {
+			during = incident.Period{From: i.Time, To: i.Time}
+		}
+		if !i.Ongoing {
+			during.To = during.To.Add(i.Lasted)
+		}
+		if during.Touches(before) && canDemote(i, t.Retry) {
+			return idOf(i)
+		}
+	}
+	return eventID{}
+}
+
+// canDemote rules out short stalls. The end of an etcd can be that of its whole host, and it also ends the logins.
+func canDemote(i incident.Incident, retry time.Duration) bool {
+	stalls := []incident.Cause{incident.SlowDisk, incident.Paused, incident.Overload, incident.Unknown, incident.Defragmentation, incident.Handover, incident.Join}
+	return !slices.Contains(stalls, i.Cause) || i.Ongoing || cmp.Or(i.Longest, i.Lasted) >= retry/3
+}
+
+// impact says what events meant for the clusters of Patroni, by their settings of today. The keys do not record
+// a demotion, so it never claims one.
+type impact struct {
+	risk.Facts
+	alike    []patroni.Group // clusters with the same settings
+	promoted map[eventID][]string
+}
+
+func newImpact(f risk.Facts, all []Failover) impact {
+	p := impact{f, patroni.GroupBy(f.Patroni, func(c patroni.Cluster) string { return c.Timeouts.Retry.String() + failsafe(c) }), map[eventID][]string{}}
+	for _, failover := range all {
+		p.promoted[failover.after] = append(p.promoted[failover.after], failover.text(f.Now))
+	}
+	return p
+}
+
+func (p impact) ofOutage(o incident.Outage) (lines []string) {
+	for _, g := range p.alike {
+		c := g.Clusters[0]
+		switch retry := c.Timeouts.Retry; {
+		case o.AtMost < retry && !o.Ongoing:
+			g.Text = fmt.Sprintf("the outage was within the retry_timeout of %s%s", retry, p.revocation(o.Causes...))
+			lines = append(lines, g.String())
 			continue
+		case o.AtLeast >= retry:
+			g.Text = fmt.Sprintf("the outage outlasted the retry_timeout of %s, so Patroni may have demoted its primary", retry)
+		default:
+			g.Text = fmt.Sprintf("the outage may have been longer than the retry_timeout of %s, after which Patroni demotes its primary", retry)
 		}
-		if slices.ContainsFunc(s.Lost, func(l incident.Loss) bool { return l.Peer == i.Member.ID }) {
-			return i.Lasted
+		advice := failsafe(c)
+		if !c.Failsafe && c.HasFailsafe() {
+			advice += ". To set it, " + g.HowToSet("failsafe_mode=true")
 		}
-		if s.Member == i.Member.ID {
-			longest = max(longest, time.Duration(s.Syncs.Longest))
-			isSum = isSum || s.Syncs.Count > 0 || s.Starved != incident.Starvation{}
-		}
-	}
-	isStall := i.Cause == incident.SlowDisk || i.Cause == incident.Paused || i.Cause == incident.Unknown
-	if isStall && isSum {
-		return min(longest, i.Lasted)
-	}
-	return i.Lasted
-}
-
-// outage is a time without a quorum. Its length is the most that the incidents allow.
-type outage struct {
-	length   time.Duration
-	measured bool
-	// certain is false if the incidents may also have followed each other.
-	certain bool
-}
-
-// withoutQuorum returns for how long so many voters were absent beside this one that the rest were no majority.
-func (a absence) withoutQuorum(all []absence, voters int) outage {
-	own := outage{a.length, a.measured, true}
-	beside := map[joiner.ID]outage{}
-	for _, b := range all {
-		if o := a.beside(b); b.Member.ID != a.Member.ID && o.length > beside[b.Member.ID].length {
-			beside[b.Member.ID] = o
-		}
-	}
-	longestFirst := slices.SortedFunc(maps.Values(beside), func(x, y outage) int { return cmp.Compare(y.length, x.length) })
-	mayFail := max(voters-1, 0) / 2
-	if len(longestFirst) < mayFail {
-		return outage{}
-	}
-	for _, o := range longestFirst[:mayFail] {
-		own = outage{min(own.length, o.length), own.measured && o.measured, own.certain && o.certain}
-	}
-	return own
-}
-
-func (a absence) beside(b absence) outage {
-	exact := a.Exact && b.Exact
-	if a.Cause.Ordered() && b.Cause.Ordered() && !exact { // upkeep takes one member after the other
-		return outage{}
-	}
-	most := min(a.length, b.length, a.onset.To.Add(a.length).Sub(b.onset.From), b.onset.To.Add(b.length).Sub(a.onset.From))
-	return outage{most, a.measured && b.measured, exact}
-}
-
-func (a absence) lines(o outage, f risk.Facts) (lines []string) {
-	for _, g := range patroni.GroupBy(f.Patroni, func(c patroni.Cluster) string { return a.against(c.Timeouts.Retry, o, f) }) {
-		lines = append(lines, g.String())
-	}
-	for _, g := range patroni.GroupBy(f.Patroni, func(c patroni.Cluster) string { return a.promotion(c, o, f.Now) }) {
-		lines = append(lines, g.String())
-	}
-	for _, g := range patroni.GroupBy(f.Patroni, func(c patroni.Cluster) string { return failsafe(c, o) }) {
-		line := g.String()
-		if c := g.Clusters[0]; !c.Failsafe && c.HasFailsafe() {
-			line += ". To set it, " + g.HowToSet("failsafe_mode=true")
-		}
-		lines = append(lines, line)
+		lines = append(lines, g.String(), advice)
 	}
 	return lines
 }
 
-// against compares an incident with a retry_timeout. Less than a third of it is not worth a word.
-func (a absence) against(retry time.Duration, o outage, f risk.Facts) string {
-	noQuorum := "etcd had no quorum"
-	if !o.certain {
-		noQuorum = "a majority of members failed at about this time. If they did so at once, " + noQuorum
+// ofIncident is for an incident without an outage. Less than a third of retry_timeout is not worth a line.
+func (p impact) ofIncident(i incident.Incident) (lines []string) {
+	length := cmp.Or(i.Longest, i.Lasted)
+	if i.Ongoing {
+		length = p.Now.Sub(i.Time)
 	}
-	switch {
-	case o.length >= retry && !o.measured:
-		return fmt.Sprintf("%s. Whether that outlasted the retry_timeout of %s is unknown", noQuorum, retry)
-	case o.length >= retry:
-		return fmt.Sprintf("%s for about %s. That outlasted the retry_timeout of %s, so Patroni may have demoted its primary", noQuorum, o.length.Round(time.Second), retry)
-	case o.length >= retry/3 && o.measured:
-		return fmt.Sprintf("%s for about %s, which is within the retry_timeout of %s", noQuorum, o.length.Round(time.Second), retry)
-	case a.Cause.Ordered() || !a.measured || a.length < retry/3:
-		return ""
-	case a.length < retry:
-		return fmt.Sprintf("%s was out for about %s, which is within the retry_timeout of %s%s", a.Member, a.length.Round(time.Second), retry, a.revocation(f))
+	for _, g := range p.alike {
+		switch retry := g.Clusters[0].Timeouts.Retry; {
+		case length < retry/3 || i.Member.ID == 0 || i.Cause.Ordered() || i.Cause == incident.FullDatabase: // which still renews leases
+			continue
+		case length < retry:
+			g.Text = fmt.Sprintf("%s was out for about %s, which is within the retry_timeout of %s", i.Member, length.Round(time.Second), retry)
+		default:
+			g.Text = fmt.Sprintf("this outlasted the retry_timeout of %s, but only %s is known to have failed. Patroni turns to the next member of etcd, unless it knows only this one", retry, i.Member)
+		}
+		lines = append(lines, g.String()+p.revocation(i))
 	}
-	return fmt.Sprintf("this outlasted the retry_timeout of %s, but only %s is known to have failed. Patroni turns to the next member, unless it knows only this one%s",
-		retry, a.Member, a.revocation(f))
+	return lines
 }
 
-// revocation names the defect by which the stall of one member costs Patroni its leader key.
-func (a absence) revocation(f risk.Facts) string {
-	defects := joiner.Defects()
-	defect := defects[slices.IndexFunc(defects, func(d joiner.Defect) bool { return d.Name == "leases-revoked" })]
-	for _, m := range f.Status.Cluster.Members {
-		release, err := joiner.ParseRelease(m.Details.Version)
-		deposed := m.ID == a.Member.ID && a.Cause == incident.SlowDisk && a.Election
-		if deposed && err == nil && defect.Affects(release) {
-			return fmt.Sprintf(". But in etcd %s, %s", release, defect.Effect)
+// revocation names the defect by which the stall of etcd's leader costs Patroni its leader key.
+func (p impact) revocation(causes ...incident.Incident) string {
+	for _, m := range p.Status.Cluster.Members {
+		deposed := slices.ContainsFunc(causes, func(i incident.Incident) bool {
+			return i.Member.ID == m.ID && i.Cause == incident.SlowDisk && i.Election
+		})
+		if release, err := joiner.ParseRelease(m.Details.Version); deposed && err == nil {
+			for _, d := range joiner.Defects() {
+				if d.Name == "leases-revoked" && d.Affects(release) {
+					return fmt.Sprintf(". But in etcd %s, %s", release, d.Effect)
+				}
+			}
 		}
 	}
 	return ""
 }
 
-// promotion returns the first that fits the time. A node is promoted once there is a quorum, and the leader key has expired.
-func (a absence) promotion(c patroni.Cluster, o outage, now time.Time) string {
-	const toPromote = 30 * time.Second
-	from, to := a.onset.From.Add(-clockSlack), a.onset.To.Add(o.length+c.Timeouts.TTL+c.Timeouts.LoopWait+toPromote)
-	for _, p := range c.Promotions {
-		if p.Time.After(from) && p.Time.Before(to) {
-			return fmt.Sprintf("by its history, Patroni promoted %.80s at %s", cmp.Or(p.Node, "a node"), clock(p.Time, now))
-		}
-	}
-	return ""
-}
-
-func failsafe(c patroni.Cluster, o outage) string {
+func failsafe(c patroni.Cluster) string {
 	switch {
-	case o.length < c.Timeouts.Retry:
-		return ""
 	case !c.HasFailsafe():
 		return "Patroni 2 has no failsafe_mode, with which later ones keep the primary writable"
 	case c.Failsafe:

@@ -1,8 +1,9 @@
-// Package doctor puts the incidents of a cluster and its present risks into one report, and prints that.
-// Packages incident and risk have the rules.
+// Package doctor puts the outages and incidents of a cluster, Patroni's failovers and the present risks into one
+// report, and prints that. Packages incident and risk have the rules.
 package doctor
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -14,40 +15,60 @@ import (
 
 // Facts are all that a report is made of.
 type Facts struct {
-	Since, Now time.Time
-	Disk       joiner.Disk
-	Host       Host
-	Past       vitals.Recollection
+	// Until is zero for a report that reaches to the present.
+	Since, Until, Now time.Time
+	Disk              joiner.Disk
+	Host              Host
+	Past              vitals.Recollection
 	// Present has a status without members if none has answered.
 	Present risk.Facts
 }
 
 // Report is what doctor prints. Its texts come from the cluster and from journals, so they are untrusted.
+// Its lists of events begin with the oldest.
 type Report struct {
-	Since, Now time.Time
-	Cluster    joiner.ID
-	Quorum     bool
+	Since, Until, Now  time.Time
+	Cluster            joiner.ID
+	Quorum, HasPatroni bool
 	// Members are those of today. Voters is 0 if no member has answered.
 	Members         []incident.Member
 	Voters, Healthy int
-	Memory          Memory
-	// Incidents has what nobody has ordered, and Upkeep the rest. Both begin with the oldest.
-	Incidents, Upkeep []Entry
-	Risks             []risk.Risk
+	History         History
+	Outages         []Outage
+	Failovers       []Failover
+	// Planned has the planned events that cost no writes, and Incidents all others.
+	Incidents, Planned []Entry
+	Risks              []risk.Risk
 }
 
-// Entry is an incident with what it meant for the applications.
+// Outage is an outage with what it meant for Patroni.
+type Outage struct {
+	incident.Outage
+	Patroni []string
+}
+
+// Entry is an incident with what it meant for Patroni.
 type Entry struct {
 	incident.Incident
 	Patroni []string
 }
 
+// leadTime is how long before the report an outage or an incident may have ended that explains a failover in it.
+const leadTime = 5 * time.Minute
+
 // New returns the report on some facts.
 func New(f Facts) Report {
+	return assemble(f, incident.Analyze(incident.Input{
+		Spans: byOwnClock(f.Past.Spans, f.Present.ClockAhead), Members: f.Present.Status.Cluster.Members, Unit: f.Present.Unit,
+		Window: incident.Period{From: f.Since.Add(-leadTime), To: f.Until}, Now: f.Now,
+	}))
+}
+
+func assemble(f Facts, a incident.Analysis) Report {
 	s := f.Present.Status
 	r := Report{
-		Since: f.Since, Now: f.Now, Cluster: s.Cluster.ID, Quorum: s.Quorum, Voters: s.Voters, Healthy: s.Healthy,
-		Memory: memoryOf(f), Risks: risk.Find(f.Present),
+		Since: f.Since, Until: cmp.Or(f.Until, f.Now), Now: f.Now, Cluster: s.Cluster.ID, Quorum: s.Quorum, Voters: s.Voters, Healthy: s.Healthy,
+		History: historyOf(f), Risks: risk.Find(f.Present), HasPatroni: len(f.Present.Patroni) > 0,
 	}
 	members := s.Cluster.Members
 	if len(members) == 0 {
@@ -56,24 +77,44 @@ func New(f Facts) Report {
 	for _, m := range members {
 		r.Members = append(r.Members, incident.Member{ID: m.ID, Name: m.Name})
 	}
-	spans := byOwnClock(f.Past.Spans, f.Present.ClockAhead)
-	all := incident.Tell(spans, s.Cluster.Members, f.Since)
-	forPatroni := patroniLines(all, spans, f.Present)
-	for i, told := range all {
-		if told.Cause.Ordered() {
-			r.Upkeep = append(r.Upkeep, Entry{told, forPatroni[i]})
-		} else {
-			r.Incidents = append(r.Incidents, Entry{told, forPatroni[i]})
+	r.Failovers = failovers(f.Present.Patroni, incident.Period{From: r.Since, To: r.Until}, a)
+	r.addEvents(a, newImpact(f.Present, r.Failovers))
+	return r
+}
+
+// addEvents adds the outages and incidents that reach into the report, or that explain one of its failovers.
+func (r *Report) addEvents(a incident.Analysis, p impact) {
+	caused := map[eventID][]string{}
+	for _, o := range a.Outages {
+		promoted := p.promoted[eventID{time: o.From.UnixNano()}]
+		if o.Ongoing || !o.To.Before(r.Since) || len(promoted) > 0 {
+			lines := append(p.ofOutage(o), promoted...)
+			r.Outages = append(r.Outages, Outage{o, lines})
+			for _, cause := range o.Causes {
+				caused[idOf(cause)] = append(caused[idOf(cause)], lines...)
+			}
 		}
 	}
-	return r
+	for _, i := range a.Incidents {
+		lines, isCause := caused[idOf(i)]
+		promoted := p.promoted[idOf(i)]
+		if !isCause {
+			lines = p.ofIncident(i)
+		}
+		switch e := (Entry{i, append(lines, promoted...)}); {
+		case !i.Ongoing && i.Window.To.Before(r.Since) && !isCause && len(promoted) == 0:
+		case i.Harmless():
+			r.Planned = append(r.Planned, e)
+		default:
+			r.Incidents = append(r.Incidents, e)
+		}
+	}
 }
 
 // clockSlack is more than the error of a comparison of clocks.
 const clockSlack = 2 * time.Second
 
-// byOwnClock converts the times of members whose clocks are off. Otherwise what they saw of one incident
-// would not meet.
+// byOwnClock converts the times of members whose clocks are off, so that their samples of one incident overlap.
 func byOwnClock(spans []incident.Span, ahead map[joiner.ID]time.Duration) []incident.Span {
 	spans = slices.Clone(spans)
 	for i, s := range spans {
@@ -84,7 +125,7 @@ func byOwnClock(spans []incident.Span, ahead map[joiner.ID]time.Duration) []inci
 	return spans
 }
 
-// NeedsAction reports whether there is something to do.
+// NeedsAction reports whether there is something to do. A failover alone does not count: it may be a switchover.
 func (r Report) NeedsAction() bool {
-	return len(r.Incidents) > 0 || slices.ContainsFunc(r.Risks, func(found risk.Risk) bool { return found.Urgency != risk.Advice })
+	return len(r.Outages)+len(r.Incidents) > 0 || slices.ContainsFunc(r.Risks, func(found risk.Risk) bool { return found.Urgency != risk.Advice })
 }

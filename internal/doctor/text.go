@@ -10,66 +10,48 @@ import (
 
 // WriteText prints a report for a terminal.
 func WriteText(w io.Writer, r Report) error {
-	var p printer
-	p.line("%s", r.state())
-	p.line("%s", r.count())
-	for _, gap := range r.Memory.Gaps {
-		p.line("%s", gap)
+	lines := r.summary()
+	for _, s := range r.sections() {
+		lines = append(lines, s.lines()...)
 	}
-	if r.Memory.Remedy != "" {
-		p.line("%s", r.Memory.Remedy)
+	lines = append(lines, "")
+	if r.Quorum { // otherwise the summary has it
+		lines = append(lines, r.state())
 	}
-	d := r.digest()
-	for _, e := range d.Told {
-		p.line("")
-		p.line("%s  %s", e.when(r.Now), e.headline())
-		p.field("course", e.course(r.Now))
-		p.field("evidence", e.Evidence...)
-		p.field("Patroni", e.Patroni...)
-		p.field("remedy", e.Remedy)
-	}
-	p.list("More of the same:", d.More)
-	p.list("Upkeep, which needs nothing:", d.Upkeep)
-	if len(r.Risks) == 0 {
-		p.heading("No risk was found.")
-	} else {
-		p.heading("Risks, the most urgent first:")
-	}
+	lines = append(lines, r.riskHeading())
 	for _, found := range r.Risks {
-		p.field(string(found.Urgency), fmt.Sprintf("%s (%s)", found.Text, found.Code), found.Remedy)
+		lines = append(lines, newField(string(found.Urgency), fmt.Sprintf("%s (%s)", found.Text, found.Code), found.Remedy).lines()...)
 	}
-	_, err := io.WriteString(w, p.String())
+	for i, line := range lines {
+		lines[i] = format.Printable(line) + "\n" // so that no text can forge a line
+	}
+	_, err := io.WriteString(w, strings.Join(lines, ""))
 	return err
 }
 
-// printer escapes each line, so that no text can forge another.
-type printer struct{ strings.Builder }
-
-func (p *printer) line(text string, args ...any) {
-	p.WriteString(format.Printable(fmt.Sprintf(text, args...)) + "\n")
-}
-
-func (p *printer) heading(text string) {
-	p.line("")
-	p.line("%s", text)
-}
-
-func (p *printer) list(heading string, lines []string) {
-	if len(lines) > 0 {
-		p.heading(heading)
+func (s section) lines() (lines []string) {
+	if len(s.Blocks) > 0 {
+		lines = []string{"", s.Title + ":"}
 	}
-	for _, text := range lines {
-		p.line("  %s", text)
-	}
-}
-
-// field prints the lines that are not empty, with a label before the first.
-func (p *printer) field(label string, lines ...string) {
-	label += ":"
-	for _, text := range lines {
-		if text != "" {
-			p.line("  %-9s %s", label, text)
-			label = ""
+	for i, b := range s.Blocks {
+		if i > 0 && len(b.Fields) > 1 {
+			lines = append(lines, "")
+		}
+		lines = append(lines, b.Title)
+		for _, f := range b.Fields {
+			lines = append(lines, f.lines()...)
 		}
 	}
+	if s.Note != "" {
+		lines = append(lines, s.Note)
+	}
+	return lines
+}
+
+func (f field) lines() (lines []string) {
+	label := f.Label + ":"
+	for _, text := range f.Lines {
+		lines, label = append(lines, fmt.Sprintf("  %-9s %s", label, text)), ""
+	}
+	return lines
 }

@@ -1,35 +1,109 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
-
-	"github.com/sttts/elastic-etcd/internal/format"
 )
 
 // clock returns a time to the second, in the zone of now.
 func clock(t, now time.Time) string { return t.In(now.Location()).Format(time.DateTime) }
 
-// state says how the cluster is today.
+// summary returns the first lines: whether etcd was unwritable, whether Patroni failed over, and what is unknown.
+func (r Report) summary() []string {
+	lines := []string{r.outageSummary(), r.failoverSummary()}
+	if !r.Quorum {
+		lines = append(lines, r.state())
+	}
+	return slices.DeleteFunc(slices.Concat(lines, r.History.Gaps, []string{r.History.Remedy}), func(line string) bool { return line == "" })
+}
+
+func (r Report) outageSummary() string {
+	const layout = "2006-01-02 15:04 MST"
+	period := "since " + r.Since.In(r.Now.Location()).Format(layout)
+	if r.Until.Before(r.Now) {
+		period = "from" + strings.TrimPrefix(period, "since") + " to " + r.Until.In(r.Now.Location()).Format(layout)
+	}
+	switch n := len(r.Outages); {
+	case n == 1:
+		return fmt.Sprintf("1 outage of etcd %s: %s.", period, r.Outages[0].when(r.Now))
+	case n > 1:
+		longest := slices.MaxFunc(r.Outages, func(a, b Outage) int { return cmp.Compare(a.AtLeast, b.AtLeast) })
+		return fmt.Sprintf("%d outages of etcd %s. The longest: %s.", n, period, longest.when(r.Now))
+	case !r.Quorum:
+		return "etcd may be down now, because this host reaches no quorum. Its history shows no outage " + period + "."
+	case r.Healthy < r.Voters:
+		return "No outage of etcd was seen " + period + ", but not all members are healthy, so reports may be missing."
+	case len(r.History.Gaps) > 0:
+		return "No outage of etcd was seen " + period + ", but the history is incomplete."
+	}
+	return "No outage of etcd " + period + "."
+}
+
+func (r Report) failoverSummary() string {
+	verb := "failed over"
+	if slices.ContainsFunc(r.Failovers, func(f Failover) bool { return !f.Explained() }) {
+		verb = "failed over or was switched over"
+	}
+	switch n := len(r.Failovers); {
+	case n == 1:
+		return fmt.Sprintf("Patroni %s once, at %s.", verb, clock(r.Failovers[0].Time, r.Now))
+	case n > 1:
+		return fmt.Sprintf("Patroni %s %d times, last at %s.", verb, n, clock(r.Failovers[n-1].Time, r.Now))
+	case r.HasPatroni:
+		return "Patroni has recorded no failover in that time."
+	case !r.Quorum:
+		return "If Patroni uses this etcd, its failovers cannot be read without a quorum."
+	}
+	return ""
+}
+
 func (r Report) state() string {
 	switch {
 	case r.Voters == 0:
-		return fmt.Sprintf("Cluster %s: no member answers.", r.Cluster)
+		return fmt.Sprintf("Cluster %s: no member answers this host now.", r.Cluster)
 	case !r.Quorum:
-		return fmt.Sprintf("Cluster %s has no quorum: %d of %d voters answer.", r.Cluster, r.Healthy, r.Voters)
+		return fmt.Sprintf("Cluster %s has no quorum now, as seen from this host: %d of %d voters answer.", r.Cluster, r.Healthy, r.Voters)
 	}
-	return fmt.Sprintf("Cluster %s: %d of %d voters healthy.", r.Cluster, r.Healthy, r.Voters)
+	return fmt.Sprintf("Cluster %s: %d of %d voters healthy now.", r.Cluster, r.Healthy, r.Voters)
 }
 
-// count says how many incidents there were.
-func (r Report) count() string {
-	since := r.Since.In(r.Now.Location()).Format("2006-01-02 15:04 MST")
-	if len(r.Incidents) == 0 {
-		return "No incident is known since " + since + "."
+func (r Report) riskHeading() (text string) {
+	switch {
+	case len(r.Risks) > 0:
+		text = "Risks, the most urgent first:"
+	case r.Quorum && r.Healthy == r.Voters:
+		text = "No risk was found."
+	default:
+		text = "No risk was found, but not all members could be checked."
 	}
-	return format.Count(len(r.Incidents), "incident", "incidents") + " since " + since + "."
+	if r.Until.Before(r.Now) {
+		return "--until does not apply to the risks, which are today's. " + text
+	}
+	return text
 }
+
+// when returns the time and the length of an outage, or their bounds.
+func (o Outage) when(now time.Time) string {
+	from, to := clock(o.From, now), clock(o.To, now)
+	to = strings.TrimPrefix(to, from[:len(time.DateOnly)+1])
+	length, known := o.Length()
+	lasted := fmt.Sprintf("%s to %s", o.AtLeast.Truncate(time.Second), (o.AtMost + time.Second - 1).Truncate(time.Second))
+	if known {
+		lasted = "about " + max(length.Round(time.Second), time.Second).String()
+	}
+	switch {
+	case o.Ongoing:
+		return fmt.Sprintf("%s or later (at least %s, and not over at %s)", from, o.AtLeast.Truncate(time.Second), to)
+	case o.Exact():
+		return fmt.Sprintf("%s to %s (%s)", from, to, lasted)
+	}
+	return fmt.Sprintf("between %s and %s (for %s)", from, to, lasted)
+}
+
+func (o Outage) weight() time.Duration { return o.AtLeast }
 
 // when returns the time of an entry, and no more exactly than it is known.
 func (e Entry) when(now time.Time) string {
@@ -39,31 +113,23 @@ func (e Entry) when(now time.Time) string {
 	return e.Time.In(now.Location()).Format("2006-01-02 about 15:04")
 }
 
-func (e Entry) headline() string { return fmt.Sprintf("%s (%s)", e.Summary, e.Cause) }
+func (e Entry) headline(now time.Time) string {
+	line := fmt.Sprintf("%s  %s (%s)", e.when(now), e.Summary, e.Cause)
+	if e.Ongoing {
+		line += ", not over at the last sample"
+	} else if lasted := e.Lasted.Round(time.Second); lasted > 0 {
+		line += ", for about " + lasted.String()
+	}
+	if e.Election && !e.Cause.Ordered() {
+		line += ", with an election of etcd's leader"
+	}
+	return line
+}
 
-// lasted returns the duration in whole seconds, and 0 if it is shorter or unknown.
-func (e Entry) lasted() time.Duration { return e.Lasted.Round(time.Second) }
-
-// course says how long an entry took, and whether there was an election.
-func (e Entry) course(now time.Time) string {
-	var parts []string
-	switch {
-	case e.Ongoing:
-		parts = append(parts, "not over at the last reading")
-	case e.lasted() > 0:
-		parts = append(parts, "lasted about "+e.lasted().String())
+// weight ranks an incident that is not over, or that mattered to Patroni, above a long one.
+func (e Entry) weight() time.Duration {
+	if e.Ongoing {
+		return e.Lasted + 24*time.Hour
 	}
-	if e.Election {
-		parts = append(parts, "with an election")
-	} else if !e.Ongoing {
-		parts = append(parts, "no election")
-	}
-	if !e.Exact {
-		from, to := clock(e.Window.From, now), clock(e.Window.To, now)
-		if day, _, _ := strings.Cut(from, " "); strings.HasPrefix(to, day) {
-			from, to = from[len(day)+1:], to[len(day)+1:]
-		}
-		parts = append(parts, "seen between "+from+" and "+to)
-	}
-	return strings.Join(parts, ", ")
+	return e.Lasted + time.Duration(len(e.Patroni))*time.Hour
 }

@@ -20,14 +20,14 @@ const (
 )
 
 // IncidentMetrics returns the number of incidents, and the last one of each member and cause. They are
-// sorted by time. lastReading is zero on a host without a memory, for which 0 incidents would be wrong.
+// sorted by time. lastReading is zero on a host without a history, for which 0 incidents would be wrong.
 func IncidentMetrics(cluster joiner.ID, incidents []incident.Incident, lastReading, now time.Time) (all []prometheus.Collector) {
 	incidents = slices.DeleteFunc(slices.Clone(incidents), func(i incident.Incident) bool { return i.Time.After(now.Add(maxAhead)) })
 	if !lastReading.IsZero() {
 		all = append(all, hostGauge("reading_timestamp_seconds", "Time at which maintain last read the counters of this host's member.", seconds(lastReading)))
 	}
 	if !lastReading.IsZero() || len(incidents) > 0 {
-		all = append(all, gauge("incidents", "Incidents of the last 24 hours that nobody has ordered.", prometheus.Labels{"cluster_id": cluster.String()}, float64(len(incidents))))
+		all = append(all, gauge("incidents", "Incidents of the last 24 hours that were not planned, or that caused an outage.", prometheus.Labels{"cluster_id": cluster.String()}, float64(len(incidents))))
 	}
 	type series struct {
 		member joiner.ID
@@ -51,6 +51,23 @@ func IncidentMetrics(cluster joiner.ID, incidents []incident.Incident, lastReadi
 		}
 	}
 	return all
+}
+
+// OutageMetrics returns the number of outages, and the time and the length of the last. They are sorted by time.
+func OutageMetrics(cluster joiner.ID, outages []incident.Outage, lastReading, now time.Time) (all []prometheus.Collector) {
+	outages = slices.DeleteFunc(slices.Clone(outages), func(o incident.Outage) bool { return o.From.After(now.Add(maxAhead)) })
+	labels := prometheus.Labels{"cluster_id": cluster.String()}
+	if !lastReading.IsZero() || len(outages) > 0 {
+		all = append(all, gauge("outages", "Intervals of the last 24 hours in which the cluster accepted no writes.", labels, float64(len(outages))))
+	}
+	if len(outages) == 0 {
+		return all
+	}
+	last := outages[len(outages)-1]
+	return append(all,
+		gauge("outage_timestamp_seconds", "Earliest time at which the last outage can have begun.", labels, seconds(last.From)),
+		gauge("outage_min_duration_seconds", "Lower bound of the length of the last outage.", labels, last.AtLeast.Seconds()),
+		gauge("outage_max_duration_seconds", "Upper bound of the length of the last outage.", labels, last.AtMost.Seconds()))
 }
 
 // Risk has the labels of a finding of package risk.

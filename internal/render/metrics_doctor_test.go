@@ -56,3 +56,18 @@ func TestForgedIncidents(t *testing.T) {
 		t.Errorf("%d lines with %d bytes:\n%s", lines, len(text), text)
 	}
 }
+
+// TestOutageMetrics: the series are of the last outage that is not in the future. Without a history, the number is unknown.
+func TestOutageMetrics(t *testing.T) {
+	at := func(d time.Duration) incident.Period { return incident.Period{From: noon.Add(d)} }
+	outages := []incident.Outage{{Period: at(-time.Hour)}, {Period: at(0), AtLeast: 5 * time.Second, AtMost: time.Minute}, {Period: at(time.Hour)}}
+	text, err := MetricsText(OutageMetrics(0xc1, outages, noon, noon))
+	for _, want := range []string{`outages{cluster_id="c1"} 2`, `timestamp_seconds{cluster_id="c1"} 1.7954352e+09`, `min_duration_seconds{cluster_id="c1"} 5`, `max_duration_seconds{cluster_id="c1"} 60`} {
+		if !strings.Contains(string(text), want+"\n") {
+			t.Errorf("%s is not in %s: %v", want, text, err)
+		}
+	}
+	if got := OutageMetrics(0xc1, nil, time.Time{}, noon); len(got) != 0 {
+		t.Errorf("%d series without a history", len(got))
+	}
+}

@@ -30,6 +30,7 @@ func allMetrics(t *testing.T) string {
 	})
 	decided := DecisionMetrics(joiner.Plan{Step: joiner.StepEmit, Reason: joiner.ResumeMember}, 0, noon)
 	past := IncidentMetrics(0xc1, []incident.Incident{{Time: noon, Cause: incident.Paused, Lasted: time.Second}}, noon, noon)
+	past = append(past, OutageMetrics(0xc1, []incident.Outage{{}}, noon, noon)...)
 	risks := RiskMetrics(0xc1, []Risk{{"alarm", "now"}, {"alarm", "now"}})
 	text, err := MetricsText(slices.Concat(decided, past, risks, AuthMetrics(joiner.AuthOn, false), UploadMetrics(noon), HashMetrics(0xc1, noon, []joiner.Member{{ID: 2, Name: "\"\xff"}}), StatusMetrics(s, exit.CodeFragile, noon)))
 	if err != nil {

@@ -11,6 +11,8 @@ import (
 type Picture struct {
 	Rows  []*Row
 	Marks []Mark
+	// Bands has the events of the whole cluster, which are drawn behind all rows.
+	Bands Row
 
 	from, to time.Time
 	layout   string
@@ -65,7 +67,9 @@ const (
 
 // New returns an empty picture. Its labels divide the period into parts, and show times in a layout and in the zone of to.
 func New(from, to time.Time, layout string, parts int) *Picture {
-	return &Picture{from: from.In(to.Location()), to: to, layout: layout, parts: parts}
+	p := &Picture{from: from.In(to.Location()), to: to, layout: layout, parts: parts}
+	p.Bands.of = p
+	return p
 }
 
 // AddRow adds a row below the others.
@@ -99,10 +103,17 @@ func (r *Row) AddBar(class string, lane Lane, from, to time.Time) {
 	}
 }
 
-// AddEvent adds a bar that is seen however short it is.
+// AddEvent adds a bar that is seen however short it is. It joins bars that overlap, which keeps the page small.
 func (r *Row) AddEvent(class string, from, to time.Time) {
 	x := min(r.of.x(from), nameWidth+lineWidth-eventWidth)
-	r.Bars = append(r.Bars, Bar{class, x, r.top, max(r.of.x(to)-x, eventWidth), barHeight})
+	width := max(r.of.x(to)-x, eventWidth)
+	for i, b := range r.Bars {
+		if b.Class == class && b.X <= x && x <= b.X+b.Width {
+			r.Bars[i].Width = max(b.Width, x+width-b.X)
+			return
+		}
+	}
+	r.Bars = append(r.Bars, Bar{class, x, r.top, width, barHeight})
 }
 
 // Y returns the baseline of the name.

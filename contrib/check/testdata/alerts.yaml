@@ -109,6 +109,22 @@ tests:
           - exp_labels: {cluster_id: c1, severity: warning}
             exp_annotations: {summary: "etcd cluster c1 had an incident: slow-disk, on member n2", description: "Run on a member: elastic-etcd doctor"}
       - {eval_time: 26m, alertname: EtcdIncident}
+  - name: an outage from 1m to 21m, and an election in another cluster
+    interval: 1m
+    input_series:
+      - {series: 'elastic_etcd_outage_timestamp_seconds{instance="n1", cluster_id="c1"}', values: _x22 60x30}
+      - {series: 'elastic_etcd_outage_min_duration_seconds{instance="n1", cluster_id="c1"}', values: _x22 1150x30}
+      - {series: 'elastic_etcd_outage_max_duration_seconds{instance="n1", cluster_id="c1"}', values: _x22 1200x30}
+      - {series: 'elastic_etcd_outage_timestamp_seconds{instance="m1", cluster_id="c2"}', values: _x22 1200x30}
+      - {series: 'elastic_etcd_outage_min_duration_seconds{instance="m1", cluster_id="c2"}', values: _x22 1x30}
+      - {series: 'elastic_etcd_outage_max_duration_seconds{instance="m1", cluster_id="c2"}', values: _x22 3x30}
+    alert_rule_test:
+      - eval_time: 23m
+        alertname: EtcdOutage
+        exp_alerts:
+          - exp_labels: {cluster_id: c1, severity: warning}
+            exp_annotations: {summary: "etcd cluster c1 accepted no writes for at least 19m 10s", description: "Run on a member: elastic-etcd doctor"}
+      - {eval_time: 37m, alertname: EtcdOutage}
   - name: risks and readings
     interval: 1m
     input_series:
