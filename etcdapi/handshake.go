@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http/httptrace"
@@ -100,7 +99,7 @@ func (h *handshake) explain(ctx context.Context, err error) error {
 	defer h.mu.Unlock()
 	switch {
 	case !h.accepted && h.lookup != "" && ctx.Err() != nil: // a silent resolver would pass for a silent member
-		return unconnected{fmt.Errorf("lookup %s: %w", h.lookup, context.Cause(ctx))}
+		return unconnected{&net.DNSError{Name: h.lookup, Err: context.Cause(ctx).Error(), UnwrapErr: context.Cause(ctx), IsTimeout: true}}
 	case !h.accepted:
 		return unconnected{cmp.Or(context.Cause(ctx), err)}
 	case ctx.Err() != nil:

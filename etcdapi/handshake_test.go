@@ -50,7 +50,7 @@ func TestSilentResolverIsNamed(t *testing.T) {
 			trace.DNSDone(httptrace.DNSDoneInfo{})
 		}
 		cancel(errors.New("too late"))
-		if err := h.explain(ctx, ctx.Err()); err.Error() != want || !errors.As(err, new(unconnected)) {
+		if err := h.explain(ctx, ctx.Err()); err.Error() != want || (answer{err: err}).foundPortClosed() != resolves {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}

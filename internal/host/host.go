@@ -89,6 +89,7 @@ type Members interface {
 	Stir(ctx context.Context, cluster joiner.ID) error
 	Store(cluster joiner.ID) etcdapi.Store
 	Vitals(ctx context.Context, m joiner.Member) (etcdapi.Vitals, error)
+	RoundTrip(ctx context.Context, m joiner.Member) time.Duration
 	Knock(ctx context.Context, as etcdapi.PeerDialer, members []joiner.Member) []joiner.PeerAnswer
 	patroni.Store
 	Close()

@@ -27,6 +27,9 @@ type Facts struct {
 	Status joiner.Status
 	// Silent reports that this host has data of a cluster of which no member answers.
 	Silent bool
+	// Failures and Disk are those of the observation.
+	Failures []joiner.Failure
+	Disk     joiner.Disk
 
 	// These are of this host. The election timeouts of the others are in their notes.
 	ElectionTimeout time.Duration
@@ -46,6 +49,7 @@ type Facts struct {
 	ClockAhead map[joiner.ID]time.Duration
 	Vitals     map[joiner.ID]etcdapi.Vitals
 	AnswerTime map[joiner.ID]time.Duration
+	RoundTrip  map[joiner.ID]time.Duration // from this host
 
 	// DeadGateways is the result of Host.DeadGateways.
 	DeadGateways map[joiner.ID]string
@@ -84,10 +88,10 @@ func Gather(ctx context.Context, h *host.Host, t *target.Target, o joiner.Observ
 	s = host.KnownStatus(p, o, s)
 	_, denied := joiner.ShutOut(p, o)
 	g := &gathering{facts: Facts{
-		Now: time.Now(), Status: s, Silent: s.Voters == 0 && o.Disk.MemberID != 0 && !denied,
+		Now: time.Now(), Status: s, Silent: s.Voters == 0 && o.Disk.MemberID != 0 && !denied, Failures: o.Failures, Disk: o.Disk,
 		ElectionTimeout: h.ElectionTimeout(), Size: p.Size, Group: p.Group, HasSecret: h.Settings.CAs != nil, DeclinesAuth: h.Settings.DeclinesAuth, Unit: t.Name,
 		Units: map[string]generator.State{}, Vitals: map[joiner.ID]etcdapi.Vitals{},
-		ClockAhead: map[joiner.ID]time.Duration{}, AnswerTime: map[joiner.ID]time.Duration{},
+		ClockAhead: map[joiner.ID]time.Duration{}, AnswerTime: map[joiner.ID]time.Duration{}, RoundTrip: map[joiner.ID]time.Duration{},
 	}}
 	if certs := h.Settings.Certs; certs != nil {
 		g.facts.CertLifetime = certs.Lifetime
@@ -113,6 +117,8 @@ func (g *gathering) readMembers(ctx context.Context, h *host.Host, s joiner.Stat
 			v, err := h.API.Vitals(ctx, m)
 			if took := time.Since(asked); err == nil {
 				g.add(func(f *Facts) { f.Vitals[m.ID], f.ClockAhead[m.ID], f.AnswerTime[m.ID] = v, v.ClockAhead, took })
+				trip := h.API.RoundTrip(ctx, m)
+				g.add(func(f *Facts) { f.RoundTrip[m.ID] = trip })
 			}
 		})
 	}
@@ -136,9 +142,11 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *target.Targe
 		}
 	})
 	if s.Data == joiner.OwnMember {
+		g.add(func(f *Facts) { f.Firewall = []firewall.Finding{{Unread: context.DeadlineExceeded}} })
 		g.reads.Go(func() {
-			findings := host.InspectFirewall(ctx, h.Settings, s.Cluster.Members)
-			g.add(func(f *Facts) { f.Firewall = findings })
+			if findings := host.InspectFirewall(ctx, h.Settings, s.Cluster.Members); ctx.Err() == nil {
+				g.add(func(f *Facts) { f.Firewall = findings })
+			}
 		})
 	}
 	if t.Manager == nil || s.Self == 0 {
@@ -218,6 +226,7 @@ func (g *gathering) await(ctx context.Context) Facts {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	f := g.facts
-	f.ClockAhead, f.Vitals, f.AnswerTime, f.Units = maps.Clone(f.ClockAhead), maps.Clone(f.Vitals), maps.Clone(f.AnswerTime), maps.Clone(f.Units)
+	f.ClockAhead, f.AnswerTime, f.RoundTrip = maps.Clone(f.ClockAhead), maps.Clone(f.AnswerTime), maps.Clone(f.RoundTrip)
+	f.Vitals, f.Units = maps.Clone(f.Vitals), maps.Clone(f.Units)
 	return f
 }

@@ -3,13 +3,17 @@ package risk
 // These rules are about what the hosts know of themselves.
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/hostnote"
 	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -129,4 +133,77 @@ func (f Facts) restartEach() string {
 		return "Then restart one etcd after the other, each after: elastic-etcd hold"
 	}
 	return "Then run on each: " + render.RestartCommand(f.Status)
+}
+
+// stopsWithEtcd leaves the command to check-config, because any client of etcd may have written a note.
+func stopsWithEtcd(f Facts) (all []Risk) {
+	for _, m := range f.Status.Cluster.Members {
+		if units := f.host(m.ID).Dependents; units != "" {
+			all = append(all, aboutMember(m, StopsWithEtcd, Soon,
+				fmt.Sprintf("on the host of %s, systemd stops %s when that etcd crashes, although the other members still serve", named(m), units),
+				"Change the dependency on etcd to Wants=. For the command, run there: elastic-etcd check-config"))
+		}
+	}
+	return all
+}
+
+// closedPorts is about this host alone, because no other host can read its firewall.
+func closedPorts(f Facts) (all []Risk) {
+	self := f.members(func(m joiner.Member) bool { return m.ID == f.Status.Self })
+	for _, finding := range f.Firewall {
+		if finding.Unread == nil {
+			all = append(all, about(self, FirewallClosed, Soon, finding.Problem(), finding.Remedy())...)
+		} else if errors.Is(finding.Unread, context.DeadlineExceeded) {
+			all = append(all, about(self, FirewallUnchecked, Advice, "the firewall of this host was not checked, because that took too long", "Run: elastic-etcd check-config")...)
+		}
+	}
+	return all
+}
+
+// droppedSecrets names the hosts whose secret file still has a dropped secret. They ignore it, but the
+// same file would bring it back on a host that restores an older snapshot.
+func droppedSecrets(f Facts) (all []Risk) {
+	for _, m := range f.Status.Cluster.Members {
+		if id := f.host(m.ID).DroppedSecret; secret.IsID(id) {
+			all = append(all, aboutMember(m, DroppedSecret, Soon,
+				fmt.Sprintf("the secret file of %s still has the dropped secret %s, which a restore with that file may trust again", named(m), id),
+				"Remove it from that file, and from wherever the file comes from. To see which line it is, run on that host: elastic-etcd check-config"))
+		}
+	}
+	return all
+}
+
+// leftArchives names the data that the hosts of a group have archived after a power-off. Nothing deletes it.
+// It is of no use once the cluster has several sound copies again.
+func leftArchives(f Facts) (all []Risk) {
+	hasCopies := f.Status.Quorum && f.Status.Healthy > 1 && len(f.Status.Alarms()) == 0 && len(f.Hashes.Differing) == 0
+	for _, m := range f.Status.Cluster.Members {
+		h := f.host(m.ID)
+		if h.LeftArchives == 0 {
+			continue
+		}
+		urgency := Advice
+		text := fmt.Sprintf("the host of %s keeps the data from before %s", named(m), format.Count(h.LeftArchives, "power-off", "power-offs"))
+		if h.ArchivesFillDisk {
+			urgency, text = Soon, text+", which takes more space than is free on its disk"
+		}
+		remedy := "The cluster has newer copies, so delete it. "
+		if !hasCopies {
+			remedy = "Delete it once two voters are healthy, no alarm is raised and no data differs. "
+		}
+		all = append(all, aboutMember(m, LeftArchives, urgency, text, remedy+f.deleteArchives(m)))
+	}
+	return all
+}
+
+// deleteArchives names only paths of this host, because any client may have written a note.
+func (f Facts) deleteArchives(m joiner.Member) string {
+	if m.ID != f.Status.Self || len(f.LeftArchives) == 0 {
+		return "For the command, run on that host: elastic-etcd doctor"
+	}
+	words := make([]string, len(f.LeftArchives))
+	for i, path := range f.LeftArchives {
+		words[i] = format.ShellWord(path)
+	}
+	return "Run: rm -r -- " + strings.Join(words, " ")
 }

@@ -15,47 +15,6 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func quorum(f Facts) (all []Risk) {
-	s := f.Status
-	startOrRecover := "Start etcd on the other hosts, and check the network between them. If most are gone for good, see: elastic-etcd recover --help"
-	if s.Unmounted != nil { // its data may complete the quorum
-		startOrRecover = mountFirst(*s.Unmounted)
-	}
-	down := func(m joiner.Member) bool { return !m.Learner && !s.Takes(m) }
-	switch {
-	case f.Silent:
-		return aboutCluster(NoQuorum, Now, "no member answers this host", startOrRecover)
-	case s.Voters == 0:
-		return nil
-	case !s.Quorum:
-		return []Risk{{NoQuorum, Now, f.members(down), render.VerdictLine(s), startOrRecover}}
-	}
-	urgency := Soon
-	if s.Tolerance < 1 {
-		urgency = Now
-	}
-	start := "Start etcd on its host."
-	if f.Unit != "" {
-		start = "Start " + f.Unit + " on its host, where elastic-etcd plan says what keeps it down."
-	}
-	for _, m := range s.Cluster.Members {
-		if down(m) {
-			text := fmt.Sprintf("%s does not count for the quorum (%s); %s", named(m), render.Condition(s, m), render.VerdictLine(s))
-			remedy := start + " If the host is gone for good, replace it, or run: elastic-etcd evict " + m.ID.String()
-			if m.ID == s.Self && s.Unmounted != nil {
-				remedy = mountFirst(*s.Unmounted)
-			}
-			all = append(all, aboutMember(m, MemberDown, urgency, text, remedy))
-		}
-	}
-	if own := s.Own(); s.Unmounted != nil && (own.ID == 0 || !down(own)) {
-		all = append(all, aboutCluster(MemberDown, Soon, "etcd cannot start on this host", mountFirst(*s.Unmounted))...)
-	}
-	return all
-}
-
-func mountFirst(u joiner.Unmounted) string { return "On this host, " + u.Text() + ": " + u.Hint() }
-
 // size is silent while a member joins, because the number of voters is about to change.
 func size(f Facts) []Risk {
 	s := f.Status
@@ -66,10 +25,14 @@ func size(f Facts) []Risk {
 		if f.Group {
 			return fmt.Sprintf("Unless the group is replacing a host, set its number of hosts to %d.", to)
 		}
+		how := "For %[1]d, give all hosts --cluster-size=%[1]d, and let a new one join."
 		if f.HasSecret {
-			return fmt.Sprintf("For %d, run this, and then the line that it prints: elastic-etcd resize %[1]d", to)
+			how = "For %[1]d, run this, and then the line that it prints: elastic-etcd resize %[1]d"
 		}
-		return fmt.Sprintf("For %d, give all hosts --cluster-size=%[1]d, and let a new one join.", to)
+		if s.Self == 0 { // the settings of this machine need not be those of the members
+			how = "If the members run with --group, set its number of hosts to %[1]d. Otherwise: " + how
+		}
+		return fmt.Sprintf(how, to)
 	}
 	switch {
 	case s.Voters == 1:
@@ -140,9 +103,9 @@ func certificates(f Facts) (all []Risk) {
 	if f.CertLifetime > 0 { // it is renewed after half of that
 		notice, remedy = min(notice, f.CertLifetime/3), "On its host, check that "+maintainTimer+" runs, and run: elastic-etcd maintain"
 	}
-	for _, m := range f.Status.Cluster.Members {
+	for _, m := range f.listed() {
 		ends := m.Details.CertificateEnds
-		if ends.IsZero() && m.ID == f.Status.Self {
+		if ends.IsZero() && m.ID == cmp.Or(f.Status.Self, f.Disk.MemberID) {
 			ends = f.Status.CertificateEnds
 		}
 		left := ends.Sub(f.Now)
@@ -200,4 +163,72 @@ func defects(f Facts) []Risk {
 	members := f.members(func(m joiner.Member) bool { return affected[m.ID] })
 	text := fmt.Sprintf("the etcd of %s has %s: %s", names(members), format.Count(len(list), "known defect", "known defects"), strings.Join(list, ", "))
 	return about(members, Defects, Advice, text, "To see what they do, and how to be rid of them, run: elastic-etcd status --defects")
+}
+
+// promotionTime is how long the promotion of a learner that has caught up may take.
+const promotionTime = 20 * time.Second
+
+// learners names each learner that is not about to become a voter.
+func learners(f Facts) (all []Risk) {
+	s := f.Status
+	size := cmp.Or(s.Cluster.Size, f.Size)
+	hasAllVoters := size > 0 && s.Healthy >= size
+	for _, m := range s.Cluster.Members {
+		if !s.Quorum || !m.Learner || f.isJoining(m) {
+			continue
+		}
+		text := fmt.Sprintf("%s is a learner, so it does not count for the quorum and serves no writes; %s", named(m), render.VerdictLine(s))
+		urgency, remedy := Soon, "On its host, run this, which makes it a voter or says why not: elastic-etcd promote"
+		switch {
+		case !m.Health.Following && m.Health.Reached == "":
+			remedy = f.revive(f.contact(m))
+		case hasAllVoters:
+			urgency, remedy = Advice, fmt.Sprintf("The cluster has its size of %d without it. Unless it is meant to stay a learner, grow the cluster, or run on its host: elastic-etcd leave", size)
+		}
+		all = append(all, aboutMember(m, LearnerStays, urgency, text, remedy))
+	}
+	return all
+}
+
+// isJoining reports whether a learner is on its way. The membership-change lock alone does not show
+// that, because it outlasts a failed promotion by two minutes.
+func (f Facts) isJoining(m joiner.Member) bool {
+	v := f.Vitals[m.ID]
+	isOverdue := m.Health.Following && !v.Started.IsZero() && f.Now.Add(v.ClockAhead).Sub(v.Started) > promotionTime
+	return f.Status.Cluster.InFlight() && !isOverdue
+}
+
+func deadGateways(f Facts) []Risk { return OfGateways(f.Status, f.DeadGateways) }
+
+// OfGateways returns a risk for each result of Host.DeadGateways.
+func OfGateways(s joiner.Status, dead map[joiner.ID]string) (risks []Risk) {
+	for _, m := range s.Cluster.Members {
+		if why, isDead := dead[m.ID]; isDead {
+			risks = append(risks, aboutMember(m, GatewayDead, Now, fmt.Sprintf("the JSON gateway of %s does not work, so Patroni cannot use that member: %s", named(m), why),
+				"on its host, correct enable-grpc-gateway, the proxy variables or the certificate of etcd, and run: elastic-etcd restart"))
+		}
+	}
+	return risks
+}
+
+// oldRestartLock names a lock that was probably forgotten. Its age is by the clock of another host, so a
+// lock also counts as old once the lease with which it was taken has expired.
+func oldRestartLock(f Facts) []Risk {
+	c := f.Status.Cluster
+	holder, held := c.Holder()
+	if !held || !f.Status.Quorum {
+		return nil
+	}
+	leased := c.Intent != nil && c.Intent.Purpose == joiner.ToStop && c.Intent.Left > 0
+	age := f.Now.Sub(c.Hold.Since)
+	isOld := !c.Hold.Since.IsZero() && age > joiner.IntentTime
+	if leased && !isOld {
+		return nil
+	}
+	text := fmt.Sprintf("the host of %s has the restart lock (a hold), and its etcd has not stopped", named(holder))
+	if isOld {
+		text += " since " + c.Hold.Since.UTC().Format(time.DateTime) + " UTC"
+	}
+	text += ", so no other host can restart, upgrade, defragment, leave or take the lock to reboot"
+	return []Risk{aboutMember(holder, RestartLockOld, Soon, text, "If that etcd is not about to stop, run on its host: elastic-etcd hold --release")}
 }

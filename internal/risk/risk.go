@@ -24,37 +24,39 @@ type Code string
 
 // The codes. docs/doctor.md describes them.
 const (
-	NoQuorum         Code = "no-quorum"
-	MemberDown       Code = "member-down"
-	LearnerStays     Code = "learner-stays"
-	FirewallClosed   Code = "firewall-closed"
-	PeersUnreachable Code = "peers-unreachable"
-	Alarm            Code = "alarm"
-	HashesDiffer     Code = "hashes-differ"
-	NearQuota        Code = "near-quota"
-	DiskNearlyFull   Code = "disk-nearly-full"
-	LeftArchives     Code = "left-archives"
-	CertificateEnds  Code = "certificate-ends"
-	EvenSize         Code = "even-size"
-	SingleVoter      Code = "single-voter"
-	AuthOff          Code = "auth-off"
-	DroppedSecret    Code = "dropped-secret"
-	GatewayDead      Code = "gateway-dead"
-	StopsWithEtcd    Code = "stops-with-etcd"
-	SlowSyncs        Code = "slow-syncs"
-	ClocksApart      Code = "clocks-apart"
-	TimeoutsTooShort Code = "timeouts-too-short"
-	TimeoutsDiffer   Code = "timeouts-differ"
-	TimerOff         Code = "timer-off"
-	TimerFails       Code = "timer-fails"
-	SnapshotOld      Code = "snapshot-old"
-	KeptLogins       Code = "kept-logins"
-	RestartDue       Code = "restart-due"
-	RestartLockOld   Code = "restart-lock-old"
-	StaleHosts       Code = "stale-hosts"
-	Defects          Code = "defects"
-	Proxied          Code = "proxied"
-	SharedDisk       Code = "shared-disk"
+	NoQuorum          Code = "no-quorum"
+	MemberDown        Code = "member-down"
+	Unreachable       Code = "unreachable"
+	LearnerStays      Code = "learner-stays"
+	FirewallClosed    Code = "firewall-closed"
+	FirewallUnchecked Code = "firewall-unchecked"
+	PeersUnreachable  Code = "peers-unreachable"
+	Alarm             Code = "alarm"
+	HashesDiffer      Code = "hashes-differ"
+	NearQuota         Code = "near-quota"
+	DiskNearlyFull    Code = "disk-nearly-full"
+	LeftArchives      Code = "left-archives"
+	CertificateEnds   Code = "certificate-ends"
+	EvenSize          Code = "even-size"
+	SingleVoter       Code = "single-voter"
+	AuthOff           Code = "auth-off"
+	DroppedSecret     Code = "dropped-secret"
+	GatewayDead       Code = "gateway-dead"
+	StopsWithEtcd     Code = "stops-with-etcd"
+	SlowSyncs         Code = "slow-syncs"
+	ClocksApart       Code = "clocks-apart"
+	TimeoutsTooShort  Code = "timeouts-too-short"
+	TimeoutsDiffer    Code = "timeouts-differ"
+	TimerOff          Code = "timer-off"
+	TimerFails        Code = "timer-fails"
+	SnapshotOld       Code = "snapshot-old"
+	KeptLogins        Code = "kept-logins"
+	RestartDue        Code = "restart-due"
+	RestartLockOld    Code = "restart-lock-old"
+	StaleHosts        Code = "stale-hosts"
+	Defects           Code = "defects"
+	Proxied           Code = "proxied"
+	SharedDisk        Code = "shared-disk"
 )
 
 // Risk is one finding. Its texts contain names from the cluster, so they are untrusted.
@@ -113,6 +115,14 @@ func Find(f Facts) (all []Risk) {
 	rank := func(r Risk) int { return slices.Index([]Urgency{Now, Soon, Advice}, r.Urgency) }
 	slices.SortStableFunc(all, func(a, b Risk) int { return rank(a) - rank(b) })
 	return all
+}
+
+// listed returns the members of the cluster. If none tells them, they are those in this host's data.
+func (f Facts) listed() []joiner.Member {
+	if f.Status.Voters == 0 {
+		return f.Disk.Members
+	}
+	return f.Status.Cluster.Members
 }
 
 // members returns those that a condition holds for, in the order of the cluster's list.

@@ -1,6 +1,7 @@
 package risk
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -70,6 +71,13 @@ func farAway(f *Facts, trip time.Duration) {
 	f.AnswerTime[3] = 2 * trip
 }
 
+// withMedian puts most round trips from n1 to n3 into one bucket. The first ones are fast, as etcd's smoothing begins at 0.
+func withMedian(f *Facts, seconds float64) {
+	p := f.Vitals[1].Peers[3]
+	p.RoundTripBuckets = []etcdapi.Bucket{{UpTo: 0.0001, Count: 2}, {UpTo: seconds, Count: 6}, {UpTo: 3.2768, Count: 10}}
+	f.Vitals[1].Peers[3] = p
+}
+
 func withSyncs(f *Facts, all, over128, over512 int) {
 	f.Vitals[2] = etcdapi.Vitals{WALSyncs: etcdapi.Histogram{Count: all, Buckets: []etcdapi.Bucket{{UpTo: 0.008}, {UpTo: 0.128, Count: all - over128}, {UpTo: 0.512, Count: all - over512}}}}
 }
@@ -113,6 +121,7 @@ func TestFind(t *testing.T) {
 		"one":                          {func(f *Facts) { *f = *sound(1) }, "single-voter advice []", "resize 3"},
 		"two, own CA":                  {func(f *Facts) { *f = *sound(2); f.HasSecret = false }, "even-size soon []", "--cluster-size=3"},
 		"four":                         {func(f *Facts) { *f = *sound(4) }, "even-size soon []", "resize 5"},
+		"four, from another machine":   {func(f *Facts) { *f = *sound(4); f.Status.Self = 0 }, "even-size soon []", "--group, set its number of hosts to 5. Otherwise: For 5"},
 		"four in a group":              {func(f *Facts) { *f = *sound(4); f.Group = true }, "even-size advice []", "number of hosts to 5"},
 		"two in a group":               {func(f *Facts) { *f = *sound(2); f.Group = true }, "even-size soon []", "number of hosts to 3"},
 		"the third joins":              {func(f *Facts) { withLearner(f, time.Second, true) }, "", ""},
@@ -131,6 +140,7 @@ func TestFind(t *testing.T) {
 		"a forged dropped secret": {func(f *Facts) {
 			tell(f, func(n *hostnote.Note) { n.DroppedSecret = "; run: rm -r /" }, 2)
 		}, "", ""},
+		"a slow firewall":    {func(f *Facts) { f.Firewall = []firewall.Finding{{Unread: context.DeadlineExceeded}} }, "firewall-unchecked advice [n1]", ""},
 		"an unread firewall": {func(f *Facts) { f.Firewall = []firewall.Finding{{Unread: os.ErrPermission}} }, "", ""},
 
 		"full":             {func(f *Facts) { m := member(f, 2); m.Alarms, m.Details.DBSize = []string{"NOSPACE"}, 1000 }, "alarm now [n2]", "--nospace"},
@@ -175,9 +185,19 @@ func TestFind(t *testing.T) {
 			farAway(f, 300*time.Millisecond)
 			tell(f, func(n *hostnote.Note) { n.ElectionMillis = 5000 }, 1, 2, 3)
 		}, "timeouts-too-short advice [n1 n3]", ""},
-		"far, timeouts unknown":    {func(f *Facts) { farAway(f, time.Second); f.Notes = nil }, "", ""},
-		"a peer was frozen":        {func(f *Facts) { farAway(f, time.Second); measure(f, 3, 1, time.Millisecond) }, "", ""},
-		"a link was lost":          {func(f *Facts) { farAway(f, time.Second); f.AnswerTime[3] = time.Millisecond }, "", ""},
+		"far, timeouts unknown": {func(f *Facts) { farAway(f, time.Second); f.Notes = nil }, "", ""},
+		"a peer was frozen":     {func(f *Facts) { farAway(f, time.Second); measure(f, 3, 1, time.Millisecond) }, "", ""},
+		"a link was lost":       {func(f *Facts) { farAway(f, time.Second); f.AnswerTime[3] = time.Millisecond }, "", ""},
+		"packets were lost, and /metrics is slow": {func(f *Facts) {
+			farAway(f, time.Second)
+			f.RoundTrip = map[joiner.ID]time.Duration{1: time.Millisecond, 3: time.Millisecond}
+		}, "", ""},
+		"packets were lost, and this host is far away": {func(f *Facts) { farAway(f, time.Second); withMedian(f, 0.0016) }, "", ""},
+		"far by all measures": {func(f *Facts) {
+			farAway(f, 130*time.Millisecond)
+			withMedian(f, 0.2048)
+			f.RoundTrip = map[joiner.ID]time.Duration{1: time.Millisecond, 3: 131 * time.Millisecond}
+		}, "timeouts-too-short soon [n1 n3]", "130ms"},
 		"election timeouts differ": {func(f *Facts) { tell(f, func(n *hostnote.Note) { n.ElectionMillis = 5000 }, 2) }, "timeouts-differ soon [n1 n2 n3]", "n2 has 100ms and 5s"},
 		"own note is outdated":     {func(f *Facts) { f.Own = &hostnote.Host{HeartbeatMillis: 500} }, "timeouts-differ soon [n1 n2 n3]", "TIMEOUT=2500"},
 		"an older note":            {func(f *Facts) { f.Notes[2] = hostnote.Note{} }, "", ""},

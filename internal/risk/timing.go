@@ -68,18 +68,24 @@ func clocksApart(f Facts) []Risk {
 	return about(odd, ClocksApart, Soon, text, "Synchronize the clocks of all hosts, by NTP.")
 }
 
-// roundTrip returns 0 if it is unknown. A stall raises the mean that etcd has measured for long. So both members
-// must agree, and so must the way through this host, which was measured just now.
+// roundTrip returns what the link between two members usually takes, or 0 if that is unknown. A pause or packet
+// loss raises etcd's mean for as long as etcd runs. So its median must agree, on both members, and so must the way
+// through this host, which was measured just now.
 func (f Facts) roundTrip(a, b joiner.ID) time.Duration {
-	mean := func(from, to joiner.ID) time.Duration {
+	usual := func(p etcdapi.PeerVitals) time.Duration {
 		const fewest = 4 // a minute
-		trips := f.Vitals[from].Peers[to].RoundTrips
+		trips := p.RoundTrips
 		if trips.Count < fewest {
 			return 0
 		}
-		return time.Duration(min(trips.Sum/float64(trips.Count), 60) * float64(time.Second))
+		seconds := min(trips.Sum/float64(trips.Count), 60)
+		if i := slices.IndexFunc(p.RoundTripBuckets, func(b etcdapi.Bucket) bool { return b.Count > trips.Count/2 }); i >= 0 {
+			seconds = min(seconds, p.RoundTripBuckets[i].UpTo)
+		}
+		return time.Duration(seconds * float64(time.Second))
 	}
-	return min(mean(a, b), mean(b, a), f.AnswerTime[a]+f.AnswerTime[b]).Round(time.Millisecond)
+	now := cmp.Or(f.RoundTrip[a], f.AnswerTime[a]) + cmp.Or(f.RoundTrip[b], f.AnswerTime[b])
+	return min(usual(f.Vitals[a].Peers[b]), usual(f.Vitals[b].Peers[a]), now).Round(time.Millisecond)
 }
 
 // timeoutsTooShort follows etcd's advice: a heartbeat of at least half a round trip, and an election timeout of ten.

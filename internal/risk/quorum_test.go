@@ -1,0 +1,129 @@
+package risk
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+var (
+	noName   = joiner.Failure{Error: "dial tcp: lookup HOST on 127.0.0.1:53: read: connection refused", Unreached: true}
+	refuses  = joiner.Failure{Error: "connect: connection refused"}
+	filtered = joiner.Failure{Error: "no complete answer within 2s", Unreached: true}
+	hangs    = joiner.Failure{Error: "no complete answer within 2s", Hangs: true}
+	proxy502 = joiner.Failure{Error: "502 Bad Gateway"}
+	expired  = joiner.Failure{Error: "TLS failure: x509: certificate has expired", Denied: joiner.TLSFailed, Dated: true}
+	otherCA  = joiner.Failure{Error: "TLS failure: x509: certificate signed by unknown authority", Denied: joiner.TLSFailed}
+	noLogin  = joiner.Failure{Error: "user name is empty", Denied: joiner.AuthRequired}
+)
+
+// failClients lets the client ports of members fail, while their peer ports answer.
+func failClients(f *Facts, how joiner.Failure, ids ...int) {
+	for _, id := range ids {
+		m := member(f, id)
+		failure := how
+		failure.URL = m.ClientURLs[0]
+		failure.Error = "GET " + failure.URL + "/version: " + strings.ReplaceAll(how.Error, "HOST", fmt.Sprint("10.0.0.", id))
+		f.Failures = append(f.Failures, failure)
+		m.Health.Reached, m.Health.QuorumConfirmed = m.PeerURLs[0], false
+		delete(f.Vitals, m.ID)
+	}
+}
+
+// failBoth lets both ports of members fail.
+func failBoth(f *Facts, how joiner.Failure, ids ...int) {
+	for _, id := range ids {
+		failClients(f, how, id)
+		m, failure := member(f, id), f.Failures[len(f.Failures)-1]
+		failure.URL = m.PeerURLs[0]
+		f.Failures = append(f.Failures, failure)
+		m.Health.Reached, m.Health.Refused = "", how.Error == refuses.Error
+		if how.Denied != "" {
+			m.Health.Unclear = how.Error
+		}
+	}
+}
+
+// seenByN1 sets what the etcd of n1 says of itself.
+func seenByN1(f *Facts, hasLeader bool, connected ...joiner.ID) {
+	v := etcdapi.Vitals{HasLeader: hasLeader, Peers: map[joiner.ID]etcdapi.PeerVitals{}}
+	for _, id := range connected {
+		v.Peers[id] = etcdapi.PeerVitals{Connected: true}
+	}
+	f.Vitals[1] = v
+}
+
+func withoutProgress(f *Facts) {
+	f.Status.Cluster.ProgressUnknown, f.Status.Tolerance = "no answer", -1
+}
+func withoutQuorum(f *Facts) { withoutProgress(f); f.Status.Quorum = false }
+
+// withoutList leaves only the members in this host's data.
+func withoutList(f *Facts, running bool) {
+	f.Disk = joiner.Disk{MemberID: 1, Running: running, Members: f.Status.Cluster.Members}
+	for i := range f.Disk.Members {
+		f.Disk.Members[i].Health = joiner.Health{}
+	}
+	f.Status = joiner.Status{}
+}
+
+func TestWhatThisHostCannotReach(t *testing.T) {
+	const others, all = "unreachable now [n2]; unreachable now [n3]", "unreachable now [n1]; unreachable now [n2]; unreachable now [n3]"
+	for name, c := range map[string]struct {
+		change func(*Facts)
+		want   string
+		says   string
+		advice string // all of Start, evict and recover that it gives
+	}{
+		"no names, a quorum answers":  {func(f *Facts) { failBoth(f, noName, 2, 3); withoutProgress(f); seenByN1(f, true, 2, 3) }, others, "getent hosts 10.0.0.3", ""},
+		"no names, etcd has a leader": {func(f *Facts) { failBoth(f, noName, 2, 3); withoutQuorum(f); seenByN1(f, true, 2, 3) }, others, "does not resolve", ""},
+		"no names, no leader":         {func(f *Facts) { failBoth(f, noName, 2, 3); withoutQuorum(f); seenByN1(f, false) }, "no-quorum now [n2 n3]", "getent", ""},
+		"no names, and one is lost": {func(f *Facts) { failBoth(f, noName, 2, 3); withoutQuorum(f); seenByN1(f, true, 2) },
+			"member-down now [n3]; unreachable now [n2]", "getent", "evict"},
+		"no names, own etcd stopped": {func(f *Facts) { failBoth(f, refuses, 1); failBoth(f, noName, 2, 3); withoutList(f, false) },
+			"member-down now [n1]; " + others, "getent", "Start"},
+		"rejected here, etcd has a leader": {func(f *Facts) { failBoth(f, refuses, 2, 3); withoutQuorum(f); seenByN1(f, true, 2, 3) }, others, "firewall", ""},
+
+		"all expired":         {func(f *Facts) { failBoth(f, expired, 1, 2, 3); withoutList(f, true) }, all, "on 10.0.0.2 and on this host, run: elastic-etcd maintain", ""},
+		"one expired, own CA": {func(f *Facts) { failBoth(f, expired, 2); f.HasSecret = false }, "unreachable soon [n2]", "openssl s_client -connect 10.0.0.2:2379", ""},
+		"expired, and lost":   {func(f *Facts) { stop(f, 2); failBoth(f, expired, 2) }, "member-down now [n2]", "elastic-etcd maintain", ""},
+		"another CA":          {func(f *Facts) { failBoth(f, otherCA, 1, 2, 3); withoutList(f, true) }, all, "unknown authority", ""},
+		"no login":            {func(f *Facts) { failClients(f, noLogin, 1, 2, 3); withoutList(f, true) }, all, "denies access", ""},
+
+		"one client port refuses":   {func(f *Facts) { failClients(f, refuses, 2) }, "unreachable soon [n2]", "ss -ltnp sport = :2379", ""},
+		"one is filtered":           {func(f *Facts) { failBoth(f, filtered, 2) }, "unreachable soon [n2]", "ping -c 3 10.0.0.2", ""},
+		"a proxy":                   {func(f *Facts) { failClients(f, proxy502, 2) }, "unreachable soon [n2]", "proxy", ""},
+		"all client ports refuse":   {func(f *Facts) { failClients(f, refuses, 1, 2, 3); withoutQuorum(f) }, all, "", ""},
+		"all client ports filtered": {func(f *Facts) { failClients(f, filtered, 1, 2, 3); withoutQuorum(f) }, all, "", ""},
+		"the leader's is filtered":  {func(f *Facts) { failClients(f, filtered, 2); withoutProgress(f); f.Status.Cluster.Leader = 2 }, "unreachable soon [n2]", "", ""},
+
+		"one is stopped":        {func(f *Facts) { stop(f, 2); failBoth(f, refuses, 2) }, "member-down now [n2]", "gone for good", "Start evict"},
+		"one is off":            {func(f *Facts) { stop(f, 2); failBoth(f, filtered, 2) }, "member-down now [n2]", "10.0.0.2 - If the host is gone for good", "evict"},
+		"two are stopped":       {func(f *Facts) { failBoth(f, refuses, 2, 3); withoutQuorum(f); seenByN1(f, false) }, "no-quorum now [n2 n3]", "Start etcd on n3", "Start recover"},
+		"two are off":           {func(f *Facts) { failBoth(f, filtered, 2, 3); withoutQuorum(f); seenByN1(f, false) }, "no-quorum now [n2 n3]", "ping", "recover"},
+		"all are stopped":       {func(f *Facts) { failBoth(f, refuses, 1, 2, 3); withoutList(f, false) }, "no-quorum now []", "Start etcd on n1", "Start"},
+		"all are silent":        {func(f *Facts) { failBoth(f, hangs, 1); failBoth(f, filtered, 2, 3); withoutList(f, true) }, "no-quorum now []", "ping", ""},
+		"all wait for a quorum": {func(f *Facts) { failClients(f, hangs, 1, 2, 3); withoutQuorum(f) }, "no-quorum now []", "elastic-etcd status", ""},
+		"all disks stall":       {func(f *Facts) { withoutQuorum(f); seenByN1(f, true, 2, 3) }, "no-quorum now []", "", ""},
+	} {
+		f := sound(3)
+		c.change(f)
+		var got, advice []string
+		var texts, remedies string
+		for _, r := range quorum(*f) {
+			got = append(got, fmt.Sprint(r.Code, " ", r.Urgency, " ", r.Members))
+			texts, remedies = texts+r.Text+"\n", remedies+r.Remedy+"\n"
+		}
+		for _, word := range []string{"Start", "evict", "recover"} {
+			if strings.Contains(remedies, word) {
+				advice = append(advice, word)
+			}
+		}
+		if strings.Join(got, "; ") != c.want || strings.Join(advice, " ") != c.advice || !strings.Contains(texts+remedies, c.says) {
+			t.Errorf("%s: got %q, want %q with %q and the advice %q in:\n%s%s", name, got, c.want, c.says, c.advice, texts, remedies)
+		}
+	}
+}
