@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/sttts/elastic-etcd/e2e/cluster"
 	"github.com/sttts/elastic-etcd/e2e/netns"
 )
@@ -18,9 +20,10 @@ import (
 type harm struct {
 	cause, name string
 	do          func(*patient)
-	peers       int  // the other ends of a lost link
-	rare        bool // "make test" leaves it out
-	undecided   bool // the evidence need not decide, but must not mislead
+	peers       int    // the other ends of a lost link
+	rare        bool   // "make test" leaves it out
+	undecided   bool   // the evidence need not decide, but must not mislead
+	remedy      string // the cause of a planned event that ends the harm
 
 	needs      func(*testing.T)
 	realDisk   bool
@@ -47,11 +50,8 @@ var harms = []harm{
 		p.stall(p.set("freezer.state", "FROZEN"), p.set("freezer.state", "THAWED"))
 	}},
 	{cause: "paused", name: "machine", rare: true, do: func(p *patient) {
-		p.stall(func() {
-			p.victim.Freeze()
-			time.Sleep(300 * time.Millisecond) // what is under way arrives: a paused kernel would not send it again
-			p.net.Around(p.net.Port(p.victim), netns.Cut)
-		}, func() { p.net.Heal(); p.victim.Thaw() })
+		p.injectFor(stallTime, pauseFault, p.hosts[:1])
+		p.lab.WaitHealthy(3, p.hosts...)
 	}},
 	{cause: "paused", name: "cpu-limit", rare: true, controller: "cpu", needs: needCgroup("cpu"), do: func(p *patient) {
 		p.group.Set("cpu.cfs_period_us", "1000000")
@@ -111,8 +111,12 @@ var harms = []harm{
 		p.resume()
 	}},
 
-	{cause: "full-database", name: "quota", flags: []string{"--quota-backend-bytes=2000000"}, do: func(p *patient) {
-		p.fillUntil("the alarm", func(err error) bool { return err != nil && strings.Contains(err.Error(), "space exceeded") })
+	{cause: "full-database", name: "quota", flags: []string{"--quota-backend-bytes=2000000"}, do: (*patient).exceedQuota},
+	{cause: "full-database", name: "disarmed", rare: true, remedy: "defragmentation", flags: []string{"--quota-backend-bytes=2000000"}, do: func(p *patient) {
+		p.exceedQuota()
+		p.maintainAll()
+		p.disarm()
+		p.waitRecovered()
 	}},
 	{cause: "full-disk", name: "filler", do: func(p *patient) {
 		p.script(`cat /dev/zero >"$1/filler" || true`)()
@@ -178,6 +182,31 @@ func (p *patient) fillUntil(what string, done func(error) bool) {
 		}
 		return nil
 	})
+}
+
+// exceedQuota returns when the alarm has lasted long enough to be an outage.
+func (p *patient) exceedQuota() {
+	p.fillUntil("the alarm", func(err error) bool { return err != nil && strings.Contains(err.Error(), "space exceeded") })
+	p.lab.WaitFor("a long gap", func(context.Context) error {
+		if age := p.writers.sinceServed(); age < longGap {
+			return fmt.Errorf("the last write is %v old", age)
+		}
+		return nil
+	})
+}
+
+// disarm frees the space that fillUntil has taken, and ends the alarm.
+func (p *patient) disarm() {
+	client, ctx := p.victim.Client(), p.Context()
+	if _, err := client.Delete(ctx, "large", clientv3.WithPrefix()); err != nil {
+		p.Fatal(err)
+	}
+	_, compactErr := client.Compact(ctx, p.victim.Revision(), clientv3.WithCompactPhysical())
+	_, defragErr := client.Defragment(ctx, p.victim.ClientURL())
+	_, disarmErr := client.AlarmDisarm(ctx, &clientv3.AlarmMember{})
+	if err := errors.Join(compactErr, defragErr, disarmErr); err != nil {
+		p.Fatal(err)
+	}
 }
 
 func needSlowDisk(t *testing.T) {
