@@ -36,7 +36,7 @@ SLACK = echo 1000000 2>/dev/null >/proc/self/timerslack_ns;
 GOFMT = test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
 
 .DEFAULT_GOAL := help
-.PHONY: help build etcd rootfs demo quick test units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group recover verdicts defects fuzz tour clean
+.PHONY: help build etcd rootfs demo quick test units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group chaos-doctor recover verdicts defects fuzz tour clean
 
 # Targets with "###" come first. The long runs without a mark are in docs/verification.md.
 help:
@@ -181,6 +181,12 @@ chaos: build etcd ## let hosts found, grow and be replaced while everything brea
 EVENTS ?= 100
 chaos-group: build etcd
 	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_EVENTS=$(EVENTS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -tags=grpcnotrace,tour -count=1 -v -timeout 12h -run '^TestChaosGroup$$' .
+
+# Inject random faults, and compare doctor's outages with what clients saw (root, long; ROUNDS=n, SEED=n, PARALLEL=n clusters at once).
+PARALLEL ?= 5
+chaos-doctor: ROUNDS = 10
+chaos-doctor: build etcd
+	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_ROUNDS=$(ROUNDS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -tags=grpcnotrace,tour -count=1 -v -parallel $(PARALLEL) -timeout 12h -run '^TestDoctorChaos$$' .
 
 # Lose most members under load and recover, beside etcd's --force-new-cluster (long; ROUNDS=n).
 recover: build etcd
