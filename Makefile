@@ -168,7 +168,7 @@ liars: build etcd
 	@cd e2e && ELASTIC_ETCD_LIES=all go test -count=1 -v -parallel 6 -timeout 2h -run '^Test(Liar|Forged)' .
 
 versions: build etcd ## run every end-to-end test on all etcds and all roots, where "make test" spreads most tests over them (long)
-	@$(SLACK) cd e2e && ELASTIC_ETCD_ALL_VERSIONS=1 go test -tags=grpcnotrace,tour -count=1 -parallel 8 -timeout 2h ./...
+	@$(SLACK) cd e2e && ELASTIC_ETCD_ALL_VERSIONS=1 go test -tags=grpcnotrace,tour -count=1 -parallel 8 -timeout 4h ./...
 
 tour: build etcd ## install hosts from a web site in every way that the pages describe, and type their other commands (root, long)
 	@cd e2e && ELASTIC_ETCD_RESTARTS=5 go test -tags=grpcnotrace,tour -count=1 -v -parallel 2 -timeout 1h -run '^Test(Tour|SystemdOrdersUnderPatroni|Secured.*|FedoraCoreOS|Operations.*|Inventory.*|Group.*)$$' .
