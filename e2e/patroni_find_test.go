@@ -3,6 +3,8 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -56,4 +58,27 @@ func TestPatroniIsFound(t *testing.T) {
 	if on, err := w.api.AuthIsOn(t.Context(), id); on && err == nil {
 		t.Error("auth is off")
 	}
+}
+
+// TestPatroniIsUnread asks doctor as a user without a role, who cannot see whether there is a Patroni.
+func TestPatroniIsUnread(t *testing.T) {
+	t.Parallel()
+	lab := cluster.New(t)
+	h := lab.Host(etcds.Some(t.Name(), etcds.Since("3.5")...)[0])
+	lab.Found(h)
+	password := filepath.Join(t.TempDir(), "password")
+	if err := os.WriteFile(password, []byte("secret"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := h.Client().UserAdd(t.Context(), "guest", "secret"); err != nil {
+		t.Fatal(err)
+	}
+	h.EnableAuth()
+	lab.WaitFor("doctor to name the denial", func(context.Context) error {
+		r := lab.Elastic("doctor", "--endpoints="+h.ClientURL(), "--user=guest", "--password-file="+password)
+		if !strings.Contains(r.Stdout, "does not have the role root (patroni-unread)") {
+			return fmt.Errorf("%s", r)
+		}
+		return nil
+	})
 }

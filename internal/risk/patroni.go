@@ -5,12 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/patroni"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -43,8 +40,7 @@ func (g *gathering) readPatroni(ctx context.Context, h *host.Host, s joiner.Stat
 		found, err = patroni.Read(ctx, h.API, s.Cluster.ID)
 	}
 	clusters, unread := patroni.Locate(h.Root, found.Clusters), ""
-	denied := slices.Contains([]codes.Code{codes.PermissionDenied, codes.Unauthenticated, codes.InvalidArgument}, status.Code(err)) // the last: no login
-	if denied || (found.Partial && len(local)+len(clusters) > 0) {
+	if etcdapi.IsDenied(err) || (found.Partial && len(local)+len(clusters) > 0) {
 		unread = cmp.Or(err, errors.New("etcd has too many keys and leases to search them all")).Error()
 	}
 	g.add(func(f *Facts) { f.Patroni, f.PatroniUnread = clusters, unread })

@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/hostnote"
 	"github.com/sttts/elastic-etcd/internal/patroni"
@@ -101,8 +99,6 @@ func TestPatroniUnread(t *testing.T) {
 		elsewhere bool   // other hosts say it too
 	}{
 		"no keys":                   {},
-		"denied":                    {search{err: fmt.Errorf("read: %w", rpctypes.ErrGRPCPermissionDenied)}, "permission denied", true},
-		"no login":                  {search{err: rpctypes.ErrGRPCUserEmpty}, "user name is empty", true},
 		"slow":                      {search{err: errors.New("no complete answer")}, "no complete answer", false},
 		"crowded":                   {search{crowded: true}, "too many keys", false},
 		"no quorum":                 {search{noQuorum: true}, "no quorum", false},
