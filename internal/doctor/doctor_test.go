@@ -215,6 +215,13 @@ func TestOutage(t *testing.T) {
 	wantIn(t, printed(t, WriteText, assemble(healthy(), rough)), "at least 10s, and not over at 03:01:00")
 }
 
+// TestCauseOfEarlierOutage: a member that is still down is shown, although the election at its end was before the report.
+func TestCauseOfEarlierOutage(t *testing.T) {
+	dead, f := event(1, incident.Killed, 0, 0), healthy()
+	dead.Ongoing, f.Since = true, at(100)
+	wantIn(t, printed(t, WriteText, assemble(f, outage(0, 2, 2, dead))), "No outage", "(killed), not over")
+}
+
 // TestOnlyWhatWasSeen: a report that lacks information gives no all-clear.
 func TestOnlyWhatWasSeen(t *testing.T) {
 	for want, change := range map[string]func(*Report){
@@ -261,7 +268,7 @@ func TestPicture(t *testing.T) {
 	r.Members[0].Name = "10.0.0.10"
 	r.Incidents, r.Planned = nil, nil
 	html := printed(t, WriteHTML, r)
-	if !regexp.MustCompile(`(?s)class="band".*>10.0.0.1<.*>10.0.0.2<.*>10.0.0.10<.*>Patroni</text><rect class="failover"`).MatchString(html) {
+	if !regexp.MustCompile(`(?s)>10.0.0.1<.*>10.0.0.2<.*>10.0.0.10<.*>Patroni</text><rect class="failover".*class="band"`).MatchString(html) {
 		t.Errorf("want a band, the sorted members and a failover: %s", html)
 	}
 }

@@ -78,7 +78,7 @@ func (r Report) sections() []section {
 	return []section{
 		newSection("Outages", r.Outages, Outage.weight, r.outageBlock),
 		newSection("Failovers of Patroni without a known cause", unexplained, func(Failover) time.Duration { return 0 }, r.failoverBlock),
-		newSection("Trouble without a known outage", r.troubleByKind(), func(same []Entry) time.Duration { return worst(same).weight() }, r.troubleBlock),
+		newSection("Trouble other than outages", r.troubleByKind(), func(same []Entry) time.Duration { return worst(same).weight() }, r.troubleBlock),
 		newSection("Planned events", r.Planned, func(e Entry) time.Duration { return time.Duration(len(e.Patroni)) }, planned),
 	}
 }
@@ -108,14 +108,16 @@ func (r Report) failoverBlock(f Failover) block {
 	)}}
 }
 
-// troubleByKind groups the incidents without an outage by member and cause, because a slow host repeats one all day.
+// troubleByKind groups the incidents that no outage shows by member and cause, because a slow host repeats one all day.
 func (r Report) troubleByKind() (groups [][]Entry) {
 	index := map[eventID]int{}
 	for _, e := range r.Incidents {
-		if e.InOutage {
+		kind := eventID{member: e.Member.ID, cause: e.Cause}
+		if e.failedOver {
+			kind = idOf(e.Incident)
+		} else if e.isCause {
 			continue
 		}
-		kind := eventID{member: e.Member.ID, cause: e.Cause}
 		if _, seen := index[kind]; !seen {
 			index[kind], groups = len(groups), append(groups, nil)
 		}

@@ -98,9 +98,14 @@ func newImpact(f risk.Facts, all []Failover) impact {
 }
 
 func (p impact) ofOutage(o incident.Outage) (lines []string) {
+	onlyFull := !slices.ContainsFunc(o.Causes, func(i incident.Incident) bool { return i.Cause != incident.FullDatabase })
 	for _, g := range p.alike {
 		c := g.Clusters[0]
 		switch retry := c.Timeouts.Retry; {
+		case onlyFull:
+			g.Text = "etcd renews leases with a full database, so Patroni could keep its primary, but not promote another"
+			lines = append(lines, g.String())
+			continue
 		case o.AtMost < retry && !o.Ongoing:
 			g.Text = fmt.Sprintf("the outage was within the retry_timeout of %s%s", retry, p.revocation(o.Causes...))
 			lines = append(lines, g.String())

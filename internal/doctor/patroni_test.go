@@ -46,6 +46,7 @@ func TestPatroniLines(t *testing.T) {
 		"a short stall":    {Analysis: alone(event(1, incident.SlowDisk, 0, 6)), want: []string{"10.0.0.1 was out for about 6s, which is within"}},
 		"one of three":     {Analysis: alone(stall), want: []string{"only 10.0.0.1 is known to have failed"}},
 		"a long outage":    {Analysis: outage(0, 60, 10, stall), want: []string{outlasted, "run: patronictl -c /p.yml edit-config --force --quiet --set failsafe_mode=true pg1"}},
+		"no space":         {Analysis: outage(0, 60, 60, event(1, incident.FullDatabase, 0, 60)), want: []string{"could keep its primary"}},
 		"a short outage":   {Analysis: outage(0, 9, 2, stall), want: []string{"was within the retry_timeout"}},
 		"wide bounds":      {Analysis: outage(0, 60, 9, stall), want: []string{"may have been longer", helps}},
 		"not over":         {Analysis: ongoing, want: []string{"may have been longer", helps}},
@@ -91,6 +92,11 @@ func TestFailovers(t *testing.T) {
 			t.Errorf("%s: want the promotion once:\n%s", name, text)
 		}
 	}
+}
+
+func TestRepeatedIncidentHidesNoFailover(t *testing.T) {
+	a := incident.Analysis{Incidents: []incident.Incident{event(1, incident.Killed, 0, 5), event(1, incident.Killed, 600, 5)}}
+	wantIn(t, printed(t, WriteText, assemble(withPatroni(30, 630), a)), "node2 at 2026-12-18 03:00:30", "node2 at 2026-12-18 03:10:30")
 }
 
 func TestFailoverAtTheEdges(t *testing.T) {

@@ -51,6 +51,8 @@ type Outage struct {
 type Entry struct {
 	incident.Incident
 	Patroni []string
+	// isCause: it caused an outage of this report. failedOver: it explains a failover that no outage explains.
+	isCause, failedOver bool
 }
 
 // leadTime is how long before the report an outage or an incident may have ended that explains a failover in it.
@@ -101,8 +103,9 @@ func (r *Report) addEvents(a incident.Analysis, p impact) {
 		if !isCause {
 			lines = p.ofIncident(i)
 		}
-		switch e := (Entry{i, append(lines, promoted...)}); {
-		case !i.Ongoing && i.Window.To.Before(r.Since) && !isCause && len(promoted) == 0:
+		e, wasOver := Entry{i, append(lines, promoted...), isCause, len(promoted) > 0}, !i.Ongoing && i.Window.To.Before(r.Since)
+		switch {
+		case wasOver && !e.isCause && !e.failedOver:
 		case i.Harmless():
 			r.Planned = append(r.Planned, e)
 		default:

@@ -103,7 +103,8 @@ func (o Outage) when(now time.Time) string {
 	return fmt.Sprintf("between %s and %s (for %s)", from, to, lasted)
 }
 
-func (o Outage) weight() time.Duration { return o.AtLeast }
+// weight ranks an outage that mattered to Patroni above a long one.
+func (o Outage) weight() time.Duration { return o.AtLeast + time.Duration(len(o.Patroni))*time.Hour }
 
 // when returns the time of an entry, and no more exactly than it is known.
 func (e Entry) when(now time.Time) string {

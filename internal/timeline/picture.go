@@ -11,7 +11,7 @@ import (
 type Picture struct {
 	Rows  []*Row
 	Marks []Mark
-	// Bands has the events of the whole cluster, which are drawn behind all rows.
+	// Bands has the events of the whole cluster, which are drawn across all rows.
 	Bands Row
 
 	from, to time.Time
@@ -121,6 +121,9 @@ func (r *Row) Y() int { return r.top + barHeight*3/4 }
 
 // Floor returns the bottom edge of the rows.
 func (p *Picture) Floor() int { return (len(p.Rows) + 1) * rowHeight }
+
+// BandHeight returns that of all rows together.
+func (p *Picture) BandHeight() int { return len(p.Rows) * rowHeight }
 
 // Width returns that of the whole picture.
 func (p *Picture) Width() int { return max(nameWidth+lineWidth, p.lastNumberX()) + digitWidth }
