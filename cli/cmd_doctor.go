@@ -45,7 +45,7 @@ A TIME is in this host's time zone unless it names one. You can paste it from Po
 
 EXAMPLES:
    elastic-etcd doctor
-   elastic-etcd doctor --since="2026-12-18 03:00" --until="2026-12-18 04:00"
+   elastic-etcd doctor --since=03:00 --until=04:00
    elastic-etcd doctor --since=7d -o html > week.html
 
 EXIT CODES:

@@ -228,6 +228,7 @@ func TestOnlyWhatWasSeen(t *testing.T) {
 		"but the history is incomplete":        func(r *Report) { r.History.Gaps = []string{"a gap"} },
 		"so reports may be missing":            func(r *Report) { r.Healthy = 2 },
 		"not all members could be checked":     func(r *Report) { r.Healthy = 2 },
+		"failed over is unknown":               func(r *Report) { r.HasPatroni, r.PatroniUnread = true, true },
 		"etcd may be down now":                 func(r *Report) { r.Quorum = false },
 		"cannot be read without a quorum":      func(r *Report) { r.Quorum = false },
 		"09:00 UTC to 2026-12-18 03:00 UTC.\n": func(r *Report) { r.Until = night },

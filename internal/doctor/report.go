@@ -27,9 +27,11 @@ type Facts struct {
 // Report is what doctor prints. Its texts come from the cluster and from journals, so they are untrusted.
 // Its lists of events begin with the oldest.
 type Report struct {
-	Since, Until, Now  time.Time
-	Cluster            joiner.ID
-	Quorum, HasPatroni bool
+	Since, Until, Now time.Time
+	Cluster           joiner.ID
+	Quorum            bool
+	// PatroniUnread reports that some keys of Patroni could not be read.
+	HasPatroni, PatroniUnread bool
 	// Members are those of today. Voters is 0 if no member has answered.
 	Members         []incident.Member
 	Voters, Healthy int
@@ -70,7 +72,7 @@ func assemble(f Facts, a incident.Analysis) Report {
 	s := f.Present.Status
 	r := Report{
 		Since: f.Since, Until: cmp.Or(f.Until, f.Now), Now: f.Now, Cluster: s.Cluster.ID, Quorum: s.Quorum, Voters: s.Voters, Healthy: s.Healthy,
-		History: historyOf(f), Risks: risk.Find(f.Present), HasPatroni: len(f.Present.Patroni) > 0,
+		History: historyOf(f), Risks: risk.Find(f.Present), HasPatroni: len(f.Present.Patroni) > 0, PatroniUnread: f.Present.PatroniUnread != "",
 	}
 	members := s.Cluster.Members
 	if len(members) == 0 {

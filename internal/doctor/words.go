@@ -52,6 +52,8 @@ func (r Report) failoverSummary() string {
 		return fmt.Sprintf("Patroni %s once, at %s.", verb, clock(r.Failovers[0].Time, r.Now))
 	case n > 1:
 		return fmt.Sprintf("Patroni %s %d times, last at %s.", verb, n, clock(r.Failovers[n-1].Time, r.Now))
+	case r.PatroniUnread:
+		return "Whether Patroni failed over is unknown, because its keys could not all be read."
 	case r.HasPatroni:
 		return "Patroni has recorded no failover in that time."
 	case !r.Quorum:
