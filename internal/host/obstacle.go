@@ -28,18 +28,22 @@ func ObstacleOf(f joiner.Failure, hasSecret bool) (Obstacle, bool) {
 	if err != nil || !(f.Denied != "" || strings.HasPrefix(f.Error, "GET ")) {
 		return Obstacle{}, false
 	}
-	name, cause := format.ShellWord(u.Hostname()), strings.TrimPrefix(f.Error, "GET ")
+	name := format.ShellWord(u.Hostname())
+	cause, _, _ := strings.Cut(strings.TrimPrefix(f.Error, "GET "), "; and by gRPC")
+	// A failure at this host's own client port has no Denied and no Dated, because that port is a guess.
+	isTLS := f.Denied == joiner.TLSFailed || strings.Contains(cause, "TLS failure")
+	isDated := f.Dated || strings.Contains(cause, "expired") || strings.Contains(cause, "this host's certificate")
 	showCertificate := "openssl s_client -connect " + format.ShellWord(u.Host) + " </dev/null 2>/dev/null | openssl x509 -noout -issuer -dates -ext subjectAltName"
 	listeners := "ss -ltnp sport = :" + u.Port()
 	o := Obstacle{MayBeDown: true, Hangs: f.Hangs}
 	switch {
-	case f.Dated && hasSecret:
+	case isTLS && isDated && hasSecret:
 		o = Obstacle{Reason: "a certificate has expired or is not yet valid",
 			Check: "compare the clocks (date -u), and then renew the certificates: on " + name + " and on this host, run: elastic-etcd maintain"}
-	case f.Dated:
+	case isTLS && isDated:
 		o = Obstacle{Reason: "a certificate has expired or is not yet valid",
 			Check: "compare the clocks (date -u), and renew the certificate of this host or of " + name + ", whose dates this shows: " + showCertificate}
-	case f.Denied == joiner.TLSFailed:
+	case isTLS:
 		o = Obstacle{Reason: "TLS fails", Check: "compare this host's CA and the address with the certificate of that member: " + showCertificate}
 	case f.Denied != "":
 		o = Obstacle{Reason: "it denies access", Check: "check the user and the password of this host: elastic-etcd check-config"}

@@ -44,7 +44,8 @@ func (f Facts) contact(m joiner.Member) contact {
 	hasNoProcess := m.ID == f.Disk.MemberID && !f.Disk.Running && c.MayBeDown
 	c.stopped = mayBeDown && (m.Health.Refused || (c.Refused && atPeerPort.Refused) || hasNoProcess)
 	c.lost = leaderKnows || (mayBeDown && len(f.Vitals) > 0)
-	c.down = c.answers || c.stopped || c.lost || (c.MayBeDown && !connected)
+	takesPart := connected && f.HasLeader() // a connection to a paused etcd stays open
+	c.down = c.answers || c.stopped || c.lost || (!takesPart && (c.Hangs || atPeerPort.MayBeDown))
 	return c
 }
 
@@ -78,8 +79,9 @@ func quorum(f Facts) (all []Risk) {
 	}
 	down := slices.DeleteFunc(slices.Clone(voters), func(c contact) bool { return !c.down })
 	oneAnswers := slices.ContainsFunc(voters, func(c contact) bool { return c.answers })
-	tooManyDown := 2*len(down) >= len(voters) && (len(voters) > 0 || f.Silent)
-	if !f.HasLeader() && (oneAnswers || tooManyDown) {
+	tooManyDown := len(down) > 0 && 2*len(down) >= len(voters)
+	isUnexplained := f.Silent && !slices.ContainsFunc(voters, func(c contact) bool { return c.Reason != "" })
+	if !f.HasLeader() && (oneAnswers || tooManyDown || isUnexplained) {
 		return append(f.noQuorum(down), f.unreachable(voters)...)
 	}
 	urgency := Soon
@@ -87,9 +89,9 @@ func quorum(f Facts) (all []Risk) {
 		urgency = Now
 	}
 	for _, c := range down {
-		text := fmt.Sprintf("%s does not count for the quorum (%s)", named(c.Member), cmp.Or(render.Condition(s, c.Member), c.Reason))
+		text := fmt.Sprintf("%s does not count for the quorum: %s", named(c.Member), c.Reason)
 		if s.Quorum {
-			text += "; " + render.VerdictLine(s)
+			text = fmt.Sprintf("%s does not count for the quorum (%s); %s", named(c.Member), render.Condition(s, c.Member), render.VerdictLine(s))
 		}
 		all = append(all, aboutMember(c.Member, MemberDown, urgency, text, f.revive(c)))
 	}

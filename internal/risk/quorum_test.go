@@ -87,11 +87,17 @@ func TestWhatThisHostCannotReach(t *testing.T) {
 			"member-down now [n1]; " + others, "getent", "Start"},
 		"rejected here, etcd has a leader": {func(f *Facts) { failBoth(f, refuses, 2, 3); withoutQuorum(f); seenByN1(f, true, 2, 3) }, others, "firewall", ""},
 
-		"all expired":         {func(f *Facts) { failBoth(f, expired, 1, 2, 3); withoutList(f, true) }, all, "on 10.0.0.2 and on this host, run: elastic-etcd maintain", ""},
-		"one expired, own CA": {func(f *Facts) { failBoth(f, expired, 2); f.HasSecret = false }, "unreachable soon [n2]", "openssl s_client -connect 10.0.0.2:2379", ""},
-		"expired, and lost":   {func(f *Facts) { stop(f, 2); failBoth(f, expired, 2) }, "member-down now [n2]", "elastic-etcd maintain", ""},
-		"another CA":          {func(f *Facts) { failBoth(f, otherCA, 1, 2, 3); withoutList(f, true) }, all, "unknown authority", ""},
-		"no login":            {func(f *Facts) { failClients(f, noLogin, 1, 2, 3); withoutList(f, true) }, all, "denies access", ""},
+		"all expired": {func(f *Facts) { failBoth(f, expired, 1, 2, 3); withoutList(f, true) }, all, "on 10.0.0.2 and on this host, run: elastic-etcd maintain", ""},
+		"own client port is a guess": {func(f *Facts) {
+			failBoth(f, expired, 1, 2, 3)
+			withoutList(f, true)
+			f.Failures[0].Denied, f.Failures[0].Dated = "", false
+		}, all, "on 10.0.0.1 and on this host", ""},
+		"no login, and a closed port": {func(f *Facts) { failClients(f, noLogin, 1, 2); failClients(f, refuses, 3); withoutList(f, true) }, all, "", ""},
+		"one expired, own CA":         {func(f *Facts) { failBoth(f, expired, 2); f.HasSecret = false }, "unreachable soon [n2]", "openssl s_client -connect 10.0.0.2:2379", ""},
+		"expired, and lost":           {func(f *Facts) { stop(f, 2); failBoth(f, expired, 2) }, "member-down now [n2]", "elastic-etcd maintain", ""},
+		"another CA":                  {func(f *Facts) { failBoth(f, otherCA, 1, 2, 3); withoutList(f, true) }, all, "unknown authority", ""},
+		"no login":                    {func(f *Facts) { failClients(f, noLogin, 1, 2, 3); withoutList(f, true) }, all, "denies access", ""},
 
 		"one client port refuses":   {func(f *Facts) { failClients(f, refuses, 2) }, "unreachable soon [n2]", "ss -ltnp sport = :2379", ""},
 		"one is filtered":           {func(f *Facts) { failBoth(f, filtered, 2) }, "unreachable soon [n2]", "ping -c 3 10.0.0.2", ""},
@@ -105,6 +111,8 @@ func TestWhatThisHostCannotReach(t *testing.T) {
 		"two are stopped":       {func(f *Facts) { failBoth(f, refuses, 2, 3); withoutQuorum(f); seenByN1(f, false) }, "no-quorum now [n2 n3]", "Start etcd on n3", "Start recover"},
 		"two are off":           {func(f *Facts) { failBoth(f, filtered, 2, 3); withoutQuorum(f); seenByN1(f, false) }, "no-quorum now [n2 n3]", "ping", "recover"},
 		"all are stopped":       {func(f *Facts) { failBoth(f, refuses, 1, 2, 3); withoutList(f, false) }, "no-quorum now []", "Start etcd on n1", "Start"},
+		"no address was asked":  {func(f *Facts) { withoutList(f, false); f.Silent = true }, "no-quorum now []", "", ""},
+		"two are paused":        {func(f *Facts) { failBoth(f, hangs, 2, 3); withoutQuorum(f); seenByN1(f, false, 2, 3) }, "no-quorum now [n2 n3]", "hangs", ""},
 		"all are silent":        {func(f *Facts) { failBoth(f, hangs, 1); failBoth(f, filtered, 2, 3); withoutList(f, true) }, "no-quorum now []", "ping", ""},
 		"all wait for a quorum": {func(f *Facts) { failClients(f, hangs, 1, 2, 3); withoutQuorum(f) }, "no-quorum now []", "elastic-etcd status", ""},
 		"all disks stall":       {func(f *Facts) { withoutQuorum(f); seenByN1(f, true, 2, 3) }, "no-quorum now []", "", ""},
