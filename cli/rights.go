@@ -116,6 +116,7 @@ func (a *app) confine(log *logrus.Logger, r sandbox.Rights) error {
 // confineHost is confine for a command that may run etcd to ask for its version. It does nothing if
 // that program is a script or a launcher.
 func (a *app) confineHost(h *host.Host, r sandbox.Rights) error {
+	h.FindLogFile()
 	if !h.Etcd.Confinable() {
 		return nil
 	}

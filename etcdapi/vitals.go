@@ -29,10 +29,17 @@ type Vitals struct {
 	LateHeartbeats int  `json:"late_heartbeats"`
 	// KeepaliveBytes counts the keepalives that all peers have sent to this member.
 	KeepaliveBytes float64 `json:"keepalive_bytes"`
+	// SlowApplies counts the requests that took longer than etcd's limit for a warning, by default 100 ms.
+	SlowApplies     int `json:"slow_applies"`
+	FailedProposals int `json:"failed_proposals"`
+	// Requests counts the applied proposals and the reads, and ClientBytes the traffic with clients.
+	Requests    int   `json:"requests"`
+	ClientBytes int64 `json:"client_bytes"`
 
-	WALSyncs Histogram `json:"wal_syncs"`
-	Commits  Histogram `json:"commits"` // of the database
-	Defrags  Histogram `json:"defrags"` // without buckets
+	WALWrites Histogram `json:"wal_writes"` // empty before etcd 3.5.16
+	WALSyncs  Histogram `json:"wal_syncs"`
+	Commits   Histogram `json:"commits"` // of the database
+	Defrags   Histogram `json:"defrags"` // without buckets
 
 	Peers map[joiner.ID]PeerVitals `json:"peers"`
 }
@@ -79,7 +86,10 @@ func (a *API) Vitals(ctx context.Context, m joiner.Member) (Vitals, error) {
 			}
 			err = fmt.Errorf("%s/metrics are not those of member %s", url, m.ID)
 		}
-		failure = cmp.Or(failure, err)
+		failure = err // the client URLs come last
+	}
+	if failure != nil && ctx.Err() != nil {
+		return Vitals{}, fmt.Errorf("%w: %w", failure, ctx.Err())
 	}
 	return Vitals{}, cmp.Or(failure, errors.New("the member has no client URL that this host may ask"))
 }
@@ -151,7 +161,14 @@ func (v *Vitals) add(s sample) {
 		v.LeaderChanges = int(s.value)
 	case "etcd_server_heartbeat_send_failures_total":
 		v.LateHeartbeats = int(s.value)
+	case "etcd_server_slow_apply_total":
+		v.SlowApplies = int(s.value)
+	case "etcd_server_proposals_failed_total":
+		v.FailedProposals = int(s.value)
+	case "etcd_server_proposals_applied_total", "etcd_mvcc_range_total":
+		v.Requests += int(s.value)
 	}
+	v.WALWrites.add("etcd_disk_wal_write_duration_seconds", s)
 	v.WALSyncs.add("etcd_disk_wal_fsync_duration_seconds", s)
 	v.Commits.add("etcd_disk_backend_commit_duration_seconds", s)
 	v.Defrags.addTotals("etcd_disk_backend_defrag_duration_seconds", s)
@@ -160,6 +177,9 @@ func (v *Vitals) add(s sample) {
 func (v *Vitals) addNetwork(s sample) {
 	if s.name == "etcd_network_peer_received_bytes_total" && s.label("From") == "0" { // a keepalive names no sender
 		v.KeepaliveBytes = s.value
+	}
+	if strings.HasPrefix(s.name, "etcd_network_client_grpc_") {
+		v.ClientBytes += int64(s.value)
 	}
 	id, err := joiner.ParseID(cmp.Or(s.label("Remote"), s.label("To")))
 	if err != nil || len(v.Peers) >= maxMembers {

@@ -41,6 +41,7 @@ type Host struct {
 	lastWarning  map[string]string   // the latest warning by topic, so that it is not repeated
 	missingSince time.Time           // since when the discovery service lacks a registration that it acknowledged
 	registered   chan struct{}       // signals new registrations; see watchRegistrations
+	logFile      string              // etcd's; see FindLogFile
 	probes       int                 // the number of observations so far
 	resumes      bool                // this run only decides whether etcd may start; see Start
 	knocked      knocks              // see knock

@@ -2,9 +2,15 @@ package host
 
 import (
 	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/incident"
 	"github.com/sttts/elastic-etcd/internal/vitals"
@@ -41,6 +47,17 @@ func (h *Host) Recall(ctx context.Context, o joiner.Observation) vitals.Recollec
 	return h.memory().Recall(ctx, h.vitalsSource(o))
 }
 
+// FindLogFile finds the file to which etcd logs, if it does not log to the journal. It must be called before
+// Landlock confines this process, which then cannot see the open files of others.
+func (h *Host) FindLogFile() {
+	outputs := strings.Split(h.Settings.EtcdConf.Get("log-outputs"), ",")
+	if i := slices.IndexFunc(outputs, filepath.IsAbs); i >= 0 {
+		h.logFile = outputs[i]
+	} else if h.Settings.Policy.Unit == "" {
+		h.logFile, _ = os.Readlink(fmt.Sprintf("/proc/%d/fd/2", datadir.Process(h.Settings.Policy.DataDir)))
+	}
+}
+
 // ElectionTimeout returns that of this host's etcd.
 func (h *Host) ElectionTimeout() time.Duration {
 	if ms, err := strconv.ParseUint(h.Settings.EtcdConf.Get("election-timeout"), 0, 31); err == nil && ms > 0 {
@@ -54,7 +71,7 @@ func (h *Host) memory() vitals.Memory {
 }
 
 func (h *Host) vitalsSource(o joiner.Observation) vitals.Source {
-	src := vitals.Source{Disk: o.Disk, Policy: h.Settings.Policy, Timeout: h.ElectionTimeout(), Vitals: h.API.Vitals}
+	src := vitals.Source{Disk: o.Disk, Policy: h.Settings.Policy, Timeout: h.ElectionTimeout(), LogFile: h.logFile, Vitals: h.API.Vitals}
 	s, _ := joiner.StatusOf(src.Policy, o)
 	if s.Data == joiner.OwnForeign {
 		return src

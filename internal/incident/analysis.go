@@ -1,6 +1,12 @@
+// Package incident finds the outages of a cluster and their causes in what its hosts have recorded. Its rules
+// are pure functions. Package vitals takes the samples and stores them.
+//
+// A wrong cause or length is worse than none. So each cause needs evidence that no other cause leaves behind,
+// and a length that was not measured is given as bounds.
 package incident
 
 import (
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -8,7 +14,7 @@ import (
 
 // Input is what an analysis is made from.
 type Input struct {
-	// Spans may be in any order. Of several spans of a member with the same beginning, the longest counts.
+	// Spans may be in any order. Of several spans of a member with the same beginning, the longest is used.
 	Spans []Span
 	// Members are those of today, and empty if they are unknown.
 	Members []joiner.Member
@@ -16,8 +22,7 @@ type Input struct {
 	Unit string
 	// Window selects the results. A zero From or To is no limit.
 	Window Period
-	// Now also gives the time zone of the commands in remedies.
-	Now time.Time
+	Now    time.Time
 }
 
 // Analysis is what has happened to a cluster. Both lists begin with the oldest.
@@ -27,30 +32,32 @@ type Analysis struct {
 	Incidents []Incident
 }
 
-// Outage is an interval in which the cluster accepted no writes.
-type Outage struct {
-	// Period reaches from the earliest possible beginning to the latest possible end.
-	Period
-	// AtLeast and AtMost bound its length. If it is ongoing, they count up to the last sample.
-	AtLeast, AtMost time.Duration
-	Ongoing         bool
-	// Causes is never empty: an outage that nothing explains has one with the cause Unknown.
-	Causes []Incident
-	// Summary is a clause such as "db1 and db3 were stopped at the same time, so there was no quorum".
-	Summary string
-	// Remedies has a line for each thing to do.
-	Remedies []string
-}
-
-// Length returns the middle of the bounds, and whether they are so close that one number can stand for both.
-func (o Outage) Length() (_ time.Duration, known bool) {
-	return (o.AtLeast + o.AtMost) / 2, o.AtMost-o.AtLeast <= max(o.AtMost/4, 2*time.Second)
-}
-
-// Exact reports whether the beginning and the end are known to a few seconds.
-func (o Outage) Exact() bool { return o.Period.Length()-o.AtLeast <= 5*time.Second }
-
 // Analyze returns the outages and the incidents that overlap the window.
-func Analyze(in Input) Analysis {
-	return Analysis{Incidents: Tell(in.Spans, in.Members, in.Window.From)}
+func Analyze(in Input) (result Analysis) {
+	a := newAnalyzer(in)
+	// Each step leaves out what an earlier one has explained: a member that exits also falls silent, and a
+	// silent leader also causes an election.
+	a.findMembershipChanges()
+	a.findExits()
+	a.findStorageEvents()
+	a.findSilences()
+	a.findStalls()
+	a.findElections()
+
+	selects := func(p Period, ongoing bool) bool {
+		return (ongoing || !p.To.Before(in.Window.From)) && (in.Window.To.IsZero() || !p.From.After(in.Window.To))
+	}
+	for _, o := range a.findOutages() {
+		if selects(o.Period, o.Ongoing) {
+			a.explainOutage(&o)
+			result.Outages = append(result.Outages, o)
+		}
+	}
+	for _, f := range a.findings {
+		if f.InOutage || selects(f.Window, f.Ongoing) {
+			result.Incidents = append(result.Incidents, a.withCommand(f.Incident))
+		}
+	}
+	slices.SortStableFunc(result.Incidents, func(a, b Incident) int { return a.Time.Compare(b.Time) })
+	return result
 }

@@ -14,55 +14,74 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-var rewrite = flag.Bool("rewrite", false, "rewrite the stories in testdata")
+var (
+	rewrite = flag.Bool("rewrite", false, "rewrite the analyses in the recordings")
+	casesIn = flag.String("cases", "testdata", "the directory of the recordings")
+)
 
-// recorded is a file of testdata: what was really done, what the hosts saw, and the stories of that.
-type recorded struct {
-	path, input, stories string
-	cause                Cause
-	culprits             []string
-	spans                []Span
-	members              []joiner.Member
+// recording is a file that the end-to-end tests have written: the faults that were injected, the gaps in which no
+// client could write, and what the hosts recorded. Below a divider follows the analysis of that.
+type recording struct {
+	Input
+	path, content, analysis string
+	causes                  []Cause
+	culprits                []string
+	gaps                    []Period
 }
 
 const divider = "---\n"
 
-func readCases(t *testing.T) (cases []recorded) {
+func readRecordings(t *testing.T) (all []recording) {
 	t.Helper()
-	paths, _ := filepath.Glob("testdata/*.txt")
+	paths, _ := filepath.Glob(filepath.Join(*casesIn, "*.txt"))
 	if len(paths) == 0 {
-		t.Fatal("no cases")
+		t.Fatal("no recordings")
 	}
 	for _, path := range paths {
 		content, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		c := recorded{path: path}
-		c.input, c.stories, _ = strings.Cut(string(content), divider)
-		for line := range strings.Lines(c.input) {
-			var span Span
-			if truth, is := strings.CutPrefix(line, "truth: "); is {
-				words := strings.Fields(truth)
-				c.cause, c.culprits = Cause(words[0]), words[1:]
-			} else if member, is := strings.CutPrefix(line, "member: "); is {
-				words := strings.Fields(member)
-				id, _ := joiner.ParseID(words[0])
-				c.members = append(c.members, joiner.Member{ID: id, Name: words[1]})
-			} else if err := json.Unmarshal([]byte(line), &span); err == nil {
-				c.spans = append(c.spans, span)
-			} else if strings.TrimSpace(line) != "" {
+		r := recording{path: path}
+		r.content, r.analysis, _ = strings.Cut(string(content), divider)
+		for line := range strings.Lines(r.content) {
+			if err := r.parse(line); err != nil {
 				t.Fatalf("%s: %v", path, err)
 			}
 		}
-		cases = append(cases, c)
+		all = append(all, r)
 	}
-	return cases
+	return all
 }
 
-func text(incidents []Incident) string {
+func (r *recording) parse(line string) error {
+	at := func(text string) time.Time { t, _ := time.Parse(time.RFC3339, text); return t }
+	switch words := strings.Fields(line); {
+	case len(words) == 0:
+	case words[0] == "truth:":
+		r.causes, r.culprits = []Cause{Cause(words[1])}, words[2:]
+	case words[0] == "fault:":
+		r.causes, r.culprits = append(r.causes, Cause(words[1])), append(r.culprits, words[4:]...)
+	case words[0] == "gap:":
+		r.gaps = append(r.gaps, Period{at(words[1]), at(words[2])})
+	case words[0] == "now:":
+		r.Now = at(words[1])
+	case words[0] == "member:":
+		id, _ := joiner.ParseID(words[1])
+		r.Members = append(r.Members, joiner.Member{ID: id, Name: words[2]})
+	default:
+		r.Spans = append(r.Spans, Span{})
+		return json.Unmarshal([]byte(line), &r.Spans[len(r.Spans)-1])
+	}
+	return nil
+}
+
+func text(a Analysis) string {
 	var b strings.Builder
-	for _, i := range incidents {
+	for _, o := range a.Outages {
+		fmt.Fprintf(&b, "%s to %s outage of %s to %s: %s\n", o.From.UTC().Format(time.TimeOnly), o.To.UTC().Format(time.TimeOnly), about(o.AtLeast), about(o.AtMost), o.Summary)
+	}
+	for _, i := range a.Incidents {
 		fmt.Fprintf(&b, "%s %s: %s", i.Time.UTC().Format(time.TimeOnly), i.Cause, i.Summary)
 		for _, flag := range []struct {
 			set  bool
@@ -80,48 +99,63 @@ func text(incidents []Incident) string {
 	return b.String()
 }
 
-// wrong returns the first story that names another cause or another member than the truth.
-func (c recorded) wrong(incidents []Incident) (Incident, bool) {
-	for _, i := range incidents {
-		blamed := i.Member.ID == 0 || slices.Contains(c.culprits, i.Member.Name)
-		if !blamed || i.Cause != Unknown && i.Cause != c.cause {
-			return i, true
+// clientError is how far the times of the gaps may be off.
+const clientError = 1500 * time.Millisecond
+
+// mistakes returns the incidents that name another cause or member than the faults, and the outages that fit no gap.
+func (r recording) mistakes(a Analysis) (found []string) {
+	for _, i := range a.Incidents {
+		// If two members are paused and the third does not report, they cannot tell that they missed each other.
+		awaited := i.Cause == Unknown && slices.Contains(i.Evidence, notReported)
+		blamed := i.Member.ID == 0 || awaited || slices.Contains(r.culprits, i.Member.Name)
+		if !blamed || (i.Cause != Unknown && !slices.Contains(r.causes, i.Cause)) {
+			found = append(found, i.Summary)
 		}
 	}
-	return Incident{}, false
+	for _, o := range a.Outages {
+		fits := func(gap Period) bool {
+			shared := o.widened(clientError, clientError).overlap(gap).Length()
+			return shared > 0 && o.AtLeast <= shared+clientError && gap.Length() <= o.AtMost+max(clientError, gap.Length()/4)
+		}
+		if watched := !r.Now.IsZero(); watched && !slices.ContainsFunc(r.gaps, fits) {
+			found = append(found, fmt.Sprintf("an outage of %s to %s at %s", o.AtLeast, o.AtMost, o.From))
+		}
+	}
+	return found
 }
 
-func TestCases(t *testing.T) {
-	for _, c := range readCases(t) {
-		told := Tell(c.spans, c.members, time.Time{})
-		got := text(told)
-		if i, wrong := c.wrong(told); wrong {
-			t.Errorf("%s: the truth is %s on %s, not %q", c.path, c.cause, c.culprits, i.Summary)
+func TestRecordings(t *testing.T) {
+	for _, r := range readRecordings(t) {
+		a := Analyze(r.Input)
+		if wrong := r.mistakes(a); len(wrong) > 0 {
+			t.Errorf("%s: wrong are %q", r.path, wrong)
 		}
 		if *rewrite {
-			if err := os.WriteFile(c.path, []byte(c.input+divider+got), 0o644); err != nil {
+			if err := os.WriteFile(r.path, []byte(r.content+divider+text(a)), 0o644); err != nil {
 				t.Fatal(err)
 			}
-		} else if got != c.stories {
-			t.Errorf("%s: got\n%swant\n%s", c.path, got, c.stories)
+		} else if text(a) != r.analysis {
+			t.Errorf("%s: got\n%swant\n%s", r.path, text(a), r.analysis)
 		}
 	}
 }
 
 // Hosts report one after the other, and some never. What is missing may leave the cause open, but not change it.
 func TestNoWrongCauseFromAPart(t *testing.T) {
-	for _, c := range readCases(t) {
-		var hosts []string
-		for _, s := range c.spans {
-			hosts = append(hosts, s.Member.String())
-		}
-		slices.Sort(hosts)
-		hosts = slices.Compact(hosts)
-		for subset := range 1 << len(hosts) {
-			part := slices.DeleteFunc(slices.Clone(c.spans), func(s Span) bool { return subset&(1<<slices.Index(hosts, s.Member.String())) == 0 })
-			if i, wrong := c.wrong(Tell(part, c.members, time.Time{})); wrong {
-				t.Errorf("%s, hosts %03b: the truth is %s on %s, not %q", c.path, subset, c.cause, c.culprits, i.Summary)
+	for _, r := range readRecordings(t) {
+		for subset := range 1 << len(r.Members) {
+			part := r.Input
+			part.Spans = slices.DeleteFunc(slices.Clone(r.Spans), func(s Span) bool {
+				return subset&(1<<slices.IndexFunc(r.Members, func(m joiner.Member) bool { return m.ID == s.Member })) == 0
+			})
+			if wrong := r.mistakes(Analyze(part)); len(wrong) > 0 {
+				t.Errorf("%s, hosts %03b: wrong are %q", r.path, subset, wrong)
 			}
 		}
 	}
+}
+
+// incidents analyzes spans a day after noon.
+func incidents(spans []Span, members []joiner.Member, since time.Time) []Incident {
+	return Analyze(Input{Spans: spans, Members: members, Window: Period{From: since}, Now: noon.Add(24 * time.Hour)}).Incidents
 }

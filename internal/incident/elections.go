@@ -1,91 +1,87 @@
 package incident
 
 import (
-	"slices"
+	"cmp"
 	"time"
 )
 
-// tellElections tells what is left of the changes of the leader. The former leader's own span comes first,
+// findElections explains the remaining changes of etcd's leader. The former leader's own span comes first,
 // because it has the evidence.
-func (t *teller) tellElections() {
-	all := t.all()
+func (a *analyzer) findElections() {
 	for _, ofLeader := range []bool{true, false} {
-		for _, span := range all {
-			if span.sawElection() && (span.Leader == span.Member) == ofLeader {
-				t.explainElection(span)
+		for _, span := range a.all {
+			if span.sawElection() && span.led() == ofLeader && !a.stillLeaderless(span) {
+				a.explainElection(span)
 			}
 		}
 	}
 }
 
-// disturbance returns a story of that time that can cost a leader its quorum, or nil.
-func (t *teller) disturbance(p Period) *story {
-	i := slices.IndexFunc(t.stories, func(s *story) bool {
-		return s.reach.shares(p) && (s.absent || s.Election || !s.Cause.Ordered() && s.Cause != FullDatabase)
-	})
-	if i < 0 {
-		return nil
-	}
-	return t.stories[i]
+func (a *analyzer) stillLeaderless(s Span) bool {
+	before, _ := a.during(s.Member, moment(s.From.Add(-time.Millisecond)))
+	return before.Leaderless
 }
 
-func (t *teller) explainElection(seen Span) {
+func (a *analyzer) explainElection(seen Span) {
 	former := seen.Leader
-	s := t.storyOf(former, seen.Period, func(s *story) bool { return s.Cause != FullDatabase })
-	if s == nil {
-		s = t.disturbance(seen.Period)
+	canCostQuorum := func(f *finding) bool {
+		isFault := !f.Cause.Ordered() && f.Cause != FullDatabase
+		return (f.absent || f.Election || isFault) && f.Window.Touches(seen.Period)
 	}
-	if s != nil {
-		s.Election = true
-		if l, found := seen.logged(LoggedElection); found && !s.Cause.Ordered() && s.Window.Touches(moment(l.Time)) {
-			s.at(l.Time)
+	f := cmp.Or(a.findingOf(former, seen.Period, func(f *finding) bool { return f.Cause != FullDatabase }), cmp.Or(a.findingsIn(seen.Period, canCostQuorum)...))
+	if f != nil {
+		f.Election = true
+		if l, found := seen.logged(LoggedElection); found && f.about == former && !f.Cause.Ordered() && !f.exited && f.Window.Touches(moment(l.Time)) {
+			f.setTime(l.Time)
 		}
 		return
 	}
-	own, told := t.during(former, seen.Period)
-	s = t.begin(former, seen.Period)
-	s.Election = true
-	asked, ours := t.marked(Handover, 0, seen.widened(longStall, 0))
+	own, reported := a.during(former, seen.Period)
+	f = a.begin(former, seen.Period)
+	f.Election = true
+	asked, ours := a.marked(Handover, 0, seen.widened(longStall, 0))
 	switch {
 	case ours:
-		s.conclude(Handover, "elastic-etcd moved the leadership away from %s", s.Member)
-		s.at(asked)
-	case t.removed(former):
-		s.conclude(Removal, "%s gave up the leadership, and has been removed", s.Member)
-	case told && own.LateHeartbeats > 0:
-		s.explainLateLeader(own, t.heardByPeers(own))
+		f.conclude(Handover, "elastic-etcd moved etcd's leadership away from %s", f.Member)
+		f.setTime(asked)
+	case a.removed(former):
+		f.conclude(Removal, "%s gave up etcd's leadership, and has been removed", f.Member)
+	case reported && own.LateHeartbeats > 0:
+		f.explainLateLeader(own, a.heardByPeers(own))
 	default:
-		s.conclude(Unknown, "%s lost the leadership", s.Member)
-		s.Member, s.Peers = Member{}, []Member{s.Member}
-		if told {
-			s.note("it saw no slow disk, no pause and no lost peer: a short cut looks like this, and so does etcdctl move-leader")
+		f.conclude(Unknown, "%s lost etcd's leadership", f.Member)
+		f.Member, f.Peers = Member{}, []Member{f.Member}
+		if reported {
+			f.addEvidence("it saw no slow disk, no pause and no lost peer: a short network partition looks like this, and so does etcdctl move-leader")
 		} else {
-			s.note(toldNothing)
+			f.addEvidence(notReported)
 		}
 	}
-	if !s.Cause.Ordered() {
-		s.quote(seen, LoggedElection)
+	if !f.Cause.Ordered() {
+		f.quote(seen, LoggedElection)
 	}
 }
 
 // explainLateLeader is for a leader whose loop stood still, and that its peers did not lose.
-func (s *story) explainLateLeader(own Span, heard bool) {
+func (f *finding) explainLateLeader(own Span, heard bool) {
 	late, _ := own.logged(LoggedHeartbeat)
-	s.note("it was the leader, and its heartbeats were late")
-	s.quote(own, LoggedHeartbeat)
-	s.lasted(time.Duration(late.Took))
-	switch starved := own.directPauseEvidence(own.timeout()); {
-	case len(starved) > 0:
-		s.concludePause(own)
-		s.Evidence = append(s.Evidence, starved...)
-	case s.Lasted > longStall+2*time.Second && heard: // a write that blocks is in no counter of etcd
-		s.conclude(SlowDisk, "the disk of %s was slow", s.Member)
-		s.note("its peers heard it all the time, so the process ran, and waited for a write")
+	f.addEvidence("it was etcd's leader, and its heartbeats were late")
+	f.quote(own, LoggedHeartbeat)
+	f.setLength(time.Duration(late.Took))
+	switch {
+	case len(own.directPauseEvidence(max(f.Lasted/2, own.timeout()))) > 0:
+		f.concludePause(own)
+	case f.Lasted > longStall+2*time.Second && heard: // etcd before 3.5.16 does not time its writes
+		f.conclude(SlowDisk, "the disk of %s was slow", f.Member)
+		f.addEvidence("its peers heard it all the time, so the process ran, and waited for a write")
 	default:
-		s.conclude(Unknown, "the leader %s stalled", s.Member)
-		if own.Syncs.Count > 0 {
-			s.note("%s", own.Syncs)
+		f.conclude(Unknown, "etcd's leader %s probably stalled", f.Member)
+		if f.Lasted == 0 { // late by how much is unknown
+			f.Member, f.Peers = Member{}, []Member{f.Member}
 		}
-		s.note("that fits a pause of under five seconds, and a disk that blocked a write")
+		if own.Syncs.Count > 0 {
+			f.addEvidence("%s", own.Syncs)
+		}
+		f.addEvidence("that fits a pause of under five seconds, and a disk that blocked a write")
 	}
 }

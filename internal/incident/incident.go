@@ -1,7 +1,3 @@
-// Package incident joins what the hosts of a cluster have seen into one story for each incident. Its
-// rules are pure functions. Package vitals takes the readings, and stores them.
-//
-// A wrong cause is worse than none. So each cause needs evidence that no other cause leaves behind.
 package incident
 
 import (
@@ -13,7 +9,7 @@ import (
 // Cause is the kind of an incident. Its values are in JSON and in metrics.
 type Cause string
 
-// The causes that nobody has ordered.
+// The causes of faults.
 const (
 	SlowDisk     Cause = "slow-disk"
 	Paused       Cause = "paused" // or starved: the process, or the whole machine
@@ -27,17 +23,17 @@ const (
 	Unknown      Cause = "unknown"     // the evidence does not decide
 )
 
-// The causes that somebody has ordered.
+// The causes of planned events.
 const (
 	Restart         Cause = "restart"  // by elastic-etcd
-	Handover        Cause = "handover" // of the leadership, by elastic-etcd
+	Handover        Cause = "handover" // a transfer of the leadership by elastic-etcd
 	Defragmentation Cause = "defragmentation"
 	Stop            Cause = "stop"    // by systemctl, or for a reboot
-	Removal         Cause = "removal" // of a member that has left a group, or has told nothing
+	Removal         Cause = "removal" // of a member that has left a group, or has reported nothing
 	Join            Cause = "join"    // of a voter in a group
 )
 
-// Ordered reports whether somebody wanted this, so that there is nothing to do.
+// Ordered reports whether this is the cause of a planned event.
 func (c Cause) Ordered() bool {
 	return c == Restart || c == Handover || c == Defragmentation || c == Stop || c == Removal || c == Join
 }
@@ -56,32 +52,55 @@ func (m Member) String() string {
 	return m.Name
 }
 
-// Incident is one story. Its texts contain names and lines of a journal, so they are untrusted.
+// Incident is a fault or a planned event. Its texts contain names and lines of a log, so they are untrusted.
 type Incident struct {
 	// Time is when it began: to the second if Exact, and else the middle of what Window allows.
 	Time  time.Time
 	Exact bool
-	// Window is the period of the readings that show it.
+	// Window is the period of the samples that show it.
 	Window Period
 	// Lasted is roughly for how long the member did not work, and 0 if that is unknown.
 	Lasted time.Duration
 	// Longest is the longest time without a break. It is less than Lasted if that is the sum of many short stalls.
 	Longest time.Duration
-	Ongoing bool // at the last reading
+	Ongoing bool // at the last sample
 	// InOutage reports that it is among the causes of an outage.
 	InOutage bool
-	// Member is where it happened. It is the zero value if the evidence does not tell.
+	// Member is where it happened. It is the zero value if the evidence does not show that.
 	Member Member
 	// Peers are the other ends of a lost link, or all that may be to blame if Member is unknown.
 	Peers []Member
 	Cause Cause
-	// Election reports that the cluster changed or lost its leader for it.
+	// Election reports that etcd changed or lost its leader because of it.
 	Election bool
 
-	Summary  string // such as "the disk of n2 stalled"
+	Summary  string // such as "the disk of n2 was slow"
 	Evidence []string
 	Remedy   string // empty if there is nothing to do
 }
 
 // Harmless reports whether the event was planned and cost no writes.
 func (i Incident) Harmless() bool { return i.Cause.Ordered() && !i.InOutage }
+
+// Outage is an interval in which the cluster accepted no writes.
+type Outage struct {
+	// Period reaches from the earliest possible beginning to the latest possible end.
+	Period
+	// AtLeast and AtMost bound its length. If it is ongoing, they count up to the last sample.
+	AtLeast, AtMost time.Duration
+	Ongoing         bool
+	// Causes is never empty: an outage that nothing explains has one with the cause Unknown.
+	Causes []Incident
+	// Summary is a clause such as "db1 and db3 were stopped at the same time, so there was no quorum".
+	Summary string
+	// Remedies has a line for each thing to do.
+	Remedies []string
+}
+
+// Length returns the middle of the bounds, and whether they are so close that one number can stand for both.
+func (o Outage) Length() (_ time.Duration, known bool) {
+	return (o.AtLeast + o.AtMost) / 2, o.AtMost-o.AtLeast <= max(o.AtLeast/3, 3*time.Second)
+}
+
+// Exact reports whether the beginning and the end are known to a few seconds.
+func (o Outage) Exact() bool { return o.Period.Length()-o.AtLeast <= 5*time.Second }

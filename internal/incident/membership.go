@@ -1,51 +1,47 @@
 package incident
 
 import (
-	"slices"
 	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// tellMembership reports the voters that have left or joined a group, each once although every host sees it.
-func (t *teller) tellMembership() {
-	for _, span := range t.all() {
+// findMembershipChanges reports the voters that have left or joined a group, each once although every host sees it.
+func (a *analyzer) findMembershipChanges() {
+	for _, span := range a.all {
 		for _, m := range span.Left {
-			if s := t.beginOnce(m, Removal, span.Period); s != nil {
-				s.conclude(Removal, "%s left the cluster", s.Member)
-				s.absent = true
+			if f := a.beginOnce(m, Removal, span.Period); f != nil {
+				f.conclude(Removal, "%s left the cluster", f.Member)
+				f.absent = true
 			}
 		}
 		for _, m := range span.Joined {
-			if s := t.beginOnce(m, Join, span.Period); s != nil {
-				s.conclude(Join, "%s joined the cluster", s.Member)
+			if f := a.beginOnce(m, Join, span.Period); f != nil {
+				f.conclude(Join, "%s joined the cluster", f.Member)
 			}
 		}
 	}
 }
 
-// beginOnce returns a new story, or nil if the member has one with this cause. It then narrows the time of that one.
-func (t *teller) beginOnce(m Member, cause Cause, p Period) *story {
-	i := slices.IndexFunc(t.stories, func(s *story) bool { return s.about == m.ID && s.Cause == cause })
-	if i < 0 {
-		s := t.begin(m.ID, p)
-		s.Member = m
-		return s
+// beginOnce returns a new finding, or nil if the member has one with this cause. It then narrows the time of that one.
+func (a *analyzer) beginOnce(m Member, cause Cause, p Period) *finding {
+	f := a.findingOf(m.ID, p.widened(time.Hour, time.Hour), hasCause(cause))
+	if f == nil {
+		f = a.begin(m.ID, p)
+		f.Member = m
+		return f
 	}
-	if s := t.stories[i]; s.Window.Touches(p) {
-		s.Window = s.Window.overlap(p)
-		s.Time = s.Window.middle()
-	}
+	f.narrow(p)
 	return nil
 }
 
-// isOfJoin reports whether a connection that came back was lost during the join of one of its ends. A new
-// member reconnects to all peers once it has received a raft snapshot.
-func (t *teller) isOfJoin(o *outage) bool {
-	isJoin := func(s *story) bool { return s.Cause == Join }
-	around := o.onset.widened(time.Minute, time.Minute) // the promotion may fall into the next span
-	return !o.still && (t.storyOf(o.peer, around, isJoin) != nil || t.storyOf(o.witness, around, isJoin) != nil)
+// isJoining reports whether a member joins at about this time. A new member reconnects to all peers once it has
+// received a raft snapshot, and its promotion may fall into the next span.
+func (a *analyzer) isJoining(id joiner.ID, p Period) bool {
+	return a.findingOf(id, p.widened(time.Minute, time.Minute), hasCause(Join)) != nil
 }
 
 // hasLeft reports whether the member of a span left in it, so that its etcd had to exit.
-func (t *teller) hasLeft(span Span) bool {
-	return t.storyOf(span.Member, span.Period, func(s *story) bool { return s.Cause == Removal }) != nil
+func (a *analyzer) hasLeft(span Span) bool {
+	return a.findingOf(span.Member, span.Period, hasCause(Removal)) != nil
 }

@@ -1,6 +1,9 @@
 package incident
 
-import "time"
+import (
+	"iter"
+	"time"
+)
 
 // Period is a stretch of time, which may be a single moment.
 type Period struct {
@@ -44,3 +47,14 @@ func later(a, b time.Time) time.Time {
 }
 
 func (p Period) middle() time.Time { return p.From.Add(p.Length() / 2) }
+
+// hours yields the numbers of the hours that the period touches.
+func (p Period) hours() iter.Seq[int64] {
+	return func(yield func(int64) bool) {
+		for hour := later(p.From, p.To.Add(-maxAge)).Unix() / 3600; hour <= p.To.Unix()/3600; hour++ {
+			if !yield(hour) {
+				return
+			}
+		}
+	}
+}

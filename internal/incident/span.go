@@ -23,17 +23,23 @@ type Span struct {
 	NextLeader joiner.ID `json:"next_leader,omitempty"`
 	// Held is the member whose host had the hold at the end.
 	Held  joiner.ID   `json:"held,omitempty"`
-	Peers []joiner.ID `json:"peers,omitempty"`
+	Peers []joiner.ID `json:"peers,omitempty"` // those that were connected at the beginning
+	// Voters are those at the end. Spans of the first releases lack them, and are Leaderless only once in a row.
+	Voters []joiner.ID `json:"voters,omitempty"`
 	Counts
 	Lost []Loss `json:"lost,omitempty"`
 
 	// Hung reports that etcd ran, and did not answer its own host. Stopped: a signal had stopped it.
 	Hung    bool `json:"hung,omitempty"`
 	Stopped bool `json:"stopped,omitempty"`
+	// Failure says why etcd did not answer, unless the request timed out.
+	Failure string `json:"failure,omitempty"`
+	// Closed reaches from the first to the last sample that found the client port refusing or silent.
+	Closed Period `json:"closed,omitzero"`
 	// Open reports that etcd was still hung at the end. A later span with the same beginning replaces this one.
 	Open    bool      `json:"open,omitempty"`
 	End     *End      `json:"end,omitempty"`
-	Started time.Time `json:"started,omitzero"` // if another etcd has begun to answer
+	Started time.Time `json:"started,omitzero"` // of an etcd that is new, or answers for the first time
 
 	// Left and Joined list the changes of the voters. Only the hosts of a group record them.
 	Left   []Member `json:"left,omitempty"`
@@ -41,11 +47,15 @@ type Span struct {
 
 	// NoSpace lists the members for which that alarm is new.
 	NoSpace []joiner.ID `json:"nospace,omitempty"`
+	// Disarmed reports that the last of these alarms is gone.
+	Disarmed bool `json:"disarmed,omitempty"`
 	// DiskFull reports that the disk has become too full for another file of etcd's log, or was so when etcd ended.
 	DiskFull bool  `json:"disk_full,omitempty"`
 	Free     int64 `json:"free,omitempty"` // bytes, with DiskFull
 
+	// Journal has the first line of each topic in etcd's log, and Events all lines that begin or end a downtime.
 	Journal []Line `json:"journal,omitempty"`
+	Events  []Line `json:"events,omitempty"`
 }
 
 // Counts are the differences of counters.
@@ -59,14 +69,21 @@ type Counts struct {
 	Unheard joiner.Duration `json:"unheard,omitempty"`
 	// RoundTrips has the peers to which the round trip was long.
 	RoundTrips map[joiner.ID]joiner.Duration `json:"round_trips,omitempty"`
-	// Syncs are the slow syncs of the log or of the database, whichever took longer.
+	// Syncs are the slow writes or syncs of the write-ahead log, or commits of the database, whichever took longest.
 	Syncs  Syncs           `json:"syncs,omitzero"`
 	Defrag joiner.Duration `json:"defrag,omitempty"`
+	// SlowApplies counts the requests that took over 100 ms, and Failed the writes that timed out or were dropped.
+	SlowApplies int `json:"slow_applies,omitempty"`
+	Failed      int `json:"failed,omitempty"`
 
-	// The rest is from the kernel, and counts only what is far above the usual.
+	// The rest counts only what is far above the usual on that host.
+	Requests   int             `json:"requests,omitempty"` // of clients
+	Traffic    int64           `json:"traffic,omitempty"`  // bytes to and from clients
 	Unanswered int             `json:"unanswered,omitempty"`
 	IOWait     joiner.Duration `json:"io_wait,omitempty"`
 	Starved    Starvation      `json:"starved,omitzero"`
+	// NoPressure reports that the kernel lacks /proc/pressure, so that waits for I/O and memory may be missing.
+	NoPressure bool `json:"no_pressure,omitempty"`
 }
 
 // Syncs are the writes to the disk that took a quarter of a second or more.
@@ -106,16 +123,20 @@ type End struct {
 	// OOMKills counts the victims of the OOM killer in etcd's cgroup, or on the host if that has none.
 	OOMKills int  `json:"oom_kills,omitempty"`
 	Rebooted bool `json:"rebooted,omitempty"`
+	// Within bounds the time of the exit, if the bounds are narrower than the span.
+	Within Period `json:"within,omitzero"`
 }
 
-// Line is the first line of its topic in the journal.
+// Line is a line of etcd's log.
 type Line struct {
 	Topic Topic `json:"topic"`
 	// Time is when its subject began, which is before it was logged.
 	Time time.Time       `json:"time"`
 	Took joiner.Duration `json:"took,omitempty"`
-	Text string          `json:"text"`
+	Text string          `json:"text,omitempty"`
 }
+
+func (l Line) period() Period { return Period{l.Time, l.Time.Add(time.Duration(l.Took))} }
 
 // Topic is the subject of a line in the journal.
 type Topic string
@@ -124,7 +145,12 @@ type Topic string
 const (
 	LoggedSync      Topic = "sync"
 	LoggedHeartbeat Topic = "heartbeat"
-	LoggedLoss      Topic = "loss"
+	LoggedApply     Topic = "apply" // of a write that took long
+	LoggedNoLeader  Topic = "no-leader"
+	LoggedLeader    Topic = "leader"
+	LoggedPeer      Topic = "peer" // a connection came or went, so etcd ran
+	LoggedAlarm     Topic = "alarm"
+	LoggedDisarm    Topic = "disarm"
 	LoggedElection  Topic = "election"
 	LoggedQuota     Topic = "quota"
 	LoggedDiskFull  Topic = "disk-full"
@@ -134,69 +160,9 @@ const (
 	LoggedStop      Topic = "stop"
 )
 
-// DefaultTimeout is etcd's default of the election timeout.
-const DefaultTimeout = time.Second
-
-func (s Span) timeout() time.Duration {
-	if s.Timeout <= 0 {
-		return DefaultTimeout
-	}
-	return time.Duration(s.Timeout)
-}
-
-// Eventful reports whether the span is worth keeping and sharing.
-func (s Span) Eventful() bool {
-	network := s.missedLeader() || s.Unheard > 0 || len(s.RoundTrips) > 0 && s.unanswered()
-	return s.Grave() || network || len(s.Left)+len(s.Joined) > 0 || s.Defrag > 0 || s.stalls() || s.starves()
-}
-
-// Grave reports whether the span should outlast those of a host that is merely slow all day.
-func (s Span) Grave() bool {
-	process := s.End != nil || !s.Started.IsZero() || s.Hung || s.Did != ""
-	full := len(s.NoSpace) > 0 || s.DiskFull
-	silence := len(s.Lost) > 0 || 0 < s.Unheard && time.Duration(s.Unheard) < 50*time.Second // not each minute of a long one
-	return process || full || silence || s.sawElection() || time.Duration(s.Syncs.Longest) >= longStall
-}
-
-// BearsOn reports whether a quiet span is evidence about what another host has reported.
-func (s Span) BearsOn(other Span) bool {
-	if other.Member == s.Member || other.Did != "" || !s.Touches(other.Period) {
-		return false
-	}
-	feltIt := s.unanswered() || len(s.RoundTrips) > 0
-	return other.Grave() || other.sawCut() || other.Eventful() && feltIt
-}
-
-// longStall is one that the peers of a member notice: they miss its keepalives, and etcd 3.4 hangs up.
-const longStall = 5 * time.Second
-
-// stalls reports whether the disk was slow against the election timeout. A long timeout does not
-// make clients more patient, so it counts as two seconds at most.
-func (s Span) stalls() bool {
-	limit := min(s.timeout(), 2*time.Second)
-	return time.Duration(s.Syncs.Longest) >= limit || time.Duration(s.Syncs.Total) >= 5*limit
-}
-
-// starves reports whether etcd's own limits or its neighbours kept it from running for long. A busy
-// hypervisor steals as much in a minute without harm.
-func (s Span) starves() bool {
-	return time.Duration(max(s.Starved.Queued, s.Starved.Throttled)) >= longStall
-}
-
-// sawElection is false for a follower that has only found its leader again.
-func (s Span) sawElection() bool {
-	if s.Leader == s.Member {
-		return s.LeaderChanges > 0 || s.Leaderless
-	}
-	return s.LeaderChanges > 0 && s.Leader != 0 && s.NextLeader != s.Leader
-}
-
-func (s Span) logged(topic Topic) (Line, bool) {
-	i := slices.IndexFunc(s.Journal, func(l Line) bool { return l.Topic == topic })
-	if i < 0 {
-		return Line{}, false
-	}
-	return s.Journal[i], true
+// IsExit reports whether a line with this topic says how etcd exited.
+func (t Topic) IsExit() bool {
+	return t == LoggedOOM || t == LoggedSignal || t == LoggedFailure || t == LoggedStop
 }
 
 // Shifted returns the span by a clock that is ahead of its host's by d.
@@ -206,15 +172,24 @@ func (s Span) Shifted(d time.Duration) Span {
 			*t = t.Add(d)
 		}
 	}
-	s.Lost, s.Journal = slices.Clone(s.Lost), slices.Clone(s.Journal)
+	s.Lost, s.Journal, s.Events = slices.Clone(s.Lost), slices.Clone(s.Journal), slices.Clone(s.Events)
+	if s.End != nil {
+		s.End = new(*s.End)
+		shift(&s.End.Within.From)
+		shift(&s.End.Within.To)
+	}
 	shift(&s.From)
 	shift(&s.To)
 	shift(&s.Started)
+	shift(&s.Closed.From)
+	shift(&s.Closed.To)
 	for i := range s.Lost {
 		shift(&s.Lost[i].Since)
 	}
-	for i := range s.Journal {
-		shift(&s.Journal[i].Time)
+	for _, lines := range [][]Line{s.Journal, s.Events} {
+		for i := range lines {
+			shift(&lines[i].Time)
+		}
 	}
 	return s
 }

@@ -9,119 +9,131 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// tellStalls tells of the members that were slow while their peers still heard them.
-func (t *teller) tellStalls() {
-	for _, id := range t.reporters() {
-		var run []Span
-		for _, span := range t.spans[id] {
-			slow := span.stalls() || span.starves() || span.Stopped
-			explained := slow && t.storyOf(id, span.Period, explainsStall) != nil
-			if len(run) > 0 && (!slow || explained || !span.Touches(run[len(run)-1].Period)) {
-				t.explainStall(run)
-				run = nil
-			}
-			if slow && !explained {
-				run = append(run, span)
-			}
+// findStalls finds the members that were slow while their peers still heard them.
+func (a *analyzer) findStalls() {
+	for _, id := range a.reporters() {
+		for _, run := range a.unexplainedRuns(id, func(s Span) bool { return s.stalls() || s.starves() }, explainsStall) {
+			a.explainStall(run)
 		}
-		if len(run) > 0 {
-			t.explainStall(run)
+	}
+	// Any other fault makes requests slow and fail, too, and clients repeat them.
+	for _, id := range a.reporters() {
+		isOverloaded := func(s Span) bool {
+			return s.overloaded() && len(a.findingsIn(s.Period, func(f *finding) bool { return f.Cause != Overload })) == 0
+		}
+		for _, run := range a.unexplainedRuns(id, isOverloaded, hasCause(Overload)) {
+			a.concludeOverload(sum(run))
 		}
 	}
 }
 
-// explainsStall: a sync also takes long if the process is paused in the middle of it.
-func explainsStall(s *story) bool {
-	return s.absent || s.Cause == Unknown || s.Cause == Defragmentation
+// explainsStall is true for a pause, too, because it prolongs the sync that it falls into.
+func explainsStall(f *finding) bool {
+	return f.absent || f.Cause == Unknown || f.Cause == Defragmentation
+}
+
+// unexplainedRuns returns the unbroken runs of a member's spans that have a symptom, and no finding that explains it.
+func (a *analyzer) unexplainedRuns(id joiner.ID, has func(Span) bool, explains func(*finding) bool) (runs [][]Span) {
+	var last Span
+	for _, span := range a.byMember[id] {
+		if !has(span) || a.findingOf(id, span.Period, explains) != nil {
+			continue
+		}
+		if len(runs) == 0 || !span.Touches(last.Period) {
+			runs = append(runs, nil)
+		}
+		runs[len(runs)-1], last = append(runs[len(runs)-1], span), span
+	}
+	return runs
 }
 
 // explainStall tells a slow disk from a short pause. The keepalives of a member do not wait for its disk, so
 // a long sync in which its peers missed none was slow itself.
-func (t *teller) explainStall(run []Span) {
-	own := run[0]
-	for _, next := range run[1:] {
-		own = own.plus(next)
-	}
-	syncs, longest := time.Duration(own.Syncs.Total), time.Duration(own.Syncs.Longest)
-	s := t.begin(own.Member, run[0].widened(max(time.Duration(run[0].Syncs.Longest)-run[0].Length(), 0), 0))
-	s.Window.To, s.reach = own.To, own.Period
-
-	if evidence := own.directPauseEvidence(max(syncs/2, time.Second/2)); len(evidence) > 0 {
-		s.concludePause(own)
-		s.Evidence, s.Ongoing = evidence, own.Open && t.away(own.Member)
-		s.quote(own, LoggedHeartbeat)
-		s.lasted(max(syncs, own.Starved.longest()))
+func (a *analyzer) explainStall(run []Span) {
+	own := sum(run)
+	if own.surge() && own.overloaded() {
+		a.concludeOverload(own)
 		return
 	}
-	s.note("%s", own.Syncs)
-	s.quote(own, LoggedSync)
-	s.lasted(syncs)
+	syncs, longest := time.Duration(own.Syncs.Total), time.Duration(own.Syncs.Longest)
+	f := a.begin(own.Member, run[0].widened(time.Duration(run[0].Syncs.Longest), 0)) // a sync is counted when it ends
+	f.Window.To = own.To
+	a.extend(f, own.Period)
+	defer func() { f.Longest = longest }()
+
+	if len(own.directPauseEvidence(max(syncs/2, own.timeout()))) > 0 {
+		f.setLength(max(syncs, own.Starved.longest()))
+		f.concludePause(own)
+		f.quote(own, LoggedHeartbeat)
+		return
+	}
+	f.addEvidence("%s", own.Syncs)
+	f.quote(own, LoggedSync)
+	f.setLength(syncs)
 	kernelWaited := time.Duration(own.IOWait) >= syncs/2
-	outlastsPeers := longest > longStall+2*time.Second && t.heardByPeers(own)
-	switch felt := t.feltByPeers(own); {
-	case outlastsPeers || !felt && (kernelWaited || own.Syncs.Count >= 3):
-		s.conclude(SlowDisk, "the disk of %s was slow", s.Member)
-		if kernelWaited {
-			s.note("the kernel waited %s for I/O", about(time.Duration(own.IOWait)))
-		}
-		if outlastsPeers {
-			s.note("its peers heard it all the time, so the process ran")
-		}
-	case felt:
-		s.conclude(Unknown, "%s stalled", s.Member)
-		s.note("its peers got slow answers, too, which fits short pauses better than a slow disk")
+	outlastsPeers := longest > longStall+2*time.Second && a.heardByPeers(own)
+	slowForPeers := a.slowForPeers(own)
+	f.conclude(Unknown, "%s stalled", f.Member)
+	switch {
+	case outlastsPeers:
+		f.conclude(SlowDisk, "the disk of %s was slow", f.Member)
+		f.addEvidence("its peers heard it all the time, so the process ran")
+	case slowForPeers:
+		f.addEvidence("its peers got slow answers, too, which fits short pauses better than a slow disk")
+	case kernelWaited:
+		f.conclude(SlowDisk, "the disk of %s was slow", f.Member)
+		f.addEvidence("the kernel waited %s more than usual for I/O", about(time.Duration(own.IOWait)))
+	case own.Syncs.Count >= 3:
+		f.conclude(SlowDisk, "the disk of %s was slow", f.Member)
+	case own.NoPressure:
+		f.addEvidence("that fits a slow disk and a short pause. The kernel has no /proc/pressure to tell them apart: boot it with psi=1")
 	default:
-		s.conclude(Unknown, "%s stalled", s.Member)
-		s.note("the kernel saw no such wait for I/O: a pause of the process in the middle of a sync looks the same")
+		f.addEvidence("the kernel counted no unusual wait for I/O, and a short pause in the middle of a sync looks the same")
 	}
 }
 
-// heardByPeers reports whether another member has told of that time, and has missed no keepalive.
-func (t *teller) heardByPeers(own Span) bool {
+// concludeOverload makes one finding for the cluster, because every member applies the same writes.
+func (a *analyzer) concludeOverload(own Span) {
+	found := a.findingsIn(own.Period, hasCause(Overload))
+	if len(found) == 0 {
+		found = append(found, a.begin(0, own.Period))
+	}
+	f := found[0]
+	a.extend(f, own.Period)
+	if !slices.Contains(f.Peers, a.member(own.Member)) {
+		f.Peers = append(f.Peers, a.member(own.Member))
+		f.addEvidence("on %s, %d requests were slow and %d writes failed", a.member(own.Member), own.SlowApplies, own.Failed)
+		if own.surge() {
+			f.addEvidence("its clients caused %d requests and %s of traffic more than usual", own.Requests, format.Bytes(own.Traffic))
+		}
+	}
+	f.Window = f.reach
+	f.conclude(Overload, "the load from clients slowed down %s", list(f.Peers))
+}
+
+// heardByPeers reports whether another member has reported on that time, and has missed no keepalive.
+func (a *analyzer) heardByPeers(own Span) bool {
 	return slices.ContainsFunc(own.Peers, func(id joiner.ID) bool {
-		seen, told := t.during(id, own.Period)
-		return told && seen.heardAll()
+		seen, reported := a.during(id, own.Period)
+		return reported && seen.heardAll()
 	})
 }
 
-// feltByPeers reports whether others found the member slow in what does not wait for its disk.
-func (t *teller) feltByPeers(own Span) bool {
-	for _, id := range t.reporters() {
-		seen, _ := t.during(id, own.Period)
+// slowForPeers reports whether others found the member slow in what does not wait for its disk.
+func (a *analyzer) slowForPeers(own Span) bool {
+	return slices.ContainsFunc(own.Peers, func(id joiner.ID) bool {
+		seen, _ := a.during(id, own.Period)
 		slowest := seen.RoundTrips[own.Member] > 0
 		for peer, trip := range seen.RoundTrips {
 			slowest = slowest && (peer == own.Member || 2*trip < seen.RoundTrips[own.Member]) // or the network was slow
 		}
-		if id != own.Member && (slowest || seen.Unheard > 0 && len(seen.Lost) == 0) {
-			return true
-		}
-	}
-	return false
-}
-
-// directPauseEvidence returns what the kernel has seen of a pause of at least some length.
-func (s Span) directPauseEvidence(least time.Duration) (evidence []string) {
-	switch {
-	case s.Stopped:
-		evidence = append(evidence, "its host found the process stopped by a signal")
-	case s.Hung && len(s.Lost) > 0 || s.Open:
-		evidence = append(evidence, "the process ran, and did not even answer its own host")
-	}
-	add := func(d joiner.Duration, text string) {
-		if time.Duration(d) >= least {
-			evidence = append(evidence, fmt.Sprintf(text, about(time.Duration(d))))
-		}
-	}
-	add(s.Starved.Throttled, "the CPU limit of its cgroup held it back for %s")
-	add(s.Starved.Queued, "it waited %s for a processor")
-	add(s.Starved.Stolen, "the hypervisor took the processors away for %s")
-	add(s.Starved.Memory, "its host waited %s for memory")
-	return evidence
+		return slowest || (seen.Unheard > 0 && len(seen.Lost) == 0)
+	})
 }
 
 func (s Syncs) String() string {
 	if s.Count == 1 {
-		return fmt.Sprintf("a sync to the disk took %s", about(time.Duration(s.Longest)))
+		return fmt.Sprintf("an fsync or write took %s", about(time.Duration(s.Longest)))
 	}
-	return fmt.Sprintf("%s to the disk took %s together, the longest %s", format.Count(s.Count, "slow sync", "slow syncs"), about(time.Duration(s.Total)), about(time.Duration(s.Longest)))
+	return fmt.Sprintf("%d slow fsyncs or writes took %s together, the longest %s", s.Count, about(time.Duration(s.Total)), about(time.Duration(s.Longest)))
 }

@@ -1,6 +1,7 @@
 package vitals
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -30,11 +31,13 @@ func (s Source) between(last reading, now *reading) incident.Span {
 	if last.Etcd != nil {
 		span.Peers = slices.DeleteFunc(slices.Sorted(maps.Keys(last.Etcd.Peers)), func(id joiner.ID) bool { return !last.Etcd.Peers[id].Connected })
 	}
+	span.Voters = s.voterIDs()
 	span.Left, span.Joined = voterChanges(last.Voters, now.Voters, span.Peers)
 	if hold := s.Cluster.Hold; hold != nil {
 		span.Held = hold.Member
 	}
 	span.NoSpace = slices.DeleteFunc(slices.Clone(now.NoSpace), func(id joiner.ID) bool { return slices.Contains(last.NoSpace, id) })
+	span.Disarmed = len(last.NoSpace) > 0 && len(now.NoSpace) == 0
 
 	same := now.sameProcess(last)
 	if last.Running && !same {
@@ -50,16 +53,21 @@ func (s Source) between(last reading, now *reading) incident.Span {
 		span.Lost, now.LostSince = s.losses(last, *now.Etcd, span.From)
 		addKernelCounts(&span.Counts, last.Kernel, now.Kernel, elapsed)
 	case answeredBefore:
-		span.Hung, span.Open, span.Stopped = true, true, now.Kernel.Stopped
+		span.Hung, span.Open, span.Stopped, span.Failure = true, true, now.Kernel.Stopped, now.failure
+		if now.closed {
+			span.Closed = incident.Period{From: now.Time, To: now.Time}
+		}
 		addKernelCounts(&span.Counts, last.Kernel, now.Kernel, elapsed)
 	case now.Etcd != nil: // its counters include its start, when it finds its first leader and all is slow
-		span.Started = now.Etcd.Started
+		span.Started, span.Leaderless = now.Etcd.Started, !now.Etcd.HasLeader
+	case now.Running && !same: // etcd opens its client port only once it has a quorum
+		span.Started, span.Hung = now.processStart(), true
 	}
 	return span
 }
 
 func endOf(last, now reading) *incident.End {
-	end := &incident.End{Rebooted: now.Kernel.Boot != last.Kernel.Boot}
+	end := &incident.End{Rebooted: !now.sameBoot(last)}
 	if len(last.Spares) > 0 && now.Spares != nil {
 		kept := !slices.ContainsFunc(last.Spares, func(spare string) bool { return !slices.Contains(now.Spares, spare) })
 		// etcd takes the other name for its next spare, and begins with 0.tmp at each start.
@@ -71,6 +79,10 @@ func endOf(last, now reading) *incident.End {
 	}
 	switch k := now.Kernel; {
 	case end.Rebooted:
+		end.Within = incident.Period{From: last.Time, To: now.Time.Add(-k.Uptime)}
+		if isContainer := end.Within.Length() < 0; isContainer {
+			end.Within = incident.Period{}
+		}
 	case k.formerOOMKills >= 0:
 		end.OOMKills = int(k.formerOOMKills - last.Kernel.OOMKills)
 	default:
@@ -82,12 +94,15 @@ func endOf(last, now reading) *incident.End {
 func etcdCounts(last, now etcdapi.Vitals) incident.Counts {
 	c := incident.Counts{
 		LeaderChanges:  now.LeaderChanges - last.LeaderChanges,
-		Leaderless:     !now.HasLeader && last.HasLeader,
+		Leaderless:     !now.HasLeader,
 		LateHeartbeats: now.LateHeartbeats - last.LateHeartbeats,
-		Syncs:          slowOnes(last.WALSyncs, now.WALSyncs),
 	}
-	if commits := slowOnes(last.Commits, now.Commits); commits.Total > c.Syncs.Total {
-		c.Syncs = commits
+	c.Syncs = slices.MaxFunc(
+		[]incident.Syncs{slowOnes(last.WALSyncs, now.WALSyncs), slowOnes(last.WALWrites, now.WALWrites), slowOnes(last.Commits, now.Commits)},
+		func(a, b incident.Syncs) int { return cmp.Compare(a.Total, b.Total) })
+	if last.Requests > 0 { // the first releases did not store these counters
+		c.SlowApplies, c.Failed = now.SlowApplies-last.SlowApplies, now.FailedProposals-last.FailedProposals
+		c.Requests, c.Traffic = now.Requests-last.Requests, now.ClientBytes-last.ClientBytes
 	}
 	if now.Defrags.Count > last.Defrags.Count {
 		c.Defrag = max(seconds(now.Defrags.Sum-last.Defrags.Sum), joiner.Duration(time.Millisecond))
@@ -202,6 +217,7 @@ func addKernelCounts(c *incident.Counts, last, now kernel, elapsed time.Duration
 		return joiner.Duration(min(d, elapsed).Round(100 * time.Millisecond))
 	}
 	c.Unanswered = int(max(now.Unanswered-last.Unanswered, 0))
+	c.NoPressure = now.NoPressure
 	c.IOWait = notable(max(now.IOWait-last.IOWait, now.DiskBusy-last.DiskBusy))
 	c.Starved.Stolen, c.Starved.Memory = notable(now.Stolen-last.Stolen), notable(now.Memory-last.Memory)
 	// On a busy host, thousands of short waits add up to as much as one long one, and do no harm.

@@ -41,9 +41,9 @@ func readingAt(minute int) reading {
 	since := time.Duration(minute) * time.Minute
 	return reading{
 		Time: noon.Add(since), Cluster: 0xc1, Member: 1, Running: true, Leader: 2, Free: 1 << 30, Spares: []string{"0.tmp@1"},
-		Kernel: kernel{Boot: "a", Uptime: since, Process: "7@1", formerOOMKills: -1},
+		Kernel: kernel{Boot: "a", Init: "2", Uptime: since, Process: "7@1", formerOOMKills: -1},
 		Etcd: &etcdapi.Vitals{
-			Version: "3.6.16", Started: noon, HasLeader: true, KeepaliveBytes: float64(minute) * 36 * 4 * 20,
+			Version: "3.6.16", Started: noon, HasLeader: true, Requests: 1, WALWrites: syncs(), KeepaliveBytes: float64(minute) * 36 * 4 * 20,
 			Peers: map[joiner.ID]etcdapi.PeerVitals{2: {Connected: true}, 3: {Connected: true}},
 		},
 	}
@@ -80,8 +80,14 @@ func TestBetween(t *testing.T) {
 		"restarted":           {func(r *reading) { restarted(r); r.Spares = []string{"0.tmp@2"} }, end(incident.End{Orderly: true})},
 		"killed at a new log": {func(r *reading) { ended(r); r.Spares = []string{"1.tmp@2"} }, end(incident.End{Abrupt: true})},
 		"no times of birth":   {func(r *reading) { ended(r); r.Spares = nil }, end(incident.End{})},
-		"a power cut":         {func(r *reading) { r.Kernel.Boot, r.Kernel.HostOOMKills = "b", 1 }, end(incident.End{Abrupt: true, Rebooted: true})},
-		"out of memory":       {func(r *reading) { ended(r); r.Kernel.HostOOMKills = 1 }, end(incident.End{Abrupt: true, OOMKills: 1})},
+		"a power cut": {func(r *reading) { r.Kernel.Boot, r.Kernel.Uptime, r.Kernel.HostOOMKills = "b", 10*time.Second, 1 },
+			end(incident.End{Abrupt: true, Rebooted: true, Within: incident.Period{From: noon.Add(time.Minute), To: noon.Add(110 * time.Second)}})},
+		"a container's own boot ID": {func(r *reading) { r.Kernel.Boot = "b" }, quiet},
+		"a container is rebooted":   {func(r *reading) { r.Kernel.Init = "9000" }, end(incident.End{Abrupt: true, Rebooted: true})},
+		"slow writes":               {func(r *reading) { r.Etcd.WALWrites = syncs(12) }, func(s incident.Span) bool { return s.Syncs.Longest == seconds(12) }},
+		"a flood":                   {func(r *reading) { r.Etcd.SlowApplies, r.Etcd.ClientBytes = 50, 1<<30 }, incident.Span.Eventful},
+		"heavy load without harm":   {func(r *reading) { r.Etcd.Requests, r.Etcd.ClientBytes = 1e6, 1<<30 }, quiet},
+		"out of memory":             {func(r *reading) { ended(r); r.Kernel.HostOOMKills = 1 }, end(incident.End{Abrupt: true, OOMKills: 1})},
 		"another cgroup is out of memory": {func(r *reading) { ended(r); r.Kernel.HostOOMKills, r.Kernel.formerOOMKills = 1, 0 },
 			end(incident.End{Abrupt: true})},
 		"the disk fills up": {func(r *reading) { r.Free = 5 }, func(s incident.Span) bool { return s.DiskFull && s.Free == 5 }},

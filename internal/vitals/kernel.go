@@ -16,6 +16,9 @@ import (
 type kernel struct {
 	Boot   string        `json:"boot,omitempty"`
 	Uptime time.Duration `json:"uptime"`
+	// Init is the start time of PID 1, which shows the reboot of a container.
+	Init       string `json:"init,omitempty"`
+	NoPressure bool   `json:"-"`
 	// Process is the ID of etcd with its start time, or "".
 	Process string `json:"process,omitempty"`
 	Stopped bool   `json:"stopped,omitempty"`
@@ -49,8 +52,10 @@ type procfs string
 
 func readKernel(root procfs, pid int, dataDir string, last kernel) kernel {
 	k := kernel{Boot: strings.TrimSpace(root.text("/proc/sys/kernel/random/boot_id")), formerOOMKills: -1}
-	uptime, _, _ := strings.Cut(root.text("/proc/uptime"), " ")
-	k.Uptime, _ = time.ParseDuration(uptime + "s")
+	var uptime unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &uptime) // in LXC, /proc/uptime differs inside the timer's sandbox
+	k.Uptime, k.NoPressure = time.Duration(uptime.Nano()), root.text("/proc/pressure/io") == ""
+	_, k.Init = root.process("/proc/1")
 	k.Stolen = root.stolen()
 	k.Memory, k.IOWait = root.pressure("memory", "full"), root.pressure("io", "some")
 	k.DiskBusy = root.diskBusy(dataDir)
@@ -67,14 +72,22 @@ func readKernel(root procfs, pid int, dataDir string, last kernel) kernel {
 	return k
 }
 
-func (k *kernel) addProcess(root procfs, process string) {
-	stat := root.text(process + "/stat")
+// process returns the state and the start time of a process, which are empty if it is gone.
+func (root procfs) process(dir string) (state, started string) {
+	stat := root.text(dir + "/stat")
 	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:]) // after the name, which may have spaces
-	const state, started = 0, 19
-	if len(fields) <= started {
+	if len(fields) <= 19 {
+		return "", ""
+	}
+	return fields[0], fields[19]
+}
+
+func (k *kernel) addProcess(root procfs, process string) {
+	state, started := root.process(process)
+	if started == "" {
 		return
 	}
-	k.Process, k.Stopped = filepath.Base(process)+"@"+fields[started], fields[state] == "T"
+	k.Process, k.Stopped = filepath.Base(process)+"@"+started, state == "T"
 	threads, _ := os.ReadDir(filepath.Join(string(root), process, "task"))
 	for _, thread := range threads {
 		times := strings.Fields(root.text(process + "/task/" + thread.Name() + "/schedstat"))

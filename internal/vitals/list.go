@@ -32,7 +32,7 @@ func parseSpan(value []byte) (s incident.Span, valid bool) {
 	if len(value) > maxSpan || json.Unmarshal(value, &s) != nil {
 		return s, false
 	}
-	s.Name = shortened(s.Name)
+	s.Name, s.Failure = shortened(s.Name), shortened(s.Failure)
 	for i := range s.Lost {
 		s.Lost[i].Name = shortened(s.Lost[i].Name)
 	}

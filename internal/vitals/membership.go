@@ -23,6 +23,20 @@ func (s Source) voters(last []incident.Member) (voters []incident.Member) {
 	return voters
 }
 
+// voterIDs returns the voters as the cluster lists them, or else as the data does.
+func (s Source) voterIDs() (ids []joiner.ID) {
+	members := s.Cluster.Members
+	if len(members) == 0 {
+		members = s.Disk.Members
+	}
+	for _, m := range members {
+		if !m.Learner {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
 // isJoining reports whether a member of a group has not started yet, so that no keepalives are expected from it.
 func (s Source) isJoining(id joiner.ID) bool {
 	return s.Policy.Group && len(s.Cluster.Members) > 0 && !s.member(id).Started()

@@ -40,8 +40,7 @@ type state struct {
 	Open *incident.Span `json:"open,omitempty"`
 	// Quiet has the last spans without an event. Another host may yet report one for their time.
 	Quiet []incident.Span `json:"quiet,omitempty"`
-	// Unanswered has the packets a second that got no answer, for each of the last spans.
-	Unanswered []float64 `json:"unanswered,omitempty"`
+	usual
 	// Unsent has the spans that are not in the cluster yet.
 	Unsent []incident.Span `json:"unsent,omitempty"`
 }

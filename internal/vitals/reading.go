@@ -4,9 +4,14 @@
 package vitals
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -21,6 +26,8 @@ type Source struct {
 	Cluster joiner.Cluster // the zero value if no member has answered
 	Policy  joiner.Policy
 	Timeout time.Duration // etcd's election timeout
+	// LogFile is the file to which etcd logs. It is empty if that is unknown, or the journal.
+	LogFile string
 	// Vitals is etcdapi.API.Vitals.
 	Vitals func(context.Context, joiner.Member) (etcdapi.Vitals, error)
 	// Store is nil without a quorum.
@@ -51,8 +58,11 @@ type reading struct {
 	Member  joiner.ID `json:"member"`
 	Running bool      `json:"running"`
 	// Etcd is nil if etcd did not answer.
-	Etcd   *etcdapi.Vitals `json:"etcd,omitempty"`
-	Kernel kernel          `json:"kernel"`
+	Etcd    *etcdapi.Vitals `json:"etcd,omitempty"`
+	Kernel  kernel          `json:"kernel"`
+	LogFile string          `json:"log_file,omitempty"` // the last known one
+	closed  bool            // the client port refused the connection or was silent
+	failure string          // why etcd did not answer, unless the request timed out
 
 	Leader  joiner.ID   `json:"leader,omitempty"` // the last known one
 	NoSpace []joiner.ID `json:"nospace,omitempty"`
@@ -68,9 +78,16 @@ type reading struct {
 // read takes a reading. What cannot be read now stays as it was in the last one.
 func (s Source) read(ctx context.Context, last reading) reading {
 	r := reading{Cluster: s.Disk.ClusterID, Member: s.Disk.MemberID, Leader: last.Leader, NoSpace: last.NoSpace, Voters: s.voters(last.Voters)}
+	r.LogFile = cmp.Or(s.LogFile, last.LogFile)
 	pid := datadir.Process(s.Policy.DataDir)
 	if r.Running = s.Disk.Running || pid != 0; r.Running {
-		if v, err := s.Vitals(ctx, s.member(r.Member)); err == nil {
+		v, err := s.Vitals(ctx, s.member(r.Member))
+		timedOut := errors.Is(err, context.DeadlineExceeded)
+		r.closed = timedOut || strings.Contains(fmt.Sprint(err), "connection refused")
+		if err != nil && !timedOut {
+			r.failure = shortened(err.Error())
+		}
+		if err == nil {
 			r.Etcd = &v
 			maps.DeleteFunc(v.Peers, func(id joiner.ID, _ etcdapi.PeerVitals) bool { return s.removed(id) || s.isJoining(id) }) // etcd keeps the counters of removed ones
 		}
@@ -108,7 +125,7 @@ func withoutSpace(c joiner.Cluster) (members []joiner.ID) {
 // when the clock is set, so it counts only where the kernel does not show the process.
 func (r reading) sameProcess(earlier reading) bool {
 	switch {
-	case !r.Running || !earlier.Running || r.Kernel.Boot != earlier.Kernel.Boot:
+	case !r.Running || !earlier.Running || !r.sameBoot(earlier):
 		return false
 	case r.Kernel.Process != "" && earlier.Kernel.Process != "":
 		return r.Kernel.Process == earlier.Kernel.Process
@@ -118,9 +135,28 @@ func (r reading) sameProcess(earlier reading) bool {
 	return r.Etcd.Started.Equal(earlier.Etcd.Started) || r.Etcd.Started.Before(earlier.Time.Add(-2*time.Second))
 }
 
+// processStart returns when etcd started, or the time of the reading if the kernel does not show the process.
+func (r reading) processStart() time.Time {
+	_, started, _ := strings.Cut(r.Kernel.Process, "@")
+	ticks, err := strconv.ParseInt(started, 10, 64)
+	if err != nil {
+		return r.Time
+	}
+	return r.Time.Add(time.Duration(ticks)*tick - r.Kernel.Uptime).Round(time.Millisecond)
+}
+
+// sameBoot does not trust another boot ID alone. LXC and systemd-nspawn mount one of their own, which the sandbox
+// of the timer lacks.
+func (r reading) sameBoot(earlier reading) bool {
+	k, before := r.Kernel, earlier.Kernel
+	keptRunning := (k.Uptime - before.Uptime - r.Time.Sub(earlier.Time)).Abs() < 2*time.Second
+	sameInit := k.Init == before.Init || k.Init == "" || before.Init == ""
+	return sameInit && (k.Boot == before.Boot || keptRunning)
+}
+
 // since returns the time since an earlier reading, whatever has happened to the clock.
 func (r reading) since(earlier reading) time.Duration {
-	if r.Kernel.Boot != "" && r.Kernel.Boot == earlier.Kernel.Boot {
+	if r.Kernel.Boot != "" && r.sameBoot(earlier) {
 		return max(r.Kernel.Uptime-earlier.Kernel.Uptime, 0)
 	}
 	return max(r.Time.Sub(earlier.Time), 0)

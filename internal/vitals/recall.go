@@ -11,7 +11,7 @@ import (
 
 // Recollection is what this host and the list in the cluster remember.
 type Recollection struct {
-	// Spans are in no order, and may have duplicates: see incident.Tell.
+	// Spans are in no order, and may have duplicates: see incident.Input.
 	Spans []incident.Span
 	// Since and Last are the times of this host's first and last reading. They are zero without any.
 	Since, Last time.Time

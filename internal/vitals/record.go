@@ -1,6 +1,7 @@
 package vitals
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -26,7 +27,7 @@ func (m Memory) Record(ctx context.Context, src Source) (unshared, err error) {
 	err = m.update(func(s *state) (err error) {
 		if span, news := s.advance(ctx, src); news {
 			if span.End != nil {
-				span.Journal = journalWithExit(ctx, src.Policy.Unit, span)
+				readExitAgain(ctx, src.Policy.Unit, &span)
 			}
 			s.Unsent = withSpan(s.Unsent, span)
 			err = m.keep(span)
@@ -58,36 +59,53 @@ func (m Memory) Mark(src Source, did incident.Cause) error {
 func (s *state) advance(ctx context.Context, src Source) (span incident.Span, news bool) {
 	now := src.read(ctx, s.Last)
 	if now.Member != s.Last.Member || now.Cluster != s.Last.Cluster {
-		*s = state{Since: now.Time, Last: now}
+		*s = state{Since: now.Time, Last: now, usual: usualSinceBoot(now.Kernel)}
 		return span, false
 	}
 	span, before := src.between(s.Last, &now), s.Open
 	if before != nil {
-		span.From, span.Hung, span.Stopped = before.From, true, span.Stopped || before.Stopped
+		span.From, span.Hung, span.Stopped, span.Failure = before.From, true, span.Stopped || before.Stopped, before.Failure
+		span.Closed = incident.Period{From: cmp.Or(before.Closed.From, span.Closed.From), To: cmp.Or(span.Closed.To, before.Closed.To)}
 	}
-	unanswered := span.Unanswered
-	span.Unanswered = max(unanswered-int(2*s.usuallyUnanswered()*span.Length().Seconds()), 0)
-	if span.Eventful() {
-		span.Journal = journal(ctx, src.Policy.Unit, span.Period, journalTime)
-	}
+	withThisSpan := s.usual.subtract(&span)
+	s.boundPowerCut(span.End)
+	now.addLogIfUseful(ctx, src.Policy.Unit, &span)
 	if span.Open {
 		s.Open = &span
 		return span, before == nil
 	}
 	s.Last, s.Open = now, nil
-	s.Unanswered = append(s.Unanswered[max(len(s.Unanswered)-maxQuiet+1, 0):], float64(unanswered)/max(span.Length().Seconds(), 1))
 	if !span.Eventful() && now.Etcd != nil {
-		s.Quiet = append(s.Quiet[max(len(s.Quiet)-maxQuiet+1, 0):], span)
+		s.Quiet, s.usual = append(s.Quiet[max(len(s.Quiet)-maxQuiet+1, 0):], span), withThisSpan
 	}
 	return span, span.Eventful()
 }
 
-// usuallyUnanswered returns how many packets a second the other programs of this host send in vain.
-func (s *state) usuallyUnanswered() float64 {
-	if len(s.Unanswered) < 3 {
-		return 0
+// addLogIfUseful reads etcd's log unless the counters show that nothing has happened.
+func (r reading) addLogIfUseful(ctx context.Context, unit string, span *incident.Span) {
+	mayHaveStalled := span.LateHeartbeats > 0 || (span.SlowApplies > 0 && span.Failed > 0)
+	if r.Running && !span.Eventful() && !mayHaveStalled {
+		return
 	}
-	return slices.Sorted(slices.Values(s.Unanswered))[(len(s.Unanswered)-1)/2]
+	lines := readLog(ctx, r.LogFile, unit, span.Period)
+	hadLeader := slices.ContainsFunc(lines, func(l incident.Line) bool { return l.Topic == incident.LoggedLeader })
+	if ranUnseen := hadLeader && !r.Running && span.End == nil; ranUnseen {
+		span.End = &incident.End{}
+	}
+	if r.Running || span.End != nil {
+		addLog(span, lines)
+	}
+}
+
+// boundPowerCut narrows the time at which a host went down without a trace: it was down when its timer missed a run.
+func (s *state) boundPowerCut(end *incident.End) {
+	if end == nil || !end.Abrupt || end.Within.From.IsZero() || len(s.Quiet) < 3 {
+		return
+	}
+	interval := slices.MaxFunc(s.Quiet, func(a, b incident.Span) int { return cmp.Compare(a.Length(), b.Length()) }).Length()
+	if missed := end.Within.From.Add(interval + interval/4); missed.Before(end.Within.To) {
+		end.Within.To = missed
+	}
 }
 
 // withSpan adds a span to those that wait for a quorum. If there are too many, the first ones show best how

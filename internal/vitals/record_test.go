@@ -79,7 +79,7 @@ func TestOnlyEventsAreShared(t *testing.T) {
 	}
 	slow.etcd.WALSyncs, l.refuse = syncs(12), errors.New("no quorum")
 	slow.record()
-	if told := incident.Tell(slow.Recall(t.Context(), slow.Source).Spans, nil, time.Time{}); len(told) != 1 {
+	if told := incident.Analyze(incident.Input{Spans: slow.Recall(t.Context(), slow.Source).Spans}).Incidents; len(told) != 1 {
 		t.Errorf("without a quorum, its own host remembers %+v", told)
 	}
 	l.refuse = nil
@@ -163,7 +163,7 @@ func TestFormat1(t *testing.T) {
 		t.Errorf("the state is %+v: %v", s, err)
 	}
 	kept, err := m.kept()
-	if told := incident.Tell(kept, nil, time.Time{}); err != nil || len(told) != 1 || told[0].Cause != incident.Killed {
+	if told := incident.Analyze(incident.Input{Spans: kept}).Incidents; err != nil || len(told) != 1 || told[0].Cause != incident.Killed {
 		t.Errorf("it tells %+v: %v", told, err)
 	}
 }

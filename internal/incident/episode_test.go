@@ -30,14 +30,14 @@ func TestNeighbouringFaults(t *testing.T) {
 	both := round(0, 12, 33, 21)
 	both[1].LeaderChanges = 1
 	for want, spans := range map[string][]Span{
-		"paused 2 9s, killed 3 0s":  slices.Concat(round(0, 9, 0, 9), killed),
-		"paused 2 9s, paused 1 20s": slices.Concat(round(0, 9, 0, 9), round(1, 0, 20, 20)),
-		"paused 2 2m9s":             slices.Concat(round(0, 9, 0, 9), round(1, 60, 0, 60), round(2, 60, 0, 60)),
-		"paused 3 12s":              both,
-		"unknown 0 10s":             round(0, 10, 10, 10),
+		"paused 2 9s, killed 3 0s":                 slices.Concat(round(0, 9, 0, 9), killed),
+		"paused 2 9s, paused 1 20s":                slices.Concat(round(0, 9, 0, 9), round(1, 0, 20, 20)),
+		"paused 2 2m9s":                            slices.Concat(round(0, 9, 0, 9), round(1, 60, 0, 60), round(2, 60, 0, 60)),
+		"paused 1 21s, paused 3 12s":               both,
+		"paused 1 15s, paused 2 15s, paused 3 15s": round(0, 30, 30, 30),
 	} {
 		var got []string
-		for _, i := range Tell(spans, nil, noon) {
+		for _, i := range incidents(spans, nil, noon) {
 			got = append(got, fmt.Sprint(i.Cause, " ", i.Member, " ", i.Lasted))
 		}
 		if strings.Join(got, ", ") != want {

@@ -21,7 +21,7 @@ func TestWhenASilentMemberIsCalledPaused(t *testing.T) {
 		"another member has heard it":  {func(s []Span) []Span { return s }, false},
 		"its host has not reported":    {func(s []Span) []Span { return s[leader:bystander] }, false},
 		"only one member has lost it":  {func(s []Span) []Span { return s[:follower] }, false},
-		"its packets were unanswered":  {func(s []Span) []Span { s[silent].Unanswered = cutPackets; return s[:bystander] }, false},
+		"its packets were unanswered":  {func(s []Span) []Span { s[silent].Unanswered = 6; return s[:bystander] }, false},
 		"it has missed the leader":     {func(s []Span) []Span { s[silent].LeaderChanges = 1; return s[:bystander] }, false},
 		"too short to miss the leader": {func(s []Span) []Span { s[silent].Timeout = joiner.Duration(15 * time.Second); return s[:bystander] }, false},
 		"it leads, and was late":       {func(s []Span) []Span { s[silent].Leader, s[silent].LateHeartbeats = 1, 1; return s[:bystander] }, true},
@@ -37,9 +37,9 @@ func TestWhenASilentMemberIsCalledPaused(t *testing.T) {
 			}
 			spans, members = append(spans, s), append(members, joiner.Member{ID: s.Member, Name: name})
 		}
-		all := Tell(c.change(spans), members, time.Time{})
+		all := incidents(c.change(spans), members, time.Time{})
 		if paused := slices.ContainsFunc(all, func(i Incident) bool { return i.Cause == Paused }); paused != c.paused || len(all) == 0 {
-			t.Errorf("%s: got\n%s", name, text(all))
+			t.Errorf("%s: got\n%s", name, text(Analysis{Incidents: all}))
 		}
 	}
 }

@@ -40,18 +40,18 @@ func TestEnds(t *testing.T) {
 		"no evidence":               {Span{End: &End{}}, nil, Unknown, 30},
 	} {
 		c.span.Member, c.span.Period = 1, minute(0)
-		told := Tell(append(c.marks, c.span, c.span), nil, noon)
+		told := incidents(append(c.marks, c.span, c.span), nil, noon)
 		if len(told) != 1 || told[0].Cause != c.want || told[0].Time.Sub(noon) != c.second*time.Second {
-			t.Errorf("%s: want %s after %d s, got\n%s", name, c.want, c.second, text(told))
+			t.Errorf("%s: want %s after %d s, got\n%s", name, c.want, c.second, text(Analysis{Incidents: told}))
 		}
 	}
 }
 
 func TestRestartExplainsOneEnd(t *testing.T) {
 	mark, end := Span{Member: 1, Period: moment(noon.Add(time.Second)), Did: Restart}, &End{Orderly: true}
-	told := Tell([]Span{mark, {Member: 1, Period: minute(0), End: end}, {Member: 1, Period: minute(1), End: end}}, nil, noon)
+	told := incidents([]Span{mark, {Member: 1, Period: minute(0), End: end}, {Member: 1, Period: minute(1), End: end}}, nil, noon)
 	if len(told) != 2 || told[0].Cause != Restart || told[1].Cause != Stop {
-		t.Errorf("got\n%s", text(told))
+		t.Errorf("got\n%s", text(Analysis{Incidents: told}))
 	}
 }
 
@@ -59,15 +59,15 @@ func TestElectionWithoutAFault(t *testing.T) {
 	seen := Span{Member: 2, Period: minute(0), Leader: 1, NextLeader: 2, Counts: Counts{LeaderChanges: 1}}
 	handover := Span{Member: 1, Period: moment(noon.Add(time.Second)), Did: Handover}
 	for want, told := range map[Cause][]Incident{
-		Handover: Tell([]Span{seen, handover}, nil, noon),
-		Removal:  Tell([]Span{seen}, []joiner.Member{{ID: 2}}, noon),
-		Unknown:  Tell([]Span{seen}, []joiner.Member{{ID: 1}, {ID: 2}}, noon),
+		Handover: incidents([]Span{seen, handover}, nil, noon),
+		Removal:  incidents([]Span{seen}, []joiner.Member{{ID: 2}}, noon),
+		Unknown:  incidents([]Span{seen}, []joiner.Member{{ID: 1}, {ID: 2}}, noon),
 	} {
 		if len(told) != 1 || told[0].Cause != want || !told[0].Election {
-			t.Errorf("want %s, got\n%s", want, text(told))
+			t.Errorf("want %s, got\n%s", want, text(Analysis{Incidents: told}))
 		}
 	}
-	if told := Tell([]Span{seen}, nil, minute(2).From); len(told) != 0 {
-		t.Errorf("before --since:\n%s", text(told))
+	if told := incidents([]Span{seen}, nil, minute(2).From); len(told) != 0 {
+		t.Errorf("before --since:\n%s", text(Analysis{Incidents: told}))
 	}
 }

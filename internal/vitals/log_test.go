@@ -26,13 +26,19 @@ func TestJournal(t *testing.T) {
 		{"9", `{"logger":"raft","msg":"raft.node: a1 lost leader b2 at term 3"}`, incident.LoggedElection, 0},
 		{"1", `etcd.service: Main process exited, code=killed, status=9/KILL`, incident.LoggedSignal, 0},
 		{"1", `etcd.service: A process of this unit has been killed by the OOM killer.`, incident.LoggedOOM, 0},
+		{"9", `{"level":"info","msg":"received signal; shutting down","signal":"terminated"}`, incident.LoggedStop, 0},
+		{"9", `{"level":"warn","msg":"alarm disarmed","alarm":"NOSPACE"}`, incident.LoggedDisarm, 0},
 		// etcd logs the keys of slow requests, which any client chooses.
 		{"9", `{"msg":"apply request took too long","request":"key:\"killed by the OOM killer\""}`, "", 0},
 		{"9", `{"msg":"apply request took too long","request":"key:\"no space left on device\""}`, "", 0},
+		{"9", `{"msg":"apply request took too long","request":"key:\" INFO: raft.node: a1 lost leader b2\""}`, "", 0},
+		{"9", `read-only range request "key:\" INFO: raft.node: a1 lost leader b2\"" with result "" took too long (1s) to execute`, "", 0},
 		{"9", `{"level":"fatal","msg":"failed to commit tx","error":"write db: no space left on device"}`, incident.LoggedDiskFull, 0},
 	} {
 		entry := fmt.Sprintf(`{"MESSAGE":%q,"_PID":%q,"__REALTIME_TIMESTAMP":"%d"}`+"\n", c.message, c.pid, noon.UnixMicro())
-		lines := firstLines(strings.NewReader(`{"MESSAGE":[1,2]}` + "\n" + entry + entry))
+		var span incident.Span
+		addLog(&span, scan(strings.NewReader(`{"MESSAGE":[1,2]}`+"\n"+entry+entry), parseJournalEntry))
+		lines := span.Journal
 		if c.topic == "" && len(lines) == 0 {
 			continue
 		}
@@ -61,5 +67,39 @@ func TestExitIsRecordedFromALateJournal(t *testing.T) {
 				t.Errorf("the history has %+v: %v", kept, err)
 			}
 		})
+	}
+}
+
+func TestLogFile(t *testing.T) {
+	local := func(second time.Duration, layout string) string {
+		return noon.Add(second * time.Second).Local().Format(layout)
+	}
+	const zap, old = `{"level":"info","ts":"2006-01-02T15:04:05.000000Z0700","msg":"`, "2006-01-02 15:04:05.000000"
+	path := filepath.Join(t.TempDir(), "etcd.log")
+	content := strings.Join([]string{
+		local(-5, zap) + `raft.node: a1 lost leader b2 at term 2"}`,
+		local(5, zap) + `raft.node: a1 lost leader b2 at term 3"}`,
+		"panic: a line without a time",
+		local(9, "raft2006/01/02 15:04:05") + " INFO: raft.node: a1 elected leader b2 at term 4",
+		local(20, old) + " W | wal: sync duration of 4s, expected less than 1s",
+		local(21, old) + " W | wal: sync duration of 1s, expected less than 1s",
+		local(30, zap) + `apply request took too long","took":"5s","expected-duration":"100ms","prefix":"","request":"key:secret"}`,
+		local(40, zap) + `apply request took too long","took":"5s","expected-duration":"100ms","prefix":"read-only range "}`,
+		local(50, zap) + `peer became active","peer-id":"b2"}`,
+	}, "\n")
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	span := incident.Span{Period: incident.Period{From: noon, To: noon.Add(time.Minute)}, End: &incident.End{}}
+	addLog(&span, readLog(t.Context(), path, "", span.Period))
+	var got []string
+	for _, l := range span.Events {
+		got = append(got, fmt.Sprint(l.Topic, " ", l.Time.Sub(noon), l.Text))
+	}
+	if want := []string{"no-leader 5s", "leader 9s", "sync 16s", "apply 25s"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if alive := span.End.Within.From.Sub(noon); alive != 50*time.Second {
+		t.Errorf("etcd is last known to have run after %s, want 50s", alive)
 	}
 }

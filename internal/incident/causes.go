@@ -1,0 +1,133 @@
+package incident
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// explainOutage adds the causes that can explain the length of an outage. If those do not cost the quorum, a part
+// of the cause is unknown.
+func (a *analyzer) explainOutage(o *Outage) {
+	voters := a.votersAt(o.middle())
+	causes := a.candidateCauses(*o, voters)
+	slices.SortStableFunc(causes, func(a, b *finding) int { return cmp.Compare(a.Member.String(), b.Member.String()) })
+	affectsAll := func(f *finding) bool { return f.about == 0 || f.Cause == LostLink || f.Cause == FullDatabase }
+	if !slices.ContainsFunc(causes, affectsAll) && !faultsBreakQuorum(causes, voters) {
+		f := a.begin(0, o.Period)
+		f.conclude(Unknown, "etcd had no working leader, and the history does not show why")
+		if len(causes) > 0 {
+			f.Summary = "another member failed in a way that the history does not show"
+		}
+		f.Peers, f.Ongoing, f.Election = a.named(voters), o.Ongoing, true
+		f.Time, f.Exact = o.From, o.Exact()
+		causes = append(causes, f)
+	}
+	o.Causes = nil
+	for _, f := range causes {
+		f.InOutage = true
+		if o.Exact() && !f.Exact && f.Time.After(o.From) && f.Window.Touches(moment(o.From.Add(time.Second))) {
+			f.Time = o.From
+		}
+		if f.Cause.Ordered() {
+			f.Remedy = plannedRemedy
+		}
+		o.Causes = append(o.Causes, f.Incident)
+	}
+	a.summarize(o, len(voters))
+}
+
+// candidateCauses leaves out a partition that may only have happened nearby: if its member had a leader during the
+// outage, or if the other causes suffice.
+func (a *analyzer) candidateCauses(o Outage, voters []joiner.ID) []*finding {
+	causes := a.findingsIn(o.Period, func(f *finding) bool {
+		if f.Cause == LostLink && f.Exact {
+			own, _ := a.during(f.about, f.reach)
+			return f.explains(o) && own.leaderlessIn(o.Period) >= o.AtLeast/2
+		}
+		return f.explains(o)
+	})
+	others := slices.DeleteFunc(slices.Clone(causes), hasCause(LostLink))
+	if faultsBreakQuorum(others, voters) {
+		return others
+	}
+	return causes
+}
+
+func faultsBreakQuorum(causes []*finding, voters []joiner.ID) bool {
+	var down []joiner.ID
+	for _, f := range causes {
+		down = append(down, f.about)
+	}
+	return breaksQuorum(down, voters)
+}
+
+// explains reports whether a finding that reaches into an outage kept its member down for most of it.
+func (f *finding) explains(o Outage) bool {
+	switch {
+	case len(o.Causes) > 0: // the cluster had a quorum
+		return f.Cause == o.Causes[0].Cause
+	case f.Cause == FullDatabase || f.Cause == Unreachable:
+		return false
+	case f.Exact && f.Time.After(o.To):
+		return false
+	case f.exited:
+		return f.started.IsZero() || f.started.After(o.From.Add(-time.Second))
+	case f.Cause == LostLink || f.Cause == Overload:
+		return true
+	case f.Exact && f.Lasted > 0 && !f.Ongoing && f.Time.Add(f.Lasted+keepaliveError).Before(o.middle()):
+		return false
+	case f.about == 0:
+		return f.Cause == Unknown && !f.Election
+	case !f.Exact && !f.Ongoing && f.Lasted > 2*o.AtMost: // so it must have covered the outage, wherever it lay
+		return Period{f.reach.To.Add(-f.Lasted), f.reach.From.Add(f.Lasted)}.Touches(o.Period)
+	case f.absent:
+		return f.Lasted == 0 || f.Ongoing || f.Lasted >= o.AtLeast/2
+	}
+	return f.Lasted >= max(o.AtLeast/2, time.Second)
+}
+
+// several has the words for a fault that more than one member had at the same time.
+var several = map[Cause]string{
+	Stop: "%s were stopped", Restart: "%s were restarted", Killed: "%s were killed, crashed or lost power", Paused: "%s were paused",
+	OutOfMemory: "%s ran out of memory", SlowDisk: "the disks of %s stalled", FullDisk: "the disks of %s were full",
+	FullDatabase: "the databases of %s reached their quota", Removal: "%s stopped answering", Unreachable: "the client ports of %s were closed",
+}
+
+// summarize words the causes of an outage, with one clause and one remedy for the members that share a cause.
+func (a *analyzer) summarize(o *Outage, voters int) {
+	var clauses []string
+	for i, first := range o.Causes {
+		same := func(c Incident) bool {
+			return c.Cause == first.Cause && (several[c.Cause] != "" || c.Summary == first.Summary)
+		}
+		if slices.ContainsFunc(o.Causes[:i], same) {
+			continue
+		}
+		var members []Member
+		for _, c := range o.Causes[i:] {
+			if same(c) && !slices.Contains(members, c.Member) {
+				members, first.Window = append(members, c.Member), first.Window.union(c.Window)
+			}
+		}
+		if len(members) > 1 {
+			first.Summary = fmt.Sprintf(several[first.Cause]+" at the same time", list(members))
+			first.Member, first.Peers = Member{}, members
+		}
+		if len(members) > voters/2 && len(members) > 1 && !first.Cause.Ordered() && first.Cause != FullDatabase {
+			first.Remedy = sharedRemedy + " " + first.Remedy
+		}
+		if o.Exact() && !first.Cause.Ordered() {
+			first.Window, first.Exact = o.Period, false
+		}
+		clauses, o.Remedies = append(clauses, first.Summary), append(o.Remedies, a.withCommand(first).Remedy)
+	}
+	o.Summary, o.Remedies = strings.Join(clauses, ", and "), slices.Compact(o.Remedies)
+	if c := o.Causes[0]; c.Cause == LostLink || (c.Member.ID != 0 && c.Cause != FullDatabase && c.Cause != Unreachable) {
+		o.Summary += ", so there was no quorum"
+	}
+}

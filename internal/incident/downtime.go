@@ -1,0 +1,184 @@
+package incident
+
+import (
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// state is what a member does at some time.
+type state int
+
+const (
+	serving    state = iota // it runs and has a leader, so the cluster has a quorum
+	leaderless              // it runs and has none, or it is the leader and sends no heartbeats
+	failed                  // it is stopped, paused or stalled
+)
+
+// interval is a time that a member spent in a state.
+type interval struct {
+	member joiner.ID
+	state  state
+	// possible contains the interval, and certain is contained in it. certain is empty if no moment is.
+	possible, certain Period
+	// length is set if it was measured, which does not say when it began.
+	length time.Duration
+}
+
+// change is a change of a member's state at some time within a period.
+type change struct {
+	Period
+	to state
+}
+
+// MinStall is the length from which a stall counts as downtime. Clients outwait shorter ones.
+const MinStall = 3 * time.Second
+
+// intervals returns what is known about the states of all members.
+func (a *analyzer) intervals() (all []interval) {
+	for _, id := range a.reporters() {
+		all = append(all, a.downtimes(id)...)
+	}
+	for _, span := range a.all {
+		if isWitness := !span.Open && (len(span.Events) > 0 || (span.End == nil && span.Started.IsZero())); isWitness {
+			all = append(all, interval{member: span.Member, state: serving, possible: span.Period})
+		}
+		for _, l := range span.Events {
+			if time.Duration(l.Took) < MinStall {
+				continue
+			}
+			stall := interval{span.Member, failed, l.period().widened(time.Second/2, time.Second/2), l.period(), time.Duration(l.Took)}
+			all = append(all, stall)
+			if l.Topic == LoggedHeartbeat {
+				stall.state = leaderless
+				all = append(append(all, stall), a.stalledWithLeader(span, stall)...)
+			}
+		}
+	}
+	for _, f := range a.findings {
+		all = append(all, a.unloggedDowntimes(f)...)
+	}
+	return all
+}
+
+// stalledWithLeader returns the stall of a leader for each peer that did not miss it, and so cannot have run either.
+func (a *analyzer) stalledWithLeader(leader Span, stall interval) (found []interval) {
+	noticedIn := stall.certain.widened(0, -leader.timeout()/2)
+	for _, id := range leader.Peers {
+		peer, reported := a.during(id, stall.certain)
+		elected := slices.DeleteFunc(slices.Clone(peer.Events), func(l Line) bool { return l.Topic != LoggedLeader })
+		noticed := slices.ContainsFunc(peer.Events, func(l Line) bool { return l.Took == 0 && noticedIn.Touches(moment(l.Time)) })
+		covered := reported && !peer.Open && peer.overlap(noticedIn).Length() == noticedIn.Length() && len(elected) >= peer.LeaderChanges
+		if covered && !noticed && stall.length > 3*leader.timeout() {
+			stall.member, stall.state = id, failed
+			found = append(found, stall)
+		}
+	}
+	return found
+}
+
+// unloggedDowntimes returns the pauses and stalls that only the counters show, and so with a length but no time.
+func (a *analyzer) unloggedDowntimes(f *finding) []interval {
+	stalled := (f.Cause == SlowDisk || f.Cause == Paused || f.Cause == Unknown) && f.Longest >= MinStall
+	if f.about == 0 || f.exited || (!f.absent && !stalled) {
+		return nil
+	}
+	logged := map[Topic]time.Duration{}
+	own, _ := a.during(f.about, f.reach)
+	for _, l := range own.Events {
+		if logged[l.Topic] += time.Duration(l.Took); l.Took > 0 && logged[l.Topic] >= f.Longest-keepaliveError {
+			return nil
+		}
+	}
+	certain := own.Closed // by the samples that got no answer
+	if f.Ongoing || a.removed(f.about) {
+		return []interval{{member: f.about, state: failed, possible: Period{f.reach.From, later(a.Now, f.reach.To)}, certain: certain}}
+	}
+	return []interval{{f.about, failed, f.reach, certain, f.Longest}}
+}
+
+// downtimes follows a member through its exits, starts and elections.
+func (a *analyzer) downtimes(id joiner.ID) (found []interval) {
+	last, spans := change{}, a.byMember[id]
+	changeTo := func(next change) {
+		if last.to != serving {
+			found = append(found, interval{member: id, state: last.to, possible: Period{last.From, next.To}, certain: Period{last.To, next.From}})
+		}
+		last = next
+	}
+	for _, span := range spans {
+		for _, next := range span.changes(last.to) {
+			if next.to != last.to {
+				changeTo(next)
+			}
+		}
+	}
+	// The last sample confirms the state up to its time.
+	end := spans[len(spans)-1].To
+	if a.downToday(id) || a.removed(id) {
+		changeTo(change{Period: Period{end, later(end, a.Now)}})
+	} else {
+		changeTo(change{Period: Period{end, later(end, earlier(end.Add(time.Minute), a.Now))}})
+	}
+	return found
+}
+
+// changes returns the changes in a span: from etcd's log if that has as many as the counters, and else from those.
+func (s Span) changes(before state) (all []change) {
+	elected, exited := 0, false
+	for i, l := range s.Events {
+		// A leader that shuts down hands over first, and logs that.
+		lastExit := exited && !slices.ContainsFunc(s.Events[i:], func(l Line) bool { return l.Topic.IsExit() })
+		shuttingDown := lastExit && (s.Started.IsZero() || l.Time.Before(s.Started.Add(-time.Second)))
+		switch {
+		case shuttingDown:
+		case l.Topic == LoggedLeader:
+			all, elected = append(all, change{moment(l.Time).widened(0, time.Second/2), serving}), elected+1
+		case l.Topic == LoggedNoLeader: // which a member notices after one to two election timeouts
+			all = append(all, change{moment(l.Time).widened(2*s.timeout(), 0), leaderless})
+		case l.Topic.IsExit():
+			all, exited = append(all, change{moment(l.Time), failed}), true
+		}
+	}
+	started := !s.Started.IsZero()
+	if s.End != nil && !exited {
+		all = append(all, change{s.exitBounds(), failed})
+	}
+	if started && !exited && s.Started.After(s.From.Add(-2*time.Second)) {
+		all = append(all, change{moment(later(s.Started, s.From)), leaderless})
+	}
+	slices.SortStableFunc(all, func(a, b change) int { return a.To.Compare(b.To) })
+	if elected < s.LeaderChanges {
+		all = []change{{s.Period, leaderless}, {s.Period, serving}}
+	}
+
+	// The sample at the end has the last word.
+	reached, rest := before, s.Period
+	if len(all) > 0 {
+		reached, rest.From = all[len(all)-1].to, all[len(all)-1].From
+	}
+	hasLeader := (started && !s.Hung) || (!started && s.End == nil && !s.Open && len(s.Voters) > 0)
+	switch {
+	case s.Leaderless && reached != leaderless:
+		all = append(all, change{rest, leaderless})
+	case !s.Leaderless && hasLeader && reached != serving:
+		all = append(all, change{rest, serving})
+	}
+	return all
+}
+
+// leaderlessFor returns for how long the member had no leader, by its log.
+func (s Span) leaderlessFor() time.Duration { return s.leaderlessIn(s.Period) }
+
+func (s Span) leaderlessIn(p Period) (total time.Duration) {
+	var since time.Time
+	for _, l := range append(slices.Clip(s.Events), Line{Topic: LoggedLeader, Time: s.To}) {
+		if l.Topic == LoggedLeader && !since.IsZero() {
+			total, since = total+max(p.overlap(Period{since, l.Time}).Length(), 0), time.Time{}
+		} else if l.Topic == LoggedNoLeader {
+			since = l.Time
+		}
+	}
+	return total
+}

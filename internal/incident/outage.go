@@ -1,0 +1,178 @@
+package incident
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// minOutage is longer than an election, which clients outwait.
+const minOutage = 5 * time.Second
+
+// findOutages returns the times in which the cluster had no quorum, a full database, or no open client port.
+func (a *analyzer) findOutages() (found []Outage) {
+	for _, c := range a.candidates() {
+		if o, proven := a.bound(c); proven {
+			found = append(found, o)
+		}
+	}
+	for _, f := range a.findings {
+		o, known := Outage{}, false
+		switch f.Cause {
+		case FullDatabase:
+			o, known = a.alarmOutage(f)
+		case Unreachable:
+			o, known = a.closedPortsOutage(f)
+		}
+		if known && !slices.ContainsFunc(found, func(other Outage) bool { return other.Touches(o.Period) }) {
+			a.extend(f, o.Period)
+			o.Causes = []Incident{f.Incident}
+			found = append(found, o)
+		}
+	}
+	slices.SortStableFunc(found, func(a, b Outage) int { return a.From.Compare(b.From) })
+	return found
+}
+
+// closedPortsOutage returns the time in which the client ports of all voters were closed, beginning with one of them.
+func (a *analyzer) closedPortsOutage(first *finding) (_ Outage, known bool) {
+	possible, certain := first.Window, first.closed
+	for _, id := range a.votersAt(certain.From) {
+		f := a.findingOf(id, first.Window, hasCause(Unreachable))
+		if f == nil {
+			return Outage{}, false
+		}
+		possible, certain = possible.overlap(f.Window), certain.overlap(f.closed)
+	}
+	return Outage{Period: possible, AtLeast: certain.Length(), AtMost: possible.Length(), Ongoing: first.Ongoing}, certain.Length() >= MinStall
+}
+
+// candidate is an unbroken period in which the cluster may have had no quorum.
+type candidate struct {
+	Period
+	voters []joiner.ID
+	// intervals are the downtimes in it.
+	intervals map[*interval]bool
+	// certain is the current run of moments without a quorum, and longest the longest so far.
+	certain, longest Period
+}
+
+// candidates walks through all moments at which something changes.
+func (a *analyzer) candidates() (found []*candidate) {
+	intervals := a.intervals()
+	var times []time.Time
+	for _, i := range intervals {
+		times = append(times, i.possible.From, i.possible.To)
+		if i.certain.Length() > 0 {
+			times = append(times, i.certain.From, i.certain.To)
+		}
+	}
+	slices.SortFunc(times, time.Time.Compare)
+	times = slices.CompactFunc(times, time.Time.Equal)
+	slices.SortFunc(intervals, func(a, b interval) int { return a.possible.From.Compare(b.possible.From) })
+
+	var active []*interval
+	for n, next := 1, 0; n < len(times); n++ {
+		p := Period{times[n-1], times[n]}
+		for ; next < len(intervals) && !intervals[next].possible.From.After(p.From); next++ {
+			active = append(active, &intervals[next])
+		}
+		active = slices.DeleteFunc(active, func(i *interval) bool { return !i.possible.To.After(p.From) })
+		voters := a.votersAt(p.middle())
+		possible, certain := quorumLost(active, voters, p.middle())
+		if !possible {
+			continue
+		}
+		if len(found) == 0 || found[len(found)-1].To.Before(p.From) {
+			found = append(found, &candidate{Period: p, voters: voters, intervals: map[*interval]bool{}})
+		}
+		found[len(found)-1].add(p, active, certain)
+	}
+	return found
+}
+
+func (c *candidate) add(p Period, active []*interval, certain bool) {
+	c.To = p.To
+	for _, i := range active {
+		c.intervals[i] = true
+	}
+	if !certain {
+		return
+	}
+	if c.certain.To.Before(p.From) {
+		c.certain.From = p.From
+	}
+	if c.certain.To = p.To; c.certain.Length() > c.longest.Length() {
+		c.longest = c.certain
+	}
+}
+
+// quorumLost judges one moment. A single member with a leader proves a quorum. Its loss is proven if too many
+// voters are certainly down. It is also proven by one member without a leader, if too many others failed at
+// about that time: after a power cut, only the survivor's log has the exact times.
+func quorumLost(active []*interval, voters []joiner.ID, at time.Time) (possible, certain bool) {
+	var maybeDown, down, maybeFailed []joiner.ID
+	withoutLeader := false
+	for _, i := range active {
+		if i.state != serving {
+			maybeDown = append(maybeDown, i.member)
+		}
+		if i.state == failed {
+			maybeFailed = append(maybeFailed, i.member)
+		}
+		if i.state != serving && i.certain.Touches(moment(at)) {
+			down, withoutLeader = append(down, i.member), withoutLeader || i.state == leaderless
+		}
+	}
+	served := slices.ContainsFunc(active, func(i *interval) bool { return !slices.Contains(maybeDown, i.member) })
+	possible = !served && breaksQuorum(maybeDown, voters)
+	return possible, possible && (breaksQuorum(down, voters) || (withoutLeader && breaksQuorum(maybeFailed, voters)))
+}
+
+// breaksQuorum reports whether the voters have no majority without some members.
+func breaksQuorum(down, voters []joiner.ID) bool {
+	left := slices.DeleteFunc(slices.Clone(voters), func(id joiner.ID) bool { return slices.Contains(down, id) })
+	return len(voters) > 0 && len(left) <= len(voters)/2
+}
+
+// votersAt returns the voters by the last span that began before a time, or else those of today.
+func (a *analyzer) votersAt(t time.Time) (voters []joiner.ID) {
+	if i := sort.Search(len(a.all), func(i int) bool { return a.all[i].From.After(t) }) - 1; i >= 0 && len(a.all[i].Voters) > 0 {
+		return a.all[i].Voters
+	}
+	for _, m := range a.Members {
+		if !m.Learner {
+			voters = append(voters, m.ID)
+		}
+	}
+	return voters
+}
+
+// bound returns the bounds of a candidate's length, and whether it was an outage for certain.
+func (a *analyzer) bound(c *candidate) (_ Outage, proven bool) {
+	o := Outage{Period: c.Period, AtLeast: c.longest.Length(), AtMost: c.Length(), Ongoing: !c.To.Before(a.Now.Add(-time.Second))}
+	lengths, election := map[joiner.ID]time.Duration{}, false
+	for i := range c.intervals {
+		if i.state == failed {
+			lengths[i.member] = max(lengths[i.member], cmp.Or(i.length, i.possible.Length()))
+		}
+		election = election || (i.state == leaderless && i.length == 0)
+	}
+	failedMembers := slices.Collect(maps.Keys(lengths))
+	faultsSuffice := breaksQuorum(failedMembers, c.voters)
+	// If all members were paused or stalled and etcd elected no leader, the leader's fault lay within the others'.
+	if !election && len(lengths) >= max(len(c.voters), 2) {
+		shortest, longest := slices.Min(slices.Collect(maps.Values(lengths))), slices.Max(slices.Collect(maps.Values(lengths)))
+		if !o.Exact() && longest < c.Length() {
+			o.AtLeast, o.AtMost = max(shortest-keepaliveError/2, o.AtLeast), min(longest+keepaliveError/2, o.AtMost)
+		}
+	}
+	if o.Ongoing {
+		o.AtMost = a.Now.Sub(o.From)
+	}
+	return o, o.AtMost >= minOutage && (o.AtLeast >= MinStall || (o.AtLeast > 0 && faultsSuffice))
+}

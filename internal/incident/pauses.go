@@ -1,0 +1,100 @@
+package incident
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// findPauses finds the silent members that did not run. The others were behind a network partition, or unknown.
+func (a *analyzer) findPauses(e *episode, silent map[joiner.ID]time.Duration) {
+	evidence := map[joiner.ID][]string{}
+	for _, id := range e.members {
+		own := e.views[id]
+		switch direct := own.directPauseEvidence(silent[id] / 2); {
+		case e.absent[id] != nil:
+		case own.Stopped || (silent[id] > 0 && len(direct) > 0):
+			evidence[id] = nil
+		case silent[id] > 0 && e.fitsPause(id, silent):
+			if found := e.pauseEvidence(id, silent[id]); found != "" {
+				evidence[id] = []string{found}
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(evidence)) {
+		f := a.beginSilence(e, id, silent[id])
+		f.concludePause(e.views[id])
+		f.Evidence = append(f.Evidence, evidence[id]...)
+		f.quote(e.views[id], LoggedHeartbeat)
+	}
+}
+
+// fitsPause tells the silence of one member from a lost link between two others, which leaves the same counts.
+// While a follower is paused, the others keep their leader, unless the quorum is gone.
+func (e *episode) fitsPause(id joiner.ID, silent map[joiner.ID]time.Duration) bool {
+	witnesses := e.witnesses(id)
+	if len(witnesses) < min(2, len(e.members)-1-len(e.absent)) || len(witnesses) == 0 {
+		return false
+	}
+	if _, reported := e.views[id]; !reported && slices.ContainsFunc(witnesses, func(w joiner.ID) bool { return e.views[w].LateHeartbeats > 0 }) {
+		return false // the witnesses may have been paused themselves, and missed each other
+	}
+	leader := e.views[witnesses[0]].Leader
+	severalDown := len(silent) > 1 || len(e.absent) > 0 || len(e.members) == 2
+	if leader == id && !severalDown {
+		return len(e.others(id, Span.sawElection)) > 0 || silent[id] < 2*e.views[witnesses[0]].timeout()
+	}
+	return severalDown || len(e.others(id, Span.missedLeader)) == 0
+}
+
+// pauseEvidence returns what shows that a silent member did not run, or "".
+func (e *episode) pauseEvidence(id joiner.ID, silent time.Duration) string {
+	own, reported := e.views[id]
+	lostSome := len(own.Lost) > 0 && !own.lostAllPeers()
+	ran := own.unanswered() || lostSome || own.Leaderless || own.leaderlessFor() > silent/2
+	kernelAnswered := len(e.others(id, Span.unanswered)) == 0
+	stayedConnected := len(e.others(id, func(s Span) bool { return s.lost(id) })) == 0
+	switch {
+	case ran:
+	case kernelAnswered && stayedConnected && (reported || e.views[e.witnesses(id)[0]].Leader != id):
+		return "its kernel acknowledged their packets meanwhile, so the link was up and the process did not run"
+	case !reported:
+	case own.led() && own.LateHeartbeats > 0:
+		return "it was etcd's leader, and its heartbeats were late: behind a network partition it would have sent them on time"
+	case !own.led() && !own.missedLeader() && silent > 2*own.timeout():
+		return "it never missed etcd's leader, as it would have if it had run behind a network partition"
+	case !own.led() && stayedConnected && len(own.Lost) == 0:
+		return "their packets got no answer, but none of its own went unanswered, as they would have behind a network partition"
+	}
+	return ""
+}
+
+// directPauseEvidence returns what the kernel has seen of a pause of at least some length.
+func (s Span) directPauseEvidence(least time.Duration) (evidence []string) {
+	if s.Stopped {
+		evidence = append(evidence, "its host found the process stopped by a signal")
+	}
+	add := func(d joiner.Duration, text string) {
+		if d > 0 && time.Duration(d) >= least {
+			evidence = append(evidence, fmt.Sprintf(text, about(time.Duration(d))))
+		}
+	}
+	add(s.Starved.Throttled, "the CPU limit of its cgroup held it back for %s")
+	add(s.Starved.Queued, "it waited %s for a processor")
+	add(s.Starved.Stolen, "the hypervisor took the processors away for %s more than usual")
+	add(s.Starved.Memory, "its host waited %s more than usual for memory")
+	return evidence
+}
+
+// concludePause blames a lack of processors or memory only if that explains the length.
+func (f *finding) concludePause(own Span) {
+	least := max(f.Lasted/2, own.timeout())
+	f.conclude(Paused, "etcd on %s, or its whole machine, was paused", f.Member)
+	if !own.Stopped && own.Starved.longest() >= least {
+		f.Summary, f.Remedy = fmt.Sprintf("etcd on %s was starved of processor time or memory", f.Member), starvedRemedy
+	}
+	f.Evidence = append(f.Evidence, own.directPauseEvidence(least)...)
+}
