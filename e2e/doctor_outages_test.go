@@ -94,7 +94,7 @@ var clusterHarms = []clusterHarm{
 	{kind: partitionFault, name: "all", victims: 3},
 	{kind: diskFault, name: "two-followers", victims: 2, followers: true},
 	{kind: diskFault, name: "all", victims: 3},
-	{kind: clientPortFault, name: "all", victims: 3, traceless: true},
+	{kind: clientPortFault, name: "all", victims: 3, length: 3 * sampleInterval, traceless: true},
 	{kind: floodFault, name: "all", victims: 3},
 	{kind: stopFault, name: "another-is-down", do: func(p *patient) {
 		p.inject(killFault, p.hosts[:1], func() {

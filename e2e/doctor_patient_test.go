@@ -104,7 +104,9 @@ func (p *patient) startTimers(timers []maintainTimer) (stop func()) {
 	run := func(h *cluster.Host) {
 		p.busy[h].Lock()
 		defer p.busy[h].Unlock()
-		h.Elastic("maintain", "--hashes=no", "--defrag=no", "--timeout=5s")
+		if r := h.Elastic("maintain", "--hashes=no", "--defrag=no"); r.Code != 0 && r.Code != 75 {
+			p.Errorf("the timer of %s has failed: %s", h.Name, r)
+		}
 	}
 	for _, timer := range timers {
 		running.Go(func() {
