@@ -166,7 +166,7 @@ func addFlags(known map[string]bool, c *cli.Command) {
 // journal.
 func TestDocumentedVariables(t *testing.T) {
 	known := map[string]bool{environ.Password: true, environ.DiscoverySecret: true, "ELASTIC_ETCD_": true,
-		"ELASTIC_ETCD_VERSIONS": true, "ELASTIC_ETCD_ALL_VERSIONS": true} // of the tests in e2e
+		"ELASTIC_ETCD_VERSIONS": true, "ELASTIC_ETCD_ALL_VERSIONS": true, "ELASTIC_ETCD_RECORD": true} // of the tests in e2e
 	for _, field := range []string{"STEP", "REASON", "EXIT", "HINT", "HISTORY"} { // of the journal
 		known["ELASTIC_ETCD_"+field] = true
 	}

@@ -81,10 +81,10 @@ func outage(began, ended, atLeast int, causes ...incident.Incident) incident.Ana
 func badNight() Report {
 	first, third, slow, defragmented := event(1, incident.Stop, 721, 135), event(3, incident.Stop, 725, 140), event(2, incident.SlowDisk, 3600, 2), event(3, incident.Defragmentation, 7200, 2)
 	first.Summary, third.Summary, defragmented.Summary = "etcd on 10.0.0.1 was stopped", "etcd on 10.0.0.3 was stopped", "the database of 10.0.0.3 was defragmented"
-	slow.Summary, slow.Evidence, slow.Remedy = "the disk of 10.0.0.2 stalled", []string{"its longest sync took 2s"}, "Find what else used that disk then."
+	slow.Summary, slow.Evidence, slow.Remedy = "the disk of 10.0.0.2 was slow", []string{"an fsync or write took 2s"}, "Find what else used the disk then. On 10.0.0.2, run: journalctl --since='2026-12-18 03:59:30 UTC' --until='2026-12-18 04:00:32 UTC'"
 	a := outage(725, 856, 131, first, third)
 	a.Outages[0].Summary = "10.0.0.1 and 10.0.0.3 were stopped at the same time, so there was no quorum"
-	a.Outages[0].Remedies = []string{"Restart one member at a time: elastic-etcd restart --all"}
+	a.Outages[0].Remedies = []string{"Stop only one member at a time, and only while the others are healthy. This command does so: elastic-etcd restart --all"}
 	a.Incidents = append(a.Incidents, slow, defragmented)
 	f := withPatroni(871)
 	f.Present.Patroni[0].Failsafe = true

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/risk"
 )
 
 // clock returns a time to the second, in the zone of now.
@@ -32,6 +34,8 @@ func (r Report) outageSummary() string {
 	case n > 1:
 		longest := slices.MaxFunc(r.Outages, func(a, b Outage) int { return cmp.Compare(a.AtLeast, b.AtLeast) })
 		return fmt.Sprintf("%d outages of etcd %s. The longest: %s.", n, period, longest.when(r.Now))
+	case !r.Quorum && r.hasRisk(risk.Unreachable) && !r.hasRisk(risk.NoQuorum):
+		return "This host cannot reach enough members of etcd: see the risks below. Its own history shows no outage " + period + "."
 	case !r.Quorum:
 		return "etcd may be down now, because this host reaches no quorum. Its history shows no outage " + period + "."
 	case r.Healthy < r.Voters:
@@ -66,10 +70,16 @@ func (r Report) state() string {
 	switch {
 	case r.Voters == 0:
 		return fmt.Sprintf("Cluster %s: no member answers this host now.", r.Cluster)
+	case r.hasRisk(risk.Unreachable) && !r.hasRisk(risk.NoQuorum) && r.Healthy < r.Voters:
+		return fmt.Sprintf("Cluster %s: %d of %d voters answer this host now.", r.Cluster, r.Healthy, r.Voters)
 	case !r.Quorum:
 		return fmt.Sprintf("Cluster %s has no quorum now, as seen from this host: %d of %d voters answer.", r.Cluster, r.Healthy, r.Voters)
 	}
 	return fmt.Sprintf("Cluster %s: %d of %d voters healthy now.", r.Cluster, r.Healthy, r.Voters)
+}
+
+func (r Report) hasRisk(code risk.Code) bool {
+	return slices.ContainsFunc(r.Risks, func(found risk.Risk) bool { return found.Code == code })
 }
 
 func (r Report) riskHeading() (text string) {
