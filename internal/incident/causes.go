@@ -41,8 +41,8 @@ func (a *analyzer) explainOutage(o *Outage) {
 	a.summarize(o, len(voters))
 }
 
-// candidateCauses leaves out a partition that may only have happened nearby: if its member had a leader during the
-// outage, or if the other causes suffice.
+// candidateCauses leaves out what may only have happened nearby: a partition whose member had a leader during the
+// outage and, if the other causes suffice, any partition and any fault without an exact time.
 func (a *analyzer) candidateCauses(o Outage, voters []joiner.ID) []*finding {
 	causes := a.findingsIn(o.Period, func(f *finding) bool {
 		if f.Cause == LostLink && f.Exact {
@@ -51,9 +51,13 @@ func (a *analyzer) candidateCauses(o Outage, voters []joiner.ID) []*finding {
 		}
 		return f.explains(o)
 	})
-	others := slices.DeleteFunc(slices.Clone(causes), hasCause(LostLink))
-	if faultsBreakQuorum(others, voters) {
-		return others
+	isUntimed := func(f *finding) bool { return !f.Exact && !f.exited }
+	isOfNetwork := func(f *finding) bool { return f.Cause == LostLink || f.about == 0 }
+	ofMembers := slices.DeleteFunc(slices.Clone(causes), isOfNetwork)
+	for _, fewer := range [][]*finding{slices.DeleteFunc(slices.Clone(ofMembers), isUntimed), ofMembers} {
+		if faultsBreakQuorum(fewer, voters) {
+			return fewer
+		}
 	}
 	return causes
 }

@@ -25,6 +25,9 @@ func (a *analyzer) findPauses(e *episode, silent map[joiner.ID]time.Duration) {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(evidence)) {
+		if own := e.views[id]; own.Stopped && (own.Leaderless || own.leaderlessFor() > MinStall) {
+			silent[id] = 0 // another fault has added to the count
+		}
 		f := a.beginSilence(e, id, silent[id])
 		f.concludePause(e.views[id])
 		f.Evidence = append(f.Evidence, evidence[id]...)
