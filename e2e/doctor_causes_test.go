@@ -24,7 +24,13 @@ func TestDoctorCauses(t *testing.T) {
 			return
 		}
 		for _, version := range etcds.Some(name, etcds.Since("3.4")...) {
-			t.Run(name+"_"+version, func(t *testing.T) { board.add(play(t, version)) })
+			t.Run(name+"_"+version, func(t *testing.T) {
+				score := play(t, version)
+				board.add(score)
+				if score.wrongCauses > 0 {
+					t.Error("doctor has named a wrong cause for an outage")
+				}
+			})
 		}
 	}
 	for _, w := range harms {
@@ -88,7 +94,7 @@ func (p *patient) wantDiagnosis(e examination, w harm, done injectedFault) {
 		right := d.Cause == done.cause && slices.Equal(named, done.members)
 		found = found || (right && d.Time.Sub(done.from).Abs() < time.Minute)
 		if !right && d.Cause != w.remedy && d.Cause != "unknown" { // a busy machine has elections of its own
-			p.Errorf("a wrong story: %+v", d)
+			p.Errorf("a wrong diagnosis: %+v", d)
 		}
 	}
 	if !found && !w.undecided {

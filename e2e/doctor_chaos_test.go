@@ -28,9 +28,14 @@ func TestDoctorChaos(t *testing.T) {
 	}
 	board := newScoreboard(t)
 	t.Cleanup(func() {
+		total := board.total
 		// A gap may leave no trace, so a single miss is no failure.
-		if total := board.total; total.missed > max(total.found, 2) {
+		if total.missed > max(total.found, 2) {
 			t.Error("doctor has missed most outages")
+		}
+		// Faults in quick succession share samples, so doctor blames some outages on the neighbouring fault.
+		if 4*total.wrongCauses > total.found {
+			t.Error("the wrong causes exceed a quarter of the outages found")
 		}
 	})
 	for i := range uint64(number(t, chaosRounds)) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -78,6 +79,7 @@ type clusterHarm struct {
 	followers bool           // the witness leads
 	harmless  bool           // the writers need not see a gap
 	traceless bool           // only a sample during the fault shows it
+	onlySlow  bool           // etcd still commits, too late for the writers, so doctor need only report an incident
 	usual     string         // the variant that "make test" plays
 }
 
@@ -95,7 +97,7 @@ var clusterHarms = []clusterHarm{
 	{kind: diskFault, name: "two-followers", victims: 2, followers: true},
 	{kind: diskFault, name: "all", victims: 3},
 	{kind: clientPortFault, name: "all", victims: 3, length: 3 * sampleInterval, traceless: true},
-	{kind: floodFault, name: "all", victims: 3},
+	{kind: floodFault, name: "all", victims: 3, onlySlow: true},
 	{kind: stopFault, name: "another-is-down", do: func(p *patient) {
 		p.inject(killFault, p.hosts[:1], func() {
 			time.Sleep(stallTime)
@@ -153,7 +155,12 @@ func (w clusterHarm) play(t *testing.T, version string, sampled, logged bool) ou
 	if !w.harmless && score.found+score.missed == 0 {
 		t.Error("the fault has caused no long gap, so this row tests nothing")
 	}
-	if leavesTrace := logged && (sampled || !w.traceless); leavesTrace && score.missed > 0 {
+	leavesTrace := logged && (sampled || !w.traceless)
+	if w.onlySlow {
+		if !slices.ContainsFunc(seen.Incidents, func(d diagnosis) bool { return d.Cause == w.kind.cause }) {
+			t.Errorf("want an incident with the cause %s", w.kind.cause)
+		}
+	} else if leavesTrace && score.missed > 0 {
 		t.Error("doctor has missed an outage, although it could read etcd's log")
 	}
 	return score

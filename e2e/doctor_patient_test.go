@@ -164,7 +164,7 @@ func (p *patient) examineAfterTwoRounds() examination {
 	return p.examine()
 }
 
-// score fails the test on a wrong cause, a wrong length or a false outage. Whether a miss is a failure is up
+// score fails the test on a wrong length or a false outage. Whether a miss or a wrong cause is a failure is up
 // to the caller.
 func (p *patient) score(e examination) outageScore {
 	for _, f := range p.faults {
@@ -178,7 +178,7 @@ func (p *patient) score(e examination) outageScore {
 	}
 	score := scoreOutages(e.Outages, e.gaps, p.faults)
 	p.Logf("score:  %v", score)
-	if score.errors() > 0 {
+	if score.wrongLengths > 0 || score.falseOutages > 0 {
 		p.Error("doctor's outages contradict what the writers saw")
 	}
 	return score
