@@ -2,6 +2,7 @@ package vitals
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"maps"
 	"os"
@@ -166,4 +167,62 @@ func TestFormat1(t *testing.T) {
 	if told := incident.Analyze(incident.Input{Spans: kept}).Incidents; err != nil || len(told) != 1 || told[0].Cause != incident.Killed {
 		t.Errorf("it tells %+v: %v", told, err)
 	}
+}
+
+// testdata/format-2 has the optional fields from which outages are derived. It is never rewritten. Its first two
+// spans are from a real cluster in which two members were stopped. Those of an overload and a closed port are made up.
+func TestFormat2(t *testing.T) {
+	m := Memory("testdata/format-2")
+	s, err := m.state()
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantAllRead(t, m.file(stateFile), []state{s})
+	kept, err := m.kept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantAllRead(t, m.file(spansFile), kept)
+	outages := incident.Analyze(incident.Input{Spans: kept[:2], Now: kept[2].From}).Outages
+	if len(outages) != 1 || outages[0].AtLeast < 14*time.Second || outages[0].AtMost > 20*time.Second {
+		t.Errorf("want an outage of about 17s: %+v", outages)
+	}
+}
+
+// wantAllRead fails unless the values that were read from a file have all that its lines have.
+func wantAllRead[T any](t *testing.T, file string, read []T) {
+	t.Helper()
+	content, err := os.ReadFile(file)
+	lines := strings.Split(strings.TrimSpace(string(content)), "\n")
+	if err != nil || len(lines) != len(read) {
+		t.Fatalf("%s: read %d of %d lines: %v", file, len(read), len(lines), err)
+	}
+	for i, line := range lines {
+		var stored, got any
+		again, err := json.Marshal(read[i])
+		if err := errors.Join(err, json.Unmarshal([]byte(line), &stored), json.Unmarshal(again, &got)); err != nil {
+			t.Fatal(err)
+		}
+		if !includes(got, stored) {
+			t.Errorf("%s has\n%s\nwhich was read as\n%s", file, line, again)
+		}
+	}
+}
+
+// includes compares JSON values. It allows further keys in got, which later releases may add.
+func includes(got, stored any) bool {
+	switch stored := stored.(type) {
+	case map[string]any:
+		object, _ := got.(map[string]any)
+		for key, value := range stored {
+			if !includes(object[key], value) {
+				return false
+			}
+		}
+		return true
+	case []any:
+		array, _ := got.([]any)
+		return slices.EqualFunc(array, stored, includes)
+	}
+	return got == stored
 }
