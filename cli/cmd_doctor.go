@@ -112,13 +112,25 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	if _, err := cmd.stdout.Write(b.Bytes()); err != nil {
 		return exit.Unexpected(fmt.Errorf("write the report: %w", err))
 	}
-	if report.NeedsAction() {
-		if end != nil { // it says why there is no quorum
-			return exit.With(exit.CodeFindings, end)
-		}
+	switch {
+	case !report.NeedsAction():
+		return end
+	case end == nil:
 		return exit.Silently(exit.CodeFindings)
 	}
-	return end
+	return exit.With(exit.CodeFindings, whyNoQuorum(report, joiner.WhyNot(h.Settings.Policy, o).Reason, end))
+}
+
+// whyNoQuorum returns the line that follows a report without a quorum. The error of status is kept only if it
+// may know more than the report, as about a denied access.
+func whyNoQuorum(r doctor.Report, reason joiner.Reason, ofStatus error) error {
+	switch {
+	case r.QuorumLost:
+		return fmt.Errorf("etcd has no quorum: the report says what to do (%s)", reason)
+	case r.ExplainsNoQuorum() && (reason == joiner.ClusterNoQuorum || reason == joiner.ClusterUnreachable):
+		return fmt.Errorf("this host reaches no quorum: the report says what to check (%s)", reason)
+	}
+	return ofStatus
 }
 
 // period returns the times of --since and --until. until is zero for a report that reaches to the present.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/hoststate"
 	"github.com/sttts/elastic-etcd/internal/incident"
 	"github.com/sttts/elastic-etcd/internal/patroni"
@@ -188,7 +189,7 @@ func TestHistory(t *testing.T) {
 		"begins at 2026-12-18 03:00:00":                        func(f *Facts) { f.Past.Since = night },
 		"the list in the cluster could not be read: denied":    func(f *Facts) { f.Past.ListErr = errors.New("denied") },
 		"this host could not be read: denied":                  func(f *Facts) { f.Past.OwnErr = errors.New("denied") },
-		"Without a quorum, this is only the history":           func(f *Facts) { f.Present.Status.Quorum = false },
+		"once the quorum is back, so run doctor again":         func(f *Facts) { f.Present.Status.Quorum = false },
 		"Cluster 109e75cdc22e5dd2: no member answers":          func(f *Facts) { f.Present.Status = joiner.Status{} },
 	} {
 		f := healthy()
@@ -212,20 +213,51 @@ func TestOutage(t *testing.T) {
 	wantIn(t, printed(t, WriteText, assemble(healthy(), rough)), "between 2026-12-18 03:00:00 and 03:01:00 (for 10s to 1m0s): etcd accepted no writes")
 	wantIn(t, printed(t, WriteJSON, assemble(healthy(), rough)), `"seconds": null`)
 	rough.Outages[0].Ongoing = true
-	wantIn(t, printed(t, WriteText, assemble(healthy(), rough)), "at least 10s, and not over at 03:01:00")
+	wantIn(t, printed(t, WriteText, assemble(healthy(), rough)), "for at least 10s, with no end recorded yet")
+}
+
+// TestWithoutQuorum: only members that are known to be stopped prove that the others have no quorum either.
+func TestWithoutQuorum(t *testing.T) {
+	for stopped, want := range map[bool]string{true: "etcd is down now: it has no quorum", false: "etcd may be down now"} {
+		f := healthy()
+		s := &f.Present.Status
+		s.Quorum, s.Healthy, f.Present.Vitals = false, 1, map[joiner.ID]etcdapi.Vitals{1: {}}
+		s.Cluster.Members[0].Health = joiner.Health{Reached: s.Cluster.Members[0].ClientURLs[0]}
+		s.Cluster.Members[1].Health, s.Cluster.Members[2].Health = joiner.Health{Refused: stopped}, joiner.Health{}
+		if text := printed(t, WriteText, New(f)); !strings.HasPrefix(text, want) || strings.Contains(text, "systemctl start etcd.service\n") != stopped {
+			t.Errorf("want %q first, and the advice to start only a stopped member:\n%s", want, text)
+		}
+	}
+}
+
+func TestSamplesPending(t *testing.T) {
+	const again = "run doctor again in a minute or two"
+	f := healthy()
+	f.Present.Vitals = map[joiner.ID]etcdapi.Vitals{2: {Started: now.Add(-time.Second)}}
+	wantIn(t, printed(t, WriteText, New(f)), "a member has just started", again)
+	f = healthy()
+	f.Now, f.Past.Last = at(70), at(65)
+	wantIn(t, printed(t, WriteText, assemble(f, outage(0, 60, 60, event(1, incident.Stop, 0, 60)))), again)
+}
+
+// TestRoughTimeOfCause: a cause shows a rough time only if it is not that of its outage.
+func TestRoughTimeOfCause(t *testing.T) {
+	early, last := event(1, incident.Stop, -3600, 0), event(2, incident.Stop, 10, 0)
+	early.Exact, last.Exact = false, false
+	wantIn(t, printed(t, WriteText, assemble(healthy(), outage(0, 60, 60, early, last))), "about 02:00  stop on 10.0.0.1\n            stop on 10.0.0.2\n")
 }
 
 // TestCauseOfEarlierOutage: a member that is still down is shown, although the election at its end was before the report.
 func TestCauseOfEarlierOutage(t *testing.T) {
 	dead, f := event(1, incident.Killed, 0, 0), healthy()
 	dead.Ongoing, f.Since = true, at(100)
-	wantIn(t, printed(t, WriteText, assemble(f, outage(0, 2, 2, dead))), "No outage", "(killed), not over")
+	wantIn(t, printed(t, WriteText, assemble(f, outage(0, 2, 2, dead))), "No outage", "(cause: killed), with no end")
 }
 
 // TestOnlyWhatWasSeen: a report that lacks information gives no all-clear.
 func TestOnlyWhatWasSeen(t *testing.T) {
 	for want, change := range map[string]func(*Report){
-		"but the history is incomplete":        func(r *Report) { r.History.Gaps = []string{"a gap"} },
+		"does not cover all members":           func(r *Report) { r.History.Gaps = []string{"a gap"} },
 		"so reports may be missing":            func(r *Report) { r.Healthy = 2 },
 		"not all members could be checked":     func(r *Report) { r.Healthy = 2 },
 		"failed over is unknown":               func(r *Report) { r.HasPatroni, r.PatroniUnread = true, true },
@@ -257,7 +289,7 @@ func TestBadMonth(t *testing.T) {
 	a.Incidents = append(a.Incidents, event(2, incident.Killed, 300, 1))
 	r := assemble(f, a)
 	text, html := printed(t, WriteText, r), printed(t, WriteHTML, r)
-	wantIn(t, text, "7200 outages", "(about 14s): etcd", "2026-12-18 03:00:00 to", "7190 more", "(slow-disk), for about 14s", "7200 times from", "(killed)")
+	wantIn(t, text, "7200 outages", "(about 14s): etcd", "2026-12-18 03:00:00 to", "7190 more", "(cause: slow-disk), for about 14s", "7200 times from", "(cause: killed)")
 	if lines := strings.Count(text, "\n"); lines > 80 || len(html) > 20_000 {
 		t.Errorf("%d bytes of HTML, and %d lines:\n%s", len(html), lines, text)
 	}

@@ -45,7 +45,7 @@ func historyOf(f Facts) History {
 	gap := func(text string, args ...any) { m.Gaps = append(m.Gaps, fmt.Sprintf(text, args...)) }
 	switch {
 	case !s.Quorum:
-		gap("Without a quorum, this is only the history of this host.")
+		gap("Without a quorum, this is only the history of this host. The others share theirs once the quorum is back, so run doctor again a minute or two after that.")
 	case f.Past.ListErr != nil:
 		gap("This is only the history of this host, because the list in the cluster could not be read: %s.", format.OneLine(f.Past.ListErr))
 	case !m.Shared:

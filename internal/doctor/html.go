@@ -29,7 +29,11 @@ func WriteHTML(w io.Writer, r Report) error {
 // draw returns a picture with a band for each outage, and a bar for each other event.
 func (r Report) draw() *timeline.Picture {
 	entries := slices.Concat(r.Planned, r.Incidents) // an incident covers a planned event beside it
-	pic := timeline.New(r.firstKnown(entries), r.Until.In(r.Now.Location()), "Jan 2 15:04", 4)
+	from, layout := r.firstKnown(entries), "Jan 2 15:04"
+	if r.Until.Sub(from) < 10*time.Minute { // or the labels of the axis would repeat
+		layout = time.TimeOnly
+	}
+	pic := timeline.New(from, r.Until.In(r.Now.Location()), layout, 4)
 	rows := r.addRows(pic, entries)
 	for _, e := range entries {
 		class, end := "stalled", r.end(e.Time.Add(e.Lasted), e.Ongoing)

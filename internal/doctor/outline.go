@@ -86,7 +86,12 @@ func (r Report) sections() []section {
 func (r Report) outageBlock(o Outage) block {
 	var evidence []string
 	for _, cause := range o.Causes {
-		evidence = append(evidence, Entry{Incident: cause}.headline(r.Now))
+		e := Entry{Incident: cause}
+		title := e.headline(r.Now)
+		if !e.Exact && e.Time.Sub(o.From).Abs() <= time.Minute { // a rough time would seem to contradict that of the outage
+			title = e.what()
+		}
+		evidence = append(evidence, title)
 		for _, line := range cause.Evidence[:min(len(cause.Evidence), max(maxLines/2/len(o.Causes), 1))] {
 			evidence = append(evidence, "  "+line)
 		}
@@ -99,7 +104,7 @@ func (r Report) outageBlock(o Outage) block {
 func (r Report) failoverBlock(f Failover) block {
 	cause := "no fault of etcd's members explains it. It may have been a switchover, or a failure of PostgreSQL or its host"
 	if !r.History.covers(f.Time) {
-		cause = "no fault of etcd's members is known that explains it, but the history of that time is incomplete"
+		cause = "no known fault of etcd's members explains it, but the history does not cover all members at that time"
 	}
 	stamp := func(d time.Duration) string { return f.Time.Add(d).UTC().Format("'2006-01-02 15:04:05 UTC'") }
 	return block{f.text(r.Now), []field{newField("cause", cause), newField("to do",

@@ -103,7 +103,7 @@ func TestFailoverAtTheEdges(t *testing.T) {
 	f := withPatroni(100)
 	wantIn(t, printed(t, WriteText, New(f)), "--since '2026-12-18 02:59:40 UTC' --until '2026-12-18 03:02:40 UTC'")
 	f.Past.Since = at(200)
-	wantIn(t, printed(t, WriteText, New(f)), "the history of that time is incomplete")
+	wantIn(t, printed(t, WriteText, New(f)), "does not cover all members at that time")
 
 	// The time of the promotion was pasted as --since, so its cause lies before the report.
 	before := outage(0, 60, 60, event(1, incident.Stop, 0, 60))

@@ -29,7 +29,10 @@ type Facts struct {
 type Report struct {
 	Since, Until, Now time.Time
 	Cluster           joiner.ID
-	Quorum            bool
+	// Without a Quorum as seen from this host, QuorumLost reports that no other host can have one either.
+	Quorum, QuorumLost bool
+	// SamplesPending reports that something has happened so recently that not all hosts have shared it.
+	SamplesPending bool
 	// PatroniUnread reports that some keys of Patroni could not be read.
 	HasPatroni, PatroniUnread bool
 	// Members are those of today. Voters is 0 if no member has answered.
@@ -83,7 +86,24 @@ func assemble(f Facts, a incident.Analysis) Report {
 	}
 	r.Failovers = failovers(f.Present.Patroni, incident.Period{From: r.Since, To: r.Until}, a)
 	r.addEvents(a, newImpact(f.Present, r.Failovers))
+	r.QuorumLost, r.SamplesPending = f.Present.QuorumLost(), r.awaitsSamples(f.Present)
 	return r
+}
+
+// sharingTime is how long the timers of all hosts take to share their samples of an event.
+const sharingTime = 2 * time.Minute
+
+// awaitsSamples reports whether an outage has just ended, or a member has started since this host's last sample.
+func (r Report) awaitsSamples(f risk.Facts) bool {
+	if !r.Quorum || !r.History.Recording || r.Until.Before(r.Now) {
+		return false
+	}
+	for id, v := range f.Vitals {
+		if v.Started.Add(-f.ClockAhead[id]).After(r.History.Last) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(r.Outages, func(o Outage) bool { return r.Now.Sub(o.To) < sharingTime })
 }
 
 // addEvents adds the outages and incidents that reach into the report, or that explain one of its failovers.
@@ -133,4 +153,9 @@ func byOwnClock(spans []incident.Span, ahead map[joiner.ID]time.Duration) []inci
 // NeedsAction reports whether there is something to do. A failover alone does not count: it may be a switchover.
 func (r Report) NeedsAction() bool {
 	return len(r.Outages)+len(r.Incidents) > 0 || slices.ContainsFunc(r.Risks, func(found risk.Risk) bool { return found.Urgency != risk.Advice })
+}
+
+// ExplainsNoQuorum reports whether a risk says why this host reaches no quorum.
+func (r Report) ExplainsNoQuorum() bool {
+	return r.hasRisk(risk.NoQuorum) || r.hasRisk(risk.Unreachable) || r.hasRisk(risk.MemberDown)
 }

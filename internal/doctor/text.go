@@ -20,7 +20,8 @@ func WriteText(w io.Writer, r Report) error {
 	}
 	lines = append(lines, r.riskHeading())
 	for _, found := range r.Risks {
-		lines = append(lines, newField(string(found.Urgency), fmt.Sprintf("%s (%s)", found.Text, found.Code), found.Remedy).lines()...)
+		text := []string{fmt.Sprintf("%s (%s)", found.Text, found.Code)}
+		lines = append(lines, field{string(found.Urgency), append(text, found.Steps()...)}.lines()...)
 	}
 	for i, line := range lines {
 		lines[i] = format.Printable(line) + "\n" // so that no text can forge a line

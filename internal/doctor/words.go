@@ -15,9 +15,16 @@ func clock(t, now time.Time) string { return t.In(now.Location()).Format(time.Da
 
 // summary returns the first lines: whether etcd was unwritable, whether Patroni failed over, and what is unknown.
 func (r Report) summary() []string {
-	lines := []string{r.outageSummary(), r.failoverSummary()}
+	var lines []string
+	if r.QuorumLost {
+		lines = append(lines, "etcd is down now: it has no quorum, so it accepts no writes. The risks below say what to do.")
+	}
+	lines = append(lines, r.outageSummary(), r.failoverSummary())
 	if !r.Quorum {
 		lines = append(lines, r.state())
+	}
+	if r.SamplesPending {
+		lines = append(lines, "Hosts share their samples once a minute, and only while there is a quorum. For the latest events, run doctor again in a minute or two.")
 	}
 	return slices.DeleteFunc(slices.Concat(lines, r.History.Gaps, []string{r.History.Remedy}), func(line string) bool { return line == "" })
 }
@@ -34,14 +41,20 @@ func (r Report) outageSummary() string {
 	case n > 1:
 		longest := slices.MaxFunc(r.Outages, func(a, b Outage) int { return cmp.Compare(a.AtLeast, b.AtLeast) })
 		return fmt.Sprintf("%d outages of etcd %s. The longest: %s.", n, period, longest.when(r.Now))
+	case r.QuorumLost && !r.Until.Before(r.Now):
+		return "This host has not recorded when this outage began, nor an earlier one " + period + "."
+	case r.QuorumLost:
+		return "This host has recorded no outage " + period + "."
 	case !r.Quorum && r.hasRisk(risk.Unreachable) && !r.hasRisk(risk.NoQuorum):
 		return "This host cannot reach enough members of etcd: see the risks below. Its own history shows no outage " + period + "."
 	case !r.Quorum:
 		return "etcd may be down now, because this host reaches no quorum. Its history shows no outage " + period + "."
+	case r.SamplesPending:
+		return "No outage of etcd is recorded yet " + period + ", but a member has just started, and the latest samples are still to come."
 	case r.Healthy < r.Voters:
 		return "No outage of etcd was seen " + period + ", but not all members are healthy, so reports may be missing."
 	case len(r.History.Gaps) > 0:
-		return "No outage of etcd was seen " + period + ", but the history is incomplete."
+		return "No outage of etcd was seen " + period + ", but the history does not cover all members for all of that time."
 	}
 	return "No outage of etcd " + period + "."
 }
@@ -72,6 +85,8 @@ func (r Report) state() string {
 		return fmt.Sprintf("Cluster %s: no member answers this host now.", r.Cluster)
 	case r.hasRisk(risk.Unreachable) && !r.hasRisk(risk.NoQuorum) && r.Healthy < r.Voters:
 		return fmt.Sprintf("Cluster %s: %d of %d voters answer this host now.", r.Cluster, r.Healthy, r.Voters)
+	case r.QuorumLost:
+		return fmt.Sprintf("Cluster %s has no quorum now: %d of %d voters answer.", r.Cluster, r.Healthy, r.Voters)
 	case !r.Quorum:
 		return fmt.Sprintf("Cluster %s has no quorum now, as seen from this host: %d of %d voters answer.", r.Cluster, r.Healthy, r.Voters)
 	}
@@ -97,6 +112,8 @@ func (r Report) riskHeading() (text string) {
 	return text
 }
 
+const noEnd = "with no end recorded yet"
+
 // when returns the time and the length of an outage, or their bounds.
 func (o Outage) when(now time.Time) string {
 	from, to := clock(o.From, now), clock(o.To, now)
@@ -108,7 +125,7 @@ func (o Outage) when(now time.Time) string {
 	}
 	switch {
 	case o.Ongoing:
-		return fmt.Sprintf("%s or later (at least %s, and not over at %s)", from, o.AtLeast.Truncate(time.Second), to)
+		return fmt.Sprintf("%s or later (for at least %s, %s)", from, o.AtLeast.Truncate(time.Second), noEnd)
 	case o.Exact():
 		return fmt.Sprintf("%s to %s (%s)", from, to, lasted)
 	}
@@ -126,10 +143,16 @@ func (e Entry) when(now time.Time) string {
 	return e.Time.In(now.Location()).Format("2006-01-02 about 15:04")
 }
 
-func (e Entry) headline(now time.Time) string {
-	line := fmt.Sprintf("%s  %s (%s)", e.when(now), e.Summary, e.Cause)
+func (e Entry) headline(now time.Time) string { return e.when(now) + "  " + e.what() }
+
+// what returns an entry without its time. A fault has the name by which the manual lists its cause.
+func (e Entry) what() string {
+	line := e.Summary
+	if !e.Cause.Ordered() {
+		line += fmt.Sprintf(" (cause: %s)", e.Cause)
+	}
 	if e.Ongoing {
-		line += ", not over at the last sample"
+		line += ", " + noEnd
 	} else if lasted := e.Lasted.Round(time.Second); lasted > 0 {
 		line += ", for about " + lasted.String()
 	}

@@ -27,13 +27,13 @@ const (
 func diskNearlyFull(f Facts) []Risk {
 	members := f.members(func(m joiner.Member) bool { return f.host(m.ID).DiskNearlyFull })
 	return about(members, DiskNearlyFull, Now, "the disk of "+names(members)+" is nearly full, and etcd ends when it cannot write",
-		"Free space on that disk, or make it larger. Delete nothing in the directory member of etcd's data dir.")
+		"Free space on that disk, or make it larger. Delete nothing in the directory member of etcd's data dir. To see the free space, run there: df -h")
 }
 
 func sharedDisk(f Facts) []Risk {
 	members := f.members(func(m joiner.Member) bool { return f.host(m.ID).SharesDisk })
 	return about(members, SharedDisk, Advice, "etcd shares a disk with PostgreSQL on "+names(members)+", so a checkpoint or a backup can stall it",
-		"Give etcd a disk of its own.")
+		"Give etcd a disk of its own. To list the disks, run there: lsblk")
 }
 
 // timers sees the units of this host. Of another it only sees whether maintain has ever written its note.

@@ -6,9 +6,11 @@ package risk
 import (
 	"cmp"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/format"
 	"github.com/sttts/elastic-etcd/internal/host"
 	"github.com/sttts/elastic-etcd/internal/render"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -69,14 +71,29 @@ func (f Facts) HasLeader() bool {
 	return f.Status.Quorum
 }
 
-func quorum(f Facts) (all []Risk) {
-	s := f.Status
-	var voters []contact
-	for _, m := range f.listed() {
-		if !m.Learner {
-			voters = append(voters, f.contact(m))
+// QuorumLost reports whether so many voters are stopped, or say that they have no leader, that the rest cannot
+// be a quorum. A voter that is merely silent may be part of one, on the other side of a network partition.
+func (f Facts) QuorumLost() bool {
+	voters, out := f.voters(), 0
+	for _, c := range voters {
+		if v, answered := f.Vitals[c.ID]; c.stopped || (answered && !v.HasLeader) {
+			out++
 		}
 	}
+	return !f.HasLeader() && out > 0 && 2*out >= len(voters)
+}
+
+func (f Facts) voters() (all []contact) {
+	for _, m := range f.listed() {
+		if !m.Learner {
+			all = append(all, f.contact(m))
+		}
+	}
+	return all
+}
+
+func quorum(f Facts) (all []Risk) {
+	s, voters := f.Status, f.voters()
 	down := slices.DeleteFunc(slices.Clone(voters), func(c contact) bool { return !c.down })
 	oneAnswers := slices.ContainsFunc(voters, func(c contact) bool { return c.answers })
 	tooManyDown := len(down) > 0 && 2*len(down) >= len(voters)
@@ -111,11 +128,39 @@ func (f Facts) revive(c contact) string {
 	case c.ID == f.Status.Self && f.Status.Unmounted != nil:
 		return mountFirst(*f.Status.Unmounted)
 	case c.stopped && f.Unit != "":
-		return steps("Start "+f.Unit+" on its host, where elastic-etcd plan says what keeps it down.", evict)
+		return steps(f.start(c), "If it stays down, see why: elastic-etcd plan", evict)
 	case c.stopped:
-		return steps("Start etcd on its host.", evict)
+		return steps(f.start(c), evict)
 	}
 	return steps(cmp.Or(c.Check, "to see why, run on its host: elastic-etcd status"), evict)
+}
+
+// start returns the advice to start some members. Without --no-block, systemctl would wait for the quorum on the
+// first host.
+func (f Facts) start(stopped ...contact) string {
+	var hosts []string
+	for _, c := range stopped {
+		hosts = append(hosts, nameAndAddress(c.Member))
+	}
+	how := "Run there: "
+	if f.Unit == "" {
+		how = "Use the script or the container that usually starts it, or with systemd run there: "
+	}
+	command := "systemctl start " + format.ShellWord(cmp.Or(f.Unit, "etcd.service"))
+	if len(stopped) > 1 {
+		command += " --no-block"
+	}
+	return "Start etcd on " + strings.Join(hosts, " and on ") + ". " + how + command
+}
+
+// nameAndAddress returns the name of a member, with the address of its host if that is another.
+func nameAndAddress(m joiner.Member) string {
+	for _, peerURL := range m.PeerURLs {
+		if u, err := url.Parse(peerURL); err == nil && u.Hostname() != m.Name {
+			return fmt.Sprintf("%s (%s)", named(m), u.Hostname())
+		}
+	}
+	return named(m).String()
 }
 
 func (f Facts) noQuorum(down []contact) []Risk {
@@ -124,10 +169,11 @@ func (f Facts) noQuorum(down []contact) []Risk {
 		r.Text, r.Members = render.VerdictLine(f.Status), f.members(func(m joiner.Member) bool { return !m.Learner && !f.Status.Takes(m) })
 	}
 	var todo []string
+	if stopped := slices.DeleteFunc(slices.Clone(down), func(c contact) bool { return !c.stopped }); len(stopped) > 0 {
+		todo = append(todo, f.start(stopped...))
+	}
 	for _, c := range down {
-		if c.stopped {
-			todo = append(todo, fmt.Sprintf("Start etcd on %s.", named(c.Member)))
-		} else if c.Check != "" {
+		if !c.stopped && c.Check != "" {
 			r.Text += fmt.Sprintf("; %s: %s", named(c.Member), c.Reason)
 			todo = append(todo, c.Check)
 		}
@@ -168,6 +214,14 @@ func steps(all ...string) (text string) {
 		text += " " + strings.ToUpper(step[:1]) + step[1:]
 	}
 	return strings.TrimSpace(text)
+}
+
+// Steps splits a remedy after each command, so that a command can end its line.
+func (r Risk) Steps() []string {
+	if r.Remedy == "" {
+		return nil
+	}
+	return strings.Split(r.Remedy, " - ")
 }
 
 func mountFirst(u joiner.Unmounted) string { return "On this host, " + u.Text() + ": " + u.Hint() }

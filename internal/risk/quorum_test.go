@@ -47,6 +47,12 @@ func failBoth(f *Facts, how joiner.Failure, ids ...int) {
 	}
 }
 
+// keepLeader lets each etcd say that it has a leader.
+func keepLeader(f *Facts) {
+	seenByN1(f, true, 2, 3)
+	f.Vitals[2], f.Vitals[3] = etcdapi.Vitals{HasLeader: true}, etcdapi.Vitals{HasLeader: true}
+}
+
 // seenByN1 sets what the etcd of n1 says of itself.
 func seenByN1(f *Facts, hasLeader bool, connected ...joiner.ID) {
 	v := etcdapi.Vitals{HasLeader: hasLeader, Peers: map[joiner.ID]etcdapi.PeerVitals{}}
@@ -106,16 +112,16 @@ func TestWhatThisHostCannotReach(t *testing.T) {
 		"all client ports filtered": {func(f *Facts) { failClients(f, filtered, 1, 2, 3); withoutQuorum(f) }, all, "", ""},
 		"the leader's is filtered":  {func(f *Facts) { failClients(f, filtered, 2); withoutProgress(f); f.Status.Cluster.Leader = 2 }, "unreachable soon [n2]", "", ""},
 
-		"one is stopped":        {func(f *Facts) { stop(f, 2); failBoth(f, refuses, 2) }, "member-down now [n2]", "gone for good", "Start evict"},
+		"one is stopped":        {func(f *Facts) { stop(f, 2); failBoth(f, refuses, 2) }, "member-down now [n2]", "Run there: systemctl start etcd.service - If", "Start evict"},
 		"one is off":            {func(f *Facts) { stop(f, 2); failBoth(f, filtered, 2) }, "member-down now [n2]", "10.0.0.2 - If the host is gone for good", "evict"},
-		"two are stopped":       {func(f *Facts) { failBoth(f, refuses, 2, 3); withoutQuorum(f); seenByN1(f, false) }, "no-quorum now [n2 n3]", "Start etcd on n3", "Start recover"},
+		"two are stopped":       {func(f *Facts) { failBoth(f, refuses, 2, 3); withoutQuorum(f); seenByN1(f, false) }, "no-quorum now [n2 n3]", "Start etcd on n2 (10.0.0.2) and on n3 (10.0.0.3). Run there: systemctl start etcd.service --no-block", "Start recover"},
 		"two are off":           {func(f *Facts) { failBoth(f, filtered, 2, 3); withoutQuorum(f); seenByN1(f, false) }, "no-quorum now [n2 n3]", "ping", "recover"},
 		"all are stopped":       {func(f *Facts) { failBoth(f, refuses, 1, 2, 3); withoutList(f, false) }, "no-quorum now []", "Start etcd on n1", "Start"},
-		"no address was asked":  {func(f *Facts) { withoutList(f, false); f.Silent = true }, "no-quorum now []", "", ""},
+		"no address was asked":  {func(f *Facts) { withoutList(f, false); f.Silent, f.Vitals = true, nil }, "no-quorum now []", "", ""},
 		"two are paused":        {func(f *Facts) { failBoth(f, hangs, 2, 3); withoutQuorum(f); seenByN1(f, false, 2, 3) }, "no-quorum now [n2 n3]", "hangs", ""},
 		"all are silent":        {func(f *Facts) { failBoth(f, hangs, 1); failBoth(f, filtered, 2, 3); withoutList(f, true) }, "no-quorum now []", "ping", ""},
 		"all wait for a quorum": {func(f *Facts) { failClients(f, hangs, 1, 2, 3); withoutQuorum(f) }, "no-quorum now []", "elastic-etcd status", ""},
-		"all disks stall":       {func(f *Facts) { withoutQuorum(f); seenByN1(f, true, 2, 3) }, "no-quorum now []", "", ""},
+		"all disks stall":       {func(f *Facts) { withoutQuorum(f); keepLeader(f) }, "no-quorum now []", "", ""},
 	} {
 		f := sound(3)
 		c.change(f)
@@ -129,6 +135,9 @@ func TestWhatThisHostCannotReach(t *testing.T) {
 			if strings.Contains(remedies, word) {
 				advice = append(advice, word)
 			}
+		}
+		if isSure := name == "two are stopped" || name == "all are stopped"; f.QuorumLost() != isSure {
+			t.Errorf("%s: the loss of the quorum is certain: %t", name, !isSure)
 		}
 		if strings.Join(got, "; ") != c.want || strings.Join(advice, " ") != c.advice || !strings.Contains(texts+remedies, c.says) {
 			t.Errorf("%s: got %q, want %q with %q and the advice %q in:\n%s%s", name, got, c.want, c.says, c.advice, texts, remedies)

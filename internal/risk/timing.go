@@ -23,7 +23,7 @@ func slowSyncs(f Facts) (all []Risk) {
 		slow := cmp.Or(tooSlow(v.WALSyncs, "syncs of the log", 0.512, 1), tooSlow(v.WALSyncs, "syncs of the log", 0.128, 50), tooSlow(v.Commits, "commits of the database", 0.512, 1))
 		if slow != "" {
 			all = append(all, aboutMember(m, SlowSyncs, Soon, fmt.Sprintf("the disk of %s is slow: since etcd started, %s", named(m), slow),
-				"Give etcd a faster disk, or one of its own."))
+				"Give etcd a faster disk, or one of its own. To list the disks, run there: lsblk"))
 		}
 	}
 	return all
@@ -65,7 +65,7 @@ func clocksApart(f Facts) []Risk {
 	if len(ahead) == 2 {
 		text = fmt.Sprintf("the clocks of %s are at least %s apart", names(odd), apart.Truncate(time.Second))
 	}
-	return about(odd, ClocksApart, Soon, text, "Synchronize the clocks of all hosts, by NTP.")
+	return about(odd, ClocksApart, Soon, text, "Synchronize the clocks of all hosts, by NTP. To see whether a host does that, run there: timedatectl status")
 }
 
 // roundTrip returns what the link between two members usually takes, or 0 if that is unknown. A pause or packet
