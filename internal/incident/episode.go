@@ -122,6 +122,15 @@ func (e *episode) isolated() joiner.ID {
 	return 0
 }
 
+// frozen returns the one member whose kernel neither answered its peers nor waited for an answer itself, or 0.
+func (e *episode) frozen() joiner.ID {
+	quiet := e.others(0, func(s Span) bool { return !s.unanswered() })
+	if len(quiet) == 1 && len(e.views) > 2 && len(e.views) == len(e.members) {
+		return quiet[0]
+	}
+	return 0
+}
+
 // keepaliveError is how much the count of missed keepalives may be off.
 const keepaliveError = 4 * time.Second
 
@@ -134,8 +143,9 @@ func (e *episode) silentTimes() map[joiner.ID]time.Duration {
 	missed := map[joiner.ID]time.Duration{}
 	var all, most time.Duration
 	for _, id := range e.others(0, Span.hasCounters) {
-		if missed[id] = 0; id != e.isolated() { // whose broken connections kept nothing
-			missed[id] = time.Duration(e.views[id].Unheard)
+		missed[id] = time.Duration(e.views[id].Unheard)
+		if id == e.isolated() || id == e.frozen() { // whose kernels kept nothing
+			missed[id] = 0
 		}
 		all, most = all+missed[id], max(most, missed[id])
 	}

@@ -78,6 +78,9 @@ func (a *analyzer) explainStall(run []Span) {
 	case outlastsPeers:
 		f.conclude(SlowDisk, "the disk of %s was slow", f.Member)
 		f.addEvidence("its peers heard it all the time, so the process ran")
+	case own.loggedDuringSync():
+		f.conclude(SlowDisk, "the disk of %s was slow", f.Member)
+		f.addEvidence("etcd wrote to its log meanwhile, so the process ran")
 	case slowForPeers:
 		f.addEvidence("its peers got slow answers, too, which fits short pauses better than a slow disk")
 	case kernelWaited:
@@ -90,6 +93,16 @@ func (a *analyzer) explainStall(run []Span) {
 	default:
 		f.addEvidence("the kernel counted no unusual wait for I/O, and a short pause in the middle of a sync looks the same")
 	}
+}
+
+// loggedDuringSync reports whether etcd ran while it waited for the disk. After a pause, the sync returns at once.
+func (s Span) loggedDuringSync() bool {
+	return slices.ContainsFunc(s.Events, func(sync Line) bool {
+		waiting := sync.period().widened(-time.Second, -time.Second)
+		return sync.Topic == LoggedSync && slices.ContainsFunc(s.Events, func(l Line) bool {
+			return l.Took == 0 && l.Time.After(waiting.From) && l.Time.Before(waiting.To)
+		})
+	})
 }
 
 // concludeOverload makes one finding for the cluster, because every member applies the same writes.
