@@ -134,7 +134,7 @@ func (s Span) changes(before state) (all []change) {
 		switch {
 		case shuttingDown:
 		case l.Topic == LoggedLeader:
-			all, elected = append(all, change{moment(l.Time).widened(0, time.Second/2), serving}), elected+1
+			all, elected = append(all, change{moment(l.Time), serving}), elected+1
 		case l.Topic == LoggedNoLeader: // which a member notices after one to two election timeouts
 			all = append(all, change{moment(l.Time).widened(2*s.timeout(), 0), leaderless})
 		case l.Topic.IsExit():
@@ -149,6 +149,12 @@ func (s Span) changes(before state) (all []change) {
 		all = append(all, change{moment(later(s.Started, s.From)), leaderless})
 	}
 	slices.SortStableFunc(all, func(a, b change) int { return a.To.Compare(b.To) })
+	// Writes resume a moment after an election. This must not affect the order: a new leader may be lost at once.
+	for i := range all {
+		if all[i].to == serving {
+			all[i].Period = all[i].widened(0, time.Second/2)
+		}
+	}
 	if elected < s.LeaderChanges {
 		all = []change{{s.Period, leaderless}, {s.Period, serving}}
 	}

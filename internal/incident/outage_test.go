@@ -30,6 +30,9 @@ func TestOutages(t *testing.T) {
 	survivor.LeaderChanges = 1
 	alone := span(1, 0, 200, at(32, LoggedNoLeader))
 	alone.Leaderless, alone.Peers, alone.Unanswered, alone.Unheard = true, []joiner.ID{2, 3}, 90, joiner.Duration(340*time.Second)
+	// The stopping leader hands over to a member that is stopping, too.
+	handedOver := span(1, 0, 60, at(15, LoggedLeader), Line{Topic: LoggedNoLeader, Time: second(15).Add(100 * time.Millisecond)}, at(31, LoggedLeader))
+	handedOver.LeaderChanges = 2
 	refused := alone
 	refused.Lost = []Loss{{Peer: 2, Still: true, Refused: true}, {Peer: 3, Still: true, Refused: true}}
 
@@ -38,6 +41,7 @@ func TestOutages(t *testing.T) {
 		want  string
 	}{
 		"two stops at once":     {[]Span{stopped(2, 10, 30), stopped(3, 15, 40)}, "12:00:15 to 12:00:31 outage of 16s to 17s: 2 and 3 were stopped"},
+		"a leader lost at once": {[]Span{stopped(2, 14, 30), stopped(3, 15, 40), handedOver}, "12:00:15 to 12:00:31 outage of 16s to 17s: 2 and 3 were stopped"},
 		"one after the other":   {[]Span{stopped(2, 10, 20), stopped(3, 25, 40)}, ""},
 		"a third kept a leader": {[]Span{stopped(2, 10, 30), stopped(3, 15, 40), span(1, 0, 60)}, ""},
 		"two hosts lose power":  {[]Span{powerCut(2), powerCut(3), survivor}, "12:00:30 to 12:02:40 outage of 2m8s to 2m11s: 2 and 3 were killed"},
