@@ -42,12 +42,16 @@ func (a *analyzer) explainOutage(o *Outage) {
 }
 
 // candidateCauses leaves out what may only have happened nearby: a partition whose member had a leader during the
-// outage and, if the other causes suffice, any partition and any fault without an exact time.
+// outage, a pause whose member ran and, if the other causes suffice, any partition and any fault without an exact time.
 func (a *analyzer) candidateCauses(o Outage, voters []joiner.ID) []*finding {
 	causes := a.findingsIn(o.Period, func(f *finding) bool {
-		if f.Cause == LostLink && f.Exact {
-			own, _ := a.during(f.about, f.reach)
-			return f.explains(o) && own.leaderlessIn(o.Period) >= o.AtLeast/2
+		own, _ := a.during(f.about, f.reach)
+		ranWithoutLeader := own.leaderlessIn(o.Period) >= o.AtLeast/2
+		switch {
+		case f.Cause == LostLink && f.Exact:
+			return f.explains(o) && ranWithoutLeader
+		case f.Cause == Paused && f.InOutage: // two faults fell between the same samples
+			return f.explains(o) && !ranWithoutLeader
 		}
 		return f.explains(o)
 	})
