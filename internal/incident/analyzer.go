@@ -97,6 +97,10 @@ func (a *analyzer) downToday(id joiner.ID) bool {
 	return !serves && !a.removed(id)
 }
 
+func (a *analyzer) quorumToday() bool {
+	return slices.ContainsFunc(a.Members, func(m joiner.Member) bool { return m.Health.QuorumConfirmed })
+}
+
 // spansIn returns the spans of a member that overlap a period.
 func (a *analyzer) spansIn(id joiner.ID, p Period) (found []Span) {
 	own := a.byMember[id]

@@ -154,7 +154,7 @@ func (a *analyzer) votersAt(t time.Time) (voters []joiner.ID) {
 
 // bound returns the bounds of a candidate's length, and whether it was an outage for certain.
 func (a *analyzer) bound(c *candidate) (_ Outage, proven bool) {
-	o := Outage{Period: c.Period, AtLeast: c.longest.Length(), AtMost: c.Length(), Ongoing: !c.To.Before(a.Now)}
+	o := Outage{Period: c.Period, AtLeast: c.longest.Length(), AtMost: c.Length(), Ongoing: !c.To.Before(a.Now) && !a.quorumToday()}
 	lengths, election := map[joiner.ID]time.Duration{}, false
 	for i := range c.intervals {
 		if i.state == failed {

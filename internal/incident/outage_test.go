@@ -61,6 +61,20 @@ func TestOutages(t *testing.T) {
 	}
 }
 
+// A host that has just started etcd has not sampled it since.
+func TestOutageIsOverWithQuorum(t *testing.T) {
+	stopped := func(id joiner.ID) Span {
+		return Span{Member: id, Period: Period{second(0), second(60)}, End: &End{Orderly: true}, Events: []Line{{Topic: LoggedStop, Time: second(10)}}}
+	}
+	for _, quorum := range []bool{false, true} {
+		members := []joiner.Member{{ID: 1, Health: joiner.Health{QuorumConfirmed: quorum}}, {ID: 2}, {ID: 3}}
+		a := Analyze(Input{Spans: []Span{stopped(2), stopped(3)}, Members: members, Now: second(70)})
+		if len(a.Outages) != 1 || a.Outages[0].Ongoing == quorum {
+			t.Errorf("with a quorum: %t, got %+v", quorum, a.Outages)
+		}
+	}
+}
+
 func TestWindow(t *testing.T) {
 	spans := []Span{{Member: 1, Period: minute(0), End: &End{}, Started: second(30)}, {Member: 1, Period: minute(10), End: &End{}, Started: second(630)}}
 	for want, window := range map[time.Time]Period{second(15): {To: second(300)}, second(615): {From: second(300)}} {

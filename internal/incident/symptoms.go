@@ -104,7 +104,7 @@ func (s Span) overloaded() bool {
 	if s.surge() {
 		return s.SlowApplies >= 50 || (s.SlowApplies >= 5 && s.Failed > 0)
 	}
-	return s.SlowApplies >= 20 && s.Failed > 0
+	return (s.SlowApplies >= 20 && s.Failed > 0) || (s.SlowApplies >= 10 && s.Failed >= 20)
 }
 
 // sum joins spans of one member, which are sorted by time.
