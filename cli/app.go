@@ -15,13 +15,13 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/environ"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/hostconf"
-	"github.com/sttts/elastic-etcd/internal/logging"
-	"github.com/sttts/elastic-etcd/internal/sandbox"
-	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -52,7 +52,7 @@ type app struct {
 	wrapperPassesEnv bool
 
 	// host is the configuration of the host, once it has been added to env and the flags.
-	host *hostconf.Config
+	host *conffile.Config
 	// ignoresConfig is set by a command that has all its settings without that configuration.
 	ignoresConfig bool
 }
@@ -71,7 +71,7 @@ func Run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 
 func (a *app) run(ctx context.Context) int {
 	a.inherited = a.env
-	a.env = hostconf.CompleteEnv(ctx, a.hostRoot, a.env)
+	a.env = conffile.CompleteEnv(ctx, a.hostRoot, a.env)
 	err := a.root().Run(ctx, multiCall(a.args))
 	if a.helpErr != nil {
 		err = exit.Unexpected(fmt.Errorf("write the help: %w", a.helpErr))

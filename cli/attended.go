@@ -11,8 +11,8 @@ import (
 	"github.com/urfave/cli/v3"
 	"golang.org/x/sys/unix"
 
-	"github.com/sttts/elastic-etcd/internal/logging"
-	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
 // hangupPoll is how often a command checks that its output is still open.
@@ -44,7 +44,7 @@ func untilHangup(ctx context.Context, outputs ...io.Writer) (context.Context, co
 	go func() {
 		defer cancel()
 		for ctx.Err() == nil && !hasHungUp(fds) {
-			pause.For(ctx, hangupPoll)
+			sleep.For(ctx, hangupPoll)
 		}
 	}()
 	return ctx, cancel

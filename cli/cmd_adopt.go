@@ -10,12 +10,12 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/adopt"
-	"github.com/sttts/elastic-etcd/internal/configure"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/hostconf"
-	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/command/adopt"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 type adoptCmd struct {
@@ -67,7 +67,7 @@ func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command) error {
 		return exit.Refused(errors.New("adopt reads etcd's data and keys: run it as root"))
 	}
 	do := cmd.first
-	if conf, _ := hostconf.Read(""); conf != nil {
+	if conf, _ := conffile.Read(""); conf != nil {
 		do = cmd.again
 	}
 	report, err := do(ctx, given)
@@ -82,8 +82,8 @@ func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command) error {
 
 // givenFlags returns the flags that the command line or a variable sets, of those that a
 // configuration can have.
-func givenFlags(c *cli.Command) configure.Flags {
-	given := configure.Flags{}
+func givenFlags(c *cli.Command) confwrite.Flags {
+	given := confwrite.Flags{}
 	for _, f := range slices.Concat(c.Root().Flags, c.Flags) {
 		if local, is := f.(cli.LocalFlag); f.IsSet() && help.Variable(f) != "" && (!is || !local.IsLocal()) {
 			given[f.Names()[0]] = fmt.Sprint(f.Get())
@@ -104,7 +104,7 @@ func (cmd *adoptCmd) first(ctx context.Context, given adopt.Flags) (none adopt.R
 	if err != nil {
 		return none, err
 	}
-	change, err := configure.ThisHost(t).Prepare(proposal.File)
+	change, err := confwrite.ThisHost(t).Prepare(proposal.File)
 	if err != nil {
 		return none, err
 	}
@@ -122,12 +122,12 @@ func (cmd *adoptCmd) first(ctx context.Context, given adopt.Flags) (none adopt.R
 
 // again checks a host that has a configuration. It completes a run that was killed before its reload.
 func (cmd *adoptCmd) again(ctx context.Context, given adopt.Flags) (adopt.Report, error) {
-	conf, _ := hostconf.Read("") // checkHost reports its mistakes
+	conf, _ := conffile.Read("") // checkHost reports its mistakes
 	report, err := adopt.Again(conf, given)
 	if err != nil {
 		return report, err
 	}
-	t, err := target.Named(ctx, conf.Unit)
+	t, err := etcdunit.Named(ctx, conf.Unit)
 	if err != nil {
 		return report, err
 	}
@@ -143,7 +143,7 @@ func (cmd *adoptCmd) again(ctx context.Context, given adopt.Flags) (adopt.Report
 
 // checkHost checks the configuration of this host as check-config does.
 func checkHost(ctx context.Context) (warnings []string, err error) {
-	conf, err := hostconf.Read("")
+	conf, err := conffile.Read("")
 	if conf == nil {
 		return nil, exit.Refused(errors.New("the kernel command line switches elastic-etcd off: remove elastic_etcd=no there"))
 	}
@@ -151,7 +151,7 @@ func checkHost(ctx context.Context) (warnings []string, err error) {
 }
 
 // sortFindings returns the warnings, and the mistakes as an error.
-func sortFindings(all []hostconf.Finding) (warnings []string, err error) {
+func sortFindings(all []conffile.Finding) (warnings []string, err error) {
 	var mistakes []string
 	for _, f := range all {
 		if f.Warning {

@@ -8,20 +8,20 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/hostconf"
-	"github.com/sttts/elastic-etcd/internal/pause"
-	"github.com/sttts/elastic-etcd/internal/render"
-	"github.com/sttts/elastic-etcd/internal/resolve"
-	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 type applyCmd struct {
 	*app
-	unit                     target.ApplyOptions
+	unit                     etcdunit.ApplyOptions
 	standby, promotes, retry bool
 	awaitMounts              bool
 	metricsDir               string
@@ -61,14 +61,14 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 	if cmd.awaitMounts {
 		return cmd.startOnceMounted(ctx)
 	}
-	conf, _ := hostconf.Read(cmd.hostRoot)
+	conf, _ := conffile.Read(cmd.hostRoot)
 	if conf != nil {
 		cmd.showMistakes(conf)
 	}
 	cmd.showTypos(conf)
 	err := cmd.tryOnce(ctx, c)
 	for cmd.retry && exit.Retryable(err) {
-		pause.For(ctx, generator.RetryPause)
+		sleep.For(ctx, generator.RetryPause)
 		if ctx.Err() != nil {
 			break
 		}
@@ -117,7 +117,7 @@ func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
 
 // decide returns the last plan, which is zero if the run ended before a decision.
 func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
-	t, err := target.ForApply(ctx, cmd.unit)
+	t, err := etcdunit.ForApply(ctx, cmd.unit)
 	if err != nil {
 		return none, err
 	}
@@ -138,7 +138,7 @@ func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 		}
 		cmd.forgetRefusal(ctx)
 	}
-	s, err := cmd.markedSettings(ctx, t, resolve.Start)
+	s, err := cmd.markedSettings(ctx, t, confload.Start)
 	if err != nil {
 		return none, err
 	}
@@ -158,14 +158,14 @@ func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 }
 
 // configure runs the decision, and writes the drop-in if etcd is to start.
-func (cmd *applyCmd) configure(ctx context.Context, h *host.Host, t *target.Target) (joiner.Plan, error) {
+func (cmd *applyCmd) configure(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Plan, error) {
 	start := time.Now()
 	plan, err := h.Start(ctx)
 	if err != nil {
 		return plan, err
 	}
 	if plan.Step == joiner.StepEmit {
-		if err := resolve.Renew(h.Settings.Certs); err != nil { // a spare may have waited for months
+		if err := confload.Renew(h.Settings.Certs); err != nil { // a spare may have waited for months
 			return plan, err
 		}
 		t.Etcd.Release, t.Etcd.Binary = h.Last.EtcdRelease, h.Etcd.Chosen.Etcd
@@ -174,7 +174,7 @@ func (cmd *applyCmd) configure(ctx context.Context, h *host.Host, t *target.Targ
 			h.Reporter.Log.Warn(proxy.Warning)
 		}
 		t.NoProxy = proxy.NoProxy
-		t.Patience = max(h.Settings.Timeout-time.Since(start), target.ShortestPatience)
+		t.Patience = max(h.Settings.Timeout-time.Since(start), etcdunit.ShortestPatience)
 		if err := t.Write(ctx, *plan.Config, h.Reporter.Log.Infof); err != nil {
 			return plan, err
 		}

@@ -6,10 +6,10 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/access"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/host"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 type authCmd struct {
@@ -48,14 +48,14 @@ func (cmd *authCmd) enable(ctx context.Context, c *cli.Command) error {
 	if err := noArguments(c); err != nil {
 		return err
 	}
-	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *access.Cluster) (err error) {
+	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) (err error) {
 		var afterwards []string
 		if !cmd.ignorePatroni {
 			if afterwards, err = h.GuardPatroniFromAuth(ctx, cluster.Status.Cluster); err != nil {
 				return err
 			}
 		}
-		auth, err := cluster.SettleAuth(ctx, h.AuthRequest(access.Request))
+		auth, err := cluster.SettleAuth(ctx, h.AuthRequest(etcdauth.Request))
 		if err == nil && !auth.Switched {
 			h.Reporter.Log.Infof("auth is on already in cluster %s", cluster.Status.Cluster.ID)
 		}
@@ -71,7 +71,7 @@ func (cmd *authCmd) enable(ctx context.Context, c *cli.Command) error {
 
 // asAdmin connects to the cluster as etcd's user root, on any host that has the secret. The work may
 // write below one directory.
-func (a *app) asAdmin(ctx context.Context, writes string, work func(*host.Host, *access.Cluster) error) error {
+func (a *app) asAdmin(ctx context.Context, writes string, work func(*host.Host, *etcdauth.Cluster) error) error {
 	h, err := a.openReadOnly(ctx, false)
 	if err != nil {
 		return err

@@ -9,16 +9,16 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/environ"
-	"github.com/sttts/elastic-etcd/internal/etcdbin"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/hostconf"
-	"github.com/sttts/elastic-etcd/internal/logging"
-	"github.com/sttts/elastic-etcd/internal/resolve"
-	"github.com/sttts/elastic-etcd/internal/settings"
-	"github.com/sttts/elastic-etcd/internal/startcheck"
-	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -52,7 +52,7 @@ func (a *app) checkConfig(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	conf, err := hostconf.Read(a.hostRoot)
+	conf, err := conffile.Read(a.hostRoot)
 	if conf == nil {
 		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: run elastic-etcd setup, or write /etc/elastic-etcd/elastic-etcd.conf, as in /usr/share/elastic-etcd/elastic-etcd.conf.example"))
 	}
@@ -64,16 +64,16 @@ func (a *app) checkConfig(ctx context.Context, c *cli.Command) error {
 	if err := write(a.stdout, all); err != nil {
 		return exit.Unexpected(fmt.Errorf("write the findings: %w", err))
 	}
-	if slices.ContainsFunc(all, hostconf.IsMistake) {
+	if slices.ContainsFunc(all, conffile.IsMistake) {
 		return exit.Silently(joiner.ExitNeedsHuman)
 	}
 	return nil
 }
 
 // findings returns what is wrong with a configuration, which was read with the error err.
-func findings(ctx context.Context, conf *hostconf.Config, err error) []hostconf.Finding {
+func findings(ctx context.Context, conf *conffile.Config, err error) []conffile.Finding {
 	all := conf.Mistakes(err, knownNames())
-	if slices.ContainsFunc(all, hostconf.IsMistake) {
+	if slices.ContainsFunc(all, conffile.IsMistake) {
 		return all
 	}
 	return append(all, checkSettings(ctx, conf)...)
@@ -81,17 +81,17 @@ func findings(ctx context.Context, conf *hostconf.Config, err error) []hostconf.
 
 // checkSettings reads the configuration as the next start of etcd does, without the environment
 // and the flags of this run.
-func checkSettings(ctx context.Context, conf *hostconf.Config) []hostconf.Finding {
-	t, err := target.Configured(ctx, conf)
+func checkSettings(ctx context.Context, conf *conffile.Config) []conffile.Finding {
+	t, err := etcdunit.Configured(ctx, conf)
 	if err != nil {
-		return []hostconf.Finding{{Text: err.Error()}}
+		return []conffile.Finding{{Text: err.Error()}}
 	}
 	defer t.Close()
 	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf), t.CheckSlips(conf), t.CheckDependents(ctx))
 	s, err := configuredSettings(ctx, conf, t.AtNextStart(conf))
 	all = append(all, checkPasswordFiles(conf)...) // after the settings, which say with whose rights a file is read
 	if err == nil {
-		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s), resolve.CheckCompaction(conf, s))
+		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s), confload.CheckCompaction(conf, s))
 		all = append(all, sandboxFindings(ctx, conf, t.Manager, s)...)
 		var h *host.Host
 		if h, err = host.New(s, logging.NewReporter(nil)); err == nil { // reads the TLS files
@@ -99,21 +99,21 @@ func checkSettings(ctx context.Context, conf *hostconf.Config) []hostconf.Findin
 		}
 	}
 	if err != nil {
-		all = append(all, hostconf.Finding{Text: conf.Locate(err).Error()})
+		all = append(all, conffile.Finding{Text: conf.Locate(err).Error()})
 	}
-	if !slices.ContainsFunc(all, hostconf.IsMistake) {
+	if !slices.ContainsFunc(all, conffile.IsMistake) {
 		all = append(all, peerFindings(ctx, s)...)
 	}
 	return all
 }
 
 // configuredSettings returns the settings that follow from the configuration alone.
-func configuredSettings(ctx context.Context, conf *hostconf.Config, t *target.Target) (settings.Settings, error) {
+func configuredSettings(ctx context.Context, conf *conffile.Config, t *etcdunit.Target) (settings.Settings, error) {
 	return configuredSettingsWith(ctx, conf, t, nil)
 }
 
 // configuredSettingsWith is configuredSettings with more variables.
-func configuredSettingsWith(ctx context.Context, conf *hostconf.Config, t *target.Target, env environ.Vars) (settings.Settings, error) {
+func configuredSettingsWith(ctx context.Context, conf *conffile.Config, t *etcdunit.Target, env environ.Vars) (settings.Settings, error) {
 	a := &app{hostRoot: conf.Root, env: env}
 	flags := a.root().Flags
 	for _, f := range flags {
@@ -129,35 +129,35 @@ func configuredSettingsWith(ctx context.Context, conf *hostconf.Config, t *targe
 }
 
 // settingsFindings returns the problems of settings that are well-formed.
-func settingsFindings(s settings.Settings) []hostconf.Finding {
-	var all []hostconf.Finding
+func settingsFindings(s settings.Settings) []conffile.Finding {
+	var all []conffile.Finding
 	for _, text := range s.Warnings {
-		all = append(all, hostconf.Finding{Text: text})
+		all = append(all, conffile.Finding{Text: text})
 	}
 	for _, text := range s.Ignored {
-		all = append(all, hostconf.Finding{Text: text, Warning: true})
+		all = append(all, conffile.Finding{Text: text, Warning: true})
 	}
 	if text := s.IgnoredSecret.Warning; text != "" {
-		all = append(all, hostconf.Finding{Text: text, Warning: true})
+		all = append(all, conffile.Finding{Text: text, Warning: true})
 	}
 	if s.Sources.Founding.Flag == "" && len(s.Sources.Hints) == 0 && len(s.Endpoints) == 0 {
-		all = append(all, hostconf.Finding{Text: "no setting says where the cluster is: set ELASTIC_ETCD_HOSTS, or ELASTIC_ETCD_DISCOVERY=URL, which elastic-etcd discovery new prints"})
+		all = append(all, conffile.Finding{Text: "no setting says where the cluster is: set ELASTIC_ETCD_HOSTS, or ELASTIC_ETCD_DISCOVERY=URL, which elastic-etcd discovery new prints"})
 	}
 	if m := s.LastStart.Moved; m != nil {
-		all = append(all, hostconf.Finding{Text: m.Text(s.Policy) + ": correct the setting, or move the data before the next start", Warning: true})
+		all = append(all, conffile.Finding{Text: m.Text(s.Policy) + ": correct the setting, or move the data before the next start", Warning: true})
 	}
 	if s.Policy.Defaulted {
-		all = append(all, hostconf.Finding{Text: "this host has no peer URL for the other hosts: set ETCD_INITIAL_ADVERTISE_PEER_URLS=http://ADDRESS:2380", Warning: true})
+		all = append(all, conffile.Finding{Text: "this host has no peer URL for the other hosts: set ETCD_INITIAL_ADVERTISE_PEER_URLS=http://ADDRESS:2380", Warning: true})
 	}
 	return all
 }
 
 // etcdFindings returns what would keep etcd from starting, or the members from trusting it.
-func etcdFindings(ctx context.Context, conf *hostconf.Config, s settings.Settings) (all []hostconf.Finding) {
+func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Settings) (all []conffile.Finding) {
 	etcd := etcdbin.Program{Source: s.Etcd}
 	release, _ := etcd.Release(ctx) // without it, only the rules of all versions apply
 	if lack := etcd.Lack(release.Version); lack != nil {
-		all = append(all, hostconf.Finding{Text: lack.Text + ": " + lack.Hint})
+		all = append(all, conffile.Finding{Text: lack.Text + ": " + lack.Hint})
 	}
 	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: etcd.Itself(), Package: etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
 		onMissingDisk := s.Unmounted != nil && (p.Flag == "data-dir" || p.Flag == "wal-dir")
@@ -165,12 +165,12 @@ func etcdFindings(ctx context.Context, conf *hostconf.Config, s settings.Setting
 			continue
 		}
 		mayPass := conf.Provisional && p.Passing
-		all = append(all, hostconf.Finding{Place: conf.LineAt(p.Place, p.Flag), Text: p.Text, Warning: p.Doubt || mayPass})
+		all = append(all, conffile.Finding{Place: conf.LineAt(p.Place, p.Flag), Text: p.Text, Warning: p.Doubt || mayPass})
 	}
 	faults, _ := s.Next.Certificate(s.OwnCerts, s.Policy.PeerURLs, release.Version, time.Now())
 	for _, fault := range faults {
 		onlyClock := fault.Dated && s.Certs != nil // the start signs anew once the clock is right
-		all = append(all, hostconf.Finding{Place: fault.What, Text: fault.Wrong, Warning: fault.Doubtful || onlyClock})
+		all = append(all, conffile.Finding{Place: fault.What, Text: fault.Wrong, Warning: fault.Doubtful || onlyClock})
 	}
 	return all
 }

@@ -7,10 +7,10 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/hostconf"
-	"github.com/sttts/elastic-etcd/internal/logging"
-	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 )
 
 // peerCheckTimeout bounds the only part of check-config that uses the network.
@@ -18,7 +18,7 @@ const peerCheckTimeout = 10 * time.Second
 
 // peerFindings shows etcd's peer certificate to the members that run. Without a certificate it
 // sends nothing, and without a cluster it finds nothing: that may be yet to be founded.
-func peerFindings(ctx context.Context, s settings.Settings) (all []hostconf.Finding) {
+func peerFindings(ctx context.Context, s settings.Settings) (all []conffile.Finding) {
 	if s.Dialer == nil || s.Dialer.Cert == "" && !s.Dialer.AutoTLS {
 		return nil
 	}
@@ -34,7 +34,7 @@ func peerFindings(ctx context.Context, s settings.Settings) (all []hostconf.Find
 	defer cancel()
 	failed, tolerated := h.CheckPeers(ctx)
 	for _, a := range failed {
-		all = append(all, hostconf.Finding{Place: a.Certificate, Text: a.String(), Warning: !a.Rejects || a.Dated || tolerated})
+		all = append(all, conffile.Finding{Place: a.Certificate, Text: a.String(), Warning: !a.Rejects || a.Dated || tolerated})
 	}
 	return all
 }

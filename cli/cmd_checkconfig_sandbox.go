@@ -3,16 +3,16 @@ package cli
 import (
 	"context"
 
-	"github.com/sttts/elastic-etcd/internal/backup"
-	"github.com/sttts/elastic-etcd/internal/environ"
-	"github.com/sttts/elastic-etcd/internal/hostconf"
-	"github.com/sttts/elastic-etcd/internal/settings"
-	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 // sandboxFindings returns the paths that a unit of elastic-etcd cannot use.
-func sandboxFindings(ctx context.Context, conf *hostconf.Config, m target.Manager, s settings.Settings) []hostconf.Finding {
-	p := hostconf.Paths{
+func sandboxFindings(ctx context.Context, conf *conffile.Config, m etcdunit.Manager, s settings.Settings) []conffile.Finding {
+	p := conffile.Paths{
 		Reads:    []string{s.Policy.DataDir, s.Policy.WALDir, s.Client.CA, s.Client.Cert, s.Client.Key, s.Peer.CA, s.Peer.Cert, s.Peer.Key},
 		Defaults: map[string]string{"snapshot-dir": backup.DefaultDir, "history-dir": s.HistoryDir, "data-dir": s.Policy.DataDir, "wal-dir": s.Policy.WALDir},
 	}

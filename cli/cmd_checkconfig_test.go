@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 // TestCheckConfig: one line for each mistake, with its place and the remedy.

@@ -4,23 +4,23 @@ import (
 	"cmp"
 	"strconv"
 
-	"github.com/sttts/elastic-etcd/internal/backup"
-	"github.com/sttts/elastic-etcd/internal/endpoints"
-	"github.com/sttts/elastic-etcd/internal/environ"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/hostconf"
-	"github.com/sttts/elastic-etcd/internal/maintain"
+	"github.com/sttts/elastic-etcd/internal/command/maintain"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 // upkeepFindings returns the values that maintain and snapshot save refuse. No start of etcd reads
 // them, so they would only show when a timer fails.
-func upkeepFindings(conf *hostconf.Config) []hostconf.Finding {
+func upkeepFindings(conf *conffile.Config) []conffile.Finding {
 	env := conf.Variables()
 	value := func(flag string) string { return env.Get(environ.OfFlag(flag)) }
-	var all []hostconf.Finding
+	var all []conffile.Finding
 	note := func(err error) {
 		if err != nil {
-			all = append(all, hostconf.Finding{Text: conf.Locate(err).Error()})
+			all = append(all, conffile.Finding{Text: conf.Locate(err).Error()})
 		}
 	}
 

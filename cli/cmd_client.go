@@ -11,16 +11,16 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
-	"github.com/sttts/elastic-etcd/internal/access"
-	"github.com/sttts/elastic-etcd/internal/dial"
-	"github.com/sttts/elastic-etcd/internal/etcdctl"
-	"github.com/sttts/elastic-etcd/internal/etcdpkg"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/format"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/hostcerts"
-	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdctl"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 type clientCmd struct {
@@ -94,22 +94,22 @@ func (cmd *clientCmd) add(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	return cmd.issue(ctx, name, func(h *host.Host, cluster *access.Cluster, out access.Out) (access.Issued, error) {
+	return cmd.issue(ctx, name, func(h *host.Host, cluster *etcdauth.Cluster, out etcdauth.Out) (etcdauth.Issued, error) {
 		warnOfPatronisPrefix(h, client)
-		return cluster.Add(ctx, access.Addition{Client: client, Out: out, Replace: cmd.replace, Auth: h.AuthRequest(access.NewClient)})
+		return cluster.Add(ctx, etcdauth.Addition{Client: client, Out: out, Replace: cmd.replace, Auth: h.AuthRequest(etcdauth.NewClient)})
 	})
 }
 
 // requested returns the client that the flags of add describe.
-func (cmd *clientCmd) requested(name string) (access.Client, error) {
+func (cmd *clientCmd) requested(name string) (etcdauth.Client, error) {
 	forLogin := len(cmd.prefixes) > 0 || cmd.readOnly || cmd.noPassword || cmd.replace
 	switch {
 	case cmd.metricsOnly && forLogin:
-		return access.Client{}, exit.Usagef("--metrics-only makes no login, so it does not go with --prefix, --read-only, --no-password or --replace")
+		return etcdauth.Client{}, exit.Usagef("--metrics-only makes no login, so it does not go with --prefix, --read-only, --no-password or --replace")
 	case cmd.metricsOnly:
-		return access.NewMetricsClient(name)
+		return etcdauth.NewMetricsClient(name)
 	}
-	client, err := access.NewClientOf(name, cmd.prefixes, cmd.readOnly)
+	client, err := etcdauth.NewClientOf(name, cmd.prefixes, cmd.readOnly)
 	if cmd.noPassword {
 		client = client.WithoutPassword()
 	}
@@ -136,7 +136,7 @@ func (cmd *clientCmd) renew(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	return cmd.issue(ctx, name, func(_ *host.Host, cluster *access.Cluster, out access.Out) (access.Issued, error) {
+	return cmd.issue(ctx, name, func(_ *host.Host, cluster *etcdauth.Cluster, out etcdauth.Out) (etcdauth.Issued, error) {
 		return cluster.Renew(ctx, name, out)
 	})
 }
@@ -150,20 +150,20 @@ func (cmd *clientCmd) name(c *cli.Command) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return name, access.CheckReserved(name)
+	return name, etcdauth.CheckReserved(name)
 }
 
 // issue lets write fill --out, and prints the result.
-func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.Host, *access.Cluster, access.Out) (access.Issued, error)) error {
-	installedIn, err := access.InstalledIn(cmd.installedIn)
+func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.Host, *etcdauth.Cluster, etcdauth.Out) (etcdauth.Issued, error)) error {
+	installedIn, err := etcdauth.InstalledIn(cmd.installedIn)
 	if err != nil {
 		return err
 	}
-	out, err := access.OpenOut(cmd.out, name)
+	out, err := etcdauth.OpenOut(cmd.out, name)
 	if err != nil {
 		return err
 	}
-	return cmd.asAdmin(ctx, string(out), func(h *host.Host, cluster *access.Cluster) error {
+	return cmd.asAdmin(ctx, string(out), func(h *host.Host, cluster *etcdauth.Cluster) error {
 		cluster.PeerNames = settings.SplitList(h.Settings.EtcdConf.Get("peer-cert-allowed-cn"))
 		issued, err := write(h, cluster, out)
 		if err != nil {
@@ -210,7 +210,7 @@ func (cmd *clientCmd) list(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *access.Cluster) error {
+	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) error {
 		all, err := cluster.List(ctx)
 		if err != nil {
 			return err
@@ -219,7 +219,7 @@ func (cmd *clientCmd) list(ctx context.Context, c *cli.Command) error {
 			return cmd.writeJSON("", "the clients", all)
 		}
 		if !all.Auth {
-			h.Reporter.Log.Warn(access.AuthIsOff)
+			h.Reporter.Log.Warn(etcdauth.AuthIsOff)
 		}
 		var b bytes.Buffer
 		t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
@@ -252,13 +252,13 @@ func (cmd *clientCmd) remove(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *access.Cluster) error {
+	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) error {
 		removal, err := cluster.Remove(ctx, name)
 		if err != nil {
 			return err
 		}
 		h.Reporter.Log.Infof("client %s is removed, and its keys stay. Its certificate stays valid until the secret is rotated, but gives no right to any key while auth is on", name)
-		for _, warning := range append(access.AfterRemoval(), cluster.Warnings(access.Auth{On: removal.Auth})...) {
+		for _, warning := range append(etcdauth.AfterRemoval(), cluster.Warnings(etcdauth.Auth{On: removal.Auth})...) {
 			h.Reporter.Log.Warn(warning)
 		}
 		if cmd.common.format == "json" {
@@ -298,7 +298,7 @@ func (cmd *clientCmd) printEnv(ctx context.Context, c *cli.Command) error {
 	case asJSON:
 		return cmd.writeJSON("", "the variables", admin.Variables())
 	}
-	admin.Program = etcdpkg.Etcdctl(etcdpkg.Of(cmd.hostRoot, "").Installed())
+	admin.Program = etcdbin.Etcdctl(etcdbin.Of(cmd.hostRoot, "").Installed())
 	return cmd.show("the variables", []byte(admin.Exports()))
 }
 
@@ -313,12 +313,12 @@ func (cmd *clientCmd) adminAccess(ctx context.Context) (none etcdctl.Access, err
 		return none, exit.Usagef("only a member has the admin's files: run this on one, with the flags of its start, such as --data-dir")
 	}
 	dir := s.Certs.Dir
-	if _, err := boundedfile.Read(dir.Path(hostcerts.AdminKeyFile)); err != nil {
+	if _, err := boundedfile.Read(dir.Path(membercerts.AdminKeyFile)); err != nil {
 		return none, exit.Refused(fmt.Errorf("%w: run this as root, on a member whose etcd has started", err))
 	}
 	var urls []string
 	for _, url := range s.OwnClientURLs {
-		urls = append(urls, dial.Dialer{}.LocalURL(ctx, url))
+		urls = append(urls, etcdconn.Dialer{}.LocalURL(ctx, url))
 	}
-	return etcdctl.Access{Endpoint: strings.Join(urls, ","), CA: dir.Path(hostcerts.CAFile), Cert: dir.Path(hostcerts.AdminFile), Key: dir.Path(hostcerts.AdminKeyFile)}, nil
+	return etcdctl.Access{Endpoint: strings.Join(urls, ","), CA: dir.Path(membercerts.CAFile), Cert: dir.Path(membercerts.AdminFile), Key: dir.Path(membercerts.AdminKeyFile)}, nil
 }

@@ -12,14 +12,14 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/doctor"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/format"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/risk"
-	"github.com/sttts/elastic-etcd/internal/target"
-	"github.com/sttts/elastic-etcd/internal/timespec"
+	"github.com/sttts/elastic-etcd/internal/command/doctor"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/timespec"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -160,7 +160,7 @@ func (cmd *doctorCmd) period(hasSince bool, now time.Time) (since, until time.Ti
 }
 
 // describeHost finds out how this host would get a history.
-func (cmd *doctorCmd) describeHost(ctx context.Context, c *cli.Command, t *target.Target) doctor.Host {
+func (cmd *doctorCmd) describeHost(ctx context.Context, c *cli.Command, t *etcdunit.Target) doctor.Host {
 	h := doctor.Host{HistoryDir: cmd.options.HistoryDir, Root: os.Geteuid() == 0, Configured: cmd.host != nil, Maintain: cmd.maintainLine(c)}
 	if h.Configured && t.Manager != nil {
 		ctx, cancel := context.WithTimeout(ctx, time.Second/2)

@@ -9,9 +9,9 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/explain"
-	"github.com/sttts/elastic-etcd/internal/timespec"
+	"github.com/sttts/elastic-etcd/internal/command/explain"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/timespec"
 )
 
 type explainCmd struct {

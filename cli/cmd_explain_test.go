@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/docs/page"
-	"github.com/sttts/elastic-etcd/internal/decisionlog"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/explain"
+	"github.com/sttts/elastic-etcd/internal/command/explain"
+	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 // clock matches the time of a decision, which is shown in the zone of this machine.

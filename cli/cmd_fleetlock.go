@@ -6,11 +6,11 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/fleetlock"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/hoststate"
-	"github.com/sttts/elastic-etcd/internal/logging"
+	"github.com/sttts/elastic-etcd/internal/command/fleetlock"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -49,7 +49,7 @@ func (cmd *fleetLockCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	if err := cmd.confine(log, rightsToWatch().AlsoWriting(hoststate.HistoryDir(cmd.options.HistoryDir))); err != nil {
+	if err := cmd.confine(log, rightsToWatch().AlsoWriting(statedir.HistoryDir(cmd.options.HistoryDir))); err != nil {
 		return err
 	}
 	log.Infof("answering FleetLock clients at http://%s", l.Addr())

@@ -9,10 +9,10 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/sysroot"
-	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sysroot"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -40,7 +40,7 @@ func (a *app) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
 		log.Warnf("no snapshot can be saved: %v", err)
 	}
 	var plan joiner.Plan
-	err = a.withOwnMember(ctx, a.options, func(h *host.Host, _ *target.Target) (err error) {
+	err = a.withOwnMember(ctx, a.options, func(h *host.Host, _ *etcdunit.Target) (err error) {
 		if plan, err = h.LeaveAtPowerOff(ctx); err != nil {
 			return err
 		}

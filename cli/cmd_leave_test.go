@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/backup"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 

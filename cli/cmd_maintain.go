@@ -8,12 +8,12 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/endpoints"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/logging"
-	"github.com/sttts/elastic-etcd/internal/maintain"
-	"github.com/sttts/elastic-etcd/internal/resolve"
+	"github.com/sttts/elastic-etcd/internal/command/maintain"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 type maintainCmd struct {
@@ -152,7 +152,7 @@ func (cmd *maintainCmd) renewAnyway(ctx context.Context) {
 		return
 	}
 	defer t.Close()
-	if s, err := resolve.Resolve(ctx, cmd.input(t, cmd.options), resolve.Member); err == nil && s.Certs != nil && !cmd.dryRun {
+	if s, err := confload.Resolve(ctx, cmd.input(t, cmd.options), confload.Member); err == nil && s.Certs != nil && !cmd.dryRun {
 		_, _ = s.Certs.Renew(time.Now())
 	}
 }

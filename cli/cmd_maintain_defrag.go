@@ -3,8 +3,8 @@ package cli
 import (
 	"strings"
 
-	"github.com/sttts/elastic-etcd/internal/environ"
-	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/environ"
-	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 func TestWrongDefragOptions(t *testing.T) {

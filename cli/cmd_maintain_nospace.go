@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/maintain"
+	"github.com/sttts/elastic-etcd/internal/command/maintain"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 // freeSpace is maintain --nospace. Unlike the chores, it runs on any host that reaches the cluster.

@@ -9,18 +9,18 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/atomicfile"
-	"github.com/sttts/elastic-etcd/internal/doctor"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/hoststate"
-	"github.com/sttts/elastic-etcd/internal/incident"
-	"github.com/sttts/elastic-etcd/internal/maintain"
-	"github.com/sttts/elastic-etcd/internal/render"
-	"github.com/sttts/elastic-etcd/internal/risk"
-	"github.com/sttts/elastic-etcd/internal/sandbox"
-	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/command/doctor"
+	"github.com/sttts/elastic-etcd/internal/command/maintain"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -80,8 +80,8 @@ func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer h.Close()
-	needs, comparisons := rightsForMetrics(cmd.options, h.Settings, cmd.env, cmd.dir), hoststate.ComparisonsOf(h.Settings.HistoryDir)
-	needs.Reads = sandbox.Distinct(append(needs.Reads, string(comparisons), hoststate.VitalsDir(h.Settings.HistoryDir), "/sys")...) // a reading has etcd's cgroup and disk
+	needs, comparisons := rightsForMetrics(cmd.options, h.Settings, cmd.env, cmd.dir), statedir.ComparisonsOf(h.Settings.HistoryDir)
+	needs.Reads = sandbox.Distinct(append(needs.Reads, string(comparisons), statedir.VitalsDir(h.Settings.HistoryDir), "/sys")...) // a reading has etcd's cgroup and disk
 	if err := cmd.confineHost(h, needs); err != nil {
 		return err
 	}
@@ -120,7 +120,7 @@ func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
 const factsTimeout = 15 * time.Second
 
 // factsForMetrics returns the facts of doctor for an observation that is already made.
-func factsForMetrics(ctx context.Context, h *host.Host, t *target.Target, o joiner.Observation) doctor.Facts {
+func factsForMetrics(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation) doctor.Facts {
 	ctx, cancel := context.WithTimeout(ctx, factsTimeout)
 	defer cancel()
 	present := risk.Gather(ctx, h, t, o)

@@ -8,13 +8,13 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/decisionlog"
-	"github.com/sttts/elastic-etcd/internal/environ"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/format"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/render"
-	"github.com/sttts/elastic-etcd/internal/resolve"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -90,7 +90,7 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	if err := t.CheckEnvironment(); err != nil {
 		return decisionlog.Report{}, err
 	}
-	s, err := cmd.markedSettings(ctx, t, resolve.Rehearsal)
+	s, err := cmd.markedSettings(ctx, t, confload.Rehearsal)
 	if err != nil {
 		return decisionlog.Report{}, err
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 // TestHintsAreShown: the plan shows what a hint says, and why another one fails.

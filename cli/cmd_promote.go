@@ -10,14 +10,14 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/environ"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/pause"
-	"github.com/sttts/elastic-etcd/internal/restart"
-	"github.com/sttts/elastic-etcd/internal/target"
-	"github.com/sttts/elastic-etcd/internal/upgrade"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -82,14 +82,14 @@ func (cmd *promoteCmd) run(ctx context.Context, c *cli.Command) error {
 // 239 does not let a transient unit tell a temporary failure from a final one.
 func (cmd *promoteCmd) promoteWithRetry(ctx context.Context) error {
 	for {
-		err := cmd.withOwnMember(ctx, cmd.options, func(h *host.Host, t *target.Target) error { return cmd.promote(ctx, h, t) })
+		err := cmd.withOwnMember(ctx, cmd.options, func(h *host.Host, t *etcdunit.Target) error { return cmd.promote(ctx, h, t) })
 		if !cmd.retry || !exit.Retryable(err) {
 			return err
 		}
 		if failure, ok := errors.AsType[*exit.Error](err); ok {
 			cmd.reportFailure(failure)
 		}
-		pause.For(ctx, generator.RetryPause)
+		sleep.For(ctx, generator.RetryPause)
 		if ctx.Err() == nil {
 			continue
 		}
@@ -101,7 +101,7 @@ func (cmd *promoteCmd) promoteWithRetry(ctx context.Context) error {
 }
 
 // promote completes a start: that of a learner, and that of a cluster which is to get auth.
-func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *target.Target) error {
+func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
 	if err := cmd.confineHost(h, rightsToMaintain(h.Settings)); err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *target.Targ
 }
 
 // startBeside runs the same command line in a transient unit.
-func (cmd *promoteCmd) startBeside(ctx context.Context, t *target.Target) error {
+func (cmd *promoteCmd) startBeside(ctx context.Context, t *etcdunit.Target) error {
 	log, err := cmd.logger()
 	if err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
 )
 
 // TestKernelFlagsOfPromote: each flag of apply may be on the kernel command line. The

@@ -7,12 +7,12 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/hostnote"
-	"github.com/sttts/elastic-etcd/internal/order"
-	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -97,8 +97,8 @@ func (cmd *resizeCmd) size(c *cli.Command) (int, error) {
 		return 0, nil
 	}
 	size, err := strconv.Atoi(c.Args().First())
-	if err != nil || size < 1 || size > order.MaxSize {
-		return 0, exit.Usagef("%q is not a number of members from 1 to %d", c.Args().First(), order.MaxSize)
+	if err != nil || size < 1 || size > rollout.MaxSize {
+		return 0, exit.Usagef("%q is not a number of members from 1 to %d", c.Args().First(), rollout.MaxSize)
 	}
 	return size, nil
 }
@@ -112,7 +112,7 @@ func (cmd *resizeCmd) resize(ctx context.Context, h *host.Host, size int) (rende
 	if err := host.StatusExit(p, o, s, func(joiner.Status) error { return nil }); err != nil {
 		return render.Resize{}, err
 	}
-	notes, err := hostnote.ReadAll(ctx, h.API.Store(s.Cluster.ID))
+	notes, err := hostinfo.ReadAll(ctx, h.API.Store(s.Cluster.ID))
 	if err != nil {
 		h.Reporter.Log.Warn(err)
 	}

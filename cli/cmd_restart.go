@@ -7,12 +7,12 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/format"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/restart"
-	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 type restartCmd struct {
@@ -89,7 +89,7 @@ func (cmd *restartCmd) run(ctx context.Context, c *cli.Command) error {
 }
 
 // restartThisHost runs without Landlock, because the check of the next start runs the unit's program.
-func (cmd *restartCmd) restartThisHost(ctx context.Context, h *host.Host, t *target.Target, asJSON bool) error {
+func (cmd *restartCmd) restartThisHost(ctx context.Context, h *host.Host, t *etcdunit.Target, asJSON bool) error {
 	cmd.restart.ProtectPatroni = !cmd.ignorePatroni
 	result, failed := restart.Run(ctx, h, t, cmd.restart)
 	var err error

@@ -5,10 +5,10 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/disaster"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/resolve"
+	"github.com/sttts/elastic-etcd/internal/command/disaster"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -76,7 +76,7 @@ func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	s.Policy.Consents = cmd.yes
-	s.Policy.ClientURLs = resolve.OwnClientURLs(s, cmd.options.Given.ClientPort)
+	s.Policy.ClientURLs = confload.OwnClientURLs(s, cmd.options.Given.ClientPort)
 	h, err := cmd.open(s)
 	if err != nil {
 		return err

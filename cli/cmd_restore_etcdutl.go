@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/sttts/elastic-etcd/internal/backup"
-	"github.com/sttts/elastic-etcd/internal/etcdpkg"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -23,8 +23,8 @@ func (cmd *restoreCmd) findEtcdutl(ctx context.Context, data joiner.Version) (ba
 	if err == nil || cmd.etcdutl != "" {
 		return u, err
 	}
-	installed := etcdpkg.Of(cmd.hostRoot, "").Installed()
-	if packaged := cmp.Or(etcdpkg.Etcdutl(installed, data), etcdpkg.Etcdutl(installed, joiner.Version{})); packaged != "" {
+	installed := etcdbin.Of(cmd.hostRoot, "").Installed()
+	if packaged := cmp.Or(etcdbin.Etcdutl(installed, data), etcdbin.Etcdutl(installed, joiner.Version{})); packaged != "" {
 		return find(packaged) // if all are too old, the error says so
 	}
 	return u, err

@@ -6,12 +6,12 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/resolve"
-	"github.com/sttts/elastic-etcd/internal/settings"
-	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
@@ -41,7 +41,7 @@ func (cmd *printCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	s, err := resolve.Resolve(ctx, cmd.input(out.etcd, cmd.options), resolve.Start)
+	s, err := confload.Resolve(ctx, cmd.input(out.etcd, cmd.options), confload.Start)
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (cmd *printCmd) print(ctx context.Context, h *host.Host, out output) error 
 	if plan.Step != joiner.StepEmit {
 		return h.Finish(plan)
 	}
-	if err := resolve.Renew(h.Settings.Certs); err != nil {
+	if err := confload.Renew(h.Settings.Certs); err != nil {
 		return err
 	}
 	out.etcd.Etcd.Release = h.Last.EtcdRelease
@@ -91,7 +91,7 @@ const formatYAML unitfile.Format = "yaml"
 type output struct {
 	format  unitfile.Format
 	options unitfile.Options
-	etcd    *target.Target // has the settings of the configuration file, for formatYAML
+	etcd    *etcdunit.Target // has the settings of the configuration file, for formatYAML
 }
 
 func (o output) render(c joiner.EtcdConfig) ([]byte, error) {
@@ -111,7 +111,7 @@ func (o output) render(c joiner.EtcdConfig) ([]byte, error) {
 func (cmd *printCmd) output() (output, error) {
 	requires, file := cmd.requires, cmd.common.etcdFile
 	if unitfile.Format(cmd.format) == formatYAML {
-		return output{format: formatYAML, etcd: target.OfFile(cmp.Or(file, cmd.env.Get("ETCD_CONFIG_FILE")))}, nil
+		return output{format: formatYAML, etcd: etcdunit.OfFile(cmp.Or(file, cmd.env.Get("ETCD_CONFIG_FILE")))}, nil
 	}
 	format, err := unitfile.ParseFormat(cmd.format)
 	switch {
@@ -122,7 +122,7 @@ func (cmd *printCmd) output() (output, error) {
 	case requires != "yes" && requires != "no":
 		return output{}, exit.Usagef("--requires=%s is not yes or no", requires)
 	}
-	return output{format, unitfile.Options{Export: cmd.export, Requires: requires == "yes"}, target.OfFile("")}, nil
+	return output{format, unitfile.Options{Export: cmd.export, Requires: requires == "yes"}, etcdunit.OfFile("")}, nil
 }
 
 // checkOutput fails before anything is changed if the configuration could not be printed, or if the

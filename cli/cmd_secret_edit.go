@@ -5,10 +5,10 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/format"
-	"github.com/sttts/elastic-etcd/internal/logging"
-	"github.com/sttts/elastic-etcd/internal/rotate"
+	"github.com/sttts/elastic-etcd/internal/command/secretrotate"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // secretEditCommand is what elastic-etcd-secret@.service runs. maintain reads the reason of a failure
@@ -32,7 +32,7 @@ func secretEditCommand(a *app) *cli.Command {
 }
 
 func (a *app) editSecretFile(_ context.Context, c *cli.Command) error {
-	edit, err := rotate.ParseEdit(c.Args().First())
+	edit, err := secretrotate.ParseEdit(c.Args().First())
 	if err != nil {
 		return exit.Usagef("%w", err)
 	}

@@ -7,12 +7,12 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/hostcerts"
-	"github.com/sttts/elastic-etcd/internal/hoststate"
-	"github.com/sttts/elastic-etcd/internal/rotation"
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 // rotationCommands returns the commands below secret that serve a rotation.
@@ -75,11 +75,11 @@ func (a *app) withoutDropped(cas secret.CAs) secret.CAs {
 	switch {
 	case dir != "":
 	case a.host != nil:
-		dir = hoststate.CertsDir(a.host.Root, a.host.Unit)
+		dir = statedir.CertsDir(a.host.Root, a.host.Unit)
 	case a.options.Given.DataDir:
 		dir = filepath.Clean(a.options.DataDir) + ".tls"
 	}
-	dropped := hostcerts.Dir(dir).Dropped()
+	dropped := membercerts.Dir(dir).Dropped()
 	warning := rotation.IgnoredLine(a.options.Fleet.SecretFile, cas, dropped)
 	if warning == "" {
 		return cas

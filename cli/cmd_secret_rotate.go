@@ -13,16 +13,16 @@ import (
 	"github.com/urfave/cli/v3"
 	"golang.org/x/sys/unix"
 
-	"github.com/sttts/elastic-etcd/internal/conduct"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/format"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/order"
-	"github.com/sttts/elastic-etcd/internal/restart"
-	"github.com/sttts/elastic-etcd/internal/rotate"
-	"github.com/sttts/elastic-etcd/internal/rotation"
-	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/command/secretrotate"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 const rotateTitle = "secret rotate"
@@ -78,26 +78,26 @@ func (cmd *rotateCmd) run(ctx context.Context, c *cli.Command) error {
 	if cmd.options.Fleet.SecretFile == "" {
 		return exit.Refused(errors.New("this host has no secret to rotate: run this as root on a member of a cluster that has one"))
 	}
-	return cmd.withOwnMember(ctx, cmd.options.WithoutDeadAfter(), func(h *host.Host, t *target.Target) error { return cmd.walk(ctx, h, t) })
+	return cmd.withOwnMember(ctx, cmd.options.WithoutDeadAfter(), func(h *host.Host, t *etcdunit.Target) error { return cmd.walk(ctx, h, t) })
 }
 
-func (cmd *rotateCmd) walk(ctx context.Context, h *host.Host, t *target.Target) (err error) {
-	cluster := &rotate.Cluster{Host: h, File: cmd.options.Fleet.SecretFile}
-	cluster.Result = conduct.Result{Command: rotateTitle, DryRun: cmd.dryRun, Orders: []conduct.Outcome{}}
-	cluster.Begin = func(ctx context.Context, first order.Task) (*conduct.Session, error) {
-		s, err := conduct.Begin(ctx, h, conduct.Options{Title: rotateTitle, DryRun: cmd.dryRun, Yes: cmd.yes, IgnorePatroni: cmd.ignorePatroni, Own: cmd.parts(h, t)[first.Verb]})
+func (cmd *rotateCmd) walk(ctx context.Context, h *host.Host, t *etcdunit.Target) (err error) {
+	cluster := &secretrotate.Cluster{Host: h, File: cmd.options.Fleet.SecretFile}
+	cluster.Result = rolloutexec.Result{Command: rotateTitle, DryRun: cmd.dryRun, Orders: []rolloutexec.Outcome{}}
+	cluster.Begin = func(ctx context.Context, first rollout.Task) (*rolloutexec.Session, error) {
+		s, err := rolloutexec.Begin(ctx, h, rolloutexec.Options{Title: rotateTitle, DryRun: cmd.dryRun, Yes: cmd.yes, IgnorePatroni: cmd.ignorePatroni, Own: cmd.parts(h, t)[first.Verb]})
 		if err == nil {
 			restart.WarnOfAllDependents(ctx, h, t, s.Status())
 		}
 		return s, err
 	}
-	w := rotate.Walk{World: cluster, File: cluster.File, Command: cmd.again(), DryRun: cmd.dryRun, Confirmed: rotation.Confirmation(cmd.clientsHave)}
+	w := secretrotate.Walk{World: cluster, File: cluster.File, Command: cmd.again(), DryRun: cmd.dryRun, Confirmed: rotation.Confirmation(cmd.clientsHave)}
 	w.Announce = func(title string) { h.Reporter.Log.Info(title) }
 	if w.Applications, err = cluster.Applications(ctx); err != nil {
 		return err
 	}
 	if cmd.common.format != "json" && cmd.isOnTerminal() {
-		w.Ask = func(ctx context.Context, q rotate.Question) bool {
+		w.Ask = func(ctx context.Context, q secretrotate.Question) bool {
 			// The answer may take hours, in which the hosts must do their upkeep and obey other orders.
 			cluster.End(ctx, nil)
 			return cmd.confirms(ctx, q.String()+"Does every application have that? [y/N] ")
@@ -125,11 +125,11 @@ func (cmd *rotateCmd) again() string {
 	return line
 }
 
-func (cmd *rotateCmd) write(orders conduct.Result, result rotate.Result) error {
+func (cmd *rotateCmd) write(orders rolloutexec.Result, result secretrotate.Result) error {
 	if cmd.common.format == "json" {
 		return format.WriteJSON(cmd.stdout, struct {
-			conduct.Result
-			Rotation rotate.Result `json:"rotation"`
+			rolloutexec.Result
+			Rotation secretrotate.Result `json:"rotation"`
 		}{orders, result})
 	}
 	if err := orders.Write(cmd.stdout, false); err != nil {

@@ -12,15 +12,15 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/format"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/hostconf"
-	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/command/setup"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/secret"
-	"github.com/sttts/elastic-etcd/internal/settings"
-	"github.com/sttts/elastic-etcd/internal/setup"
-	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 type setupCmd struct {
@@ -224,8 +224,8 @@ func (cmd *setupCmd) wait(ctx context.Context, report setup.Report, s settings.S
 // setupChecker checks as check-config does, and remembers the settings that it has read.
 type setupChecker struct{ settings settings.Settings }
 
-func (c *setupChecker) Settings(ctx context.Context, draft *hostconf.Config) (settings.Settings, error) {
-	t, err := target.Configured(ctx, draft)
+func (c *setupChecker) Settings(ctx context.Context, draft *conffile.Config) (settings.Settings, error) {
+	t, err := etcdunit.Configured(ctx, draft)
 	if err != nil {
 		return settings.Settings{}, err
 	}
@@ -234,12 +234,12 @@ func (c *setupChecker) Settings(ctx context.Context, draft *hostconf.Config) (se
 	return c.settings, err
 }
 
-func (*setupChecker) Draft(ctx context.Context, draft *hostconf.Config, t *target.Target) ([]string, error) {
+func (*setupChecker) Draft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) ([]string, error) {
 	return checkDraft(ctx, draft, t)
 }
 
 func (*setupChecker) Host(ctx context.Context) ([]string, error) {
-	conf, err := hostconf.Read("")
+	conf, err := conffile.Read("")
 	if conf == nil {
 		return checkHost(ctx) // which says why
 	}
@@ -252,7 +252,7 @@ func withoutPlaceholders(ctx context.Context, s settings.Settings) settings.Sett
 	if s.Awaited == "" {
 		return s
 	}
-	if conf, _ := hostconf.Read(""); conf != nil {
+	if conf, _ := conffile.Read(""); conf != nil {
 		if current, err := new(setupChecker).Settings(ctx, conf); err == nil {
 			return current
 		}
@@ -262,7 +262,7 @@ func withoutPlaceholders(ctx context.Context, s settings.Settings) settings.Sett
 
 // checkDraft checks a configuration that is not written yet. That the unit does not call
 // elastic-etcd is no mistake then.
-func checkDraft(ctx context.Context, draft *hostconf.Config, t *target.Target) (warnings []string, err error) {
+func checkDraft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) (warnings []string, err error) {
 	unwired := t.CheckWiring(draft)
-	return sortFindings(slices.DeleteFunc(findings(ctx, draft, nil), func(f hostconf.Finding) bool { return slices.Contains(unwired, f) }))
+	return sortFindings(slices.DeleteFunc(findings(ctx, draft, nil), func(f conffile.Finding) bool { return slices.Contains(unwired, f) }))
 }

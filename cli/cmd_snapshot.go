@@ -14,11 +14,11 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/backup"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/format"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 func snapshotCommand(a *app) *cli.Command {

@@ -6,14 +6,14 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/etcdpkg"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/render"
-	"github.com/sttts/elastic-etcd/internal/resolve"
-	"github.com/sttts/elastic-etcd/internal/target"
-	"github.com/sttts/elastic-etcd/internal/upgrade"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -84,13 +84,13 @@ func (cmd *upgradeCheckCmd) run(ctx context.Context, c *cli.Command) error {
 
 // connect connects to the cluster of this host. The etcd that may run here is the one
 // of --to, or the one that is installed.
-func (cmd *upgradeCheckCmd) connect(ctx context.Context, t *target.Target) (*host.Host, error) {
-	s, err := resolve.Resolve(ctx, cmd.input(t, cmd.options.WithoutDeadAfter()), resolve.Observer)
+func (cmd *upgradeCheckCmd) connect(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
+	s, err := confload.Resolve(ctx, cmd.input(t, cmd.options.WithoutDeadAfter()), confload.Observer)
 	if err != nil {
 		return nil, err
 	}
 	if cmd.to != "" {
-		if s.Etcd, err = upgrade.Named(ctx, cmd.to, s.Etcd, etcdpkg.Of(cmd.hostRoot, t.Name).Installed()); err != nil {
+		if s.Etcd, err = upgrade.Named(ctx, cmd.to, s.Etcd, etcdbin.Of(cmd.hostRoot, t.Name).Installed()); err != nil {
 			return nil, exit.Usagef("--to: %w", err)
 		}
 	}

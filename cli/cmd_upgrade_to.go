@@ -8,14 +8,14 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/backup"
-	"github.com/sttts/elastic-etcd/internal/etcdpkg"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/format"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/target"
-	"github.com/sttts/elastic-etcd/internal/upgrade"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 type upgradeCmd struct {
@@ -112,6 +112,6 @@ func (cmd *upgradeCmd) run(ctx context.Context, c *cli.Command) error {
 }
 
 // upgradePart returns this host's member as an upgrade sees it.
-func (a *app) upgradePart(h *host.Host, t *target.Target) upgrade.Member {
-	return upgrade.Member{Host: h, Unit: t, Packages: etcdpkg.Of(a.hostRoot, t.Name)}
+func (a *app) upgradePart(h *host.Host, t *etcdunit.Target) upgrade.Member {
+	return upgrade.Member{Host: h, Unit: t, Packages: etcdbin.Of(a.hostRoot, t.Name)}
 }

@@ -8,18 +8,18 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/environ"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/format"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/hostconf"
-	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // dropUntrustedEnv rejects or drops the variables that a user other than root could have set for a
 // process of root.
 func (a *app) dropUntrustedEnv(ctx context.Context) (err error) {
-	a.env, err = target.DropUntrustedEnv(ctx, a.env)
+	a.env, err = etcdunit.DropUntrustedEnv(ctx, a.env)
 	return err
 }
 
@@ -65,18 +65,18 @@ func (a *app) withConfig(action cli.ActionFunc, changes bool) cli.ActionFunc {
 }
 
 // readConfig returns the configuration that applies to this command line, nil if there is none.
-func (a *app) readConfig(changes bool) (*hostconf.Config, error) {
+func (a *app) readConfig(changes bool) (*conffile.Config, error) {
 	switch use := a.common.config; {
 	case use != "yes" && use != "no":
 		return nil, exit.Usagef("--config=%s is not yes or no", use)
 	case use == "no" || a.ignoresConfig:
 		return nil, nil
 	}
-	conf, err := hostconf.Read(a.hostRoot)
+	conf, err := conffile.Read(a.hostRoot)
 	switch {
 	case conf == nil || !a.isAboutHost(conf):
 		return nil, nil
-	case err != nil && (changes || !hostconf.OnlyUnreadable(err)):
+	case err != nil && (changes || !conffile.OnlyUnreadable(err)):
 		return nil, exit.Refused(fmt.Errorf("the configuration of this host has mistakes, and elastic-etcd check-config lists them: %s", format.OneLine(err)))
 	case err != nil:
 		a.complain("not read: " + format.OneLine(err) + ": run this as root, or give the flags")
@@ -87,7 +87,7 @@ func (a *app) readConfig(changes bool) (*hostconf.Config, error) {
 
 // isAboutHost reports whether the command line is about the etcd of this host. It is not if it
 // names another unit, or if it names a cluster and no unit.
-func (a *app) isAboutHost(conf *hostconf.Config) bool {
+func (a *app) isAboutHost(conf *conffile.Config) bool {
 	if a.common.unitGiven {
 		return a.common.unit == conf.Unit
 	}
@@ -97,7 +97,7 @@ func (a *app) isAboutHost(conf *hostconf.Config) bool {
 // useConfig gives the flags that are not set yet their values from the configuration. It does so
 // by adding variables behind those of the environment, so the order is: flag, environment, kernel
 // command line, files. A source on the command line replaces all those of the configuration.
-func (a *app) useConfig(conf *hostconf.Config, flags []cli.Flag) error {
+func (a *app) useConfig(conf *conffile.Config, flags []cli.Flag) error {
 	conf.Overridden = help.FlagNames(slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool { return !f.IsSet() }))
 	configured := conf.Variables()
 	if a.options.Given.Source {
@@ -114,16 +114,16 @@ func (a *app) useConfig(conf *hostconf.Config, flags []cli.Flag) error {
 
 // showMistakes prints the settings that have no effect. Otherwise a command might only report that
 // a setting is missing, although the user has written it with a typo.
-func (a *app) showMistakes(conf *hostconf.Config) {
+func (a *app) showMistakes(conf *conffile.Config) {
 	for _, f := range conf.Mistakes(nil, knownNames()) {
-		if hostconf.Misleads(f) {
+		if conffile.Misleads(f) {
 			a.complain(f.String())
 		}
 	}
 }
 
-func (a *app) showTypos(conf *hostconf.Config) {
-	for _, message := range hostconf.Typos(a.env, conf, variables) {
+func (a *app) showTypos(conf *conffile.Config) {
+	for _, message := range conffile.Typos(a.env, conf, variables) {
 		a.complain(message)
 	}
 }
@@ -134,7 +134,7 @@ func variables() []string {
 }
 
 // knownNames returns the names that the configuration of a host may use.
-func knownNames() hostconf.Names {
+func knownNames() conffile.Names {
 	a := new(app)
-	return hostconf.Names{Variables: variables(), KernelFlags: help.FlagNames(slices.Concat(a.decisionFlags(), a.loggingFlags(), applyCommand(a).Flags))}
+	return conffile.Names{Variables: variables(), KernelFlags: help.FlagNames(slices.Concat(a.decisionFlags(), a.loggingFlags(), applyCommand(a).Flags))}
 }

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/environ"
-	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 const confFile = "etc/elastic-etcd/elastic-etcd.conf"

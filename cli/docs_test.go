@@ -13,7 +13,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 // docPages returns the documentation by path.

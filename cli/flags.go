@@ -7,11 +7,11 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/environ"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/help"
-	"github.com/sttts/elastic-etcd/internal/hoststate"
-	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -118,7 +118,7 @@ func (a *app) loggingFlags() []cli.Flag {
 	o := &a.logOptions
 	return help.Group("Log",
 		&cli.IntFlag{Name: "v", Destination: &o.Verbosity, Usage: "log `level`: 0 decisions, 2 observations, 6 everything"},
-		a.stringFlag(&a.options.HistoryDir, "history-dir", a.hostRoot+hoststate.DefaultHistoryDir, "keep decisions in this `directory`, for explain; no: keep none. Only root uses the default"),
+		a.stringFlag(&a.options.HistoryDir, "history-dir", a.hostRoot+statedir.DefaultHistoryDir, "keep decisions in this `directory`, for explain; no: keep none. Only root uses the default"),
 		&cli.StringFlag{Name: "log_dir", Destination: &o.Dir, Usage: "also write the log to elastic-etcd.log in this `directory`"},
 		&cli.StringFlag{Name: "stderrthreshold", Destination: &o.StderrThreshold, Value: "INFO", Hidden: true},
 		&cli.BoolFlag{Name: "logtostderr", Destination: &o.ToStderr, Hidden: true},

@@ -2,17 +2,17 @@ package cli
 
 import (
 	"github.com/sttts/elastic-etcd/datadir"
-	"github.com/sttts/elastic-etcd/internal/hoststate"
-	"github.com/sttts/elastic-etcd/internal/settings"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 )
 
 // spendMark ends the --new of setup once this host has the data of a member.
 func (a *app) spendMark(s settings.Settings) {
-	mark := hoststate.NewMarkOf(a.hostRoot, s.Policy.Unit)
+	mark := statedir.NewMarkOf(a.hostRoot, s.Policy.Unit)
 	if !mark.Exists() {
 		return
 	}
-	if d, err := datadir.Read(s.Policy.DataDir, s.Policy.WALDir); err != nil || !hoststate.SpendsNewMark(d) {
+	if d, err := datadir.Read(s.Policy.DataDir, s.Policy.WALDir); err != nil || !statedir.SpendsNewMark(d) {
 		return
 	}
 	if err := mark.Remove(); err != nil {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/exit"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/environ"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 // TestHintInFile: on a configured host, a hint has the names of the settings in its file.

@@ -11,19 +11,19 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/discovery/server"
-	"github.com/sttts/elastic-etcd/internal/access"
-	"github.com/sttts/elastic-etcd/internal/adopt"
-	"github.com/sttts/elastic-etcd/internal/backup"
-	"github.com/sttts/elastic-etcd/internal/decisionlog"
-	"github.com/sttts/elastic-etcd/internal/endpoints"
-	"github.com/sttts/elastic-etcd/internal/explain"
-	"github.com/sttts/elastic-etcd/internal/hostconf"
-	"github.com/sttts/elastic-etcd/internal/maintain"
-	"github.com/sttts/elastic-etcd/internal/render"
-	"github.com/sttts/elastic-etcd/internal/rotate"
-	"github.com/sttts/elastic-etcd/internal/setup"
-	"github.com/sttts/elastic-etcd/internal/tokens"
-	"github.com/sttts/elastic-etcd/internal/upgrade"
+	"github.com/sttts/elastic-etcd/internal/command/adopt"
+	"github.com/sttts/elastic-etcd/internal/command/discovery/tokens"
+	"github.com/sttts/elastic-etcd/internal/command/explain"
+	"github.com/sttts/elastic-etcd/internal/command/maintain"
+	"github.com/sttts/elastic-etcd/internal/command/secretrotate"
+	"github.com/sttts/elastic-etcd/internal/command/setup"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
+	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -63,7 +63,7 @@ func TestJSONEverywhere(t *testing.T) {
 // TestJSONKeys: docs/json.md has every key of the objects that it describes.
 func TestJSONKeys(t *testing.T) {
 	page := jsonPage(t)
-	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, upgrade.Result{}, render.Resize{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, hostconf.ReportJSON{}, hostconf.FindingJSON{}, adopt.Report{}, setup.Report{}, setup.Change{}, maintain.Report{}, rotate.Result{}, rotate.Stage{}, rotate.Question{}, maintain.Action{}, endpoints.List{}, access.IssuedJSON{}, access.Client{}, access.Right{}, access.Listing{}, access.Removal{}} {
+	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, upgrade.Result{}, render.Resize{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, conffile.ReportJSON{}, conffile.FindingJSON{}, adopt.Report{}, setup.Report{}, setup.Change{}, maintain.Report{}, secretrotate.Result{}, secretrotate.Stage{}, secretrotate.Question{}, maintain.Action{}, endpoints.List{}, etcdauth.IssuedJSON{}, etcdauth.Client{}, etcdauth.Right{}, etcdauth.Listing{}, etcdauth.Removal{}} {
 		of := reflect.TypeOf(v)
 		for i := range of.NumField() {
 			field := of.Field(i)

@@ -16,7 +16,7 @@ import (
 
 	kernel "github.com/landlock-lsm/go-landlock/landlock/syscall"
 
-	"github.com/sttts/elastic-etcd/internal/sandbox"
+	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
 )
 
 // intrude runs a command line of elastic-etcd. Once the command is confined, it does what the

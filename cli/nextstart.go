@@ -7,23 +7,23 @@ import (
 	"os"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/internal/environ"
-	"github.com/sttts/elastic-etcd/internal/format"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/hostconf"
-	"github.com/sttts/elastic-etcd/internal/resolve"
-	"github.com/sttts/elastic-etcd/internal/restart"
-	"github.com/sttts/elastic-etcd/internal/settings"
-	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // nextStart is host.Host.NextStart. It reads the configuration anew, because this process may be older
 // than its last change. On a host without one, the flags of this command stand for those of the unit.
-func (a *app) nextStart(ctx context.Context, t *target.Target) (settings.Settings, error) {
-	conf, err := hostconf.Read(a.hostRoot)
+func (a *app) nextStart(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+	conf, err := conffile.Read(a.hostRoot)
 	switch {
 	case a.host == nil || conf == nil:
-		return a.startSettings(ctx, a.input(t.AtNextStart(nil), a.options.WithoutDeadAfter()), resolve.Rehearsal)
+		return a.startSettings(ctx, a.input(t.AtNextStart(nil), a.options.WithoutDeadAfter()), confload.Rehearsal)
 	case err != nil:
 		return settings.Settings{}, fmt.Errorf("%w: %s", host.ErrMistakes, format.OneLine(err))
 	}
@@ -37,7 +37,7 @@ func (a *app) nextStart(ctx context.Context, t *target.Target) (settings.Setting
 
 // recordStart lets later commands compare the next start with this one. A decision that no start of
 // the unit follows records nothing.
-func recordStart(h *host.Host, t *target.Target) {
+func recordStart(h *host.Host, t *etcdunit.Target) {
 	starts := t.Unit.Deciding || (!t.Gates && !h.Last.Disk.Running)
 	if t.Manager == nil || !starts {
 		return
@@ -62,7 +62,7 @@ func (a *app) restartReasons(ctx context.Context, h *host.Host) []string {
 }
 
 // variablesOfUnit returns the variables of elastic-etcd that only the unit of etcd sets.
-func variablesOfUnit(t *target.Target, conf *hostconf.Config) (env environ.Vars) {
+func variablesOfUnit(t *etcdunit.Target, conf *conffile.Config) (env environ.Vars) {
 	configured := conf.Variables()
 	for name, value := range t.Unit.OnlyRoots().Process().Environ {
 		if _, set := configured.Lookup(name); !set && strings.HasPrefix(name, environ.Prefix) {

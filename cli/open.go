@@ -6,14 +6,14 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/internal/decisionlog"
-	"github.com/sttts/elastic-etcd/internal/etcdbin"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/hostconf"
-	"github.com/sttts/elastic-etcd/internal/logging"
-	"github.com/sttts/elastic-etcd/internal/resolve"
-	"github.com/sttts/elastic-etcd/internal/settings"
-	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 )
 
 func (a *app) logger() (*logrus.Logger, error) { return logging.New(a.logOptions, a.stderr) }
@@ -32,7 +32,7 @@ func (a *app) open(s settings.Settings) (*host.Host, error) {
 	}
 	r := logging.NewReporter(log)
 	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), log)
-	if conf, _ := hostconf.Read(a.hostRoot); conf != nil {
+	if conf, _ := conffile.Read(a.hostRoot); conf != nil {
 		r.Configured = true
 	}
 	h, err := host.New(s, r)
@@ -44,7 +44,7 @@ func (a *app) open(s settings.Settings) (*host.Host, error) {
 }
 
 // openToStart is open for the start of a unit, and for its plan, which so makes the same checks.
-func (a *app) openToStart(s settings.Settings, t *target.Target) (*host.Host, error) {
+func (a *app) openToStart(s settings.Settings, t *etcdunit.Target) (*host.Host, error) {
 	h, err := a.open(s)
 	if err != nil {
 		return nil, err
@@ -55,14 +55,14 @@ func (a *app) openToStart(s settings.Settings, t *target.Target) (*host.Host, er
 
 // etcdUnit returns the unit that runs etcd. It asks systemd only if --unit or the configuration of
 // the host names one. Without a unit, etcd's configuration file stands in for it.
-func (a *app) etcdUnit(ctx context.Context) (t *target.Target, err error) {
+func (a *app) etcdUnit(ctx context.Context) (t *etcdunit.Target, err error) {
 	switch {
 	case a.host != nil:
-		t, err = target.Configured(ctx, a.host)
+		t, err = etcdunit.Configured(ctx, a.host)
 	case a.common.unit == "":
 		return a.etcdWithoutUnit(), nil
 	default:
-		t, err = target.Named(ctx, a.common.unit)
+		t, err = etcdunit.Named(ctx, a.common.unit)
 	}
 	if err != nil {
 		return nil, err
@@ -76,17 +76,17 @@ func (a *app) etcdUnit(ctx context.Context) (t *target.Target, err error) {
 
 // etcdWithoutUnit returns the settings of an etcd that a script starts. ETCD_CONFIG_FILE may be meant
 // for an etcd in a container, so it counts only if it can be read.
-func (a *app) etcdWithoutUnit() *target.Target {
-	t := target.OfFile(cmp.Or(a.common.etcdFile, a.env.Get("ETCD_CONFIG_FILE")))
+func (a *app) etcdWithoutUnit() *etcdunit.Target {
+	t := etcdunit.OfFile(cmp.Or(a.common.etcdFile, a.env.Get("ETCD_CONFIG_FILE")))
 	if a.common.etcdFile == "" && t.Etcd.Unread != nil {
-		return target.OfFile("")
+		return etcdunit.OfFile("")
 	}
 	return t
 }
 
 // input returns what this command knows before it reads anything about etcd.
-func (a *app) input(t *target.Target, o settings.Options) resolve.Input {
-	return resolve.Input{Options: o, Env: a.env, Root: a.hostRoot, Unit: t, Logf: a.warnf, Provisional: a.host != nil && a.host.Provisional}
+func (a *app) input(t *etcdunit.Target, o settings.Options) confload.Input {
+	return confload.Input{Options: o, Env: a.env, Root: a.hostRoot, Unit: t, Logf: a.warnf, Provisional: a.host != nil && a.host.Provisional}
 }
 
 // warnf logs before the command has opened its host. A wrong flag of the log is reported then.
@@ -97,12 +97,12 @@ func (a *app) warnf(format string, args ...any) {
 }
 
 // rehearsedSettings returns the settings of the next start of etcd, for a command that is not that start.
-func (a *app) rehearsedSettings(ctx context.Context, t *target.Target) (settings.Settings, error) {
-	return a.startSettings(ctx, a.input(t, a.options), resolve.Rehearsal)
+func (a *app) rehearsedSettings(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+	return a.startSettings(ctx, a.input(t, a.options), confload.Rehearsal)
 }
 
 // markedSettings returns the settings of a start with the --new that setup has kept for it.
-func (a *app) markedSettings(ctx context.Context, t *target.Target, purpose resolve.Purpose) (settings.Settings, error) {
+func (a *app) markedSettings(ctx context.Context, t *etcdunit.Target, purpose confload.Purpose) (settings.Settings, error) {
 	in := a.input(t, a.options)
 	in.Marked = true
 	return a.startSettings(ctx, in, purpose)
@@ -110,12 +110,12 @@ func (a *app) markedSettings(ctx context.Context, t *target.Target, purpose reso
 
 // startSettings adds what only the start of a unit has. On a configured host, the generator makes
 // elastic-etcd promote follow that start, so the host can join as a learner.
-func (a *app) startSettings(ctx context.Context, in resolve.Input, purpose resolve.Purpose) (settings.Settings, error) {
+func (a *app) startSettings(ctx context.Context, in confload.Input, purpose confload.Purpose) (settings.Settings, error) {
 	t := in.Unit
 	t.Etcd.Vouched = a.wrapperPassesEnv
-	s, err := resolve.Resolve(ctx, in, purpose)
+	s, err := confload.Resolve(ctx, in, purpose)
 	s.Policy.Promotes = a.host != nil
-	conf, _ := hostconf.Read(a.hostRoot)
+	conf, _ := conffile.Read(a.hostRoot)
 	s.Slips, s.Doubts = t.Slips(conf)
 	s.Doubts = append(s.Doubts, s.Ignored...)
 	s.LastStart = t.LastStart(s)
@@ -136,7 +136,7 @@ func (a *app) observerSettings(ctx context.Context, o settings.Options) (setting
 		return settings.Settings{}, err
 	}
 	defer t.Close()
-	return resolve.Resolve(ctx, a.input(t, o), resolve.Observer)
+	return confload.Resolve(ctx, a.input(t, o), confload.Observer)
 }
 
 // openReadOnly connects a command that changes nothing. Unless needsData is set, it goes on if the
@@ -151,8 +151,8 @@ func (a *app) openReadOnly(ctx context.Context, needsData bool) (*host.Host, err
 }
 
 // openObserver is openReadOnly for a command that has further questions about the unit.
-func (a *app) openObserver(ctx context.Context, t *target.Target, needsData bool) (*host.Host, error) {
-	s, err := resolve.Resolve(ctx, a.input(t, a.options.WithoutDeadAfter()), resolve.Observer)
+func (a *app) openObserver(ctx context.Context, t *etcdunit.Target, needsData bool) (*host.Host, error) {
+	s, err := confload.Resolve(ctx, a.input(t, a.options.WithoutDeadAfter()), confload.Observer)
 	if err != nil {
 		return nil, err
 	}
@@ -162,8 +162,8 @@ func (a *app) openObserver(ctx context.Context, t *target.Target, needsData bool
 }
 
 // openOwnMember connects to the cluster of this host's member, whose etcd runs.
-func (a *app) openOwnMember(ctx context.Context, t *target.Target, o settings.Options) (*host.Host, error) {
-	s, err := resolve.Resolve(ctx, a.input(t, o), resolve.Member)
+func (a *app) openOwnMember(ctx context.Context, t *etcdunit.Target, o settings.Options) (*host.Host, error) {
+	s, err := confload.Resolve(ctx, a.input(t, o), confload.Member)
 	if err != nil {
 		return nil, err
 	}
@@ -172,7 +172,7 @@ func (a *app) openOwnMember(ctx context.Context, t *target.Target, o settings.Op
 
 // changeOwnMember runs a decision about this host's member. It prints no configuration.
 func (a *app) changeOwnMember(ctx context.Context, o settings.Options, decide host.Decision) error {
-	return a.withOwnMember(ctx, o, func(h *host.Host, t *target.Target) error {
+	return a.withOwnMember(ctx, o, func(h *host.Host, t *etcdunit.Target) error {
 		if err := a.confineHost(h, rightsOfMember(h.Settings)); err != nil {
 			return err
 		}
@@ -185,7 +185,7 @@ func (a *app) changeOwnMember(ctx context.Context, o settings.Options, decide ho
 }
 
 // withOwnMember connects to the cluster of this host's member, for as long as the work takes.
-func (a *app) withOwnMember(ctx context.Context, o settings.Options, work func(*host.Host, *target.Target) error) error {
+func (a *app) withOwnMember(ctx context.Context, o settings.Options, work func(*host.Host, *etcdunit.Target) error) error {
 	t, err := a.etcdUnit(ctx)
 	if err != nil {
 		return err

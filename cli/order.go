@@ -5,22 +5,22 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/sttts/elastic-etcd/internal/conduct"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/order"
-	"github.com/sttts/elastic-etcd/internal/restart"
-	"github.com/sttts/elastic-etcd/internal/rotate"
-	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/command/secretrotate"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 // parts returns what this host does for each verb of an order.
-func (a *app) parts(h *host.Host, t *target.Target) map[order.Verb]conduct.Part {
-	parts := map[order.Verb]conduct.Part{
-		order.Restart: restartPart{h, t},
-		order.Prefer:  rotate.NewPart(h, t, a.options.Fleet.SecretFile),
-		order.Drop:    rotate.NewPart(h, t, a.options.Fleet.SecretFile),
-		order.Upgrade: a.upgradePart(h, t),
+func (a *app) parts(h *host.Host, t *etcdunit.Target) map[rollout.Verb]rolloutexec.Part {
+	parts := map[rollout.Verb]rolloutexec.Part{
+		rollout.Restart: restartPart{h, t},
+		rollout.Prefer:  secretrotate.NewPart(h, t, a.options.Fleet.SecretFile),
+		rollout.Drop:    secretrotate.NewPart(h, t, a.options.Fleet.SecretFile),
+		rollout.Upgrade: a.upgradePart(h, t),
 	}
 	for verb, part := range parts {
 		parts[verb] = servingPart{part, h, t}
@@ -31,36 +31,36 @@ func (a *app) parts(h *host.Host, t *target.Target) map[order.Verb]conduct.Part 
 // servingPart keeps a host from agreeing to a task while its member serves less than before its last restart.
 // The part itself would often find nothing left to do there, and the next host would go on.
 type servingPart struct {
-	conduct.Part
+	rolloutexec.Part
 	h *host.Host
-	t *target.Target
+	t *etcdunit.Target
 }
 
-func (p servingPart) Check(ctx context.Context, task order.Task) (due bool, err error) {
+func (p servingPart) Check(ctx context.Context, task rollout.Task) (due bool, err error) {
 	due, err = p.Part.Check(ctx, task)
 	if err != nil || task.IgnoreLostEndpoints {
 		return due, err
 	}
-	return due, restart.CheckServing(ctx, p.h, p.t, due && task.Verb != order.Prefer)
+	return due, restart.CheckServing(ctx, p.h, p.t, due && task.Verb != rollout.Prefer)
 }
 
-// openForOrder is conduct.Follower.Open.
-func (a *app) openForOrder(ctx context.Context) (conduct.Fresh, error) {
+// openForOrder is rolloutexec.Follower.Open.
+func (a *app) openForOrder(ctx context.Context) (rolloutexec.Fresh, error) {
 	t, err := a.etcdUnit(ctx)
 	if err != nil {
-		return conduct.Fresh{}, err
+		return rolloutexec.Fresh{}, err
 	}
 	h, err := a.openOwnMember(ctx, t, a.options.WithoutDeadAfter())
 	if err != nil {
 		t.Close()
-		return conduct.Fresh{}, err
+		return rolloutexec.Fresh{}, err
 	}
-	return conduct.Fresh{Keys: conduct.KeysOf(h.Settings), Parts: a.parts(h, t), Reporter: h.Reporter, Close: func() { h.Close(); t.Close() }}, nil
+	return rolloutexec.Fresh{Keys: rolloutexec.KeysOf(h.Settings), Parts: a.parts(h, t), Reporter: h.Reporter, Close: func() { h.Close(); t.Close() }}, nil
 }
 
 // giveOrders runs work in a session, and prints what became of its orders.
-func (a *app) giveOrders(ctx context.Context, h *host.Host, o conduct.Options, work func(*conduct.Session) error) error {
-	s, err := conduct.Begin(ctx, h, o)
+func (a *app) giveOrders(ctx context.Context, h *host.Host, o rolloutexec.Options, work func(*rolloutexec.Session) error) error {
+	s, err := rolloutexec.Begin(ctx, h, o)
 	if err != nil {
 		return err
 	}

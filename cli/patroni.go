@@ -6,9 +6,9 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/access"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/patroni"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 )
 
 // ignorePatroniFlag is for each command that restarts members or switches auth on.
@@ -17,13 +17,13 @@ func ignorePatroniFlag(to *bool) cli.Flag {
 }
 
 // warnOfPatronisPrefix catches the usual mistake on Debian, whose configurations do not use Patroni's default namespace.
-func warnOfPatronisPrefix(h *host.Host, client access.Client) {
+func warnOfPatronisPrefix(h *host.Host, client etcdauth.Client) {
 	if !strings.Contains(client.Name, "patroni") || client.MetricsOnly {
 		return
 	}
 	dirs := patroni.LocalDirs(h.Root)
 	isCovered := func(dir string) bool {
-		return slices.ContainsFunc(client.Rights, func(r access.Right) bool { return r.Prefix && strings.HasPrefix(dir, r.Key) })
+		return slices.ContainsFunc(client.Rights, func(r etcdauth.Right) bool { return r.Prefix && strings.HasPrefix(dir, r.Key) })
 	}
 	if len(dirs) > 0 && !slices.ContainsFunc(dirs, isCovered) {
 		h.Reporter.Log.Warnf("the Patroni of this host keeps its keys in %q, to which %s has no right; what to do: if the client is for that one, run client add with that --prefix and --replace", dirs[0], client.Name)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/help"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
 )
 
 var update = flag.Bool("update", false, "write docs/reference.md")

@@ -7,13 +7,13 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/environ"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/hoststate"
-	"github.com/sttts/elastic-etcd/internal/sandbox"
-	"github.com/sttts/elastic-etcd/internal/serve"
-	"github.com/sttts/elastic-etcd/internal/settings"
-	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/command/discovery/serve"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 // rightsToWatch returns what a command needs that changes nothing on this host, and may wait for
@@ -25,7 +25,7 @@ func rightsToWatch() sandbox.Rights {
 
 // rightsOfMember returns what a command needs that changes the members.
 func rightsOfMember(s settings.Settings) sandbox.Rights {
-	return rightsToWatch().AlsoWriting(s.Snapshots.Dir, hoststate.HistoryDir(s.HistoryDir))
+	return rightsToWatch().AlsoWriting(s.Snapshots.Dir, statedir.HistoryDir(s.HistoryDir))
 }
 
 // rightsToMaintain returns what a command needs that also renews the certificates, and records an upgrade.
@@ -35,7 +35,7 @@ func rightsToMaintain(s settings.Settings) sandbox.Rights {
 	}
 	r := rightsOfMember(s).AlsoWriting(string(s.Certs.Dir))
 	if s.Policy.Unit != "" {
-		r = r.AlsoWriting(hoststate.Dir)
+		r = r.AlsoWriting(statedir.Dir)
 	}
 	return r
 }
@@ -51,7 +51,7 @@ func rightsToStart(s settings.Settings) sandbox.Rights {
 
 // rightsToApply returns what apply needs. It configures the unit of etcd, and may keep its
 // own unit down.
-func rightsToApply(s settings.Settings, t *target.Target, metricsDir string) sandbox.Rights {
+func rightsToApply(s settings.Settings, t *etcdunit.Target, metricsDir string) sandbox.Rights {
 	r := rightsToStart(s).AlsoWriting(generator.RuntimeDir, t.DropIn, t.EnvFile, t.Files.Merged, metricsDir)
 	if p := s.Etcd.Packages; p != nil {
 		r = r.AlsoWriting(filepath.Dir(p.File))

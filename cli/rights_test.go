@@ -7,10 +7,10 @@ import (
 
 	urfave "github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/environ"
-	"github.com/sttts/elastic-etcd/internal/sandbox"
-	"github.com/sttts/elastic-etcd/internal/settings"
-	"github.com/sttts/elastic-etcd/internal/target"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/preflight"
 )
@@ -21,7 +21,7 @@ func TestRights(t *testing.T) {
 	plain.Policy = joiner.Policy{DataDir: "/srv/etcd"}
 	separate.Policy = joiner.Policy{DataDir: "/srv/etcd", WALDir: "/ssd/wal"}
 	separate.Snapshots.Dir, separate.HistoryDir, separate.OwnCerts = "/backup", "/history", preflight.Files{Cert: "/etc/etcd/own.pem"}
-	unit := &target.Target{DropIn: "/run/systemd/system/etcd.service.d/99-elastic-etcd.conf", EnvFile: "/run/elastic-etcd/etcd.service.env"}
+	unit := &etcdunit.Target{DropIn: "/run/systemd/system/etcd.service.d/99-elastic-etcd.conf", EnvFile: "/run/elastic-etcd/etcd.service.env"}
 	const data = "/srv/etcd /srv/etcd.elastic-etcd-founder.json /srv/etcd/member /srv/etcd/member/snap"
 	for name, c := range map[string]struct {
 		got    sandbox.Rights
@@ -33,7 +33,7 @@ func TestRights(t *testing.T) {
 		"a start":            {rightsToStart(plain), data + " /srv/etcd/member/wal"},
 		"with a WAL dir":     {rightsToStart(separate), "/backup /history " + data + " /ssd /ssd/wal"},
 		"apply":              {rightsToApply(plain, unit, ""), unit.EnvFile + " /run/systemd/system " + unit.DropIn + " " + data + " /srv/etcd/member/wal"},
-		"apply with metrics": {rightsToApply(plain, &target.Target{}, "/metrics"), "/metrics /run/systemd/system " + data + " /srv/etcd/member/wal"},
+		"apply with metrics": {rightsToApply(plain, &etcdunit.Target{}, "/metrics"), "/metrics /run/systemd/system " + data + " /srv/etcd/member/wal"},
 	} {
 		if got := strings.Join(c.got.Writes, " "); got != c.writes || !slices.Equal(c.got.Reads, []string{sandbox.Everywhere}) || !c.got.Connects {
 			t.Errorf("%s: %+v, want to write %q", name, c.got, c.writes)

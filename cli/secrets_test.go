@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/discovery/server"
-	"github.com/sttts/elastic-etcd/internal/environ"
-	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 

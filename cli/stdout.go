@@ -12,12 +12,12 @@ import (
 	"github.com/sirupsen/logrus"
 	"golang.org/x/sys/unix"
 
-	"github.com/sttts/elastic-etcd/internal/atomicfile"
-	"github.com/sttts/elastic-etcd/internal/exit"
-	"github.com/sttts/elastic-etcd/internal/format"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/progress"
-	"github.com/sttts/elastic-etcd/internal/render"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -131,9 +131,9 @@ func (a *app) writeJSON(file, what string, v any) error {
 }
 
 // meter shows the progress of long transfers: on a terminal in one line, otherwise in the log.
-func (a *app) meter(log *logrus.Logger) *progress.Meter {
+func (a *app) meter(log *logrus.Logger) *backup.Meter {
 	if _, terminal := render.TerminalSize(a.stderr); terminal {
-		return progress.OnTerminal(a.stderr)
+		return backup.OnTerminal(a.stderr)
 	}
-	return progress.InLog(func(line string) { log.Info(line) })
+	return backup.InLog(func(line string) { log.Info(line) })
 }

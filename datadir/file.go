@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/temporary"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 // These are the modes that etcd itself uses (client/pkg/fileutil).
@@ -26,7 +26,7 @@ var errNoContent = errors.New("not a small regular file")
 // Passing reports whether an error of this package is temporary, such as a full or
 // failing disk, exhausted resources or a running etcd.
 func Passing(err error) bool {
-	return temporary.Is(err, errMoved, ErrRunning, ErrCarriedOut, errGivenUp)
+	return exit.MayPass(err, errMoved, ErrRunning, ErrCarriedOut, errGivenUp)
 }
 
 // locking makes one change in the data dir while it holds a lock against other

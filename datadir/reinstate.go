@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/sttts/elastic-etcd/datadir/raftlog"
-	"github.com/sttts/elastic-etcd/internal/jump"
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
@@ -43,7 +43,7 @@ var errNoPeerURLs = errors.New("its member has left, and the peer URLs of this h
 
 // reinstate puts the member back into a database that has applied its removal. etcd publishes its name when
 // it starts.
-func (s *sequel) reinstate(db jump.Database) error {
+func (s *sequel) reinstate(db revbump.Database) error {
 	if r := newRoster(s.db.members, s.db.removed); !s.reinstates || !r.removed[s.self] {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir/raftlog"
-	"github.com/sttts/elastic-etcd/internal/jump"
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -40,7 +40,7 @@ type sequel struct {
 	to       raftlog.Mark // of the new snapshot
 	moved    bool         // nextSnapshot is written
 	segment  *raftlog.Sequel
-	alarms   []jump.Alarm // that remain
+	alarms   []revbump.Alarm // that remain
 
 	// reinstates reports that the member has left, and that its removal is undone. peerURLs are those of its host.
 	reinstates bool
@@ -152,7 +152,7 @@ func (s *sequel) copyDatabase() (*os.File, error) {
 
 // prepare changes and closes the database, and writes the snapshot file and the segment.
 func (s *sequel) prepare(db *os.File, reached raftlog.Mark) error {
-	return jump.Change(db, func(db jump.Database) (err error) {
+	return revbump.Change(db, func(db revbump.Database) (err error) {
 		if s.to, err = s.target(reached); err != nil {
 			return err
 		}
@@ -177,10 +177,10 @@ var errTooHigh = errors.New("its revision, index or term is higher than any that
 func (s *sequel) target(reached raftlog.Mark) (raftlog.Mark, error) {
 	end, err := s.end()
 	index, term := max(end.Index, s.last, reached.Index), max(end.Term, s.log.Term, reached.Term)
-	if err == nil && max(index, term) > jump.Most {
+	if err == nil && max(index, term) > revbump.Most {
 		err = errTooHigh
 	}
-	return raftlog.Mark{Index: jump.Index(index, s.now), Term: jump.Term(term, s.now)}, err
+	return raftlog.Mark{Index: revbump.Index(index, s.now), Term: revbump.Term(term, s.now)}, err
 }
 
 func snapshotName(m raftlog.Mark) string { return fmt.Sprintf("%016x-%016x.snap", m.Term, m.Index) }
@@ -214,7 +214,7 @@ func (s *sequel) moveSnapshot() (members []byte, err error) {
 }
 
 // write writes the entries of the segment, and makes the database fit them.
-func (s *sequel) write(db jump.Database) error {
+func (s *sequel) write(db revbump.Database) error {
 	shift, err := s.shift(db)
 	if err != nil {
 		return err
@@ -237,21 +237,21 @@ func (s *sequel) write(db jump.Database) error {
 }
 
 // shift lets the revision of a recovery jump.
-func (s *sequel) shift(db jump.Database) (jump.Shift, error) {
+func (s *sequel) shift(db revbump.Database) (revbump.Shift, error) {
 	switch from := db.Revision(); {
 	case !s.recovers:
-		return jump.Shift{}, nil
-	case from > jump.Most:
-		return jump.Shift{}, errTooHigh
+		return revbump.Shift{}, nil
+	case from > revbump.Most:
+		return revbump.Shift{}, errTooHigh
 	default:
-		shift := jump.Shift{From: int64(from), To: jump.Revision(int64(from), s.now)}
+		shift := revbump.Shift{From: int64(from), To: revbump.Revision(int64(from), s.now)}
 		return shift, db.SetRevision(shift.To)
 	}
 }
 
 // carry adds what etcd still needs of the old log. It returns the new index of the last entry
 // that the database contains.
-func (s *sequel) carry(shift jump.Shift, state *jump.State) (applied uint64, err error) {
+func (s *sequel) carry(shift revbump.Shift, state *revbump.State) (applied uint64, err error) {
 	last := uint64(math.MaxUint64)
 	if s.ahead() { // a later leader may have replaced the others
 		last = min(s.log.Commit, s.db.applied)
@@ -264,7 +264,7 @@ func (s *sequel) carry(shift jump.Shift, state *jump.State) (applied uint64, err
 		case index > s.db.applied:
 			state.Note(request)
 			return shift.Request(request)
-		case jump.OnlyInDatabase(request):
+		case revbump.OnlyInDatabase(request):
 			return nil
 		}
 		return request
@@ -309,9 +309,9 @@ func (s *sequel) leaveAlone() error {
 
 // closing returns what follows the old log. A hold or a join in it is of a host that is gone. The
 // alarm of an earlier recovery ends, as nothing else would clear it.
-func (s *sequel) closing(state *jump.State, shift jump.Shift) jump.Closing {
-	barrier := jump.Alarm{Member: uint64(joiner.RecoveryAlarm), Kind: jump.Corrupt}
-	s.alarms = slices.DeleteFunc(slices.Clone(state.Alarms), func(a jump.Alarm) bool { return a == barrier })
+func (s *sequel) closing(state *revbump.State, shift revbump.Shift) revbump.Closing {
+	barrier := revbump.Alarm{Member: uint64(joiner.RecoveryAlarm), Kind: revbump.Corrupt}
+	s.alarms = slices.DeleteFunc(slices.Clone(state.Alarms), func(a revbump.Alarm) bool { return a == barrier })
 	mark, alarms := s.value, s.alarms
 	if s.recovers {
 		alarms = append(slices.Clip(alarms), barrier)
@@ -319,7 +319,7 @@ func (s *sequel) closing(state *jump.State, shift jump.Shift) jump.Closing {
 			mark = mark.After(joiner.ParseRecovered(earlier))
 		}
 	}
-	return jump.Closing{Value: mark.Value(), Delete: []string{joiner.IntentKey, joiner.PendingJoinKey, joiner.HoldKey}, Compact: shift.To, Alarms: alarms}
+	return revbump.Closing{Value: mark.Value(), Delete: []string{joiner.IntentKey, joiner.PendingJoinKey, joiner.HoldKey}, Compact: shift.To, Alarms: alarms}
 }
 
 func (s *sequel) saveSnapshot() error {

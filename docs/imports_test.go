@@ -54,7 +54,7 @@ var notReached = map[string]map[string]string{
 // decisions are the packages that only decide: they read, run, ask and log nothing. Of
 // the standard library they import only harmless packages, and of net only addresses.
 var (
-	decisions = []string{"joiner", "recovery", "internal/order"}
+	decisions = []string{"joiner", "recovery", "internal/rules/rollout"}
 	harmless  = strings.Fields(`bytes cmp context crypto/hmac crypto/sha1 crypto/sha256 encoding/binary encoding/hex encoding/json
 		errors fmt maps net net/netip net/url path regexp slices strconv strings text/tabwriter time unicode unicode/utf8`)
 	addresses = []string{"JoinHostPort", "SplitHostPort"}
@@ -71,56 +71,52 @@ func TestImports(t *testing.T) {
 	check(t, notReached, func(pkg string) []string { return packages[pkg].Deps })
 }
 
-// floors order the packages below internal/, the lowest first, as docs/architecture.md shows them.
-var floors = [][]string{
-	{"atomicfile", "format", "mounts", "order", "pause", "sysroot", "temporary", "timespec"},
-	{"account", "address", "dial", "environ", "etcdclient", "etcdctl", "firewall", "incident", "jump", "launch", "patroni", "progress", "proxyenv", "reasons", "secret", "selinux", "timeline"},
-	{"hostnote", "hoststate"},
-	{"etcdconf", "etcdpkg", "exit", "hostcerts", "rotation", "vitals"},
-	{"backup", "decisionlog", "dependents", "etcdbin", "fleetlock", "help", "sandbox", "serving", "startcheck"},
-	{"access", "hostconf", "logging", "render", "settings"},
-	{"endpoints", "explain", "isolated", "serve", "target"},
-	{"configure", "host", "resolve"},
-	{"hosttest", "restart"},
-	{"conduct", "risk"},
-	{"adopt", "disaster", "doctor", "setup", "rotate", "tokens", "upgrade"},
-	{"maintain"},
+// layers are the folders below internal/, the lowest first, as docs/architecture.md shows them.
+var layers = []string{"util", "sys", "secret", "rules", "state", "etcd", "ui", "config", "ops", "command", "tools", "testenv"}
+
+// forPublic is all that a public package other than cli may import from below internal/.
+var forPublic = []string{"util", "rules/rollout", "secret", "etcd/etcdconn", "etcd/revbump"}
+
+// layerOf returns the index of a package's layer, or -1.
+func layerOf(pkg string) int {
+	return slices.IndexFunc(layers, func(layer string) bool { return isBelow(pkg, "internal/"+layer) })
 }
 
-// publicAbove is the lowest floor that a public package may not import.
-const publicAbove = 2
+func isBelow(pkg, dir string) bool { return strings.HasPrefix(pkg+"/", dir+"/") }
 
-// TestFloors: a package below internal/ imports only lower floors, and a public one only the
-// lowest two. Only cli may import them all, and only cli and its help know the flag library.
-func TestFloors(t *testing.T) {
-	floorOf := func(pkg string) int {
-		return slices.IndexFunc(floors, func(floor []string) bool { return slices.Contains(floor, strings.Split(pkg+"/", "/")[1]) })
+// layerViolation returns why a package must not import another one from below internal/, or "".
+func layerViolation(pkg, dep string) string {
+	isForPublic := slices.ContainsFunc(forPublic, func(dir string) bool { return isBelow(dep, "internal/"+dir) })
+	switch {
+	case isBelow(dep, "internal/tools") || isBelow(dep, "internal/testenv"):
+		return "it is no part of the program"
+	case pkg == "cli":
+		return ""
+	case isBelow(dep, "internal/command"):
+		return "only cli imports a command"
+	case !isBelow(pkg, "internal") && !isForPublic:
+		return "it is not meant for public packages"
+	case isBelow(pkg, "internal") && layerOf(dep) > layerOf(pkg):
+		return "it is in a higher layer"
 	}
+	return ""
+}
+
+func TestLayers(t *testing.T) {
 	for pkg, p := range listed(t) {
-		above := publicAbove
-		if strings.HasPrefix(pkg, "internal/") {
-			if above = floorOf(pkg); above < 0 {
-				t.Errorf("%s is on no floor", pkg)
-			}
+		if isBelow(pkg, "internal") && layerOf(pkg) < 0 {
+			t.Errorf("%s is in no layer", pkg)
 		}
 		for _, dep := range p.Imports {
 			dep = strings.TrimPrefix(dep, module)
-			if pkg != "cli" && strings.HasPrefix(dep, "internal/") && !strings.HasPrefix(pkg, dep) && floorOf(dep) >= above {
-				t.Errorf("%s imports %s, which is not on a lower floor", pkg, dep)
+			if why := layerViolation(pkg, dep); isBelow(dep, "internal") && why != "" {
+				t.Errorf("%s must not import %s: %s", pkg, dep, why)
 			}
-			if pkg != "cli" && pkg != "internal/help" && strings.HasPrefix(dep, "github.com/urfave/") {
+			if dep == "joiner/simulator" {
+				t.Errorf("%s imports the simulator, which is for tests", pkg)
+			}
+			if pkg != "cli" && pkg != "internal/ui/help" && strings.HasPrefix(dep, "github.com/urfave/") {
 				t.Errorf("%s imports the flag library", pkg)
-			}
-		}
-	}
-}
-
-// TestSimulatorForTestsOnly: no program has a simulator, or another part of the tests.
-func TestSimulatorForTestsOnly(t *testing.T) {
-	for pkg, p := range listed(t) {
-		for _, simulator := range []string{"joiner/simulator", "internal/hosttest", "internal/isolated"} {
-			if slices.Contains(p.Imports, module+simulator) {
-				t.Errorf("%s imports %s", pkg, simulator)
 			}
 		}
 	}
@@ -166,7 +162,7 @@ func check(t *testing.T, rules map[string]map[string]string, deps func(pkg strin
 }
 
 // allowed reports whether dep is one of the imports that are always allowed. The joiner
-// has fewer. TestFloors checks those below internal/.
+// has fewer. TestLayers checks those below internal/.
 func allowed(pkg, dep string) bool {
 	return dep+"/" == module+"joiner/" || (dep == module+"boundedfile" || dep == module+"certfile" || strings.HasPrefix(dep, module+"internal/")) && pkg != "joiner" && pkg != "recovery"
 }

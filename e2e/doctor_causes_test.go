@@ -13,7 +13,7 @@ import (
 // TestDoctorCauses does harm to one, two or all members of three while a client writes at each, and compares
 // doctor's report with what was done and with what the clients saw. It plays the usual rows on one release,
 // and with ELASTIC_ETCD_ALL_VERSIONS all rows on all. With ELASTIC_ETCD_RECORD=DIR it saves what the hosts have
-// seen, as cases for internal/incident/testdata.
+// seen, as cases for internal/rules/incident/testdata.
 //
 // Its rows run beside each other, but not beside other tests, whose load would be a cause of its own.
 func TestDoctorCauses(t *testing.T) {

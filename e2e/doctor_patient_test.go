@@ -235,7 +235,7 @@ func (p *patient) faultLines() (lines string) {
 
 func recordedTime(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
 
-// record saves a case for internal/incident/testdata in the directory ELASTIC_ETCD_RECORD, if that is set.
+// record saves a case for internal/rules/incident/testdata in the directory ELASTIC_ETCD_RECORD, if that is set.
 func (p *patient) record(e examination, truth string) {
 	dir := os.Getenv("ELASTIC_ETCD_RECORD")
 	if dir == "" {

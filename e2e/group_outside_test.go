@@ -12,7 +12,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
-	"github.com/sttts/elastic-etcd/internal/setup"
+	"github.com/sttts/elastic-etcd/internal/command/setup"
 )
 
 // TestGroupFromOutside is what others see of a group that nobody logs in to: a health check, an

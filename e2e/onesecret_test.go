@@ -17,8 +17,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
-	"github.com/sttts/elastic-etcd/internal/hostcerts"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 )
 
 // sameLine is a site whose hosts have one secret and the same flags.
@@ -214,8 +214,8 @@ func (l *sameLine) served(h *cluster.Host, port string) *x509.Certificate {
 // wantExpiredRenewedAtStart gives a host the certificates of last year, and starts it.
 func (l *sameLine) wantExpiredRenewedAtStart(h *cluster.Host) {
 	l.Helper()
-	old := hostcerts.Host{Dir: hostcerts.Dir(h.DataDir + ".tls"), CAs: l.cas(), Names: []string{h.Addr}, Lifetime: time.Hour}
-	if err := os.Remove(old.Dir.Path(hostcerts.MemberFile)); err != nil { // or its last day would be kept
+	old := membercerts.Host{Dir: membercerts.Dir(h.DataDir + ".tls"), CAs: l.cas(), Names: []string{h.Addr}, Lifetime: time.Hour}
+	if err := os.Remove(old.Dir.Path(membercerts.MemberFile)); err != nil { // or its last day would be kept
 		l.Fatal(err)
 	}
 	if _, err := old.Renew(time.Now().AddDate(-1, 0, 0)); err != nil || old.Dir.Usable(time.Now()) {

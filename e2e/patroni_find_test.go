@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/cluster"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/patroni"
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 )
 
 // TestPatroniIsFound hides the key of a node behind more keys than a search reads, which also share a lease, and

@@ -12,7 +12,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/cluster"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
-	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -48,7 +48,7 @@ func TestResize(t *testing.T) {
 			defer c.Close()
 			lease, err := c.Grant(t.Context(), 600)
 			l.must(err)
-			_, err = c.Put(t.Context(), order.CurrentKey, string(order.Order{Cluster: id, Title: "restart --all"}.Seal(old.OrderKeys())), clientv3.WithLease(lease.ID))
+			_, err = c.Put(t.Context(), rollout.CurrentKey, string(rollout.Order{Cluster: id, Title: "restart --all"}.Seal(old.OrderKeys())), clientv3.WithLease(lease.ID))
 			l.must(err)
 			l.says(hosts[0], 75, "resize 5", `"restart --all" runs`)
 			_, err = c.Revoke(t.Context(), lease.ID)
@@ -60,11 +60,11 @@ func TestResize(t *testing.T) {
 			l.maintainUntil(hosts[0], "", "sign the size 3")
 			key, err := c.Get(t.Context(), joiner.SizeKey)
 			l.must(err)
-			if found := order.OpenSize(l.cas()[1:].OrderKeys(), id, key.Kvs[0].Value); found.Size != 3 {
+			if found := rollout.OpenSize(l.cas()[1:].OrderKeys(), id, key.Kvs[0].Value); found.Size != 3 {
 				t.Fatalf("without the old secret, the size is %+v", found)
 			}
 
-			_, err = c.Put(t.Context(), joiner.SizeKey, string(order.SealSize(nil, id, 9)))
+			_, err = c.Put(t.Context(), joiner.SizeKey, string(rollout.SealSize(nil, id, 9)))
 			l.must(err)
 			l.says(hosts[4], 75, "-o=flags", "does not count", "not signed", "the limit is 3 (--cluster-size)")
 			l.says(hosts[0], 0, "resize --unset -o=json", `"size": null`)

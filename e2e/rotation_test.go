@@ -21,8 +21,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/cluster"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/hostcerts"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 )
 
 // rolling is a cluster that is restarted host by host while an application writes.
@@ -268,7 +268,7 @@ func (r *rolling) asPrinted(commands []string) {
 func (r *rolling) wantSigner(ca *secret.CA, hosts ...*cluster.Host) {
 	r.Helper()
 	for _, h := range hosts {
-		if got := secret.IssuerOf(hostcerts.Dir(h.DataDir + ".tls").Certificate(hostcerts.MemberFile)); got != ca.ID {
+		if got := secret.IssuerOf(membercerts.Dir(h.DataDir + ".tls").Certificate(membercerts.MemberFile)); got != ca.ID {
 			r.Fatalf("%s signs with %s, want %s", h.Name, got, ca.ID)
 		}
 	}

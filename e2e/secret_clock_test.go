@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
-	"github.com/sttts/elastic-etcd/internal/hostcerts"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 )
 
 // TestSecretWithWrongClocks: under a wrong clock a member keeps a certificate that is good, and a new
@@ -28,23 +28,23 @@ func TestSecretWithWrongClocks(t *testing.T) {
 					t.Fatalf("with a clock shifted by %s: %s", hosts[i].Clock, r)
 				}
 			}
-			member, certs := hosts[0], hostcerts.Dir(hosts[0].DataDir+".tls")
-			good := certs.Certificate(hostcerts.MemberFile)
+			member, certs := hosts[0], membercerts.Dir(hosts[0].DataDir+".tls")
+			good := certs.Certificate(membercerts.MemberFile)
 			for _, member.Clock = range []time.Duration{time.Until(time.Unix(3600, 0)), 9 * year} {
 				wantClockNamed("maintain", 0)
-				if !certs.Certificate(hostcerts.MemberFile).Equal(good) {
+				if !certs.Certificate(membercerts.MemberFile).Equal(good) {
 					t.Fatalf("a clock shifted by %s has replaced the certificate", member.Clock)
 				}
 			}
 
 			member.Stop()
 			s.want(l.run(member, "-o=flags").Wait(), 0, "resume-unconfirmed")
-			if now := certs.Certificate(hostcerts.MemberFile); now.Equal(good) || now.NotBefore.After(good.NotBefore) {
+			if now := certs.Certificate(membercerts.MemberFile); now.Equal(good) || now.NotBefore.After(good.NotBefore) {
 				t.Fatalf("after a start years ahead, the certificate is valid from %s to %s", now.NotBefore, now.NotAfter)
 			}
 			member.Clock = 0
 			l.boot(resume, "flags", hosts[:1])
-			if end := certs.Certificate(hostcerts.MemberFile).NotAfter; time.Until(end) > year {
+			if end := certs.Certificate(membercerts.MemberFile).NotAfter; time.Until(end) > year {
 				t.Errorf("with the right clock, the certificate lasts until %s", end)
 			}
 			l.waitVoters(3)

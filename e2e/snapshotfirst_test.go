@@ -19,7 +19,7 @@ func TestSnapshotFirst(t *testing.T) {
 	hosts[2].Kill()
 	dir := filepath.Join(s.lab.Dir(), "snapshots")
 	const recipient = "age1qm2u9tvtvd8su9ct8t677d4w9s79hjdfff2pynytd9x40t7vep8shdly36"
-	identity, err := filepath.Abs("../internal/backup/testdata/identity.txt")
+	identity, err := filepath.Abs("../internal/state/backup/testdata/identity.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/e2e/machine"
-	"github.com/sttts/elastic-etcd/internal/setup"
+	"github.com/sttts/elastic-etcd/internal/command/setup"
 )
 
 // hostTLSDir is where a host keeps what it signs with the secret.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/sttts/elastic-etcd/e2e/machine"
-	"github.com/sttts/elastic-etcd/internal/format"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // rollingRestart is restart --all in the background of the first host. The timers of all hosts fire often.

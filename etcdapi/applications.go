@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/sttts/elastic-etcd/internal/etcdclient"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -88,7 +88,7 @@ func (a *API) LeasedKeyNames(ctx context.Context, cluster joiner.ID, limit int) 
 func (a *API) AuthIsOn(ctx context.Context, cluster joiner.ID) (on bool, err error) {
 	err = a.withV3(ctx, cluster, func(ctx context.Context, c v3Client) (err error) {
 		const mayRun34 = true // as during an upgrade
-		on, err = etcdclient.AuthIsOn(ctx, c.auth, mayRun34)
+		on, err = etcdconn.AuthIsOn(ctx, c.auth, mayRun34)
 		return err
 	})
 	return on || err != nil, err

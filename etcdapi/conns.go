@@ -9,7 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/sttts/elastic-etcd/internal/etcdclient"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 )
 
 // conns has one gRPC connection for each client URL. Broken connections are dropped,
@@ -88,7 +88,7 @@ func (c *conns) connect(url string) {
 }
 
 func (c *conns) dial(url string) (*clientv3.Client, error) {
-	config := etcdclient.Config(url, c.tls, c.resolved.dial, maxBody)
+	config := etcdconn.Config(url, c.tls, c.resolved.dial, maxBody)
 	config.MaxUnaryRetries = 1 // the number of attempts, despite its name
 	return clientv3.New(config)
 }

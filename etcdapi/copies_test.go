@@ -12,7 +12,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
 // hashServer is a member of a farCluster that also computes hashes and hands the leadership over.
@@ -32,7 +32,7 @@ func (s hashServer) HashKV(ctx context.Context, _ *pb.HashKVRequest) (*pb.HashKV
 	*s.calls = append(*s.calls, fmt.Sprintf("%s %d", role, s.id))
 	answer := &pb.HashKVResponse{Header: s.header(), Hash: s.hash}
 	s.mu.Unlock()
-	pause.For(ctx, s.takes)
+	sleep.For(ctx, s.takes)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}

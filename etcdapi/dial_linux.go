@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/sttts/elastic-etcd/internal/dial"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -23,5 +23,5 @@ func dialShortLived(ctx context.Context, own joiner.Member, address string) (net
 			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(unacknowledged.Milliseconds()))
 		})
 	}}
-	return dial.Dialer{Own: own, Net: d}.Dial(ctx, address)
+	return etcdconn.Dialer{Own: own, Net: d}.Dial(ctx, address)
 }

@@ -6,10 +6,10 @@ import (
 	"context"
 	"net"
 
-	"github.com/sttts/elastic-etcd/internal/dial"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 func dialShortLived(ctx context.Context, own joiner.Member, address string) (net.Conn, error) {
-	return dial.Dialer{Own: own}.Dial(ctx, address)
+	return etcdconn.Dialer{Own: own}.Dial(ctx, address)
 }

@@ -13,7 +13,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -65,7 +65,7 @@ func (n *farNet) dial(ctx context.Context, _ joiner.Member, address string) (net
 	n.mu.Lock()
 	listener := n.listeners[address]
 	n.mu.Unlock()
-	pause.For(ctx, n.trip)
+	sleep.For(ctx, n.trip)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -143,7 +143,7 @@ func (n *farNet) serve(t *testing.T, address string, pages http.Handler, calls *
 	both.SetUnencryptedHTTP2(true)
 	server := &http.Server{Protocols: &both, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for n.isFrozen(address) && r.Context().Err() == nil { // answers as soon as it thaws
-			pause.For(r.Context(), trip/10)
+			sleep.For(r.Context(), trip/10)
 		}
 		if r.Context().Err() != nil {
 			return

@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
 const (
@@ -59,7 +59,7 @@ const hangUpPause = 200 * time.Millisecond
 // get fetches a URL. Errors name it.
 func get(ctx context.Context, c *http.Client, url string) (reply, error) {
 	r, err := roundTrip(ctx, c, url)
-	if h := (hangUp{}); errors.As(err, &h) && pause.For(ctx, hangUpPause) {
+	if h := (hangUp{}); errors.As(err, &h) && sleep.For(ctx, hangUpPause) {
 		r, err = roundTrip(ctx, c, url) // a crashed server refuses the connection now, one that rejects the certificate closes it again
 	}
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/certfile"
-	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -127,7 +127,7 @@ func (k knocker) port(ctx context.Context, c endpoint) joiner.PeerAnswer {
 	}
 	hungUp := err != nil && seen.shaken && !isAlert(err)
 	if hungUp {
-		pause.For(ctx, hangUpPause)
+		sleep.For(ctx, hangUpPause)
 	}
 	if hungUp && ctx.Err() == nil {
 		seen, err = k.request(ctx, c, hangUpPause)

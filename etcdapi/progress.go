@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -147,7 +147,7 @@ func (a *API) follow(ctx context.Context, b belief, more []string) evidence {
 	awaited := slices.DeleteFunc(a.awaited(b.Members), func(m joiner.Member) bool { return p.match[m.ID] < overdue })
 	late, stop := context.WithTimeout(ctx, followTime)
 	defer stop()
-	for wait := firstPoll; !e.all(awaited) && pause.For(late, wait); wait = min(2*wait, longestPoll) {
+	for wait := firstPoll; !e.all(awaited) && sleep.For(late, wait); wait = min(2*wait, longestPoll) {
 		if p, e.err = a.progressAt(ctx, from, b); e.err != nil {
 			return e
 		}

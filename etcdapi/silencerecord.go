@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/sttts/elastic-etcd/internal/etcdclient"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -105,7 +105,7 @@ func (a *API) silenceTrust(ctx context.Context, cluster joiner.ID, c v3Client) j
 // authIsOff is false if that is unknown.
 func (c v3Client) authIsOff(ctx context.Context) bool {
 	const mayRun34 = true // a member is silent, as during an upgrade, so its version is not known
-	on, _ := etcdclient.AuthIsOn(ctx, c.auth, mayRun34)
+	on, _ := etcdconn.AuthIsOn(ctx, c.auth, mayRun34)
 	return !on
 }
 

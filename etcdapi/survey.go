@@ -10,7 +10,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/sttts/elastic-etcd/internal/dial"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -56,7 +56,7 @@ func (a *API) sight(ctx context.Context, c endpoint, peerURLs []string) *joiner.
 	switch {
 	case ans.complete():
 		return s
-	case dial.StayedHere(c.address(), unreached) && !c.sameHost(parseEndpoints(peerPort, a.own)): // this host has refused, not that one
+	case etcdconn.StayedHere(c.address(), unreached) && !c.sameHost(parseEndpoints(peerPort, a.own)): // this host has refused, not that one
 	case errors.Is(ans.err, syscall.ECONNREFUSED), errors.As(ans.err, &status) && status.code == http.StatusNotFound:
 		return nil
 	}

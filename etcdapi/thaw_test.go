@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -47,7 +47,7 @@ func (h *newcomer) Do(ctx context.Context, plan joiner.Plan) error {
 	return fmt.Errorf("unexpected step %s", plan.Step)
 }
 
-func (h *newcomer) Wait(ctx context.Context, d time.Duration) bool { return pause.For(ctx, d) }
+func (h *newcomer) Wait(ctx context.Context, d time.Duration) bool { return sleep.For(ctx, d) }
 func (h *newcomer) Decided(joiner.Decision)                        {}
 func (h *newcomer) Report(joiner.Plan)                             {}
 

@@ -16,7 +16,7 @@ import (
 	"github.com/coreos/go-semver/semver"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
-	"github.com/sttts/elastic-etcd/internal/temporary"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -86,7 +86,7 @@ func Passing(err error) bool {
 	if errors.As(err, &ended) && ended.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
 		return true
 	}
-	return temporary.Is(err, errLate)
+	return exit.MayPass(err, errLate)
 }
 
 func askVersion(ctx context.Context, binary string) (joiner.Release, error) {

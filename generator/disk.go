@@ -9,7 +9,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/unit"
 
-	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
 // If a mount that a unit requires fails, systemd cancels the start of that unit, and neither Restart= nor
@@ -52,7 +52,7 @@ func (m *Manager) StartOnceMounted(ctx context.Context, name string, logf func(f
 		for _, mount := range missing {
 			_, _ = m.conn.StartUnitContext(ctx, mount, "fail", nil) // the journal has the errors of the mount
 		}
-		pause.For(ctx, RetryPause)
+		sleep.For(ctx, RetryPause)
 		if ctx.Err() != nil { // etcd's unit was stopped
 			return nil
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/coreos/go-systemd/v22/dbus"
 	godbus "github.com/godbus/dbus/v5"
 
-	"github.com/sttts/elastic-etcd/internal/sysroot"
+	"github.com/sttts/elastic-etcd/internal/util/sysroot"
 )
 
 // managerTimeout bounds a request to systemd. A reload takes 0.1 s, or as long as the

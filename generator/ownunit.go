@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
-	"github.com/sttts/elastic-etcd/internal/sysroot"
+	"github.com/sttts/elastic-etcd/internal/util/sysroot"
 )
 
 // OwnUnit returns the service that this process belongs to, "" if there is none, as in

@@ -3,7 +3,7 @@ package generator
 import (
 	"io/fs"
 
-	"github.com/sttts/elastic-etcd/internal/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
 // Write writes a file atomically: a reader sees the old or the new content, even after

@@ -1,7 +1,7 @@
 // Package history keeps a bounded number of small files in a directory. The oldest go
 // first.
 //
-// It is the lower layer, and knows only names and bytes: internal/decisionlog stores decisions in it.
+// It is the lower layer, and knows only names and bytes: internal/state/decisionlog stores decisions in it.
 package history
 
 import (
@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
 // Ring is a directory of files, named by time and label. Several processes may use it

@@ -1,4 +1,4 @@
-// Code generated from internal/reasons/catalogue.txt. DO NOT EDIT.
+// Code generated from internal/tools/genreasons/catalogue.txt. DO NOT EDIT.
 
 package joiner
 

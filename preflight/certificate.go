@@ -1,7 +1,7 @@
 // Package preflight checks what other members need to connect to this host: its peer
 // certificate and the names in its peer URLs. It reports facts, joiner decides.
 //
-// It is the lower layer, for how the members see this host: internal/startcheck asks whether etcd starts.
+// It is the lower layer, for how the members see this host: internal/etcd/startcheck asks whether etcd starts.
 package preflight
 
 import (

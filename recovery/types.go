@@ -2,7 +2,7 @@
 // one surviving member. It is pure: what the hosts have on their disks comes in as plain
 // data, and a plan or a refusal goes out.
 //
-// It is the lower layer, which only decides: internal/disaster carries its plans out.
+// It is the lower layer, which only decides: internal/command/disaster carries its plans out.
 package recovery
 
 import (

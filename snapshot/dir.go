@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 

@@ -1,6 +1,6 @@
 // Package snapshot keeps snapshots of etcd in a directory, and finds them there.
 //
-// It is the lower layer, and knows only files and their names: internal/backup takes the snapshots.
+// It is the lower layer, and knows only files and their names: internal/state/backup takes the snapshots.
 package snapshot
 
 import (

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/doctor"
-	"github.com/sttts/elastic-etcd/internal/incident"
-	"github.com/sttts/elastic-etcd/internal/patroni"
-	"github.com/sttts/elastic-etcd/internal/risk"
+	"github.com/sttts/elastic-etcd/internal/command/doctor"
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 

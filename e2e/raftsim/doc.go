@@ -20,7 +20,7 @@
 // maintain records silent members, and records turn up that are stale, restored, copied to an old
 // lease or wrongly signed. In a quarter of the histories, etcd admits every change.
 //
-// Operators type restart --all, by the rules of package order, while commands are interrupted or
+// Operators type restart --all, by the rules of package rollout, while commands are interrupted or
 // killed, hosts lose their power, leases outlive their command, and old orders are replayed. They also
 // type resize, while the files of the hosts say less or more, and sizes are forged.
 //
@@ -95,7 +95,7 @@
 //   - Package etcdapi does not run. The hosts have their own copy of its checks right before a
 //     change, such as the age of the evidence. No host is suspended, every real cluster can store
 //     an intent, and a request that a frozen member has not read is lost.
-//   - Package conduct does not run either: order.go has a copy of its loops. The only verb is restart,
+//   - Package rolloutexec does not run either: order.go has a copy of its loops. The only verb is restart,
 //     and there is one secret. A recovery or a restore takes more than ten seconds.
 //   - Revision, index and term do not jump after a recovery or a restore.
 //   - DNS misleads one host at most. There is no etcd 2.3, and no copied or rolled-back disks. Full disks,

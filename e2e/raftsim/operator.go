@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// recovering is elastic-etcd recover apply on a host (internal/disaster).
+// recovering is elastic-etcd recover apply on a host (internal/command/disaster).
 type recovering struct {
 	*host
 	plan   recovery.Plan

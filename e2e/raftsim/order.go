@@ -8,14 +8,14 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// This file is restart --all as package conduct carries it out. The rules are those of package order.
+// This file is restart --all as package rolloutexec carries it out. The rules are those of package rollout.
 
 // orderKeys are what all hosts sign orders and the size with.
-var orderKeys = order.Keys{"5e1c07aa": []byte("the secret")}
+var orderKeys = rollout.Keys{"5e1c07aa": []byte("the secret")}
 
 const (
 	orderPoll    = 500 * time.Millisecond // conduct: 200 ms
@@ -83,12 +83,12 @@ func (h *host) status() joiner.Status {
 // nonce stands for a random text.
 func (c *Cluster) nonce() string { return strconv.FormatUint(c.nextID(), 36) }
 
-// commanding is the command (conduct.Session). The end of its host's context is kill -9.
+// commanding is the command (rolloutexec.Session). The end of its host's context is kill -9.
 type commanding struct {
 	*host
 	judge       *orderJudge
-	rule        order.Command
-	lease       time.Duration // longer than order.LapseTime if elections prolong it
+	rule        rollout.Command
+	lease       time.Duration // longer than rollout.LapseTime if elections prolong it
 	revision    int64         // of its last write
 	beat        int
 	writing     bool
@@ -103,26 +103,26 @@ func (c *commanding) run(outage bool) string {
 	if !s.Quorum || s.Self == 0 {
 		return "no quorum, or no member"
 	}
-	if stop := order.Admit(s, outage); stop != nil {
+	if stop := rollout.Admit(s, outage); stop != nil {
 		return stop.Text
 	}
 	found, free := c.awaitKey()
 	if !free {
 		return "another order is under way"
 	}
-	o := order.Order{Cluster: s.Cluster.ID, Session: c.c.nonce(), Serial: c.c.nonce(), Task: order.Task{Verb: order.Restart, Outage: outage}}
-	unfinished := order.OpenUnfinished(orderKeys, found.unfinished)
+	o := rollout.Order{Cluster: s.Cluster.ID, Session: c.c.nonce(), Serial: c.c.nonce(), Task: rollout.Task{Verb: rollout.Restart, Outage: outage}}
+	unfinished := rollout.OpenUnfinished(orderKeys, found.unfinished)
 	if !unfinished.ContinuedBy(o.Task, s.Cluster, c.c.now) {
-		unfinished = order.Unfinished{Cluster: o.Cluster, Series: o.Serial, Task: o.Task, Since: c.c.now}
+		unfinished = rollout.Unfinished{Cluster: o.Cluster, Series: o.Serial, Task: o.Task, Since: c.c.now}
 		for _, m := range s.Cluster.Members {
 			unfinished.Members = append(unfinished.Members, m.ID)
 		}
 	}
 	o.Series = unfinished.Series
-	c.rule, c.revision = order.Command{Order: o, Timeout: orderTimeout}, found.revision
+	c.rule, c.revision = rollout.Command{Order: o, Timeout: orderTimeout}, found.revision
 	defer c.release()
 	c.c.Go(func() {
-		for ; c.lives(); c.pause(order.BeatTime) {
+		for ; c.lives(); c.pause(rollout.BeatTime) {
 			c.publish()
 		}
 	})
@@ -139,7 +139,7 @@ func (c *commanding) awaitKey() (found stored, free bool) {
 		if found.current != nil && found.revision != first.revision {
 			break
 		}
-		if found.current == nil || c.c.now.Sub(since) > order.LapseTime {
+		if found.current == nil || c.c.now.Sub(since) > rollout.LapseTime {
 			return found, true
 		}
 		c.pause(orderPoll)
@@ -158,7 +158,7 @@ func (c *commanding) publish() {
 	if !answered || !c.lives() {
 		return
 	}
-	if o, _ := order.OpenOrder(orderKeys, found.current); found.current != nil && found.revision != c.revision && o.Session != c.rule.Order.Session {
+	if o, _ := rollout.OpenOrder(orderKeys, found.current); found.current != nil && found.revision != c.revision && o.Session != c.rule.Order.Session {
 		c.over = true
 		return
 	}
@@ -175,15 +175,15 @@ func (c *commanding) publish() {
 	})
 }
 
-func (c *commanding) carry(unfinished order.Unfinished) string {
+func (c *commanding) carry(unfinished rollout.Unfinished) string {
 	var status joiner.Status
 	for looked := c.c.now; c.lives(); c.pause(orderPoll) {
 		found, in, answered := c.readOrder()
-		reports := order.OpenReports(orderKeys, c.rule.Order, found.reports)
-		if acts := reports[c.rule.Order.Turn.Member].State == order.Acting; answered && !acts {
+		reports := rollout.OpenReports(orderKeys, c.rule.Order, found.reports)
+		if acts := reports[c.rule.Order.Turn.Member].State == rollout.Acting; answered && !acts {
 			status = c.status()
 		}
-		seen := order.Seen{Passed: c.c.now.Sub(looked), Reports: reports}
+		seen := rollout.Seen{Passed: c.c.now.Sub(looked), Reports: reports}
 		if answered && status.Quorum {
 			seen.Status = status
 			c.judge.began(c.rule.Order, in)
@@ -215,7 +215,7 @@ func (c *commanding) release() {
 	}
 	session := c.rule.Order.Session
 	_ = c.write(func(k *keys) error {
-		if o, _ := order.OpenOrder(orderKeys, k.order.current); o.Session == session {
+		if o, _ := rollout.OpenOrder(orderKeys, k.order.current); o.Session == session {
 			k.putOrder(nil, time.Time{})
 			k.order.reports = nil
 		}
@@ -223,13 +223,13 @@ func (c *commanding) release() {
 	})
 }
 
-// following is one run of maintain (conduct.Follower).
+// following is one run of maintain (rolloutexec.Follower).
 type following struct {
 	*host
 	judge   *orderJudge
-	records map[string]order.Record // the disks of all hosts
-	restart func(*server)           // asks systemd
-	rule    order.Host
+	records map[string]rollout.Record // the disks of all hosts
+	restart func(*server)             // asks systemd
+	rule    rollout.Host
 	current stored
 	in      era // where that was read
 	read    time.Time
@@ -246,15 +246,15 @@ func (f *following) run() {
 	if !o.IsMember() {
 		return
 	}
-	f.rule = order.Host{Cluster: o.Disk.ClusterID, Member: o.Disk.MemberID, Record: f.records[f.policy.PeerURLs[0]]}
+	f.rule = rollout.Host{Cluster: o.Disk.ClusterID, Member: o.Disk.MemberID, Record: f.records[f.policy.PeerURLs[0]]}
 	f.current, f.in, f.read = found, in, f.c.now
 	for began := f.c.now; ; f.rule.Stayed = f.c.now.Sub(began) {
 		switch move := f.rule.Next(orderKeys, f.current.current); move.Action {
-		case order.Leave, order.Reject:
+		case rollout.Leave, rollout.Reject:
 			return
-		case order.Say:
+		case rollout.Say:
 			f.rule.Report = move.Report
-		case order.Check, order.Act:
+		case rollout.Check, rollout.Act:
 			f.obey(move)
 			f.read = f.c.now
 		}
@@ -266,13 +266,13 @@ func (f *following) run() {
 
 // await reads the order again, and sends the report unless the cluster has it.
 func (f *following) await() bool {
-	for f.pause(orderPoll); f.c.now.Sub(f.read) < order.ReportTime && f.stop.Err() == nil; f.pause(orderPoll) {
+	for f.pause(orderPoll); f.c.now.Sub(f.read) < rollout.ReportTime && f.stop.Err() == nil; f.pause(orderPoll) {
 		found, in, answered := f.readOrder()
 		if !answered {
 			continue
 		}
 		f.rule.Gap = f.c.now.Sub(f.read)
-		f.rule.Still += min(f.rule.Gap, order.BeatTime)
+		f.rule.Still += min(f.rule.Gap, rollout.BeatTime)
 		if found.revision != f.current.revision {
 			f.rule.Still = 0
 		}
@@ -283,8 +283,8 @@ func (f *following) await() bool {
 	return false
 }
 
-func (f *following) send(r order.Report) {
-	key, sealed := order.ReportKey(r.Member), r.Seal(orderKeys)
+func (f *following) send(r rollout.Report) {
+	key, sealed := rollout.ReportKey(r.Member), r.Seal(orderKeys)
 	if r.Serial == "" || f.current.current == nil || bytes.Equal(f.current.reports[key], sealed) {
 		return
 	}
@@ -296,14 +296,14 @@ func (f *following) send(r order.Report) {
 	})
 }
 
-func (f *following) obey(move order.Move) {
+func (f *following) obey(move rollout.Move) {
 	url := f.policy.PeerURLs[0]
 	var unable error
 	if f.c.troubles[url].fatal {
 		unable = errChanged
 	}
 	due := !move.Task.IfChanged // no host changes
-	if move.Action != order.Act || !due || unable != nil {
+	if move.Action != rollout.Act || !due || unable != nil {
 		f.rule.Report = f.rule.Checked(move.Order, f.c.nonce(), due, unable)
 		return
 	}
@@ -321,11 +321,11 @@ func (f *following) obey(move order.Move) {
 	}
 }
 
-func (f *following) whileBeating(o order.Order, work func() error) error {
-	acting, works := order.Report{Member: f.rule.Member, Serial: o.Serial, State: order.Acting}, true
+func (f *following) whileBeating(o rollout.Order, work func() error) error {
+	acting, works := rollout.Report{Member: f.rule.Member, Serial: o.Serial, State: rollout.Acting}, true
 	defer func() { works = false }()
 	f.c.Go(func() {
-		for ; works && f.stop.Err() == nil; f.pause(order.BeatTime) {
+		for ; works && f.stop.Err() == nil; f.pause(rollout.BeatTime) {
 			acting.Beat++
 			f.send(acting)
 		}
@@ -340,15 +340,15 @@ var (
 
 // confirmStop waits for a heartbeat of the command. Like one of an older release, the command here
 // writes none out of turn.
-func (f *following) confirmStop(o order.Order) bool {
+func (f *following) confirmStop(o rollout.Order) bool {
 	var first []byte
-	for end := f.c.now.Add(order.ConfirmTime); f.c.now.Before(end) && f.stop.Err() == nil; f.pause(orderPoll) {
+	for end := f.c.now.Add(rollout.ConfirmTime); f.c.now.Before(end) && f.stop.Err() == nil; f.pause(orderPoll) {
 		found, _, answered := f.readOrder()
 		switch {
 		case !answered:
 		case first == nil:
 			first = found.current
-		case order.Underway{Order: o}.Confirmed(orderKeys, first, found.current):
+		case rollout.Underway{Order: o}.Confirmed(orderKeys, first, found.current):
 			return true
 		}
 	}
@@ -356,7 +356,7 @@ func (f *following) confirmStop(o order.Order) bool {
 }
 
 // restartEtcd is restart.Run.
-func (f *following) restartEtcd(o order.Order) error {
+func (f *following) restartEtcd(o rollout.Order) error {
 	t := o.Task
 	f.policy.Restart = &joiner.Restart{Outage: t.Outage}
 	plan, s := f.command(orderTimeout, joiner.RunRestart), f.c.at(f.policy.PeerURLs[0])
@@ -412,14 +412,14 @@ func newOrderJudge(c *Cluster) *orderJudge {
 }
 
 // began notes the cluster in which a command first sees the members.
-func (j *orderJudge) began(o order.Order, in era) {
+func (j *orderJudge) began(o rollout.Order, in era) {
 	if _, known := j.eras[o.Serial]; !known {
 		j.eras[o.Serial] = in
 	}
 }
 
 // watchTurn wants that a host obeys an order only in the cluster in which it was given.
-func (j *orderJudge) watchTurn(o order.Order, member joiner.ID, in era) {
+func (j *orderJudge) watchTurn(o rollout.Order, member joiner.ID, in era) {
 	if j.eras[o.Serial] != in {
 		j.c.fault("member %s obeys an order from before a recovery or a restore", member)
 	}
@@ -427,7 +427,7 @@ func (j *orderJudge) watchTurn(o order.Order, member joiner.ID, in era) {
 
 // watchConfirmed wants that a host stops its etcd once for an order, and only if the command was alive
 // when the host was ready to. A write of the command may arrive a moment later.
-func (j *orderJudge) watchConfirmed(o order.Order, member joiner.ID, ready time.Time) {
+func (j *orderJudge) watchConfirmed(o rollout.Order, member joiner.ID, ready time.Time) {
 	if j.obeyed[obedience{o.Serial, member}] {
 		j.c.fault("member %s obeys an order twice", member)
 	}
@@ -463,5 +463,5 @@ func (s *server) resized() joiner.Resized {
 	if s.disk.keys.size == nil {
 		return joiner.Resized{}
 	}
-	return order.OpenSize(orderKeys, s.cluster, s.disk.keys.size)
+	return rollout.OpenSize(orderKeys, s.cluster, s.disk.keys.size)
 }

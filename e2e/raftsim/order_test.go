@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 )
 
 // orders is what a history knows of its orders. Timers run only while there may be one.
@@ -14,7 +14,7 @@ type orders struct {
 	judge     *orderJudge
 	commands  []*commanding
 	followers map[string]*host // by the peer URLs of the hosts on which maintain runs
-	records   map[string]order.Record
+	records   map[string]rollout.Record
 	until     time.Time // the timers run, if no command lives
 	ticks     bool
 }
@@ -24,7 +24,7 @@ func (o *orders) live() bool { return slices.ContainsFunc(o.commands, (*commandi
 // order types restart --all on a host. Some leases outlive their command, as after elections.
 func (h *history) order(s *server) {
 	h.startTimers()
-	c := &commanding{host: h.host(s.url), judge: h.orders.judge, lease: order.LapseTime}
+	c := &commanding{host: h.host(s.url), judge: h.orders.judge, lease: rollout.LapseTime}
 	if h.event.at/7%2 == 1 {
 		c.lease = time.Hour
 	}
@@ -57,7 +57,7 @@ func (h *history) troubledOrder(s *server) {
 func (h *history) startTimers() {
 	o := &h.orders
 	if o.judge == nil {
-		o.judge, o.followers, o.records = newOrderJudge(h.c), map[string]*host{}, map[string]order.Record{}
+		o.judge, o.followers, o.records = newOrderJudge(h.c), map[string]*host{}, map[string]rollout.Record{}
 	}
 	if o.until = h.c.now.Add(5 * time.Second); o.ticks {
 		return
@@ -149,7 +149,7 @@ func (h *history) replay(s *server) {
 }
 
 // awaitOperator lets the time pass that a person needs for the commands of a recovery. A host takes a turn
-// that it has missed by less (order.Host.Next).
+// that it has missed by less (rollout.Host.Next).
 func (h *history) awaitOperator() {
 	if len(h.orders.followers) > 0 {
 		h.pause(11 * time.Second)

@@ -3,7 +3,7 @@ package raftsim
 import (
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/order"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 )
 
 // setSize is resize. Mostly the cluster grows, and the files keep their size. Or its size stays, and the
@@ -16,7 +16,7 @@ func (h *history) setSize(s *server) {
 	switch kind := h.event.at / 7 % 4; {
 	case kind == 3 && !h.misled:
 		h.misled = true
-		h.c.Go(func() { operator.writeSize(order.Keys{"5e1c07aa": []byte("a guess")}, 9) })
+		h.c.Go(func() { operator.writeSize(rollout.Keys{"5e1c07aa": []byte("a guess")}, 9) })
 		h.spare(s)
 	case kind == 2 && h.tls && !h.misled: // without TLS, a liar could hide the size
 		h.resized, h.misled = true, true
@@ -43,12 +43,12 @@ func (h *history) setSize(s *server) {
 }
 
 // writeSize reports whether the size is certainly written.
-func (h *host) writeSize(with order.Keys, size int) bool {
+func (h *host) writeSize(with rollout.Keys, size int) bool {
 	s := h.anyWithQuorum()
 	if s == nil {
 		return false
 	}
-	sealed := order.SealSize(with, s.cluster, size)
+	sealed := rollout.SealSize(with, s.cluster, size)
 	return h.apply(s, probeTimeout, func(k *keys) error { k.size = sealed; return nil }) == nil
 }
 

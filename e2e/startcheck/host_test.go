@@ -1,4 +1,4 @@
-// Package startcheck_test compares internal/startcheck with real servers.
+// Package startcheck_test compares internal/etcd/startcheck with real servers.
 package startcheck_test
 
 import (
@@ -26,8 +26,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/etcdconf"
-	"github.com/sttts/elastic-etcd/internal/startcheck"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 

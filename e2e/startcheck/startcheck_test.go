@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
-	"github.com/sttts/elastic-etcd/internal/startcheck"
+	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/preflight"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/internal/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
 // IsID reports whether a text has the form of a secret's ID.

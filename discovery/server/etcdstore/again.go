@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
 const (
@@ -37,7 +37,7 @@ func again(ctx context.Context, f func(context.Context) error) error {
 		case !passes(err):
 			return err
 		}
-		if !pause.For(ctx, tryPause) {
+		if !sleep.For(ctx, tryPause) {
 			return err
 		}
 	}

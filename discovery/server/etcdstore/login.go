@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
 // ErrLogin means that the etcd does not know the user, or refuses the password.
@@ -35,7 +35,7 @@ func (l *login) open(ctx context.Context, conf clientv3.Config) {
 	for {
 		client, err := clientv3.New(conf)
 		l.tell(client, refusal(conf.Username, err))
-		if err == nil || !pause.For(ctx, loginPause) {
+		if err == nil || !sleep.For(ctx, loginPause) {
 			return
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/sttts/elastic-etcd/internal/pause"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
 // watchPause is the pause after a failed watch.
@@ -38,7 +38,7 @@ func (s *Store) Wait(ctx context.Context, token string, after uint64) error {
 func (s *Store) watch(ctx context.Context) {
 	for {
 		s.watchOnce(ctx)
-		if !pause.For(ctx, watchPause) {
+		if !sleep.For(ctx, watchPause) {
 			return
 		}
 		// A watch does not renew an expired login, another request does.

@@ -7,11 +7,11 @@ import (
 	"os"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/conduct"
-	"github.com/sttts/elastic-etcd/internal/host"
-	"github.com/sttts/elastic-etcd/internal/order"
-	"github.com/sttts/elastic-etcd/internal/pause"
-	"github.com/sttts/elastic-etcd/internal/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -19,16 +19,18 @@ import (
 // Then it creates a file, which the test removes once it has ended etcd.
 type unitless struct{ h *host.Host }
 
-func orUnitless(p restartPart) conduct.Part {
+func orUnitless(p restartPart) rolloutexec.Part {
 	if p.t.Manager != nil {
 		return p
 	}
 	return unitless{p.h}
 }
 
-func (unitless) Check(_ context.Context, task order.Task) (bool, error) { return !task.IfChanged, nil }
+func (unitless) Check(_ context.Context, task rollout.Task) (bool, error) {
+	return !task.IfChanged, nil
+}
 
-func (u unitless) Do(ctx context.Context, task order.Task) error {
+func (u unitless) Do(ctx context.Context, task rollout.Task) error {
 	p := u.h.Settings.Policy
 	p.Restart = &joiner.Restart{Outage: task.Outage}
 	plan, err := u.h.Run(ctx, func(ctx context.Context, _ joiner.Policy, w joiner.World) (joiner.Plan, error) {
@@ -47,7 +49,7 @@ func (u unitless) Do(ctx context.Context, task order.Task) error {
 	}
 	limited, cancel := context.WithTimeout(ctx, u.h.Settings.Timeout)
 	defer cancel()
-	for pause.For(limited, 200*time.Millisecond) {
+	for sleep.For(limited, 200*time.Millisecond) {
 		if _, err := os.Stat(request); err == nil {
 			continue
 		}

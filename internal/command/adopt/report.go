@@ -1,0 +1,82 @@
+package adopt
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// State says what a run has done with the configuration.
+type State string
+
+// The states.
+const (
+	Proposed  State = "proposed"
+	Written   State = "written"
+	Unchanged State = "unchanged" // an earlier run has written it
+)
+
+// Report is the output of adopt. docs/json.md explains the keys.
+type Report struct {
+	State     State      `json:"state"`
+	Unit      string     `json:"unit"`
+	Cluster   *joiner.ID `json:"cluster_id"`
+	Member    *string    `json:"member"`
+	Size      *int       `json:"size"`
+	File      string     `json:"file"`
+	Text      string     `json:"text"`
+	Generator *string    `json:"generator"`
+	Warnings  []string   `json:"warnings"`
+	Undo      string     `json:"undo"`
+}
+
+// Report returns the report of a change that is not made yet.
+func (p Proposal) Report(unit string, c confwrite.Change) Report {
+	return Report{
+		State: Proposed, Unit: unit,
+		Cluster: &p.Cluster.ID, Member: &p.Self.Name, Size: format.OrNull(len(p.Cluster.Members)),
+		File: confwrite.Path, Text: c.Text, Generator: format.OrNull(c.Binary),
+		Warnings: p.Warnings, Undo: confwrite.Undo(unit, c.Text),
+	}
+}
+
+// Write prints the report.
+func (r Report) Write(w io.Writer, asJSON bool) error {
+	r.Warnings = format.NotNull(r.Warnings)
+	if asJSON {
+		return format.WriteJSON(w, r)
+	}
+	var b strings.Builder
+	if r.Cluster != nil {
+		fmt.Fprintf(&b, "%s runs member %q of cluster %s, which has %s.\n", r.Unit, *r.Member, r.Cluster, format.Count(*r.Size, "member", "members"))
+	}
+	fmt.Fprintf(&b, "%s %s:\n\n", map[State]string{Proposed: "Would write", Written: "Wrote", Unchanged: "An earlier run wrote"}[r.State], r.File)
+	for line := range strings.Lines(r.Text) {
+		b.WriteString("    " + line)
+	}
+	b.WriteString("\n")
+	if r.Generator != nil {
+		fmt.Fprintf(&b, "This host has no generator of elastic-etcd, so that link makes %s one.\n", *r.Generator)
+	}
+	for _, warning := range r.Warnings {
+		fmt.Fprintf(&b, "warning: %s\n", format.Printable(warning))
+	}
+	b.WriteString(r.ending())
+	_, err := io.WriteString(w, format.PrintableLines(b.String()))
+	return err
+}
+
+func (r Report) ending() string {
+	if r.State == Proposed {
+		return "Nothing was changed. To write it, run this command again with --yes.\n"
+	}
+	done := "etcd was not restarted."
+	if r.State == Unchanged {
+		done = "Nothing was changed."
+	}
+	return fmt.Sprintf("%s elastic-etcd decides each start of %s. To undo this, run:\n\n    %s\n", done, r.Unit, r.Undo)
+}

@@ -1,0 +1,177 @@
+package disaster
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdctl"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// authAdvice says what becomes of auth if a cluster goes on from older data.
+type authAdvice struct {
+	source   string // of that data, such as "the snapshot"
+	secret   bool   // the commands of elastic-etcd can manage the users
+	declined bool   // --auth=no
+	etcdctl  etcdctl.Access
+}
+
+func newAuthAdvice(h *host.Host, source string, authOn bool) authAdvice {
+	s := h.Settings
+	return authAdvice{source, s.CAs != nil, s.DeclinesAuth, etcdctlAccess(s, s.Policy.ClientURLHere(h.Last), authOn)}
+}
+
+// warnings compares the older data with the newest that is known, which is nil if there is none.
+func (a authAdvice) warnings(older datadir.Auth, newest *datadir.Auth) (all []string) {
+	if newest != nil && newest.Revision < older.Revision {
+		newest = nil // this host was behind, so it knows of no later change
+	}
+	wasOn, shouldBeOn := newest != nil && newest.On, a.secret && !a.declined
+	switch {
+	case !older.On && (wasOn || shouldBeOn):
+		all = append(all, fmt.Sprintf("auth is off in %s, so every client that can connect may read and write all keys; once etcd runs and each application has its login, %s", a.source, a.enable(older)))
+	case older.On && newest != nil && !newest.On:
+		all = append(all, fmt.Sprintf("auth is on in %s, and off in the data of this host: etcd will refuse applications that do not log in", a.source))
+	}
+	if newest != nil {
+		return append(all, a.changes(older.Users, newest.Users)...)
+	}
+	if names := clientsOf(older.Users); older.On || len(names) > 0 {
+		all = append(all, fmt.Sprintf("users, passwords and rights are those of %s (users besides root: %s), so a later removal or change is undone; once etcd runs, check them: %s",
+			a.source, listed(names), a.command("client list", "user list")))
+	}
+	return all
+}
+
+func (a authAdvice) changes(older, newest map[string]datadir.User) (all []string) {
+	var back, gone, passwords, rights []string
+	for _, name := range slices.Sorted(maps.Keys(older)) {
+		now, kept := newest[name]
+		if !kept && name != secret.AdminName {
+			back = append(back, name)
+		}
+		if kept && now.Password != older[name].Password {
+			passwords = append(passwords, name)
+		}
+		if kept && now.Rights != older[name].Rights {
+			rights = append(rights, name)
+		}
+	}
+	for _, name := range clientsOf(newest) {
+		if _, kept := older[name]; !kept {
+			gone = append(gone, name)
+		}
+	}
+	say := func(names []string, what, remedy string) {
+		if len(names) > 0 {
+			all = append(all, fmt.Sprintf("%s %s: %s; once etcd runs, %s", a.source, what, listed(names), remedy))
+		}
+	}
+	add, replace := "add them again", "set them again"
+	if a.secret {
+		add, replace = "repeat elastic-etcd client add for each", "repeat elastic-etcd client add for each, with --replace"
+	}
+	say(back, "brings back users that were removed, with their passwords", "remove them again: "+a.remove(back))
+	say(gone, "lacks users that were added later", add)
+	say(passwords, "brings back the former passwords of users", replace)
+	say(rights, "brings back the former rights of users", replace)
+	return all
+}
+
+func (a authAdvice) enable(older datadir.Auth) string {
+	if _, hasRoot := older.Users[secret.AdminName]; !hasRoot && !a.secret {
+		return "run: " + a.etcdctl.Command("user add root") + " && " + a.etcdctl.Command("auth enable")
+	}
+	return "run: " + a.command("auth enable", "auth enable")
+}
+
+func (a authAdvice) remove(names []string) string {
+	var commands []string
+	for _, name := range names[:min(len(names), maxNames)] {
+		word := format.ShellWord(name)
+		if strings.HasPrefix(name, "-") {
+			word = "-- " + word
+		}
+		commands = append(commands, a.command("client remove "+word, "user delete "+word))
+	}
+	return strings.Join(commands, " && ")
+}
+
+// command returns the command of elastic-etcd, or without a secret that of etcdctl.
+func (a authAdvice) command(own, ofEtcdctl string) string {
+	if a.secret {
+		return "elastic-etcd " + own
+	}
+	return a.etcdctl.Command(ofEtcdctl)
+}
+
+func clientsOf(users map[string]datadir.User) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(users)), func(name string) bool { return name == secret.AdminName })
+}
+
+// maxNames keeps a line of the log readable.
+const maxNames = 50
+
+func listed(names []string) string {
+	switch {
+	case len(names) == 0:
+		return "none"
+	case len(names) > maxNames:
+		return fmt.Sprintf("%s and %d more", listed(names[:maxNames]), len(names)-maxNames)
+	}
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = fmt.Sprintf("%q", name)
+	}
+	return strings.Join(quoted, ", ")
+}
+
+// warnOfAuth runs before the decision, so that a run without --yes says it too.
+func (r Restore) warnOfAuth(h *host.Host) {
+	older, err := datadir.SnapshotAuth(r.File)
+	if err != nil {
+		h.Reporter.Log.Warnf("auth and the users will be those of the snapshot, which cannot be listed: %v", err)
+		return
+	}
+	for _, text := range newAuthAdvice(h, "the snapshot", older.On).warnings(older, r.newestAuth(h.Settings.Policy.DataDir)) {
+		h.Reporter.Log.Warn(text)
+	}
+}
+
+// newestAuth returns the auth in the data of this host, or in what a repair or a failed restore has
+// archived. It returns nil if there is neither.
+func (r Restore) newestAuth(dataDir string) *datadir.Auth {
+	var taken time.Time
+	if r.Snapshot.Time != nil {
+		taken = *r.Snapshot.Time
+	}
+	a, err := datadir.ReadAuth(dataDir)
+	if err != nil {
+		a, err = datadir.LastArchivedAuth(dataDir, taken)
+	}
+	if err != nil {
+		return nil
+	}
+	return &a
+}
+
+// warnOfAuth says what the lost members may have known better. It is silent on the other hosts, and if
+// the survivors have every acknowledged write.
+func (r *Recovery) warnOfAuth() {
+	if r.seen.Member != r.plan.Chosen.Member || !r.plan.MayLoseWrites() {
+		return
+	}
+	own, err := datadir.ReadAuth(r.Settings.Policy.DataDir)
+	if err != nil {
+		return // etcd 2 has no database, and the plan is refused if it is damaged
+	}
+	for _, text := range newAuthAdvice(r.Host, "its data", own.On).warnings(own, nil) {
+		r.Reporter.Log.Warn("this member may be behind the lost ones: " + text)
+	}
+}

@@ -1,0 +1,61 @@
+package disaster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/recovery"
+)
+
+// Collect reads this host's data dir, and describes it as a survivor for a recovery plan.
+func Collect(ctx context.Context, o settings.Options, t *etcdunit.Target, log *logrus.Logger) (s recovery.Survivor, err error) {
+	if o, err = confload.Options(ctx, o, t); err != nil {
+		return s, err
+	}
+	dataDir := o.DataDirOrDefault()
+	if dataDir == "" {
+		return s, exit.Usagef("this host has no configuration that names the data dir: give --data-dir=DIR or --unit=UNIT")
+	}
+	if s, err = datadir.ReadSurvivor(dataDir, o.WALDir); err != nil {
+		return s, err
+	}
+	s.Taken, s.Unit, s.Group = time.Now().UTC().Truncate(time.Second), t.Name, o.Fleet.Group
+	s.Host, _ = os.Hostname()
+	if dir, err := filepath.Abs(s.DataDir); err == nil {
+		s.DataDir = dir
+	}
+	if s.Etcd, err = confload.EtcdRelease(ctx, o, t); err != nil {
+		log.Warnf("%s: %v", host.EtcdUnknown, err)
+	}
+	return s.Sealed(), nil
+}
+
+// WhyNoSurvivor turns an error from reading this host's data into a refusal that says what to do.
+// unit is the unit of etcd, or "" if that is unknown.
+func WhyNoSurvivor(err error, unit string) recovery.Refusal {
+	r := recovery.Refusal{Text: err.Error()}
+	switch {
+	case errors.Is(err, datadir.ErrRunning):
+		r.Reason, r.Hint = recovery.EtcdRuns, fmt.Sprintf("run elastic-etcd status: with a quorum no recovery is needed. Without one, stop etcd first: systemctl stop %s", cmp.Or(unit, "etcd"))
+	case errors.Is(err, datadir.ErrNoData):
+		r.Reason, r.Hint = recovery.NoData, "if the data is in another directory, or on another disk, add --data-dir=DIR"
+	case errors.Is(err, os.ErrPermission):
+		r.Reason, r.Hint = recovery.DataUnreadable, "run this as root"
+	default:
+		r.Reason, r.Hint = recovery.DataUnreadable, "keep this data, and look for the disks of the other members. If no disk is left, restore a snapshot"
+	}
+	return r
+}

@@ -1,0 +1,110 @@
+// Package disaster carries out a recovery from a surviving member, or a restore from a snapshot, on
+// this host. Packages recovery and joiner decide on each step.
+//
+// It is the upper layer: it reads the disk for them, and does what they have decided.
+package disaster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/recovery"
+)
+
+// Recovery carries out a recovery plan on this host.
+type Recovery struct {
+	*host.Host
+	target *etcdunit.Target
+	config *conffile.Config // nil if this host has no configuration
+	plan   recovery.Plan
+	seen   recovery.Host   // the latest observation
+	logged map[string]bool // the messages that have been logged, so that they are not repeated
+	alarms []string        // advice about the alarms of the recovered cluster
+}
+
+// NewRecovery returns a Recovery that owns h and t: its Close closes both. config is nil if the
+// host has no configuration.
+func NewRecovery(h *host.Host, t *etcdunit.Target, config *conffile.Config, plan recovery.Plan) *Recovery {
+	return &Recovery{Host: h, target: t, config: config, plan: plan, logged: map[string]bool{}}
+}
+
+// Consequences describes what the plan would do on this host, as it was last seen.
+func (r *Recovery) Consequences() string { return r.plan.Consequences(r.seen) }
+
+// Close closes the host and the target.
+func (r *Recovery) Close() {
+	r.Host.Close()
+	r.target.Close()
+}
+
+// Run observes, decides and carries out one step at a time until the plan is done. Every step can
+// be repeated, so a run that was killed can be continued by another. confirmed is the value of
+// --confirm.
+//
+// -timeout is meant for waiting, so it starts once the data has been read, and starts again once
+// the data has been copied.
+func (r *Recovery) Run(unlimited context.Context, confirmed string) error {
+	r.ReadAhead(unlimited)
+	ctx, cancel := context.WithTimeout(unlimited, r.Settings.Timeout)
+	defer cancel()
+	for {
+		step, err := r.next(ctx, confirmed)
+		if err == nil {
+			err = r.do(ctx, step)
+		}
+		var noAnswer notServingError
+		switch {
+		case errors.As(err, &noAnswer): // etcd may still be electing a leader
+			r.logOnce(recovery.Wait, "waiting until etcd serves: "+noAnswer.Error())
+		case err != nil || step == recovery.Done:
+			return err
+		case step == recovery.Prepare:
+			return r.Run(unlimited, confirmed)
+		case step != recovery.Wait && step != recovery.Start:
+			continue
+		}
+		sleep.For(ctx, time.Second)
+		switch {
+		case ctx.Err() == nil:
+			continue
+		case noAnswer.error != nil:
+			return exit.NotNow(fmt.Errorf("%w; then run the same command again", noAnswer))
+		default:
+			return exit.NotNow(errors.New("etcd does not serve yet: elastic-etcd explain says why it does not start; then run the same command again"))
+		}
+	}
+}
+
+// notServingError is the error of a request to a cluster that has only just started. Run retries
+// after it.
+type notServingError struct{ error }
+
+// next observes, and returns the step that the plan calls for.
+func (r *Recovery) next(ctx context.Context, confirmed string) (recovery.Step, error) {
+	var err error
+	if r.seen, err = r.observe(ctx); err != nil {
+		return "", err
+	}
+	step, err := r.plan.Next(r.seen, confirmed)
+	var refused *recovery.Refusal
+	asksConsent := errors.As(err, &refused) && refused.Reason == recovery.NotConfirmed
+	if asksConsent || step == recovery.Prepare {
+		r.warnOfAuth()
+	}
+	return step, err
+}
+
+// logOnce logs text, unless it has been logged for this step before.
+func (r *Recovery) logOnce(step recovery.Step, text string) {
+	if what := string(step) + text; !r.logged[what] {
+		r.Reporter.Log.Info(text)
+		r.logged[what] = true
+	}
+}

@@ -1,0 +1,133 @@
+package disaster
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Restore founds a new cluster on this host from a snapshot that has been verified.
+type Restore struct {
+	Etcdutl  backup.Etcdutl
+	File     *os.File        // the open snapshot file
+	Snapshot backup.Snapshot // what the verification found in it
+	// Identities are the files that have decrypted it. A command that is printed repeats them.
+	Identities []string
+	// Bump is the number of revisions to skip. If it is nil, the restore skips past every revision
+	// that clients can have seen.
+	Bump *int64
+}
+
+// Run decides whether the restore is safe, and carries it out. It returns the last plan.
+func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err error) {
+	p, snap := &h.Settings.Policy, r.Snapshot
+	p.Restore, p.Former = restorePolicy(snap), snap.Listed
+	keys := joiner.SuccessionKeys(h.Settings.CAs.SuccessionKeys())
+	p.Restore.Signs = len(keys) > 0
+	for _, file := range r.Identities {
+		p.Restore.Flags += "--identity=" + format.ShellWord(file) + " "
+	}
+	if err := datadir.Room(p.DataDir, p.WALDir, snap.Size); err != nil {
+		return plan, notRestored(err)
+	}
+	former := formerClusters(h, snap) // before the data is archived
+	warnOfLostV2(h, snap)
+	if text := h.Settings.Next.Quota().Warning("the snapshot", snap.Size); text != "" {
+		h.Reporter.Log.Warn(text)
+	}
+	r.warnOfAuth(h)
+	if text := twoSecretsWarning(h.Settings); text != "" {
+		h.Reporter.Log.Warn(text)
+	}
+	if plan, err = h.Run(ctx, joiner.RunRestore); err != nil || plan.Step != joiner.StepEmit {
+		return plan, err
+	}
+	h.Reporter.Log.Info(plan.Text)
+	warnOfNewerEtcd(h, snap)
+	bump := r.bump()
+	r.Etcdutl.Owner = h.Settings.Next.Owner()
+	key, mark := joiner.RestoredFrom(former, snap.MemberIDs(), time.Now()) // a checked snapshot has members
+	if succession, succeeds := joiner.SuccessionOf(*p, h.Last, plan.Cluster); succeeds {
+		mark.Succession = keys.Sign(succession)
+	}
+	done, err := r.Etcdutl.Restore(ctx, r.File, *plan.Config, key, mark, bump)
+	if err != nil {
+		return plan, notRestored(err)
+	}
+	h.RecordEtcd()
+	warnOfRestoredAlarms(h, done, bump, snap.Revision)
+	return joiner.Restored(*p, h.Last, plan), nil
+}
+
+func (r Restore) bump() int64 {
+	if r.Bump != nil {
+		return *r.Bump
+	}
+	return revbump.Revision(r.Snapshot.Revision, time.Now()) - r.Snapshot.Revision
+}
+
+// restorePolicy describes the snapshot for the decision, and picks a random token for the new
+// cluster.
+func restorePolicy(snap backup.Snapshot) *joiner.Restoring {
+	r := &joiner.Restoring{File: snap.File, Version: snap.Etcd, Members: snap.Hosts(), Token: "restored-" + strings.ToLower(rand.Text())}
+	if snap.Cluster != nil {
+		r.Cluster = *snap.Cluster
+	}
+	if len(snap.Members) > 0 {
+		r.Member = snap.Members[0].ID
+	}
+	return r
+}
+
+// formerClusters returns the clusters that this restore leaves behind. If the data dir is empty, it
+// reads the latest archive instead, because a failed restore has archived the data already.
+func formerClusters(h *host.Host, snap backup.Snapshot) []joiner.ID {
+	d, _ := h.ReadDisk() // the decision reads it again, and reports any error
+	if d.State == joiner.DiskFresh {
+		var taken time.Time
+		if snap.Time != nil {
+			taken = *snap.Time // older archives have nothing to do with this disaster
+		}
+		d = datadir.LastArchive(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, taken)
+	}
+	return h.Settings.Policy.Restore.LeavesBehind(d)
+}
+
+// notRestored wraps the error of a failed restore, and attaches an exit code.
+func notRestored(err error) *exit.Error {
+	code := joiner.ExitNeedsHuman
+	if exit.Temporary(err) || datadir.Passing(err) {
+		code = joiner.ExitNotNow
+	}
+	return exit.With(code, fmt.Errorf("the snapshot is not restored: %w", err))
+}
+
+// warnOfLostV2 warns that a restore does not bring back v2 data. If this host still has its old
+// data, that shows whether there was any.
+func warnOfLostV2(h *host.Host, snap backup.Snapshot) {
+	d, _ := h.ReadDisk() // the decision reads it again, and reports any error
+	if text := d.V2.NotInSnapshot(); text != "" {
+		h.Reporter.Log.Warn(text)
+	} else if d.State != joiner.DiskData && snap.Etcd.HasV2() {
+		h.Reporter.Log.Info("if the cluster had keys of the API v2, they are not restored, because snapshots do not include them")
+	}
+}
+
+// warnOfNewerEtcd warns that the restore also upgrades the cluster. An operator who restores in order to
+// undo an upgrade would not expect that.
+func warnOfNewerEtcd(h *host.Host, snap backup.Snapshot) {
+	if etcd := h.Last.EtcdVersion; etcd.Known() && etcd.Minor > snap.Etcd.Minor {
+		h.Reporter.Log.Warnf("the snapshot is of etcd %s, and this host will start it with etcd %s, which upgrades the cluster; to stay with %[1]s, install that etcd and restore again", snap.Etcd, etcd)
+	}
+}

@@ -1,0 +1,124 @@
+package disaster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/recovery"
+)
+
+func (r *Recovery) do(ctx context.Context, step recovery.Step) error {
+	if err := r.checkWiring(); err != nil && (step == recovery.Prepare || step == recovery.Start) {
+		return err
+	}
+	switch step {
+	case recovery.Prepare:
+		if text := r.OwnQuotaWarning(); text != "" {
+			r.Reporter.Log.Warn(text)
+		}
+		return r.prepare()
+	case recovery.Archive:
+		return r.diskError(r.Archive(joiner.Plan{Step: joiner.StepArchive, RecordRun: true}))
+	case recovery.Start:
+		return r.start(ctx, step)
+	case recovery.Wait:
+		r.logOnce(step, "etcd runs: waiting until it serves as a cluster of one")
+	case recovery.Mark:
+		return r.mark(ctx)
+	case recovery.GiveUp:
+		r.logOnce(step, "the members that the plan leaves behind have a quorum: the plan is given up, and the data of this host is unchanged")
+		return r.diskError(datadir.GiveUpRecovery(r.Settings.Policy.DataDir, r.Settings.Policy.WALDir, r.plan.ID))
+	case recovery.Done:
+		r.Reporter.Log.Info(r.plan.Ended(r.seen))
+		r.warnOfAlarms()
+	}
+	return nil
+}
+
+// checkWiring returns an error if the configured unit would start etcd without elastic-etcd. It is
+// elastic-etcd that applies the plan at the start, so etcd would run with the old members.
+func (r *Recovery) checkWiring() error {
+	if r.config == nil {
+		return nil
+	}
+	if found := r.target.CheckWiring(r.config); len(found) > 0 {
+		return exit.Refused(fmt.Errorf("%s; then run the same command again", found[0].Text))
+	}
+	return nil
+}
+
+// prepare copies the data, and then writes the recovery record. The copy comes first, because once
+// the record exists, any start of etcd through elastic-etcd rewrites the data.
+func (r *Recovery) prepare() error {
+	p := r.Settings.Policy
+	copies, err := datadir.Copy(p.DataDir, p.WALDir, r.plan.Chosen.Taken)
+	if err != nil {
+		return r.diskError(fmt.Errorf("%w: the data is unchanged; %s, then run the same command again", err, copyHint(err)))
+	}
+	for _, path := range copies {
+		r.Reporter.Log.Infof("copied the data to %s", path)
+	}
+	return r.diskError(datadir.BeginRecovery(p.DataDir, p.WALDir, joiner.RecoveryRecord{
+		Plan: r.plan.ID, Cluster: r.plan.Cluster, Member: r.plan.Chosen.Member, Barred: r.barred()}))
+}
+
+// copyHint says what helps if the data cannot be copied.
+func copyHint(err error) string {
+	switch {
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+		return "make room there, or copy the data dir to a larger disk and mount that in its place"
+	case errors.Is(err, syscall.EROFS):
+		return "copy the data dir to another disk and mount that in its place"
+	}
+	return "remove the cause"
+}
+
+// start starts the unit of etcd. Without a unit, the operator or a script has to start etcd.
+func (r *Recovery) start(ctx context.Context, step recovery.Step) error {
+	if r.target.Manager == nil {
+		r.logOnce(step, "waiting for etcd: start it now in the usual way for this host, through elastic-etcd")
+		return nil
+	}
+	r.logOnce(step, "starting "+r.target.Name)
+	if err := r.target.Manager.Start(ctx, r.target.Name); err != nil {
+		return exit.NotNow(fmt.Errorf("%w: systemctl status %s says why; then run the same command again", err, r.target.Name))
+	}
+	return nil
+}
+
+// mark writes the recovery mark into the cluster, and then removes the recovery record from the
+// data dir. In this order, if a run is killed in between, the next one just writes the mark again.
+func (r *Recovery) mark(ctx context.Context) error {
+	mark := joiner.Recovered{Plan: r.plan.ID, Member: r.plan.Chosen.Member, Barred: r.barred(), Time: time.Now()}
+	if err := r.API.MarkRecovered(ctx, r.plan.Cluster, mark); err != nil {
+		r.warnOfAlarms() // an earlier release may have carried out the plan, and etcd dropped its mark
+		return notServingError{err}
+	}
+	return r.diskError(datadir.EndRecovery(r.Settings.Policy.DataDir, r.plan.ID))
+}
+
+// barred returns the IDs of the members that the plan bars from returning.
+func (r *Recovery) barred() []joiner.ID {
+	ids := make([]joiner.ID, len(r.plan.Barred))
+	for i, m := range r.plan.Barred {
+		ids[i] = m.ID
+	}
+	return ids
+}
+
+// diskError attaches an exit code to an error from the data dir. It returns nil for nil.
+func (r *Recovery) diskError(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case datadir.Passing(err):
+		return exit.NotNow(err)
+	}
+	return exit.Refused(err)
+}

@@ -1,0 +1,147 @@
+// Package tokens creates, inspects and deletes discovery tokens, and the registrations in them.
+package tokens
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Request says where to create a token, and for how many founders.
+type Request struct {
+	Size int // the number of founders
+	// Server is the URL of a discovery service or, with V2, of an etcd that serves the v2 keys API.
+	Server      string
+	ServerGiven bool // --server was set, and is not just the default
+	V2          bool
+	// Endpoints are the comma-separated client URLs of an etcd 3 that stores the token instead of
+	// Server. Login is the user of that etcd.
+	Endpoints string
+	Login     settings.Login
+	TLS       etcdapi.TLSFiles
+	// SecretFile is where the admin secret of the new token is written.
+	SecretFile string
+	// TokenFile holds the secret that the service requires for creating tokens.
+	TokenFile string
+}
+
+// Check rejects flags that contradict each other.
+func (r Request) Check() error {
+	if r.Size < 1 || r.Size > joiner.MaxDiscoverySize {
+		return exit.Usagef("--size=%d is not a size from 1 to %d", r.Size, joiner.MaxDiscoverySize)
+	}
+	if r.Endpoints != "" && (r.ServerGiven || r.V2) {
+		return exit.Usagef("--endpoints makes a v3 token, --server and --v2 make a v2 token: give one kind")
+	}
+	if r.SecretFile != "" && (r.Endpoints != "" || r.V2) {
+		return exit.Usagef("--secret-file: only elastic-etcd discovery serve hands out an admin secret, an etcd does not")
+	}
+	return nil
+}
+
+// Create creates the token and returns it: a URL for v2 discovery, an ID for v3.
+func (r Request) Create(ctx context.Context, env environ.Vars) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if r.Endpoints != "" {
+		return createV3(ctx, r, env)
+	}
+	return createV2(ctx, r)
+}
+
+// createV2 creates a v2 token, which is a URL on r.Server.
+func createV2(ctx context.Context, r Request) (string, error) {
+	base, err := url.Parse(r.Server)
+	if err != nil || base.Host == "" || base.Scheme != "http" && base.Scheme != "https" {
+		return "", exit.Usagef("--server=%s is not a URL such as http://127.0.0.1:8087", joiner.ShownURL(r.Server))
+	}
+	if base.User != nil {
+		return "", exit.Usagef("--server: a user or password in the URL is not supported: it would become part of the token")
+	}
+	client, secret, err := clientAndSecret(r)
+	if err != nil {
+		return "", exit.Usagef("%w", err)
+	}
+	if !r.V2 {
+		return createWithSecretFile(r.SecretFile, func() (discovery.Token, error) {
+			return discovery.NewToken(ctx, client, base, secret, r.Size)
+		})
+	}
+	token, err := discovery.NewV2Token(ctx, client, base, r.Size)
+	if err != nil {
+		return "", classify(err)
+	}
+	return token, nil
+}
+
+// createWithSecretFile calls create, and writes the admin secret of the new token to path unless
+// that is empty.
+func createWithSecretFile(path string, create func() (discovery.Token, error)) (string, error) {
+	if path == "" {
+		token, err := create()
+		if err != nil {
+			return "", classify(err)
+		}
+		return token.URL, nil
+	}
+	file, err := newSecretFile(path)
+	if err != nil {
+		return "", exit.Usagef("--secret-file: %w", err)
+	}
+	token, err := create()
+	switch {
+	case err != nil:
+		file.discard()
+		return "", classify(err)
+	case token.Secret == "":
+		file.discard()
+		return "", exit.Refused(fmt.Errorf("the service made %s without an admin secret: use the token as it is, or run again without --secret-file", token.URL))
+	}
+	if err := file.write(token.Secret); err != nil {
+		return "", exit.Unexpected(fmt.Errorf("the service made %s, but the admin secret could not be written: %w", token.URL, err))
+	}
+	return token.URL, nil
+}
+
+// createV3 creates a v3 token, which is an ID, in the etcd at r.Endpoints.
+func createV3(ctx context.Context, r Request, env environ.Vars) (string, error) {
+	endpoints := settings.SplitList(r.Endpoints)
+	switch {
+	case len(endpoints) == 0:
+		return "", exit.Usagef("--endpoints=%q has no URL", r.Endpoints)
+	case strings.Contains(r.Endpoints, "@"):
+		return "", exit.Usagef("--endpoints: a user or password in a URL is not supported: give --user")
+	}
+	login, err := r.Login.Credentials(env)
+	if err != nil {
+		return "", err
+	}
+	config, err := settings.StoreTLS(r.TLS, endpoints)
+	if err != nil {
+		return "", exit.Usagef("%w", err)
+	}
+	token, err := discovery.NewV3Token(ctx, discovery.V3Etcd{Endpoints: endpoints, TLS: config, User: login.User, Password: login.Password}, r.Size)
+	if err != nil {
+		return "", classify(err)
+	}
+	return token, nil
+}
+
+// clientAndSecret returns the HTTP client for r.Server, and the secret that authorizes the request.
+func clientAndSecret(r Request) (*http.Client, string, error) {
+	client, err := serviceClient(r.TLS)
+	if err != nil || r.TokenFile == "" {
+		return client, "", err
+	}
+	secret, err := settings.ReadSecret(r.TokenFile)
+	return client, secret, err
+}

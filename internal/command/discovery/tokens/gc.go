@@ -1,0 +1,78 @@
+package tokens
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// CollectGarbage deletes the registrations of former members. It continues after a failure, so it
+// may return both what it has deleted and an error. The result is nil if it could not begin.
+func CollectGarbage(ctx context.Context, h *host.Host, dryRun bool) (*Deletion, error) {
+	f, ok := h.Sources.Founding.(host.Forgetter)
+	if !ok {
+		return nil, exit.Usagef("this source has no registrations that could be deleted")
+	}
+	t, err := Inspect(ctx, h)
+	switch {
+	case err != nil:
+		return nil, err
+	case t.cluster == nil && len(t.discovery.Entries) > t.discovery.Size: // only a quorum can tell which later hosts have left
+		return nil, exit.With(t.noCluster.Code, fmt.Errorf("nothing deleted: %w", t.noCluster.Err))
+	}
+	return forgetAll(ctx, t.collectable(), f, dryRun)
+}
+
+// forgetAll deletes the registrations in list. A dry run only checks that each could be deleted.
+func forgetAll(ctx context.Context, list []joiner.Entry, f host.Forgetter, dryRun bool) (*Deletion, error) {
+	gone := &Deletion{Deleted: []joiner.Entry{}, DryRun: dryRun}
+	var failures error
+	for _, e := range list {
+		err := f.Forgettable(e)
+		if !dryRun {
+			err = f.Forget(ctx, e)
+		}
+		if err != nil {
+			failures = joinInline(failures, err)
+			continue
+		}
+		gone.Deleted = append(gone.Deleted, e)
+	}
+	if failures != nil {
+		return gone, exit.NotNow(failures)
+	}
+	return gone, nil
+}
+
+// Deletion lists the registrations that CollectGarbage has deleted, or would delete in a dry run.
+// It is also the output of -o json.
+type Deletion struct {
+	Deleted []joiner.Entry `json:"deleted"`
+	DryRun  bool           `json:"dry_run"`
+}
+
+// Write prints the deleted registrations, one per line or as JSON.
+func (d Deletion) Write(w io.Writer, asJSON bool) error {
+	if asJSON {
+		return format.WriteJSON(w, d)
+	}
+	for _, e := range d.Deleted {
+		if _, err := fmt.Fprintln(w, format.Printable(e.Value)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// joinInline is like errors.Join, but keeps the message on one line.
+func joinInline(all, err error) error {
+	if all == nil {
+		return err
+	}
+	return fmt.Errorf("%w; %w", all, err)
+}

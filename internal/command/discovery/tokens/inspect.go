@@ -1,0 +1,161 @@
+package tokens
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Token is the content of a discovery token, matched against the cluster that its founders formed.
+type Token struct {
+	discovery joiner.Discovery
+	cluster   *joiner.Cluster // nil if no quorum of it answers
+	noCluster *exit.Error     // why cluster is nil
+	entries   []registration
+}
+
+// registration is an entry of a token, with the member that it belongs to today.
+type registration struct {
+	joiner.Entry
+	peer    joiner.Peer // empty if the entry is not a valid registration
+	founder bool
+	member  *joiner.Member // nil if the host is not a member, or the cluster is unknown
+}
+
+// searchTimeout bounds the search for the cluster. It is long enough for a leader election.
+const searchTimeout = 3 * time.Second
+
+// Inspect reads the token of h, and matches its registrations with the members of its cluster. It
+// reads the registrations first, because otherwise a host that joins between the two reads would
+// seem to have left.
+func Inspect(ctx context.Context, h *host.Host) (Token, error) {
+	d, hints := h.Sources.Look(ctx)
+	if err := checkReadable(d); err != nil {
+		return Token{}, err
+	}
+	t := Token{discovery: d}
+	for end, round := time.Now().Add(searchTimeout), 0; ; round++ {
+		t.setCluster(h.API.Look(ctx, host.Where(d, hints, round)))
+		if t.cluster != nil || t.noCluster.Code == joiner.ExitNeedsHuman || time.Now().After(end) {
+			break
+		}
+		sleep.For(ctx, host.RetryPause)
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	t.entries = registrations(d, t.cluster)
+	return t, nil
+}
+
+// setCluster picks the token's cluster from the result of a probe, or records why it is not there.
+func (t *Token) setCluster(s etcdapi.Snapshot) {
+	if t.cluster = foundedCluster(t.discovery, s.Clusters); t.cluster != nil {
+		t.noCluster = nil
+		return
+	}
+	t.noCluster = exit.NotNow(errors.New("no quorum of the cluster of " + render.SourceName(t.discovery) + " answers"))
+	o := joiner.Observation{Discovery: t.discovery, Clusters: s.Clusters, Views: s.Views, Failures: s.Failures}
+	if f, hint, denied := o.AccessDenied(); denied {
+		t.noCluster = exit.Refused(fmt.Errorf("%w: %s: %s (%s)", t.noCluster.Err, f.URL, f.Error, hint))
+	} else if len(s.Failures) > 0 {
+		f := s.Failures[max(0, slices.IndexFunc(s.Failures, func(f joiner.Failure) bool { return f.Denied != "" }))]
+		t.noCluster.Err = fmt.Errorf("%w: %s: %s", t.noCluster.Err, f.URL, f.Error)
+	}
+}
+
+// checkReadable returns an error if the token could not be read, or does not exist.
+func checkReadable(d joiner.Discovery) error {
+	switch {
+	case d.Error != "":
+		return exit.NotNow(unreadableError(d.Error))
+	case d.Missing:
+		return exit.Refused(unreadableError(d.Name() + ": there is no such token"))
+	}
+	return nil
+}
+
+// unreadableError is an error from the discovery source, whose message needs no prefix.
+type unreadableError string
+
+func (e unreadableError) Error() string { return string(e) }
+
+// foundedCluster returns the cluster that the founders of the token formed, or nil. There can be
+// others, because a registered address may belong to another cluster by now.
+func foundedCluster(d joiner.Discovery, clusters []joiner.Cluster) *joiner.Cluster {
+	i := slices.IndexFunc(clusters, func(c joiner.Cluster) bool { return d.Founded(c.ID) })
+	if i < 0 {
+		return nil
+	}
+	return &clusters[i]
+}
+
+// registrations matches the entries of a token with the members of c, which may be nil.
+func registrations(d joiner.Discovery, c *joiner.Cluster) []registration {
+	var list []registration
+	for i, e := range d.Entries {
+		r := registration{Entry: e, founder: i < d.Size}
+		r.peer, _ = e.Peer()
+		if c != nil {
+			r.member = r.findMember(c.Members)
+		}
+		list = append(list, r)
+	}
+	return list
+}
+
+// findMember returns the member of a registration, or nil. It matches by peer URL, or by ID for a
+// founder whose address has changed.
+func (r registration) findMember(members []joiner.Member) *joiner.Member {
+	for i, m := range members {
+		at := func(url string) bool { return slices.Contains(m.PeerURLs, url) }
+		if m.ID.String() == r.Key || slices.ContainsFunc(r.peer.URLs, at) {
+			return &members[i]
+		}
+	}
+	return nil
+}
+
+// state returns what became of a registration, as the JSON output names it.
+func (t Token) state(r registration) string {
+	switch {
+	case r.member != nil:
+		return "member"
+	case len(r.peer.URLs) == 0:
+		return "invalid"
+	case t.cluster == nil:
+		return "unknown"
+	}
+	return "gone"
+}
+
+// unregistered returns the members without a registration.
+func (t Token) unregistered() []joiner.Member {
+	if t.cluster == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(t.cluster.Members), func(m joiner.Member) bool {
+		return slices.ContainsFunc(t.entries, func(e registration) bool { return e.member != nil && e.member.ID == m.ID })
+	})
+}
+
+// collectable returns the registrations that can be deleted: those that belong to neither a founder
+// nor a current member. Without a quorum it returns none.
+func (t Token) collectable() []joiner.Entry {
+	var gone []joiner.Entry
+	for _, e := range t.entries {
+		if t.cluster != nil && !e.founder && e.member == nil {
+			gone = append(gone, e.Entry)
+		}
+	}
+	return gone
+}

@@ -1,0 +1,108 @@
+package tokens
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// WriteText prints the token as a table of its registrations, followed by the members that have
+// none.
+func WriteText(w io.Writer, t Token) error {
+	var b strings.Builder
+	fmt.Fprintln(&b, format.Printable(render.DiscoveryWithToken(t.discovery)))
+	if t.cluster == nil {
+		fmt.Fprintln(&b, format.Printable(t.noCluster.Error()))
+	} else {
+		fmt.Fprintf(&b, "cluster %s, by %s\n", t.cluster.ID, format.Printable(t.cluster.From))
+	}
+	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table)
+	format.Row(table, "PLACE", "KEY", "NAME", "PEER URLS", "TODAY")
+	for i, e := range t.entries {
+		name, urls := fmt.Sprintf("%q", e.peer.Name), strings.Join(e.peer.URLs, " ")
+		if len(e.peer.URLs) == 0 {
+			name, urls = "", fmt.Sprintf("%.60q", e.Value)
+		}
+		format.Row(table, position(i, e), fmt.Sprintf("%.40s", e.Key), name, urls, stateText(t, e))
+	}
+	for _, m := range t.unregistered() {
+		format.Row(table, "none", "", fmt.Sprintf("%q", m.Name), strings.Join(m.PeerURLs, " "), "member "+m.ID.String())
+	}
+	table.Flush()
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// position returns the PLACE column for the registration at index i.
+func position(i int, e registration) string {
+	if e.founder {
+		return fmt.Sprintf("founder %d", i+1)
+	}
+	return fmt.Sprintf("%d", i+1)
+}
+
+// stateText returns the TODAY column for a registration.
+func stateText(t Token, e registration) string {
+	if e.member != nil {
+		return "member " + e.member.ID.String()
+	}
+	return map[string]string{"invalid": "no registration", "unknown": "unknown", "gone": "no member"}[t.state(e)]
+}
+
+// tokenDocument is the output of -o json. docs/discovery.md documents it. Keys may
+// be added, never renamed. null means unknown.
+type tokenDocument struct {
+	Token        string          `json:"token"`
+	Size         int             `json:"size"`
+	Complete     bool            `json:"complete"`
+	Cluster      *joiner.ID      `json:"cluster"`
+	ClusterError *string         `json:"cluster_error"`
+	Entries      []entryDocument `json:"entries"`
+	Unregistered []joiner.ID     `json:"unregistered"`
+}
+
+// entryDocument is one registration in a tokenDocument.
+type entryDocument struct {
+	Key      string     `json:"key"`
+	Value    string     `json:"value"`
+	Name     string     `json:"name"`
+	PeerURLs []string   `json:"peer_urls"`
+	Founder  bool       `json:"founder"`
+	State    string     `json:"state"`
+	Member   *joiner.ID `json:"member"`
+}
+
+// WriteJSON prints the token as the JSON document that docs/discovery.md describes.
+func WriteJSON(w io.Writer, t Token) error {
+	doc := tokenDocument{
+		Token:        t.discovery.Token,
+		Size:         t.discovery.Size,
+		Complete:     t.discovery.Invalid == "" && len(t.discovery.Entries) >= t.discovery.Size,
+		Entries:      []entryDocument{},
+		Unregistered: []joiner.ID{},
+	}
+	if t.cluster != nil {
+		doc.Cluster = &t.cluster.ID
+	}
+	if t.noCluster != nil {
+		why := t.noCluster.Error()
+		doc.ClusterError = &why
+	}
+	for _, e := range t.entries {
+		s := entryDocument{Key: e.Key, Value: e.Value, Name: e.peer.Name, PeerURLs: append([]string{}, e.peer.URLs...), Founder: e.founder, State: t.state(e)}
+		if e.member != nil {
+			s.Member = &e.member.ID
+		}
+		doc.Entries = append(doc.Entries, s)
+	}
+	for _, m := range t.unregistered() {
+		doc.Unregistered = append(doc.Unregistered, m.ID)
+	}
+	return format.WriteJSON(w, doc)
+}

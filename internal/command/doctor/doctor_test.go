@@ -1,0 +1,359 @@
+package doctor
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/state/healthlog"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+var (
+	now   = time.Date(2026, 12, 18, 9, 0, 0, 0, time.UTC)
+	night = now.Add(-6 * time.Hour)
+)
+
+// healthy returns the facts of three members whose timers have run for a week.
+func healthy() Facts {
+	c := joiner.Cluster{ID: 0x109e75cdc22e5dd2, API: "v3", Leader: 1}
+	for i, name := range []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"} {
+		c.Members = append(c.Members, joiner.Member{ID: joiner.ID(i + 1), Name: name, ClientURLs: []string{"https://" + name + ":2379"},
+			Health: joiner.Health{QuorumConfirmed: true, Following: true}})
+	}
+	return Facts{
+		Since: now.Add(-24 * time.Hour), Now: now, Disk: joiner.Disk{ClusterID: c.ID, MemberID: 1, Members: c.Members},
+		Host:    Host{HistoryDir: statedir.DefaultHistoryDir, Root: true, Timer: true, Maintain: "elastic-etcd maintain --name=n1"},
+		Past:    healthlog.Recollection{Since: now.AddDate(0, 0, -7), Last: now.Add(-time.Minute)},
+		Present: risk.Facts{Now: now, Status: joiner.Status{Cluster: c, Quorum: true, Self: 1, Voters: 3, Healthy: 3, Tolerance: 1}},
+	}
+}
+
+func minuteOf(member joiner.ID, from time.Time) incident.Span {
+	return incident.Span{Member: member, Name: "10.0.0." + member.String(), Period: incident.Period{From: from, To: from.Add(time.Minute)}}
+}
+
+// eventful adds a kill of the second member, and a defragmentation of the third.
+func eventful() Facts {
+	f, killed, defragmented := healthy(), minuteOf(2, night), minuteOf(3, night.Add(time.Hour))
+	killed.End, killed.Started = &incident.End{Abrupt: true}, night.Add(19*time.Second)
+	killed.Journal = []incident.Line{{Topic: incident.LoggedSignal, Time: night.Add(12 * time.Second), Text: "etcd.service: Main process exited, code=killed, status=9/KILL"}}
+	defragmented.Defrag = joiner.Duration(2 * time.Second)
+	f.Past.Spans = []incident.Span{killed, defragmented}
+	return f
+}
+
+func at(second int) time.Time { return night.Add(time.Duration(second) * time.Second) }
+
+func event(member joiner.ID, cause incident.Cause, began, seconds int) incident.Incident {
+	m := incident.Member{ID: member, Name: "10.0.0." + member.String()}
+	return incident.Incident{
+		Member: m, Cause: cause, Time: at(began), Exact: true, Lasted: time.Duration(seconds) * time.Second,
+		Window: incident.Period{From: at(began - 20), To: at(began + seconds + 20)}, Summary: string(cause) + " on " + m.Name,
+	}
+}
+
+// outage returns an analysis with one outage, which may be as long as the time from began to ended.
+func outage(began, ended, atLeast int, causes ...incident.Incident) incident.Analysis {
+	for i := range causes {
+		causes[i].InOutage = true
+	}
+	o := incident.Outage{Period: incident.Period{From: at(began), To: at(ended)}, AtLeast: time.Duration(atLeast) * time.Second, Causes: causes}
+	o.AtMost = o.Period.Length()
+	return incident.Analysis{Outages: []incident.Outage{o}, Incidents: slices.Clone(causes)}
+}
+
+// badNight is the report that the manual shows.
+func badNight() Report {
+	first, third, slow, defragmented := event(1, incident.Stop, 721, 135), event(3, incident.Stop, 725, 140), event(2, incident.SlowDisk, 3600, 2), event(3, incident.Defragmentation, 7200, 2)
+	first.Summary, third.Summary, defragmented.Summary = "etcd on 10.0.0.1 was stopped", "etcd on 10.0.0.3 was stopped", "the database of 10.0.0.3 was defragmented"
+	slow.Summary, slow.Evidence, slow.Remedy = "the disk of 10.0.0.2 was slow", []string{"an fsync or write took 2s"}, "Find what else used the disk then. On 10.0.0.2, run: journalctl --since='2026-12-18 03:59:30 UTC' --until='2026-12-18 04:00:32 UTC'"
+	a := outage(725, 856, 131, first, third)
+	a.Outages[0].Summary = "10.0.0.1 and 10.0.0.3 were stopped at the same time, so there was no quorum"
+	a.Outages[0].Remedies = []string{"Stop only one member at a time, and only while the others are healthy. This command does so: elastic-etcd restart --all"}
+	a.Incidents = append(a.Incidents, slow, defragmented)
+	f := withPatroni(871)
+	f.Present.Patroni[0].Failsafe = true
+	r := assemble(f, a)
+	r.Risks = nil
+	return r
+}
+
+func printed(t *testing.T, write func(io.Writer, Report) error, r Report) string {
+	t.Helper()
+	var b strings.Builder
+	if err := write(&b, r); err != nil {
+		t.Fatal(err)
+	}
+	return b.String()
+}
+
+func wantIn(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Errorf("%q is not in\n%s", part, text)
+		}
+	}
+}
+
+func TestHealthy(t *testing.T) {
+	r := New(healthy())
+	const want = "No outage of etcd since 2026-12-17 09:00 UTC.\n\nCluster 109e75cdc22e5dd2: 3 of 3 voters healthy now.\nNo risk was found.\n"
+	if got := printed(t, WriteText, r); got != want || r.NeedsAction() {
+		t.Errorf("needs action: %v\n%s", r.NeedsAction(), got)
+	}
+	if got := printed(t, WriteJSON, r); strings.Contains(got, "null") {
+		t.Errorf("a list is null: %s", got)
+	}
+}
+
+func TestNeedsAction(t *testing.T) {
+	r := assemble(healthy(), incident.Analysis{Incidents: []incident.Incident{event(2, incident.Killed, 0, 7), event(3, incident.Restart, 600, 2)}})
+	if len(r.Incidents) != 1 || len(r.Planned) != 1 || !r.NeedsAction() {
+		t.Fatalf("want an incident, and a planned event: %+v", r)
+	}
+	r.Incidents, r.Failovers = nil, []Failover{{}}
+	for urgency, want := range map[risk.Urgency]bool{risk.Advice: false, risk.Soon: true, risk.Now: true} {
+		if r.Risks = []risk.Risk{{Urgency: urgency}}; r.NeedsAction() != want {
+			t.Errorf("a planned event and a risk of urgency %s: want %v", urgency, want)
+		}
+	}
+}
+
+// TestManual: the manual shows what doctor prints, and has every key of its JSON.
+func TestManual(t *testing.T) {
+	r := badNight()
+	page.Pasted(t, "docs/doctor.md", "# elastic-etcd doctor\n").Check(t, printed(t, WriteText, r))
+	manual, err := os.ReadFile("../../../docs/json.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(manual), "## `elastic-etcd doctor`")
+	section, _, _ = strings.Cut(section, "\n## ")
+	r.Risks, r.Outages, r.Failovers = []risk.Risk{{}}, []Outage{{}}, []Failover{{}}
+	for _, key := range regexp.MustCompile(`"(\w+)":`).FindAllStringSubmatch(printed(t, WriteJSON, r), -1) {
+		wantIn(t, section, "`"+key[1]+"`")
+	}
+}
+
+func TestJSON(t *testing.T) {
+	r := assemble(healthy(), incident.Analysis{Incidents: []incident.Incident{event(2, incident.Killed, 12, 7)}})
+	r.Incidents = append(r.Incidents, Entry{Incident: incident.Incident{Cause: incident.Unknown, Peers: r.Members[:2]}})
+	var got struct{ Incidents []json.RawMessage }
+	if err := json.Unmarshal([]byte(printed(t, WriteJSON, r)), &got); err != nil {
+		t.Fatal(err)
+	}
+	compact := func(i int) string { return strings.Join(strings.Fields(string(got.Incidents[i])), "") }
+	wantIn(t, compact(0), `"time":"2026-12-18T03:00:12Z","exact":true`, `"member":"10.0.0.2","member_id":"2","peers":[],"cause":"killed"`, `"patroni":[]`)
+	wantIn(t, compact(1), `"member":null,"member_id":null,"peers":["10.0.0.1","10.0.0.2"]`, `"lasted_seconds":null`, `"evidence":[]`)
+}
+
+func TestClocks(t *testing.T) {
+	for ahead, want := range map[time.Duration]string{time.Second: "03:00:12", time.Hour: "02:00:12", -time.Minute: "03:01:12"} {
+		f := eventful()
+		f.Present.ClockAhead = map[joiner.ID]time.Duration{2: ahead}
+		if got := New(f).Incidents[0].Time.Format(time.TimeOnly); got != want {
+			t.Errorf("the clock is %s ahead: got %s, want %s", ahead, got, want)
+		}
+	}
+}
+
+func TestHistory(t *testing.T) {
+	forget := func(f *Facts) { f.Past = healthlog.Recollection{} }
+	for want, change := range map[string]func(*Facts){
+		"systemctl enable --now elastic-etcd-maintain.timer\n": forget,
+		"journalctl -u elastic-etcd-maintain.service\n":        func(f *Facts) { forget(f); f.Host.TimerRuns = true },
+		"from cron: elastic-etcd maintain --name=n1\n":         func(f *Facts) { forget(f); f.Host.Timer = false },
+		"--name=n1 --history-dir ~/":                           func(f *Facts) { forget(f); f.Host.Timer, f.Host.Root = false, false },
+		"Run this as root":                                     func(f *Facts) { forget(f); f.Host.Root, f.Host.Configured = false, true },
+		"Give --data-dir":                                      func(f *Facts) { forget(f); f.Disk = joiner.Disk{Unread: "no path"} },
+		"remove the setting of --history-dir":                  func(f *Facts) { forget(f); f.Host.HistoryDir = statedir.NoHistory },
+		"No member is known on this machine":                   func(f *Facts) { forget(f); f.Disk, f.Present.Status.Self = joiner.Disk{}, 0 },
+		"ends at 2026-12-18 03:00:00.\nTo record a history":    func(f *Facts) { f.Past.Last = night },
+		"begins at 2026-12-18 03:00:00":                        func(f *Facts) { f.Past.Since = night },
+		"the list in the cluster could not be read: denied":    func(f *Facts) { f.Past.ListErr = errors.New("denied") },
+		"this host could not be read: denied":                  func(f *Facts) { f.Past.OwnErr = errors.New("denied") },
+		"once the quorum is back, so run doctor again":         func(f *Facts) { f.Present.Status.Quorum = false },
+		"Cluster 109e75cdc22e5dd2: no member answers":          func(f *Facts) { f.Present.Status = joiner.Status{} },
+	} {
+		f := healthy()
+		change(&f)
+		wantIn(t, printed(t, WriteText, New(f)), want)
+	}
+}
+
+func TestOutage(t *testing.T) {
+	r := badNight()
+	if len(r.Incidents) != 3 || len(r.Planned) != 1 || !r.NeedsAction() {
+		t.Errorf("the stops that caused the outage must be incidents: %+v", r)
+	}
+	wantIn(t, printed(t, WriteText, r), "1 outage of etcd since 2026-12-17 09:00 UTC: 2026-12-18 03:12:05 to 03:14:16 (about 2m11s).\nPatroni failed over once, at 2026-12-18 03:14:31.\n")
+	wantIn(t, strings.Join(strings.Fields(printed(t, WriteJSON, r)), ""), `"until":"2026-12-18T09:00:00Z"`, `"outage":true`,
+		`"exact":true,"seconds":131,"min_seconds":131,"max_seconds":131,"ongoing":false,"causes":["stop"],"members":["10.0.0.1","10.0.0.3"]`,
+		`"failovers":[{"time":"2026-12-18T03:14:31Z","cluster":"/service/pg1","node":"node2","explained":true}]`)
+	wantIn(t, strings.Join(r.Incidents[0].Patroni, "\n"), "outlasted", "promoted node2")
+
+	rough := outage(0, 60, 10, event(1, incident.Unknown, 0, 0))
+	wantIn(t, printed(t, WriteText, assemble(healthy(), rough)), "between 2026-12-18 03:00:00 and 03:01:00 (for 10s to 1m0s): etcd accepted no writes")
+	wantIn(t, printed(t, WriteJSON, assemble(healthy(), rough)), `"seconds": null`)
+	rough.Outages[0].Ongoing = true
+	wantIn(t, printed(t, WriteText, assemble(healthy(), rough)), "for at least 10s, with no end recorded yet")
+}
+
+// TestWithoutQuorum: only members that are known to be stopped prove that the others have no quorum either.
+func TestWithoutQuorum(t *testing.T) {
+	for stopped, want := range map[bool]string{true: "etcd is down now: it has no quorum", false: "etcd may be down now"} {
+		f := healthy()
+		s := &f.Present.Status
+		s.Quorum, s.Healthy, f.Present.Vitals = false, 1, map[joiner.ID]etcdapi.Vitals{1: {}}
+		s.Cluster.Members[0].Health = joiner.Health{Reached: s.Cluster.Members[0].ClientURLs[0]}
+		s.Cluster.Members[1].Health, s.Cluster.Members[2].Health = joiner.Health{Refused: stopped}, joiner.Health{}
+		if text := printed(t, WriteText, New(f)); !strings.HasPrefix(text, want) || strings.Contains(text, "systemctl start etcd.service\n") != stopped {
+			t.Errorf("want %q first, and the advice to start only a stopped member:\n%s", want, text)
+		}
+	}
+}
+
+func TestSamplesPending(t *testing.T) {
+	const again = "run doctor again in a minute or two"
+	f := healthy()
+	f.Present.Vitals = map[joiner.ID]etcdapi.Vitals{2: {Started: now.Add(-time.Second)}}
+	wantIn(t, printed(t, WriteText, New(f)), "a member has just started", again)
+	f = healthy()
+	f.Now, f.Past.Last = at(70), at(65)
+	wantIn(t, printed(t, WriteText, assemble(f, outage(0, 60, 60, event(1, incident.Stop, 0, 60)))), again)
+}
+
+// TestRoughTimeOfCause: a cause shows a rough time only if it is not that of its outage.
+func TestRoughTimeOfCause(t *testing.T) {
+	early, last := event(1, incident.Stop, -3600, 0), event(2, incident.Stop, 10, 0)
+	early.Exact, last.Exact = false, false
+	wantIn(t, printed(t, WriteText, assemble(healthy(), outage(0, 60, 60, early, last))), "about 02:00  stop on 10.0.0.1\n            stop on 10.0.0.2\n")
+}
+
+// TestCauseOfEarlierOutage: a member that is still down is shown, although the election at its end was before the report.
+func TestCauseOfEarlierOutage(t *testing.T) {
+	dead, f := event(1, incident.Killed, 0, 0), healthy()
+	dead.Ongoing, f.Since = true, at(100)
+	wantIn(t, printed(t, WriteText, assemble(f, outage(0, 2, 2, dead))), "No outage", "(cause: killed), with no end")
+}
+
+// TestOnlyWhatWasSeen: a report that lacks information gives no all-clear.
+func TestOnlyWhatWasSeen(t *testing.T) {
+	for want, change := range map[string]func(*Report){
+		"does not cover all members":           func(r *Report) { r.History.Gaps = []string{"a gap"} },
+		"so reports may be missing":            func(r *Report) { r.Healthy = 2 },
+		"not all members could be checked":     func(r *Report) { r.Healthy = 2 },
+		"failed over is unknown":               func(r *Report) { r.HasPatroni, r.PatroniUnread = true, true },
+		"etcd may be down now":                 func(r *Report) { r.Quorum = false },
+		"cannot be read without a quorum":      func(r *Report) { r.Quorum = false },
+		"09:00 UTC to 2026-12-18 03:00 UTC.\n": func(r *Report) { r.Until = night },
+		"--until does not apply to the risks":  func(r *Report) { r.Until = night },
+	} {
+		r := New(healthy())
+		change(&r)
+		wantIn(t, printed(t, WriteText, r), want)
+	}
+}
+
+// TestBadMonth: thousands of short outages and stalls hide neither the long ones, nor the last, nor another cause.
+func TestBadMonth(t *testing.T) {
+	f := withPatroni()
+	f.Since = now.AddDate(0, 0, -30)
+	f.Past.Since = f.Since
+	var a incident.Analysis
+	for i := range 7200 {
+		began, seconds := (i-7199)*350, 1
+		if i == 100 {
+			seconds = 14
+		}
+		one := outage(began, began+seconds, seconds, event(1, incident.Paused, began, seconds))
+		a.Outages, a.Incidents = append(a.Outages, one.Outages...), append(a.Incidents, one.Incidents[0], event(3, incident.SlowDisk, began+100, seconds))
+	}
+	a.Incidents = append(a.Incidents, event(2, incident.Killed, 300, 1))
+	r := assemble(f, a)
+	text, html := printed(t, WriteText, r), printed(t, WriteHTML, r)
+	wantIn(t, text, "7200 outages", "(about 14s): etcd", "2026-12-18 03:00:00 to", "7190 more", "(cause: slow-disk), for about 14s", "7200 times from", "(cause: killed)")
+	if lines := strings.Count(text, "\n"); lines > 80 || len(html) > 20_000 {
+		t.Errorf("%d bytes of HTML, and %d lines:\n%s", len(html), lines, text)
+	}
+}
+
+func TestPicture(t *testing.T) {
+	r := badNight()
+	slices.Reverse(r.Members)
+	r.Members[0].Name = "10.0.0.10"
+	r.Incidents, r.Planned = nil, nil
+	html := printed(t, WriteHTML, r)
+	if !regexp.MustCompile(`(?s)>10.0.0.1<.*>10.0.0.2<.*>10.0.0.10<.*>Patroni</text><rect class="failover".*class="band"`).MatchString(html) {
+		t.Errorf("want a band, the sorted members and a failover: %s", html)
+	}
+}
+
+func TestTextStaysText(t *testing.T) {
+	const hostile = "<script>\x1b[2J\u202e\nforged"
+	f := eventful()
+	f.Present.Status.Cluster.Members[1].Name, f.Past.Spans[0].Journal[0].Text, f.Past.ListErr = hostile, hostile, errors.New(hostile)
+	f.Present.Status.Cluster.Members[2].Name = hostile
+	r := New(f)
+	r.Incidents[0].Patroni, r.Risks = []string{"of Patroni " + hostile}, []risk.Risk{{Text: hostile, Remedy: hostile}}
+	r.Outages = []Outage{{incident.Outage{Summary: hostile, Remedies: []string{hostile}, Causes: []incident.Incident{r.Incidents[0].Incident}}, []string{"of Patroni " + hostile}}}
+	r.Failovers = []Failover{{Promotion: patroni.Promotion{Node: hostile}, Cluster: hostile}}
+	text, html := printed(t, WriteText, r), printed(t, WriteHTML, r)
+	if strings.ContainsAny(text+html+printed(t, WriteJSON, r), "\x1b\u202e") || strings.Contains(text, "\nforged") || strings.Contains(html, "<script") {
+		t.Errorf("%s\n%s", text, html)
+	}
+	wantIn(t, text, "of Patroni <script>")
+	wantIn(t, html, "of Patroni &lt;script&gt;", "Content-Security-Policy")
+}
+
+// TestObserve: doctor looks again only if an election could end, and keeps the first result if none has.
+func TestObserve(t *testing.T) {
+	electing := func(answering int) joiner.Observation {
+		members := healthy().Present.Status.Cluster.Members
+		for i := range answering {
+			members[i].Health.Reached = members[i].ClientURLs[0]
+		}
+		return joiner.Observation{Disk: joiner.Disk{State: joiner.DiskData, ClusterID: 1, MemberID: 1}, Views: []joiner.View{{ClusterID: 1, Members: members}}}
+	}
+	elected := electing(2)
+	elected.Clusters = []joiner.Cluster{{ID: 1, Members: elected.Views[0].Members}}
+	for name, c := range map[string]struct {
+		looks  []joiner.Observation
+		left   time.Duration
+		chosen int
+	}{
+		"a quorum":     {[]joiner.Observation{elected}, time.Hour, 0},
+		"too few":      {[]joiner.Observation{electing(1)}, time.Hour, 0},
+		"no time left": {[]joiner.Observation{electing(2)}, 0, 0},
+		"it ends":      {[]joiner.Observation{electing(2), elected}, time.Hour, 1},
+		"it goes on":   {[]joiner.Observation{electing(2), {}}, time.Hour, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			looked := 0
+			got, err := observe(t.Context(), joiner.Policy{}, time.Now().Add(c.left), func(context.Context) (joiner.Observation, error) {
+				looked++
+				return c.looks[min(looked, len(c.looks))-1], nil
+			})
+			if err != nil || looked != len(c.looks) || !reflect.DeepEqual(got, c.looks[c.chosen]) {
+				t.Errorf("%s: %d observations, %v, %+v", name, looked, err, got)
+			}
+		})
+	}
+}

@@ -1,0 +1,108 @@
+package doctor
+
+import (
+	"cmp"
+	_ "embed"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/ui/timeline"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+//go:embed doctor.html
+var pageBody string
+
+// WriteHTML prints a self-contained page with a timeline of all members.
+func WriteHTML(w io.Writer, r Report) error {
+	return timeline.WritePage(w, "elastic-etcd doctor", pageBody, struct {
+		Report
+		Summary            []string
+		State, RiskHeading string
+		Sections           []section
+		Picture            *timeline.Picture
+	}{r, r.summary(), r.state(), r.riskHeading(), r.sections(), r.draw()})
+}
+
+// draw returns a picture with a band for each outage, and a bar for each other event.
+func (r Report) draw() *timeline.Picture {
+	entries := slices.Concat(r.Planned, r.Incidents) // an incident covers a planned event beside it
+	from, layout := r.firstKnown(entries), "Jan 2 15:04"
+	if r.Until.Sub(from) < 10*time.Minute { // or the labels of the axis would repeat
+		layout = time.TimeOnly
+	}
+	pic := timeline.New(from, r.Until.In(r.Now.Location()), layout, 4)
+	rows := r.addRows(pic, entries)
+	for _, e := range entries {
+		class, end := "stalled", r.end(e.Time.Add(e.Lasted), e.Ongoing)
+		if e.Harmless() {
+			class = "new"
+		}
+		for _, peer := range e.Peers {
+			rows[peer.ID].AddEvent("stalled peer", e.Time, end)
+		}
+		if e.Member.ID != 0 {
+			rows[e.Member.ID].AddEvent(class, e.Time, end)
+		}
+	}
+	for _, o := range r.Outages {
+		pic.Bands.AddEvent("silent", o.From, r.end(o.To, o.Ongoing))
+	}
+	for _, o := range selected(r.Outages, Outage.weight) {
+		pic.AddMark(o.From)
+	}
+	if r.HasPatroni {
+		row := pic.AddRow("Patroni")
+		for _, f := range r.Failovers {
+			row.AddEvent("failover", f.Time, f.Time)
+		}
+	}
+	return pic
+}
+
+// firstKnown returns the beginning of the picture, which leaves out the time before anything is known.
+func (r Report) firstKnown(entries []Entry) time.Time {
+	known := []time.Time{cmp.Or(r.History.Since, r.Since)}
+	for _, e := range entries {
+		known = append(known, e.Window.From)
+	}
+	for _, f := range r.Failovers {
+		known = append(known, f.Time)
+	}
+	return slices.MaxFunc([]time.Time{r.Since, slices.MinFunc(known, time.Time.Compare)}, time.Time.Compare)
+}
+
+// addRows adds a row for each member by its name, also for a former one that an entry names.
+func (r Report) addRows(pic *timeline.Picture, entries []Entry) map[joiner.ID]*timeline.Row {
+	members, rows := slices.Clone(r.Members), map[joiner.ID]*timeline.Row{}
+	for _, e := range entries {
+		members = append(members, e.Peers...)
+		if e.Member.ID != 0 {
+			members = append(members, e.Member)
+		}
+	}
+	// The shorter name comes first, so that db9 precedes db10.
+	slices.SortStableFunc(members, func(a, b incident.Member) int {
+		return cmp.Or(len(a.String())-len(b.String()), cmp.Compare(a.String(), b.String()))
+	})
+	for _, m := range members {
+		if rows[m.ID] == nil {
+			rows[m.ID] = pic.AddRow(m.String())
+		}
+	}
+	for _, m := range r.Members {
+		if !r.History.Since.IsZero() {
+			rows[m.ID].AddBar("up", timeline.Thin, r.History.Since, r.end(r.History.Last, r.History.Recording))
+		}
+	}
+	return rows
+}
+
+func (r Report) end(last time.Time, ongoing bool) time.Time {
+	if ongoing {
+		return r.Now
+	}
+	return last
+}

@@ -1,0 +1,152 @@
+package doctor
+
+import (
+	"io"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// The keys are promised: see docs/json.md.
+type (
+	reportJSON struct {
+		Since     time.Time      `json:"since"`
+		Until     time.Time      `json:"until"`
+		Cluster   joiner.ID      `json:"cluster"`
+		Quorum    bool           `json:"quorum"`
+		Memory    memoryJSON     `json:"memory"`
+		Outages   []outageJSON   `json:"outages"`
+		Failovers []failoverJSON `json:"failovers"`
+		Incidents []entryJSON    `json:"incidents"`
+		Upkeep    []entryJSON    `json:"upkeep"`
+		Risks     []riskJSON     `json:"risks"`
+	}
+	memoryJSON struct {
+		Since     *time.Time `json:"since"`
+		Last      *time.Time `json:"last"`
+		Recording bool       `json:"recording"`
+		Shared    bool       `json:"shared"`
+		Gaps      []string   `json:"gaps"`
+		Remedy    string     `json:"remedy"`
+	}
+	outageJSON struct {
+		From     time.Time `json:"from"`
+		To       time.Time `json:"to"`
+		Exact    bool      `json:"exact"`
+		Seconds  *float64  `json:"seconds"`
+		Min      float64   `json:"min_seconds"`
+		Max      float64   `json:"max_seconds"`
+		Ongoing  bool      `json:"ongoing"`
+		Causes   []string  `json:"causes"`
+		Members  []string  `json:"members"`
+		Summary  string    `json:"summary"`
+		Remedies []string  `json:"remedies"`
+		Patroni  []string  `json:"patroni"`
+	}
+	failoverJSON struct {
+		Time      time.Time `json:"time"`
+		Cluster   string    `json:"cluster"`
+		Node      string    `json:"node"`
+		Explained bool      `json:"explained"`
+	}
+	entryJSON struct {
+		Time     time.Time      `json:"time"`
+		Exact    bool           `json:"exact"`
+		From     time.Time      `json:"from"`
+		To       time.Time      `json:"to"`
+		Member   *string        `json:"member"`
+		MemberID *joiner.ID     `json:"member_id"`
+		Peers    []string       `json:"peers"`
+		Cause    incident.Cause `json:"cause"`
+		Lasted   *float64       `json:"lasted_seconds"`
+		Ongoing  bool           `json:"ongoing"`
+		Election bool           `json:"election"`
+		Outage   bool           `json:"outage"`
+		Summary  string         `json:"summary"`
+		Evidence []string       `json:"evidence"`
+		Remedy   string         `json:"remedy"`
+		Patroni  []string       `json:"patroni"`
+	}
+	riskJSON struct {
+		Code    risk.Code    `json:"code"`
+		Urgency risk.Urgency `json:"urgency"`
+		Members []string     `json:"members"`
+		Text    string       `json:"text"`
+		Remedy  string       `json:"remedy"`
+	}
+)
+
+// WriteJSON prints a report for programs.
+func WriteJSON(w io.Writer, r Report) error {
+	m := r.History
+	out := reportJSON{
+		Since: second(r.Since), Until: second(r.Until), Cluster: r.Cluster, Quorum: r.Quorum,
+		Memory:    memoryJSON{format.OrNull(second(m.Since)), format.OrNull(second(m.Last)), m.Recording, m.Shared, format.NotNull(m.Gaps), m.Remedy},
+		Incidents: entriesJSON(r.Incidents), Upkeep: entriesJSON(r.Planned), Outages: []outageJSON{}, Failovers: []failoverJSON{}, Risks: []riskJSON{},
+	}
+	for _, o := range r.Outages {
+		out.Outages = append(out.Outages, o.json())
+	}
+	for _, f := range r.Failovers {
+		out.Failovers = append(out.Failovers, failoverJSON{second(f.Time), f.Cluster, f.Node, f.Explained()})
+	}
+	for _, found := range r.Risks {
+		out.Risks = append(out.Risks, riskJSON{found.Code, found.Urgency, names(found.Members), found.Text, found.Remedy})
+	}
+	return format.WriteJSON(w, out)
+}
+
+func (o Outage) json() outageJSON {
+	out := outageJSON{
+		From: second(o.From), To: second(o.To), Exact: o.Exact(), Min: seconds(o.AtLeast), Max: seconds(o.AtMost), Ongoing: o.Ongoing,
+		Summary: o.Summary, Remedies: format.NotNull(o.Remedies), Patroni: format.NotNull(o.Patroni),
+	}
+	if length, known := o.Length(); known {
+		out.Seconds = format.OrNull(seconds(length))
+	}
+	for _, i := range o.Causes {
+		out.Causes = append(out.Causes, string(i.Cause))
+		if i.Member.ID != 0 {
+			out.Members = append(out.Members, i.Member.String())
+		}
+	}
+	out.Causes, out.Members = distinct(out.Causes), distinct(out.Members)
+	return out
+}
+
+func distinct(list []string) []string {
+	return format.NotNull(slices.Compact(slices.Sorted(slices.Values(list))))
+}
+
+func seconds(d time.Duration) float64 { return d.Round(100 * time.Millisecond).Seconds() }
+
+func entriesJSON(entries []Entry) []entryJSON {
+	list := []entryJSON{}
+	for _, e := range entries {
+		out := entryJSON{
+			Time: second(e.Time), Exact: e.Exact, From: second(e.Window.From), To: second(e.Window.To),
+			MemberID: format.OrNull(e.Member.ID), Peers: names(e.Peers), Cause: e.Cause,
+			Lasted: format.OrNull(seconds(e.Lasted)), Ongoing: e.Ongoing, Election: e.Election, Outage: e.InOutage,
+			Summary: e.Summary, Evidence: format.NotNull(e.Evidence), Remedy: e.Remedy, Patroni: format.NotNull(e.Patroni),
+		}
+		if e.Member.ID != 0 {
+			out.Member = format.OrNull(e.Member.String())
+		}
+		list = append(list, out)
+	}
+	return list
+}
+
+func second(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
+
+func names(members []incident.Member) []string {
+	list := []string{}
+	for _, m := range members {
+		list = append(list, m.String())
+	}
+	return list
+}

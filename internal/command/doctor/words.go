@@ -1,0 +1,171 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+)
+
+// clock returns a time to the second, in the zone of now.
+func clock(t, now time.Time) string { return t.In(now.Location()).Format(time.DateTime) }
+
+// summary returns the first lines: whether etcd was unwritable, whether Patroni failed over, and what is unknown.
+func (r Report) summary() []string {
+	var lines []string
+	if r.QuorumLost {
+		lines = append(lines, "etcd is down now: it has no quorum, so it accepts no writes. The risks below say what to do.")
+	}
+	lines = append(lines, r.outageSummary(), r.failoverSummary())
+	if !r.Quorum {
+		lines = append(lines, r.state())
+	}
+	if r.SamplesPending {
+		lines = append(lines, "Hosts share their samples once a minute, and only while there is a quorum. For the latest events, run doctor again in a minute or two.")
+	}
+	return slices.DeleteFunc(slices.Concat(lines, r.History.Gaps, []string{r.History.Remedy}), func(line string) bool { return line == "" })
+}
+
+func (r Report) outageSummary() string {
+	const layout = "2006-01-02 15:04 MST"
+	period := "since " + r.Since.In(r.Now.Location()).Format(layout)
+	if r.Until.Before(r.Now) {
+		period = "from" + strings.TrimPrefix(period, "since") + " to " + r.Until.In(r.Now.Location()).Format(layout)
+	}
+	switch n := len(r.Outages); {
+	case n == 1:
+		return fmt.Sprintf("1 outage of etcd %s: %s.", period, r.Outages[0].when(r.Now))
+	case n > 1:
+		longest := slices.MaxFunc(r.Outages, func(a, b Outage) int { return cmp.Compare(a.AtLeast, b.AtLeast) })
+		return fmt.Sprintf("%d outages of etcd %s. The longest: %s.", n, period, longest.when(r.Now))
+	case r.QuorumLost && !r.Until.Before(r.Now):
+		return "This host has not recorded when this outage began, nor an earlier one " + period + "."
+	case r.QuorumLost:
+		return "This host has recorded no outage " + period + "."
+	case !r.Quorum && r.hasRisk(risk.Unreachable) && !r.hasRisk(risk.NoQuorum):
+		return "This host cannot reach enough members of etcd: see the risks below. Its own history shows no outage " + period + "."
+	case !r.Quorum:
+		return "etcd may be down now, because this host reaches no quorum. Its history shows no outage " + period + "."
+	case r.SamplesPending:
+		return "No outage of etcd is recorded yet " + period + ", but a member has just started, and the latest samples are still to come."
+	case r.Healthy < r.Voters:
+		return "No outage of etcd was seen " + period + ", but not all members are healthy, so reports may be missing."
+	case len(r.History.Gaps) > 0:
+		return "No outage of etcd was seen " + period + ", but the history does not cover all members for all of that time."
+	}
+	return "No outage of etcd " + period + "."
+}
+
+func (r Report) failoverSummary() string {
+	verb := "failed over"
+	if slices.ContainsFunc(r.Failovers, func(f Failover) bool { return !f.Explained() }) {
+		verb = "failed over or was switched over"
+	}
+	switch n := len(r.Failovers); {
+	case n == 1:
+		return fmt.Sprintf("Patroni %s once, at %s.", verb, clock(r.Failovers[0].Time, r.Now))
+	case n > 1:
+		return fmt.Sprintf("Patroni %s %d times, last at %s.", verb, n, clock(r.Failovers[n-1].Time, r.Now))
+	case r.PatroniUnread:
+		return "Whether Patroni failed over is unknown, because its keys could not all be read."
+	case r.HasPatroni:
+		return "Patroni has recorded no failover in that time."
+	case !r.Quorum:
+		return "If Patroni uses this etcd, its failovers cannot be read without a quorum."
+	}
+	return ""
+}
+
+func (r Report) state() string {
+	switch {
+	case r.Voters == 0:
+		return fmt.Sprintf("Cluster %s: no member answers this host now.", r.Cluster)
+	case r.hasRisk(risk.Unreachable) && !r.hasRisk(risk.NoQuorum) && r.Healthy < r.Voters:
+		return fmt.Sprintf("Cluster %s: %d of %d voters answer this host now.", r.Cluster, r.Healthy, r.Voters)
+	case r.QuorumLost:
+		return fmt.Sprintf("Cluster %s has no quorum now: %d of %d voters answer.", r.Cluster, r.Healthy, r.Voters)
+	case !r.Quorum:
+		return fmt.Sprintf("Cluster %s has no quorum now, as seen from this host: %d of %d voters answer.", r.Cluster, r.Healthy, r.Voters)
+	}
+	return fmt.Sprintf("Cluster %s: %d of %d voters healthy now.", r.Cluster, r.Healthy, r.Voters)
+}
+
+func (r Report) hasRisk(code risk.Code) bool {
+	return slices.ContainsFunc(r.Risks, func(found risk.Risk) bool { return found.Code == code })
+}
+
+func (r Report) riskHeading() (text string) {
+	switch {
+	case len(r.Risks) > 0:
+		text = "Risks, the most urgent first:"
+	case r.Quorum && r.Healthy == r.Voters:
+		text = "No risk was found."
+	default:
+		text = "No risk was found, but not all members could be checked."
+	}
+	if r.Until.Before(r.Now) {
+		return "--until does not apply to the risks, which are today's. " + text
+	}
+	return text
+}
+
+const noEnd = "with no end recorded yet"
+
+// when returns the time and the length of an outage, or their bounds.
+func (o Outage) when(now time.Time) string {
+	from, to := clock(o.From, now), clock(o.To, now)
+	to = strings.TrimPrefix(to, from[:len(time.DateOnly)+1])
+	length, known := o.Length()
+	lasted := fmt.Sprintf("%s to %s", o.AtLeast.Truncate(time.Second), (o.AtMost + time.Second - 1).Truncate(time.Second))
+	if known {
+		lasted = "about " + max(length.Round(time.Second), time.Second).String()
+	}
+	switch {
+	case o.Ongoing:
+		return fmt.Sprintf("%s or later (for at least %s, %s)", from, o.AtLeast.Truncate(time.Second), noEnd)
+	case o.Exact():
+		return fmt.Sprintf("%s to %s (%s)", from, to, lasted)
+	}
+	return fmt.Sprintf("between %s and %s (for %s)", from, to, lasted)
+}
+
+// weight ranks an outage that mattered to Patroni above a long one.
+func (o Outage) weight() time.Duration { return o.AtLeast + time.Duration(len(o.Patroni))*time.Hour }
+
+// when returns the time of an entry, and no more exactly than it is known.
+func (e Entry) when(now time.Time) string {
+	if e.Exact {
+		return clock(e.Time, now)
+	}
+	return e.Time.In(now.Location()).Format("2006-01-02 about 15:04")
+}
+
+func (e Entry) headline(now time.Time) string { return e.when(now) + "  " + e.what() }
+
+// what returns an entry without its time. A fault has the name by which the manual lists its cause.
+func (e Entry) what() string {
+	line := e.Summary
+	if !e.Cause.Ordered() {
+		line += fmt.Sprintf(" (cause: %s)", e.Cause)
+	}
+	if e.Ongoing {
+		line += ", " + noEnd
+	} else if lasted := e.Lasted.Round(time.Second); lasted > 0 {
+		line += ", for about " + lasted.String()
+	}
+	if e.Election && !e.Cause.Ordered() {
+		line += ", with an election of etcd's leader"
+	}
+	return line
+}
+
+// weight ranks an incident that is not over, or that mattered to Patroni, above a long one.
+func (e Entry) weight() time.Duration {
+	if e.Ongoing {
+		return e.Lasted + 24*time.Hour
+	}
+	return e.Lasted + time.Duration(len(e.Patroni))*time.Hour
+}

@@ -1,0 +1,212 @@
+package explain
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Decision is a recorded decision, together with what this version decides on the same facts. It is
+// the output of -o json. Reconsider fills in the fields from Replay on.
+type Decision struct {
+	File string `json:"file"`
+	decisionlog.Record
+	Replay ReplayResult  `json:"replay"`
+	Now    []joiner.Plan `json:"now,omitempty"` // what this version decides
+	// Otherwise lists the single facts that would have changed the decision.
+	Otherwise []joiner.Alternative `json:"otherwise,omitempty"`
+
+	replayedBy string // the version of elastic-etcd that decided again
+}
+
+// ReplayResult says how a second decision on the same facts compares with the recorded one.
+type ReplayResult string
+
+// The results of a replay. Only ReplaySame confirms the recorded decision.
+const (
+	ReplaySame    ReplayResult = "same"
+	replayDiffers ReplayResult = "differs"
+	replayToken   ReplayResult = "needs-token" // the history has only the beginning of the token
+	replayNone    ReplayResult = "none"        // an attempt failed, which no rule decides
+)
+
+// Reconsider decides again on the recorded facts, with the rules of this version. The history has
+// only the beginning of the discovery token, so the caller passes the whole one if it is known. It
+// is shortened again in the result.
+func (d *Decision) Reconsider(token, version string) {
+	d.replayedBy = version
+	recorded := d.Decision().WithToken(token)
+	d.Now = []joiner.Plan{recorded.Replay()}
+	if d.Rules == "" {
+		d.Now = joiner.Foresee(recorded.Policy, recorded.Observation)
+	}
+	d.Replay = compare(d.Plans, d.Now, recorded.LacksToken())
+	if d.Replay == ReplaySame {
+		d.Otherwise = recorded.Alternatives()
+	}
+	for i := range d.Otherwise {
+		d.Otherwise[i].Plan = d.withoutToken(d.Otherwise[i].Plan)
+	}
+	for _, plans := range [][]joiner.Plan{d.Now, d.Plans} {
+		for i := range plans {
+			plans[i] = d.withoutToken(plans[i])
+		}
+	}
+	d.Observation = d.Decision().Discreet().Observation
+}
+
+func (d *Decision) withoutToken(plan joiner.Plan) joiner.Plan {
+	recorded := d.Decision()
+	recorded.Plan = plan
+	return recorded.Discreet().Plan
+}
+
+func compare(then, now []joiner.Plan, tokenMissing bool) ReplayResult {
+	switch {
+	case then[0].Reason == joiner.StepFailed:
+		return replayNone
+	case slices.EqualFunc(then, now, joiner.Plan.SameAs):
+		return ReplaySame
+	case tokenMissing:
+		return replayToken
+	}
+	return replayDiffers
+}
+
+// when returns the time in the zone of this host, as the journal shows it.
+func (d Decision) when() string {
+	if d.Time.IsZero() {
+		return "plan"
+	}
+	return d.Time.Local().Format("2006-01-02 15:04:05 MST")
+}
+
+// what says in a few words what the host decided, and whether the step failed.
+func (d Decision) what() string {
+	if d.Result != nil && d.Result.Error != "" {
+		return d.decided() + ": failed"
+	}
+	return d.decided()
+}
+
+func (d Decision) decided() string {
+	plan, host := d.Plans[0], "host "+d.Policy.Name+" "
+	if d.Rules == "" {
+		return host + "would " + steps(d.Plans)
+	}
+	var member, id string
+	if m := plan.Member; m != nil {
+		member, id = m.Name, " ("+m.ID.String()+")"
+	}
+	switch plan.Step {
+	case joiner.StepRemove:
+		return host + "removes member " + member + id
+	case joiner.StepAdd:
+		if plan.Learner {
+			return host + "joins as a learner"
+		}
+		return host + "joins as a voter"
+	case joiner.StepPromote:
+		return host + "promotes learner " + member + id
+	case joiner.StepUpdate:
+		return host + "updates the peer URLs of member " + member + id
+	case joiner.StepMoveLeader:
+		return host + "passes the leadership to member " + member + id
+	case joiner.StepDefragment:
+		return host + "defragments member " + member + id
+	case joiner.StepArchive:
+		return host + "archives its data"
+	case joiner.StepEmit:
+		return host + "starts etcd"
+	case joiner.StepDone:
+		return host + "is done"
+	case joiner.StepRefuse:
+		return fmt.Sprintf("%sends with exit code %d", host, plan.Exit)
+	case joiner.StepWait, joiner.StepWatch:
+		return fmt.Sprintf("%sstops waiting with exit code %d", host, plan.Exit)
+	}
+	return host + string(plan.Step)
+}
+
+func steps(plans []joiner.Plan) string {
+	var names []string
+	for _, p := range plans {
+		names = append(names, string(p.Step))
+	}
+	return strings.Join(names, ", ")
+}
+
+// section is a heading of the evidence, with its lines.
+type section struct {
+	Heading string
+	Lines   []string
+}
+
+// evidence returns the facts behind a decision, and what would have changed it.
+func (d Decision) evidence() []section {
+	plan := d.Plans[0]
+	var ended, then, witnesses, cluster, otherwise []string
+	if d.Rules != "" && plan.Step.Lasting() {
+		ended = []string{d.ended()}
+	}
+	for _, next := range d.Plans[1:] {
+		then = append(then, fmt.Sprintf("%s (%s): %s", next.Step, next.Reason, next.Text))
+	}
+	for _, witness := range plan.Word {
+		witnesses = append(witnesses, witness.String())
+	}
+	if c, found := d.Decision().Cluster(); found {
+		cluster = append(cluster, render.ClusterText(c))
+		for _, m := range c.Members {
+			cluster = append(cluster, fmt.Sprintf("%s %q: %s", m.ID, m.Name, render.HealthText(c, m)))
+		}
+	}
+	for _, other := range d.Otherwise {
+		otherwise = append(otherwise, fmt.Sprintf("%s: %s (%s)", other.If, other.Plan.Step, other.Plan.Reason))
+	}
+	parts := []section{{"result", ended}, {"then", then}, {"according to", witnesses}, {"cluster", cluster}, {"would differ if", otherwise}, {"replay", []string{d.replayText()}}}
+	return slices.DeleteFunc(parts, func(p section) bool { return len(p.Lines) == 0 })
+}
+
+// ended says how the step ended.
+func (d Decision) ended() string {
+	switch {
+	case d.Result == nil:
+		return "not known: the run ended first"
+	case d.Result.Error != "":
+		return "failed: " + d.Result.Error
+	}
+	return "done after " + d.Result.Time.Sub(d.Time).Round(time.Millisecond).String()
+}
+
+// replayText says what this version decides on the same facts.
+func (d Decision) replayText() string {
+	switch d.Replay {
+	case ReplaySame:
+		return "this version decides the same"
+	case replayNone:
+		return "not possible: an attempt failed, and no rule decides that"
+	case replayToken:
+		return "not possible without the discovery token: give --discovery=URL"
+	}
+	last := d.Now[len(d.Now)-1]
+	return fmt.Sprintf("DIFFERENT: this version (%s) would %s (%s): %s", d.replayedBy, last.Step, last.Reason, last.Text)
+}
+
+// WriteJSON prints the decisions that the query asks for, without the others of their runs.
+func WriteJSON(w io.Writer, q Query, found []Decision) error {
+	list := struct {
+		Decisions []Decision `json:"decisions"`
+	}{slices.DeleteFunc(found, func(d Decision) bool { return !q.about(d) })}
+	if list.Decisions == nil {
+		list.Decisions = []Decision{}
+	}
+	return format.WriteJSON(w, list)
+}

@@ -1,0 +1,113 @@
+// Package fleetlock answers the FleetLock protocol, by which Zincati asks whether its host may
+// reboot.
+package fleetlock
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Question decides on one request of a FleetLock client. If the answer is no, the plan says why.
+type Question func(ctx context.Context) (yes bool, plan joiner.Plan, err error)
+
+// Listen listens on a loopback address. It refuses other addresses, because any client that takes
+// the lock keeps the cluster from changing its members.
+func Listen(address string) (net.Listener, error) {
+	host, _, err := net.SplitHostPort(address)
+	if ip := net.ParseIP(host); err != nil || ip == nil || !ip.IsLoopback() {
+		return nil, exit.Usagef("--listen=%s is not a loopback address with a port, such as 127.0.0.1:8088", address)
+	}
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, exit.Unexpected(err)
+	}
+	return l, nil
+}
+
+// Serve answers the clients on this host until ctx ends. mayReboot decides on a request for the
+// lock, and isBack on its release.
+func Serve(ctx context.Context, l net.Listener, log *logrus.Logger, mayReboot, isBack Question) error {
+	s := &http.Server{Handler: onlyServices(handler(log, mayReboot, isBack)), ReadTimeout: answerTimeout, BaseContext: func(net.Listener) context.Context { return ctx }}
+	context.AfterFunc(ctx, func() { s.Close() })
+	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+		return exit.Unexpected(err)
+	}
+	return nil
+}
+
+// answerTimeout limits both the time to read a request and the time to answer it. Zincati gives up
+// after 30 s, and asks again some minutes later. With members on other continents, granting the
+// lock takes 5 s.
+const answerTimeout = 10 * time.Second
+
+// handler serves the two routes of the protocol, one request at a time.
+func handler(log *logrus.Logger, mayReboot, isBack Question) http.Handler {
+	busy := make(chan struct{}, 1)
+	answer := func(ask Question) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
+			if err := checkRequest(r); err != nil {
+				refuse(w, http.StatusBadRequest, "bad-request", err.Error())
+				return
+			}
+			select {
+			case busy <- struct{}{}:
+				defer func() { <-busy }()
+			default:
+				refuse(w, http.StatusTooManyRequests, "busy", "another request is being answered")
+				return
+			}
+			ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
+			defer cancel()
+			may, plan, err := ask(ctx)
+			switch {
+			case err != nil:
+				log.Errorf("%s: %v", r.URL.Path, err)
+				refuse(w, http.StatusInternalServerError, "error", err.Error())
+			case !may:
+				refuse(w, http.StatusConflict, string(plan.Reason), plan.Text)
+			}
+		}
+	}
+	mux := http.NewServeMux()
+	mux.Handle("POST /v1/pre-reboot", answer(mayReboot))
+	mux.Handle("POST /v1/steady-state", answer(isBack))
+	return mux
+}
+
+// maxRequest bounds the body of a request, in bytes.
+const maxRequest = 4 << 10
+
+// checkRequest checks the header and the body that the protocol requires. The header also keeps out
+// web pages, because a browser does not let them send it.
+func checkRequest(r *http.Request) error {
+	if r.Header.Get("fleet-lock-protocol") != "true" {
+		return errors.New("the header fleet-lock-protocol is not true")
+	}
+	var body struct {
+		Client struct{ ID, Group string } `json:"client_params"`
+	}
+	if err := json.NewDecoder(http.MaxBytesReader(nil, r.Body, maxRequest)).Decode(&body); err != nil {
+		return fmt.Errorf("read the request: %w", err)
+	}
+	if body.Client.ID == "" || body.Client.Group == "" {
+		return errors.New("client_params has no id or no group")
+	}
+	return nil
+}
+
+// refuse sends an error in the format of the protocol.
+func refuse(w http.ResponseWriter, code int, kind, why string) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(code)
+	_ = json.NewEncoder(w).Encode(map[string]string{"kind": kind, "value": why})
+}

@@ -1,0 +1,36 @@
+package maintain
+
+import (
+	"context"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// renewCertificates needs neither a quorum nor a running etcd. It signs by the time of the other
+// members if they contradict this host's clock.
+func renewCertificates(ctx context.Context, r *Run) (err error) {
+	certs := r.Host.Settings.Certs
+	if certs == nil {
+		return nil
+	}
+	var clock host.Clock
+	if confirmed := certs.AtConfirmedTime(); len(confirmed.Due(time.Now())) > 0 {
+		o, _ := r.look() // without members, this host's clock counts
+		clock = r.Host.AskClocks(ctx, o.Disk.Members)
+		if clock.Known {
+			certs = &confirmed
+		}
+	}
+	due := certs.Due(clock.Now())
+	if len(due) > 0 && !r.DryRun {
+		if due, err = certs.Renew(clock.Now()); err != nil {
+			return exit.Refused(err) // even a full disk: the unit must fail before the certificates expire
+		}
+	}
+	for _, renewal := range due {
+		r.Did("renew %s: %s", certs.Dir.Path(renewal.File), renewal.Why)
+	}
+	return clock.Err()
+}

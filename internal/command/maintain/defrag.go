@@ -1,0 +1,134 @@
+package maintain
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// QuotaOf returns the quota of the database that etcd's settings name, or zero.
+func QuotaOf(etcd etcdconf.Config) int64 {
+	quota, _ := strconv.ParseInt(etcd.Get("quota-backend-bytes"), 0, 64) // without one, the member is asked
+	return quota
+}
+
+// defragment gives the free space of this host's database back, if enough of it is free.
+func defragment(ctx context.Context, r *Run) error {
+	if r.Defrag == nil {
+		return nil
+	}
+	o, err := r.look()
+	if err != nil {
+		return err
+	}
+	w, p := measured{r.Host}, r.defragPolicy(ctx, o)
+	if o, err = w.withFreeSpace(o); err != nil {
+		return err
+	}
+	plans := joiner.ForeseeDefrag(p, o)
+	switch {
+	case plans[0].Step == joiner.StepDone:
+		return nil
+	case r.DryRun || plans[0].Final():
+		return r.reportForecast(plans)
+	}
+	plan, err := r.Host.Run(ctx, func(ctx context.Context, _ joiner.Policy, _ joiner.World) (joiner.Plan, error) {
+		return joiner.RunDefrag(ctx, p, w)
+	})
+	switch {
+	case err != nil:
+		return err
+	case plan.Step != joiner.StepDefragment:
+		return r.notDefragmented(plan)
+	}
+	return defragmenter{r, r.Host.API, r.Host.Observe}.carryOutDefrag(ctx, p, plan)
+}
+
+// defragPolicy adds what only this run knows. It reads the quota from the member's metrics only if
+// nothing else names it, and if it can matter.
+func (r *Run) defragPolicy(ctx context.Context, o joiner.Observation) joiner.Policy {
+	p, d := r.Host.Settings.Policy, *r.Defrag
+	d.Run, d.Began = rand.Text(), joiner.TimeOfDay(time.Now())
+	if own := ownMember(p, o); d.NeedsQuota(own.Details) {
+		d.Quota = r.Host.API.WithQuotas(ctx, []joiner.Member{own})[0].Details.DBQuota
+	}
+	p.Defrag = &d
+	return p
+}
+
+// ownMember returns this host's member, or the zero value.
+func ownMember(p joiner.Policy, o joiner.Observation) joiner.Member {
+	s, _ := joiner.StatusOf(p, o)
+	return s.Own()
+}
+
+// measured is a host whose observations have the free space of its disk.
+type measured struct{ *host.Host }
+
+func (m measured) Observe(ctx context.Context) (joiner.Observation, error) {
+	o, err := m.Host.Observe(ctx)
+	if err != nil {
+		return o, err
+	}
+	return m.withFreeSpace(o)
+}
+
+func (m measured) withFreeSpace(o joiner.Observation) (_ joiner.Observation, err error) {
+	if o.Disk.Running {
+		if o.Disk.Free, err = datadir.FreeBesideDatabase(m.Settings.Policy.DataDir); err != nil {
+			return o, fmt.Errorf("read the free space of the data dir: %w", err)
+		}
+	}
+	return o, nil
+}
+
+// reportForecast reports the steps of a dry run, or returns what prevents them.
+func (r *Run) reportForecast(plans []joiner.Plan) error {
+	for _, plan := range plans {
+		m := plan.Member
+		switch plan.Step {
+		case joiner.StepMoveLeader:
+			r.Did("move the leadership to member %s (%q)", m.ID, m.Name)
+		case joiner.StepDefragment:
+			r.Did("defragment member %s (%q): %s of %s are in use", m.ID, m.Name, format.Bytes(m.Details.DBInUse), format.Bytes(m.Details.DBSize))
+			return nil
+		}
+	}
+	return r.notDefragmented(plans[len(plans)-1])
+}
+
+// notDefragmented returns the error for a plan that ends without a defragmentation. Missing consent
+// is only a warning under the timer, because the operator may withhold it on purpose.
+func (r *Run) notDefragmented(plan joiner.Plan) error {
+	reason := cmp.Or(plan.Detail, plan.Reason)
+	text := logging.WithHint(fmt.Sprintf("%s (%s)", plan.Text, reason), plan.Hint)
+	switch {
+	case plan.Step == joiner.StepDone:
+		return nil
+	case !plan.NeedsConsent() || r.Defrag.Now:
+		return exit.With(plan.Exit, errors.New(text)).WithHintFlags(plan.HintFlags())
+	}
+	consentChanged := true // a dry run always warns
+	if !r.DryRun {
+		consentChanged = statedir.RecordConsentRequest(r.Host.Settings.HistoryDir, plan.Text)
+	}
+	if consentChanged {
+		r.Host.Reporter.Log.Warnf("a defragmentation is due, but %s (%s)", plan.Text, reason)
+		r.Host.Reporter.Log.Warnf("what to do: %s", environ.InFile(plan.Hint, plan.HintFlags()))
+	}
+	return nil
+}

@@ -1,0 +1,61 @@
+package maintain
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+)
+
+// writeEndpoints keeps the endpoints file current, if one is configured. A program that has failed
+// runs again even while the cluster does not answer.
+func writeEndpoints(ctx context.Context, r *Run) error {
+	file := r.Endpoints
+	if file.Path == "" {
+		return nil
+	}
+	err := file.Format.Check("--endpoints-format", "--endpoints-variable")
+	if err != nil {
+		return err
+	}
+	if file.Program, err = backup.TrustedProgram("--endpoints-run", file.Program); err != nil {
+		return err
+	}
+	memory, err := file.Recall()
+	if err != nil {
+		return err
+	}
+	list, listErr := r.voters()
+	if listErr == nil {
+		changed := file.Outdated(list)
+		if r.DryRun {
+			memory.Pending = memory.Pending || changed
+		} else if _, err := file.Write(list, &memory); err != nil {
+			return err
+		}
+		if changed {
+			r.Did("write %s to %s", strings.Join(list.URLs, ","), file.Path)
+			for _, why := range list.Omitted {
+				r.Host.Reporter.Log.Warn("left out: " + why)
+			}
+		}
+	}
+	ran := memory.Pending && file.Program != ""
+	if !r.DryRun {
+		ran, err = file.Notify(ctx, memory)
+	}
+	if ran {
+		r.Did("run %s", file.Program)
+	}
+	return cmp.Or(err, listErr)
+}
+
+func (r *Run) voters() (endpoints.List, error) {
+	o, err := r.look()
+	if err != nil {
+		return endpoints.List{}, err
+	}
+	return endpoints.OfMember(r.Host.Settings.Policy, o, endpoints.SpeaksTLS(r.Host.Settings))
+}

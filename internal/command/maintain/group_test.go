@@ -1,0 +1,109 @@
+package maintain
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// fakeToken is the token of a cluster whose three founders have left. It answers no observation in time.
+type fakeToken struct {
+	*fakeCluster
+	joiner.Discovery
+	host   *host.Host
+	down   bool
+	joined func() // runs after each answer
+}
+
+func newToken(c *fakeCluster, later ...string) *fakeToken {
+	token := &fakeToken{fakeCluster: c, Discovery: joiner.Discovery{Kind: joiner.KindV3, Token: "token", Size: 3}, joined: func() {}}
+	var founders []joiner.ID
+	for _, name := range append([]string{"f1", "f2", "f3"}, later...) {
+		urls := []string{"http://" + name + ".invalid:2380"}
+		token.Entries = append(token.Entries, joiner.Registration(name, urls, token.Token))
+		founders = append(founders, joiner.FounderID(urls, token.Token))
+	}
+	c.ID = joiner.FoundingID(founders[:3])
+	c.runsHere()
+	return token
+}
+
+func (f *fakeToken) Observe(ctx context.Context, _ settings.Settings) (joiner.Observation, error) {
+	o, err := f.fakeCluster.Observe(ctx)
+	o.Discovery = joiner.Discovery{Kind: f.Kind, Error: "context canceled"}.After(f.host.Last.Discovery)
+	return o, err
+}
+
+func (f *fakeToken) Look(context.Context) joiner.Discovery {
+	defer f.joined()
+	if f.down {
+		return joiner.Discovery{Kind: f.Kind, Error: "connection refused"}
+	}
+	return f.Discovery
+}
+
+func (f *fakeToken) Register(_ context.Context, e joiner.Entry) error {
+	f.record("register %s", e.Value[:2])
+	return errors.New("the token is full")
+}
+
+func (f *fakeToken) Forget(_ context.Context, e joiner.Entry) error {
+	f.record("delete %s", e.Value[:2])
+	return nil
+}
+
+func (f *fakeToken) Forgettable(joiner.Entry) error { return nil }
+
+func (f *fakeToken) run(ctx context.Context) *Run {
+	r := newRun()
+	r.Host.Settings.Policy = joiner.Policy{Group: true, Strategy: joiner.Prune, DeadAfter: joiner.Duration(time.Minute)}
+	r.Host.Observer, r.Host.Sources.Founding, f.host = f, f, r.Host
+	r.look = func() (joiner.Observation, error) { return r.Host.Observe(ctx) }
+	return r
+}
+
+func TestTokenOfGroup(t *testing.T) {
+	n4 := joiner.Member{ID: 4, PeerURLs: []string{"http://n4.invalid:2380"}, Health: joiner.Health{Following: true}}
+	for name, tc := range map[string]struct {
+		later  []string
+		change func(*fakeToken, *Run)
+		calls  string
+	}{
+		"up to date":   {later: []string{"n1", "n2"}},
+		"full":         {later: []string{"s1"}, calls: "register n1, delete s1"},
+		"a few in one": {later: []string{"n1", "s1", "s2", "s3", "s4", "s5", "s6"}, calls: "delete s1, delete s2, delete s3, delete s4, delete s5"},
+		"down":         {later: []string{"s1"}, change: func(f *fakeToken, _ *Run) { f.down = true }},
+		"dry run":      {later: []string{"s1"}, change: func(_ *fakeToken, r *Run) { r.DryRun = true }},
+		"a host joins between the two reads": {later: []string{"n1", "n4"}, change: func(f *fakeToken, _ *Run) {
+			f.joined = func() { f.Members = append(f.Members, n4) }
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			token := newToken(newCluster(), tc.later...)
+			r := token.run(t.Context())
+			if tc.change != nil {
+				tc.change(token, r)
+			}
+			wantError(t, followGroup(t.Context(), r), "")
+			token.wantCalls(t, tc.calls)
+		})
+	}
+}
+
+func TestEvictionIsDueWithSlowService(t *testing.T) {
+	token := newToken(newCluster(), "n1")
+	token.Members = append(token.Members, joiner.Member{ID: 4, Name: "n4", ClientURLs: []string{"http://n4.invalid:2379"},
+		Health: joiner.Health{Recorded: joiner.Duration(time.Hour)}})
+	r := token.run(t.Context())
+	r.DryRun = true
+	wantError(t, followGroup(t.Context(), r), "")
+	if want := []Action{{Text: `evict member 4 ("n4"), unless it proves to be alive`}}; !slices.Equal(r.report.Done, want) {
+		t.Errorf("it would do %v, want %v", r.report.Done, want)
+	}
+}

@@ -1,0 +1,252 @@
+package maintain
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// The values of --hashes.
+const (
+	HashesDaily = "daily"
+	HashesNow   = "now"
+	HashesNo    = "no"
+)
+
+// CheckHashes rejects an unknown value of --hashes.
+func CheckHashes(when string) error {
+	if when != HashesDaily && when != HashesNow && when != HashesNo {
+		return exit.Usagef("--hashes=%s is not daily, now or no", when).About("hashes")
+	}
+	return nil
+}
+
+// LastComparison returns what dir has about a cluster. A record that cannot be read counts as none:
+// the next run compares again.
+func LastComparison(dir statedir.Comparisons, cluster joiner.ID) (c Comparison) {
+	if err := json.Unmarshal(dir.Read(cluster), &c); err != nil {
+		return Comparison{}
+	}
+	return c
+}
+
+func (c Comparison) save(dir statedir.Comparisons, cluster joiner.ID) error {
+	b, err := json.Marshal(c)
+	if err == nil {
+		err = dir.Save(cluster, append(b, '\n'))
+	}
+	if err != nil {
+		return exit.WriteFailed(fmt.Errorf("record the comparison: %w", err))
+	}
+	return nil
+}
+
+// hashAPI is the part of etcdapi.API that compares the hashes of the members under an intent.
+type hashAPI interface {
+	Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
+	Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) error
+	Copies(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
+	CopiesOfFollowers(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
+	LastComparison(ctx context.Context, cluster joiner.ID) ([]byte, error)
+	RecordComparison(ctx context.Context, cluster joiner.ID, record []byte) error
+}
+
+// comparer carries out a comparison that is due.
+type comparer struct {
+	*Run
+	api hashAPI
+}
+
+// KnownComparison returns the last result that this host or, by the record in the cluster, another one has.
+func KnownComparison(ctx context.Context, h *host.Host, o joiner.Observation) Comparison {
+	s, _ := joiner.StatusOf(h.Settings.Policy, o)
+	own := LastComparison(statedir.ComparisonsOf(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID))
+	if !s.Quorum || s.Data == joiner.OwnForeign || s.Cluster.API == "v2" {
+		return own
+	}
+	return withRecord(ctx, h.API, s.Cluster, own)
+}
+
+// withRecord adds what the cluster has recorded. A record that cannot be read counts as none.
+func withRecord(ctx context.Context, api hashAPI, c joiner.Cluster, own Comparison) Comparison {
+	var record Comparison
+	if b, err := api.LastComparison(ctx, c.ID); err == nil && json.Unmarshal(b, &record) == nil {
+		own = own.adopt(record, time.Now().UTC())
+	}
+	return own.among(c.Members)
+}
+
+// compareHashes fails in every run for as long as a difference stands, so that the unit stays failed.
+func compareHashes(ctx context.Context, r *Run) error {
+	if r.Hashes == HashesNo {
+		return nil
+	}
+	h, forced := r.Host, r.Hashes == HashesNow
+	o, err := r.look()
+	if err != nil && forced {
+		return exit.Refused(err)
+	}
+	s, _ := joiner.StatusOf(h.Settings.Policy, o)
+	dir, cluster := statedir.ComparisonsOf(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
+	known := KnownComparison(ctx, h, o)
+	scheduled := dir != "" && s.Self != 0 && known.due(time.Now()) // a host without a history cannot tell when it is due
+	unreached := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })
+	var failed error
+	nothingToCompare := s.Cluster.API == "v2" || s.Voters < 2
+	why := whyNotCompare(s, forced)
+	switch {
+	case unreached != nil && forced:
+		failed = unreached
+	case unreached != nil, nothingToCompare, !forced && !scheduled:
+	case why != "" && forced:
+		failed = exit.NotNow(errors.New("the hashes are not compared now, because " + why))
+	case why != "":
+	case r.DryRun:
+		r.Did("compare the hashes of the members")
+	default:
+		known, failed = comparer{r, h.API}.compareUnderIntent(ctx, s, known)
+	}
+	if !r.DryRun && !known.Tried.IsZero() {
+		failed = cmp.Or(known.save(dir, cluster), failed)
+	}
+	return cmp.Or(known.failure(), failed)
+}
+
+// compareUnderIntent holds the intent meanwhile, so that no other host compares, defragments, stops its
+// etcd or changes the membership. A cluster that takes no writes is compared without one, on request.
+func (r comparer) compareUnderIntent(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
+	h, c, forced := r.Host, s.Cluster, r.Hashes == HashesNow
+	p := h.Settings.Policy
+	intent := joiner.Intent{Name: cmp.Or(p.OwnName, p.Name), PeerURLs: p.PeerURLs, Purpose: joiner.ToCompare, Run: rand.Text()}
+	if c.Intent != nil { // it is fulfilled or abandoned
+		intent.Revision = c.Intent.Revision
+	}
+	err := r.api.Claim(ctx, c.ID, &intent)
+	switch {
+	case err != nil && forced:
+		return known, exit.NotNow(err)
+	case intent.Lease == 0 && !forced: // another host was first, or the cluster is full
+		return known, nil
+	case intent.Lease == 0:
+		return r.compare(ctx, s, known)
+	}
+	stop := r.renewIntent(ctx, c.ID, intent)
+	defer func() {
+		stop()
+		if err := r.api.Release(context.WithoutCancel(ctx), c.ID, intent); err != nil {
+			h.Reporter.Log.Warnf("%v: it expires within %s", err, joiner.IntentTime)
+		}
+	}()
+	known = withRecord(ctx, r.api, c, known) // another host may have finished since
+	if !forced && !known.due(time.Now()) {
+		return known, nil
+	}
+	next, failed := r.compare(ctx, s, known)
+	record, err := json.Marshal(next.shared())
+	if err == nil {
+		err = r.api.RecordComparison(ctx, c.ID, record)
+	}
+	if err != nil {
+		h.Reporter.Log.Warnf("the other hosts do not learn the result of the comparison: %v", err)
+		return next, failed
+	}
+	next.Recorded = next.Tried
+	return next, failed
+}
+
+// renewIntent renews the intent in the background, until stop is called. Unlike watchTurn it probes no
+// member: a probe that gets no answer closes the connection on which that member is to send its hash.
+func (r comparer) renewIntent(ctx context.Context, cluster joiner.ID, intent joiner.Intent) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var renewer sync.WaitGroup
+	renewer.Go(func() {
+		for {
+			sleep.For(ctx, joiner.IntentTime/8)
+			if ctx.Err() != nil {
+				break
+			}
+			if err := r.api.Claim(ctx, cluster, &intent); err != nil && ctx.Err() == nil {
+				r.Host.Reporter.Log.Warnf("%v: trying again", err)
+			}
+		}
+	})
+	return func() { cancel(); renewer.Wait() }
+}
+
+// compare returns what to remember, and an error unless all voters were compared.
+func (r comparer) compare(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
+	copies, err := r.steadyCopies(ctx, s)
+	next := known.after(copies, time.Now().UTC())
+	if err != nil {
+		return next, exit.NotNow(err)
+	}
+	if err := notCompared(copies); err != nil {
+		return next, exit.NotNow(fmt.Errorf("the comparison of the hashes is incomplete: %w", err))
+	}
+	if len(next.Differing) == 0 {
+		result, voters := "they are equal", len(votersOf(copies.Members))
+		if voters < len(copies.Members) {
+			result = "no voter differs, and a learner has no hash"
+		}
+		r.Did("compare the hashes of %d of %d members at revision %d: %s", voters, len(copies.Members), copies.Revision, result)
+	}
+	return next, nil
+}
+
+// steadyCopies asks again after a compaction between two turns, and to confirm a difference: a member that
+// is still deleting after a compaction can have another hash for a moment. It does not ask again
+// after a member has failed.
+func (r comparer) steadyCopies(ctx context.Context, s joiner.Status) (etcdapi.Copies, error) {
+	ask := r.api.CopiesOfFollowers
+	if len(s.Alarms()) > 0 { // the next leader may be the one with wrong data
+		ask = r.api.Copies
+	}
+	var compacted, differed bool // in an earlier round
+	for {
+		copies, err := ask(ctx, s.Cluster.ID)
+		result, _ := judge(copies, time.Time{})
+		incomplete := notCompared(copies)
+		switch {
+		case err != nil:
+			return etcdapi.Copies{}, err
+		case errors.Is(incomplete, etcdapi.ErrCompacted) && !compacted:
+			compacted = true
+		case len(result.Differing) == 0 || differed:
+			return copies, nil
+		case incomplete != nil && !errors.Is(incomplete, etcdapi.ErrCompacted):
+			return etcdapi.Copies{}, fmt.Errorf("the comparison of the hashes is incomplete: %w", incomplete)
+		default:
+			differed = true
+		}
+		sleep.For(ctx, 2*time.Second)
+		if ctx.Err() != nil {
+			return etcdapi.Copies{}, ctx.Err()
+		}
+	}
+}
+
+// failure returns nil if no difference stands.
+func (c Comparison) failure() error {
+	if len(c.Differing) == 0 {
+		return nil
+	}
+	members := c.Suspects()
+	found := fmt.Sprintf("at revision %d (%s)", c.Revision, c.Compared.Format(time.RFC3339))
+	const again = "then run: elastic-etcd maintain --hashes=now"
+	if c.Tied {
+		return exit.Refused(fmt.Errorf("the data of %s differs %s, and no majority tells which is right: compare their keys, replace the wrong member, %s", namesOf(members), found, again))
+	}
+	return exit.Refused(fmt.Errorf("the data of %s differs from that of the others %s: replace that member (elastic-etcd leave on its host), %s", namesOf(members), found, again))
+}

@@ -1,0 +1,108 @@
+package maintain
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// hashedCluster answers each request for hashes with the next of its rounds, written as for copiesOf.
+type hashedCluster struct {
+	*fakeCluster
+	rounds   []string
+	takes    time.Duration // for each round
+	occupied bool          // another host has the intent
+	stored   []byte
+}
+
+func (c *hashedCluster) Claim(_ context.Context, _ joiner.ID, i *joiner.Intent) error {
+	if i.Lease != 0 {
+		c.record("renew")
+	} else if !c.occupied {
+		c.record("claim")
+		i.Lease = 77
+	}
+	return nil
+}
+
+func (c *hashedCluster) Release(context.Context, joiner.ID, joiner.Intent) error {
+	c.record("release")
+	return nil
+}
+
+func (c *hashedCluster) Copies(ctx context.Context, _ joiner.ID) (etcdapi.Copies, error) {
+	return c.nextRound(ctx, "hash in place")
+}
+
+func (c *hashedCluster) CopiesOfFollowers(ctx context.Context, _ joiner.ID) (etcdapi.Copies, error) {
+	return c.nextRound(ctx, "hash as followers")
+}
+
+func (c *hashedCluster) nextRound(ctx context.Context, how string) (etcdapi.Copies, error) {
+	hashes := c.rounds[0]
+	c.rounds = c.rounds[1:]
+	c.record("%s %s", how, hashes)
+	sleep.For(ctx, c.takes)
+	return copiesOf(hashes), nil
+}
+
+func (c *hashedCluster) LastComparison(context.Context, joiner.ID) ([]byte, error) {
+	return c.stored, nil
+}
+
+func (c *hashedCluster) RecordComparison(context.Context, joiner.ID, []byte) error {
+	c.record("record")
+	return nil
+}
+
+func TestCompareUnderIntent(t *testing.T) {
+	for name, want := range map[string]struct {
+		change     func(*hashedCluster)
+		rounds     string
+		calls, err string
+		differing  int
+	}{
+		"equal hashes":         {rounds: "aaa", calls: "claim, hash as followers aaa, record, release"},
+		"a passing difference": {rounds: "aab aaa", calls: "claim, hash as followers aab, hash as followers aaa, record, release"},
+		"a lasting difference": {rounds: "aab ccd", calls: "claim, hash as followers aab, hash as followers ccd, record, release", differing: 1},
+		"a member hangs":       {rounds: "aa- aaa", calls: "claim, hash as followers aa-, record, release", err: "incomplete"},
+		"a member hangs, and the others differ": {
+			rounds: "ab- ab-", calls: "claim, hash as followers ab-, record, release", err: "incomplete",
+		},
+		"under an alarm, the leader stays": {
+			change: func(c *hashedCluster) { c.Alarms = []string{"CORRUPT"} },
+			rounds: "aaa", calls: "claim, hash in place aaa, record, release",
+		},
+		"long hashes": {
+			change: func(c *hashedCluster) { c.takes = joiner.IntentTime + time.Millisecond },
+			rounds: "aaa", calls: "claim, hash as followers aaa, renew, record, release",
+		},
+		"another host was first": {change: func(c *hashedCluster) { c.occupied = true }},
+		"another host has just finished": {
+			change: func(c *hashedCluster) { c.stored, _ = json.Marshal(Comparison{Tried: time.Now()}) },
+			calls:  "claim, release",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := &hashedCluster{fakeCluster: newCluster(), rounds: strings.Fields(want.rounds)}
+				if want.change != nil {
+					want.change(c)
+				}
+				result, err := comparer{newRun(), c}.compareUnderIntent(t.Context(), joiner.Status{Quorum: true, Cluster: c.Cluster}, Comparison{})
+				wantError(t, err, want.err)
+				c.wantCalls(t, want.calls)
+				if len(result.Differing) != want.differing {
+					t.Errorf("these members differ: %v", result.Differing)
+				}
+			})
+		})
+	}
+}

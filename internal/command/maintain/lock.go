@@ -1,0 +1,55 @@
+package maintain
+
+import (
+	"context"
+	"errors"
+	"syscall"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// releaseStaleLock releases the restart lock of a process on this host that was killed before it stopped etcd.
+func releaseStaleLock(ctx context.Context, r *Run) error {
+	o, err := r.look()
+	if err != nil || r.Unit.Manager == nil { // other chores report the error
+		return nil
+	}
+	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
+	lock, orphaned := orphanedLock(s, processExists)
+	if !orphaned {
+		return nil
+	}
+	// The process may have asked systemd for the restart before it died, so the unit is read afterwards.
+	unit, err := r.Unit.Manager.State(ctx, r.Unit.Name)
+	if err != nil || !keepsRunning(unit) {
+		return err
+	}
+	if !r.DryRun {
+		// This deletes only the revision that was observed, and so no lock that was taken since.
+		if err := r.Host.API.Release(ctx, s.Cluster.ID, lock); err != nil {
+			return exit.NotNow(err)
+		}
+	}
+	r.Did("release the restart lock of process %d, which has exited", lock.PID)
+	return nil
+}
+
+// orphanedLock returns the restart lock if a process on this host has taken it, and no longer exists.
+// The lock of the command hold names no process, so it is never orphaned.
+func orphanedLock(s joiner.Status, exists func(pid int) bool) (lock joiner.Intent, orphaned bool) {
+	if !s.Quorum || s.Cluster.Hold == nil || s.Cluster.NoIntent != "" {
+		return lock, false
+	}
+	lock = *s.Cluster.Hold
+	lock.Record = true
+	ofLocalProcess := s.Self != 0 && lock.Member == s.Self && lock.PID > 0
+	return lock, ofLocalProcess && !exists(lock.PID)
+}
+
+// keepsRunning reports whether systemd is not about to stop the unit. An etcd that is stopping needs its
+// lock, and its next start releases it.
+func keepsRunning(unit generator.State) bool { return unit.Active == "active" && !unit.Queued }
+
+func processExists(pid int) bool { return !errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) }

@@ -1,0 +1,278 @@
+package maintain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const (
+	// turnTime bounds the compaction and the defragmentation of one member.
+	turnTime = 30 * time.Minute
+	// surveyTime bounds the search for the largest prefixes.
+	surveyTime = 2 * time.Minute
+)
+
+// rescueAPI is the part of etcdapi.API that frees the space of a cluster.
+type rescueAPI interface {
+	WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member
+	Revision(ctx context.Context, cluster joiner.ID) (int64, error)
+	Compact(ctx context.Context, cluster joiner.ID, m joiner.Member, revision int64) error
+	MoveLeader(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	Defragment(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	Serves(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	EachKey(ctx context.Context, cluster joiner.ID, visit func(key string, bytes int64)) error
+	ClearNoSpace(ctx context.Context, cluster joiner.ID) error
+}
+
+// rescuer carries out the plan of planRescue.
+type rescuer struct {
+	*Run
+	api     rescueAPI
+	observe observer
+}
+
+// NoSpace makes a full cluster take writes again. The timer never does that, because it drops the
+// history that watchers may need, and cannot take the hold under the alarm. With assumeRoom, the
+// operator has checked the disks of the other hosts.
+func (r *Run) NoSpace(ctx context.Context, assumeRoom bool) (Report, error) {
+	r.report, r.chore = Report{DryRun: r.DryRun, Done: []Action{}}, "nospace"
+	err := rescuer{r, r.Host.API, r.Host.Observe}.freeSpace(ctx, assumeRoom)
+	_, classified := errors.AsType[*exit.Error](err)
+	switch {
+	case err == nil || classified:
+	case etcdapi.IsDenied(err):
+		err = exit.Refused(fmt.Errorf("%w: this needs a user with the role root (--user, --password-file)", err))
+	default:
+		err = exit.NotNow(fmt.Errorf("%w: run this command again", err))
+	}
+	return r.report, err
+}
+
+func (r rescuer) freeSpace(ctx context.Context, assumeRoom bool) error {
+	s, err := r.statusWithQuotas(ctx)
+	if err != nil {
+		return err
+	}
+	log := r.Host.Reporter.Log
+	plan, err := planRescue(s)
+	if err != nil {
+		return err
+	}
+	if len(plan.turns) == 0 {
+		log.Infof("cluster %s has no alarm NOSPACE, and no member is known to be at %d%% of its quota", s.Cluster.ID, fullPercent)
+		return nil
+	}
+	for _, warning := range plan.warnings {
+		log.Warn(warning)
+	}
+	room, err := r.readDisks(s, assumeRoom)
+	if err != nil {
+		return err
+	}
+	if err := room.lacks(0, "a compaction"); err != nil {
+		return err
+	}
+	if err := r.compactAll(ctx, s.Cluster.ID, plan.turns); err != nil {
+		return err
+	}
+	if s, err = r.statusOf(ctx, s.Cluster.ID); err != nil { // the compaction has changed the sizes
+		return err
+	}
+	var last joiner.Member
+	turns := slices.DeleteFunc(plan.turns, func(m joiner.Member) bool { return !room.mayDefragment(m) })
+	for i, m := range turns {
+		if err := r.checkRoom(s, m); err != nil {
+			return err
+		}
+		if s, err = r.takeTurn(ctx, s, m, fmt.Sprintf("%d of %d", i+1, len(turns))); err != nil {
+			return err
+		}
+		last = memberIn(s.Cluster, m.ID)
+	}
+	if percent, _ := last.Details.QuotaPercent(); percent >= fullPercent && !r.DryRun { // no other turn would help
+		return exit.Refused(r.stillFull(ctx, s.Cluster.ID, []joiner.Member{last}))
+	}
+	if err := room.leftToTheirHosts(s.Cluster, last.Details.DBSize); err != nil {
+		return err
+	}
+	return r.clearAlarm(ctx, s)
+}
+
+// readDisks measures the disk of this host's member, if it has one.
+func (r rescuer) readDisks(s joiner.Status, assumeRoom bool) (disks, error) {
+	o := r.Host.Last
+	if s.Data != joiner.OwnMember || !o.Disk.Running {
+		return disks{assumed: assumeRoom}, nil
+	}
+	o, err := measured{r.Host}.withFreeSpace(o)
+	return disks{own: s.Self, free: o.Disk.Free, assumed: assumeRoom}, err
+}
+
+// checkRoom refuses the turn of this host's member on a full disk. A dry run has not compacted, so
+// it cannot know the size of the copy, and only warns.
+func (r rescuer) checkRoom(s joiner.Status, m joiner.Member) error {
+	room, err := r.readDisks(s, false)
+	if err != nil || m.ID != room.own {
+		return err
+	}
+	err = room.lacksCopy(s.Cluster)
+	if err != nil && r.DryRun {
+		r.Host.Reporter.Log.Warnf("unless the compaction frees enough: %v", err)
+		return nil
+	}
+	return err
+}
+
+// statusWithQuotas observes anew, and fails without a quorum.
+func (r rescuer) statusWithQuotas(ctx context.Context) (joiner.Status, error) {
+	h := r.Host
+	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, r.observe)
+	if err != nil {
+		return s, exit.Refused(err)
+	}
+	if err := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
+		return s, err
+	}
+	s.Cluster.Members = r.api.WithQuotas(ctx, s.Cluster.Members)
+	return s, nil
+}
+
+// compactAll waits until each member has finished the compaction, because a defragmentation frees only
+// what the member has already deleted.
+func (r rescuer) compactAll(ctx context.Context, cluster joiner.ID, members []joiner.Member) error {
+	revision, err := r.api.Revision(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	if !r.DryRun {
+		r.Host.Reporter.Log.Infof("compacting cluster %s to revision %d", cluster, revision)
+		for _, m := range members {
+			limited, cancel := context.WithTimeout(ctx, turnTime)
+			err := r.api.Compact(limited, cluster, m, revision)
+			cancel()
+			if err != nil {
+				return err
+			}
+		}
+	}
+	r.Did("compact to revision %d", revision)
+	return nil
+}
+
+// takeTurn defragments one member, and returns the status after that.
+func (r rescuer) takeTurn(ctx context.Context, s joiner.Status, m joiner.Member, turn string) (joiner.Status, error) {
+	if err := mayRescue(s, slices.Contains(s.Alarms(), joiner.AlarmNoSpace)); err != nil {
+		return s, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, turnTime)
+	defer cancel()
+	if next, found := nextLeader(s, m); found {
+		if !r.DryRun {
+			if err := r.api.MoveLeader(ctx, s.Cluster.ID, next); err != nil {
+				return s, err
+			}
+		}
+		r.Did("hand the leadership to %s", nameOf(next))
+	}
+	if r.DryRun {
+		r.Did("defragment %s: %s", nameOf(m), fillOf(m))
+		return s, nil
+	}
+	r.Host.Reporter.Log.Infof("defragmenting %s, %s: %s", nameOf(m), turn, fillOf(m))
+	err := r.api.Defragment(ctx, s.Cluster.ID, m)
+	switch {
+	case err != nil && strings.Contains(err.Error(), syscall.ENOSPC.Error()): // etcd sends only the text
+		return s, exit.Refused(diskFull(m, err))
+	case err != nil:
+		return s, err
+	}
+	after, err := r.awaitServing(ctx, s.Cluster.ID, m)
+	for _, now := range after.Cluster.Members {
+		if now.ID == m.ID {
+			r.Did("defragment %s: from %s to %s", nameOf(m), format.Bytes(m.Details.DBSize), fillOf(now))
+		}
+	}
+	return after, err
+}
+
+// awaitServing returns the status once m has caught up.
+func (r rescuer) awaitServing(ctx context.Context, cluster joiner.ID, m joiner.Member) (joiner.Status, error) {
+	limited, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for {
+		err := r.api.Serves(limited, cluster, m)
+		if err == nil {
+			break
+		}
+		sleep.For(limited, host.RetryPause)
+		if limited.Err() != nil {
+			return joiner.Status{}, fmt.Errorf("%s does not serve after its defragmentation: %w", nameOf(m), err)
+		}
+	}
+	return r.statusOf(ctx, cluster)
+}
+
+// statusOf is statusWithQuotas, and refuses if another cluster answers.
+func (r rescuer) statusOf(ctx context.Context, cluster joiner.ID) (joiner.Status, error) {
+	s, err := r.statusWithQuotas(ctx)
+	if err == nil && s.Cluster.ID != cluster {
+		return joiner.Status{}, exit.Refused(fmt.Errorf("cluster %s answers in place of %s", s.Cluster.ID, cluster))
+	}
+	return s, err
+}
+
+func (r rescuer) clearAlarm(ctx context.Context, s joiner.Status) error {
+	if r.DryRun {
+		r.Did("clear the alarm NOSPACE, if all members are then below %d%% of their quota", fullPercent)
+		return nil
+	}
+	if full := fullMembers(s.Cluster); len(full) > 0 {
+		return exit.Refused(r.stillFull(ctx, s.Cluster.ID, full))
+	}
+	for _, m := range s.Cluster.Members {
+		if answers(m) && m.Details.DBQuota == 0 {
+			r.Host.Reporter.Log.Warnf("%s does not report its quota: if %s is above it, the alarm returns", nameOf(m), fillOf(m))
+		}
+	}
+	if !slices.Contains(s.Alarms(), joiner.AlarmNoSpace) {
+		return nil
+	}
+	if err := r.api.ClearNoSpace(ctx, s.Cluster.ID); err != nil {
+		return err
+	}
+	r.Did("clear the alarm NOSPACE")
+	return nil
+}
+
+// stillFull explains why some members are full after their turn, and puts the largest prefixes into the report.
+func (r rescuer) stillFull(ctx context.Context, cluster joiner.ID, full []joiner.Member) error {
+	i := slices.IndexFunc(full, func(m joiner.Member) bool { return !m.Learner })
+	if i < 0 {
+		return fmt.Errorf("learner %s has %s, and would raise the alarm NOSPACE again: "+
+			"run elastic-etcd leave on its host, and then this command again", nameOf(full[0]), fillOf(full[0]))
+	}
+	log := r.Host.Reporter.Log
+	log.Info("looking for the largest prefixes")
+	ctx, cancel := context.WithTimeout(ctx, surveyTime)
+	defer cancel()
+	var all Prefix
+	if err := r.api.EachKey(ctx, cluster, all.add); err != nil {
+		log.Warnf("the largest prefixes are those of the first %d keys: %v", all.Keys, err)
+	}
+	r.report.Largest = all.largest()
+	return fmt.Errorf("live keys fill the quota, so no alarm is cleared: %s still has %s; "+
+		"delete keys (etcdctl del --prefix works under the alarm), or raise etcd's --quota-backend-bytes and run elastic-etcd restart on each host; "+
+		"then run this command again", nameOf(full[i]), fillOf(full[i]))
+}

@@ -1,0 +1,133 @@
+package maintain
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// fullPercent is the share of its quota from which a database would soon raise the alarm again.
+const fullPercent = 90
+
+// rescue is the plan of maintain --nospace. It has no turns if there is nothing to do.
+type rescue struct {
+	turns    []joiner.Member // the members to defragment, the leader last
+	warnings []string
+}
+
+// planRescue decides how to free the space of a cluster with a quorum.
+func planRescue(s joiner.Status) (p rescue, err error) {
+	alarms := s.Alarms()
+	alarmed := slices.Contains(alarms, joiner.AlarmNoSpace)
+	switch {
+	case slices.Contains(alarms, joiner.AlarmRecovery):
+		return p, exit.Refused(errors.New("a recovery is not complete: run the same elastic-etcd recover apply again"))
+	case slices.Contains(alarms, "CORRUPT"):
+		return p, exit.Refused(errors.New("the alarm CORRUPT is raised, under which etcd does not compact, and this command never clears it: " +
+			"find the member with wrong data (elastic-etcd maintain --hashes=now), remove it, then run: etcdctl alarm disarm"))
+	case !alarmed && len(fullMembers(s.Cluster)) == 0:
+		return p, nil
+	}
+	if err := mayRescue(s, alarmed); err != nil {
+		return p, err
+	}
+	var leader []joiner.Member
+	for _, m := range s.Cluster.Members {
+		switch {
+		case !m.Started():
+		case !answers(m):
+			p.warnings = append(p.warnings, nameOf(m)+" does not answer, and is left out: if the alarm returns with it, run this command again")
+		case m.Learner:
+			p.warnings = append(p.warnings, nameOf(m)+" is a learner, which etcd does not defragment")
+		case m.ID == s.Cluster.Leader:
+			leader = append(leader, m)
+		default:
+			p.turns = append(p.turns, m)
+		}
+	}
+	p.turns = append(p.turns, leader...)
+	if len(p.turns) == 0 {
+		return p, exit.NotNow(errors.New("no voter reported its database size: see elastic-etcd status"))
+	}
+	if defect := defragRisk(s.Cluster); defect != "" {
+		p.warnings = append(p.warnings, defect+"; all members follow the log, so none needs a snapshot")
+	}
+	return p, nil
+}
+
+// mayRescue returns an error if no member may be defragmented now. It is checked again before each
+// turn. Under the alarm, a member that is down is no obstacle: the cluster takes no writes anyway,
+// and that member may never return.
+func mayRescue(s joiner.Status, alarmed bool) error {
+	behind := slices.DeleteFunc(slices.Clone(s.Cluster.Members), func(m joiner.Member) bool { return !m.Started() || follows(s, m) })
+	defect := defragRisk(s.Cluster)
+	_, held := s.Cluster.Holder()
+	hasIntent := s.Cluster.Intent != nil && s.Cluster.Intent.Left > 0
+	busy := held || hasIntent
+	switch {
+	case len(behind) > 0 && defect != "":
+		return exit.NotNow(fmt.Errorf("%s; not all members follow the log: start or remove %s, and run this command again", defect, namesOf(behind)))
+	case len(behind) > 0 && !alarmed:
+		return exit.NotNow(fmt.Errorf("the cluster still takes writes, and not all members follow the log: start or remove %s first", namesOf(behind)))
+	case busy && !alarmed:
+		return exit.NotNow(errors.New("the cluster still takes writes, and another host has a hold or changes the membership: see elastic-etcd status"))
+	}
+	return nil
+}
+
+// defragRisk describes the defect of the first voter whose defragmentation can corrupt it, or is "".
+// A member without peers receives no snapshot.
+func defragRisk(c joiner.Cluster) string {
+	for _, m := range c.Members {
+		if d, has := m.DefragDefect(); has && !m.Learner && len(c.Members) > 1 {
+			return fmt.Sprintf("etcd %s of %s has a defect (%s): %s", m.Details.Version, nameOf(m), d.Name, d.Effect)
+		}
+	}
+	return ""
+}
+
+// nextLeader returns the voter that leads while m is defragmented, if m leads and another one can.
+func nextLeader(s joiner.Status, m joiner.Member) (joiner.Member, bool) {
+	if m.ID != s.Cluster.Leader {
+		return joiner.Member{}, false
+	}
+	return s.Cluster.Successor(answers)
+}
+
+// fullMembers returns those that are known to be near their quota.
+func fullMembers(c joiner.Cluster) []joiner.Member {
+	return slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool {
+		percent, known := m.Details.QuotaPercent()
+		return !known || percent < fullPercent
+	})
+}
+
+// follows reports whether a member answers this host and is healthy.
+func follows(s joiner.Status, m joiner.Member) bool { return answers(m) && s.Takes(m) }
+
+// answers reports whether a member has returned its status on its client port.
+func answers(m joiner.Member) bool { return m.Details.DBSize > 0 }
+
+func nameOf(m joiner.Member) string { return fmt.Sprintf("member %s (%q)", m.ID, m.Name) }
+
+func namesOf(members []joiner.Member) string {
+	names := make([]string, len(members))
+	for i, m := range members {
+		names[i] = nameOf(m)
+	}
+	return strings.Join(names, ", ")
+}
+
+// fillOf describes how large the database of a member is.
+func fillOf(m joiner.Member) string {
+	d := m.Details
+	if percent, known := d.QuotaPercent(); known {
+		return fmt.Sprintf("%s, %d%% of its quota of %s", format.Bytes(d.DBSize), percent, format.Bytes(d.DBQuota))
+	}
+	return format.Bytes(d.DBSize)
+}

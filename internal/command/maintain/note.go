@@ -1,0 +1,31 @@
+package maintain
+
+import (
+	"context"
+
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// publishNote tells the other hosts about this one. Notes are only displayed, so neither a write nor a
+// failure is reported: this host's user may have no right to them.
+func publishNote(ctx context.Context, r *Run) error {
+	o, _ := r.look() // without a quorum there is nowhere to write
+	h := r.Host
+	s, _ := joiner.StatusOf(h.Settings.Policy, o)
+	writable := s.Quorum && s.Cluster.NoIntent == "" && len(s.Alarms()) == 0
+	if r.DryRun || !writable || s.Data != joiner.OwnMember || !o.Disk.Running {
+		return nil
+	}
+	note := hostinfo.Note{Version: r.Version, Orders: hostinfo.Protocol, Restart: restart.Reasons(ctx, h, r.Unit), Size: max(h.Settings.Policy.Size, 0)}
+	next := func(before hostinfo.Note) hostinfo.Note {
+		note.Host = risk.OfHost(ctx, h, r.Unit, s, before.Host)
+		return note
+	}
+	if err := hostinfo.Publish(ctx, h.API.Store(s.Cluster.ID), s.Cluster.Members, s.Self, next); err != nil {
+		h.Reporter.Log.Debugf("the note of this host is not current: %v", err)
+	}
+	return nil
+}

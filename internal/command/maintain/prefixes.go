@@ -1,0 +1,79 @@
+package maintain
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Prefix sums up the keys that begin alike.
+type Prefix struct {
+	Prefix string   `json:"prefix"`
+	Keys   int      `json:"keys"`
+	Bytes  int64    `json:"bytes"` // of keys and values
+	Below  []Prefix `json:"below,omitempty"`
+}
+
+const (
+	prefixDepth  = 2
+	prefixLength = 80 // bytes
+	prefixesKept = 5  // on each level
+)
+
+// add counts a key. Keys must come in their order: then a prefix is complete when the next one
+// begins, and can be forgotten unless it is among the largest.
+func (p *Prefix) add(key string, bytes int64) {
+	key = key[:min(len(key), prefixLength)]
+	for depth := 0; ; depth++ {
+		p.Keys, p.Bytes = p.Keys+1, p.Bytes+bytes
+		next := longerPrefix(key, len(p.Prefix))
+		if depth == prefixDepth || next == p.Prefix {
+			return
+		}
+		p = p.below(next)
+	}
+}
+
+func (p *Prefix) below(prefix string) *Prefix {
+	if i := slices.IndexFunc(p.Below, func(b Prefix) bool { return b.Prefix == prefix }); i >= 0 {
+		return &p.Below[i]
+	}
+	p.Below = append(p.largest(), Prefix{Prefix: strings.Clone(prefix)})
+	return &p.Below[len(p.Below)-1]
+}
+
+// largest drops all but the largest prefixes below p, and returns those, the largest first.
+func (p *Prefix) largest() []Prefix {
+	slices.SortStableFunc(p.Below, func(a, b Prefix) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	p.Below = p.Below[:min(len(p.Below), prefixesKept)]
+	for i := range p.Below {
+		p.Below[i].largest()
+	}
+	return p.Below
+}
+
+// longerPrefix extends a prefix of n bytes to the next separator. The last part of a key ends before
+// its first digit, so that job-1 and job-2 count together.
+func longerPrefix(key string, n int) string {
+	if n == len(key) {
+		return key
+	}
+	if i := strings.IndexAny(key[n+1:], "/:"); i >= 0 {
+		return key[:n+i+2]
+	}
+	if i := strings.IndexAny(key[n:], "0123456789"); i >= 0 && n+i > 0 {
+		return key[:n+i]
+	}
+	return key
+}
+
+func writePrefixes(w io.Writer, prefixes []Prefix, indent string) {
+	for _, p := range prefixes {
+		fmt.Fprintf(w, "%s%q: %s in %s\n", indent, p.Prefix, format.Bytes(p.Bytes), format.Count(p.Keys, "key", "keys"))
+		writePrefixes(w, p.Below, indent+"  ")
+	}
+}

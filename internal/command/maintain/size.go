@@ -1,0 +1,28 @@
+package maintain
+
+import (
+	"context"
+
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// signSize adds the signature of a new secret to the size of the cluster, so that the size outlives the
+// old secret in a rotation by hand, too.
+func signSize(ctx context.Context, r *Run) error {
+	o, err := r.look()
+	if err != nil {
+		return nil
+	}
+	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
+	if s.Data != joiner.OwnMember || !s.Cluster.SizeLacksSignature {
+		return nil
+	}
+	if !r.DryRun {
+		if err := r.Host.ResignSize(ctx, s.Cluster.ID); err != nil {
+			return exit.NotNow(err)
+		}
+	}
+	r.Did("sign the size %d with the secrets %s", s.Cluster.Size, r.Host.Settings.CAs)
+	return nil
+}

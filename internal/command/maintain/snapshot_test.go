@@ -1,0 +1,98 @@
+package maintain
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/snapshot"
+)
+
+// snapshotUnit is a systemd that knows only the service of the snapshots.
+type snapshotUnit struct {
+	etcdunit.Manager
+	state   generator.State
+	started bool
+}
+
+func (u *snapshotUnit) State(context.Context, string) (generator.State, error) { return u.state, nil }
+
+func (u *snapshotUnit) Restart(_ context.Context, unit string) error {
+	u.started = unit == snapshotService
+	return nil
+}
+
+// snapshotHost is the host of the leader, with the timer enabled.
+type snapshotHost struct {
+	*hosttest.World
+	t       *testing.T
+	service *snapshotUnit
+	run     *Run
+}
+
+func (h snapshotHost) hasFile(age time.Duration) {
+	name := snapshot.Name{Cluster: h.Cluster.ID, Revision: 1, At: time.Now().Add(-age).UTC()}
+	if err := os.WriteFile(filepath.Join(h.Host.Settings.Snapshots.Dir, name.String()), nil, 0o600); err != nil {
+		h.t.Fatal(err)
+	}
+}
+
+func (h snapshotHost) inGroupWithRecord(age time.Duration) {
+	h.Host.Settings.Policy.Group = true
+	record := backup.Record{Cluster: h.Cluster.ID, Saved: time.Now().Add(-age)}
+	if err := h.Keys.Put(h.t.Context(), etcdapi.Key{Name: backup.RecordKey, Value: record.Value()}); err != nil {
+		h.t.Fatal(err)
+	}
+}
+
+func (h snapshotHost) failed(ago time.Duration) {
+	h.service.state = generator.State{Load: "loaded", Active: "failed", MainStarted: 1, Since: time.Now().Add(-ago)}
+}
+
+func TestStartSnapshot(t *testing.T) {
+	const day = 24 * time.Hour
+	for name, c := range map[string]struct {
+		given  func(snapshotHost)
+		starts bool
+	}{
+		"a new cluster":          {func(snapshotHost) {}, true},
+		"a dry run":              {func(h snapshotHost) { h.run.DryRun = true }, false},
+		"a follower":             {func(h snapshotHost) { h.Cluster.Leader = 2 }, false},
+		"no quorum":              {func(h snapshotHost) { h.NoQuorum = true }, false},
+		"the timer is off":       {func(h snapshotHost) { h.Host.Settings.Snapshots.TimerEnabled = time.Time{} }, false},
+		"left to the timer":      {func(h snapshotHost) { h.hasFile(3 * day) }, false},
+		"the service runs":       {func(h snapshotHost) { h.service.state.Active = "activating" }, false},
+		"it has just failed":     {func(h snapshotHost) { h.failed(time.Minute) }, false},
+		"it failed an hour ago":  {func(h snapshotHost) { h.failed(time.Hour) }, true},
+		"a group, recent":        {func(h snapshotHost) { h.inGroupWithRecord(time.Hour) }, false},
+		"a group, old":           {func(h snapshotHost) { h.inGroupWithRecord(2 * day) }, true},
+		"a group, in the future": {func(h snapshotHost) { h.inGroupWithRecord(-2 * day) }, true},
+		"a group, not uploaded":  {func(h snapshotHost) { h.Host.Settings.Policy.Group = true; h.hasFile(time.Hour) }, true},
+		"a group, just recorded": {func(h snapshotHost) {
+			h.Host.Settings.Policy.Group = true
+			_, _ = h.run.look()
+			h.Host.RecordSnapshot(h.t.Context())
+		}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := hosttest.New(t, 3)
+			w.Cluster.Leader = 1
+			w.Host.Settings.Snapshots = backup.Store{Dir: t.TempDir(), TimerEnabled: time.Now()}
+			service := &snapshotUnit{state: generator.State{Load: "loaded", Active: "inactive"}}
+			r := &Run{Host: w.Host, Unit: &etcdunit.Target{Manager: service}}
+			r.look = func() (joiner.Observation, error) { return w.Host.Observe(t.Context()) }
+			c.given(snapshotHost{w, t, service, r})
+			if err := startSnapshot(t.Context(), r); err != nil || service.started != c.starts {
+				t.Errorf("started: %v, want %v: %v", service.started, c.starts, err)
+			}
+		})
+	}
+}

@@ -1,0 +1,29 @@
+package maintain
+
+import (
+	"context"
+
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// signSuccession is signSize for the record by which the hosts of a group find their restored cluster.
+func signSuccession(ctx context.Context, r *Run) error {
+	if !r.Host.Settings.Policy.Group {
+		return nil
+	}
+	o, err := r.look()
+	if err != nil || !o.IsMember() {
+		return nil
+	}
+	key, err := r.Host.UnsignedSuccession(ctx, o.Disk.ClusterID)
+	if key.Name != "" && !r.DryRun {
+		err = r.Host.ResignSuccession(ctx, o.Disk.ClusterID)
+	}
+	if err != nil {
+		return exit.NotNow(err)
+	}
+	if key.Name != "" {
+		r.Did("sign the record of the restore with the secrets %s", r.Host.Settings.CAs)
+	}
+	return nil
+}

@@ -1,0 +1,108 @@
+package secretrotate
+
+import (
+	"context"
+	"errors"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Cluster is the World of a member's host. It signs with the secrets that the file had at the start of
+// the command, also after this host has dropped one.
+type Cluster struct {
+	Host *host.Host
+	File string
+	// Begin starts a session for a first task.
+	Begin func(context.Context, rollout.Task) (*rolloutexec.Session, error)
+	// Result is that of no order. End adds to it.
+	Result rolloutexec.Result
+
+	session *rolloutexec.Session
+	status  joiner.Status // of the last Observe
+}
+
+// Applications returns what the cluster knows of them.
+func (c *Cluster) Applications(ctx context.Context) (etcdauth.Applications, error) {
+	admin, err := c.Host.DialAdmin(ctx)
+	if err != nil {
+		return etcdauth.Applications{}, err
+	}
+	defer admin.Close()
+	return admin.Applications(ctx)
+}
+
+// Observe reads the file anew, because the orders change it.
+func (c *Cluster) Observe(ctx context.Context) ([]string, rotation.Members, error) {
+	s, err := askMembers(ctx, c.Host)
+	if err != nil {
+		return nil, nil, err
+	}
+	all, err := secret.ReadFile(c.File)
+	switch {
+	case err != nil:
+		return nil, nil, exit.Refused(err)
+	case len(s.members) == 0:
+		return nil, nil, exit.NotNow(errors.New("no member answers: elastic-etcd status says why"))
+	}
+	c.status = s.status
+	if left := all.Except(s.dropped); len(left) > 0 {
+		all = left
+	}
+	return all.IDs(), s.members, nil
+}
+
+// RecordDropped writes the cluster's record at the end of a rotation, so that a host which joins at
+// once finds it. If that fails, the next maintain of any host writes it.
+func (c *Cluster) RecordDropped(ctx context.Context) {
+	if c.Host.Settings.Certs == nil {
+		return
+	}
+	if _, err := c.Host.ShareDropped(ctx, c.status, false); err != nil {
+		c.Host.Reporter.Log.Warnf("the dropped secret is not recorded in the cluster yet: %v", err)
+	}
+}
+
+// Resign signs the size that resize has set, and the record of a restore in a group.
+func (c *Cluster) Resign(ctx context.Context) error {
+	cluster := c.Host.Last.Disk.ClusterID
+	if err := c.Host.ResignSize(ctx, cluster); err != nil {
+		return exit.NotNow(err)
+	}
+	if err := c.Host.ResignSuccession(ctx, cluster); err != nil {
+		return exit.NotNow(err)
+	}
+	return nil
+}
+
+// Carry gives an order. The session stays open, so that the next one does not wait for the timers.
+func (c *Cluster) Carry(ctx context.Context, t rollout.Task) error {
+	if c.session == nil {
+		session, err := c.Begin(ctx, t)
+		if err != nil {
+			return err
+		}
+		c.session = session
+	}
+	return c.session.Carry(ctx, t)
+}
+
+// End ends the session if there is one, and returns what became of the orders of all sessions. failed is
+// the error with which the command ends, if any.
+func (c *Cluster) End(ctx context.Context, failed error) rolloutexec.Result {
+	if c.session != nil {
+		last := c.session.End(ctx, failed)
+		c.session, c.Result.Orders, c.Result.Patroni = nil, append(c.Result.Orders, last.Orders...), last.Patroni
+	}
+	c.Result.Complete = failed == nil
+	if failed != nil {
+		c.Result.Error = new(failed.Error())
+	}
+	return c.Result
+}

@@ -1,0 +1,22 @@
+package secretrotate
+
+import (
+	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/secret"
+)
+
+// A host has joined during the last step, with the old secret first in its file.
+func TestDropOfAnIgnoredFirstSecret(t *testing.T) {
+	old, next := newSecrets(t)
+	h := newTestHost(t, "late", old, next)
+	p, task := h.part(), rollout.Task{Verb: rollout.Drop, Secret: old.ID}
+	if err := p.Do(t.Context(), task); err == nil || h.restarts > 0 {
+		t.Fatalf("the secret that signs is dropped: %v", err)
+	}
+	p.Dropped = secret.Dropped{old.Revocation()}
+	if err := p.Do(t.Context(), task); err != nil || h.restarts != 1 {
+		t.Errorf("%d restarts: %v", h.restarts, err)
+	}
+}

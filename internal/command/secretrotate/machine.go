@@ -1,0 +1,104 @@
+package secretrotate
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// answerTime is how long a member may take to answer, as when it has just restarted.
+const answerTime = 15 * time.Second
+
+// seen is what a host finds out about the secrets of its cluster.
+type seen struct {
+	status  joiner.Status
+	members rotation.Members
+	dropped secret.Dropped
+}
+
+// askMembers returns what the ports of the members show.
+func askMembers(ctx context.Context, h *host.Host) (seen, error) {
+	for end := time.Now().Add(answerTime); ; {
+		s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
+		if err != nil {
+			return seen{}, exit.Refused(err)
+		}
+		members, dropped := h.AskSecrets(ctx, s)
+		complete := len(members) > 0 && !slices.ContainsFunc(members, func(m rotation.Member) bool { return !m.Answers })
+		switch {
+		case ctx.Err() != nil:
+			return seen{}, exit.NotNow(errors.New("interrupted: the same command goes on from here"))
+		case complete:
+			return seen{s, members, dropped}, nil
+		case time.Now().After(end) || host.WaitingCannotHelp(h.Settings.Policy, o, s):
+			return seen{s, members, dropped}, host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })
+		}
+		sleep.For(ctx, host.RetryPause)
+	}
+}
+
+// NewPart returns the part of this host, whose secret is in file.
+func NewPart(h *host.Host, t *etcdunit.Target, file string) Part {
+	p := Part{Machine: machine{h, t, file}, File: file}
+	if h.Settings.Certs != nil {
+		p.Dropped = h.Settings.Certs.Dropped
+	}
+	return p
+}
+
+// machine is a host with systemd.
+type machine struct {
+	h    *host.Host
+	t    *etcdunit.Target
+	file string
+}
+
+func (m machine) Own(ctx context.Context) (rotation.Member, error) {
+	s, err := askMembers(ctx, m.h)
+	if i := slices.IndexFunc(s.members, func(m rotation.Member) bool { return m.ID == s.status.Self && m.Answers }); i >= 0 {
+		return s.members[i], nil
+	}
+	return rotation.Member{}, exit.NotNow(errors.Join(errors.New("its own member does not answer it"), err))
+}
+
+func (m machine) Edit(ctx context.Context, e Edit) error {
+	switch {
+	case strings.HasPrefix(m.file, "/run/credentials/"):
+		return errors.New("it is a credential of systemd")
+	case m.t.Manager == nil:
+		return restart.ErrNoUnit
+	}
+	return m.t.Manager.EditSecret(ctx, e.String())
+}
+
+func (m machine) Sign(ctx context.Context, all secret.CAs) error {
+	certs := m.h.Settings.Certs
+	if certs == nil {
+		return exit.Refused(errors.New("its etcd has no certificates from the secret"))
+	}
+	certs.CAs = all
+	certs.Ignore(certs.Dropped)
+	if choice := m.h.ChooseSecret(ctx, func() joiner.Observation { return m.h.Last }); choice.Waits != "" {
+		return exit.NotNow(errors.New(choice.Waits))
+	}
+	_, err := certs.Renew(time.Now())
+	return err
+}
+
+func (m machine) CheckRestart(ctx context.Context) error { return restart.Check(ctx, m.h, m.t) }
+
+func (m machine) Restart(ctx context.Context, outage bool) error {
+	_, err := restart.Run(ctx, m.h, m.t, restart.Options{Yes: outage})
+	return err
+}

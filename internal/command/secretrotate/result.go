@@ -1,0 +1,123 @@
+package secretrotate
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Result is the key rotation of secret rotate -o json, which docs/json.md documents.
+type Result struct {
+	New      string          `json:"new"`
+	Old      string          `json:"old"`
+	Finished bool            `json:"finished"`
+	Taken    []rotation.Step `json:"taken"` // by this run
+	Left     []Stage         `json:"left"`
+	// Waits is the question before which the run has stopped.
+	Waits *Question `json:"waits"`
+	// Afterwards is what the applications need after the last step.
+	Afterwards *Question `json:"afterwards"`
+}
+
+// Stage is a step that is left.
+type Stage struct {
+	Step  rotation.Step         `json:"step"`
+	Needs rotation.Confirmation `json:"needs,omitempty"`
+
+	title    string
+	question *Question
+}
+
+// Question says what the operator must do for the applications.
+type Question struct {
+	Needs    rotation.Confirmation `json:"needs,omitempty"`
+	Text     string                `json:"text"`
+	Commands []string              `json:"commands"`
+}
+
+func (r *Result) follow(route rotation.Route, apps etcdauth.Applications) {
+	r.New, r.Old, r.Left = route.New, route.Old, nil
+	var asked rotation.Confirmation
+	for _, s := range route.Stages {
+		stage := Stage{Step: s.Step, title: route.Title(s.Step)}
+		if s.Needs != "" && s.Needs != asked {
+			stage.Needs, stage.question, asked = s.Needs, questionOf(s.Needs, route, apps), s.Needs
+		}
+		r.Left = append(r.Left, stage)
+	}
+}
+
+func (r *Result) finish(apps etcdauth.Applications) {
+	r.Finished, r.Left = true, []Stage{}
+	if apps.Exist {
+		text := fmt.Sprintf("last, take the CA of %s away from the applications, as a reader of that secret can pose as a member towards them.\nThis writes their new ca.pem:", r.Old)
+		r.Afterwards = &Question{Text: text, Commands: []string{writeCAs}}
+	}
+}
+
+const writeCAs = "elastic-etcd secret ca >ca.pem"
+
+func questionOf(needs rotation.Confirmation, route rotation.Route, apps etcdauth.Applications) *Question {
+	q := &Question{Needs: needs}
+	files, fallback := "ca.pem", writeCAs
+	q.Text = fmt.Sprintf("every application needs both CAs, or it rejects the members once they sign with %s.\n", route.New)
+	if needs == rotation.NewCertificates {
+		files, fallback = "ca.pem, client.pem and client-key.pem", "elastic-etcd client add --help"
+		q.Text = fmt.Sprintf("every application needs a new certificate, as those from %s stop working.\n", route.Old)
+	}
+	if len(apps.Clients) == 0 {
+		q.Text += "The cluster has keys, but knows no client by name. Whatever uses them needs its " + files + ":"
+		q.Commands = []string{fallback}
+		return q
+	}
+	q.Text += "Run these, install " + files + " where each application reads them, and reload it.\nFor an application on this host, --out can be its own directory:"
+	for _, name := range apps.Clients {
+		q.Commands = append(q.Commands, renewal(name))
+	}
+	return q
+}
+
+// renewal returns the command for a client, whose name may be any text if etcdctl has added it.
+func renewal(name string) string {
+	word, out := format.ShellWord(name), "--out "+format.ShellWord("etcd-"+url.PathEscape(name))
+	if strings.HasPrefix(name, "-") {
+		return "elastic-etcd client renew " + out + " -- " + word
+	}
+	return "elastic-etcd client renew " + word + " " + out
+}
+
+// String returns the text and the commands.
+func (q Question) String() string {
+	text := q.Text + "\n"
+	for _, command := range q.Commands {
+		text += "  " + format.Printable(command) + "\n"
+	}
+	return text
+}
+
+// Text returns the result for people.
+func (r Result) Text(dryRun bool) string {
+	var b strings.Builder
+	switch {
+	case r.Finished:
+		fmt.Fprintf(&b, "the rotation is finished: the members trust only the secret %s\nremove %s from your own copy, and from wherever new hosts get the secret\n", r.New, r.Old)
+		if r.Afterwards != nil {
+			b.WriteString(r.Afterwards.String())
+		}
+	case r.Waits != nil:
+		b.WriteString(r.Waits.String())
+	case dryRun && len(r.Left) > 0:
+		fmt.Fprintf(&b, "would rotate from the secret %s to %s\n", r.Old, r.New)
+		for _, s := range r.Left {
+			if s.question != nil {
+				fmt.Fprintf(&b, "would stop for a confirmation, or --clients-have=%s: %s", s.Needs, s.question)
+			}
+			fmt.Fprintf(&b, "would take %s\n", s.title)
+		}
+	}
+	return b.String()
+}

@@ -1,0 +1,178 @@
+package secretrotate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// testCluster runs the parts of three hosts, each of which has both secrets in its file.
+type testCluster struct {
+	hosts     []*testHost
+	old, next *secret.CA
+	typedOn   int
+	turns     int  // that are left before an interruption, if not negative
+	deaf      bool // no order has an effect
+	log       []string
+}
+
+func newTestCluster(t *testing.T) *testCluster {
+	c := &testCluster{turns: -1}
+	c.old, c.next = newSecrets(t)
+	for _, name := range []string{"a", "b", "c"} {
+		h := newTestHost(t, name, c.old)
+		h.write(c.old, c.next)
+		c.hosts = append(c.hosts, h)
+	}
+	return c
+}
+
+func (c *testCluster) Observe(context.Context) (secrets []string, members rotation.Members, err error) {
+	for _, h := range c.hosts {
+		members = append(members, h.member)
+	}
+	return c.hosts[c.typedOn].secrets(), members, nil
+}
+
+func (c *testCluster) Resign(context.Context) error {
+	c.log = append(c.log, "resign")
+	return nil
+}
+
+func (c *testCluster) Carry(ctx context.Context, t rollout.Task) error {
+	c.log = append(c.log, string(t.Verb))
+	for _, h := range c.hosts {
+		if c.turns--; c.turns == -1 {
+			return exit.NotNow(errors.New("interrupted"))
+		}
+		switch {
+		case c.deaf:
+		case t.Verb != rollout.Restart:
+			if err := h.part().Do(ctx, t); err != nil {
+				return err
+			}
+		case !slices.Equal(h.member.Trusts, h.secrets()):
+			_ = h.Restart(ctx, false)
+		}
+	}
+	return t.Validate()
+}
+
+func (c *testCluster) run(w Walk) (Result, error) {
+	c.log = nil
+	w.World, w.File, w.Announce = c, "/etc/the secret", func(string) {}
+	return w.Run(context.Background())
+}
+
+func (c *testCluster) wantFinished(t *testing.T, r Result, err error) {
+	t.Helper()
+	for _, h := range c.hosts {
+		only := []string{c.next.ID}
+		if !r.Finished || err != nil || !slices.Equal(h.secrets(), only) || !slices.Equal(h.member.Trusts, only) || h.restarts != 2 {
+			t.Fatalf("%+v has %v after %d restarts: %+v, %v", h.member, h.secrets(), h.restarts, r, err)
+		}
+	}
+}
+
+var patroni = etcdauth.Applications{Exist: true, Clients: []string{"patroni", "-a b/c"}}
+
+func TestWithoutApplications(t *testing.T) {
+	c := newTestCluster(t)
+	r, err := c.run(Walk{})
+	c.wantFinished(t, r, err)
+	if got := fmt.Sprint(c.log, r.Taken, r.Afterwards); got != "[resign restart resign prefer resign drop] [trust sign drop] <nil>" {
+		t.Error(got)
+	}
+	_, err = c.run(Walk{})
+	if exit.Code(err) != joiner.ExitNeedsHuman || !strings.Contains(err.Error(), "elastic-etcd secret new >>'/etc/the secret'") {
+		t.Errorf("with one secret: %v", err)
+	}
+}
+
+func TestConfirmationCountsForOneStep(t *testing.T) {
+	c := newTestCluster(t)
+	for _, run := range []struct {
+		confirmed, waits rotation.Confirmation
+		taken            string
+	}{
+		{rotation.NewCertificates, rotation.BothCAs, "[trust]"},
+		{"", rotation.BothCAs, "[]"},
+		{rotation.BothCAs, rotation.NewCertificates, "[sign]"},
+		{rotation.BothCAs, rotation.NewCertificates, "[]"},
+	} {
+		r, err := c.run(Walk{Applications: patroni, Confirmed: run.confirmed})
+		if exit.Code(err) != joiner.ExitNeedsHuman || !strings.HasSuffix(err.Error(), "--clients-have="+string(run.waits)) || fmt.Sprint(r.Taken) != run.taken {
+			t.Fatalf("%+v: took %v: %v", run, r.Taken, err)
+		}
+		const commands = "  elastic-etcd client renew patroni --out etcd-patroni\n  elastic-etcd client renew --out 'etcd--a%20b%2Fc' -- '-a b/c'\n"
+		if !strings.HasSuffix(r.Text(false), commands) {
+			t.Errorf("%+v: printed\n%s", run, r.Text(false))
+		}
+	}
+	r, err := c.run(Walk{Applications: patroni, Confirmed: rotation.NewCertificates})
+	c.wantFinished(t, r, err)
+	if !strings.Contains(r.Text(false), writeCAs) {
+		t.Errorf("the applications keep the old CA:\n%s", r.Text(false))
+	}
+}
+
+// TestPrompt: certificates cannot be new before the members sign with the new secret, so a flag that
+// says so at the beginning does not count.
+func TestPrompt(t *testing.T) {
+	c := newTestCluster(t)
+	var asked []rotation.Confirmation
+	w := Walk{Applications: patroni, Confirmed: rotation.NewCertificates, Ask: func(_ context.Context, q Question) bool {
+		asked = append(asked, q.Needs)
+		return len(asked) > 1
+	}}
+	if r, err := c.run(w); err == nil || fmt.Sprint(r.Taken) != "[trust]" {
+		t.Fatalf("after a no it took %v: %v", r.Taken, err)
+	}
+	r, err := c.run(w)
+	c.wantFinished(t, r, err)
+	if fmt.Sprint(asked) != "[both-cas both-cas new-certificates]" {
+		t.Errorf("asked %v", asked)
+	}
+}
+
+func TestGoesOnAfterAnyInterruption(t *testing.T) {
+	for turns := range 9 {
+		for typedOn := range 3 {
+			c := newTestCluster(t)
+			c.turns, c.typedOn = turns, typedOn
+			if _, err := c.run(Walk{}); err == nil {
+				t.Fatalf("%d turns were enough", turns)
+			}
+			r, err := c.run(Walk{})
+			c.wantFinished(t, r, err)
+		}
+	}
+}
+
+func TestStepWithoutEffect(t *testing.T) {
+	c := newTestCluster(t)
+	c.deaf = true
+	if _, err := c.run(Walk{}); exit.Code(err) != joiner.ExitNotNow || !strings.Contains(err.Error(), "does not show at a, b, c") {
+		t.Errorf("after %v: %v", c.log, err)
+	}
+}
+
+func TestDryRun(t *testing.T) {
+	c := newTestCluster(t)
+	c.deaf = true
+	r, err := c.run(Walk{Applications: patroni, DryRun: true})
+	text := r.Text(true)
+	if err != nil || slices.Contains(c.log, "resign") || strings.Count(text, "would take step") != 3 || strings.Count(text, "would stop") != 2 {
+		t.Errorf("did %v: %v\n%s", c.log, err, text)
+	}
+}

@@ -1,0 +1,87 @@
+package setup
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+)
+
+// choices describes the lines of the file for the defaults, and the timer.
+func (h *testHost) choices() string {
+	var all []string
+	for line := range strings.FieldsSeq(h.read(confwrite.Path)) {
+		if strings.Contains(line, "PRIORITY") || strings.Contains(line, "PRE_VOTE") {
+			all = append(all, strings.TrimPrefix(line, "ELASTIC_ETCD_"))
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(append(all, h.units[snapshotTimer].File, h.units[snapshotTimer].Active), " ")
+}
+
+func (h *testHost) wantChoices(want string) {
+	h.Helper()
+	if got := h.choices(); got != want {
+		h.Errorf("the host has %q, want %q", got, want)
+	}
+}
+
+// TestDefaults: what a new host gets, and that a run without the flags keeps it.
+func TestDefaults(t *testing.T) {
+	for name, c := range map[string]struct {
+		prepare func(*testHost, *Request)
+		want    string
+	}{
+		"3.4": {func(*testHost, *Request) {}, "PRE_VOTE=yes PRIORITY=yes enabled active"},
+		"3.5": {func(h *testHost, _ *Request) { h.minor = 5 }, "PRIORITY=yes enabled active"},
+		"declined": {func(_ *testHost, r *Request) {
+			r.Flags["priority"], r.Flags["pre-vote"], r.DailySnapshot = "no", "no", "no"
+		}, "PRE_VOTE=no PRIORITY=no disabled inactive"},
+		"own settings": {func(h *testHost, _ *Request) {
+			h.etcdEnv = map[string]string{"ETCD_PRE_VOTE": "false"}
+			h.write(confwrite.Path+".d/site.conf", "ELASTIC_ETCD_PRIORITY=no\n", 0o644)
+		}, "enabled active"},
+		"a masked timer": {func(h *testHost, _ *Request) {
+			h.units[snapshotTimer] = generator.State{Load: "masked", File: "masked", Active: "inactive"}
+		}, "PRE_VOTE=yes PRIORITY=yes masked inactive"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHost(t)
+			h.minor = 4
+			req := h.request()
+			c.prepare(h, &req)
+			_, err := h.run(req)
+			h.must(err)
+			h.wantChoices(c.want)
+			h.setUp(req)
+			h.setUp(h.request())
+		})
+	}
+}
+
+// TestOlderHostOptsIn: a host from before the defaults gets them only for their flags, and no restart.
+func TestOlderHostOptsIn(t *testing.T) {
+	h := newHost(t)
+	req := h.request()
+	req.DailySnapshot = "no"
+	_, err := h.run(req)
+	h.must(err)
+	h.write(confwrite.Path, strings.Replace(h.read(confwrite.Path), "ELASTIC_ETCD_PRIORITY=yes", "ELASTIC_ETCD_SNAPSHOT_DIR=/srv/backups", 1), 0o644)
+	h.minor = 4
+	h.setUp(h.request())
+	h.wantChoices("disabled inactive")
+
+	h.runsOn(memberData, "active")
+	req = h.request().with("priority", "yes").with("pre-vote", "yes")
+	req.DailySnapshot = "yes"
+	report := h.setUp(req, Write, ForbidFounding, ScheduleSnapshots)
+	h.wantChoices("PRE_VOTE=yes PRIORITY=yes enabled active")
+	if dir := report.Changes[2].What; dir != "/srv/backups" {
+		t.Errorf("the report names %s", dir)
+	}
+	req.DailySnapshot = "no"
+	h.setUp(req, Disable)
+	h.wantCalls("disable "+snapshotTimer, "reload", "stop "+snapshotTimer)
+}

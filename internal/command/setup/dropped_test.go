@@ -1,0 +1,55 @@
+package setup
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func (h *testHost) ports(context.Context, secret.CAs, []joiner.Member) rotation.Members {
+	return h.others
+}
+
+func TestRevertedHostTakesThePresentSecret(t *testing.T) {
+	for _, withOldLine := range []bool{false, true} {
+		h, present := newHost(t), newSecret(t)
+		h.found()
+		h.runsOn(memberData, "active")
+		ids := present.IDs()
+		h.others = rotation.Members{{Answers: true, Trusts: ids, Accepts: ids, Signs: ids, After: h.secret[0].ID}}
+		req := h.request()
+		req.New, req.Secret = false, present
+		if withOldLine {
+			req.Secret = slices.Concat(h.secret, present)
+		}
+		if _, err := h.run(req); err != nil {
+			t.Fatal(err)
+		}
+		if h.read(SecretPath) != string(textOf(present)) || !h.has(dataDir+"/member/wal") {
+			t.Errorf("the host is\n%s", h.state())
+		}
+	}
+}
+
+func TestSetupLeavesADroppedSecretOut(t *testing.T) {
+	h, old := newHost(t), newSecret(t)
+	h.found()
+	h.runsOn(memberData, "active")
+	h.write(statedir.CertsDir("/", etcdUnit)+"/"+statedir.DroppedFile, `{"dropped":[{"id":"`+old[0].ID+`"}]}`, 0o600)
+	req := h.request()
+	req.Secret = old
+	_, err := h.leavesNoTrace(req)
+	h.wantError(err, joiner.ExitNeedsHuman, "has dropped")
+
+	req.Secret = slices.Concat(old, h.secret)
+	report, err := h.run(req)
+	if err != nil || !strings.Contains(strings.Join(report.Warnings, "\n"), old[0].ID+" is ignored") || h.read(SecretPath) != string(textOf(h.secret)) {
+		t.Errorf("with both secrets: %v, and the warnings %q", err, report.Warnings)
+	}
+}

@@ -1,0 +1,124 @@
+package setup
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Action is a kind of change.
+type Action string
+
+// The actions, in the order in which a run takes them.
+const (
+	Unmask            Action = "unmask"
+	CreateUser        Action = "create-user"
+	CreateDir         Action = "create-dir"
+	CreateUnit        Action = "create-unit"
+	UsePackages       Action = "use-packages"
+	ArchiveUnformed   Action = "archive-unformed"
+	ArchiveSecret     Action = "archive-secret"
+	InstallSecret     Action = "install-secret"
+	Write             Action = "write"
+	Archive           Action = "archive"
+	AllowFounding     Action = "allow-founding"
+	ForbidFounding    Action = "forbid-founding"
+	AllowPackages     Action = "allow-packages"
+	OpenFirewall      Action = "open-firewall"
+	ScheduleSnapshots Action = "schedule-snapshots"
+	Disable           Action = "disable"
+	Enable            Action = "enable"
+	Start             Action = "start"
+	Stop              Action = "stop"
+)
+
+// wording has the line of each action, when it is done and in a dry run.
+var wording = map[Action][2]string{
+	Unmask:            {"Unmasked %s.", "Would unmask %s."},
+	CreateUser:        {"Created the user %s.", "Would create the user %s."},
+	CreateDir:         {"Created %s for etcd's data.", "Would create %s for etcd's data."},
+	CreateUnit:        {"Created the unit %s.", "Would create the unit %s."},
+	UsePackages:       {"The unit runs the packages of etcd in %s.", "Would let the unit run the packages of etcd in %s."},
+	AllowPackages:     {"If the unit's own etcd is too old for the cluster, it runs a package in %s.", "Would let the unit run a package in %s, if its own etcd is too old for the cluster."},
+	ArchiveUnformed:   {"Archived the data of a cluster that never formed as %s.", "Would stop etcd, and archive the data of a cluster that never formed in %s."},
+	ArchiveSecret:     {"Kept the former secret as %s.", "Would stop etcd, and keep the former secret as %s."},
+	Stop:              {"Stopped %s.", "Would stop %s."},
+	InstallSecret:     {"Installed the secret as %s, for root alone.", "Would install the secret as %s, for root alone."},
+	Write:             {"Wrote %s:", "Would write %s:"},
+	Archive:           {"Archived the empty cluster of etcd's package as %s.", "Would stop the empty cluster of etcd's package, and archive it in %s."},
+	AllowFounding:     {"This host may found the cluster, until it is a member (%s).", "Would let this host found the cluster, until it is a member (%s)."},
+	ForbidFounding:    {"This host may not found a cluster any more (removed %s).", "Would keep this host from founding a cluster (remove %s)."},
+	OpenFirewall:      {"Opened the firewall by: %s", "Would open the firewall by: %s"},
+	ScheduleSnapshots: {"A timer saves a snapshot every day in %s, for root alone. Copy them off this host: see \"Back up\" in the manual.", "Would let a timer save a snapshot every day in %s, for root alone."},
+	Disable:           {"Disabled and stopped %s.", "Would disable and stop %s."},
+	Enable:            {"Enabled %s.", "Would enable %s."},
+	Start:             {"Started %s.", "Would start %s."},
+}
+
+// Change is an action, with its file or unit.
+type Change struct {
+	Action Action `json:"action"`
+	What   string `json:"what"`
+}
+
+// Report is the output of setup. docs/json.md explains the keys.
+type Report struct {
+	Changed  bool     `json:"changed"`
+	DryRun   bool     `json:"dry_run"`
+	Unit     string   `json:"unit"`
+	Member   *string  `json:"member"`
+	PeerURLs []string `json:"peer_urls"`
+	File     string   `json:"file"`
+	Text     string   `json:"text"`
+	Changes  []Change `json:"changes"`
+	Warnings []string `json:"warnings"`
+	Serves   bool     `json:"serves"`
+	Firewall []string `json:"-"` // those of the warnings that are about the firewall
+	Stopped  bool     `json:"-"` // etcd was left stopped on a host that has no data
+	LacksNew bool     `json:"-"` // with --new, this host would be a founder
+}
+
+func (r Report) did(action Action) bool {
+	return slices.ContainsFunc(r.Changes, func(c Change) bool { return c.Action == action })
+}
+
+// WriteJSON prints the report for programs.
+func (r Report) WriteJSON(w io.Writer) error {
+	r.Changed = len(r.Changes) > 0
+	r.PeerURLs, r.Changes, r.Warnings = format.NotNull(r.PeerURLs), append([]Change{}, r.Changes...), format.NotNull(r.Warnings)
+	return format.WriteJSON(w, r)
+}
+
+// WriteText prints the changes and the warnings.
+func (r Report) WriteText(w io.Writer) error {
+	var b strings.Builder
+	if r.Member != nil {
+		fmt.Fprintf(&b, "This host is %q at %s.\n", *r.Member, strings.Join(r.PeerURLs, ","))
+	}
+	for _, c := range r.Changes {
+		line := wording[c.Action][0]
+		if r.DryRun {
+			line = wording[c.Action][1]
+		}
+		fmt.Fprintf(&b, line+"\n", c.What)
+		if c.Action == Write {
+			for line := range strings.Lines(r.Text) {
+				b.WriteString("    " + line)
+			}
+		}
+	}
+	for _, warning := range r.Warnings {
+		fmt.Fprintf(&b, "warning: %s\n", format.Printable(warning))
+	}
+	if r.DryRun || len(r.Changes) == 0 {
+		b.WriteString("Nothing was changed.\n")
+	}
+	if r.Stopped && !r.DryRun {
+		fmt.Fprintf(&b, "etcd is enabled, and not started. To restore a snapshot on this host, run:\n    systemctl stop %s && elastic-etcd restore FILE && systemctl start %[1]s\n", format.ShellWord(r.Unit))
+	}
+	_, err := io.WriteString(w, format.PrintableLines(b.String()))
+	return err
+}

@@ -1,0 +1,156 @@
+package conffile
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/unitfile"
+)
+
+// Finding is a mistake in the configuration, or a warning about it.
+type Finding struct {
+	Place   string // "file:line", a file, or ""
+	Text    string // what is wrong, and what to do
+	Warning bool   // the setting may be intended
+	typo    bool   // the name is close to a known one
+}
+
+// String returns the line that check-config prints.
+func (f Finding) String() string {
+	text := f.Text
+	if f.Warning {
+		text = "warning: " + text
+	}
+	if f.Place != "" {
+		text = f.Place + ": " + text
+	}
+	return format.Printable(text)
+}
+
+// IsMistake reports whether a finding is more than a warning.
+func IsMistake(f Finding) bool { return !f.Warning }
+
+// Misleads reports whether a finding is about a line that does not do what the administrator
+// intended: a mistake, or a likely typo.
+func Misleads(f Finding) bool { return IsMistake(f) || f.typo }
+
+// placeholderValue matches the placeholders that the administrator has to fill in in the examples.
+var placeholderValue = regexp.MustCompile(`@[A-Z][A-Z0-9_]*@`)
+
+// checkNames reports lines that set an unknown variable, or a placeholder.
+func checkNames(lines []generator.Assignment, ours []string) []Finding {
+	etcds := generator.EtcdVariables()
+	var all []Finding
+	for _, l := range lines {
+		own := strings.HasPrefix(l.Name, environ.Prefix)
+		f := Finding{Place: placeOf(l)}
+		switch mark := placeholderValue.FindString(l.Value); {
+		case own && !slices.Contains(ours, l.Name):
+			f.Text = l.Name + " is not a variable of elastic-etcd" + format.Suggestion(environ.Prefix, l.Name, ours)
+		case !own && !slices.Contains(etcds, l.Name):
+			near := format.Suggestion("ETCD_", l.Name, etcds)
+			f.Text, f.Warning, f.typo = l.Name+" is not a variable of etcd 2.3 to 3.7"+near, true, near != ""
+		case mark != "":
+			f.Text = fmt.Sprintf("%s has the placeholder %s: fill in the value", l.Name, mark)
+		default:
+			continue
+		}
+		all = append(all, f)
+	}
+	return all
+}
+
+// sets reports whether the files set a variable.
+func (c *Config) sets(name string) bool {
+	return c != nil && slices.ContainsFunc(c.files.Lines, func(l generator.Assignment) bool { return l.Name == name })
+}
+
+// checkKernel reports options on the kernel command line that are not flags of elastic-etcd.
+func checkKernel(k generator.Cmdline, known []string) []Finding {
+	var all []Finding
+	for _, flag := range k.Flags {
+		name, _, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
+		if !slices.Contains(known, name) {
+			all = append(all, Finding{Place: "/proc/cmdline", Text: "elastic_etcd." + name + " is not a flag of elastic-etcd" + format.Suggestion("", name, known)})
+		}
+	}
+	return all
+}
+
+func placeOf(l generator.Assignment) string { return fmt.Sprintf("%s:%d", l.File, l.Line) }
+
+// Names are the settings that elastic-etcd has.
+type Names struct {
+	Variables []string
+	// KernelFlags are the flags that the kernel command line may set.
+	KernelFlags []string
+}
+
+// Typos describes the variables of the environment that have no effect, because their name is
+// almost one of elastic-etcd. It leaves out those of c, which may be nil: they are reported with
+// their line. Most environments set none, so the known names are only computed on demand.
+func Typos(env environ.Vars, c *Config, known func() []string) (messages []string) {
+	known = sync.OnceValue(known)
+	for _, kv := range env {
+		name, _, _ := strings.Cut(kv, "=")
+		if !strings.HasPrefix(name, environ.Prefix) || slices.Contains(known(), name) || c.sets(name) {
+			continue
+		}
+		if near := format.Suggestion(environ.Prefix, name, known()); near != "" {
+			messages = append(messages, "environment: "+name+" is not a variable of elastic-etcd"+near)
+		}
+	}
+	return messages
+}
+
+// place returns the line of the configuration that sets one of the flags, or "".
+func (c *Config) place(flags []string) string {
+	for _, flag := range flags {
+		if slices.Contains(c.Overridden, flag) {
+			continue
+		}
+		for _, l := range slices.Backward(c.files.Lines) { // the last one counts
+			if l.Name == environ.OfFlag(flag) || l.Name == unitfile.Variable(flag) {
+				return placeOf(l)
+			}
+		}
+	}
+	return ""
+}
+
+// Locate adds file and line to an error about a value that comes from the configuration.
+func (c *Config) Locate(err error) error {
+	if wrong, is := errors.AsType[*exit.Error](err); is {
+		if place := c.place(wrong.Flags); place != "" {
+			return exit.With(wrong.Code, fmt.Errorf("%s: %w", place, wrong.Err))
+		}
+	}
+	return err
+}
+
+// Mistakes returns a finding for each error that Read has joined in err, and for each setting that
+// has no effect.
+func (c *Config) Mistakes(err error, known Names) []Finding {
+	var all []Finding
+	for _, err := range unjoin(err) {
+		all = append(all, Finding{Text: err.Error()})
+	}
+	return slices.Concat(all, OfSlips(c.files.Slips), checkNames(c.files.Lines, known.Variables), checkKernel(c.kernel, known.KernelFlags))
+}
+
+// OfSlips returns a finding for each slip. A doubtful one is a warning.
+func OfSlips(slips []generator.Slip) []Finding {
+	var all []Finding
+	for _, s := range slips {
+		all = append(all, Finding{Place: fmt.Sprintf("%s:%d", s.File, s.Line), Text: s.Name + " " + s.Why, Warning: s.Doubtful})
+	}
+	return all
+}

@@ -1,0 +1,102 @@
+// Package conffile reads the configuration of this host, from /etc/elastic-etcd and the kernel
+// command line, and finds its mistakes.
+package conffile
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+)
+
+// Config is the configuration of this host, as the generator reads it. It supplies the values of
+// the flags that the administrator does not give.
+type Config struct {
+	Root      string // the directory below which it was read; empty for /
+	Unit      string // the unit that runs etcd
+	UnitGiven bool   // the command line names the unit, too
+	ForChange bool   // the command may change the membership, or data
+	// Overridden lists the flags that the command line or the environment sets.
+	Overridden []string
+	// Secret stands for the secret file in a draft of setup, which installs that file later.
+	Secret *secret.Source
+	// PlannedUnit likewise stands for the unit, on a host that has none yet.
+	PlannedUnit *generator.Unit
+	// Provisional makes the checks accept whatever a start of etcd would wait for, as setup does.
+	Provisional bool
+
+	files     generator.Config
+	kernel    generator.Cmdline
+	installed bool // it is no draft, so systemd knows it
+}
+
+// Read reads the configuration below a root directory. It returns nil if there is none, or if the
+// kernel command line switches it off. With an error, it also returns what could be read.
+func Read(root string) (*Config, error) {
+	c := &Config{Root: root, installed: true}
+	var lineErr, fileErr error
+	c.kernel, lineErr = generator.ReadCmdline(root)
+	if errors.Is(lineErr, fs.ErrNotExist) {
+		lineErr = nil
+	}
+	c.files, fileErr = generator.ReadConfig(root)
+	c.Unit, _ = generator.UnitOf(c.files, c.kernel)
+	err := errors.Join(lineErr, fileErr)
+	if c.kernel.Off || err == nil && !c.files.Configured() && !c.kernel.Configures() {
+		return nil, nil
+	}
+	return c, err
+}
+
+// Variables returns the configuration as variables of elastic-etcd, in order of precedence. The
+// variables of etcd are not included, because they are read from its unit.
+func (c *Config) Variables() environ.Vars {
+	all := environ.Vars{environ.Prefix + "UNIT=" + c.Unit}
+	for _, flag := range slices.Backward(c.kernel.Flags) {
+		name, value, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
+		all = append(all, environ.OfFlag(name)+"="+value)
+	}
+	for _, l := range slices.Backward(c.files.Lines) {
+		if strings.HasPrefix(l.Name, environ.Prefix) {
+			all = append(all, l.Name+"="+l.Value)
+		}
+	}
+	return all
+}
+
+// AddTo returns the unit with the configuration files among its EnvironmentFile= settings, as it
+// will be after systemd has run the generator.
+func (c *Config) AddTo(u generator.Unit) generator.Unit {
+	for _, file := range c.files.Files {
+		if file = filepath.Join("/", c.Root, file); !slices.Contains(u.EnvironmentFiles, file) {
+			u.EnvironmentFiles = append(slices.Clip(u.EnvironmentFiles), file)
+		}
+	}
+	return u
+}
+
+// OnlyUnreadable reports whether all errors are files that this user cannot read.
+func OnlyUnreadable(err error) bool {
+	return !slices.ContainsFunc(unjoin(err), func(err error) bool { return !errors.Is(err, fs.ErrPermission) })
+}
+
+// unjoin returns the errors that errors.Join joined.
+func unjoin(err error) []error {
+	joined, is := err.(interface{ Unwrap() []error })
+	switch {
+	case err == nil:
+		return nil
+	case !is:
+		return []error{err}
+	}
+	var all []error
+	for _, err := range joined.Unwrap() {
+		all = append(all, unjoin(err)...)
+	}
+	return all
+}

@@ -1,0 +1,118 @@
+package conffile
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Paths are what the commands use on this host, apart from the settings of the configuration.
+type Paths struct {
+	Reads    []string          // files and directories that all commands read
+	Defaults map[string]string // the values of flags that the configuration does not set
+}
+
+// UnitReader returns a unit as systemd has loaded it.
+type UnitReader interface {
+	Unit(ctx context.Context, name string) (generator.Unit, error)
+}
+
+// CheckSandboxes warns of each path that works in a shell, but not in a unit of elastic-etcd as
+// systemd has loaded it. That may be an old copy, or a host without the generator.
+func (c *Config) CheckSandboxes(ctx context.Context, m UnitReader, p Paths) (all []Finding) {
+	if m == nil || !c.installed {
+		return nil
+	}
+	setting := func(flag string) string {
+		if value, set := c.Variables().Lookup(environ.OfFlag(flag)); set {
+			return value
+		}
+		return p.Defaults[flag]
+	}
+	for _, s := range generator.Sandboxes(setting) {
+		u, err := m.Unit(ctx, s.Unit)
+		if err != nil || !u.Loaded || !(s.Timed || u.Enabled) {
+			continue
+		}
+		reads := slices.Clone(p.Reads)
+		for _, flag := range readOnlyBy[s.Unit] {
+			reads = append(reads, strings.Split(setting(flag), ",")...)
+		}
+		all = append(all, c.checkSandbox(s, u.Execution, reads)...)
+	}
+	return all
+}
+
+// readOnlyBy has the flags that name files which not all units read.
+var readOnlyBy = map[string][]string{
+	"elastic-etcd-maintain.service": {"endpoints-run"},
+	"elastic-etcd-snapshot.service": {"snapshot-run", "snapshot-recipient"},
+	generator.LeaveUnit:             {"snapshot-run", "snapshot-recipient"},
+}
+
+func (c *Config) checkSandbox(s generator.Sandbox, e generator.Execution, reads []string) (all []Finding) {
+	warn := func(flag, text string) {
+		f := Finding{Place: c.place([]string{flag}), Text: text, Warning: true}
+		if !slices.Contains(all, f) {
+			all = append(all, f)
+		}
+	}
+	closed := func(verb, path, setting string) string {
+		return fmt.Sprintf("%s cannot %s %s: run systemctl daemon-reload, and if this warning stays, add %s to [Service] with systemctl edit %s", s.Unit, verb, path, setting, s.Unit)
+	}
+	for _, path := range reads {
+		if cure := cureOfHidden(e, path); cure != "" {
+			warn("", closed("read", path, cure))
+		}
+	}
+	for _, w := range s.Writes {
+		switch cure := cureOfHidden(e, w.Dir); {
+		case !filepath.IsAbs(w.Dir):
+			warn(w.Flag, fmt.Sprintf("--%s is a relative path, which means another place to %s than in a shell: give an absolute one", w.Flag, s.Unit))
+		case cure != "":
+			warn(w.Flag, closed("write to", w.Dir, cure))
+		case e.ReadOnly && !isBelow(w.Dir, slices.Concat(e.Writable, e.Managed)):
+			warn(w.Flag, closed("write to", w.Dir, "ReadWritePaths="+format.ShellWord(resolved(w.Dir))))
+		}
+	}
+	return all
+}
+
+// cureOfHidden returns the setting with which a unit would see a path, "" if it sees it.
+func cureOfHidden(e generator.Execution, path string) string {
+	switch {
+	case !filepath.IsAbs(path):
+		return ""
+	case isBelow(path, e.Hidden):
+		return "ProtectHome=read-only"
+	case slices.Contains(e.Mounted, "/tmp") && isBelow(path, []string{"/tmp", "/var/tmp"}):
+		return "PrivateTmp=no"
+	}
+	return ""
+}
+
+// isBelow reports whether a path leads into one of the directories.
+func isBelow(path string, dirs []string) bool {
+	path = resolved(path) + "/"
+	return slices.ContainsFunc(dirs, func(dir string) bool {
+		return strings.HasPrefix(path, strings.TrimSuffix(resolved(dir), "/")+"/")
+	})
+}
+
+// resolved follows the links in an absolute path, as far as it exists.
+func resolved(path string) string {
+	path = filepath.Clean(path)
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		return target
+	}
+	if parent := filepath.Dir(path); parent != path {
+		return filepath.Join(resolved(parent), filepath.Base(path))
+	}
+	return path
+}

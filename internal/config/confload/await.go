@@ -1,0 +1,100 @@
+package confload
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/sys/address"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const (
+	addressPause = 500 * time.Millisecond // between two readings of this host's addresses
+	dialTimeout  = time.Second
+)
+
+// awaitAddress returns the facts once this host has the address in its data. DHCP often answers a moment
+// after the start, and if all members moved meanwhile, they would not find each other. The wait ends
+// early if a quorum answers at a new address, and otherwise after --dead-after.
+func (f facts) awaitAddress(ctx context.Context) (_ facts, err error) {
+	first := f.place()
+	if !first.missing {
+		return f, nil
+	}
+	f.Logf("this host does not have the address %s of its member: waiting for it for up to %s, unless a quorum answers at another", first.former, f.Options.DeadAfter)
+	end := time.Now().Add(min(f.Options.DeadAfter, f.Options.Timeout))
+	for p := first; p.missing; p = f.place() {
+		mayMove := p.err == nil
+		switch {
+		case mayMove && quorumAnswers(ctx, p.address, f.past.others):
+			f.Logf("a quorum answers at %s: the member moves there", p.address)
+			return f, nil
+		case time.Now().After(end) && mayMove:
+			f.Logf("%s has not come: the member moves to %s, and goes back if it does", p.former, p.address)
+			return f, nil
+		case time.Now().After(end):
+			return f, exit.NotNow(fmt.Errorf("etcd cannot start yet, because the address %s of its member is missing: bring it up, and systemd tries again by itself; the host has %s, and --address moves the member to one of them", p.former, f.machine.Describe(f.machine.Addrs())))
+		}
+		sleep.For(ctx, addressPause)
+		if ctx.Err() != nil {
+			return f, exit.NotNow(fmt.Errorf("interrupted while waiting for the address %s", p.former))
+		}
+		if f, err = f.withNetwork(ctx); err != nil {
+			return f, err
+		}
+	}
+	return f, nil
+}
+
+// quorumAnswers reports whether enough of the other voters accept a connection from an address to be a
+// quorum by themselves. That proves no more than a working network: it only ends a wait, and the
+// member's entry changes by the rules of package joiner.
+func quorumAnswers(ctx context.Context, from netip.Addr, others []joiner.Member) bool {
+	var answers atomic.Int32
+	var dials sync.WaitGroup
+	voters := 1
+	for _, m := range others {
+		if m.Learner {
+			continue
+		}
+		voters++
+		dials.Go(func() {
+			if accepts(ctx, from, parseURLs(m.PeerURLs)) {
+				answers.Add(1)
+			}
+		})
+	}
+	dials.Wait()
+	return int(answers.Load()) > voters/2
+}
+
+func accepts(ctx context.Context, from netip.Addr, places []address.Host) bool {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	dialer := net.Dialer{LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))}
+	for _, h := range places {
+		if conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(h.Host, strconv.Itoa(h.Port))); err == nil {
+			conn.Close()
+			return true
+		}
+	}
+	return false
+}
+
+// checkAddress returns an error if a start would now choose another address than this one. A host
+// without data decides for minutes, and its interfaces may have come up meanwhile.
+func (f facts) checkAddress(chosen netip.Addr) error {
+	f.machine, f.machineErr = address.ThisMachine()
+	if now := f.place(); now.err == nil && now.address != chosen {
+		return fmt.Errorf("it began with the address %s, and the host now has the better one %s", chosen, now.address)
+	}
+	return nil
+}

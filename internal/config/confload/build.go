@@ -1,0 +1,195 @@
+package confload
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
+	"github.com/sttts/elastic-etcd/internal/sys/selinux"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// forStart returns the settings with which the unit would start etcd.
+func (c completed) forStart() (settings.Settings, error) {
+	if err := c.Unit.CheckStart(c.conf); err != nil {
+		return settings.Settings{}, exit.Refused(err)
+	}
+	s, err := c.readToStart()
+	if err != nil {
+		return s, err
+	}
+	s = withEtcd(c.withDerived(s), c.Unit.Name, c.conf)
+	s.Derived = slices.Concat(s.Derived, compaction(c.conf, c.options.Fleet.Compaction), c.preVote())
+	s.Next, s.Ignored = c.next(s.Policy), c.ignored(s.Policy)
+	s.Awaited = cmp.Or(c.awaited, c.self.awaited)
+	if c.self.known() && !c.hasData(c.options) {
+		s.CheckAddress = func() error { return c.checkAddress(c.self.address) }
+		if err := c.checkFounders(); err != nil {
+			return s, err
+		}
+	}
+	s, err = c.withTLSToStart(s)
+	if err == nil && c.self.known() && c.purpose == Start {
+		if err := c.moveFile().Save(c.moveTo(c.self.place)); err != nil {
+			c.Logf("the address of this start is not recorded: %v", err)
+		}
+	}
+	return s, err
+}
+
+// preVote returns etcd's setting for --pre-vote=yes, unless etcd has its own. Members without it
+// answer a pre-vote too, so they need not agree.
+func (c completed) preVote() []joiner.Setting {
+	if c.options.PreVote != "yes" {
+		return nil
+	}
+	_, used := c.conf.With([]joiner.Setting{{Flag: "pre-vote", Value: "true"}})
+	return used
+}
+
+// readToStart is settings.Read, except that a host with data starts without its password: it needs
+// none to resume.
+func (c completed) readToStart() (settings.Settings, error) {
+	o := c.options
+	s, err := settings.Read(o, c.Env, c.Root)
+	_, unusable := o.Login.Credentials(c.Env)
+	if unusable == nil || o.Login.PasswordFile == "" || !datadir.HasData(o.DataDirOrDefault(), o.WALDir) {
+		return s, err
+	}
+	o.Login = settings.Login{}
+	s, again := settings.Read(o, c.Env, c.Root)
+	if again != nil {
+		return s, err
+	}
+	s.Warnings = append(s.Warnings, err.Error())
+	return s, nil
+}
+
+// next returns the etcd that starts after the decision.
+func (c completed) next(p joiner.Policy) startcheck.Etcd {
+	e := startcheck.Of(c.Unit.Unit, c.confOrEnviron())
+	e.DataDir, e.WALDir, e.Certs = p.DataDir, p.WALDir, c.self.certs
+	if c.Unit.Manager != nil {
+		e.SELinux = selinux.Host{Root: c.Root}
+	}
+	return e
+}
+
+// confOrEnviron returns etcd's settings. Where neither a unit nor a file has any, etcd inherits the
+// variables of this process.
+func (c completed) confOrEnviron() etcdconf.Config {
+	if c.Unit.Name == "" && len(c.conf.Flags()) == 0 {
+		return etcdconf.OfEnviron(c.Env)
+	}
+	return c.conf
+}
+
+func (c completed) forMember() (settings.Settings, error) {
+	s, err := settings.Read(c.options, c.Env, c.Root)
+	if err != nil {
+		return s, err
+	}
+	s = c.withDerived(s)
+	s.ReturnsTo = c.returnsTo()
+	s.Policy.DataDirOfUnit = c.conf.Get("data-dir") != ""
+	s.Etcd = etcdbin.Source{Given: true} // etcd runs already
+	s.Thorough = true                    // the decision needs to know all learners and possible leaders
+	return c.withTLS(s)
+}
+
+func (c completed) forObserver() (settings.Settings, error) {
+	s, err := settings.ReadUnnamed(c.options, c.Env, c.Root)
+	if err != nil {
+		return s, err
+	}
+	s = withEtcd(c.withDerived(s), c.Unit.Name, c.conf)
+	s.OwnCerts = c.peerFilesToCheck()
+	return c.withTLS(c.withKnownDataDir(s).ReadOnly())
+}
+
+// withDerived adds what the settings of all purposes have beyond the options.
+func (c completed) withDerived(s settings.Settings) settings.Settings {
+	s.Policy.Unit, s.EtcdConf, s.Derived = c.Unit.Name, c.conf, c.derived
+	s.CipherSuites = cipherSuites(c.confOrEnviron())
+	return s
+}
+
+// withKnownDataDir drops the default data dir if systemd could not confirm that the unit sets no
+// other. If the host should have a data dir and none is known, it records why.
+func (c completed) withKnownDataDir(s settings.Settings) settings.Settings {
+	if c.Unit.Unknown && c.options.DataDir == "" {
+		s.Policy.DataDir = ""
+	}
+	switch {
+	case s.Policy.DataDir != "" || !s.Policy.Announces:
+	case c.Unit.Unknown:
+		s.NoDataDir = "systemd does not say where it is: run this command with sudo, or give --data-dir"
+	default:
+		s.NoDataDir = "give --data-dir"
+	}
+	return s
+}
+
+// withEtcd selects the etcd binary that the unit starts, unless a flag names one, because the etcd
+// in PATH may be a different one.
+func withEtcd(s settings.Settings, unit string, etcd etcdconf.Config) settings.Settings {
+	tagged, err := etcdapi.ParseRelease(etcd.ImageVersion())
+	switch {
+	case s.Etcd.Given || s.Etcd.Binary != "":
+	case err == nil:
+		s.Etcd.Given, s.Etcd.Version = true, tagged
+	case etcd.Program() != "":
+		s.Etcd.Binary, s.Etcd.Unit = etcd.Program(), unit
+	}
+	s.Policy.DropsV2 = s.Policy.DropsV2 || etcd.Get("v2-deprecation") == settings.SkipV2Check
+	return s
+}
+
+// EtcdRelease returns the release of the etcd that a unit starts, or of the one in PATH.
+func EtcdRelease(ctx context.Context, o settings.Options, unit *etcdunit.Target) (joiner.Release, error) {
+	e, _, err := settings.ReadEtcd(o)
+	if err != nil {
+		return joiner.Release{}, err
+	}
+	own := etcdbin.Program{Source: withEtcd(settings.Settings{Etcd: e}, unit.Name, unit.Etcd).Etcd}
+	return own.Release(ctx)
+}
+
+// OwnClientURLs returns the client URLs of this host's etcd, or nil if they are unknown. It takes
+// them from etcd's settings, or else from the one endpoint on this host, or else from -client-port if
+// portGiven is set.
+func OwnClientURLs(s settings.Settings, portGiven bool) []string {
+	if len(s.OwnClientURLs) > 0 {
+		return s.OwnClientURLs
+	}
+	peer, err := url.Parse(s.Policy.PeerURLs[0])
+	if err != nil {
+		return nil
+	}
+	here := slices.DeleteFunc(slices.Clone(s.Endpoints), func(raw string) bool {
+		u, err := url.Parse(raw)
+		return err != nil || u.Hostname() != peer.Hostname()
+	})
+	if len(here) == 1 { // more than one means several members on this machine
+		return here
+	}
+	if !portGiven {
+		return nil
+	}
+	if s.Client.CA != "" {
+		peer.Scheme = "https"
+	}
+	peer.Host = net.JoinHostPort(peer.Hostname(), strconv.Itoa(s.ClientPort))
+	return []string{peer.String()}
+}

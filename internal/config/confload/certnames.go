@@ -1,0 +1,28 @@
+package confload
+
+import (
+	"net/netip"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/sys/address"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// parseCertNames reads --cert-names. It takes no wildcard: etcd would accept a member's certificate from
+// every address whose name in DNS matches it.
+func parseCertNames(list string) (names []string, err error) {
+	for _, item := range settings.SplitList(list) {
+		ip, err := netip.ParseAddr(item)
+		name := strings.TrimSuffix(item, ".")
+		switch {
+		case err == nil && ip.Zone() == "" && !ip.IsUnspecified():
+			names = append(names, ip.Unmap().String())
+		case address.IsDNSName(name):
+			names = append(names, strings.ToLower(name))
+		default:
+			return nil, exit.Usagef("--cert-names has %q, which is no DNS name or address: give one such as etcd.example.com, without a scheme, port or wildcard", item).About("cert-names")
+		}
+	}
+	return names, nil
+}

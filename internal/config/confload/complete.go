@@ -1,0 +1,127 @@
+package confload
+
+import (
+	"cmp"
+	"net/netip"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/sys/address"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// completed is the result of the first three stages, from which the fourth builds the settings.
+type completed struct {
+	facts
+	self    identity
+	move    move
+	options settings.Options // with what the unit sets, and with what is derived
+	conf    etcdconf.Config  // etcd's settings, with the derived ones
+	derived []joiner.Setting // those of them that no explicit one beats
+}
+
+// completed fills in the options for which no flag was given, and etcd's settings.
+func (f facts) completed(self identity, m move) completed {
+	c := completed{facts: f, self: self, move: m, conf: f.etcd}
+	o := self.named(f.Options)
+	if self.known() {
+		derivedURL := address.URL(c.scheme(o, "peer-"), self.entry.Host, self.entry.Port)
+		o.PeerURLs, o.Given.PeerURLs = cmp.Or(f.explicitPeerURLs(), m.held["initial-advertise-peer-urls"], derivedURL), true
+		derived := append(c.listeners(o), tlsSettings(self.certs)...)
+		c.conf, c.derived = f.etcd.With(c.whileMoving(derived, o))
+	}
+	o = withSettingsOfEtcd(c.withList(o), c.conf)
+	if o.Fleet.New || f.markedAsNew(o) {
+		o.Sources.InitialClusterState = joiner.StateNew
+	}
+	c.options = withListOfFile(o, c.conf)
+	return c
+}
+
+func hasToken(o settings.Options) bool {
+	return o.Sources.DiscoveryURL != "" || o.Sources.V3.Token != ""
+}
+
+// markedAsNew reports whether the --new of setup holds. Data that cannot be read may be a member's.
+func (f facts) markedAsNew(o settings.Options) bool {
+	founders := cmp.Or(f.Options.Fleet.Hosts, f.Options.Sources.InitialCluster, f.Options.Sources.SRVDomain)
+	if !f.Marked || hasToken(o) || !statedir.NewMarkOf(f.Root, f.Unit.Name).Allows(founders) {
+		return false
+	}
+	d, err := f.disk.Read(o.DataDirOrDefault(), o.WALDir)
+	return err == nil && !statedir.SpendsNewMark(d)
+}
+
+func withSettingsOfEtcd(o settings.Options, etcd etcdconf.Config) settings.Options {
+	if name := etcd.Get("name"); name != "" && !o.Given.Name {
+		o.Name = currentHostname(name)
+	}
+	if urls := etcd.Get("initial-advertise-peer-urls"); urls != "" && !o.Given.PeerURLs {
+		o.PeerURLs, o.Given.PeerURLs = urls, true
+	}
+	if dir := etcd.Path("data-dir"); dir != "" && !o.Given.DataDir {
+		o.DataDir = dir
+	}
+	if dir := etcd.Path("wal-dir"); dir != "" && !o.Given.WALDir {
+		o.WALDir = dir
+	}
+	o.OwnClientURLs = settings.SplitList(etcd.Get("advertise-client-urls"))
+	return o
+}
+
+// withListOfFile makes the initial cluster of etcd's configuration file the source, if there is no
+// other. Such a file keeps "initial-cluster-state: new" for good, so only the flag founds a cluster.
+func withListOfFile(o settings.Options, etcd etcdconf.Config) settings.Options {
+	list := etcd.Get("initial-cluster")
+	if etcd.File == "" || list == "" || o.Given.Source {
+		return o
+	}
+	o.Sources.InitialCluster = list
+	token := etcd.Get("initial-cluster-token")
+	if token != "" && o.Sources.InitialClusterState == joiner.StateNew && o.Sources.InitialClusterToken == settings.DefaultClusterToken {
+		o.Sources.InitialClusterToken = token
+	}
+	return o
+}
+
+// scheme returns https if etcd has a certificate for the client port (prefix "") or the peer port.
+func (c completed) scheme(o settings.Options, prefix string) string {
+	hasSecret := o.Fleet.SecretFile != ""
+	etcdHasCert := c.etcd.Get(prefix+"cert-file") != "" || (prefix != "" && o.Peer.Cert != "")
+	observerWithCA := !c.self.known() && o.Client.CA != ""
+	if (hasSecret || etcdHasCert || observerWithCA) && !c.staysPlain(o, prefix) {
+		return "https"
+	}
+	return "http"
+}
+
+// listeners returns the URLs of etcd besides its peer URL. etcd listens at addresses, not at names.
+func (c completed) listeners(o settings.Options) []joiner.Setting {
+	ip, client := c.self.address.String(), c.scheme(o, "")
+	peer, _, _ := strings.Cut(o.PeerURLs, "://")
+	if advertised, _, given := strings.Cut(c.etcd.Explicit("advertise-client-urls"), "://"); given {
+		client = advertised
+	}
+	forClients := address.URL(client, ip, o.Sources.ClientPort)
+	if alias, has := c.self.loopbackAlias(); has {
+		forClients += "," + address.URL(client, alias.String(), o.Sources.ClientPort)
+	}
+	return []joiner.Setting{
+		{Flag: "listen-peer-urls", Value: address.URL(peer, ip, c.self.entry.Port)},
+		{Flag: "listen-client-urls", Value: forClients},
+		{Flag: "advertise-client-urls", Value: address.URL(client, c.self.entry.Host, o.Sources.ClientPort)},
+	}
+}
+
+// loopbackAlias returns the loopback address that the advertised name has on this host alone, such as
+// Debian's 127.0.1.1. Applications on this host connect to it. The addresses of localhost do not count,
+// because a proxy may have the port there, or IPv6 may be off, and then etcd would not start.
+func (i identity) loopbackAlias() (alias netip.Addr, has bool) {
+	if len(i.entry.Addrs) == 0 || i.address.IsLoopback() {
+		return alias, false
+	}
+	alias = i.entry.Addrs[0]
+	return alias, alias.Is4() && alias.IsLoopback() && alias != netip.AddrFrom4([4]byte{127, 0, 0, 1})
+}

@@ -1,0 +1,112 @@
+package confload
+
+import (
+	"cmp"
+	"net/netip"
+	"os"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/sys/address"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// identity is who this host is. It is zero if nothing is derived, and on a host that is no member.
+type identity struct {
+	place
+	entry address.Host // how the others reach it
+	name  string
+	certs membercerts.Dir // "" without a secret
+}
+
+func (i identity) known() bool { return i.address.IsValid() }
+
+// named returns the options with the member's name, from which the default data dir follows.
+func (i identity) named(o settings.Options) settings.Options {
+	if i.known() {
+		o.Name, o.Given.Name = i.name, true
+	}
+	return o
+}
+
+// derive is the second stage. An observer needs no identity, unless --address asks for one.
+func (f facts) derive() (self identity, err error) {
+	o := f.Options
+	if !o.Fleet.Given() || !f.mayBeMember() {
+		return identity{}, nil
+	}
+	self.place = f.orPlaceholder(f.place())
+	if self.err != nil {
+		if f.purpose == Observer && o.Fleet.Address == "" {
+			return identity{}, nil
+		}
+		return identity{}, self.err
+	}
+	self.entry = f.entry(self.address)
+	self.name = f.name(self.entry)
+	self.certs = f.certsDir(self.named(o))
+	return self, nil
+}
+
+// entry returns this host's entry among the known hosts, or a new one.
+func (f facts) entry(own netip.Addr) address.Host {
+	if len(f.explicit) > 0 {
+		if i := slices.IndexFunc(f.known, f.explicit[0].SamePlace); i >= 0 {
+			return f.known[i]
+		}
+		return f.explicit[0]
+	}
+	if i := address.Entry(f.known, own, cmp.Or(f.Options.Name, f.etcd.Get("name"))); i >= 0 {
+		return f.past.keeps(f.known[i], own)
+	}
+	if h := f.past.resolved; f.past.byName() && mayLeadTo(h, own) {
+		return h
+	}
+	self := address.Host{Host: own.String(), Port: address.PeerPort}
+	if len(f.known) > 0 {
+		self.Port = f.known[0].Port
+	}
+	return self
+}
+
+// keeps returns the list's entry for this host, at the address in the member's data if the host still
+// has that. A list that spells the same place as a DNS name is no reason for a move, which keeps etcd
+// down for --dead-after.
+func (p past) keeps(listed address.Host, own netip.Addr) address.Host {
+	samePlace := p.entry.Host == own.String() && p.entry.Port == listed.Port
+	if !samePlace || listed.Host == p.entry.Host {
+		return listed
+	}
+	kept := p.entry
+	kept.Name = listed.MemberName()
+	return kept
+}
+
+// mayLeadTo reports whether a DNS name is not known to be another host's. It may have no address
+// because DNS is down.
+func mayLeadTo(h address.Host, own netip.Addr) bool {
+	return h.OwnName || len(h.Addrs) == 0 || slices.Contains(h.Addrs, own)
+}
+
+// name returns the name of the member with this entry.
+func (f facts) name(entry address.Host) string {
+	derived := cmp.Or(entry.Name, f.etcd.Explicit("name"), entry.MemberName())
+	switch {
+	case f.Options.Given.Name:
+		return f.Options.Name
+	case f.explicitPeerURLs() != "": // nothing about the member follows from its address
+		return cmp.Or(entry.Name, currentHostname(f.etcd.Get("name")), derived)
+	}
+	return derived
+}
+
+// currentHostname replaces the name localhost with the current host name. systemd expands
+// ETCD_NAME=%H when it loads the unit, which may be before DHCP has named the host.
+func currentHostname(name string) string {
+	host, err := os.Hostname()
+	if err != nil || host == "" || !joiner.Loopback("http://"+name) {
+		return name
+	}
+	return host
+}

@@ -1,0 +1,47 @@
+package confload
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
+	"github.com/sttts/elastic-etcd/internal/etcd/trustprobe"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// ignoreDropped takes the secrets out of use that this host knows to be dropped. It is an error if the
+// file has no other.
+func (c completed) ignoreDropped(certs *membercerts.Host) error {
+	dropped := certs.Dir.Dropped()
+	if len(certs.CAs.Except(dropped)) == 0 {
+		return exit.Refused(fmt.Errorf("%s has only the secret %s, which the cluster has dropped: put the cluster's present secret there, which root can read on any healthy member; for a new cluster with that secret, remove %s",
+			c.secret.Name, certs.CAs, format.ShellWord(string(certs.Dir)))).About("secret-file")
+	}
+	for _, ca := range certs.CAs {
+		if dropped.Has(ca) { // the entry may have only the ID so far
+			dropped = dropped.With(ca.Revocation())
+		}
+	}
+	certs.Ignore(dropped)
+	return nil
+}
+
+// followMissedRotation lets a member start with a secret that it has never seen, if the other members
+// have replaced its own by that one. That happens to a machine that was reverted to a snapshot.
+func (c completed) followMissedRotation(certs *membercerts.Host) {
+	if !c.purpose.starts() || certs.CheckSecret() == nil {
+		return
+	}
+	has := certs.Dir.Secrets()
+	isEarlier := slices.Contains(certs.CAs.IDs(), certs.Dir.Former())
+	if isEarlier || trustprobe.Members(context.Background(), etcdconn.Dialer{}, certs.CAs, c.past.others).Replacement(certs.CAs.IDs(), has) == "" {
+		return
+	}
+	for _, id := range has {
+		certs.Ignore(secret.Dropped{certs.Dir.Revocation(id)})
+	}
+}

@@ -1,0 +1,61 @@
+package confload
+
+import (
+	"crypto/tls"
+
+	"github.com/sttts/elastic-etcd/certfile"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+)
+
+// addFallbacks lets the requests of this command reach members that do not accept the secret: those
+// that still have another CA, or a secret that has left the file too early.
+func (c completed) addFallbacks(s settings.TLS) {
+	o := c.options
+	admin, member := c.filesOfSecret()
+	if s.Certs == nil || len(s.Certs.Trusted()) == len(s.CAs) {
+		admin, member = etcdapi.TLSFiles{}, etcdapi.TLSFiles{}
+	}
+	clients, peers := []etcdapi.TLSFiles{admin}, []etcdapi.TLSFiles{member, o.Peer, o.Client}
+	if m := c.move; len(m.own)+len(m.held) > 0 {
+		peers = append(peers, dialFiles(c.conf, c.conf.Path))
+		for _, prefix := range []string{"client-", "", "peer-"} {
+			clients = append(clients, etcdapi.TLSFiles{CA: c.conf.Path("trusted-ca-file"), Cert: c.conf.Path(prefix + "cert-file"), Key: c.conf.Path(prefix + "key-file")})
+		}
+	}
+	fallBack(s.ClientTLS, clients)
+	fallBack(s.PeerTLS, peers)
+}
+
+// fallBack adds the CAs of these files, and shows one of their certificates to a server that names
+// none of the secrets. It skips files that cannot be read.
+func fallBack(c *tls.Config, files []etcdapi.TLSFiles) {
+	if c == nil {
+		return
+	}
+	var pairs []tls.Certificate
+	for _, f := range files {
+		if f.CA != "" {
+			_ = certfile.AddCAs(c.RootCAs, f.CA)
+		}
+		if f.Cert == "" {
+			continue
+		}
+		if pair, err := certfile.KeyPair(f.Cert, f.Key); err == nil {
+			pairs = append(pairs, pair)
+		}
+	}
+	ofSecret := c.GetClientCertificate
+	c.GetClientCertificate = func(asked *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		pair, err := ofSecret(asked)
+		if err != nil || asked.SupportsCertificate(pair) == nil {
+			return pair, err
+		}
+		for _, other := range pairs {
+			if asked.SupportsCertificate(&other) == nil {
+				return &other, nil
+			}
+		}
+		return pair, nil
+	}
+}

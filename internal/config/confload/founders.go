@@ -1,0 +1,28 @@
+package confload
+
+import (
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/sys/address"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// checkFounders returns an error if this host would found from another list than the others may.
+func (c completed) checkFounders() error {
+	own, ambiguous := c.machine.Ambiguous(c.listed)
+	if !ambiguous || c.options.Sources.InitialClusterState != joiner.StateNew {
+		return nil
+	}
+	var named []string
+	for _, h := range c.listed {
+		place := strings.TrimSuffix(net.JoinHostPort(h.Host, strconv.Itoa(h.Port)), ":"+strconv.Itoa(address.PeerPort))
+		named = append(named, h.MemberName()+"="+place)
+	}
+	return exit.Refused(fmt.Errorf("%s in --hosts resolves to several addresses of this host, %s, so the other founders may take it for several hosts: give all of them --hosts=%s, in which each name is one host",
+		own.Host, c.machine.Describe(own.Addrs), format.ShellWord(strings.Join(named, ",")))).About("hosts")
+}

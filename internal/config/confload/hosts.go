@@ -1,0 +1,81 @@
+package confload
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/sys/address"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// hostList is --hosts, with the answers that DNS gave at one moment.
+type hostList struct {
+	listed   []address.Host
+	openList bool // DNS says who the hosts are, and so not how many there should be
+	mayGrow  bool // see address.Machine.MayGrow
+}
+
+// listedHosts reads --hosts, and resolves its names.
+func (f facts) listedHosts(ctx context.Context) (l hostList, err error) {
+	o := f.Options
+	if o.Fleet.Hosts == "" {
+		return l, nil
+	}
+	hosts, err := address.ParseHosts(o.Fleet.Hosts)
+	if err != nil {
+		return l, exit.Usagef("--hosts: %w", err).About("hosts")
+	}
+	clientPort := o.Sources.ClientPort
+	if slices.ContainsFunc(hosts, func(h address.Host) bool { return h.Port == clientPort }) { // as Patroni lists them
+		return l, exit.Usagef("--hosts has the port %d, which is that for clients: leave it out, or give the port for peers (%d by default)", clientPort, address.PeerPort).About("hosts")
+	}
+	hosts = f.lookUp(ctx, hosts)
+	l.listed, l.openList = address.Expand(hosts)
+	l.mayGrow = f.machine.MayGrow(hosts)
+	return l, nil
+}
+
+func (f facts) errNoAddress() error {
+	return fmt.Errorf("--hosts=%s has no address in DNS", f.Options.Fleet.Hosts)
+}
+
+// withList turns --hosts into a list of members, and into the size unless something else gives that.
+func (c completed) withList(o settings.Options) settings.Options {
+	if len(c.listed) == 0 {
+		return o
+	}
+	scheme := c.scheme(o, "peer-")
+	o.Sources.InitialCluster = c.initialCluster(c.listed, scheme)
+	if c.mayGrow {
+		o.Sources.ResolveHosts = func(ctx context.Context) (string, error) { return c.resolveAgain(ctx, scheme) }
+	}
+	outgrowsList := o.Fleet.Group && !c.mayGrow // a name in DNS grows with the group
+	if !c.openList && !hasToken(o) && !o.Given.ClusterSize && !outgrowsList {
+		o.ClusterSize = len(c.listed)
+	}
+	return o
+}
+
+// resolveAgain returns the list of members with the answers that DNS gives now.
+func (c completed) resolveAgain(ctx context.Context, scheme string) (string, error) {
+	now, err := c.listedHosts(ctx)
+	if err == nil && len(now.listed) == 0 {
+		err = c.errNoAddress()
+	}
+	return c.initialCluster(now.listed, scheme), err
+}
+
+// initialCluster returns hosts in the form of etcd's --initial-cluster.
+func (c completed) initialCluster(hosts []address.Host, scheme string) string {
+	var entries []string
+	for _, h := range hosts {
+		if c.self.known() && h.SamePlace(c.self.entry) {
+			h.Name = c.self.name
+		}
+		entries = append(entries, h.MemberName()+"="+address.URL(scheme, h.Host, h.Port))
+	}
+	return strings.Join(entries, ",")
+}

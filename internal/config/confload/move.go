@@ -1,0 +1,283 @@
+package confload
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
+	"github.com/sttts/elastic-etcd/internal/etcd/trustprobe"
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// move is what a member has left from before its secret: http, or the files of another CA. The
+// operator moves on by removing these settings. One that the cluster still needs is held.
+type move struct {
+	own   rotation.Settings // the TLS files of another CA in the configuration
+	held  rotation.Settings // what has left the configuration, and stays
+	early string            // why, if that is a mistake
+	last  rotation.Settings // what etcd had of all this at its last start
+}
+
+func (m move) has(flags ...string) bool {
+	return slices.ContainsFunc(flags, func(flag string) bool {
+		_, own := m.own[flag]
+		_, held := m.held[flag]
+		return own || held
+	})
+}
+
+func isPlain(urls string) bool { return strings.Contains(urls, "http://") }
+
+// onlyPlain reports whether the operator has set http, and no https, for a setting.
+func (f facts) onlyPlain(flag string) bool {
+	return isPlain(f.etcd.Explicit(flag)) && !strings.Contains(f.etcd.Explicit(flag), "https://")
+}
+
+// ownFiles returns etcd's settings for the certificates of another CA.
+func (f facts) ownFiles() rotation.Settings {
+	o, own := f.Options, rotation.Settings{}
+	for _, flag := range slices.Concat(rotation.Certificates, rotation.CAs) {
+		value, cert := f.etcd.Explicit(flag), strings.Replace(flag, "key-file", "cert-file", 1)
+		if value != "" && value != "false" && membercerts.Foreign(f.etcd.Path(cert)) {
+			own[flag] = value
+		}
+	}
+	if len(own) > 0 || f.Unit.Name != "" || f.etcd.File != "" {
+		return own
+	}
+	// A script gives etcd flags that are not known. The files of elastic-etcd show that it has its own.
+	if cert := cmp.Or(o.Peer.Cert, o.Client.Cert); cert != "" && membercerts.Foreign(cert) {
+		own["cert-file"], own["peer-cert-file"] = "", ""
+	}
+	if ca := cmp.Or(o.Peer.CA, o.Client.CA); ca != "" && membercerts.Foreign(ca) {
+		own["trusted-ca-file"], own["peer-trusted-ca-file"] = "", ""
+	}
+	return own
+}
+
+// ask is the third stage: it finds the settings that are held. Only a start lets one go, and asks the
+// members whether it may. Other commands deal with the etcd that runs.
+func (f facts) ask(ctx context.Context, self identity) move {
+	if self.certs == "" {
+		return move{}
+	}
+	o := self.named(f.Options)
+	m := move{own: f.ownFiles(), held: rotation.Settings{}}
+	var started bool
+	m.last, started = self.certs.Before()
+	if f.purpose.starts() && !f.hasData(o) {
+		return m
+	}
+	m.held = f.gone(m.last, m.own)
+	nothingToAsk := started && !m.mayGo(m.held, o)
+	if !f.purpose.starts() || f.secretErr != nil || nothingToAsk {
+		return m
+	}
+	disk, err := f.readDisk(o)
+	own := slices.IndexFunc(disk.Members, func(other joiner.Member) bool { return other.ID == disk.MemberID })
+	if err != nil || own < 0 {
+		return m
+	}
+	others := trustprobe.Members(ctx, etcdconn.Dialer{}, f.secret.CAs, slices.Delete(slices.Clone(disk.Members), own, own+1))
+	if !started {
+		m.held = f.gone(beforeSecret(disk.Members[own], self.address, others, m.own), m.own)
+		if _, plain := m.held["listen-client-urls"]; plain && f.derivesNoURLs() {
+			m.held["advertise-client-urls"], m.held["listen-client-urls"] = "", "" // a script sets them, or etcd's default does
+		}
+	}
+	unknown := m.unknown(m.held)
+	maps.DeleteFunc(m.held, func(flag, _ string) bool { _, is := unknown[flag]; return is })
+	m.held, m.early = rotation.RetainedSettings(rotation.Move{
+		Secrets: f.secret.CAs.IDs(), Gone: m.held, First: !started, ClosesHTTP: o.Fleet.CloseHTTP,
+		OwnCertificate: move{own: m.own}.has(rotation.Certificates...),
+	}, others)
+	maps.Copy(m.held, unknown)
+	return m
+}
+
+// derivesNoURLs reports whether the operator has set the peer URL, and neither --hosts nor --address.
+// Then nothing was derived before the secret.
+func (f facts) derivesNoURLs() bool {
+	return f.explicitPeerURLs() != "" && f.Options.Fleet.Hosts+f.Options.Fleet.Address == ""
+}
+
+// unknown returns the TLS settings that must stay unset while the configuration has files of another
+// CA: a port that has never asked for certificates does not begin to.
+func (m move) unknown(gone rotation.Settings) rotation.Settings {
+	unknown := rotation.Settings{}
+	for _, flag := range rotation.CAs {
+		if value, is := gone[flag]; is && value == "" && len(m.own) > 0 {
+			unknown[flag] = ""
+		}
+	}
+	return unknown
+}
+
+// mayGo reports whether the members could let one of the settings go.
+func (m move) mayGo(gone rotation.Settings, o settings.Options) bool {
+	unknown := m.unknown(gone)
+	for flag := range gone {
+		_, staysUnset := unknown[flag]
+		keepsHTTP := !o.Fleet.CloseHTTP && slices.Contains(rotation.ClientURLs, flag)
+		if !staysUnset && !keepsHTTP {
+			return true
+		}
+	}
+	return false
+}
+
+// gone returns the settings of the last start that the configuration has nothing for. The two URLs
+// of a port go together.
+func (f facts) gone(last, own rotation.Settings) rotation.Settings {
+	gone := rotation.Settings{}
+	for flag, value := range last {
+		_, isOwn := own[flag]
+		set := isOwn || f.etcd.Explicit(flag) != ""
+		switch {
+		case slices.Contains(rotation.PeerURLs, flag):
+			set = f.explicitPeerURLs() != "" || f.etcd.Explicit("listen-peer-urls") != ""
+		case slices.Contains(rotation.ClientURLs, flag):
+			set = f.etcd.Explicit("advertise-client-urls")+f.etcd.Explicit("listen-client-urls") != ""
+		}
+		if !set {
+			gone[flag] = value
+		}
+	}
+	return gone
+}
+
+// beforeSecret returns what etcd had at its last start, as far as its data and the other members show it.
+func beforeSecret(self joiner.Member, ip netip.Addr, others rotation.Members, own rotation.Settings) rotation.Settings {
+	last := rotation.Settings{}
+	peer, client := strings.Join(self.PeerURLs, ","), strings.Join(self.ClientURLs, ",")
+	if isPlain(peer) && peer != settings.DefaultPeerURL {
+		last["initial-advertise-peer-urls"], last["listen-peer-urls"] = peer, listenersAt(ip, self.PeerURLs)
+	}
+	if isPlain(client) && peer != settings.DefaultPeerURL {
+		last["advertise-client-urls"], last["listen-client-urls"] = client, withHTTPS(listenersAt(ip, self.ClientURLs))
+	}
+	hasOwn := move{own: own}.has
+	signOwn := slices.ContainsFunc(others, func(m rotation.Member) bool { return !m.PlainPeers && slices.Contains(m.Signs, rotation.OwnCA) })
+	for _, prefix := range []string{"", "peer-"} {
+		if len(own) == 0 && signOwn && !isPlain(peer) {
+			last[prefix+"cert-file"], last[prefix+"trusted-ca-file"] = "", ""
+		} else if hasOwn(prefix+"cert-file", prefix+"auto-tls") {
+			last[prefix+"trusted-ca-file"] = ""
+		}
+	}
+	return last
+}
+
+// listenersAt returns advertised URLs with this host's address in place of names.
+func listenersAt(ip netip.Addr, advertised []string) string {
+	var all []string
+	for _, raw := range advertised {
+		u, err := url.Parse(raw)
+		if err != nil {
+			continue
+		}
+		if _, err := netip.ParseAddr(u.Hostname()); err != nil && u.Hostname() != "localhost" {
+			raw = u.Scheme + "://" + net.JoinHostPort(ip.String(), u.Port())
+		}
+		all = append(all, raw)
+	}
+	return strings.Join(slices.Compact(all), ",")
+}
+
+// withHTTPS adds https to each listener with http. etcd serves both on one port.
+func withHTTPS(listeners string) string {
+	all := settings.SplitList(listeners)
+	for _, raw := range all {
+		if secure := strings.Replace(raw, "http://", "https://", 1); !slices.Contains(all, secure) {
+			all = append(all, secure)
+		}
+	}
+	return strings.Join(all, ",")
+}
+
+// whileMoving takes out of the derived settings what would shut out members or applications that
+// have not moved yet, and puts in what is held.
+func (c completed) whileMoving(derived []joiner.Setting, o settings.Options) (all []joiner.Setting) {
+	m := c.move
+	if c.self.certs == "" {
+		return derived
+	}
+	asBefore := c.derivesNoURLs() && (isPlain(o.PeerURLs) || m.has("peer-cert-file", "peer-auto-tls"))
+	for _, s := range derived {
+		_, held := m.held[s.Flag]
+		urlAsBefore := asBefore && strings.HasSuffix(s.Flag, "-urls")
+		if !held && !m.excludes(s.Flag) && !urlAsBefore {
+			all = append(all, s)
+		}
+	}
+	for _, flag := range slices.Sorted(maps.Keys(m.held)) {
+		if m.held[flag] != "" && flag != "initial-advertise-peer-urls" { // that is a part of the decision
+			all = append(all, joiner.Setting{Flag: flag, Value: m.held[flag]})
+		}
+	}
+	if i := slices.IndexFunc(all, func(s joiner.Setting) bool { return s.Flag == "listen-client-urls" }); i >= 0 {
+		all[i].Value = withHTTPS(all[i].Value)
+	}
+	return all
+}
+
+// excludes reports whether a derived TLS setting does not go with the files of another CA. The rule
+// about the common name comes last, because other members' certificates may have any.
+func (m move) excludes(flag string) bool {
+	prefix := ""
+	if strings.HasPrefix(flag, "peer-") {
+		prefix = "peer-"
+	}
+	cert, ca := m.has(prefix+"cert-file", prefix+"auto-tls"), m.has(prefix+"trusted-ca-file")
+	switch strings.TrimPrefix(flag, prefix) {
+	case "cert-file", "key-file":
+		return cert
+	case "trusted-ca-file", "client-cert-auth":
+		return ca
+	case "cert-allowed-cn":
+		return cert || ca || m.has("peer-client-cert-file")
+	}
+	return false
+}
+
+// before returns the settings from before the secret with which etcd starts now.
+func (c completed) before(s settings.Settings) rotation.Settings {
+	all := rotation.Settings{}
+	if peer := strings.Join(s.Policy.PeerURLs, ","); isPlain(peer) {
+		all["initial-advertise-peer-urls"], all["listen-peer-urls"] = peer, c.conf.Get("listen-peer-urls")
+	}
+	_, hadPlainClients := c.move.last["listen-client-urls"]
+	keepsPlainClients := hadPlainClients && isPlain(c.conf.Get("listen-client-urls"))
+	if len(all) > 0 || keepsPlainClients {
+		for _, flag := range rotation.ClientURLs {
+			all[flag] = c.conf.Get(flag)
+		}
+	}
+	maps.Copy(all, c.move.own)
+	maps.Copy(all, c.move.held)
+	return all
+}
+
+// ownCAFiles returns the files with another CA that etcd and elastic-etcd read on this host.
+func (c completed) ownCAFiles() []string {
+	files := []string{c.conf.Path("trusted-ca-file"), c.conf.Path("peer-trusted-ca-file"), c.options.Client.CA, c.options.Peer.CA}
+	files = slices.DeleteFunc(files, func(file string) bool { return file == "" || !membercerts.Foreign(file) })
+	return slices.Compact(slices.Sorted(slices.Values(files)))
+}
+
+// staysPlain reports whether a member with a secret has http at its client port (prefix "") or at its
+// peer port.
+func (f facts) staysPlain(o settings.Options, prefix string) bool {
+	peers := f.onlyPlain("listen-peer-urls") || (o.Given.PeerURLs && isPlain(o.PeerURLs))
+	clients := prefix == "" && f.onlyPlain("listen-client-urls")
+	return o.Fleet.SecretFile != "" && (peers || clients)
+}

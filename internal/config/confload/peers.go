@@ -1,0 +1,119 @@
+package confload
+
+import (
+	"crypto/tls"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.etcd.io/etcd/client/pkg/v3/tlsutil"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+)
+
+// withPeerAccess makes the requests to peer ports show what etcd shows when it dials, unless flags
+// name the files. An invalid certificate is not used: it must not keep this host from resuming.
+func withPeerAccess(s settings.TLS, etcd etcdconf.Config, o settings.Options) settings.TLS {
+	switch files := dialFiles(etcd, etcd.Path); {
+	case o.Peer != etcdapi.TLSFiles{}:
+	case peerAutoTLS(etcd):
+		s.PeerAutoTLS = true
+	case files.Cert != "" && files.Check() == nil:
+		s.Peer = files
+	case files.Cert != "": // etcd 3.4 has no pair for calls, and runs although its files are missing
+		files.Cert, files.Key = etcd.Path("peer-cert-file"), etcd.Path("peer-key-file")
+		if files.Cert != "" && files.Check() == nil {
+			s.Peer = files
+		}
+	}
+	return s
+}
+
+// dialFiles returns the files with which etcd connects to its peers. path finds each on this host.
+func dialFiles(etcd etcdconf.Config, path func(flag string) string) etcdapi.TLSFiles {
+	prefix := "peer-"
+	if etcd.Get("peer-client-cert-file") != "" {
+		prefix = "peer-client-"
+	}
+	return etcdapi.TLSFiles{CA: path("peer-trusted-ca-file"), Cert: path(prefix + "cert-file"), Key: path(prefix + "key-file")}
+}
+
+// peerAutoTLS reports whether --peer-auto-tls is in effect. etcd ignores it beside a certificate.
+func peerAutoTLS(etcd etcdconf.Config) bool {
+	on, _ := strconv.ParseBool(etcd.Get("peer-auto-tls")) // etcd ends on any other text
+	return on && etcd.Get("peer-cert-file") == "" && etcd.Get("peer-key-file") == ""
+}
+
+// dialer returns how etcd connects to its peers. Where its settings name no certificate, the flags
+// -peer-* say it. -cert does not: that may be a certificate for elastic-etcd alone.
+func dialer(etcd etcdconf.Config, o settings.Options, peerURLs []string) *etcdapi.PeerDialer {
+	d := etcdapi.PeerDialer{From: sourceAddress(etcd, peerURLs)}
+	switch files := dialFiles(etcd, etcd.OnHost); { // a refusal must not rest on a guessed path
+	case peerAutoTLS(etcd):
+		d.AutoTLS = true
+	case files.Cert != "":
+		d.TLSFiles = files
+		if etcd.Get("peer-client-cert-file") != "" {
+			d.ServerCert, d.ServerKey = etcd.OnHost("peer-cert-file"), etcd.OnHost("peer-key-file")
+		}
+		d.AllowedCNs, d.AllowedHostnames = allowed(etcd.Get("peer-cert-allowed-cn")), allowed(etcd.Get("peer-cert-allowed-hostname"))
+	case o.PeerAutoTLS:
+		d.AutoTLS = true
+	default:
+		d.TLSFiles = o.Peer
+	}
+	return &d
+}
+
+// offerAs gives a dialer etcd's TLS versions and cipher suites. If etcd may get suites that are not
+// known here, it offers all: a refusal must not rest on a guess, and a knock sends no secret.
+func offerAs(d *etcdapi.PeerDialer, etcd etcdconf.Config) {
+	versions := map[string]uint16{"TLS1.2": tls.VersionTLS12, "TLS1.3": tls.VersionTLS13}
+	d.MinVersion, d.MaxVersion = versions[etcd.Get("tls-min-version")], versions[etcd.Get("tls-max-version")]
+	d.CipherSuites = cipherSuites(etcd)
+	if d.CipherSuites == nil && !etcd.Whole() {
+		for _, s := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
+			d.CipherSuites = append(d.CipherSuites, s.ID)
+		}
+	}
+}
+
+// cipherSuites returns etcd's --cipher-suites. Package startcheck reports a name that is unknown.
+func cipherSuites(etcd etcdconf.Config) (ids []uint16) {
+	for _, name := range settings.SplitList(etcd.Get("cipher-suites")) {
+		if id, known := tlsutil.GetCipherSuite(name); known {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// allowed returns the names in a setting. Older releases of etcd take it for one name, commas included.
+func allowed(setting string) []string {
+	if !strings.Contains(setting, ",") {
+		return settings.SplitList(setting)
+	}
+	return append(settings.SplitList(setting), setting)
+}
+
+// sourceAddress returns the address from which etcd dials with the feature SetMemberLocalAddr, or nil.
+func sourceAddress(etcd etcdconf.Config, peerURLs []string) net.IP {
+	on := false
+	for _, gate := range settings.SplitList(etcd.Get("feature-gates")) {
+		if name, value, _ := strings.Cut(gate, "="); strings.TrimSpace(name) == "SetMemberLocalAddr" {
+			on, _ = strconv.ParseBool(strings.TrimSpace(value)) // etcd ends on any other text
+		}
+	}
+	for _, raw := range peerURLs {
+		if u, err := url.Parse(raw); on && err == nil {
+			if ip := net.ParseIP(u.Hostname()); ip != nil && !ip.IsLoopback() && !ip.IsUnspecified() {
+				return ip
+			}
+		}
+	}
+	return nil
+}

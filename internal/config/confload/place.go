@@ -1,0 +1,184 @@
+package confload
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/sys/address"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// past is what this host remembers of where its member was. It is zero for a host without data.
+type past struct {
+	entry    address.Host    // the member's peer URL in its data
+	resolved address.Host    // entry with the addresses of its name, and with its name in the list
+	others   []joiner.Member // the other members in its data
+	peers    []address.Host  // their hosts, if this one lacks its address and so needs a route to them
+	move     statedir.Move
+	// signed is the first address in the member's certificate. A host without data has one after an
+	// earlier attempt.
+	signed netip.Addr
+}
+
+// byName reports whether the cluster knows the member by a DNS name.
+func (p past) byName() bool {
+	return p.entry.Host != "" && len(p.entry.Addrs) == 0 && !joiner.Loopback("http://"+p.entry.Host)
+}
+
+func (f facts) readPast() (p past) {
+	p.signed, _ = netip.ParseAddr(f.certsDir(f.Options).Address())
+	if !f.hasData(f.Options) {
+		return p
+	}
+	self, others := datadir.ReadMembers(f.dataDirs(f.Options))
+	if entries := parseURLs(self.PeerURLs); len(entries) > 0 {
+		p.entry = entries[0]
+	}
+	p.others, p.move = others, f.moveFile().Read()
+	return p
+}
+
+// moveFile is in the history, or beside the certificates if the host keeps none.
+func (f facts) moveFile() statedir.MoveFile {
+	dataDir, _ := f.dataDirs(f.Options)
+	return statedir.MoveFileOf(cmp.Or(statedir.HistoryDir(f.Options.HistoryDir), string(f.certsDir(f.Options))), dataDir)
+}
+
+// place is the address at which etcd listens, and how it relates to the member's past.
+type place struct {
+	address netip.Addr
+	former  netip.Addr // the address at which the cluster knows the member, if that is known
+	missing bool       // the host lacks former, and address would stand in for it
+	err     error      // why there is no address
+	awaited string     // why address is a placeholder
+}
+
+// place chooses the address. A member keeps the one that it has, unless a setting names another.
+func (f facts) place() place {
+	if f.machineErr != nil {
+		return place{err: exit.Usagef("%w", f.machineErr).About("address")}
+	}
+	selector, running := f.selector(), f.past.move.Current
+	if !f.purpose.starts() && f.machine.Has(running) {
+		return place{address: running}
+	}
+	p := place{former: f.formerAddress()}
+	p.address, p.missing = f.machine.Keep(selector, address.Past{InData: p.former, Left: f.past.move.Left})
+	if p.address.IsValid() {
+		return p
+	}
+	ip, err := f.machine.Own(selector, f.destinations(), f.past.signed)
+	cutOff := len(f.past.peers) > 0 && !slices.ContainsFunc(f.past.peers, f.hasRouteTo)
+	if err == nil && p.missing && cutOff {
+		err = fmt.Errorf("%w with a route to the other members, or DNS does not know them", address.ErrNone)
+	}
+	switch {
+	case err == nil:
+		p.address = ip
+	case f.setsOwnURLs() && f.Options.Fleet.Address == "": // the address only goes into the certificate
+		p.address = netip.MustParseAddr("127.0.0.1")
+	case errors.Is(err, address.ErrNone) || p.missing:
+		p.err = exit.NotNow(err).About("address")
+	default:
+		p.err = exit.Usagef("%w", err).About("address")
+	}
+	p.missing = p.missing && !f.setsOwnURLs()
+	return p
+}
+
+// setsOwnURLs reports whether the operator says where etcd listens, and where the others reach it.
+func (f facts) setsOwnURLs() bool {
+	return f.explicitPeerURLs() != "" && f.etcd.Explicit("listen-peer-urls") != "" && f.etcd.Explicit("listen-client-urls") != ""
+}
+
+// selector returns --address, or else the address of an explicit peer URL if that is this host's.
+func (f facts) selector() string {
+	if f.Options.Fleet.Address != "" || len(f.explicit) == 0 {
+		return f.Options.Fleet.Address
+	}
+	h := f.explicit[0]
+	if i := slices.IndexFunc(f.known, h.SamePlace); i >= 0 { // only among the others does a name show that it is local
+		h = f.known[i]
+	}
+	isLocal := len(h.Addrs) > 0 && (h.Addrs[0].IsLoopback() || f.machine.Has(h.Addrs[0]))
+	if isLocal && !h.OwnName {
+		return h.Addrs[0].String()
+	}
+	return ""
+}
+
+// formerAddress returns where the member has listened, or zero. If the cluster knows it by a DNS name
+// or behind NAT, its data does not say that, but DNS or its certificate does.
+func (f facts) formerAddress() netip.Addr {
+	entry := f.past.entry
+	switch {
+	case entry.Host == "":
+		return netip.Addr{}
+	case len(entry.Addrs) > 0 && len(f.explicit) == 0:
+		return entry.Addrs[0]
+	}
+	if h := f.past.resolved; len(h.Addrs) > 0 && !h.OwnName && f.machine.Has(h.Addrs[0]) {
+		return h.Addrs[0]
+	}
+	return f.past.signed
+}
+
+// destinations returns the hosts that show which address is this one's: by being this host, or by the
+// route to them. For a member, the others are those in its data, because a list may be out of date.
+func (f facts) destinations() []address.Host {
+	all := slices.Concat(f.explicit, f.known, f.services)
+	if f.past.entry.Host == "" {
+		return all
+	}
+	return append(slices.DeleteFunc(all, func(h address.Host) bool { return !f.hasRouteTo(h) }), f.past.peers...)
+}
+
+// peersOf returns the hosts of the members' peer URLs.
+func peersOf(members []joiner.Member) (all []address.Host) {
+	for _, m := range members {
+		all = append(all, parseURLs(m.PeerURLs)...)
+	}
+	return all
+}
+
+func (f facts) hasRouteTo(h address.Host) bool {
+	if len(h.Addrs) == 0 {
+		return false
+	}
+	_, routed := f.machine.Source(h.Addrs[0])
+	return routed
+}
+
+// moveTo returns the record for a start at this place. It is zero if the data says where etcd listens.
+func (f facts) moveTo(p place) statedir.Move {
+	left := f.past.move.Left
+	if p.missing {
+		left = cmp.Or(left, p.former)
+	}
+	chosenBySetting := p.address != p.former && p.address != left && !p.missing
+	if p.address == left || chosenBySetting {
+		left = netip.Addr{}
+	}
+	moved := p.former.IsValid() && p.address != p.former
+	if !left.IsValid() && !moved {
+		return statedir.Move{}
+	}
+	return statedir.Move{Left: left, Current: p.address}
+}
+
+// returnsTo returns the address that the running member has left because it was missing, if the host
+// has it again, and the next start would take it. Otherwise it returns zero.
+func (f facts) returnsTo() netip.Addr {
+	m := f.past.move
+	kept, _ := f.machine.Keep(f.selector(), address.Past{InData: f.formerAddress(), Left: m.Left})
+	if !m.Left.IsValid() || kept != m.Left {
+		return netip.Addr{}
+	}
+	return kept
+}

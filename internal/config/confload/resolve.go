@@ -1,0 +1,135 @@
+// Package confload turns the flags, the configuration, etcd's unit and the secret into the settings of
+// a command. It has four stages, and each returns a value:
+//
+//	read    the facts of this host
+//	derive  its address, name and URLs
+//	ask     the members, if a move from http or from another CA depends on them
+//	build   the settings
+package confload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// Purpose says what the settings are for.
+type Purpose int
+
+const (
+	// Start is for a decision after which etcd starts. Only this purpose waits for a missing address,
+	// and writes: the settings name the host's certificates, so those that are due are signed first.
+	Start Purpose = iota
+	// Rehearsal gives the settings of the next start to a command that does not start etcd.
+	Rehearsal
+	// Member is for a command that acts on this host's member while its etcd runs.
+	Member
+	// Observer is for a read-only command, which may run on any host that can reach the cluster.
+	Observer
+)
+
+func (p Purpose) starts() bool { return p == Start || p == Rehearsal }
+
+// Input is what a command knows before it reads anything about etcd.
+type Input struct {
+	Options settings.Options
+	Env     environ.Vars
+	Root    string           // the directory that contains /etc, or "" for /
+	Unit    *etcdunit.Target // the zero value if etcd has no unit
+	// Marked lets the --new that setup has kept for the unit count.
+	Marked bool
+	// Provisional lets a Rehearsal go on without an address or a DNS record that may still come.
+	Provisional bool
+	// Logf reports a wait for this host's disk or address. Only Start needs it.
+	Logf func(format string, args ...any)
+}
+
+// Resolve returns the settings. An explicit setting wins over one of etcd's unit, and that over a
+// derived one.
+//
+// Much is derived from the data, so a start first waits for its disk.
+func Resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings, error) {
+	d := in.disks()
+	findUnmounted := d.missing
+	if purpose == Start {
+		findUnmounted = d.await
+	}
+	unmounted := findUnmounted(ctx)
+	cannotStart := purpose == Start && unmounted != nil
+	if cannotStart { // nothing is written to the empty mount point
+		purpose = Rehearsal
+	}
+	s, err := resolve(ctx, in, purpose)
+	if err != nil && cannotStart { // the error may be an effect of the missing disk, and must not be final
+		return s, exit.NotNow(fmt.Errorf("%s: %s", unmounted.Text(), unmounted.Hint()))
+	}
+	if d.dataDir != s.Policy.DataDir && unmounted == nil {
+		d = in.disksOf(s.Policy.DataDir, s.Policy.WALDir)
+		unmounted = d.missing(ctx)
+	}
+	s.Mounts, s.Unmounted, s.UnderSystemd = d.record, unmounted, in.Unit.Manager != nil
+	return s, err
+}
+
+func resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings, error) {
+	if purpose == Observer && in.deniedEtcdFile() {
+		return withoutEtcdFile(in)
+	}
+	c, err := complete(ctx, in, purpose)
+	if err != nil {
+		return settings.Settings{}, err
+	}
+	var s settings.Settings
+	switch purpose {
+	case Member:
+		return c.forMember()
+	case Observer:
+		s, err = c.forObserver()
+	default:
+		s, err = c.forStart()
+	}
+	if err != nil {
+		return s, err
+	}
+	return c.withPackages(ctx, s)
+}
+
+// Options returns the options of this host's member with what its unit sets and what is derived,
+// before they are validated.
+func Options(ctx context.Context, o settings.Options, unit *etcdunit.Target) (settings.Options, error) {
+	c, err := complete(ctx, Input{Options: o, Unit: unit}, Member)
+	return c.options, err
+}
+
+// complete runs the first three stages.
+func complete(ctx context.Context, in Input, purpose Purpose) (completed, error) {
+	f, err := read(ctx, in, purpose)
+	if err != nil {
+		return completed{}, err
+	}
+	self, err := f.derive()
+	if err != nil {
+		return completed{}, err
+	}
+	return f.completed(self, f.ask(ctx, self)), nil
+}
+
+// deniedEtcdFile reports whether this user may not read etcd's configuration file, and the flags are
+// enough to ask the cluster without it.
+func (in Input) deniedEtcdFile() bool {
+	o := in.Options
+	return errors.Is(in.Unit.Etcd.Unread, fs.ErrPermission) && o.Given.Source && !o.Fleet.Given()
+}
+
+func withoutEtcdFile(in Input) (settings.Settings, error) {
+	s, err := settings.ReadUnnamed(in.Options, in.Env, in.Root)
+	s.Policy.Unit, s.Policy.DataDir = in.Unit.Name, ""
+	s.NoDataDir = in.Unit.Etcd.Unread.Error() + ": run this command with sudo"
+	return s.ReadOnly(), err
+}

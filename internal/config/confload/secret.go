@@ -1,0 +1,176 @@
+package confload
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/sttts/elastic-etcd/certfile"
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/sys/account"
+	"github.com/sttts/elastic-etcd/internal/sys/address"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// minLifetime is the shortest -cert-lifetime. Certificates have their dates in whole seconds.
+const minLifetime = 2 * time.Second
+
+// loginSeconds is a year. etcd's default is five minutes.
+const loginSeconds = "31536000"
+
+// tlsSettings returns the settings for mutual TLS with the files in dir, none for "".
+func tlsSettings(dir membercerts.Dir) (all []joiner.Setting) {
+	if dir == "" {
+		return nil
+	}
+	for _, prefix := range []string{"", "peer-"} {
+		all = append(all,
+			joiner.Setting{Flag: prefix + "trusted-ca-file", Value: dir.Path(membercerts.CAFile)},
+			joiner.Setting{Flag: prefix + "cert-file", Value: dir.Path(membercerts.MemberFile)},
+			joiner.Setting{Flag: prefix + "key-file", Value: dir.Path(membercerts.MemberKeyFile)},
+			joiner.Setting{Flag: prefix + "client-cert-auth", Value: "true"})
+	}
+	// A login expires at each member that a client does not use. An old Patroni does not log in
+	// again to renew its lease, so it would lose its primary together with its member.
+	all = append(all, joiner.Setting{Flag: "auth-token-ttl", Value: loginSeconds})
+	// The peer port knows no users. Without this, an application would count as a member there.
+	return append(all, joiner.Setting{Flag: "peer-cert-allowed-cn", Value: secret.MemberName})
+}
+
+// withSecret adds the CAs of the secret, and the certificates that this host signs with them.
+func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
+	if !s.Secret {
+		return s, nil
+	}
+	if err := c.secretErr; err != nil {
+		if errors.Is(err, fs.ErrPermission) {
+			err = fmt.Errorf("%w: run this command with sudo", err)
+		}
+		return s, exit.Usagef("--secret-file: %w", err).About("secret-file")
+	}
+	if c.self.certs != "" {
+		certs := &membercerts.Host{Dir: c.self.certs, CAs: c.secret.CAs, Names: c.certNames(s), HostNames: c.machine.HostNames(), Owner: c.keyOwner(s), Lifetime: c.options.Fleet.CertLifetime}
+		if err := c.ignoreDropped(certs); err != nil {
+			return s, err
+		}
+		c.followMissedRotation(certs)
+		if err := certs.CheckSecret(); err != nil && datadir.HasData(s.Policy.DataDir, s.Policy.WALDir) {
+			return s, exit.Refused(fmt.Errorf("%s: %w: put this cluster's secret there, during a rotation together with the new one; to replace a lost secret on all hosts at once, remove %s", c.secret.Name, err, format.ShellWord(string(certs.Dir)))).About("secret-file")
+		}
+		s.Certs, certs.Before = certs, c.before(s)
+	}
+	s.SecretFile, s.CAs = c.secret.Name, c.secret.CAs
+	if s.Certs != nil {
+		s.IgnoreDropped(s.Certs.Dropped)
+	}
+	return s, nil
+}
+
+// withIdentity lets this command sign its own certificates in memory, unless settings name files. So
+// it needs no right to write, and works although the files have expired.
+func (c completed) withIdentity(s settings.TLS) (settings.TLS, error) {
+	o := c.options
+	admin, member := c.filesOfSecret()
+	if o.Client.Cert == "" {
+		s.Client, s.ClientTLS = admin, s.CAs.ClientTLS(secret.Admin())
+	}
+	peerCert, _ := c.conf.Lookup("peer-cert-file")
+	etcdHasOwnCert := peerCert.Text != "" && peerCert.From != etcdconf.Derived
+	if o.Peer.Cert == "" && !etcdHasOwnCert {
+		s.Peer, s.PeerTLS = member, s.CAs.ClientTLS(secret.Member())
+	}
+	for _, config := range []*tls.Config{s.ClientTLS, s.PeerTLS} {
+		if config != nil && o.Client.CA != "" {
+			if err := certfile.AddCAs(config.RootCAs, o.Client.CA); err != nil {
+				return s, exit.Usagef("--cacert: %w", err).About("cacert")
+			}
+		}
+	}
+	return s, nil
+}
+
+// filesOfSecret returns the files of the admin and of the member. On a host that has none, the secret
+// stands for them in messages.
+func (c completed) filesOfSecret() (admin, member etcdapi.TLSFiles) {
+	dir, file := c.self.certs, c.options.Fleet.SecretFile
+	if dir == "" {
+		admin = etcdapi.TLSFiles{CA: file, Cert: file, Key: file}
+		return admin, admin
+	}
+	ca := dir.Path(membercerts.CAFile)
+	return etcdapi.TLSFiles{CA: ca, Cert: dir.Path(membercerts.AdminFile), Key: dir.Path(membercerts.AdminKeyFile)},
+		etcdapi.TLSFiles{CA: ca, Cert: dir.Path(membercerts.MemberFile), Key: dir.Path(membercerts.MemberKeyFile)}
+}
+
+// checkPrivate returns an error if other users, or that of etcd's unit, can read the secret.
+func (c completed) checkPrivate() error {
+	file := c.options.Fleet.SecretFile
+	if file == "" || c.options.Fleet.Draft != nil { // setup installs a private copy
+		return nil
+	}
+	if err := secret.CheckPrivate(file); err != nil {
+		return exit.Refused(fmt.Errorf("%w: run chmod 600 %s", err, format.ShellWord(file))).About("secret-file")
+	}
+	user, err := c.conf.User.Account()
+	etcdIsNotRoot := err == nil && user.UID != 0
+	if info, err := os.Stat(file); err == nil && etcdIsNotRoot && int(info.Sys().(*syscall.Stat_t).Uid) == user.UID {
+		return exit.Refused(fmt.Errorf("%w in %s, which belongs to etcd's user: run chown root %s", secret.ErrExposed, file, format.ShellWord(file))).About("secret-file")
+	}
+	return nil
+}
+
+// certNames returns the names for the member's certificate: its address first, then the hosts of its
+// URLs. A peer checks the source address of a connection, which may be that of any interface.
+func (c completed) certNames(s settings.Settings) []string {
+	names := []string{c.self.address.String()}
+	for _, raw := range slices.Concat(s.Policy.PeerURLs, settings.SplitList(c.conf.Get("advertise-client-urls"))) {
+		if u, err := url.Parse(raw); err == nil && u.Hostname() != "" {
+			names = append(names, u.Hostname())
+		}
+	}
+	if i := address.Entry(c.known, c.self.address, c.self.name); i >= 0 && len(c.explicit) == 0 { // new hosts dial that
+		names = append(names, c.known[i].Host)
+	}
+	for _, ip := range append(c.machine.Addrs(), netip.MustParseAddr("127.0.0.1"), netip.IPv6Loopback()) {
+		names = append(names, ip.String())
+	}
+	given, _ := parseCertNames(c.options.Fleet.CertNames) // checkFleet has rejected a wrong one
+	var distinct []string
+	for _, name := range slices.Concat(names, []string{"localhost"}, given) {
+		if !slices.Contains(distinct, name) {
+			distinct = append(distinct, name)
+		}
+	}
+	return distinct
+}
+
+// keyOwner returns etcd's user: that of its unit, or else the owner of the data dir or of the place
+// where it will be.
+func (c completed) keyOwner(s settings.Settings) account.Account {
+	if user, err := c.conf.User.Account(); err == nil && user.UID != 0 {
+		return user
+	}
+	for dir := s.Policy.DataDir; ; dir = filepath.Dir(dir) {
+		if info, err := os.Stat(dir); err == nil {
+			stat := info.Sys().(*syscall.Stat_t)
+			return account.Account{UID: int(stat.Uid), GID: int(stat.Gid)}
+		} else if dir == filepath.Dir(dir) {
+			return account.Account{}
+		}
+	}
+}

@@ -1,0 +1,109 @@
+package confload
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/sttts/elastic-etcd/certfile"
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/preflight"
+)
+
+// withTLS returns the settings with the certificates for the requests of this command.
+func (c completed) withTLS(s settings.Settings) (_ settings.Settings, err error) {
+	if s, err = c.withSecret(s); err != nil {
+		return s, err
+	}
+	if s.TLS, err = c.access(s.TLS); err != nil {
+		return s, err
+	}
+	return s, c.checkPrivate()
+}
+
+// withTLSToStart is withTLS for a start. A member with data starts with the certificates that it
+// has, whatever is wrong with the secret.
+func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error) {
+	if c.move.early != "" {
+		s.Warnings = append(s.Warnings, c.move.early)
+	}
+	s, wrong := c.withSecret(s)
+	if wrong == nil {
+		wrong = c.checkPrivate()
+	}
+	if wrong != nil {
+		if !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir) {
+			return s, wrong
+		}
+		if s.CAs == nil && !c.self.certs.Usable(time.Now()) {
+			return s, temporaryIfExpired(c.self.certs, time.Now(), wrong)
+		}
+		s.Warnings = append(s.Warnings, wrong.Error())
+		if s.CAs == nil && c.options.Client.Cert == "" {
+			s.Client, _ = c.filesOfSecret()
+		}
+	}
+	if c.purpose == Start {
+		if err := Renew(s.Certs); err != nil {
+			return s, err
+		}
+	}
+	var err error
+	if s.TLS, err = c.access(s.TLS); err != nil {
+		return s, err
+	}
+	s.OwnCerts, s.Dialer = c.peerFilesToCheck(), dialer(c.conf, c.options, s.Policy.PeerURLs)
+	offerAs(s.Dialer, c.confOrEnviron())
+	if s.Certs != nil && s.PeerTLS != nil && len(s.Certs.Due(time.Now())) > 0 { // the start replaces the files
+		s.OwnCerts, s.Dialer = preflight.Files{}, &etcdapi.PeerDialer{Unsigned: true, From: s.Dialer.From}
+	}
+	return s, nil
+}
+
+// access adds what the requests of this command show: what the flags name, or else certificates from
+// the secret, or else the files of etcd.
+func (c completed) access(t settings.TLS) (settings.TLS, error) {
+	t = withPeerAccess(t, c.conf, c.options)
+	if t.CAs != nil {
+		var err error
+		if t, err = c.withIdentity(t); err != nil {
+			return t, err
+		}
+		c.addFallbacks(t)
+		t.OwnCAFiles = c.ownCAFiles()
+	}
+	return withClientFiles(t, c.conf), nil
+}
+
+// peerFilesToCheck returns the peer TLS files that the flags name, or else those of etcd.
+func (c completed) peerFilesToCheck() preflight.Files {
+	if given := preflight.Files(c.options.Peer); given != (preflight.Files{}) {
+		return given
+	}
+	return preflight.Files{CA: c.conf.Path("peer-trusted-ca-file"), Cert: c.conf.Path("peer-cert-file"), Key: c.conf.Path("peer-key-file")}
+}
+
+// Renew writes the certificates that are due before a start. A failure does not keep an etcd down that
+// can start with those that it has: the timer tries again, and reports it. certs may be nil.
+func Renew(certs *membercerts.Host) error {
+	if certs == nil {
+		return nil
+	}
+	if _, err := certs.Renew(time.Now()); err != nil && !certs.Dir.Serves(certs.CAs, time.Now()) {
+		return temporaryIfExpired(certs.Dir, time.Now(), exit.WriteFailed(fmt.Errorf("sign this host's certificates: %w", err)))
+	}
+	return nil
+}
+
+// temporaryIfExpired returns why no certificate can be signed. That is temporary if the present one
+// has expired, because the clock may be ahead.
+func temporaryIfExpired(dir membercerts.Dir, now time.Time, why error) error {
+	cert := dir.Certificate(membercerts.MemberFile)
+	if cert == nil || !now.After(cert.NotAfter) {
+		return why
+	}
+	return exit.NotNow(fmt.Errorf("%s %v, and is not renewed: %v", dir.Path(membercerts.MemberFile), certfile.InDate(cert, now), why))
+}

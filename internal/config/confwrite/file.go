@@ -1,0 +1,115 @@
+// Package confwrite gives a host its configuration. It writes the file and reloads systemd,
+// and takes both back if the result does not pass a check.
+package confwrite
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// Path is the main file of the configuration.
+const Path = "/etc/elastic-etcd/" + generator.ConfigName
+
+// Variable is a line of the file.
+type Variable struct{ Name, Value string }
+
+var (
+	plainValue = regexp.MustCompile(`^[A-Za-z0-9._:@/,=+\[\]-]*$`)
+	// inQuotes escapes for double quotes, which systemd and a shell read alike.
+	inQuotes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `$`, `\$`, "`", "\\`")
+)
+
+// String returns the line.
+func (v Variable) String() string {
+	if plainValue.MatchString(v.Value) {
+		return v.Name + "=" + v.Value
+	}
+	return v.Name + `="` + inQuotes.Replace(v.Value) + `"`
+}
+
+// File is the content of Path. Every user can read it, so it must hold no secret.
+type File struct {
+	By        string // the command that writes it
+	Variables []Variable
+	// Earlier is the text that the same command has written before, with the operator's edits. Its
+	// lines stay, but for those that set one of Variables or of Drop.
+	Earlier string
+	Drop    []string
+}
+
+// Header returns the first line of a file that a command has written.
+func Header(by string) string {
+	return "# Written by the command " + by + " of elastic-etcd. You may edit it.\n"
+}
+
+var author = regexp.MustCompile(`(?i)written by the command (\w+) of elastic-etcd`)
+
+// WrittenBy reports whether a command has written a text, which an editor may have saved since. If
+// the header was removed, the text must have a line that starts with each of the signs: what that
+// command always writes. A text that starts with another comment is someone else's.
+func WrittenBy(command, text string, signs ...string) bool {
+	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
+	var words, lines []string
+	for line := range strings.Lines(text) {
+		line = strings.TrimSpace(line)
+		if comment := strings.TrimLeft(line, "#;"); comment != line {
+			words = append(words, strings.Fields(comment)...)
+		} else {
+			lines = append(lines, strings.NewReplacer(`"`, "", "'", "").Replace(line))
+		}
+	}
+	if found := author.FindStringSubmatch(strings.Join(words, " ")); found != nil {
+		return found[1] == command
+	}
+	lacks := func(sign string) bool {
+		return !slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, sign) })
+	}
+	return len(signs) > 0 && strings.IndexAny(text, "#;") != 0 && !slices.ContainsFunc(signs, lacks)
+}
+
+// Text returns the file, or an error if a value does not fit on a line. If no line of Earlier has to
+// change, that is the result, in whichever form an editor has saved it.
+func (f File) Text() (string, error) {
+	earlier := strings.TrimPrefix(cmp.Or(f.Earlier, Header(f.By)), "\ufeff")
+	lines := strings.Split(strings.TrimSuffix(strings.ReplaceAll(earlier, "\r\n", "\n"), "\n"), "\n")
+	before := slices.Clone(lines)
+	for _, name := range f.Drop {
+		lines = slices.DeleteFunc(lines, sets(name))
+	}
+	for _, v := range f.Variables {
+		if !utf8.ValidString(v.Value) || strings.ContainsFunc(v.Value, unicode.IsControl) {
+			return "", exit.Usagef("%s=%q: a value of the configuration must be UTF-8 without control characters", v.Name, v.Value)
+		}
+		at := slices.IndexFunc(lines, sets(v.Name))
+		if at < 0 {
+			at = len(lines)
+		}
+		lines = slices.Insert(slices.DeleteFunc(lines, sets(v.Name)), at, v.String())
+	}
+	sameLine := func(a, b string) bool { return strings.TrimSpace(a) == strings.TrimSpace(b) }
+	if f.Earlier != "" && slices.EqualFunc(lines, before, sameLine) {
+		return f.Earlier, nil
+	}
+	return strings.Join(lines, "\n") + "\n", nil
+}
+
+func sets(name string) func(line string) bool {
+	return func(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), name+"=") }
+}
+
+// Draft returns the configuration that the host would have with this file.
+func (f File) Draft() *conffile.Config {
+	var lines []generator.Assignment
+	for i, v := range f.Variables {
+		lines = append(lines, generator.Assignment{File: Path, Line: i + 2, Name: v.Name, Value: v.Value}) // after the header
+	}
+	return conffile.Draft(lines)
+}

@@ -1,0 +1,88 @@
+package confwrite
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Flags holds the values of global flags, by their names.
+type Flags map[string]string
+
+// pathFlags name files. In the configuration they must not depend on the working directory.
+var pathFlags = []string{
+	"data-dir", "wal-dir", "config-file", "etcd-binary", "history-dir", "secret-file", "tls-dir",
+	"cacert", "cert", "key", "peer-trusted-ca-file", "peer-cert-file", "peer-key-file", "password-file",
+	"discovery-cacert", "discovery-cert", "discovery-key", "discovery-password-file",
+}
+
+// listFlags take a list, which may come with an entry on each line. The configuration has one line for it.
+var listFlags = []string{
+	"hosts", "endpoints", "initial-cluster", "initial-advertise-peer-urls", "discovery-endpoints", "cert-names", "unrelated",
+}
+
+// Kept returns the flags as the configuration keeps them, or an error if one has a password.
+func (f Flags) Kept() (Flags, error) {
+	if err := f.checkLogin(); err != nil {
+		return nil, err
+	}
+	if f["discovery-password"] != "" || strings.Contains(f["discovery-user"], ":") {
+		return nil, exit.Usagef("every user can read the configuration: put the password for discovery into a file of mode 0600, and give --discovery-password-file=FILE")
+	}
+	kept := maps.Clone(f)
+	for _, flag := range listFlags {
+		if list, given := kept[flag]; given {
+			kept[flag] = format.OneLineList(list)
+		}
+	}
+	for _, flag := range pathFlags {
+		path := kept[flag]
+		switchedOff := flag == "history-dir" && path == "no"
+		if path != "" && !switchedOff {
+			var err error
+			if kept[flag], err = filepath.Abs(path); err != nil {
+				return nil, exit.Unexpected(err)
+			}
+		}
+	}
+	return kept, nil
+}
+
+func (f Flags) checkLogin() error {
+	user, _, inline := strings.Cut(f["user"], ":")
+	file := f["password-file"]
+	if inline || (user != "" && file == "") {
+		return exit.Usagef("each start of etcd needs the password, and every user can read the configuration: put the password into a file of mode 0600, and give --user=%s --password-file=FILE", user)
+	}
+	ofThisProcess := strings.HasPrefix(file, "/dev/") || strings.HasPrefix(file, "/proc/")
+	if info, err := os.Stat(file); err == nil && (!info.Mode().IsRegular() || ofThisProcess) {
+		return exit.Usagef("--password-file=%s is gone when this command ends, and each start of etcd needs the password: give a regular file", file)
+	}
+	return nil
+}
+
+// Variables returns the lines of the configuration: first how to reach the cluster, then the others
+// by name.
+func (f Flags) Variables() []Variable {
+	first := []string{"unit", "secret-file", "hosts", "endpoints", "cluster-size", "cacert", "cert", "key", "user", "password-file"}
+	others := slices.DeleteFunc(f.Names(), func(flag string) bool { return slices.Contains(first, flag) })
+	var all []Variable
+	for _, flag := range append(first, others...) {
+		value := f[flag]
+		isDefaultUnit := flag == "unit" && value == generator.DefaultUnit
+		if value != "" && !isDefaultUnit {
+			all = append(all, Variable{Name: environ.OfFlag(flag), Value: value})
+		}
+	}
+	return all
+}
+
+// Names returns the names of the flags, sorted.
+func (f Flags) Names() []string { return slices.Sorted(maps.Keys(f)) }

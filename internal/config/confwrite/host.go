@@ -1,0 +1,34 @@
+package confwrite
+
+import (
+	"context"
+	"path/filepath"
+
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+)
+
+// Host is where a change is made.
+type Host struct {
+	Root   string           // the directory that contains /etc; empty for /
+	Target *etcdunit.Target // the unit that runs etcd
+
+	// Reload makes systemd read the configuration.
+	Reload func(context.Context) error
+	// ReconnectAndReload is Reload after a failure. It has a connection of its own, because a signal may
+	// have ended that of the command.
+	ReconnectAndReload func() error
+}
+
+// ThisHost returns the host on which this process runs, with a unit of its systemd.
+func ThisHost(t *etcdunit.Target) Host {
+	return Host{Target: t, Reload: t.Reload, ReconnectAndReload: func() error {
+		again, err := etcdunit.Named(context.Background(), t.Name)
+		if err != nil {
+			return err
+		}
+		defer again.Close()
+		return again.Reload(context.Background())
+	}}
+}
+
+func (h Host) path(file string) string { return filepath.Join(h.Root, file) }

@@ -1,0 +1,155 @@
+package confwrite
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Change is what a host gets.
+type Change struct {
+	Text   string // of Path
+	Binary string // the target of etcdunit.GeneratorLink; empty if the host needs none
+
+	host    Host
+	earlier string // the text that Path has, if the change replaces it
+}
+
+// Prepare returns the change that configures the unit with a file. It changes nothing.
+func (h Host) Prepare(f File) (c Change, err error) {
+	c.host, c.earlier = h, f.Earlier
+	if c.Text, err = f.Text(); err != nil {
+		return c, err
+	}
+	if _, err := os.Lstat(h.path(Path)); !errors.Is(err, fs.ErrNotExist) && f.Earlier == "" {
+		return c, exit.Refused(fmt.Errorf("%s is in the way, and is not overwritten: move it away", Path))
+	}
+	if err := onlyRoots(h.path("/"), Path); err != nil {
+		return c, err
+	}
+	if h.Target.Unit.Wired || h.hasGenerator() {
+		return c, nil
+	}
+	if c.Binary, err = os.Executable(); err != nil {
+		return c, exit.Unexpected(err)
+	}
+	if !lasts(c.Binary) {
+		return c, exit.Refused(fmt.Errorf("elastic-etcd is not installed, and systemd will run it at each boot: install the package, or run install -D %s /opt/bin/elastic-etcd and use that file", format.ShellWord(c.Binary)))
+	}
+	c.Text += linkNote
+	return c, onlyRoots("/", c.Binary)
+}
+
+// linkNote tells the link of a change from one that the administrator has made.
+const linkNote = "# It has also made the link " + etcdunit.GeneratorLink + ".\n"
+
+func (h Host) hasGenerator() bool {
+	return slices.ContainsFunc([]string{"/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"}, func(dir string) bool {
+		_, err := os.Lstat(filepath.Join(h.path(dir), "systemd/system-generators", generator.Name))
+		return err == nil
+	})
+}
+
+// lasts reports whether a program is at a place for programs, and so is there at the next boot.
+func lasts(program string) bool {
+	return slices.ContainsFunc([]string{"/usr/", "/opt/", "/var/opt/", "/var/usrlocal/", "/bin/", "/sbin/"}, func(dir string) bool {
+		return strings.HasPrefix(program, dir)
+	})
+}
+
+// onlyRoots refuses a path that another user can change, because root obeys what is there.
+func onlyRoots(root, path string) error {
+	if c, is := errors.AsType[*boundedfile.Changeable](boundedfile.OnlyRoot(root, path)); is {
+		return exit.Refused(fmt.Errorf("root must be the only one who can change %s, but %w: %s", path, c, c.Mend))
+	}
+	return nil
+}
+
+// Install makes the change, reloads systemd and calls check. If anything fails, it removes what it
+// has made, because a wrong configuration keeps etcd down at its next start.
+func (c Change) Install(ctx context.Context, check func(context.Context) error) error {
+	file, link := c.host.path(Path), c.host.path(etcdunit.GeneratorLink)
+	made := missing(filepath.Dir(file), file, filepath.Dir(link), link)
+	err := c.write()
+	if err == nil {
+		err = c.host.Reload(ctx)
+	}
+	if err == nil {
+		err = check(ctx)
+	}
+	if err == nil {
+		return nil
+	}
+	if stuck := c.remove(made); stuck != nil {
+		return exit.Refused(fmt.Errorf("%w; the change could not be taken back (%w): run %s", err, stuck, Undo(c.host.Target.Name, c.Text)))
+	}
+	return exit.With(exit.Code(err), fmt.Errorf("%w; this host is as it was", err))
+}
+
+func missing(paths ...string) []string {
+	return slices.DeleteFunc(paths, func(path string) bool {
+		_, err := os.Lstat(path)
+		return !errors.Is(err, fs.ErrNotExist)
+	})
+}
+
+func (c Change) write() error {
+	if c.Binary != "" {
+		link := c.host.path(etcdunit.GeneratorLink)
+		if err := errors.Join(atomicfile.MakeDirs(filepath.Dir(link)), os.Symlink(c.Binary, link)); err != nil {
+			return exit.WriteFailed(err)
+		}
+	}
+	if _, err := atomicfile.Write(c.host.path(Path), []byte(c.Text), 0o644); err != nil {
+		return exit.WriteFailed(err)
+	}
+	return nil
+}
+
+// remove restores the earlier file, deletes files and empty directories, the last one first, and
+// reloads systemd.
+func (c Change) remove(made []string) error {
+	removed := false
+	if c.earlier != "" {
+		var err error
+		if removed, err = atomicfile.Write(c.host.path(Path), []byte(c.earlier), 0o644); err != nil {
+			return err
+		}
+	}
+	for _, path := range slices.Backward(made) {
+		if _, err := os.Lstat(path); err != nil {
+			continue
+		}
+		if err := os.Remove(path); err != nil {
+			return err
+		}
+		removed = true
+	}
+	if !removed {
+		return nil
+	}
+	return c.host.ReconnectAndReload()
+}
+
+// Undo returns the command that takes a change back, also after starts of etcd have left their
+// drop-ins. text is that of its file.
+func Undo(unit, text string) string {
+	words := []string{"rm", "-f", Path}
+	if strings.Contains(text, linkNote) {
+		words = append(words, etcdunit.GeneratorLink)
+	}
+	dropIns := filepath.Dir(generator.DropInPath(generator.RuntimeDir, unit, generator.DropInName))
+	return strings.Join(append(words, format.ShellWord(dropIns)+"/*elastic-etcd*", "&& systemctl daemon-reload"), " ")
+}

@@ -1,0 +1,66 @@
+package etcdunit
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/sys/selinux"
+)
+
+// GeneratorLink is where a host without the package gets its generator. It is below /etc, because
+// /usr is read-only on Flatcar and Fedora CoreOS.
+const GeneratorLink = "/etc/systemd/system-generators/" + generator.Name
+
+// CheckWiring returns a finding if the configured unit is missing, or would start etcd without
+// elastic-etcd or without its settings.
+func (t *Target) CheckWiring(conf *conffile.Config) []conffile.Finding {
+	switch {
+	case t.Manager == nil: // systemd does not run
+		return nil
+	case !t.Unit.Loaded:
+		return []conffile.Finding{{Text: "unit " + conf.Unit + " not found: install a package of etcd, such as elastic-etcd-etcd-3.7, and run elastic-etcd setup --unit-only; or install the distribution's etcd; or set ELASTIC_ETCD_UNIT=NAME.service to the unit that starts it"}}
+	case !t.Unit.Wired:
+		if p := selinux.Unexecutable(selinux.Host{Root: conf.Root}, GeneratorLink); p != nil {
+			return []conffile.Finding{{Text: conf.Unit + " does not call elastic-etcd: " + p.String() + " && systemctl daemon-reload"}}
+		}
+		return []conffile.Finding{{Text: conf.Unit + " does not call elastic-etcd yet: run systemctl daemon-reload"}}
+	}
+	return t.loadFindings(conf)
+}
+
+// CheckIgnored warns of the variables of etcd in the configuration if etcd reads only its own file.
+func (t *Target) CheckIgnored(conf *conffile.Config) []conffile.Finding {
+	if t.Etcd.File == "" {
+		return nil
+	}
+	var all []conffile.Finding
+	for _, l := range conf.EtcdLines() {
+		if l.Name != "ETCD_CONFIG_FILE" {
+			all = append(all, conffile.Finding{Place: fmt.Sprintf("%s:%d", l.File, l.Line), Warning: true, Text: l.Name + " has no effect, because etcd reads only " + t.Etcd.File + ": move the setting there"})
+		}
+	}
+	return all
+}
+
+// CheckDefaultUnit warns if another unit is configured and etcd.service starts at boot, too.
+func (t *Target) CheckDefaultUnit(ctx context.Context, conf *conffile.Config) []conffile.Finding {
+	if t.Manager == nil || conf.Unit == generator.DefaultUnit {
+		return nil
+	}
+	u, err := t.Manager.Unit(ctx, generator.DefaultUnit)
+	if err != nil {
+		return []conffile.Finding{{Text: err.Error(), Warning: true}}
+	}
+	return checkSecondUnit(u, conf.Unit)
+}
+
+// checkSecondUnit warns if u starts an etcd at boot without elastic-etcd. An alias of the
+// configured unit causes no warning, because it is wired to elastic-etcd.
+func checkSecondUnit(u generator.Unit, configured string) []conffile.Finding {
+	if !u.Loaded || !u.Enabled || u.Wired {
+		return nil
+	}
+	return []conffile.Finding{{Warning: true, Text: fmt.Sprintf("%s starts at boot, too, and without elastic-etcd, which configures %s: unless both are meant to run, run systemctl disable --now %s", u.Name, configured, u.Name)}}
+}

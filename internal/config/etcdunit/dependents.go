@@ -1,0 +1,47 @@
+package etcdunit
+
+import (
+	"cmp"
+	"context"
+	"io/fs"
+	"os"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/sys/dependents"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// Dependents returns the running units that stop with etcd's. Without systemd there are none.
+func (t *Target) Dependents(ctx context.Context) (generator.Dependents, error) {
+	if t.Manager == nil {
+		return generator.Dependents{}, nil
+	}
+	return t.Manager.Dependents(ctx, t.Name)
+}
+
+// CheckDependents warns of the units that stop with etcd's.
+func (t *Target) CheckDependents(ctx context.Context) []conffile.Finding {
+	d, err := t.Dependents(ctx)
+	if err != nil {
+		return []conffile.Finding{{Text: err.Error(), Warning: true}}
+	}
+	if len(d.Running) == 0 {
+		return nil
+	}
+	return []conffile.Finding{{Text: dependents.Warning(t.rootFS(), d), Warning: true}}
+}
+
+// CanRestartAlone returns an error if a restart of the running etcd would stop other units.
+func (t *Target) CanRestartAlone(ctx context.Context) error {
+	if !t.Unit.Up {
+		return nil
+	}
+	d, err := t.Dependents(ctx)
+	if err != nil {
+		return exit.Unexpected(err)
+	}
+	return dependents.Refusal(t.rootFS(), d)
+}
+
+func (t *Target) rootFS() fs.FS { return os.DirFS(cmp.Or(t.HostRoot, "/")) }

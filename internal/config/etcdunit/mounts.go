@@ -1,0 +1,39 @@
+package etcdunit
+
+import (
+	"context"
+	"fmt"
+	"syscall"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// notMounted is the error for a disk that may still come. It is temporary.
+type notMounted struct{ dir, point string }
+
+func (e notMounted) Error() string {
+	return fmt.Sprintf("%s is on the disk at %s, which is not mounted: mount it, or take it out of /etc/fstab if it is lost", e.dir, e.point)
+}
+
+func (notMounted) Unwrap() error { return syscall.EAGAIN }
+
+// checkMounted returns an error while a disk of etcd is missing, because its empty mount point looks
+// like lost data. The generator orders the unit only after the directories of our own configuration.
+func (t *Target) checkMounted(c joiner.EtcdConfig) error {
+	for _, dir := range []string{c.DataDir, c.WALDir} {
+		if point := t.Unmounted(context.Background(), dir); point != "" {
+			return notMounted{dir, point}
+		}
+	}
+	return nil
+}
+
+// Unmounted returns a mount point at or above dir that systemd knows and has not mounted. It returns ""
+// if there is none, or if systemd does not answer.
+func (t *Target) Unmounted(ctx context.Context, dir string) string {
+	if t.Manager == nil {
+		return ""
+	}
+	point, _ := t.Manager.Unmounted(ctx, dir)
+	return point
+}

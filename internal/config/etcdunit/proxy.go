@@ -1,0 +1,147 @@
+package etcdunit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/unitfile"
+)
+
+// Proxy says how the etcd of a start deals with the proxy variables of its unit.
+type Proxy struct {
+	NoProxy string // the value of NO_PROXY for the unit, "" to leave it alone
+	Warning string // why etcd uses a proxy that may not be meant for it, or bypasses that of its unit
+
+	vars   proxyenv.Vars // what etcd gets in the end
+	dials  []string
+	source string
+	cure   string
+}
+
+// PlanProxy decides how etcd reaches its peers and itself. It uses the network only if a proxy is
+// set that etcd would use, and --peer-proxy is auto.
+func (t *Target) PlanProxy(ctx context.Context, s settings.Settings, o joiner.Observation, c joiner.EtcdConfig) Proxy {
+	p := t.planProxy(s.ProxyFacts(o, c), func(f proxyenv.Facts) proxyenv.Verdict { return f.Probe(ctx) }, t.defaults())
+	p.dials = slices.DeleteFunc(p.dials, func(url string) bool { return slices.Contains(s.Policy.PeerURLs, url) }) // etcd never dials them
+	return p
+}
+
+// defaults returns the variables that systemd gives every service, nil if they are unknown.
+func (t *Target) defaults() map[string]string {
+	if t.Manager == nil {
+		return nil
+	}
+	defaults, _ := t.Manager.DefaultEnvironment() // no reason to keep etcd down
+	return defaults
+}
+
+func (t *Target) planProxy(f proxyenv.Facts, probe func(proxyenv.Facts) proxyenv.Verdict, defaults map[string]string) Proxy {
+	vars, place := t.Etcd.Proxy(defaults, "")
+	if vars.HTTP == "" && vars.HTTPS == "" {
+		return Proxy{}
+	}
+	f.Vars, f.OfUnit, f.Shared = vars, place != "", t.Etcd.SharesEnviron()
+	f.Verdict = probe(f)
+	p := Proxy{NoProxy: f.NoProxy(), dials: slices.Concat(f.Peers, f.Gateway), source: cmp.Or(place, "systemd's DefaultEnvironment=")}
+	p.cure = "if the proxy is not meant for etcd, set ELASTIC_ETCD_PEER_PROXY=no"
+	p.vars, _ = t.Etcd.Proxy(defaults, p.NoProxy)
+	proxied := p.vars.Proxied(p.dials)
+	switch {
+	case p.NoProxy != "" && p.vars.NoProxy != p.NoProxy && len(proxied) > 0:
+		p.cure = "the command of " + t.Name + " keeps our NO_PROXY from etcd, so give etcd NO_PROXY='*' there"
+		p.Warning = p.uses(proxied[0]) + ": " + p.cure
+	case f.Mode.Chosen():
+	case len(proxied) > 0:
+		p.Warning = p.uses(proxied[0]) + ": " + p.cure + ", and otherwise ELASTIC_ETCD_PEER_PROXY=yes"
+	case f.Verdict == proxyenv.Broken:
+		p.Warning = "etcd bypasses the proxy from " + p.source + ", because it does not reach the members: " + p.cure
+	}
+	return p
+}
+
+func (p Proxy) uses(target string) string {
+	return fmt.Sprintf("etcd would dial %s through %s from %s", target, p.vars.Describe(target), p.source)
+}
+
+// Check returns an error if etcd would use a proxy that does not reach the running members.
+func (p Proxy) Check(ctx context.Context) error {
+	if proxyenv.Probe(ctx, p.vars, p.dials, true) != proxyenv.Broken {
+		return nil
+	}
+	return fmt.Errorf("%s, which does not connect it: %s", p.uses(p.vars.Proxied(p.dials)[0]), p.cure)
+}
+
+// checkProxy warns if the next etcd would use a proxy. It does not use the network.
+func (t *Target) checkProxy(s settings.Settings) []conffile.Finding {
+	offline := func(proxyenv.Facts) proxyenv.Verdict { return proxyenv.Unknown }
+	if p := t.planProxy(s.ProxyFacts(joiner.Observation{}, s.FounderConfig()), offline, t.defaults()); p.Warning != "" {
+		return []conffile.Finding{{Text: p.Warning, Warning: true}}
+	}
+	return nil
+}
+
+// proxyDropIn sorts after the drop-ins of administrators, so that systemd reads its file last.
+const proxyDropIn = "zz-elastic-etcd-proxy.conf"
+
+// writeNoProxy writes or removes the drop-in that sets NO_PROXY, and reports whether systemd has it as
+// it is now. The value is in an environment file, because that overrides the other files of the unit.
+func (t *Target) writeNoProxy() (loaded bool, err error) {
+	path := filepath.Join(filepath.Dir(t.DropIn), proxyDropIn)
+	listed := slices.Contains(t.Unit.DropIns, path)
+	if t.NoProxy == "" {
+		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+			return false, err
+		}
+		return !listed, nil
+	}
+	env, err := unitfile.RenderNoProxy(unitfile.Env, t.NoProxy, unitfile.Options{})
+	if err != nil {
+		return false, err
+	}
+	if _, err := atomicfile.Write(t.Files.NoProxy, env, 0o644); err != nil {
+		return false, err
+	}
+	file := strings.NewReplacer("%", "%%", `\`, `\\`).Replace(t.Files.NoProxy) // systemd takes it for a pattern
+	changed, err := atomicfile.Write(path, []byte("[Service]\nEnvironmentFile=-"+file+"\n"), 0o644)
+	return listed && !changed, err
+}
+
+// restoreNoProxy gives this process the NO_PROXY that its unit would have without writeNoProxy. systemd
+// passes that file to every command of the unit, and we need the proxy for the discovery service.
+func restoreNoProxy(ctx context.Context, env environ.Vars, u generator.Unit) environ.Vars {
+	i := slices.IndexFunc(u.EnvironmentFiles, etcdconf.IsNoProxyFile)
+	if i < 0 {
+		return env
+	}
+	original := map[string]string{}
+	if m, err := generator.Connect(ctx); err == nil {
+		defer m.Close()
+		maps.Copy(original, (&Target{Manager: m}).defaults())
+	}
+	maps.Copy(original, u.OnlyRoots().Process(u.EnvironmentFiles[i]).Environ)
+	for _, name := range proxyenv.NoProxyNames {
+		env = slices.DeleteFunc(slices.Clone(env), func(kv string) bool { return strings.HasPrefix(kv, name+"=") })
+		_ = os.Unsetenv(name) // net/http reads the environment of the process
+		if value, set := original[name]; set {
+			env = append(env, name+"="+value)
+			_ = os.Setenv(name, value)
+		}
+	}
+	return env
+}

@@ -1,0 +1,32 @@
+package etcdunit
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+)
+
+// CheckReach returns findings if a decision would not reach etcd, or etcd might not reach its peers.
+func (t *Target) CheckReach(s settings.Settings) []conffile.Finding {
+	return append(t.checkDecision(s), t.checkProxy(s)...)
+}
+
+// checkDecision returns a finding if a decision would not reach etcd. For a host with data it is a
+// warning, because that host resumes. So is a wrapper that cannot be read.
+func (t *Target) checkDecision(s settings.Settings) []conffile.Finding {
+	if doubt := t.Etcd.Doubt(s.FounderConfig()); doubt != "" {
+		return []conffile.Finding{{Text: doubt, Warning: true}}
+	}
+	err := t.Etcd.Reaches(s.FounderConfig())
+	if err == nil {
+		return nil
+	}
+	if _, statErr := os.Stat(filepath.Join(s.Policy.DataDir, "member")); errors.Is(statErr, fs.ErrNotExist) {
+		return []conffile.Finding{{Text: err.Error()}}
+	}
+	return []conffile.Finding{{Text: "this host could not join again if it lost its data: " + err.Error(), Warning: true}}
+}

@@ -1,0 +1,192 @@
+// Package etcdunit represents the systemd unit that runs etcd. It reads what the unit sets for etcd,
+// checks that root can trust those settings, and writes the result of a decision into a drop-in.
+package etcdunit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// Target is the systemd unit that runs etcd on this host. The zero value stands for no unit, and
+// sets nothing.
+type Target struct {
+	Name    string // empty if there is no unit
+	Unit    generator.Unit
+	Etcd    etcdconf.Config // what the unit sets for etcd
+	Manager Manager         // nil without a connection to systemd
+
+	DropIn  string         // the path of the drop-in
+	EnvFile string         // the path of the environment file, for when a drop-in is not enough
+	Files   etcdconf.Files // for an etcd with a configuration file, or with a proxy
+	NoProxy string         // what Write sets NO_PROXY to: see PlanProxy
+
+	Gates    bool          // this process is an ExecCondition= of the unit
+	HostRoot string        // the root directory of the host's configuration
+	Patience time.Duration // how long a reload may be retried
+
+	CertsDir membercerts.Dir // "" if the certificates lie beside the data dir
+	Unknown  bool            // systemd runs, but could not be asked about the unit
+
+	loaded       generator.Unit // as systemd has reported it, without what Configured adds
+	envFileGiven bool           // --env-file was given
+	reload       bool           // reload systemd after writing the drop-in
+}
+
+// ApplyOptions say where the apply command writes the configuration of a unit.
+type ApplyOptions struct {
+	Unit, RuntimeDir, EnvFile string
+	Root                      string // write below this directory, and do not call systemd
+	NoReload                  bool
+}
+
+// ForApply returns the unit that the apply command configures.
+func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
+	name, root := o.Unit, o.Root
+	if err := generator.CheckUnit(name); err != nil {
+		return nil, exit.Usagef("--unit: %w", err)
+	}
+	t := &Target{
+		Name:    name,
+		DropIn:  generator.DropInPath(filepath.Join(root, o.RuntimeDir), name, generator.DropInName),
+		EnvFile: o.EnvFile, envFileGiven: o.EnvFile != "",
+		CertsDir: certsDirOf(root, name),
+		Files:    etcdconf.FilesOf(root, name),
+		reload:   root == "" && !o.NoReload,
+	}
+	if t.EnvFile == "" {
+		t.EnvFile = filepath.Join(root, "/run/elastic-etcd", name+".env")
+	}
+	if root != "" {
+		return t, nil
+	}
+	if err := t.checkOwnedByRoot(); err != nil {
+		return nil, err
+	}
+	if err := t.load(ctx); err != nil && t.reload {
+		if !generator.Booted() {
+			err = errors.New("apply configures a unit of systemd, and systemd does not run this host: print the configuration instead (elastic-etcd -o flags), or write the drop-in below a directory (--root=DIR)")
+		}
+		return nil, exit.Unexpected(err)
+	}
+	return t, nil
+}
+
+// Named returns the unit with this name, as systemd reports it. For "" it returns the zero Target.
+func Named(ctx context.Context, name string) (*Target, error) {
+	if name == "" {
+		return &Target{}, nil
+	}
+	if err := generator.CheckUnit(name); err != nil {
+		return nil, exit.Usagef("--unit: %w", err)
+	}
+	t := &Target{Name: name, CertsDir: certsDirOf("", name)}
+	if err := t.load(ctx); err != nil {
+		return nil, exit.Unexpected(err)
+	}
+	return t, nil
+}
+
+// Configured returns the unit that the host's configuration names. If systemd cannot be asked, the
+// configuration files stand in for what the unit would set. That is an error only if the unit was
+// named explicitly, or if systemd runs and the command changes something.
+func Configured(ctx context.Context, conf *conffile.Config) (*Target, error) {
+	t := &Target{CertsDir: certsDirOf(conf.Root, conf.Unit), Name: conf.Unit, EnvFile: conf.Variables().Get(environ.OfFlag("env-file"))}
+	if conf.Root == "" {
+		if err := t.load(ctx); err != nil && (conf.UnitGiven || conf.ForChange && systemdRuns()) {
+			t.Close()
+			return nil, exit.Unexpected(err)
+		}
+		t.Unknown = t.Manager == nil && systemdRuns()
+	}
+	if t.Manager == nil {
+		t.Name = ""
+	}
+	if conf.PlannedUnit != nil {
+		t.Unit = *conf.PlannedUnit
+	}
+	t.use(conf.AddTo(t.Unit))
+	return t, nil
+}
+
+// Of returns the target for a unit that has been read already.
+func Of(u generator.Unit) *Target {
+	t := &Target{Name: u.Name}
+	t.use(u)
+	return t
+}
+
+// use makes u the unit, and reads etcd's settings from it.
+func (t *Target) use(u generator.Unit) { t.Unit, t.Etcd = u, etcdconf.OfUnit(u, t.EnvFile) }
+
+// load connects to systemd and reads the unit. This happens before any change to the cluster, so
+// that the membership stays as it is if systemd cannot be reached.
+func (t *Target) load(ctx context.Context) (err error) {
+	err = t.connect(ctx)
+	switch {
+	case err != nil && !systemdRuns():
+		return fmt.Errorf("no unit %s, because systemd does not run on this host: use elastic-etcd -o flags instead of apply, and other commands without --unit", t.Name)
+	case err != nil:
+		return err
+	}
+	unit, err := t.Manager.Unit(ctx, t.Name)
+	if err != nil {
+		return err
+	}
+	t.loaded = unit
+	t.use(unit)
+	if !t.Unit.Loaded {
+		return fmt.Errorf("there is no unit %s: give --unit=UNIT", t.Name)
+	}
+	return nil
+}
+
+// checkOwnedByRoot rejects output paths where another user could plant a link, and so make root
+// overwrite a file.
+func (t *Target) checkOwnedByRoot() error {
+	for _, path := range []string{t.DropIn, t.EnvFile} {
+		err := boundedfile.OnlyRoot("/", path)
+		if c := (*boundedfile.Changeable)(nil); errors.As(err, &c) {
+			return exit.Refused(fmt.Errorf("write %s: %w: %s", path, c, c.Mend))
+		}
+	}
+	return nil
+}
+
+// Close closes the connection to systemd, if there is one.
+func (t *Target) Close() {
+	if t.Manager != nil {
+		t.Manager.Close()
+	}
+}
+
+// StartsEtcd reports whether the unit starts an etcd right after this run. A container does not
+// count, because podman or a command of the unit replaces one that was left running.
+func (t *Target) StartsEtcd() bool {
+	return t.Gates && t.Unit.Deciding && slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(t.Unit.Program()))
+}
+
+// CheckStart returns an error if the unit must not start an etcd that has these settings.
+func (t *Target) CheckStart(etcd etcdconf.Config) error {
+	if t.Manager == nil {
+		return etcd.Check()
+	}
+	return errors.Join(t.Unit.CheckComments(t.EnvFile), etcd.Check())
+}
+
+// certsDirOf returns the directory for the certificates of a unit, below a root directory.
+func certsDirOf(root, unit string) membercerts.Dir {
+	return membercerts.Dir(statedir.CertsDir(root, unit))
+}

@@ -1,0 +1,168 @@
+package etcdunit
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/sys/account"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Packages and playbooks give etcd's settings to etcd's user. Whoever can change them has the rights
+// of that user anyway. So root follows them as far as those rights go: it reads their files as that
+// user, and works only in directories of that user. Names and URLs give no rights on this host.
+
+// CheckSettings returns an error if etcd's settings cannot be read, and applies that rule to those
+// that another user than root may have written. It comes before any of them is used.
+func (t *Target) CheckSettings(o settings.Options) error {
+	if t.Etcd.Unread != nil {
+		return exit.Refused(t.unread())
+	}
+	if !slices.ContainsFunc(t.Etcd.Flags(), t.untrusted) {
+		return nil
+	}
+	user, runsEtcd := t.author()
+	for _, flag := range t.Etcd.Flags() {
+		if path := t.Etcd.Path(flag); t.untrusted(flag) && strings.HasSuffix(flag, "-file") && !slices.Contains(o.Files(), path) {
+			boundedfile.ReadAs(path, user.Do)
+		}
+	}
+	for _, dir := range t.untrustedDirs(o) {
+		// An etcd that runs as root has data that is root's, and must still resume.
+		if err := checkDirOf(user, dir.path); err != nil && (runsEtcd || !holdsMember(dir.path)) {
+			return exit.Refused(fmt.Errorf("etcd's --%s refused: a user other than root may have set it, and %w: %s, or give elastic-etcd --%s; or mend this: %s",
+				dir.flag, err, handOver(user, dir.path), dir.flag, remedies(t.strangers())))
+		}
+	}
+	return nil
+}
+
+// handOver says how a directory becomes the user's. One that is missing, as on a new disk, is made:
+// its parent, such as /data, may hold the data of others.
+func handOver(user account.Account, path string) string {
+	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Sprintf("give the directory to user %d", user.UID)
+	}
+	return fmt.Sprintf("if the path is right and its disk is mounted, run install -d -o %d -g %d -m 700 %s", user.UID, user.GID, format.ShellWord(path))
+}
+
+func (t *Target) untrusted(flag string) bool {
+	v, _ := t.Etcd.Lookup(flag)
+	return v.Untrusted
+}
+
+// strangers has an error for each file of etcd's settings that another user can change.
+func (t *Target) strangers() []error {
+	all := slices.Concat(t.Unit.Strangers(), t.Etcd.Strangers())
+	if t.Etcd.File != "" {
+		if err := boundedfile.OnlyRoot("/", t.Etcd.File); err != nil {
+			all = append(all, err)
+		}
+	}
+	return all
+}
+
+// author returns the user with whose rights the settings count: etcd's. If that is root or unknown,
+// it is the one user who owns the files, or else nobody.
+func (t *Target) author() (user account.Account, runsEtcd bool) {
+	if user, err := t.Etcd.User.Account(); err == nil && user.UID != 0 {
+		return user, true
+	}
+	var owners []int
+	for _, err := range t.strangers() {
+		owners = append(owners, ownerOf(err))
+	}
+	uid := nobody
+	if owners = slices.Compact(owners); len(owners) == 1 {
+		uid = cmp.Or(owners[0], nobody)
+	}
+	if user, err := account.Lookup(strconv.Itoa(uid), "", nil); err == nil {
+		return user, false
+	}
+	return account.Account{UID: uid, GID: nobody}, false
+}
+
+const nobody = 65534
+
+// ownerOf returns the owner of the path that an error of boundedfile.OnlyRoot names.
+func ownerOf(err error) int {
+	if c, is := errors.AsType[*boundedfile.Changeable](err); is {
+		if info, err := os.Lstat(c.Path); err == nil {
+			return int(info.Sys().(*syscall.Stat_t).Uid)
+		}
+	}
+	return nobody
+}
+
+type etcdDir struct{ flag, path string }
+
+// untrustedDirs returns the directories that another user may have chosen, unless a flag overrides them.
+func (t *Target) untrustedDirs(o settings.Options) []etcdDir {
+	var dirs []etcdDir
+	switch name := t.Etcd.Get("name"); {
+	case o.Given.DataDir:
+	case t.Etcd.Get("data-dir") == "" && (t.untrusted("data-dir") || t.untrusted("name") && !o.Given.Name):
+		if o.Given.Name || name == "" {
+			name = o.Name
+		}
+		dirs = append(dirs, etcdDir{"data-dir", t.Unit.Path(name + ".etcd")}) // etcd's default
+	case t.untrusted("data-dir"):
+		dirs = append(dirs, etcdDir{"data-dir", t.Etcd.Path("data-dir")})
+	}
+	if path := t.Etcd.Path("wal-dir"); path != "" && t.untrusted("wal-dir") && !o.Given.WALDir {
+		dirs = append(dirs, etcdDir{"wal-dir", path})
+	}
+	return dirs
+}
+
+// checkDirOf returns an error unless a directory is the user's, or would be made in one that is.
+//
+// The user can put a link on the way after this check. Package datadir follows it only to what that
+// user owns. It would not notice a ".." behind the link, nor the links in /proc, whose owner changes.
+func checkDirOf(user account.Account, path string) error {
+	if slices.Contains(strings.Split(path, "/"), "..") {
+		return fmt.Errorf("%q has a \"..\"", path)
+	}
+	for dir := path; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if real, _ := filepath.EvalSymlinks(dir); strings.HasPrefix(real+"/", "/proc/") {
+			return fmt.Errorf("%q leads through /proc", path)
+		}
+	}
+	info, err := os.Stat(path)
+	for err != nil && path != filepath.Dir(path) {
+		path = filepath.Dir(path)
+		info, err = os.Stat(path)
+	}
+	if err == nil && !belongsTo(user, info) {
+		err = fmt.Errorf("%q does not belong to user %d", path, user.UID)
+	}
+	return err
+}
+
+// belongsTo reports whether a user owns a directory, or may change all in it as one of its group.
+func belongsTo(user account.Account, info fs.FileInfo) bool {
+	stat := info.Sys().(*syscall.Stat_t)
+	inGroup := int(stat.Gid) == user.GID || slices.Contains(user.Groups, int(stat.Gid))
+	return int(stat.Uid) == user.UID || inGroup && info.Mode()&(0o070|fs.ModeSticky) == 0o070
+}
+
+// holdsMember reports whether a directory has the database or the WAL of an etcd, and only root can
+// change the way there.
+func holdsMember(dir string) bool {
+	if strings.HasPrefix(filepath.Clean(dir), "/proc/") || boundedfile.OnlyRoot("/", dir) != nil {
+		return false
+	}
+	return datadir.HasData(dir, dir)
+}

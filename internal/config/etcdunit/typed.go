@@ -1,0 +1,77 @@
+package etcdunit
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+)
+
+// slips returns the mistyped lines in the files of the unit. The configuration, which may be nil,
+// counts even if it is read by another unit, such as elastic-etcd.service.
+func (t *Target) slips(conf *conffile.Config) []generator.Slip {
+	u := t.Unit
+	if conf != nil && conf.Unit == t.Name {
+		u = conf.AddTo(u)
+	}
+	pointer := etcdconf.FilesOf("", u.Name).Pointer // it overrides the line with ETCD_CONFIG_FILE
+	u.EnvironmentFiles = slices.DeleteFunc(slices.Clone(u.EnvironmentFiles), func(file string) bool { return file == pointer })
+	own := cmp.Or(t.EnvFile, "/run/elastic-etcd/"+t.Name+".env") // it repeats their values
+	all, env := u.Slips(own), u.Process(own).Environ
+	for i, s := range all {
+		overridden := env["ELASTIC_"+s.Name] != "" || t.Etcd.Overrides(s.Name)
+		prepared := strings.HasSuffix(s.Name, "_DIR") && s.Assigns && isDir(env[s.Name])
+		all[i].Doubtful = s.Doubtful || ((overridden || prepared) && !s.Swallows)
+	}
+	return all
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir() && filepath.IsAbs(path)
+}
+
+// unread returns why etcd's configuration file cannot be read, with the line if its path is mistyped.
+func (t *Target) unread() error {
+	for _, s := range t.slips(nil) {
+		if s.Name == "ETCD_CONFIG_FILE" {
+			return fmt.Errorf("%w: %w", t.Etcd.Unread, s)
+		}
+	}
+	return t.Etcd.Unread
+}
+
+// Slips describes the lines that would misplace the member, and the other lines that look mistyped.
+func (t *Target) Slips(conf *conffile.Config) (harmful, doubtful []string) {
+	for _, s := range t.slips(conf) {
+		if s.Doubtful {
+			doubtful = append(doubtful, s.Error())
+		} else {
+			harmful = append(harmful, s.Error())
+		}
+	}
+	return harmful, doubtful
+}
+
+// CheckSlips returns a finding for each mistyped line that conf does not report itself.
+func (t *Target) CheckSlips(conf *conffile.Config) []conffile.Finding {
+	own := conf.AddTo(generator.Unit{}).EnvironmentFiles
+	return conffile.OfSlips(slices.DeleteFunc(t.slips(conf), func(s generator.Slip) bool { return slices.Contains(own, s.File) }))
+}
+
+// LastStart returns what this host remembers of the last start of its member.
+func (t *Target) LastStart(s settings.Settings) statedir.LastStart {
+	unit := t.Name
+	if t.Manager == nil { // with --root, the name may stand for the units of many hosts
+		unit = ""
+	}
+	return statedir.RecallStart(statedir.HistoryDir(s.HistoryDir), unit, s.Policy)
+}

@@ -1,0 +1,177 @@
+package etcdunit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/unitfile"
+)
+
+// Write writes the drop-ins that pass c to etcd, and reloads systemd unless it has read them
+// already.
+func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(string, ...any)) error {
+	d, err := t.Etcd.Deliver(c, t.Files)
+	if err != nil {
+		return exit.Refused(err)
+	}
+	options, err := t.writeSettings(d, logf)
+	if err != nil {
+		return err
+	}
+	dropIn, err := unitfile.Render(unitfile.DropIn, d.Variables, options)
+	if err != nil {
+		return exit.Refused(err)
+	}
+	if t.Etcd.File != "" && d.Merged == nil { // etcd keeps the operator's file, which the drop-in would unset
+		dropIn = []byte("[Service]\n")
+	}
+	changed, err := atomicfile.Write(t.DropIn, dropIn, 0o644)
+	if err != nil {
+		return exit.WriteFailed(err)
+	}
+	if changed {
+		logf("wrote %s", t.DropIn)
+	}
+	loaded, err := t.writeCommand(d.Command, dropIn, logf)
+	if err != nil {
+		return exit.WriteFailed(err)
+	}
+	hasNoProxy, err := t.writeNoProxy()
+	if err != nil {
+		return exit.WriteFailed(err)
+	}
+	upToDate := !changed && loaded && hasNoProxy && t.Unit.Has(d.Variables, t.DropIn, options.EnvironmentFile)
+	if !t.reload || upToDate {
+		return nil
+	}
+	if err := t.Reloadable(); err != nil {
+		return err
+	}
+	if err := reloadWithRetry(ctx, t.Manager.Reload, t.Patience, logf); err != nil {
+		return err
+	}
+	return t.checkDelivered(ctx, d.Variables)
+}
+
+// writeSettings writes the files that the drop-in refers to, and returns its options.
+//
+// Variables from an EnvironmentFile= override those of a drop-in. If the unit has such a file, the
+// variables go into a file of our own, which wins because systemd reads it later.
+func (t *Target) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (o unitfile.Options, err error) {
+	overridden := t.Unit.Beaten(d.Variables, t.EnvFile)
+	switch {
+	case d.Merged != nil:
+		o = unitfile.Options{EnvironmentFile: t.Files.Pointer, ConfigFile: t.Files.Merged}
+		if err := t.writeMerged(d.Merged); err != nil {
+			return o, exit.WriteFailed(err)
+		}
+	case len(overridden) > 0:
+		logf("an EnvironmentFile= of %s sets %s and overrides a drop-in: writing the variables to %s", t.Name, overridden, t.EnvFile)
+		o.EnvironmentFile = t.EnvFile
+	case t.envFileGiven || t.Unit.Outranked() || d.Command != "" || len(d.Variables.More) > 0 || d.OwnFile != nil:
+		o.EnvironmentFile = t.EnvFile
+	default:
+		return o, nil
+	}
+	env, err := unitfile.Render(unitfile.Env, d.Variables, o)
+	if err != nil {
+		return o, exit.Refused(err)
+	}
+	mode := fs.FileMode(0o600)
+	if d.OwnFile != nil && d.Merged == nil { // it is read by the unit's user, and has what a drop-in would show
+		env, mode = d.OwnFile, 0o644
+	}
+	if _, err := atomicfile.Write(o.EnvironmentFile, env, mode); err != nil {
+		return o, exit.WriteFailed(err)
+	}
+	return o, nil
+}
+
+// writeMerged writes the copy of etcd's configuration file for etcd's user alone: it may hold
+// passwords. A user that systemd makes at the start can read the copy as it could the original.
+func (t *Target) writeMerged(content []byte) error {
+	if _, err := atomicfile.Write(t.Files.Merged, content, 0o400); err != nil {
+		return err
+	}
+	user, err := t.Etcd.User.Account()
+	if err == nil && !t.Etcd.User.Dynamic {
+		return errors.Join(os.Chmod(t.Files.Merged, 0o400), os.Chown(t.Files.Merged, user.UID, user.GID))
+	}
+	var original syscall.Stat_t
+	if err := syscall.Stat(t.Etcd.File, &original); err != nil {
+		return fmt.Errorf("%s: %w", t.Etcd.File, err)
+	}
+	return errors.Join(os.Chown(t.Files.Merged, 0, int(original.Gid)), os.Chmod(t.Files.Merged, fs.FileMode(original.Mode&0o444)))
+}
+
+// commandDropIn returns the path of the drop-in that replaces the unit's command.
+func (t *Target) commandDropIn() string {
+	return filepath.Join(filepath.Dir(t.DropIn), etcdconf.CommandName)
+}
+
+// writeCommand writes or removes that drop-in, and reports whether systemd has it as it is now.
+// It repeats the other drop-in, because the command without its variables would found a cluster.
+func (t *Target) writeCommand(command string, dropIn []byte, logf func(string, ...any)) (loaded bool, err error) {
+	path := t.commandDropIn()
+	listed := slices.Contains(t.Unit.DropIns, path)
+	if command == "" {
+		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+			return false, err
+		}
+		return !listed, nil
+	}
+	changed, err := atomicfile.Write(path, fmt.Appendf(nil, "%s\nExecStart=\nExecStart=%s\n", strings.TrimSpace(string(dropIn)), command), 0o644)
+	if changed && t.Etcd.Binary != "" {
+		logf("%s runs %s: wrote its command to %s", t.Name, t.Etcd.Binary, path)
+	} else if changed {
+		logf("flags in ExecStart= of %s would override the decision: wrote the command without them to %s", t.Name, path)
+	}
+	return listed && !changed && !t.Unit.Stale, err
+}
+
+// maxConfigSize is an upper bound for the configuration, in bytes.
+const maxConfigSize = 64 << 10
+
+// Deliverable checks that Write could configure the unit. It is called before the cluster is
+// changed. A target that is not for apply gets the same checks, but for the trial files.
+func (t *Target) Deliverable(c joiner.EtcdConfig) error {
+	rehearsal := t.DropIn == ""
+	if err := errors.Join(t.Reloadable(), t.Etcd.Reaches(c)); err != nil {
+		return err
+	}
+	d, err := t.Etcd.Deliver(c, cmp.Or(t.Files, etcdconf.FilesOf("", t.Name)))
+	if err = errors.Join(err, t.checkMounted(c)); err != nil {
+		return err
+	}
+	if t.Manager != nil && (t.reload || rehearsal) {
+		if err := checkFreeSpace(filepath.Dir(generator.RuntimeDir), reloadSpace); err != nil {
+			return err
+		}
+	}
+	if rehearsal {
+		return nil
+	}
+	if err := atomicfile.CanWrite(t.DropIn, maxConfigSize); err != nil {
+		return err
+	}
+	switch {
+	case d.Merged != nil:
+		return atomicfile.CanWrite(t.Files.Merged, maxConfigSize+len(d.Merged))
+	case t.envFileGiven || t.Unit.Outranked() || t.Unit.Beats(c, t.EnvFile) || d.Command != "" || len(d.Variables.More) > 0 || d.OwnFile != nil:
+		return atomicfile.CanWrite(t.EnvFile, maxConfigSize)
+	}
+	return nil
+}

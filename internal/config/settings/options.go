@@ -1,0 +1,154 @@
+package settings
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// DefaultPeerURL is etcd's default for --initial-advertise-peer-urls. It does not identify this
+// host.
+const DefaultPeerURL = "http://localhost:2380"
+
+// Options are the global flags as they were given, before validation. They describe this host and
+// its cluster. docs/reference.md explains each flag.
+type Options struct {
+	Name, PeerURLs          string
+	DataDir, WALDir         string
+	DataCheck               string
+	EtcdBinary, EtcdVersion string
+	Auth                    string
+	PeerProxy               string
+	Landlock                string
+	Priority, PreVote       string
+
+	Sources SourceOptions
+	Fleet   FleetOptions
+
+	Strategy, Learner    string
+	ClusterSize          int
+	StaleData, Unrelated string
+	DeadAfter, Timeout   time.Duration
+	TrustUnsigned        bool
+
+	Client, Peer etcdapi.TLSFiles // for the client ports and the peer ports of the members
+	PeerAutoTLS  bool
+	Login        Login
+	HistoryDir   string
+
+	// OwnClientURLs are the client URLs that this host's etcd advertises, if its unit is known.
+	OwnClientURLs []string
+
+	Given Given
+}
+
+// Given records which flags were set explicitly, for those where that matters even if the value is
+// the default.
+type Given struct {
+	Name, PeerURLs, DataDir, WALDir, ClientPort, ClusterSize bool
+	// Source is true for any flag that says where the cluster is.
+	Source bool
+}
+
+// SourceOptions are the flags that say where the cluster is, and how it is founded.
+type SourceOptions struct {
+	DiscoveryURL, Endpoints, Command string
+	ClientPort                       int
+	fromHosts                        bool // InitialCluster is derived from --hosts
+
+	// ResolveHosts returns InitialCluster with the present answers of DNS. It is nil unless a name in
+	// --hosts may stand for a group of hosts.
+	ResolveHosts func(context.Context) (string, error)
+
+	InitialCluster, InitialClusterState, InitialClusterToken string
+	SRVDomain, SRVName, SRVServer                            string
+
+	// V3 configures the discovery protocol of etcd 3.6. It is incomplete: the endpoints and the
+	// password file are in the two fields below, and its User may still be NAME:PASSWORD.
+	V3                          discovery.V3Config
+	V3Endpoints, V3PasswordFile string
+}
+
+// FleetOptions are the flags that are the same on all hosts, and from which each derives its own
+// name, URLs and certificates. Package confload does that.
+type FleetOptions struct {
+	SecretFile, Address, Hosts string
+	New, Group                 bool
+	CloseHTTP                  bool
+	TLSDir, CertNames          string
+	CertLifetime, Compaction   time.Duration
+	// Draft stands for the content of SecretFile while setup has not installed that file.
+	Draft *secret.Source
+}
+
+// ReadSecret returns the secret, or the zero value if there is none.
+func (f FleetOptions) ReadSecret() (secret.Source, error) {
+	switch {
+	case f.Draft != nil:
+		return *f.Draft, nil
+	case f.SecretFile == "":
+		return secret.Source{}, nil
+	}
+	cas, err := secret.ReadFile(f.SecretFile)
+	return secret.Source{Name: f.SecretFile, CAs: cas}, err
+}
+
+// Given reports whether anything is to be derived.
+func (f FleetOptions) Given() bool { return f.SecretFile != "" || f.Address != "" || f.Hosts != "" }
+
+// Login is the user of an etcd with auth enabled. User is NAME or, as for etcdctl, NAME:PASSWORD.
+type Login struct{ User, PasswordFile string }
+
+// Files returns the files that a command reads to reach the cluster and its sources.
+func (o Options) Files() []string {
+	v3 := o.Sources.V3
+	return []string{
+		o.Client.CA, o.Client.Cert, o.Client.Key, o.Login.PasswordFile,
+		o.Peer.CA, o.Peer.Cert, o.Peer.Key,
+		v3.CA, v3.Cert, v3.Key, o.Sources.V3PasswordFile,
+	}
+}
+
+// WithoutDeadAfter returns the options for a command that never declares a member dead, so that its
+// -timeout may be shorter than the -dead-after configured on the host.
+func (o Options) WithoutDeadAfter() Options {
+	o.DeadAfter = time.Nanosecond
+	return o
+}
+
+// ForToken returns the options for inspecting a discovery token, on a host that need not be a
+// member. If url is not empty, it replaces the token that the flags give.
+func (o Options) ForToken(url string) Options {
+	o.Name, o.PeerURLs, o.EtcdVersion = "", DefaultPeerURL, "any"
+	o.Sources.InitialClusterState = joiner.StateExisting
+	if url != "" {
+		o.Sources.DiscoveryURL, o.Sources.V3.Token, o.Sources.V3Endpoints = url, "", ""
+	}
+	return o.WithoutDeadAfter()
+}
+
+// DataDirOrDefault returns the data dir, which defaults to NAME.etcd as in etcd. It returns "" if
+// there is no name either.
+func (o Options) DataDirOrDefault() string {
+	if o.DataDir == "" && o.Name != "" {
+		return o.Name + ".etcd"
+	}
+	return o.DataDir
+}
+
+// SplitList splits the value of a flag at commas and line breaks. It trims spaces and drops empty items.
+func SplitList(s string) []string {
+	var items []string
+	for _, item := range strings.Split(format.OneLineList(s), ",") {
+		if item = strings.TrimSpace(item); item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
+}

@@ -1,0 +1,214 @@
+// Package settings validates the global flags, and turns them into the policy for package joiner
+// and the configuration of the connections to the cluster and its discovery sources.
+package settings
+
+import (
+	"cmp"
+	"crypto/tls"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
+	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/preflight"
+)
+
+// Settings are the validated Options.
+type Settings struct {
+	Policy     joiner.Policy
+	Sources    Sources
+	Endpoints  []string // client URLs from -endpoints
+	ClientPort int
+	TLS
+	EtcdConf        etcdconf.Config  // etcd's settings, with the derived ones
+	OwnClientURLs   []string         // what it advertises to clients, if known
+	Next            startcheck.Etcd  // the etcd that starts after the decision; zero if none does
+	Derived         []joiner.Setting // the settings of etcd that follow from the address and the secret
+	Warnings        []string         // mistakes in spite of which a host with data starts
+	Credentials     etcdapi.Credentials
+	Etcd            etcdbin.Source // how to find the version of this host's etcd
+	EtcdBinary      string         // --etcd-binary, as an absolute path
+	Snapshots       backup.Store   // where a snapshot is saved before a member is removed
+	Timeout         time.Duration
+	HistoryDir      string
+	LastStart       statedir.LastStart
+	Mounts          statedir.MountRecord
+	Unmounted       *joiner.Unmounted // the disk of the data, if it was missing when the settings were derived
+	Awaited         string            // why the list or the address of this host is a placeholder; only for setup
+	UnderSystemd    bool              // systemd runs etcd's unit, and answers this process
+	Slips           []string          // mistyped lines in the files of the unit
+	Ignored         []string          // settings of this member that another setting overrides
+	Doubts          []string          // what may be wrong with the way in which etcd starts, or may be meant
+	CipherSuites    []uint16          // etcd's --cipher-suites
+	Thorough        bool              // wait for every address to answer
+	NoDataDir       string            // why the data dir is unknown, if this host should have one
+	DeclinesAuth    bool              // --auth=no
+	Prioritized     bool              // --priority=yes
+	PeerProxy       proxyenv.Mode     // --peer-proxy
+	TrustsUnsigned  bool              // --trust-unsigned-records
+	CheckAddress    func() error      // fails if a host without data would now derive another address; may be nil
+	ReturnsTo       netip.Addr        // the address that the running member has left while it was missing, once it is back
+	SkipsDeniedData bool              // continue without the data dir if this user may not read it
+}
+
+// TLS are the certificates of a command and of this host's etcd, and the secret that they come from.
+type TLS struct {
+	Client             etcdapi.TLSFiles    // for requests to client ports
+	Peer               etcdapi.TLSFiles    // for requests to peer ports
+	OwnCerts           preflight.Files     // the TLS files that this host's etcd presents to its peers
+	PeerAutoTLS        bool                // the peer ports have self-signed certificates
+	Dialer             *etcdapi.PeerDialer // how this host's etcd connects to its peers; nil unless it is about to start
+	Secret             bool                // -secret-file is given
+	SecretFile         string              // its name in messages
+	CAs                secret.CAs          // of that file, without dropped ones; nil without one, or if it cannot be used
+	IgnoredSecret      IgnoredSecret       // a dropped one that the file still has
+	Certs              *membercerts.Host   // what this host signs for its etcd; nil without CAs, and on a host that is no member
+	ClientTLS, PeerTLS *tls.Config         // signed in memory; if nil, Client and Peer are read
+	OwnCAFiles         []string            // the files of etcd and of this command that have another CA beside the secret
+}
+
+// Read validates the options of a host that is a member or wants to join. root is the directory
+// that contains /etc, or "" for /.
+func Read(o Options, env environ.Vars, root string) (Settings, error) {
+	if o.Name == "" {
+		return Settings{}, exit.Usagef("no name: give --name=NAME (or ELASTIC_ETCD_NAME), different on every host").About("name")
+	}
+	return ReadUnnamed(o, env, root)
+}
+
+// ReadUnnamed is like Read, for a command that needs no member name. Without a name there is no
+// default data dir.
+func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
+	o.guardFiles()
+	s := Settings{
+		Endpoints:      o.endpoints(),
+		ClientPort:     o.Sources.ClientPort,
+		TLS:            TLS{Client: o.Client, Peer: o.peerFiles(), PeerAutoTLS: o.PeerAutoTLS, Secret: o.Fleet.SecretFile != ""},
+		OwnClientURLs:  o.OwnClientURLs,
+		Timeout:        o.Timeout,
+		HistoryDir:     o.HistoryDir,
+		TrustsUnsigned: o.TrustUnsigned,
+	}
+	if s.ClientPort < 1 || s.ClientPort > 65535 {
+		return s, exit.Usagef("--client-port=%d is not a port (1 to 65535)", s.ClientPort).About("client-port")
+	}
+	if err := cmp.Or(CheckYesOrNo("auth", o.Auth), CheckYesOrNo("priority", o.Priority), CheckYesOrNo("pre-vote", o.PreVote)); err != nil {
+		return s, err
+	}
+	s.DeclinesAuth, s.Prioritized = o.Auth == "no", o.Priority == "yes"
+	s.OwnCerts = preflight.Files(o.Peer)
+	err := CheckLandlock(o.Landlock)
+	if err != nil {
+		return s, err
+	}
+	if s.PeerProxy, err = readPeerProxy(o.PeerProxy); err != nil {
+		return s, err
+	}
+	if s.Credentials, err = o.Login.Credentials(env); err != nil {
+		return s, err
+	}
+	if s.Policy, err = readPolicy(o); err != nil {
+		return s, err
+	}
+	s.Snapshots = backup.BeforeRemoval(env, root)
+	s.Policy.Snapshots = s.Snapshots.Dir != ""
+	if dead := time.Duration(s.Policy.DeadAfter); s.Timeout <= dead {
+		return s, exit.Usagef("--timeout=%s must be longer than --dead-after=%s", s.Timeout, dead).About("timeout", "dead-after")
+	}
+	s.Policy.DropsV2 = env.Get("ETCD_V2_DEPRECATION") == SkipV2Check
+	s.Policy.Endpoints = len(s.Endpoints) > 0
+	if d := o.Fleet.Compaction; d != 0 && d < time.Second {
+		return s, exit.Usagef("--auto-compaction=%s is shorter than a second; 0 leaves it to etcd's settings", d).About("auto-compaction")
+	}
+	o.Sources.fromHosts = o.Fleet.Hosts != ""
+	if s.Sources, err = readSources(o.Sources, s); err != nil {
+		return s, err
+	}
+	s.Etcd, s.Policy.AnyVersion, err = ReadEtcd(o)
+	s.EtcdBinary = s.Etcd.Binary
+	return s, err
+}
+
+// CheckYesOrNo rejects any other value of a flag, except for none.
+func CheckYesOrNo(flag, value string) error {
+	if value != "" && value != "yes" && value != "no" {
+		return exit.Usagef("--%s=%s is not yes or no", flag, value).About(flag)
+	}
+	return nil
+}
+
+// ReadEtcd returns how to find the version of this host's etcd. anyVersion reports
+// -etcd-version=any, which turns the version checks off.
+func ReadEtcd(o Options) (e etcdbin.Source, anyVersion bool, err error) {
+	version, binary := o.EtcdVersion, o.EtcdBinary
+	switch {
+	case version == "any":
+		return etcdbin.Source{Given: true}, true, nil
+	case version != "":
+		if e.Version, err = etcdapi.ParseRelease(version); err != nil {
+			return e, false, exit.Usagef("--etcd-version: %w", err).About("etcd-version")
+		}
+		e.Given = true
+	case binary != "":
+		if _, err := os.Stat(binary); err != nil {
+			return e, false, exit.Usagef("--etcd-binary: %w", err).About("etcd-binary")
+		}
+		if e.Binary, err = filepath.Abs(binary); err != nil {
+			return e, false, exit.Usagef("--etcd-binary: %w", err).About("etcd-binary")
+		}
+	}
+	return e, false, nil
+}
+
+// SkipV2Check is the value of etcd's --v2-deprecation that lets 3.6 start although its data has v2
+// keys.
+const SkipV2Check = "write-only-skip-check"
+
+// FounderConfig returns the configuration that etcd would get as a founder. It stands in for the
+// real one in checks before the decision, because no longer one is known by then.
+func (s Settings) FounderConfig() joiner.EtcdConfig {
+	p := s.Policy
+	return joiner.EtcdConfig{
+		Name: p.Name, DataDir: p.DataDir, WALDir: p.WALDir,
+		InitialAdvertisePeerURLs: p.PeerURLs,
+		InitialCluster:           []joiner.Peer{{Name: p.Name, URLs: p.PeerURLs}},
+		InitialClusterState:      joiner.StateNew,
+		InitialClusterToken:      s.Sources.Founding.Token,
+		More:                     s.Derived,
+	}
+}
+
+// ReadOnly returns the settings for a command that changes nothing. Such a command waits for every
+// member to answer. If --endpoints names the cluster, or another source together with the secret, it
+// does not also probe the default peer URL on this host, which may be any machine.
+func (s Settings) ReadOnly() Settings {
+	s.Thorough = true
+	hasSource := s.Sources.Founding.Flag != "" || len(s.Sources.Hints) > 0
+	namesCluster := len(s.Endpoints) > 0 || (s.Secret && hasSource)
+	if namesCluster && !s.Policy.Announces {
+		s.Policy.PeerURLs = nil
+	}
+	return s
+}
+
+// CheckLandlock rejects an unknown value of -landlock. It is called for commands without a sandbox,
+// too.
+func CheckLandlock(mode string) error {
+	switch mode {
+	case "", "auto", "yes", "no":
+		return nil
+	}
+	return exit.Usagef("--landlock=%s is not auto, yes or no", mode).About("landlock")
+}

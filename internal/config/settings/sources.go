@@ -1,0 +1,186 @@
+package settings
+
+import (
+	"context"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// DefaultClusterToken is etcd's default for --initial-cluster-token.
+const DefaultClusterToken = "etcd-cluster"
+
+// Sources are the discovery sources of a command line, before they are opened.
+type Sources struct {
+	Founding FoundingSource
+	Hints    []discovery.Hinter // sources that only supply addresses of possible members
+	Listed   []string           // the peer URLs in --hosts or --initial-cluster
+	// HostsMayGrow reports that a DNS name in --hosts may stand for a group of hosts.
+	HostsMayGrow bool
+}
+
+// FoundingSource is the source that determines the founders of a new cluster.
+type FoundingSource struct {
+	Flag  string // the flag that selects it, with its dashes; empty if there is no such source
+	Token string // the cluster token for etcd
+	open  func() (discovery.Source, error)
+}
+
+// source is one discovery source. It can found a cluster, supply addresses, or both.
+type source struct {
+	FoundingSource
+	hint   discovery.Hinter // nil if the source supplies no further addresses
+	founds bool
+	listed []string // see Sources.Listed
+}
+
+// sourceReaders has a function for each kind of source, which returns nil if its flag is not given.
+var sourceReaders = []func(SourceOptions, Settings) (*source, error){readV2, readV3, readSRV, readStatic, readCommand}
+
+// readSources reads all sources. At most one of them may found a cluster; the others are hints.
+func readSources(o SourceOptions, s Settings) (Sources, error) {
+	all := Sources{HostsMayGrow: o.ResolveHosts != nil}
+	state := o.InitialClusterState
+	if state != joiner.StateNew && state != joiner.StateExisting {
+		return all, exit.Usagef("--initial-cluster-state=%s is not new or existing", format.Printable(state)).About("initial-cluster-state")
+	}
+	for _, read := range sourceReaders {
+		src, err := read(o, s)
+		if err != nil {
+			return all, err
+		}
+		if err := all.add(src); err != nil {
+			return all, err
+		}
+	}
+	if state == joiner.StateNew && all.Founding.Flag == "" {
+		return all, exit.Usagef("--initial-cluster-state=new needs the founders: give --initial-cluster or --discovery-srv, or --hosts for --new").About("initial-cluster-state", "initial-cluster")
+	}
+	return all, nil
+}
+
+// add adds a source, which may be nil. It rejects a second one that would found a cluster.
+func (s *Sources) add(src *source) error {
+	if src == nil {
+		return nil
+	}
+	s.Listed = append(s.Listed, src.listed...)
+	switch {
+	case !src.founds:
+		s.Hints = append(s.Hints, src.hint)
+		return nil
+	case s.Founding.Flag != "" && src.Flag == joiner.SourceHosts:
+		return exit.Usagef("%s and --hosts with --new would both found a cluster: leave out --new", s.Founding.Flag).About(strings.TrimPrefix(s.Founding.Flag, "--"))
+	case s.Founding.Flag != "":
+		return exit.Usagef("%s and %s would both found a cluster: give one of them (with --initial-cluster-state=existing, a list is only a hint)", s.Founding.Flag, src.Flag).
+			About(strings.TrimPrefix(s.Founding.Flag, "--"), strings.TrimPrefix(src.Flag, "--"))
+	}
+	s.Founding = src.FoundingSource
+	if src.hint != nil {
+		s.Hints = append(s.Hints, src.hint)
+	}
+	return nil
+}
+
+// Connect opens the sources. It sends no request yet.
+func (s Sources) Connect() (discovery.Several, error) {
+	several := discovery.Several{Hints: s.Hints}
+	if s.Founding.Flag == "" {
+		return several, nil
+	}
+	var err error
+	if several.Founding, err = s.Founding.open(); err != nil {
+		return several, exit.Usagef("%s: %w", s.Founding.Flag, err).About(strings.TrimPrefix(s.Founding.Flag, "--"))
+	}
+	return several, nil
+}
+
+// readV2 reads -discovery, the URL of a v2 discovery token.
+func readV2(o SourceOptions, s Settings) (*source, error) {
+	url := o.DiscoveryURL
+	if url == "" {
+		return nil, nil
+	}
+	files := discovery.Config{CA: s.Client.CA, Cert: s.Client.Cert, Key: s.Client.Key}
+	open := func() (discovery.Source, error) { return discovery.NewV2(url, files) }
+	return &source{FoundingSource: FoundingSource{"--discovery", url, open}, founds: true}, nil
+}
+
+// readStatic reads -initial-cluster, which founds a cluster only with -initial-cluster-state=new.
+func readStatic(o SourceOptions, _ Settings) (*source, error) {
+	if o.InitialCluster == "" {
+		return nil, nil
+	}
+	token, err := clusterToken(o)
+	if err != nil {
+		return nil, err
+	}
+	list, err := discovery.NewStatic(format.OneLineList(o.InitialCluster), token)
+	if err != nil {
+		return nil, exit.Usagef("--initial-cluster: %w", err).About("initial-cluster")
+	}
+	open := func() (discovery.Source, error) { return list, nil }
+	flag := "--initial-cluster"
+	if o.fromHosts {
+		flag = joiner.SourceHosts
+		list.FromHosts()
+	}
+	if o.ResolveHosts != nil {
+		open = func() (discovery.Source, error) { return dnsHosts{list, o.ResolveHosts, token}, nil }
+	}
+	listed := list.Hint(context.Background()).PeerURLs
+	if isNew(o) {
+		return &source{FoundingSource: FoundingSource{flag, token, open}, founds: true, listed: listed}, nil
+	}
+	return &source{hint: list, listed: listed}, nil
+}
+
+// readSRV reads -discovery-srv. Its records are always a hint, and also found a cluster with
+// -initial-cluster-state=new.
+func readSRV(o SourceOptions, s Settings) (*source, error) {
+	if o.SRVDomain == "" {
+		return nil, nil
+	}
+	token, err := clusterToken(o)
+	if err != nil {
+		return nil, err
+	}
+	records, err := discovery.NewSRV(discovery.SRVConfig{
+		Domain: o.SRVDomain, Service: o.SRVName, Server: o.SRVServer,
+		Token: token, Name: s.Policy.Name, PeerURLs: s.Policy.PeerURLs,
+	})
+	if err != nil {
+		return nil, exit.Usagef("--discovery-srv: %w", err).About("discovery-srv")
+	}
+	open := func() (discovery.Source, error) { return records, nil }
+	return &source{FoundingSource: FoundingSource{"--discovery-srv", token, open}, hint: records, founds: isNew(o)}, nil
+}
+
+// readCommand reads -discovery-command, which is only ever a hint.
+func readCommand(o SourceOptions, s Settings) (*source, error) {
+	line := o.Command
+	if line == "" {
+		return nil, nil
+	}
+	command, err := discovery.NewCommand(line, s.peerScheme())
+	if err != nil {
+		return nil, exit.Usagef("--discovery-command: %w", err).About("discovery-command")
+	}
+	return &source{hint: command}, nil
+}
+
+func isNew(o SourceOptions) bool { return o.InitialClusterState == joiner.StateNew }
+
+// clusterToken returns the cluster token for a static list or SRV records. Its length is limited
+// because it goes into the founder record and into etcd's configuration.
+func clusterToken(o SourceOptions) (string, error) {
+	const maxLength = 1024
+	token := o.InitialClusterToken
+	if token == "" || len(token) > maxLength {
+		return "", exit.Usagef("--initial-cluster-token: the token has %d bytes, want 1 to %d", len(token), maxLength).About("initial-cluster-token")
+	}
+	return token, nil
+}

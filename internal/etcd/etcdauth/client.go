@@ -1,0 +1,136 @@
+package etcdauth
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Client is an application: a user of etcd, with a role of the same name.
+type Client struct {
+	Name   string   `json:"name"`
+	Roles  []string `json:"roles"`
+	Rights []Right  `json:"rights"`
+	// NoPassword reports that its certificate is its login.
+	NoPassword bool `json:"no_password"`
+	// MetricsOnly reports that it has no login at all.
+	MetricsOnly bool `json:"metrics_only"`
+}
+
+// Right is a permission for the keys from Key up to End, or for Key alone if End is "".
+type Right struct {
+	Key    string `json:"key"`
+	End    string `json:"end"`
+	Prefix bool   `json:"prefix"` // these are the keys that begin with Key
+	Access string `json:"access"` // read, write or readwrite
+}
+
+const (
+	read      = "read"
+	readWrite = "readwrite"
+)
+
+func rightOf(p *authpb.Permission) Right {
+	key, end := string(p.Key), string(p.RangeEnd)
+	return Right{Key: key, End: end, Prefix: end == clientv3.GetPrefixRangeEnd(key), Access: strings.ToLower(p.PermType.String())}
+}
+
+// String returns a right for people.
+func (r Right) String() string {
+	keys := format.ShellWord(r.Key)
+	switch {
+	case r.Prefix:
+		keys += "*"
+	case r.End != "":
+		keys += " to " + format.ShellWord(r.End)
+	}
+	return format.Printable(r.Access + " " + keys)
+}
+
+// Describe returns what the client may do.
+func (c Client) Describe() string {
+	var words []string
+	for _, r := range c.Rights {
+		words = append(words, r.String())
+	}
+	switch {
+	case slices.Contains(c.Roles, root):
+		return "everything"
+	case len(words) == 0 && c.MetricsOnly:
+		return "metrics only"
+	case len(words) == 0:
+		return "nothing"
+	}
+	if c.NoPassword {
+		return strings.Join(words, ", ") + " (its certificate is its login)"
+	}
+	return strings.Join(words, ", ")
+}
+
+// validName has no colon, at which etcdctl splits a login, and the length of an X.509 organization.
+var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$`)
+
+func checkName(name string) error {
+	if !validName.MatchString(name) {
+		return exit.Usagef("%q is no name for a client: use up to 64 letters, digits and ._@-, beginning with a letter or digit", name)
+	}
+	return nil
+}
+
+// CheckReserved rejects the names that the certificates of the hosts have. The JSON gateway calls etcd
+// with the member's certificate, so a user of that name would be everyone without a login.
+func CheckReserved(name string) error {
+	if name == secret.AdminName || name == secret.MemberName {
+		return exit.Usagef("%s is the name in a certificate of the hosts, and no client: choose another", name)
+	}
+	return nil
+}
+
+// NewClientOf checks what the operator asks for.
+func NewClientOf(name string, prefixes []string, readOnly bool) (Client, error) {
+	c := Client{Name: name, Roles: []string{name}}
+	if err := checkName(name); err != nil {
+		return c, err
+	}
+	if len(prefixes) == 0 {
+		return c, exit.Usagef("no --prefix: give the beginning of the keys that %s may use, such as --prefix=/service/ for Patroni", name)
+	}
+	access := readWrite
+	if readOnly {
+		access = read
+	}
+	for _, p := range prefixes {
+		if err := checkPrefix(p); err != nil {
+			return c, err
+		}
+		if r := (Right{Key: p, End: clientv3.GetPrefixRangeEnd(p), Prefix: true, Access: access}); !slices.Contains(c.Rights, r) {
+			c.Rights = append(c.Rights, r)
+		}
+	}
+	return c, CheckReserved(name)
+}
+
+func checkPrefix(p string) error {
+	switch {
+	case p == "":
+		return exit.Usagef("--prefix is empty, which would be all keys: give one such as /service/, or / for all keys that begin with a slash")
+	case strings.HasPrefix(ownKeys, p) || strings.HasPrefix(p, ownKeys):
+		return exit.Usagef("--prefix=%q covers keys below %s, by which the hosts agree on changes of the members: choose another", p, ownKeys)
+	case !utf8.ValidString(p) || format.Printable(p) != p:
+		return exit.Usagef("--prefix=%q has a character that cannot be printed", p)
+	}
+	return nil
+}
+
+// beyond returns the rights that are not among the others.
+func beyond(rights, others []Right) []Right {
+	return slices.DeleteFunc(slices.Clone(rights), func(r Right) bool { return slices.Contains(others, r) })
+}

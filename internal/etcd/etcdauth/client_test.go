@@ -1,0 +1,118 @@
+package etcdauth
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/sttts/elastic-etcd/internal/secret"
+)
+
+func TestBadClient(t *testing.T) {
+	for _, c := range [][3]string{
+		{"root", "/a/", "certificate of the hosts"},
+		{"etcd-member", "/a/", "certificate of the hosts"},
+		{"a:b", "/a/", "no name"},
+		{"", "/a/", "no name"},
+		{strings.Repeat("a", 65), "/a/", "no name"},
+		{"app", "", "all keys"},
+		{"app", "_", "covers"},
+		{"app", "_elastic-etcd/hold", "covers"},
+		{"app", "/a\n", "cannot be printed"},
+		{"app", "\xff", "cannot be printed"},
+	} {
+		if _, err := NewClientOf(c[0], []string{"/fine/", c[1]}, false); err == nil || !strings.Contains(err.Error(), c[2]) {
+			t.Errorf("%q: got %v", c, err)
+		}
+	}
+}
+
+func TestObstacle(t *testing.T) {
+	one, _ := NewClientOf("app", []string{"/a/"}, false)
+	two, _ := NewClientOf("app", []string{"/a/", "/b/"}, false)
+	bare := one.WithoutPassword()
+	for what, c := range map[string]struct {
+		add  Addition
+		has  present
+		says string
+	}{
+		"cut short between two grants":       {Addition{Client: two}, present{rights: one.Rights}, ""},
+		"cut short before its role":          {Addition{Client: one}, present{user: &Client{}, rights: one.Rights, login: true}, ""},
+		"a role with more rights":            {Addition{Client: one}, present{rights: two.Rights}, "other rights"},
+		"more rights than before":            {Addition{Client: two}, present{user: &one, rights: one.Rights, login: true}, "other rights"},
+		"another user's role":                {Addition{Client: one, Replace: true}, present{otherHolder: "b"}, `"b" has a role`},
+		"the same certificate again":         {Addition{Client: bare}, present{user: &bare, rights: one.Rights, login: true, marked: true}, ""},
+		"the name of a removed certificate":  {Addition{Client: one}, present{marked: true}, "would be a login again"},
+		"a certificate for another's user":   {Addition{Client: bare}, present{user: &one, rights: one.Rights}, "exists with a password"},
+		"a password for a certificate":       {Addition{Client: one}, present{user: &bare, rights: one.Rights, marked: true}, "is its login"},
+		"a certificate for an administrator": {Addition{Client: bare, Replace: true}, present{user: &Client{Roles: []string{root}}}, "has not made"},
+		"an administrator":                   {Addition{Client: one, Replace: true}, present{user: &Client{Roles: []string{root}}}, "has not made"},
+	} {
+		if got := obstacle(c.add, c.has); !strings.Contains(got, c.says) || (got == "") != (c.says == "") {
+			t.Errorf("%s: got %q", what, got)
+		}
+	}
+}
+
+// TestPatroniLines lets a parser of YAML read them.
+func TestPatroniLines(t *testing.T) {
+	client, _ := NewClientOf("no", []string{"other/", `/a: #"\/`}, false)
+	i := Issued{Client: client, Out: "/it's #1", Password: "2", Endpoints: []string{"https://[::1]:2379", "https://b:2379"}}
+	i.namespace = namespaceLines(client.patroniPrefixes(), patroniKeys{}, patroniKeys{})
+	var got struct {
+		Namespace string
+		Etcd3     struct{ Hosts, Key, Username, Password string }
+	}
+	err := yaml.Unmarshal([]byte(i.patroni()), &got)
+	if e := got.Etcd3; err != nil || got.Namespace != `/a: #"\/` || e.Hosts != "[::1]:2379,b:2379" || e.Key != "/it's #1/client-key.pem" || e.Username != "no" || e.Password != "2" {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	if i.Client, _ = NewClientOf("app", []string{"/service/"}, true); i.patroni() != "" {
+		t.Error("Patroni cannot work without writing")
+	}
+}
+
+func newCA(t *testing.T) *secret.CA {
+	t.Helper()
+	ca, err := secret.New().CA()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ca
+}
+
+// TestOutDuringRotation: the application first trusts both secrets, and then gets a certificate of the new one.
+func TestOutDuringRotation(t *testing.T) {
+	out, former, next := Out(t.TempDir()), newCA(t), newCA(t)
+	both := secret.CAs{former, next}
+	first, err := out.write(Client{Name: "app"}, "word", both[:1], former, time.Unix(0, 0), time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	same, err := out.write(Client{Name: "app"}, "", both, former, time.Unix(0, 0), time.Now())
+	if trusted, _ := os.ReadFile(out.path(caFile)); err != nil || !same.Equal(first) || string(trusted) != string(both.PEM()) {
+		t.Errorf("with both secrets: %v", err)
+	}
+	last, err := out.write(Client{Name: "app"}, "", both, next, time.Unix(0, 0), time.Now())
+	if err != nil || both.SignerOf(last) != next || string(last.RawSubjectPublicKeyInfo) != string(first.RawSubjectPublicKeyInfo) || out.password() != "word" {
+		t.Errorf("signed with the new one: %v", err)
+	}
+}
+
+func TestOutLeavesNothingHalfDone(t *testing.T) {
+	out, ca := Out(t.TempDir()), newCA(t)
+	if err := os.Mkdir(out.path(passwordFile), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := OpenOut(string(out), "app"); err == nil {
+		t.Error("a file that is not the client's is in the way")
+	}
+	_, err := out.write(Client{Name: "app"}, "word", secret.CAs{ca}, ca, time.Unix(0, 0), time.Now())
+	if left, _ := filepath.Glob(out.path("*")); err == nil || len(left) != 1 {
+		t.Errorf("got %v, and the files %q", err, left)
+	}
+}

@@ -1,0 +1,146 @@
+// Package etcdauth decides who may use a cluster that has a secret. It switches etcd's auth on, and
+// gives applications a user, a role and a certificate.
+package etcdauth
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Cluster is a connection to one voter, as etcd's user root.
+type Cluster struct {
+	Status joiner.Status
+	// PeerNames are the common names that this host's etcd admits at its peer port.
+	PeerNames []string
+
+	cas    secret.CAs
+	client *clientv3.Client
+	voter  atomic.Pointer[x509.Certificate]
+}
+
+// maxAnswer is the limit of an answer in bytes. The longest are a page of keys, and the list of users.
+const maxAnswer = 32 << 20
+
+// Dial connects to a cluster that has a quorum. The caller must call Close.
+func Dial(s joiner.Status, cas secret.CAs) (*Cluster, error) {
+	url := voterURL(s.Cluster)
+	if url == "" {
+		return nil, exit.Refused(fmt.Errorf("no voter of cluster %s answers at an https client URL: elastic-etcd status shows how far the move onto the secret is", s.Cluster.ID))
+	}
+	c := &Cluster{Status: s, cas: cas}
+	config := cas.ClientTLS(secret.Admin())
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		c.voter.Store(state.PeerCertificates[0])
+		return nil
+	}
+	var err error
+	c.client, err = clientv3.New(etcdconn.Config(url, config, etcdconn.For(s).Dial, maxAnswer))
+	if err != nil {
+		return nil, exit.NotNow(fmt.Errorf("connect to %s: %w", url, err))
+	}
+	return c, nil
+}
+
+// Close closes the connection.
+func (c *Cluster) Close() { c.client.Close() }
+
+// voterURL returns a client URL of a voter that answers. It prefers one with etcd 3.4, which alone
+// can set a password during an upgrade, and then the leader.
+func voterURL(c joiner.Cluster) (url string) {
+	best := -1
+	for _, m := range c.Members {
+		urls := secureURLs(m)
+		if m.Learner || m.Health.Reached == "" || len(urls) == 0 {
+			continue
+		}
+		rank := 0
+		if before35(m.Version) {
+			rank += 2
+		}
+		if m.ID == c.Leader {
+			rank++
+		}
+		if rank > best {
+			best, url = rank, urls[max(0, slices.Index(urls, m.Health.Reached))]
+		}
+	}
+	return url
+}
+
+func secureURLs(m joiner.Member) []string {
+	return slices.DeleteFunc(slices.Clone(m.ClientURLs), func(url string) bool { return !strings.HasPrefix(url, "https://") })
+}
+
+// Endpoints returns the https client URLs of the voters. A learner serves no application.
+func Endpoints(c joiner.Cluster) (urls []string) {
+	for _, m := range c.Members {
+		if !m.Learner {
+			urls = append(urls, secureURLs(m)...)
+		}
+	}
+	slices.Sort(urls)
+	return urls
+}
+
+const (
+	attempts       = 4
+	attemptTimeout = 5 * time.Second
+)
+
+// retry repeats work that can be repeated, because an election or another host's change of the users
+// fails a request. An error with an exit code is final.
+func retry(ctx context.Context, what string, work func(context.Context) error) error {
+	for attempt := 1; ; attempt++ {
+		limited, cancel := context.WithTimeout(ctx, attemptTimeout)
+		err := work(limited)
+		cancel()
+		if err == nil || errors.As(err, new(*exit.Error)) {
+			return err
+		}
+		if attempt < attempts {
+			sleep.For(ctx, 250*time.Millisecond)
+		}
+		switch {
+		case attempt < attempts && ctx.Err() == nil:
+			continue
+		case is(err, rpctypes.ErrPermissionDenied, rpctypes.ErrUserEmpty):
+			return exit.Refused(fmt.Errorf("%s: %w: the member does not take the admin's certificate for the user root, which needs etcd's --client-cert-auth", what, err))
+		default:
+			return exit.NotNow(fmt.Errorf("%s: %w: run the command again", what, err))
+		}
+	}
+}
+
+// is reports whether etcd answered with one of these errors.
+func is(err error, known ...error) bool {
+	return err != nil && slices.ContainsFunc(known, func(k error) bool { return errors.Is(rpctypes.Error(err), k) })
+}
+
+// unless drops an error which says that the work is done already.
+func unless(err error, known ...error) error {
+	if is(err, known...) {
+		return nil
+	}
+	return err
+}
+
+func (c *Cluster) authIsOn(ctx context.Context) (bool, error) {
+	return etcdconn.AuthIsOn(ctx, pb.NewAuthClient(c.client.ActiveConnection()), len(mayRun34(c.Status.Cluster)) > 0)
+}

@@ -1,0 +1,55 @@
+package etcdauth
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// InstalledIn checks the directory in which the application will find its files. "" stands for --out.
+func InstalledIn(dir string) (Out, error) {
+	switch {
+	case dir == "":
+		return "", nil
+	case !filepath.IsAbs(dir) || format.Printable(dir) != dir:
+		return "", exit.Usagef("--installed-in=%q must be an absolute path that can be printed, such as /etc/patroni/etcd", dir)
+	case filepath.Clean(dir) == "/":
+		return "", exit.Usagef("--installed-in=%s must be a directory for the client's files alone, such as /etc/patroni/etcd", dir)
+	}
+	return Out(filepath.Clean(dir)), nil
+}
+
+// installed returns the directory of the printed paths.
+func (i Issued) installed() Out { return cmp.Or(i.InstalledIn, i.Out) }
+
+// Warnings returns why the printed lines may not do what the operator expects.
+func (i Issued) Warnings() (all []string) {
+	if closed := closedAbove(string(i.installed())); closed != "" {
+		all = append(all, fmt.Sprintf("the printed paths lead through %s, which other users cannot enter, so the application may be unable to read its files. To print the place that you copy them to, add an option such as --installed-in=/etc/%s/etcd", closed, format.ShellWord(i.Client.Name)))
+	}
+	if i.Client.MetricsOnly && i.withoutLogin != "" {
+		all = append(all, fmt.Sprintf("in this cluster, even the certificate of %s %s. To scrape without a certificate, give etcd an http URL in --listen-metrics-urls", i.Client.Name, i.withoutLogin))
+	}
+	if i.formerLogins {
+		all = append(all, fmt.Sprintf("each earlier certificate that was the login of %s has these rights too, until the secret is rotated. To lock it out, remove this client and choose another name", i.Client.Name))
+	}
+	return all
+}
+
+// closedAbove returns a directory above dir that only its owner or group can enter, or "".
+func closedAbove(dir string) string {
+	target, _ := filepath.EvalSymlinks(dir) // "" if it exists only on the application's hosts
+	for _, path := range []string{dir, target} {
+		for filepath.IsAbs(path) && path != "/" {
+			path = filepath.Dir(path)
+			if info, err := os.Stat(path); err == nil && info.Mode()&0o001 == 0 {
+				return path
+			}
+		}
+	}
+	return ""
+}

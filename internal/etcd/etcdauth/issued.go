@@ -1,0 +1,135 @@
+package etcdauth
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdctl"
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Issued is what an application needs to use a cluster.
+type Issued struct {
+	Client    Client
+	Out       Out
+	Password  string // "" if the directory does not have it
+	Endpoints []string
+	Auth      Auth
+	Etcd      joiner.Version
+	Secret    string // the ID of the one that has signed the certificate
+	Ends      time.Time
+	// InstalledIn is where the application will find the files, "" for Out.
+	InstalledIn Out
+
+	namespace    string   // the lines about Patroni's
+	formerLogins bool     // certificates of an earlier client are logins of this one
+	targets      []string // for Prometheus
+	withoutLogin string   // see keysWithoutLogin
+}
+
+// Text returns the lines for Patroni and for etcdctl, or those for Prometheus.
+func (i Issued) Text() string {
+	if i.Client.MetricsOnly {
+		return i.textForMetrics()
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "# client %s: %s\n", i.Client.Name, i.Client.Describe())
+	fmt.Fprintf(&b, "# Its files are in %s. Copy them to %s on the application's hosts,\n", i.Out, cmp.Or(i.InstalledIn, "that path"))
+	if lines := i.patroni(); lines != "" {
+		fmt.Fprintf(&b, "# and give them to its user: chown -R postgres %s\n\n# For patroni.yml:\n%s", format.ShellWord(string(i.installed())), lines)
+	} else {
+		b.WriteString("# and give them to its user.\n")
+	}
+	if i.Client.NoPassword {
+		b.WriteString("# It needs no password, and works only over gRPC: the JSON gateway, which Patroni uses, refuses it.\n")
+	}
+	fmt.Fprintf(&b, "\n# For etcdctl:\n%s\n", i.etcdctl())
+	return b.String()
+}
+
+// patroni returns the lines for patroni.yml, or "" for a client with which Patroni cannot work.
+//
+// Without use_proxies, an old Patroni lists the members before it logs in, which etcd refuses
+// since 3.4.42, 3.5.28 and 3.6.9. It is printed for an older etcd too, or its update would stop Patroni.
+func (i Issued) patroni() string {
+	if len(i.Client.patroniPrefixes()) == 0 || i.Password == "" {
+		return ""
+	}
+	var b strings.Builder
+	b.WriteString(i.namespace)
+	hosts := strings.ReplaceAll(strings.Join(i.Endpoints, ","), "https://", "")
+	fmt.Fprintf(&b, "etcd3:\n  hosts: %s\n  protocol: https\n", yamlString(hosts))
+	b.WriteString("  use_proxies: true  # " + patroni.Old + " needs it, and then uses these hosts alone\n")
+	for _, line := range [][2]string{{"cacert", i.installed().path(caFile)}, {"cert", i.installed().path(certFile)}, {"key", i.installed().path(keyFile)}} {
+		fmt.Fprintf(&b, "  %s: %s\n", line[0], yamlString(line[1]))
+	}
+	indent := "  "
+	switch {
+	case i.Auth.On:
+	case i.Etcd.Major == 3 && i.Etcd.Minor >= 6:
+		indent = "  # "
+		b.WriteString("  # Add the login when auth is switched on. Until then, " + patroni.Old + " does not start with it.\n")
+	default:
+		b.WriteString("  # While auth is off, " + patroni.Old + " starts with this login only up to etcd 3.5.\n")
+	}
+	fmt.Fprintf(&b, "%susername: %s\n%[1]spassword: %[3]s\n", indent, yamlString(i.Client.Name), yamlString(i.Password))
+	return b.String()
+}
+
+// yamlString quotes always, since YAML takes a name such as no or 1 for something else. Go's escapes are YAML's too.
+func yamlString(s string) string { return strconv.Quote(s) }
+
+// etcdctl returns a command that reads the client's keys, or "" if it has no login.
+func (i Issued) etcdctl() string {
+	if i.Client.MetricsOnly {
+		return ""
+	}
+	a := etcdctl.Access{Endpoint: strings.Join(i.Endpoints, ","), CA: i.installed().path(caFile), Cert: i.installed().path(certFile), Key: i.installed().path(keyFile), ByVariables: true}
+	if !i.Client.NoPassword {
+		a.User = i.Client.Name
+	}
+	if i.Password != "" {
+		a.PasswordFile = i.installed().path(passwordFile)
+	}
+	if n := slices.IndexFunc(i.Client.Rights, func(r Right) bool { return r.Prefix }); n >= 0 {
+		return a.Command("get --prefix -- " + format.ShellWord(i.Client.Rights[n].Key))
+	}
+	return a.Command("endpoint health")
+}
+
+// IssuedJSON is the output of client add -o json, which docs/json.md documents.
+type IssuedJSON struct {
+	Client
+	Auth         bool      `json:"auth"`
+	Endpoints    []string  `json:"endpoints"`
+	CA           string    `json:"cacert"`
+	Cert         string    `json:"cert"`
+	Key          string    `json:"key"`
+	PasswordFile *string   `json:"password_file"`
+	InstalledIn  string    `json:"installed_in"`
+	Secret       string    `json:"signed_by"`
+	Ends         time.Time `json:"certificate_ends"`
+	Patroni      *string   `json:"patroni"`
+	Etcdctl      string    `json:"etcdctl"`
+	Prometheus   *string   `json:"prometheus"`
+}
+
+// JSON returns the same for programs.
+func (i Issued) JSON() IssuedJSON {
+	doc := IssuedJSON{
+		Client: i.Client, Auth: i.Auth.On, Endpoints: i.Endpoints,
+		CA: i.Out.path(caFile), Cert: i.Out.path(certFile), Key: i.Out.path(keyFile),
+		InstalledIn: string(i.installed()), Secret: i.Secret, Ends: i.Ends, Patroni: format.OrNull(i.patroni()), Etcdctl: i.etcdctl(),
+		Prometheus: format.OrNull(i.prometheus()),
+	}
+	if i.Password != "" {
+		doc.PasswordFile = new(i.Out.path(passwordFile))
+	}
+	return doc
+}

@@ -1,0 +1,119 @@
+package etcdauth
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// metricsRole has no rights, and marks the clients that only scrape /metrics. etcd asks for no user there.
+// Theirs exists so that list, renew and a rotation of the secret know of the certificate. Nobody can log in
+// as that user: it has no password, and the certificate has no common name.
+const metricsRole = "elastic-etcd:metrics-only"
+
+// NewMetricsClient returns a client whose certificate is for /metrics alone.
+func NewMetricsClient(name string) (Client, error) {
+	c := Client{Name: name, Roles: []string{metricsRole}, Rights: []Right{}, MetricsOnly: true}
+	return c, cmp.Or(checkName(name), CheckReserved(name))
+}
+
+// addForMetrics never changes a client of another kind, whose directory has a login.
+func (c *Cluster) addForMetrics(ctx context.Context, a Addition) (Issued, error) {
+	name := a.Client.Name
+	err := retry(ctx, "read the user", func(ctx context.Context) error {
+		user, err := c.user(ctx, name)
+		if err != nil {
+			return err
+		}
+		if a.Out.password() != "" || a.Out.commonName() != "" {
+			return exit.Refused(fmt.Errorf("nothing is changed: %s has the files of a login: give another --out", a.Out))
+		}
+		cutShort := user != nil && len(user.Roles) == 0 && a.Out.certificate() != nil
+		if user != nil && !user.MetricsOnly && !cutShort {
+			return exit.Refused(fmt.Errorf("nothing is changed: the client %s exists, and is not for metrics only: choose another name", name))
+		}
+		return nil
+	})
+	if err != nil {
+		return Issued{}, err
+	}
+	auth, err := c.SettleAuth(ctx, a.Auth)
+	if err != nil {
+		return Issued{}, err
+	}
+	issued, err := c.issue(ctx, a.Client, a.Out, "", auth)
+	if err != nil {
+		return Issued{}, err
+	}
+	return issued, retry(ctx, "add the client", func(ctx context.Context) error {
+		_, err := c.client.RoleAdd(ctx, metricsRole)
+		if err = unless(err, rpctypes.ErrRoleAlreadyExist); err != nil {
+			return err
+		}
+		_, err = c.client.UserAddWithOptions(ctx, name, "", &clientv3.UserAddOptions{NoPassword: true})
+		if err = unless(err, rpctypes.ErrUserAlreadyExist); err != nil {
+			return err
+		}
+		_, err = c.client.UserGrantRole(ctx, name, metricsRole)
+		return err
+	})
+}
+
+// keysWithoutLogin returns how a certificate that is no login reaches the keys of a cluster, or "".
+func keysWithoutLogin(s joiner.Status, auth Auth) string {
+	has := func(defect string) bool {
+		return slices.ContainsFunc(accessDefects(s.Cluster), func(e joiner.Exposure) bool { return e.Defect.Name == defect })
+	}
+	switch {
+	case !auth.On:
+		return "can read and write all keys while auth is off"
+	case has("nested-txn-unchecked"):
+		return "can read and write all keys until etcd is upgraded, by its defect nested-txn-unchecked"
+	case has("nospace-skips-auth"):
+		return "can delete keys and switch auth off while the database is full (NOSPACE), until etcd is upgraded to 3.6"
+	}
+	return ""
+}
+
+// scrapeTargets returns one address for each voter, because Prometheus would count a member twice that has two.
+func scrapeTargets(c joiner.Cluster) (targets []string) {
+	for _, m := range c.Members {
+		if urls := secureURLs(m); !m.Learner && len(urls) > 0 {
+			targets = append(targets, strings.TrimPrefix(urls[max(0, slices.Index(urls, m.Health.Reached))], "https://"))
+		}
+	}
+	slices.Sort(targets)
+	return targets
+}
+
+// prometheus returns the lines for prometheus.yml, or "" for a client with a login.
+func (i Issued) prometheus() string {
+	if !i.Client.MetricsOnly {
+		return ""
+	}
+	var b strings.Builder
+	b.WriteString("scrape_configs:\n  - job_name: etcd\n    scheme: https\n    tls_config:\n")
+	for _, line := range [][2]string{{"ca_file", caFile}, {"cert_file", certFile}, {"key_file", keyFile}} {
+		fmt.Fprintf(&b, "      %s: %s\n", line[0], yamlString(i.installed().path(line[1])))
+	}
+	b.WriteString("    static_configs:\n      - targets:\n")
+	for _, target := range i.targets {
+		fmt.Fprintf(&b, "          - %s\n", yamlString(target))
+	}
+	return b.String()
+}
+
+// textForMetrics is a configuration of Prometheus as a whole.
+func (i Issued) textForMetrics() string {
+	return fmt.Sprintf("# client %s: %s\n# Its files are in %s. Copy them to %s on the host of Prometheus,\n# and give them to its user: chown -R prometheus %s\n\n# For prometheus.yml:\n%s",
+		i.Client.Name, i.Client.Describe(), i.Out, cmp.Or(i.InstalledIn, "that path"), format.ShellWord(string(i.installed())), i.prometheus())
+}

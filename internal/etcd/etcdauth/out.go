@@ -1,0 +1,166 @@
+package etcdauth
+
+import (
+	"crypto/ecdsa"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Out is the absolute path of the directory with the files of a client.
+type Out string
+
+const (
+	caFile       = "ca.pem"
+	certFile     = "client.pem"
+	keyFile      = "client-key.pem"
+	passwordFile = "password"
+)
+
+// lifetime is long because nothing renews the certificate of an application.
+const lifetime = 3653 * 24 * time.Hour
+
+// OpenOut checks that a directory can take the files of a client, and would lose no others by that. It
+// leaves nothing behind.
+func OpenOut(dir, name string) (Out, error) {
+	if dir == "" {
+		return "", exit.Usagef("no --out: give the directory for the files of %s", name)
+	}
+	abs, err := filepath.Abs(dir)
+	if err != nil {
+		return "", exit.Usagef("--out: %w", err)
+	}
+	if format.Printable(abs) != abs {
+		return "", exit.Usagef("--out=%q has a character that cannot be printed", abs)
+	}
+	o := Out(abs)
+	if err := o.checkWritable(); err != nil {
+		return "", exit.WriteFailed(fmt.Errorf("--out=%s cannot be written: %w", abs, err))
+	}
+	if cert := o.certificate(); cert != nil && secret.IssuerOf(cert) != "" && slices.Equal(cert.Subject.Organization, []string{name}) {
+		return o, nil
+	}
+	for _, file := range []string{certFile, keyFile, passwordFile, caFile} {
+		if _, err := os.Lstat(o.path(file)); err == nil {
+			return "", exit.Refused(fmt.Errorf("%s exists, and is not a file of the client %s: give another --out", o.path(file), name))
+		}
+	}
+	return o, nil
+}
+
+// checkWritable tries the directory, or the nearest one above it that exists.
+func (o Out) checkWritable() error {
+	for dir := string(o); ; dir = filepath.Dir(dir) {
+		f, err := os.CreateTemp(dir, ".elastic-etcd.*.tmp")
+		if err == nil {
+			return errors.Join(f.Close(), os.Remove(f.Name()))
+		}
+		if _, statErr := os.Lstat(dir); !errors.Is(statErr, fs.ErrNotExist) {
+			return fmt.Errorf("%s: %w", dir, errors.Unwrap(err))
+		}
+	}
+}
+
+func (o Out) path(file string) string { return filepath.Join(string(o), file) }
+
+func (o Out) password() string {
+	password, _ := boundedfile.Line(o.path(passwordFile)) // without one, the callers make one or do without
+	return password
+}
+
+func (o Out) der(file string) []byte {
+	text, _ := boundedfile.Read(o.path(file))
+	if block, _ := pem.Decode(text); block != nil {
+		return block.Bytes
+	}
+	return nil
+}
+
+func (o Out) certificate() *x509.Certificate {
+	cert, _ := x509.ParseCertificate(o.der(certFile))
+	return cert
+}
+
+func (o Out) commonName() string {
+	if cert := o.certificate(); cert != nil {
+		return cert.Subject.CommonName
+	}
+	return ""
+}
+
+// key returns the present key, or else a new one. A renewal keeps the key, so that certificate and key
+// fit at every moment, and the key file keeps its owner.
+func (o Out) key() (*ecdsa.PrivateKey, error) {
+	parsed, _ := x509.ParsePKCS8PrivateKey(o.der(keyFile))
+	if key, is := parsed.(*ecdsa.PrivateKey); is {
+		return key, nil
+	}
+	return secret.NewKey()
+}
+
+type file struct {
+	name    string
+	content []byte
+	mode    fs.FileMode
+}
+
+// write makes the files. The certificate comes first, because it tells OpenOut whose the others are.
+func (o Out) write(client Client, password string, cas secret.CAs, signer *secret.CA, from, now time.Time) (*x509.Certificate, error) {
+	key, err := o.key()
+	if err != nil {
+		return nil, err
+	}
+	keyPEM, err := secret.KeyPEM(key)
+	if err != nil {
+		return nil, err
+	}
+	cert := o.certificate()
+	sameLogin := cert != nil && (cert.Subject.CommonName != "") == client.NoPassword
+	fits := sameLogin && cas.SignerOf(cert) == signer && key.PublicKey.Equal(cert.PublicKey)
+	recent := fits && !cert.NotBefore.After(from) && !cert.NotAfter.Before(now.Add(lifetime-24*time.Hour))
+	if !recent {
+		if cert, err = signer.IssueBetween(client.subject(), &key.PublicKey, from, now.Add(lifetime)); err != nil {
+			return nil, err
+		}
+	}
+	files := []file{{certFile, secret.CertificatePEM(cert), 0o644}, {keyFile, keyPEM, 0o600}, {caFile, cas.PEM(), 0o644}}
+	if password != "" {
+		files = append(files, file{passwordFile, []byte(password + "\n"), 0o600})
+	}
+	return cert, o.writeAll(files)
+}
+
+// writeAll removes the files that it has created if it cannot write all.
+func (o Out) writeAll(files []file) error {
+	var created []string
+	if err := atomicfile.MakeDirs(filepath.Dir(string(o))); err != nil {
+		return err
+	}
+	if err := os.Mkdir(string(o), 0o700); err == nil {
+		created = append(created, string(o))
+	}
+	for _, f := range files {
+		if _, err := os.Lstat(o.path(f.name)); err != nil {
+			created = append(created, o.path(f.name))
+		}
+		if _, err := atomicfile.Write(o.path(f.name), f.content, f.mode); err != nil {
+			for _, path := range slices.Backward(created) {
+				_ = os.Remove(path) // the error of the write says more
+			}
+			return err
+		}
+	}
+	return nil
+}

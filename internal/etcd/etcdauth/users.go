@@ -1,0 +1,155 @@
+package etcdauth
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// Listing is the output of client list -o json.
+type Listing struct {
+	Auth    bool     `json:"auth"`
+	Clients []Client `json:"clients"`
+}
+
+// List returns all users but root, also those that etcdctl has added.
+func (c *Cluster) List(ctx context.Context) (all Listing, err error) {
+	err = retry(ctx, "list the users", func(ctx context.Context) error {
+		all.Clients = []Client{}
+		users, err := c.client.UserList(ctx)
+		if err != nil {
+			return err
+		}
+		for _, name := range slices.DeleteFunc(users.Users, func(name string) bool { return name == root }) {
+			user, err := c.user(ctx, name)
+			if err != nil {
+				return err
+			}
+			if user != nil {
+				all.Clients = append(all.Clients, *user)
+			}
+		}
+		all.Auth, err = c.authIsOn(ctx)
+		return err
+	})
+	return all, err
+}
+
+// user returns nil if there is none of that name.
+func (c *Cluster) user(ctx context.Context, name string) (*Client, error) {
+	answer, err := c.client.UserGet(ctx, name)
+	if err != nil {
+		return nil, unless(err, rpctypes.ErrUserNotFound)
+	}
+	user := Client{Name: name, Roles: append([]string{}, answer.Roles...), Rights: []Right{}, NoPassword: slices.Contains(answer.Roles, markOf(name))}
+	user.MetricsOnly = slices.Equal(user.Roles, []string{metricsRole})
+	for _, role := range user.Roles {
+		rights, err := c.rightsOf(ctx, role)
+		if err != nil {
+			return nil, err
+		}
+		user.Rights = append(user.Rights, rights...)
+	}
+	return &user, nil
+}
+
+func (c *Cluster) rightsOf(ctx context.Context, role string) (rights []Right, err error) {
+	answer, err := c.client.RoleGet(ctx, role)
+	if err != nil {
+		return nil, unless(err, rpctypes.ErrRoleNotFound)
+	}
+	for _, p := range answer.Perm {
+		rights = append(rights, rightOf(p))
+	}
+	return rights, nil
+}
+
+// otherHolder returns another user who has the role of a client, or "".
+func (c *Cluster) otherHolder(ctx context.Context, name string) (string, error) {
+	users, err := c.client.UserList(ctx)
+	if err != nil {
+		return "", err
+	}
+	for _, other := range users.Users {
+		user, err := c.client.UserGet(ctx, other)
+		if err != nil {
+			return "", err
+		}
+		if other != name && slices.Contains(user.Roles, name) {
+			return other, nil
+		}
+	}
+	return "", nil
+}
+
+// grant gives the role of a client exactly its rights. It can be repeated.
+func (c *Cluster) grant(ctx context.Context, want Client) error {
+	_, err := c.client.RoleAdd(ctx, want.Name)
+	if err = unless(err, rpctypes.ErrRoleAlreadyExist); err != nil {
+		return err
+	}
+	has, err := c.rightsOf(ctx, want.Name)
+	if err != nil {
+		return err
+	}
+	for _, r := range beyond(want.Rights, has) {
+		kind, err := clientv3.StrToPermissionType(r.Access)
+		if err != nil {
+			return err
+		}
+		if _, err := c.client.RoleGrantPermission(ctx, want.Name, r.Key, r.End, kind); err != nil {
+			return err
+		}
+	}
+	// A grant has replaced the right to the same keys, so that a running application never lacks it.
+	if has, err = c.rightsOf(ctx, want.Name); err != nil {
+		return err
+	}
+	for _, r := range beyond(has, want.Rights) {
+		if _, err := c.client.RoleRevokePermission(ctx, want.Name, r.Key, r.End); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Removal is the output of client remove -o json.
+type Removal struct {
+	Name string `json:"name"`
+	Auth bool   `json:"auth"`
+}
+
+// Remove deletes a user, and its role unless another user has that.
+func (c *Cluster) Remove(ctx context.Context, name string) (Removal, error) {
+	r, found := Removal{Name: name}, false
+	err := retry(ctx, "remove the client", func(ctx context.Context) (err error) {
+		if r.Auth, err = c.authIsOn(ctx); err != nil {
+			return err
+		}
+		_, err = c.client.UserDelete(ctx, name)
+		found = found || !is(err, rpctypes.ErrUserNotFound)
+		if err = unless(err, rpctypes.ErrUserNotFound); err != nil {
+			return err
+		}
+		other, err := c.otherHolder(ctx, name)
+		if err == nil && other == "" {
+			_, err = c.client.RoleDelete(ctx, name)
+			found = found || err == nil
+		}
+		err = unless(err, rpctypes.ErrRoleNotFound)
+		if err == nil && !found {
+			return errNoClient(name)
+		}
+		return err
+	})
+	return r, err
+}
+
+func errNoClient(name string) error {
+	return exit.Refused(fmt.Errorf("the cluster has no client %q: elastic-etcd client list shows those that it has", name))
+}

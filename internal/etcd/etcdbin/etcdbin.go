@@ -1,0 +1,157 @@
+// Package etcdbin finds the etcd binary of this host and its version. It also knows our etcd packages, which are
+// installed side by side, one for each minor version, and chooses which of them a host runs.
+package etcdbin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Source says where the version of this host's etcd comes from.
+type Source struct {
+	Given   bool           // the version is given, or does not matter: no binary is run
+	Version joiner.Release // if Given; zero matches any version
+	Binary  string         // the program to run; if empty, the one in PATH
+	Unit    string         // the unit whose ExecStart= names Binary; empty if the administrator did
+
+	Packages *Packages    // nil unless the unit may run the packages of etcd; Choose then sets all other fields
+	Chosen   Package      // zero if the unit runs its own program
+	Lacks    *joiner.Lack // the package that would have been chosen
+}
+
+// Program is the etcd binary of this host. It caches the version, and notices when a package
+// replaces the file: elastic-etcd may be waiting meanwhile, with --standby for months.
+type Program struct {
+	Source
+	file  os.FileInfo // of the binary that ran last; nil before the first run
+	ranAt time.Time
+	last  joiner.Release
+	err   error
+	known bool // a version was known before
+}
+
+// Missing reports whether the version was known earlier but is unknown now, as happens while a
+// package is being installed.
+func (p *Program) Missing(now joiner.Release) bool { return p.known && !now.Known() }
+
+// TemporaryError returns why the version is unknown if another try may succeed, and "" otherwise.
+func (p *Program) TemporaryError() string {
+	if p.err == nil || !etcdapi.Passing(p.err) {
+		return ""
+	}
+	return p.err.Error()
+}
+
+// Release returns the version of etcd. It runs the binary only if the file may have changed.
+func (p *Program) Release(ctx context.Context) (joiner.Release, error) {
+	if !p.Given && p.unchanged() {
+		return p.last, p.err
+	}
+	return p.Run(ctx)
+}
+
+// retryAfter is how long a failure is cached. It is short, because a binary that is still being
+// copied fails to run only for a moment.
+const retryAfter = 5 * time.Second
+
+// unchanged reports whether the binary is the same file as in the last run.
+func (p *Program) unchanged() bool {
+	file, err := os.Stat(p.path())
+	if err != nil || p.file == nil || p.err != nil && time.Since(p.ranAt) > retryAfter {
+		return false
+	}
+	return os.SameFile(file, p.file) && file.ModTime().Equal(p.file.ModTime()) && file.Size() == p.file.Size()
+}
+
+// Run returns the version of etcd without using the cache. It records the file's identity before it
+// runs the binary, so that the next call of Release notices if the file was replaced meanwhile.
+func (p *Program) Run(ctx context.Context) (joiner.Release, error) {
+	path := p.path()
+	if p.Given || path == "" {
+		return p.Version, nil
+	}
+	p.file, _ = os.Stat(path)
+	p.ranAt = time.Now()
+	if p.err = p.checkRunnable(path); p.err == nil {
+		p.last, p.err = etcdapi.LocalVersion(ctx, path)
+	}
+	if p.err != nil {
+		p.last = joiner.Release{}
+	}
+	p.known = p.known || p.err == nil
+	return p.last, p.err
+}
+
+// path returns the binary to run, "" if there is none.
+func (p *Program) path() string {
+	if p.Binary != "" {
+		return p.Binary
+	}
+	for _, name := range []string{"etcd", "etcd2"} {
+		if path, err := exec.LookPath(name); err == nil {
+			return path
+		}
+	}
+	return ""
+}
+
+// checkRunnable returns an error if the unit starts a script. That must not be run, because it
+// might ignore its arguments and start etcd.
+func (p *Program) checkRunnable(path string) error {
+	if p.Unit == "" {
+		return nil
+	}
+	script, err := isScript(path)
+	if err != nil {
+		return fmt.Errorf("read the ExecStart= program of %s: %w", p.Unit, err)
+	}
+	if script {
+		return fmt.Errorf("%s starts a script, %s, which cannot tell the version: give --etcd-binary or --etcd-version", p.Unit, path)
+	}
+	return nil
+}
+
+// Confinable reports whether a sandboxed process can still find out the version.
+func (p *Program) Confinable() bool { return p.Given || isEtcd(p.path()) }
+
+// Itself returns the binary if it is etcd and no script, and "" otherwise.
+func (p *Program) Itself() string {
+	if path := p.path(); !p.Given && isEtcd(path) {
+		return path
+	}
+	return ""
+}
+
+// isEtcd reports whether a program is etcd itself, and not a script or a launcher, which could need
+// any access right to start etcd.
+func isEtcd(program string) bool {
+	script, err := isScript(program)
+	if err != nil || script {
+		return false
+	}
+	file, err := filepath.EvalSymlinks(program)
+	return err == nil && strings.HasPrefix(filepath.Base(file), "etcd")
+}
+
+func isScript(path string) (bool, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	var head [2]byte
+	if _, err := io.ReadFull(f, head[:]); err != nil && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, io.EOF) {
+		return false, fmt.Errorf("read %s: %w", path, err)
+	}
+	return string(head[:]) == "#!", nil
+}

@@ -1,0 +1,97 @@
+package etcdbin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Packages lets the etcd of a unit be one of several, as Choose decides.
+type Packages struct {
+	Host
+	DataDir string
+	Own     Program        // of the unit
+	Binary  string         // --etcd-binary
+	Named   joiner.Version // --etcd-version
+}
+
+// Choose makes Binary the etcd that fits these versions. restore is the version of a snapshot that
+// this host restores, or zero. Without Packages it does nothing.
+func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.Version) {
+	p := s.Packages
+	if p == nil {
+		return
+	}
+	f := Facts{Versions: v, Installed: p.Installed(), Binary: p.Binary, Named: p.Named, Restore: restore, Opened: p.Opened(p.DataDir)}
+	if f.Record, _ = p.Read(); !f.Record.InUse {
+		own, _ := p.Own.Release(ctx) // if that is unknown, the unit keeps it
+		f.Own = own.Version
+	}
+	chosen, err := p.choose(ctx, f)
+	s.Given, s.Version, s.Binary, s.Unit = false, joiner.Release{}, chosen.Etcd, ""
+	s.Chosen, s.Lacks = chosen, nil
+	if missing, is := err.(*Missing); is {
+		s.Given, s.Lacks = true, &joiner.Lack{Text: missing.Error(), Hint: missing.Hint()}
+	} else if chosen.Etcd == "" {
+		s.Given, s.Version, s.Binary, s.Unit = p.Own.Given, p.Own.Version, p.Own.Binary, p.Own.Unit
+	}
+}
+
+// choose falls back on the distribution's etcd if no package fits, as on a new host for a cluster
+// with etcd 3.4, or for a snapshot of that. Only then are those programs run for their version, which
+// would delay every start.
+func (p *Packages) choose(ctx context.Context, f Facts) (Package, error) {
+	chosen, missing := Choose(f)
+	if missing == nil && !f.IsSecondBest(chosen) {
+		return chosen, nil
+	}
+	for _, path := range p.SystemEtcds {
+		if !isEtcd(path) { // a script might ignore --version, and start etcd
+			continue
+		}
+		if release, err := etcdapi.LocalVersion(ctx, path); err == nil {
+			f.Installed = append(f.Installed, Package{Minor: release.Version, Etcd: path})
+		}
+	}
+	if other, err := Choose(f); err == nil {
+		return other, nil
+	}
+	return chosen, missing
+}
+
+// Offers reports whether Choose could take a minor version from the packages, or as the unit's own program.
+func (s Source) Offers(ctx context.Context, minor joiner.Version) bool {
+	p := s.Packages
+	if p == nil {
+		return false
+	}
+	if _, found := Find(p.Installed(), minor); found || p.InUse() {
+		return found
+	}
+	own, _ := p.Own.Release(ctx) // zero if it is unknown
+	return own.Version == minor
+}
+
+// Lack returns why the host has no etcd to start, or nil. found is the version that Binary reports.
+func (s Source) Lack(found joiner.Version) *joiner.Lack {
+	if want := s.Chosen.Minor; want.Known() && found.Known() && found != want {
+		return &joiner.Lack{
+			Text: fmt.Sprintf("%s is etcd %s, and not %s", s.Chosen.Etcd, found, want),
+			Hint: "remove that file, and install the package " + PackageName(want),
+		}
+	}
+	return s.Lacks
+}
+
+// RecordStart records that the unit starts the chosen etcd, which has this version.
+func (s Source) RecordStart(version joiner.Version) error {
+	if s.Packages == nil {
+		return nil
+	}
+	started := s.Chosen
+	started.Minor = cmp.Or(started.Minor, version) // --etcd-binary has no minor of its own
+	return s.Packages.Started(started, s.Packages.DataDir)
+}

@@ -1,0 +1,143 @@
+package etcdconf
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/coreos/go-systemd/v22/unit"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/util/sysroot"
+)
+
+// CommandName is the drop-in that replaces a unit's ExecStart=. It sorts after override.conf of
+// systemctl edit, where operators often put their own.
+const CommandName = "zz-elastic-etcd-command.conf"
+
+// execStart is the command of a unit as its files have it.
+type execStart struct {
+	prefix string   // such as "-" or "+"
+	words  []string // with specifiers expanded, but not variables
+}
+
+// withOwnCommand returns the unit with the command that the operator wrote. While our drop-in
+// replaces it, systemd reports only ours, and would hide every later edit.
+func withOwnCommand(u generator.Unit) generator.Unit {
+	if !slices.ContainsFunc(u.DropIns, isCommandDropIn) {
+		return u
+	}
+	if own, err := readExecStart(u); err == nil { // otherwise checkCommand reports it
+		u.Command = own.words
+	}
+	return u
+}
+
+// HasPrivilegedCommand reports whether ExecStart= has the prefix + or !, with which User= does not
+// apply. It reads the files of the unit, because systemd before 243 does not report prefixes.
+func (c Config) HasPrivilegedCommand() bool {
+	own, err := readExecStart(c.unit)
+	return err == nil && (strings.Contains(own.prefix, "+") || strings.Count(own.prefix, "!") == 1)
+}
+
+func isCommandDropIn(path string) bool { return filepath.Base(path) == CommandName }
+
+// readExecStart reads the command from the files of a unit, without our drop-in.
+func readExecStart(u generator.Unit) (execStart, error) {
+	var lines []string
+	for i, file := range slices.DeleteFunc(append([]string{u.File}, u.DropIns...), isCommandDropIn) {
+		values, err := execStartLines(file)
+		if err != nil {
+			return execStart{}, err
+		}
+		if i > 0 && len(values) > 0 && filepath.Base(file) > CommandName {
+			return execStart{}, fmt.Errorf("%s sorts after %s", file, CommandName)
+		}
+		for _, value := range values {
+			lines = append(lines, value)
+			if value == "" {
+				lines = nil
+			}
+		}
+	}
+	if len(lines) != 1 {
+		return execStart{}, fmt.Errorf("it has %d commands", len(lines))
+	}
+	return parseExecStart(lines[0], u.Name)
+}
+
+// commentLine matches a comment, which systemd skips even between continued lines.
+var commentLine = regexp.MustCompile(`(?m)^[ \t]*[#;].*\n?`)
+
+func execStartLines(file string) ([]string, error) {
+	text, err := boundedfile.Read(file)
+	if errors.Is(err, os.ErrNotExist) { // a drop-in that was removed since the last reload
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	text = bytes.ReplaceAll(bytes.TrimPrefix(text, []byte("\ufeff")), []byte("\r\n"), []byte("\n"))
+	options, err := unit.DeserializeOptions(bytes.NewReader(commentLine.ReplaceAll(text, nil)))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	var values []string
+	for _, o := range options {
+		if o.Section == "Service" && o.Name == "ExecStart" {
+			values = append(values, strings.TrimSpace(strings.ReplaceAll(o.Value+"\n", "\\\n", " ")))
+		}
+	}
+	return values, nil
+}
+
+// cEscape matches the escapes that stand for another character than the one after the backslash.
+var cEscape = regexp.MustCompile(`\\[^\\"']`)
+
+// parseExecStart reads the common forms of systemd.service(5), and rejects the others.
+func parseExecStart(line, name string) (execStart, error) {
+	rest := strings.TrimLeft(line, "-+!")
+	e := execStart{prefix: line[:len(line)-len(rest)], words: generator.Split(rest)}
+	hasPrefix := strings.IndexAny(rest, "@:|") == 0
+	hasEscape := cEscape.MatchString(strings.ReplaceAll(rest, `\\`, ""))
+	if len(e.words) == 0 || hasPrefix || slices.Contains(e.words, ";") || hasEscape {
+		return e, errors.New("it has a prefix, a semicolon or an escape that only systemd can read")
+	}
+	known := specifiers(name)
+	var err error
+	for i, word := range e.words {
+		e.words[i] = specifier.ReplaceAllStringFunc(word, func(found string) string {
+			value, is := known[found]
+			if !is {
+				err = fmt.Errorf("it has the specifier %s", found)
+			}
+			return value
+		})
+	}
+	return e, err
+}
+
+var specifier = regexp.MustCompile(`%[%a-zA-Z]`)
+
+// specifiers returns those of systemd.unit(5) that are in use for names and paths of etcd.
+func specifiers(name string) map[string]string {
+	bare := strings.TrimSuffix(name, ".service")
+	prefix, instance, _ := strings.Cut(bare, "@")
+	known := map[string]string{
+		"%%": "%", "%n": name, "%N": bare, "%p": prefix, "%i": instance, "%I": unit.UnitNameUnescape(instance),
+		"%S": "/var/lib", "%E": "/etc", "%t": "/run", "%L": "/var/log", "%C": "/var/cache", "%d": "/run/credentials/" + name,
+	}
+	if host, err := os.Hostname(); err == nil {
+		known["%H"] = host
+		known["%l"], _, _ = strings.Cut(host, ".")
+	}
+	if id, err := boundedfile.Line(sysroot.Path("/etc/machine-id")); err == nil {
+		known["%m"] = id
+	}
+	return known
+}

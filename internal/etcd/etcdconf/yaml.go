@@ -1,0 +1,183 @@
+package etcdconf
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/sys/account"
+)
+
+// document is a mapping of a configuration file. etcd converts the file to JSON, and decodes that.
+// So keys match in any case, an empty value leaves the default, and a number is no string.
+type document map[string]json.RawMessage
+
+// sections are the mappings within a file. Each has the flag for each of its keys.
+var sections = map[string]map[string]string{
+	"client-transport-security": {
+		"cert-file": "cert-file", "key-file": "key-file", "client-cert-file": "client-cert-file", "client-key-file": "client-key-file",
+		"client-cert-auth": "client-cert-auth", "trusted-ca-file": "trusted-ca-file", "auto-tls": "auto-tls",
+		"allowed-hostname": "client-cert-allowed-hostname",
+	},
+	"peer-transport-security": {
+		"cert-file": "peer-cert-file", "key-file": "peer-key-file", "client-cert-file": "peer-client-cert-file", "client-key-file": "peer-client-key-file",
+		"client-cert-auth": "peer-client-cert-auth", "trusted-ca-file": "peer-trusted-ca-file", "auto-tls": "peer-auto-tls",
+		"allowed-cn": "peer-cert-allowed-cn", "allowed-hostname": "peer-cert-allowed-hostname",
+		"skip-client-san-verification": "peer-skip-client-san-verification",
+	},
+}
+
+// keyOf returns where a file has the setting of a flag. section is "" for the top level.
+func keyOf(flag string) (section, key string) {
+	for section, keys := range sections {
+		for key, f := range keys {
+			if f == flag {
+				return section, key
+			}
+		}
+	}
+	return "", flag
+}
+
+// onlyFlags have no key in a file. etcd ignores these names there, as all that it does not know.
+var onlyFlags = []string{"config-file", "client-crl-file", "peer-crl-file"}
+
+// readFile replaces the settings with those of a unit's configuration file. If another user chose
+// the file or can replace it, it is read with the rights of etcd: root hands a copy to etcd's user,
+// and must not be led to a file of its own.
+func (c *Config) readFile(path string, chosenByOther bool) {
+	c.File, c.values = path, nil
+	untrusted := chosenByOther || boundedfile.OnlyRoot("/", path) != nil
+	var reader account.Account
+	if untrusted {
+		if reader, c.Unread = c.User.Account(); c.Unread != nil {
+			c.Unread = fmt.Errorf("etcd's configuration file %s: %w", path, c.Unread)
+			return
+		}
+	}
+	c.Unread = c.parse(reader, untrusted)
+}
+
+// parse reads c.File.
+func (c *Config) parse(reader account.Account, untrusted bool) error {
+	var text []byte
+	err := reader.Do(func() (err error) {
+		text, err = boundedfile.Read(c.File)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("etcd's configuration file: %w", err)
+	}
+	doc, err := parseDocument(text)
+	var texts map[string]string
+	if err == nil {
+		texts, err = doc.settings()
+	}
+	if err != nil {
+		return fmt.Errorf("etcd's configuration file %s: %w", c.File, err)
+	}
+	c.document, c.values = doc, map[string]Value{"name": {Text: "default", Place: c.File, Untrusted: untrusted}}
+	for flag, text := range texts {
+		c.values[flag] = Value{Text: text, From: YAML, Place: c.File, Untrusted: untrusted}
+	}
+	if c.Get("data-dir") == "" {
+		c.values["data-dir"] = Value{Text: c.Get("name") + ".etcd", Place: c.File, Untrusted: untrusted}
+	}
+	return nil
+}
+
+func parseDocument(text []byte) (document, error) {
+	if err := checkExpansion(text); err != nil {
+		return nil, err
+	}
+	converted, err := yaml.YAMLToJSON(text)
+	if err != nil {
+		return nil, err
+	}
+	var doc document
+	if json.Unmarshal(converted, &doc) != nil {
+		return nil, errors.New(`it has no lines of the form "name: n1". A file with lines such as ETCD_NAME=n1 belongs in EnvironmentFile=`)
+	}
+	return doc, nil
+}
+
+// settings returns the values that are not empty, by the names of their flags.
+func (d document) settings() (map[string]string, error) {
+	texts := map[string]string{}
+	for _, written := range slices.Sorted(maps.Keys(d)) { // of two spellings, etcd takes the last
+		key := strings.ToLower(written)
+		var err error
+		if flags, is := sections[key]; is {
+			err = readSection(texts, key, d[written], flags)
+		} else if section, _ := keyOf(key); section == "" && !slices.Contains(onlyFlags, key) {
+			err = readValue(texts, key, key, d[written])
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return texts, nil
+}
+
+func readSection(texts map[string]string, name string, raw json.RawMessage, flags map[string]string) error {
+	var section document
+	if json.Unmarshal(raw, &section) != nil {
+		return fmt.Errorf("%s must have indented lines below it, such as cert-file: FILE", name)
+	}
+	for _, key := range slices.Sorted(maps.Keys(section)) {
+		if flag, known := flags[strings.ToLower(key)]; known {
+			if err := readValue(texts, flag, name+"."+key, section[key]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func readValue(texts map[string]string, flag, key string, raw json.RawMessage) error {
+	if err := checkType(flag, raw); err != nil {
+		return fmt.Errorf("%s: %w", key, err)
+	}
+	var text string
+	var list []string
+	switch {
+	case string(raw) == "null":
+		return nil
+	case json.Unmarshal(raw, &text) == nil:
+	case json.Unmarshal(raw, &list) == nil:
+		text = strings.Join(list, ",")
+	default:
+		text = string(raw)
+	}
+	if texts[flag] = text; text == "" {
+		delete(texts, flag)
+	}
+	return nil
+}
+
+// The settings whose type is the same in every etcd from 3.4 on. etcd ends on another type.
+var (
+	stringKeys = strings.Fields(`name data-dir wal-dir listen-peer-urls listen-client-urls listen-metrics-urls initial-advertise-peer-urls
+		advertise-client-urls initial-cluster initial-cluster-state initial-cluster-token auto-compaction-mode auto-compaction-retention
+		cert-file key-file trusted-ca-file peer-cert-file peer-key-file peer-trusted-ca-file log-level logger auth-token metrics`)
+	numberKeys = strings.Fields(`heartbeat-interval election-timeout quota-backend-bytes snapshot-count max-wals max-request-bytes max-txn-ops`)
+	boolKeys   = strings.Fields(`client-cert-auth peer-client-cert-auth auto-tls peer-auto-tls force-new-cluster strict-reconfig-check pre-vote enable-pprof`)
+)
+
+func checkType(flag string, raw json.RawMessage) error {
+	switch {
+	case slices.Contains(stringKeys, flag) && json.Unmarshal(raw, new(string)) != nil:
+		return errors.New("etcd wants one text here, and ends on a number, a boolean or a list: put the value in quotes, with commas between its parts")
+	case slices.Contains(numberKeys, flag) && json.Unmarshal(raw, new(int64)) != nil && json.Unmarshal(raw, new(uint64)) != nil:
+		return errors.New("etcd wants a whole number here: write it without quotes and without a unit")
+	case slices.Contains(boolKeys, flag) && json.Unmarshal(raw, new(bool)) != nil:
+		return errors.New("etcd wants true or false here, without quotes")
+	}
+	return nil
+}

@@ -1,0 +1,149 @@
+// Package etcdconn connects to the ports of members, and to those of this host's own etcd where it listens.
+// It also has the settings that all gRPC connections to a member share.
+//
+// The URLs of a member are meant for other hosts, and its own host may not reach them. Debian's
+// /etc/hosts gives the name of the host the address 127.0.1.1, at which etcd does not listen, and a
+// router with NAT may not send a connection back. Only the connection goes elsewhere then. TLS verifies
+// the host in the URL as always, and the ID in the answer shows which member it is.
+package etcdconn
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Dialer connects to members. The zero value knows no member of this host.
+type Dialer struct {
+	// Own is the member whose etcd runs on this host.
+	Own joiner.Member
+	// Net opens each connection.
+	Net net.Dialer
+
+	listeners func(port uint16) []netip.AddrPort // nil for those of the kernel
+}
+
+// For returns the dialer for the members in a status. It knows the own member only if that has answered.
+func For(s joiner.Status) (d Dialer) {
+	for _, m := range s.Cluster.Members {
+		if m.ID == s.Self && m.Health.Reached != "" {
+			d.Own = m
+		}
+	}
+	return d
+}
+
+// ownTimeout is how long the own member is tried at its URL before its listener is. A router may drop
+// the connection in silence.
+const ownTimeout = 300 * time.Millisecond
+
+// Dial connects to a host:port. If that fails for the own member, or for a name that resolves to
+// loopback, it connects to the address at which this host listens on that port.
+func (d Dialer) Dial(ctx context.Context, address string) (net.Conn, error) {
+	if d.isOwn(address) {
+		if conn, err := d.dialOwn(ctx, address); err == nil {
+			return conn, nil
+		}
+	}
+	conn, err := d.open(ctx, address)
+	if StayedHere(address, err) {
+		if conn, found := d.dialListener(ctx, address); found {
+			return conn, nil
+		}
+	}
+	return conn, err
+}
+
+// LocalURL returns a URL at which other programs on this host reach a member. That is the URL itself,
+// unless its name resolves to loopback and the port is open only at another address of this host.
+func (d Dialer) LocalURL(ctx context.Context, raw string) string {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	u, err := url.Parse(raw)
+	if err != nil || joiner.Loopback(raw) {
+		return raw
+	}
+	addrs, _ := d.Net.Resolver.LookupNetIP(ctx, "ip", u.Hostname()) // without an address, the URL stays
+	if !slices.ContainsFunc(addrs, netip.Addr.IsLoopback) {
+		return raw
+	}
+	conn, err := d.Dial(ctx, u.Host)
+	if err != nil {
+		return raw
+	}
+	defer conn.Close()
+	if at := conn.RemoteAddr().(*net.TCPAddr); !slices.ContainsFunc(addrs, func(a netip.Addr) bool { return at.IP.Equal(a.AsSlice()) }) {
+		u.Host = at.String()
+	}
+	return u.String()
+}
+
+func (d Dialer) isOwn(address string) bool {
+	return slices.ContainsFunc(slices.Concat(d.Own.PeerURLs, d.Own.ClientURLs), func(raw string) bool {
+		u, err := url.Parse(raw)
+		return err == nil && u.Host == address && !joiner.Loopback(raw)
+	})
+}
+
+func (d Dialer) dialOwn(ctx context.Context, address string) (net.Conn, error) {
+	brief, cancel := context.WithTimeout(ctx, ownTimeout)
+	defer cancel()
+	conn, err := d.open(brief, address)
+	if err != nil {
+		if conn, found := d.dialListener(ctx, address); found {
+			return conn, nil
+		}
+	}
+	return conn, err
+}
+
+// dialListener connects to a listener of this host on the port of an address.
+func (d Dialer) dialListener(ctx context.Context, address string) (conn net.Conn, found bool) {
+	for _, listener := range d.listenersFor(address) {
+		if conn, err := d.open(ctx, listener.String()); err == nil {
+			return conn, true
+		}
+	}
+	return nil, false
+}
+
+func (d Dialer) listenersFor(address string) []netip.AddrPort {
+	_, number, _ := net.SplitHostPort(address)
+	port, err := strconv.ParseUint(number, 10, 16)
+	switch {
+	case err != nil:
+		return nil
+	case d.listeners != nil:
+		return d.listeners(uint16(port))
+	}
+	return listenersOn(uint16(port))
+}
+
+// Guard can fail a connection to a host:port before it is made. Unit tests keep off the machine's etcd with it.
+var Guard = func(address string) error { return nil }
+
+func (d Dialer) open(ctx context.Context, address string) (net.Conn, error) {
+	if err := Guard(address); err != nil {
+		return nil, err
+	}
+	return d.Net.DialContext(ctx, "tcp", address)
+}
+
+// StayedHere reports whether a connection to a host:port has failed without leaving this host, because
+// its name resolves to loopback. That says nothing about the host that has the name elsewhere. A name
+// such as localhost means loopback to every host, and does not count.
+func StayedHere(address string, err error) bool {
+	var failed *net.OpError
+	if !errors.As(err, &failed) || joiner.Loopback("http://"+address) {
+		return false
+	}
+	to, _ := failed.Addr.(*net.TCPAddr)
+	return to != nil && to.IP.IsLoopback()
+}

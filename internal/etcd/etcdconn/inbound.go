@@ -1,0 +1,41 @@
+package etcdconn
+
+import (
+	"bufio"
+	"io"
+	"os"
+	"slices"
+	"strings"
+)
+
+// ListensInVain reports whether this host listens at one of the TCP ports, and has no connection at
+// any of them. Without /proc it returns false.
+func ListensInVain(ports []int) bool {
+	var states []string
+	for _, path := range []string{"/proc/self/net/tcp", "/proc/self/net/tcp6"} {
+		if table, err := os.Open(path); err == nil {
+			states = append(states, socketStates(table, ports)...)
+			table.Close()
+		}
+	}
+	const established, listening = "01", "0A"
+	return slices.Contains(states, listening) && !slices.Contains(states, established)
+}
+
+// socketStates returns the states of the sockets at the local ports, from the kernel's table. It
+// leaves out this host's connections to itself.
+func socketStates(table io.Reader, ports []int) (states []string) {
+	for lines := bufio.NewScanner(table); lines.Scan(); {
+		fields := strings.Fields(lines.Text())
+		if len(fields) < 4 {
+			continue
+		}
+		local, ok := parseSocket(fields[1])
+		remote, _ := parseSocket(fields[2])
+		isOwn := remote.Port() != 0 && remote.Addr() == local.Addr()
+		if ok && !isOwn && slices.Contains(ports, int(local.Port())) {
+			states = append(states, fields[3])
+		}
+	}
+	return states
+}

@@ -1,0 +1,195 @@
+package patroni
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Override is the flag with which a command goes on in spite of Patroni.
+const Override = "--ignore-patroni"
+
+// mostNamed is how many clusters a message names. The next run names the next ones.
+const mostNamed = 20
+
+func firstOf[T Cluster | Obstacle](all []T) []T { return all[:min(len(all), mostNamed)] }
+
+// Refusal says why the change must wait, and what to do, or is "". That needs evidence: a cluster that is exposed, or a
+// node on this host that the change would keep from starting. resume are the clusters whose pause must end afterwards.
+func (v Verdict) Refusal(resume []Cluster) string {
+	var harms, remedies []string
+	for _, o := range firstOf(slices.DeleteFunc(slices.Clone(v.Obstacles), func(o Obstacle) bool { return !o.refuses() })) {
+		harms, remedies = append(harms, o.Harm()), append(remedies, o.Remedy())
+	}
+	if len(v.Exposed) > 0 {
+		harms, remedies = append(harms, v.harm()), append(remedies, howToPause(v.Exposed))
+	}
+	if len(harms) == 0 {
+		return ""
+	}
+	text := fmt.Sprintf("%s; what to do: %s; then run this command again, or take the risk with %s", strings.Join(harms, "; "), strings.Join(remedies, "; "), Override)
+	if len(v.Exposed) > 0 {
+		text += ". Afterwards, " + v.Change.howToResume(resume)
+	}
+	return text
+}
+
+func (o Obstacle) refuses() bool { return o.Certain && o.New }
+
+// Warnings names the obstacles that are no reason to refuse.
+func (v Verdict) Warnings() (warnings []string) {
+	for _, o := range firstOf(v.Obstacles) {
+		if !o.refuses() {
+			warnings = append(warnings, o.Harm()+"; what to do: "+o.Remedy())
+		}
+	}
+	return warnings
+}
+
+// All names everything that was found, for a caller that does not refuse.
+func (v Verdict) All() (warnings []string) {
+	for _, o := range firstOf(v.Obstacles) {
+		warnings = append(warnings, o.Harm()+"; what to do: "+o.Remedy())
+	}
+	if len(v.Exposed) > 0 {
+		warnings = append(warnings, fmt.Sprintf("%s; what to do: before a member restarts, %s. Afterwards, %s", v.harm(), howToPause(v.Exposed), v.Change.howToResume(v.Exposed)))
+	}
+	return warnings
+}
+
+// Reminders says how to end the pause that has made the change safe, if any.
+func (v Verdict) Reminders() []string {
+	if len(v.Paused) == 0 {
+		return nil
+	}
+	when := "After the last restart of a member, "
+	if v.Change.EnablesAuth {
+		when = "Next, "
+	}
+	return []string{"Patroni is paused, and does not fail over. " + when + v.Change.howToResume(v.Paused)}
+}
+
+// harm says what the change would do to the exposed clusters, on one line.
+func (v Verdict) harm() string {
+	var names []string
+	for _, c := range firstOf(v.Exposed) {
+		version, _ := c.Lacks(LoginFix)
+		name := fmt.Sprintf("%q (Patroni %s", c.Dir, version)
+		if c.Paused {
+			name += fmt.Sprintf(", whose node %.80q has not noticed the pause yet", c.unpaused()[0])
+		}
+		names = append(names, name+")")
+	}
+	if left := len(v.Exposed) - len(names); left > 0 {
+		names = append(names, fmt.Sprintf("%d more", left))
+	}
+	if v.Change.EnablesAuth {
+		return fmt.Sprintf("switching auth on may demote the primary of %s: %s has no login while auth is off, and does not log in to renew its leader key", strings.Join(names, " and "), Old)
+	}
+	return fmt.Sprintf("a restart of etcd may demote and restart the primary of %s: a member forgets all logins when it restarts, and %s does not log in again to renew its leader key",
+		strings.Join(names, " and "), Old)
+}
+
+// Harm says why Patroni would not start.
+func (o Obstacle) Harm() string {
+	setting, etcd := "no use_proxies", "etcd 3.4.42, 3.5.28, 3.6.9 or later while auth is on"
+	if o.Login {
+		setting, etcd = "a username and a password", "etcd 3.6 or later while auth is off"
+	}
+	condition := "if it has"
+	if o.Certain {
+		condition = "because it has"
+	}
+	version, _ := o.Cluster.Lacks(LoginFix)
+	return fmt.Sprintf("Patroni %s of %q will fail at its next start %s %s in its section etcd3: with that, %s does not start on %s", version, o.Cluster.Dir, condition, setting, Old, etcd)
+}
+
+// Remedy needs no restart of Patroni, because only its next start reads these settings.
+func (o Obstacle) Remedy() string {
+	edit := "add use_proxies: true to"
+	if o.Login {
+		edit = "remove username and password from"
+	}
+	return fmt.Sprintf("on each of its nodes, %s the section etcd3 of %s, or %s", edit, format.Printable(cmp.Or(o.Cluster.Local.File, "its configuration")), o.Cluster.HowToUpgrade())
+}
+
+// HowToUpgrade names the nearest release that is not old.
+func (c Cluster) HowToUpgrade() string {
+	version, _ := c.Lacks(LoginFix)
+	fixed, _ := LoginFix.For(version)
+	return fmt.Sprintf("upgrade Patroni to %s or to the latest release", fixed)
+}
+
+// Pause returns the commands that make the exposed clusters safe.
+func Pause(exposed []Cluster) []string {
+	paused := func(c Cluster) bool { return c.Paused } // patronictl would refuse
+	return patronictl("pause --wait", slices.DeleteFunc(slices.Clone(exposed), paused))
+}
+
+// Resume returns the commands that end the pause.
+func Resume(clusters []Cluster) []string { return patronictl("resume --wait", clusters) }
+
+func howToPause(exposed []Cluster) string {
+	if commands := Pause(exposed); len(commands) > 0 {
+		return onNode(exposed) + strings.Join(commands, "; ")
+	}
+	return "wait until every node of Patroni has noticed the pause"
+}
+
+// howToResume returns the advice for the time after the change. Without a restart of its own, Patroni keeps a
+// login that only some members know, and demotes its primary when it next turns to another one.
+func (ch Change) howToResume(clusters []Cluster) string {
+	first := "let Patroni log in again"
+	if ch.EnablesAuth {
+		first = "make sure that Patroni's section etcd3 has its username, its password and use_proxies: true, and let it log in"
+	}
+	return fmt.Sprintf("%s. While it is paused, that leaves PostgreSQL running, provided that its unit has KillMode=process. On each of its nodes, run: %s; and once %s shows the leader, run: %s",
+		first, strings.Join(restarts(clusters), "; "), strings.Join(patronictl("list", clusters), " and "), strings.Join(Resume(clusters), "; "))
+}
+
+// restarts returns the commands that restart the nodes, as far as this host shows their units.
+func restarts(clusters []Cluster) (commands []string) {
+	for _, c := range firstOf(clusters) {
+		command := "systemctl restart UNIT (Patroni's unit there: in Debian's layout, that is systemctl restart patroni@VERSION-CLUSTER)"
+		if len(c.Local.Units) > 0 {
+			command = "systemctl restart"
+			for _, unit := range c.Local.Units {
+				command += " " + word(unit)
+			}
+		}
+		if !slices.Contains(commands, command) {
+			commands = append(commands, command)
+		}
+	}
+	return commands
+}
+
+// anyFile stands for the configuration of a cluster that this host has none of.
+const anyFile = "FILE"
+
+// onNode introduces commands of patronictl.
+func onNode(clusters []Cluster) string {
+	if slices.ContainsFunc(clusters, func(c Cluster) bool { return c.Local.File == "" }) {
+		return "on a node of Patroni, with its configuration as " + anyFile + ", run: "
+	}
+	return "on a node of Patroni, run: "
+}
+
+func patronictl(verb string, clusters []Cluster) (commands []string) {
+	for _, c := range firstOf(clusters) {
+		words := []string{"patronictl -c", word(cmp.Or(c.Local.File, anyFile)), verb}
+		if c.Group != "" {
+			words = append(words, "--group", word(c.Group))
+		}
+		if strings.HasPrefix(c.Scope, "-") {
+			words = append(words, "--")
+		}
+		commands = append(commands, strings.Join(append(words, word(c.Scope)), " "))
+	}
+	return commands
+}
+
+func word(text string) string { return format.Printable(format.ShellWord(text)) }

@@ -1,0 +1,94 @@
+package revbump
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"runtime/debug"
+
+	"go.etcd.io/bbolt"
+)
+
+// Database is a transaction on the database of an etcd.
+type Database struct {
+	keys, meta, alarms *bbolt.Bucket
+}
+
+// Change changes the database in a file, and closes the file. An empty file is a new database.
+// bbolt trusts the pages that it reads, so check them first.
+func Change(f *os.File, change func(Database) error) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("the database is damaged: %v", cause)
+		}
+	}()
+	opened := func(string, int, os.FileMode) (*os.File, error) { return f, nil }
+	db, err := bbolt.Open(f.Name(), 0, &bbolt.Options{OpenFile: opened, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType}) // as etcd does
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	return db.Update(func(tx *bbolt.Tx) error {
+		keys, err1 := tx.CreateBucketIfNotExists([]byte("key"))
+		meta, err2 := tx.CreateBucketIfNotExists([]byte("meta"))
+		alarms, err3 := tx.CreateBucketIfNotExists([]byte("alarm"))
+		if err := errors.Join(err1, err2, err3); err != nil {
+			return err
+		}
+		return change(Database{keys, meta, alarms})
+	})
+}
+
+// State returns the alarms, and the newest value of a key, even if that was deleted since.
+func (d Database) State(key string) *State {
+	s := &State{Key: key}
+	alarms := d.alarms.Cursor()
+	for a, _ := alarms.First(); a != nil; a, _ = alarms.Next() {
+		s.noteAlarm(alarmRaise, Alarm{get(a, 1).value, get(a, 2).value})
+	}
+	named := text(1, []byte(key)) // an mvccpb.KeyValue begins with its key
+	keys := d.keys.Cursor()
+	for revision, kv := keys.Last(); revision != nil && s.Values == nil; revision, kv = keys.Prev() {
+		if bytes.HasPrefix(kv, named) && len(revision) == revisionSize {
+			s.Values = append(s.Values, bytes.Clone(get(kv, 5).bytes))
+		}
+	}
+	return s
+}
+
+// revisionSize is the size of a revision in the database. That of a deletion has one more byte.
+const revisionSize = 8 + 1 + 8
+
+// Revision returns the revision of an etcd that has read the database: the last one in it, or
+// that of the last compaction (mvcc/kvstore.go, restore).
+func (d Database) Revision() uint64 {
+	last, _ := d.keys.Cursor().Last()
+	revision := uint64(1) // without any key
+	for _, b := range [][]byte{last, d.meta.Get([]byte("finishedCompactRev")), d.meta.Get([]byte("scheduledCompactRev"))} {
+		if len(b) >= 8 {
+			revision = max(revision, binary.BigEndian.Uint64(b))
+		}
+	}
+	return revision
+}
+
+// SetRevision raises the revision as etcdutl does: by a write of the empty key, which no
+// client can name.
+func (d Database) SetRevision(revision int64) error {
+	key := make([]byte, revisionSize)
+	binary.BigEndian.PutUint64(key, uint64(revision))
+	key[8] = '_'
+	return d.keys.Put(key, []byte{})
+}
+
+// SetApplied sets the last entry of the log that the database contains.
+func (d Database) SetApplied(index, term uint64) error {
+	err := d.meta.Put([]byte("consistent_index"), binary.BigEndian.AppendUint64(nil, index))
+	if err != nil || d.meta.Get([]byte("term")) == nil { // the key tells etcd 3.5 from 3.4
+		return err
+	}
+	return d.meta.Put([]byte("term"), binary.BigEndian.AppendUint64(nil, term))
+}

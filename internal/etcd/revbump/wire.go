@@ -1,0 +1,75 @@
+package revbump
+
+import (
+	"iter"
+
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// field is a field of a protobuf message. etcd's own types would bring gRPC to the code that
+// reads disks, and lack the fields of older releases.
+type field struct {
+	number protowire.Number
+	kind   protowire.Type
+	value  uint64 // of a number
+	bytes  []byte // of a text or a message
+	raw    []byte // the whole field
+}
+
+// fields returns the fields of a message, up to the first that is not valid.
+func fields(message []byte) iter.Seq[field] {
+	return func(yield func(field) bool) {
+		for rest := message; len(rest) > 0; {
+			number, kind, size := protowire.ConsumeField(rest)
+			if size < 0 {
+				return
+			}
+			f := field{number: number, kind: kind, raw: rest[:size]}
+			_, _, tag := protowire.ConsumeTag(rest)
+			switch kind {
+			case protowire.VarintType:
+				f.value, _ = protowire.ConsumeVarint(rest[tag:])
+			case protowire.BytesType:
+				f.bytes, _ = protowire.ConsumeBytes(rest[tag:])
+			}
+			if rest = rest[size:]; !yield(f) {
+				return
+			}
+		}
+	}
+}
+
+// get returns a field of a message, or its zero value.
+func get(message []byte, number protowire.Number) (found field) {
+	for f := range fields(message) {
+		if f.number == number {
+			found = f
+		}
+	}
+	return found
+}
+
+// rewrite returns a message with the fields as change leaves them. What is not valid stays.
+func rewrite(message []byte, change func(*field)) []byte {
+	out, done := make([]byte, 0, len(message)), 0
+	for f := range fields(message) {
+		done += len(f.raw)
+		switch change(&f); f.kind {
+		case protowire.VarintType:
+			out = append(out, number(f.number, f.value)...)
+		case protowire.BytesType:
+			out = protowire.AppendBytes(protowire.AppendTag(out, f.number, f.kind), f.bytes)
+		default:
+			out = append(out, f.raw...)
+		}
+	}
+	return append(out, message[done:]...)
+}
+
+func number(field protowire.Number, value uint64) []byte {
+	return protowire.AppendVarint(protowire.AppendTag(nil, field, protowire.VarintType), value)
+}
+
+func text(field protowire.Number, b []byte) []byte {
+	return protowire.AppendBytes(protowire.AppendTag(nil, field, protowire.BytesType), b)
+}

@@ -1,0 +1,109 @@
+package startcheck
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/sys/account"
+)
+
+const all = account.Read | account.Write | account.Search
+
+// dirs checks that etcd can write its data dir and its WAL dir.
+func (c *check) dirs() {
+	if c.user == nil || c.DataDir == "" {
+		return
+	}
+	data := c.process.abs(c.DataDir)
+	if c.writable("data-dir", data, data) {
+		for _, name := range []string{"member", "member/snap", "member/snap/db"} {
+			if !c.ownIfAny("data-dir", data, filepath.Join(data, name)) {
+				break
+			}
+		}
+	}
+	if c.WALDir != "" {
+		c.walDir(filepath.Clean(c.process.abs(c.WALDir)))
+	}
+}
+
+// walDir checks a separate WAL dir. etcd writes its first WAL into a new directory beside it, and
+// then replaces the WAL dir with that one.
+func (c *check) walDir(path string) {
+	entries, err := os.ReadDir(path)
+	switch {
+	case errors.Is(err, fs.ErrPermission), !c.process.shares(filepath.Dir(path)):
+	case slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), ".wal") }):
+		c.writable("wal-dir", path, path)
+	case isMountPoint(path):
+		c.failAt("wal-dir", path, "is a mount point, and etcd replaces its WAL dir at the first start: name a directory below it", false)
+	default:
+		c.writable("wal-dir", path, filepath.Dir(path))
+	}
+}
+
+// writable checks that etcd can create files in a directory, which is made if it is missing.
+func (c *check) writable(flag, named, dir string) bool {
+	if !c.process.shares(named) || belowAny(dir, c.pending) {
+		return false
+	}
+	if c.process.protects(dir) {
+		c.failAt(flag, named, "the unit makes read-only (ProtectSystem=strict, DynamicUser=): add ReadWritePaths= or StateDirectory=", false)
+		return false
+	}
+	if at := nearest(dir); at != dir && !c.process.user.Dynamic { // Owner makes it
+		return c.usableFor(flag, named, at+"/.", 0)
+	}
+	return c.usableFor(flag, named, nearest(dir)+"/", account.Write|account.Search)
+}
+
+// ownIfAny checks what an earlier etcd, or a tool that ran as root, has left in the data dir.
+func (c *check) ownIfAny(flag, named, path string) bool {
+	info, err := os.Stat(path)
+	if err != nil {
+		return false
+	}
+	if info.IsDir() {
+		return c.usableFor(flag, named, path, all)
+	}
+	return c.usableFor(flag, named, path, account.Read|account.Write)
+}
+
+// nearest returns the path itself or its nearest parent that exists.
+func nearest(path string) string {
+	for path != filepath.Dir(path) {
+		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+		path = filepath.Dir(path)
+	}
+	return path
+}
+
+func isMountPoint(path string) bool {
+	info, err := os.Lstat(path)
+	parent, failed := os.Stat(filepath.Dir(path))
+	if err != nil || failed != nil {
+		return false
+	}
+	return info.IsDir() && info.Sys().(*syscall.Stat_t).Dev != parent.Sys().(*syscall.Stat_t).Dev
+}
+
+// Owner returns the user who must own what is made for etcd. It is nil if that is root or unknown,
+// or if systemd chooses it at each start.
+func (e Etcd) Owner() *datadir.Owner {
+	if e.process.user == nil || e.process.user.Dynamic {
+		return nil
+	}
+	a, err := e.process.user.Account()
+	if err != nil || a.UID == 0 {
+		return nil
+	}
+	return &datadir.Owner{UID: a.UID, GID: a.GID}
+}

@@ -1,0 +1,139 @@
+package startcheck
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/sys/account"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// read checks the file that a flag names. It returns the content if both etcd and this process can
+// read it.
+func (c *check) read(flag string) (content []byte, ok bool) {
+	if !c.inContainer {
+		return c.readAt(flag, c.text(flag))
+	}
+	if path := c.settings[flag].onHost; path != "" { // the container has its own users, and resolves links itself
+		if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) && nearest(path) == filepath.Dir(path) {
+			c.failAt(flag, path, "does not exist", true)
+		}
+	}
+	return nil, false
+}
+
+func (c *check) readAt(flag, value string) (content []byte, ok bool) {
+	path := c.process.abs(value)
+	if value == "" || !c.usable(flag, path, account.Read) || !c.process.sees(path) {
+		return nil, false
+	}
+	info, err := os.Stat(path)
+	if err == nil && info.IsDir() {
+		c.failAt(flag, path, "is a directory", false)
+	}
+	if err != nil || !info.Mode().IsRegular() { // reading a pipe would take its content away
+		return nil, false
+	}
+	content, err = boundedfile.Read(path)
+	return content, err == nil
+}
+
+// usable reports a path that is missing, or for which etcd lacks a right. It returns false if it
+// did, or if it cannot tell.
+func (c *check) usable(flag, path string, want account.Right) bool {
+	return c.usableFor(flag, path, path, want)
+}
+
+// usableFor is usable for a path that etcd needs to use the named one, such as its directory.
+func (c *check) usableFor(flag, named, path string, want account.Right) bool {
+	if !c.process.shares(named) {
+		return false
+	}
+	pending := belowAny(path, c.pending)
+	if pending && want != account.Read {
+		return false
+	}
+	if belowAny(path, c.process.Hidden) {
+		c.failAt(flag, named, "the unit hides from etcd (ProtectHome=, InaccessiblePaths=): move it", false)
+		return false
+	}
+	var user account.Account // root, who still needs the file to exist
+	if c.user != nil && !pending {
+		user = *c.user
+	}
+	denial, err := user.Denied(path, want)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		c.failAt(flag, named, "does not exist", true)
+	case errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.ELOOP):
+		c.failAt(flag, named, "cannot be opened: "+errors.Unwrap(err).Error(), false)
+	case denial != nil:
+		c.failAt(flag, named, c.denied(*denial, named), false)
+	}
+	return denial == nil && err == nil
+}
+
+// failAt reports a path. It is only a doubt if a command of the unit may still mend it.
+func (c *check) failAt(flag, path, wrong string, passing bool) {
+	p := Problem{Text: fmt.Sprintf("names %s, which %s", path, wrong), Passing: passing, Doubt: c.process.prepares(path)}
+	if p.Doubt {
+		p.Text += " (unless a command of the unit sees to that)"
+	}
+	c.report(flag, p)
+}
+
+// denied says why a user cannot use a path, and what to do.
+func (c *check) denied(d account.Denial, named string) string {
+	u := c.process.user
+	at, who := format.ShellWord(d.Path), "user "+u.Name
+	if d.Right == account.Search {
+		return fmt.Sprintf("%s cannot reach, because it may not enter %s (%s): move it, or run chmod a+x %s", who, d.Path, d, at)
+	}
+	give := fmt.Sprintf("run chown %s %s", format.ShellWord(u.Name), at)
+	if d.Right == account.Read {
+		if u.Dynamic {
+			give = "pass it with LoadCredential="
+		} else if d.Mode&0o400 == 0 {
+			give += " && chmod u+r " + at
+		}
+		return fmt.Sprintf("%s may not read (%s): %s", who, d, give)
+	}
+	if real, err := filepath.EvalSymlinks(named); err != nil || !below(d.Path, real) { // a parent, which others may use
+		return fmt.Sprintf("%s may not create in %s (%s): put it into a directory of that user", who, d.Path, d)
+	}
+	return fmt.Sprintf("%s may not write (%s has %s): run chown -R %s %s && chmod -R u+rwX %[5]s", who, d.Path, d, format.ShellWord(u.Name), at)
+}
+
+// otherFiles checks the keys for tokens and the log files.
+func (c *check) otherFiles() {
+	if options := c.list("auth-token"); len(options) > 0 && options[0] == "jwt" {
+		for _, option := range options {
+			if name, file, _ := strings.Cut(option, "="); name == "pub-key" || name == "priv-key" {
+				c.readAt("auth-token", file)
+			}
+		}
+	}
+	if c.mayBeOn("enable-log-rotation") { // it opens the file late, and etcd runs without it
+		return
+	}
+	for _, output := range c.list("log-outputs") {
+		if !slices.Contains([]string{"", "default", "stdout", "stderr", "systemd/journal"}, output) && !strings.Contains(output, ":") {
+			c.logFile(c.process.abs(output))
+		}
+	}
+}
+
+func (c *check) logFile(path string) {
+	if _, err := os.Stat(path); err == nil {
+		c.usable("log-outputs", path, account.Write)
+	} else {
+		c.usableFor("log-outputs", path, filepath.Dir(path), account.Write|account.Search)
+	}
+}

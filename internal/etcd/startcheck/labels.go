@@ -1,0 +1,33 @@
+package startcheck
+
+import (
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/sys/selinux"
+)
+
+// labels checks the SELinux labels of what systemd runs and reads for the unit, and of the data.
+// packaged replaces the unit's own etcd, unless it is "".
+func (c *check) labels(packaged string) {
+	if c.SELinux == nil {
+		return
+	}
+	p := c.process
+	program := p.executed(packaged)
+	if !p.OwnDomain {
+		c.checkLabels(selinux.UnfitForService, program, p.Decider)
+		c.checkLabels(func(k selinux.Kernel, dir string) *selinux.Problem { return selinux.Unwritable(k, program, dir) }, c.DataDir, c.WALDir)
+	}
+	c.checkLabels(selinux.Unreadable, slices.Concat(p.files, p.Credentials)...)
+}
+
+func (c *check) checkLabels(rule func(selinux.Kernel, string) *selinux.Problem, paths ...string) {
+	for _, path := range paths {
+		if !c.process.shares(path) {
+			continue
+		}
+		if found := rule(c.SELinux, path); found != nil {
+			c.problems = append(c.problems, Problem{Text: found.String(), Doubt: c.process.prepares(path)})
+		}
+	}
+}

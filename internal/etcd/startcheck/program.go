@@ -1,0 +1,121 @@
+package startcheck
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/sys/account"
+	"github.com/sttts/elastic-etcd/internal/sys/mounts"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// executed returns the program of the unit's ExecStart=. packaged replaces the unit's own etcd, unless it is "".
+func (p process) executed(packaged string) string {
+	if packaged != "" && slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(p.program)) {
+		return packaged
+	}
+	return p.program
+}
+
+// programs checks that the program of the unit, and the etcd behind it, can be executed. That root can
+// run them proves nothing, because systemd changes the user first.
+func (c *check) programs(packaged string) {
+	p := c.process
+	executed, etcd := p.executed(packaged), cmp.Or(packaged, p.etcd)
+	var user account.Account // root, who still needs one execute bit
+	if c.user != nil {
+		user = *c.user
+	}
+	if etcd != executed {
+		c.reportProgram(etcd, p.whyNotExecutable(etcd, user), c.unsure || p.prepares(etcd))
+	}
+	if p.switchesUser {
+		user = account.Account{}
+	}
+	p.Before = p.startPre // a script cannot repair itself
+	c.reportProgram(executed, p.whyNotExecutable(executed, user), p.prepares(executed))
+}
+
+func (c *check) reportProgram(path, why string, doubt bool) {
+	if why != "" {
+		c.problems = append(c.problems, Problem{Text: "the program " + path + " cannot be run, because " + why, Doubt: doubt})
+	}
+}
+
+// whyNotExecutable returns the cause and its remedy, or "" if none is known. A missing program is none,
+// because it may still be installed.
+func (p process) whyNotExecutable(path string, user account.Account) string {
+	real, err := filepath.EvalSymlinks(path)
+	if err != nil || !p.shares(path) || !p.shares(real) {
+		return ""
+	}
+	info, err := os.Stat(real)
+	switch {
+	case err != nil:
+		return ""
+	case belowAny(path, p.Hidden), belowAny(real, p.Hidden):
+		return "the unit hides it (ProtectHome=, InaccessiblePaths=): move it"
+	case !info.Mode().IsRegular():
+		return "it is not a regular file: install it again"
+	case info.Size() == 0:
+		return "it is empty: install it again"
+	case info.Mode()&0o111 == 0:
+		return fmt.Sprintf("it is not executable (mode %04o): run chmod a+rx %s", info.Mode().Perm(), format.ShellWord(real))
+	case mounts.NoExec(real):
+		return "its file system is mounted with noexec: move it"
+	}
+	want := account.Search // which is the execute bit of a file
+	if isScript(real) {
+		want |= account.Read
+	}
+	switch d, _ := user.Denied(path, want); {
+	case d == nil:
+		return ""
+	case d.Mode.IsDir():
+		return fmt.Sprintf("user %s may not enter %s (%s): move the program, or run chmod a+x %s", p.user.Name, d.Path, d, format.ShellWord(d.Path))
+	default:
+		return fmt.Sprintf("user %s may not execute it (%s): run chmod a+rx %s", p.user.Name, d, format.ShellWord(d.Path))
+	}
+}
+
+func isScript(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	start := make([]byte, 2)
+	_, err = io.ReadFull(f, start)
+	return err == nil && string(start) == "#!"
+}
+
+// hiddenFromTimer are the directories that the sandbox of elastic-etcd-maintain.service replaces.
+var hiddenFromTimer = []string{"/home", "/root", "/run/user", "/tmp", "/var/tmp"}
+
+// filesOfSystemd checks the files without which systemd starts no command of the unit.
+func (c *check) filesOfSystemd() {
+	for _, path := range c.process.EnvironmentFiles {
+		c.neededBySystemd("EnvironmentFile=", path)
+	}
+	for _, path := range c.process.Credentials {
+		c.neededBySystemd("LoadCredential=", path)
+	}
+}
+
+func (c *check) neededBySystemd(directive, path string) {
+	_, err := os.Stat(path)
+	isPattern := strings.ContainsAny(path, "*?[")
+	if !errors.Is(err, fs.ErrNotExist) || !filepath.IsAbs(path) || isPattern {
+		return
+	}
+	// Another unit may write a file below /run before each start.
+	doubt := below(path, "/run") || belowAny(path, hiddenFromTimer)
+	c.problems = append(c.problems, Problem{Text: directive + path + " of the unit does not exist: create it, or correct the unit", Passing: true, Doubt: doubt})
+}

@@ -1,0 +1,78 @@
+package startcheck
+
+import (
+	"cmp"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+)
+
+// Of returns the etcd that a unit starts with these settings. Without a unit, conf has what the
+// environment or a configuration file shows, and u is the zero Unit.
+func Of(u generator.Unit, conf etcdconf.Config) Etcd {
+	e := Etcd{settings: settingsOf(conf), fromFile: conf.File != "", partial: !conf.Whole(), clashing: conf.Clashes()}
+	if conf.Launch == etcdconf.NoUnit {
+		return e
+	}
+	e.process = process{Execution: u.Execution, dir: conf.Dir(), command: u.Command, program: conf.Executed(), files: append([]string{u.File}, u.DropIns...)}
+	e.process.etcd, e.process.startPre, e.process.switchesUser = conf.Program(), u.Execution.Before, conf.User.Name != u.User
+	program := filepath.Base(u.Command[0])
+	e.unsure = !conf.Followed()
+	switch {
+	case conf.Launch == etcdconf.Container:
+		e.inContainer, e.process.OwnRoot, e.process.OwnNetwork = true, true, true
+	case conf.Launch != etcdconf.Script && !strings.HasPrefix(program, "etcd") && !slices.Contains(launchers, program):
+		e.unsure = true
+	}
+	wrapped := conf.Launch == etcdconf.Script || e.inContainer
+	if wrapped && !slices.Contains(engines, program) && !onlyStarts(u.Command[0]) {
+		e.process.Before = append(slices.Clip(e.process.Before), u.Command[:1])
+	}
+	e.process.Privileged = e.process.Privileged || conf.HasPrivilegedCommand()
+	if !e.process.Privileged && !e.process.OwnRoot {
+		user := conf.User
+		if user.Dynamic {
+			user.Name = cmp.Or(user.Name, strings.TrimSuffix(u.Name, ".service"))
+		}
+		e.process.user = &user
+	}
+	return e
+}
+
+// replaced matches the settings that a decision replaces or removes.
+var replaced = regexp.MustCompile(`^(name|data-dir|wal-dir|config-file|initial-advertise-peer-urls|initial-cluster.*|discovery.*|force-new-cluster|proxy)$`)
+
+func settingsOf(conf etcdconf.Config) map[string]setting {
+	// In "--quota-backend-bytes -1", the model sees two switches.
+	misread := slices.ContainsFunc(conf.Flags(), func(flag string) bool { return !flagName.MatchString(flag) })
+	all := map[string]setting{}
+	for _, flag := range conf.Flags() {
+		v, _ := conf.Lookup(flag)
+		mayBeMisread := misread && v.From == etcdconf.Flag && v.Text == "true"
+		opaque := replaced.MatchString(flag) || v.From == etcdconf.Derived || mayBeMisread
+		all[flag] = setting{Value: v, onHost: conf.OnHost(flag), opaque: opaque}
+	}
+	return all
+}
+
+// launchers leave etcd's files and addresses as they are.
+var launchers = strings.Fields("bash chrt dash env ionice nice numactl runuser setpriv sh sudo taskset")
+
+// idleLine matches a line of a script that changes no file.
+var idleLine = regexp.MustCompile(`^\s*(#.*|(set|export|cd|source|\.)\s[^;&|>]*|\w+=[^;&|>]*)?$`)
+
+// onlyStarts reports whether a program is a script with one command, which is then the start of
+// etcd, or is etcd under a name such as etcd-v3.6.
+func onlyStarts(program string) bool {
+	text, err := boundedfile.Read(program)
+	if err != nil { // too large for a script
+		return strings.HasPrefix(filepath.Base(program), "etcd")
+	}
+	lines := slices.DeleteFunc(strings.Split(strings.ReplaceAll(string(text), "\\\n", " "), "\n"), idleLine.MatchString)
+	return len(lines) == 1 && !strings.ContainsAny(lines[0], ";&")
+}

@@ -1,0 +1,184 @@
+// Package trustprobe finds out from the ports of the members which secrets they trust and sign with.
+package trustprobe
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const (
+	timeout = 2 * time.Second
+	// Lists of members may be forged.
+	maxMembers, maxURLs = 64, 4
+)
+
+// Members asks all members at once. It sends them no secret, and takes a few seconds at most.
+func Members(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, members []joiner.Member) rotation.Members {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	seen := make(rotation.Members, len(members))
+	var all sync.WaitGroup
+	for i, m := range members {
+		seen[i] = rotation.Member{ID: m.ID, Name: m.Name}
+		if i < maxMembers {
+			all.Go(func() { seen[i] = member(ctx, d, cas, m) })
+		}
+	}
+	all.Wait()
+	return seen
+}
+
+func member(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, m joiner.Member) rotation.Member {
+	var client port
+	var both sync.WaitGroup
+	both.Go(func() { client = askURLs(ctx, d, cas, secret.Admin(), m.ClientURLs) })
+	peer := askURLs(ctx, d, cas, secret.Member(), m.PeerURLs)
+	both.Wait()
+	seen := rotation.Member{ID: m.ID, Name: m.Name}
+	seen.Answers = peer.cert != nil || peer.plain
+	if !seen.Answers {
+		return seen
+	}
+	seen.PlainPeers, seen.PlainClients = peer.plain, client.plain
+	for _, p := range []port{peer, client} {
+		if p.cert != nil {
+			seen.Signs = append(seen.Signs, nameOf(secret.IssuerOf(p.cert)))
+			seen.Trusts = append(seen.Trusts, p.trusts...)
+		}
+	}
+	seen.Signs, seen.Trusts = slices.Compact(seen.Signs), slices.Compact(slices.Sorted(slices.Values(seen.Trusts)))
+	if peer.cert == nil { // http shows nothing, but both ports get the secret's CA at the same start
+		peer = client
+	} else {
+		seen.After = secret.FormerOf(peer.cert)
+	}
+	for _, id := range peer.accepts {
+		// A port that asks for no certificate answers everybody. Its etcd still checks those that it dials.
+		clientPortAccepts := client.cert == nil || slices.Contains(client.accepts, id)
+		if slices.Contains(peer.trusts, id) && clientPortAccepts {
+			seen.Accepts = append(seen.Accepts, id)
+		}
+	}
+	return seen
+}
+
+// port is what one port has shown.
+type port struct {
+	plain           bool              // it answers over http
+	cert            *x509.Certificate // nil if it does not speak TLS
+	trusts, accepts []string
+}
+
+// askURLs returns the first port that answers.
+func askURLs(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, as secret.Subject, urls []string) port {
+	urls = urls[:min(len(urls), maxURLs)]
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	ports := make(chan port, len(urls))
+	for _, raw := range urls {
+		go func() { ports <- askPort(ctx, d, cas, as, raw) }()
+	}
+	for range urls {
+		if p := <-ports; p.plain || p.cert != nil {
+			return p
+		}
+	}
+	return port{}
+}
+
+// askPort tries TLS also at a URL with http: etcd can serve both on one port, and a list can be old.
+func askPort(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, as secret.Subject, raw string) (p port) {
+	u, err := url.Parse(raw)
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") {
+		return p
+	}
+	if u.Scheme == "http" {
+		p.plain = request(ctx, d, u.Host, nil) == nil
+	}
+	for _, ca := range cas {
+		if err := request(ctx, d, u.Host, p.recordingConfig(cas, ca, as)); err == nil {
+			p.accepts = append(p.accepts, ca.ID)
+		}
+	}
+	return p
+}
+
+// recordingConfig presents a certificate from one secret, whichever CAs the server asks for. During
+// the handshake, it records the certificate and the CAs of the server in p.
+func (p *port) recordingConfig(cas secret.CAs, ca *secret.CA, as secret.Subject) *tls.Config {
+	return &tls.Config{
+		MinVersion:         tls.VersionTLS12,
+		InsecureSkipVerify: true, // the point is to learn of CAs that this host does not know
+		VerifyConnection: func(state tls.ConnectionState) error {
+			cert := state.PeerCertificates[0]
+			if claims := secret.IssuerOf(cert); cas.ByID(claims) != nil && cas.SignerOf(cert) == nil {
+				return errors.New("the certificate is forged")
+			}
+			p.cert = cert
+			return nil
+		},
+		GetClientCertificate: func(asked *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			p.trusts = namesOf(asked.AcceptableCAs)
+			return secret.CAs{ca}.ClientTLS(as).GetClientCertificate(asked)
+		},
+	}
+}
+
+// request returns nil if a server answers a request. A handshake would prove nothing: with TLS 1.3
+// it ends before the server has seen the certificate.
+func request(ctx context.Context, d etcdconn.Dialer, address string, config *tls.Config) error {
+	raw, err := d.Dial(ctx, address)
+	if err != nil {
+		return err
+	}
+	defer raw.Close()
+	defer context.AfterFunc(ctx, func() { raw.Close() })()
+	conn := raw
+	if config != nil {
+		conn = tls.Client(raw, config)
+	}
+	req := &http.Request{Method: http.MethodGet, URL: &url.URL{Host: address, Path: "/version"}, Close: true}
+	if err := req.Write(conn); err != nil {
+		return err
+	}
+	status, err := bufio.NewReader(conn).Peek(len("HTTP/1.1 200"))
+	if err == nil && (string(status[:5]) != "HTTP/" || string(status[9:]) == "400") { // 400: http at a port with TLS
+		return errors.New("no answer of etcd")
+	}
+	return err
+}
+
+// namesOf returns the names of the CAs with these subjects.
+func namesOf(subjects [][]byte) (names []string) {
+	for _, der := range subjects {
+		var sequence pkix.RDNSequence
+		var subject pkix.Name
+		if _, err := asn1.Unmarshal(der, &sequence); err == nil {
+			subject.FillFromRDNSequence(&sequence)
+		}
+		names = append(names, nameOf(secret.IssuerOf(&x509.Certificate{Issuer: subject})))
+	}
+	return names
+}
+
+func nameOf(id string) string {
+	if id == "" {
+		return rotation.OwnCA
+	}
+	return id
+}

@@ -1,0 +1,147 @@
+package endpoints
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const (
+	patience   = 3 * time.Second // for an election, or a change of the members, to end
+	retryPause = 500 * time.Millisecond
+)
+
+// Search finds the voters from a host that is no member.
+type Search struct {
+	API    *etcdapi.API
+	TLS    bool
+	Seeds  []string // client URLs that the operator gave
+	Last   Memory
+	Accept joiner.ID // the cluster that may take the place of the last one, or 0
+}
+
+// Find asks the seeds and the last members.
+func (s Search) Find(ctx context.Context) (List, error) {
+	if l, same := s.unchanged(ctx); same {
+		return l, nil
+	}
+	for end := time.Now().Add(patience); ; {
+		l, err := s.askAll(ctx)
+		temporary := err != nil && exit.Code(err) == joiner.ExitNotNow
+		if !temporary || time.Now().After(end) {
+			return l, err
+		}
+		sleep.For(ctx, retryPause)
+		if ctx.Err() != nil {
+			return l, err
+		}
+	}
+}
+
+// unchanged lets one member confirm the last list. Each member that is asked may cost a login, which
+// is an entry in the log, and a token that all members keep.
+func (s Search) unchanged(ctx context.Context) (l List, same bool) {
+	changesCluster := s.Accept != 0 && s.Accept != s.Last.Cluster
+	if len(s.Last.Seeds) == 0 || changesCluster {
+		return l, false
+	}
+	answers, _ := s.API.Rosters(ctx, []string{s.Last.Seeds[rand.IntN(len(s.Last.Seeds))]})
+	if len(answers) == 0 {
+		return l, false
+	}
+	l, err := ListOf(joiner.Cluster{ID: answers[0].Cluster, Members: answers[0].Members}, s.TLS)
+	return l, err == nil && l.Cluster == s.Last.Cluster && slices.Equal(l.URLs, s.Last.Seeds) && slices.Equal(l.members, s.Last.Members)
+}
+
+// askAll also asks the voters that the answers list: without TLS, a list needs a quorum of witnesses.
+func (s Search) askAll(ctx context.Context) (List, error) {
+	asked := slices.Concat(s.Seeds, s.Last.Seeds)
+	answers, failures := s.API.Rosters(ctx, asked)
+	for _, t := range answers {
+		asked = append(asked, t.URL)
+	}
+	var listed []string
+	for _, t := range answers {
+		l, _ := ListOf(joiner.Cluster{Members: t.Members}, s.TLS)
+		listed = append(listed, slices.DeleteFunc(l.URLs, func(url string) bool { return slices.Contains(asked, url) })...)
+	}
+	more, moreFailures := s.API.Rosters(ctx, listed)
+	beliefs, disputes := joiner.Believe(append(answers, more...), nil, joiner.Discovery{})
+	mayBeOurs := func(d joiner.Dispute) bool { return s.Last.Cluster == 0 || d.Cluster == s.Last.Cluster }
+	if slices.ContainsFunc(disputes, mayBeOurs) {
+		return List{}, exit.NotNow(fmt.Errorf("%s and %s give different member lists", disputes[0].One, disputes[0].Other))
+	}
+	if len(beliefs) == 0 {
+		return List{}, unanswered(append(failures, moreFailures...))
+	}
+	var clusters []joiner.Cluster
+	for _, b := range beliefs {
+		clusters = append(clusters, joiner.Cluster{ID: b.Cluster, Members: b.Members, From: b.Word[0].URL})
+	}
+	return s.Among(ctx, clusters)
+}
+
+// Among returns the list of the cluster to follow, among some that have a quorum. Another cluster may
+// reuse an address, so after the first run it follows only the last cluster, or one restored from it.
+func (s Search) Among(ctx context.Context, clusters []joiner.Cluster) (List, error) {
+	for _, ours := range []func(joiner.Cluster) bool{
+		func(c joiner.Cluster) bool { return c.ID == s.Accept },
+		func(c joiner.Cluster) bool { return c.ID == s.Last.Cluster },
+		func(joiner.Cluster) bool { return s.Last.Cluster == 0 && s.Accept == 0 && len(clusters) == 1 },
+		func(c joiner.Cluster) bool { return s.Last.Cluster != 0 && s.restored(ctx, c) },
+	} {
+		if i := slices.IndexFunc(clusters, ours); i >= 0 {
+			return ListOf(clusters[i], s.TLS)
+		}
+	}
+	var found []string
+	for _, c := range clusters {
+		found = append(found, fmt.Sprintf("cluster %s answers at %s", c.ID, c.From))
+	}
+	if s.Last.Cluster == 0 {
+		return List{}, exit.Refused(fmt.Errorf("%s: name the one to follow, as in --accept=%s", strings.Join(found, ", and "), clusters[0].ID))
+	}
+	return List{}, exit.Refused(fmt.Errorf("the file follows cluster %s, of which no quorum answers, but %s. If that has taken its place, as after a restore, add --accept=%s",
+		s.Last.Cluster, strings.Join(found, ", and "), clusters[0].ID))
+}
+
+// restored reports whether a cluster is known to come from a snapshot of the last one. While auth is
+// on, an application may not read that.
+func (s Search) restored(ctx context.Context, c joiner.Cluster) bool {
+	marks, _ := s.API.RestoreMarks(ctx, c.From)
+	return slices.ContainsFunc(marks, func(mark joiner.Recovered) bool {
+		return slices.ContainsFunc(s.Last.Members, func(m joiner.ID) bool { return mark.LeftByRestore(m, s.Last.Cluster) })
+	})
+}
+
+func unanswered(failures []joiner.Failure) error {
+	if i := slices.IndexFunc(failures, func(f joiner.Failure) bool { return f.Denied != "" }); i >= 0 {
+		return exit.Refused(fmt.Errorf("%s denies access: %s: check --cacert, --cert, --key, --user and --password-file", failures[i].URL, failures[i].Error))
+	}
+	text := "no quorum confirms a member list"
+	for _, f := range failures[:min(len(failures), 5)] {
+		text += fmt.Sprintf("; %s: %s", f.URL, f.Error)
+	}
+	return exit.NotNow(errors.New(text))
+}
+
+// OfMember returns the list of the cluster of this host's data. The data vouches for that cluster, so
+// it is followed even if it is not the last one.
+func OfMember(p joiner.Policy, o joiner.Observation, tls bool) (List, error) {
+	s, _ := joiner.StatusOf(p, o)
+	own := slices.ContainsFunc(s.Cluster.Word, func(w joiner.Witness) bool { return w.Member == o.Disk.MemberID }) // a cluster of one has no other witness
+	confirmed := s.Quorum && (s.Backed || own)
+	if !confirmed || s.Cluster.ID != o.Disk.ClusterID {
+		return List{}, unanswered(o.Failures)
+	}
+	return ListOf(s.Cluster, tls)
+}

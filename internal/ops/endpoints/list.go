@@ -1,0 +1,121 @@
+// Package endpoints finds the client URLs of a cluster's voters, and keeps them current in a file.
+package endpoints
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// List is what applications need to know of a cluster. It is the output of -o json.
+type List struct {
+	Cluster joiner.ID `json:"cluster_id"`
+	URLs    []string  `json:"endpoints"` // sorted, so that the same members give the same file
+
+	members []joiner.ID
+	// Omitted says which URLs of voters are left out, and why.
+	Omitted []string `json:"-"`
+}
+
+// ListOf returns the client URLs of the voters that have started, whether or not they are up. Of a
+// member that serves both http and https, it takes what this host speaks. An empty list is an error.
+func ListOf(c joiner.Cluster, tls bool) (List, error) {
+	l := List{Cluster: c.ID}
+	for _, m := range c.Members {
+		if m.Learner {
+			continue
+		}
+		var usable []string
+		for _, url := range m.ClientURLs {
+			url = strings.TrimSuffix(url, "/")
+			if why := flaw(url, m); why != "" {
+				l.Omitted = append(l.Omitted, fmt.Sprintf("the client URL %.100q of member %s %s", joiner.ShownURL(url), m.ID, why))
+			} else {
+				usable = append(usable, url)
+			}
+		}
+		otherScheme := func(url string) bool { return strings.HasPrefix(url, "https:") != tls }
+		if spoken := slices.DeleteFunc(slices.Clone(usable), otherScheme); len(spoken) > 0 {
+			usable = spoken
+		}
+		l.URLs, l.members = append(l.URLs, usable...), append(l.members, m.ID)
+	}
+	if len(l.URLs) == 0 {
+		why := cmp.Or(strings.Join(l.Omitted, "; "), "none has started")
+		return l, exit.Refused(fmt.Errorf("no voter of cluster %s has a client URL for applications: %s: set ETCD_ADVERTISE_CLIENT_URLS on the members", c.ID, why))
+	}
+	l.URLs = slices.Compact(slices.Sorted(slices.Values(l.URLs)))
+	return l, nil
+}
+
+// plainURL has no character that means something in an assignment of a shell, in a unit or in a list.
+var plainURL = regexp.MustCompile(`^https?://([A-Za-z0-9_][A-Za-z0-9_.-]{0,253}|\[[0-9A-Fa-f:.]{2,45}\]):[0-9]{1,5}$`)
+
+// flaw says why a client URL of a member is of no use to applications, or returns "".
+func flaw(url string, m joiner.Member) string {
+	if !plainURL.MatchString(url) {
+		return "is not http://HOST:PORT or https://HOST:PORT"
+	}
+	if onEveryHost(url) && !slices.ContainsFunc(m.PeerURLs, onEveryHost) {
+		return "leads each application to its own host"
+	}
+	return ""
+}
+
+// defaultBridges are the addresses that Docker, Podman and libvirt give to each host.
+var defaultBridges = regexp.MustCompile(`//(172\.17\.0\.1|10\.88\.0\.1|192\.168\.122\.1):`)
+
+// onEveryHost reports whether a URL means another machine to each host that uses it.
+func onEveryHost(url string) bool { return joiner.Loopback(url) || defaultBridges.MatchString(url) }
+
+// DefaultVariable is the variable that etcdctl reads.
+const DefaultVariable = "ETCDCTL_ENDPOINTS"
+
+// Format says how a list is written.
+type Format struct {
+	Kind     string // text, env or json
+	Variable string // of env
+	NoScheme bool   // HOST:PORT, as Patroni wants it
+}
+
+var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+
+// Check rejects wrong values. The arguments name the flags that have given them.
+func (f Format) Check(kindFlag, variableFlag string) error {
+	switch {
+	case !slices.Contains([]string{"text", "env", "json"}, f.Kind):
+		return exit.Usagef("%s=%s is not text, env or json", kindFlag, f.Kind).About(strings.TrimLeft(kindFlag, "-"))
+	case !variableName.MatchString(f.Variable):
+		return exit.Usagef("%s=%q is not the name of a variable: use letters, digits and _", variableFlag, f.Variable).About(strings.TrimLeft(variableFlag, "-"))
+	case f.Variable != DefaultVariable && f.Kind != "env":
+		return exit.Usagef("%s needs %s=env", variableFlag, kindFlag).About(strings.TrimLeft(variableFlag, "-"))
+	}
+	return nil
+}
+
+// Render returns the list as a file has it.
+func (f Format) Render(l List) []byte {
+	if f.NoScheme {
+		l.URLs = slices.Clone(l.URLs)
+		for i, url := range l.URLs {
+			_, l.URLs[i], _ = strings.Cut(url, "://")
+		}
+	}
+	var b bytes.Buffer
+	switch f.Kind {
+	case "json":
+		_ = format.WriteJSON(&b, l) // cannot fail: it has only strings and an ID
+	case "env":
+		fmt.Fprintf(&b, "%s=%s\n", f.Variable, strings.Join(l.URLs, ","))
+	default:
+		fmt.Fprintln(&b, strings.Join(l.URLs, ","))
+	}
+	return b.Bytes()
+}

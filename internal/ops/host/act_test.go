@@ -1,0 +1,239 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// calls records what the members and the discovery service are asked to change.
+type calls struct {
+	Members
+	list []string
+	err  error // of the members
+}
+
+func (c *calls) note(err error, format string, args ...any) error {
+	c.list = append(c.list, fmt.Sprintf(format, args...))
+	return err
+}
+
+func conditions(u etcdapi.Under) string {
+	name := "none"
+	if u.Intent != nil {
+		name = u.Intent.Name
+	}
+	return fmt.Sprintf("seen %v, intent %s", u.Seen, name)
+}
+
+func (c *calls) Claim(_ context.Context, cluster joiner.ID, i *joiner.Intent) error {
+	return c.note(c.err, "claim %s for %s", cluster, i.Name)
+}
+
+func (c *calls) Release(_ context.Context, cluster joiner.ID, i joiner.Intent) error {
+	return c.note(c.err, "release %s of %s", cluster, i.Name)
+}
+
+func (c *calls) Forget(_ context.Context, cluster joiner.ID, i joiner.Intent) error {
+	return c.note(c.err, "forget %s of %s", cluster, i.Name)
+}
+
+func (c *calls) Add(_ context.Context, cluster joiner.ID, urls []string, learner bool, u etcdapi.Under) error {
+	return c.note(c.err, "add %s to %s, learner %v, %s", urls, cluster, learner, conditions(u))
+}
+
+func (c *calls) Remove(_ context.Context, cluster joiner.ID, m joiner.Member, u etcdapi.Under) error {
+	return c.note(c.err, "remove %s from %s, %s", m.ID, cluster, conditions(u))
+}
+
+func (c *calls) Update(_ context.Context, cluster joiner.ID, m joiner.Member, urls []string, u etcdapi.Under) error {
+	return c.note(c.err, "update %s of %s to %s, %s", m.ID, cluster, urls, conditions(u))
+}
+
+func (c *calls) Promote(_ context.Context, cluster joiner.ID, m joiner.Member, u etcdapi.Under) error {
+	return c.note(c.err, "promote %s of %s, %s", m.ID, cluster, conditions(u))
+}
+
+func (c *calls) MoveLeader(_ context.Context, cluster joiner.ID, m joiner.Member) error {
+	return c.note(c.err, "move the leadership of %s to %s", cluster, m.ID)
+}
+
+// service is the discovery service that calls records.
+type service struct{ *calls }
+
+func (r service) Look(context.Context) joiner.Discovery { return joiner.Discovery{} }
+
+func (r service) Register(_ context.Context, e joiner.Entry) error {
+	return r.note(nil, "register %s", e.Value)
+}
+
+func (r service) Forget(_ context.Context, e joiner.Entry) error {
+	return r.note(errors.New("no leave"), "delete %s", e.Value)
+}
+
+func (r service) Forgettable(joiner.Entry) error { return nil }
+
+const itsURL = "http://10.0.0.9:2380"
+
+// actor returns a host that saw two founders and a later member. Its etcd is 3.6.16.
+func actor(t *testing.T) (*Host, *calls, *strings.Builder) {
+	t.Helper()
+	c, text, log := &calls{}, &strings.Builder{}, logrus.New()
+	log.Out = text
+	binary := filepath.Join(t.TempDir(), "etcd")
+	fakeEtcd(t, binary, "3.6.16")
+	h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: t.TempDir(), PeerURLs: []string{"http://10.0.0.4:2380"}}}, API: c,
+		Etcd: etcdbin.Program{Source: etcdbin.Source{Binary: binary}}, Reporter: logging.NewReporter(log), Sources: discovery.Several{Founding: service{c}}}
+	h.Last.Discovery = joiner.Discovery{Kind: joiner.KindV2, Token: "t", Size: 2, Entries: []joiner.Entry{
+		{Key: "1", Value: "n1=http://10.0.0.1:2380"}, {Key: "2", Value: "n2=" + itsURL}, {Key: "3", Value: "n9=" + itsURL}, {Key: "5", Value: "n5=http://10.0.0.5:2380"},
+	}}
+	release, err := h.Etcd.Run(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	h.Last.EtcdRelease = release
+	return h, c, text
+}
+
+// decided returns a plan with everything that a step may need.
+func decided(step joiner.Step) joiner.Plan {
+	return joiner.Plan{Step: step, Cluster: 0xc1, Seen: []joiner.ID{1, 9}, Intent: &joiner.Intent{Name: "n4"}, Learner: true,
+		Member: &joiner.Member{ID: 9, PeerURLs: []string{itsURL}}, Entry: &joiner.Entry{Key: "4", Value: "n4=http://10.0.0.4:2380"}}
+}
+
+// TestDo: each step sends the change that was decided, under its conditions. If the
+// etcd version of this host changed since, it sends none.
+func TestDo(t *testing.T) {
+	const under = "seen [1 9], intent n4"
+	failed := errors.New("refused")
+	for _, c := range []struct {
+		step    joiner.Step
+		changed bool // this host's etcd, after the decision
+		err     error
+		calls   []string
+	}{
+		{joiner.StepClaim, false, nil, []string{"claim c1 for n4"}},
+		{joiner.StepRelease, false, nil, []string{"release c1 of n4"}},
+		{joiner.StepForget, false, nil, []string{"forget c1 of n4"}},
+		{joiner.StepAdd, false, nil, []string{"add [http://10.0.0.4:2380] to c1, learner true, " + under}},
+		{joiner.StepAdd, false, failed, []string{"add [http://10.0.0.4:2380] to c1, learner true, " + under}},
+		{joiner.StepAdd, true, nil, nil},
+		{joiner.StepRemove, false, nil, []string{"remove 9 from c1, " + under, "delete n9=" + itsURL}}, // never of a founder
+		{joiner.StepRemove, false, failed, []string{"remove 9 from c1, " + under}},
+		{joiner.StepRemove, true, nil, nil},
+		{joiner.StepUpdate, false, nil, []string{"update 9 of c1 to [http://10.0.0.4:2380], " + under}},
+		{joiner.StepPromote, false, nil, []string{"promote 9 of c1, " + under}},
+		{joiner.StepMoveLeader, false, nil, []string{"move the leadership of c1 to 9"}},
+		{joiner.StepRegister, false, nil, []string{"register n4=http://10.0.0.4:2380"}},
+		{joiner.StepEmit, false, errors.New(`step "emit" cannot be carried out`), nil},
+	} {
+		h, sent, text := actor(t)
+		if c.step != joiner.StepEmit {
+			sent.err = c.err
+		}
+		if c.changed {
+			fakeEtcd(t, h.Etcd.Binary, "3.7.3")
+		}
+		err := h.Do(t.Context(), decided(c.step))
+		if wrong := err != nil; wrong != (c.changed || c.err != nil) || c.changed && !strings.Contains(err.Error(), "from 3.6.16 to 3.7.3") {
+			t.Errorf("%s: %v", c.step, err)
+		}
+		if done := len(h.Taken) == 1; done != (err == nil) {
+			t.Errorf("%s: -o json would print %v after %v", c.step, h.Taken, err)
+		}
+		if !slices.Equal(sent.list, c.calls) {
+			t.Errorf("%s: sent %q, want %q", c.step, sent.list, c.calls)
+		}
+		if forgets := len(sent.list) == 2; forgets != strings.Contains(text.String(), "still has the registration of the removed member: no leave") {
+			t.Errorf("%s: logged %s", c.step, text)
+		}
+	}
+}
+
+func TestFormerLeaderServesAfterATransfer(t *testing.T) {
+	h, sent, _ := actor(t)
+	synctest.Test(t, func(t *testing.T) {
+		for failure, want := range map[error]time.Duration{nil: TransferPause, errors.New("refused"): 0} {
+			sent.err = failure
+			began := time.Now()
+			if err := h.Do(t.Context(), decided(joiner.StepMoveLeader)); time.Since(began) != want {
+				t.Errorf("the step has returned %v after %s, want after %s", err, time.Since(began), want)
+			}
+		}
+	})
+}
+
+// TestFounderSteps: a founder writes its record before it registers, and marks the
+// acknowledged registration. A start makes it final that the record is spent.
+func TestFounderSteps(t *testing.T) {
+	h, sent, _ := actor(t)
+	recorded := func() joiner.Record {
+		t.Helper()
+		d, err := datadir.Read(h.Settings.Policy.DataDir, "")
+		if err != nil || d.Record == nil {
+			t.Fatalf("%+v, %v", d, err)
+		}
+		return *d.Record
+	}
+	for _, step := range []joiner.Step{joiner.StepRecord, joiner.StepRegister} {
+		if err := h.Do(t.Context(), decided(step)); err != nil {
+			t.Fatal(err)
+		}
+		if r := recorded(); r.Token != "t" || r.MemberID != 4 || r.Registered != (step == joiner.StepRegister) || r.Spent {
+			t.Errorf("after %s: %+v", step, r)
+		}
+	}
+	r := recorded()
+	r.Spent = true // as after the loss of the WAL and the database
+	h.Last.Disk = joiner.Disk{State: joiner.DiskFresh, Record: &r}
+	sent.list = nil
+	h.Settle(t.Context(), decided(joiner.StepEmit))
+	if r := recorded(); !r.Spent || !slices.Equal(sent.list, []string{"register n4=http://10.0.0.4:2380"}) {
+		t.Errorf("%+v, sent %q", r, sent.list)
+	}
+	h.Settle(t.Context(), joiner.Plan{Step: joiner.StepEmit})
+	if len(sent.list) != 1 {
+		t.Errorf("sent %q", sent.list)
+	}
+}
+
+// TestChangesAskOnceMore: before a change, even an unchanged file is run again: it may
+// be a script.
+func TestChangesAskOnceMore(t *testing.T) {
+	dir := t.TempDir()
+	file, version := filepath.Join(dir, "etcd"), filepath.Join(dir, "version")
+	write := func(path, text string) {
+		if err := os.WriteFile(path, []byte(text), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write(file, "#!/bin/sh\ncat "+version)
+	for _, step := range []joiner.Step{joiner.StepAdd, joiner.StepRemove} {
+		h := &Host{Etcd: etcdbin.Program{Source: etcdbin.Source{Binary: file}}, Reporter: logging.NewReporter(logrus.New())}
+		write(version, "etcd Version: 3.5.35\n")
+		h.Last.EtcdRelease = h.etcdVersion(t.Context())
+		write(version, "etcd Version: 3.6.16\n")
+		err := h.Do(t.Context(), joiner.Plan{Step: step})
+		if err == nil || !strings.Contains(err.Error(), "from 3.5.35 to 3.6.16") {
+			t.Errorf("%s: %v", step, err)
+		}
+		wantVersion(t, &h.Etcd, 6)
+	}
+}

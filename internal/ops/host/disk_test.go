@@ -1,0 +1,269 @@
+package host
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// startsEtcd locks the database, as an etcd does that starts after the decision.
+func startsEtcd(t *testing.T, dir string) {
+	t.Helper()
+	f, err := os.Open(filepath.Join(dir, "member", "snap", "db"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { f.Close() })
+	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func makes(t *testing.T, dir string, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		if err := os.MkdirAll(filepath.Join(dir, name), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// TestDiskUnderneath: the disk changes between the decision and the step. What may pass
+// is tried again, and the rest is refused with a hint. No data is moved either way.
+func TestDiskUnderneath(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		step   joiner.Step
+		change func(dir string)
+		hint   string // "" = it is tried again
+	}{
+		{"an etcd starts on the data", joiner.StepArchive, func(dir string) { startsEtcd(t, dir) }, ""},
+		{"there are three archives", joiner.StepArchive, func(dir string) {
+			makes(t, dir, "member.removed-20260101T000000Z", "member.removed-20260102T000000Z", "member.removed-20260103T000000Z")
+		}, "archives"},
+		{"member becomes a link", joiner.StepRecord, func(dir string) {
+			member := filepath.Join(dir, "member")
+			if err := errors.Join(os.Rename(member, dir+"-elsewhere"), os.Symlink(dir+"-elsewhere", member)); err != nil {
+				t.Fatal(err)
+			}
+		}, "-wal-dir"},
+		{"the data dir becomes a file", joiner.StepRecord, func(dir string) {
+			if err := errors.Join(os.Rename(dir, dir+"-elsewhere"), os.WriteFile(dir, nil, 0o600)); err != nil {
+				t.Fatal(err)
+			}
+		}, "writable"},
+	} {
+		h, _, _ := actor(t)
+		h.Settings.Policy.DataDir, _ = damagedDir(t)
+		c.change(h.Settings.Policy.DataDir)
+		before := pathsIn(t, filepath.Dir(h.Settings.Policy.DataDir))
+		err := h.Do(t.Context(), decided(c.step))
+		var refusal *joiner.Refusal
+		if refused := errors.As(err, &refusal); err == nil || refused != (c.hint != "") || refused && !strings.Contains(refusal.Hint, c.hint) {
+			t.Errorf("%s: %v, %+v", c.name, err, refusal)
+		}
+		if after := pathsIn(t, filepath.Dir(h.Settings.Policy.DataDir)); strings.Join(before, "\n") != strings.Join(after, "\n") {
+			t.Errorf("%s: there were %q, and are %q", c.name, before, after)
+		}
+	}
+}
+
+// full is a discovery service that takes no registration and deletes none.
+type full struct{ discovery.Source }
+
+func (full) Register(context.Context, joiner.Entry) error { return errors.New("no room") }
+
+// TestRegistrationFails: only an acknowledged registration is on the disk. A member that
+// runs does not fail for it.
+func TestRegistrationFails(t *testing.T) {
+	h, sent, text := actor(t)
+	h.Sources = discovery.Several{Founding: full{}}
+	if err := h.Do(t.Context(), decided(joiner.StepRecord)); err != nil {
+		t.Fatal(err)
+	}
+	if err := h.Do(t.Context(), decided(joiner.StepRegister)); err == nil || !strings.Contains(err.Error(), "no room") {
+		t.Errorf("register: %v", err)
+	}
+	if d, err := datadir.Read(h.Settings.Policy.DataDir, ""); err != nil || d.Record == nil || d.Record.Registered {
+		t.Errorf("%+v, %v", d.Record, err)
+	}
+	if err := h.Do(t.Context(), decided(joiner.StepRemove)); err != nil || len(sent.list) != 1 {
+		t.Errorf("remove: %v, sent %q", err, sent.list)
+	}
+	h.Settle(t.Context(), decided(joiner.StepEmit))
+	if !strings.Contains(text.String(), "no room") {
+		t.Errorf("logged %s", text)
+	}
+}
+
+// TestFounderOfList: a founder of a list leaves a mark beside its data dir, and founds
+// also where that cannot be written.
+func TestFounderOfList(t *testing.T) {
+	for _, writable := range []bool{true, false} {
+		h, _, text := actor(t)
+		h.Settings.Policy.DataDir = filepath.Join(t.TempDir(), "data")
+		h.Last.Discovery.Kind = joiner.KindStatic
+		mark := h.Settings.Policy.DataDir + ".elastic-etcd-founder.json"
+		if !writable {
+			makes(t, mark, "in the way")
+		}
+		if err := h.Do(t.Context(), decided(joiner.StepRecord)); err != nil {
+			t.Fatal(err)
+		}
+		if warned := strings.Contains(text.String(), "if the data dir is lost"); warned == writable {
+			t.Errorf("writable %v: logged %s", writable, text)
+		}
+		if err := os.RemoveAll(h.Settings.Policy.DataDir); err != nil {
+			t.Fatal(err)
+		}
+		if d, err := datadir.Read(h.Settings.Policy.DataDir, ""); err != nil || (d.Record != nil && d.Record.Spent) != writable {
+			t.Errorf("writable %v, without its data dir: %+v, %v", writable, d.Record, err)
+		}
+	}
+}
+
+// TestFinal: errors that may pass are tried again (75), the others need a human (78).
+func TestFinal(t *testing.T) {
+	var refusal *joiner.Refusal
+	for _, passing := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EIO} {
+		if err := refuseUnlessTemporary(fmt.Errorf("write founder record: %w", passing), "hint"); err == nil || errors.As(err, &refusal) {
+			t.Errorf("%v: %v is final", passing, err)
+		}
+	}
+	if err := refuseUnlessTemporary(syscall.EROFS, "hint"); !errors.As(err, &refusal) || refusal.Hint != "hint" {
+		t.Errorf("a read-only disk: %v", err)
+	}
+	if err := refuseUnlessTemporary(nil, "hint"); err != nil {
+		t.Errorf("no error: %v", err)
+	}
+}
+
+func TestRecordOverLink(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.Symlink(t.TempDir(), filepath.Join(dir, "member")); err != nil {
+		t.Fatal(err)
+	}
+	h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: dir}}}
+	err := h.writeFounderRecord(joiner.Entry{Key: "1"})
+	var refusal *joiner.Refusal
+	if !errors.Is(err, datadir.ErrLink) || !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "-wal-dir") || refusal.HintFlags != "data-dir wal-dir" {
+		t.Errorf("got %v", err)
+	}
+	if hint := readFailed(err).Hint; !strings.Contains(hint, "chown -h root LINK") {
+		t.Errorf("hint %q", hint)
+	}
+}
+
+// TestRepairArchive: after the archive, the host can prove that it ran, and founds no
+// cluster.
+func TestRepairArchive(t *testing.T) {
+	for _, c := range []struct {
+		reason joiner.Reason
+		record bool
+		token  string
+		says   string
+	}{
+		{joiner.Repair, true, "a token", "the data of this host"},
+		{joiner.Repair, true, "", "the data of this host"},
+		{joiner.DataRemoved, true, "a token", "the data of the removed member"},
+		{joiner.DataRemoved, false, "a token", "the data of the removed member"},
+	} {
+		dir, _ := damagedDir(t)
+		var text bytes.Buffer
+		log := logrus.New()
+		log.Out = &text
+		h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: dir}}, Reporter: logging.NewReporter(log)}
+		h.Last.Discovery.Token, h.Last.Disk.MemberID = c.token, 7
+		if err := h.Archive(joiner.Plan{Reason: c.reason, RecordRun: c.record}); err != nil {
+			t.Fatal(err)
+		}
+		d, err := datadir.Read(dir, "")
+		if err != nil || d.State != joiner.DiskFresh || len(d.Archives) != 1 || (d.Record != nil) != c.record || c.record && *d.Record != (joiner.Record{Token: c.token, MemberID: 7, Spent: true}) {
+			t.Errorf("%t, %q: %+v, %v", c.record, c.token, d, err)
+		}
+		if !strings.Contains(text.String(), "archived "+c.says+" as ") {
+			t.Errorf("%t: logged %s", c.record, text.String())
+		}
+	}
+}
+
+// TestDeniedData: status goes on without data that the user cannot read. The others, and
+// status --can-stop, do not.
+func TestDeniedData(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("SKIPPED: root becomes another user for this")
+	}
+	dir := t.TempDir()
+	asNobody(func() {
+		for _, goesOn := range []bool{true, false} {
+			h := &Host{Settings: settings.Settings{SkipsDeniedData: goesOn, Policy: joiner.Policy{DataDir: filepath.Join(dir, "data")}}}
+			d, err := h.ReadDisk()
+			if said := fmt.Sprint(d.Unread, err); (err == nil) != goesOn || !strings.Contains(said, "denied: run this command with sudo") {
+				t.Errorf("goes on %t: %+v, %v", goesOn, d, err)
+			}
+		}
+	})
+}
+
+// asNobody runs f in a thread of another user, which ends with it.
+func asNobody(f func()) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		runtime.LockOSThread()
+		syscall.RawSyscall(syscall.SYS_SETRESUID, ^uintptr(0), 65534, ^uintptr(0))
+		f()
+	}()
+	<-done
+}
+
+// TestUnitIsNotStopped: leave stops the unit only if the unit's own data shows the
+// removal.
+func TestUnitIsNotStopped(t *testing.T) {
+	dir, _ := damagedDir(t)
+	for _, c := range []struct{ unit, ours, says string }{
+		{"", t.TempDir(), "has no member data"},
+		{"", dir, "has no member data"},
+		{"/var/lib/etcd", dir, `its data dir is "/var/lib/etcd"`},
+	} {
+		h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: c.ours}}}
+		unit := generator.Unit{Command: []string{"/usr/bin/etcd", "--data-dir=" + c.unit}}
+		if err := h.awaitRemoval(t.Context(), etcdunit.Of(unit)); err == nil || !strings.Contains(err.Error(), c.says) {
+			t.Errorf("%q, %q: %v, want %s", c.unit, c.ours, err, c.says)
+		}
+	}
+}
+
+func TestAddToASuccessorSpendsTheFounderRecord(t *testing.T) {
+	for _, successor := range []bool{false, true} {
+		h, _, _ := actor(t)
+		dir := t.TempDir()
+		h.Settings.Policy.DataDir = dir
+		if err := datadir.WriteRecord(dir, "", joiner.Record{Token: "a token", MemberID: 7}); err != nil {
+			t.Fatal(err)
+		}
+		if err := h.Do(t.Context(), joiner.Plan{Step: joiner.StepAdd, Learner: true, RecordRun: successor}); err != nil {
+			t.Fatal(err)
+		}
+		if d, err := datadir.Read(dir, ""); err != nil || d.Record.Spent != successor {
+			t.Errorf("successor: %t; the record is %+v (%v)", successor, d.Record, err)
+		}
+	}
+}

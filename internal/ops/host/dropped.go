@@ -1,0 +1,121 @@
+package host
+
+import (
+	"context"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
+	"github.com/sttts/elastic-etcd/internal/etcd/trustprobe"
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// AskSecrets asks the members which secrets they trust and sign with, and returns those that the
+// cluster has dropped. It changes nothing.
+func (h *Host) AskSecrets(ctx context.Context, s joiner.Status) (rotation.Members, secret.Dropped) {
+	return h.askSecrets(ctx, s, s.Cluster.Members, len(s.Cluster.Members))
+}
+
+// askSecrets is AskSecrets for some of the members of a cluster that has size members.
+func (h *Host) askSecrets(ctx context.Context, s joiner.Status, asked []joiner.Member, size int) (rotation.Members, secret.Dropped) {
+	cas := h.Settings.CAs
+	members := trustprobe.Members(ctx, etcdconn.For(s), cas, asked)
+	var dropped secret.Dropped
+	if certs := h.Settings.Certs; certs != nil {
+		dropped = certs.Dropped
+	}
+	dropped = dropped.With(h.recordedDropped(ctx, s)...)
+	for _, id := range members.SeenDropped(cas.Except(dropped).IDs(), size) {
+		dropped = dropped.With(h.revocation(id))
+	}
+	return members.Knowing(dropped.IDs()), dropped
+}
+
+// recordedDropped returns the cluster's record, or nothing if that cannot be read at the moment.
+func (h *Host) recordedDropped(ctx context.Context, s joiner.Status) secret.Dropped {
+	if !s.Quorum || h.API == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	key, _ := h.API.Store(s.Cluster.ID).Get(ctx, rotation.DroppedKey)
+	return rotation.OpenDropped(h.Settings.CAs, key.Value)
+}
+
+func (h *Host) revocation(id string) secret.Revocation {
+	if ca := h.Settings.CAs.ByID(id); ca != nil {
+		return ca.Revocation()
+	}
+	var dir membercerts.Dir
+	if h.Settings.Certs != nil {
+		dir = h.Settings.Certs.Dir
+	}
+	return dir.Revocation(id)
+}
+
+// Ignore takes dropped secrets out of this command's settings, and warns if the file has one.
+func (h *Host) Ignore(dropped secret.Dropped) {
+	s := &h.Settings
+	warning := s.IgnoreDropped(dropped)
+	if warning != "" && h.Reporter != nil {
+		h.Reporter.Log.Warn(warning)
+	}
+	if s.Certs != nil {
+		s.Certs.Ignore(dropped)
+	}
+}
+
+// withoutDropped returns the secrets that applications may be given. A machine that is no member has no
+// record on disk, so it asks.
+func (h *Host) withoutDropped(s joiner.Status) secret.CAs {
+	if len(h.Settings.CAs) < 2 {
+		return h.Settings.CAs
+	}
+	_, dropped := h.AskSecrets(context.Background(), s)
+	h.Ignore(dropped)
+	return h.Settings.CAs
+}
+
+// recordDroppedAtStart records the secret that this host's etcd stops trusting with this start.
+func (h *Host) recordDroppedAtStart() error {
+	certs := h.Settings.Certs
+	if id, left := certs.Left(); left {
+		certs.Ignore(secret.Dropped{h.revocation(id)})
+	}
+	return certs.RecordDropped()
+}
+
+// ShareDropped brings the cluster's record of dropped secrets and Settings.Certs up to date with each
+// other. It returns the IDs in the record if it has written that, or would in a dry run. Between
+// rotations it costs one read.
+func (h *Host) ShareDropped(ctx context.Context, s joiner.Status, dryRun bool) (written []string, err error) {
+	certs, store := h.Settings.Certs, h.API.Store(s.Cluster.ID)
+	key, err := store.Get(ctx, rotation.DroppedKey)
+	if err != nil {
+		return nil, err
+	}
+	recorded := rotation.OpenDropped(h.Settings.CAs, key.Value)
+	certs.Ignore(recorded)
+	former := certs.Dir.Former()
+	var missing secret.Dropped
+	if len(rotation.Unrecorded(certs.Dropped, recorded)) > 0 || (former != "" && !certs.Dropped.HasID(former)) {
+		members, dropped := h.AskSecrets(ctx, s)
+		certs.Ignore(dropped)
+		missing = slices.DeleteFunc(rotation.Unrecorded(dropped, recorded), func(r secret.Revocation) bool { return !members.MostDistrust(r.ID) })
+	}
+	// The record must outlive the secret that has signed it, so each secret of a rotation signs it.
+	lacksSignature := len(recorded) > 0 && slices.ContainsFunc(certs.CAs, func(ca *secret.CA) bool {
+		return rotation.OpenDropped(secret.CAs{ca}, key.Value) == nil
+	})
+	if len(missing) == 0 && !lacksSignature {
+		return nil, nil
+	}
+	recorded = recorded.With(missing...)
+	if !dryRun {
+		key.Value, key.Lease = rotation.SealDropped(certs.CAs, recorded), 0
+		_, err = store.PutIf(ctx, key) // if another host was faster, the next run adds what is missing
+	}
+	return recorded.IDs(), err
+}

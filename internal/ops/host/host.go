@@ -1,0 +1,182 @@
+// Package host implements joiner.World on a real machine. It observes the data dir, the discovery
+// sources and the members, and carries out the steps that package joiner decides on.
+package host
+
+import (
+	"context"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Host is the machine that this process runs on, with its connections to the discovery sources and
+// the cluster. It implements joiner.World, and is not safe for concurrent use.
+type Host struct {
+	Settings settings.Settings
+	Disk     datadir.Reader
+	Sources  discovery.Several
+	API      Members
+	Observer Observer        // nil on a real machine
+	Etcd     etcdbin.Program // the etcd binary that would start here
+	Reporter *logging.Reporter
+	Root     string // the directory that contains /etc, or "" for /
+	// Deliverable checks that etcd's configuration could be written. It is nil if the command
+	// writes none.
+	Deliverable func() error
+	// NextStart returns the settings with which the unit would start etcd now. It changes nothing.
+	NextStart func(context.Context, *etcdunit.Target) (settings.Settings, error)
+
+	Last  joiner.Observation // the latest observation
+	Taken []joiner.Plan      // the steps that have succeeded, in order
+
+	lastWarning  map[string]string   // the latest warning by topic, so that it is not repeated
+	missingSince time.Time           // since when the discovery service lacks a registration that it acknowledged
+	registered   chan struct{}       // signals new registrations; see watchRegistrations
+	logFile      string              // etcd's; see FindLogFile
+	probes       int                 // the number of observations so far
+	resumes      bool                // this run only decides whether etcd may start; see Start
+	knocked      knocks              // see knock
+	quotas       map[joiner.ID]int64 // see addQuotas
+	chosenAt     time.Time           // see signToJoin
+	image        image               // see addUpgradeFacts
+	startCheck   startCheck          // see unstartable
+	snapshotAt   time.Time           // when a snapshot before a removal was last attempted
+	snapshotOf   joiner.ID           // the cluster of that snapshot
+	unrecorded   time.Time           // when a record of silence could last not be changed
+}
+
+// Members is the part of etcdapi.API that a Host uses to query clusters and change their
+// membership. Tests substitute their own.
+type Members interface {
+	Look(ctx context.Context, where etcdapi.Where) etcdapi.Snapshot
+	Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
+	Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) error
+	Forget(ctx context.Context, cluster joiner.ID, begun joiner.Intent) error
+	Add(ctx context.Context, cluster joiner.ID, peerURLs []string, learner bool, under etcdapi.Under) error
+	Remove(ctx context.Context, cluster joiner.ID, m joiner.Member, under etcdapi.Under) error
+	Update(ctx context.Context, cluster joiner.ID, m joiner.Member, peerURLs []string, under etcdapi.Under) error
+	Promote(ctx context.Context, cluster joiner.ID, m joiner.Member, under etcdapi.Under) error
+	MoveLeader(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	Marked(ctx context.Context, cluster joiner.ID) (*joiner.Recovered, error)
+	MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Recovered) error
+	Survey(ctx context.Context, members []joiner.Member, where etcdapi.Where) []joiner.Sighting
+	Copies(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
+	CopiesOfFollowers(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
+	LastComparison(ctx context.Context, cluster joiner.ID) ([]byte, error)
+	RecordComparison(ctx context.Context, cluster joiner.ID, record []byte) error
+	WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member
+	Revision(ctx context.Context, cluster joiner.ID) (int64, error)
+	Compact(ctx context.Context, cluster joiner.ID, m joiner.Member, revision int64) error
+	EachKey(ctx context.Context, cluster joiner.ID, visit func(key string, bytes int64)) error
+	ClearNoSpace(ctx context.Context, cluster joiner.ID) error
+	Defragment(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	Serves(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	V2Data(ctx context.Context, cluster joiner.ID) joiner.V2Data
+	Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID) (*etcdapi.Stream, error)
+	KeepsSilences(ctx context.Context, cluster joiner.ID) bool
+	RecordSilence(ctx context.Context, s joiner.NewSilence) (written bool, err error)
+	ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.FoundSilence) error
+	DefragmentFollower(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	KeepIntent(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
+	Stir(ctx context.Context, cluster joiner.ID) error
+	Store(cluster joiner.ID) etcdapi.Store
+	Vitals(ctx context.Context, m joiner.Member) (etcdapi.Vitals, error)
+	RoundTrip(ctx context.Context, m joiner.Member) time.Duration
+	Knock(ctx context.Context, as etcdapi.PeerDialer, members []joiner.Member) []joiner.PeerAnswer
+	patroni.Store
+	Close()
+}
+
+// New sets up the clients for the discovery sources and the members. It sends no request yet. The
+// caller must call Close.
+func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
+	h := &Host{Settings: s, Etcd: etcdbin.Program{Source: s.Etcd}, Reporter: r, lastWarning: map[string]string{}}
+	var err error
+	if h.Sources, err = s.Sources.Connect(); err != nil {
+		return nil, err
+	}
+	h.API, err = etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, ClientPort: s.ClientPort, Client: s.Client, Peer: s.Peer, ClientTLS: s.ClientTLS, PeerTLS: s.PeerTLS, PeerAutoTLS: s.PeerAutoTLS, CipherSuites: s.CipherSuites, As: s.Credentials, Own: s.Policy.PeerURLs, Thorough: s.Thorough, Records: trustedRecords(s), SizeKeys: s.CAs.OrderKeys()})
+	if err != nil {
+		return nil, exit.Usagef("%w", err)
+	}
+	return h, nil
+}
+
+// Close closes the connections and the decision history.
+func (h *Host) Close() {
+	h.Sources.Close()
+	h.API.Close()
+	h.Reporter.History.Close()
+}
+
+// Decision is a decision loop of package joiner, such as joiner.Run.
+type Decision func(context.Context, joiner.Policy, joiner.World) (joiner.Plan, error)
+
+// Run runs decide until it reaches a result or -timeout expires. With --standby there is no time
+// limit.
+func (h *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
+	h.ReadAhead(ctx)
+	limited := ctx
+	if !h.Settings.Policy.Standby {
+		var cancel context.CancelFunc
+		limited, cancel = context.WithTimeout(ctx, h.Settings.Timeout)
+		defer cancel()
+	}
+	h.Reporter.Until, _ = limited.Deadline()
+	plan, err := decide(limited, h.Settings.Policy, h)
+	if err != nil {
+		return plan, exit.Unexpected(err)
+	}
+	return markInterrupted(ctx, plan), nil
+}
+
+// Start decides whether etcd may start, and how. If this host has data, the only question is
+// whether etcd may resume with it, so probes need not wait for every member.
+func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
+	h.resumes = true
+	plan, err := h.Run(ctx, joiner.Run)
+	if err == nil && plan.Step == joiner.StepEmit {
+		plan.Config.More = h.Settings.Derived
+		h.chooseToStart(ctx)
+		h.RecordMounts()
+	}
+	if err == nil && plan.Step == joiner.StepEmit && h.Last.Disk.State == joiner.DiskFresh {
+		if err := h.makeDirs(); err != nil { // for a member that was added by hand
+			h.Reporter.Log.Warn(err)
+		}
+		return plan, h.noteFounding(*plan.Config)
+	}
+	return plan, err
+}
+
+// Finish logs how the run ended, and returns an error with the plan's exit code, or nil on success.
+func (h *Host) Finish(plan joiner.Plan) error {
+	h.Reporter.End(plan)
+	if plan.Exit != joiner.ExitDone {
+		return exit.Silently(plan.Exit)
+	}
+	return nil
+}
+
+// markInterrupted turns a plan that a signal cut short into a temporary failure.
+func markInterrupted(ctx context.Context, plan joiner.Plan) joiner.Plan {
+	if ctx.Err() != nil && !plan.Final() {
+		plan.Text, plan.Exit = "interrupted: "+plan.Text, joiner.ExitNotNow
+	}
+	return plan
+}
+
+// Decided records a decision and its inputs in the history.
+func (h *Host) Decided(d joiner.Decision) { h.Reporter.History.Decided(d) }
+
+// Report logs a step or a wait.
+func (h *Host) Report(plan joiner.Plan) { h.Reporter.Step(plan) }

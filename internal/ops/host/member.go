@@ -1,0 +1,71 @@
+package host
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// RunAsMember runs a decision about this host's member, and then acts on its result: a voter
+// registers with the discovery service, and the unit of a removed member is stopped.
+func (h *Host) RunAsMember(ctx context.Context, t *etcdunit.Target, decide Decision) (joiner.Plan, error) {
+	plan, err := h.Run(ctx, decide)
+	if err != nil {
+		return plan, err
+	}
+	if plan.Step == joiner.StepDone {
+		h.announce(ctx, plan)
+	}
+	if plan.Reason == joiner.LeaveDone && t.Name != "" {
+		h.stopRemoved(ctx, t)
+	}
+	return plan, nil
+}
+
+// removalTimeout bounds the wait for a removed etcd, which exits about a second after it has
+// applied its removal.
+const removalTimeout = 15 * time.Second
+
+// stopRemoved stops the unit of a removed member. An etcd with the defect removal-panics exits with
+// a failure, so Restart= would start it again and it would rejoin.
+//
+// The unit is stopped only if the data on this host confirms the removal, because a wrong -data-dir
+// or a forged member list must not stop the etcd of a current member.
+func (h *Host) stopRemoved(ctx context.Context, t *etcdunit.Target) {
+	err := h.awaitRemoval(ctx, t)
+	if err == nil {
+		err = t.Manager.Stop(ctx, t.Name)
+	}
+	if err != nil {
+		h.Reporter.Log.Warnf("%s not stopped: %v: a restart may join the cluster again. If elastic-etcd status does not list this host, run: systemctl disable --now %[1]s", t.Name, err)
+	}
+}
+
+// awaitRemoval waits until etcd has written its removal to disk, or has exited.
+func (h *Host) awaitRemoval(ctx context.Context, t *etcdunit.Target) error {
+	p := h.Settings.Policy
+	if unitDir := t.Etcd.Path("data-dir"); unitDir != "" && unitDir != p.DataDir {
+		return fmt.Errorf("its data dir is %q, not %q", unitDir, p.DataDir)
+	}
+	limited, cancel := context.WithTimeout(ctx, removalTimeout)
+	defer cancel()
+	for {
+		disk, err := h.Disk.Read(p.DataDir, p.WALDir)
+		switch {
+		case err != nil:
+			return err
+		case disk.State != joiner.DiskData:
+			return fmt.Errorf("data dir %q has no member data", p.DataDir)
+		case disk.Removed || !disk.Running:
+			return nil
+		}
+		sleep.For(limited, 20*time.Millisecond)
+		if limited.Err() != nil {
+			return fmt.Errorf("its etcd still runs, and data dir %q does not show the removal", p.DataDir)
+		}
+	}
+}

@@ -1,0 +1,153 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/preflight"
+)
+
+// observe is Observe for the etcd that is chosen now.
+func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
+	var o joiner.Observation
+	var err error
+	o.EtcdRelease = h.etcdVersion(ctx)
+	o.EtcdVersion = o.EtcdRelease.Version
+	h.Disk.Etcd, h.Disk.Lenient = o.EtcdVersion, h.Settings.Policy.LenientData
+	if o.Disk, err = h.ReadDisk(); err != nil {
+		return o, readFailed(err)
+	}
+	o.Discovery, o.Hints = h.querySources(ctx, o.Disk)
+	o.Discovery = o.Discovery.After(h.Last.Discovery)
+	h.warnOfHints(o.Hints)
+	selfCheck := h.startPreflight(ctx, o)
+	at := Where(o.Discovery, o.Hints, h.probes)
+	h.probes++
+	at.Data, at.Self, at.Known, at.Resumes = o.Disk.ClusterID, o.Disk.MemberID, o.Disk.Members, h.resumes
+	at.Restore, at.Running, at.Plain = o.Disk.Restore, o.Disk.Running, h.leavesHTTP(o.Disk)
+	if o.Disk.Unread != "" { // the running etcd knows the members, too
+		at.OwnClients = h.Settings.OwnClientURLs
+	}
+	// The data names all members. The token also names initial members whose hosts are gone, and each
+	// observation would wait for these while the cloud's time for a shutdown runs out.
+	if h.Settings.Policy.PowersOff && o.Disk.State == joiner.DiskData {
+		at.Registered = nil
+	}
+	if r := h.Settings.Policy.Restore; r != nil { // this host's data may come from an earlier restore
+		at.Data, at.Self = cmp.Or(r.Cluster, at.Data), cmp.Or(r.Member, at.Self)
+		at.Known, at.Restores = h.Settings.Policy.FormerMembers(o.Disk), true
+		o.Sightings = h.Survey(ctx, at.Known, o)
+		o.Disk.Short = "" // datadir.Room has checked that, and counts what a killed restore left as free
+		o.Disk.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, o.Disk)
+	}
+	if h.Settings.Policy.Group {
+		at.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
+	}
+	probed := h.API.Look(ctx, at)
+	o.Discovery.Checked, o.Discovery.Successors = probed.Checked, probed.Successors
+	o.Disputes, o.Recoveries = probed.Disputes, probed.Recoveries
+	o.Clusters, o.Views, o.Failures, o.Contacts, o.Named = probed.Clusters, probed.Views, probed.Failures, probed.Contacts, probed.Named
+	o.Preflight = <-selfCheck
+	outdated := h.checkForCopy(ctx, &o)
+	if outdated {
+		return h.observe(ctx)
+	}
+	h.warnOfSize(o)
+	h.addQuotas(ctx, &o)
+	h.signToJoin(ctx, o)
+	o.Preflight.Peers = h.knockToJoin(ctx, o)
+	o.EtcdMissing, o.EtcdLate = h.Etcd.Missing(o.EtcdRelease), h.Etcd.TemporaryError()
+	if !o.Disk.Running { // otherwise no etcd is about to start
+		h.addV2Data(ctx, &o)
+		h.addUpgradeFacts(ctx, &o)
+	}
+	o.Forgotten, o.Saved = h.registrationMissingFor(o), h.triedSnapshot(o.Clusters)
+	h.Last = o
+	return o, nil
+}
+
+// registrationMissingFor returns how long the discovery service has lacked a registration that it
+// had acknowledged, or 0.
+func (h *Host) registrationMissingFor(o joiner.Observation) joiner.Duration {
+	switch {
+	case !o.HasForgotten():
+		h.missingSince = time.Time{}
+		return 0
+	case h.missingSince.IsZero():
+		h.missingSince = time.Now()
+	}
+	return joiner.Duration(time.Since(h.missingSince))
+}
+
+// etcdVersion returns the version of the etcd that would start now. If that is unknown, it warns
+// once for each cause.
+func (h *Host) etcdVersion(ctx context.Context) joiner.Release {
+	v, err := h.Etcd.Release(ctx)
+	if why := fmt.Sprint(err); err != nil && ctx.Err() == nil && why != h.lastWarning[EtcdUnknown] {
+		h.Reporter.Log.Warnf("%s: %s", EtcdUnknown, why)
+		h.lastWarning[EtcdUnknown] = why
+	}
+	return v
+}
+
+// EtcdUnknown begins the warning that the version of this host's etcd could not be determined.
+const EtcdUnknown = "the etcd version of this host is unknown"
+
+// warnOfHints logs the errors of hint sources, unless they are the same as last time.
+func (h *Host) warnOfHints(hints []joiner.Hint) {
+	for _, hint := range hints {
+		if hint.Error != "" && hint.Error != h.lastWarning[hint.Source] {
+			h.Reporter.Log.Warnf("%s: %s", joiner.SourceName(hint.Source), hint.Error)
+		}
+		h.lastWarning[hint.Source] = hint.Error
+	}
+}
+
+// startPreflight checks the settings of this host in the background, while the members are probed.
+func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan joiner.Preflight {
+	found := make(chan joiner.Preflight, 1)
+	go func() {
+		f := joiner.Preflight{
+			Slips:      h.Settings.Slips,
+			Quota:      h.Settings.Next.Quota(),
+			Unresolved: preflight.Unresolved(ctx, net.DefaultResolver, h.Settings.Policy.PeerURLs),
+		}
+		f.Certificate, f.CertificateEnds = h.Settings.Next.Certificate(h.Settings.OwnCerts, h.Settings.Policy.PeerURLs, o.EtcdVersion, time.Now())
+		faults, cautions := h.unstartable(ctx, o)
+		f.Unstartable, f.Doubts = faults, slices.Concat(h.Settings.Doubts, cautions)
+		f.Undeliverable, f.UndeliverableForGood = h.undeliverable()
+		found <- f
+	}()
+	return found
+}
+
+// undeliverable returns why etcd's configuration could not be written, or "" if it could.
+func (h *Host) undeliverable() (why string, permanent bool) {
+	if h.Deliverable == nil {
+		return "", false
+	}
+	err := h.Deliverable()
+	if err == nil {
+		return "", false
+	}
+	return err.Error(), !exit.Temporary(err)
+}
+
+// Survey finds out whether members of a lost cluster still run. It probes the addresses of the
+// given members, and those that the sources in o supply.
+func (h *Host) Survey(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
+	seen := h.API.Survey(ctx, members, Where(o.Discovery, o.Hints, h.probes))
+	const topic = "unreached members"
+	if warning := joiner.Unreached(seen); warning != "" && warning != h.lastWarning[topic] {
+		h.Reporter.Log.Warn(warning)
+		h.lastWarning[topic] = warning
+	}
+	return seen
+}

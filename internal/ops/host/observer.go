@@ -1,0 +1,35 @@
+package host
+
+import (
+	"context"
+
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Observer reports the state of a member and its cluster, as a host with these settings would find it.
+// It stands in for the data dir, the discovery sources and the probes: see package hosttest.
+type Observer interface {
+	Observe(ctx context.Context, s settings.Settings) (joiner.Observation, error)
+}
+
+// With returns the same machine with other settings, such as those of the next start. The caller must
+// call Close.
+func (h *Host) With(s settings.Settings, r *logging.Reporter) (*Host, error) {
+	other, err := New(s, r)
+	if err == nil && h.Observer != nil {
+		other.API.Close()
+		other.API, other.Observer = h.API, h.Observer
+	}
+	return other, err
+}
+
+// observeThrough is Observe for a host with an Observer.
+func (h *Host) observeThrough(ctx context.Context) (joiner.Observation, error) {
+	o, err := h.Observer.Observe(ctx, h.Settings)
+	if err == nil {
+		h.Last = o
+	}
+	return o, err
+}

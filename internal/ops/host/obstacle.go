@@ -1,0 +1,85 @@
+package host
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Obstacle explains why a request of this host to a member has failed.
+type Obstacle struct {
+	Reason string
+	// Check says how to find or remove the cause, and ends with a command.
+	Check string
+	// MayBeDown reports that an etcd that is stopped or hangs, or a host that is off, fails in the same way.
+	MayBeDown bool
+	// Refused and Hangs are two of these ways.
+	Refused, Hangs bool
+}
+
+// ObstacleOf returns false for a failure in which a member has answered, or which was not asked.
+func ObstacleOf(f joiner.Failure, hasSecret bool) (Obstacle, bool) {
+	u, err := url.Parse(f.URL)
+	if err != nil || !(f.Denied != "" || strings.HasPrefix(f.Error, "GET ")) {
+		return Obstacle{}, false
+	}
+	name := format.ShellWord(u.Hostname())
+	cause, _, _ := strings.Cut(strings.TrimPrefix(f.Error, "GET "), "; and by gRPC")
+	// A failure at this host's own client port has no Denied and no Dated, because that port is a guess.
+	isTLS := f.Denied == joiner.TLSFailed || strings.Contains(cause, "TLS failure")
+	isDated := f.Dated || strings.Contains(cause, "expired") || strings.Contains(cause, "this host's certificate")
+	showCertificate := "openssl s_client -connect " + format.ShellWord(u.Host) + " </dev/null 2>/dev/null | openssl x509 -noout -issuer -dates -ext subjectAltName"
+	listeners := "ss -ltnp sport = :" + u.Port()
+	o := Obstacle{MayBeDown: true, Hangs: f.Hangs}
+	switch {
+	case isTLS && isDated && hasSecret:
+		o = Obstacle{Reason: "a certificate has expired or is not yet valid",
+			Check: "compare the clocks (date -u), and then renew the certificates: on " + name + " and on this host, run: elastic-etcd maintain"}
+	case isTLS && isDated:
+		o = Obstacle{Reason: "a certificate has expired or is not yet valid",
+			Check: "compare the clocks (date -u), and renew the certificate of this host or of " + name + ", whose dates this shows: " + showCertificate}
+	case isTLS:
+		o = Obstacle{Reason: "TLS fails", Check: "compare this host's CA and the address with the certificate of that member: " + showCertificate}
+	case f.Denied != "":
+		o = Obstacle{Reason: "it denies access", Check: "check the user and the password of this host: elastic-etcd check-config"}
+	case strings.Contains(f.Error, "lookup "+u.Hostname()):
+		o = Obstacle{Reason: "its name does not resolve", Check: "correct DNS or /etc/hosts on this host, until this prints an address: getent hosts " + name}
+	case strings.Contains(f.Error, "connection refused"):
+		o.Reason, o.Refused = "the port refuses connections", true
+		o.Check = "check the firewalls, and see on " + name + " whether etcd listens at that address: " + listeners
+	case f.Unreached:
+		o.Reason = "no connection can be made"
+		o.Check = fmt.Sprintf("check that no firewall drops port %s, and that its host is up and reachable without a proxy: ping -c 3 %s", u.Port(), name)
+	case f.Hangs:
+		o.Reason, o.Check = "the port accepts connections and does not answer", "see on "+name+" whether etcd hangs or waits for a quorum: elastic-etcd status"
+	default: // a proxy in front of a stopped etcd fails like this, too
+		o.Reason, o.Check = "the answer is not that of etcd", "see on "+name+" whether a proxy or another program has the port: "+listeners
+	}
+	o.Reason += " (" + cause + ")"
+	return o, true
+}
+
+// hintWithoutQuorum replaces the advice to start members if nothing shows that any are stopped.
+func hintWithoutQuorum(p joiner.Policy, o joiner.Observation, s joiner.Status, why joiner.Plan) string {
+	advice, rest, _ := strings.Cut(why.Hint, "; ")
+	advisesStart := strings.HasPrefix(advice, "start ") && strings.Contains(advice, " members")
+	if !advisesStart || slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.Health.Refused }) {
+		return why.Hint
+	}
+	hint := ""
+	for _, f := range o.Failures {
+		switch obstacle, found := ObstacleOf(f, p.HasSecret); {
+		case !found, obstacle.Refused && s.Voters == 0:
+		case !obstacle.MayBeDown, obstacle.Refused: // then the rest, which is about recovery, has no basis
+			return obstacle.Check
+		case hint == "" || f.Unreached:
+			hint = obstacle.Check + "; " + rest
+		}
+	}
+	return cmp.Or(hint, why.Hint)
+}

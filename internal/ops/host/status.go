@@ -1,0 +1,68 @@
+package host
+
+import (
+	"context"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// KnownStatus returns s, or a status without members if this host is denied access, because the
+// members that it cannot query would be shown as down.
+func KnownStatus(p joiner.Policy, o joiner.Observation, s joiner.Status) joiner.Status {
+	if _, denied := joiner.ShutOut(p, o); denied {
+		return joiner.Status{CertificateEnds: s.CertificateEnds}
+	}
+	return s
+}
+
+const (
+	// statusTimeout bounds AwaitStatus. It is long enough to see whether a member's log advances,
+	// or for an election to end.
+	statusTimeout = 3 * time.Second
+	// RetryPause is the pause between two probes while waiting for a conclusive result.
+	RetryPause = 500 * time.Millisecond
+)
+
+// AwaitStatus observes the cluster repeatedly until its status is conclusive, for a few seconds at
+// most. It returns the last status and the observation behind it.
+func AwaitStatus(ctx context.Context, p joiner.Policy, observe func(context.Context) (joiner.Observation, error)) (s joiner.Status, o joiner.Observation, err error) {
+	end := time.Now().Add(statusTimeout)
+	for round := 1; ; round++ {
+		if o, err = observe(ctx); err != nil {
+			return s, o, err
+		}
+		s, _ = joiner.StatusOf(p, o)
+		over := round > 1 && time.Now().After(end) // one probe cannot show whether a log advances
+		if s.Clear() || WaitingCannotHelp(p, o, s) || over {
+			return s, o, nil
+		}
+		sleep.For(ctx, RetryPause)
+		if ctx.Err() != nil {
+			return s, o, nil
+		}
+	}
+}
+
+// WaitingCannotHelp reports whether the status will not improve by itself, as when the cluster
+// denies this host access.
+func WaitingCannotHelp(p joiner.Policy, o joiner.Observation, s joiner.Status) bool {
+	denial, denied := joiner.ShutOut(p, o)
+	return denied && denial.Final() || !s.Quorum && joiner.WhyNot(p, o).Exit != joiner.ExitNotNow
+}
+
+// ObserveWithV2 returns a conclusive observation, with the data of the API v2 that an upgrade must leave behind.
+func (h *Host) ObserveWithV2(ctx context.Context) (joiner.Observation, error) {
+	_, o, err := AwaitStatus(ctx, h.Settings.Policy, h.Observe)
+	if err != nil {
+		return o, exit.Refused(err)
+	}
+	for i, c := range o.Clusters {
+		if c.MayHaveV2() {
+			o.Disk.V2, o.Clusters[i].V2 = h.ownV2(o.Disk), h.API.V2Data(ctx, c.ID)
+		}
+	}
+	return o, nil
+}

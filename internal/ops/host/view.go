@@ -1,0 +1,43 @@
+package host
+
+import (
+	"context"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// View is the part of a Host that can neither change the membership nor touch the data dir. Packages such as
+// restart embed it in the interface that names what they use of a Host.
+type View interface {
+	Config() Config
+	Observe(ctx context.Context) (joiner.Observation, error)
+	Latest() joiner.Observation
+	Store(cluster joiner.ID) etcdapi.Store
+}
+
+// Config has the fields of a Host that its command has set up. Host documents them.
+type Config struct {
+	Settings  settings.Settings
+	Etcd      *etcdbin.Program
+	Reporter  *logging.Reporter
+	NextStart func(context.Context, *etcdunit.Target) (settings.Settings, error)
+}
+
+// Config returns the present values of those fields.
+func (h *Host) Config() Config {
+	return Config{Settings: h.Settings, Etcd: &h.Etcd, Reporter: h.Reporter, NextStart: h.NextStart}
+}
+
+// Latest returns the latest observation, or the zero value before the first one.
+func (h *Host) Latest() joiner.Observation { return h.Last }
+
+// Steps returns the steps that have succeeded, in order.
+func (h *Host) Steps() []joiner.Plan { return h.Taken }
+
+// Store returns the keys of a cluster.
+func (h *Host) Store(cluster joiner.ID) etcdapi.Store { return h.API.Store(cluster) }

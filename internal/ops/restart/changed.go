@@ -1,0 +1,104 @@
+package restart
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Change is one difference between the running etcd and the next start.
+type Change struct {
+	Kind Kind   `json:"kind"`
+	Text string `json:"text"`
+}
+
+// Kind is what has changed.
+type Kind string
+
+// The kinds.
+const (
+	Binary     Kind = "binary"
+	Settings   Kind = "settings"
+	TrustedCAs Kind = "trusted-cas"
+	Unknown    Kind = "unknown" // anything may have
+)
+
+var unknown = Change{Unknown, "it is not known with what etcd has started: an older elastic-etcd has started it, or none"}
+
+// Changed returns how the next start of the unit would differ from the etcd that it runs.
+func Changed(ctx context.Context, h host.View, t *etcdunit.Target) ([]Change, error) {
+	running, known := runningInputs(t)
+	if !known {
+		return []Change{unknown}, nil
+	}
+	s, err := h.Config().NextStart(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	return differences(running, nextInputs(ctx, h, s)), nil
+}
+
+// Reasons returns why this host's etcd waits for a restart, as hostinfo.Note.Restart has it. Only the
+// configuration of a host says what the next start gets: without one, its flags may be any.
+func Reasons(ctx context.Context, h host.View, t *etcdunit.Target) []string {
+	if t.Manager == nil || !t.Unit.Up || !h.Config().Reporter.Configured {
+		return nil
+	}
+	changes, err := Changed(ctx, h, t)
+	if err != nil || slices.Contains(changes, unknown) {
+		return nil
+	}
+	reasons := []string{}
+	for _, c := range changes {
+		reasons = append(reasons, c.Text)
+	}
+	return reasons
+}
+
+// nextInputs is inputsOf with the package of etcd that the start would choose, and with the CAs that it
+// would first write from the secret.
+func nextInputs(ctx context.Context, h host.View, s settings.Settings) inputs {
+	if h.Latest().Disk.State != "" { // only the cluster shows a downgrade
+		s.Etcd.Choose(ctx, h.Latest().Versions(s.Policy), joiner.Version{})
+	}
+	in := inputsOf(s)
+	if s.Certs == nil {
+		return in
+	}
+	(&host.Host{Settings: s}).ChooseSecret(ctx, func() joiner.Observation {
+		if h.Latest().Disk.State == "" {
+			_, _ = h.Observe(ctx) // without members, no CA is dropped
+		}
+		return h.Latest()
+	})
+	for _, flag := range caFlags {
+		if s.EtcdConf.Path(flag) == s.Certs.Dir.Path(membercerts.CAFile) {
+			in.CAs[flag] = s.Certs.Trusted()
+		}
+	}
+	return in
+}
+
+// differences compares two starts. It names settings, and never shows their values.
+func differences(running, next inputs) (all []Change) {
+	if running.Binary != next.Binary {
+		all = append(all, Change{Binary, "the binary has changed"})
+	}
+	names := slices.AppendSeq(slices.Collect(maps.Keys(running.Settings)), maps.Keys(next.Settings))
+	slices.Sort(names)
+	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return running.Settings[name] == next.Settings[name] })
+	if len(names) > 0 {
+		all = append(all, Change{Settings, "settings have changed: " + strings.Join(names, ", ")})
+	}
+	if slices.ContainsFunc(caFlags, func(flag string) bool { return !slices.Equal(running.CAs[flag], next.CAs[flag]) }) {
+		all = append(all, Change{TrustedCAs, "the trusted CAs have changed"})
+	}
+	return all
+}

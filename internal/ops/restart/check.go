@@ -1,0 +1,116 @@
+package restart
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Check returns an error if the unit cannot be restarted without stopping others, or if its etcd would
+// not come back. It changes nothing.
+func Check(ctx context.Context, h Host, t *etcdunit.Target) error {
+	if t.Manager == nil {
+		return ErrNoUnit
+	}
+	t, err := t.Reread(ctx)
+	if err != nil {
+		return exit.Unexpected(err)
+	}
+	if !t.Unit.Loaded {
+		return exit.Refused(fmt.Errorf("%s is masked, or has a mistake: systemctl status %s says which", t.Name, format.ShellWord(t.Name)))
+	}
+	if err := t.CanRestartAlone(ctx); err != nil {
+		return err
+	}
+	s, err := h.Config().NextStart(ctx, t)
+	if err == nil && t.Unit.Up { // an etcd that is down has nothing to lose, and its start knows best
+		err = checkStart(ctx, h, s, t)
+	}
+	return wouldFail(err)
+}
+
+// ErrNoUnit is the error on a host whose etcd has no unit.
+var ErrNoUnit = exit.Usagef("no systemd unit is known to run etcd: give --unit=UNIT, or run elastic-etcd hold, and then restart etcd in the way in which it was started")
+
+// wouldFail says of an error of the next start that nothing was stopped.
+func wouldFail(err error) error {
+	if err == nil {
+		return nil
+	}
+	err = fmt.Errorf("etcd is not restarted, because its next start would fail: %w", err)
+	if _, classified := errors.AsType[*exit.Error](err); classified && exit.Retryable(err) {
+		return exit.NotNow(err)
+	}
+	return exit.Refused(err)
+}
+
+// checkStart goes beyond the decision of a start, which lets a member with data try whatever is
+// wrong. It reports only what is certain.
+func checkStart(ctx context.Context, h Host, s settings.Settings, t *etcdunit.Target) error {
+	quiet := logrus.New()
+	quiet.SetOutput(io.Discard)
+	next, err := h.With(s, logging.NewReporter(quiet))
+	if err != nil {
+		return err
+	}
+	defer next.Close()
+	refusal, rejecting, err := next.RehearseRestart(ctx) // first, because it chooses among the packages of etcd
+	faults := faultsOf(ctx, next, t.Unit.Execution)
+	switch {
+	case ctx.Err() != nil:
+		return exit.NotNow(ctx.Err())
+	case len(faults) > 0:
+		return errors.New(strings.Join(faults, "; "))
+	case !t.Unit.Wired: // no decision precedes the start
+		return nil
+	case refusal != nil:
+		return exit.With(refusal.Exit, errors.New(logging.WithHint(refusal.Text, refusal.Hint)))
+	case len(rejecting) > 0:
+		return errors.New(rejecting[0].String())
+	case err != nil:
+		return err
+	}
+	return t.PlanProxy(ctx, s, next.Last, s.FounderConfig()).Check(ctx)
+}
+
+// faultsOf returns the settings and files on which etcd would end, or for which no member would trust it.
+func faultsOf(ctx context.Context, next *host.Host, unit generator.Execution) (faults []string) {
+	s := next.Settings
+	release, err := next.Etcd.Release(ctx) // without it, only the rules of all versions apply
+	if lack := next.Etcd.Lack(release.Version); lack != nil {
+		return []string{lack.Text + ": " + lack.Hint}
+	}
+	ownFiles := unit.OwnRoot || len(unit.Before) > 0 // the unit may bring its program
+	if program := next.Etcd.Binary; errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(program) && !ownFiles {
+		faults = append(faults, "there is no program "+program)
+	}
+	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: next.Etcd.Itself(), Package: next.Etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
+		if !p.Doubt && !p.Caution {
+			faults = append(faults, strings.TrimPrefix(p.Place+": "+p.Text, ": "))
+		}
+	}
+	ofCertificate, _ := s.Next.Certificate(s.OwnCerts, s.Policy.PeerURLs, release.Version, time.Now())
+	for _, f := range ofCertificate {
+		signedAnew := f.Dated && s.Certs != nil
+		if !f.Doubtful && !signedAnew {
+			faults = append(faults, f.String())
+		}
+	}
+	return faults
+}

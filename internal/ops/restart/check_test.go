@@ -1,0 +1,135 @@
+package restart
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/etcd/serving"
+	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/preflight"
+)
+
+// peerPorts is a cluster in which some members give this answer to the certificate of the next start.
+type peerPorts struct {
+	host.Members
+	answer joiner.PeerAnswer
+	from   []joiner.ID
+}
+
+func (p peerPorts) Knock(_ context.Context, _ etcdapi.PeerDialer, members []joiner.Member) (answers []joiner.PeerAnswer) {
+	for _, m := range members {
+		var a joiner.PeerAnswer
+		if slices.Contains(p.from, m.ID) {
+			a = p.answer
+		}
+		a.Member, a.URL = m.ID, m.PeerURLs[0]
+		answers = append(answers, a)
+	}
+	return answers
+}
+
+func peersAnswer(a joiner.PeerAnswer, from ...joiner.ID) func(*hosttest.World) {
+	return func(w *hosttest.World) {
+		w.Next.Dialer, w.Host.API = &etcdapi.PeerDialer{}, peerPorts{w.Host.API, a, from}
+	}
+}
+
+func nextStartHas(variable string) func(*hosttest.World) {
+	return func(w *hosttest.World) {
+		w.Next.Next = startcheck.Of(w.Loaded, etcdconf.OfEnviron([]string{variable}))
+	}
+}
+
+func lacksCertificate(w *hosttest.World) {
+	w.Next.Policy.PeerURLs = []string{"https://192.0.2.1:2380"}
+	w.Next.OwnCerts = preflight.Files{Cert: filepath.Join(w.Unit.HostRoot, "peer.pem"), Key: filepath.Join(w.Unit.HostRoot, "peer.key")}
+}
+
+func hasEmptyDataDir(w *hosttest.World) {
+	w.Next.Policy.DataDir, w.Next.Policy.Announces = w.Unit.HostRoot, true
+}
+
+func notWired(change func(*hosttest.World)) func(*hosttest.World) {
+	return func(w *hosttest.World) { w.Loaded.Wired = false; change(w) }
+}
+
+// The last of five members leads. A row without an error must not keep etcd from restarting.
+func TestNoStopIfTheNextStartWouldFail(t *testing.T) {
+	rejects := joiner.PeerAnswer{Error: "bad certificate", Rejects: true}
+	badSetting := nextStartHas("ETCD_LISTEN_CLIENT_URLS=ftp://192.0.2.1:2379")
+	for name, c := range map[string]struct {
+		prepare func(*hosttest.World)
+		err     string
+	}{
+		"the leader rejects the certificate": {peersAnswer(rejects, 5), "TLS to http://192.0.2.5:2380 fails"},
+		"most followers reject it":           {peersAnswer(rejects, 2, 3, 4), "TLS to http://192.0.2.2:2380 fails"},
+		"one follower rejects it":            {peersAnswer(rejects, 2), ""},
+		"the leader's clock is wrong":        {peersAnswer(joiner.PeerAnswer{Error: "expired", Rejects: true, Dated: true}, 5), ""},
+		"the leader does not answer":         {peersAnswer(joiner.PeerAnswer{Error: "timeout"}, 5), ""},
+		"the certificate is missing":         {lacksCertificate, "peer.pem"},
+		"the start would be refused":         {hasEmptyDataDir, "has none of its data"},
+		"the start cannot be decided":        {fails(hosttest.Observe, errInjected), "would fail: injected"},
+		"no decision precedes the start":     {notWired(hasEmptyDataDir), ""},
+		"etcd would reject a setting":        {badSetting, "LISTEN_CLIENT_URLS"},
+		"also without a decision":            {notWired(badSetting), "LISTEN_CLIENT_URLS"},
+		"a package is missing":               {func(w *hosttest.World) { w.Next.Etcd.Lacks = &joiner.Lack{Text: "no package"}; w.Loaded.Wired = false }, "no package"},
+		"the unit may bring the program":     {notWired(func(w *hosttest.World) { lacksProgram(w); w.Loaded.Execution.OwnRoot = true }), ""},
+		"etcd is down already":               {func(w *hosttest.World) { badSetting(w); w.Stopped() }, ""},
+	} {
+		simulated(t, name, 5, func(t *testing.T, w *hosttest.World) {
+			c.prepare(w)
+			dry, real := outcome{"", 78, c.err}, outcome{"reload", 78, c.err}
+			if c.err == "" {
+				dry, real = outcome{}, outcome{events: "reload lock restart unlock"}
+			}
+			if !w.Loaded.Up {
+				real.events = "reload restart"
+			}
+			dry.check(t, w, Check(t.Context(), w.Host, w.Unit))
+			_, err := Run(t.Context(), w.Host, w.Unit, Options{DryRun: true})
+			dry.check(t, w, err)
+			_, err = Run(t.Context(), w.Host, w.Unit, Options{})
+			real.check(t, w, err)
+		})
+	}
+}
+
+func TestInterruptedCheckIsNoConsent(t *testing.T) {
+	simulated(t, "interrupted", 3, func(t *testing.T, w *hosttest.World) {
+		ctx, interrupt := context.WithCancel(t.Context())
+		interrupt()
+		outcome{"", 75, "canceled"}.check(t, w, Check(ctx, w.Host, w.Unit))
+	})
+}
+
+func TestDryRunNeedsTheCluster(t *testing.T) {
+	simulated(t, "no observation", 3, func(t *testing.T, w *hosttest.World) {
+		notWired(fails(hosttest.Observe, errInjected))(w)
+		_, err := Run(t.Context(), w.Host, w.Unit, Options{DryRun: true})
+		outcome{"", 78, "injected"}.check(t, w, err)
+	})
+}
+
+// A rolling operation may restart a member that has lost an endpoint only with other settings.
+func TestOnlyAChangeCanRepairALostEndpoint(t *testing.T) {
+	simulated(t, "the gateway", 3, func(t *testing.T, w *hosttest.World) {
+		if err := RecordStart(w.Host, w.Unit); err != nil {
+			t.Fatal(err)
+		}
+		startsWithout(w, serving.Gateway)
+		_, _ = Run(t.Context(), w.Host, w.Unit, Options{})
+		wantLost(t, CheckServing(t.Context(), w.Host, w.Unit, true), "the JSON gateway")
+		w.Next.Prioritized = true
+		wantLost(t, CheckServing(t.Context(), w.Host, w.Unit, false), "the JSON gateway")
+		if err := CheckServing(t.Context(), w.Host, w.Unit, true); err != nil {
+			t.Errorf("with other settings: %v", err)
+		}
+	})
+}

@@ -1,0 +1,198 @@
+package restart
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// failure returns the error for a start that is over without an etcd.
+func (r *run) failure(ctx context.Context, s *start, now generator.State, began time.Time) error {
+	f := failedStart{
+		before: s.before, now: now, began: began,
+		stateOf: func(unit string) (generator.State, error) { return r.t.Manager.State(ctx, unit) },
+		output:  func(since time.Time) []string { return logSince(ctx, r.t.Name, since, "_TRANSPORT=stdout") },
+		systemd: func() []string { return logSince(ctx, r.t.Name, began, "--priority=warning", "_TRANSPORT=journal") },
+	}
+	return exit.Refused(fmt.Errorf("%w: %s; journalctl -u %s has the log", errFailed, f.reason(), format.ShellWord(r.t.Name)))
+}
+
+// failedStart is the evidence on why a unit has not started. Much of what systemd reports may be left over
+// from the etcd that has just stopped, so each part counts only if it is newer than the request.
+type failedStart struct {
+	before, now generator.State
+	began       time.Time
+
+	stateOf func(unit string) (generator.State, error)
+	output  func(since time.Time) []string // of the unit's processes
+	systemd func() []string                // its warnings and errors about the unit
+}
+
+// reason follows the steps of a start, and names the first that has failed.
+func (f failedStart) reason() string {
+	o := f.now.Outcome
+	hasBegun := f.now.Invocation != "" && f.now.Invocation != f.before.Invocation
+	ran := f.now.MainStarted != f.before.MainStarted && f.now.MainStarted != 0
+	commandFailed := o.Control.Started.After(f.began)
+	switch {
+	case o.UnmetAt.After(f.began) && !commandFailed: // systemd counts an ExecCondition= as a condition, too
+		return "systemd has not started it, because " + o.Unmet + " of the unit is not met"
+	case o.Result == "start-limit-hit":
+		return "it has been started too often (StartLimitBurst=), which systemctl reset-failed clears"
+	case !hasBegun:
+		return cmp.Or(f.failedDependency(), f.systemdSays(), "systemd has not started it")
+	case o.Result == "resources":
+		return cmp.Or(f.systemdSays(), "systemd could not prepare its process, as when an EnvironmentFile= is missing")
+	case o.Result == "oom-kill":
+		return "the kernel's OOM killer has killed it: it needs more memory, or a higher MemoryMax="
+	case o.Result == "timeout":
+		return f.timeout(ran, commandFailed)
+	case o.Result == "watchdog":
+		return "systemd has killed it, because etcd does not support WatchdogSec="
+	case commandFailed && o.Control.Own && f.now.Status != "": // elastic-etcd has left its reason there
+		return f.now.Status
+	case commandFailed:
+		return o.Control.Directive + "=" + shortened(o.Control.Command) + " " + f.ending(o.Control)
+	case ran:
+		return f.endOfEtcd()
+	}
+	return cmp.Or(f.systemdSays(), f.now.Status, "it has ended")
+}
+
+// failedDependency prefers a unit that has failed to one that is merely not running, such as a oneshot service.
+func (f failedStart) failedDependency() (why string) {
+	for unit := range strings.FieldsSeq(f.now.Outcome.Needs) {
+		switch s, err := f.stateOf(unit); {
+		case err != nil, s.Active == "active":
+		case s.Active == "failed", strings.HasPrefix(s.Sub, "auto-restart"):
+			return "its dependency " + unit + " has failed, and systemctl status " + format.ShellWord(unit) + " says why"
+		case why == "":
+			why = "its dependency " + unit + " is not active"
+		}
+	}
+	return why
+}
+
+func (f failedStart) timeout(ran, commandFailed bool) string {
+	const limit = "the start timed out (TimeoutStartSec=)"
+	switch c := f.now.Outcome.Control; {
+	case commandFailed && c.Own && f.now.Status != "":
+		return limit + ": " + f.now.Status
+	case commandFailed:
+		return limit + " in " + c.Directive + "=" + shortened(c.Command)
+	case ran:
+		return limit + " before etcd reported that it was ready"
+	}
+	return limit
+}
+
+// endOfEtcd prefers etcd's own words to its exit status, which is nearly always 1.
+func (f failedStart) endOfEtcd() string {
+	main := f.now.Outcome.Main
+	main.Status = f.now.MainStatus
+	words := ""
+	if !main.Killed && main.Status != 0 && main.Status < firstStatusOfSystemd {
+		words = f.lastWordsOf(main)
+	}
+	return cmp.Or(words, "its program "+f.ending(main))
+}
+
+// firstStatusOfSystemd begins the exit codes with which systemd fails before it runs a program.
+const firstStatusOfSystemd = 200
+
+// statusesOfSystemd are the common ones of "Process Exit Codes" in systemd.exec(5).
+var statusesOfSystemd = map[int32]string{
+	200: "CHDIR: WorkingDirectory= is missing or closed to the user",
+	203: "EXEC: the file is missing, or cannot be executed",
+	205: "LIMITS: a resource limit cannot be set",
+	209: "STDOUT: StandardOutput= cannot be opened",
+	216: "GROUP: a group does not exist",
+	217: "USER: the user does not exist",
+	226: "NAMESPACE: a path of ReadWritePaths= or a similar directive is missing",
+	233: "RUNTIME_DIRECTORY: it cannot be created",
+	238: "STATE_DIRECTORY: it cannot be created",
+	243: "CREDENTIALS: a file of LoadCredential= cannot be read",
+}
+
+// ending continues a sentence whose subject is a command.
+func (f failedStart) ending(e generator.Exit) string {
+	switch {
+	case e.Killed && e.Status == int32(syscall.SIGKILL): // systemd recognizes the OOM killer only from version 243 on, and with cgroup v2
+		return "was killed by signal 9 (SIGKILL), perhaps by the OOM killer, which journalctl -k shows"
+	case e.Killed:
+		return fmt.Sprintf("was killed by signal %d (%s)", e.Status, syscall.Signal(e.Status))
+	case statusesOfSystemd[e.Status] != "":
+		return fmt.Sprintf("could not be run by systemd (status %d/%s)", e.Status, statusesOfSystemd[e.Status])
+	case e.Status >= firstStatusOfSystemd && e.Status < 255:
+		return strings.TrimSuffix(fmt.Sprintf("could not be run by systemd (status %d): %s", e.Status, f.systemdSays()), ": ")
+	case e.Directive == "ExecStartPost": // the last lines are those of etcd's shutdown
+		return fmt.Sprintf("exited with status %d", e.Status)
+	}
+	return strings.TrimSuffix(fmt.Sprintf("exited with status %d: %s", e.Status, f.lastWordsOf(e)), ": ")
+}
+
+func (f failedStart) lastWordsOf(e generator.Exit) string {
+	if e.Started.Before(f.began) {
+		e.Started = f.began
+	}
+	return lastWords(f.output(e.Started))
+}
+
+// complaint matches the messages of systemd that give a cause, and not merely the result.
+var complaint = regexp.MustCompile(`Failed (to|at step) |Dependency failed|Assertion failed|Start request repeated`)
+
+func (f failedStart) systemdSays() string {
+	lines := f.systemd()
+	i := slices.IndexFunc(lines, complaint.MatchString)
+	switch {
+	case i < 0:
+		return ""
+	case strings.Contains(lines[i], "environment files"):
+		return "an EnvironmentFile= of the unit cannot be read: " + shortened(lines[i])
+	}
+	return shortened(lines[i])
+}
+
+// logSince returns the last lines of a unit's journal that match, none without a journal.
+func logSince(ctx context.Context, unit string, since time.Time, matches ...string) []string {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	_ = exec.CommandContext(ctx, "journalctl", "--sync").Run() // the last line may still be on its way
+	args := []string{"--quiet", "--output=cat", "--lines=500", "--unit=" + unit, fmt.Sprintf("--since=@%d.%06d", since.Unix(), since.Nanosecond()/1e3)}
+	out, _ := exec.CommandContext(ctx, "journalctl", append(args, matches...)...).Output()
+	return strings.Split(strings.TrimSpace(string(out)), "\n")
+}
+
+// fatal matches the line with which etcd ends: from zap, from the logger of etcd 3.4, or from Go.
+var fatal = regexp.MustCompile(`"level":"(fatal|panic)"| C \| |^panic: |^flag provided but not defined|^invalid .*value `)
+
+// lastWords returns why a program has ended according to its log.
+func lastWords(lines []string) string {
+	line := lines[len(lines)-1]
+	if i := slices.IndexFunc(lines, fatal.MatchString); i >= 0 {
+		line = lines[i]
+	}
+	var entry struct{ Msg, Error, Panic string }
+	if json.Unmarshal([]byte(line), &entry) == nil && entry.Msg != "" {
+		line = strings.TrimSuffix(entry.Msg+": "+cmp.Or(entry.Error, entry.Panic), ": ")
+	}
+	return shortened(line)
+}
+
+// maxWords bounds a line of a log in a message, in bytes.
+const maxWords = 400
+
+func shortened(line string) string {
+	return strings.ToValidUTF8(line[:min(len(line), maxWords)], "")
+}

@@ -1,0 +1,117 @@
+package restart
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/etcd/serving"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Another member may stop as soon as the lock is released. So it stays until this one is back, unless the
+// new start waits for that very lock.
+func TestLockStaysDuringTheStart(t *testing.T) {
+	const kept, old = "reload lock restart", "start-1"
+	waits := func(invocation string, reason joiner.Reason) generator.State {
+		return generator.State{Invocation: invocation, Active: "activating", Sub: "condition", Status: fmt.Sprintf("waiting (%s)", reason)}
+	}
+	for name, c := range map[string]struct {
+		state   generator.State
+		options Options
+		events  string
+	}{
+		"the old etcd is stopping":       {generator.State{Invocation: old, Active: "deactivating", Sub: "stop-sigterm", Queued: true}, Options{}, kept},
+		"the start is queued":            {generator.State{Invocation: old, Active: "inactive", Sub: "dead", Queued: true}, Options{}, kept},
+		"another restart is queued":      {generator.State{Invocation: "new", Active: "active", Sub: "running", Queued: true}, Options{}, kept},
+		"the start waits for a quorum":   {waits("new", joiner.ClusterNoQuorum), Options{}, kept},
+		"an earlier start still waits":   {waits(old, joiner.JoinInFlight), Options{}, kept},
+		"the start waits for the lock":   {waits("new", joiner.JoinInFlight), Options{}, kept + " unlock"},
+		"it waits for a lock of another": {waits("new", joiner.JoinInFlight), Options{WithoutHold: true}, "reload restart"},
+	} {
+		simulated(t, name, 3, func(t *testing.T, w *hosttest.World) {
+			w.Boot = func() {
+				w.State = c.state
+				if c.options.WithoutHold {
+					w.Cluster.Hold = &joiner.Intent{Member: 1}
+				}
+			}
+			_, err := Run(t.Context(), w.Host, w.Unit, c.options)
+			outcome{c.events, 75, "is not back"}.check(t, w, err)
+		})
+	}
+}
+
+// Each call before the stop fails once, while all others succeed.
+func TestNoFailureBeforeTheStopIsDropped(t *testing.T) {
+	for event, failure := range map[hosttest.Event]error{hosttest.ReadUnit: errInjected, hosttest.Reload: errInjected, hosttest.NextStart: host.ErrMistakes} {
+		for n, reached := 1, true; reached; n++ {
+			reached = false
+			simulated(t, fmt.Sprint(event, " ", n), 3, func(t *testing.T, w *hosttest.World) {
+				if err := RecordStart(w.Host, w.Unit); err != nil {
+					t.Fatal(err)
+				}
+				calls, stopped := 0, false
+				w.Loaded.Stale = true
+				w.On[hosttest.Restart] = func() error { stopped = true; return nil }
+				w.On[event] = func() error {
+					if calls++; calls != n || stopped {
+						return nil
+					}
+					reached = true
+					return failure
+				}
+				_, err := Run(t.Context(), w.Host, w.Unit, Options{Before: func(context.Context) error { return nil }})
+				if reached != strings.Contains(fmt.Sprint(err), failure.Error()) || reached == stopped || w.Cluster.Hold != nil {
+					t.Errorf("%v after %q", err, w.Events())
+				}
+			})
+		}
+	}
+}
+
+func TestRestartWithoutTheLockReleasesNone(t *testing.T) {
+	simulated(t, "of the command hold", 3, func(t *testing.T, w *hosttest.World) {
+		if plan, err := w.Host.Run(t.Context(), joiner.RunHold); err != nil || plan.Step != joiner.StepDone {
+			t.Fatalf("%s: %v", plan.Text, err)
+		}
+		w.Boot = w.Crashed
+		_, err := Run(t.Context(), w.Host, w.Unit, Options{WithoutHold: true})
+		outcome{"lock reload restart", 78, "did not start"}.check(t, w, err)
+	})
+}
+
+// Other hosts wait for the record of what this member serves until its restart has confirmed it.
+func TestRestartThatGivesUpLeavesNoRecord(t *testing.T) {
+	simulated(t, "closed gate", 3, func(t *testing.T, w *hosttest.World) {
+		_, err := Run(WithGate(t.Context(), func(context.Context) error { return errGateClosed }), w.Host, w.Unit, Options{})
+		if left, _ := w.Keys.List(t.Context(), serving.Prefix); err == nil || len(left) > 0 {
+			t.Errorf("%d records are left: %v", len(left), err)
+		}
+	})
+}
+
+// systemd drops requests while it reloads. That is no failed start, after which the lock would be released.
+func TestUnansweredRequestDoesNotEndTheStart(t *testing.T) {
+	simulated(t, "during the start", 3, func(t *testing.T, w *hosttest.World) {
+		w.Boot = func() {
+			w.State = generator.State{Invocation: "start-2", Active: "activating", Sub: "start", MainStarted: 1}
+			reads := 0
+			w.On[hosttest.ReadState] = func() error {
+				switch reads++; reads {
+				case 2:
+					return errInjected
+				case 3:
+					w.Started()
+				}
+				return nil
+			}
+		}
+		_, err := Run(t.Context(), w.Host, w.Unit, Options{})
+		outcome{events: "reload lock restart unlock"}.check(t, w, err)
+	})
+}

@@ -1,0 +1,320 @@
+// Package restart restarts the etcd of this host without harm to its cluster, and finds out whether
+// that is due. The rules for the stop are in package joiner.
+package restart
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/etcd/serving"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Options are the settings of one restart.
+type Options struct {
+	DryRun    bool
+	Yes       bool // accept the outage of a cluster of one or two voters
+	IfChanged bool // leave a running etcd alone unless Changed finds something
+	// IgnoreLostEndpoints accepts that this member, or another, serves less than before its restart.
+	IgnoreLostEndpoints bool
+	// WithoutHold is for a caller that knows that no other member depends on this one.
+	WithoutHold bool
+	// ProtectPatroni refuses a restart that would hurt an old Patroni. Otherwise that is a warning.
+	ProtectPatroni bool
+	// Before prepares the next start under the hold, as by a change of the binary. The start is checked
+	// after it, and not in a dry run.
+	Before func(context.Context) error
+	// Undo is called if the restart fails after Before has succeeded. stopped is false if the old etcd
+	// still runs, and true if the new one has failed to start. In that case etcd is started once more if
+	// Undo reports that it has taken Before back. It is not called for an etcd that is only slow.
+	Undo func(ctx context.Context, stopped bool) (undone bool, err error)
+}
+
+// Action is what a run does to etcd.
+type Action string
+
+// The actions.
+const (
+	None      Action = "none"
+	Started   Action = "start" // it was down
+	Restarted Action = "restart"
+)
+
+// Result is the report of a run. With an error, it says how far the run came.
+type Result struct {
+	Unit    string        `json:"unit"`
+	DryRun  bool          `json:"dry_run"`
+	Action  Action        `json:"action"`
+	Changes []Change      `json:"changes"`
+	Plans   []joiner.Plan `json:"plans"` // the steps before the stop
+	// Down is the time from the request to stop until the member followed again.
+	Down joiner.Duration `json:"down,omitzero"`
+}
+
+// run is one restart.
+type run struct {
+	Options
+	h      configured
+	t      *etcdunit.Target
+	result Result
+	held   bool // this host may have the hold
+
+	stoppedFor []string // the dependents for which etcd was stopped after a failed start
+
+	served []serving.Endpoint // what its member must serve again
+}
+
+// Run restarts the etcd of a unit, or starts it, and returns once its member follows the leader again.
+// It is safe on all hosts at once. h is this host's member, as for a hold. Errors have an exit code.
+func Run(ctx context.Context, h Host, t *etcdunit.Target, o Options) (Result, error) {
+	r := &run{Options: o, h: configure(h), result: Result{Unit: t.Name, DryRun: o.DryRun, Action: None, Changes: []Change{}, Plans: []joiner.Plan{}}}
+	if t.Manager == nil {
+		return r.result, ErrNoUnit
+	}
+	// The connection of t ends with ctx. It would then be unknown whether systemd has got a request.
+	own, err := t.Reconnect(context.WithoutCancel(ctx))
+	if err != nil {
+		return r.result, exit.Unexpected(err)
+	}
+	defer own.Close()
+	r.t = own
+	err = r.withStoppedRetries(r.run(ctx))
+	if err != nil && ctx.Err() != nil && r.result.Action == None {
+		err = exit.NotNow(errors.New("interrupted: etcd was not restarted"))
+	}
+	return r.result, err
+}
+
+func (r *run) run(ctx context.Context) error {
+	due, err := r.isDue(ctx)
+	if err != nil {
+		return err
+	}
+	if !due {
+		return r.confirmServed(ctx)
+	}
+	if err := r.guardPatroni(ctx); err != nil {
+		return err
+	}
+	if r.t.Unit.Up {
+		warnOfDependents(ctx, r.h, r.t)
+	}
+	if r.DryRun {
+		return r.foresee(ctx)
+	}
+	if o, err := r.h.Observe(ctx); err == nil {
+		r.h.RecordVitals(ctx, o) // the counters end with etcd
+	}
+	prepared, err := r.prepare(ctx)
+	if err == nil {
+		err = r.clearForStop(ctx)
+	}
+	if err == nil {
+		err = r.restart(ctx)
+	}
+	stopped := r.result.Action != None
+	underWay := err != nil && stopped && !errors.Is(err, errFailed) // systemd goes on with the restart
+	if err != nil && prepared && !underWay {
+		err = r.undo(ctx, stopped, err)
+	}
+	// An etcd that is still stopping needs its hold, and its start releases that.
+	if r.held && !underWay {
+		r.endHold(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	err = r.confirmServed(ctx)
+	RefreshNote(ctx, r.h, r.t)
+	r.h.RecordVitals(ctx, r.h.Latest())
+	return err
+}
+
+// clearForStop records what the member serves. That may wait for another host, so only afterwards does it
+// confirm that the command of a rolling operation still runs.
+func (r *run) clearForStop(ctx context.Context) error {
+	wasDown := !r.h.Latest().Disk.Running
+	err := r.recordServed(ctx)
+	if err == nil {
+		err = PassGate(ctx)
+	}
+	if err == nil && wasDown && hasGate(ctx) {
+		err = r.confirmStillDown(ctx)
+	}
+	if err != nil {
+		_ = r.h.Serving().Recheck(context.WithoutCancel(ctx)) // deletes the record, for which other hosts would wait
+	}
+	return err
+}
+
+// confirmStillDown protects an etcd that systemd or an operator has started while this run waited at the gate.
+// The run has no restart lock for it, and the cluster may depend on it by now.
+func (r *run) confirmStillDown(ctx context.Context) error {
+	if o, err := r.h.Observe(ctx); err == nil && o.Disk.Running {
+		return exit.NotNow(errors.New("etcd was down, and has started meanwhile, so it was not restarted: run this command again"))
+	}
+	return nil
+}
+
+// endHold releases the restart lock. One from the command hold stays if etcd was not stopped.
+func (r *run) endHold(ctx context.Context) {
+	p := r.h.Settings.Policy
+	if r.result.Action == None {
+		p = r.policy()
+	}
+	joiner.EndHold(ctx, p, r.h.Latest(), r.h)
+	r.held = false
+}
+
+// isDue reads the unit anew, and finds the changes.
+func (r *run) isDue(ctx context.Context) (bool, error) {
+	if err := r.reread(ctx); err != nil {
+		return false, err
+	}
+	if r.t.Unit.Stale && r.DryRun {
+		r.h.Reporter.Log.Warnf("the files of %s have changed, and a dry run sees that only after systemctl daemon-reload", r.t.Name)
+	} else if r.t.Unit.Stale {
+		if err := r.reload(ctx); err != nil {
+			return false, err
+		}
+	}
+	if !r.t.Unit.Up {
+		return true, nil
+	}
+	if r.IfChanged {
+		_, _ = r.h.Observe(ctx) // Changed does without it, and the turn reports the error
+	}
+	changes, err := Changed(ctx, r.h, r.t)
+	r.result.Changes = append(r.result.Changes, changes...)
+	return !r.IfChanged || len(changes) > 0, wouldFail(err)
+}
+
+func (r *run) reread(ctx context.Context) error {
+	t, err := r.t.Reread(ctx)
+	if err != nil {
+		return exit.Unexpected(err)
+	}
+	r.t = t
+	return nil
+}
+
+// reload lets systemd read the files of the unit, unless the configuration has mistakes. The generator
+// would then keep etcd down after its next crash.
+func (r *run) reload(ctx context.Context) error {
+	if _, err := r.h.Config().NextStart(ctx, r.t); errors.Is(err, host.ErrMistakes) {
+		return wouldFail(err)
+	}
+	if err := r.t.Reload(ctx); err != nil {
+		return err
+	}
+	return r.reread(ctx)
+}
+
+func (r *run) action() Action {
+	if r.t.Unit.Up {
+		return Restarted
+	}
+	return Started
+}
+
+func (r *run) policy() joiner.Policy {
+	p := r.h.Settings.Policy
+	p.Restart = &joiner.Restart{Outage: r.Yes, Began: joiner.Duration(time.Now().UnixNano()), PID: os.Getpid()}
+	return p
+}
+
+// foresee is the dry run.
+func (r *run) foresee(ctx context.Context) error {
+	if r.Before == nil {
+		if err := Check(ctx, r.h, r.t); err != nil {
+			return err
+		}
+	}
+	if r.t.Unit.Up {
+		_, o, err := host.AwaitStatus(ctx, r.h.Settings.Policy, r.h.Observe)
+		if err != nil {
+			return exit.Refused(err)
+		}
+		if err := r.readServed(ctx); err != nil {
+			return err
+		}
+		r.result.Plans = joiner.ForeseeRestart(r.policy(), o)
+		if err := host.ExitUnlessDone(r.result.Plans[len(r.result.Plans)-1]); err != nil {
+			return err
+		}
+	}
+	r.result.Action = r.action()
+	return nil
+}
+
+// prepare does all that comes before the stop, and reports whether Before has run. The turn of this
+// host is decided last, so that nothing slow lies between that decision and the stop.
+func (r *run) prepare(ctx context.Context) (prepared bool, err error) {
+	if r.Before != nil {
+		if err := r.awaitTurn(ctx); err != nil {
+			return false, err
+		}
+		if err := r.Before(ctx); err != nil {
+			return false, err
+		}
+		prepared = true
+	}
+	if err := r.reload(ctx); err != nil {
+		return prepared, err
+	}
+	if err := Check(ctx, r.h, r.t); err != nil {
+		return prepared, err
+	}
+	if err := r.readServed(ctx); err != nil {
+		return prepared, err
+	}
+	return prepared, r.awaitTurn(ctx)
+}
+
+// awaitTurn returns nil once etcd may stop.
+func (r *run) awaitTurn(ctx context.Context) error {
+	if !r.t.Unit.Up || r.WithoutHold {
+		return nil
+	}
+	before := len(r.h.Steps())
+	plan, err := r.h.Run(ctx, func(ctx context.Context, _ joiner.Policy, w joiner.World) (joiner.Plan, error) {
+		return joiner.RunRestart(ctx, r.policy(), w)
+	})
+	if err != nil {
+		return err
+	}
+	r.result.Plans = append(append(r.result.Plans, r.h.Steps()[before:]...), plan)
+	if plan.Step == joiner.StepDone {
+		r.held = true
+		r.h.Reporter.End(plan)
+	}
+	return host.ExitUnlessDone(plan)
+}
+
+// undo takes Before back after a failure, and returns that failure with what has come of it.
+func (r *run) undo(ctx context.Context, stopped bool, failure error) error {
+	if r.Undo == nil {
+		return failure
+	}
+	undone, err := r.Undo(context.WithoutCancel(ctx), stopped)
+	if undone && err == nil {
+		err = r.t.Reload(context.WithoutCancel(ctx))
+	}
+	restarts := undone && stopped
+	if restarts && err == nil {
+		err = r.restart(ctx)
+	}
+	switch {
+	case err != nil:
+		return exit.With(exit.Code(failure), fmt.Errorf("%w; the way back has failed, too: %v", failure, err))
+	case restarts:
+		return exit.With(exit.Code(failure), fmt.Errorf("%w; etcd runs again as it did before", failure))
+	}
+	return failure
+}

@@ -1,0 +1,149 @@
+package restart
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/etcd/serving"
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const (
+	poll = 100 * time.Millisecond
+	// etcdStart is the time for etcd itself. The decision before it may use all of --timeout.
+	etcdStart = time.Minute
+	// heartbeat is how often a wait is logged.
+	heartbeat = 10 * time.Second
+)
+
+// errFailed is in the error of a start that has ended without an etcd.
+var errFailed = errors.New("etcd did not start")
+
+// start follows one start of the unit.
+type start struct {
+	before     generator.State // before the request
+	invocation string          // of this start, once systemd has begun it
+}
+
+// note records the first invocation after the request.
+func (s *start) note(now generator.State) {
+	if now.Invocation != s.before.Invocation {
+		s.invocation = cmp.Or(s.invocation, now.Invocation)
+	}
+}
+
+// failed reports whether the start is over without an etcd. systemd may be trying again.
+func (s *start) failed(now generator.State) bool {
+	down := !now.Queued && (now.Active == "failed" || now.Active == "inactive")
+	triesAgain := s.invocation != "" && (strings.HasPrefix(now.Sub, "auto-restart") || now.Invocation != s.invocation)
+	return down || triesAgain
+}
+
+// runs reports whether systemd counts the start as complete.
+func (s *start) runs(now generator.State) bool {
+	return now.Active == "active" && !now.Queued && now.Invocation != s.before.Invocation
+}
+
+// restart asks systemd for the restart, and waits until the member is back.
+func (r *run) restart(ctx context.Context) error {
+	before, err := r.t.Manager.State(ctx, r.t.Name)
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		return exit.Unexpected(err)
+	}
+	answered, began := r.ownMember().Health.QuorumConfirmed, time.Now()
+	r.h.MarkVitals(incident.Restart)
+	if err := r.t.Manager.Restart(context.WithoutCancel(ctx), r.t.Name); err != nil {
+		return exit.Unexpected(err)
+	}
+	r.result.Action, r.stoppedFor = r.action(), nil
+	r.h.Reporter.Log.Infof("%sing %s", r.result.Action, r.t.Name)
+	if err := r.awaitReturn(ctx, &start{before: before}, began, answered); err != nil {
+		return err
+	}
+	r.result.Down = joiner.Duration(time.Since(began)).Round()
+	return nil
+}
+
+// awaitReturn waits until the start has failed, the member is back, or the time is up. A member that
+// has answered this host before must do so again, because an idle log shows no difference.
+func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answered bool) error {
+	unit := format.ShellWord(r.t.Name)
+	limited, cancel := context.WithTimeout(ctx, r.h.Settings.Timeout+etcdStart)
+	defer cancel()
+	why, logged, silentSince := "systemd has not started it yet", began, began
+	for limited.Err() == nil {
+		now, err := r.t.Manager.State(limited, r.t.Name)
+		s.note(now)
+		if !s.runs(now) {
+			silentSince = time.Now()
+		}
+		switch {
+		case err != nil: // systemd drops requests while it reloads
+		case s.failed(now):
+			r.stopRetries(ctx, s, now)
+			return r.failure(ctx, s, now, began)
+		case s.runs(now):
+			missing := r.whyNotBack(limited, answered)
+			if missing != noAnswer || r.ownMember().Health.Reached == "" {
+				silentSince = time.Now()
+			}
+			longSilent := time.Since(silentSince) > serving.Grace
+			if missing == "" || (longSilent && r.hasLostClientPort(limited)) { // confirmServed reports that loss
+				return nil
+			}
+			if limited.Err() == nil {
+				why = missing
+			}
+		case now.Sub == "condition" && now.Status != "":
+			why = now.Status
+			// A start at other peer URLs takes the hold of its old etcd for that of another host.
+			waitsForHold := s.invocation != "" && strings.Contains(why, "("+string(joiner.JoinInFlight)+")")
+			if r.held && waitsForHold {
+				r.endHold(ctx)
+			}
+		case now.Sub == "start":
+			why = "etcd runs, and is not ready: it may be waiting for a quorum"
+		}
+		if time.Since(logged) > heartbeat {
+			r.h.Reporter.Log.Info("waiting for etcd: " + why)
+			logged = time.Now()
+		}
+		sleep.For(limited, poll)
+	}
+	if ctx.Err() != nil {
+		return exit.NotNow(fmt.Errorf("interrupted: systemd goes on with the restart, as systemctl status %s shows", unit))
+	}
+	return exit.NotNow(fmt.Errorf("etcd is not back after %s: %s; it goes on trying, and journalctl -u %s has its log", time.Since(began).Round(time.Second), why, unit))
+}
+
+const noAnswer = "its member does not answer this host"
+
+// whyNotBack returns "" if this host's member takes part in its cluster again.
+func (r *run) whyNotBack(ctx context.Context, mustAnswer bool) string {
+	o, err := r.h.Observe(ctx)
+	if err != nil {
+		return err.Error()
+	}
+	if back, why := joiner.IsBack(r.h.Settings.Policy, o); !back {
+		return why.Text
+	}
+	if mustAnswer && !r.ownMember().Health.QuorumConfirmed {
+		return noAnswer
+	}
+	return ""
+}
+
+// ownMember returns this host's member in the last observation, or the zero value.
+func (r *run) ownMember() joiner.Member {
+	s, _ := joiner.StatusOf(r.h.Settings.Policy, r.h.Latest())
+	return s.Own()
+}

@@ -1,0 +1,181 @@
+package risk
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/snapshot"
+)
+
+const (
+	// filesTimeout bounds OfHost, because a network file system with snapshots may hang.
+	filesTimeout = 2 * time.Second
+	// recentSnapshot is the age up to which a snapshot is recent: the daily timer may miss one run.
+	recentSnapshot = 52 * time.Hour
+	// spareSpace is room for four files of the WAL.
+	spareSpace       = 256 << 20 // bytes
+	defaultHeartbeat = 100 * time.Millisecond
+)
+
+// OfHost reads the facts of this host, whose member is s.Self. What cannot be read stays as it was before.
+func OfHost(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, before hostinfo.Host) hostinfo.Host {
+	ctx, cancel := context.WithTimeout(ctx, filesTimeout)
+	defer cancel()
+	read := make(chan hostinfo.Host, 1)
+	go func() { read <- readHost(ctx, h, t, s, before) }()
+	select {
+	case now := <-read:
+		return now
+	case <-ctx.Done():
+		return before
+	}
+}
+
+func readHost(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, before hostinfo.Host) hostinfo.Host {
+	p, now := h.Settings.Policy, before
+	now.DeclinesAuth = h.Settings.DeclinesAuth
+	if isUnread := h.Settings.Secret && h.Settings.CAs == nil; !isUnread {
+		now.DroppedSecret = h.Settings.IgnoredSecret.ID
+	}
+	now.HeartbeatMillis, now.ElectionMillis = readTimeouts(h, t)
+	now.SharesDisk = sharesDisk("/proc", p.DataDir, p.WALDir)
+	if d, err := t.Dependents(ctx); err == nil {
+		now.Dependents = strings.Join(d.Running, ", ")
+	}
+	if free, err := datadir.LeastFree(p.DataDir, p.WALDir); err == nil {
+		now.DiskNearlyFull = nearlyFull(free, s.Own().Details, before.DiskNearlyFull)
+		archives := datadir.ReadLeftArchives(p.DataDir, p.WALDir)
+		now.LeftArchives, now.ArchivesFillDisk = archives.Count, archives.Size > free
+	}
+	dir := cmp.Or(h.Settings.Snapshots.Dir, backup.DefaultDir)
+	if member, err := os.Stat(filepath.Join(p.DataDir, "member")); err == nil && readable(dir) {
+		last, _ := snapshot.Latest(dir, s.Cluster.ID)
+		now.Snapshots, now.LastSnapshot = snapshotState(time.Now(), last.At, h.Settings.Snapshots.TimerEnabled, member.ModTime())
+	}
+	return now
+}
+
+// readTimeouts returns 0 for one that is unknown. Without a unit, etcd may get settings that this process
+// does not see, so it cannot assume the defaults.
+func readTimeouts(h *host.Host, t *etcdunit.Target) (heartbeat, election uint32) {
+	conf := h.Settings.EtcdConf
+	var running []string
+	if t.Manager == nil {
+		running = commandLine("/proc", strconv.Itoa(datadir.Process(h.Settings.Policy.DataDir)))
+	}
+	millis := func(flag string, byDefault time.Duration) uint32 {
+		text := cmp.Or(flagValue(running, "--"+flag), conf.Get(flag))
+		if knowsAll := conf.File != "" || (t.Manager != nil && conf.Whole()); text == "" && knowsAll {
+			return uint32(byDefault.Milliseconds())
+		}
+		if ms, err := strconv.ParseUint(text, 0, 31); err == nil {
+			return uint32(ms)
+		}
+		return 0
+	}
+	return millis("heartbeat-interval", defaultHeartbeat), millis("election-timeout", incident.DefaultTimeout)
+}
+
+// nearlyFull reports whether the room for a defragmentation and for the log is running out. A disk that was
+// nearly full needs more, so that one near the limit does not change the note every minute.
+func nearlyFull(free int64, db joiner.Details, was bool) bool {
+	needed := db.CopySize() + spareSpace
+	if was {
+		needed += spareSpace / 2
+	}
+	return free < needed
+}
+
+// snapshotState takes zero times for a snapshot or a timer that the host lacks.
+func snapshotState(now, last, timerEnabled, joined time.Time) (state hostinfo.Snapshots, old time.Time) {
+	recent := func(t time.Time) bool { return now.Sub(t) < recentSnapshot }
+	switch {
+	case recent(last):
+		return hostinfo.SnapshotRecent, time.Time{}
+	case timerEnabled.IsZero():
+		return hostinfo.SnapshotsOff, last
+	case recent(timerEnabled), recent(joined):
+		return hostinfo.SnapshotAwaited, last
+	}
+	return hostinfo.SnapshotOverdue, last
+}
+
+// readable is also true for a directory that does not exist: it is known to have no snapshot.
+func readable(dir string) bool {
+	f, err := os.Open(dir)
+	if err == nil {
+		f.Close()
+	}
+	return err == nil || errors.Is(err, fs.ErrNotExist)
+}
+
+// maxSegments bounds the processes that sharesDisk reads.
+const maxSegments = 64
+
+// sharesDisk reports whether a running PostgreSQL has its tables or its WAL on the file system of one of etcd's
+// directories. Each PostgreSQL server creates a segment of System V shared memory, so one file names the
+// candidates. To read all processes would cost more than the rest of maintain.
+func sharesDisk(proc string, etcdDirs ...string) bool {
+	table, _ := os.ReadFile(filepath.Join(proc, "sysvipc", "shm"))
+	segments := strings.Split(string(table), "\n")
+	for _, segment := range segments[:min(len(segments), maxSegments)] {
+		const creator = 4
+		columns := strings.Fields(segment)
+		if len(columns) <= creator {
+			continue
+		}
+		args := commandLine(proc, columns[creator])
+		if !slices.Contains([]string{"postgres", "postmaster"}, filepath.Base(args[0])) {
+			continue
+		}
+		dir := flagValue(args, "-D")
+		if !filepath.IsAbs(dir) { // the sandbox of maintain denies this link
+			dir = filepath.Join(proc, columns[creator], "cwd")
+		}
+		for _, own := range etcdDirs {
+			if sameDevice(own, filepath.Join(dir, "base")) || sameDevice(own, filepath.Join(dir, "pg_wal")) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func sameDevice(a, b string) bool {
+	var one, other syscall.Stat_t
+	return syscall.Stat(a, &one) == nil && syscall.Stat(b, &other) == nil && one.Dev == other.Dev
+}
+
+// commandLine returns at least one word, which is empty if there is no such process.
+func commandLine(proc, pid string) []string {
+	words, _ := os.ReadFile(filepath.Join(proc, pid, "cmdline"))
+	return strings.Split(string(words), "\x00")
+}
+
+// flagValue returns the last value of a flag, or "".
+func flagValue(args []string, flag string) (value string) {
+	for i, arg := range args {
+		if after, found := strings.CutPrefix(arg, flag+"="); found {
+			value = after
+		} else if arg == flag && i+1 < len(args) {
+			value = args[i+1]
+		}
+	}
+	return value
+}

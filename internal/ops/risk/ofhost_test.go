@@ -1,0 +1,73 @@
+package risk
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func TestSnapshotState(t *testing.T) {
+	var never time.Time
+	yesterday, old := noon.Add(-day), noon.Add(-3*day)
+	for name, c := range map[string]struct {
+		last, enabled, joined time.Time
+		want                  hostinfo.Snapshots
+		wantTime              time.Time
+	}{
+		"daily":        {yesterday, old, old, hostinfo.SnapshotRecent, never},
+		"by hand":      {yesterday, never, old, hostinfo.SnapshotRecent, never},
+		"once by hand": {old, never, old, hostinfo.SnapshotsOff, old},
+		"new timer":    {old, yesterday, old, hostinfo.SnapshotAwaited, old},
+		"old image":    {never, old, yesterday, hostinfo.SnapshotAwaited, never},
+		"never saved":  {never, old, old, hostinfo.SnapshotOverdue, never},
+		"has ended":    {old, old, old, hostinfo.SnapshotOverdue, old},
+	} {
+		if got, at := snapshotState(noon, c.last, c.enabled, c.joined); got != c.want || !at.Equal(c.wantTime) {
+			t.Errorf("%s: %s, %s", name, got, at)
+		}
+	}
+}
+
+func TestNearlyFullDoesNotFlap(t *testing.T) {
+	full := false
+	for _, step := range []struct {
+		freeMB int64
+		want   bool
+	}{{400, false}, {380, true}, {400, true}, {600, false}, {400, false}} {
+		if full = nearlyFull(step.freeMB*1e6, joiner.Details{DBInUse: 100e6}, full); full != step.want {
+			t.Errorf("with %d MB: %t", step.freeMB, full)
+		}
+	}
+}
+
+func TestSharesDisk(t *testing.T) {
+	const segments = "       key      shmid perms  size  cpid  lpid nattch\n    524710          0   600    56   812   990      6\n"
+	proc, data := t.TempDir(), t.TempDir()
+	if err := errors.Join(os.Mkdir(proc+"/812", 0o700), os.Mkdir(proc+"/sysvipc", 0o700), os.Mkdir(data+"/pg_wal", 0o700),
+		os.WriteFile(proc+"/sysvipc/shm", []byte(segments), 0o600), os.Symlink(data, proc+"/812/cwd")); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		command, etcdDir string
+		want             bool
+	}{
+		{"/usr/lib/postgresql/15/bin/postgres -D " + data + " --port=5432", t.TempDir(), true},
+		{"postgres -D " + data, "/dev", false},
+		{"postgres -D " + filepath.Join(data, "gone"), t.TempDir(), false},
+		{"postgres", t.TempDir(), true},
+		{"Xorg -D " + data, t.TempDir(), false},
+	} {
+		if err := os.WriteFile(proc+"/812/cmdline", []byte(strings.ReplaceAll(c.command, " ", "\x00")), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got := sharesDisk(proc, c.etcdDir, ""); got != c.want {
+			t.Errorf("%s beside %s: %t", c.command, c.etcdDir, got)
+		}
+	}
+}

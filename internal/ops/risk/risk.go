@@ -1,0 +1,164 @@
+// Package risk finds what endangers a cluster today. Gather reads the facts, and Find is a pure function of them.
+package risk
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Urgency orders risks. Its values are in JSON and in metrics.
+type Urgency string
+
+// The urgencies, the highest first.
+const (
+	Now    Urgency = "now"    // clients are hurt, or the next fault hurts them
+	Soon   Urgency = "soon"   // something to do
+	Advice Urgency = "advice" // worth knowing, but it may be wanted: it does not change the exit code of doctor
+)
+
+// Code names a kind of risk. Its values are in JSON and in metrics.
+type Code string
+
+// The codes. docs/doctor.md describes them.
+const (
+	NoQuorum          Code = "no-quorum"
+	MemberDown        Code = "member-down"
+	Unreachable       Code = "unreachable"
+	LearnerStays      Code = "learner-stays"
+	FirewallClosed    Code = "firewall-closed"
+	FirewallUnchecked Code = "firewall-unchecked"
+	PeersUnreachable  Code = "peers-unreachable"
+	Alarm             Code = "alarm"
+	HashesDiffer      Code = "hashes-differ"
+	NearQuota         Code = "near-quota"
+	DiskNearlyFull    Code = "disk-nearly-full"
+	LeftArchives      Code = "left-archives"
+	CertificateEnds   Code = "certificate-ends"
+	EvenSize          Code = "even-size"
+	SingleVoter       Code = "single-voter"
+	AuthOff           Code = "auth-off"
+	DroppedSecret     Code = "dropped-secret"
+	GatewayDead       Code = "gateway-dead"
+	StopsWithEtcd     Code = "stops-with-etcd"
+	SlowSyncs         Code = "slow-syncs"
+	ClocksApart       Code = "clocks-apart"
+	TimeoutsTooShort  Code = "timeouts-too-short"
+	TimeoutsDiffer    Code = "timeouts-differ"
+	TimerOff          Code = "timer-off"
+	TimerFails        Code = "timer-fails"
+	SnapshotOld       Code = "snapshot-old"
+	KeptLogins        Code = "kept-logins"
+	RestartDue        Code = "restart-due"
+	RestartLockOld    Code = "restart-lock-old"
+	StaleHosts        Code = "stale-hosts"
+	Defects           Code = "defects"
+	Proxied           Code = "proxied"
+	SharedDisk        Code = "shared-disk"
+)
+
+// Risk is one finding. Its texts contain names from the cluster, so they are untrusted.
+type Risk struct {
+	Code    Code
+	Urgency Urgency
+	Members []incident.Member // empty if it is about the whole cluster
+	Text    string
+	Remedy  string
+}
+
+// rules are in the order in which risks of the same urgency are listed.
+var rules = []func(Facts) []Risk{
+	quorum,
+	peersUnreachable,
+	learners,
+	closedPorts,
+	alarms,
+	patroniLeaderless,
+	deadGateways,
+	hashesDiffer,
+	nearQuota,
+	diskNearlyFull,
+	leftArchives,
+	certificates,
+	size,
+	authOff,
+	droppedSecrets,
+	slowSyncs,
+	clocksApart,
+	timeoutsTooShort,
+	timeoutsDiffer,
+	stopsWithEtcd,
+	patroniPaused,
+	patroniUnread,
+	patroniTooOld,
+	patroniImpatient,
+	patroniTTL,
+	patroniFailsafeOff,
+	timers,
+	snapshots,
+	keptLogins,
+	restartDue,
+	oldRestartLock,
+	staleHosts,
+	defects,
+	proxied,
+	sharedDisk,
+}
+
+// Find returns the risks, the most urgent first.
+func Find(f Facts) (all []Risk) {
+	for _, rule := range rules {
+		all = append(all, rule(f)...)
+	}
+	rank := func(r Risk) int { return slices.Index([]Urgency{Now, Soon, Advice}, r.Urgency) }
+	slices.SortStableFunc(all, func(a, b Risk) int { return rank(a) - rank(b) })
+	return all
+}
+
+// listed returns the members of the cluster. If none tells them, they are those in this host's data.
+func (f Facts) listed() []joiner.Member {
+	if f.Status.Voters == 0 {
+		return f.Disk.Members
+	}
+	return f.Status.Cluster.Members
+}
+
+// members returns those that a condition holds for, in the order of the cluster's list.
+func (f Facts) members(holds func(joiner.Member) bool) (found []incident.Member) {
+	for _, m := range f.Status.Cluster.Members {
+		if holds(m) {
+			found = append(found, named(m))
+		}
+	}
+	return found
+}
+
+func named(m joiner.Member) incident.Member { return incident.Member{ID: m.ID, Name: m.Name} }
+
+// about returns a risk of some members, or none if there are none.
+func about(members []incident.Member, code Code, urgency Urgency, text, remedy string) []Risk {
+	if len(members) == 0 {
+		return nil
+	}
+	return []Risk{{code, urgency, members, text, remedy}}
+}
+
+// aboutMember returns a risk of one member.
+func aboutMember(m joiner.Member, code Code, urgency Urgency, text, remedy string) Risk {
+	return Risk{code, urgency, []incident.Member{named(m)}, text, remedy}
+}
+
+// aboutCluster returns a risk that is not that of certain members.
+func aboutCluster(code Code, urgency Urgency, text, remedy string) []Risk {
+	return []Risk{{code, urgency, nil, text, remedy}}
+}
+
+func names(members []incident.Member) string {
+	all := make([]string, len(members))
+	for i, m := range members {
+		all[i] = m.String()
+	}
+	return strings.Join(all, ", ")
+}

@@ -1,0 +1,287 @@
+package risk
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/sys/firewall"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const day = 24 * time.Hour
+
+var noon = time.Date(2026, 3, 10, 12, 0, 0, 0, time.UTC)
+
+// sound returns a cluster from setup that has no risk, as n1 sees it.
+func sound(voters int) *Facts {
+	f := &Facts{Now: noon, HasSecret: true, CertLifetime: 365 * day, Unit: "etcd.service",
+		Status:     joiner.Status{Quorum: true, Self: 1, Voters: voters, Healthy: voters, Tolerance: (voters - 1) / 2, Auth: joiner.AuthOn},
+		Units:      map[string]generator.State{maintainTimer: {Load: "loaded", Active: "active"}, snapshotTimer: {Load: "loaded", Active: "active"}},
+		ClockAhead: map[joiner.ID]time.Duration{}, AnswerTime: map[joiner.ID]time.Duration{},
+		Vitals: map[joiner.ID]etcdapi.Vitals{}, Notes: map[joiner.ID]hostinfo.Note{},
+	}
+	for id := joiner.ID(1); int(id) <= voters; id++ {
+		f.Status.Cluster.Members = append(f.Status.Cluster.Members, joiner.Member{ID: id, Name: fmt.Sprintf("n%d", id),
+			PeerURLs: []string{fmt.Sprintf("https://10.0.0.%d:2380", id)}, ClientURLs: []string{fmt.Sprintf("https://10.0.0.%d:2379", id)},
+			Health:  joiner.Health{Reached: "here", Following: true, QuorumConfirmed: true},
+			Details: joiner.Details{Version: "3.7.3", DBSize: 100, DBInUse: 100, DBQuota: 1000, CertificateEnds: noon.Add(200 * day)}})
+		f.ClockAhead[id], f.AnswerTime[id] = 0, 5*time.Millisecond
+		f.Vitals[id] = etcdapi.Vitals{Started: noon.Add(-day), Peers: map[joiner.ID]etcdapi.PeerVitals{}}
+		f.Notes[id] = hostinfo.Note{Host: hostinfo.Host{HeartbeatMillis: 100, ElectionMillis: 1000, Snapshots: hostinfo.SnapshotRecent}}
+	}
+	return f
+}
+
+func member(f *Facts, id int) *joiner.Member { return &f.Status.Cluster.Members[id-1] }
+
+// tell changes the notes of members.
+func tell(f *Facts, change func(*hostinfo.Note), members ...joiner.ID) {
+	for _, id := range members {
+		note := f.Notes[id]
+		change(&note)
+		f.Notes[id] = note
+	}
+}
+
+func withSnapshots(f *Facts, last time.Time, states ...hostinfo.Snapshots) {
+	for i, state := range states {
+		tell(f, func(n *hostinfo.Note) { n.Snapshots, n.LastSnapshot = state, last }, joiner.ID(i+1))
+	}
+}
+
+func measure(f *Facts, from, to joiner.ID, trip time.Duration) {
+	f.Vitals[from].Peers[to] = etcdapi.PeerVitals{RoundTrips: etcdapi.Histogram{Count: 10, Sum: 10 * trip.Seconds()}}
+}
+
+// farAway puts n3 at a distance from n1.
+func farAway(f *Facts, trip time.Duration) {
+	measure(f, 1, 3, trip)
+	measure(f, 3, 1, trip)
+	f.AnswerTime[3] = 2 * trip
+}
+
+// withMedian puts most round trips from n1 to n3 into one bucket. The first ones are fast, as etcd's smoothing begins at 0.
+func withMedian(f *Facts, seconds float64) {
+	p := f.Vitals[1].Peers[3]
+	p.RoundTripBuckets = []etcdapi.Bucket{{UpTo: 0.0001, Count: 2}, {UpTo: seconds, Count: 6}, {UpTo: 3.2768, Count: 10}}
+	f.Vitals[1].Peers[3] = p
+}
+
+func withSyncs(f *Facts, all, over128, over512 int) {
+	f.Vitals[2] = etcdapi.Vitals{WALSyncs: etcdapi.Histogram{Count: all, Buckets: []etcdapi.Bucket{{UpTo: 0.008}, {UpTo: 0.128, Count: all - over128}, {UpTo: 0.512, Count: all - over512}}}}
+}
+
+func stop(f *Facts, id int) {
+	member(f, id).Health = joiner.Health{Refused: true}
+	f.Status.Healthy--
+	f.Status.Tolerance--
+}
+
+// withLearner makes n3 a learner, whose host may hold the membership-change lock.
+func withLearner(f *Facts, uptime time.Duration, locks bool) *joiner.Member {
+	m := member(f, 3)
+	m.Learner, f.Status.Voters, f.Status.Healthy, f.Status.Tolerance = true, 2, 2, 0
+	f.Vitals[3] = etcdapi.Vitals{Started: noon.Add(-uptime)}
+	if locks {
+		f.Status.Cluster.Intent = &joiner.Intent{Name: m.Name, PeerURLs: m.PeerURLs, Purpose: joiner.ToJoin, Left: joiner.Duration(joiner.IntentTime)}
+	}
+	return m
+}
+
+func TestFind(t *testing.T) {
+	const off, overdue = hostinfo.SnapshotsOff, hostinfo.SnapshotOverdue
+	for name, c := range map[string]struct {
+		change func(*Facts)
+		want   string // each risk as CODE URGENCY [MEMBERS]
+		says   string
+	}{
+		"sound":            {func(*Facts) {}, "", ""},
+		"nothing is known": {func(f *Facts) { *f = Facts{} }, "", ""},
+		"only the status":  {func(f *Facts) { *f = Facts{Now: noon, Status: f.Status, HasSecret: true} }, "", ""},
+		"by urgency": {func(f *Facts) {
+			member(f, 1).Details.Version, f.Status.Auth = "3.5.16", joiner.AuthOff
+			tell(f, func(n *hostinfo.Note) { n.Restart, n.DiskNearlyFull = []string{"why"}, true }, 2)
+		}, "disk-nearly-full now [n2]; auth-off soon []; restart-due soon [n2]; defects advice [n1]", "nested-txn-unchecked"},
+
+		"nobody answers":               {func(f *Facts) { *f = Facts{Silent: true} }, "no-quorum now []", ""},
+		"no quorum":                    {func(f *Facts) { stop(f, 2); stop(f, 3); f.Status.Quorum = false }, "no-quorum now [n2 n3]", "1 of 3"},
+		"one of three down":            {func(f *Facts) { stop(f, 2) }, "member-down now [n2]", "elastic-etcd evict 2"},
+		"one of five down":             {func(f *Facts) { *f = *sound(5); stop(f, 2) }, "member-down soon [n2]", "refuses connections"},
+		"one":                          {func(f *Facts) { *f = *sound(1) }, "single-voter advice []", "resize 3"},
+		"two, own CA":                  {func(f *Facts) { *f = *sound(2); f.HasSecret = false }, "even-size soon []", "--cluster-size=3"},
+		"four":                         {func(f *Facts) { *f = *sound(4) }, "even-size soon []", "resize 5"},
+		"four, from another machine":   {func(f *Facts) { *f = *sound(4); f.Status.Self = 0 }, "even-size soon []", "--group, set its number of hosts to 5. Otherwise: For 5"},
+		"four in a group":              {func(f *Facts) { *f = *sound(4); f.Group = true }, "even-size advice []", "number of hosts to 5"},
+		"two in a group":               {func(f *Facts) { *f = *sound(2); f.Group = true }, "even-size soon []", "number of hosts to 3"},
+		"the third joins":              {func(f *Facts) { withLearner(f, time.Second, true) }, "", ""},
+		"it receives a large snapshot": {func(f *Facts) { withLearner(f, time.Hour, true).Health.Following = false }, "", ""},
+		"its promotion has failed":     {func(f *Facts) { withLearner(f, time.Minute, true) }, "learner-stays soon [n3]", "elastic-etcd promote"},
+		"it stays a learner":           {func(f *Facts) { withLearner(f, day, false) }, "learner-stays soon [n3]", "elastic-etcd promote"},
+		"the learner is down":          {func(f *Facts) { withLearner(f, day, false).Health = joiner.Health{} }, "learner-stays soon [n3]", "evict 3"},
+		"a learner too many":           {func(f *Facts) { withLearner(f, day, false); f.Size = 2 }, "learner-stays advice [n3]", "elastic-etcd leave"},
+
+		"closed after a reboot": {func(f *Facts) {
+			f.Firewall = []firewall.Finding{{Firewall: "firewalld", Temporary: []int{2380}, Commands: [][]string{{"firewall-cmd"}}}}
+		}, "firewall-closed soon [n1]", "2380 open only until"},
+		"a dropped secret": {func(f *Facts) {
+			tell(f, func(n *hostinfo.Note) { n.DroppedSecret = "0123abcd" }, 2)
+		}, "dropped-secret soon [n2]", "0123abcd"},
+		"a forged dropped secret": {func(f *Facts) {
+			tell(f, func(n *hostinfo.Note) { n.DroppedSecret = "; run: rm -r /" }, 2)
+		}, "", ""},
+		"a slow firewall":    {func(f *Facts) { f.Firewall = []firewall.Finding{{Unread: context.DeadlineExceeded}} }, "firewall-unchecked advice [n1]", ""},
+		"an unread firewall": {func(f *Facts) { f.Firewall = []firewall.Finding{{Unread: os.ErrPermission}} }, "", ""},
+
+		"full":             {func(f *Facts) { m := member(f, 2); m.Alarms, m.Details.DBSize = []string{"NOSPACE"}, 1000 }, "alarm now [n2]", "--nospace"},
+		"corrupt":          {func(f *Facts) { f.Status.Cluster.Alarms = []string{"CORRUPT"} }, "alarm now []", "--hashes=now"},
+		"79% of the quota": {func(f *Facts) { member(f, 2).Details.DBSize = 799 }, "", ""},
+		"80%, mostly free": {func(f *Facts) { member(f, 2).Details.DBSize = 800 }, "near-quota soon [n2]", "--defrag=now"},
+		"95%, in use":      {func(f *Facts) { d := &member(f, 2).Details; d.DBSize, d.DBInUse = 950, 900 }, "near-quota now [n2]", "Delete keys"},
+		"a hash differs":   {func(f *Facts) { f.Hashes.Differing = []incident.Member{{ID: 3, Name: "forged"}} }, "hashes-differ now [n3]", "of n3 differs from"},
+		"hashes are tied":  {func(f *Facts) { f.Hashes = Hashes{[]incident.Member{{ID: 1}, {ID: 2}}, true} }, "hashes-differ now [n1 n2]", "no majority"},
+		"suspect removed":  {func(f *Facts) { f.Hashes.Differing = []incident.Member{{ID: 9}} }, "", ""},
+
+		"certificate ends":   {func(f *Facts) { member(f, 2).Details.CertificateEnds = noon.Add(10 * day) }, "certificate-ends soon [n2]", "10 days left"},
+		"short certificates": {func(f *Facts) { member(f, 2).Details.CertificateEnds, f.CertLifetime = noon.Add(4*day), 7*day }, "", ""},
+		"own one has expired": {func(f *Facts) {
+			member(f, 1).Details.CertificateEnds, f.Status.CertificateEnds, f.CertLifetime = time.Time{}, noon.Add(-day), 0
+		}, "certificate-ends now [n1]", "Renew it"},
+		"auth is due":        {func(f *Facts) { f.Status.Auth = joiner.AuthDue }, "auth-off soon []", "elastic-etcd maintain"},
+		"auth, no secret":    {func(f *Facts) { f.Status.Auth, f.HasSecret = joiner.AuthOff, false }, "auth-off advice []", "etcdctl"},
+		"auth declined here": {func(f *Facts) { f.Status.Auth, f.DeclinesAuth = joiner.AuthOff, true }, "", ""},
+		"auth declined there": {func(f *Facts) {
+			f.Status.Auth = joiner.AuthOff
+			tell(f, func(n *hostinfo.Note) { n.DeclinesAuth = true }, 3)
+		}, "", ""},
+		"logins":      {func(f *Facts) { f.Logins = joiner.KeptLogins{Bytes: 1 << 30} }, "kept-logins soon []", "1.1 GB"},
+		"stale hosts": {func(f *Facts) { f.Status.StaleHosts = &joiner.StaleHosts{Members: 1, Size: 3} }, "stale-hosts soon []", "n3=10.0.0.3"},
+
+		"syncs of 50 ms":  {func(f *Facts) { withSyncs(f, 5000, 0, 0) }, "", ""},
+		"a few stalls":    {func(f *Facts) { withSyncs(f, 30, 19, 19) }, "", ""},
+		"stalls in years": {func(f *Facts) { withSyncs(f, 1e6, 5000, 5000) }, "", ""},
+		"a slow tail":     {func(f *Facts) { withSyncs(f, 1000, 20, 20) }, "slow-syncs soon [n2]", "20 of 1000 syncs of the log took more than 512 ms"},
+		"always slow":     {func(f *Facts) { withSyncs(f, 100, 90, 0) }, "slow-syncs soon [n2]", "128 ms"},
+
+		"clocks nearly agree":  {func(f *Facts) { f.ClockAhead[2] = 900 * time.Millisecond }, "", ""},
+		"another clock is off": {func(f *Facts) { f.ClockAhead[2] = -time.Minute }, "clocks-apart soon [n2]", "1m0s"},
+		"own clock is off":     {func(f *Facts) { f.ClockAhead[2], f.ClockAhead[3] = 59*time.Second, time.Minute }, "clocks-apart soon [n1]", ""},
+		"two clocks":           {func(f *Facts) { f.ClockAhead = map[joiner.ID]time.Duration{1: 0, 2: time.Minute} }, "clocks-apart soon [n1 n2]", ""},
+		"clock of no member":   {func(f *Facts) { f.ClockAhead = map[joiner.ID]time.Duration{1: 59 * time.Second, 2: time.Minute} }, "", ""},
+
+		"80 ms away":  {func(f *Facts) { farAway(f, 80*time.Millisecond) }, "", ""},
+		"130 ms away": {func(f *Facts) { farAway(f, 130*time.Millisecond) }, "timeouts-too-short soon [n1 n3]", "INTERVAL=150 and ETCD_ELECTION_TIMEOUT=1500"},
+		"only the heartbeat is short": {func(f *Facts) {
+			farAway(f, 300*time.Millisecond)
+			tell(f, func(n *hostinfo.Note) { n.ElectionMillis = 5000 }, 1, 2, 3)
+		}, "timeouts-too-short advice [n1 n3]", ""},
+		"far, timeouts unknown": {func(f *Facts) { farAway(f, time.Second); f.Notes = nil }, "", ""},
+		"a peer was frozen":     {func(f *Facts) { farAway(f, time.Second); measure(f, 3, 1, time.Millisecond) }, "", ""},
+		"a link was lost":       {func(f *Facts) { farAway(f, time.Second); f.AnswerTime[3] = time.Millisecond }, "", ""},
+		"packets were lost, and /metrics is slow": {func(f *Facts) {
+			farAway(f, time.Second)
+			f.RoundTrip = map[joiner.ID]time.Duration{1: time.Millisecond, 3: time.Millisecond}
+		}, "", ""},
+		"packets were lost, and this host is far away": {func(f *Facts) { farAway(f, time.Second); withMedian(f, 0.0016) }, "", ""},
+		"far by all measures": {func(f *Facts) {
+			farAway(f, 130*time.Millisecond)
+			withMedian(f, 0.2048)
+			f.RoundTrip = map[joiner.ID]time.Duration{1: time.Millisecond, 3: 131 * time.Millisecond}
+		}, "timeouts-too-short soon [n1 n3]", "130ms"},
+		"election timeouts differ": {func(f *Facts) { tell(f, func(n *hostinfo.Note) { n.ElectionMillis = 5000 }, 2) }, "timeouts-differ soon [n1 n2 n3]", "n2 has 100ms and 5s"},
+		"own note is outdated":     {func(f *Facts) { f.Own = &hostinfo.Host{HeartbeatMillis: 500} }, "timeouts-differ soon [n1 n2 n3]", "TIMEOUT=2500"},
+		"an older note":            {func(f *Facts) { f.Notes[2] = hostinfo.Note{} }, "", ""},
+		"beside PostgreSQL":        {func(f *Facts) { tell(f, func(n *hostinfo.Note) { n.SharesDisk = true }, 1, 3) }, "shared-disk advice [n1 n3]", ""},
+		"a unit requires etcd":     {func(f *Facts) { tell(f, func(n *hostinfo.Note) { n.Dependents = "patroni.service" }, 2) }, "stops-with-etcd soon [n2]", "check-config"},
+
+		"archives here": {func(f *Facts) {
+			f.Own, f.LeftArchives = &hostinfo.Host{LeftArchives: 1}, []string{"/my data/member.left-1"}
+		}, "left-archives advice [n1]", "so delete it. Run: rm -r -- '/my data/member.left-1'"},
+		"archives fill a disk": {func(f *Facts) {
+			tell(f, func(n *hostinfo.Note) { n.LeftArchives, n.ArchivesFillDisk = 9, true }, 2)
+		}, "left-archives soon [n2]", "run on that host: elastic-etcd doctor"},
+		"archives are still needed": {func(f *Facts) {
+			f.Own, f.Hashes.Differing = &hostinfo.Host{LeftArchives: 1}, []incident.Member{{ID: 2, Name: "n2"}}
+		}, "hashes-differ now [n2]; left-archives advice [n1]", "Delete it once"},
+
+		"timer disabled": {func(f *Facts) {
+			f.Units[maintainTimer] = generator.State{Load: "loaded", File: "disabled"}
+			delete(f.Notes, 1)
+		}, "timer-off soon [n1]", "enable --now elastic-etcd-maintain.timer"},
+		"snapshot timer stopped":  {func(f *Facts) { f.Units[snapshotTimer] = generator.State{Load: "loaded", File: "enabled"} }, "timer-off soon [n1]", "snapshot.timer"},
+		"snapshot timer disabled": {func(f *Facts) { f.Units[snapshotTimer] = generator.State{Load: "loaded", File: "disabled"} }, "", ""},
+		"maintain fails":          {func(f *Facts) { f.Units[maintainService] = generator.State{Active: "failed"} }, "timer-fails soon [n1]", "journalctl"},
+		"no note":                 {func(f *Facts) { delete(f.Notes, 2) }, "timer-off soon [n2]", "systemctl"},
+		"no note yet":             {func(f *Facts) { delete(f.Notes, 2); f.Vitals[2] = etcdapi.Vitals{Started: noon.Add(-time.Minute)} }, "", ""},
+		"no note, no systemd":     {func(f *Facts) { delete(f.Notes, 1); f.Units, f.HasSecret = nil, false }, "timer-off advice [n1]", "every minute"},
+
+		"one host has a snapshot": {func(f *Facts) { withSnapshots(f, time.Time{}, overdue, off) }, "", ""},
+		"first snapshot awaited":  {func(f *Facts) { withSnapshots(f, time.Time{}, off, off, hostinfo.SnapshotAwaited) }, "", ""},
+		"a host has not told":     {func(f *Facts) { withSnapshots(f, time.Time{}, off, off, "") }, "", ""},
+		"no snapshots":            {func(f *Facts) { withSnapshots(f, time.Time{}, off, off, off) }, "snapshot-old advice []", "enable --now"},
+		"none, and no systemd":    {func(f *Facts) { withSnapshots(f, time.Time{}, off, off, off); f.Units = nil }, "snapshot-old advice []", "snapshot save"},
+		"snapshot overdue":        {func(f *Facts) { withSnapshots(f, noon.Add(-5*day), off, overdue, off) }, "snapshot-old soon [n2]", "5 days old"},
+	} {
+		f := sound(3)
+		c.change(f)
+		var got []string
+		var texts string
+		for _, r := range Find(*f) {
+			got = append(got, fmt.Sprint(r.Code, " ", r.Urgency, " ", r.Members))
+			texts += r.Text + "\n" + r.Remedy + "\n"
+			if r.Text == "" || r.Remedy == "" {
+				t.Errorf("%s: %+v lacks a text", name, r)
+			}
+		}
+		if strings.Join(got, "; ") != c.want || !strings.Contains(texts, c.says) {
+			t.Errorf("%s: got %q, want %q with %q in:\n%s", name, got, c.want, c.says, texts)
+		}
+	}
+}
+
+func TestCodesAreDocumented(t *testing.T) {
+	read := func(file string) string {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	matches := func(pattern, text string) (all []string) {
+		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+			all = append(all, match[1])
+		}
+		return all
+	}
+	var codes []string
+	files, _ := filepath.Glob("*.go")
+	for _, file := range files {
+		codes = append(codes, matches(`\bCode = "([a-z-]+)"`, read(file))...)
+	}
+	_, section, _ := strings.Cut(read("../../../docs/doctor.md"), "\n## Risks\n")
+	own, rest, _ := strings.Cut(section, "\n## ")
+	for _, code := range codes { // those about Patroni have their own section
+		if !strings.Contains(own+rest, "`"+code+"`") {
+			t.Errorf("docs/doctor.md lacks %s", code)
+		}
+	}
+	rows := matches("(?m)^\\| `([a-z-]+)` \\|", own)
+	for _, row := range rows {
+		if !slices.Contains(codes, row) {
+			t.Errorf("docs/doctor.md has %s, which is no code", row)
+		}
+	}
+	if len(rows) == 0 {
+		t.Error("docs/doctor.md has no table of risks")
+	}
+}

@@ -1,0 +1,326 @@
+package rolloutexec
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+)
+
+func textOf(r Result) string {
+	var b strings.Builder
+	_ = r.Write(&b, false)
+	return b.String()
+}
+
+// Only the first turn waits for the timer. A finished order leaves nothing behind, so the next begins anew.
+func TestRestartAll(t *testing.T) {
+	inWorld(t, "abc", func(w *world) {
+		began := time.Now()
+		result := w.restartAll("b", 0)
+		if took := time.Since(began); took > period+3*(restartTime+time.Second) {
+			w.Errorf("it took %s on the simulated clock", took)
+		}
+		if text := textOf(result); !result.Complete || strings.Count(text, "done in 3.") != 3 {
+			w.Errorf("the result is\n%s", text)
+		}
+		w.wantStopped("bca")
+		w.restartAll("b", 0)
+		w.wantStopped("bcabca")
+		if left, _ := (fakeStore{w.host("a")}).List(w.ctx, rollout.Prefix); len(left) > 0 {
+			w.Errorf("keys are left: %v", left)
+		}
+	})
+}
+
+func TestNothingIsWrittenWithoutAnOrder(t *testing.T) {
+	inWorld(t, "abc", func(w *world) {
+		var before int64
+		w.change(func() { before = w.revision; delete(w.keys, hostinfo.Key('c')) })
+		result, err := w.host("a").command(w.ctx, Options{DryRun: true}, restartTask)
+		want := "would restart, one host at a time:\n  62  \"b\"  planned\n  63  \"c\"  planned: " + rollout.NoNote + "\n  61  \"a\"  planned\n" + onlyThisHost
+		if text := textOf(result); err != nil || text != want {
+			w.Errorf("%v\n%s", err, text)
+		}
+		w.wantStopped("")
+		w.change(func() {
+			if w.revision != before {
+				w.Error("the dry run or an idle host has written")
+			}
+		})
+	})
+}
+
+func TestSequence(t *testing.T) {
+	inWorld(t, "abcd", func(w *world) {
+		b, d := w.host("b"), w.host("d")
+		w.change(func() { d.learner, b.during = true, func() { w.change(func() { w.leader = "c" }) } })
+		w.restartAll("a", 0)
+		w.wantStopped("dbac")
+	})
+}
+
+func TestIfChanged(t *testing.T) {
+	inWorld(t, "abc", func(w *world) {
+		c := w.host("c")
+		w.change(func() { c.changed = true })
+		_, err := c.command(w.ctx, Options{}, rollout.Task{Verb: rollout.Restart, IfChanged: true})
+		w.wantError(err, 0)
+		w.wantStopped("c")
+	})
+}
+
+// Each of these faults stops the order before any member stops. Once it is mended, the same command succeeds.
+func TestFaultsBeforeTheFirstTurn(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault  func(w *world, c *fakeHost)
+		code   int
+		says   string
+		within time.Duration
+	}{
+		"down":          {func(_ *world, c *fakeHost) { c.down = true }, 75, `the etcd of host "c" is down`, 6 * time.Second},
+		"no timer":      {func(_ *world, c *fakeHost) { c.stopTimer() }, 75, `host "c" has not answered within 1m30s: its timer is off`, 2 * period},
+		"too old":       {func(w *world, c *fakeHost) { c.stopTimer(); delete(w.keys, hostinfo.Key('c')) }, 75, `host "c" has not answered within 1m30s: its elastic-etcd is too old`, 2 * period},
+		"unable":        {func(_ *world, c *fakeHost) { c.unable = errors.New("no room\x1b") }, 78, `host "c" cannot restart: no room\x1b`, period},
+		"more secrets":  {func(_ *world, c *fakeHost) { c.keys = twoKeys }, 78, `host "c" cannot restart: the order does not count there, because it is not signed with the secret bbbbbbbb`, period},
+		"other secrets": {func(_ *world, c *fakeHost) { c.keys = rollout.Keys{"cccccccc": nil} }, 78, `host "c" cannot restart: its report does not count, because it is not signed with the secret aaaaaaaa, but only with cccccccc`, period},
+		"NOSPACE":       {func(w *world, _ *fakeHost) { w.alarms = []string{"NOSPACE"} }, 78, "elastic-etcd restart on one host after the other", 0},
+		"two voters":    {func(_ *world, c *fakeHost) { c.learner = true }, 78, "pass --yes", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, "abc", func(w *world) {
+				h, began := w.host("c"), time.Now()
+				w.change(func() { c.fault(w, h) })
+				w.restartAll("a", c.code, c.says)
+				if took := time.Since(began); took > c.within {
+					w.Errorf("the message came after %s on the simulated clock", took)
+				}
+				w.wantStopped("")
+				h.stopTimer()
+				w.change(func() { h.down, h.unable, h.keys, h.learner, w.alarms = false, nil, oneKey, false, nil })
+				h.startTimer()
+				w.restartAll("a", 0)
+				w.wantStopped("bca")
+			})
+		})
+	}
+}
+
+// The command goes on where it has ended, unless that is long ago, or a host or the members have changed.
+func TestFailedStart(t *testing.T) {
+	for name, c := range map[string]struct {
+		meanwhile func(w *world)
+		stopped   string
+	}{
+		"at once":        {func(*world) {}, "bccda"},
+		"a day later":    {func(*world) { time.Sleep(24 * time.Hour) }, "bcbcda"},
+		"b has changed":  {func(w *world) { b := w.host("b"); w.change(func() { b.changed = true }) }, "bcbcda"},
+		"after a loss":   {func(w *world) { w.change(func() { w.hosts[3].stopTimer(); w.hosts = w.hosts[:3] }) }, "bcbca"},
+		"after restores": {func(w *world) { w.change(func() { w.cluster++ }) }, "bcbcda"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, "abcd", func(w *world) {
+				h := w.host("c")
+				w.change(func() { h.fails = errors.New("port in use") })
+				w.restartAll("a", 78, `host "c" has failed: port in use`)
+				w.wantStopped("bc")
+				w.restartAll("a", 75, `the etcd of host "c" is down`)
+				w.change(func() { h.fails, h.down = nil, false })
+				c.meanwhile(w)
+				w.restartAll("b", 0)
+				w.wantStopped(c.stopped)
+			})
+		})
+	}
+}
+
+func TestSecondOrder(t *testing.T) {
+	inWorld(t, "abc", func(w *world) {
+		first, err := w.host("a").begin(w.ctx, Options{})
+		w.wantError(err, 0)
+		w.restartAll("b", 75, `another order is under way: "restart --all", typed on host "a"`)
+		w.wantError(first.Agree(w.ctx, restartTask), 0)
+		w.wantStopped("")
+		began := time.Now()
+		w.wantError(first.Carry(w.ctx, restartTask), 0)
+		if took := time.Since(began); took > 3*(restartTime+time.Second) {
+			w.Errorf("the hosts have not stayed: a later order took %s on the simulated clock", took)
+		}
+		first.End(w.ctx, nil)
+		w.wantStopped("bca")
+	})
+}
+
+func TestInterrupt(t *testing.T) {
+	inWorld(t, "abc", func(w *world) {
+		ctx, interrupt := context.WithCancel(w.ctx)
+		b := w.host("b")
+		w.change(func() { b.during = interrupt })
+		_, err := b.command(ctx, Options{}, restartTask)
+		w.wantError(err, 75, `interrupted: host "b" finishes its turn`)
+		w.wantStopped("b")
+		if text := textOf(w.restartAll("c", 0)); !strings.Contains(text, `"b"  unchanged: it has had its turn`) {
+			w.Errorf("the result is\n%s", text)
+		}
+		w.wantStopped("bca")
+	})
+}
+
+func TestPowerCutOfTheTypingHost(t *testing.T) {
+	inWorld(t, "abc", func(w *world) {
+		ctx, kill := context.WithCancel(w.ctx)
+		a, b := w.host("a"), w.host("b")
+		var powerOn func()
+		w.change(func() { b.during = func() { powerOn = a.cutPower(); kill() } })
+		_, _ = a.command(ctx, Options{}, restartTask)
+		time.Sleep(5 * time.Second)
+		powerOn()
+		w.change(func() { w.leases[w.keys[rollout.CurrentKey].Lease] = time.Now().Add(time.Hour) }) // as by elections
+		w.restartAll("c", 0)
+		w.wantStopped("bca")
+	})
+}
+
+func TestPowerCutDuringTheTurn(t *testing.T) {
+	for off, c := range map[time.Duration]struct {
+		code int
+		says string
+	}{
+		10 * time.Second: {78, `host "c" has failed: its turn was cut short`},
+		3 * time.Minute:  {75, `host "c" has begun its turn, and has reported nothing for 1m30s`},
+	} {
+		inWorld(t, "abc", func(w *world) {
+			h := w.host("c")
+			w.change(func() { h.during = func() { time.AfterFunc(off, h.cutPower()) } })
+			w.restartAll("a", c.code, c.says)
+			w.wantStopped("bc")
+			w.restartAll("a", 0)
+			w.wantStopped("bcca")
+		})
+	}
+}
+
+func TestLongTurn(t *testing.T) {
+	inWorld(t, "abc", func(w *world) {
+		b := w.host("b")
+		w.change(func() { b.slow = 2 * rollout.ReportTime })
+		w.restartAll("a", 0)
+		w.wantStopped("bca")
+	})
+}
+
+func TestHostGoesAwayAfterItHasAgreed(t *testing.T) {
+	inWorld(t, "abc", func(w *world) {
+		b, c := w.host("b"), w.host("c")
+		w.change(func() { b.during = c.stopTimer })
+		w.restartAll("a", 75, `host "c" has agreed, but has not begun its turn`)
+		w.wantStopped("b")
+	})
+}
+
+// The lease lapses while there is no quorum, and the command takes its key again.
+func TestOutage(t *testing.T) {
+	for names, stopped := range map[string]string{"a": "a", "ab": "ba"} {
+		inWorld(t, names, func(w *world) {
+			h := w.host(stopped[:1])
+			w.change(func() { h.slow = 2 * rollout.LapseTime })
+			_, err := h.command(w.ctx, Options{Yes: true}, restartTask)
+			w.wantError(err, 0)
+			w.wantStopped(stopped)
+
+			w.change(func() { h.fails = errors.New("port in use") })
+			_, err = h.command(w.ctx, Options{Yes: true}, restartTask)
+			w.wantError(err, 78, `host "`+h.name+`" has failed: port in use`)
+			w.change(func() { h.down = false })
+		})
+	}
+}
+
+func TestOutageThatLasts(t *testing.T) {
+	inWorld(t, "ab", func(w *world) {
+		b := w.host("b")
+		w.change(func() { b.fails = errors.New("port in use") })
+		_, err := w.host("a").command(w.ctx, Options{Yes: true}, restartTask)
+		w.wantError(err, 75, `no quorum for 5m0s, since the turn of host "b"`)
+		w.wantStopped("b")
+	})
+}
+
+func TestMembersChange(t *testing.T) {
+	inWorld(t, "abc", func(w *world) {
+		b := w.host("b")
+		w.change(func() { b.during = func() { w.add("d") } })
+		w.restartAll("a", 0)
+		w.wantStopped("bcda")
+		w.change(func() {
+			b.during = func() { w.change(func() { w.hosts = slices.Delete(w.hosts, 3, 4) }) }
+		})
+		w.restartAll("a", 75, `host "d" has left the cluster during this order`)
+		w.wantStopped("bcdab")
+	})
+}
+
+// A copy of the keys during a turn is put back, with a lease that lasts: by a restore, by a recovery, or by
+// someone who has the admin's certificate. No host obeys it, even if it has lost its record.
+func TestReplay(t *testing.T) {
+	for _, restored := range []bool{false, true} {
+		inWorld(t, "abc", func(w *world) {
+			var copied map[string]etcdapi.Key
+			b := w.host("b")
+			w.change(func() { b.during = func() { w.change(func() { copied = maps.Clone(w.keys) }) } })
+			w.restartAll("a", 0)
+			w.wantStopped("bca")
+			if err := b.disk.Save(rollout.Record{}); err != nil {
+				w.Fatal(err)
+			}
+			w.change(func() {
+				w.keys, w.leases[copied[rollout.CurrentKey].Lease] = copied, time.Now().Add(time.Hour)
+				if restored {
+					w.cluster++
+				}
+			})
+			w.wantStopped("bca")
+			w.change(func() {
+				if said := strings.Contains(strings.Join(b.errs, ""), "it is for cluster c1"); said != restored {
+					w.Errorf("restored: %v, and maintain says %q", restored, b.errs)
+				}
+			})
+		})
+	}
+}
+
+// The thief of the old secret cannot give orders, also not to a run of maintain that began before the file got the new one.
+func TestStolenSecret(t *testing.T) {
+	inWorld(t, "abc", func(w *world) {
+		thief, err := w.host("a").begin(w.ctx, Options{})
+		w.wantError(err, 0)
+		time.Sleep(2 * period)
+		b := w.host("b")
+		w.change(func() { b.keys = twoKeys })
+		w.wantError(thief.Carry(w.ctx, restartTask), 78, `host "b" cannot restart`, "not signed with the secret bbbbbbbb")
+		thief.End(w.ctx, nil)
+		w.wantStopped("")
+		w.change(func() {
+			if len(b.errs) == 0 || !strings.Contains(b.errs[0], "this host does nothing") {
+				w.Errorf("maintain says %q", b.errs)
+			}
+		})
+	})
+}
+
+// A run of maintain by hand beside that of the timer does not act, too.
+func TestTwoRunsOnOneHost(t *testing.T) {
+	inWorld(t, "abc", func(w *world) {
+		b := w.host("b")
+		w.change(func() { b.during = func() { w.wantError(b.maintain(w.ctx), 0) } })
+		w.restartAll("a", 0)
+		w.wantStopped("bca")
+	})
+}

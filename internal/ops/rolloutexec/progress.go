@@ -1,0 +1,33 @@
+package rolloutexec
+
+import (
+	"context"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// UnderWay returns the order of a cluster, or nil if there is none, or if this host cannot tell.
+func UnderWay(ctx context.Context, h *host.Host, s joiner.Status) *rollout.Progress {
+	if h.Settings.CAs == nil || !s.Quorum {
+		return nil
+	}
+	values, _ := readValues(ctx, h.API.Store(s.Cluster.ID))
+	progress, err := rollout.ProgressIn(KeysOf(h.Settings).Require, s.Cluster.ID, values)
+	if err != nil {
+		h.Reporter.Log.Warnf("the order in the key %s does not count on this host, because %v", rollout.CurrentKey, err)
+	}
+	return progress
+}
+
+// readValues returns the order and the reports, by their keys.
+func readValues(ctx context.Context, store etcdapi.Store) (map[string][]byte, error) {
+	keys, err := store.List(ctx, rollout.Prefix)
+	values := map[string][]byte{}
+	for _, k := range keys {
+		values[k.Name] = k.Value
+	}
+	return values, err
+}

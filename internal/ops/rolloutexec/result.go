@@ -1,0 +1,96 @@
+package rolloutexec
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Result is the output of a command that gives orders, which docs/json.md documents.
+type Result struct {
+	Command  string    `json:"command"`
+	DryRun   bool      `json:"dry_run"`
+	Complete bool      `json:"complete"`
+	Error    *string   `json:"error"`
+	Orders   []Outcome `json:"orders"`
+	// Patroni is set if an old Patroni needs a pause.
+	Patroni *PatroniSteps `json:"patroni,omitempty"`
+	// PatroniWarnings say what an old Patroni needs besides.
+	PatroniWarnings []string `json:"patroni_warnings,omitempty"`
+}
+
+// Outcome is what became of one order. The hosts are in the order of their turns.
+type Outcome struct {
+	Task  rollout.Task  `json:"task"`
+	Hosts []HostOutcome `json:"hosts"`
+}
+
+// HostOutcome is the last that is known of a host.
+type HostOutcome struct {
+	ID    joiner.ID        `json:"id"`
+	Name  string           `json:"name"`
+	State rollout.State    `json:"state"`
+	Text  string           `json:"text"`
+	Took  *joiner.Duration `json:"took"` // its turn
+}
+
+// Planned is the state of a host in a dry run.
+const Planned rollout.State = "planned"
+
+func (c *carrying) outcome() Outcome {
+	members := rollout.Sequence(c.status)
+	turnOf := func(m joiner.Member) time.Time { return cmp.Or(c.began[m.ID], c.looked.Add(time.Hour)) }
+	slices.SortStableFunc(members, func(a, b joiner.Member) int { return turnOf(a).Compare(turnOf(b)) })
+	out := Outcome{Task: c.rule.Order.Task}
+	for _, m := range members {
+		r := c.rule.Report(m.ID)
+		h := HostOutcome{ID: m.ID, Name: m.Name, State: cmp.Or(r.State, rollout.Silent), Text: r.Why}
+		if began, had := c.began[m.ID]; had && r.State == rollout.Done {
+			h.Took = new(joiner.Duration(c.ended[m.ID].Sub(began)).Round())
+		}
+		out.Hosts = append(out.Hosts, h)
+	}
+	return out
+}
+
+const onlyThisHost = "A dry run checks only this host. The real run asks all hosts before the first one acts.\n"
+
+// Write prints the result as text, or as JSON.
+func (r Result) Write(w io.Writer, asJSON bool) error {
+	if asJSON {
+		return format.WriteJSON(w, r)
+	}
+	var b strings.Builder
+	for _, o := range r.Orders {
+		if r.DryRun {
+			fmt.Fprintf(&b, "would %s, one host at a time:\n", o.Task)
+		} else {
+			fmt.Fprintf(&b, "%s:\n", o.Task)
+		}
+		t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+		for _, h := range o.Hosts {
+			state := string(h.State)
+			if h.Took != nil {
+				state += " in " + h.Took.String()
+			}
+			if h.Text != "" {
+				state += ": " + h.Text
+			}
+			fmt.Fprintf(t, "  %s\t%q\t%s\n", h.ID, h.Name, format.Printable(state))
+		}
+		t.Flush()
+	}
+	if r.DryRun && len(r.Orders) > 0 {
+		b.WriteString(onlyThisHost)
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}

@@ -1,0 +1,80 @@
+package upgrade
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Named returns the etcd that upgrade-check --to names. That is a binary if a package or the host's own
+// program has that version, so that it can be asked about the settings.
+func Named(ctx context.Context, version string, own etcdbin.Source, installed []etcdbin.Package) (etcdbin.Source, error) {
+	release, notRelease := etcdapi.ParseRelease(version)
+	minor, _ := etcdbin.ParseMinor(version)
+	p, found := etcdbin.Find(installed, minor)
+	if notRelease != nil && found {
+		return etcdbin.Source{Binary: p.Etcd}, nil
+	}
+	if notRelease != nil {
+		return own, notRelease
+	}
+	for _, candidate := range []etcdbin.Source{{Binary: p.Etcd, Given: !found}, {Binary: own.Binary, Unit: own.Unit, Given: own.Given}} {
+		program := etcdbin.Program{Source: candidate}
+		if has, _ := program.Release(ctx); has == release {
+			return candidate, nil
+		}
+	}
+	return etcdbin.Source{Given: true, Version: release}, nil
+}
+
+// CheckByHand decides whether the operator may now replace this host's etcd by the one of its settings.
+// Without a unit or a configuration file, etcd is taken to have the variables of environ.
+func CheckByHand(ctx context.Context, h Host, t *etcdunit.Target, environ []string) (joiner.Plan, error) {
+	o, err := h.ObserveWithV2(ctx)
+	if err != nil {
+		return joiner.Plan{}, err
+	}
+	own := h.Config()
+	conf, f := own.Settings.EtcdConf, Facts{Policy: own.Settings.Policy, Observation: o}
+	if t.Name == "" && len(conf.Flags()) == 0 {
+		conf = etcdconf.OfEnviron(environ)
+	}
+	s, _ := joiner.StatusOf(f.Policy, o)
+	from := f.running(s)
+	next := startcheck.Program{Path: own.Etcd.Itself(), Version: o.EtcdVersion, Release: o.EtcdRelease}
+	var warnings []string
+	for _, p := range startcheck.Of(t.Unit, conf).CheckRoute(ctx, startcheck.Program{Version: from.Version, Release: from}, next) {
+		if p.Stops() {
+			o.Preflight.Unstartable = append(o.Preflight.Unstartable, joiner.Fault{What: cmp.Or(p.Place, "etcd"), Wrong: p.Text})
+		} else {
+			warnings = append(warnings, "; warning: "+p.String())
+		}
+	}
+	plan := joiner.DecideUpgrade(f.Policy, o)
+	if plan.Reason != joiner.UpgradeReady {
+		return plan, nil
+	}
+	for _, warning := range h.PatroniWarnings(ctx) {
+		warnings = append(warnings, "; warning: "+warning)
+	}
+	plan.Text += strings.Join(warnings, "")
+	if endsOnLog(f.Policy, o.EtcdVersion) {
+		plan = joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.VersionSkew, Exit: joiner.ExitNeedsHuman, Text: oldEntries(o.EtcdVersion), Hint: snapshotOnce(o.EtcdVersion)}
+	}
+	if to := o.EtcdVersion; to.Minor >= etcdbin.Oldest.Minor && own.Settings.CheckPackages() == nil {
+		command := fmt.Sprintf("on all hosts, and run on one: elastic-etcd upgrade --to=%s", to)
+		if own.Settings.CAs == nil {
+			command = fmt.Sprintf("on each host, and run there: elastic-etcd upgrade --this-host --to=%s", to)
+		}
+		plan.Hint = fmt.Sprintf("install the package %s %s; or by hand: %s", etcdbin.PackageName(to), command, plan.Hint)
+	}
+	return plan, nil
+}

@@ -1,0 +1,270 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/etcd/serving"
+	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Member is the etcd of this host, with its packages.
+type Member struct {
+	Host     Host
+	Unit     *etcdunit.Target
+	Packages etcdbin.Host
+	DryRun   bool
+}
+
+// facts observes the cluster, and asks each package for its release.
+func (m Member) facts(ctx context.Context) (f Facts, err error) {
+	f.Policy = m.settings().Policy
+	f.Policy.DropsV2 = f.Policy.DropsV2 || m.settings().EtcdConf.Get("v2-deprecation") == settings.SkipV2Check
+	if f.Observation, err = m.Host.ObserveWithV2(ctx); err != nil {
+		return f, err
+	}
+	if f.Observation.Disk.V2.Logged {
+		r, err := datadir.ReadV2Replay(f.Policy.DataDir, f.Policy.WALDir)
+		f.OnlyV2Reads = err == nil && !r.Writes
+	}
+	for _, p := range m.Packages.Installed() {
+		r, err := etcdapi.LocalVersion(ctx, p.Etcd)
+		switch {
+		case err != nil:
+			m.log().Warnf("the package %s does not count: %v", etcdbin.PackageName(p.Minor), err)
+		case r.Version != p.Minor:
+			m.log().Warnf("the package %s does not count: %s is etcd %s", etcdbin.PackageName(p.Minor), p.Etcd, r)
+		default:
+			f.Installed = append(f.Installed, r)
+		}
+	}
+	return f, nil
+}
+
+// check returns this host's route, or why it could not go all of it. Its settings add to the warnings.
+func (m Member) check(ctx context.Context, f Facts, first joiner.Version, goal Goal) (Route, error) {
+	next, err := m.nextStart(ctx)
+	if err == nil {
+		err = next.CheckPackages()
+	}
+	if err != nil {
+		return Route{}, exit.Refused(err)
+	}
+	r, err := f.Route(first, goal)
+	if err != nil {
+		return r, err
+	}
+	if err := m.Unit.CanRestartAlone(ctx); err != nil && len(r.Steps) > 0 {
+		return r, err
+	}
+	present := startcheck.Program{Version: r.From.Version, Release: r.From}
+	if next.Etcd.Binary != "" {
+		if installed, _ := etcdapi.LocalVersion(ctx, next.Etcd.Binary); installed == r.From {
+			present.Path = next.Etcd.Binary
+		}
+	}
+	var programs []startcheck.Program
+	for _, step := range r.Steps {
+		p, _ := etcdbin.Find(m.Packages.Installed(), step.Version)
+		programs = append(programs, startcheck.Program{Path: p.Etcd, Package: p.Etcd, Version: step.Version, Release: step})
+	}
+	problems := next.Next.CheckRoute(ctx, present, programs...)
+	if len(programs) > 0 && !slices.ContainsFunc(problems, startcheck.Problem.Stops) { // the present etcd may have them, too
+		problems = append(problems, slices.DeleteFunc(next.Next.Check(ctx, programs[0]), func(p startcheck.Problem) bool { return !p.Stops() })...)
+	}
+	var faults []string
+	for _, p := range problems {
+		if p.Stops() {
+			faults = append(faults, p.String())
+		} else {
+			r.Warnings = append(r.Warnings, p.String())
+		}
+	}
+	if len(faults) > 0 {
+		return r, exit.Refused(errors.New(strings.Join(faults, "; ")))
+	}
+	return r, checkRoom(f.Policy.DataDir)
+}
+
+// nextStart returns the settings of etcd as its files have them now, after what the operator has corrected.
+func (m Member) nextStart(ctx context.Context) (s settings.Settings, err error) {
+	if m.Unit.Manager == nil {
+		return s, restart.ErrNoUnit
+	}
+	t, err := m.Unit.Reread(ctx)
+	if err != nil {
+		return s, err
+	}
+	if s, err = m.Host.Config().NextStart(ctx, t); err != nil || !t.Unit.Stale {
+		return s, err
+	}
+	if m.DryRun {
+		m.log().Warnf("the files of %s have changed, and a dry run sees that only after systemctl daemon-reload", t.Name)
+		return s, nil
+	}
+	if err := t.Reload(ctx); err != nil {
+		return s, err
+	}
+	if t, err = t.Reread(ctx); err != nil {
+		return s, err
+	}
+	return m.Host.Config().NextStart(ctx, t)
+}
+
+// walFile is the size of a file of etcd's log, in bytes. Each start allocates one, and a new minor writes a
+// raft snapshot and converts the database on top of that.
+const walFile = 64 << 20
+
+func checkRoom(dataDir string) error {
+	if free, err := datadir.FreeBesideDatabase(dataDir); err == nil && free < walFile {
+		return exit.NotNow(fmt.Errorf("the disk of %s has %s free, and the new etcd needs %s to start: free some space", dataDir, format.Bytes(free), format.Bytes(walFile)))
+	}
+	return nil
+}
+
+// isDue reports whether this host has yet to take a step.
+func (m Member) isDue(ctx context.Context, r Route, step joiner.Version) bool {
+	if len(r.Steps) == 0 || r.Steps[0].Version != step {
+		return false
+	}
+	record, _ := m.Packages.Read()
+	if r.From != r.Steps[0] || !record.InUse || record.Minor != step || record.Upgrade != nil {
+		return true
+	}
+	t, err := m.Unit.Reread(ctx)
+	if err != nil || !t.Unit.Up {
+		return true
+	}
+	changes, _ := restart.Changed(ctx, m.Host, t) // a package may bring another build of the same release
+	return slices.ContainsFunc(changes, func(c restart.Change) bool { return c.Kind == restart.Binary })
+}
+
+// step replaces this host's etcd by the first package of its route.
+func (m Member) step(ctx context.Context, f Facts, r Route, yes bool) error {
+	from, to := r.From.Version, r.Steps[0]
+	record, _ := m.Packages.Read()
+	if u := record.Upgrade; u != nil && u.To == to.Version && u.Tried && r.From == to { // only its end was cut off
+		return m.finish(to)
+	}
+	err := m.await(ctx, func(o joiner.Observation) error {
+		f.Observation = o
+		return f.MayGo(to)
+	})
+	if err == nil {
+		err = m.forceRaftSnapshot(ctx, from, to.Version)
+	}
+	if err != nil {
+		return err
+	}
+	result, err := restart.Run(ctx, m.Host, m.Unit, restart.Options{
+		Yes: yes, DryRun: m.DryRun,
+		Before: func(context.Context) error {
+			if err := m.Packages.BeginUpgrade(from, to.Version); err != nil {
+				return exit.WriteFailed(fmt.Errorf("record the upgrade: %w", err))
+			}
+			return nil
+		},
+		Undo: func(ctx context.Context, stopped bool) (bool, error) {
+			return undo(m.Packages, stopped, func() error { return m.wayBack(ctx, from) })
+		},
+	})
+	if errors.Is(err, serving.ErrLost) && result.Action != restart.None { // the new etcd runs all the same
+		return errors.Join(err, m.finish(to))
+	}
+	if err != nil || m.DryRun {
+		return err
+	}
+	return m.finish(to)
+}
+
+// undo is restart.Options.Undo. It gives the upgrade up, unless the new etcd has started and wayBack forbids that.
+func undo(packages etcdbin.Host, stopped bool, wayBack func() error) (undone bool, err error) {
+	r, _ := packages.Read()
+	if r.Upgrade == nil { // systemd has tried again, and that start has taken the old etcd
+		return true, nil
+	}
+	if stopped || r.Upgrade.Tx != 0 { // an earlier attempt may have opened the data
+		if err := wayBack(); err != nil {
+			// upgrade needs a quorum, which a cluster of one or two has only once this member runs.
+			return false, fmt.Errorf("%w; what to do: correct the cause, and run on that host: elastic-etcd restart --if-changed && elastic-etcd upgrade --this-host --to=%s", err, r.Upgrade.To)
+		}
+	}
+	overwritten := r.InUse && r.Minor == r.Upgrade.To // a package has no older patch release beside it
+	return !overwritten, packages.AbandonUpgrade()
+}
+
+func (m Member) finish(to joiner.Release) error {
+	if m.DryRun {
+		return nil
+	}
+	if err := m.Packages.FinishUpgrade(to.Version); err != nil {
+		return exit.Refused(fmt.Errorf("%w: journalctl -u %s says why", err, format.ShellWord(m.Unit.Name)))
+	}
+	return nil
+}
+
+// wayBack returns nil if the old etcd may start again, after the new one has failed.
+func (m Member) wayBack(ctx context.Context, from joiner.Version) error {
+	s, _, err := host.AwaitStatus(ctx, m.settings().Policy, m.Host.Observe)
+	failed := etcdbin.Failed{From: from, Opened: m.Packages.Opened(m.settings().Policy.DataDir), Self: s.Self}
+	if err == nil && s.Quorum {
+		failed.Cluster = &s.Cluster
+	}
+	return etcdbin.WayBack(failed)
+}
+
+// await observes until a rule has no objection, has one that does not pass, or --timeout is over.
+// In a rolling operation, the command shows this wait, and bounds it by its own --timeout.
+func (m Member) await(ctx context.Context, rule func(joiner.Observation) error) error {
+	end, logged := time.Now().Add(m.settings().Timeout), ""
+	reporter := m.Host.Config().Reporter
+	defer reporter.Waiting("")
+	for {
+		o, err := m.Host.Observe(ctx)
+		if err != nil {
+			return exit.Refused(err)
+		}
+		err = rule(o)
+		if err == nil || exit.Code(err) != joiner.ExitNotNow || m.DryRun || time.Now().After(end) {
+			return err
+		}
+		if why, _, _ := strings.Cut(err.Error(), ";"); why != logged { // the rest may count down
+			reporter.Waiting(why)
+			logged = why
+		}
+		sleep.For(ctx, host.RetryPause)
+		if ctx.Err() != nil {
+			return exit.NotNow(fmt.Errorf("interrupted: %w", err))
+		}
+	}
+}
+
+// settledFacts is facts, once the cluster has a quorum and a version. Other hosts may be restarting.
+func (m Member) settledFacts(ctx context.Context) (Facts, error) {
+	err := m.await(ctx, func(o joiner.Observation) error {
+		s, err := Facts{Policy: m.settings().Policy, Observation: o}.status()
+		if err == nil && o.Disk.Running && !releaseOf(s.Own()).Known() {
+			return exit.NotNow(errors.New("the etcd of this host runs, and does not tell its version: elastic-etcd status shows why"))
+		}
+		return err
+	})
+	if err != nil {
+		return Facts{}, err
+	}
+	return m.facts(ctx)
+}

@@ -1,0 +1,113 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// prepareTime limits the load on the cluster if etcd saves no raft snapshot, as with a huge --snapshot-count.
+const prepareTime = 2 * time.Minute
+
+// Readiness tells the new hosts of a group whether the next minor version could run on this member's data.
+type Readiness struct {
+	Host   *host.Host
+	Status joiner.Status
+}
+
+func (r Readiness) next() joiner.Version { return after(r.Status.Cluster.Version) }
+
+func (r Readiness) store() etcdapi.Store { return r.Host.Store(r.Status.Cluster.ID) }
+
+// IsDue reports whether the cluster lacks a recent statement of this member. It costs one read at most.
+func (r Readiness) IsDue(ctx context.Context) bool {
+	s, own := r.Status, r.Status.Own()
+	isNeeded := r.Host.Settings.Policy.Group && r.next().NeedsReadiness() && releaseOf(own).Version == s.Cluster.Version
+	isWritable := s.Quorum && s.Cluster.NoIntent == "" && len(s.Alarms()) == 0
+	if !isNeeded || !isWritable || s.Data != joiner.OwnMember || s.Cluster.Downgrading {
+		return false
+	}
+	key, err := r.store().Get(ctx, rollout.ReadinessKey(own.ID))
+	now := time.Now()
+	return err == nil && rollout.OpenStatement(r.Host.Settings.CAs.OrderKeys(), s.Cluster.ID, own, key.Value, now).IsDue(now)
+}
+
+// Publish reads the data of this member, and stores the result. If a raft snapshot is all that the member
+// lacks, it makes etcd save one first, and reports that it has tried.
+func (r Readiness) Publish(ctx context.Context) (forced bool, err error) {
+	found, err := r.read(ctx)
+	if err != nil {
+		return false, err
+	}
+	if found != joiner.HasOldEntries {
+		return false, r.write(ctx, found)
+	}
+	failed := addEntries(ctx, r.Host.Settings.Policy, r.store(), prepareTime, r.next())
+	if found, err = r.read(ctx); err == nil {
+		err = r.write(ctx, found)
+	}
+	return true, errors.Join(failed, err)
+}
+
+// PublishIfReady is Publish for a member that has just joined, because the next host may come before its
+// first maintain. That run handles everything else, and reports a failure.
+func PublishIfReady(ctx context.Context, h *host.Host) {
+	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
+	r := Readiness{h, s}
+	if !r.IsDue(ctx) {
+		return
+	}
+	found, err := r.read(ctx)
+	if found == joiner.Ready {
+		err = r.write(ctx, found)
+	}
+	if err != nil {
+		h.Reporter.Log.Debugf("publish the readiness for etcd %s: %v", r.next(), err)
+	}
+}
+
+func (r Readiness) read(ctx context.Context) (joiner.Readiness, error) {
+	p := r.Host.Settings.Policy
+	log, err := datadir.ReadV2Replay(p.DataDir, p.WALDir)
+	if err != nil {
+		return "", fmt.Errorf("read the write-ahead log: %w", err)
+	}
+	var v2 joiner.V2Data
+	if r.Status.Cluster.MayHaveV2() {
+		if v2 = datadir.ReadV2(p.DataDir, p.WALDir); v2.Unread != "" {
+			return "", errors.New(v2.Unread)
+		}
+		v2.At = r.Host.API.V2Data(ctx, r.Status.Cluster.ID).At
+	}
+	return readinessOf(log, v2, r.next()), nil
+}
+
+// readinessOf judges the data of a member. As in outgrowsV2Reads, a raft snapshot leaves the quorum reads
+// of the API v2 behind only if no member serves that API.
+func readinessOf(log datadir.V2Replay, v2 joiner.V2Data, to joiner.Version) joiner.Readiness {
+	switch {
+	case v2.Saved, log.Writes, log.Requests && v2.At != "":
+		return joiner.HasV2Data
+	case endsOn(log, to):
+		return joiner.HasOldEntries
+	}
+	return joiner.Ready
+}
+
+// write stores the statement under a lease, so that it disappears after its member has left.
+func (r Readiness) write(ctx context.Context, found joiner.Readiness) error {
+	own := r.Status.Own()
+	s := rollout.Statement{Cluster: r.Status.Cluster.ID, Member: own.ID, Etcd: own.Details.Version, Readiness: found, Checked: time.Now().UTC().Truncate(time.Second)}
+	lease, err := r.store().Grant(ctx, rollout.StatementLife)
+	if err != nil {
+		return err
+	}
+	return r.store().Put(ctx, etcdapi.Key{Name: rollout.ReadinessKey(own.ID), Value: s.Seal(r.Host.Settings.CAs.OrderKeys()), Lease: lease})
+}

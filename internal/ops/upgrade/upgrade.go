@@ -1,0 +1,277 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Run is one run of the command upgrade.
+type Run struct {
+	Member
+	Goal          Goal
+	Yes           bool // accept the outage of a cluster of one or two voters
+	Snapshots     backup.Store
+	IgnorePatroni bool
+	Root          string // of this host's files
+	// Out gets the route before anything is done.
+	Out io.Writer
+
+	result Result
+}
+
+// Result is the output of the command, which docs/json.md documents.
+type Result struct {
+	rolloutexec.Result
+	From     []string `json:"from"`  // the releases of the members
+	Route    []string `json:"route"` // the steps
+	Warnings []string `json:"warnings"`
+	Snapshot *string  `json:"snapshot"`
+	Changed  bool     `json:"changed"` // an etcd was replaced, or would be
+}
+
+// WholeCluster takes all members to the goal, by an order for each minor.
+func (r *Run) WholeCluster(ctx context.Context) (Result, error) {
+	r.begin("upgrade --to " + r.Goal.String())
+	return r.end(r.wholeCluster(ctx))
+}
+
+func (r *Run) wholeCluster(ctx context.Context) error {
+	if r.settings().CAs == nil {
+		return exit.Refused(errors.New("upgrade needs a cluster with a secret, which signs its orders; what to do: for one minor after the other, run this on each host, which is safe on all at once: elastic-etcd upgrade --this-host --to=MINOR"))
+	}
+	f, err := r.facts(ctx)
+	if err != nil {
+		return err
+	}
+	first, err := f.FirstStep(r.Goal)
+	if err != nil {
+		return err
+	}
+	route, err := r.check(ctx, f, first, r.Goal)
+	if err != nil {
+		return fmt.Errorf("this host cannot upgrade to %s, and nothing was changed: %w", r.Goal, err)
+	}
+	status, _ := f.status()
+	arrived := !r.isDue(ctx, route, first) && allRun(status, route.From) && route.From.Version == r.Goal.Minor
+	if !arrived {
+		r.announce(f, status.Cluster.Members, first, route)
+		restart.WarnOfAllDependents(ctx, r.Host, r.Unit, status)
+	}
+	session, err := rolloutexec.Begin(ctx, r.Host, rolloutexec.Options{Title: r.result.Command, DryRun: r.DryRun, Yes: r.Yes, IgnorePatroni: r.IgnorePatroni})
+	if err != nil {
+		return err
+	}
+	if arrived { // only the hosts know whether they run the packages, and the newest of them
+		err = r.confirm(ctx, session, first)
+	} else {
+		err = r.courseOf(session).follow(ctx, status.Cluster.Version, first, r.Goal)
+	}
+	r.result.Result = session.End(ctx, err)
+	r.result.Changed = slices.ContainsFunc(r.result.Orders, func(o rolloutexec.Outcome) bool {
+		return slices.ContainsFunc(o.Hosts, func(h rolloutexec.HostOutcome) bool { return h.Took != nil || h.State == rolloutexec.Planned })
+	})
+	return err
+}
+
+func allRun(s joiner.Status, r joiner.Release) bool {
+	return !slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool { return releaseOf(m) != r })
+}
+
+func task(step joiner.Version, goal Goal) rollout.Task {
+	return rollout.Task{Verb: rollout.Upgrade, Version: step.String(), Goal: goal.String()}
+}
+
+// confirm gives the last order to a cluster that seems to need none.
+func (r *Run) confirm(ctx context.Context, s *rolloutexec.Session, step joiner.Version) error {
+	if r.DryRun {
+		return nil
+	}
+	t := task(step, r.Goal)
+	t.IfChanged = true
+	return s.Carry(ctx, t)
+}
+
+// course is what the command does in the cluster on its way.
+type course struct {
+	guard, agree, carry func(context.Context, rollout.Task) error
+	save                func(context.Context) error
+	awaitVersion        func(context.Context, joiner.Version) error
+}
+
+func (r *Run) courseOf(s *rolloutexec.Session) course {
+	c := course{guard: s.Guard, agree: s.Agree, carry: s.Carry, save: r.saveSnapshot, awaitVersion: r.awaitVersion}
+	if r.DryRun { // it shows the route first, and Carry asks the guard
+		c.guard = func(context.Context, rollout.Task) error { return nil }
+	}
+	return c
+}
+
+// follow lets all hosts check the whole route, saves the snapshot, and gives the order for each minor. The
+// cluster has the version present. The guard comes first, so that the operator need not wait for its answer.
+func (c course) follow(ctx context.Context, present, first joiner.Version, goal Goal) error {
+	if err := c.guard(ctx, task(first, goal)); err != nil {
+		return err
+	}
+	if err := c.agree(ctx, task(first, goal)); err != nil {
+		return err
+	}
+	if err := c.save(ctx); err != nil {
+		return err
+	}
+	if first.Minor > present.Minor { // an interrupted run may have ended just before this wait
+		if err := c.awaitVersion(ctx, present); err != nil {
+			return err
+		}
+	}
+	for step := first; step.Minor <= goal.Minor.Minor; step = after(step) {
+		if err := c.carry(ctx, task(step, goal)); err != nil {
+			return err
+		}
+		if err := c.awaitVersion(ctx, step); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitVersion waits until etcd has completed a step. The next minor would crash the members before.
+func (r *Run) awaitVersion(ctx context.Context, minor joiner.Version) error {
+	if r.DryRun {
+		return nil
+	}
+	return r.await(ctx, func(o joiner.Observation) error {
+		s, _ := joiner.StatusOf(r.settings().Policy, o)
+		return Settled(s, minor)
+	})
+}
+
+// ThisHost takes the member of this host one step. It needs no secret, and is safe on all hosts at once.
+func (r *Run) ThisHost(ctx context.Context) (Result, error) {
+	r.begin("upgrade --this-host --to " + r.Goal.String())
+	return r.end(r.thisHost(ctx))
+}
+
+func (r *Run) thisHost(ctx context.Context) error {
+	f, err := r.settledFacts(ctx)
+	if err != nil {
+		return err
+	}
+	route, err := r.check(ctx, f, r.Goal.Minor, r.Goal)
+	if err != nil {
+		return err
+	}
+	due := r.isDue(ctx, route, r.Goal.Minor)
+	if err := restart.CheckServing(ctx, r.Host, r.Unit, due); err != nil || !due {
+		return err
+	}
+	status, _ := f.status()
+	r.announce(f, []joiner.Member{status.Own()}, r.Goal.Minor, route)
+	if r.result.PatroniWarnings, err = r.Host.GuardPatroni(ctx, r.Goal.Minor, r.IgnorePatroni); err != nil {
+		return err
+	}
+	to := route.Steps[0]
+	begun := slices.ContainsFunc(status.Cluster.Members, func(m joiner.Member) bool { return releaseOf(m) == to })
+	if !begun && (r.Yes || status.Voters >= 3) { // otherwise the restart is refused
+		if err := r.saveSnapshot(ctx); err != nil {
+			return err
+		}
+	}
+	err = r.step(ctx, f, route, r.Yes)
+	r.result.Changed = err == nil
+	return err
+}
+
+func (r *Run) begin(title string) {
+	r.result = Result{Result: rolloutexec.Result{Command: title, DryRun: r.DryRun, Orders: []rolloutexec.Outcome{}}, From: []string{}, Route: []string{}, Warnings: []string{}}
+}
+
+// The unit and the user of etcd stay those of Debian's package, although its program does not run any more.
+const (
+	debianPackage     = "/var/lib/dpkg/info/etcd-server.list"
+	keepDebianPackage = "keep the package etcd-server installed and held on each host that has it: its removal takes etcd's unit away, and a purge deletes /var/lib/etcd"
+)
+
+func (r *Run) end(err error) (Result, error) {
+	_, absent := os.Stat(filepath.Join(r.Root, debianPackage))
+	if err == nil && r.result.Changed && !r.DryRun && absent == nil {
+		r.result.Warnings = append(r.result.Warnings, keepDebianPackage)
+	}
+	if r.result.Complete = err == nil; err != nil {
+		r.result.Error = format.OrNull(err.Error())
+		err = exit.With(exit.Code(err), err)
+	}
+	return r.result, err
+}
+
+// announce prints the route of some members, with the releases that this host has.
+func (r *Run) announce(f Facts, members []joiner.Member, first joiner.Version, own Route) {
+	for _, m := range members {
+		if release := releaseOf(m).String(); !slices.Contains(r.result.From, release) {
+			r.result.From = append(r.result.From, release)
+		}
+	}
+	slices.Sort(r.result.From)
+	for step := first; step.Minor <= r.Goal.Minor.Minor; step = after(step) {
+		text := step.String()
+		if release, found := f.installed(step); found {
+			text = release.String()
+		}
+		r.result.Route = append(r.result.Route, text)
+	}
+	fmt.Fprintf(r.Out, "route: etcd %s -> %s\n", strings.Join(r.result.From, " and "), strings.Join(r.result.Route, " -> "))
+	r.result.Warnings = append(r.result.Warnings, own.Warnings...)
+	for _, warning := range own.Warnings {
+		r.log().Warn(format.Printable(warning))
+	}
+}
+
+func (r *Run) saveSnapshot(ctx context.Context) error {
+	if r.DryRun {
+		fmt.Fprintf(r.Out, "would save a snapshot in %s\n", r.Snapshots.Dir)
+		return nil
+	}
+	saved, err := r.Host.SaveSnapshot(ctx, r.Snapshots)
+	if err != nil {
+		return fmt.Errorf("no etcd is replaced without a snapshot, for which ELASTIC_ETCD_SNAPSHOT_DIR names the directory: %w", err)
+	}
+	r.result.Snapshot = &saved.File
+	fmt.Fprintf(r.Out, "saved %s\n", saved.File)
+	return nil
+}
+
+// WriteText prints how a run has ended.
+func (r Result) WriteText(w io.Writer) error {
+	if r.Changed || !r.Complete {
+		if err := r.Write(w, false); err != nil || !r.Complete {
+			return err
+		}
+	}
+	last := "done: etcd runs from the package of the new version"
+	switch {
+	case !r.Changed:
+		last = "nothing to do: etcd runs from the package of that version already"
+	case r.DryRun:
+		last = "nothing was changed: to do it, run this command without --dry-run"
+	case len(r.Route) > 0:
+		last = "done: etcd " + r.Route[len(r.Route)-1] + " runs"
+	}
+	if slices.Contains(r.Warnings, keepDebianPackage) {
+		last += "\n" + keepDebianPackage
+	}
+	_, err := fmt.Fprintln(w, last)
+	return err
+}

@@ -1,0 +1,63 @@
+package incident
+
+import (
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// findStorageEvents finds the full databases, the full disks and the defragmentations.
+func (a *analyzer) findStorageEvents() {
+	var alarms []*finding // those that are still raised
+	for _, span := range a.all {
+		for _, id := range span.NoSpace {
+			f := a.findingOf(id, span.Period, hasCause(FullDatabase))
+			if f == nil { // every host sees the alarm
+				f = a.begin(id, span.Period)
+				f.conclude(FullDatabase, "the database of %s reached its quota", f.Member)
+				f.addEvidence("etcd raised the alarm NOSPACE for it")
+				f.Ongoing = slices.Contains(a.today(id).Alarms, "NOSPACE")
+				alarms = append(alarms, f)
+			}
+			f.narrow(span.Period)
+			f.quote(span, LoggedQuota)
+			if raised, found := span.logged(LoggedAlarm); found {
+				f.setTime(raised.Time)
+			}
+		}
+		if span.Disarmed {
+			for _, f := range alarms {
+				f.Ongoing, f.disarmed = false, span.Period
+				if l, found := span.logged(LoggedDisarm); found {
+					f.disarmed = moment(l.Time)
+				}
+			}
+			alarms = nil
+		}
+		if span.DiskFull && span.End == nil {
+			f := a.begin(span.Member, span.Period)
+			f.conclude(FullDisk, "the disk of %s filled up", f.Member)
+			f.addEvidence("%s were free, and etcd exits when it has no room for the next file of its write-ahead log", format.Bytes(span.Free))
+		}
+		if span.Defrag > 0 {
+			f := a.begin(span.Member, span.Period)
+			f.conclude(Defragmentation, "the database of %s was defragmented", f.Member)
+			f.setLength(time.Duration(span.Defrag))
+		}
+	}
+}
+
+// alarmOutage returns the time in which a full database made the cluster refuse writes. It is not known if the
+// alarm is gone and no host has recorded when.
+func (a *analyzer) alarmOutage(f *finding) (_ Outage, known bool) {
+	raised, ended := f.Window, f.disarmed
+	if f.Exact {
+		raised = moment(f.Time)
+	}
+	if f.Ongoing {
+		ended = moment(a.Now)
+	}
+	p := Period{raised.From, ended.To}
+	return Outage{Period: p, AtLeast: max(ended.From.Sub(raised.To), 0), AtMost: p.Length(), Ongoing: f.Ongoing}, !ended.To.IsZero()
+}

@@ -1,0 +1,206 @@
+package rollout
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// rollout is a command in a healthy cluster of the hosts a, b and c. a leads, and all have agreed.
+type rollout struct {
+	Command
+	seen Seen
+}
+
+func newRollout() *rollout {
+	r := &rollout{Command: Command{Order: Order{Cluster: 7, Serial: "s", Task: Task{Verb: Restart}}, Timeout: 5 * time.Minute}}
+	r.seen = Seen{Status: joiner.Status{Cluster: joiner.Cluster{ID: 7, Leader: 1}, Quorum: true, Voters: 3, Self: 1}, Reports: map[joiner.ID]Report{}}
+	for i, name := range []string{"a", "b", "c"} {
+		m := joiner.Member{ID: joiner.ID(i + 1), Name: name, ClientURLs: []string{"https://" + name}, Health: joiner.Health{Following: true}}
+		r.seen.Status.Cluster.Members = append(r.seen.Status.Cluster.Members, m)
+		r.reports(m.ID, Ready)
+	}
+	return r
+}
+
+func (r *rollout) reports(id joiner.ID, s State) {
+	r.seen.Reports[id] = Report{Member: id, Serial: "s", State: s, Nonce: fmt.Sprint("nonce ", id)}
+}
+
+func (r *rollout) member(id joiner.ID) *joiner.Member {
+	members := &r.seen.Status.Cluster.Members
+	*members = slices.Clone(*members) // the command keeps the last status
+	return &(*members)[id-1]
+}
+
+// after lets the command observe the cluster now, and again after a time.
+func (r *rollout) after(d time.Duration) {
+	for _, r.seen.Passed = range []time.Duration{0, d} {
+		r.Command = r.Note(r.seen)
+	}
+}
+
+// turnOfB gives the first turn, to which host b responds with a state.
+func (r *rollout) turnOfB(s State) {
+	r.after(0)
+	r.Command = r.Give(r.Next().Turn)
+	r.reports(2, s)
+}
+
+func (r *rollout) decision() string {
+	switch step := r.Next(); {
+	case step.Stop != nil:
+		return fmt.Sprintf("exit %d: %s", step.Stop.Exit, step.Stop.Text)
+	case step.Done:
+		return "done"
+	case step.Turn.Member != 0:
+		return fmt.Sprintf("turn of %s with %s", step.Turn.Member, step.Turn.Nonce)
+	}
+	return "wait"
+}
+
+func TestWhenTheCommandGivesATurn(t *testing.T) {
+	const long, toB, toC = 10 * time.Minute, "turn of 2 with nonce 2", "turn of 3 with nonce 3"
+	down := func(r *rollout, id joiner.ID) { r.member(id).Health = joiner.Health{} }
+	for name, c := range map[string]struct {
+		change func(*rollout)
+		passes time.Duration
+		want   string
+	}{
+		"all have agreed":        {func(*rollout) {}, 0, toB},
+		"only to agree":          {func(r *rollout) { r.AgreeOnly = true }, 0, "done"},
+		"a learner is first":     {func(r *rollout) { r.member(3).Learner = true }, 0, toC},
+		"b has nothing to do":    {func(r *rollout) { r.reports(2, Unchanged) }, 0, toC},
+		"c has not answered":     {func(r *rollout) { delete(r.seen.Reports, 3) }, time.Minute, "wait"},
+		"c never answers":        {func(r *rollout) { delete(r.seen.Reports, 3) }, long, `exit 75: host "c" has not answered`},
+		"c is unable":            {func(r *rollout) { r.reports(3, Unable) }, 0, `exit 78: host "c" cannot restart`},
+		"c acts without a turn":  {func(r *rollout) { r.reports(3, Acting) }, 0, "wait"},
+		"c is down":              {func(r *rollout) { down(r, 3) }, time.Second, "wait"},
+		"c stays down":           {func(r *rollout) { down(r, 3) }, 2 * downTime, `exit 75: the etcd of host "c" is down`},
+		"c does not replicate":   {func(r *rollout) { r.member(3).Health = joiner.Health{Reached: "https://c"} }, long, `exit 75: the etcd of host "c" does not follow`},
+		"c has never started":    {func(r *rollout) { *r.member(3) = joiner.Member{ID: 3} }, long, "exit 75: the host at [] has never started"},
+		"the alarm NOSPACE":      {func(r *rollout) { r.seen.Status.Cluster.Alarms = []string{"NOSPACE"} }, 0, "exit 78: the cluster has the alarm NOSPACE"},
+		"the alarm CORRUPT":      {func(r *rollout) { r.seen.Status.Cluster.Alarms = []string{"CORRUPT"} }, 0, "exit 78: the cluster has the alarm CORRUPT"},
+		"two voters":             {func(r *rollout) { r.seen.Status.Voters = 2 }, 0, "exit 78: a cluster of 2"},
+		"two, with consent":      {func(r *rollout) { r.seen.Status.Voters, r.Order.Task.Outage = 2, true }, 0, toB},
+		"no quorum":              {func(r *rollout) { r.after(0); r.seen.Status.Quorum = false }, time.Minute, "wait"},
+		"no quorum from the top": {func(r *rollout) { r.seen.Status.Quorum = false }, 0, "wait"},
+		"no quorum for long":     {func(r *rollout) { r.seen.Status.Quorum = false }, long, "exit 75: cluster 7 has had no quorum"},
+		"another cluster":        {func(r *rollout) { r.after(0); r.seen.Status.Cluster.ID = 8 }, time.Minute, "wait"},
+		"c was removed": {func(r *rollout) {
+			r.after(0)
+			r.seen.Status.Cluster.Members = r.seen.Status.Cluster.Members[:2]
+		}, 0, `exit 75: host "c" has left`},
+		"b has left in its turn": {func(r *rollout) {
+			r.turnOfB(Acting)
+			r.after(0)
+			r.seen.Status.Cluster.Members = slices.Delete(slices.Clone(r.seen.Status.Cluster.Members), 1, 2)
+		}, 0, `exit 75: host "b" has left`},
+
+		"b has not begun":    {func(r *rollout) { r.turnOfB(Ready) }, time.Minute, "wait"},
+		"b never begins":     {func(r *rollout) { r.turnOfB(Ready) }, long, `exit 75: host "b" has agreed, but`},
+		"b has a new nonce":  {func(r *rollout) { r.turnOfB(Ready); r.seen.Reports[2] = Report{State: Ready, Nonce: "new"} }, 0, "turn of 2 with new"},
+		"b acts":             {func(r *rollout) { r.turnOfB(Acting); down(r, 2) }, time.Minute, "wait"},
+		"b falls silent":     {func(r *rollout) { r.turnOfB(Acting) }, long, `exit 75: host "b" has begun its turn`},
+		"b has failed":       {func(r *rollout) { r.turnOfB(Failed) }, 0, `exit 78: host "b" has failed`},
+		"b is done":          {func(r *rollout) { r.turnOfB(Done) }, 0, toC},
+		"b is done and down": {func(r *rollout) { r.turnOfB(Done); down(r, 2) }, time.Minute, "wait"},
+		"b stays down":       {func(r *rollout) { r.turnOfB(Done); down(r, 2) }, long, `exit 75: the etcd of host "b" is down`},
+		"b agrees once more": {func(r *rollout) { r.turnOfB(Done); r.after(0); r.reports(2, Ready) }, 0, toC},
+		"all are done":       {func(r *rollout) { r.turnOfB(Done); r.reports(1, Done); r.reports(3, Done) }, 0, "done"},
+		"the own host fails with the quorum": {func(r *rollout) {
+			r.after(0)
+			r.seen.Status.Quorum, r.seen.Own = false, Record{Serial: "s", State: Failed}
+		}, 0, `exit 78: host "a" has failed`},
+		"it has failed in an earlier run": {func(r *rollout) {
+			r.after(0)
+			r.seen.Status.Quorum, r.seen.Own = false, Record{Serial: "earlier", State: Failed}
+		}, time.Second, "wait"},
+	} {
+		r := newRollout()
+		c.change(r)
+		r.after(c.passes)
+		if got := r.decision(); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestOnlySignedReportsOfThisOrderCount(t *testing.T) {
+	ready := Report{Member: 1, Serial: "s", State: Ready, Nonce: "n"}
+	for name, c := range map[string]struct {
+		serial string
+		sealed []byte
+		want   State
+	}{
+		"signed":               {"s", ready.Seal(both), Ready},
+		"with the old secret":  {"s", ready.Seal(old), Unable},
+		"of another order":     {"t", ready.Seal(both), ""},
+		"before the first one": {"", Report{Member: 1, State: Ready}.Seal(both), ""},
+	} {
+		if got := OpenReports(both, Order{Serial: c.serial}, map[string][]byte{ReportKey(1): c.sealed})[1].State; got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// A host that has had its turn in an unfinished order is skipped, so a wrong yes leaves an etcd unchanged.
+func TestWhenAnOrderContinues(t *testing.T) {
+	now, task, cluster := time.Now(), Task{Verb: Restart}, newRollout().seen.Status.Cluster
+	for name, c := range map[string]struct {
+		change func(*Unfinished)
+		keys   Keys
+		want   bool
+	}{
+		"the same task":       {func(*Unfinished) {}, both, true},
+		"with other consent":  {func(u *Unfinished) { u.Task.Outage = true }, both, true},
+		"with the old secret": {func(*Unfinished) {}, old, false},
+		"another task":        {func(u *Unfinished) { u.Task.IfChanged = true }, both, false},
+		"another cluster":     {func(u *Unfinished) { u.Cluster++ }, both, false},
+		"a member has gone":   {func(u *Unfinished) { u.Members = append(u.Members, 4) }, both, false},
+		"two days ago":        {func(u *Unfinished) { u.Since = now.Add(-48 * time.Hour) }, both, false},
+	} {
+		u := Unfinished{Cluster: 7, Members: []joiner.ID{1, 2, 3}, Task: task, Since: now}
+		c.change(&u)
+		if got := OpenUnfinished(both, u.Seal(c.keys)).ContinuedBy(task, cluster, now); got != c.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}
+
+func TestWhatAHostReports(t *testing.T) {
+	o := Order{Cluster: 7, Serial: "s", Series: "first", Task: Task{Verb: Restart}}
+	h, failure := Host{Cluster: 7, Member: 1}, fmt.Errorf("no room")
+	recalled := func(r Record) Report { return Host{Record: r}.Recall() }
+	for name, c := range map[string]struct {
+		report Report
+		want   State
+	}{
+		"a check finds work":    {h.Checked(o, "n", true, nil), Ready},
+		"a check finds none":    {h.Checked(o, "n", false, nil), Unchanged},
+		"a check fails":         {h.Checked(o, "n", true, failure), Unable},
+		"a turn has succeeded":  {recalled(h.Begun(o).Ended(nil)), Done},
+		"a turn has failed":     {recalled(h.Begun(o).Ended(failure)), Failed},
+		"a turn has had no end": {recalled(h.Begun(o)), Failed},
+	} {
+		if c.report.State != c.want {
+			t.Errorf("%s: %s, want %s", name, c.report.State, c.want)
+		}
+	}
+	for record, skips := range map[Record]bool{
+		{Cluster: 7, Series: "first", State: Done}:   true,
+		{Cluster: 7, Series: "first", State: Failed}: false,
+		{Cluster: 7, Series: "other", State: Done}:   false,
+		{Cluster: 8, Series: "first", State: Done}:   false,
+		{Cluster: 8, Serial: "s", State: Done}:       false,
+	} {
+		h.Record = record
+		if m := h.Next(both, o.Seal(both)); m.Action != Check || m.Task.IfChanged != skips {
+			t.Errorf("after %+v: %+v", record, m)
+		}
+	}
+}

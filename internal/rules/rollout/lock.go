@@ -1,0 +1,23 @@
+package rollout
+
+import (
+	"fmt"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Locked returns why no host gets a turn for the task while one has the restart lock, or nil. The host with
+// the lock gets none either: its restart would release a lock that its operator still relies on. A
+// cluster of one or two voters restarts without the lock.
+func Locked(s joiner.Status, t Task) *Stop {
+	holder, held := s.Cluster.Holder()
+	if !held || !t.Restarts() || s.Voters < 3 {
+		return nil
+	}
+	text := Name(holder) + " has the restart lock (a hold), and no member restarts until that is released"
+	hint := "if the etcd of that host is not about to stop, run there: elastic-etcd hold --release"
+	if pid := s.Cluster.Hold.PID; pid != 0 {
+		hint = fmt.Sprintf("wait for the restart on that host (process %d). If that was killed, the next run of maintain releases the lock, or run there: elastic-etcd hold --release", pid)
+	}
+	return notNow(text, hint)
+}

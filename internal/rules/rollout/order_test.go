@@ -1,0 +1,123 @@
+package rollout
+
+import (
+	"encoding/json"
+	"os"
+	"strings"
+	"testing"
+	"time"
+)
+
+var (
+	old  = Keys{"aaaaaaaa": []byte("old")}
+	both = Keys{"aaaaaaaa": []byte("old"), "bbbbbbbb": []byte("new")}
+)
+
+func TestOpen(t *testing.T) {
+	good := string(Seal(both, KindOrder, []byte(`{"a":"<1>"}`)))
+	if payload, err := Open(old, KindOrder, []byte(good)); err != nil || string(payload) != `{"a":"<1>"}` {
+		t.Errorf("got %s, %v", payload, err)
+	}
+	for sealed, want := range map[string]string{
+		string(Seal(old, KindOrder, []byte("x"))):    "it is not signed with the secret bbbbbbbb, but only with aaaaaaaa",
+		string(Seal(both, KindReport, []byte("x"))):  "its signature by the secret aaaaaaaa is wrong",
+		strings.Replace(good, "1", "2", 1):           "its signature by the secret aaaaaaaa is wrong",
+		`{"payload":"x","signatures":{"\u001b":""}}`: "it is not signed with the secret aaaaaaaa",
+		good + strings.Repeat(" ", maxSealed):        "elastic-etcd has not written it",
+		"null":                                       "elastic-etcd has not written it",
+	} {
+		if _, err := Open(both, KindOrder, []byte(sealed)); err == nil || err.Error() != want {
+			t.Errorf("%.80s: got %v, want %s", sealed, err, want)
+		}
+	}
+	if _, err := Open(nil, KindOrder, []byte(good)); err == nil {
+		t.Error("it opens without a key")
+	}
+}
+
+func TestLongReasonStillOpens(t *testing.T) {
+	o, r := Order{Serial: "s"}, Report{Member: 1, Serial: "s", State: Failed, Why: strings.Repeat("\x01", maxSealed)}
+	if got := OpenReports(both, o, map[string][]byte{ReportKey(1): r.Seal(both), ReportKey(2): r.Seal(both)}); len(got) != 1 || got[1].State != Failed {
+		t.Errorf("got %.200v", got)
+	}
+}
+
+// sample returns a file that another program has signed, with the keys of this test.
+func sample(t *testing.T, name string) []byte {
+	t.Helper()
+	sealed, err := os.ReadFile("testdata/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return sealed
+}
+
+func TestStoredOrder(t *testing.T) {
+	want := Order{Cluster: 0xc1, Session: "S", By: "n1", Title: "upgrade --to 3.7", Beat: 4, Serial: "B", Series: "A", Task: Task{Verb: Upgrade, Version: "3.6", Goal: "3.7"}, Turn: Turn{0x2a, "N"}}
+	if got, err := OpenOrder(both, sample(t, "order-1.json")); err != nil || got != want {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	want.Title, want.Task = "restart --all", Task{Verb: Restart, IgnoreLostEndpoints: true}
+	if got, err := OpenOrder(both, sample(t, "order-2.json")); err != nil || got != want {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+func TestStoredReport(t *testing.T) {
+	want := Report{Member: 0x2a, Serial: "B", State: Acting, Nonce: "N", Why: "n3 holds the restart lock", Beat: 4}
+	if got := OpenReports(both, Order{Serial: "B"}, map[string][]byte{ReportKey(0x2a): sample(t, "report-1.json")})[0x2a]; got != want || !got.Waits() {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestValidate(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"verb":"restart","outage":true}`:                   "",
+		`{"verb":"upgrade","version":"3.6","goal":"3.7"}`:    "",
+		`{"verb":"drop","secret":"0123abcd"}`:                "",
+		`{"verb":"reboot"}`:                                  "too old",
+		`{"verb":"restart","only":"n1"}`:                     "too old",
+		`{"verb":"restart","version":"3.6"}`:                 "wrong version or secret",
+		`{"verb":"upgrade","version":"../3.6","goal":"3.7"}`: "wrong version or secret",
+		`{"verb":"upgrade","version":"3.6\n","goal":"3.7"}`:  "wrong version or secret",
+		`{"verb":"prefer","secret":"--force"}`:               "wrong version or secret",
+	} {
+		var task Task
+		if err := json.Unmarshal([]byte(text), &task); err != nil {
+			t.Fatal(err)
+		}
+		if err := task.Validate(); (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
+			t.Errorf("%s: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+// Each row changes one thing about a host that has its turn.
+func TestWhenAHostActs(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*Host, *Order)
+		want   Action
+	}{
+		"its turn":            {func(*Host, *Order) {}, Act},
+		"another's turn":      {func(_ *Host, o *Order) { o.Turn.Member = 2 }, Wait},
+		"an earlier nonce":    {func(_ *Host, o *Order) { o.Turn.Nonce = "earlier" }, Wait},
+		"a new run":           {func(h *Host, _ *Order) { h.Report = Report{} }, Check},
+		"obeyed already":      {func(h *Host, o *Order) { h.Report, h.Record = Report{}, h.Begun(*o) }, Say},
+		"it is unable":        {func(h *Host, o *Order) { h.Report, o.Turn.Nonce = Report{Serial: "s", State: Unable}, "" }, Wait},
+		"after a gap":         {func(h *Host, _ *Order) { h.Gap = time.Minute }, Check},
+		"the command is dead": {func(h *Host, _ *Order) { h.Still = time.Minute }, Leave},
+		"it has stayed long":  {func(h *Host, _ *Order) { h.Stayed = time.Hour }, Leave},
+		"another cluster":     {func(_ *Host, o *Order) { o.Cluster = 8 }, Reject},
+		"an unknown verb":     {func(h *Host, o *Order) { h.Report, o.Task.Verb = Report{}, "reboot" }, Say},
+	} {
+		h := Host{Cluster: 7, Member: 1, Report: Report{Member: 1, Serial: "s", State: Ready, Nonce: "n"}}
+		o := Order{Cluster: 7, Serial: "s", Series: "s", Task: Task{Verb: Restart}, Turn: Turn{1, "n"}}
+		c.change(&h, &o)
+		if got := h.Next(both, o.Seal(both)).Action; got != c.want {
+			t.Errorf("%s: %s, want %s", name, got, c.want)
+		}
+		if got := h.Next(both, o.Seal(old)).Action; got != Reject {
+			t.Errorf("%s, signed with the old secret alone: %s", name, got)
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package rollout
+
+import (
+	"bytes"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// TestOpenStatement reads the stored sample, and lets it count only for what it states.
+func TestOpenStatement(t *testing.T) {
+	keys, other := Keys{"0123abcd": []byte("key")}, Keys{"4567cdef": []byte("other")}
+	checked := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	want := Statement{Cluster: 0xc1, Member: 0xa1, Etcd: "3.6.16", Readiness: joiner.Ready, Checked: checked}
+	stored, err := os.ReadFile("testdata/readiness-1.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	member := func(id joiner.ID, etcd string) joiner.Member {
+		return joiner.Member{ID: id, Details: joiner.Details{Version: etcd}}
+	}
+	m, rotating := member(0xa1, "3.6.16"), Keys{"0123abcd": keys["0123abcd"], "4567cdef": other["4567cdef"]}
+	for name, got := range map[string]Statement{
+		"the sample":        OpenStatement(keys, 0xc1, m, stored, checked),
+		"during a rotation": OpenStatement(rotating, 0xc1, m, want.Seal(keys), checked.Add(time.Hour)),
+		"without a secret":  OpenStatement(nil, 0xc1, m, want.Seal(nil), checked),
+	} {
+		if got != want {
+			t.Errorf("%s: got %+v", name, got)
+		}
+	}
+	for name, got := range map[string]Statement{
+		"missing":         OpenStatement(keys, 0xc1, m, nil, checked),
+		"unsigned":        OpenStatement(keys, 0xc1, m, want.Seal(nil), checked),
+		"another secret":  OpenStatement(keys, 0xc1, m, want.Seal(other), checked),
+		"changed":         OpenStatement(keys, 0xc1, member(0xa1, "3.6.17"), bytes.Replace(stored, []byte("3.6.16"), []byte("3.6.17"), 1), checked),
+		"another cluster": OpenStatement(keys, 0xc2, m, stored, checked),
+		"another member":  OpenStatement(keys, 0xc1, member(0xa2, "3.6.16"), stored, checked),
+		"another etcd":    OpenStatement(keys, 0xc1, member(0xa1, "3.5.35"), stored, checked),
+		"expired":         OpenStatement(keys, 0xc1, m, stored, checked.Add(StatementLife+time.Second)),
+		"from the future": OpenStatement(keys, 0xc1, m, stored, checked.Add(-StatementLife-time.Second)),
+	} {
+		if got.Readiness != "" || !got.IsDue(checked) {
+			t.Errorf("%s: got %+v", name, got)
+		}
+	}
+	if want.IsDue(checked.Add(59*time.Minute)) || !want.IsDue(checked.Add(time.Hour)) {
+		t.Error("a statement is not renewed every hour")
+	}
+}

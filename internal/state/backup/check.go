@@ -1,0 +1,97 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/snapshot"
+)
+
+// Snapshot describes a snapshot file that has been checked, and is the output of -o json. The
+// content of the file does not say when it was taken or from which cluster, so Time and Cluster
+// come from its name. They are nil if it was renamed.
+type Snapshot struct {
+	File      string         `json:"file"`
+	Time      *time.Time     `json:"time"`
+	Cluster   *joiner.ID     `json:"cluster"`
+	Revision  int64          `json:"revision"`
+	Size      int64          `json:"size"`
+	Encrypted bool           `json:"encrypted"`
+	Etcd      joiner.Version `json:"etcd"` // the oldest version that can have written it
+	Members   []Member       `json:"members"`
+	Deleted   []string       `json:"deleted,omitempty"` // older snapshots that Save deleted
+
+	// Listed has the same members as Members, with their client URLs.
+	Listed []joiner.Member `json:"-"`
+}
+
+// Member is a member of the cluster at the time of a snapshot.
+type Member struct {
+	ID       joiner.ID `json:"id"`
+	Name     string    `json:"name"`
+	PeerURLs []string  `json:"peer_urls"`
+}
+
+func describeSnapshot(path string, found datadir.Snapshot, encrypted bool) Snapshot {
+	s := Snapshot{File: path, Revision: found.Revision, Size: found.Size, Encrypted: encrypted, Etcd: found.Version, Members: []Member{}, Listed: found.Members}
+	if n, ok := snapshot.Parse(filepath.Base(path)); ok {
+		s.Time, s.Cluster = &n.At, &n.Cluster
+	}
+	for _, m := range found.Members {
+		s.Members = append(s.Members, Member{m.ID, m.Name, m.PeerURLs})
+	}
+	return s
+}
+
+// MemberIDs returns the IDs of the members.
+func (s Snapshot) MemberIDs() []joiner.ID {
+	ids := make([]joiner.ID, len(s.Members))
+	for i, m := range s.Members {
+		ids[i] = m.ID
+	}
+	return ids
+}
+
+// Hosts counts the members with distinct peer URLs. That can be fewer than the members: after a
+// restore by etcdctl 3.4, the database also lists the former members at the same addresses.
+func (s Snapshot) Hosts() int {
+	urls := map[string]bool{}
+	for _, m := range s.Members {
+		urls[strings.Join(m.PeerURLs, ",")] = true
+	}
+	return len(urls)
+}
+
+// WriteText prints what snapshot check found.
+func WriteText(w io.Writer, s Snapshot) error {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s is complete\n", format.Printable(displayName(s.File)))
+	if s.Time != nil {
+		fmt.Fprintf(&b, "cluster   %s\ntaken     %s\n", s.Cluster, s.Time.Format(time.RFC3339))
+	}
+	fmt.Fprintf(&b, "revision  %d\nsize      %s\netcd      %s or later\n", s.Revision, format.Bytes(s.Size), s.Etcd)
+	for _, m := range s.Members {
+		fmt.Fprintf(&b, "member    %s %s %s\n", m.ID, format.Printable(m.Name), format.Printable(strings.Join(m.PeerURLs, ",")))
+	}
+	if s.Etcd.HasV2() {
+		b.WriteString("note      if the cluster has keys of the API v2, they are in no snapshot\n")
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// notSaved adds an exit code to an error that kept a snapshot from being saved.
+func notSaved(err error) *exit.Error {
+	if errors.Is(err, snapshot.ErrBusy) {
+		return exit.NotNow(err)
+	}
+	return exit.WriteFailed(fmt.Errorf("the snapshot is not saved: %w", err))
+}

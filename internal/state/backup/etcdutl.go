@@ -1,0 +1,139 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Etcdutl is etcd's tool for offline data. It is run as a program, because linking its code would
+// double the size of this binary.
+type Etcdutl struct {
+	Owner   *datadir.Owner // of the restored data
+	path    string
+	version joiner.Version
+	Meter   *Meter // shows the progress of Restore
+}
+
+// FindEtcdutl returns the etcdutl at path, or the one in PATH if path is empty. With bumpsRevision,
+// it refuses one that lacks --bump-revision.
+func FindEtcdutl(ctx context.Context, path string, bumpsRevision bool) (u Etcdutl, err error) {
+	if path == "" {
+		path = "etcdutl"
+	}
+	u.path, err = TrustedProgram("--etcdutl", path)
+	if errors.Is(err, exec.ErrNotFound) {
+		return u, exit.Refused(errors.New("there is no etcdutl in PATH, which restores snapshots: install the package elastic-etcd-etcd-3.7 or etcd-client (Debian 13 or later), or give --etcdutl=FILE from the release of etcd"))
+	}
+	if err != nil {
+		return u, err
+	}
+	if err := u.probe(ctx, bumpsRevision); err != nil {
+		return u, exit.Refused(err)
+	}
+	return u, nil
+}
+
+// probe reads the version of etcdutl, and checks that it has the flags that the restore needs.
+func (u *Etcdutl) probe(ctx context.Context, bumpsRevision bool) error {
+	ctx, stop := context.WithTimeout(ctx, 10*time.Second)
+	defer stop()
+	output, _ := exec.CommandContext(ctx, u.path, "version").CombinedOutput()
+	if _, failed := fmt.Sscanf(string(output), "etcdutl version: %d.%d", &u.version.Major, &u.version.Minor); failed != nil {
+		return fmt.Errorf("%s is not etcdutl: \"%[1]s version\" prints %q", u.path, strings.TrimSpace(string(output[:min(len(output), 100)])))
+	}
+	help, err := exec.CommandContext(ctx, u.path, "snapshot", "restore", "--help").CombinedOutput()
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s snapshot restore --help: %w", u.path, err)
+	case bumpsRevision && (!bytes.Contains(help, []byte("--bump-revision")) || !bytes.Contains(help, []byte("--mark-compacted"))):
+		return fmt.Errorf("%s is too old: it has no --bump-revision, so clients could see older data: give --etcdutl=FILE of a newer etcd, or accept that with --bump-revision=0", u.path)
+	}
+	return nil
+}
+
+// CheckVersion returns an error if etcdutl is older than the etcd that wrote the data.
+func (u Etcdutl) CheckVersion(data joiner.Version) error {
+	if u.version.Major > data.Major || (u.version.Major == data.Major && u.version.Minor >= data.Minor) {
+		return nil
+	}
+	return exit.Refused(fmt.Errorf("etcdutl %s (%s) is too old for a snapshot from etcd %s: give --etcdutl=FILE from etcd %s", u.version, u.path, data, data))
+}
+
+// Restore creates the data directory of a new member from a snapshot, and writes the mark of the restore
+// into it, under key. bump is the number of revisions to skip.
+// etcdutl gets open files instead of paths, because the etcd user could replace the parent
+// directories while it runs.
+func (u Etcdutl) Restore(ctx context.Context, snapshot *os.File, c joiner.EtcdConfig, key string, mark joiner.Recovered, bump int64) (done datadir.Finished, err error) {
+	site, err := u.Owner.NewSite(c.DataDir, c.WALDir)
+	if err != nil {
+		return done, err
+	}
+	defer site.Close()
+	data, wal := site.Dirs()
+	defer u.Meter.Start(restoreTask(snapshot, data))()
+	args := []string{"snapshot", "restore", "/proc/self/fd/3", "--data-dir=/proc/self/fd/4/data",
+		"--name=" + c.Name, "--initial-cluster=" + c.InitialCluster[0].String(), "--initial-cluster-token=" + c.InitialClusterToken,
+		"--initial-advertise-peer-urls=" + strings.Join(c.InitialAdvertisePeerURLs, ",")}
+	files := []*os.File{snapshot, data}
+	if wal != nil {
+		args, files = append(args, "--wal-dir=/proc/self/fd/5/wal"), append(files, wal)
+	}
+	if bump > 0 {
+		args = append(args, "--mark-compacted", "--bump-revision="+strconv.FormatInt(bump, 10))
+	}
+	if err := u.run(ctx, args, files); err != nil {
+		return done, err
+	}
+	if done, err = site.Finish("data/member", "wal", key, mark, snapshot); err != nil {
+		return done, err
+	}
+	return done, site.Place("data/member", "wal")
+}
+
+// restoreTask measures the progress of a restore by the size of etcdutl's copy of the database.
+func restoreTask(snapshot, site *os.File) Task {
+	sizeOf := func(f *os.File, below string) int64 {
+		info, err := os.Stat(fmt.Sprintf("/proc/self/fd/%d%s", f.Fd(), below))
+		if err != nil {
+			return 0 // etcdutl has not begun, or it is done
+		}
+		return info.Size()
+	}
+	var copied int64
+	return Task{What: "restoring the snapshot", Size: sizeOf(snapshot, ""), Done: func() int64 {
+		copied = max(copied, sizeOf(site, "/data/member/snap/db"))
+		return copied
+	}}
+}
+
+// run runs etcdutl. If that fails, the error has the last line that it printed.
+func (u Etcdutl) run(ctx context.Context, args []string, files []*os.File) error {
+	cmd := exec.CommandContext(ctx, u.path, args...)
+	cmd.ExtraFiles, cmd.Env = files, []string{"PATH=/usr/bin:/bin"}
+	out, err := cmd.CombinedOutput()
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return fmt.Errorf("%w: %w", syscall.EAGAIN, context.Cause(ctx))
+	}
+	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
+	err = fmt.Errorf("%s: %w: %s", u.path, err, format.Printable(lines[len(lines)-1]))
+	if bytes.Contains(out, []byte(syscall.ENOSPC.Error())) {
+		err = fmt.Errorf("%w (%w)", err, syscall.ENOSPC)
+	}
+	return err
+}

@@ -1,0 +1,135 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"filippo.io/age"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// No error of this file quotes a key or a line of a file, because either may be a secret.
+
+// Recipients says for whom snapshots are encrypted. Each entry has public keys of age or the paths
+// of files with such keys, separated by commas.
+type Recipients []string
+
+var errSecretRecipient = errors.New("it is a secret key, which does not belong on this host: give its public key, which age-keygen -y prints")
+
+// Check returns an error if no snapshot can be encrypted for r.
+func (r Recipients) Check() error {
+	_, err := r.read()
+	return err
+}
+
+func (r Recipients) read() (all []age.Recipient, err error) {
+	if len(r) == 0 {
+		return nil, nil
+	}
+	for i, entry := range strings.Split(strings.Join(r, ","), ",") {
+		keys, err := readRecipients(strings.TrimSpace(entry))
+		if err != nil {
+			return nil, exit.Usagef("--recipient, entry %d: %v", i+1, err).About("recipient")
+		}
+		all = append(all, keys...)
+	}
+	if _, err := age.Encrypt(io.Discard, all...); err != nil { // some kinds of keys do not go together
+		return nil, exit.Usagef("--recipient: %v", err).About("recipient")
+	}
+	return all, nil
+}
+
+func readRecipients(entry string) ([]age.Recipient, error) {
+	switch {
+	case entry == "": // as from a shell variable that is not set
+		return nil, errors.New("it is empty")
+	case isSecret(entry):
+		return nil, errSecretRecipient
+	case strings.HasPrefix(entry, "ssh-") && strings.Contains(entry, " "),
+		strings.HasPrefix(entry, "age1") && !strings.ContainsAny(entry, "./"):
+		return parseRecipients(entry)
+	}
+	return readKeyFile(entry, parseRecipients)
+}
+
+// parseRecipients parses keys that are separated by spaces.
+func parseRecipients(line string) ([]age.Recipient, error) {
+	if isSecret(line) {
+		return nil, errSecretRecipient
+	}
+	if strings.HasPrefix(line, "ssh-") {
+		return nil, errors.New("it is an SSH key, which is not supported: make a key with age-keygen")
+	}
+	keys, err := age.ParseRecipients(strings.NewReader(strings.Join(strings.Fields(line), "\n")))
+	if err != nil {
+		return nil, errors.New("it is not a public key of age (age1...), or it is mistyped")
+	}
+	return keys, nil
+}
+
+func isSecret(text string) bool {
+	upper := strings.ToUpper(text)
+	return strings.Contains(upper, "SECRET-KEY-1") || strings.Contains(upper, "SECRET-KEY-PQ-1") ||
+		strings.Contains(upper, "PRIVATE KEY--") || secret.Resembles(text)
+}
+
+// ReadIdentities reads the secret keys in files that age-keygen has written.
+func ReadIdentities(files []string) (all []age.Identity, err error) {
+	for _, file := range files {
+		if isSecret(file) {
+			return nil, exit.Usagef("--identity takes the path of a file, and not the secret key itself")
+		}
+		keys, err := readKeyFile(file, parseIdentity)
+		if err != nil {
+			return nil, exit.Refused(fmt.Errorf("--identity: %w", err))
+		}
+		all = append(all, keys...)
+	}
+	return all, nil
+}
+
+func parseIdentity(line string) ([]age.Identity, error) {
+	switch {
+	case strings.HasPrefix(line, "age1"):
+		return nil, errors.New("it is a public key, which cannot decrypt: give the file that age-keygen has written")
+	case strings.HasPrefix(line, binaryStart), strings.HasPrefix(line, armorStart):
+		return nil, errors.New("the file is encrypted itself: decrypt it with age --decrypt")
+	}
+	keys, err := age.ParseIdentities(strings.NewReader(strings.ToUpper(line)))
+	if err != nil {
+		return nil, errors.New("it is not a secret key of age (AGE-SECRET-KEY-1...), or it is mistyped")
+	}
+	return keys, nil
+}
+
+// readKeyFile parses each line of a file that is not blank or a comment.
+func readKeyFile[Key any](path string, parse func(line string) ([]Key, error)) (all []Key, err error) {
+	content, err := boundedfile.Read(path)
+	if err != nil {
+		return nil, err
+	}
+	for i, line := range strings.Split(withoutEncoding.Replace(string(content)), "\n") {
+		line, _, _ = strings.Cut(line, "#")
+		line = strings.TrimSpace(line)
+		if line == "" {
+			continue
+		}
+		keys, err := parse(line)
+		if err != nil {
+			return nil, fmt.Errorf("%s, line %d: %w", path, i+1, err)
+		}
+		all = append(all, keys...)
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("%s has no key", path)
+	}
+	return all, nil
+}
+
+// withoutEncoding removes what Windows adds to ASCII: byte order marks, and the zeros of UTF-16.
+var withoutEncoding = strings.NewReplacer("\xef\xbb\xbf", "", "\xff\xfe", "", "\xfe\xff", "", "\x00", "")

@@ -1,0 +1,78 @@
+package backup
+
+import (
+	"fmt"
+	"io"
+	"time"
+)
+
+// Meter shows tasks that take long. A nil Meter shows nothing.
+type Meter struct {
+	every time.Duration
+	show  func(line string)
+	clear func()
+}
+
+// OnTerminal returns a Meter that redraws one line, and erases it when the task ends.
+func OnTerminal(w io.Writer) *Meter {
+	return &Meter{
+		every: 250 * time.Millisecond,
+		show:  func(line string) { fmt.Fprintf(w, "\r%s\x1b[K", line) },
+		clear: func() { fmt.Fprint(w, "\r\x1b[K") },
+	}
+}
+
+// InLog returns a Meter that logs a line every few seconds. A short task logs nothing.
+func InLog(log func(line string)) *Meter {
+	return &Meter{every: 3 * time.Second, show: log, clear: func() {}}
+}
+
+// Task is work on a known number of bytes.
+type Task struct {
+	What string // such as "saving the snapshot"
+	Size int64
+	// Done returns the bytes that are done, and is called on another goroutine. Without it, the
+	// Meter shows the time since the task began.
+	Done func() int64
+}
+
+// Start shows a task until stop is called.
+func (m *Meter) Start(t Task) (stop func()) {
+	if m == nil {
+		return func() {}
+	}
+	stopped, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		m.follow(t, stopped)
+	}()
+	return func() {
+		close(stopped)
+		<-ended
+	}
+}
+
+func (m *Meter) follow(t Task, stopped <-chan struct{}) {
+	began, tick := time.Now(), time.NewTicker(m.every)
+	defer tick.Stop()
+	for shown := false; ; shown = true {
+		select {
+		case now := <-tick.C:
+			m.show(t.line(now.Sub(began)))
+		case <-stopped:
+			if shown {
+				m.clear()
+			}
+			return
+		}
+	}
+}
+
+func (t Task) line(elapsed time.Duration) string {
+	const megabyte = 1_000_000
+	size, elapsed := (t.Size+megabyte-1)/megabyte, elapsed.Truncate(time.Second)
+	if t.Done == nil || t.Size <= 0 {
+		return fmt.Sprintf("%s: %d MB, for %s", t.What, size, elapsed)
+	}
+	return fmt.Sprintf("%s: %d %% of %d MB, for %s", t.What, min(t.Done(), t.Size)*100/t.Size, size, elapsed)
+}

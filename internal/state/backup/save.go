@@ -1,0 +1,251 @@
+// Package backup saves snapshots of a cluster, checks them, and has etcdutl restore them.
+//
+// It is the upper layer, which works with the content: package snapshot names and keeps the files.
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"filippo.io/age"
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/snapshot"
+)
+
+// Store is a directory of snapshots, with the limits for saving another one.
+type Store struct {
+	Dir        string
+	Keep       int        // how many snapshots of the cluster are kept
+	Recipients Recipients // without any, the snapshot is plain
+	Meter      *Meter     // shows the progress of Save
+	DataDir    string     // of this host's etcd, which may share the disk
+
+	followsDir bool  // refuse to add a plain snapshot to encrypted ones
+	maxSize    int64 // in bytes; 0 means no limit
+	spare      int64 // disk space that must stay free, as a multiple of the snapshot's size
+
+	// TimerEnabled is when the snapshot timer was enabled, or zero. Only BeforeRemoval sets it.
+	TimerEnabled time.Time
+}
+
+// The defaults of snapshot save.
+const (
+	DefaultDir  = "/var/backups/etcd"
+	DefaultKeep = 7
+)
+
+const (
+	// maxBeforeRemoval is the size of the largest database, in bytes, for which the removal of a
+	// member waits until a snapshot is saved.
+	maxBeforeRemoval = 1_000_000_000
+	// joinSize is the disk space that a joining etcd needs, as a multiple of the database's size. It
+	// may use the same disk, and it receives the leader's database in a file beside its own.
+	joinSize = 2
+)
+
+// snapshotTimer is the link that systemctl enable makes.
+const snapshotTimer = "/etc/systemd/system/timers.target.wants/elastic-etcd-snapshot.timer"
+
+// BeforeRemoval returns the Store in which this host saves a snapshot before it removes a member.
+// It reads the variables of snapshot save. Dir is empty if no directory is configured and the
+// snapshot timer is not enabled.
+func BeforeRemoval(env environ.Vars, root string) Store {
+	s := Store{Dir: env.Get(environ.OfFlag("snapshot-dir")), Keep: DefaultKeep, maxSize: maxBeforeRemoval, spare: joinSize, followsDir: true}
+	if to := env.Get(environ.OfFlag("snapshot-recipient")); to != "" {
+		s.Recipients = Recipients{to} // Save reads them: a mistake must not keep etcd down
+	}
+	if keep, err := strconv.Atoi(env.Get(environ.OfFlag("snapshot-keep"))); err == nil && keep > 0 {
+		s.Keep = keep
+	}
+	if link, err := os.Lstat(filepath.Join("/", root, snapshotTimer)); err == nil {
+		s.Dir, s.TimerEnabled = cmp.Or(s.Dir, DefaultDir), link.ModTime()
+	}
+	return s
+}
+
+// snapshotSender is the part of etcdapi.API that Save needs.
+type snapshotSender interface {
+	Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID) (*etcdapi.Stream, error)
+}
+
+// Save saves a snapshot of a cluster, and deletes old ones. If a member sends a damaged snapshot,
+// it tries the next member.
+func (s Store) Save(ctx context.Context, api snapshotSender, status joiner.Status, log *logrus.Logger) (none Snapshot, err error) {
+	if status.Cluster.API == "v2" {
+		return none, exit.Refused(errors.New("an etcd 2.3 sends no snapshots: use etcdctl backup"))
+	}
+	to, err := s.recipients(status.Cluster.ID)
+	if err != nil {
+		return none, err
+	}
+	dir, err := snapshot.Open(s.Dir)
+	if err != nil {
+		return none, notSaved(err)
+	}
+	defer dir.Close()
+	for from := status.SnapshotSources(); ; {
+		saved, by, err := s.saveFrom(ctx, api, dir, to, status.Cluster.ID, from)
+		from = slices.DeleteFunc(from, func(m joiner.ID) bool { return m == by })
+		if !errors.Is(err, errDamaged) || len(from) == 0 {
+			return saved, err
+		}
+		log.Warnf("%v: trying another member", err)
+	}
+}
+
+// recipients returns the keys to encrypt for. A command that removes a member may run without the
+// settings of the timer, so it refuses to save a plain snapshot if the last one is encrypted.
+func (s Store) recipients(cluster joiner.ID) ([]age.Recipient, error) {
+	if s.followsDir && len(s.Recipients) == 0 {
+		if last, _ := snapshot.Latest(s.Dir, cluster); last.Encrypted {
+			return nil, fmt.Errorf("the snapshots in %s are encrypted, and %s is not set", s.Dir, environ.OfFlag("snapshot-recipient"))
+		}
+	}
+	return s.Recipients.read()
+}
+
+// errDamaged means that a snapshot failed its check. The member that sent it may have a bad disk.
+var errDamaged = errors.New("the snapshot is not saved, as it is damaged")
+
+// saveFrom saves the snapshot of the first member that sends one, and returns that member.
+func (s Store) saveFrom(ctx context.Context, api snapshotSender, dir *snapshot.Dir, to []age.Recipient, cluster joiner.ID, from []joiner.ID) (saved Snapshot, by joiner.ID, err error) {
+	stream, err := api.Snapshot(ctx, cluster, from)
+	if err != nil {
+		return saved, 0, exit.NotNow(err)
+	}
+	defer stream.Close()
+	if s.maxSize > 0 && stream.Size > s.maxSize {
+		return saved, stream.Member, fmt.Errorf("the database has %s, which is above the limit of %s for a snapshot before a removal", format.Bytes(stream.Size), format.Bytes(s.maxSize))
+	}
+	f, err := dir.Create(stream.Size, s.roomForEtcd(stream.Size))
+	if err != nil {
+		return saved, 0, notSaved(err)
+	}
+	defer f.Drop()
+	key, err := receive(stream, impatientWriter{f, hungAfter, stream.Close}, to, s.Meter)
+	if err != nil {
+		if exit.Temporary(err) {
+			return saved, 0, notSaved(err)
+		}
+		return saved, 0, exit.NotNow(err)
+	}
+	found, err := checkReceived(f.File, key, s.Meter)
+	if err != nil {
+		return saved, stream.Member, exit.NotNow(fmt.Errorf("%w: member %s at %s: %w", errDamaged, stream.Member, stream.From, err))
+	}
+	saved, err = keepSnapshot(dir, f, snapshot.Name{Cluster: cluster, Revision: found.Revision, Encrypted: key != nil}, found, s.Keep)
+	return saved, stream.Member, err
+}
+
+// roomForEtcd returns the disk space that a snapshot of this size must leave, in bytes. etcd ends on a
+// full disk, and needs room to grow and for a copy of its database, as when it is defragmented.
+func (s Store) roomForEtcd(size int64) int64 {
+	if sameDisk(s.Dir, s.DataDir) {
+		return max(s.spare, joinSize) * size
+	}
+	return s.spare * size
+}
+
+func sameDisk(a, b string) bool {
+	var one, other syscall.Stat_t
+	return syscall.Stat(a, &one) == nil && syscall.Stat(b, &other) == nil && one.Dev == other.Dev
+}
+
+// hungAfter is how long one write to the file may take.
+const hungAfter = 2 * time.Minute
+
+// impatientWriter calls giveUp while a write takes longer than limit. For as long as a member sends a
+// snapshot, it reuses no page of its database, and a defragmentation blocks all its clients. So a disk
+// that hangs here must not keep the request open.
+type impatientWriter struct {
+	io.Writer
+	limit  time.Duration
+	giveUp func()
+}
+
+func (w impatientWriter) Write(b []byte) (int, error) {
+	late := time.AfterFunc(w.limit, w.giveUp)
+	n, err := w.Writer.Write(b)
+	if inTime := late.Stop(); err == nil && !inTime {
+		err = fmt.Errorf("a write of the snapshot took longer than %s", w.limit)
+	}
+	return n, err
+}
+
+// receive writes the stream to f. If there are recipients, it encrypts, and returns the key of f.
+func receive(stream *etcdapi.Stream, f io.Writer, to []age.Recipient, meter *Meter) (age.Identity, error) {
+	var received atomic.Int64
+	defer meter.Start(Task{What: "saving the snapshot", Size: stream.Size, Done: received.Load})()
+	if len(to) == 0 {
+		_, err := stream.WriteTo(countingWriter{f, &received})
+		return nil, err
+	}
+	plain, key, err := encrypt(f, to)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := stream.WriteTo(countingWriter{plain, &received}); err != nil {
+		return nil, err
+	}
+	return key, plain.Close()
+}
+
+// checkReceived checks the snapshot in f, which is encrypted unless key is nil.
+func checkReceived(f *os.File, key age.Identity, meter *Meter) (found datadir.Snapshot, err error) {
+	info, err := f.Stat()
+	if err != nil {
+		return found, err
+	}
+	content := io.NewSectionReader(f, 0, info.Size())
+	if key != nil {
+		if content, err = decrypt(content, []age.Identity{key}); err != nil {
+			return found, fmt.Errorf("the file %w", err)
+		}
+	}
+	found, err = checkSnapshot(content, meter)
+	found.Size = info.Size()
+	return found, err
+}
+
+// countingWriter adds the number of bytes written to total.
+type countingWriter struct {
+	io.Writer
+	total *atomic.Int64
+}
+
+func (c countingWriter) Write(b []byte) (int, error) {
+	n, err := c.Writer.Write(b)
+	c.total.Add(int64(n))
+	return n, err
+}
+
+// keepSnapshot gives a checked snapshot its final name, with the current time, and only then deletes older ones.
+func keepSnapshot(dir *snapshot.Dir, f *snapshot.File, name snapshot.Name, found datadir.Snapshot, keep int) (saved Snapshot, err error) {
+	name.At = time.Now().UTC().Truncate(time.Second)
+	path, err := f.Keep(name)
+	if err != nil {
+		return saved, notSaved(err)
+	}
+	saved = describeSnapshot(path, found, name.Encrypted)
+	if saved.Deleted, err = dir.Prune(name, keep); err != nil {
+		return saved, exit.WriteFailed(fmt.Errorf("%s is saved, but older snapshots are not deleted: %w", path, err))
+	}
+	return saved, nil
+}

@@ -1,0 +1,157 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+
+	"filippo.io/age"
+	"filippo.io/age/armor"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/snapshot"
+)
+
+// stdinPath is the path that means standard input.
+const stdinPath = "-"
+
+// Source is a snapshot to read, plain or encrypted.
+type Source struct {
+	Path       string // a file, a directory for the newest snapshot in it, or "-" for Stdin
+	Stdin      *os.File
+	Identities []age.Identity
+	TempDir    string // for copies, which have no name there; /var/tmp if empty, as /tmp is often small
+	Meter      *Meter
+}
+
+// Check checks the snapshot. It writes no decrypted byte to a disk.
+func (s Source) Check(ctx context.Context) (Snapshot, error) {
+	in := &input{Source: s}
+	return exit.OnSignal(ctx, func() (Snapshot, error) {
+		defer in.close()
+		return in.check()
+	})
+}
+
+// Open checks the snapshot, and returns it as a plain file, which the caller closes.
+func (s Source) Open(ctx context.Context) (*os.File, Snapshot, error) {
+	in := &input{Source: s}
+	found, err := exit.OnSignal(ctx, func() (Snapshot, error) {
+		found, err := in.check()
+		if err == nil && found.Encrypted {
+			err = in.spool(whole(in.content), in.content.Size(), in.content.Size())
+		}
+		if err != nil {
+			in.close()
+		}
+		return found, err
+	})
+	if err != nil {
+		return nil, found, err
+	}
+	return in.file, found, nil
+}
+
+// input is a Source that is being read.
+type input struct {
+	Source
+	file    *os.File          // the snapshot, or a copy of it
+	content *io.SectionReader // of file
+}
+
+func (in *input) close() {
+	if in.file != nil {
+		in.file.Close()
+	}
+}
+
+// displayName is what messages call the file at a path.
+func displayName(path string) string {
+	if path == stdinPath {
+		return "standard input"
+	}
+	return path
+}
+
+// refuse returns the error for a fault of the file, whose text continues the file's name.
+func (in *input) refuse(fault error) error {
+	return exit.Refused(fmt.Errorf("%s %w", displayName(in.Path), fault))
+}
+
+func (in *input) check() (none Snapshot, err error) {
+	if err := in.open(); err != nil {
+		return none, err
+	}
+	size := in.content.Size()
+	if size == 0 {
+		return none, in.refuse(errors.New("is not a complete snapshot: it is empty"))
+	}
+	if err := in.unarmor(); err != nil {
+		return none, err
+	}
+	encrypted := isEncrypted(in.content)
+	if encrypted {
+		if in.content, err = decrypt(in.content, in.Identities); err != nil {
+			return none, in.refuse(err)
+		}
+	}
+	found, err := checkSnapshot(in.content, in.Meter)
+	switch {
+	case errors.Is(err, errChanged):
+		return none, in.refuse(errChanged)
+	case err != nil:
+		return none, in.refuse(fmt.Errorf("is not a complete snapshot: %w", err))
+	}
+	found.Size = size
+	return describeSnapshot(in.Path, found, encrypted), nil
+}
+
+func (in *input) open() (err error) {
+	if in.Path == stdinPath {
+		if info, err := in.Stdin.Stat(); err != nil || info.Mode()&fs.ModeCharDevice != 0 {
+			return in.refuse(errors.New("is not a pipe or a file: send the snapshot to it"))
+		}
+		return in.spoolStream(in.Stdin)
+	}
+	if isSecret(in.Path) {
+		return exit.Usagef("the argument is a secret key, and not the path of a snapshot")
+	}
+	if in.Path, err = snapshot.Newest(in.Path); err != nil {
+		return exit.Refused(err)
+	}
+	if in.file, err = os.Open(in.Path); err != nil {
+		return exit.Refused(err)
+	}
+	info, err := in.file.Stat()
+	switch {
+	case err != nil:
+		return exit.Refused(err)
+	case info.Mode()&fs.ModeNamedPipe != 0:
+		return in.spoolStream(in.file)
+	case !info.Mode().IsRegular():
+		return in.refuse(errors.New("is not a complete snapshot: it is not a regular file"))
+	}
+	in.content = io.NewSectionReader(in.file, 0, info.Size())
+	return nil
+}
+
+func (in *input) unarmor() error {
+	binary, armored := unarmored(in.content)
+	if !armored {
+		return nil
+	}
+	err := in.spool(binary, 0, in.content.Size())
+	if _, invalid := errors.AsType[*armor.Error](err); invalid {
+		return in.refuse(chunkFault(err, armorFault(in.content)))
+	}
+	return err
+}
+
+func checkSnapshot(content *io.SectionReader, meter *Meter) (datadir.Snapshot, error) {
+	defer meter.Start(Task{What: "checking the snapshot", Size: content.Size()})()
+	return datadir.ReadSnapshotAt(content, content.Size())
+}

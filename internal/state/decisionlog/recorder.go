@@ -1,0 +1,131 @@
+package decisionlog
+
+import (
+	"bytes"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/history"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Recorder writes the decisions of one run to the history. It never delays a decision or makes it
+// fail. A nil Recorder records nothing.
+type Recorder struct {
+	Dir     string         // empty if no history is kept
+	Started time.Time      // the start of the run, by which explain groups decisions
+	Log     *logrus.Logger // gets a warning if a write fails
+
+	version string // of elastic-etcd
+	last    joiner.Decision
+	change  keptFile      // the last change
+	written chan struct{} // closed after the last write; nil before the first
+	warned  sync.Once
+}
+
+// keptFile is a decision with its place in the history.
+type keptFile struct {
+	in   history.Ring
+	name string // empty if the decision is not recorded
+	Record
+}
+
+// NewRecorder returns a Recorder for a run that starts now. dir is the value of -history-dir.
+func NewRecorder(dir, version string, log *logrus.Logger) *Recorder {
+	return &Recorder{Dir: statedir.HistoryDir(dir), version: version, Started: time.Now(), Log: log}
+}
+
+// Decided remembers a decision, whose policy and observation Keep writes with the next plans.
+func (r *Recorder) Decided(d joiner.Decision) {
+	if r != nil {
+		r.last = d
+	}
+}
+
+// Keep writes a plan to one part of the history, Changes or Ends, with the policy and the
+// observation of the last decision. It returns the path of the file, or "" if there is none.
+func (r *Recorder) Keep(part string, plan joiner.Plan) (path string) {
+	if r == nil || r.Dir == "" || r.last.Rules == "" { // the run ended before it decided
+		return ""
+	}
+	now, d := time.Now(), r.last
+	d.Plan = plan
+	d = d.Discreet()
+	f := keptFile{in: ring(r.Dir, part), name: history.Name(now, label(plan))}
+	f.Record = Record{Time: now.UTC(), Run: r.Started.UTC(), Version: r.version, Rules: d.Rules, Report: NewReport(d.Policy, d.Observation, []joiner.Plan{d.Plan})}
+	if part == Changes {
+		r.change = f
+	}
+	return r.write(f)
+}
+
+// Ended adds its result to the record of the last change. Keep has written that record before the
+// change began, because the run may be killed in the middle of it.
+func (r *Recorder) Ended(err error) {
+	if r == nil || r.change.name == "" {
+		return
+	}
+	f := r.change
+	f.Result = &result{Time: time.Now().UTC()}
+	if err != nil {
+		f.Result.Error = err.Error()
+	}
+	r.change = keptFile{}
+	r.write(f)
+}
+
+// closeTimeout is how long the end of a run waits for pending writes.
+const closeTimeout = time.Second
+
+// Close waits for pending writes, but not longer than closeTimeout.
+func (r *Recorder) Close() {
+	if r == nil || r.written == nil {
+		return
+	}
+	select {
+	case <-r.written:
+	case <-time.After(closeTimeout):
+	}
+}
+
+// write queues a file behind the earlier ones. It does not wait, because the disk may hang.
+func (r *Recorder) write(f keptFile) (path string) {
+	var text bytes.Buffer
+	if err := format.WriteJSON(&text, f.Record); err != nil {
+		r.warn(err)
+		return ""
+	}
+	before, written := r.written, make(chan struct{})
+	r.written = written
+	go func() {
+		defer close(written)
+		if before != nil {
+			<-before
+		}
+		r.warn(f.in.Keep(f.name, text.Bytes()))
+	}()
+	return filepath.Join(f.in.Dir, f.name)
+}
+
+// warn logs the first failure.
+func (r *Recorder) warn(err error) {
+	if err != nil {
+		r.warned.Do(func() {
+			r.Log.Warnf("elastic-etcd explain will not show this run: %v (--history-dir=%s keeps no history)", err, statedir.NoHistory)
+		})
+	}
+}
+
+// label returns the part of a file name that says what a plan does.
+func label(plan joiner.Plan) string {
+	text := string(plan.Step) + "-" + string(plan.Reason)
+	if plan.Member != nil {
+		text += "-" + plan.Member.ID.String()
+	}
+	return text
+}

@@ -1,0 +1,196 @@
+package healthlog
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// kernel has the counters of Linux about etcd and its host. One that cannot be read stays 0.
+type kernel struct {
+	Boot   string        `json:"boot,omitempty"`
+	Uptime time.Duration `json:"uptime"`
+	// Init is the start time of PID 1, which shows the reboot of a container.
+	Init       string `json:"init,omitempty"`
+	NoPressure bool   `json:"-"`
+	// Process is the ID of etcd with its start time, or "".
+	Process string `json:"process,omitempty"`
+	Stopped bool   `json:"stopped,omitempty"`
+
+	// Ran, Queued and Turns are summed over etcd's threads.
+	Ran       time.Duration `json:"ran"`
+	Queued    time.Duration `json:"queued"`
+	Turns     int64         `json:"turns"`
+	Throttled time.Duration `json:"throttled"`
+	Stolen    time.Duration `json:"stolen"` // from each processor
+	Memory    time.Duration `json:"memory"`
+	IOWait    time.Duration `json:"io_wait"`
+	DiskBusy  time.Duration `json:"disk_busy"`
+
+	Unanswered int64 `json:"unanswered"`
+
+	// OOMFile counts the victims of the OOM killer in etcd's cgroup, and OOMInode tells it from a later one.
+	OOMFile      string `json:"oom_file,omitempty"`
+	OOMInode     uint64 `json:"oom_inode,omitempty"`
+	OOMKills     int64  `json:"oom_kills"`
+	HostOOMKills int64  `json:"host_oom_kills"`
+	// formerOOMKills is the present count in the OOMFile of the last reading, or negative if that is gone.
+	formerOOMKills int64
+}
+
+// tick is the unit of /proc/stat.
+const tick = 10 * time.Millisecond
+
+// procfs reads the files of the kernel below a root directory.
+type procfs string
+
+func readKernel(root procfs, pid int, dataDir string, last kernel) kernel {
+	k := kernel{Boot: strings.TrimSpace(root.text("/proc/sys/kernel/random/boot_id")), formerOOMKills: -1}
+	var uptime unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &uptime) // in LXC, /proc/uptime differs inside the timer's sandbox
+	k.Uptime, k.NoPressure = time.Duration(uptime.Nano()), root.text("/proc/pressure/io") == ""
+	_, k.Init = root.process("/proc/1")
+	k.Stolen = root.stolen()
+	k.Memory, k.IOWait = root.pressure("memory", "full"), root.pressure("io", "some")
+	k.DiskBusy = root.diskBusy(dataDir)
+	k.HostOOMKills = root.count("/proc/vmstat", "oom_kill")
+	if last.OOMFile != "" && root.inode(last.OOMFile) == last.OOMInode {
+		k.formerOOMKills = root.count(last.OOMFile, "oom_kill")
+	}
+	process := "/proc/self" // for the network, if etcd is out of sight
+	if pid != 0 {
+		process = fmt.Sprintf("/proc/%d", pid)
+		k.addProcess(root, process)
+	}
+	k.Unanswered = root.unanswered(process)
+	return k
+}
+
+// process returns the state and the start time of a process, which are empty if it is gone.
+func (root procfs) process(dir string) (state, started string) {
+	stat := root.text(dir + "/stat")
+	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:]) // after the name, which may have spaces
+	if len(fields) <= 19 {
+		return "", ""
+	}
+	return fields[0], fields[19]
+}
+
+func (k *kernel) addProcess(root procfs, process string) {
+	state, started := root.process(process)
+	if started == "" {
+		return
+	}
+	k.Process, k.Stopped = filepath.Base(process)+"@"+started, state == "T"
+	threads, _ := os.ReadDir(filepath.Join(string(root), process, "task"))
+	for _, thread := range threads {
+		times := strings.Fields(root.text(process + "/task/" + thread.Name() + "/schedstat"))
+		k.Ran += time.Duration(number(times, 0))
+		k.Queued += time.Duration(number(times, 1))
+		k.Turns += number(times, 2)
+	}
+	groups := root.text(process + "/cgroup")
+	if dir, unified := cgroupOf(groups, "cpu"); unified {
+		k.Throttled = time.Duration(root.count(dir+"/cpu.stat", "throttled_usec")) * time.Microsecond
+	} else {
+		k.Throttled = time.Duration(root.count(dir+"/cpu.stat", "throttled_time"))
+	}
+	dir, unified := cgroupOf(groups, "memory")
+	file := dir + "/memory.oom_control"
+	if unified {
+		file = dir + "/memory.events"
+	}
+	if k.OOMInode = root.inode(file); k.OOMInode != 0 {
+		k.OOMFile, k.OOMKills = file, root.count(file, "oom_kill")
+	}
+}
+
+// cgroupOf returns the directory of a controller, from the lines of /proc/PID/cgroup.
+func cgroupOf(groups, controller string) (dir string, unified bool) {
+	for line := range strings.Lines(groups) {
+		switch parts := strings.SplitN(strings.TrimSpace(line), ":", 3); {
+		case len(parts) < 3:
+		case slices.Contains(strings.Split(parts[1], ","), controller):
+			return filepath.Join("/sys/fs/cgroup", controller, parts[2]), false
+		case parts[1] == "":
+			dir = filepath.Join("/sys/fs/cgroup", parts[2])
+		}
+	}
+	return dir, true
+}
+
+func (root procfs) text(path string) string {
+	content, _ := os.ReadFile(filepath.Join(string(root), path))
+	return string(content)
+}
+
+func (root procfs) inode(path string) uint64 {
+	var stat unix.Stat_t
+	_ = unix.Stat(filepath.Join(string(root), path), &stat)
+	return stat.Ino
+}
+
+// line returns the words of the first line that begins with a word.
+func (root procfs) line(path, first string) []string {
+	for line := range strings.Lines(root.text(path)) {
+		if strings.HasPrefix(line, first+" ") {
+			return strings.Fields(line)
+		}
+	}
+	return nil
+}
+
+func (root procfs) count(path, name string) int64 { return number(root.line(path, name), 1) }
+
+func number(words []string, i int) int64 {
+	if i < 0 || i >= len(words) {
+		return 0
+	}
+	n, _ := strconv.ParseInt(strings.TrimPrefix(words[i], "total="), 10, 64)
+	return n
+}
+
+func (root procfs) pressure(resource, share string) time.Duration {
+	return time.Duration(number(root.line("/proc/pressure/"+resource, share), 4)) * time.Microsecond
+}
+
+func (root procfs) stolen() time.Duration {
+	stat := root.text("/proc/stat")
+	all, _, _ := strings.Cut(stat, "\n")
+	processors := max(strings.Count(stat, "\ncpu"), 1)
+	return time.Duration(number(strings.Fields(all), 8)) * tick / time.Duration(processors)
+}
+
+// diskBusy returns for how long the device of a directory has had requests under way.
+func (root procfs) diskBusy(dir string) time.Duration {
+	var stat unix.Stat_t
+	if unix.Stat(dir, &stat) != nil {
+		return 0
+	}
+	device := uint64(stat.Dev)
+	path := fmt.Sprintf("/sys/dev/block/%d:%d/stat", unix.Major(device), unix.Minor(device))
+	return time.Duration(number(strings.Fields(root.text(path)), 9)) * time.Millisecond
+}
+
+// unanswered counts the packets that got no acknowledgement in time or had no route, in the network of a process.
+// The kernel of a paused process still acknowledges all.
+func (root procfs) unanswered(process string) int64 {
+	// The last two count what the host's own firewall has dropped.
+	return root.columns(process+"/net/snmp", "OutNoRoutes") + root.columns(process+"/net/netstat", "TCPTimeouts", "TCPRetransFail", "TCPWinProbe")
+}
+
+// columns adds up some of a file that begins with a line of names and a line of values.
+func (root procfs) columns(path string, wanted ...string) (sum int64) {
+	names, rest, _ := strings.Cut(root.text(path), "\n")
+	values, _, _ := strings.Cut(rest, "\n")
+	for _, name := range wanted {
+		sum += number(strings.Fields(values), slices.Index(strings.Fields(names), name))
+	}
+	return sum
+}

@@ -1,0 +1,66 @@
+package membercerts
+
+import (
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/secret"
+)
+
+// A host cannot always tell whether its clock is wrong, or was wrong when it signed: a certificate
+// that seems expired may be that of a host that was off for years. So a new certificate also covers
+// the dates of the one before, and is good whichever clock was right. Only a clock that nothing
+// contradicts may move the end of a certificate closer.
+
+// earliest is before this program was written. A clock that shows less has not been set.
+var earliest = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// slack is how far a clock may be set back before a certificate counts as too long.
+const slack = time.Minute
+
+// validity is the dates of a certificate. It is zero if there is none.
+type validity struct{ from, until time.Time }
+
+// clock is what a host knows of the time.
+type clock struct {
+	now time.Time
+	// confirmed reports that most members show this time.
+	confirmed bool
+	// keyMade is when this host made its key, which it never writes again.
+	keyMade time.Time
+}
+
+// doubtful reports whether the clock is behind what has already happened on this host.
+func (c clock) doubtful() bool { return !c.confirmed && c.now.Before(c.keyMade) }
+
+// unset reports whether the clock is certainly behind.
+func (c clock) unset() bool { return c.doubtful() && c.now.Before(earliest) }
+
+// whyRenew says why a certificate with these dates must be signed anew, "" if it stays.
+func (c clock) whyRenew(present validity, lifetime time.Duration) string {
+	switch left := present.until.Sub(c.now); {
+	case left <= lifetime/2:
+		return "half of its lifetime is over"
+	case c.unset():
+		return ""
+	case c.now.Before(present.from.Add(secret.Backdate)):
+		return "it was signed at a later time than the clock shows"
+	case left > lifetime+slack && !c.doubtful():
+		return "it lasts longer than --cert-lifetime, as if signed while the clock was ahead"
+	}
+	return ""
+}
+
+// next returns the dates of the certificate that follows the present one.
+func (c clock) next(present validity, lifetime time.Duration) validity {
+	next := validity{c.now.Add(-secret.Backdate), c.now.Add(lifetime)}
+	if present == (validity{}) {
+		return next
+	}
+	if present.from.Before(next.from) {
+		next.from = present.from
+	}
+	if present.until.After(next.until) && c.doubtful() {
+		next.until = present.until
+	}
+	return next
+}

@@ -1,0 +1,104 @@
+package membercerts
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+)
+
+// droppedFile is the stored format of statedir.DroppedFile, which docs/trust.md specifies.
+type droppedFile struct {
+	Dropped secret.Dropped `json:"dropped"`
+	// Prepared are the revocations of the two secrets of a rotation. They are signed in advance,
+	// because a secret has left the secret file by the time that it is dropped.
+	Prepared secret.Dropped `json:"prepared,omitempty"`
+}
+
+// readDropped returns an empty record if the file is missing or damaged. The members and the key in
+// the cluster then fill it again.
+func (d Dir) readDropped() (f droppedFile) {
+	if d == "" {
+		return f
+	}
+	text, err := boundedfile.Read(d.Path(statedir.DroppedFile))
+	if err != nil || json.Unmarshal(text, &f) != nil {
+		return droppedFile{}
+	}
+	// No record takes away the secret that the member signs with, so a wrong one cannot cut it off.
+	signer := d.signerID()
+	f.Dropped = slices.DeleteFunc(f.Dropped, func(r secret.Revocation) bool { return !secret.IsID(r.ID) || r.ID == signer })
+	return f
+}
+
+func (d Dir) signerID() string {
+	if cert := d.Certificate(MemberFile); cert != nil {
+		return secret.IssuerOf(cert)
+	}
+	return ""
+}
+
+// Dropped returns the secrets that this host knows to be dropped.
+func (d Dir) Dropped() secret.Dropped { return d.readDropped().Dropped }
+
+// Revocation returns the entry for a secret that is dropped. It is signed if this host has had that
+// secret during a rotation.
+func (d Dir) Revocation(id string) secret.Revocation {
+	prepared := d.readDropped().Prepared
+	if i := slices.Index(prepared.IDs(), id); i >= 0 {
+		return prepared[i]
+	}
+	return secret.Revocation{ID: id}
+}
+
+// Secrets returns the IDs of the secrets in the CA file.
+func (d Dir) Secrets() (ids []string) {
+	for _, cert := range d.certificates(CAFile) {
+		if id := secret.IssuerOf(cert); id != "" {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// Ignore takes dropped secrets out of use. It does nothing if that would leave no secret.
+func (h *Host) Ignore(dropped secret.Dropped) {
+	if left := h.CAs.Except(dropped); len(left) > 0 {
+		h.CAs, h.Dropped = left, h.Dropped.With(dropped...)
+	}
+}
+
+// Left returns the secret that the member has signed with before, if the next renewal no longer trusts
+// it. A new secret that is given up before the member has signed with it is not one.
+func (h Host) Left() (id string, left bool) {
+	id = h.former()
+	return id, id != "" && !slices.Contains(h.Trusted(), id)
+}
+
+// RecordDropped adds h.Dropped to the record on disk, and during a rotation prepares the revocations.
+// It writes nothing if the record is up to date, or if there is nothing to record.
+func (h Host) RecordDropped() error {
+	if len(h.Dropped) == 0 && len(h.CAs) < 2 {
+		return nil
+	}
+	dir, err := h.Dir.open()
+	if err != nil {
+		return err
+	}
+	defer dir.close()
+	f := h.Dir.readDropped()
+	f.Dropped = append(secret.Dropped{}, f.Dropped.With(h.Dropped...)...)
+	if len(h.CAs) > 1 {
+		for _, ca := range h.CAs {
+			f.Prepared = f.Prepared.With(ca.Revocation())
+		}
+	}
+	f.Prepared = slices.DeleteFunc(f.Prepared, func(r secret.Revocation) bool { return f.Dropped.HasID(r.ID) && r.ID != h.Dir.signerID() })
+	text, err := json.Marshal(f)
+	if err != nil || h.Dir.has(statedir.DroppedFile, text) {
+		return err
+	}
+	return dir.write(statedir.DroppedFile, text, 0o600)
+}

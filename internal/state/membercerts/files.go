@@ -1,0 +1,153 @@
+package membercerts
+
+import (
+	"bytes"
+	"crypto/ecdsa"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/sys/account"
+)
+
+// Certificate returns the first certificate in a file, nil if there is none.
+func (d Dir) Certificate(file string) *x509.Certificate {
+	if all := d.certificates(file); len(all) > 0 {
+		return all[0]
+	}
+	return nil
+}
+
+func (d Dir) certificates(file string) (all []*x509.Certificate) {
+	if d == "" {
+		return nil
+	}
+	text, _ := boundedfile.Read(d.Path(file)) // a file that cannot be read is written anew
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
+			all = append(all, cert)
+		}
+	}
+	return all
+}
+
+func (d Dir) has(file string, content []byte) bool {
+	text, err := boundedfile.Read(d.Path(file))
+	return err == nil && bytes.Equal(text, content)
+}
+
+func (d Dir) key(file string) *ecdsa.PrivateKey {
+	text, _ := boundedfile.Read(d.Path(file))
+	return parseKey(text)
+}
+
+func parseKey(text []byte) *ecdsa.PrivateKey {
+	block, _ := pem.Decode(text)
+	if block == nil {
+		return nil
+	}
+	parsed, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
+	key, _ := parsed.(*ecdsa.PrivateKey)
+	return key
+}
+
+// openDir is a Dir that only the user of this process can change, and that is locked. Its parent may
+// belong to etcd's user, who must not get a key of its own signed as the admin's. So all work goes
+// through the handle that was checked.
+type openDir struct {
+	root *os.Root
+	lock *os.File
+}
+
+func (d Dir) open() (openDir, error) {
+	path := filepath.Clean(string(d))
+	if err := statedir.MakeCertsDir(path); err != nil {
+		return openDir{}, err
+	}
+	lock, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return openDir{}, fmt.Errorf("the certificates need a directory, and not a link: %w", err)
+	}
+	root, err := os.OpenRoot(path)
+	if err != nil {
+		lock.Close()
+		return openDir{}, err
+	}
+	dir := openDir{root, lock}
+	if err = dir.check(); err == nil {
+		err = syscall.Flock(int(lock.Fd()), syscall.LOCK_EX) // the timer may run during a start
+	}
+	if err != nil {
+		dir.close()
+	}
+	return dir, err
+}
+
+func (d openDir) check() error {
+	info, err := d.lock.Stat()
+	if err != nil {
+		return err
+	}
+	same, err := d.root.Stat(".")
+	if err != nil {
+		return err
+	}
+	owner := int(info.Sys().(*syscall.Stat_t).Uid)
+	othersCanChange := owner != os.Geteuid() || info.Mode()&0o022 != 0
+	if othersCanChange || !os.SameFile(info, same) {
+		return fmt.Errorf("%s holds the key of etcd's admin, so only user %d may own and change it, but it belongs to user %d with mode %04o: run this command as that user, or move the directory away", d.root.Name(), os.Geteuid(), owner, info.Mode().Perm())
+	}
+	return nil
+}
+
+func (d openDir) close() {
+	d.root.Close()
+	d.lock.Close()
+}
+
+// keepKey returns the key in a file, and makes one if there is none. Only its owner can read it.
+func (d openDir) keepKey(file string, owner *account.Account) (key *ecdsa.PrivateKey, err error) {
+	text, _ := d.root.ReadFile(file)
+	key = parseKey(text)
+	if key == nil {
+		if key, err = secret.NewKey(); err == nil {
+			text, err = secret.KeyPEM(key)
+		}
+		if err == nil {
+			err = d.write(file, text, 0o400)
+		}
+	}
+	if err != nil || owner == nil || os.Geteuid() != 0 {
+		return key, err
+	}
+	if info, err := d.root.Stat(file); err == nil && int(info.Sys().(*syscall.Stat_t).Uid) == owner.UID {
+		return key, nil
+	}
+	return key, d.root.Lchown(file, owner.UID, owner.GID)
+}
+
+// write replaces a file atomically.
+func (d openDir) write(file string, content []byte, mode fs.FileMode) error {
+	temporary := "." + file + ".tmp"
+	_ = d.root.Remove(temporary) // of a run that was killed
+	f, err := d.root.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err == nil {
+		_, err = f.Write(content)
+		err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
+	}
+	if err == nil {
+		err = errors.Join(d.root.Rename(temporary, file), d.lock.Sync())
+	}
+	if err != nil {
+		return fmt.Errorf("write %s: %w", filepath.Join(d.root.Name(), file), err)
+	}
+	return nil
+}

@@ -1,0 +1,223 @@
+// Package membercerts keeps the certificates that a host signs for itself from the cluster's secret.
+// Keys never leave the host and never change, so a renewal replaces one file, which etcd reads again
+// at each handshake.
+package membercerts
+
+import (
+	"crypto/ecdsa"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/sys/account"
+)
+
+// Dir is the directory with the files.
+type Dir string
+
+// The files of a Dir.
+const (
+	CAFile        = "ca.pem"
+	MemberFile    = "member.pem"
+	MemberKeyFile = "member-key.pem"
+	AdminFile     = "admin.pem"
+	AdminKeyFile  = "admin-key.pem"
+)
+
+// Path returns the path of a file.
+func (d Dir) Path(file string) string { return filepath.Join(string(d), file) }
+
+// Host says which certificates a host needs.
+type Host struct {
+	Dir      Dir
+	CAs      secret.CAs
+	Names    []string        // of the member: its address first, then other addresses and DNS names
+	Owner    account.Account // etcd's user, who gets the member's key
+	Lifetime time.Duration
+	// HostNames are what the host calls itself at the moment. The member's certificate has them too.
+	HostNames []string
+	// Signer is the CA to sign with. If nil, the CA of the present certificate goes on, or else the
+	// first: a change of the signer needs the consent of all members.
+	Signer *secret.CA
+	// After is the secret that Signer follows. The member's certificate names it from then on.
+	After string
+	// Drop are the secrets that leave the CA file. A secret that was only removed from the secret
+	// file stays there, because members may still sign with it.
+	Drop []string
+	// Dropped are the secrets that the cluster has dropped for good. See Ignore.
+	Dropped secret.Dropped
+	// Before are etcd's settings from before the secret, for RecordStart.
+	Before map[string]string
+
+	timeConfirmed bool
+}
+
+// AtConfirmedTime returns h for a caller that gives Due and Renew the time of most members.
+func (h Host) AtConfirmedTime() Host {
+	h.timeConfirmed = true
+	return h
+}
+
+// Renewal is a file that is written anew.
+type Renewal struct{ File, Why string }
+
+// ErrOtherSecret is in the error for a directory whose certificates are from another secret.
+var ErrOtherSecret = errors.New("the secret is that of another cluster")
+
+// CheckSecret returns an error if the directory trusts none of the secrets. Certificates from them
+// would cut this host off from its cluster.
+func (h Host) CheckSecret() error {
+	trusted := h.Dir.certificates(CAFile)
+	ofSecrets := slices.DeleteFunc(trusted, func(cert *x509.Certificate) bool {
+		return secret.IssuerOf(cert) == "" || h.Dropped.HasID(secret.IssuerOf(cert))
+	})
+	if len(ofSecrets) == 0 || slices.ContainsFunc(ofSecrets, func(cert *x509.Certificate) bool { return h.CAs.SignerOf(cert) != nil }) {
+		return nil
+	}
+	return fmt.Errorf("%w: it is %s, and the certificates in %s are from the secret %s", ErrOtherSecret, h.CAs, h.Dir, secret.IssuerOf(ofSecrets[0]))
+}
+
+// identity is a certificate with its key.
+type identity struct {
+	certFile, keyFile string
+	subject           secret.Subject
+	names             []string
+	owner             *account.Account // nil for the user of this process
+}
+
+func (h Host) identities() []identity {
+	return []identity{
+		{MemberFile, MemberKeyFile, secret.Member(h.memberNames()...).After(h.former()), h.Names, &h.Owner},
+		{AdminFile, AdminKeyFile, secret.Admin(), nil, nil},
+	}
+}
+
+// signer returns the CA to sign with. It returns nil if the certificate is still in use but its secret
+// was removed from the file.
+func (h Host) signer(now time.Time) *secret.CA {
+	if h.Signer != nil {
+		return h.Signer
+	}
+	if id := h.Signs(now); id != "" {
+		return h.CAs.ByID(id)
+	}
+	return h.CAs[0]
+}
+
+// Due returns what Renew would write now. It changes nothing.
+func (h Host) Due(now time.Time) (due []Renewal) {
+	if !h.Dir.has(CAFile, h.caFile()) {
+		due = append(due, Renewal{CAFile, "it is to have the CA of " + strings.Join(h.Trusted(), " and ")})
+	}
+	signer := h.signer(now)
+	if signer == nil {
+		return due
+	}
+	for _, id := range h.identities() {
+		if why := h.outdated(id, h.Dir.key(id.keyFile), signer, now); why != "" {
+			due = append(due, Renewal{id.certFile, why})
+		}
+	}
+	return due
+}
+
+// outdated says why a certificate must be signed anew, "" if it is good.
+func (h Host) outdated(id identity, key *ecdsa.PrivateKey, signer *secret.CA, now time.Time) string {
+	cert := h.Dir.Certificate(id.certFile)
+	if cert == nil || key == nil || !key.PublicKey.Equal(cert.PublicKey) {
+		return "it is missing, or does not fit its key"
+	}
+	lacks := slices.IndexFunc(id.names, func(name string) bool { return cert.VerifyHostname(name) != nil })
+	switch {
+	case cert.CheckSignatureFrom(signer.Cert) != nil:
+		return "it is not signed by the secret " + signer.ID
+	case id.certFile == MemberFile && h.After != "" && h.After != secret.FormerOf(cert):
+		return "it follows the secret " + h.After
+	case lacks >= 0:
+		return "it does not name " + id.names[lacks]
+	case len(id.names) > 0 && addressIn(cert) != id.names[0]:
+		return "this host's address is now " + id.names[0]
+	case id.certFile == MemberFile && h.missingHostName(cert) != "":
+		return "it does not name " + h.missingHostName(cert)
+	}
+	return h.clock(now).whyRenew(h.Dir.validity(id.certFile), h.Lifetime)
+}
+
+func (h Host) clock(now time.Time) clock {
+	c := clock{now: now, confirmed: h.timeConfirmed}
+	if info, err := os.Stat(h.Dir.Path(MemberKeyFile)); err == nil {
+		c.keyMade = info.ModTime()
+	}
+	return c
+}
+
+func (d Dir) validity(file string) validity {
+	if cert := d.Certificate(file); cert != nil {
+		return validity{cert.NotBefore, cert.NotAfter}
+	}
+	return validity{}
+}
+
+// Renew writes the files that are missing or due, and returns which.
+func (h Host) Renew(now time.Time) ([]Renewal, error) {
+	dir, err := h.Dir.open()
+	if err != nil {
+		return nil, err
+	}
+	defer dir.close()
+	due, signer := h.Due(now), h.signer(now)
+	isDue := func(file string) bool {
+		return slices.ContainsFunc(due, func(r Renewal) bool { return r.File == file })
+	}
+	if isDue(CAFile) {
+		if err := dir.write(CAFile, h.caFile(), 0o644); err != nil {
+			return nil, err
+		}
+	}
+	for _, id := range h.identities() {
+		key, err := dir.keepKey(id.keyFile, id.owner)
+		if err == nil && isDue(id.certFile) {
+			var cert *x509.Certificate
+			dates := h.clock(now).next(h.Dir.validity(id.certFile), h.Lifetime)
+			if cert, err = signer.IssueBetween(id.subject, &key.PublicKey, dates.from, dates.until); err == nil {
+				err = dir.write(id.certFile, secret.CertificatePEM(cert), 0o644)
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return due, nil
+}
+
+// Usable reports whether etcd can start with the member's certificate as it is.
+func (d Dir) Usable(now time.Time) bool {
+	cert := d.Certificate(MemberFile)
+	return cert != nil && now.Before(cert.NotAfter) && d.key(MemberKeyFile) != nil
+}
+
+// Serves reports whether that certificate is also from one of these secrets.
+func (d Dir) Serves(cas secret.CAs, now time.Time) bool {
+	return d.Usable(now) && cas.SignerOf(d.Certificate(MemberFile)) != nil
+}
+
+// Address returns the address that this host had when its certificate was signed, "" for none.
+func (d Dir) Address() string {
+	if cert := d.Certificate(MemberFile); cert != nil {
+		return addressIn(cert)
+	}
+	return ""
+}
+
+func addressIn(cert *x509.Certificate) string {
+	if len(cert.IPAddresses) == 0 {
+		return ""
+	}
+	return cert.IPAddresses[0].String()
+}

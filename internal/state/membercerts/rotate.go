@@ -1,0 +1,113 @@
+package membercerts
+
+import (
+	"crypto/x509"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+)
+
+// Trusted returns the IDs of the secrets that the CA file has after a renewal.
+func (h Host) Trusted() (ids []string) {
+	for _, cert := range h.trusted() {
+		ids = append(ids, secret.IssuerOf(cert))
+	}
+	return ids
+}
+
+// trusted returns the CAs of the secrets, and of those that were removed from the secret file but
+// are not to be dropped yet. They are sorted by ID.
+func (h Host) trusted() (all []*x509.Certificate) {
+	for _, ca := range h.CAs {
+		all = append(all, ca.Cert)
+	}
+	if h.CheckSecret() == nil {
+		for _, cert := range h.Dir.certificates(CAFile) {
+			id := secret.IssuerOf(cert)
+			leaves := slices.Contains(h.Drop, id) || h.Dropped.HasID(id)
+			if id != "" && h.CAs.ByID(id) == nil && !leaves {
+				all = append(all, cert)
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b *x509.Certificate) int { return strings.Compare(secret.IssuerOf(a), secret.IssuerOf(b)) })
+	return all
+}
+
+func (h Host) caFile() (text []byte) {
+	for _, cert := range h.trusted() {
+		text = append(text, secret.CertificatePEM(cert)...)
+	}
+	return text
+}
+
+// Signs returns the ID of the secret of the present certificate, or "" if that secret was removed
+// from the file and the certificate has expired or is no longer trusted.
+func (h Host) Signs(now time.Time) string {
+	cert := h.Dir.Certificate(MemberFile)
+	if cert == nil {
+		return ""
+	}
+	id := secret.IssuerOf(cert)
+	removedButInUse := h.CAs.ByID(id) == nil && h.Dir.Usable(now) && slices.Contains(h.Trusted(), id)
+	if h.CAs.SignerOf(cert) != nil || removedButInUse {
+		return id
+	}
+	return ""
+}
+
+// Former returns the secret that the present certificate names as the one before, "" for none.
+func (d Dir) Former() string {
+	if cert := d.Certificate(MemberFile); cert != nil {
+		return secret.FormerOf(cert)
+	}
+	return ""
+}
+
+// former returns the secret that the member's next certificate names as the one before.
+func (h Host) former() string {
+	cert := h.Dir.Certificate(MemberFile)
+	keepsSigner := cert != nil && (h.Signer == nil || h.Signer.ID == secret.IssuerOf(cert))
+	if h.After == "" && keepsSigner {
+		return secret.FormerOf(cert)
+	}
+	return h.After
+}
+
+// Before returns the settings from before the secret with which etcd last started, by their flags.
+// started is false if etcd has never started with the secret.
+func (d Dir) Before() (settings map[string]string, started bool) {
+	text, err := boundedfile.Read(d.Path(statedir.BeforeFile))
+	if err != nil || json.Unmarshal(text, &settings) != nil {
+		return nil, false
+	}
+	return settings, true
+}
+
+// RecordStart records that etcd starts with h.Before.
+func (h Host) RecordStart() error {
+	text, err := json.Marshal(h.Before)
+	if h.Before == nil {
+		text = []byte("{}")
+	}
+	if err != nil || h.Dir.has(statedir.BeforeFile, text) {
+		return err
+	}
+	dir, err := h.Dir.open()
+	if err != nil {
+		return err
+	}
+	defer dir.close()
+	return dir.write(statedir.BeforeFile, text, 0o644)
+}
+
+// Foreign reports whether a file has a certificate that is not from any secret, or none at all.
+func Foreign(path string) bool {
+	all := Dir("").certificates(path)
+	return len(all) == 0 || slices.ContainsFunc(all, func(cert *x509.Certificate) bool { return secret.IssuerOf(cert) == "" })
+}

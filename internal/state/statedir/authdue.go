@@ -1,0 +1,45 @@
+package statedir
+
+import (
+	"path/filepath"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// AuthDue is a file beside the certificates of a founder, which has the ID of the cluster until auth
+// is settled there. Nothing in a cluster shows whether it is older than its secret. The ID keeps the
+// file from counting for a cluster that this host joins or restores later.
+//
+// It is "" on a host that is no member.
+type AuthDue string
+
+// AuthDueIn returns the file in a directory of certificates.
+func AuthDueIn(dir string) AuthDue { return AuthDue(filepath.Join(dir, "auth-due")) }
+
+// Record writes the file if etcd founds a cluster with this configuration.
+func (f AuthDue) Record(c joiner.EtcdConfig) error {
+	if f == "" || c.InitialClusterState != joiner.StateNew || len(c.InitialCluster) == 0 {
+		return nil
+	}
+	var founders []joiner.ID
+	for _, p := range c.InitialCluster {
+		founders = append(founders, joiner.FounderID(p.URLs, c.InitialClusterToken))
+	}
+	_, err := atomicfile.Write(string(f), []byte(joiner.FoundingID(founders).String()+"\n"), publicMode)
+	return err
+}
+
+// Pending reports whether the file names a cluster. If not, a routine has no need to ask one.
+func (f AuthDue) Pending() bool { return f.Cluster() != "" }
+
+// Cluster returns the ID in the file, or "" if there is none.
+func (f AuthDue) Cluster() string {
+	text, _ := boundedfile.Read(string(f))
+	return strings.TrimSpace(string(text))
+}
+
+// Forget removes the file.
+func (f AuthDue) Forget() error { return removeIfExists(string(f)) }

@@ -1,0 +1,92 @@
+package statedir
+
+import (
+	"os"
+	"path/filepath"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const (
+	// DefaultHistoryDir is the default of --history-dir. Only root can write there.
+	DefaultHistoryDir = Dir + "/history"
+	// NoHistory is the value of --history-dir that disables the history.
+	NoHistory = "no"
+)
+
+// What the history has beside the records of decisions.
+const (
+	startsDir   = "starts"
+	hashesDir   = "hashes"
+	vitalsDir   = "vitals"
+	consentFile = "defrag-consent"
+)
+
+// HistoryDir returns the directory that a value of --history-dir selects, or "" if no history is kept.
+// Users other than root keep none by default, because the home directory of an etcd user is often
+// its data directory.
+func HistoryDir(setting string) string {
+	if setting == NoHistory || (setting == DefaultHistoryDir && os.Geteuid() != 0) {
+		return ""
+	}
+	return setting
+}
+
+// VitalsDir returns the directory of doctor's memory for a value of --history-dir, or "".
+func VitalsDir(setting string) string {
+	if dir := HistoryDir(setting); dir != "" {
+		return filepath.Join(dir, vitalsDir)
+	}
+	return ""
+}
+
+// Comparisons is the directory with the last comparison of hashes in each cluster. The zero value
+// remembers nothing.
+type Comparisons string
+
+// ComparisonsOf returns the directory for a value of --history-dir.
+func ComparisonsOf(setting string) Comparisons {
+	if dir := HistoryDir(setting); dir != "" {
+		return Comparisons(filepath.Join(dir, hashesDir))
+	}
+	return ""
+}
+
+// Read returns the record of a cluster, or nil if it is missing or cannot be read.
+func (c Comparisons) Read(cluster joiner.ID) []byte {
+	if c == "" {
+		return nil
+	}
+	record, err := boundedfile.Read(c.file(cluster))
+	if err != nil {
+		return nil
+	}
+	return record
+}
+
+// Save replaces the record of a cluster.
+func (c Comparisons) Save(cluster joiner.ID, record []byte) error {
+	if c == "" {
+		return nil
+	}
+	_, err := atomicfile.Write(c.file(cluster), record, publicMode)
+	return err
+}
+
+func (c Comparisons) file(cluster joiner.ID) string {
+	return filepath.Join(string(c), cluster.String()+".json")
+}
+
+// RecordConsentRequest remembers the text with which a defragmentation asks for consent, below a value
+// of --history-dir. It reports whether the last request had another text. A host that cannot remember
+// asks each time.
+func RecordConsentRequest(setting, text string) (changed bool) {
+	dir := HistoryDir(setting)
+	if dir == "" {
+		return true
+	}
+	changed, err := atomicfile.Write(filepath.Join(dir, consentFile), []byte(text+"\n"), privateMode)
+	return changed || err != nil
+}

@@ -1,0 +1,39 @@
+// Package statedir owns /var/lib/elastic-etcd: the names and modes of what a host remembers between
+// runs. docs/configuration.md lists these files for operators, and a test compares the two.
+//
+//	UNIT.new                 NewMark
+//	UNIT.etcd                EtcdRecord: package etcdbin writes it
+//	history/                 HistoryDir: package decisionlog writes its records there
+//	history/starts/          LastStart, MountRecord and MoveFile
+//	history/hashes/          Comparisons
+//	history/vitals/          VitalsDir: package healthlog writes doctor's memory there
+//	history/defrag-consent   RecordConsentRequest
+//	tls/                     CertsDir: package membercerts writes the certificates, BeforeFile and DroppedFile there
+//	tls/auth-due             AuthDue
+//	tls/order/               LastOrder
+//
+// Flags can move the history and the certificates elsewhere, so most functions take their directory.
+package statedir
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+)
+
+// Dir is the directory of the state.
+const Dir = "/var/lib/elastic-etcd"
+
+const (
+	dirMode     = 0o755 // etcd's user must reach its certificates
+	publicMode  = 0o644
+	privateMode = 0o600
+)
+
+// removeIfExists removes a file. It is no error if there is none.
+func removeIfExists(path string) error {
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

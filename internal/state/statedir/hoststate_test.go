@@ -1,0 +1,103 @@
+package statedir
+
+import (
+	"io/fs"
+	"maps"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// writeAll writes each file of the state below a root directory.
+func writeAll(t *testing.T, root string) {
+	t.Helper()
+	history, certs := filepath.Join(root, DefaultHistoryDir), CertsDir(root, "etcd.service")
+	must(t, MakeCertsDir(certs))
+	must(t, os.WriteFile(filepath.Join(certs, BeforeFile), nil, publicMode))
+	must(t, os.WriteFile(filepath.Join(certs, DroppedFile), nil, privateMode))
+	must(t, AuthDueIn(certs).Record(joiner.EtcdConfig{InitialClusterState: joiner.StateNew, InitialCluster: []joiner.Peer{{Name: "a"}}}))
+	must(t, NewMarkOf(root, "UNIT").Set("a"))
+	must(t, os.WriteFile(EtcdRecord(root, "UNIT"), nil, publicMode))
+	must(t, RecallStart(history, "UNIT", joiner.Policy{DataDir: "/data"}).Save(true))
+	must(t, MoveFileOf(history, "/data").Save(Move{Current: netip.MustParseAddr("10.0.0.1")}))
+	must(t, ComparisonsOf(history).Save(1, nil))
+	RecordConsentRequest(history, "why")
+	must(t, os.Mkdir(VitalsDir(history), dirMode))
+	must(t, LastOrderIn(certs).Save(rollout.Record{}))
+}
+
+var listedPath = regexp.MustCompile("(?m)^\\| `(" + Dir + "/[^`]+)`")
+
+// The manual has a row for each entry of the state, of the history and of the certificates, and no other.
+func TestManualListsTheFiles(t *testing.T) {
+	root := t.TempDir()
+	writeAll(t, root)
+	var written, listed []string
+	for _, pattern := range []string{"*", "*/*"} {
+		paths, err := filepath.Glob(filepath.Join(root, Dir, pattern))
+		must(t, err)
+		for _, path := range paths {
+			written = append(written, strings.TrimPrefix(path, root))
+		}
+	}
+	page, err := os.ReadFile("../../../docs/configuration.md")
+	must(t, err)
+	for _, row := range listedPath.FindAllStringSubmatch(string(page), -1) {
+		listed = append(listed, row[1])
+	}
+	slices.Sort(written)
+	slices.Sort(listed)
+	if !slices.Equal(written, listed) {
+		t.Errorf("a host has\n%s\nand docs/configuration.md lists\n%s", strings.Join(written, "\n"), strings.Join(listed, "\n"))
+	}
+}
+
+func TestPathsAndModes(t *testing.T) {
+	defer syscall.Umask(syscall.Umask(0o077))
+	root := t.TempDir()
+	writeAll(t, root)
+	want := map[string]fs.FileMode{
+		".": 0o755, "tls": 0o755, "tls/auth-due": 0o644, "UNIT.new": 0o644, "history/defrag-consent": 0o600,
+		"history/starts/UNIT.json": 0o644, "history/hashes/1.json": 0o644,
+	}
+	for _, path := range slices.Sorted(maps.Keys(want)) {
+		info, err := os.Stat(filepath.Join(root, Dir, path))
+		must(t, err)
+		if got := info.Mode().Perm(); got != want[path] {
+			t.Errorf("%s has mode %04o, want %04o", path, got, want[path])
+		}
+	}
+}
+
+// etcd's user gets through the state's own directory. Any other parent is the operator's.
+func TestCertsDirOpensOnlyTheState(t *testing.T) {
+	state, other := t.TempDir(), t.TempDir()
+	for parent, want := range map[string]fs.FileMode{state: 0o755, other: 0o700} {
+		must(t, os.Chmod(parent, 0o700))
+		must(t, makeCertsDir(state, filepath.Join(parent, "tls")))
+		info, err := os.Stat(parent)
+		must(t, err)
+		if got := info.Mode().Perm(); got != want {
+			t.Errorf("the parent has mode %04o, want %04o", got, want)
+		}
+	}
+}
+
+func TestConsentRequest(t *testing.T) {
+	dir := t.TempDir()
+	var got []bool
+	for _, text := range []string{"few members", "few members", "a defect"} {
+		got = append(got, RecordConsentRequest(dir, text), RecordConsentRequest(NoHistory, text))
+	}
+	if want := []bool{true, true, false, true, true, true}; !slices.Equal(got, want) {
+		t.Errorf("changed: %v, want %v", got, want)
+	}
+}

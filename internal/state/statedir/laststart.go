@@ -1,0 +1,99 @@
+package statedir
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// LastStart remembers where the etcd of a member was last started. An empty data dir at that path is
+// a lost disk. At another path it is more likely a wrong setting. The zero value remembers nothing.
+type LastStart struct {
+	// Moved is where the data was, if etcd would look elsewhere now, and find none.
+	Moved *joiner.Moved
+
+	file string
+	now  startRecord
+}
+
+// startRecord is the stored format. Its paths are absolute.
+type startRecord struct {
+	DataDir string `json:"data_dir"`
+	WALDir  string `json:"wal_dir,omitempty"`
+	HadData bool   `json:"had_data"` // otherwise etcd was about to create it, and may have failed
+}
+
+// RecallStart reads the record of a member below dir. The member is known by its unit, or by its peer
+// URLs if unit is "". A record that cannot be read counts as none: it is only a safeguard.
+func RecallStart(dir, unit string, p joiner.Policy) LastStart {
+	if dir == "" || p.DataDir == "" {
+		return LastStart{}
+	}
+	m := LastStart{file: filepath.Join(dir, startsDir, startKey(unit, p.PeerURLs)+".json"), now: startRecord{DataDir: absolute(p.DataDir), WALDir: absolute(p.WALDir)}}
+	var last startRecord
+	if b, err := boundedfile.Read(m.file); err != nil || json.Unmarshal(b, &last) != nil || last.DataDir == "" {
+		return m
+	}
+	// Without a unit, the same URLs may serve one short-lived cluster after another.
+	if !last.sameAs(m.now) && !m.now.hasData() && (last.HadData && unit != "" || last.hasData()) {
+		m.Moved = &joiner.Moved{DataDir: last.DataDir, WALDir: last.WALDir, File: absolute(m.file)}
+	}
+	return m
+}
+
+// Save records that etcd starts now.
+func (m LastStart) Save(hasData bool) error {
+	if m.file == "" {
+		return nil
+	}
+	m.now.HadData = hasData
+	b, err := json.Marshal(m.now)
+	if err == nil {
+		_, err = atomicfile.Write(m.file, append(b, '\n'), publicMode)
+	}
+	return err
+}
+
+func startKey(unit string, peerURLs []string) string {
+	if unit != "" {
+		return unit
+	}
+	sum := sha256.Sum256([]byte(strings.Join(slices.Sorted(slices.Values(peerURLs)), ",")))
+	return fmt.Sprintf("peer-%x", sum[:8])
+}
+
+func (r startRecord) sameAs(other startRecord) bool {
+	return sameDir(r.DataDir, other.DataDir) && (r.WALDir == other.WALDir || sameDir(r.wal(), other.wal()))
+}
+
+func (r startRecord) wal() string {
+	if r.WALDir == "" {
+		return filepath.Join(r.DataDir, "member", "wal")
+	}
+	return r.WALDir
+}
+
+// hasData asks for the WAL alone: etcd does not resume from a database without it.
+func (r startRecord) hasData() bool { return datadir.HasData("", r.wal()) }
+
+func sameDir(a, b string) bool {
+	one, _ := os.Stat(a)
+	other, _ := os.Stat(b)
+	return a == b || os.SameFile(one, other)
+}
+
+func absolute(path string) string {
+	if abs, err := filepath.Abs(path); err == nil && path != "" {
+		return abs
+	}
+	return path
+}

@@ -1,0 +1,63 @@
+package statedir
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// The sample is never rewritten.
+func TestLastStartSample(t *testing.T) {
+	m := RecallStart("testdata", "etcd.service", joiner.Policy{DataDir: "/var/lib/etcd/default"}).Moved
+	if m == nil || m.DataDir != "/var/lib/etcd/default" || m.WALDir != "/ssd/wal" {
+		t.Errorf("without the WAL dir: %+v", m)
+	}
+	if m := RecallStart("testdata", "etcd.service", joiner.Policy{DataDir: "/var/lib/etcd/default/", WALDir: "/ssd/wal"}).Moved; m != nil {
+		t.Errorf("at the same paths: %+v", m)
+	}
+}
+
+func TestRecallStart(t *testing.T) {
+	type member struct{ unit, url string }
+	unit, script := member{"etcd.service", "http://a:2380"}, member{"", "http://a:2380"}
+	for name, c := range map[string]struct {
+		last, now       member
+		had, has, moved bool // data in the old directory, at the last start and now
+		dir             string
+	}{
+		"another path":              {unit, unit, true, true, true, "new"},
+		"the old disk is not there": {unit, unit, true, false, true, "new"},
+		"a new address, too":        {unit, member{unit.unit, "http://b:2380"}, true, true, true, "new"},
+		"etcd made the data":        {unit, unit, false, true, true, "new"},
+		"etcd never started":        {unit, unit, false, false, false, "new"},
+		"a lost disk":               {unit, unit, true, false, false, "old"},
+		"a lost disk behind a link": {unit, unit, true, false, false, "link"},
+		"another unit":              {unit, member{"etcd@b.service", unit.url}, true, true, false, "new"},
+		"a script":                  {script, script, true, true, true, "new"},
+		"a script that cleaned up":  {script, script, true, false, false, "new"},
+		"another script":            {script, member{"", "http://a:2480"}, true, true, false, "new"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			must(t, os.MkdirAll("old/member/wal", 0o700))
+			must(t, os.Symlink("old", "link"))
+			must(t, RecallStart("state", c.last.unit, joiner.Policy{DataDir: "old", PeerURLs: []string{c.last.url}}).Save(c.had))
+			if c.has {
+				must(t, os.WriteFile("old/member/wal/0000000000000000-0000000000000000.wal", nil, 0o600))
+			}
+			m := RecallStart("state", c.now.unit, joiner.Policy{DataDir: c.dir, PeerURLs: []string{c.now.url}}).Moved
+			if (m != nil) != c.moved || m != nil && (!filepath.IsAbs(m.DataDir) || !filepath.IsAbs(m.File)) {
+				t.Errorf("%+v, want moved: %t", m, c.moved)
+			}
+		})
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

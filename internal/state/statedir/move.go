@@ -1,0 +1,55 @@
+package statedir
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"path/filepath"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+)
+
+// Move records that etcd was started at another address than the one that it had. It is the stored
+// format.
+type Move struct {
+	Current netip.Addr `json:"address"`
+	// Left is the address that was missing at that start, and to which the member goes back.
+	Left netip.Addr `json:"left,omitzero"`
+}
+
+// MoveFile is the path of the record. The zero value remembers nothing.
+type MoveFile string
+
+// MoveFileOf returns the record for a data dir, below dir.
+func MoveFileOf(dir, dataDir string) MoveFile {
+	if dir == "" || dataDir == "" {
+		return ""
+	}
+	sum := sha256.Sum256([]byte(absolute(dataDir)))
+	return MoveFile(filepath.Join(dir, startsDir, fmt.Sprintf("address-%x.json", sum[:8])))
+}
+
+// Read returns the zero value for a record that is missing or cannot be read.
+func (f MoveFile) Read() (m Move) {
+	if b, err := boundedfile.Read(string(f)); err != nil || json.Unmarshal(b, &m) != nil {
+		return Move{}
+	}
+	return m
+}
+
+// Save writes the record, or removes it for the zero value.
+func (f MoveFile) Save(m Move) error {
+	if f == "" {
+		return nil
+	}
+	if m == (Move{}) {
+		return removeIfExists(string(f))
+	}
+	b, err := json.Marshal(m)
+	if err == nil {
+		_, err = atomicfile.Write(string(f), append(b, '\n'), publicMode)
+	}
+	return err
+}

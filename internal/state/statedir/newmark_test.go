@@ -1,0 +1,49 @@
+package statedir
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func TestNewMark(t *testing.T) {
+	const founders = "10.0.0.1,10.0.0.2,10.0.0.3"
+	root := t.TempDir()
+	mark := NewMarkOf(root, "etcd.service")
+	if mark.Exists() || mark.Allows(founders) {
+		t.Error("a fresh host may found")
+	}
+	must(t, mark.Set(founders))
+	if text, err := os.ReadFile(filepath.Join(root, "var/lib/elastic-etcd/etcd.service.new")); string(text) != founders+"\n" {
+		t.Errorf("the stored mark is %q, %v", text, err)
+	}
+	if !mark.Exists() || !mark.Allows(founders) {
+		t.Error("the mark does not count for its founders")
+	}
+	if mark.Allows("10.0.0.1") || NewMarkOf(root, "etcd@b.service").Allows(founders) {
+		t.Error("the mark counts for another list or unit")
+	}
+	must(t, mark.Remove())
+	must(t, mark.Remove())
+	if mark.Exists() || mark.Allows(founders) {
+		t.Error("a removed mark counts")
+	}
+}
+
+// A mark that outlived the founding would let a host that loses its disk found a second cluster.
+func TestSpendsNewMark(t *testing.T) {
+	for name, c := range map[string]struct {
+		disk  joiner.Disk
+		spent bool
+	}{
+		"no data":                       {joiner.Disk{State: joiner.DiskFresh}, false},
+		"a member that never took part": {joiner.Disk{State: joiner.DiskData, Unused: true}, false},
+		"a member":                      {joiner.Disk{State: joiner.DiskData}, true},
+	} {
+		if got := SpendsNewMark(c.disk); got != c.spent {
+			t.Errorf("%s: spent is %t", name, got)
+		}
+	}
+}

@@ -1,0 +1,199 @@
+// Package firewall finds out whether firewalld or ufw keeps other hosts from etcd's ports, and how to
+// open them. It reads the output of their commands, which unlike firewalld's D-Bus interface is the
+// same in all versions. A packet filter may have rules that they do not show, so a result is never
+// more than a warning.
+package firewall
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Traffic describes the connections that must reach this host.
+type Traffic struct {
+	Ports     []int        // TCP
+	Address   netip.Addr   // of this host; zero if unknown
+	Interface string       // the one with that address; "" if unknown
+	Peers     []netip.Addr // the other hosts, as far as they are known
+}
+
+// sources returns the peers. If there are none, the zero address stands for a host that is unknown.
+func (t Traffic) sources() []netip.Addr {
+	if len(t.Peers) == 0 {
+		return []netip.Addr{{}}
+	}
+	return t.Peers
+}
+
+// Finding is what is wrong with a firewall.
+type Finding struct {
+	Firewall string // firewalld or ufw
+	// Closed are the ports that some peer cannot reach. Temporary are the others that a reload or a
+	// reboot closes.
+	Closed, Temporary []int
+	// Commands open these ports, except where one of the Denials, rules of the administrator, closes them.
+	Commands [][]string
+	Denials  []string
+	// Unread is set if the firewall is active, but its rules are unknown. Commands then open all ports.
+	Unread error
+}
+
+// String returns the warning, which ends with the command line.
+func (f Finding) String() string { return f.Problem() + ". " + f.Remedy() }
+
+// Problem says what is wrong.
+func (f Finding) Problem() string {
+	var problems []string
+	if f.Unread != nil {
+		problems = append(problems, fmt.Sprintf("%s is active, and may keep other hosts from connecting to etcd (%v)", f.Firewall, f.Unread))
+	}
+	if len(f.Closed) > 0 {
+		problems = append(problems, fmt.Sprintf("%s has closed %s, so other hosts cannot connect to this host's etcd", f.Firewall, portList(f.Closed)))
+	}
+	if len(f.Temporary) > 0 {
+		problems = append(problems, fmt.Sprintf("%s keeps %s open only until the next reload or reboot", f.Firewall, portList(f.Temporary)))
+	}
+	return strings.Join(problems, ", and ")
+}
+
+// Remedy says what to do.
+func (f Finding) Remedy() string {
+	var steps []string
+	for _, rule := range f.Denials {
+		steps = append(steps, "Remove or narrow the rule '"+rule+"'.")
+	}
+	if len(f.Commands) > 0 {
+		steps = append(steps, "To open the firewall, run: "+f.CommandLine())
+	}
+	return strings.Join(steps, " ")
+}
+
+// CommandLine returns the Commands for a shell.
+func (f Finding) CommandLine() string {
+	var lines []string
+	for _, command := range f.Commands {
+		var words []string
+		for _, word := range command {
+			words = append(words, format.ShellWord(word))
+		}
+		lines = append(lines, strings.Join(words, " "))
+	}
+	return strings.Join(lines, " && ")
+}
+
+func portList(ports []int) string {
+	if len(ports) == 1 {
+		return "TCP port " + joinPorts(ports, "")
+	}
+	return "TCP ports " + joinPorts(ports[:len(ports)-1], ", ") + " and " + strconv.Itoa(ports[len(ports)-1])
+}
+
+func joinPorts(ports []int, separator string) string {
+	texts := make([]string, len(ports))
+	for i, port := range ports {
+		texts[i] = strconv.Itoa(port)
+	}
+	return strings.Join(texts, separator)
+}
+
+// Runner runs a command, and returns its standard output.
+type Runner func(ctx context.Context, command ...string) (string, error)
+
+// Inspect returns a finding for each active firewall that does not admit the traffic for good. It
+// changes nothing.
+func (run Runner) Inspect(ctx context.Context, t Traffic) (all []Finding) {
+	if len(t.Ports) == 0 {
+		return nil
+	}
+	for _, f := range []Finding{inspectFirewalld(ctx, run, t), inspectUFW(ctx, run, t)} {
+		if len(f.Commands) > 0 || len(f.Denials) > 0 {
+			all = append(all, f)
+		}
+	}
+	if ctx.Err() != nil { // an open port may then look closed
+		return nil
+	}
+	return all
+}
+
+// Open runs the commands of a finding.
+func (run Runner) Open(ctx context.Context, f Finding) error {
+	for _, command := range f.Commands {
+		if _, err := run(ctx, command...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// commandTimeout allows for a host under load: both tools are Python programs.
+const commandTimeout = 20 * time.Second
+
+// Exec is the Runner of this host.
+func Exec(ctx context.Context, command ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, find(command[0]), command[1:]...)
+	cmd.Env, cmd.WaitDelay = append(os.Environ(), "LC_ALL=C", "LANGUAGE=C"), time.Second
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %.200s", strings.Join(command, " "), cmp.Or(strings.TrimSpace(stderr.String()), err.Error()))
+	}
+	return string(out), nil
+}
+
+// find looks in /usr/sbin too, which the PATH of cron and su lacks.
+func find(program string) string {
+	if path, err := exec.LookPath(program); err == nil {
+		return path
+	}
+	return "/usr/sbin/" + program
+}
+
+// IsReadable reports whether this host has one of the two firewalls, and this process may ask it.
+// For another user than root, firewall-cmd might prompt for a password.
+func IsReadable() bool {
+	return os.Geteuid() == 0 && slices.ContainsFunc([]string{firewallCmd, ufw}, func(program string) bool {
+		_, err := exec.LookPath(find(program))
+		return err == nil
+	})
+}
+
+// inRange reports whether a text such as 2379, or 2379-2380 with the separator "-", contains a port.
+func inRange(text, separator string, port int) bool {
+	first, last, _ := strings.Cut(text, separator)
+	low, badLow := strconv.Atoi(first)
+	high, badHigh := strconv.Atoi(cmp.Or(last, first))
+	return badLow == nil && badHigh == nil && low <= port && port <= high
+}
+
+// inNetwork reports whether an address is in a network such as 10.0.0.0/24 or 10.0.0.1. That is not
+// known for the zero address, or for a text such as ipset:NAME.
+func inNetwork(text string, addr netip.Addr) (in, known bool) {
+	if one, err := netip.ParseAddr(text); err == nil {
+		return one == addr, addr.IsValid()
+	}
+	network, err := netip.ParsePrefix(text)
+	return network.Contains(addr), err == nil && addr.IsValid()
+}
+
+// appendNew appends an element unless the list has it.
+func appendNew[T comparable](list []T, element T) []T {
+	if slices.Contains(list, element) {
+		return list
+	}
+	return append(list, element)
+}

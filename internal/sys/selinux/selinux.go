@@ -1,0 +1,144 @@
+// Package selinux finds the files whose SELinux label keeps systemd from running a service. It asks
+// the kernel what the loaded policy allows, so it has no list of good labels, and respects local
+// modules and booleans. Where the kernel does not answer, it reports nothing.
+package selinux
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Label is a security context, such as system_u:object_r:bin_t:s0.
+type Label string
+
+// Type returns the part that the policy's rules name, such as bin_t.
+func (l Label) Type() string {
+	if parts := strings.Split(string(l), ":"); len(parts) > 2 {
+		return parts[2]
+	}
+	return ""
+}
+
+// Kernel is what this package asks of SELinux. A Label is "" if it is unknown.
+type Kernel interface {
+	// Systemd returns the label of PID 1, and "" unless SELinux is enforcing.
+	Systemd() Label
+	// File returns the label of a file.
+	File(path string) Label
+	// Denies reports whether the kernel would refuse a process one of the permissions on an object.
+	Denies(process, object Label, class string, permissions ...string) bool
+	// Transition returns the label that a process gets when it executes a program.
+	Transition(process, program Label) Label
+}
+
+// Problem is a file with a label that does not suit its use.
+type Problem struct {
+	Text string // names the file, its label and the effect
+	Cure string // a shell command for root
+}
+
+func (p *Problem) Error() string { return p.Text }
+
+// String returns the problem and its cure in one line.
+func (p *Problem) String() string { return p.Text + ": run " + p.Cure }
+
+// Unreadable returns a problem if SELinux is enforcing and denies systemd to read a file, such as
+// that of EnvironmentFile= or LoadCredential=. Our own commands can usually read it all the same.
+func Unreadable(k Kernel, path string) *Problem {
+	systemd, path, label := labels(k, path)
+	if label == "" || !k.Denies(systemd, label, "file", "open", "read") {
+		return nil
+	}
+	return &Problem{
+		Text: fmt.Sprintf("SELinux does not let systemd read %s, because it has the label %s", path, label.Type()),
+		Cure: relabel(path, "etc_t", configDirs),
+	}
+}
+
+// Unexecutable returns a problem if SELinux is enforcing and denies systemd to execute a program.
+func Unexecutable(k Kernel, program string) *Problem {
+	systemd, program, label := labels(k, program)
+	if label == "" || !k.Denies(systemd, label, "file", "execute") {
+		return nil
+	}
+	return &Problem{
+		Text: fmt.Sprintf("SELinux does not let systemd run %s, because it has the label %s", program, label.Type()),
+		Cure: relabel(program, "bin_t", programDirs),
+	}
+}
+
+// What etcd and elastic-etcd need of any domain, and the policy of RHEL denies that of systemd: to
+// connect to a port such as 2380, and to remove a directory below /var/lib.
+const (
+	ordinaryPort Label = "system_u:object_r:unreserved_port_t:s0"
+	stateDir     Label = "system_u:object_r:var_lib_t:s0"
+)
+
+// UnfitForService returns a problem if systemd cannot execute a program, or if the label leaves the
+// process in systemd's own domain, and the policy keeps it from working there. That is the fate of a
+// program below /usr/lib, which has the label of a library.
+func UnfitForService(k Kernel, program string) *Problem {
+	if p := Unexecutable(k, program); p != nil {
+		return p
+	}
+	systemd, program, label := labels(k, program)
+	if label == "" || k.Transition(systemd, label).Type() != systemd.Type() {
+		return nil
+	}
+	if !k.Denies(systemd, ordinaryPort, "tcp_socket", "name_connect") && !k.Denies(systemd, stateDir, "dir", "rmdir") {
+		return nil
+	}
+	return &Problem{
+		Text: fmt.Sprintf("%s has the SELinux label %s, so systemd runs it in the domain %s, which restricts its connections and files", program, label.Type(), systemd.Type()),
+		Cure: relabel(program, "bin_t", programDirs),
+	}
+}
+
+// Unwritable returns a problem if the policy confines the service of a program, and denies it to create
+// files in a directory. The policy of RHEL does not confine etcd, but a local module may.
+func Unwritable(k Kernel, program, dir string) *Problem {
+	systemd, _, ofProgram := labels(k, program)
+	_, dir, label := labels(k, dir)
+	if ofProgram == "" || label == "" {
+		return nil
+	}
+	domain := k.Transition(systemd, ofProgram)
+	if domain == "" || domain.Type() == systemd.Type() || !k.Denies(domain, label, "dir", "search", "write", "add_name") {
+		return nil
+	}
+	return &Problem{
+		Text: fmt.Sprintf("SELinux does not let the domain %s write to %s, because it has the label %s", domain.Type(), dir, label.Type()),
+		Cure: "restorecon -R -F " + format.ShellWord(dir),
+	}
+}
+
+// labels returns the label of systemd, the file to which a path leads, and its label. That is "" if
+// there is nothing to check.
+func labels(k Kernel, path string) (systemd Label, file string, label Label) {
+	if systemd = k.Systemd(); systemd == "" {
+		return "", path, ""
+	}
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	return systemd, path, k.File(path)
+}
+
+// The places whose default label suits a configuration, and a program.
+var (
+	configDirs  = regexp.MustCompile(`^/(etc|run|usr)/`)
+	programDirs = regexp.MustCompile(`^/(usr|usr/local|var/usrlocal|opt|var/opt)/(bin|sbin|libexec)/|^/usr/lib/systemd/system-generators/`)
+)
+
+// relabel returns the command that gives a file a type. Where the default label of the path suits,
+// restorecon is enough. Elsewhere it would restore the label that has failed.
+func relabel(path, fileType string, suits *regexp.Regexp) string {
+	if suits.MatchString(path) {
+		return "restorecon -F " + format.ShellWord(path)
+	}
+	return "chcon -t " + fileType + " " + format.ShellWord(path)
+}

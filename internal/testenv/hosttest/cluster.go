@@ -1,0 +1,101 @@
+package hosttest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func healthyCluster(voters int) joiner.Cluster {
+	c := joiner.Cluster{ID: 9, API: "v3", Version: joiner.Version{Major: 3, Minor: 6}, Leader: joiner.ID(voters), Named: true}
+	for n := 1; n <= voters; n++ {
+		m := joiner.Member{
+			ID: joiner.ID(n), Name: fmt.Sprint("n", n), Version: c.Version, Details: joiner.Details{Version: "3.6.16"},
+			PeerURLs: []string{fmt.Sprintf("http://192.0.2.%d:2380", n)}, ClientURLs: []string{fmt.Sprintf("http://192.0.2.%d:2379", n)},
+		}
+		m.Health = healthy(m)
+		c.Members = append(c.Members, m)
+		c.Word = append(c.Word, joiner.Witness{Member: m.ID, URL: m.ClientURLs[0], Verified: true})
+	}
+	return c
+}
+
+func healthy(m joiner.Member) joiner.Health {
+	return joiner.Health{Reached: m.ClientURLs[0], QuorumConfirmed: true, Following: true, Match: 5}
+}
+
+// Member returns the member with this ID. That of this host has the ID 1.
+func (w *World) Member(id joiner.ID) *joiner.Member { return &w.Cluster.Members[id-1] }
+
+// Down makes a member refuse connections.
+func (w *World) Down(id joiner.ID) { w.Member(id).Health = joiner.Health{Refused: true} }
+
+// Up makes a member healthy.
+func (w *World) Up(id joiner.ID) { w.Member(id).Health = healthy(*w.Member(id)) }
+
+// members implements host.Members and host.Observer.
+type members struct {
+	host.Members
+	*World
+}
+
+func (m members) Observe(_ context.Context, s settings.Settings) (joiner.Observation, error) {
+	if err := m.read(Observe); err != nil {
+		return joiner.Observation{}, err
+	}
+	c := m.Cluster
+	c.Members = slices.Clone(c.Members)
+	o := joiner.Observation{Disk: m.Disk, Clusters: []joiner.Cluster{c}, EtcdRelease: s.Etcd.Version, EtcdVersion: s.Etcd.Version.Version}
+	if s.Policy.DataDir != m.Host.Settings.Policy.DataDir { // any other directory is empty
+		o.Disk = joiner.Disk{State: joiner.DiskFresh}
+	}
+	if m.NoQuorum {
+		o.Clusters, o.Views = nil, []joiner.View{{ClusterID: c.ID, Members: c.Members}}
+	}
+	return o, nil
+}
+
+func (m members) Claim(_ context.Context, _ joiner.ID, i *joiner.Intent) error {
+	return m.change(Lock, func() {
+		i.Lease, i.Revision = 1, 1
+		claimed := *i
+		claimed.Left = joiner.Duration(joiner.IntentTime)
+		m.Cluster.Intent = &claimed
+		if i.Purpose == joiner.ToStop {
+			m.Cluster.Hold = &claimed
+		}
+	})
+}
+
+func (m members) Release(context.Context, joiner.ID, joiner.Intent) error {
+	return m.change(Unlock, func() { m.Cluster.Intent, m.Cluster.Hold = nil, nil })
+}
+
+func (m members) MoveLeader(_ context.Context, _ joiner.ID, to joiner.Member) error {
+	return m.change(MoveLeader, func() { m.Cluster.Leader = to.ID })
+}
+
+func (m members) Store(joiner.ID) etcdapi.Store { return &m.Keys }
+
+func (m members) KeyNames(context.Context, joiner.ID, string, int) ([]string, bool, error) {
+	return nil, false, nil
+}
+
+func (m members) KeyValues(context.Context, joiner.ID, string, int) (map[string][]byte, bool, error) {
+	return nil, false, nil
+}
+
+func (m members) LeasedKeyNames(context.Context, joiner.ID, int) ([]string, bool, error) {
+	return nil, false, nil
+}
+
+func (m members) AuthIsOn(context.Context, joiner.ID) (bool, error) { return false, nil }
+
+func (m members) V2Data(context.Context, joiner.ID) joiner.V2Data { return m.Cluster.V2 }
+
+func (m members) Close() {}

@@ -1,0 +1,134 @@
+// Package hosttest simulates what surrounds a host.Host and a etcdunit.Target: the cluster, and systemd
+// with the unit of etcd. Unit tests run the real executors against it, such as restart.Run.
+//
+// It is made for testing/synctest, in which waits and timeouts take no time. Calling a method of
+// host.Members or etcdunit.Manager that it does not simulate panics.
+package hosttest
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// World is a host whose etcd is the first member of a cluster. A test changes its fields before the
+// code under test runs, or from a function in On.
+type World struct {
+	Host *host.Host
+	Unit *etcdunit.Target
+
+	Cluster  joiner.Cluster
+	NoQuorum bool // the members answer, but none confirms a quorum
+	Disk     joiner.Disk
+	Keys     Store
+	Loaded   generator.Unit    // the unit of etcd, as systemd reports it
+	State    generator.State   // of that unit
+	Next     settings.Settings // of the next start
+
+	Dependents generator.Dependents // of the unit of etcd
+
+	// On has what happens at the start of a call, by the name of its event. An error fails the call.
+	On map[Event]func() error
+	// Boot is what systemd makes of a request to restart. The default is Started.
+	Boot func()
+	Log  strings.Builder
+
+	mu     sync.Mutex
+	events []Event
+}
+
+// Event is a call to the cluster or to systemd.
+type Event string
+
+// The events that change something. World.Events returns them.
+const (
+	Lock       Event = "lock"
+	Unlock     Event = "unlock"
+	MoveLeader Event = "move-leader"
+	Reload     Event = "reload"
+	Restart    Event = "restart"
+	Stop       Event = "stop"
+)
+
+// The events that only read.
+const (
+	Observe   Event = "observe"
+	NextStart Event = "next-start"
+	ReadUnit  Event = "read-unit"
+	ReadState Event = "read-state"
+)
+
+// New returns a healthy cluster of this many voters with etcd 3.6.16. The last member leads it.
+func New(t *testing.T, voters int) *World {
+	t.Setenv("PATH", t.TempDir()) // no journalctl and no etcd of this machine
+	w := &World{Cluster: healthyCluster(voters), On: map[Event]func() error{}}
+	own := w.Member(1)
+	w.Disk = joiner.Disk{State: joiner.DiskData, ClusterID: w.Cluster.ID, MemberID: own.ID, Members: slices.Clone(w.Cluster.Members), Running: true}
+	w.Loaded = generator.Unit{Name: "etcd.service", Loaded: true, Wired: true}
+	w.Next = settings.Settings{
+		Policy:  joiner.Policy{Name: own.Name, PeerURLs: own.PeerURLs, DataDir: t.TempDir(), DeadAfter: joiner.Duration(time.Minute)},
+		Etcd:    etcdbin.Source{Given: true, Version: joiner.Release{Version: own.Version, Patch: 16}},
+		Timeout: time.Minute, ClientPort: 2379,
+	}
+	w.Boot = w.Started
+	w.Started()
+
+	log := logrus.New()
+	log.SetOutput(&w.Log)
+	h, err := host.New(w.Next, logging.NewReporter(log))
+	if err != nil {
+		t.Fatal(err)
+	}
+	h.API.Close()
+	h.API, h.Observer = members{World: w}, members{World: w}
+	h.NextStart = func(context.Context, *etcdunit.Target) (settings.Settings, error) { return w.Next, w.read(NextStart) }
+	w.Host, w.Unit = h, etcdunit.Of(w.Loaded)
+	w.Unit.Manager, w.Unit.HostRoot = systemd{World: w}, t.TempDir()
+	return w
+}
+
+// Fail makes each call with this event fail.
+func (w *World) Fail(e Event, err error) { w.On[e] = func() error { return err } }
+
+// Events returns the changes that have succeeded, in their order and separated by spaces.
+func (w *World) Events() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var names []string
+	for _, e := range w.events {
+		names = append(names, string(e))
+	}
+	return strings.Join(names, " ")
+}
+
+func (w *World) read(e Event) error {
+	if hook := w.On[e]; hook != nil {
+		return hook()
+	}
+	return nil
+}
+
+// change records an event and applies it, unless its hook fails.
+func (w *World) change(e Event, apply func()) error {
+	if err := w.read(e); err != nil {
+		return err
+	}
+	w.mu.Lock()
+	w.events = append(w.events, e)
+	w.mu.Unlock()
+	apply()
+	return nil
+}

@@ -1,0 +1,47 @@
+package hosttest
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Patroni is a cluster /service/pg1 of one node, which runs on another host.
+type Patroni struct {
+	host.Members
+	Version         string
+	Paused, AuthOff bool
+	Unreadable      error
+}
+
+// AddPatroni adds a Patroni that is not paused, and switches auth on.
+func (w *World) AddPatroni(t *testing.T, version string) *Patroni {
+	p := &Patroni{Members: w.Host.API, Version: version}
+	w.Host.API, w.Host.Root = p, t.TempDir()
+	return p
+}
+
+// KeyValues implements patroni.Store.
+func (p *Patroni) KeyValues(_ context.Context, _ joiner.ID, prefix string, _ int) (map[string][]byte, bool, error) {
+	keys := map[string][]byte{
+		"/service/pg1/config":      fmt.Appendf(nil, `{"pause":%t}`, p.Paused),
+		"/service/pg1/members/db1": fmt.Appendf(nil, `{"api_url":"http://db1:8008/patroni","version":%q,"pause":%t}`, p.Version, p.Paused),
+	}
+	maps.DeleteFunc(keys, func(name string, _ []byte) bool { return !strings.HasPrefix(name, prefix) })
+	return keys, false, p.Unreadable
+}
+
+// KeyNames implements patroni.Store.
+func (p *Patroni) KeyNames(ctx context.Context, id joiner.ID, prefix string, limit int) ([]string, bool, error) {
+	keys, more, err := p.KeyValues(ctx, id, prefix, limit)
+	return slices.Sorted(maps.Keys(keys)), more, err
+}
+
+// AuthIsOn implements patroni.Store.
+func (p *Patroni) AuthIsOn(context.Context, joiner.ID) (bool, error) { return !p.AuthOff, nil }

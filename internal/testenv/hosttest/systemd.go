@@ -1,0 +1,66 @@
+package hosttest
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+)
+
+// Started makes a new etcd run in the unit, with a healthy member.
+func (w *World) Started() {
+	n := w.State.MainStarted + 1
+	w.State = generator.State{Load: "loaded", Active: "active", Sub: "running", Invocation: fmt.Sprint("start-", n), MainStarted: n}
+	w.Loaded.Up, w.Loaded.Invocation, w.Disk.Running = true, w.State.Invocation, true
+	w.Up(1)
+}
+
+// Crashed makes a new etcd run in the unit, and exit.
+func (w *World) Crashed() {
+	w.Started()
+	w.Stopped()
+	w.State.Active, w.State.Sub, w.State.MainStatus = "failed", "failed", 1
+}
+
+// Stopped stops the unit.
+func (w *World) Stopped() {
+	w.State.Active, w.State.Sub, w.Loaded.Up, w.Disk.Running = "inactive", "dead", false, false
+	w.Down(1)
+}
+
+// systemd implements etcdunit.Manager. It knows only the unit of etcd.
+type systemd struct {
+	etcdunit.Manager
+	*World
+}
+
+func (s systemd) Unit(_ context.Context, name string) (generator.Unit, error) {
+	if err := s.read(ReadUnit); err != nil || name != s.Loaded.Name {
+		return generator.Unit{}, err
+	}
+	return s.Loaded, nil
+}
+
+func (s systemd) State(_ context.Context, name string) (generator.State, error) {
+	if err := s.read(ReadState); err != nil || name != s.Loaded.Name {
+		return generator.State{}, err
+	}
+	return s.World.State, nil
+}
+
+func (s systemd) DefaultEnvironment() (map[string]string, error) { return nil, nil }
+
+func (s systemd) Reload(context.Context) error {
+	return s.change(Reload, func() { s.Loaded.Stale = false })
+}
+
+func (s systemd) Restart(context.Context, string) error { return s.change(Restart, s.Boot) }
+
+func (s systemd) Stop(context.Context, string) error { return s.change(Stop, s.Stopped) }
+
+func (s systemd) Dependents(context.Context, string) (generator.Dependents, error) {
+	return s.World.Dependents, nil
+}
+
+func (s systemd) Close() {}

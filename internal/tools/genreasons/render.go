@@ -1,0 +1,117 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"go/format"
+	"regexp"
+	"strings"
+)
+
+// constants returns joiner/reasons.go.
+func constants(c *catalogue) (string, error) {
+	var b strings.Builder
+	b.WriteString("// Code generated from internal/tools/genreasons/catalogue.txt. DO NOT EDIT.\n\npackage joiner\n")
+	for _, f := range c.families {
+		fmt.Fprintf(&b, "\n// Reasons of the family %q in docs/troubleshooting.md.\nconst (\n", f.title)
+		for _, r := range f.reasons {
+			fmt.Fprintf(&b, "// %s\n%s Reason = %q\n", plainText(firstSentence(r.means)), r.constant, r.code)
+		}
+		b.WriteString(")\n")
+	}
+	source, err := format.Source([]byte(b.String()))
+	if err != nil {
+		return "", fmt.Errorf("format joiner/reasons.go: %w", err)
+	}
+	return string(source), nil
+}
+
+// decisionTable returns a table of rules for each situation.
+func decisionTable(c *catalogue) string {
+	var b strings.Builder
+	for _, s := range c.situations {
+		s.write(&b)
+		if len(s.cases) > 0 {
+			fmt.Fprintf(&b, "\nCases: %s.\n", links(s.cases, "[%[1]s](../joiner/testdata/%[1]s.txt)"))
+		}
+		b.WriteString("\n| reason | when | what happens |\n|---|---|---|\n")
+		for _, r := range s.rules {
+			fmt.Fprintf(&b, "| [`%[1]s`](troubleshooting.md#%[1]s) | %s | %s |\n", r.reason.code, r.condition, r.result)
+		}
+	}
+	return b.String()
+}
+
+// troubleshooting returns an overview of the families, and then each with its reasons.
+func troubleshooting(c *catalogue, seen map[string][]outcome) string {
+	var b strings.Builder
+	b.WriteString("\n| family | what it means | reasons |\n|---|---|---|\n")
+	for _, f := range c.families {
+		fmt.Fprintf(&b, "| [%s](#%s) | %s | %s |\n", f.title, anchor(f.title), f.about[0], f.index())
+	}
+	for _, f := range c.families {
+		f.write(&b)
+		for _, r := range f.reasons {
+			r.write(&b, seen[r.code])
+		}
+	}
+	return b.String()
+}
+
+// index returns links to the reasons of the family that can end a run.
+func (f *family) index() string {
+	var codes []string
+	for _, r := range f.reasons {
+		if len(r.exits) > 0 {
+			codes = append(codes, r.code)
+		}
+	}
+	return cmp.Or(links(codes, "[`%[1]s`](#%[1]s)"), "all others")
+}
+
+func (s *section) write(b *strings.Builder) {
+	fmt.Fprintf(b, "\n## %s\n", s.title)
+	for _, paragraph := range s.about {
+		fmt.Fprintf(b, "\n%s\n", paragraph)
+	}
+}
+
+func (r *reason) write(b *strings.Builder, outcomes []outcome) {
+	fmt.Fprintf(b, "\n### `%s`\n\nExit %s. %s\n", r.code, cmp.Or(strings.Join(r.exits, " or "), "0"), r.means)
+	if o, ok := r.sample(outcomes); ok {
+		fmt.Fprintf(b, "\n```text\n%s\n```\n", o.logLine())
+	}
+	if len(r.remedies) > 0 {
+		fmt.Fprintf(b, "\n- %s\n", strings.Join(r.remedies, "\n- "))
+	}
+}
+
+// links formats each name by a pattern, and separates them with commas.
+func links(names []string, pattern string) string {
+	list := make([]string, len(names))
+	for i, name := range names {
+		list[i] = fmt.Sprintf(pattern, name)
+	}
+	return strings.Join(list, ", ")
+}
+
+var (
+	markdownLink = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
+	notInAnchor  = regexp.MustCompile(`[^a-z0-9 -]`)
+)
+
+// anchor returns the anchor that GitHub gives a heading.
+func anchor(title string) string {
+	return strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
+}
+
+func plainText(markdown string) string {
+	return strings.ReplaceAll(markdownLink.ReplaceAllString(markdown, "$1"), "`", "")
+}
+
+func firstSentence(text string) string {
+	if first, _, more := strings.Cut(text, ". "); more {
+		return first + "."
+	}
+	return text
+}

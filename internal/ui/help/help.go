@@ -1,0 +1,255 @@
+// Package help lays out the help pages, completes command lines, and rewords the errors of the flag
+// library. That library would print every global flag on every page, and complete no values.
+package help
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+)
+
+const (
+	// Width is the maximum length of a line on a help page.
+	Width = 100
+	// helpColumn is where the descriptions of flags start.
+	helpColumn = 33
+
+	// GlobalOptions marks the usage of commands that take the flags of a decision.
+	GlobalOptions = "[global options]"
+)
+
+// install gives a command and its subcommands their help pages. The flag library
+// would print all flags of a decision on each page, in lines of any length. It ignores
+// the page of a command with visible subcommands, so they are hidden.
+func install(parent string, c *cli.Command) {
+	name := parent + " " + c.Name
+	c.CustomHelpTemplate = lazyPage(c, func(as *cli.Command) string { return page(name, as, as.Commands) })
+	for _, sub := range c.Commands {
+		install(name, sub)
+		sub.Hidden = true
+	}
+}
+
+// lazyPage returns a help template that lays out the page only when it is printed: most
+// runs print none. The page shows the command as it is now. Later the flag library adds
+// flags and commands of its own.
+func lazyPage(c *cli.Command, layOut func(as *cli.Command) string) string {
+	as := *c
+	c.Metadata = map[string]any{"page": func() string { return layOut(&as) }}
+	return "{{call .Metadata.page}}"
+}
+
+// Documented returns the subcommands that are meant for people, which are those with a usage text.
+// Hidden cannot be used for that, because install sets it on all subcommands.
+func Documented(c *cli.Command) []*cli.Command {
+	return slices.DeleteFunc(slices.Clone(c.Commands), func(sub *cli.Command) bool { return sub.Usage == "" })
+}
+
+// page lays out the usage, the description, the commands and the flags.
+func page(name string, c *cli.Command, commands []*cli.Command) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s - %s\n\nUSAGE:\n   %s\n", name, c.Usage, cmp.Or(c.UsageText, name))
+	if c.Description != "" {
+		fmt.Fprintf(&b, "\n%s\n", c.Description)
+	}
+	if len(commands) > 0 {
+		writeCommands(&b, name, commands)
+	}
+	for _, g := range FlagGroups(c.Flags) {
+		writeFlags(&b, g.Title, g.Flags)
+	}
+	if slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return Variable(f) != "" }) {
+		fmt.Fprintf(&b, "\n%s\n", variablesUsage)
+	}
+	if slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return otherVariable(f) != "" }) {
+		fmt.Fprintf(&b, "%s\n", bracketsUsage)
+	}
+	if TakesGlobalOptions(c) && len(commands) == 0 {
+		b.WriteString("The global options describe this host and its cluster: see elastic-etcd help options.\n")
+	}
+	return b.String()
+}
+
+const (
+	variablesUsage = "Variables set flags, too: ELASTIC_ETCD_DATA_DIR is --data-dir."
+	bracketsUsage  = "Variables with other names are in [brackets]."
+)
+
+func writeFlags(b *strings.Builder, title string, flags []cli.Flag) {
+	fmt.Fprintf(b, "\n%s:\n", strings.ToUpper(title))
+	for _, f := range flags {
+		b.WriteString(helpLines(f))
+	}
+}
+
+// Task sets the title under which the help lists the commands, and returns them.
+func Task(title string, commands ...*cli.Command) []*cli.Command {
+	for _, c := range commands {
+		c.Category = title
+	}
+	return commands
+}
+
+// writeCommands lists the commands by task. One without a task stays with those before it.
+func writeCommands(b *strings.Builder, name string, commands []*cli.Command) {
+	var last string
+	for _, c := range commands {
+		if title := cmp.Or(c.Category, last, "Commands"); title != last {
+			fmt.Fprintf(b, "\n%s:\n", strings.ToUpper(title))
+			last = title
+		}
+		fmt.Fprintf(b, "   %-13s  %s\n", c.Name, c.Usage)
+	}
+	fmt.Fprintf(b, "\nSee %s COMMAND --help.\n", name)
+}
+
+// TakesGlobalOptions reports whether a command accepts the flags of the root command.
+func TakesGlobalOptions(c *cli.Command) bool { return strings.Contains(c.UsageText, GlobalOptions) }
+
+// flagGroup is a part of the flags of a command.
+type flagGroup struct {
+	Title string
+	Flags []cli.Flag
+}
+
+// Group sets the title under which the help lists the flags, and returns them.
+func Group(title string, flags ...cli.Flag) []cli.Flag {
+	for _, f := range flags {
+		f.(cli.CategorizableFlag).SetCategory(title)
+	}
+	return flags
+}
+
+// FlagGroups returns the visible flags by title, in their order.
+func FlagGroups(flags []cli.Flag) []flagGroup {
+	var groups []flagGroup
+	for _, f := range flags {
+		if !f.(cli.VisibleFlag).IsVisible() {
+			continue
+		}
+		title := cmp.Or(f.(cli.CategorizableFlag).GetCategory(), "Options")
+		i := slices.IndexFunc(groups, func(g flagGroup) bool { return g.Title == title })
+		if i < 0 {
+			i, groups = len(groups), append(groups, flagGroup{Title: title})
+		}
+		groups[i].Flags = append(groups[i].Flags, f)
+	}
+	return groups
+}
+
+// helpLines describes a flag. A long name has a line of its own.
+func helpLines(f cli.Flag) string {
+	flag, usage := flagHelp(f)
+	lines := wrapped(usage, Width-helpColumn)
+	left := "   " + flag
+	indent := strings.Repeat(" ", helpColumn)
+	if len(left) > helpColumn-2 {
+		left += "\n" + indent
+	}
+	return fmt.Sprintf("%-*s%s\n", helpColumn, left, strings.Join(lines, "\n"+indent))
+}
+
+// flagHelp returns a flag with the placeholder for its value, and its usage text with the default
+// and the variable.
+func flagHelp(f cli.Flag) (flag, usage string) {
+	name, value, usage := Describe(f)
+	if text := Default(f); text != "" && !strings.Contains(usage, "default:") {
+		usage += " (default: " + text + ")"
+	}
+	if v := otherVariable(f); v != "" {
+		usage += " [" + v + "]"
+	}
+	return strings.TrimSpace(Dashed(name) + " " + value), usage
+}
+
+// Dashed returns the name of a flag as it is printed: with two dashes, or with one if it is a letter.
+func Dashed(name string) string {
+	if len(name) == 1 {
+		return "-" + name
+	}
+	return "--" + name
+}
+
+// wrapped breaks a text into lines of at most width bytes.
+func wrapped(text string, width int) []string {
+	lines := []string{""}
+	for _, word := range strings.Fields(text) {
+		last := &lines[len(lines)-1]
+		switch {
+		case *last == "":
+			*last = word
+		case len(*last)+1+len(word) <= width:
+			*last += " " + word
+		default:
+			lines = append(lines, word)
+		}
+	}
+	return lines
+}
+
+// placeholder is the word in a usage text that stands for the value.
+var placeholder = regexp.MustCompile("`([^`]+)`")
+
+// Describe returns the name of a flag, the placeholder for its value, and its usage text.
+func Describe(f cli.Flag) (name, value, usage string) {
+	usage = f.(cli.DocGenerationFlag).GetUsage()
+	if word := placeholder.FindStringSubmatch(usage); word != nil {
+		value = valueWord(word[1])
+		usage = strings.Replace(usage, word[0], word[1], 1)
+	} else if _, is := f.(*cli.DurationFlag); is {
+		value = "DURATION"
+	}
+	return f.Names()[0], value, strings.TrimPrefix(usage, value+": ") // a list of values
+}
+
+// valueWord writes a placeholder in capitals. A list of values stays as it is.
+func valueWord(word string) string {
+	if strings.ContainsAny(word, "|=") {
+		return word
+	}
+	return strings.ToUpper(word)
+}
+
+// Default returns the default of a flag, "" for none.
+func Default(f cli.Flag) string {
+	switch f := f.(type) {
+	case *cli.StringFlag:
+		return f.Value
+	case *cli.BoolFlag:
+		return strings.TrimPrefix(fmt.Sprint(f.Value), "false")
+	case *cli.DurationFlag:
+		return shortDuration(f.Value)
+	}
+	if doc := f.(cli.DocGenerationFlag); doc.IsDefaultVisible() {
+		return cmp.Or(doc.GetDefaultText(), doc.GetValue())
+	}
+	return ""
+}
+
+// shortDuration writes 5m instead of 5m0s, and nothing for zero.
+func shortDuration(d time.Duration) string {
+	if d == 0 {
+		return ""
+	}
+	return strings.Replace(strings.Replace(d.String(), "m0s", "m", 1), "h0m", "h", 1)
+}
+
+// Variable returns the variable of a flag, "" for none.
+func Variable(f cli.Flag) string {
+	return strings.Join(f.(cli.DocGenerationFlag).GetEnvVars(), " ")
+}
+
+// otherVariable returns the variable of a flag if its name does not follow from the flag.
+func otherVariable(f cli.Flag) string {
+	if v := Variable(f); v != environ.OfFlag(f.Names()[0]) {
+		return v
+	}
+	return ""
+}

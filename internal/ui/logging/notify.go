@@ -1,0 +1,76 @@
+package logging
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// startExtension is how much more time to start each NotifyWaiting requests from systemd.
+const startExtension = 30 * time.Second
+
+// Notify sends messages to systemd. In an ExecCondition= or ExecStartPre= it works only
+// with NotifyAccess=all. Without a listener it does nothing.
+func Notify(lines ...string) {
+	_, _ = daemon.SdNotify(false, strings.Join(lines, "\n"))
+}
+
+// maxStatus bounds a status, in bytes. systemd ignores messages of more than 4096.
+const maxStatus = 3000
+
+// statusLine returns the message that sets the line "Status:" of systemctl status.
+func statusLine(text string) string { return "STATUS=" + shortened(format.Printable(text), maxStatus) }
+
+func notifyStatus(text string) { Notify(statusLine(text)) }
+
+// NotifyWaiting shows a wait in systemctl status, and extends the start timeout.
+func NotifyWaiting(text string) {
+	Notify(statusLine(text), fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", startExtension.Microseconds()))
+}
+
+// NotifyEnd shows a refusal in systemctl status. After a success it clears the status, because the
+// unit would show it for as long as etcd runs.
+func NotifyEnd(plan joiner.Plan) {
+	if plan.Exit == joiner.ExitDone {
+		notifyStatus("")
+		return
+	}
+	notifyStatus(WithHint(headline(plan), plan.Hint))
+}
+
+// headline returns how a run ended, in one line.
+func headline(plan joiner.Plan) string {
+	outcome := "refused"
+	switch plan.Exit {
+	case joiner.ExitNotNow:
+		outcome = "not now"
+	case exit.CodeUnexpected:
+		outcome = "failed"
+	}
+	if plan.Reason == "" {
+		return fmt.Sprintf("%s (exit %d): %s", outcome, plan.Exit, plan.Text)
+	}
+	return fmt.Sprintf("%s (%s, exit %d): %s", outcome, plan.Reason, plan.Exit, plan.Text)
+}
+
+// WithHint appends a hint to a text, if there is one.
+func WithHint(text, hint string) string {
+	if hint == "" {
+		return text
+	}
+	return text + "; what to do: " + hint
+}
+
+// shortened truncates a text to limit bytes, and marks the cut with dots.
+func shortened(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	return strings.ToValidUTF8(text[:limit], "") + "..."
+}

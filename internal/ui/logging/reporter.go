@@ -1,0 +1,169 @@
+package logging
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// heartbeat is how often a continuing wait is logged again.
+const heartbeat = 10 * time.Second
+
+// Reporter logs each decision once, and a long wait at every heartbeat.
+type Reporter struct {
+	Log     *logrus.Logger
+	History *decisionlog.Recorder
+	Until   time.Time // the deadline of the run; zero if it has none
+	// Configured reports that this host has a configuration file. Hints then also name the
+	// variables that stand for their flags there.
+	Configured bool
+	// OnStep receives each step and each wait of a run that goes on. It may be nil.
+	OnStep func(joiner.Plan)
+
+	reason joiner.Reason // of the last line
+	at     time.Time     // time of the last line
+	cause  joiner.Cause  // of the last failure
+	hinted bool          // the hint of this reason was logged
+}
+
+// NewReporter returns a Reporter that writes to log and keeps no history.
+func NewReporter(log *logrus.Logger) *Reporter { return &Reporter{Log: log} }
+
+// Step reports a step or a wait of a run that goes on: in the log and in systemctl status, and for
+// a lasting change also in the history and the journal.
+func (r *Reporter) Step(plan joiner.Plan) {
+	if plan.Final() {
+		return // the command reports it by End
+	}
+	if r.OnStep != nil {
+		r.OnStep(plan)
+	}
+	file := ""
+	if plan.Step.Lasting() {
+		file = r.History.Keep(decisionlog.Changes, plan) // each attempt: the next one may succeed
+	}
+	NotifyWaiting(r.status(plan))
+	r.warn(plan.Cause)
+	entry := r.Log.WithFields(fields(plan))
+	if left := r.left(plan); left != "" {
+		entry = entry.WithField("left", left)
+	}
+	if r.repeats(plan) {
+		entry.Trace(plan.Text)
+		return
+	}
+	long := plan.Reason == r.reason
+	r.reason, r.at = plan.Reason, time.Now()
+	if plan.Step.Lasting() && JournalDecision(plan, file) && UnderJournal() {
+		return
+	}
+	entry.Info(plan.Text)
+	r.advise(plan, long)
+}
+
+// Waiting reports a wait that no plan describes, in the log and to OnStep. The empty text ends that wait.
+func (r *Reporter) Waiting(why string) {
+	if why != "" {
+		r.Log.Info("waiting: " + why)
+	}
+	if r.OnStep != nil {
+		r.OnStep(joiner.Plan{Step: joiner.StepWait, Reason: joiner.Reason(why), Text: why})
+	}
+}
+
+// advise logs the hint of a wait once, when the wait has lasted for a heartbeat. A shorter wait
+// needs no advice.
+func (r *Reporter) advise(plan joiner.Plan, long bool) {
+	if long && !r.hinted && plan.Hint != "" {
+		r.Log.Info("what to do: " + r.hint(plan))
+	}
+	r.hinted = long
+}
+
+// left returns how long a wait may go on, "" without a limit.
+func (r *Reporter) left(plan joiner.Plan) string {
+	if plan.Step.Changes() || r.Until.IsZero() {
+		return ""
+	}
+	return max(time.Until(r.Until), 0).Round(time.Second).String()
+}
+
+// status returns a step or a wait for systemctl status.
+func (r *Reporter) status(plan joiner.Plan) string {
+	if plan.Step.Changes() {
+		return plan.Text
+	}
+	text := fmt.Sprintf("waiting (%s): %s", plan.Reason, plan.Text)
+	if left := r.left(plan); left != "" {
+		text += ", " + left + " left"
+	}
+	return WithHint(text, r.hint(plan))
+}
+
+// hint returns what to do, in the words of the place where this host has its settings.
+func (r *Reporter) hint(plan joiner.Plan) string {
+	if r.Configured {
+		return environ.InFile(plan.Hint, plan.HintFlags())
+	}
+	return plan.Hint
+}
+
+// warn logs why a step failed, once for the same cause.
+func (r *Reporter) warn(cause *joiner.Cause) {
+	if cause == nil {
+		r.cause = joiner.Cause{}
+		return
+	}
+	if *cause != r.cause {
+		r.Log.Warnf("%s failed, trying again: %s", cause.Step, cause.Error)
+	}
+	r.cause = *cause
+}
+
+// repeats reports whether the same line was logged a moment ago. A step that changes
+// something is always logged, except when it fails again.
+func (r *Reporter) repeats(plan joiner.Plan) bool {
+	if plan.Step.Changes() && plan.Cause == nil {
+		return false
+	}
+	return plan.Reason == r.reason && time.Since(r.at) < heartbeat
+}
+
+// End logs how a run ended.
+func (r *Reporter) End(plan joiner.Plan) {
+	file := r.History.Keep(decisionlog.Ends, plan)
+	plan.Hint = r.hint(plan)
+	journaled := JournalDecision(plan, file)
+	NotifyEnd(plan)
+	if journaled && UnderJournal() {
+		return
+	}
+	entry := r.Log.WithFields(fields(plan))
+	if plan.Exit == joiner.ExitDone {
+		entry.Info(plan.Text)
+		return
+	}
+	entry.WithField("exit", plan.Exit).Error(plan.Text)
+	if plan.Hint != "" {
+		r.Log.Error("what to do: " + plan.Hint)
+	}
+}
+
+func fields(plan joiner.Plan) logrus.Fields {
+	f := logrus.Fields{"step": plan.Step}
+	if plan.Reason != "" {
+		f["reason"] = plan.Reason
+	}
+	if plan.Detail != "" {
+		f["detail"] = plan.Detail
+	}
+	if len(plan.Word) > 0 {
+		f["word"] = plan.Word.String()
+	}
+	return f
+}

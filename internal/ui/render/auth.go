@@ -1,0 +1,38 @@
+package render
+
+import (
+	"fmt"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// AuthMetrics returns nothing if auth is unknown, as without a secret, or if it is off on purpose.
+func AuthMetrics(state joiner.AuthState, declined bool) []prometheus.Collector {
+	enabled := 0.0
+	if state == joiner.AuthOn {
+		enabled = 1
+	} else if state == "" || declined {
+		return nil
+	}
+	return []prometheus.Collector{hostGauge("auth_enabled", "1 if clients have to log in, 0 if every certificate from the secret may use all keys.", enabled)}
+}
+
+// LoginsWarning returns "" unless logins take much memory.
+func LoginsWarning(l joiner.KeptLogins) string {
+	if l.Bytes == 0 {
+		return ""
+	}
+	return LoginsText(l) + ": let " + LoginsRemedy
+}
+
+// LoginsText says how much memory logins take.
+func LoginsText(l joiner.KeptLogins) string {
+	return fmt.Sprintf("logins take about %s of each member's memory, and %s if they go on at this rate, because etcd keeps each for %d seconds",
+		format.Bytes(l.Bytes), format.Bytes(l.BytesAtTTL), int64(l.TTL.Seconds()))
+}
+
+// LoginsRemedy follows the word "let".
+const LoginsRemedy = "applications reuse their login, or set a shorter --auth-token-ttl for etcd, such as ETCD_AUTH_TOKEN_TTL=3600, and run elastic-etcd restart on each host"

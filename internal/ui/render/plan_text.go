@@ -1,0 +1,188 @@
+package render
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// PlanText prints a plan for people: first what was seen, then the steps.
+func PlanText(w io.Writer, r decisionlog.Report) error {
+	var b strings.Builder
+	writeSeen(&b, r)
+	for _, warning := range r.Warnings {
+		fmt.Fprintf(&b, "warning\n  %s\n", format.Printable(warning))
+	}
+	writeSteps(&b, r.Plans)
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+func writeSeen(b *strings.Builder, r decisionlog.Report) {
+	fmt.Fprintln(b, "seen")
+	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
+	format.Row(t, "this host", fmt.Sprintf("%q at %s, etcd %s", r.Policy.Name, strings.Join(r.Policy.PeerURLs, " "), r.Observation.EtcdVersion))
+	format.Row(t, "data dir", dataDirText(r))
+	if d := r.Observation.Discovery; d.Kind != "" {
+		format.Row(t, "discovery", discoveryText(d))
+	}
+	for _, h := range r.Observation.Hints {
+		format.Row(t, "hint", hintText(h))
+	}
+	for _, c := range r.Observation.Clusters {
+		format.Row(t, "cluster", ClusterText(c))
+		for _, m := range c.Members {
+			format.Row(t, "  member", m.ID.String(), fmt.Sprintf("%q", m.Name), strings.Join(m.PeerURLs, " "), HealthText(c, m))
+		}
+	}
+	if len(r.Observation.Clusters) == 0 {
+		format.Row(t, "cluster", fmt.Sprintf("none with a quorum, addresses asked: %d", r.Observation.Contacts))
+	}
+	for _, f := range r.Observation.Failures {
+		format.Row(t, "no answer", f.URL, f.Error)
+	}
+	t.Flush()
+}
+
+func dataDirText(r decisionlog.Report) string {
+	d := r.Observation.Disk
+	text := fmt.Sprintf("%q: %s", r.Policy.DataDir, d.State)
+	if d.State == joiner.DiskData {
+		text += fmt.Sprintf(" of member %s in cluster %s", d.MemberID, d.ClusterID)
+	}
+	if d.Detail != "" {
+		text += ", " + d.Detail
+	}
+	switch {
+	case d.Running:
+		text += ", an etcd runs on it"
+	case d.Record != nil && !d.Record.Spent:
+		text += ", with the record of a founder that never ran"
+	case d.Record != nil:
+		text += ", with the spent record of a founder"
+	}
+	return text
+}
+
+func discoveryText(d joiner.Discovery) string {
+	switch {
+	case d.Error != "":
+		return SourceName(d) + ": " + d.Error
+	case d.Missing:
+		return d.Name() + ": unknown there"
+	case d.Invalid != "":
+		return SourceName(d) + ": " + d.Invalid
+	case d.Listed():
+		return fmt.Sprintf("%s: %d listed", SourceName(d), len(d.Entries))
+	}
+	return fmt.Sprintf("%s: %d registered, size %d", SourceName(d), len(d.Entries), d.Size)
+}
+
+// SourceName names the source of a discovery result, without revealing the whole token.
+func SourceName(d joiner.Discovery) string {
+	if d.Source != "" {
+		return joiner.SourceName(d.Source)
+	}
+	return joiner.ShownToken(d.Token)
+}
+
+// ClusterText describes a cluster in one line, with the address that reported it.
+func ClusterText(c joiner.Cluster) string {
+	text := fmt.Sprintf("%s, version %s, leader %s, by %s", c.ID, c.Version, c.Leader, c.From)
+	if c.ProgressUnknown != "" {
+		text += "; the leader's progress is not known: " + c.ProgressUnknown
+	}
+	return text
+}
+
+// HealthText describes a member in one cell, as this host and the leader see it.
+func HealthText(c joiner.Cluster, m joiner.Member) string {
+	h, parts := m.Health, []string{}
+	if m.Learner {
+		parts = append(parts, "learner")
+	}
+	if !m.Started() {
+		parts = append(parts, "never started")
+	}
+	switch {
+	case h.Reached != "":
+		parts = append(parts, "answers at "+h.Reached)
+	case h.Unclear != "":
+		parts = append(parts, "answers unclearly: "+h.Unclear)
+	default:
+		parts = append(parts, "silent for "+h.Silent.Round().String())
+	}
+	switch {
+	case c.ProgressUnknown != "" && h.QuorumConfirmed:
+		parts = append(parts, "with a quorum")
+	case c.ProgressUnknown != "" && h.Reached != "":
+		parts = append(parts, "without a quorum")
+	case c.ProgressUnknown != "":
+	default:
+		parts = append(parts, matchText(h))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// matchText describes the replication of a member, with the index of its newest entry.
+func matchText(h joiner.Health) string {
+	match := fmt.Sprintf("match %d", h.Match)
+	switch text := logState(h); {
+	case text == "":
+		return match
+	case h.Recorded > h.Stalled:
+		return fmt.Sprintf("%s%s (%s)", text, recordedText(h), match)
+	case h.Stalled > 0:
+		return fmt.Sprintf("%s for %s (%s)", text, h.Stalled.Round(), match)
+	default:
+		return fmt.Sprintf("%s (%s)", text, match)
+	}
+}
+
+func writeSteps(b *strings.Builder, plans []joiner.Plan) {
+	writeNumbered(b, plans)
+	last := plans[len(plans)-1]
+	if last.Hint != "" {
+		fmt.Fprintf(b, "what to do\n  %s\n", format.Printable(last.Hint))
+	}
+	fmt.Fprintf(b, "exit code %d\n", last.Exit)
+}
+
+func writeNumbered(b *strings.Builder, plans []joiner.Plan) {
+	fmt.Fprintln(b, "would do")
+	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
+	for i, p := range plans {
+		format.Row(t, fmt.Sprint(i+1), string(p.Step), string(p.Reason), p.Text)
+		if len(p.Word) > 0 {
+			format.Row(t, "", "", "", "according to "+p.Word.String())
+		}
+	}
+	t.Flush()
+}
+
+func hintText(h joiner.Hint) string {
+	if h.Error != "" {
+		return joiner.SourceName(h.Source) + ": " + h.Error
+	}
+	return fmt.Sprintf("%s: %s", joiner.SourceName(h.Source), strings.Join(append(append([]string(nil), h.PeerURLs...), h.ClientURLs...), " "))
+}
+
+// DiscoveryWithToken describes a discovery result in one line. Unlike plans and logs, it shows the
+// whole token, so it is only for a user who has just given that token.
+func DiscoveryWithToken(d joiner.Discovery) string {
+	return strings.Replace(discoveryText(d), joiner.ShownToken(d.Token), d.Token, 1)
+}
+
+// recordedText says how long a log has stood still, if a record knows more than this host.
+func recordedText(h joiner.Health) string {
+	if h.Recorded <= h.Stalled {
+		return ""
+	}
+	return fmt.Sprintf(" for %s by the cluster's record", time.Duration(h.Recorded).Truncate(time.Second))
+}

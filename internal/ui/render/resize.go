@@ -1,0 +1,157 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Resize is the report of resize, which docs/json.md documents. A size of nil means that each host goes
+// by its own file.
+type Resize struct {
+	Cluster  joiner.ID     `json:"cluster"`
+	DryRun   bool          `json:"dry_run"`
+	Size     *int          `json:"size"`
+	Before   *int          `json:"before"`
+	Hosts    []resizedHost `json:"hosts"`
+	Setup    *string       `json:"setup"`
+	Remove   []removal     `json:"remove"`
+	Warnings []string      `json:"warnings"`
+}
+
+type resizedHost struct {
+	ID       joiner.ID `json:"id"`
+	Name     string    `json:"name"`
+	Follows  bool      `json:"follows"` // it has a note, so it knows of resize
+	FileSize *int      `json:"file_size"`
+}
+
+// removal is a command that takes a member out.
+type removal struct {
+	ID      joiner.ID `json:"id"`
+	Name    string    `json:"name"`
+	OnHost  bool      `json:"on_its_host"`
+	Command string    `json:"command"`
+}
+
+// NewResize describes what a size means for a cluster that had this status. Zero removes the size.
+// unit is that of this host's etcd.
+func NewResize(s joiner.Status, notes map[joiner.ID]hostinfo.Note, size int, unit string) Resize {
+	c := s.Cluster
+	r := Resize{Cluster: c.ID, Size: format.OrNull(size), Before: format.OrNull(c.Size), Remove: []removal{}}
+	for _, m := range rollout.ByName(c.Members) {
+		note, told := notes[m.ID]
+		r.Hosts = append(r.Hosts, resizedHost{m.ID, m.Name, told, format.OrNull(max(note.Size, 0))})
+	}
+	r.Warnings = format.NotNull(r.warnings(size))
+	if size > len(c.Members) {
+		s.StaleHosts = &joiner.StaleHosts{Size: size, HasSecret: true}
+		r.Setup = format.OrNull(NewHostLine(s))
+	}
+	if size > 0 && size < len(c.Members) {
+		r.Remove = removals(s, len(c.Members)-size, unit)
+	}
+	return r
+}
+
+// largestAdvised is the largest cluster that etcd recommends.
+const largestAdvised = 7
+
+func (r Resize) warnings(size int) (all []string) {
+	switch {
+	case size == 1:
+		all = append(all, "a cluster of 1 member survives no failure")
+	case size > 0 && size%2 == 0:
+		all = append(all, fmt.Sprintf("a cluster of %d members survives no more failures than one of %d: use %[2]d or %d", size, size-1, size+1))
+	case size > largestAdvised:
+		all = append(all, fmt.Sprintf("each member makes writes slower: etcd recommends at most %d", largestAdvised))
+	}
+	tooSmall := func(h resizedHost) bool { return h.FileSize != nil && *h.FileSize < len(r.Hosts) }
+	if size == 0 && slices.ContainsFunc(r.Hosts, tooSmall) {
+		all = append(all, fmt.Sprintf("a host whose file says less than %d cannot join again after the loss of its disk: run elastic-etcd setup there, with all members in --hosts", len(r.Hosts)))
+	}
+	return all
+}
+
+// removals proposes the members whose loss costs least: those that are down, then learners, then
+// followers. This host and the leader come last.
+func removals(s joiner.Status, count int, unit string) (all []removal) {
+	worth := func(m joiner.Member) int {
+		return slices.Index([]bool{!s.Takes(m), m.Learner, m.ID != s.Self && m.ID != s.Cluster.Leader, m.ID != s.Cluster.Leader, true}, true)
+	}
+	members := rollout.ByName(s.Cluster.Members)
+	slices.Reverse(members)
+	slices.SortStableFunc(members, func(a, b joiner.Member) int { return cmp.Compare(worth(a), worth(b)) })
+	leave := "elastic-etcd leave && systemctl disable --now " + format.ShellWord(cmp.Or(unit, "etcd.service"))
+	for _, m := range members[:count] {
+		if s.Takes(m) {
+			all = append(all, removal{m.ID, m.Name, true, leave})
+		} else {
+			all = append(all, removal{m.ID, m.Name, false, "elastic-etcd evict " + m.ID.String()})
+		}
+	}
+	return all
+}
+
+// WriteText prints the report for people, without its warnings.
+func (r Resize) WriteText(w io.Writer) error {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s\n\n", r.headline())
+	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	for _, h := range r.Hosts {
+		format.Row(t, fmt.Sprintf("  %q", h.Name), r.effectOn(h))
+	}
+	t.Flush()
+	if r.Setup != nil {
+		fmt.Fprintf(&b, "\nThere is room for %s. A host that waits joins by itself. On a new one, run:\n  %s\n",
+			format.Count(*r.Size-len(r.Hosts), "more member", "more members"), format.Printable(*r.Setup))
+	}
+	if len(r.Remove) > 0 {
+		fmt.Fprintf(&b, "\nNo member was removed. Take out %d of your choice, one after the other, such as:\n", len(r.Remove))
+	}
+	for _, m := range r.Remove {
+		where := fmt.Sprintf("on %q", m.Name)
+		if !m.OnHost {
+			where = fmt.Sprintf("here, because %q is down", m.Name)
+		}
+		fmt.Fprintf(&b, "  %s: %s\n", where, format.Printable(m.Command))
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+func (r Resize) headline() string {
+	has, size := "has", "no size of its own"
+	if r.DryRun {
+		has = "would have"
+	}
+	if r.Size != nil {
+		size = fmt.Sprintf("the size %d", *r.Size)
+	}
+	if r.Before != nil && (r.Size == nil || *r.Size != *r.Before) {
+		size += fmt.Sprintf(" (before: %d)", *r.Before)
+	}
+	return fmt.Sprintf("cluster %s %s %s, with %s", r.Cluster, has, size, format.Count(len(r.Hosts), "member", "members"))
+}
+
+func (r Resize) effectOn(h resizedHost) string {
+	switch {
+	case r.Size == nil && h.FileSize != nil:
+		return fmt.Sprintf("goes by its own file, which says %d", *h.FileSize)
+	case r.Size == nil:
+		return "goes by its own file"
+	case !h.Follows:
+		return "may go by its own file: its elastic-etcd is too old, or its timer has not run yet"
+	case h.FileSize != nil && *h.FileSize != *r.Size:
+		return fmt.Sprintf("follows it, although its file says %d", *h.FileSize)
+	}
+	return "follows it"
+}

@@ -1,0 +1,59 @@
+package render
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// fiveMembers is led by n5, is seen from n4, and has lost n2.
+func fiveMembers() joiner.Status {
+	s := joiner.Status{Quorum: true, Self: 4, Cluster: joiner.Cluster{ID: 0xc0ffee, Leader: 5}}
+	for n := range joiner.ID(5) {
+		url := fmt.Sprintf("https://10.0.0.%d:", n+1)
+		m := joiner.Member{ID: n + 1, Name: fmt.Sprint("n", uint64(n+1)), PeerURLs: []string{url + "2380"}, ClientURLs: []string{url + "2379"}}
+		if m.ID != 2 {
+			m.Health = joiner.Health{Reached: url + "2379", QuorumConfirmed: true, Following: true}
+		}
+		s.Cluster.Members = append(s.Cluster.Members, m)
+	}
+	return s
+}
+
+func TestResize(t *testing.T) {
+	notes := map[joiner.ID]hostinfo.Note{1: {Size: 3}, 3: {Size: 7}, 4: {}, 5: {Size: 5}}
+	for size, want := range map[int][]string{
+		7: {"has the size 7, with 5 members", `"n1"  follows it, although its file says 3`, `"n2"  may go by its own file`, "\"n3\"  follows it\n", "\"n4\"  follows it\n",
+			"room for 2 more", "setup --secret-file etcd.secret --hosts n1=10.0.0.1,n2=10.0.0.2,n3=10.0.0.3,n4=10.0.0.4,n5=10.0.0.5 --cluster-size 7\n", "warnings: []"},
+		2: {"Take out 3", "is down: elastic-etcd evict 2\n" + `  on "n3": elastic-etcd leave && systemctl disable --now etcd.service` + "\n" + `  on "n1": `, "use 1 or 3"},
+		1: {"\n" + `  on "n4": elastic-etcd leave && systemctl disable --now etcd.service` + "\nwarnings", "survives no failure"},
+		9: {"at most 7"},
+		0: {"has no size of its own", `"n1"  goes by its own file, which says 3`, "says less than 5 cannot join again"},
+	} {
+		r := NewResize(fiveMembers(), notes, size, "")
+		var b strings.Builder
+		if err := r.WriteText(&b); err != nil {
+			t.Fatal(err)
+		}
+		fmt.Fprint(&b, "warnings: ", r.Warnings)
+		for _, text := range want {
+			if !strings.Contains(b.String(), text) {
+				t.Errorf("size %d lacks %q:\n%s", size, text, &b)
+			}
+		}
+	}
+}
+
+func TestSizeLine(t *testing.T) {
+	s := fiveMembers()
+	if sizeLine(s) != "" || newSizeJSON(s) != nil {
+		t.Errorf("without a size: %q", sizeLine(s))
+	}
+	s.Cluster.Size, s.FileSizes = 3, map[joiner.ID]int{1: 3, 2: 5, 3: 0, 9: 5}
+	if got := sizeLine(s); got != `the size is 3, set by elastic-etcd resize, so 2 should leave; it overrides the files of "n2" (5)` {
+		t.Error(got)
+	}
+}

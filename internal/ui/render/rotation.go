@@ -1,0 +1,103 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Secrets is what status knows of the secrets of a cluster. The zero value is for a host without one.
+type Secrets struct {
+	Members  rotation.Members
+	Progress *rotation.Progress // nil if there is nothing to do
+	Advice   rotation.Advice
+	Order    *rollout.Progress // which only a secret can verify; nil if there is none
+}
+
+// WriteText prints how far a rotation or a move is, and the next step. Otherwise it prints nothing.
+func (s Secrets) WriteText(w io.Writer) error {
+	if s.Progress == nil {
+		return nil
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "\n%s\n\n", s.Advice.Title)
+	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	format.Row(t, "MEMBER", "NAME", "TRUSTS", "SIGNS WITH", "HTTP")
+	for _, m := range s.Members {
+		cells := []string{"unknown", "unknown", "unknown"}
+		if m.Answers {
+			cells = []string{casText(m.Trusts), casText(m.Signs), cmp.Or(strings.Join(plainPorts(m), ", "), "no")}
+		}
+		format.Row(t, append([]string{m.ID.String(), fmt.Sprintf("%q", m.Name)}, cells...)...)
+	}
+	t.Flush()
+	fmt.Fprintln(&b)
+	for _, line := range s.Advice.Text {
+		fmt.Fprintln(&b, format.Printable(line))
+	}
+	for _, command := range s.Advice.Commands {
+		fmt.Fprintln(&b, "  "+format.Printable(command))
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+func casText(cas []string) string {
+	return cmp.Or(strings.ReplaceAll(strings.Join(cas, ", "), rotation.OwnCA, "own CA"), "none")
+}
+
+func plainPorts(m rotation.Member) []string {
+	ports := []string{}
+	if m.PlainPeers {
+		ports = append(ports, "peers")
+	}
+	if m.PlainClients {
+		ports = append(ports, "clients")
+	}
+	return ports
+}
+
+type rotationJSON struct {
+	Procedure rotation.Procedure `json:"procedure"`
+	Next      rotation.Step      `json:"next"`
+	New       string             `json:"new"`
+	Old       *string            `json:"old"`
+	Left      []joiner.ID        `json:"left"`
+	Text      string             `json:"text"`
+	Commands  []string           `json:"commands"`
+}
+
+type memberSecretsJSON struct {
+	Trusts  []string `json:"trusts"`
+	Accepts []string `json:"accepts"`
+	Signs   []string `json:"signs"`
+	HTTP    []string `json:"http"`
+}
+
+// StatusJSON is the function StatusJSON with the keys about secrets filled in.
+func (s Secrets) StatusJSON(w io.Writer, status joiner.Status, _ time.Time) error {
+	doc := statusDocument(status)
+	doc.Order = newOrderJSON(s.Order, status)
+	for i := range doc.Members {
+		if at := slices.IndexFunc(s.Members, func(m rotation.Member) bool { return m.ID == doc.Members[i].ID && m.Answers }); at >= 0 {
+			m := s.Members[at]
+			doc.Members[i].Secrets = &memberSecretsJSON{format.NotNull(m.Trusts), format.NotNull(m.Accepts), format.NotNull(m.Signs), plainPorts(m)}
+		}
+	}
+	if p := s.Progress; p != nil {
+		doc.Rotation = &rotationJSON{p.Procedure, p.Next, p.New, format.OrNull(p.Old), []joiner.ID{}, strings.Join(s.Advice.Text, "\n"), format.NotNull(s.Advice.Commands)}
+		for _, m := range p.Left {
+			doc.Rotation.Left = append(doc.Rotation.Left, m.ID)
+		}
+	}
+	return format.WriteJSON(w, doc)
+}

@@ -1,0 +1,107 @@
+package render
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/sys/address"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// staleHostsJSON is a --hosts of which few entries are members.
+type staleHostsJSON struct {
+	Listed  int     `json:"listed"`
+	Members int     `json:"members"`
+	Hosts   string  `json:"hosts"`
+	Setup   *string `json:"setup"`
+}
+
+func newStaleHostsJSON(s joiner.Status) *staleHostsJSON {
+	if s.StaleHosts == nil {
+		return nil
+	}
+	out := &staleHostsJSON{Listed: s.StaleHosts.Listed, Members: s.StaleHosts.Members, Hosts: strings.Join(hostEntries(s.Cluster), ",")}
+	if s.StaleHosts.HasSecret {
+		out.Setup = format.OrNull(NewHostLine(s))
+	}
+	return out
+}
+
+// staleHostsLines warns of a stale --hosts, and says what a new host needs instead.
+func staleHostsLines(s joiner.Status) []string {
+	if s.StaleHosts == nil {
+		return nil
+	}
+	return []string{"warning: " + StaleHostsText(s), "  for a new host, use: " + NewHostLine(s)}
+}
+
+// StaleHostsText describes s.StaleHosts, which must not be nil.
+func StaleHostsText(s joiner.Status) string {
+	return fmt.Sprintf("--hosts names %d of the %d members, and a new host finds the cluster only while one that it names runs", s.StaleHosts.Members, len(s.Cluster.Members))
+}
+
+// NewHostLine returns the setup command for a new host. setup needs a secret, so without one it returns
+// only the options.
+func NewHostLine(s joiner.Status) string {
+	entries := hostEntries(s.Cluster)
+	line := "--hosts " + format.ShellWord(strings.Join(entries, ","))
+	if size := s.StaleHosts.Size; size >= 0 && size != len(entries) {
+		line += " --cluster-size " + strconv.Itoa(size)
+	}
+	if port := clientPort(s.Cluster); port != "" && port != "2379" {
+		line += " --client-port " + port
+	}
+	if !s.StaleHosts.HasSecret {
+		return line
+	}
+	return "elastic-etcd setup --secret-file etcd.secret " + line
+}
+
+// hostEntries returns the voters as entries of --hosts. An entry has the name of its member, so that
+// the member keeps that name if it is given the list.
+func hostEntries(c joiner.Cluster) (entries []string) {
+	for _, m := range c.Members {
+		if m.Learner || len(m.PeerURLs) == 0 {
+			continue
+		}
+		u, err := url.Parse(m.PeerURLs[0])
+		if err != nil {
+			continue
+		}
+		entry := strings.TrimSuffix(u.Host, ":"+strconv.Itoa(address.PeerPort))
+		h, valid := oneHost(entry)
+		if _, nameFits := oneHost(m.Name + "=" + entry); nameFits && m.Name != h.MemberName() {
+			entry = m.Name + "=" + entry
+		}
+		if valid {
+			entries = append(entries, entry)
+		}
+	}
+	slices.Sort(entries)
+	return entries
+}
+
+// oneHost reads text as exactly one entry of --hosts.
+func oneHost(text string) (address.Host, bool) {
+	hosts, err := address.ParseHosts(text)
+	if err != nil || len(hosts) != 1 {
+		return address.Host{}, false
+	}
+	return hosts[0], true
+}
+
+// clientPort returns the first client port of a member, or "".
+func clientPort(c joiner.Cluster) string {
+	for _, m := range c.Members {
+		for _, raw := range m.ClientURLs {
+			if u, err := url.Parse(raw); err == nil {
+				return u.Port()
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,408 @@
+// Package render writes the output of status, plan and metrics, for people and for programs.
+package render
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// StatusText prints a status for people. The last line sums it up. Known defects of etcd take one
+// line, because a healthy cluster may have several that matter only during rare operations.
+func StatusText(w io.Writer, s joiner.Status, now time.Time) error {
+	return writeStatus(w, s, now, countDefects(s))
+}
+
+// StatusWithDefects is StatusText with a description of each known defect.
+func StatusWithDefects(w io.Writer, s joiner.Status, now time.Time) error {
+	return writeStatus(w, s, now, describeDefects(s))
+}
+
+func writeStatus(w io.Writer, s joiner.Status, now time.Time, defects []string) error {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s\n\n", format.Printable(clusterLine(s)))
+	writeMembers(&b, s, now)
+	fmt.Fprintln(&b)
+	warnings := slices.Concat(defects, staleHostsLines(s), restartLines(s), peerLines(s))
+	for _, line := range append(warnings, sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), intentLine(s.Cluster), learnerLine(s), spaceLine(s), VerdictLine(s)) {
+		if line != "" {
+			fmt.Fprintln(&b, format.Printable(line))
+		}
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// peerLines names the members that are closed or cannot reach each other.
+func peerLines(s joiner.Status) []string {
+	lines := s.PeerWarnings()
+	if lines == nil {
+		return nil
+	}
+	return append(lines, "  what to do: "+joiner.OpenPortsHint)
+}
+
+var authLines = map[joiner.AuthState]string{
+	joiner.AuthOff: "auth is off: every certificate from the secret may use all keys (see elastic-etcd auth enable --help)",
+	joiner.AuthDue: "auth is due and still off: run elastic-etcd maintain",
+}
+
+func clusterLine(s joiner.Status) string {
+	c := s.Cluster
+	if !s.Quorum {
+		return fmt.Sprintf("cluster %s, according to %s alone", c.ID, c.From)
+	}
+	leader, term := "unknown", "unknown"
+	if c.Leader != 0 {
+		leader = c.Leader.String()
+	}
+	if c.Term != 0 {
+		term = fmt.Sprint(c.Term)
+	}
+	version := c.Version.String()
+	if c.Downgrading {
+		version += " (a downgrade is enabled)"
+	}
+	return fmt.Sprintf("cluster %s, version %s, leader %s, term %s", c.ID, version, leader, term)
+}
+
+func writeMembers(b *strings.Builder, s joiner.Status, now time.Time) {
+	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
+	withDates := slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool { return !m.Details.CertificateEnds.IsZero() })
+	head := []string{"MEMBER", "NAME", "ROLE", "HEALTH", "ETCD", "DB (IN USE)", "PEER URLS"} // what matters first: a terminal may cut the line
+	withQuotas, afterSizes := slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.Details.DBQuota != 0 }), len(head)-1
+	if withQuotas {
+		head = slices.Insert(head, afterSizes, "QUOTA")
+	}
+	if withDates {
+		head = append(head, "CERTIFICATE")
+	}
+	format.Row(t, head...)
+	for _, m := range s.Cluster.Members {
+		name := fmt.Sprintf("%q", m.Name)
+		if m.ID == s.Self {
+			name += " (this host)"
+		}
+		cells := []string{m.ID.String(), name, roleText(s.Cluster, m), Condition(s, m), versionText(m), sizes(m.Details), strings.Join(m.PeerURLs, " ")}
+		if withQuotas {
+			cells = slices.Insert(cells, afterSizes, QuotaText(m.Details))
+		}
+		if withDates {
+			cells = append(cells, Validity(m.Details.CertificateEnds, now))
+		}
+		format.Row(t, cells...)
+	}
+	t.Flush()
+}
+
+func role(c joiner.Cluster, m joiner.Member) string {
+	switch {
+	case m.Learner:
+		return "learner"
+	case m.ID == c.Leader:
+		return "leader"
+	}
+	return "voter"
+}
+
+func roleText(c joiner.Cluster, m joiner.Member) string {
+	if !m.Started() {
+		return "unstarted " + role(c, m)
+	}
+	return role(c, m)
+}
+
+func versionText(m joiner.Member) string {
+	if m.Details.Version != "" {
+		return m.Details.Version
+	}
+	return m.Version.String()
+}
+
+// sizes returns the size of the database and its part in use.
+func sizes(d joiner.Details) string {
+	switch {
+	case d.DBSize == 0:
+		return "unknown"
+	case d.DBInUse == 0:
+		return format.Bytes(d.DBSize)
+	}
+	return fmt.Sprintf("%s (%s)", format.Bytes(d.DBSize), format.Bytes(d.DBInUse))
+}
+
+// Condition describes the health of a member: alarms first, then what this host and the
+// leader see.
+func Condition(s joiner.Status, m joiner.Member) string {
+	parts := append([]string(nil), m.Alarms...)
+	for _, text := range []string{answering(s, m), logText(s, m)} {
+		if text != "" {
+			parts = append(parts, text)
+		}
+	}
+	if n, _ := m.Details.Unapplied(); n >= manyUnapplied {
+		parts = append(parts, format.Count(n, "committed entry", "committed entries")+" not applied yet")
+	}
+	return strings.Join(parts, ", ")
+}
+
+// manyUnapplied is a fifth of the backlog at which etcd refuses writes.
+const manyUnapplied = 1000
+
+// answering says whether a member answers this host.
+func answering(s joiner.Status, m joiner.Member) string {
+	switch h := m.Health; {
+	case h.Reached != "" && s.Quorum && s.Cluster.ProgressUnknown != "" && !h.QuorumConfirmed:
+		return "answers without a quorum"
+	case h.Reached != "":
+		return "answers"
+	case h.Unclear != "":
+		return "answers unclearly: " + h.Unclear
+	case h.Other != "" && m.Started():
+		return "another member answers at its address " + h.Other
+	case h.Refused && m.Started():
+		return "refuses connections"
+	case !m.Started():
+		return "" // it is not expected to answer
+	}
+	return "not answering"
+}
+
+// logText describes the replication of a member, as the leader sees it.
+func logText(s joiner.Status, m joiner.Member) string {
+	lag, known := s.Lag(m)
+	switch state, behind := logState(m.Health), format.Count(lag, "entry", "entries")+" behind"; {
+	case !m.Started():
+		return "never started"
+	case !known:
+		return ""
+	case m.Health.Following:
+		return state
+	case state == "":
+		return behind
+	default:
+		return state + recordedText(m.Health) + ", " + behind
+	}
+}
+
+// logState returns what the log of a member does, or "" if the member was not observed
+// for long enough to tell whether its log moves.
+func logState(h joiner.Health) string {
+	switch {
+	case h.Following:
+		return "follows the log"
+	case h.Receiving:
+		return "receives a snapshot"
+	case h.Stalled > 0:
+		return "log stands still"
+	}
+	return ""
+}
+
+func dataLine(s joiner.Status) string {
+	switch s.Data {
+	case joiner.OwnMember:
+		return fmt.Sprintf("the data dir of this host belongs to member %s", s.Self)
+	case joiner.OwnRemoved:
+		return "the data dir of this host belongs to a former member of this cluster"
+	case joiner.OwnUnknown:
+		return "the data dir of this host belongs to this cluster, but its member is not listed"
+	case joiner.OwnForeign:
+		return "the data dir of this host belongs to ANOTHER cluster"
+	case joiner.OwnCopy:
+		return fmt.Sprintf("the data dir of this host is a COPY of that of member %s, which runs on another host", s.Original)
+	case joiner.OwnUnmounted:
+		return s.Unmounted.Text() + ": " + s.Unmounted.Hint()
+	case joiner.OwnDamaged:
+		return "the data dir of this host is damaged"
+	case joiner.OwnUnread:
+		return "the data dir of this host is not read: " + s.Unread
+	}
+	if s.Self != 0 {
+		return "the data dir of this host is empty"
+	}
+	return ""
+}
+
+// certificateLine returns how long the peer certificate of this host is valid.
+func certificateLine(s joiner.Status, now time.Time) string {
+	if s.CertificateEnds.IsZero() {
+		return ""
+	}
+	return "the peer certificate of this host: " + Validity(s.CertificateEnds, now)
+}
+
+// Validity says how many whole days are left until a certificate expires.
+func Validity(ends, now time.Time) string {
+	switch left := ends.Sub(now); {
+	case ends.IsZero():
+		return "unknown"
+	case left <= 0:
+		return "EXPIRED"
+	case left < day:
+		return "less than 1 day left"
+	default:
+		return format.Count(int(left/day), "day", "days") + " left"
+	}
+}
+
+const day = 24 * time.Hour
+
+func countDefects(s joiner.Status) []string {
+	n := len(s.Exposures())
+	if n == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("the etcd of these members has %s: see elastic-etcd status --defects", format.Count(n, "known defect", "known defects"))}
+}
+
+func describeDefects(s joiner.Status) (lines []string) {
+	if len(s.Exposures()) == 0 {
+		return []string{"no member is known to have a defect that a patch release of its etcd fixes"}
+	}
+	minor := joiner.Version{Major: 3, Minor: max(s.Cluster.Version.Minor, etcdbin.Oldest.Minor)}
+	lines = []string{fmt.Sprintf("to be rid of these defects, install the package %s on all hosts, and run: elastic-etcd upgrade --to=%s", etcdbin.PackageName(minor), minor)}
+	for _, e := range s.Exposures() {
+		lines = append(lines, defectLine(e), "  what to do: "+e.Defect.Workaround)
+	}
+	return lines
+}
+
+// defectLine describes one defect of the etcd that members run.
+func defectLine(e joiner.Exposure) string {
+	members := make([]string, len(e.Members))
+	for i, m := range e.Members {
+		members[i] = fmt.Sprintf("%q (%s)", m.Name, m.Details.Version)
+	}
+	return fmt.Sprintf("etcd defect %s (%s) on %s, during %s: %s", e.Defect.Name, e.Defect.Numbers(), strings.Join(members, ", "), operations(e.Defect.During), e.Defect.Effect)
+}
+
+func operations(list []joiner.Operation) string {
+	texts := make([]string, len(list))
+	for i, m := range list {
+		texts[i] = string(m)
+	}
+	return strings.Join(texts, ", ")
+}
+
+// pendingJoinLine names a host that died during its join, or says that the cluster is still smaller
+// than the last join intended.
+func pendingJoinLine(c joiner.Cluster) string {
+	b := c.ActivePendingJoin()
+	if b == nil {
+		return ""
+	}
+	if c.Arrived() {
+		return fmt.Sprintf("the cluster is below its target size of %d, recorded when %q joined: new hosts can join without --cluster-size", b.Size, b.Name)
+	}
+	return fmt.Sprintf("the join of %q is not complete: the next host that joins completes it", b.Name)
+}
+
+func intentLine(c joiner.Cluster) string {
+	i := c.Intent
+	holder, held := c.Holder()
+	switch {
+	case c.NoIntent != "":
+		return "hosts cannot coordinate membership changes: " + c.NoIntent
+	case held && (i == nil || i.Purpose == joiner.ToStop || i.Left <= 0):
+		return restartLockLine(holder, *c.Hold)
+	case i == nil:
+		return pendingJoinLine(c)
+	case i.Unclear != "":
+		return "cannot read if a host is changing the membership: " + i.Unclear
+	case i.Left <= 0:
+		return ""
+	case i.Purpose == joiner.ToStop:
+		return fmt.Sprintf("%q may stop its etcd, as for a reboot, and no other host may for %s", i.Name, i.Left.Round())
+	case i.Purpose == joiner.ToDefragment:
+		return fmt.Sprintf("%q defragments its member, and no host may stop meanwhile", i.Name)
+	case i.Purpose == joiner.ToCompare:
+		return fmt.Sprintf("%q compares the hashes of the members, and no host may stop meanwhile", i.Name)
+	case i.Replaces != 0:
+		return fmt.Sprintf("%q is changing the membership (%s, replaces %s), for %s at most", i.Name, i.Purpose, i.Replaces, i.Left.Round())
+	}
+	return fmt.Sprintf("%q is changing the membership (%s), for %s at most", i.Name, i.Purpose, i.Left.Round())
+}
+
+func restartLockLine(holder joiner.Member, lock joiner.Intent) string {
+	line := fmt.Sprintf("%q has a hold: no other host may stop until its etcd has started again, or it runs elastic-etcd hold --release", holder.Name)
+	if lock.PID != 0 {
+		line += fmt.Sprintf("; if its restart (process %d) was killed, its next run of maintain releases the lock", lock.PID)
+	}
+	return line
+}
+
+// learnerLine says how to promote a learner that has caught up. It is empty while a host changes
+// the membership, because that host may be about to promote it.
+func learnerLine(s joiner.Status) string {
+	i := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.Learner && m.Health.Following })
+	if by := s.Cluster.Intent; i < 0 || !s.Quorum || by != nil && by.Left > 0 {
+		return ""
+	}
+	return fmt.Sprintf("%q is a learner and has the whole log: to make it a voter, run elastic-etcd promote on its host", s.Cluster.Members[i].Name)
+}
+
+// rolloutLine returns how far an upgrade or a downgrade is.
+func rolloutLine(s joiner.Status) string {
+	r, found := s.Rollout()
+	if !found {
+		return ""
+	}
+	way, all := "upgrade", len(s.Cluster.Members)
+	if r.Back {
+		way = "downgrade"
+	}
+	text := fmt.Sprintf("%s to %s: %d of %s run it", way, r.To, len(r.Done), format.Count(all, "member", "members"))
+	switch {
+	case r.Back:
+		return text
+	case len(r.Left) == 0:
+		return text + ", and the cluster follows in some seconds"
+	}
+	return text + fmt.Sprintf(", and the cluster stays at %s until all do", s.Cluster.Version)
+}
+
+// VerdictLine says how many voters are healthy, and how many may fail.
+func VerdictLine(s joiner.Status) string {
+	healthy := fmt.Sprintf("%d of %s", s.Healthy, format.Count(s.Voters, "voter", "voters"))
+	if !s.Quorum {
+		return fmt.Sprintf("NO QUORUM: %s answer this host, and %d must agree", healthy, quorum(s))
+	}
+	text := healthy + " healthy"
+	if s.Cluster.ProgressUnknown != "" {
+		text = fmt.Sprintf("%s answer this host for a quorum (the leader's progress is unknown: %s)", healthy, s.Cluster.ProgressUnknown)
+	}
+	text += ": " + tolerance(s)
+	if alarms := s.Alarms(); len(alarms) > 0 {
+		text += "; ALARM: " + strings.Join(alarms, ", ")
+		if slices.Contains(alarms, joiner.AlarmRecovery) {
+			text += " (no writes yet: run the same elastic-etcd recover apply again)"
+		}
+	}
+	return text
+}
+
+// quorum returns how many voters must agree.
+func quorum(s joiner.Status) int { return s.Voters/2 + 1 }
+
+func tolerance(s joiner.Status) string {
+	switch {
+	case s.Tolerance < 0:
+		return fmt.Sprintf("fewer than the quorum of %d", quorum(s))
+	case s.Tolerance == 0 && s.Voters <= 2 && s.Healthy == s.Voters:
+		return fmt.Sprintf("no fault tolerance: a cluster of %d never has any", s.Voters)
+	case s.Tolerance == 0 && s.Healthy > quorum(s):
+		return "no fault tolerance: some cannot reach each other, so the failure of one voter can take the quorum"
+	case s.Tolerance == 0:
+		return "no fault tolerance left: the next voter that fails takes the quorum"
+	case s.Tolerance == 1:
+		return "one may fail"
+	}
+	return fmt.Sprintf("%d may fail", s.Tolerance)
+}

@@ -1,0 +1,113 @@
+// Package exit maps errors to the exit codes of elastic-etcd, which scripts and systemd act on.
+package exit
+
+import (
+	"errors"
+	"fmt"
+	"syscall"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// The exit codes besides those of a joiner.Plan. docs/exit-codes.md lists them all.
+const (
+	// CodeUnexpected is for an error for which there is no advice.
+	CodeUnexpected = 1
+	// CodeUsage is for a mistake in the command line or the configuration.
+	CodeUsage = 2
+	// CodeFragile means that the cluster has a quorum, and loses it with the next voter that fails.
+	CodeFragile = 3
+	// CodeFindings means that doctor has found an incident, or a risk that needs action.
+	CodeFindings = 4
+	// CodeGate makes an ExecCondition= fail the unit instead of skipping it, so that Restart=
+	// tries again.
+	CodeGate = 255
+)
+
+// Error is an error that ends a command with a particular exit code.
+type Error struct {
+	Code int
+	// Err is the message for the operator. It is nil if the reason is in the log already.
+	Err error
+	// Flags names the flags whose values are wrong. On a configured host, the message is prefixed
+	// with the line of the file that sets one of them.
+	Flags []string
+	// HintFlags names the flags that the message advises to pass, see joiner.Plan.HintFlags.
+	HintFlags []string
+}
+
+// Error returns the message, or the exit code if there is none.
+func (e *Error) Error() string {
+	if e.Err == nil {
+		return fmt.Sprintf("exit code %d", e.Code)
+	}
+	return e.Err.Error()
+}
+
+// Unwrap returns Err.
+func (e *Error) Unwrap() error { return e.Err }
+
+// About records which flags have wrong values, the likeliest first.
+func (e *Error) About(flags ...string) *Error {
+	e.Flags = flags
+	return e
+}
+
+// WithHintFlags records which flags the message advises to pass.
+func (e *Error) WithHintFlags(flags []string) *Error {
+	e.HintFlags = flags
+	return e
+}
+
+// With returns an error with any exit code, such as that of a plan.
+func With(code int, err error) *Error { return &Error{Code: code, Err: err} }
+
+// Silently returns an exit code whose reason has been logged or printed.
+func Silently(code int) *Error { return With(code, nil) }
+
+// NotNow marks an error after which the same command may succeed later (75).
+func NotNow(err error) *Error { return With(joiner.ExitNotNow, err) }
+
+// Refused marks an error that needs an operator (78).
+func Refused(err error) *Error { return With(joiner.ExitNeedsHuman, err) }
+
+// Unexpected marks an error for which there is no advice (1).
+func Unexpected(err error) *Error { return With(CodeUnexpected, err) }
+
+// Usagef returns an error in the command line or the configuration (2).
+func Usagef(format string, args ...any) *Error {
+	return With(CodeUsage, fmt.Errorf(format, args...))
+}
+
+// WriteFailed classifies an error of a write. A full disk is worth another try, and a
+// wrong path is not.
+func WriteFailed(err error) *Error {
+	if Temporary(err) {
+		return NotNow(err)
+	}
+	return Refused(err)
+}
+
+// Code returns the exit code of a command that ended with err. Commands classify all their
+// errors, so one without a code is from the flag library.
+func Code(err error) int {
+	if err == nil {
+		return joiner.ExitDone
+	}
+	if e, classified := errors.AsType[*Error](err); classified {
+		return e.Code
+	}
+	return CodeUsage
+}
+
+// Retryable reports whether another run may end differently. That includes unexpected errors,
+// because they may come from systemd's bus, which can start late.
+func Retryable(err error) bool {
+	code := Code(err)
+	return code == joiner.ExitNotNow || code == CodeUnexpected
+}
+
+// Temporary reports whether a write of the result may succeed later without a change of the
+// configuration. Unlike for etcd's data, that includes a read-only file system: early in a boot, it
+// may not have been remounted yet.
+func Temporary(err error) bool { return MayPass(err, syscall.EROFS) }

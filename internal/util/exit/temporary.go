@@ -1,0 +1,22 @@
+package exit
+
+import (
+	"errors"
+	"slices"
+	"syscall"
+)
+
+var errnos = []error{
+	syscall.ENOSPC, syscall.EDQUOT, // a full disk
+	syscall.EIO, syscall.ESTALE, syscall.ETIMEDOUT, // a failing disk or network file system
+	syscall.ENOMEM, syscall.EMFILE, syscall.ENFILE, syscall.EAGAIN, // exhausted resources
+	syscall.EINTR,   // a signal
+	syscall.EPIPE,   // a reader that has ended
+	syscall.ETXTBSY, // a program that is being installed
+}
+
+// MayPass reports whether err wraps an error of the operating system that may go away by itself, or one of
+// more, which the caller knows to be temporary. After such an error, a run exits with status 75 and is retried.
+func MayPass(err error, more ...error) bool {
+	return slices.ContainsFunc(slices.Concat(errnos, more), func(known error) bool { return errors.Is(err, known) })
+}
