@@ -4,29 +4,29 @@ package joiner
 
 // Reasons of the family "Fix this host's disk" in docs/troubleshooting.md.
 const (
-	// The data dir is corrupt, truncated, incomplete or rolled back, and etcd would crash on it.
+	// The data directory is corrupt, truncated, incomplete or rolled back, and etcd would crash on it.
 	DataDamaged Reason = "data-damaged"
-	// The disk of the data dir or the WAL dir is not mounted.
+	// The disk of the data directory or the WAL directory is not mounted.
 	DiskNotMounted Reason = "disk-not-mounted"
-	// Another etcd runs on the data dir, and a second one would wait for its lock.
+	// Another etcd runs on the data directory, and a second one would wait for its lock.
 	DataInUse Reason = "data-in-use"
-	// The data dir belongs to another cluster than the one that answers.
+	// The data directory belongs to another cluster than the one that answers.
 	DataForeign Reason = "data-foreign"
 	// A package started etcd when it was installed, and left the data of a single-member cluster at localhost.
 	DataPackaged Reason = "data-packaged"
-	// The member of this data dir runs at another address, so the disk was copied.
+	// The member of this data directory runs at another address, so the disk was copied.
 	DataElsewhere Reason = "data-elsewhere"
 	// The data of this host has to be archived, and that is not possible.
 	DataUnarchivable Reason = "data-unarchivable"
-	// The cluster removed the member of this data dir, and the configuration forbids archiving its data.
+	// The cluster removed the member of this data directory, and the configuration forbids archiving its data.
 	DataStale Reason = "data-stale"
-	// The data dir is on a read-only file system.
+	// The data directory is on a read-only file system.
 	DataReadOnly Reason = "data-read-only"
 	// There is no room for etcd's first WAL file, which takes 64 MB.
 	DataNoSpace Reason = "data-no-space"
 	// The decision could not be passed to etcd, or etcd could not start with it, so nothing is changed.
 	AnswerUndeliverable Reason = "answer-undeliverable"
-	// A step failed until the time was up (75), or in a way that no retry can fix (78).
+	// A step kept failing until the timeout (75), or in a way that no retry can fix (78).
 	StepFailed Reason = "step-failed"
 )
 
@@ -40,15 +40,15 @@ const (
 	AdvertiseUnresolved Reason = "advertise-unresolved"
 	// This host is still called localhost, and other new hosts would join under the same name.
 	HostUnnamed Reason = "host-unnamed"
-	// A running member or a founder has the name of this host.
+	// A running member or an initial member has the name of this host.
 	NameInUse Reason = "name-in-use"
 	// An etcd already runs at the peer URLs of this host.
 	OwnURLsInUse Reason = "own-urls-in-use"
 	// A running member has one of the peer URLs of this host.
 	URLsInUse Reason = "urls-in-use"
-	// Another member holds a peer URL of this host.
+	// Another member has a peer URL of this host.
 	URLsHeld Reason = "urls-held"
-	// A member or another founder is listed at an address that other hosts cannot reach, or no peer port answers this host.
+	// A member or another initial member is listed at an address that other hosts cannot reach, or no peer port answers this host.
 	MemberUndialable Reason = "member-undialable"
 	// The peer URL of a member contains a comma, a quote or white space, which --initial-cluster cannot represent.
 	MemberUnlistable Reason = "member-unlistable"
@@ -56,7 +56,7 @@ const (
 
 // Reasons of the family "Fix access" in docs/troubleshooting.md.
 const (
-	// The cluster has auth on, and no user is given.
+	// The cluster has authentication enabled, and no user is configured.
 	AuthRequired Reason = "auth-required"
 	// The user is unknown, its password is wrong, or it lacks the role root.
 	AuthFailed Reason = "auth-failed"
@@ -66,7 +66,7 @@ const (
 	PeerCertificate Reason = "peer-certificate"
 )
 
-// Reasons of the family "Find or found the cluster" in docs/troubleshooting.md.
+// Reasons of the family "Find or bootstrap the cluster" in docs/troubleshooting.md.
 const (
 	// This host has no data, and no source of members is given.
 	NotConfigured Reason = "not-configured"
@@ -78,15 +78,15 @@ const (
 	ClustersAmbiguous Reason = "clusters-ambiguous"
 	// Two sets of hosts give contradicting member lists of one cluster.
 	ListsDiffer Reason = "lists-differ"
-	// The addresses of the founders lead to a cluster that they did not form.
+	// The addresses of the initial members lead to a cluster that they did not form.
 	ClusterForeign Reason = "cluster-foreign"
-	// This host is a founder in a list, and nothing proves that its etcd never ran.
+	// This host is listed as an initial member, and nothing proves that its etcd has never run.
 	FounderWatch Reason = "founder-watch"
-	// Another cluster answers at the address of a founder.
+	// Another cluster answers at the address of an initial member.
 	FoundersDiffer Reason = "founders-differ"
-	// A list founds the cluster, and this host is not in it.
+	// The cluster is to be bootstrapped from a list, and this host is not in that list.
 	FounderNotListed Reason = "founder-not-listed"
-	// This host is a founder whose etcd may have run before, so it does not found again.
+	// This host is an initial member whose etcd may have run before, so it does not bootstrap again.
 	FounderLostDisk Reason = "founder-lost-disk"
 )
 
@@ -98,13 +98,13 @@ const (
 	NotPrepared Reason = "not-prepared"
 	// This host was a member and lost its data, and the strategy never removes a member.
 	FormerSelfKept Reason = "former-self-kept"
-	// Another host is changing the membership, or has a hold.
+	// Another host is changing the membership, or holds the restart lock.
 	JoinInFlight Reason = "join-in-flight"
 	// The cluster already has a learner, which must become a voter first.
 	LearnerInFlight Reason = "learner-in-flight"
-	// A member may be dead, and the verdict takes all of --dead-after under one leader.
+	// A member may be dead, and this host must observe it for all of --dead-after under one leader to be sure.
 	WatchMembers Reason = "watch-members"
-	// Only the leader knows how far each member's log is, and this host cannot read that.
+	// Only the leader knows how much of the log each member has, and this host cannot read that from the leader.
 	NoEvidence Reason = "no-evidence"
 	// So few voters are healthy that the change could cost the quorum.
 	QuorumAtRisk Reason = "quorum-at-risk"
@@ -112,7 +112,7 @@ const (
 	MemberHangs Reason = "member-hangs"
 	// The etcd of a member admits no new member while a voter is down, and the strategy add removes none.
 	AddBlocked Reason = "add-blocked"
-	// The cluster has one voter, and would stop serving between the add of a second voter and its start.
+	// The cluster has one voter, and would stop serving from the moment when a second voter is added until that voter starts.
 	OneToTwo Reason = "one-to-two"
 	// The members hold different data, and etcd serves no client.
 	AlarmCorrupt Reason = "alarm-corrupt"
@@ -128,7 +128,7 @@ const (
 	VersionUndecided Reason = "version-undecided"
 	// A downgrade of the cluster is in progress, so no host may join.
 	VersionDowngrade Reason = "version-downgrade"
-	// This start or join would meet a known defect of etcd.
+	// This start or join would trigger a known defect of etcd.
 	EtcdDefect Reason = "etcd-defect"
 	// --learner=always is given, and the cluster is older than 3.4.
 	NoLearners Reason = "no-learners"
@@ -140,23 +140,23 @@ const (
 	RecoveredWithoutUs Reason = "recovered-without-us"
 	// Two members were recovered or restored separately, and each serves alone.
 	RecoveredTwice Reason = "recovered-twice"
-	// The cluster may have been recovered or restored without this host, which cannot read the mark that would say so.
+	// The cluster may have been recovered or restored without this host, and this host cannot read the recovery marker that would say so.
 	RecoveryUnclear Reason = "recovery-unclear"
 	// A recovery plan is confirmed on this host, but other old members run.
 	RecoveryNotLost Reason = "recovery-not-lost"
-	// The cluster was recovered on one host, and takes no writes until recover apply has ended there.
+	// The cluster was recovered on one host, and takes no writes until recover apply has finished there.
 	RecoveryUnfinished Reason = "recovery-unfinished"
 )
 
 // Reasons of the family "A command declined" in docs/troubleshooting.md.
 const (
-	// No etcd has started on the data dir yet, or it does not answer at its new address yet.
+	// No etcd has started on the data directory yet, or it does not answer at its new address yet.
 	PromoteNotStarted Reason = "promote-not-started"
 	// The cluster does not list the member of this host.
 	PromoteNotMember Reason = "promote-not-member"
 	// The learner has not caught up with the leader's log yet.
 	PromoteBehind Reason = "promote-behind"
-	// There is no place for the learner among the voters.
+	// There is no free slot for the learner among the voters.
 	PromoteFull Reason = "promote-full"
 	// This host is the last voter.
 	LeaveLast Reason = "leave-last"
@@ -168,15 +168,15 @@ const (
 	EvictUnknown Reason = "evict-unknown"
 	// Several members have the given name.
 	EvictAmbiguous Reason = "evict-ambiguous"
-	// The etcd of this host may not stop, and waiting does not help.
+	// The etcd of this host must not stop, and waiting does not help.
 	HoldRefused Reason = "hold-refused"
 	// The member of this host is not defragmented, and the message says why.
 	DefragRefused Reason = "defrag-refused"
-	// An etcd runs on the data dir, so repair does not archive it.
+	// An etcd runs on the data directory, so repair does not archive it.
 	RepairRunning Reason = "repair-running"
 	// Without --yes, repair only shows what it would do.
 	RepairUnasked Reason = "repair-unasked"
-	// An etcd of the former cluster runs or may run, here or elsewhere, so restore founds no new cluster.
+	// An etcd of the former cluster runs or may run, here or elsewhere, so restore does not create a new cluster.
 	RestoreRunning Reason = "restore-running"
 	// This host has data, which restore archives only with --yes.
 	RestoreUnasked Reason = "restore-unasked"
@@ -186,11 +186,11 @@ const (
 const (
 	// The cluster lists this host's member, so etcd starts on its data.
 	ResumeMember Reason = "resume-member"
-	// An etcd already runs on the data dir, so nothing is changed.
+	// An etcd already runs on the data directory, so nothing is changed.
 	ResumeRunning Reason = "resume-running"
-	// No quorum confirms this host's membership, so etcd starts on its data and learns the truth from its peers.
+	// No quorum confirms this host's membership, so etcd starts on its data and learns from its peers whether it is still a member.
 	ResumeUnconfirmed Reason = "resume-unconfirmed"
-	// The cluster removed the member of this data dir, so the data is archived and this host joins as a new member.
+	// The cluster removed the member of this data directory, so the data is archived and this host joins as a new member.
 	DataRemoved Reason = "data-removed"
 	// This host has new peer URLs, so its entry is updated.
 	DataMoved Reason = "data-moved"
@@ -202,35 +202,35 @@ const (
 	RoomToReplace Reason = "room-to-replace"
 	// The cluster lists an entry for this host that never ran, so etcd starts as that member.
 	JoinListed Reason = "join-listed"
-	// This host records in the cluster that it is changing the membership, so that other hosts wait.
+	// This host takes the membership lock, so that other hosts wait while it changes the membership.
 	IntentClaim Reason = "intent-claim"
-	// This host is not done yet, so it renews its intent.
+	// This host is not done yet, so it renews the membership lock.
 	IntentRenew Reason = "intent-renew"
-	// This host is done with the membership, so other hosts may change it.
+	// This host releases the membership lock, so other hosts may change the membership.
 	IntentRelease Reason = "intent-release"
-	// A join is over, so its record in the cluster is deleted.
+	// A join has finished, so its record in the cluster is deleted.
 	JoinOver Reason = "join-over"
-	// After this removal the next failure would end the quorum, so this host first saves a snapshot.
+	// After this removal one more failure would cost the quorum, so this host first saves a snapshot.
 	SnapshotFirst Reason = "snapshot-first"
 	// The cluster is full and this member is dead, so a new host takes its place.
 	FullDead Reason = "full-dead"
 	// The member is dead, and the strategy prune removes every dead member.
 	PruneDead Reason = "prune-dead"
-	// The member is dead and does not even refuse connections, so a joining etcd would wait for it.
+	// The member is dead and neither answers nor refuses connections, so a joining etcd would wait for it.
 	HangingDead Reason = "hanging-dead"
 	// No host can be added beside this dead voter, because the quorum would be at risk or etcd would refuse.
 	BlockingDead Reason = "blocking-dead"
 	// A dead learner is removed to make room for this host, because etcd permits one learner at a time.
 	LearnerDead Reason = "learner-dead"
-	// A learner has caught up and its host does not promote it, so this host does before it joins.
+	// A learner has caught up and its host does not promote it, so this host promotes it before it joins.
 	LearnerLeft Reason = "learner-left"
 	// This host was a member and lost its data, so its old entry is removed and it joins as a new member.
 	FormerSelf Reason = "former-self"
 	// An entry that never started holds some of the peer URLs of this host.
 	EntryMismatch Reason = "entry-mismatch"
-	// This host can be a founder, so it records in its data dir that its etcd never ran.
+	// This host can be an initial member, so it writes a bootstrap record, which proves that its etcd has never run.
 	FounderRecord Reason = "founder-record"
-	// All founders are known, so etcd starts with initial-cluster-state=new.
+	// All initial members are known, so etcd starts with initial-cluster-state=new.
 	Found Reason = "found"
 	// The learner has caught up, and becomes a voter.
 	PromoteReady Reason = "promote-ready"
@@ -240,9 +240,9 @@ const (
 	PromoteMoved Reason = "promote-moved"
 	// The member of this host is a voter.
 	PromoteDone Reason = "promote-done"
-	// This host leads the cluster, so it transfers the leadership first.
+	// This host's member is the leader, so it transfers the leadership first.
 	LeaveLeader Reason = "leave-leader"
-	// The member of this host is removed, and its etcd ends by itself.
+	// The member of this host is removed, and its etcd exits by itself.
 	LeaveMember Reason = "leave-member"
 	// This host is not a member.
 	LeaveDone Reason = "leave-done"
@@ -250,7 +250,7 @@ const (
 	EvictDead Reason = "evict-dead"
 	// The members are removed, or none is dead.
 	EvictDone Reason = "evict-done"
-	// The etcd of this host may stop now, and no other one may.
+	// This host holds the restart lock, so its etcd may stop now, and no other may.
 	HoldDone Reason = "hold-done"
 	// The member of this host is defragmented now, or no defragmentation is due.
 	DefragDone Reason = "defrag-done"
@@ -260,7 +260,7 @@ const (
 	UpgradeDone Reason = "upgrade-done"
 	// repair --yes archives the data of this host.
 	Repair Reason = "repair"
-	// The data dir holds no data.
+	// The data directory holds no data.
 	RepairDone Reason = "repair-done"
 	// The snapshot is restored, after any data of this host has been archived.
 	Restore Reason = "restore"
@@ -270,15 +270,15 @@ const (
 
 // Reasons of the family "Other sources of members" in docs/troubleshooting.md.
 const (
-	// The discovery service, or the HTTP proxy that the line names, does not answer.
+	// The discovery service, or the HTTP proxy that the message names, does not answer.
 	DiscoveryDown Reason = "discovery-unreachable"
 	// The discovery service denies this host access, or TLS to it fails.
 	DiscoveryRefused Reason = "discovery-refused"
 	// The discovery service does not know the token, which is misspelled, deleted or expired.
 	DiscoveryMissing Reason = "discovery-token-unknown"
-	// A founder's registration or list entry is invalid, and it keeps its place.
+	// An initial member's registration or list entry is invalid, but still occupies a slot.
 	DiscoveryInvalid Reason = "discovery-entry-invalid"
-	// The cluster cannot be founded before all founders have registered.
+	// The cluster cannot be bootstrapped before all initial members have registered.
 	FoundersMissing Reason = "founders-missing"
 	// The discovery service has lost a registration of this host that it had acknowledged.
 	RegistrationLost Reason = "registration-lost"

@@ -1,4 +1,4 @@
-// Command reasons generates the constants and the documentation of the reason codes from
+// Command genreasons generates the constants and the documentation of the reason codes from
 // catalogue.txt, which also describes its own format. The sample log lines are taken from
 // the cases in joiner/testdata.
 //

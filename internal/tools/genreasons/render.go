@@ -58,7 +58,7 @@ func troubleshooting(c *catalogue, seen map[string][]outcome) string {
 	return b.String()
 }
 
-// index returns links to the reasons of the family that can end a run.
+// index returns links to the reasons of the family with which the program can exit.
 func (f *family) index() string {
 	var codes []string
 	for _, r := range f.reasons {
