@@ -19,14 +19,17 @@ GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOLANGCI    := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 
-# Runs the end-to-end tests. The order is random: else the tests on hosts, which mostly wait,
-# would all be last.
 GOTESTSUM := gotest.tools/gotestsum@v1.13.0
-# $(1) is the file in bin for the logs, $(2) are more flags. A failed run ends with the messages of the failed tests.
-E2E = go run $(GOTESTSUM) --jsonfile=../bin/$(1) --format=standard-quiet --hide-summary=output --packages=. -- -count=1 -shuffle=on $(2) \
+
+# Runs the end-to-end suites. $(1) is the file in bin for the logs, $(2) is how many tests run simultaneously,
+# and $(3) are more flags for go test. After a failure, it prints the last messages of each failed test.
+E2E = go run $(GOTESTSUM) --jsonfile=../bin/$(1) --format=standard-quiet --hide-summary=output --raw-command -- suite/run.sh $(2) -json -shuffle=on $(3) \
 	|| { go run ./cmd/failures <../bin/$(1); exit 1; }
 
-# The tests that only ran out of time, see e2e/timelimit. Up to five get a second try, without the others.
+# The packages of e2e that neither suite/run.sh nor "make provisioning" runs.
+E2E_REST = ./cmd/... ./etcds/... ./harness/... ./suite/compat ./suite/startcheck
+
+# The tests that only ran out of time, see e2e/harness/timelimit. Up to five get a second try, without the others.
 LATE := $(CURDIR)/bin/e2e.late
 
 # The runtime of each Go program sleeps for microseconds at a time. With a timer slack of a
@@ -36,7 +39,7 @@ SLACK = echo 1000000 2>/dev/null >/proc/self/timerslack_ns;
 GOFMT = test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
 
 .DEFAULT_GOAL := help
-.PHONY: help build etcd rootfs demo quick test units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group chaos-doctor recover verdicts defects fuzz tour clean
+.PHONY: help build etcd rootfs demo quick test suite units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group chaos-doctor recover verdicts defects fuzz tour clean
 
 # Targets with "###" come first. The long runs without a mark are in docs/verification.md.
 help:
@@ -53,7 +56,7 @@ etcd: ## build the pinned etcd servers that tests and demo use (minutes, once)
 
 ROOTS ?= bullseye trixie sid
 rootfs: ## build small Debian roots with other versions of systemd for the tests (root only)
-	@for suite in $(ROOTS); do e2e/machine/mkroot.sh $$suite $(CACHE)/rootfs/$$suite || exit 1; done
+	@for suite in $(ROOTS); do e2e/harness/machine/mkroot.sh $$suite $(CACHE)/rootfs/$$suite || exit 1; done
 
 demo: ### found a secure cluster, add a client, replace a lost host (V=1 shows the commands)
 	@echo "building elastic-etcd and etcd 3.6.16, which takes minutes once"
@@ -70,7 +73,11 @@ test: build etcd ### run all tests: units, then end to end on real etcd servers
 	@[ "$$(id -u)" = 0 ] || echo "make test: not root: the tests on a real systemd are SKIPPED"
 	@for suite in $(ROOTS); do [ -d "$(CACHE)/rootfs/$$suite" ] || echo "make test: the systemd of Debian $$suite is SKIPPED, make rootfs builds it"; done
 	@$(MAKE) -s -j2 -O provisioning endtoend
-	@cd e2e && go test -count=1 $$(go list ./... | grep -v 'e2e$$\|browser$$')
+	@cd e2e && go test -count=1 $(E2E_REST)
+
+suite: build etcd ### run one directory of e2e/suite: SUITE=membership or SUITE=systemd/setup, optionally RUN=regexp
+	@[ -n "$(SUITE)" ] && [ -d "e2e/suite/$(SUITE)" ] || { echo "make suite: set SUITE to one of:" $$(cd e2e/suite && find * -name '*_test.go' -exec dirname {} + | sort -u); exit 1; }
+	@$(SLACK) cd e2e && ELASTIC_ETCD_TEST_SLOTS=12 go test -count=1 -p 16 -parallel 12 -timeout 45m $(if $(RUN),-v -run '$(value RUN)') ./suite/$(SUITE)/...
 
 # Each mostly waits for one processor, so "make test" runs two at once.
 units:
@@ -81,15 +88,15 @@ units:
 
 provisioning: build
 	@cd contrib/check && go test -count=1 -timeout 15m ./...
-	@cd e2e && go test -count=1 ./browser
+	@cd e2e && go test -count=1 ./suite/browser
 
 endtoend: build etcd units
-	@: >$(LATE); $(SLACK) cd e2e && ELASTIC_ETCD_TRY_AGAIN=$(LATE) $(call E2E,e2e.json,-parallel 12 -timeout 45m)
+	@: >$(LATE); $(SLACK) cd e2e && ELASTIC_ETCD_TRY_AGAIN=$(LATE) $(call E2E,e2e.json,12,-timeout 45m)
 	@late=$$(sort -u $(LATE)); [ -z "$$late" ] || { echo "OUT OF TIME (bin/e2e.json has the logs):" $$late; \
 		[ $$(echo "$$late" | wc -l) -le 5 ] || exit 1; \
-		cd e2e && $(call E2E,e2e-again.json,-parallel 4 -timeout 20m -run "^($$(echo $$late | tr ' ' '|'))$$"); }
+		cd e2e && $(call E2E,e2e-again.json,4,-timeout 20m -run "^($$(echo $$late | tr ' ' '|'))$$"); }
 	@echo "the slowest end-to-end tests (bin/e2e.json has their logs, with the processor time of each program):"
-	@go run $(GOTESTSUM) tool slowest --jsonfile=bin/e2e.json --num=10
+	@cd e2e && go run ./cmd/slowest <../bin/e2e.json
 
 # The packages that start goroutines. For the others the race detector has nothing to do.
 CONCURRENT := ./boundedfile ./certfile ./cli ./datadir ./discovery/... ./etcdapi ./internal/... ./preflight
@@ -97,7 +104,7 @@ CONCURRENT := ./boundedfile ./certfile ./cli ./datadir ./discovery/... ./etcdapi
 check: lint compat race ### run the linters, the check of compatibility and the race detector
 
 compat: ## fail if a release had a Go identifier, flag, variable, code, JSON key, metric or route that is lost
-	@cd e2e && go test -count=1 ./compat
+	@cd e2e && go test -count=1 ./suite/compat
 
 lint:
 	@$(GOFMT)
@@ -118,7 +125,7 @@ ROWS = awk 'BEGIN { print "| what | it takes | beside it | |\n|---|---|---|---|"
 BENCH = go test -run '^$$' -timeout 20m
 
 bench: build etcd ## print the table of docs/performance.md, on an idle machine (20 minutes, 6 GB of disk)
-	@{ go test -count=1 -v -run '^TestRoundTrips' ./etcdapi; cd e2e; go test -count=1 -v -run '^TestJoinEntries$$' .; \
+	@{ go test -count=1 -v -run '^TestRoundTrips' ./etcdapi; cd e2e/suite/bench; go test -count=1 -v -run '^TestJoinEntries$$' .; \
 		$(BENCH) -bench Size .; \
 		$(BENCH) -bench 'Join|Resume|Restart|BenchmarkFound|Generator|Reload|BenchmarkIdle' -benchtime 30x .; \
 		$(BENCH) -bench BenchmarkDoctor -benchtime 5x .; \
@@ -136,7 +143,7 @@ enumerate: build etcd
 	@ELASTIC_ETCD_ENUMERATE=3 go test -count=1 -run TestLiar -timeout 4h -v ./joiner/simulator
 	@ELASTIC_ETCD_ENUMERATE=5 go test -count=1 -run TestTogether -timeout 4h -v ./joiner/simulator
 	@cd e2e/raftsim && ELASTIC_ETCD_DEPTH=2 go test -count=1 -timeout 24h -v -run TestEveryFault .
-	@cd e2e && ELASTIC_ETCD_ENUMERATE=7 go test -count=1 -parallel 4 -timeout 30m -v -run TestSimulator .
+	@cd e2e && ELASTIC_ETCD_ENUMERATE=7 go test -count=1 -parallel 4 -timeout 30m -v -run TestSimulator ./suite/conformance
 
 # The histories on the raft and the rules of each minor version of etcd.
 ETCD_3.5 := -modfile=go.35.mod -tags=grpcnotrace,etcd35
@@ -165,40 +172,41 @@ breaks:
 
 # Tell real clusters every lie that the tests know, where "make test" tells a third.
 liars: build etcd
-	@cd e2e && ELASTIC_ETCD_LIES=all go test -count=1 -v -parallel 6 -timeout 2h -run '^Test(Liar|Forged)' .
+	@cd e2e && ELASTIC_ETCD_LIES=all go test -count=1 -v -parallel 6 -timeout 2h -run '^Test(Liar|Forged)' ./suite/hostile
 
 versions: build etcd ## run every end-to-end test on all etcds and all roots, where "make test" spreads most tests over them (long)
-	@$(SLACK) cd e2e && ELASTIC_ETCD_ALL_VERSIONS=1 go test -tags=grpcnotrace,tour -count=1 -parallel 8 -timeout 4h ./...
+	@$(SLACK) cd e2e && ELASTIC_ETCD_ALL_VERSIONS=1 suite/run.sh 8 -tags=grpcnotrace,tour -timeout 4h
+	@cd e2e && ELASTIC_ETCD_ALL_VERSIONS=1 go test -count=1 -parallel 8 -timeout 4h $(E2E_REST) ./suite/browser
 
 tour: build etcd ## install hosts from a web site in every way that the pages describe, and type their other commands (root, long)
-	@cd e2e && ELASTIC_ETCD_RESTARTS=5 go test -tags=grpcnotrace,tour -count=1 -v -parallel 2 -timeout 1h -run '^Test(Tour|SystemdOrdersUnderPatroni|Secured.*|FedoraCoreOS|Operations.*|Inventory.*|Group.*)$$' .
+	@cd e2e && ELASTIC_ETCD_RESTARTS=5 suite/run.sh 2 -tags=grpcnotrace,tour -v -timeout 1h -run '^Test(Tour|SystemdOrdersUnderPatroni|Secured.*|FedoraCoreOS|Operations.*|Inventory.*|Group.*)$$'
 
 ROUNDS ?= 20
 chaos: build etcd ## let hosts found, grow and be replaced while everything breaks (root, long; ROUNDS=n, SEED=n repeats a round)
-	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_ROUNDS=$(ROUNDS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -count=1 -v -parallel 8 -timeout 12h -run '^Test(Chaos$(if $(filter-out 0,$(SEED)),,|Faults|Crash))$$' .
+	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_ROUNDS=$(ROUNDS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -count=1 -v -p 1 -parallel 8 -timeout 12h -run '^Test(Chaos$(if $(filter-out 0,$(SEED)),,|Faults|Crash))$$' ./suite/chaos ./suite/membership
 
 # Launch, terminate, kill and reboot the hosts of a group at random (long; EVENTS=n, SEED=n).
 EVENTS ?= 100
 chaos-group: build etcd
-	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_EVENTS=$(EVENTS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -tags=grpcnotrace,tour -count=1 -v -timeout 12h -run '^TestChaosGroup$$' .
+	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_EVENTS=$(EVENTS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -tags=grpcnotrace,tour -count=1 -v -timeout 12h -run '^TestChaosGroup$$' ./suite/chaos
 
 # Inject random faults, and compare doctor's outages with what clients saw (root, long; ROUNDS=n, SEED=n, PARALLEL=n clusters at once).
 PARALLEL ?= 5
 chaos-doctor: ROUNDS = 10
 chaos-doctor: build etcd
-	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_ROUNDS=$(ROUNDS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -tags=grpcnotrace,tour -count=1 -v -parallel $(PARALLEL) -timeout 12h -run '^TestDoctorChaos$$' .
+	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_ROUNDS=$(ROUNDS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -tags=grpcnotrace,tour -count=1 -v -parallel $(PARALLEL) -timeout 12h -run '^TestDoctorChaos$$' ./suite/outages
 
 # Lose most members under load and recover, beside etcd's --force-new-cluster (long; ROUNDS=n).
 recover: build etcd
-	@cd e2e && ELASTIC_ETCD_RECOVER_ROUNDS=$(ROUNDS) go test -count=1 -v -parallel 4 -timeout 12h -run '^TestRecover$$' .
+	@cd e2e && ELASTIC_ETCD_RECOVER_ROUNDS=$(ROUNDS) go test -count=1 -v -parallel 4 -timeout 12h -run '^TestRecover$$' ./suite/recovery
 
 verdicts: ROUNDS = 100
 verdicts: build etcd ## kill members under load and on slow disks: no disk on which etcd starts may be refused (long; ROUNDS=n on each of 3.4 to 3.7)
-	@cd e2e && ELASTIC_ETCD_VERDICT_ROUNDS=$(ROUNDS) ELASTIC_ETCD_ALL_VERSIONS=1 go test -count=1 -v -parallel 4 -timeout 12h -run '^TestVerdictsAfterKills$$' .
+	@cd e2e && ELASTIC_ETCD_VERDICT_ROUNDS=$(ROUNDS) ELASTIC_ETCD_ALL_VERSIONS=1 go test -count=1 -v -parallel 4 -timeout 12h -run '^TestVerdictsAfterKills$$' ./suite/datadir
 
 defects: build etcd ## build one more old etcd, and hold the table of defects to real servers
 	@cd e2e && go run ./cmd/buildetcd 3.6.3
-	@cd e2e && go test -tags=grpcnotrace,defects -count=1 -v -parallel 4 -timeout 20m -run '^Test(Defects|MoreDefects|PromotionLost|PromotionWarned|UpgradeTooEarly|ReplaceTwoOfFive|ReplaceWithRoom|MovedLearner)$$' .
+	@cd e2e && go test -tags=grpcnotrace,defects -count=1 -v -parallel 4 -timeout 20m -run '^Test(Defects|MoreDefects|PromotionLost|PromotionWarned|UpgradeTooEarly|ReplaceTwoOfFive|ReplaceWithRoom|MovedLearner)$$' ./suite/conformance
 
 FUZZTIME ?= 60s
 fuzz: ## fuzz every parser and renderer for FUZZTIME each (long)

@@ -21,7 +21,7 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: .cache
-          key: etcds-${{ hashFiles('e2e/etcds/**', 'e2e/machine/mkroot.sh') }}
+          key: etcds-${{ hashFiles('e2e/etcds/**', 'e2e/harness/machine/mkroot.sh') }}
       - run: sudo -E env "PATH=$PATH" .ci/run ${{ github.event_name == 'schedule' && 'versions' || 'test' }}
   golangci:
     runs-on: ubuntu-24.04

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/e2e/cluster"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
 // window is short for the demo. The default is a minute.

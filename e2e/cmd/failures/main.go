@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,14 +22,15 @@ const (
 var (
 	// firstLine matches the beginning of a message.
 	firstLine = regexp.MustCompile(`^(    \S+\.go:\d+:|panic: |fatal error: )`)
-	// cleanup matches the first line of what the harness logs after a test has ended.
-	cleanup = regexp.MustCompile(`, end of the log:$| processor time:`)
+	// routine matches the first line of what the harness logs before and after every test.
+	routine = regexp.MustCompile(`, end of the log:$| processor time:| seconds for a slot$`)
 )
 
 // message is the lines of one call of t.Log or t.Error. go test does not say which it was.
 type message []string
 
 type test struct {
+	suite    string // the import path of its package
 	name     string
 	messages []message
 }
@@ -46,18 +48,19 @@ func main() {
 
 // read returns the failed tests that have no failed subtest, and those that have panicked.
 func read(r io.Reader) (failed []*test, err error) {
-	tests := map[string]*test{}
+	tests := map[[2]string]*test{}
 	for events := json.NewDecoder(r); ; {
-		var e struct{ Action, Test, Output string }
+		var e struct{ Action, Package, Test, Output string }
 		if err := events.Decode(&e); errors.Is(err, io.EOF) {
 			return failed, nil
 		} else if err != nil {
 			return failed, err
 		}
-		if tests[e.Test] == nil {
-			tests[e.Test] = &test{name: e.Test}
+		key := [2]string{e.Package, e.Test}
+		if tests[key] == nil {
+			tests[key] = &test{suite: e.Package, name: e.Test}
 		}
-		t := tests[e.Test]
+		t := tests[key]
 		t.add(e.Output)
 		panics := strings.HasPrefix(e.Output, "panic: ") || strings.HasPrefix(e.Output, "fatal error: ")
 		if panics || (e.Action == "fail" && !slices.ContainsFunc(failed, t.contains)) {
@@ -68,6 +71,9 @@ func read(r io.Reader) (failed []*test, err error) {
 
 // contains reports whether other is t or a part of it. The package is the test without a name.
 func (t *test) contains(other *test) bool {
+	if t.suite != other.suite {
+		return false
+	}
 	return t.name == "" || strings.HasPrefix(other.name+"/", t.name+"/")
 }
 
@@ -84,9 +90,9 @@ func (t *test) add(line string) {
 // summary returns up to n lines, but one at least. They have the first lines of the last messages, and
 // the end of the very last one, where elastic-etcd gives its reason.
 func (t *test) summary(n int) []string {
-	messages := slices.DeleteFunc(slices.Clone(t.messages), func(m message) bool { return cleanup.MatchString(m[0]) })
+	messages := slices.DeleteFunc(slices.Clone(t.messages), func(m message) bool { return routine.MatchString(m[0]) })
 	if len(messages) == 0 {
-		return []string{"FAIL " + t.name}
+		return []string{"FAIL " + cmp.Or(t.name, t.suite)}
 	}
 	n = max(n, 1)
 	var lines []string
@@ -97,7 +103,7 @@ func (t *test) summary(n int) []string {
 	for i, line := range lines {
 		prefix := "    "
 		if i == 0 {
-			prefix = "FAIL " + t.name + ": "
+			prefix = "FAIL " + cmp.Or(t.name, t.suite) + ": "
 		}
 		lines[i] = fmt.Sprintf("%s%.*s", prefix, maxWidth, line)
 	}

@@ -1,0 +1,74 @@
+package cluster
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/netns"
+)
+
+// NewUntidyNet creates a Net whose hosts are like real ones. Each has an address that is not
+// loopback, a docker0, a second interface, a host name, Debian's /etc/hosts with the names of the
+// others, and a dead proxy in its environment. This process reaches them only through Dial, so there
+// is no discovery service and no etcd 2.3.
+func NewUntidyNet(t T) *Net {
+	t.Helper()
+	return newNet(t, true)
+}
+
+// Untidy reports whether the lab is from NewUntidyNet.
+func (l *Lab) Untidy() bool { return l.subnet.inner }
+
+func (n *Net) clutter(port *netns.Port, name string, number int) error {
+	hosts := filepath.Join(n.dir, name+".hosts")
+	if err := os.WriteFile(hosts, []byte(netns.DebianHosts("host", n.subnet.prefix(), number)), 0o644); err != nil {
+		return err
+	}
+	if err := port.Name(name, hosts); err != nil {
+		return err
+	}
+	return port.Clutter(fmt.Sprintf("192.168.99.%d/24", number))
+}
+
+// proxyEnv returns the variables that all programs of an untidy host inherit.
+func (l *Lab) proxyEnv() []string {
+	if !l.Untidy() {
+		return nil
+	}
+	const dead = "http://127.0.0.1:9"
+	return []string{"HTTP_PROXY=" + dead, "HTTPS_PROXY=" + dead, "NO_PROXY=localhost"}
+}
+
+// Dial connects this process to a TCP port of a host.
+func (l *Lab) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	if l.Untidy() {
+		return l.gateway.Dial(addr)
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+}
+
+// UseSecret tells the lab that its hosts get their certificates from elastic-etcd, and how to ask them.
+func (l *Lab) UseSecret(admin *tls.Config) { l.admin = admin }
+
+// LoseAddress takes all addresses from the host's card, as before the answer of a DHCP server.
+func (n *Net) LoseAddress(h *Host) {
+	n.t.Helper()
+	if err := n.Port(h).DropAddress("0.0.0.0/0"); err != nil {
+		n.t.Fatalf("%s: %v", h.Name, err)
+	}
+}
+
+// Lease gives a host its address back.
+func (n *Net) Lease(h *Host) {
+	n.t.Helper()
+	if err := n.Port(h).AddAddress(h.Addr + "/24"); err != nil {
+		n.t.Fatalf("%s: %v", h.Name, err)
+	}
+}
+
+// BuildClocks builds what hosts with a wrong clock run, so that their first start does not have to.
+func (l *Lab) BuildClocks() { l.t.Helper(); l.binaryWithClock() }

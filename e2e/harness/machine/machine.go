@@ -1,0 +1,353 @@
+// Package machine boots throw-away machines for the end-to-end tests. Each runs a real
+// systemd as PID 1, with D-Bus and journal, in namespaces of its own. Its root is a
+// copy-on-write view of this machine's root or of another one. A private network
+// connects the machines. The package needs root and changes nothing on the host.
+package machine
+
+import (
+	_ "embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/need"
+	"github.com/sttts/elastic-etcd/e2e/harness/netns"
+	"github.com/sttts/elastic-etcd/e2e/harness/timelimit"
+	"github.com/sttts/elastic-etcd/generator"
+)
+
+//go:embed boot.sh
+var bootScript string
+
+// Site is a set of machines on one network.
+type Site struct {
+	// SlowDHCP makes Boot give a machine its address only while its services start.
+	SlowDHCP bool
+
+	t       testing.TB
+	dir     string
+	net     *network
+	starter *starter
+	lower   string
+	binds   []string
+	numbers int
+}
+
+// Machine is one machine. It can be off.
+type Machine struct {
+	Name string
+	Addr string
+
+	site   *Site
+	number int
+	disk   string
+	cgroup string
+	boots  int
+	outer  *exec.Cmd // unshare; nil while the machine is off
+	pid    int       // of its PID 1
+}
+
+// New creates a site whose machines boot a root directory ("/" is this machine's). The
+// machines see the directories in binds read-only.
+func New(t testing.TB, root string, binds ...string) *Site {
+	t.Helper()
+	need.Namespaces(t, "a throw-away systemd")
+	need.Programs(t, "a throw-away systemd", "ip", "nsenter")
+	if root == "/" {
+		need.Programs(t, "a throw-away systemd", "systemctl", "dbus-daemon")
+	}
+	s := &Site{t: timelimit.Test(t), dir: t.TempDir(), lower: root, binds: binds}
+	// The upper layer of an overlay must not be on an overlay.
+	s.must(exec.Command("mount", "-t", "tmpfs", "-o", "mode=0755", "machines", s.dir).Run())
+	t.Cleanup(func() { _ = exec.Command("umount", "-l", s.dir).Run() })
+	var err error
+	s.starter = newStarter()
+	t.Cleanup(s.starter.close)
+	s.net, err = newNetwork(s.starter)
+	s.must(err)
+	t.Cleanup(s.net.close)
+	s.must(os.WriteFile(filepath.Join(s.dir, "boot.sh"), []byte(bootScript), 0o755))
+	s.must(s.mask())
+	return s
+}
+
+// Root returns the root directory of a Debian suite, which "make rootfs" builds.
+func Root(t testing.TB, suite string) string {
+	t.Helper()
+	cache, err := etcds.CacheDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	root := filepath.Join(filepath.Dir(cache), "rootfs", suite)
+	if _, err := os.Stat(filepath.Join(root, "etc/debian_version")); err != nil {
+		t.Skipf("NOT TESTED on the systemd of Debian %s: run make rootfs as root (.ci/run does)", suite)
+	}
+	return root
+}
+
+func (s *Site) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatalf("machines: %v", err)
+	}
+}
+
+// Machine installs another machine. It is off. Its /etc/hosts has the names of the others.
+func (s *Site) Machine() *Machine {
+	s.t.Helper()
+	s.numbers++
+	m := &Machine{Name: fmt.Sprintf("m%d", s.numbers), Addr: fmt.Sprintf("10.99.0.%d", s.numbers), site: s, number: s.numbers}
+	m.disk = filepath.Join(s.dir, m.Name)
+	s.must(os.Mkdir(m.disk, 0o755))
+	m.Write("/etc/hosts", netns.DebianHosts("m", "10.99.0.", m.number), 0o644)
+	s.t.Cleanup(func() { m.PowerOff() })
+	return m
+}
+
+// Write writes a file to the disk of a machine that is off.
+func (m *Machine) Write(path, content string, mode os.FileMode) {
+	m.site.t.Helper()
+	full := m.place(path)
+	m.site.must(os.WriteFile(full, []byte(content), mode))
+	m.site.must(os.Chmod(full, mode))
+}
+
+// Copy installs a file of this machine, mode 0755. All machines of the site that are off share
+// one copy in memory, so they may replace the file, and must not write to it.
+func (m *Machine) Copy(from, to string) {
+	m.site.t.Helper()
+	if m.outer != nil {
+		m.site.must(m.send(from, to))
+		return
+	}
+	shared := filepath.Join(m.site.dir, "shared"+strings.ReplaceAll(from, "/", "_"))
+	if _, err := os.Stat(shared); err != nil {
+		m.site.must(exec.Command("install", "-m", "0755", from, shared).Run())
+	}
+	m.site.must(os.Link(shared, m.place(to)))
+}
+
+// send lets a running machine write a file itself. A mounted overlay may not show what is written
+// to its upper layer from outside.
+func (m *Machine) send(from, to string) error {
+	file, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	cmd := m.command("sh", "-ec", `mkdir -p "${0%/*}"; rm -f "$0"; cat >"$0"; chmod 0755 "$0"`, to)
+	cmd.Stdin = file
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: write %s: %w: %s", m.Name, to, err, out)
+	}
+	return nil
+}
+
+func (m *Machine) command(argv ...string) *exec.Cmd {
+	return nsenter(m.pid, "-m", "-u", "-i", "-n", "-p", "-C", "-r", "-w").command(argv...)
+}
+
+// Login returns the words that run the command after them on the machine, as ssh would. It is nil
+// while the machine is off.
+func (m *Machine) Login() []string {
+	if m.outer == nil {
+		return nil
+	}
+	return m.command("env", "-i", "HOME=/root", "PATH=/usr/sbin:/usr/bin:/sbin:/bin").Args
+}
+
+// place returns where a new file of a machine goes, without an old one.
+func (m *Machine) place(path string) string {
+	m.site.t.Helper()
+	full := filepath.Join(m.disk, "upper", path)
+	m.site.must(os.MkdirAll(filepath.Dir(full), 0o755))
+	if err := os.Remove(full); !errors.Is(err, fs.ErrNotExist) {
+		m.site.must(err)
+	}
+	return full
+}
+
+// Link creates a symbolic link on the disk of a machine that is off.
+func (m *Machine) Link(target, path string) {
+	m.site.t.Helper()
+	m.site.must(os.Symlink(target, m.place(path)))
+}
+
+// CopyTree copies the content of a directory to the disk of a machine that is off.
+func (m *Machine) CopyTree(dir string) {
+	m.site.t.Helper()
+	upper := filepath.Join(m.disk, "upper")
+	m.site.must(os.MkdirAll(upper, 0o755))
+	m.site.must(exec.Command("cp", "-a", dir+"/.", upper).Run())
+}
+
+// Boot turns the machine on and waits until it has booted. It does not wait for longer
+// jobs, such as an etcd that waits for its founders.
+func (m *Machine) Boot() {
+	m.site.t.Helper()
+	if m.site.SlowDHCP {
+		m.PowerOn()
+		m.Lease()
+		return
+	}
+	m.site.must(m.boot(m.lease()...))
+}
+
+// PowerOn is Boot while no DHCP server answers: eth0 has no address until Lease.
+func (m *Machine) PowerOn() {
+	m.site.t.Helper()
+	m.site.must(m.boot())
+}
+
+func (m *Machine) boot(early ...string) error {
+	if err := m.start(); err != nil {
+		return err
+	}
+	m.boots++
+	if err := m.site.net.plug(m.pid, fmt.Sprintf("%sb%d", m.Name, m.boots), m.number, early...); err != nil {
+		return err
+	}
+	return waitFor(m.Name+" to boot", func() error {
+		if _, err := os.Stat(fmt.Sprintf("/proc/%d/root/run/systemd/private", m.pid)); err != nil {
+			return err
+		}
+		_, err := m.Try("systemctl", "is-active", "sysinit.target")
+		return err
+	})
+}
+
+func (m *Machine) start() error {
+	group, err := newCgroup(m.Name)
+	if err != nil {
+		return err
+	}
+	m.cgroup = group
+	_ = os.Remove(filepath.Join(m.disk, "booted"))
+	// The shell joins the cgroup before it unshares it. So systemd sees that group as
+	// the root.
+	script := `echo 0 >"$1/cgroup.procs"; shift; exec unshare --cgroup -- "$@"`
+	argv := append([]string{"--pid", "--fork", "--kill-child", "--mount", "--uts", "--ipc", "--net", "--",
+		"sh", "-ec", script, "sh", group, "bash", filepath.Join(m.site.dir, "boot.sh"), m.site.lower, m.disk}, m.site.binds...)
+	m.outer = exec.Command("unshare", argv...)
+	console, err := os.Create(filepath.Join(m.disk, "console.log"))
+	if err != nil {
+		return err
+	}
+	defer console.Close()
+	m.outer.Stdout, m.outer.Stderr = console, console
+	if err := m.site.starter.start(m.outer); err != nil {
+		return err
+	}
+	err = waitFor(m.Name+" to build its root", func() error {
+		b, err := os.ReadFile(filepath.Join(m.disk, "booted"))
+		if err == nil && len(b) == 0 {
+			err = fmt.Errorf("not yet: %s", m.console())
+		}
+		return err
+	})
+	if err == nil {
+		m.pid, err = childOf(m.outer.Process.Pid)
+	}
+	return err
+}
+
+func (m *Machine) console() string {
+	b, _ := os.ReadFile(filepath.Join(m.disk, "console.log"))
+	return string(b)
+}
+
+// PowerOff cuts the power. Only the disk remains.
+func (m *Machine) PowerOff() {
+	if m.outer == nil {
+		return
+	}
+	if m.pid != 0 { // 0 if the machine never started; kill(0) would kill this process group
+		_ = syscall.Kill(m.pid, syscall.SIGKILL) // with PID 1, the kernel kills all other processes
+	}
+	_ = m.outer.Process.Kill()
+	_ = m.outer.Wait()
+	m.outer = nil
+	m.site.t.Logf("%s: processor time: %s", m.Name, usage(m.cgroup))
+	removeCgroup(m.cgroup)
+}
+
+// WaitOff waits until the machine has turned itself off.
+func (m *Machine) WaitOff() {
+	m.site.t.Helper()
+	m.site.must(waitFor(m.Name+" to turn itself off", func() error {
+		if syscall.Kill(m.pid, 0) == nil {
+			return errors.New("it runs")
+		}
+		return nil
+	}))
+	m.PowerOff()
+}
+
+// Reboot cuts the power and turns the machine on again.
+func (m *Machine) Reboot() {
+	m.site.t.Helper()
+	m.PowerOff()
+	m.Boot()
+}
+
+// Try runs a command on the machine.
+func (m *Machine) Try(argv ...string) (string, error) {
+	out, err := m.command(argv...).CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("%s: %s: %w: %s", m.Name, strings.Join(argv, " "), err, out)
+	}
+	return string(out), err
+}
+
+// Run runs a command on the machine. The test fails if the command does.
+func (m *Machine) Run(argv ...string) string {
+	m.site.t.Helper()
+	out, err := m.Try(argv...)
+	m.site.must(err)
+	return out
+}
+
+// Shell runs a script on the machine.
+func (m *Machine) Shell(script string) string {
+	m.site.t.Helper()
+	return m.Run("sh", "-ec", script)
+}
+
+// WaitFor waits until check returns nil, at most for patience. On a timeout it prints
+// the status and the journal of a unit.
+func (m *Machine) WaitFor(what, unit string, check func() error) {
+	m.site.t.Helper()
+	if err := waitFor(m.Name+": "+what, check); err != nil {
+		status, _ := m.Try("systemctl", "status", "--no-pager", "-l", "-n", "30", unit)
+		if refused, _ := m.Try("find", generator.RuntimeDir, "-name", generator.RefusedName); refused != "" {
+			m.site.t.Fatalf("%s, and a start was refused\n%s", err.Error(), status) // more time would not help
+		}
+		m.site.t.Fatalf("%v\n%s", err, status)
+	}
+}
+
+const patience = 3 * time.Minute
+
+// waitFor pauses four times as long as a check takes. A check runs commands, and the
+// machine needs the processor for what it is waited for.
+func waitFor(what string, check func() error) error {
+	for end := time.Now().Add(patience); ; {
+		start := time.Now()
+		err := check()
+		if err == nil {
+			return nil
+		}
+		if time.Now().After(end) {
+			return timelimit.Errorf("wait for %s: timeout after %s: %w", what, patience, err)
+		}
+		time.Sleep(max(50*time.Millisecond, 4*time.Since(start)))
+	}
+}

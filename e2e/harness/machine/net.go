@@ -1,0 +1,134 @@
+package machine
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"runtime"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/netns"
+)
+
+// network is a private network namespace with a switch for each of the two links of the machines.
+// It has no connection to the outside.
+type network struct{ holder *exec.Cmd }
+
+func newNetwork(s *starter) (*network, error) {
+	holder := exec.Command("unshare", "--net", "--", "sleep", "infinity")
+	if err := s.start(holder); err != nil {
+		return nil, fmt.Errorf("create a network: %w", err)
+	}
+	n := &network{holder}
+	if err := waitFor("the network namespace", func() error { return differs(holder.Process.Pid, "net") }); err != nil {
+		return nil, err
+	}
+	return n, nsenter(holder.Process.Pid, "-n").ip("link add switch up type bridge", "link add storage up type bridge", "link set lo up")
+}
+
+// plug connects a machine, given by its PID 1. As many real hosts, it has a docker0 with the same
+// address as all others, and a second interface. The commands in early run before its first unit.
+func (n *network) plug(pid int, name string, number int, early ...string) error {
+	err := nsenter(n.holder.Process.Pid, "-n").ip(
+		fmt.Sprintf("link add %s type veth peer name eth0 netns %d", name, pid),
+		fmt.Sprintf("link add %sx type veth peer name eth1 netns %d", name, pid),
+		"link set "+name+" master switch up",
+		"link set "+name+"x master storage up")
+	if err != nil {
+		return err
+	}
+	return nsenter(pid, "-n").ip(slices.Concat(
+		[]string{"link set lo up", "link set eth0 up"}, netns.Docker(), early,
+		[]string{"link set eth1 up", fmt.Sprintf("addr add 192.168.99.%d/24 dev eth1", number)})...)
+}
+
+// lease returns the commands of ip(8) that do what a DHCP client does.
+func (m *Machine) lease() []string {
+	return []string{"addr add " + m.Addr + "/24 dev eth0", "route add default via 10.99.0.254"}
+}
+
+// Lease gives a machine its address after PowerOn.
+func (m *Machine) Lease() {
+	m.site.t.Helper()
+	m.site.must(nsenter(m.pid, "-n").ip(m.lease()...))
+}
+
+// LoseLease takes the address of a machine away, and with it the default route.
+func (m *Machine) LoseLease() {
+	m.site.t.Helper()
+	m.site.must(nsenter(m.pid, "-n").ip("addr flush dev eth0"))
+}
+
+// Listen opens a port of this process that the machines reach. No machine has the address.
+func (s *Site) Listen(addr string, port int) net.Listener {
+	s.t.Helper()
+	s.must(s.net.run("ip addr add " + addr + "/24 dev switch"))
+	l, err := s.net.listen(fmt.Sprintf("%s:%d", addr, port))
+	s.must(err)
+	s.t.Cleanup(func() { _ = l.Close() })
+	return l
+}
+
+// listen opens a socket on a thread that enters the network, and ends with its goroutine.
+func (n *network) listen(addr string) (l net.Listener, err error) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		runtime.LockOSThread()
+		if err = n.enter(); err == nil {
+			l, err = net.Listen("tcp", addr)
+		}
+	}()
+	<-done
+	return l, err
+}
+
+func (n *network) enter() error {
+	namespace, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", n.holder.Process.Pid))
+	if err != nil {
+		return err
+	}
+	defer namespace.Close()
+	return unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET)
+}
+
+func (n *network) run(script string) error { return nsenter(n.holder.Process.Pid, "-n").run(script) }
+
+func (n *network) close() {
+	_ = n.holder.Process.Kill()
+	_ = n.holder.Wait()
+}
+
+// inside is a command prefix that enters the namespaces of a process.
+type inside []string
+
+func nsenter(pid int, namespaces ...string) inside {
+	return append(append(inside{"nsenter", "-t", fmt.Sprint(pid)}, namespaces...), "--")
+}
+
+func (in inside) command(argv ...string) *exec.Cmd {
+	all := append(append([]string{}, in...), argv...)
+	return exec.Command(all[0], all[1:]...)
+}
+
+func (in inside) run(script string) error {
+	out, err := in.command("sh", "-ec", script).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("%s: %w: %s", script, err, strings.TrimSpace(string(out)))
+	}
+	return nil
+}
+
+// ip runs commands of ip(8) in one process.
+func (in inside) ip(lines ...string) error {
+	cmd := in.command("ip", "-batch", "-")
+	cmd.Stdin = strings.NewReader(strings.Join(lines, "\n"))
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("ip %q: %w: %s", lines, err, out)
+	}
+	return nil
+}

@@ -1,0 +1,29 @@
+package netns
+
+import (
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/need"
+)
+
+// NeedFirewall skips a test unless CloseFirewall can work.
+func NeedFirewall(t testing.TB) {
+	t.Helper()
+	Need(t)
+	need.Programs(t, "a firewall", "nft")
+}
+
+// CloseFirewall acts like the default zone of firewalld: the host rejects new inbound connections, except
+// those from the given ports, and keeps the established ones.
+func (p *Port) CloseFirewall(except ...*Port) error {
+	rules := []string{"table inet zone { chain input { type filter hook input priority 10", "ct state established,related accept", "iif lo accept"}
+	for _, from := range except {
+		rules = append(rules, "ip saddr "+from.Addr+" accept")
+	}
+	// The kernel tracks connections only while a rule asks for it. It takes an older one for new at first.
+	rules = append(rules, "tcp flags & (syn|ack) != syn accept", "reject with icmpx admin-prohibited; }; }")
+	return p.batch("nft", "-f", append([]string{"flush ruleset"}, rules...)...)
+}
+
+// OpenFirewall ends CloseFirewall.
+func (p *Port) OpenFirewall() error { return p.batch("nft", "-f", "flush ruleset") }

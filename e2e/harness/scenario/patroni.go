@@ -1,0 +1,90 @@
+package scenario
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+)
+
+func NeedPatroni(t *testing.T) {
+	t.Helper()
+	if err := cluster.CanRunPatroni(); err != nil {
+		t.Skipf("Patroni is NOT TESTED: %v", err)
+	}
+}
+
+// Patroni4Modules returns the Python modules of Debian 13's Patroni.
+func Patroni4Modules(t *testing.T) string {
+	t.Helper()
+	root := machine.Root(t, "trixie")
+	modules := filepath.Join(root, "opt/patroni/usr/lib/python3/dist-packages")
+	if _, err := os.Stat(modules); err != nil {
+		t.Skipf("Patroni 4 is NOT TESTED: %s does not have it: remove that, and run make rootfs", root)
+	}
+	return modules
+}
+
+// TransferLeadership raises the raft term: the leader of two hosts hands over to the other one.
+func (s *Scenario) TransferLeadership(pair []*cluster.Host) {
+	s.Helper()
+	s.Lab.WaitFor("the leader to hand over", func(context.Context) error {
+		leader := s.Lab.WaitLeader(pair...)
+		next, _ := leader.Membership().Of(Without(pair, leader)[0])
+		_, err := leader.Client().MoveLeader(s.Context(), next.ID) // fails if an election comes between
+		return err
+	})
+}
+
+// WantPostgresWrites waits until Patroni renews its leader key in the cluster of a host, and
+// PostgreSQL takes a write. A write alone proves little: Patroni may not have noticed yet that
+// it has lost etcd.
+func (s *Scenario) WantPostgresWrites(p *cluster.Patroni, at *cluster.Host) {
+	s.Helper()
+	client, least := at.Client(), int64(0)
+	s.Lab.WaitFor("Patroni to renew its leader key", func(ctx context.Context) error {
+		left, err := leaseLeft(ctx, client, "/service/test/leader")
+		switch {
+		case err != nil:
+			return err
+		case least != 0 && left > least:
+			return nil
+		}
+		least = left
+		return fmt.Errorf("its lease has %d s left", left)
+	})
+	s.Lab.WaitFor("PostgreSQL to take a write", p.TryWrite)
+}
+
+// leaseLeft returns the seconds until a key expires.
+func leaseLeft(ctx context.Context, client *clientv3.Client, key string) (int64, error) {
+	found, err := client.Get(ctx, key)
+	if err != nil || len(found.Kvs) == 0 {
+		return 0, errors.Join(fmt.Errorf("there is no key %s", key), err)
+	}
+	lease, err := client.TimeToLive(ctx, clientv3.LeaseID(found.Kvs[0].Lease))
+	if err != nil {
+		return 0, err
+	}
+	return lease.TTL, nil
+}
+
+// WantPostgresReadOnly waits until Patroni has demoted PostgreSQL, as it does without etcd.
+func (s *Scenario) WantPostgresReadOnly(p *cluster.Patroni) {
+	s.Helper()
+	s.Lab.WaitFor("Patroni to demote PostgreSQL", func(ctx context.Context) error {
+		err := p.TryWrite(ctx)
+		if err != nil && strings.Contains(err.Error(), "read-only transaction") {
+			return nil
+		}
+		return errors.Join(errors.New("it is not read-only"), err)
+	})
+}

@@ -1,0 +1,101 @@
+package scenario
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/internal/secret"
+)
+
+// SecretGroup is a site whose hosts have one secret and the same flags.
+type SecretGroup struct {
+	*Scenario
+	SecretFile  string // of the secret
+	SharedFlags []string
+	asker       *cluster.Host // no member
+}
+
+func NewSecretGroup(s *Scenario, founders []*cluster.Host, more ...string) *SecretGroup {
+	s.Helper()
+	l := &SecretGroup{Scenario: s, SecretFile: filepath.Join(s.TempDir(), "etcd.secret")}
+	if err := os.WriteFile(l.SecretFile, []byte(s.Lab.Elastic("secret", "new").Stdout), 0o600); err != nil {
+		s.Fatal(err)
+	}
+	l.SharedFlags = append([]string{"--secret-file=" + l.SecretFile, HostsFlag(founders), "-dead-after=3s", "-timeout=90s"}, more...)
+	return l
+}
+
+// StartElastic starts elastic-etcd on a host. Hosts that share one loopback are given their address.
+func (l *SecretGroup) StartElastic(h *cluster.Host, args ...string) *cluster.Running {
+	l.Helper()
+	own := []string{"--data-dir=" + h.DataDir, l.VersionFlag(h)}
+	if !l.Lab.Untidy() {
+		own = append(own, "--address="+h.Addr)
+	}
+	return h.ElasticBare(slices.Concat(args[:1], l.SharedFlags, own, args[1:])...)
+}
+
+// BootAll starts the etcd of each host with nothing but the output of elastic-etcd in a format.
+func (l *SecretGroup) BootAll(reason, format string, hosts []*cluster.Host, more ...string) {
+	l.Helper()
+	var runs []*cluster.Running
+	for _, h := range hosts {
+		runs = append(runs, l.StartElastic(h, append([]string{"-o=" + format}, more...)...))
+	}
+	for i := range l.InExitOrder(runs) {
+		r := runs[i].Wait()
+		l.Want(r, 0, reason)
+		if format == "flags" {
+			hosts[i].Launch(AdvisedEnv(r), strings.Fields(r.Stdout)...)
+		} else {
+			hosts[i].Launch(AdvisedEnv(r), "--config-file="+l.SaveConfig(r.Stdout))
+		}
+	}
+}
+
+// WaitVoters asks as a host that is no member, with the secret alone. It returns the cluster's line.
+func (l *SecretGroup) WaitVoters(n int) (first string) {
+	l.Helper()
+	if l.asker == nil {
+		l.asker = l.Lab.Host(etcds.Newest())
+	}
+	l.Lab.WaitFor(fmt.Sprint(n, " healthy voters"), func(context.Context) error {
+		r := l.asker.ElasticBare(append([]string{"status"}, l.SharedFlags...)...).Wait()
+		if !strings.Contains(r.Stdout, fmt.Sprintf("%d of %[1]d voter", n)) {
+			return fmt.Errorf("%s", r)
+		}
+		first, _, _ = strings.Cut(r.Stdout, ",")
+		return nil
+	})
+	return first
+}
+
+func (l *SecretGroup) CAs() secret.CAs {
+	l.Helper()
+	cas, err := secret.ReadFile(l.SecretFile)
+	if err != nil {
+		l.Fatal(err)
+	}
+	return cas
+}
+
+// WantOutput runs a command, and wants its exit code and these texts in its output or its log.
+func (l *SecretGroup) WantOutput(h *cluster.Host, code int, command string, texts ...string) string {
+	l.Helper()
+	r := l.StartElastic(h, strings.Fields(command)...).Wait()
+	if r.Code != code {
+		l.Fatalf("%s: want the exit code %d: %s", command, code, r)
+	}
+	for _, text := range texts {
+		if !strings.Contains(r.Stdout+r.Stderr, text) {
+			l.Fatalf("%s: want %q: %s", command, text, r)
+		}
+	}
+	return r.Stdout
+}

@@ -1,0 +1,62 @@
+package systemd
+
+import (
+	"crypto/tls"
+	"errors"
+	"regexp"
+	"strings"
+	"sync/atomic"
+
+	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+)
+
+// FollowManual types the block after some words of a page, and returns what it prints. Each
+// command must succeed. The pairs replace the example's names, and 10.0.0.1 is the machine.
+func (f *Fleet) FollowManual(m *machine.Machine, file, words string, pairs ...string) string {
+	f.Helper()
+	b := page.After(f, file, words)
+	if len(b.Commands) == 0 {
+		f.Fatalf("%s has no commands", b.Place)
+	}
+	script := "{ " + strings.Join(b.Commands, "\n} && { ") + "\n}" // sh -e ignores a failure before &&
+	script = strings.NewReplacer(append(pairs, "10.0.0.1", m.Addr)...).Replace(script)
+	out := m.Run("bash", "-o", "pipefail", "-c", "unset TMPDIR; cd /root && "+script)
+	f.Logf("%s on %s:\n%s", b.Place, m.Name, out)
+	return out
+}
+
+func (f *Fleet) WantContains(text, part string) {
+	f.Helper()
+	if !strings.Contains(text, part) {
+		f.Errorf("%q is not in\n%s", part, text)
+	}
+}
+
+// ReadmeFleet has hosts with Debian's etcd, on which nothing is typed but what the pages say.
+type ReadmeFleet struct {
+	*Fleet
+	Secret, Setup string
+	ByName        bool                       // --hosts has names
+	AppTLS        atomic.Pointer[tls.Config] // for the next connection of startClient
+}
+
+// WantVoters waits until these hosts are the healthy voters, and may not found again.
+func (s *ReadmeFleet) WantVoters(hosts ...*machine.Machine) {
+	s.Helper()
+	hosts[0].WaitFor("a healthy cluster", "etcd.service", func() error {
+		out, err := hosts[0].Try("elastic-etcd", "status")
+		for _, m := range hosts {
+			if !regexp.MustCompile(`(leader|voter) +answers, follows the log .*//(` + regexp.QuoteMeta(m.Addr) + `|` + m.Name + `):2380`).MatchString(out) {
+				return errors.Join(errors.New(m.Addr+" is no healthy voter:\n"+out), err)
+			}
+		}
+		if strings.Count(out, ":2380") != len(hosts) {
+			return errors.New("there are other members:\n" + out)
+		}
+		return nil // status ends with 3 for a cluster of two
+	})
+	for _, m := range hosts {
+		WaitPermitRemoved(m)
+	}
+}

@@ -1,0 +1,108 @@
+package systemd
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+)
+
+// Writer is a client that writes one number after the other to a cluster.
+type Writer struct {
+	f       *Fleet
+	stop    context.CancelFunc
+	last    chan int
+	slowest time.Duration // read it after last
+}
+
+func (f *Fleet) StartWriter(hosts []*machine.Machine) *Writer {
+	ctx, stop := context.WithCancel(f.Context())
+	w := &Writer{f: f, stop: stop, last: make(chan int, 1)}
+	go func() {
+		n := 0
+		for start := time.Now(); ctx.Err() == nil && write(ctx, hosts, n+1); start = time.Now() {
+			n++
+			w.slowest = max(w.slowest, time.Since(start))
+		}
+		w.last <- n
+	}()
+	return w
+}
+
+// write tries one host after the other, as clients of etcd do.
+func write(ctx context.Context, hosts []*machine.Machine, n int) bool {
+	value := base64.StdEncoding.EncodeToString([]byte(strconv.Itoa(n)))
+	for i := n; ctx.Err() == nil; i++ {
+		out, err := PostToGateway(hosts[i%len(hosts)], "/v3/kv/put", `{"key":"bg==","value":"`+value+`"}`)
+		if err == nil && strings.Contains(out, " 200 OK") {
+			return true
+		}
+	}
+	return false
+}
+
+// Verify stops the client. The cluster must have its last write.
+func (w *Writer) Verify(hosts []*machine.Machine) {
+	w.f.Helper()
+	w.stop()
+	n := <-w.last
+	out, err := PostToGateway(hosts[0], "/v3/kv/range", `{"key":"bg=="}`)
+	value := base64.StdEncoding.EncodeToString([]byte(strconv.Itoa(n)))
+	next := base64.StdEncoding.EncodeToString([]byte(strconv.Itoa(n + 1))) // not acknowledged when the client stopped
+	if err != nil || n < len(hosts) || !strings.Contains(out, `"`+value+`"`) && !strings.Contains(out, `"`+next+`"`) {
+		w.f.Errorf("after %d writes: %v: %s", n, err, out)
+	}
+	w.f.Logf("%d writes, of which the slowest took %s with its retries", n, w.slowest) // an election takes one to three seconds
+}
+
+// ReconnectSoon lets a client notice at once that a member is back.
+var ReconnectSoon = grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: time.Second / 4, Multiplier: 1, MaxDelay: time.Second / 4}, MinConnectTimeout: 5 * time.Second}
+
+// KeyWriter writes the keys w/0, w/1 and so on. It tries each until the cluster acknowledges it.
+type KeyWriter struct {
+	Acknowledged atomic.Int64
+	LongestPause atomic.Int64 // between two acknowledgements, in nanoseconds
+	Cancel       context.CancelFunc
+}
+
+func (w *KeyWriter) Run(ctx context.Context, c *clientv3.Client) {
+	last := time.Now()
+	for pace := time.Tick(200 * time.Millisecond); ctx.Err() == nil; <-pace {
+		attempt, cancel := context.WithTimeout(ctx, 2*time.Second)
+		if _, err := c.Put(attempt, fmt.Sprint("w/", w.Acknowledged.Load()), ""); err == nil {
+			w.Acknowledged.Add(1)
+			w.LongestPause.Store(max(w.LongestPause.Load(), int64(time.Since(last))))
+			last = time.Now()
+		}
+		cancel()
+	}
+}
+
+// Stop returns the number of acknowledged writes.
+func (w *KeyWriter) Stop() int64 {
+	w.Cancel()
+	return w.Acknowledged.Load()
+}
+
+// LostKeys returns those of the writer's first n keys that a response lacks.
+func LostKeys(got *clientv3.GetResponse, n int64) (lost []string) {
+	has := map[string]bool{}
+	for _, kv := range got.Kvs {
+		has[string(kv.Key)] = true
+	}
+	for i := range n {
+		if key := fmt.Sprint("w/", i); !has[key] {
+			lost = append(lost, key)
+		}
+	}
+	return lost
+}

@@ -1,0 +1,303 @@
+package bench
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+)
+
+// row logs a line of the table.
+func row(b *testing.B, what, takes, beside string) {
+	b.Helper()
+	b.Logf("| %s | %s | %s | `%s` |", what, takes, beside, b.Name())
+}
+
+// rounds has how long both sides took in each round.
+type rounds struct{ tool, bare []time.Duration }
+
+// compare runs both sides alternately, and logs a row with the medians. The speed of a
+// shared machine drifts, so the ratio is that of the median round.
+func compare(b *testing.B, what, beside string, tool, bare func() time.Duration) {
+	b.Helper()
+	var r rounds
+	for b.Loop() {
+		r.tool, r.bare = append(r.tool, tool()), append(r.bare, bare())
+	}
+	r.report(b, what, beside)
+}
+
+func (r rounds) report(b *testing.B, what, beside string) {
+	b.Helper()
+	row(b, what, short(median(r.tool)), fmt.Sprintf("%.2f × %s", median(r.ratios()), beside))
+	b.ReportMetric(0, "ns/op")
+}
+
+func (r rounds) ratios() []float64 {
+	var x []float64
+	for i := range r.tool {
+		x = append(x, float64(r.tool[i])/float64(r.bare[i]))
+	}
+	return x
+}
+
+func median[T cmp.Ordered](all []T) T { return slices.Sorted(slices.Values(all))[len(all)/2] }
+
+// short writes a duration with two digits.
+func short(d time.Duration) string {
+	switch {
+	case d < 10*time.Millisecond:
+		return fmt.Sprintf("%.1f ms", d.Seconds()*1000)
+	case d < 100*time.Millisecond:
+		return fmt.Sprintf("%.0f ms", d.Seconds()*1000)
+	}
+	return fmt.Sprintf("%.2f s", d.Seconds())
+}
+
+func timed(f func()) time.Duration {
+	start := time.Now()
+	f()
+	return time.Since(start)
+}
+
+// etcdctl builds the tool of the same release.
+func etcdctl(b *testing.B) string {
+	b.Helper()
+	root, err := etcds.RepositoryRoot()
+	if err != nil {
+		b.Fatal(err)
+	}
+	return program(b, filepath.Join(root, "e2e/etcds", scenario.BenchmarkVersion), "go.etcd.io/etcd/etcdctl/v3")
+}
+
+func (s *bench) run(h *cluster.Host, reason string, more ...string) time.Duration {
+	s.B.Helper()
+	r := s.start(h, more...).Wait()
+	if r.Code != 0 {
+		s.B.Fatalf("want %s, got %s", reason, r)
+	}
+	s.told = r.Stdout
+	return r.Took
+}
+
+// start runs elastic-etcd as an operator does: not as frugal as in the tests.
+func (s *bench) start(h *cluster.Host, more ...string) *cluster.Running {
+	s.B.Helper()
+	flags := []string{"-o=flags", "-discovery=" + s.token, "-etcd-version=3.6.0", "-dead-after=1s", "-timeout=60s"}
+	return s.lab.ElasticStart(cluster.Command{Args: slices.Concat(h.IdentityFlags(), flags, more), Env: asOperators, Dir: filepath.Dir(h.DataDir)})
+}
+
+// bench is a running cluster of three that was founded with a token.
+type bench struct {
+	*testing.B
+	lab   *cluster.Lab
+	disco *cluster.Discovery
+	token string
+	hosts []*cluster.Host
+	told  string // the output of the last run
+}
+
+func newBench(b *testing.B) *bench {
+	b.Helper()
+	return newBenchIn(b, cluster.New(b))
+}
+
+func newBenchIn(b *testing.B, lab *cluster.Lab) *bench {
+	b.Helper()
+	s := &bench{B: b, lab: lab, disco: lab.StartDiscovery(), hosts: lab.Hosts(3, scenario.BenchmarkVersion)}
+	s.token = s.disco.NewToken(3)
+	for i, r := range s.decide(s.token, s.hosts) {
+		s.hosts[i].StartWith(r.Stdout)
+	}
+	lab.WaitHealthy(3, s.hosts...)
+	return s
+}
+
+// decide runs elastic-etcd on all hosts at once and returns the results.
+func (s *bench) decide(token string, hosts []*cluster.Host) []cluster.Result {
+	s.B.Helper()
+	var runs []*cluster.Running
+	for _, h := range hosts {
+		runs = append(runs, h.ElasticStart("-o=flags", "-discovery="+token))
+	}
+	var results []cluster.Result
+	for _, run := range runs {
+		r := run.Wait()
+		if r.Code != 0 {
+			s.B.Fatalf("found: %s", r)
+		}
+		results = append(results, r)
+	}
+	return results
+}
+
+func BenchmarkResume(b *testing.B) {
+	s := newBench(b)
+	s.hosts[2].Stop()
+	ctl := etcdctl(b)
+	compare(b, "start a member that has its data", "`etcdctl member list`", func() time.Duration { return s.run(s.hosts[2], "resume-member") },
+		func() time.Duration { return runOnce(b, ctl, "--endpoints="+s.hosts[0].ClientURL(), "member", "list") })
+}
+
+// BenchmarkRestart restarts a member through elastic-etcd, and without it, until it serves.
+func BenchmarkRestart(b *testing.B) {
+	s := newBench(b)
+	h := s.hosts[2]
+	h.Stop()
+	s.run(h, "resume-member")
+	s.serve(h)
+	compare(b, "restart a member, until it serves", "etcd alone", func() time.Duration {
+		h.Stop()
+		return timed(func() { s.run(h, "resume-member"); s.serve(h) })
+	}, func() time.Duration {
+		h.Stop()
+		return timed(func() { s.serve(h) })
+	})
+}
+
+// BenchmarkJoin adds a host that never starts. It removes the host again, which is not
+// measured. Each round has another peer URL: etcd gives a URL that is added twice
+// within a second the same ID, and rejects the ID of a removed member.
+func BenchmarkJoin(b *testing.B) {
+	s := newBench(b)
+	fresh := s.lab.Host(scenario.BenchmarkVersion)
+	ctl, port := etcdctl(b), 3000
+	next := func() string {
+		port++
+		return strings.Replace(fresh.PeerURL(), ":2380", fmt.Sprintf(":%d", port), 1)
+	}
+	s.undo(s.hosts[0].Add(next())) // waits until etcd considers its cluster old enough
+	compare(b, "join", "`etcdctl member add`", func() time.Duration {
+		took := s.run(fresh, "join-listed", "-cluster-size=0", "-initial-advertise-peer-urls="+next())
+		s.undo(s.unstarted())
+		return took
+	}, func() time.Duration {
+		took := runOnce(b, ctl, "--endpoints="+s.hosts[0].ClientURL(), "member", "add", "fresh", "--peer-urls="+next())
+		s.undo(s.unstarted())
+		return took
+	})
+	most := peak(s.start(fresh, "-cluster-size=0", "-initial-advertise-peer-urls="+next()).Pid())
+	s.undo(s.unstarted())
+	row(b, "memory of a join", fmt.Sprintf("%.0f MiB", most), fmt.Sprintf("%.2f × `etcdctl member list`", most/peakOf(b, ctl, "--endpoints="+s.hosts[0].ClientURL(), "member", "list")))
+}
+
+// unstarted returns the ID of the member that was added last.
+func (s *bench) unstarted() uint64 {
+	s.B.Helper()
+	for _, m := range s.hosts[0].Members() {
+		if len(m.ClientURLs) == 0 {
+			return m.ID
+		}
+	}
+	s.B.Fatal("no member was added")
+	return 0
+}
+
+// undo removes a member, and the intent and the join record of its host. Each round has
+// another peer URL, so the next one would wait for them.
+func (s *bench) undo(id uint64) {
+	s.B.Helper()
+	s.hosts[0].Remove(id)
+	if _, err := s.hosts[0].Client().Delete(s.B.Context(), "_elastic-etcd/", clientv3.WithPrefix()); err != nil {
+		s.B.Fatalf("delete the intent of the last round: %v", err)
+	}
+}
+
+// BenchmarkFound founds a cluster of three with a new token, until all serve. The bare side
+// starts the etcds at once with the same list.
+func BenchmarkFound(b *testing.B) {
+	lab := cluster.New(b)
+	s := &bench{B: b, lab: lab, disco: lab.StartDiscovery()}
+	var told []cluster.Result
+	start := func() {
+		for i, r := range told {
+			s.hosts[i].StartWith(r.Stdout)
+		}
+		s.lab.WaitFor("the cluster to serve", func(ctx context.Context) error { return s.healthy(ctx) })
+	}
+	compare(b, "found a cluster of three, until it serves", "the same with a static list", func() time.Duration {
+		token, hosts := s.disco.NewToken(3), s.freshHosts()
+		return timed(func() { told = s.decide(token, hosts); start() })
+	}, func() time.Duration {
+		s.freshHosts()
+		return timed(start)
+	})
+}
+
+// healthy asks all hosts, as a load balancer would.
+func (s *bench) healthy(ctx context.Context) error {
+	for _, h := range s.hosts {
+		if _, err := scenario.HTTPGet(ctx, h.ClientURL()+"/health"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// freshHosts returns three hosts without data. Each round uses the same addresses.
+func (s *bench) freshHosts() []*cluster.Host {
+	if s.hosts == nil {
+		s.hosts = s.lab.Hosts(3, scenario.BenchmarkVersion)
+		return s.hosts
+	}
+	for _, h := range s.hosts {
+		h.Kill()
+		h.Wipe()
+	}
+	return s.hosts
+}
+
+// BenchmarkGenerator compares the generator of the packages with an empty Go program, on
+// this host, which has no configuration. systemd waits for the generator at every boot and
+// reload.
+func BenchmarkGenerator(b *testing.B) {
+	root, err := etcds.RepositoryRoot()
+	if err != nil {
+		b.Fatal(err)
+	}
+	generator, empty, out := program(b, filepath.Join(root, "generator/command")), emptyProgram(b), b.TempDir()
+	compare(b, "the generator, at each boot and reload", "an empty Go program",
+		func() time.Duration { return runOnce(b, generator, out, out, out) }, func() time.Duration { return runOnce(b, empty) })
+}
+
+func emptyProgram(b *testing.B) string {
+	b.Helper()
+	dir := b.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte("package main\n\nfunc main() {}\n"), 0o644); err != nil {
+		b.Fatal(err)
+	}
+	return program(b, dir, "main.go")
+}
+
+// program builds the program in a directory.
+func program(b *testing.B, dir string, files ...string) string {
+	b.Helper()
+	binary := filepath.Join(b.TempDir(), "program")
+	cmd := exec.Command("go", append([]string{"build", "-ldflags=-s -w", "-o", binary}, files...)...)
+	cmd.Dir = dir
+	if out, err := cmd.CombinedOutput(); err != nil {
+		b.Fatalf("build a program: %v: %s", err, out)
+	}
+	return binary
+}
+
+func runOnce(b *testing.B, argv ...string) time.Duration {
+	b.Helper()
+	return timed(func() {
+		if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err != nil {
+			b.Fatalf("%q: %v: %s", argv, err, out)
+		}
+	})
+}

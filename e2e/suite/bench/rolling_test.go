@@ -1,0 +1,117 @@
+package bench
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/repo"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// BenchmarkRolling restarts three booted hosts by restart --all, with the timer as it is shipped, and
+// by systemctl. A client writes at each member meanwhile.
+func BenchmarkRolling(b *testing.B) {
+	const promised = time.Minute + 3*10*time.Second
+	site := machine.New(b, "/")
+	hosts := bootThree(b, site)
+	clients := clientOfEach(b, site, hosts)
+	var total, pauses rounds
+	for b.Loop() {
+		pauses.tool = append(pauses.tool, longestWithoutWrite(b, clients, func() {
+			total.tool = append(total.tool, timed(func() { hosts[0].Run("elastic-etcd", "restart", "--all") }))
+		}))
+		pauses.bare = append(pauses.bare, longestWithoutWrite(b, clients, func() {
+			asLong := time.After(total.tool[len(total.tool)-1]) // the longest of all pauses grows with the time
+			for _, m := range hosts {
+				m.Run("systemctl", "restart", "etcd")
+				waitTolerant(m)
+			}
+			<-asLong
+		}))
+		total.bare = append(total.bare, promised)
+	}
+	total.report(b, "`restart --all` of three", "one period of the timer and 10 s a member")
+	pauses.report(b, "no write is acknowledged during `restart --all`", "`systemctl restart` on one host after the other, watched for as long")
+}
+
+// bootThree sets three hosts up with a secret, and waits until each timer has run once.
+func bootThree(b *testing.B, site *machine.Site) (hosts []*machine.Machine) {
+	etcd, err := etcds.Binary(scenario.BenchmarkVersion)
+	if err != nil {
+		b.Fatal(err)
+	}
+	elastic := cluster.New(b).Binary()
+	var addrs []string
+	for range 3 {
+		m := site.Machine()
+		m.Copy(elastic, "/usr/bin/elastic-etcd")
+		m.Copy(etcd, "/usr/bin/etcd")
+		m.Write("/etc/systemd/system/etcd.service", systemd.EtcdUnit, 0o644)
+		m.Link("/usr/bin/elastic-etcd", "/etc/systemd/system-generators/elastic-etcd-generator")
+		for _, unit := range []string{"elastic-etcd-maintain.service", "elastic-etcd-maintain.timer"} {
+			m.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/")+unit, "/etc/systemd/system/"+unit)
+		}
+		m.Boot()
+		hosts, addrs = append(hosts, m), append(addrs, m.Addr)
+	}
+	secret := hosts[0].Run("elastic-etcd", "secret", "new")
+	for _, m := range hosts {
+		systemd.PutFile(m, "/root/etcd.secret", secret)
+		m.Run("elastic-etcd", "setup", "--no-block", "--secret-file=/root/etcd.secret", "--new", "--dead-after=2s", "--hosts="+strings.Join(addrs, ","))
+	}
+	for _, m := range hosts {
+		waitTolerant(m)
+		m.Run("systemctl", "start", "elastic-etcd-maintain.service") // the first run compares the hashes
+	}
+	return hosts
+}
+
+// waitTolerant waits until all three voters are healthy.
+func waitTolerant(m *machine.Machine) {
+	m.WaitFor("three healthy voters", "etcd.service", func() error {
+		_, err := m.Try("elastic-etcd", "status")
+		return err
+	})
+}
+
+// clientOfEach connects to each member with a certificate, which needs no new login after a restart.
+func clientOfEach(b *testing.B, site *machine.Site, hosts []*machine.Machine) (clients []*clientv3.Client) {
+	on := hosts[0]
+	var app scenario.Application
+	if err := json.Unmarshal([]byte(on.Shell("cd /root; elastic-etcd client add app --prefix / --no-password --out app -o json 2>/dev/null")), &app); err != nil {
+		b.Fatal(err)
+	}
+	pair, err := tls.X509KeyPair([]byte(on.Run("cat", app.Cert)), []byte(on.Run("cat", app.Key)))
+	if err != nil {
+		b.Fatal(err)
+	}
+	config := &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()}
+	config.RootCAs.AppendCertsFromPEM([]byte(on.Run("cat", app.CACert)))
+	site.Listen(systemd.PackageSiteAddr, 80) // for an address in the network
+	soon := grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1, MaxDelay: 50 * time.Millisecond}, MinConnectTimeout: 5 * time.Second}
+	for _, m := range hosts {
+		c, err := clientv3.New(clientv3.Config{
+			Endpoints: []string{"https://" + m.Addr + ":2379"}, TLS: config, Logger: zap.NewNop(),
+			DialOptions: []grpc.DialOption{grpc.WithContextDialer(site.Dial), grpc.WithConnectParams(soon)},
+		})
+		if err != nil {
+			b.Fatal(err)
+		}
+		b.Cleanup(func() { _ = c.Close() })
+		clients = append(clients, c)
+	}
+	return clients
+}

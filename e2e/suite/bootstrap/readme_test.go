@@ -1,0 +1,200 @@
+package bootstrap
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+)
+
+// TestReadme runs "A boot script" as it stands in docs/systemd.md. Then it types
+// the examples of other pages on this cluster, and compares what they print.
+func TestReadme(t *testing.T) {
+	slots.Parallel(t)
+	e := newExample(t)
+	e.makeToken()
+	e.found()
+	e.inspect()
+	e.replace()
+	e.rebootWithoutService()
+	e.leave()
+}
+
+// example has the machines of the pages: n1 to n5, and the discovery service.
+type example struct {
+	*testing.T
+	lab     *cluster.Lab
+	n       map[int]*cluster.Host
+	server  *cluster.Host
+	service *cluster.Running
+	token   string
+}
+
+func newExample(t *testing.T) *example {
+	t.Helper()
+	e := &example{T: t, lab: cluster.New(t), n: map[int]*cluster.Host{}}
+	for i, h := range e.lab.Hosts(5, "3.6") {
+		h.Name, h.DataDir = fmt.Sprint("n", i+1), h.Dir()+"/var/lib/etcd"
+		e.n[i+1] = h
+	}
+	e.server = e.lab.Host("3.6")
+	if err := os.MkdirAll(e.server.Dir()+"/var/lib", 0o755); err != nil {
+		t.Fatal(err)
+	}
+	return e
+}
+
+func (e *example) makeToken() {
+	readme := page.Pasted(e, "docs/discovery.md", "discovery serve")
+	e.service = e.server.Shell("exec " + e.local(e.server, strings.TrimSuffix(readme.Commands[0], "&")))
+	readme.Commands = readme.Commands[1:]
+	token := e.shows(e.server, readme)
+
+	deleted := page.Pasted(e, "docs/discovery.md", "discovery delete")
+	e.token = e.run(e.server, deleted.Commands[0])
+	deleted.Check(e, e.token+e.run(e.server, deleted.Commands[1]))
+	e.token = token
+}
+
+// found registers the founders in the order that docs/discovery.md shows.
+func (e *example) found() {
+	for _, h := range []*cluster.Host{e.n[2], e.n[3]} {
+		e.lab.WaitFor(h.Name+" to register", scenario.Logged(e.boot(h), "reason=founders-missing "))
+	}
+	e.boot(e.n[1])
+	e.lab.WaitHealthy(3, e.n[1], e.n[2], e.n[3])
+	(&scenario.Scenario{T: e.T, Lab: e.lab}).ExpireMembershipLock(e.n[1]) // a late founder may have left one
+	e.n[1].Put("key", "value")
+}
+
+func (e *example) inspect() {
+	e.shows(e.n[3], page.Pasted(e, "docs/operations.md", "resume-running").Plain(), e.adopted(e.n[3])...)
+	backups := append(e.adopted(e.n[1]), "ELASTIC_ETCD_SNAPSHOT_DIR=/var/backups/etcd")
+	save, check := page.Pasted(e, "docs/backup.md", "snapshot save"), page.Pasted(e, "docs/backup.md", "snapshot check").Plain()
+	e.lab.WaitFor("a snapshot with a version", func(context.Context) error { // etcd stores it after its start
+		e.shows(e.n[1], save, backups...)
+		return check.Compare(e.run(e.n[1], check.Commands[0]))
+	})
+}
+
+// replace puts n4 in the place of n3. Then there is no room for n5.
+func (e *example) replace() {
+	source := "ELASTIC_ETCD_DISCOVERY=" + e.token
+	e.lead(e.n[2], e.n[1], e.n[3]) // spares an election
+	e.n[3].Kill()
+	e.shows(e.n[1], page.Pasted(e, "docs/operations.md", "# elastic-etcd status\n").Plain(), "ELASTIC_ETCD_ENDPOINTS=http://10.0.0.1:2379")
+	e.shows(e.n[4], page.Pasted(e, "docs/operations.md", "plan --dead-after").Plain(), append(e.named(e.n[4]), source)...)
+	e.showsOnce(e.n[4], page.Pasted(e, "docs/systemd.md", "-o env"), source)
+	e.n[4].BootScript(e.local(e.n[4], "export "+source+"\n"+page.After(e, "docs/systemd.md", "Export them").Script()))
+	e.lab.WaitHealthy(3, e.n[1], e.n[2], e.n[4])
+	e.ends(e.n[4], "elastic-etcd promote", "promote-done", append(e.named(e.n[4]), source))
+	e.shows(e.server, page.Pasted(e, "docs/discovery.md", "discovery show"))
+	if r := e.boot(e.n[5]).Wait(); r.Code != 75 {
+		e.Errorf("the script must end before etcd starts: %s", r)
+	}
+}
+
+func (e *example) rebootWithoutService() {
+	if err := e.service.TryKill(); err != nil {
+		e.Fatal(err)
+	}
+	e.n[1].Kill()
+	e.boot(e.n[1])
+	e.lab.WaitHealthy(3, e.n[1], e.n[2], e.n[4])
+	if got := e.n[1].Get("key"); got != "value" {
+		e.Errorf("key is %q after the reboot", got)
+	}
+}
+
+func (e *example) leave() {
+	e.lead(e.n[2], e.n[1], e.n[4])
+	e.ends(e.n[2], "elastic-etcd leave", "leave-done", e.adopted(e.n[2]))
+}
+
+// lead makes a host the leader.
+func (e *example) lead(h *cluster.Host, others ...*cluster.Host) {
+	e.Helper()
+	member, _ := h.Membership().Of(h)
+	e.lab.WaitFor(h.Name+" to lead", func(ctx context.Context) error {
+		_, err := e.lab.WaitLeader(append(others, h)...).Client().MoveLeader(ctx, member.ID)
+		return err
+	})
+}
+
+// boot starts the boot script with the name and the address of a host.
+func (e *example) boot(h *cluster.Host) *cluster.Running {
+	e.Helper()
+	script := page.After(e, "docs/systemd.md", "Run this script on every machine").Text
+	return h.BootScript(e.local(h, strings.NewReplacer("=n1", "="+h.Name, "10.0.0.1", h.Addr).Replace(script)))
+}
+
+// adopted returns the configuration of a host that has endpoints and no token.
+func (e *example) adopted(h *cluster.Host) []string {
+	e.Helper()
+	return append(strings.Fields(page.After(e, "docs/adopt.md", "## Write the settings by hand").Text), e.named(h)...)
+}
+
+// named returns the settings that say which host this is.
+func (e *example) named(h *cluster.Host) []string {
+	return []string{"ELASTIC_ETCD_NAME=" + h.Name, "ELASTIC_ETCD_DATA_DIR=/var/lib/etcd", "ELASTIC_ETCD_INITIAL_ADVERTISE_PEER_URLS=" + h.PeerURL()}
+}
+
+// ends runs a command, which must succeed and log a reason.
+func (e *example) ends(h *cluster.Host, command, reason string, env []string) {
+	e.Helper()
+	if got := e.run(h, command, env...); !strings.Contains(got, "reason="+reason) {
+		e.Errorf("%s does not end in %s: %s", command, reason, got)
+	}
+}
+
+var exampleToken = regexp.MustCompile(`http://discovery\.example\.org:8087/\w+`)
+
+// local puts the token, the addresses and the paths of the lab into a text of a page.
+func (e *example) local(h *cluster.Host, text string) string {
+	pairs := []string{"/var/", h.Dir() + "/var/", "discovery.example.org", e.server.Addr, "10.0.0.100", e.server.Addr}
+	for i, n := range e.n {
+		pairs = append(pairs, fmt.Sprint("10.0.0.", i), n.Addr)
+	}
+	return strings.NewReplacer(pairs...).Replace(exampleToken.ReplaceAllString(text, e.token))
+}
+
+// try runs a command of a page. It returns what a terminal shows, and the exit code.
+func (e *example) try(h *cluster.Host, command string, env []string) (string, int) {
+	e.Helper()
+	r := h.Shell(e.local(h, "exec env "+strings.Join(env, " ")+" "+command+" 2>&1")).Wait()
+	return strings.TrimSpace(strings.ReplaceAll(r.Stdout, h.Dir(), "")), r.Code
+}
+
+// run is try for a command that must succeed.
+func (e *example) run(h *cluster.Host, command string, env ...string) string {
+	e.Helper()
+	got, code := e.try(h, command, env)
+	if code != 0 {
+		e.Fatalf("%s: exit code %d: %s", command, code, got)
+	}
+	return got
+}
+
+// shows repeats the command of a block until it prints what the page shows. On a busy
+// machine a member can lag for a moment.
+func (e *example) shows(h *cluster.Host, b page.Block, env ...string) (got string) {
+	e.Helper()
+	e.lab.WaitFor("the output of "+b.Place, func(context.Context) error {
+		got, _ = e.try(h, b.Commands[0], env)
+		return b.Compare(got)
+	})
+	return got
+}
+
+// showsOnce is shows for a command that changes the cluster.
+func (e *example) showsOnce(h *cluster.Host, b page.Block, env ...string) {
+	e.Helper()
+	b.Check(e, e.run(h, b.Commands[0], env...))
+}

@@ -1,0 +1,13 @@
+// Package compat holds the promise to programs: what a release offered stays.
+//
+// Each directory of testdata describes one release, so that the tests need no git history:
+//
+//   - api.txt has the exported declarations of its Go packages. apidiff compares them with
+//     today's.
+//   - names.txt has its commands, flags, variables, exit codes, reason codes, JSON keys,
+//     metrics and routes.
+//   - broken.txt lists what could not be kept. docs/upgrading.md has a step for each line.
+//
+// The tests name no private type and no file of the product, so code may move. A release adds
+// its directory with go test ./suite/compat -record=NAME, and nobody rewrites it.
+package compat

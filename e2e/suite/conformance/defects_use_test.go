@@ -1,0 +1,70 @@
+package conformance
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// hasDefect reports whether the table lists a defect for a release.
+func hasDefect(name, version string) bool {
+	release, _ := joiner.ParseRelease(version)
+	return slices.ContainsFunc(joiner.Defects(), func(d joiner.Defect) bool { return d.Name == name && d.Affects(release) })
+}
+
+// TestTxnDiverges holds the table to real servers. Only the member that gets a transaction checks its reads.
+func TestTxnDiverges(t *testing.T) {
+	slots.Parallel(t)
+	for _, version := range []string{"3.4.34", scenario.FixedEtcd, "3.6.16", "3.7.3"} {
+		holdTo(t, "txn-diverges", version, txnDiverges, hasDefect("txn-diverges", version))
+	}
+}
+
+func txnDiverges(s *scenario.Scenario, version string) bool {
+	hosts := s.Lab.Hosts(2, version)
+	s.Lab.Found(hosts...)
+	hosts[0].Put("key", "first")
+	hosts[0].Put("key", "second")
+	c, now := hosts[0].Client(), hosts[0].Revision()
+	if _, err := c.Compact(s.Context(), now); err != nil {
+		s.Fatal(err)
+	}
+	if _, err := c.Txn(s.Context()).Then(clientv3.OpPut("key", "refused"), clientv3.OpGet("key", clientv3.WithRev(now-1))).Commit(); err == nil {
+		s.Fatal("etcd reads a compacted revision")
+	}
+	return hosts[0].Get("key") != hosts[1].Get("key")
+}
+
+// TestWatchLeaks holds the table to real servers. An application watches from a key of its prefix on.
+func TestWatchLeaks(t *testing.T) {
+	slots.Parallel(t)
+	for _, version := range append(etcds.WithDefects(), "3.4.34", scenario.FixedEtcd, "3.7.3") {
+		t.Run(version, func(t *testing.T) {
+			s := scenario.NewSecretCluster(t, 1, version)
+			s.Bootstrap()
+			h := s.Hosts[0]
+			app := s.AddClient(h, "app", "--prefix=/app/")
+			s.Want(s.RunElastic(h, "auth", "enable"), 0)
+			put, err := s.Admin(h).Put(t.Context(), "/other", "private")
+			if err != nil {
+				t.Fatal(err)
+			}
+			client := s.Dial(h, s.TLSConfig(app.CACert, app.Cert, app.Key), app.Name, s.ReadFile(app.PasswordFile))
+			var answer clientv3.WatchResponse
+			s.Lab.WaitFor("an answer to the watch", func(ctx context.Context) error {
+				answer = <-client.Watch(ctx, "/app/key", clientv3.WithFromKey(), clientv3.WithRev(put.Header.Revision))
+				return ctx.Err()
+			})
+			if leaks, want := len(answer.Events) > 0, hasDefect("watch-leaks", version); leaks != want {
+				t.Errorf("the watch leaks: %t, want %t: %+v", leaks, want, answer)
+			}
+		})
+	}
+}

@@ -1,0 +1,32 @@
+package discovery
+
+import (
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+)
+
+// TestFounderBesideFrozenEtcd: a founder cannot tell whether a frozen etcd has acknowledged writes, so
+// it waits. Once that etcd answers as a founder without a quorum, its silent client port is no obstacle.
+func TestFounderBesideFrozenEtcd(t *testing.T) {
+	slots.Parallel(t)
+	for _, version := range etcds.Some(t.Name(), etcds.Since("2.3")...) {
+		t.Run(version, func(t *testing.T) {
+			s := newSourced(t)
+			hosts := s.Lab.Hosts(3, version)
+			s.source = append(scenario.StaticListFlags(hosts), "-dead-after=1s")
+			s.bring("found", hosts[0])
+			s.answers(hosts[0])
+			hosts[0].Freeze()
+			second := s.ask(hosts[1], "-endpoints="+hosts[0].ClientURL())
+			s.AwaitReason(second, "unreachable")
+			hosts[0].Thaw()
+			r := second.Wait()
+			s.Want(r, 0, "found")
+			hosts[1].StartWith(r.Stdout)
+			s.Lab.WaitLeader(hosts[0], hosts[1])
+		})
+	}
+}

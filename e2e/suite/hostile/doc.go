@@ -1,0 +1,3 @@
+// Package hostile tests elastic-etcd against bad input, and against servers that give false answers about the
+// cluster.
+package hostile

@@ -1,0 +1,173 @@
+package maintenance
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const byRecord = "by the cluster's record"
+
+// upkeep runs maintain on a host. It must say this of records, or with "" nothing.
+func upkeep(s *scenario.Scenario, h *cluster.Host, says string, more ...string) {
+	s.Helper()
+	r := s.Command("maintain", h, more...).Wait()
+	if r.Code != 0 || !strings.Contains(r.Stdout, says) || says == "" && strings.Contains(r.Stdout, "record") {
+		s.Fatalf("want %q: %s", says, r)
+	}
+}
+
+// wantRecords counts the records of silence, and the leases: there are no others.
+func wantRecords(s *scenario.Scenario, c *clientv3.Client, want int) {
+	s.Helper()
+	keys, err := c.Get(s.Context(), joiner.SilenceKeys, clientv3.WithPrefix())
+	if err != nil {
+		s.Fatal(err)
+	}
+	leases, err := c.Leases(s.Context())
+	if err != nil || len(keys.Kvs) != want || len(leases.Leases) != want {
+		s.Fatalf("want %d records, got %v with the leases %v: %v", want, keys.Kvs, leases, err)
+	}
+}
+
+// awaitRecord waits until the only record of silence is older than a time.
+func awaitRecord(s *scenario.Scenario, c *clientv3.Client, age time.Duration) {
+	s.Helper()
+	s.Lab.WaitFor("the record to age", func(ctx context.Context) error {
+		keys, err := c.Get(ctx, joiner.SilenceKeys, clientv3.WithPrefix())
+		if err != nil || len(keys.Kvs) != 1 {
+			return fmt.Errorf("records %v: %w", keys, err)
+		}
+		lease, err := c.TimeToLive(ctx, clientv3.LeaseID(keys.Kvs[0].Lease))
+		if err == nil && time.Duration(lease.GrantedTTL-lease.TTL-1)*time.Second <= age {
+			return fmt.Errorf("%d of %d seconds are left", lease.TTL, lease.GrantedTTL)
+		}
+		return err
+	})
+}
+
+// TestSilenceRecord follows a record from the timer to the removal of its member. A member that
+// returns and a new leader each end a record.
+func TestSilenceRecord(t *testing.T) {
+	slots.Parallel(t)
+	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", etcds.Newest()) {
+		t.Run(version, func(t *testing.T) {
+			s := scenario.New(t, 3)
+			hosts := s.Lab.Hosts(3, version)
+			s.Bootstrap(hosts...)
+			leader := s.Lab.WaitLeader(hosts...)
+			other, victim := scenario.Without(hosts, leader)[0], scenario.Without(hosts, leader)[1]
+			c := leader.Client()
+			const recorded, deleted = "done: record that member", "done: delete the outdated record"
+
+			victim.Kill()
+			upkeep(s, other, "would record that member", "--dry-run")
+			wantRecords(s, c, 0)
+			upkeep(s, other, recorded)
+			upkeep(s, leader, "")
+			wantRecords(s, c, 1)
+			victim.Resume()
+			s.Lab.WaitHealthy(3, hosts...)
+			upkeep(s, other, deleted)
+			wantRecords(s, c, 0)
+
+			victim.Kill()
+			upkeep(s, other, recorded)
+			next, _ := leader.Membership().Of(other)
+			if _, err := c.MoveLeader(t.Context(), next.ID); err != nil {
+				t.Fatal(err)
+			}
+			upkeep(s, other, deleted)
+			wantRecords(s, c, 1)
+
+			const window = 6 * time.Second
+			awaitRecord(s, c, window)
+			deadAfter := fmt.Sprint("-dead-after=", window)
+			s.WantTexts(s.Command("status", other).Wait(), 3, byRecord)
+			s.WantTexts(s.Command("plan", s.Lab.Host(version), deadAfter).Wait(), 0, "full-dead", byRecord)
+			r := s.Lab.Elastic("evict", scenario.EndpointsFlag([]*cluster.Host{leader, other}), deadAfter, victim.Name)
+			s.WantTexts(r, 0, "reason=evict-dead ", byRecord)
+			wantRecords(s, c, 0)
+		})
+	}
+}
+
+// TestUnsignedRecord: with auth on and no secret, a record counts only with the operator's consent.
+func TestUnsignedRecord(t *testing.T) {
+	slots.Parallel(t)
+	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", etcds.Newest()) {
+		t.Run(version, func(t *testing.T) {
+			s := scenario.New(t, 3)
+			hosts := s.Lab.Hosts(3, version)
+			s.Bootstrap(hosts...)
+			leader := s.Lab.WaitLeader(hosts...)
+			leader.EnableAuth()
+			scenario.Without(hosts, leader)[0].Kill()
+			plain := scenario.LoginFlags(t, cluster.Root)
+			consenting := append(slices.Clip(plain), "--trust-unsigned-records")
+
+			upkeep(s, leader, "", plain...)
+			upkeep(s, leader, "done: record that member", consenting...)
+			upkeep(s, leader, "", plain...)
+			awaitRecord(s, leader.Client(), 2*time.Second)
+			s.WantTexts(s.Command("status", leader, consenting...).Wait(), 3, byRecord)
+			if r := s.Command("status", leader, plain...).Wait(); r.Code != 3 || strings.Contains(r.Stdout, byRecord) {
+				t.Errorf("without consent: %s", r)
+			}
+		})
+	}
+}
+
+// TestSignedRecord: with a secret, the record of another host counts, and one without its signature
+// does not.
+func TestSignedRecord(t *testing.T) {
+	slots.Parallel(t)
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
+		t.Run(version, func(t *testing.T) {
+			s := scenario.New(t, 3)
+			hosts := s.Lab.Hosts(3, version)
+			l := scenario.NewSecretGroup(s, hosts)
+			l.BootAll(scenario.BootstrapReasons, "flags", hosts, "--new")
+			l.WaitVoters(3)
+			hosts[2].Kill()
+			c, err := clientv3.New(clientv3.Config{Endpoints: []string{"https://" + hosts[0].Addr + ":2379"}, TLS: l.CAs().ClientTLS(secret.Admin())})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
+			s.Lab.WaitFor("a record", func(context.Context) error { // the leader may have died
+				if r := l.StartElastic(hosts[0], "maintain").Wait(); !strings.Contains(r.Stdout, "record that member") {
+					return fmt.Errorf("%s", r)
+				}
+				return nil
+			})
+			awaitRecord(s, c, 2*time.Second)
+			s.WantTexts(l.StartElastic(hosts[1], "status").Wait(), 3, byRecord)
+
+			keys, err := c.Get(t.Context(), joiner.SilenceKeys, clientv3.WithPrefix())
+			if err != nil {
+				t.Fatal(err)
+			}
+			unsigned, _, _ := strings.Cut(string(keys.Kvs[0].Value), `,"signatures"`)
+			if _, err := c.Put(t.Context(), string(keys.Kvs[0].Key), unsigned+"}", clientv3.WithIgnoreLease()); err != nil {
+				t.Fatal(err)
+			}
+			if r := l.StartElastic(hosts[1], "status", "--trust-unsigned-records").Wait(); r.Code != 3 || strings.Contains(r.Stdout, byRecord) {
+				t.Errorf("without a signature: %s", r)
+			}
+			s.WantTexts(l.StartElastic(hosts[1], "maintain").Wait(), 0, "record that member")
+		})
+	}
+}

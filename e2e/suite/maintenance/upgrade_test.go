@@ -1,0 +1,90 @@
+package maintenance
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+)
+
+// TestRollingUpgrade upgrades a cluster under a client that writes from 3.4 to 3.7, one
+// host at a time and as upgrade-check says.
+func TestRollingUpgrade(t *testing.T) {
+	s := scenario.New(t, 3)
+	hosts := s.Lab.Hosts(3, "3.4")
+	s.Bootstrap(hosts...)
+	s.WaitVersion(hosts[0], "3.4")
+	l := s.StartLoad(hosts)
+	wantCheck(s, hosts[0], "3.6", 78, "version-skew")
+	roll(s, "3.5", hosts[0])
+	s.Lab.WaitHealthy(3, hosts...)
+	wantCheck(s, hosts[0], "3.5", 0, "upgrade-done")
+	if seen, _ := s.Status(hosts[1]); seen.Upgrade.To != "3.5" || len(seen.Upgrade.Done) != 1 || len(seen.Upgrade.Left) != 2 {
+		s.Fatalf("the status is of another upgrade: %+v", seen.Upgrade)
+	}
+	roll(s, "3.5", hosts[1:]...)
+	upgradeAsOnPage(s, hosts[0])
+	roll(s, "3.6", hosts...)
+	roll(s, "3.7", hosts...)
+	l.Stop()
+	l.Verify(hosts...)
+	s.WaitVersion(hosts[0], "3.7")
+}
+
+// TestRollingDowngrade goes back from 3.6 to 3.5 under a client that writes. An etcd that
+// is replaced too early must not start: the cluster would stay between the versions.
+func TestRollingDowngrade(t *testing.T) {
+	s := scenario.New(t, 3)
+	hosts := s.Lab.Hosts(3, "3.6")
+	s.Bootstrap(hosts...)
+	s.WaitVersion(hosts[0], "3.6")
+	l := s.StartLoad(hosts)
+	wantCheck(s, hosts[0], "3.5", 78, "version-skew")
+	hosts[0].Stop()
+	s.Downgrade(hosts[1], clientv3.DowngradeEnable, "3.5.0")
+	wantCheck(s, hosts[1], "3.5", 75, "version-downgrade")
+	hosts[0].Version = "3.5"
+	s.Want(s.Elastic(hosts[0]), 78, "version-downgrade")
+	hosts[0].Version = "3.6"
+	s.Boot(scenario.ResumeReasons, hosts[0])
+	roll(s, "3.5", hosts...)
+	l.Stop()
+	l.Verify(hosts...)
+	s.WaitVersion(hosts[0], "3.5")
+	s.WaitUpgradable(hosts[0], "3.6") // etcd has ended the downgrade
+}
+
+// roll replaces the etcd of one host after the other, with the commands of
+// docs/restart.md.
+func roll(s *scenario.Scenario, minor string, hosts ...*cluster.Host) {
+	s.Helper()
+	for _, h := range hosts {
+		s.WaitUpgradable(h, minor)
+		s.WantExit(s.Command("hold", h).Wait(), 0, "hold-done")
+		h.Stop()
+		h.Version = minor
+		s.Boot(scenario.ResumeReasons, h)
+	}
+}
+
+// upgradeAsOnPage waits until upgrade-check prints what docs/restart.md shows.
+func upgradeAsOnPage(s *scenario.Scenario, h *cluster.Host) {
+	s.Helper()
+	b := page.Pasted(s, "docs/restart.md", "upgrade-check")
+	args := strings.Fields(b.Commands[0])
+	s.Lab.WaitFor("the output of "+b.Place, func(context.Context) error {
+		return b.Compare(s.Command(args[1], h, args[2:]...).Wait().Stdout)
+	})
+}
+
+func wantCheck(s *scenario.Scenario, h *cluster.Host, minor string, code int, reason string) {
+	s.Helper()
+	if got, r := s.UpgradeCheck(h, minor); r.Code != code || got != reason {
+		s.Fatalf("want exit code %d, reason %s; got %s", code, reason, r)
+	}
+}

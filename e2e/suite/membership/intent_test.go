@@ -1,0 +1,84 @@
+package membership
+
+import (
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// TestIntentAfterNoSpace runs two hosts. The first cannot write its intent because the
+// store is full. Later it must still respect the intent of the second.
+func TestIntentAfterNoSpace(t *testing.T) {
+	s := scenario.New(t, 1)
+	h := s.Lab.Host("3.6")
+	r := s.Elastic(h)
+	s.Want(r, 0, "found")
+	h.StartWith(r.Stdout, "--quota-backend-bytes=65536")
+	s.Lab.WaitHealthy(1, h)
+	s.ExceedQuota(h)
+	first := scenario.Observer{T: t, Lab: s.Lab, API: scenario.NewAPI(t, etcdapi.Config{}), Peer: h.PeerURL()}
+	second := scenario.Observer{T: t, Lab: s.Lab, API: scenario.NewAPI(t, etcdapi.Config{}), Peer: h.PeerURL()}
+	claims(first, "first")
+	if c := first.Cluster(); c.NoIntent == "" || c.Intent != nil {
+		t.Fatalf("without space: %+v, %q", c.Intent, c.NoIntent)
+	}
+	h.Stop()
+	h.Resume()
+	s.Lab.WaitHealthy(1, h)
+	client := h.Client()
+	if _, err := client.AlarmDisarm(t.Context(), &clientv3.AlarmMember{}); err != nil {
+		t.Fatal(err)
+	}
+	claims(second, "second")
+	for _, w := range []scenario.Observer{first, second} {
+		if c := w.Cluster(); c.Intent == nil || c.Intent.Name != "second" {
+			t.Errorf("with space: %+v, %q", c.Intent, c.NoIntent)
+		}
+	}
+}
+
+// TestIntentBesideLongValue checks that a value that is too long to be received does
+// not hide an intent.
+func TestIntentBesideLongValue(t *testing.T) {
+	slots.Parallel(t)
+	for _, version := range etcds.Some(t.Name()) {
+		t.Run(version, func(t *testing.T) {
+			s := scenario.New(t, 1)
+			h := s.Lab.Host(version)
+			s.Bootstrap(h)
+			first := scenario.Observer{T: t, Lab: s.Lab, API: scenario.NewAPI(t, etcdapi.Config{}), Peer: h.PeerURL()}
+			second := scenario.Observer{T: t, Lab: s.Lab, API: scenario.NewAPI(t, etcdapi.Config{}), Peer: h.PeerURL()}
+			claims(first, "first")
+			h.Put(joiner.PendingJoinKey, strings.Repeat("x", 1_200_000))
+			c := second.Cluster()
+			if strings.HasPrefix(version, "2.") {
+				if c.Intent == nil || !strings.Contains(c.Intent.Unclear, joiner.PendingJoinKey) {
+					t.Errorf("%+v, %q", c.Intent, c.NoIntent)
+				}
+				return
+			}
+			if c.Intent == nil || c.Intent.Name != "first" || c.Intent.Since.IsZero() || c.PendingJoin == nil || c.PendingJoin.Revision == 0 || c.NoIntent != "" {
+				t.Errorf("%+v, pending join %+v, %q", c.Intent, c.PendingJoin, c.NoIntent)
+			}
+			h.Put(joiner.IntentKey, strings.Repeat("x", 1_200_000))
+			if c := second.Cluster(); c.Intent == nil || !strings.Contains(c.Intent.Unclear, "delete the key") {
+				t.Errorf("%+v, %q", c.Intent, c.NoIntent)
+			}
+		})
+	}
+}
+
+func claims(w scenario.Observer, name string) {
+	w.T.Helper()
+	i := joiner.Intent{Name: name, PeerURLs: []string{"http://" + name + ":2380"}, Purpose: joiner.ToJoin}
+	if err := w.API.Claim(w.T.Context(), w.Cluster().ID, &i); err != nil {
+		w.T.Fatal(err)
+	}
+}

@@ -1,0 +1,99 @@
+package membership
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// TestResize grows a cluster whose hosts all keep the line of three. Then its size is forged, and lives
+// through the beginning of a rotation.
+func TestResize(t *testing.T) {
+	slots.Parallel(t)
+	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
+		t.Run(version, func(t *testing.T) {
+			s := scenario.New(t, 3)
+			hosts := s.Lab.Hosts(5, version)
+			l := scenario.NewSecretGroup(s, hosts[:3])
+			l.BootAll(scenario.BootstrapReasons, "flags", hosts[:3], "--new")
+			l.WaitVoters(3)
+			maintainUntil(l, hosts[1], "resize --dry-run 5", "file says 3")
+
+			l.WantOutput(hosts[0], 0, "resize --dry-run 5", "would have the size 5")
+			l.WantOutput(hosts[3], 75, "plan", "the limit is 3", "elastic-etcd resize 5")
+			l.WantOutput(hosts[0], 0, "resize 4", "has the size 4", "follows it, although its file says 3", "may go by its own file", "use 3 or 5", "--cluster-size 4")
+			l.BootAll("join-listed", "flags", hosts[3:4])
+			l.WaitVoters(4)
+			l.WantOutput(hosts[4], 75, "plan --cluster-size=7", "the limit is 4 (set by elastic-etcd resize)")
+			l.WantOutput(hosts[0], 0, "status", "the size is 4", `overrides the files of "`+hosts[1].Addr+`" (3)`)
+			l.WantOutput(hosts[2], 0, "resize 3", "(before: 4)", "elastic-etcd leave")
+
+			old := l.CAs()
+			var status struct{ Cluster joiner.ID }
+			must(l, json.Unmarshal([]byte(l.WantOutput(hosts[0], 0, "status -o=json", `"members": 3`)), &status))
+			id := status.Cluster
+			c, err := clientv3.New(clientv3.Config{Endpoints: []string{"https://" + hosts[0].Addr + ":2379"}, TLS: old.ClientTLS(secret.Admin())})
+			must(l, err)
+			defer c.Close()
+			lease, err := c.Grant(t.Context(), 600)
+			must(l, err)
+			_, err = c.Put(t.Context(), rollout.CurrentKey, string(rollout.Order{Cluster: id, Title: "restart --all"}.Seal(old.OrderKeys())), clientv3.WithLease(lease.ID))
+			must(l, err)
+			l.WantOutput(hosts[0], 75, "resize 5", `"restart --all" runs`)
+			_, err = c.Revoke(t.Context(), lease.ID)
+			must(l, err)
+
+			second := l.Lab.Elastic("secret", "new").Stdout
+			must(l, os.WriteFile(l.SecretFile, []byte(old[0].Secret().Reveal()+"\n"+second), 0o600))
+			l.WantOutput(hosts[0], 0, "status", "the size is 3")
+			maintainUntil(l, hosts[0], "", "sign the size 3")
+			key, err := c.Get(t.Context(), joiner.SizeKey)
+			must(l, err)
+			if found := rollout.OpenSize(l.CAs()[1:].OrderKeys(), id, key.Kvs[0].Value); found.Size != 3 {
+				t.Fatalf("without the old secret, the size is %+v", found)
+			}
+
+			_, err = c.Put(t.Context(), joiner.SizeKey, string(rollout.SealSize(nil, id, 9)))
+			must(l, err)
+			l.WantOutput(hosts[4], 75, "-o=flags", "does not count", "not signed", "the limit is 3 (--cluster-size)")
+			l.WantOutput(hosts[0], 0, "resize --unset -o=json", `"size": null`)
+			l.WantOutput(hosts[0], 0, "status -o=json", `"size": null`)
+		})
+	}
+}
+
+// maintainUntil repeats maintain, as its timer does, until that or a command after it prints a text. On a
+// busy machine, a run may find no quorum.
+func maintainUntil(l *scenario.SecretGroup, h *cluster.Host, command, text string) {
+	l.Helper()
+	l.Lab.WaitFor(text, func(context.Context) error {
+		r := l.StartElastic(h, "maintain").Wait()
+		if command != "" {
+			r = l.StartElastic(h, strings.Fields(command)...).Wait()
+		}
+		if !strings.Contains(r.Stdout+r.Stderr, text) {
+			return errors.New(r.String())
+		}
+		return nil
+	})
+}
+
+func must(l *scenario.SecretGroup, err error) {
+	l.Helper()
+	if err != nil {
+		l.Fatal(err)
+	}
+}

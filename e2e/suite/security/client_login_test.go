@@ -1,0 +1,94 @@
+package security
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+)
+
+// TestClientWithoutPassword follows a client whose certificate is its login, with etcdctl.
+func TestClientWithoutPassword(t *testing.T) {
+	s := scenario.NewSecretCluster(t, 1, scenario.VersionWithAuth(t))
+	s.Bootstrap()
+	h := s.Hosts[0]
+	app := s.AddClient(nil, "app", "--prefix=/a/", "--no-password")
+	if app.PasswordFile != "" || app.Patroni != "" || strings.Contains(app.Etcdctl, "ETCDCTL_USER") {
+		t.Errorf("want no login but the certificate, got %+v", app)
+	}
+	s.Want(typed(s, h, "etcdctl put /a/key value && "+app.Etcdctl), 0, "value")
+	s.Want(typed(s, h, "! "+strings.Replace(app.Etcdctl, "-- /a/", "-- /b/", 1)), 0, "permission denied")
+	s.AddClient(nil, "app", "--prefix=/a/", "--no-password")
+	s.Want(s.RunElastic(nil, "client", "list"), 0, "its certificate is its login")
+	s.Want(s.RunElastic(nil, "client", "renew", "app", "--out=second"), 0)
+	s.Want(typed(s, h, strings.ReplaceAll(app.Etcdctl, "/app/", "/second/")), 0, "value")
+	s.Want(s.RunElastic(nil, "client", "add", h.Name, "--prefix=/a/", "--no-password", "--out=member"), 2, "could pass for a member")
+
+	s.Want(s.RunElastic(nil, "client", "remove", "app"), 0)
+	s.Want(typed(s, h, "! "+app.Etcdctl), 0, "permission denied")
+	s.Want(s.RunElastic(nil, "client", "add", "app", "--prefix=/b/", "--out=third"), 78, "would be a login again")
+
+	for _, kind := range []string{"--no-password=false", "--no-password", "--no-password=false"} {
+		s.Want(typed(s, h, s.AddClient(nil, "other", "--prefix=/a/", "--replace", kind).Etcdctl), 0, "value")
+	}
+}
+
+// TestClientDuringUpgrade: a password that goes through etcd 3.5 is empty at a member with 3.4, and
+// neither version takes the tokens of the other.
+func TestClientDuringUpgrade(t *testing.T) {
+	s := scenario.NewSecretCluster(t, 3, "3.4")
+	s.Bootstrap()
+	first := s.AddClient(nil, "first", "--prefix=/a/")
+	restart := func(h *cluster.Host) {
+		s.StartEtcd(h, s.Want(s.RunElastic(h, "-o=flags"), 0).Stdout)
+		s.WaitServing()
+	}
+	for _, h := range s.Hosts[:2] {
+		h.Stop()
+		h.Version = "3.5"
+		restart(h)
+	}
+	wantTokensOfOwnVersion(s, "first", s.ReadFile(first.PasswordFile))
+	s.Hosts[2].Stop()
+	s.Want(s.RunElastic(nil, "client", "add", "app", "--prefix=/a/", "--out=app"), 75, "finish the upgrade")
+	restart(s.Hosts[2])
+
+	app := s.AddClient(nil, "app", "--prefix=/a/")
+	for _, h := range s.Hosts {
+		if _, err := s.Admin(h).Authenticate(t.Context(), "app", s.ReadFile(app.PasswordFile)); err != nil {
+			t.Errorf("%s refuses the password: %v", h.Name, err)
+		}
+	}
+}
+
+// wantTokensOfOwnVersion logs in at each member, and writes with that token at each. A token ends with a
+// raft index, which each member adds by itself: 3.4 takes that of the login, and 3.5 the one before.
+func wantTokensOfOwnVersion(s *scenario.SecretCluster, user, password string) {
+	s.Helper()
+	for _, issuer := range s.Hosts {
+		login, err := s.Admin(issuer).Authenticate(s.Context(), user, password)
+		if err != nil {
+			s.Fatal(err)
+		}
+		withToken := metadata.AppendToOutgoingContext(s.Context(), rpctypes.TokenFieldNameGRPC, login.Token)
+		for _, h := range s.Hosts {
+			if _, err := s.Admin(h).Get(s.Context(), "/a/key"); err != nil { // the member has applied the login
+				s.Fatal(err)
+			}
+			_, err := etcdserverpb.NewKVClient(s.Admin(h).ActiveConnection()).Put(withToken, &etcdserverpb.PutRequest{Key: []byte("/a/key")})
+			var want error
+			if h.Version != issuer.Version {
+				want = rpctypes.ErrInvalidAuthToken
+			}
+			if !errors.Is(rpctypes.Error(err), want) {
+				s.Errorf("a token of etcd %s at etcd %s: got %v, want %v", issuer.Version, h.Version, err, want)
+			}
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package security
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+)
+
+// TestPatroniAsClient runs Patroni with the lines that client add prints, on an etcd that lists its
+// members only after a login. One lease must outlast its TTL, and the loss of the member that Patroni
+// talks to.
+func TestPatroniAsClient(t *testing.T) {
+	slots.Parallel(t)
+	scenario.NeedPatroni(t)
+	for name, modules := range map[string]func(*testing.T) string{"installed": func(*testing.T) string { return "" }, "4": scenario.Patroni4Modules} {
+		for _, version := range etcds.Some(t.Name()+name, etcds.Since("3.5")...) {
+			t.Run(name+"/"+version, func(t *testing.T) { patroniAsClient(t, modules(t), version) })
+		}
+	}
+}
+
+func patroniAsClient(t *testing.T, modules, version string) {
+	s := scenario.NewSecretCluster(t, 3, version)
+	s.Bootstrap()
+	patroni := s.Lab.StartPatroniWith(modules, func(dir string) string {
+		return s.AddClient(s.Hosts[0], "patroni", "--prefix=/service/", "--out="+filepath.Join(dir, "etcd")).Patroni
+	})
+	s.Lab.WaitFor("PostgreSQL to take a write", patroni.TryWrite)
+	first := renewedLease(s, s.Hosts[0])
+	s.Hosts[0].Kill() // the first of the printed hosts
+	for ttlOver := time.Now().Add(20 * time.Second); time.Now().Before(ttlOver); {
+		if renewedLease(s, s.Hosts[1]) != first {
+			t.Fatalf("the leader key has another lease:\n%s", patroni.Log())
+		}
+	}
+	if log := patroni.Log(); !strings.Contains(log, "Selected new etcd server") {
+		t.Errorf("Patroni has not used the lost member:\n%s", log)
+	}
+	s.Lab.WaitFor("PostgreSQL to take a write", patroni.TryWrite)
+}
+
+// renewedLease returns the lease of Patroni's leader key once it has seen two renewals. The first may
+// be that of a new leader of etcd.
+func renewedLease(s *scenario.SecretCluster, at *cluster.Host) (lease clientv3.LeaseID) {
+	s.Helper()
+	admin, renewals, before := s.Admin(at), 0, int64(0)
+	s.Lab.WaitFor("Patroni to renew its leader key", func(ctx context.Context) error {
+		found, err := admin.Get(ctx, "/service/test/leader")
+		if err != nil || len(found.Kvs) == 0 {
+			return errors.Join(errors.New("there is no leader key"), err)
+		}
+		lease = clientv3.LeaseID(found.Kvs[0].Lease)
+		left, err := admin.TimeToLive(ctx, lease)
+		if err != nil {
+			return err
+		}
+		if before != 0 && left.TTL > before {
+			renewals++
+		}
+		if before = left.TTL; renewals < 2 {
+			return fmt.Errorf("%d renewals, and %d s left", renewals, left.TTL)
+		}
+		return nil
+	})
+	return lease
+}
+
+// TestPatroniWithoutAuth runs Patroni with the lines for a cluster that has mutual TLS alone.
+func TestPatroniWithoutAuth(t *testing.T) {
+	scenario.NeedPatroni(t)
+	s := scenario.NewSecretCluster(t, 1, etcds.Some(t.Name(), etcds.Since("3.6")...)[0])
+	s.Bootstrap()
+	patroni := s.Lab.StartPatroniWith("", func(dir string) string {
+		return s.AddClient(s.Hosts[0], "patroni", "--auth=no", "--prefix=/service/", "--out="+filepath.Join(dir, "etcd")).Patroni
+	})
+	s.Lab.WaitFor("PostgreSQL to take a write", patroni.TryWrite)
+}

@@ -1,0 +1,82 @@
+package adopt
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/repo"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// TestSystemdAdopt brings a cluster with a static list under elastic-etcd, as
+// docs/adopt.md says, while a client writes. The role of Ansible does so on one host.
+func TestSystemdAdopt(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	hosts := f.StaticHosts(3)
+	setsFlags(f, hosts[0])
+	_, noAnsible := exec.LookPath("ansible-playbook")
+	if noAnsible == nil {
+		f.CopyAnsibleRole(hosts[1])
+	}
+	var urls []string
+	for _, h := range hosts {
+		h.Boot()
+		urls = append(urls, "http://"+h.Addr+":2379")
+	}
+	for _, h := range hosts {
+		systemd.WaitActive(h)
+	}
+	load := f.StartWriter(hosts)
+	for _, h := range hosts {
+		if h == hosts[1] && noAnsible == nil {
+			adoptedByRole(f, h, strings.Join(urls, ","))
+		} else {
+			adopted(f, h)
+		}
+		f.WantHealthy(hosts)
+		if log := h.Run("journalctl", "--no-pager", "-u", "etcd.service"); !strings.Contains(log, " and has its data") {
+			t.Errorf("elastic-etcd did not start etcd:\n%s", log)
+		}
+	}
+	doctorGetsMemory(f, hosts[0])
+	givesUp(f, hosts[2])
+	f.WantHealthy(hosts)
+	load.Verify(hosts)
+}
+
+// adopted types the commands of docs/adopt.md.
+func adopted(f *systemd.Fleet, m *machine.Machine) {
+	f.Helper()
+	started := systemd.EtcdProperty(m, "InvocationID")
+	shown := page.Pasted(f, "docs/adopt.md", "# elastic-etcd adopt\n")
+	shown.Check(f, strings.NewReplacer("10.99.0.2", "10.0.0.1", "10.99.0.3", "10.0.0.2", "10.99.0.4", "10.0.0.3", `"`+m.Name+`"`, `"n3"`).Replace(m.Shell(shown.Commands[0])))
+	f.WantCommand(m, "test -e /etc/elastic-etcd", "1", "")
+	f.WantCommand(m, "elastic-etcd adopt --yes", "0", "etcd was not restarted")
+	f.WantCommand(m, "elastic-etcd adopt | grep system-generators", "1", "") // the undo keeps a generator that was there
+	if systemd.EtcdProperty(m, "InvocationID") != started {
+		f.Errorf("%s: adopt has restarted etcd", m.Name)
+	}
+	f.FollowManual(m, "docs/adopt.md", "To try it now")
+}
+
+// setsFlags makes the unit of a host start etcd with flags, as many playbooks do.
+func setsFlags(f *systemd.Fleet, m *machine.Machine) {
+	f.Helper()
+	unit := strings.Replace(systemd.EtcdUnit, "Environment=ETCD_NAME=%H ETCD_DATA_DIR=/var/lib/etcd/default\n", "", 1)
+	m.Write("/etc/systemd/system/etcd.service", strings.Replace(unit, "$DAEMON_ARGS", "--name="+m.Name+" --data-dir=/var/lib/etcd/default", 1), 0o644)
+}
+
+// givesUp removes elastic-etcd from an adopted host, whose /etc/default/etcd still has all
+// settings.
+func givesUp(f *systemd.Fleet, m *machine.Machine) {
+	f.Helper()
+	m.Copy(repo.Path("packaging/scripts/preremove.sh"), "/root/preremove")
+	f.FollowManual(m, "docs/removal.md", "2. Delete the configuration")
+	f.WantCommand(m, "/root/preremove remove", "0", "")
+	m.Shell("rm /usr/bin/elastic-etcd /etc/systemd/system-generators/elastic-etcd-generator")
+	m.Reboot()
+	systemd.WaitActive(m)
+}

@@ -1,0 +1,222 @@
+package adopt
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"text/template"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"golang.org/x/tools/txtar"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/need"
+	"github.com/sttts/elastic-etcd/e2e/harness/repo"
+)
+
+// The addresses of the three members. The files of the shapes name the first.
+const shapedAddr, secondAddr, thirdAddr = "10.99.0.1", "10.99.0.12", "10.99.0.13"
+
+// shapedHost is a machine of some shape, in a cluster with two plain processes of etcd.
+type shapedHost struct {
+	*testing.T
+	shape
+	site   *machine.Site
+	m      *machine.Machine
+	lab    *cluster.Lab
+	etcd   string // the binary
+	values shapeValues
+	files  map[string]shapeFile // by path
+	own    *clientv3.Client     // asks this host only
+}
+
+// newShapedHost returns a host whose etcd runs. elastic-etcd is installed, and not configured.
+func newShapedHost(t *testing.T, s shape) *shapedHost {
+	t.Helper()
+	h := &shapedHost{T: t, shape: s, site: machine.New(t, "/"), lab: cluster.New(t)}
+	var err error
+	h.etcd, err = etcds.Binary(s.version)
+	h.must(err)
+	h.lab.Secure()
+	h.values = h.newValues()
+	h.files = map[string]shapeFile{}
+	if s.like != "" {
+		h.readFiles(s.like)
+	}
+	h.readFiles(s.name)
+	h.install()
+	h.startPlainMembers()
+	h.types("systemctl enable --now " + s.unit)
+	if s.auth {
+		h.enableAuth()
+	}
+	h.own = h.client(s.auth, shapedAddr)
+	return h
+}
+
+func (h *shapedHost) must(err error) {
+	h.Helper()
+	if err != nil {
+		h.Fatal(err)
+	}
+}
+
+func (h *shapedHost) url(addr string, port int) string {
+	if h.tls == noTLS {
+		return fmt.Sprintf("http://%s:%d", addr, port)
+	}
+	return fmt.Sprintf("https://%s:%d", addr, port)
+}
+
+// shapeValues are what the files of a shape, which are templates, leave open.
+type shapeValues struct {
+	Founders, Token, Password, Version, Image string
+
+	lab    *cluster.Lab
+	issued map[string]cluster.Certs
+}
+
+func (h *shapedHost) newValues() shapeValues {
+	h.Helper()
+	version, err := etcds.Full(h.version)
+	h.must(err)
+	return shapeValues{
+		Founders: fmt.Sprintf("%s=%s,second=%s,third=%s", h.member, h.url(shapedAddr, 2380), h.url(secondAddr, 2380), h.url(thirdAddr, 2380)),
+		Token:    "gallery",
+		Password: cluster.Root.Password,
+		Version:  version,
+		Image:    "localhost/etcd:v" + version,
+		lab:      h.lab,
+		issued:   map[string]cluster.Certs{},
+	}
+}
+
+func (v shapeValues) CA() (string, error) { return pemText(v.lab.ClientCerts().CA) }
+
+func (v shapeValues) Cert(cn string) (string, error) { return pemText(v.pair(cn).Cert) }
+
+func (v shapeValues) Key(cn string) (string, error) { return pemText(v.pair(cn).Key) }
+
+func (v shapeValues) pair(cn string) cluster.Certs {
+	if _, ok := v.issued[cn]; !ok {
+		v.issued[cn] = v.lab.Certs(cn, shapedAddr, "127.0.0.1")
+	}
+	return v.issued[cn]
+}
+
+func pemText(file string) (string, error) {
+	text, err := os.ReadFile(file)
+	return strings.TrimSpace(string(text)), err
+}
+
+// shapeFile is a section "-- PATH USER:GROUP MODE --". The path of a directory ends in a slash.
+type shapeFile struct{ path, owner, mode, content string }
+
+func (f shapeFile) isDir() bool { return strings.HasSuffix(f.path, "/") }
+
+func (h *shapedHost) readFiles(name string) {
+	h.Helper()
+	source, err := template.ParseFiles(repo.Path("e2e/testdata/gallery/" + name + ".txtar"))
+	h.must(err)
+	var text strings.Builder
+	h.must(source.Execute(&text, h.values))
+	for _, section := range txtar.Parse([]byte(text.String())).Files {
+		f := shapeFile{content: string(section.Data)}
+		_, err := fmt.Sscan(section.Name, &f.path, &f.owner, &f.mode)
+		h.must(err)
+		h.files[f.path] = f
+	}
+}
+
+// sortedFiles has each directory before its files.
+func (h *shapedHost) sortedFiles() []shapeFile {
+	return slices.SortedFunc(maps.Values(h.files), func(a, b shapeFile) int { return strings.Compare(a.path, b.path) })
+}
+
+// install boots a machine with the files of the shape, and with elastic-etcd.
+func (h *shapedHost) install() {
+	h.Helper()
+	h.m = h.site.Machine()
+	script := "id etcd || useradd --system etcd\n"
+	for _, f := range h.sortedFiles() {
+		if f.isDir() {
+			script += "mkdir -p " + f.path + "\n"
+		} else {
+			h.m.Write(f.path, f.content, 0o644)
+		}
+		script += fmt.Sprintf("chown %s %s\nchmod %s %[2]s\n", f.owner, f.path, f.mode)
+	}
+	if h.program != "" {
+		h.m.Copy(h.etcd, h.program)
+	} else {
+		script += h.installDocker()
+	}
+	if h.immutable {
+		h.m.Copy(h.lab.Binary(), "/opt/bin/elastic-etcd")
+		script += "mount --bind /usr /usr\nmount -o remount,bind,ro /usr\n"
+	} else {
+		h.m.Copy(h.lab.Binary(), "/usr/bin/elastic-etcd")
+		h.m.Link("/usr/bin/elastic-etcd", "/usr/lib/systemd/system-generators/elastic-etcd-generator")
+	}
+	h.m.Boot()
+	h.m.Shell(script)
+	h.Cleanup(h.showJournal)
+}
+
+// installDocker returns the commands that make an image of etcd.
+func (h *shapedHost) installDocker() string {
+	h.Helper()
+	need.Programs(h, "etcd in a container", "dockerd", "/usr/bin/docker")
+	h.m.Write("/etc/docker/daemon.json", `{"bridge": "none", "iptables": false, "ip-forward": false, "storage-driver": "vfs"}`, 0o644)
+	h.m.Copy(h.etcd, "/root/image/usr/local/bin/etcd")
+	return "systemctl enable --now docker.socket\n" +
+		"tar -C /root/image -c . | /usr/bin/docker --host=unix:///run/docker.sock import - " + h.values.Image + "\n"
+}
+
+func (h *shapedHost) showJournal() {
+	if h.Failed() {
+		journal, _ := h.m.Try("sh", "-c", `journalctl -o cat -u "$0" -u 'elastic-etcd*' | grep -v '^{"level":"info"' | tail -n 40`, h.unit)
+		_, _ = io.WriteString(h.Output(), journal)
+	}
+}
+
+// startPlainMembers starts the other two members. They share a certificate, because the
+// connections of both come from one address.
+func (h *shapedHost) startPlainMembers() {
+	h.Helper()
+	certs := h.lab.Certs("plain", secondAddr, thirdAddr)
+	for name, addr := range map[string]string{"second": secondAddr, "third": thirdAddr} {
+		argv := []string{
+			h.etcd, "--name=" + name, "--data-dir=" + filepath.Join(h.lab.Dir(), name), "--bcrypt-cost=4",
+			"--initial-cluster=" + h.values.Founders, "--initial-cluster-token=" + h.values.Token,
+			"--listen-peer-urls=" + h.url(addr, 2380), "--initial-advertise-peer-urls=" + h.url(addr, 2380),
+			"--listen-client-urls=" + h.url(addr, 2379), "--advertise-client-urls=" + h.url(addr, 2379),
+		}
+		if h.tls != noTLS {
+			argv = append(argv, cluster.PeerCertFlags(certs)...)
+			argv = append(argv, "--trusted-ca-file="+certs.CA, "--cert-file="+certs.Cert, "--key-file="+certs.Key,
+				fmt.Sprintf("--client-cert-auth=%t", h.tls == certAuth))
+		}
+		h.site.Start(addr, argv...)
+	}
+}
+
+// fingerprint has the owner, the mode and the content of each file of the shape.
+func (h *shapedHost) fingerprint() string {
+	h.Helper()
+	stat, sum := []string{"stat", "--format=%n %U:%G %a"}, []string{"sha256sum"}
+	for _, f := range h.sortedFiles() {
+		stat = append(stat, f.path)
+		if !f.isDir() {
+			sum = append(sum, f.path)
+		}
+	}
+	return h.m.Run(stat...) + h.m.Run(sum...)
+}

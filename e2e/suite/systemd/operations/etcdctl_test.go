@@ -1,0 +1,97 @@
+//go:build tour
+
+package operations
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// TestOperationsEtcdctl types the commands of the pages that need etcdctl.
+func TestOperationsEtcdctl(t *testing.T) {
+	slots.Parallel(t)
+	for name, test := range map[string]func(*systemd.Fleet, *machine.Machine){
+		"localhost": getsAddress,
+		"space":     freesSpace,
+		"mark":      setsMark,
+		"auth":      switchesAuthOn,
+		"downgrade": preparesDowngrade,
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := systemd.NewFleet(t, "/")
+			m := f.Install()
+			m.Copy(etcdctl(f), "/usr/bin/etcdctl")
+			test(f, m)
+		})
+	}
+}
+
+// withoutSecret leaves etcdctl at its default endpoint, because these hosts have no admin's files.
+var withoutSecret = []string{`eval "$(elastic-etcd client env)"`, "true"}
+
+// etcdctl builds the etcdctl of the system extension.
+func etcdctl(f *systemd.Fleet) string {
+	f.Helper()
+	program := f.TempDir() + "/etcdctl"
+	f.RunLocal("go", "-C", "etcds/3.6", "build", "-o", program, "go.etcd.io/etcd/etcdctl/v3")
+	return program
+}
+
+// foundsAlone boots a cluster of one, which also listens at localhost.
+func foundsAlone(f *systemd.Fleet, m *machine.Machine, settings ...string) {
+	f.Enable(m, f.NewToken(1), append(settings, "ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379")...)
+	m.Boot()
+	systemd.WaitActive(m)
+}
+
+func getsAddress(f *systemd.Fleet, m *machine.Machine) {
+	m.Boot()
+	m.Run("systemctl", "start", "etcd")
+	id, _, _ := strings.Cut(m.Shell("etcdctl member list 2>/dev/null"), ",")
+	f.WantCommand(m, "elastic-etcd status -endpoints=http://localhost:2379", "3", id)
+	f.FollowManual(m, "docs/adopt.md", "2. Update the entry of the member", "ID", id)
+	f.WantCommand(m, "etcdctl member list", "0", m.Addr+":2380")
+}
+
+func freesSpace(f *systemd.Fleet, m *machine.Machine) {
+	const write = "printf %0100000d 0 | etcdctl put large"
+	foundsAlone(f, m, "ETCD_QUOTA_BACKEND_BYTES=16000000")
+	m.Shell("while " + write + "; do :; done")
+	f.WantCommand(m, "etcdctl alarm list", "0", "NOSPACE")
+	f.FollowManual(m, "docs/space.md", "When a database reaches")
+	f.WantCommand(m, write, "0", "OK")
+}
+
+func setsMark(f *systemd.Fleet, m *machine.Machine) {
+	foundsAlone(f, m)
+	f.FollowManual(m, "docs/disaster.md", "the mark yourself", withoutSecret...)
+	f.WantCommand(m, "etcdctl get "+joiner.RecoveredKey, "0", "by-hand")
+}
+
+func switchesAuthOn(f *systemd.Fleet, m *machine.Machine) {
+	m.Write("/etc/elastic-etcd/password", "secret\n", 0o600)
+	foundsAlone(f, m, "ELASTIC_ETCD_USER=root", "ELASTIC_ETCD_PASSWORD_FILE=/etc/elastic-etcd/password")
+	for _, b := range []page.Block{
+		page.After(f, "docs/tls-and-auth.md", "2. Make a user for each client"),
+		page.After(f, "docs/tls-and-auth.md", "3. Switch auth on"),
+	} {
+		m.Run("sh", "-c", `yes secret | sh -ec "$0"`, b.Script())
+	}
+	f.WantCommand(m, "etcdctl --user=patroni:secret put /service/a b", "0", "OK")
+	f.WantCommand(m, "etcdctl --user=patroni:secret put /other b", "1", "permission denied")
+	f.WantCommand(m, "elastic-etcd status", "3", "1 of 1 voter healthy")
+}
+
+func preparesDowngrade(f *systemd.Fleet, m *machine.Machine) {
+	foundsAlone(f, m)
+	version := "curl -s --noproxy '*' http://localhost:2379/version | grep "
+	systemd.RetryScript(m, version+`'"etcdcluster":"3.6'`)
+	f.FollowManual(m, "docs/restart.md", "### Downgrade etcd", withoutSecret...)
+	systemd.RetryScript(m, version+`'"etcdcluster":"3.5'`)
+}

@@ -1,0 +1,99 @@
+package operations
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// leaveAsDocumented is what docs/systemd.md tells the admin to type first.
+const leaveAsDocumented = "elastic-etcd leave"
+
+// TestSystemdLeave takes hosts out for good, first the leader, then another
+// one. Their etcd ends by itself, systemd does not start it again, and it does
+// not come back with a reboot, but when it is enabled again.
+func TestSystemdLeave(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	hosts := f.Bootstrap(f.NewToken(3), 3)
+	f.WriteKey(hosts[0])
+	var gone *machine.Machine
+	for _, role := range []string{"leader", "voter"} {
+		gone = inRole(f, hosts, role)
+		hosts = slices.DeleteFunc(hosts, func(h *machine.Machine) bool { return h == gone })
+		if role == "voter" {
+			alwaysRestarted(gone)
+		}
+		leaves(f, gone)
+		f.WantHealthy(hosts)
+		f.WantKey(hosts[0])
+		staysAway(f, gone)
+		f.WantHealthy(hosts)
+	}
+	_, _ = gone.Try("systemctl", "enable", "--now", "etcd.service") // a try that ends with 75 fails, and is made again
+	gone.WaitFor("the host to come back as a member", "etcd.service", func() error {
+		if names := f.Members(hosts[0]); len(names) != 2 {
+			return fmt.Errorf("the members are %q", names)
+		}
+		return nil
+	})
+	f.WantHealthy([]*machine.Machine{hosts[0], gone})
+}
+
+// alwaysRestarted has systemd restart etcd after whatever end, as it does after a
+// panic. The restart comes after what leave takes to see the end.
+func alwaysRestarted(m *machine.Machine) {
+	m.Run("mkdir", "-p", "/run/systemd/system/etcd.service.d")
+	m.Shell("printf '[Service]\\nRestart=always\\nRestartSec=5s\\n' >/run/systemd/system/etcd.service.d/50-always.conf")
+	m.Run("systemctl", "daemon-reload")
+}
+
+// leaves has a host leave, and waits for the end of its etcd.
+func leaves(f *systemd.Fleet, m *machine.Machine) {
+	f.Helper()
+	before := systemd.EtcdProperty(m, "NRestarts") // a founder may have been started again
+	if said := m.Shell(leaveAsDocumented); !strings.Contains(said, "disable its etcd") {
+		f.Fatalf("it does not say what to do next: %s", said)
+	}
+	m.WaitFor("the removed etcd to end", "etcd.service", func() error {
+		if state := systemd.EtcdProperty(m, "ActiveState"); state != "inactive" {
+			return errors.New("it is " + state)
+		}
+		return nil
+	})
+	if result, restarts := systemd.EtcdProperty(m, "Result"), systemd.EtcdProperty(m, "NRestarts"); result != "success" || restarts != before {
+		f.Fatalf("etcd ended with %s after %s restarts, %s before\n%s", result, restarts, before, m.Shell("journalctl -u etcd.service -n 60 --no-pager"))
+	}
+}
+
+// staysAway disables etcd, as the admin is told to.
+func staysAway(f *systemd.Fleet, m *machine.Machine) {
+	f.Helper()
+	m.Run("systemctl", "disable", "--now", "etcd.service")
+	m.Run("test", "-d", "/var/lib/etcd/default/member")
+	m.Reboot()
+	m.WaitFor("the machine to boot", "multi-user.target", func() error {
+		_, err := m.Try("systemctl", "is-active", "multi-user.target")
+		return err
+	})
+	if state := systemd.EtcdProperty(m, "ActiveState"); state != "inactive" {
+		f.Fatalf("after a reboot, etcd is %s", state)
+	}
+}
+
+// inRole finds the first of these hosts that has a role.
+func inRole(f *systemd.Fleet, hosts []*machine.Machine, role string) *machine.Machine {
+	f.Helper()
+	for _, member := range f.Status(hosts[0]).Members {
+		at := slices.IndexFunc(hosts, func(h *machine.Machine) bool { return h.Name == member.Name })
+		if at >= 0 && member.Role == role {
+			return hosts[at]
+		}
+	}
+	f.Fatalf("no host is a %s", role)
+	return nil
+}

@@ -1,0 +1,66 @@
+package provisioning
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// ansible is a way of the tour.
+var ansible = way{"/", asAnsible, byPlaybook, ".deb", "\netcd is not installed\n", "apt install elastic-etcd=9.0.0"}
+
+// TestSystemdAnsible applies the role of contrib to a host, which founds a cluster. The second
+// time nothing changes, and a wrong setting fails the playbook.
+func TestSystemdAnsible(t *testing.T) {
+	if _, err := exec.LookPath("ansible-playbook"); err != nil {
+		t.Skip("NOT TESTED: needs ansible-core, a package of Debian and Fedora (.ci/run installs it)")
+	}
+	f := systemd.NewFleet(t, "/")
+	openSite(f)
+	token, host := f.NewToken(1), guest(f, ansible)
+	enter(f, ansible, token, host)
+	wantPlayed(f, host, token, true, "changed=0", "failed=0")
+	wantPlayed(f, host, "ftp://mistaken", false, "Check the configuration", "failed=1")
+}
+
+// asAnsible has the role and the playbook.
+func asAnsible(f *systemd.Fleet, m *machine.Machine) {
+	f.Helper()
+	asDebian(f, m)
+	f.CopyAnsibleRole(m)
+	quickly(f, m)
+}
+
+// quickly spares a machine what takes long.
+func quickly(f *systemd.Fleet, m *machine.Machine) {
+	f.Helper()
+	m.Write("/etc/resolv.conf", "", 0o644) // no server: a query fails at once
+	// After each installation this machine's Debian would index all manual pages.
+	m.Link("/usr/bin/true", "/usr/bin/mandb")
+	m.Write("/etc/apt/apt.conf.d/20packagekit", "", 0o644)
+}
+
+// byPlaybook runs the playbook on a machine, for this machine.
+func byPlaybook(f *systemd.Fleet, m *machine.Machine, token string) string {
+	return "rmdir /var/lib/etcd 2>/dev/null || true\n" + // this machine may have one, of root
+		"ansible-playbook -c local -i " + m.Name + ", -e ansible_python_interpreter=/usr/bin/python3" +
+		" -e elastic_etcd_discovery='" + token + "' -e elastic_etcd_address=" + m.Addr +
+		" -e elastic_etcd_repository=http://packages.example.org" +
+		` -e '{"elastic_etcd_settings": {"ELASTIC_ETCD_DEAD_AFTER": "3s"}}' /root/etcd.yml || { command -v etcd || echo "etcd is not installed"; exit 1; }`
+}
+
+func wantPlayed(f *systemd.Fleet, m *machine.Machine, token string, succeeds bool, says ...string) {
+	f.Helper()
+	out, err := m.Try("sh", "-c", byPlaybook(f, m, token))
+	if (err == nil) != succeeds {
+		f.Errorf("%s: %v", m.Name, err)
+	}
+	for _, part := range says {
+		if !strings.Contains(out, part) {
+			f.Errorf("%s: %q is not in\n%s", m.Name, part, out)
+		}
+	}
+}

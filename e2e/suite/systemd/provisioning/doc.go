@@ -1,0 +1,3 @@
+// Package provisioning tests the automated ways to install a host: Ansible, Ignition, cloud-init, system
+// extensions, containers and package repositories.
+package provisioning

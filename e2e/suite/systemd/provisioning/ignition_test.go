@@ -1,0 +1,137 @@
+package provisioning
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/repo"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// TestIgnition boots three hosts with the disks that Ignition creates from contrib's
+// Flatcar file, one of them from an earlier release. They bootstrap a secure cluster. One host reboots, and one
+// is lost and replaced. Until then, no other one goes down. The test uses its own etcd unit instead of the distribution's.
+func TestIgnition(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	dir, secret := withSecret(f)
+	token := f.NewToken(3)
+	disk := ignite(f, dir, example(f, "ignition/flatcar.bu", token), f.Elastic)
+	earlier := ignite(f, dir, example(f, earlierExamples+"flatcar-without-generator.bu", token), f.Elastic)
+	hosts := []*machine.Machine{flatcar(f, disk), flatcar(f, disk), flatcar(f, earlier)}
+	for _, h := range hosts {
+		h.Boot()
+	}
+	for _, h := range hosts {
+		waitMember(h)
+	}
+	wantVoters(hosts[0], 3)
+	wantWhatSecretGives(f, hosts[0], flatcarTLSDir, secret)
+	wantResultOfSetup(f, hosts[0], "etcd-member.service")
+	hosts[0].Reboot()
+	waitMember(hosts[0])
+	hosts[1].PowerOff()
+	hosts[0].Run("systemctl", "poweroff", "--no-block")
+	systemd.WaitHeld(hosts[0])
+	fresh := flatcar(f, disk)
+	fresh.Boot()
+	waitMember(fresh)
+	hosts[0].WaitOff()
+	hosts[0].Boot()
+	waitMember(hosts[0])
+	wantVoters(fresh, 3)
+}
+
+// earlierExamples has examples from which hosts were made, so they never change. It is relative to contrib.
+const earlierExamples = "../e2e/suite/systemd/provisioning/testdata/userdata/"
+
+const flatcarTLSDir = "/etc/ssl/certs/elastic-etcd"
+
+func waitMember(m *machine.Machine) {
+	m.WaitFor("etcd to be active", "etcd-member.service", func() error {
+		_, err := m.Try("systemctl", "is-active", "etcd-member.service")
+		return err
+	})
+}
+
+// ignite creates the files of a host from the text of a Butane file, with the real parsers. dir has
+// its local files, and download stands in for what it fetches.
+func ignite(f *systemd.Fleet, dir, text, download string) (disk string) {
+	f.Helper()
+	work := f.TempDir()
+	if err := os.WriteFile(work+"/host.bu", []byte(text), 0o644); err != nil {
+		f.Fatal(err)
+	}
+	pipe(f, os.DevNull, repo.Path("contrib/check"), "go", "build", "-o", work, "./cmd/ignite")
+	pipe(f, work+"/host.bu", dir, work+"/ignite", work+"/disk", download)
+	return work + "/disk"
+}
+
+// example is filled, for a test in a hurry: the default of -dead-after is a minute.
+func example(f *systemd.Fleet, file, token string) string {
+	f.Helper()
+	return regexp.MustCompile(`(?m)^( +)ELASTIC_ETCD_DISCOVERY=`).ReplaceAllString(filled(f, file, token), "${1}ELASTIC_ETCD_DEAD_AFTER=3s\n$0")
+}
+
+// filled returns a file of contrib as it is in a release, with a token.
+func filled(f *systemd.Fleet, file, token string) string {
+	f.Helper()
+	binary, err := os.ReadFile(f.Elastic)
+	if err != nil {
+		f.Fatal(err)
+	}
+	sum := sha256.Sum256(binary)
+	sums := filepath.Join(f.TempDir(), "SHA256SUMS")
+	if err := os.WriteFile(sums, fmt.Appendf(nil, "%x  elastic-etcd-v1-linux-amd64\n%x  elastic-etcd-v1-linux-arm64\n", sum, sum), 0o644); err != nil {
+		f.Fatal(err)
+	}
+	return pipe(f, repo.Path("contrib/")+file, ".", repo.Path("packaging/fill.sh"), "v1", sums, token)
+}
+
+// pipe runs a command in a directory, with a file as standard input.
+func pipe(f *systemd.Fleet, input, dir string, argv ...string) string {
+	f.Helper()
+	in, err := os.Open(input)
+	if err != nil {
+		f.Fatal(err)
+	}
+	defer in.Close()
+	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd.Dir, cmd.Stdin = dir, in
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		f.Fatalf("%q: %v: %s", argv, err, stderr.String())
+	}
+	return string(out)
+}
+
+// flatcar installs a machine with these files on its disk.
+func flatcar(f *systemd.Fleet, disk string) *machine.Machine {
+	f.Helper()
+	m := f.Machine()
+	m.Copy(f.Etcd, "/usr/bin/etcd")
+	m.Copy(f.Elastic, "/usr/bin/elastic-etcd") // for the queries of the test
+	m.Write("/usr/lib/systemd/system/etcd-member.service", systemd.EtcdUnit, 0o644)
+	m.CopyTree(disk)
+	return m
+}
+
+// hasFlatcarUser adds the user etcd, with the ID that it has on Flatcar, to the users of a root.
+func hasFlatcarUser(f *systemd.Fleet, m *machine.Machine, root string) {
+	f.Helper()
+	for file, line := range map[string]string{"/etc/passwd": "etcd:x:232:232::/var/lib/etcd:/usr/sbin/nologin\n", "/etc/group": "etcd:x:232:\n"} {
+		others, err := os.ReadFile(root + file)
+		if err != nil {
+			f.Fatal(err)
+		}
+		m.Write(file, line+string(others), 0o644)
+	}
+}

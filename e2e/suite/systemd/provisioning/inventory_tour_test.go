@@ -1,0 +1,113 @@
+//go:build tour
+
+package provisioning
+
+import (
+	"regexp"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/need"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// TestInventoryAdopts lets the role adopt a cluster that plain etcd has founded. Then a host is
+// added, one is installed anew, and at last all lose their data.
+func TestInventoryAdopts(t *testing.T) {
+	need.Programs(t, "the role for Ansible", "ansible-playbook")
+	f := systemd.NewFleet(t, "/")
+	inv := inventory{f, f.StaticHosts(3)}
+	for _, m := range inv.hosts {
+		m.Boot()
+	}
+	f.WantHealthy(inv.hosts)
+	first, last := inv.hosts[0], inv.hosts[2]
+	f.WriteKey(first)
+	started := systemd.EtcdProperty(first, "InvocationID")
+
+	last.Run("systemctl", "stop", "etcd")
+	f.WantContains(inv.play(false), "is stopped, and has data in /var/lib/etcd/default")
+	f.StartEtcd(last)
+	inv.play(true, "--limit="+last.Name)
+	inv.wantUnchanged()
+	f.WantCommand(last, "elastic-etcd adopt", "0", "An earlier run wrote")
+
+	added := booted(f)
+	inv.hosts = append(inv.hosts, added)
+	inv.play(true, "--limit="+added.Name)
+	f.WantHealthy(inv.hosts)
+
+	last.Shell("systemctl stop etcd && rm -rf /etc/elastic-etcd /etc/default/etcd /var/lib/etcd && systemctl daemon-reload")
+	inv.play(true)
+	f.WantHealthy(inv.hosts)
+	f.WantKey(last)
+	f.WantCommand(first, "grep -r SIZE /etc/elastic-etcd", "0", `SIZE="4"`)
+	if systemd.EtcdProperty(first, "InvocationID") != started {
+		t.Error("a play has restarted an adopted etcd")
+	}
+
+	inv.hosts = []*machine.Machine{last, added} // the two that the role has configured
+	first.PowerOff()
+	for _, m := range inv.hosts {
+		m.Shell("systemctl stop etcd && rm -rf /var/lib/etcd")
+	}
+	f.WantContains(inv.play(false, "-e", "elastic_etcd_start_timeout=0"), "This play has founded no cluster")
+}
+
+// TestInventoryOfPackages has hosts on which the package has started its cluster of one.
+func TestInventoryOfPackages(t *testing.T) {
+	need.Programs(t, "the role for Ansible", "ansible-playbook")
+	f := systemd.NewFleet(t, "/")
+	inv := inventory{f, []*machine.Machine{booted(f), booted(f)}}
+	for _, m := range inv.hosts {
+		f.StartEtcd(m)
+	}
+	f.WantContains(inv.play(false), "do not run one cluster")
+	f.WantCommand(inv.hosts[0], "test -e "+systemd.ConfigFile, "1", "")
+}
+
+// TestInventoryFoundsOnce: a play for a part of the hosts founds nothing, and a second play for all
+// changes nothing.
+func TestInventoryFoundsOnce(t *testing.T) {
+	need.Programs(t, "the role for Ansible", "ansible-playbook")
+	f := systemd.NewFleet(t, "/")
+	inv := inventory{f, []*machine.Machine{booted(f), booted(f)}}
+	limit := "--limit=" + inv.hosts[0].Name
+	inv.wantNoFounding(inv.hosts[0], limit)
+	inv.play(true)
+	f.WantHealthy(inv.hosts)
+	inv.wantUnchanged()
+	inv.wantUnchanged(limit)
+
+	dir, _ := withSecret(f)
+	f.WantContains(inv.play(false, secretIn(dir)), "First move the cluster onto the secret")
+	f.WantCommand(inv.hosts[0], "grep -r -e https -e elastic-etcd-1- /etc/elastic-etcd", "1", "")
+}
+
+// TestInventoryKeepsSecret: a play changes nothing with the same secret, and fails with another or none.
+// Check mode passes before and after the first play.
+func TestInventoryKeepsSecret(t *testing.T) {
+	need.Programs(t, "the role for Ansible", "ansible-playbook")
+	f := systemd.NewFleet(t, "/")
+	inv := inventory{f, []*machine.Machine{booted(f)}}
+	own, _ := withSecret(f)
+	other, _ := withSecret(f)
+	f.WantContains(inv.play(true, secretIn(own), "--check"), "would now install the packages, and start etcd")
+	f.WantCommand(inv.hosts[0], "test -e /etc/elastic-etcd", "1", "")
+	inv.play(true, secretIn(own))
+	f.WantContains(inv.play(false, secretIn(other)), "is from another cluster")
+	f.WantContains(inv.play(false), "would lose TLS")
+	inv.wantUnchanged(secretIn(own))
+	inv.wantUnchanged(secretIn(own), "--check")
+
+	// A host without the defaults of setup, as an earlier role has left it, stays so.
+	inv.hosts[0].Shell("sed -Ei '/defaults|PRIORITY|PRE_VOTE/d' " + systemd.ConfigFile + " && systemctl disable --now elastic-etcd-snapshot.timer")
+	inv.wantUnchanged(secretIn(own))
+}
+
+func (inv inventory) wantUnchanged(args ...string) {
+	inv.Helper()
+	if out := inv.play(true, args...); regexp.MustCompile(`changed=[1-9]`).MatchString(out) {
+		inv.Errorf("the play has changed something:\n%s", out)
+	}
+}

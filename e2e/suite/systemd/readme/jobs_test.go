@@ -1,0 +1,107 @@
+//go:build tour
+
+package readme
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/repo"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// TestOperationsFromSetup types the jobs of the manual's second part on the README's cluster.
+func TestOperationsFromSetup(t *testing.T) {
+	for name, job := range map[string]func(*systemd.ReadmeFleet, []*machine.Machine){
+		"size":    growAndShrink,
+		"spare":   handOverToSpare,
+		"restore": restoreElsewhere,
+		"removal": removePackage,
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := &systemd.ReadmeFleet{Fleet: systemd.NewDebianFleet(t)}
+			hosts := found(s)
+			s.FollowManual(hosts[0], "README.md", "Give an application")
+			s.Shell(hosts[0], `eval "$(elastic-etcd client env)"; etcdctl put /service/city Heidelberg`, "0")
+			job(s, hosts)
+		})
+	}
+}
+
+// job types a block with the addresses of the site, and with a short wait in each setup.
+func job(s *systemd.ReadmeFleet, m *machine.Machine, file, words string, pairs ...string) string {
+	s.Helper()
+	return s.FollowManual(m, file, words, append(pairs, "10.0.0.", "10.99.0.", " setup ", " setup --dead-after "+shortWait.String()+" ")...)
+}
+
+func growAndShrink(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
+	added := []*machine.Machine{newHost(s), newHost(s)}
+	job(s, hosts[0], "docs/members.md", "## Grow a cluster")
+	for _, m := range added {
+		job(s, m, "docs/members.md", "Then run that line")
+	}
+	s.WantVoters(append(hosts, added...)...)
+	s.WantContains(job(s, hosts[0], "docs/members.md", "## Shrink a cluster"), "elastic-etcd leave")
+	job(s, added[0], "docs/members.md", "### Leave for good")
+	added[1].PowerOff()
+	job(s, hosts[0], "docs/members.md", "### Take out a dead member", "10.0.0.3", added[1].Addr)
+	s.WantVoters(hosts...)
+}
+
+func handOverToSpare(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
+	spare := newHost(s)
+	job(s, spare, "docs/members.md", "**A spare host**")
+	job(s, hosts[2], "docs/removal.md", "### Take the host out of the cluster")
+	job(s, hosts[2], "docs/removal.md", "still has the secret")
+	s.Shell(hosts[2], "test -e /etc/elastic-etcd/secret", "1")
+	s.WantVoters(hosts[0], hosts[1], spare)
+	wantCity(s, spare)
+}
+
+// restoreElsewhere tries a snapshot, and restores it on hosts with other addresses.
+func restoreElsewhere(s *systemd.ReadmeFleet, old []*machine.Machine) {
+	snapshot := old[0].Shell(`gzip <"$(elastic-etcd snapshot save)" | base64`)
+	password := old[0].Run("cat", "/etc/patroni/etcd/password")
+	for _, m := range old {
+		m.PowerOff()
+	}
+	etcdutl, err := etcds.Etcdutl()
+	if err != nil {
+		s.Fatal(err)
+	}
+	first, second := newHost(s), newHost(s)
+	first.Copy(etcdutl, "/usr/bin/etcdutl")
+	systemd.PutFile(first, "/root/snapshot", snapshot)
+	first.Shell("cd /root && base64 -d snapshot | gunzip >etcd.db")
+	pairs := []string{"10.0.0.1", first.Addr, "10.0.0.2", second.Addr, "10.0.0.3", "10.99.0.6", "--identity etcd-backup.key download", "etcd.db"}
+
+	trial := page.After(s, "docs/backup.md", "Try a restore from time to time").Commands
+	first.Shell("systemctl stop etcd; mkdir -p /etc/patroni/etcd")
+	systemd.PutFile(first, "/etc/patroni/etcd/password", password)
+	s.Shell(first, trial[0][:strings.LastIndex(trial[0], " ")]+" etcd.db", "0")
+	first.Shell("systemd-run --unit=trial --service-type=notify " + trial[1])
+	s.WantContains(job(s, first, "docs/backup.md", "read the keys as an application"), "/service/city")
+	first.Shell("systemctl stop trial")
+
+	job(s, first, "docs/disaster.md", "### If all hosts are gone", pairs...)
+	job(s, second, "docs/disaster.md", "Then set up the other hosts", pairs...)
+	s.WantVoters(first, second)
+	wantCity(s, second)
+}
+
+func removePackage(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
+	m := hosts[2]
+	admin := m.Shell("elastic-etcd client env")
+	m.Copy(repo.Path("packaging/scripts/preremove.sh"), "/root/preremove")
+	s.Shell(m, "/root/preremove remove", "1", "removal.md")
+	job(s, m, "docs/removal.md", "### Keep a member from `setup`")
+	s.Shell(m, "/root/preremove remove", "0")
+	m.Shell("rm /usr/bin/elastic-etcd /usr/lib/systemd/system-generators/elastic-etcd-generator /etc/elastic-etcd/secret")
+	m.Reboot()
+	systemd.WaitActive(m)
+	s.WantVoters(hosts...)
+	s.Shell(m, admin+"etcdctl get /service/city", "0", "Heidelberg")
+}

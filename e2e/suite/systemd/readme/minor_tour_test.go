@@ -1,0 +1,83 @@
+//go:build tour
+
+package readme
+
+import (
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// TestOperationsFounderMinors founds a cluster of hosts whose newest packages are two minors apart.
+func TestOperationsFounderMinors(t *testing.T) {
+	found := func(f *systemd.Fleet) (hosts []*machine.Machine, setup string) {
+		secret := newSecretText(f)
+		hosts = []*machine.Machine{withMinors(f, secret, "3.5"), withMinors(f, secret, "3.5", "3.7"), withMinors(f, secret, "3.6", "3.7")}
+		return hosts, "elastic-etcd setup --secret-file etcd.secret --new --no-block --dead-after 1s --hosts " + hosts[0].Addr + "," + hosts[1].Addr + "," + hosts[2].Addr
+	}
+	t.Run("one after the other", func(t *testing.T) {
+		f := systemd.NewDebianFleet(t)
+		hosts, setup := found(f)
+		f.Shell(hosts[0], setup, "0")
+		f.WaitStatusText(hosts[0], "is starting a new election")
+		f.Shell(hosts[1], setup, "0")
+		waitForMinor(f, hosts[1], "3.5")
+		f.Shell(hosts[2], setup, "0")
+		waitForMinor(f, hosts[2], "3.6")
+		(&systemd.ReadmeFleet{Fleet: f}).WantVoters(hosts...)
+	})
+	t.Run("without seeing each other", func(t *testing.T) {
+		f := systemd.NewDebianFleet(t)
+		hosts, setup := found(f)
+		for _, m := range hosts {
+			f.Shell(m, setup, "0")
+			f.WaitStatusText(m, "is starting a new election")
+			m.Shell("systemctl stop etcd")
+		}
+		for _, m := range hosts {
+			m.Shell("systemctl start --no-block etcd")
+		}
+		for i, minor := range []string{"3.5", "3.5", "3.6"} {
+			hosts[i].WaitFor("etcd "+minor, "etcd.service", func() error {
+				_, err := hosts[i].Try("sh", "-c", "systemctl is-active etcd && readlink /proc/$(systemctl show -P MainPID etcd)/exe | grep -F /"+minor+"/")
+				return err
+			})
+		}
+		(&systemd.ReadmeFleet{Fleet: f}).WantVoters(hosts...)
+	})
+}
+
+// TestOperationsMinorOfOtherUnits upgrades and downgrades the etcd of Fedora's unit, with a configuration file.
+func TestOperationsMinorOfOtherUnits(t *testing.T) {
+	f := systemd.NewDebianFleet(t)
+	m := withMinors(f, newSecretText(f), "3.5", "3.6")
+	m.Shell("systemctl mask etcd.service; " + systemd.InstallEtcd)
+	f.UseEtcd34(m)
+	systemd.PutFile(m, "/etc/etcd.yml", "data-dir: /var/lib/etcd/default\n")
+	systemd.PutFile(m, "/etc/systemd/system/etcd.service.d/override.conf", "[Service]\nExecStart=\nExecStart=/bin/bash -c \"GOMAXPROCS=$(nproc) /usr/bin/etcd --config-file /etc/etcd.yml\"\n")
+	f.Shell(m, "elastic-etcd setup --secret-file etcd.secret --new --auth=no --dead-after 1s --hosts "+m.Addr, "0", "etcd serves")
+	f.WantEtcdProgram(m, "/usr/bin/etcd")
+	f.Shell(m, "cat /run/elastic-etcd/etcd.service.yml", "0", "pre-vote: true")
+
+	f.Shell(m, "elastic-etcd upgrade --this-host --to 3.5 --yes", "0")
+	waitForMinor(f, m, "3.5")
+	f.Shell(m, "elastic-etcd upgrade --this-host --to 3.6 --yes", "0")
+	m.Reboot()
+	waitForMinor(f, m, "3.6")
+
+	waitUntil := func(what, line string) {
+		m.WaitFor(what, "etcd.service", func() error {
+			_, err := m.Try("bash", "-c", line)
+			return err
+		})
+	}
+	waitUntil("the downgrade to be enabled", `eval "$(elastic-etcd client env)"; curl -fsS --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY `+
+		`$ETCDCTL_ENDPOINTS/v3/maintenance/downgrade -d '{"action":"ENABLE","version":"3.5.0"}'`)
+	waitUntil("the downgrade to be prepared", "elastic-etcd upgrade-check --to=3.5.35")
+	m.Shell("systemctl restart etcd")
+	waitForMinor(f, m, "3.5")
+
+	m.Shell("cp " + etcdOfPackage("3.5") + " /opt/etcd; echo ELASTIC_ETCD_ETCD_BINARY=/opt/etcd >>" + systemd.ConfigFile + "; systemctl restart etcd")
+	f.WantEtcdProgram(m, "/opt/etcd")
+}

@@ -1,0 +1,332 @@
+package readme
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/history"
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/repo"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// patroniSite is a cluster that serves a writing client, and a Patroni with a replica.
+type patroniSite struct {
+	*systemd.ReadmeFleet
+	hosts   []*machine.Machine
+	client  *history.Client
+	lab     *cluster.Lab
+	nodes   []*cluster.Patroni // the primary first
+	primary string             // its start time and timeline
+	current bool               // Patroni is 4.1.1 or later
+	checked float64            // until when the outages are checked
+}
+
+// TestSystemdOrdersUnderPatroni takes Debian 12's etcd to 3.7 by one command, replaces a host, restarts all
+// members and rotates the secret. It types what the orders ask for. No write is lost, no two members are down at
+// once, and PostgreSQL's primary keeps running.
+//
+// ELASTIC_ETCD_RESTARTS is the number of runs of restart --all, five in "make tour". Without it the test ends
+// after the replacement, in half the time. ELASTIC_ETCD_PATRONI is a directory with the Python modules of
+// Patroni 4.1.1 or later, for which no order may stop. ELASTIC_ETCD_ENTRIES is the --snapshot-count
+// from 3.5 on: 100000 is the default of that minor, and takes longer.
+func TestSystemdOrdersUnderPatroni(t *testing.T) {
+	scenario.NeedPatroni(t)
+	restarts, err := strconv.Atoi(cmp.Or(os.Getenv("ELASTIC_ETCD_RESTARTS"), "0"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := newPatroniSite(t, os.Getenv("ELASTIC_ETCD_PATRONI"))
+	first := s.hosts[0]
+
+	// Monitoring leaves quorum reads of the API RequestV2 in the log of 3.4, on which 3.6 would end.
+	first.Shell(`eval "$(elastic-etcd client env)"; curl -fsS --noproxy '*' --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY https://` + first.Addr + ":2379/health")
+	for _, m := range s.hosts {
+		m.Shell("echo ETCD_SNAPSHOT_COUNT=" + cmp.Or(os.Getenv("ELASTIC_ETCD_ENTRIES"), "10000") + " >>/etc/default/etcd")
+	}
+	s.order(first, "elastic-etcd upgrade --to 3.7", "0", "keep the package etcd-server")
+	for _, m := range s.hosts {
+		s.WantEtcdProgram(m, systemd.PackagesDir+"/3.7/etcd")
+	}
+	s.wantUnharmed(3 * 3)
+	s.replaceLastHost()
+
+	for range restarts {
+		s.order(s.hosts[1], "elastic-etcd restart --all", "0")
+		s.wantUnharmed(3)
+	}
+	if restarts > 0 {
+		s.rotate()
+		s.wantUnharmed(2 * 3)
+	}
+	if err := s.client.Check(t.TempDir()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newPatroniSite(t *testing.T, modules string) *patroniSite {
+	s := &patroniSite{ReadmeFleet: &systemd.ReadmeFleet{Fleet: systemd.NewDebianFleet(t)}, current: modules != ""}
+	s.hosts = foundOn(s.ReadmeFleet, s.withOldEtcd(), s.withOldEtcd(), s.withOldEtcd())
+	first := s.hosts[0]
+	s.client = startClient(s.ReadmeFleet, first, 4)
+	printed := s.FollowManual(first, "README.md", "Give an application")
+	if s.current {
+		printed = regexp.MustCompile(`  use_proxies: .*\n`).ReplaceAllString(printed, "")
+	}
+	lab, primary := patroniBeside(s.ReadmeFleet, first, modules, printed)
+	s.lab, s.nodes = lab, []*cluster.Patroni{primary, lab.StartReplica(modules, primary)}
+	// On a busy machine, a few logins take longer than the shortest retry_timeout.
+	s.patronictl("patronictl -c FILE edit-config --force --set ttl=90 --set retry_timeout=40 test")
+	s.primary = s.awaitReplication()
+	wantServed(s.ReadmeFleet, s.client, first)
+	s.newOutages()
+	return s
+}
+
+// withPackages boots a host that has the packages of etcd, and a timer that does not keep the test waiting.
+func (s *patroniSite) withPackages() *machine.Machine {
+	m := withSecret(s.ReadmeFleet, s.BootWithPackage())
+	const editor = "/usr/lib/systemd/system/elastic-etcd-secret@.service"
+	m.Copy(repo.Path("contrib/systemd")+editor, editor)
+	s.AddEtcdPackages(m, "3.5", "3.6", "3.7")
+	s.Cleanup(func() {
+		if s.Failed() && m.Login() != nil {
+			journal, _ := m.Try("sh", "-c", "journalctl --no-pager --output=short-precise | grep -v 'marked exec\\|Reload\\|Upkeep of\\|Deactivated\\|Consumed\\| etcd\\[' | tail -n 25")
+			s.Logf("%s:\n%s", m.Name, journal)
+		}
+	})
+	const dir = "/etc/systemd/system/elastic-etcd-maintain.timer.d"
+	m.Shell("mkdir -p " + dir + `; printf '[Timer]\nOnActiveSec=\nOnActiveSec=5s\nOnUnitInactiveSec=5s\nRandomizedDelaySec=0\n' >` + dir + "/soon.conf; systemctl daemon-reload")
+	return m
+}
+
+// withOldEtcd also installs Debian 12's etcd-server. Without that file, it is Debian 13's with the program of 3.4.
+func (s *patroniSite) withOldEtcd() *machine.Machine {
+	m := s.withPackages()
+	built, err := etcds.Binary("3.4")
+	if err != nil {
+		s.Fatal(err)
+	}
+	if debs, _ := filepath.Glob(filepath.Join(machine.Root(s, "trixie"), "../../debian/etcd-server_3.4.*.deb")); len(debs) > 0 {
+		m.Copy(debs[0], "/root/etcd-server.deb")
+		m.Shell("DEBIAN_FRONTEND=noninteractive dpkg --install /var/cache/packages/adduser_*.deb /root/etcd-server.deb")
+		return m
+	}
+	s.Log("Debian 12's own build of etcd is NOT TESTED: .ci/run fetches it")
+	m.Shell("systemctl mask etcd; " + systemd.InstallEtcd)
+	m.Copy(built, "/usr/bin/etcd")
+	m.Shell("systemctl unmask etcd")
+	return m
+}
+
+var (
+	pauseCommand  = regexp.MustCompile(`patronictl -c \S+ pause --wait \w+`)
+	resumeCommand = regexp.MustCompile(`systemctl restart patroni.*(patronictl -c \S+ resume --wait \w+)`)
+)
+
+// order types a command that restarts members. An old Patroni must stop it, and is paused and resumed as it says.
+func (s *patroniSite) order(on *machine.Machine, line, code string, parts ...string) string {
+	s.Helper()
+	if s.current {
+		out := s.Shell(on, line, code, parts...)
+		if strings.Contains(out, "patronictl") {
+			s.Error("a current Patroni needs no pause")
+		}
+		return out
+	}
+	before := s.invocations()
+	asked := s.Shell(on, line, "78", `"/service/test"`)
+	if s.invocations() != before {
+		s.Fatal("a member has restarted before the pause")
+	}
+	s.patronictl(pauseCommand.FindString(asked))
+	s.waitFor("every node to be paused", func(context.Context) error { return s.nodesHave(`"pause":true`, len(s.nodes)) })
+
+	out := s.Shell(on, line, code, parts...)
+	resume := resumeCommand.FindStringSubmatch(out)
+	if resume == nil {
+		s.Fatal("it does not say how to resume Patroni")
+	}
+	s.restartPatroni()
+	s.patronictl(resume[1])
+	return out
+}
+
+func (s *patroniSite) invocations() (all string) {
+	for _, m := range s.hosts {
+		all += systemd.EtcdProperty(m, "InvocationID")
+	}
+	return all
+}
+
+func (s *patroniSite) patronictl(printed string) {
+	s.Helper()
+	line := regexp.MustCompile(`-c \S+`).ReplaceAllString(printed, "-c "+s.nodes[0].Dir()+"/patroni.yml")
+	out, err := s.lab.TryBesidePatroni(s.nodes[0], line)
+	if s.Logf("# %s\n%s", line, out); err != nil || printed == "" {
+		s.Fatalf("the printed command %q fails: %v", printed, err)
+	}
+}
+
+// restartPatroni is for a Patroni that is paused.
+func (s *patroniSite) restartPatroni() {
+	for _, p := range s.nodes {
+		s.lab.RestartPatroni(p)
+	}
+	for _, p := range s.nodes {
+		s.waitFor("Patroni to be back", func(context.Context) error {
+			if log := p.Log(); !strings.Contains(log, "PAUSE: no action") {
+				return errors.New(log)
+			}
+			return nil
+		})
+	}
+}
+
+// nodesHave checks in how many keys of Patroni's nodes a text is.
+func (s *patroniSite) nodesHave(text string, want int) error {
+	out, err := s.hosts[0].Try("sh", "-c", `eval "$(elastic-etcd client env)"; etcdctl get --prefix /service/test/members/`)
+	if err == nil && strings.Count(out, text) != want {
+		err = errors.New(out)
+	}
+	return err
+}
+
+func (s *patroniSite) waitFor(what string, check func(context.Context) error) {
+	s.Helper()
+	s.hosts[0].WaitFor(what, "etcd.service", func() error {
+		ctx, cancel := context.WithTimeout(s.Context(), 30*time.Second)
+		defer cancel()
+		return check(ctx)
+	})
+}
+
+// awaitReplication waits until the replica has a new write, and returns the start time and timeline of the primary.
+func (s *patroniSite) awaitReplication() (primary string) {
+	s.Helper()
+	s.waitFor("a write", s.nodes[0].TryWrite)
+	s.waitFor("the replica to have the write", func(ctx context.Context) (err error) {
+		const count = "select count(*) from writes"
+		want, failed := s.nodes[0].TryQuery(ctx, count)
+		got, err := s.nodes[1].TryQuery(ctx, count+" where pg_is_in_recovery()")
+		if err = errors.Join(failed, err); err != nil || got != want {
+			return fmt.Errorf("it has %s of %s: %v", got, want, err)
+		}
+		primary, err = s.nodes[0].TryQuery(ctx, "select pg_postmaster_start_time(), left(pg_walfile_name(pg_current_wal_lsn()), 8)")
+		return err
+	})
+	return primary
+}
+
+// wantUnharmed checks the applications, and that members have stopped this often since the last call, one at a time.
+func (s *patroniSite) wantUnharmed(stops int) {
+	s.Helper()
+	s.WantVoters(s.hosts...)
+	wantServed(s.ReadmeFleet, s.client, s.hosts[0])
+	s.waitFor("no node to be paused", func(context.Context) error { return s.nodesHave(`"pause":true`, 0) })
+	wantLeader(s.ReadmeFleet, s.nodes[0], s.hosts[0])
+	if now := s.awaitReplication(); now != s.primary {
+		s.Fatalf("the primary's start time and timeline were %s, and are %s:\n%s", s.primary, now, s.nodes[0].Log())
+	}
+	all := s.newOutages()
+	for i := 1; i < len(all); i++ {
+		if all[i].from < all[i-1].to {
+			s.Errorf("two members were down at once: %v and %v", all[i-1], all[i])
+		}
+	}
+	if len(all) != stops {
+		s.Errorf("want %d stops of members, got %v", stops, all)
+	}
+}
+
+// downtime is a time in which a member was down, in seconds since 1970.
+type downtime struct {
+	host     string
+	from, to float64
+}
+
+// newOutages reads from systemd's journals when etcd has been down since the last call, in the order of time.
+func (s *patroniSite) newOutages() (all []downtime) {
+	s.Helper()
+	for _, m := range s.hosts {
+		down := downtime{host: m.Name}
+		for line := range strings.Lines(m.Run("journalctl", "--no-pager", "--output=short-unix", "UNIT=etcd.service")) {
+			stamp, _, _ := strings.Cut(line, " ")
+			at, _ := strconv.ParseFloat(stamp, 64)
+			ends := strings.Contains(line, ": Stopping ") || strings.Contains(line, "Main process exited")
+			switch {
+			case at < s.checked:
+			case ends && down.from == 0:
+				down.from = at
+			case strings.Contains(line, ": Started ") && down.from != 0:
+				down.to = at
+				all, down = append(all, down), downtime{host: m.Name}
+			}
+		}
+	}
+	s.checked = float64(time.Now().UnixMicro()) / 1e6
+	slices.SortFunc(all, func(a, b downtime) int { return cmp.Compare(a.from, b.from) })
+	return all
+}
+
+// replaceLastHost lets a host without an etcd of its own join by the README's line. An old Patroni must be told its
+// address, and is paused while it may lose its member.
+func (s *patroniSite) replaceLastHost() {
+	s.Helper()
+	lost, fresh := s.hosts[2], s.withPackages()
+	if !s.current {
+		s.patronictl("patronictl -c FILE pause --wait test")
+	}
+	lost.PowerOff()
+	s.Shell(fresh, later(s.ReadmeFleet), "0", "etcd serves")
+	s.hosts[2] = fresh
+	s.WantVoters(s.hosts...)
+	s.WantEtcdProgram(fresh, systemd.PackagesDir+"/3.7/etcd")
+	if !s.current {
+		for _, p := range s.nodes {
+			s.lab.ReloadPatroni(p, lost.Addr+":", fresh.Addr+":")
+		}
+		s.restartPatroni()
+		s.patronictl("patronictl -c FILE resume --wait test")
+	}
+	s.newOutages()
+}
+
+// rotate walks through a rotation, and gives both applications their new files when it asks for that.
+func (s *patroniSite) rotate() {
+	s.Helper()
+	const file = "/etc/elastic-etcd/secret"
+	first := s.hosts[0]
+	next := strings.TrimSpace(first.Shell("elastic-etcd secret new 2>/dev/null"))
+	for _, m := range s.hosts {
+		m.Shell("echo " + next + " >>" + file)
+	}
+	renew := func() {
+		s.Shell(first, "elastic-etcd client renew patroni --out /etc/patroni/etcd && elastic-etcd client renew app --out app", "0")
+		copyPatroniFiles(s.ReadmeFleet, first, s.nodes[0].Dir())
+		loadAppTLS(s.ReadmeFleet, first)
+	}
+	s.order(first, "elastic-etcd secret rotate", "78", "client renew patroni", "--clients-have=both-cas")
+	renew()
+	s.Shell(first, "elastic-etcd secret rotate --clients-have=both-cas", "78", "client renew patroni", "--clients-have=new-certificates")
+	renew()
+	s.order(first, "elastic-etcd secret rotate --clients-have=new-certificates", "0", "the rotation is finished")
+	for _, m := range s.hosts {
+		if strings.TrimSpace(m.Run("cat", file)) != next {
+			s.Errorf("the secret file of %s does not have the new secret alone", m.Name)
+		}
+	}
+}

@@ -1,0 +1,81 @@
+//go:build tour
+
+package readme
+
+import (
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// TestOperationsUpgrade takes Debian's 3.5.16 to 3.7 past a missing package, a retired setting and an etcd
+// that fails, with the last step by --this-host on all hosts at once.
+func TestOperationsUpgrade(t *testing.T) {
+	s := &systemd.ReadmeFleet{Fleet: systemd.NewDebianFleet(t)}
+	hosts := found(s)
+	first, second, third := hosts[0], hosts[1], hosts[2]
+	for _, m := range hosts {
+		m.Shell(`mkdir -p /etc/systemd/system/elastic-etcd-maintain.timer.d
+			printf '[Timer]\nOnActiveSec=1s\nOnUnitInactiveSec=3s\nRandomizedDelaySec=0\n' >/etc/systemd/system/elastic-etcd-maintain.timer.d/short.conf
+			systemctl daemon-reload && systemctl restart elastic-etcd-maintain.timer`)
+		s.AddEtcdPackages(m, "3.5", "3.7")
+	}
+	s.AddEtcdPackages(first, "3.6")
+	s.AddEtcdPackages(second, "3.6")
+	s.Shell(first, `eval "$(elastic-etcd client env)"; etcdctl put city Heidelberg`, "0")
+	release := func(minor string) string {
+		full, err := etcds.Full(minor)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return full
+	}
+	wantAll := func(program string) {
+		for _, m := range hosts {
+			s.WantEtcdProgram(m, program)
+		}
+	}
+
+	s.Shell(first, "elastic-etcd upgrade --to 3.7 --dry-run", "0", "route: etcd 3.5.16 -> "+release("3.5")+" -> "+release("3.6")+" -> "+release("3.7"), "would save a snapshot")
+	s.Shell(first, "elastic-etcd upgrade --to 3.7", "78", third.Addr, "not installed: elastic-etcd-etcd-3.6")
+	s.AddEtcdPackages(third, "3.6")
+	second.Shell("echo ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=true >>/etc/default/etcd")
+	s.Shell(first, "elastic-etcd upgrade --to 3.7", "78", second.Addr, "/etc/default/etcd: ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK would be ignored by etcd 3.7: upgrade to 3.6 first")
+	wantAll("/usr/bin/etcd")
+
+	// The new etcd fails on one host, before it opens the data.
+	third.Shell("mkdir -p /etc/systemd/system/etcd.service.d; printf '[Service]\nInaccessiblePaths=" + systemd.PackagesDir + "/3.6\n' >/etc/systemd/system/etcd.service.d/broken.conf")
+	s.Shell(first, "elastic-etcd upgrade --to 3.6", "78", third.Addr, "saved /var/backups/etcd/", "etcd runs again as it did before")
+	s.WantEtcdProgram(third, systemd.PackagesDir+"/3.5/etcd")
+	third.Shell("rm /etc/systemd/system/etcd.service.d/broken.conf")
+	s.Shell(second, "elastic-etcd upgrade --to 3.6", "0", "done: etcd "+release("3.6"))
+	wantAll(systemd.PackagesDir + "/3.6/etcd")
+	s.Shell(first, "elastic-etcd upgrade --to 3.6", "0", "nothing to do")
+	s.Shell(first, "elastic-etcd upgrade --to 3.5", "78", "newer than 3.5")
+
+	s.Shell(second, "elastic-etcd upgrade-check --to 3.7", "78", "replace it by ETCD_FEATURE_GATES=InitialCorruptCheck=true")
+	second.Shell("sed -i 's/^ETCD_EXPERIMENTAL_INITIAL.*/ETCD_FEATURE_GATES=InitialCorruptCheck=true/' /etc/default/etcd")
+	s.Shell(second, "elastic-etcd upgrade-check --to 3.7", "78", "entries of etcd 3.5", "elastic-etcd upgrade --to=3.7")
+	upgradeEachAtOnce(s, hosts, "3.7")
+	wantAll(systemd.PackagesDir + "/3.7/etcd")
+	s.Shell(first, "elastic-etcd upgrade --this-host --to 3.7 -o json", "0", `"changed": false`)
+	s.Shell(first, `eval "$(elastic-etcd client env)"; etcdctl get city`, "0", "Heidelberg")
+	s.WantVoters(hosts...)
+}
+
+func upgradeEachAtOnce(s *systemd.ReadmeFleet, hosts []*machine.Machine, minor string) {
+	var typing sync.WaitGroup
+	for _, m := range hosts {
+		typing.Go(func() {
+			out, err := m.Try("sh", "-c", "elastic-etcd upgrade --this-host --to "+minor+" 2>&1")
+			if s.Logf("%s:\n%s", m.Name, out); err != nil || !strings.Contains(out, "done: etcd "+minor) {
+				s.Errorf("%s: %v", m.Name, err)
+			}
+		})
+	}
+	typing.Wait()
+}

@@ -1,0 +1,80 @@
+package rolling
+
+import (
+	"slices"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// rollingRestart is restart --all in the background of the first host. The timers of all hosts fire often.
+type rollingRestart struct {
+	*systemd.Fleet
+	hosts []*machine.Machine
+}
+
+func (r rollingRestart) await(m *machine.Machine, script string) {
+	m.WaitFor(script, "elastic-etcd-maintain.service", func() error {
+		_, err := m.Try("sh", "-c", script)
+		return err
+	})
+}
+
+func (r rollingRestart) start() {
+	r.hosts[0].Run("systemd-run", "--unit=rolling", "--collect", "--property=StandardOutput=truncate:/root/rolling", "elastic-etcd", "restart", "--all")
+}
+
+func (r rollingRestart) awaitOutput(text string) {
+	r.await(r.hosts[0], "grep -F "+format.ShellWord(text)+" /root/rolling")
+}
+
+func (r rollingRestart) end(signal string) {
+	r.hosts[0].Run("systemctl", "kill", "--kill-whom=main", "--signal="+signal, "rolling")
+	r.await(r.hosts[0], "! systemctl is-active rolling")
+	if signal != "SIGKILL" {
+		r.Shell(r.hosts[0], "cat rolling", "0", "interrupted")
+	}
+}
+
+// startBehindLock returns once the command has named a forgotten lock, and all hosts are ready.
+func (r rollingRestart) startBehindLock() (release func()) {
+	holder := r.hosts[1]
+	r.Shell(holder, "elastic-etcd hold", "0")
+	r.Shell(r.hosts[0], restartAll+" --dry-run", "75", `host "`+holder.Addr+`" has the restart lock`, "elastic-etcd hold --release")
+	r.start()
+	r.awaitOutput("elastic-etcd hold --release")
+	r.await(r.hosts[0], `test "$(grep -c 'could restart' /root/rolling)" = 3`)
+	return func() { r.Shell(holder, "elastic-etcd hold --release", "0") }
+}
+
+// endAfterTurnIsGiven ends the command while the hosts are frozen, so that one of them finds its turn afterwards.
+func (r rollingRestart) endAfterTurnIsGiven(signal string) {
+	release := r.startBehindLock()
+	r.signalMaintain("SIGSTOP")
+	release()
+	r.awaitOutput("has its turn")
+	r.end(signal)
+	r.signalMaintain("SIGCONT")
+}
+
+func (r rollingRestart) signalMaintain(signal string) {
+	for _, m := range r.hosts {
+		m.Run("systemctl", "kill", "--signal="+signal, "elastic-etcd-maintain.service")
+	}
+}
+
+// wantRestarted waits until no host follows the command any more. By then, n of the runs of etcd must
+// have ended, and no lock may be left.
+func (r rollingRestart) wantRestarted(before []string, n int) {
+	r.Helper()
+	for _, m := range r.hosts {
+		r.await(m, "systemctl show -P ActiveState elastic-etcd-maintain.service | grep -x inactive")
+	}
+	waitAllHealthy(r.hosts[0])
+	restarted := slices.DeleteFunc(etcdRuns(r.hosts), func(run string) bool { return slices.Contains(before, run) })
+	if len(restarted) != n {
+		r.Errorf("%d members have restarted, want %d", len(restarted), n)
+	}
+	r.Shell(r.hosts[0], "elastic-etcd status | grep 'has a hold'", "1")
+}

@@ -1,0 +1,76 @@
+//go:build tour
+
+package rolling
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// TestOperationsInterrupted ends restart --all at each step, and a restart of one host under its lock.
+func TestOperationsInterrupted(t *testing.T) {
+	f := systemd.NewDebianFleet(t)
+	r := rollingRestart{f, orderedHosts(f, 3)}
+	for _, m := range r.hosts {
+		systemd.PutFile(m, "/etc/systemd/system/etcd.service.d/stay.conf", "[Service]\nExecStopPost=/bin/sh -c 'while test -e /run/stay-down; do sleep 0.1; done'\n")
+		timerEvery(m, "4s")
+	}
+	waitAllHealthy(r.hosts[0])
+	for _, signal := range []string{"SIGHUP", "SIGKILL"} {
+		for _, step := range []struct {
+			end      func(signal string)
+			restarts int
+		}{{r.endBeforeAllAnswer, 0}, {r.endBehindLock, 0}, {r.endAfterTurnIsGiven, 0}, {r.endWhileEtcdIsDown, 1}} {
+			before := etcdRuns(r.hosts)
+			step.end(signal)
+			r.wantRestarted(before, step.restarts)
+			f.Shell(r.hosts[2], restartAll, "0")
+			r.wantRestarted(before, 3)
+		}
+		r.endRestartOfLeader(signal)
+	}
+}
+
+func (r rollingRestart) endBeforeAllAnswer(signal string) {
+	late := r.hosts[2]
+	late.Shell("systemctl stop elastic-etcd-maintain.timer elastic-etcd-maintain.service; systemctl reset-failed")
+	r.start()
+	r.awaitOutput("could restart")
+	r.end(signal)
+	late.Shell("systemctl start elastic-etcd-maintain.timer")
+}
+
+func (r rollingRestart) endBehindLock(signal string) {
+	release := r.startBehindLock()
+	r.end(signal)
+	release()
+}
+
+func (r rollingRestart) endWhileEtcdIsDown(signal string) {
+	for _, m := range r.hosts {
+		m.Shell("touch /run/stay-down")
+	}
+	r.start()
+	r.hosts[0].WaitFor("an etcd to stop", "etcd.service", func() error {
+		if slices.ContainsFunc(r.hosts, func(m *machine.Machine) bool { return systemd.EtcdProperty(m, "SubState") == "stop-post" }) {
+			return nil
+		}
+		return errors.New("all members run")
+	})
+	r.end(signal)
+	for _, m := range r.hosts {
+		m.Shell("rm /run/stay-down")
+	}
+}
+
+// endRestartOfLeader sends the signal during the pause between the handover and the stop.
+func (r rollingRestart) endRestartOfLeader(signal string) {
+	leader := leaderAmong(r.Fleet, r.hosts)
+	leader.Shell(": >/tmp/out; elastic-etcd restart >/tmp/out 2>&1 & while kill -0 $! && ! grep -q 'moving the leadership' /tmp/out; do sleep 0.05; done; " +
+		"kill -s " + signal[len("SIG"):] + " $!; wait $! || true")
+	r.await(leader, "elastic-etcd status >/tmp/status && ! grep 'has a hold' /tmp/status")
+}

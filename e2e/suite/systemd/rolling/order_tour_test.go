@@ -1,0 +1,39 @@
+//go:build tour
+
+package rolling
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// TestOperationsOutage restarts a cluster of two, whose command outlives the lost quorum. Then the host under
+// way, on which the command was typed, loses its power.
+func TestOperationsOutage(t *testing.T) {
+	f := systemd.NewDebianFleet(t)
+	hosts := orderedHosts(f, 2)
+	for _, m := range hosts {
+		timerEvery(m, "4s")
+	}
+	before := etcdRuns(hosts)
+	f.Shell(hosts[0], restartAll, "78", "pass --yes")
+	f.Shell(hosts[0], restartAll+" --yes", "0")
+	if now := etcdRuns(hosts); now[0] == before[0] || now[1] == before[1] {
+		t.Errorf("the runs of etcd were %q, and are %q", before, now)
+	}
+
+	m := hosts[0]
+	systemd.PutFile(m, "/run/systemd/system/etcd.service.d/slow.conf", "[Service]\nExecStartPre=/bin/sleep 600\nTimeoutStartSec=1h\n")
+	m.Run("systemd-run", "elastic-etcd", "restart", "--all", "--yes")
+	m.WaitFor("its turn", "elastic-etcd-maintain.service", func() error {
+		if state := systemd.EtcdProperty(m, "SubState"); state != "start-pre" {
+			return fmt.Errorf("etcd is in the state %s", state)
+		}
+		return nil
+	})
+	m.Reboot()
+	systemd.WaitActive(m)
+	f.Shell(hosts[1], restartAll+" --yes", "0", "continues the unfinished order", fmt.Sprintf("host %q is done", m.Addr))
+}

@@ -1,0 +1,65 @@
+package unit
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// TestSystemdLateDisk: the data of a cluster of one is on a disk. A mount unit fails at one boot, and at
+// the next nothing but a script knows the disk. Both times etcd starts by itself once it is there.
+func TestSystemdLateDisk(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := f.NewHost(f.NewToken(1))
+	const mountUnit = "/etc/systemd/system/var-lib-etcd.mount"
+	m.Write("/srv/disk/.keep", "", 0o644)
+	m.Write("/etc/attached", "", 0o644)
+	m.Write("/etc/systemd/system/device.service", "[Unit]\nDefaultDependencies=no\n[Service]\nType=oneshot\nExecStart=/usr/bin/test -e /etc/attached\n", 0o644)
+	m.Write(mountUnit, "[Unit]\nRequires=device.service\nAfter=device.service\n[Mount]\nWhat=/srv/disk\nWhere=/var/lib/etcd\nOptions=bind,nofail\n", 0o644)
+	m.Write("/etc/systemd/system/etcd.service.d/sandbox.conf", "[Service]\nProtectSystem=strict\nReadWritePaths=/var/lib/etcd\n", 0o644)
+	m.Boot()
+	systemd.WaitActive(m)
+	resumed := func() {
+		t.Helper()
+		systemd.WaitActive(m)
+		m.Shell("journalctl -b -q --no-pager -u etcd.service | grep -q resume- && test /var/lib/etcd -ef /srv/disk")
+	}
+
+	m.Run("rm", "/etc/attached")
+	m.Reboot()
+	namesMissingDisk(t, m)
+	m.Run("touch", "/etc/attached")
+	resumed()
+
+	m.Run("rm", mountUnit)
+	m.Reboot()
+	f.WaitStatusText(m, "which is not mounted")
+	namesMissingDisk(t, m)
+	m.Run("mount", "--bind", "/srv/disk", "/var/lib/etcd")
+	resumed()
+
+	// Without the disk, the printed command lets the usual rules decide: this host has bootstrapped before.
+	m.Shell("systemctl stop etcd.service && umount /var/lib/etcd")
+	plan, _ := m.Try("elastic-etcd", "plan")
+	m.Shell(regexp.MustCompile(`rm /\S+`).FindString(plan))
+	m.WaitFor("the plan to go on without the disk", "etcd.service", func() error {
+		if plan, _ := m.Try("elastic-etcd", "plan"); strings.Contains(plan, "disk-not-mounted") {
+			return errors.New(plan)
+		}
+		return nil
+	})
+}
+
+func namesMissingDisk(t *testing.T, m *machine.Machine) {
+	t.Helper()
+	for _, command := range []string{"plan", "status", "doctor"} {
+		out := m.Shell("! elastic-etcd " + command + " 2>&1")
+		if !strings.Contains(out, "is on the disk at /var/lib/etcd, which is not mounted") || strings.Contains(out, "other hosts") {
+			t.Errorf("%s:\n%s", command, out)
+		}
+	}
+}
