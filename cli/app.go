@@ -105,27 +105,24 @@ func multiCall(args []string) []string {
 	return args
 }
 
-// mainFlags are the global flags that most users need, and that --help shows.
-var mainFlags = []string{
-	"secret-file", "hosts", "address", "new", "name", "initial-advertise-peer-urls", "data-dir", "discovery", "endpoints", "initial-cluster", "initial-cluster-state", "client-port",
-	"join-strategy", "cluster-size", "dead-after", "timeout", "cacert", "cert", "key", "user", "password-file", "o", "v",
-}
+// mainFlags are the global flags that a user of setup needs. elastic-etcd --help shows only these.
+var mainFlags = []string{"secret-file", "hosts", "address", "new", "name", "etcd-version"}
 
 func (a *app) root() *cli.Command {
 	decide := &printCmd{app: a}
 	root := a.command(&cli.Command{
 		Name:        "elastic-etcd",
-		Usage:       "found, join or resume an etcd cluster when a host boots",
+		Usage:       "set up, operate and recover etcd clusters",
 		UsageText:   "elastic-etcd " + help.GlobalOptions + " [COMMAND [options]]",
 		Description: description,
 		Flags:       slices.Concat(a.decisionFlags(), decide.flags(), a.loggingFlags()),
 		Action:      a.withEnv(decide.run),
 		Commands: slices.Concat(
-			help.Task("Start", setupCommand(a), secretCommand(a), clientCommand(a), adoptCommand(a), authCommand(a)),
+			help.Task("Set up", setupCommand(a), secretCommand(a), clientCommand(a), adoptCommand(a), authCommand(a)),
 			help.Task("Operate", statusCommand(a), doctorCommand(a), planCommand(a), explainCommand(a), checkConfigCommand(a), metricsCommand(a), endpointsCommand(a),
 				restartCommand(a), holdCommand(a), upgradeCommand(a), upgradeCheckCommand(a), resizeCommand(a), leaveCommand(a), evictCommand(a), maintainCommand(a)),
 			help.Task("Back up and recover", snapshotCommand(a), restoreCommand(a), recoverCommand(a), repairCommand(a)),
-			help.Task("Other ways and plumbing", discoveryCommand(a), applyCommand(a), promoteCommand(a), fleetLockCommand(a), generatorCommand(a),
+			help.Task("Advanced and internal commands", discoveryCommand(a), applyCommand(a), promoteCommand(a), fleetLockCommand(a), generatorCommand(a),
 				refuseCommand(a), completionCommand(a), completeCommand(a), versionCommand(a)),
 		),
 		HideVersion: true, // -v is the log level
@@ -154,19 +151,23 @@ func noArguments(c *cli.Command) error {
 	return exit.Usagef("%s takes no argument, but got %q (see %[1]s --help)", c.FullName(), c.Args().First())
 }
 
-const description = `Run setup on each host. From then on elastic-etcd runs before each start of etcd, and
-decides whether this host founds a cluster, joins one, resumes, waits or is refused.
+const description = `Create a secret, and run setup on each host. From then on, elastic-etcd runs before every start
+of etcd, and decides whether this host should bootstrap a cluster, join one, resume as a member,
+wait, or refuse to start.
+
+The manual is in /usr/share/doc/elastic-etcd/docs and at https://github.com/sttts/elastic-etcd.
+See also man elastic-etcd.
 
 EXAMPLE:
    elastic-etcd secret new >etcd.secret
    elastic-etcd setup --secret-file etcd.secret --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --new
 
-Without a command it decides once, for a boot script of your own. It adds this host as a
-member if that is safe. Then it prints the configuration for etcd to standard output, or
-nothing (see -o). The log goes to standard error.
+Without a command, elastic-etcd makes that decision once, for use in your own boot script. It
+adds this host as a member if that is safe, and prints etcd's configuration to standard output.
+If etcd must not start, it prints nothing there. The log goes to standard error.
 
-EXIT CODES: 0 done, 1 unexpected error, 2 wrong usage, 3 no voter may fail (status),
-4 findings (doctor), 6 not configured, 75 not now: try again, 78 refused: needs a human.`
+EXIT STATUS: 0 success, 1 unexpected error, 2 invalid usage, 3 no failure tolerated (status),
+4 problems found (doctor), 6 not configured, 75 try again later, 78 refused: needs an operator.`
 
 // argument returns the only argument of a command.
 func argument(c *cli.Command, what string) (string, error) {

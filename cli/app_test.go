@@ -91,7 +91,7 @@ func TestWrongUsage(t *testing.T) {
 		{"plan -name=a --auth=off", "--auth=off is not yes or no"},
 		{"client add --prefix=/a/ --out=x", "takes one NAME"},
 		{"client add app --out=x", "no --prefix"},
-		{"client add app --metrics-only --prefix=/a/ --out=x", "makes no login"},
+		{"client add app --metrics-only --prefix=/a/ --out=x", "creates no login"},
 		{"client add root --metrics-only --out=x", "certificate of the hosts"},
 		{"client add app --prefix=/a/", "no --out"},
 		{"client add app --prefix=/a/ --out=x --installed-in=x", "must be an absolute path"},
@@ -103,7 +103,7 @@ func TestWrongUsage(t *testing.T) {
 		{"endpoints --variable=A", "--variable needs -o=env"},
 		{"endpoints --run=true", "--run needs --write"},
 		{"endpoints --write=", "does not name a file"},
-		{"endpoints --accept=yes", "not the ID of a cluster"},
+		{"endpoints --accept=yes", "not a cluster ID"},
 		{"version now", `"now"`},
 		{"promote --unit=etcd.service --no-block -name=a -user=root:secret", "every user can read"},
 		{"promote --unit=etcd.service --no-block -name=a -discovery-password secret", "every user can read"},
@@ -124,8 +124,8 @@ func TestWrongUsage(t *testing.T) {
 		{"plan --version", "no flag --version"},
 		{"evict", "elastic-etcd evict NAME"},
 		{"upgrade-check --to=3.6", "--to: version \"3.6\": want major.minor.patch"},
-		{"evict n1 n2", "by one name or ID"},
-		{"evict --dead n1", "--dead for every dead one"},
+		{"evict n1 n2", "name or ID of one member"},
+		{"evict --dead n1", "--dead to remove all dead members"},
 		{"completion", "bash, zsh, fish or pwsh"},
 		{"completion ../app.go", "bash, zsh, fish or pwsh"},
 		{"-name=a -requires=maybe", "yes or no"},
@@ -143,7 +143,7 @@ func TestWrongUsage(t *testing.T) {
 		{"-name=a -discovery=ftp://x/y", "-discovery"},
 		{"-name=a -endpoints=http://", "http://"},
 		{"-name=a -initial-cluster=a=http://h:1 -initial-cluster-token=", "--initial-cluster-token: the token has 0 bytes"},
-		{"promote --no-block -name=a", "give --unit=UNIT"},
+		{"promote --no-block -name=a", "pass --unit=UNIT"},
 		{"-name=a -discovery=http://127.0.0.1:1/x -cacert=/nonexistent/ca", "/nonexistent/ca"},
 		{"-name=a -log_dir=/nonexistent/dir", "/nonexistent/dir"},
 		{"-name=* -o=flags", "shell"},
@@ -250,10 +250,10 @@ func TestHelp(t *testing.T) {
 		}
 	}
 	_, stdout, _ := elastic(t, nil, "--help")
-	for _, old := range []string{"-o env|dropin", "--join-strategy", "--client-port", "--cluster-size", "--discovery", "--data-dir", "--name", "--initial-advertise-peer-urls", "-v LEVEL", "75 not now",
-		"\nSTART:\n   setup ", "\nOPERATE:\n   status ", "\nBACK UP AND RECOVER:\n   snapshot ", "\nOTHER WAYS AND PLUMBING:\n   discovery "} {
-		if !strings.Contains(stdout, old) {
-			t.Errorf("--help does not show %s", old)
+	for _, want := range []string{"75 try again", "/usr/share/doc/elastic-etcd/docs", "man elastic-etcd", "elastic-etcd help options",
+		"\nSET UP:\n   setup ", "\nOPERATE:\n   status ", "\nBACK UP AND RECOVER:\n   snapshot ", "\nADVANCED AND INTERNAL COMMANDS:\n   discovery "} {
+		if !strings.Contains(stdout, want) {
+			t.Errorf("--help does not show %s", want)
 		}
 	}
 	_, topic, _ := elastic(t, nil, "help", "options")
@@ -266,7 +266,22 @@ func TestHelp(t *testing.T) {
 	}
 }
 
-// TestHelpPages: each command has a verb phrase, an example, and lines that fit.
+func TestSetupHelpDescribesMainFlags(t *testing.T) {
+	_, page, _ := elastic(t, nil, "setup", "--help")
+	for _, name := range mainFlags {
+		if !describes(page, "--"+name) {
+			t.Errorf("setup --help does not describe --%s", name)
+		}
+	}
+}
+
+// describes reports whether a help page has an entry for a flag.
+func describes(page, flag string) bool {
+	return regexp.MustCompile(`(?m)^   ` + flag + `\s`).MatchString(page)
+}
+
+// TestHelpPages: each page has an example, describes the flags that its examples use, and has lines
+// that fit.
 func TestHelpPages(t *testing.T) {
 	root := new(app).root()
 	checkHelp(t, root.Name, root)
@@ -283,6 +298,15 @@ func checkHelp(t *testing.T, name string, c *cli.Command) {
 	page := c.Metadata["page"].(func() string)()
 	if !strings.Contains(page, "\nEXAMPLE") {
 		t.Errorf("%s --help has no example", name)
+	}
+	ownCall := regexp.MustCompile(`(?m)^   .*?elastic-etcd ` + strings.TrimPrefix(name, "elastic-etcd") + `([^&;)\n]*)`)
+	for _, call := range ownCall.FindAllStringSubmatch(c.Description, -1) {
+		for _, word := range strings.Fields(call[1]) {
+			flag, _, _ := strings.Cut(word, "=")
+			if strings.HasPrefix(flag, "-") && !describes(page, flag) {
+				t.Errorf("%s --help uses %s in an example, but does not describe it", name, flag)
+			}
+		}
 	}
 	if strings.Contains(page, " FORMAT ") {
 		t.Errorf("%s --help hides the formats from the completion: write `text|json`", name)

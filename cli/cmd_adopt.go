@@ -27,24 +27,26 @@ func adoptCommand(a *app) *cli.Command {
 	cmd := &adoptCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "adopt",
-		Usage:     "configure this host for the etcd that runs on it",
+		Usage:     "let elastic-etcd manage an etcd that is already running on this host",
 		UsageText: "elastic-etcd adopt [--yes] [--unit UNIT] [-o text|json] " + help.GlobalOptions,
-		Description: `It takes the members and their number from the cluster, and the certificates from etcd's
-settings. It shows /etc/elastic-etcd/elastic-etcd.conf, and with --yes writes it and reloads
-systemd. It restarts nothing and overwrites nothing. The file keeps the global options that
-are given.
+		Description: `Reads the members and the cluster size from the running cluster, and the certificates from
+etcd's settings. It then shows the resulting /etc/elastic-etcd/elastic-etcd.conf. With --yes it
+also writes that file and reloads systemd. It restarts nothing and overwrites nothing.
+
+The global options that you pass are saved in the file. If the cluster has authentication
+enabled, pass --user and --password-file.
 
 EXAMPLES:
    elastic-etcd adopt
    elastic-etcd adopt --yes --user=root --password-file=/etc/elastic-etcd/password
 
-EXIT CODES:
-    0   the file is shown or written, or an earlier run has written it
-   75   etcd does not run, or its cluster has no quorum
-   78   the host has another configuration, access is denied, or etcd would not start`,
+EXIT STATUS:
+    0   the file was shown or written, or an earlier run has already written it
+   75   etcd is not running, or its cluster has no quorum
+   78   the host already has another configuration, access was denied, or etcd would not start`,
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "write the configuration"},
-			a.unitFlagWithUsage("`unit` that runs etcd (default: the one that does)"),
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "write the configuration, instead of only showing it"},
+			a.unitFlagWithUsage("systemd `unit` that runs etcd (default: detected from the running etcd)"),
 			a.formatFlag(),
 		},
 		Action: a.withEnv(cmd.run),
@@ -64,7 +66,7 @@ func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	if os.Geteuid() != 0 {
-		return exit.Refused(errors.New("adopt reads etcd's data and keys: run it as root"))
+		return exit.Refused(errors.New("adopt needs to read etcd's data and private keys: run it as root"))
 	}
 	do := cmd.first
 	if conf, _ := conffile.Read(""); conf != nil {
@@ -145,7 +147,7 @@ func (cmd *adoptCmd) again(ctx context.Context, given adopt.Flags) (adopt.Report
 func checkHost(ctx context.Context) (warnings []string, err error) {
 	conf, err := conffile.Read("")
 	if conf == nil {
-		return nil, exit.Refused(errors.New("the kernel command line switches elastic-etcd off: remove elastic_etcd=no there"))
+		return nil, exit.Refused(errors.New("elastic-etcd is disabled on the kernel command line: remove elastic_etcd=no from it"))
 	}
 	return sortFindings(findings(ctx, conf, err))
 }

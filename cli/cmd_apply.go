@@ -32,26 +32,29 @@ func applyCommand(a *app) *cli.Command {
 	cmd := &applyCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "apply",
-		Usage:     "decide, and configure the systemd unit of etcd",
+		Usage:     "decide how etcd starts, and configure its systemd unit accordingly",
 		UsageText: "elastic-etcd apply [--unit UNIT] [--standby] " + help.GlobalOptions,
-		Description: `It decides as elastic-etcd without a command does. Then it writes the configuration to
-UNIT.d/99-elastic-etcd.conf and reloads systemd. If the file is up to date, it does
-neither. The unit's name, data dir, WAL dir and peer URLs are the defaults of the flags.
+		Description: `Makes the same decision as elastic-etcd without a command: bootstrap a cluster, join one, or
+resume as a member. It then writes etcd's configuration to the drop-in
+UNIT.d/99-elastic-etcd.conf and reloads systemd, unless the drop-in is already up to date.
 
-EXAMPLE, in the unit of etcd:
+The member name, the data directory, the WAL directory and the peer URLs default to those that
+the unit sets.
+
+EXAMPLE, in etcd's unit:
    ExecCondition=+/usr/bin/elastic-etcd apply --gate --unit=etcd.service`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "unit", Destination: &cmd.unit.Unit, Value: "etcd.service", Usage: "`unit` that runs etcd", Sources: a.variable("unit")},
-			&cli.StringFlag{Name: "runtime-dir", Destination: &cmd.unit.RuntimeDir, Value: generator.RuntimeDir, Usage: "`directory` of units, for the drop-in", Sources: a.variable("runtime-dir")},
-			&cli.StringFlag{Name: "root", Destination: &cmd.unit.Root, Usage: "write below this `directory`, and do not call systemd"},
+			&cli.StringFlag{Name: "unit", Destination: &cmd.unit.Unit, Value: "etcd.service", Usage: "systemd `unit` that runs etcd", Sources: a.variable("unit")},
+			&cli.StringFlag{Name: "runtime-dir", Destination: &cmd.unit.RuntimeDir, Value: generator.RuntimeDir, Usage: "systemd unit `directory` in which to write the drop-in", Sources: a.variable("runtime-dir")},
+			&cli.StringFlag{Name: "root", Destination: &cmd.unit.Root, Usage: "write below this `directory` instead of /, and do not contact systemd"},
 			&cli.BoolFlag{Name: "no-reload", Destination: &cmd.unit.NoReload, Usage: "write the drop-in, but do not reload systemd"},
-			&cli.StringFlag{Name: "env-file", Destination: &cmd.unit.EnvFile, Usage: "write the variables to this `file`, and refer to it in the drop-in (default: only if an EnvironmentFile= of the unit sets the same variables)", Sources: a.variable("env-file")},
-			&cli.BoolFlag{Name: "standby", Destination: &cmd.standby, Usage: "wait for a place in a full cluster, without a time limit; if its size is not given, it is the number of members at first", Sources: a.variable("standby")},
-			&cli.BoolFlag{Name: "promotes", Destination: &cmd.promotes, Usage: "join as a learner: elastic-etcd promote follows once etcd runs"},
-			&cli.BoolFlag{Name: "retry", Destination: &cmd.retry, Usage: "try again every 5 s until the answer is final, for a oneshot unit that etcd requires"},
-			&cli.BoolFlag{Name: "await-mounts", Destination: &cmd.awaitMounts, Usage: "for an OnFailure=: decide nothing, but start the unit again once the disks that it requires are mounted"},
+			&cli.StringFlag{Name: "env-file", Destination: &cmd.unit.EnvFile, Usage: "write etcd's variables to this `file`, and refer to it in the drop-in (default: use a file only if an EnvironmentFile= of the unit sets the same variables)", Sources: a.variable("env-file")},
+			&cli.BoolFlag{Name: "standby", Destination: &cmd.standby, Usage: "if the cluster is full, wait for a free slot without a time limit; if no cluster size is set, the number of members at the start of the wait is used", Sources: a.variable("standby")},
+			&cli.BoolFlag{Name: "promotes", Destination: &cmd.promotes, Usage: "join as a learner, because elastic-etcd promote will run once etcd has started"},
+			&cli.BoolFlag{Name: "retry", Destination: &cmd.retry, Usage: "retry every 5 s until etcd can start or is refused; for a oneshot unit that etcd's unit requires"},
+			&cli.BoolFlag{Name: "await-mounts", Destination: &cmd.awaitMounts, Usage: "for OnFailure=: make no decision, but start the unit again once the file systems that it requires are mounted"},
 			a.metricsDirFlag(&cmd.metricsDir),
-			&cli.BoolFlag{Name: "gate", Usage: "for an ExecCondition=: fail the unit, and let systemd try again unless the refusal is final"},
+			&cli.BoolFlag{Name: "gate", Usage: "for ExecCondition=: make the unit fail if etcd must not start, and let systemd retry unless the refusal is final"},
 		},
 		Action: cmd.run,
 	})

@@ -21,19 +21,23 @@ func authCommand(a *app) *cli.Command {
 	cmd := &authCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "auth",
-		Usage:     "switch auth on in a cluster that is older than its secret",
+		Usage:     "enable authentication in a cluster that was bootstrapped without a secret",
 		UsageText: "elastic-etcd auth COMMAND [options]",
-		Description: `A cluster that a secret founds gets auth by itself.
+		Description: `A cluster that is bootstrapped with a secret enables authentication automatically. Use this
+command for a cluster that was given its secret later.
 
 EXAMPLE:
    elastic-etcd auth enable`,
 		Commands: []*cli.Command{a.command(&cli.Command{
 			Name:      "enable",
-			Usage:     "switch auth on, with the admin's certificate as the login of root",
+			Usage:     "enable authentication, with the admin certificate as the login of root",
 			UsageText: "elastic-etcd auth enable [--unit UNIT] " + help.GlobalOptions,
-			Description: `From then on, etcd refuses every application that does not log in. So first give each one
-its login with elastic-etcd client add. All members must run with the secret. A new user root
-gets no password, and one that exists keeps its own. An old Patroni must be paused first.
+			Description: `Afterwards etcd rejects every application that does not log in, so first create a login for each
+application with elastic-etcd client add. All members must already be running with the secret.
+An old version of Patroni must be paused first.
+
+If the user root does not exist, it is created without a password. If it exists, it keeps its
+password.
 
 EXAMPLE:
    elastic-etcd auth enable`,
@@ -57,7 +61,7 @@ func (cmd *authCmd) enable(ctx context.Context, c *cli.Command) error {
 		}
 		auth, err := cluster.SettleAuth(ctx, h.AuthRequest(etcdauth.Request))
 		if err == nil && !auth.Switched {
-			h.Reporter.Log.Infof("auth is on already in cluster %s", cluster.Status.Cluster.ID)
+			h.Reporter.Log.Infof("authentication is already enabled in cluster %s", cluster.Status.Cluster.ID)
 		}
 		h.ReportAuth(cluster, auth)
 		if auth.Switched {
@@ -92,5 +96,5 @@ func (a *app) asAdmin(ctx context.Context, writes string, work func(*host.Host, 
 }
 
 func errNoSecret() error {
-	return exit.With(exit.CodeUsage, errors.New("this command needs the cluster's secret: run it as root on a host that elastic-etcd setup has set up, or give --secret-file and --hosts")).About("secret-file")
+	return exit.With(exit.CodeUsage, errors.New("this command needs the cluster's secret: run it as root on a host that was set up with elastic-etcd setup, or pass --secret-file and --hosts")).About("secret-file")
 }

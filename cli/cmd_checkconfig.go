@@ -25,20 +25,22 @@ import (
 func checkConfigCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "check-config",
-		Usage:     "check the configuration of this host, and change nothing",
+		Usage:     "check this host's configuration for errors",
 		UsageText: "elastic-etcd check-config [-o text|json]",
-		Description: `It reads the files in /etc/elastic-etcd and the kernel command line, as the generator does,
-and asks systemd about the unit of etcd. It prints a line for each mistake: the place, what is
-wrong, and what to do. It uses the network only if etcd has peer TLS, to see whether the
-running members accept its certificate.
+		Description: `Reads the files in /etc/elastic-etcd and the kernel command line, as the systemd generator does,
+and queries systemd about etcd's unit. For each problem it prints one line: where it is, what is
+wrong, and what to do.
+
+It changes nothing. It uses the network only if etcd has peer TLS, to check that the running
+members accept this host's certificate.
 
 EXAMPLE:
    elastic-etcd check-config && elastic-etcd restart --if-changed
 
-EXIT CODES:
-    0   no mistake, or only warnings
-    6   there is no configuration
-   78   there are mistakes`,
+EXIT STATUS:
+    0   there are no errors, but there may be warnings
+    6   this host has no configuration
+   78   the configuration has errors`,
 		Flags:  []cli.Flag{a.formatFlag()},
 		Action: a.checkConfig,
 	})
@@ -54,7 +56,7 @@ func (a *app) checkConfig(ctx context.Context, c *cli.Command) error {
 	}
 	conf, err := conffile.Read(a.hostRoot)
 	if conf == nil {
-		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: run elastic-etcd setup, or write /etc/elastic-etcd/elastic-etcd.conf, as in /usr/share/elastic-etcd/elastic-etcd.conf.example"))
+		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: run elastic-etcd setup, or write /etc/elastic-etcd/elastic-etcd.conf (there is an example in /usr/share/elastic-etcd/elastic-etcd.conf.example)"))
 	}
 	all := slices.Concat(findings(ctx, conf, err), upkeepFindings(conf), firewallFindings(ctx, conf))
 	write := conf.WriteFindings
@@ -141,13 +143,13 @@ func settingsFindings(s settings.Settings) []conffile.Finding {
 		all = append(all, conffile.Finding{Text: text, Warning: true})
 	}
 	if s.Sources.Founding.Flag == "" && len(s.Sources.Hints) == 0 && len(s.Endpoints) == 0 {
-		all = append(all, conffile.Finding{Text: "no setting says where the cluster is: set ELASTIC_ETCD_HOSTS, or ELASTIC_ETCD_DISCOVERY=URL, which elastic-etcd discovery new prints"})
+		all = append(all, conffile.Finding{Text: "no setting says where the cluster is: set ELASTIC_ETCD_HOSTS, or set ELASTIC_ETCD_DISCOVERY to a URL from elastic-etcd discovery new"})
 	}
 	if m := s.LastStart.Moved; m != nil {
 		all = append(all, conffile.Finding{Text: m.Text(s.Policy) + ": correct the setting, or move the data before the next start", Warning: true})
 	}
 	if s.Policy.Defaulted {
-		all = append(all, conffile.Finding{Text: "this host has no peer URL for the other hosts: set ETCD_INITIAL_ADVERTISE_PEER_URLS=http://ADDRESS:2380", Warning: true})
+		all = append(all, conffile.Finding{Text: "this host has no peer URL at which other hosts can reach it: set ETCD_INITIAL_ADVERTISE_PEER_URLS=http://ADDRESS:2380", Warning: true})
 	}
 	return all
 }

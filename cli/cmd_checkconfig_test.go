@@ -26,7 +26,7 @@ func TestCheckConfig(t *testing.T) {
 		good + "ELASTIC_ETCD_LANDLOCK=on\n":                    {78, ":4: --landlock=on is not auto, yes or no"},
 		good + "\nfoo\nbar\n":                                  {78, ":6: the line is not ELASTIC_ETCD_NAME=value"},
 		"\ufeff" + good:                                        {78, ":1: the file starts with a byte order mark: save it as UTF-8 without BOM"},
-		"ETCD_NAME=a\n":                                        {78, "no setting says where the cluster is: set ELASTIC_ETCD_HOSTS, or ELASTIC_ETCD_DISCOVERY=URL"},
+		"ETCD_NAME=a\n":                                        {78, "no setting says where the cluster is: set ELASTIC_ETCD_HOSTS, or set ELASTIC_ETCD_DISCOVERY"},
 		"ELASTIC_ETCD_DISCOVERY=http://127.0.0.1:1/x\n":        {78, "no name"},
 		"ETCD_NAME=a\nELASTIC_ETCD_ENDPOINTS=http://127.1:1\n": {0, "warning: this host has no peer URL"},
 	} {

@@ -35,10 +35,10 @@ func clientCommand(a *app) *cli.Command {
 	cmd := &clientCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "client",
-		Usage:     "give an application its login and certificate",
+		Usage:     "manage the logins and certificates of applications",
 		UsageText: "elastic-etcd client COMMAND [options]",
-		Description: `These commands need the cluster's secret. Run them as root on a member, or anywhere with
---secret-file and --hosts.
+		Description: `These commands need the cluster's secret. Run them as root on a member, or on any other machine
+with --secret-file and --hosts.
 
 EXAMPLE:
    elastic-etcd client add patroni --prefix /service/ --out /etc/patroni/etcd`,
@@ -48,36 +48,39 @@ EXAMPLE:
 }
 
 func (cmd *clientCmd) outFlag() cli.Flag {
-	return &cli.StringFlag{Name: "out", Destination: &cmd.out, Usage: "`directory` for the files of the client"}
+	return &cli.StringFlag{Name: "out", Destination: &cmd.out, Usage: "`directory` to write the client's files to"}
 }
 
 func (cmd *clientCmd) installedInFlag() cli.Flag {
-	return &cli.StringFlag{Name: "installed-in", Destination: &cmd.installedIn, Usage: "`directory` in which the application will find these files, for the printed lines (default: that of --out)"}
+	return &cli.StringFlag{Name: "installed-in", Destination: &cmd.installedIn, Usage: "`directory` in which the application will find the files, for use in the printed settings (default: the same as --out)"}
 }
 
 func (cmd *clientCmd) addCommand() *cli.Command {
 	return cmd.command(&cli.Command{
 		Name:      "add",
-		Usage:     "make a login and a certificate, and print how to use them",
+		Usage:     "create a login and a certificate, and print how to use them",
 		UsageText: "elastic-etcd client add NAME --prefix PREFIX --out DIR [options] " + help.GlobalOptions,
-		Description: `It writes ca.pem, client.pem, client-key.pem and password, and prints the lines for Patroni
-and for etcdctl. The certificate is valid for ten years. Run again, it changes nothing.
+		Description: `Writes the files ca.pem, client.pem, client-key.pem and password, and prints the settings for
+Patroni and for etcdctl. The certificate is valid for ten years. Running the same command again
+changes nothing.
 
-For an application that has no setting for a password, --no-password writes the name into the
-certificate as its common name, which etcd takes for the login.
+If the application has no setting for a password, pass --no-password. NAME then becomes the
+certificate's common name, which etcd uses as the login.
 
-For Prometheus, give --metrics-only instead of --prefix. That certificate is no login, and the
-printed lines are those for prometheus.yml.
+For Prometheus, pass --metrics-only instead of --prefix. That certificate cannot be used to log
+in, and the printed settings are for prometheus.yml.
+
+Run this as root on a member, or on any other machine with --secret-file and --hosts.
 
 EXAMPLE:
    elastic-etcd client add patroni --prefix /service/ --out /etc/patroni/etcd`,
 		Flags: []cli.Flag{
-			&cli.StringSliceFlag{Name: "prefix", Destination: &cmd.prefixes, Usage: "the client may use the keys with this `prefix`; can be repeated"},
+			&cli.StringSliceFlag{Name: "prefix", Destination: &cmd.prefixes, Usage: "give the client access to the keys with this `prefix`; can be repeated"},
 			cmd.outFlag(), cmd.installedInFlag(),
-			&cli.BoolFlag{Name: "no-password", Destination: &cmd.noPassword, Usage: "make the certificate the login, for an application without a password, such as kube-apiserver; gRPC only, so not for Patroni"},
-			&cli.BoolFlag{Name: "metrics-only", Destination: &cmd.metricsOnly, Usage: "make a certificate without a login, with which Prometheus can scrape etcd's /metrics"},
-			&cli.BoolFlag{Name: "read-only", Destination: &cmd.readOnly, Usage: "let it read and watch these keys, but not write them"},
-			&cli.BoolFlag{Name: "replace", Destination: &cmd.replace, Usage: "give a client that exists these rights instead, and a new password unless --out has its own"},
+			&cli.BoolFlag{Name: "no-password", Destination: &cmd.noPassword, Usage: "let the client log in with its certificate, for an application that cannot send a password, such as kube-apiserver; this works only with gRPC, so not with Patroni"},
+			&cli.BoolFlag{Name: "metrics-only", Destination: &cmd.metricsOnly, Usage: "create only a certificate, without a login, with which Prometheus can scrape etcd's /metrics"},
+			&cli.BoolFlag{Name: "read-only", Destination: &cmd.readOnly, Usage: "allow the client to read and watch the keys, but not to write them"},
+			&cli.BoolFlag{Name: "replace", Destination: &cmd.replace, Usage: "replace the permissions of an existing client; it also gets a new password, unless --out contains its current one"},
 			cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag(),
 		},
 		DisableSliceFlagSeparator: true, // a key may have a comma
@@ -105,7 +108,7 @@ func (cmd *clientCmd) requested(name string) (etcdauth.Client, error) {
 	forLogin := len(cmd.prefixes) > 0 || cmd.readOnly || cmd.noPassword || cmd.replace
 	switch {
 	case cmd.metricsOnly && forLogin:
-		return etcdauth.Client{}, exit.Usagef("--metrics-only makes no login, so it does not go with --prefix, --read-only, --no-password or --replace")
+		return etcdauth.Client{}, exit.Usagef("--metrics-only creates no login, so it cannot be combined with --prefix, --read-only, --no-password or --replace")
 	case cmd.metricsOnly:
 		return etcdauth.NewMetricsClient(name)
 	}
@@ -119,10 +122,13 @@ func (cmd *clientCmd) requested(name string) (etcdauth.Client, error) {
 func (cmd *clientCmd) renewCommand() *cli.Command {
 	return cmd.command(&cli.Command{
 		Name:      "renew",
-		Usage:     "write a client's CA file and certificate anew, and keep its password",
+		Usage:     "reissue a client's CA file and certificate, and keep its password",
 		UsageText: "elastic-etcd client renew NAME --out DIR [options] " + help.GlobalOptions,
-		Description: `The CA file gets all secrets of the secret file, and the certificate is signed with the one
-that the members sign with. A key in the directory is kept. A rotation of the secret needs this.
+		Description: `Clients need this when the secret is rotated. The new CA file contains the CA of every secret in
+the secret file, and the new certificate is signed with the secret that the members currently
+sign with. If the directory already contains a private key, that key is kept.
+
+Run this as root on a member, or on any other machine with --secret-file and --hosts.
 
 EXAMPLE:
    elastic-etcd client renew patroni --out /etc/patroni/etcd`,
@@ -179,7 +185,7 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 			size, _ = h.Last.Discovery.GroupMinimum()
 		}
 		if voters := cluster.Status.Voters; voters < size {
-			h.Reporter.Log.Warnf("the cluster has %d of its %d voters, and the printed lines name only those: once all have joined, give the application what elastic-etcd endpoints prints", voters, size)
+			h.Reporter.Log.Warnf("the cluster has %d of its %d voters, so the printed settings list only these members. Once all have joined, give the application the URLs that elastic-etcd endpoints prints", voters, size)
 		}
 		if cmd.common.format == "json" {
 			return cmd.writeJSON("", "the client", issued.JSON())
@@ -191,9 +197,11 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 func (cmd *clientCmd) listCommand() *cli.Command {
 	return cmd.command(&cli.Command{
 		Name:      "list",
-		Usage:     "print the clients and their rights",
+		Usage:     "list the clients and their permissions",
 		UsageText: "elastic-etcd client list [options] " + help.GlobalOptions,
-		Description: `It lists all users of etcd but root, also those that etcdctl has added.
+		Description: `Lists all etcd users except root, including those that were added with etcdctl.
+
+Run this as root on a member, or on any other machine with --secret-file and --hosts.
 
 EXAMPLE:
    elastic-etcd client list`,
@@ -235,10 +243,14 @@ func (cmd *clientCmd) list(ctx context.Context, c *cli.Command) error {
 func (cmd *clientCmd) removeCommand() *cli.Command {
 	return cmd.command(&cli.Command{
 		Name:      "remove",
-		Usage:     "delete the user and the role of a client",
+		Usage:     "delete a client's user and role",
 		UsageText: "elastic-etcd client remove NAME [options] " + help.GlobalOptions,
-		Description: `Its keys stay. Its open watches go on until each member has restarted. Its certificate gives no
-right to any key, but can grant leases and so fill the database, until the secret is rotated.
+		Description: `The keys that the client has stored are not deleted, and its open watches continue until every
+member has restarted. Its certificate no longer gives access to any key. Until the secret is
+rotated, however, the certificate can still be used to create leases, and so to fill the
+database.
+
+Run this as root on a member, or on any other machine with --secret-file and --hosts.
 
 EXAMPLE:
    elastic-etcd client remove patroni`,
@@ -257,7 +269,7 @@ func (cmd *clientCmd) remove(ctx context.Context, c *cli.Command) error {
 		if err != nil {
 			return err
 		}
-		h.Reporter.Log.Infof("client %s is removed, and its keys stay. Its certificate stays valid until the secret is rotated, but gives no right to any key while auth is on", name)
+		h.Reporter.Log.Infof("client %s was removed, and the keys that it stored were kept. Its certificate stays valid until the secret is rotated, but gives no access to any key while authentication is enabled", name)
 		for _, warning := range append(etcdauth.AfterRemoval(), cluster.Warnings(etcdauth.Auth{On: removal.Auth})...) {
 			h.Reporter.Log.Warn(warning)
 		}
@@ -271,10 +283,11 @@ func (cmd *clientCmd) remove(ctx context.Context, c *cli.Command) error {
 func (cmd *clientCmd) envCommand() *cli.Command {
 	return cmd.command(&cli.Command{
 		Name:      "env",
-		Usage:     "print the variables with which etcdctl is root at this host's member",
+		Usage:     "print the variables that connect etcdctl to this host's member as root",
 		UsageText: "elastic-etcd client env [options] " + help.GlobalOptions,
-		Description: `They name the admin's files, and contain nothing secret. No member is asked. They put the newest
-package of etcd first in PATH, because the distribution's etcdctl lacks newer commands.
+		Description: `The variables contain the paths of the admin certificate and key, and nothing secret. They also
+put the newest installed package of etcd first in PATH, because the distribution's etcdctl lacks
+newer commands. No member is contacted.
 
 EXAMPLE:
    eval "$(elastic-etcd client env)"; etcdctl get --prefix /`,
@@ -310,7 +323,7 @@ func (cmd *clientCmd) adminAccess(ctx context.Context) (none etcdctl.Access, err
 	case s.CAs == nil:
 		return none, errNoSecret()
 	case s.Certs == nil || len(s.OwnClientURLs) == 0:
-		return none, exit.Usagef("only a member has the admin's files: run this on one, with the flags of its start, such as --data-dir")
+		return none, exit.Usagef("the admin certificate exists only on members: run this on a member, with the flags that it is started with, such as --data-dir")
 	}
 	dir := s.Certs.Dir
 	if _, err := boundedfile.Read(dir.Path(membercerts.AdminKeyFile)); err != nil {

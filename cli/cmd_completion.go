@@ -15,8 +15,8 @@ func completionCommand(a *app) *cli.Command {
 		Name:      "completion",
 		Usage:     "print a completion script for bash, zsh, fish or pwsh",
 		UsageText: "elastic-etcd completion bash|zsh|fish|pwsh",
-		Description: `The packages install the scripts for bash, zsh and fish. Otherwise add a line to the file
-that your shell reads at its start.
+		Description: `The elastic-etcd packages install the scripts for bash, zsh and fish. If you installed it in
+another way, or use pwsh, add one of the lines below to your shell's startup file.
 
 EXAMPLES, for ~/.bashrc, ~/.zshrc (below compinit), ~/.config/fish/config.fish and $PROFILE:
    source <(elastic-etcd completion bash)

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/discovery/tokens"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -21,7 +22,8 @@ func discoveryCommand(a *app) *cli.Command {
 		Name:      "discovery",
 		Usage:     "run the discovery service, and manage its tokens",
 		UsageText: "elastic-etcd discovery COMMAND [options]",
-		Description: `Hosts that boot with the same token found one cluster, and later hosts find it.
+		Description: `Hosts that boot with the same discovery token bootstrap one cluster together. Hosts that boot
+later use the token to find that cluster.
 
 EXAMPLE:
    elastic-etcd discovery serve --listen=10.0.0.100:8087 --data=/var/lib/elastic-etcd-discovery.db &
@@ -40,30 +42,31 @@ func discoveryNewCommand(a *app) *cli.Command {
 	cmd := &discoveryNewCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "new",
-		Usage:     "make a token for a new cluster, and print it",
+		Usage:     "create a token for a new cluster, and print it",
 		UsageText: "elastic-etcd discovery new [--size N] [--server URL | --endpoints URLS] [options]",
-		Description: `With --server, the token is a URL for the flag --discovery. The server is elastic-etcd
-discovery serve, a service like it, or with --v2 an etcd with v2 keys (2.3, or 3.4 and
-3.5 with --enable-v2).
+		Description: `With --server, the token is a URL, which the hosts pass as --discovery. The server can be
+elastic-etcd discovery serve or a compatible service. With --v2 it can also be an etcd that
+serves the v2 keys API (2.3, or 3.4 and 3.5 with --enable-v2).
 
-With --endpoints, the token is an ID in an etcd 3, for --discovery-token and
---discovery-endpoints of etcd 3.6 and later.
+With --endpoints, the token is an ID that is stored in an etcd 3 cluster. The hosts pass it as
+--discovery-token, together with --discovery-endpoints, as in etcd 3.6 and later.
 
 EXAMPLE:
    elastic-etcd discovery new --server=http://discovery.example.org:8087 --size=3
 
-EXIT CODES: 75 if the server does not answer now (also 5xx and 429), 78 if it denies access
-(401, 403, TLS) or makes no tokens.`,
+EXIT STATUS:
+   75   the server does not respond, or responds with HTTP status 5xx or 429
+   78   the server denies access (401, 403 or a TLS error), or does not create tokens`,
 		Flags: append([]cli.Flag{
 			a.formatFlag(),
 			tracked(&cmd.token.ServerGiven, &cli.StringFlag{Name: "server", Destination: &cmd.token.Server, Value: "http://127.0.0.1:8087", Usage: "`URL` of the discovery service", Sources: a.variable("discovery-server")}),
-			&cli.BoolFlag{Name: "v2", Destination: &cmd.token.V2, Usage: "make the token in an etcd with v2 keys"},
-			&cli.StringFlag{Name: "endpoints", Destination: &cmd.token.Endpoints, Usage: "make the token in the etcd 3 at these client `URLs`, comma-separated"},
-			&cli.StringFlag{Name: "user", Destination: &cmd.token.Login.User, Usage: "`name` of a user of the etcd at --endpoints"},
+			&cli.BoolFlag{Name: "v2", Destination: &cmd.token.V2, Usage: "create the token in an etcd that serves the v2 keys API"},
+			&cli.StringFlag{Name: "endpoints", Destination: &cmd.token.Endpoints, Usage: "create the token in the etcd 3 cluster at these comma-separated client `URLs`"},
+			&cli.StringFlag{Name: "user", Destination: &cmd.token.Login.User, Usage: "user `name` for the etcd cluster at --endpoints"},
 			&cli.StringFlag{Name: "password-file", Destination: &cmd.token.Login.PasswordFile, Usage: "`file` with the password of --user (or set ELASTIC_ETCD_PASSWORD)"},
-			&cli.IntFlag{Name: "size", Destination: &cmd.token.Size, Value: 3, Usage: "`number` of founders"},
-			&cli.StringFlag{Name: "secret-file", Destination: &cmd.token.SecretFile, Usage: "write the secret for discovery delete to this new `file` (mode 0600)"},
-			&cli.StringFlag{Name: "token-file", Destination: &cmd.token.TokenFile, Usage: "`file` with the secret that the service requires (its --new-token-file)"},
+			&cli.IntFlag{Name: "size", Destination: &cmd.token.Size, Value: 3, Usage: "`number` of initial members"},
+			&cli.StringFlag{Name: "secret-file", Destination: &cmd.token.SecretFile, Usage: "write the token's secret, which discovery delete needs, to this new `file` (mode 0600)"},
+			&cli.StringFlag{Name: "token-file", Destination: &cmd.token.TokenFile, Usage: "`file` with the secret that the service requires for creating tokens (see its --new-token-file)"},
 		}, a.serviceTLSFlags(&cmd.token.TLS)...),
 		Action: a.withEnv(cmd.run),
 	})
@@ -74,7 +77,7 @@ func (a *app) serviceTLSFlags(files *etcdapi.TLSFiles) []cli.Flag {
 	return []cli.Flag{
 		a.stringFlag(&files.CA, "cacert", "", "CA `file` to verify an https server"),
 		a.stringFlag(&files.Cert, "cert", "", "client certificate `file`"),
-		a.stringFlag(&files.Key, "key", "", "key `file` of --cert"),
+		a.stringFlag(&files.Key, "key", "", "private key `file` for --cert"),
 	}
 }
 
@@ -112,21 +115,23 @@ type shownNewToken struct {
 	Size  int    `json:"size"`
 }
 
-const tokenUsage = `The token is a URL, or it is given by --discovery-token and --discovery-endpoints. The
-flags for TLS, authentication and --client-port are those of elastic-etcd --help.`
+const tokenUsage = `Pass the token as a URL, or with --discovery-token and --discovery-endpoints. The global options
+for TLS and authentication apply, and so does --client-port.`
 
 func discoveryShowCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "show",
-		Usage:     "print who registered with a token, and who is a member today",
-		UsageText: "elastic-etcd discovery show [-o text|json] [URL]",
+		Usage:     "show which hosts registered with a token, and which are members now",
+		UsageText: "elastic-etcd discovery show [-o text|json] " + help.GlobalOptions + " [URL]",
 		Description: tokenUsage + `
 
 EXAMPLE:
    elastic-etcd discovery show http://discovery.example.org:8087/TOKEN
 
-EXIT CODES: 0 if the token was read, even if its cluster does not answer. 75 if the service
-does not answer, 78 if the token does not exist.`,
+EXIT STATUS:
+    0   the token was read, even if its cluster does not respond
+   75   the discovery service does not respond
+   78   the token does not exist`,
 		Flags:  []cli.Flag{a.formatFlag()},
 		Action: a.withEnv(a.showToken),
 	})
@@ -163,18 +168,19 @@ func discoveryGCCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "gc",
 		Usage:     "delete the registrations of former members",
-		UsageText: "elastic-etcd discovery gc [--dry-run] [-o text|json] [URL]",
-		Description: `It prints the value of each registration that it deletes. It keeps the registrations of
-the founders, and deletes nothing if no quorum of the cluster answers.
+		UsageText: "elastic-etcd discovery gc [--dry-run] [-o text|json] " + help.GlobalOptions + " [URL]",
+		Description: `Prints the value of each registration that it deletes. The registrations of the initial members
+are kept. Nothing is deleted unless a quorum of the cluster responds.
 
 ` + tokenUsage + `
 
 EXAMPLE:
    elastic-etcd discovery gc --dry-run http://discovery.example.org:8087/TOKEN
 
-EXIT CODES: 75 if the cluster has no quorum or a deletion failed, 78 if the token does not
-exist or the cluster denies access (credentials, TLS).`,
-		Flags:  []cli.Flag{a.formatFlag(), &cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print the registrations, but delete none"}},
+EXIT STATUS:
+   75   the cluster has no quorum, or a deletion failed
+   78   the token does not exist, or the cluster denies access (credentials or TLS)`,
+		Flags:  []cli.Flag{a.formatFlag(), &cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the registrations that would be deleted"}},
 		Action: a.withEnv(cmd.run),
 	})
 }
@@ -210,15 +216,16 @@ func discoveryDeleteCommand(a *app) *cli.Command {
 		Name:      "delete",
 		Usage:     "delete a token and its registrations",
 		UsageText: "elastic-etcd discovery delete --secret-file FILE URL",
-		Description: `It needs the secret that discovery new --secret-file wrote, or the secret of the operator
-(--admin-token-file of discovery serve). From then on, hosts with this URL and without
-data are refused. Hosts with data are not affected.
+		Description: `Needs either the token's own secret, which discovery new --secret-file wrote, or the service's
+admin secret (--admin-token-file of discovery serve). Afterwards, a host that has this URL and
+no etcd data is refused. Hosts that have data are not affected.
 
 EXAMPLE:
    elastic-etcd discovery delete --secret-file=secret http://discovery.example.org:8087/TOKEN
 
-EXIT CODES: 75 if the service does not answer, 78 if the secret is wrong or the token
-does not exist.`,
+EXIT STATUS:
+   75   the discovery service does not respond
+   78   the secret is wrong, or the token does not exist`,
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "secret-file", Destination: &cmd.secretFile, Usage: "`file` with the admin secret of the token (or set " + environ.DiscoverySecret + ")", Sources: a.variable("discovery-secret-file")},
 		}, a.serviceTLSFlags(&cmd.tls)...),
@@ -228,7 +235,7 @@ does not exist.`,
 
 func (cmd *discoveryDeleteCmd) run(ctx context.Context, c *cli.Command) error {
 	if c.Args().Len() != 1 {
-		return exit.Usagef("%q: give the URL of one token", c.Args().Slice())
+		return exit.Usagef("%q: pass the URL of exactly one token", c.Args().Slice())
 	}
 	return tokens.Delete(ctx, c.Args().First(), cmd.secretFile, cmd.tls, cmd.env)
 }
@@ -236,14 +243,14 @@ func (cmd *discoveryDeleteCmd) run(ctx context.Context, c *cli.Command) error {
 // openToken connects to the token of the command line and its cluster.
 func (a *app) openToken(c *cli.Command) (*host.Host, error) {
 	if c.Args().Len() > 1 {
-		return nil, exit.Usagef("%q: one token at a time", c.Args().Slice())
+		return nil, exit.Usagef("%q: pass only one token at a time", c.Args().Slice())
 	}
 	s, err := settings.ReadUnnamed(a.options.ForToken(c.Args().First()), a.env, a.hostRoot)
 	if err != nil {
 		return nil, err
 	}
 	if s.Sources.Founding.Flag == "" {
-		return nil, exit.Usagef("no token: give its URL, or --discovery-token and --discovery-endpoints")
+		return nil, exit.Usagef("no token was given: pass its URL, or --discovery-token and --discovery-endpoints")
 	}
 	s.Policy.PeerURLs = nil // an etcd on this host does not matter
 	return a.open(s)

@@ -56,7 +56,7 @@ func TestDiscoveryDelete(t *testing.T) {
 		t.Errorf("%q: %v %v", token, info, err)
 	}
 	want(t, 2, "no secret", nil, "discovery", "delete", token)
-	want(t, 2, "URL of one token", nil, "discovery", "delete", "--secret-file="+file)
+	want(t, 2, "URL of exactly one token", nil, "discovery", "delete", "--secret-file="+file)
 	want(t, 2, "no such file", nil, "discovery", "delete", token, "--secret-file="+file+"x")
 	want(t, 78, "not the admin secret", nil, "discovery", "delete", token, "--secret-file="+other)
 	want(t, 75, "connection refused", nil, "discovery", "delete", "http://127.0.0.1:1/x", "--secret-file="+file)

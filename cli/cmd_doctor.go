@@ -32,30 +32,32 @@ func doctorCommand(a *app) *cli.Command {
 	cmd := &doctorCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "doctor",
-		Usage:     "print when etcd accepted no writes, why, and whether Patroni failed over",
+		Usage:     "diagnose past outages and current risks",
 		UsageText: "elastic-etcd doctor [--since TIME] [--until TIME] [-o text|json|html] [options] " + help.GlobalOptions,
-		Description: `It first prints the outages, in which etcd accepted no writes, each with its time, length,
-cause and what to do, and the failovers of Patroni. Then it prints trouble that caused no
-outage, planned events, and the present risks. It changes nothing, and answers within five seconds.
+		Description: `First lists the outages, in which etcd accepted no writes, and Patroni's failovers. Each outage
+is shown with its time, duration and cause, and with what to do about it. Then it lists the
+problems that caused no outage, planned events, and the current risks. It changes nothing, and
+finishes within five seconds.
 
-The history comes from elastic-etcd maintain, which elastic-etcd-maintain.timer runs on each host
-every minute. Without a quorum, doctor has only the history of this host.
+The history is recorded by elastic-etcd maintain, which elastic-etcd-maintain.timer runs on
+every host once a minute. Without a quorum, doctor can read only this host's history.
 
-A TIME is in this host's time zone unless it names one. You can paste it from PostgreSQL's log.
+A TIME is in this host's time zone unless it includes a zone. You can paste a timestamp from
+PostgreSQL's log.
 
 EXAMPLES:
    elastic-etcd doctor
    elastic-etcd doctor --since=03:00 --until=04:00
    elastic-etcd doctor --since=7d -o html > week.html
 
-EXIT CODES:
-    0   there is nothing to do
-    4   there was an outage or an incident, or there is a risk that is more than advice
-   75   no quorum, and nothing else to show
-   78   the data dir belongs to another cluster, or the cluster denies access`,
+EXIT STATUS:
+    0   nothing needs your attention
+    4   there was an outage or an incident, or there is a risk that is more serious than advice
+   75   there is no quorum, and nothing else to report
+   78   the data directory belongs to another cluster, or the cluster denies access`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "since", Destination: &cmd.since, Value: "24h", Usage: "begin the report at this `time`: " + timespec.Examples},
-			&cli.StringFlag{Name: "until", Destination: &cmd.until, Usage: "end the report at this `time`. Without --since, it begins 24 hours earlier. The risks are still today's"},
+			&cli.StringFlag{Name: "until", Destination: &cmd.until, Usage: "end the report at this `time`; without --since, it covers the 24 hours before; the risks shown are always the current ones"},
 			&cli.StringFlag{Name: "o", Destination: &a.common.format, Value: "text", Usage: "`text|json|html`: output format"},
 			a.unitFlag(), a.configFlag(),
 		},
@@ -128,7 +130,7 @@ func whyNoQuorum(r doctor.Report, reason joiner.Reason, ofStatus error) error {
 	case r.QuorumLost:
 		return fmt.Errorf("etcd has no quorum: the report says what to do (%s)", reason)
 	case r.ExplainsNoQuorum() && (reason == joiner.ClusterNoQuorum || reason == joiner.ClusterUnreachable):
-		return fmt.Errorf("this host reaches no quorum: the report says what to check (%s)", reason)
+		return fmt.Errorf("this host cannot reach a quorum: the report says what to check (%s)", reason)
 	}
 	return ofStatus
 }

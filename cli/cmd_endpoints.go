@@ -29,30 +29,34 @@ func endpointsCommand(a *app) *cli.Command {
 	f := &cmd.file
 	return a.command(&cli.Command{
 		Name:      "endpoints",
-		Usage:     "print the voters' client URLs, or keep them current in a file",
+		Usage:     "print the voters' client URLs, or keep them up to date in a file",
 		UsageText: "elastic-etcd endpoints [-o text|env|json] [--write FILE [--run PROGRAM]] " + help.GlobalOptions,
-		Description: `It lists the voters that have started, also those that are down, if a quorum confirms them. A host
-that is no member needs --endpoints, and the certificate and login of any application.
+		Description: `Lists every voter that has ever started, including those that are down now. A quorum must
+confirm the list.
 
---write replaces the file only if the list has changed. It remembers the cluster and its members
-in .FILE.state, and asks them too the next time. elastic-etcd-endpoints.timer runs it every minute.
+On a host that is not a member, pass --endpoints and the credentials of any application:
+--cacert, --cert and --key, and --user with --password-file.
+
+With --write, the file is replaced only if the list has changed. The cluster's ID and members
+are saved in .FILE.state, so that the next run can also contact these members.
+elastic-etcd-endpoints.timer runs this command once a minute.
 
 EXAMPLES:
    elastic-etcd endpoints
-   elastic-etcd endpoints --endpoints=http://10.0.0.1:2379 -o env --write=/etc/etcd-endpoints.env
+   elastic-etcd endpoints -o env --write=/etc/etcd-endpoints.env
 
-EXIT CODES:
-    0   the list is printed, or the file is current
-    1   the program has failed: the next run tries it again
-   75   no quorum answers: the file stays as it is
-   78   another cluster answers, access is denied, or no voter has a usable URL`,
+EXIT STATUS:
+    0   the list was printed, or the file is up to date
+    1   the program of --run failed; the next run tries it again
+   75   no quorum responds; the file is left unchanged
+   78   a different cluster responds, access was denied, or no voter has a usable URL`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "o", Destination: &f.Format.Kind, Value: "text", Usage: "`text|env|json`: a list with commas, a variable, or JSON"},
-			&cli.StringFlag{Name: "variable", Destination: &f.Format.Variable, Value: endpoints.DefaultVariable, Usage: "`name` of the variable of -o env"},
-			&cli.BoolFlag{Name: "no-scheme", Destination: &f.Format.NoScheme, Usage: "write HOST:PORT instead of URLs, as Patroni wants it"},
-			&cli.StringFlag{Name: "write", Destination: &f.Path, Usage: "keep this `file` current, and print nothing"},
-			&cli.StringFlag{Name: "run", Destination: &f.Program, Usage: "after a change, run this `program` with the path of the file; no shell runs it"},
-			&cli.StringFlag{Name: "accept", Destination: &cmd.accept, Usage: "follow the cluster with this `ID` instead of the remembered one"},
+			&cli.StringFlag{Name: "o", Destination: &f.Format.Kind, Value: "text", Usage: "`text|env|json`: output format: a comma-separated list, a variable assignment, or JSON"},
+			&cli.StringFlag{Name: "variable", Destination: &f.Format.Variable, Value: endpoints.DefaultVariable, Usage: "`name` of the variable for -o env"},
+			&cli.BoolFlag{Name: "no-scheme", Destination: &f.Format.NoScheme, Usage: "write HOST:PORT instead of URLs, as Patroni expects"},
+			&cli.StringFlag{Name: "write", Destination: &f.Path, Usage: "update this `file` instead of printing the list"},
+			&cli.StringFlag{Name: "run", Destination: &f.Program, Usage: "after the file has changed, run this `program` with the file's path as its argument; it is run without a shell"},
+			&cli.StringFlag{Name: "accept", Destination: &cmd.accept, Usage: "accept the cluster with this `ID` instead of the one that an earlier run has saved"},
 			a.unitFlag(), a.configFlag(),
 		},
 		Action: a.withReadableConfig(cmd.run),
@@ -62,11 +66,11 @@ EXIT CODES:
 // endpointsChoreFlags are the flags of maintain for its endpoints file.
 func (a *app) endpointsChoreFlags(f *endpoints.File) []cli.Flag {
 	return []cli.Flag{
-		a.stringFlag(&f.Path, "endpoints-file", "", "keep the voters' client URLs current in this `file`"),
-		a.stringFlag(&f.Format.Kind, "endpoints-format", "text", "`text|env|json`: format of that file"),
-		a.stringFlag(&f.Format.Variable, "endpoints-variable", endpoints.DefaultVariable, "`name` of the variable in it"),
-		a.boolFlag(&f.Format.NoScheme, "endpoints-no-scheme", false, "write HOST:PORT instead of URLs"),
-		a.stringFlag(&f.Program, "endpoints-run", "", "run this `program` after a change of that file"),
+		a.stringFlag(&f.Path, "endpoints-file", "", "keep the voters' client URLs up to date in this `file`"),
+		a.stringFlag(&f.Format.Kind, "endpoints-format", "text", "`text|env|json`: format of --endpoints-file"),
+		a.stringFlag(&f.Format.Variable, "endpoints-variable", endpoints.DefaultVariable, "`name` of the variable, for --endpoints-format=env"),
+		a.boolFlag(&f.Format.NoScheme, "endpoints-no-scheme", false, "write HOST:PORT instead of URLs to --endpoints-file"),
+		a.stringFlag(&f.Program, "endpoints-run", "", "run this `program` after --endpoints-file has changed"),
 	}
 }
 
@@ -91,9 +95,9 @@ func (cmd *endpointsCmd) check(c *cli.Command) (accept joiner.ID, err error) {
 	case c.IsSet("write") && (f.Path == "" || strings.HasSuffix(f.Path, "/")):
 		return 0, exit.Usagef("--write=%s does not name a file", f.Path)
 	case f.Program != "" && f.Path == "":
-		return 0, exit.Usagef("--run needs --write: only a file can change")
+		return 0, exit.Usagef("--run needs --write, because the program is run when the file changes")
 	case cmd.accept != "" && (accept.UnmarshalText([]byte(cmd.accept)) != nil || accept == 0):
-		return 0, exit.Usagef("--accept=%s is not the ID of a cluster, in hex", cmd.accept)
+		return 0, exit.Usagef("--accept=%s is not a cluster ID in hexadecimal", cmd.accept)
 	}
 	f.Env, f.Log = cmd.env, cmd.stderr
 	f.Program, err = backup.TrustedProgram("--run", f.Program)
@@ -144,6 +148,6 @@ func (cmd *endpointsCmd) run(ctx context.Context, c *cli.Command) error {
 
 func warnOfOmitted(h *host.Host, list endpoints.List) {
 	for _, why := range list.Omitted {
-		h.Reporter.Log.Warn("left out: " + why)
+		h.Reporter.Log.Warn("omitted from the list: " + why)
 	}
 }

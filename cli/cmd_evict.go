@@ -24,25 +24,26 @@ func evictCommand(a *app) *cli.Command {
 	cmd := &evictCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "evict",
-		Usage:     "remove a dead member that no host replaces",
+		Usage:     "remove a dead member without replacing it",
 		UsageText: "elastic-etcd evict [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions + " --dead|MEMBER",
-		Description: `MEMBER is a name or an ID, as in elastic-etcd status. It runs on any host that reaches the
-cluster, also on one that is no member.
+		Description: `MEMBER is a name or an ID, as shown by elastic-etcd status. You can run this command on any host
+that reaches the cluster. On a host that is not a member, pass --secret-file and --hosts, or
+--endpoints.
 
-It watches for --dead-after whether the member is dead, as a joining host does. It refuses
-if the member is not dead: then run elastic-etcd leave on its host. It waits while the quorum
-would be at risk.
+Like a joining host, evict watches the member for --dead-after to make sure that it is dead. It
+refuses to remove a member that is not dead: run elastic-etcd leave on that member's host
+instead. It waits as long as the removal would put the quorum at risk.
 
-The data of the member stays on its host. Disable etcd there: its next start under
-elastic-etcd would join again.
+The member's data stays on its host. Disable etcd there, because otherwise elastic-etcd makes
+that host join again the next time etcd starts.
 
 EXAMPLES:
    elastic-etcd evict --dry-run n3
    elastic-etcd evict n3
    elastic-etcd evict --dead`,
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "dead", Destination: &cmd.dead, Usage: "remove every dead member, one after another"},
-			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print the steps, and change nothing"},
+			&cli.BoolFlag{Name: "dead", Destination: &cmd.dead, Usage: "remove all dead members, one at a time"},
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the steps, and change nothing"},
 			a.formatFlag(),
 			a.unitFlag(),
 			a.configFlag(),
@@ -54,7 +55,7 @@ EXAMPLES:
 func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 	who := c.Args().First()
 	if c.Args().Len() > 1 || (who != "") == cmd.dead {
-		return exit.Usagef("say which member to remove, by one name or ID, or --dead for every dead one: elastic-etcd evict NAME")
+		return exit.Usagef("pass the name or ID of one member, as in elastic-etcd evict NAME, or --dead to remove all dead members")
 	}
 	show, err := cmd.stepsFormat()
 	if err != nil {

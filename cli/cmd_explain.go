@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/explain"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
 )
@@ -23,22 +24,24 @@ func explainCommand(a *app) *cli.Command {
 	cmd := &explainCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "explain",
-		Usage:     "print what this host decided earlier, and why",
-		UsageText: "elastic-etcd explain [--member NAME|ID] [--since TIME] [-o text|json|html] [FILE...]",
-		Description: `It lists the decisions of this host. With --member or a FILE it also shows the facts behind
-each one, and which single fact would have changed it. It decides again on the same facts,
-and warns if this version decides otherwise. It asks no other host and changes nothing.
+		Usage:     "show this host's past decisions, and the reasons for them",
+		UsageText: "elastic-etcd explain [--member NAME|ID] [--since TIME] [options] " + help.GlobalOptions + " [FILE...]",
+		Description: `Lists the decisions that this host has saved in --history-dir. With --member or a FILE, it also
+shows the facts on which each decision was based, and which single fact would have changed it.
+It repeats each decision on the same facts, and warns if this version of elastic-etcd would
+decide differently. It contacts no other host and changes nothing.
 
-A member is removed by the host that takes its place, or by the one where leave or evict ran.
-Run explain there, as root. If you do not know which host that was, try them all.
+To find out why a member was removed, run explain as root on the host that removed it. That is
+the host that replaced the member, or the host on which leave or evict was run. If you do not
+know which host that was, try them all.
 
 EXAMPLES:
    elastic-etcd explain --since=2h
    elastic-etcd explain --member=n3
    elastic-etcd explain --member=n3 -o html > n3.html`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "member", Destination: &cmd.member, Usage: "only decisions about the member `NAME|ID`, or by its host"},
-			&cli.StringFlag{Name: "since", Destination: &cmd.since, Usage: "only decisions since this `time`: " + timespec.Examples},
+			&cli.StringFlag{Name: "member", Destination: &cmd.member, Usage: "show only decisions about the member `NAME|ID`, or made by its host"},
+			&cli.StringFlag{Name: "since", Destination: &cmd.since, Usage: "show only decisions since this `time`: " + timespec.Examples},
 			&cli.StringFlag{Name: "o", Destination: &cmd.format, Value: "text", Usage: "`text|json|html`: output format"},
 			a.configFlag(),
 		},

@@ -23,16 +23,16 @@ func fleetLockCommand(a *app) *cli.Command {
 	cmd := &fleetLockCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "fleetlock",
-		Usage:     "tell Zincati when this host may reboot (FleetLock)",
+		Usage:     "tell Zincati when it is safe to reboot this host (FleetLock)",
 		UsageText: "elastic-etcd fleetlock [--listen ADDRESS] [--unit UNIT] " + help.GlobalOptions,
-		Description: `It answers the FleetLock protocol for this host only, at a loopback address. A reboot is
-granted as by elastic-etcd hold. The next one is granted when this host's etcd is back. Only
-root and the users of services may ask, not people who are logged in.
+		Description: `Serves the FleetLock protocol on a loopback address, for this host only. It allows a reboot
+under the same conditions as elastic-etcd hold, and allows the next reboot once this host's etcd
+is back. Only root and system users can make requests, not ordinary users who are logged in.
 
 EXAMPLE, in /etc/zincati/config.d/50-etcd.toml:
    updates.strategy = "fleet_lock"
    updates.fleet_lock.base_url = "http://127.0.0.1:8088/"`,
-		Flags:  []cli.Flag{&cli.StringFlag{Name: "listen", Destination: &cmd.listen, Usage: "loopback `address` and port", Value: "127.0.0.1:8088"}, a.unitFlag(), a.configFlag()},
+		Flags:  []cli.Flag{&cli.StringFlag{Name: "listen", Destination: &cmd.listen, Usage: "loopback `address` and port to listen on", Value: "127.0.0.1:8088"}, a.unitFlag(), a.configFlag()},
 		Action: a.withWholeConfig(cmd.run),
 	})
 }

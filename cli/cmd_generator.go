@@ -19,18 +19,18 @@ func generatorCommand(a *app) *cli.Command {
 	cmd := &generatorCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "generator",
-		Usage:     "configure etcd's unit (systemd calls this at boot and at every reload)",
+		Usage:     "write a drop-in for etcd's unit (systemd runs this at boot and on reload)",
 		UsageText: "elastic-etcd generator [--root DIR] NORMAL [EARLY LATE]",
-		Description: `It reads elastic-etcd.conf and elastic-etcd.conf.d/*.conf in /etc/elastic-etcd,
-/run/elastic-etcd and /usr/lib/elastic-etcd, and elastic_etcd.FLAG=VALUE on the kernel
-command line. Then it writes a drop-in for the unit to the directory NORMAL. Without a
-configuration it writes nothing. Messages go to the kernel log.
+		Description: `Reads elastic-etcd.conf and elastic-etcd.conf.d/*.conf in /etc/elastic-etcd, /run/elastic-etcd
+and /usr/lib/elastic-etcd, and elastic_etcd.FLAG=VALUE on the kernel command line. It then
+writes a drop-in for etcd's unit to the directory NORMAL. If the host has no configuration, it
+writes nothing. Messages go to the kernel log.
 
 EXAMPLE, to see what it writes:
    mkdir /tmp/units && elastic-etcd generator /tmp/units && ls -R /tmp/units`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "root", Destination: &cmd.root, Usage: "read the configuration below this `directory`"},
-			&cli.StringFlag{Name: "binary", Destination: &cmd.binary, Usage: "elastic-etcd `file` for the unit to call (default: this one)"},
+			&cli.StringFlag{Name: "root", Destination: &cmd.root, Usage: "read the configuration below this `directory` instead of /"},
+			&cli.StringFlag{Name: "binary", Destination: &cmd.binary, Usage: "executable `file` of elastic-etcd that the unit runs (default: the running executable)"},
 		},
 		Action: cmd.run,
 	})

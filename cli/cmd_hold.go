@@ -19,17 +19,22 @@ func holdCommand(a *app) *cli.Command {
 	cmd := &holdCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "hold",
-		Usage:     "wait until the etcd of this host may stop, and let no other one stop meanwhile",
+		Usage:     "take the cluster's restart lock, so that this host can reboot safely",
 		UsageText: "elastic-etcd hold [--release] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
-		Description: `Run it before a reboot. It ends with 0 once all voters are healthy and no other host stops
-or changes the members. Then no other host may stop or leave until this etcd has started again,
-and for two minutes none may join. If the wait takes longer than --timeout, it ends with 75.
+		Description: `Run this before a reboot. It waits until all voters are healthy and no other host is stopping
+its etcd or changing the membership, and then takes the restart lock. Until this host's etcd has
+started again, other hosts wait before they restart or leave. For the first two minutes, new
+hosts also wait before they join.
 
-If etcd is not to stop after all, give up the hold with --release.
+If you decide not to stop etcd after all, release the lock with --release.
 
 EXAMPLE:
-   elastic-etcd hold && systemctl reboot`,
-		Flags:  []cli.Flag{&cli.BoolFlag{Name: "release", Destination: &cmd.release, Usage: "give up the hold of this host"}, a.formatFlag(), a.unitFlag(), a.configFlag()},
+   elastic-etcd hold && systemctl reboot
+
+EXIT STATUS:
+    0   it is safe to stop etcd
+   75   the lock could not be taken within --timeout`,
+		Flags:  []cli.Flag{&cli.BoolFlag{Name: "release", Destination: &cmd.release, Usage: "release this host's restart lock"}, a.formatFlag(), a.unitFlag(), a.configFlag()},
 		Action: a.withWholeConfig(cmd.run),
 	})
 }
@@ -41,7 +46,7 @@ func (cmd *holdCmd) run(ctx context.Context, c *cli.Command) error {
 	if !cmd.release && cmd.isSwitchedOff(ctx) {
 		log, err := cmd.logger()
 		if err == nil {
-			log.Infof("%s stops, but neither the host nor etcd does: no hold is taken", generator.HoldUnit)
+			log.Infof("not taking the restart lock: %s is being stopped, but the host and etcd keep running", generator.HoldUnit)
 		}
 		return err
 	}

@@ -12,18 +12,20 @@ import (
 func leaveCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "leave",
-		Usage:     "remove this host from its cluster for good",
+		Usage:     "remove this host from its cluster permanently",
 		UsageText: "elastic-etcd leave [--at-poweroff] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
-		Description: `It passes on the leadership if needed, and removes the member of this host. It refuses
-if this is the last voter. It waits while the quorum would be at risk. A removed etcd ends by
-itself. With --unit the unit is stopped, too, so that Restart= does not start it again.
+		Description: `Transfers leadership if necessary, and removes this host's member from the cluster. It refuses
+to remove the last voter. It waits, for up to --timeout, as long as the removal would put the
+quorum at risk. etcd exits by itself once it has been removed. With --unit, the unit is stopped
+as well, so that Restart= does not start etcd again.
 
-The data stays in place. Disable the unit: the next start of etcd under elastic-etcd would
-archive the data and join again.
+The data stays in place. Disable the unit, because otherwise elastic-etcd archives the data and
+joins the cluster again the next time etcd starts.
 
-With --group, elastic-etcd-leave.service runs it with --at-poweroff. It then removes dead voters
-first, and waits for no restart and no join. If this host has to stay, it saves a snapshot.
-Without systemd it cannot tell a reboot from a power-off, and always leaves.
+On a host with --group, elastic-etcd-leave.service runs this command with --at-poweroff. It then
+removes dead voters first, and does not wait for other hosts that are restarting or joining. If
+this host cannot leave, it saves a snapshot. Without systemd, it cannot distinguish a reboot
+from a power-off, and always leaves.
 
 EXAMPLE:
    elastic-etcd leave && systemctl disable --now etcd`,

@@ -32,12 +32,12 @@ func (a *app) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
 		return exit.NotNow(err)
 	}
 	if !off {
-		log.Info("this host stays a member, because it does not power off")
+		log.Info("this host stays a member, because it is not powering off")
 		return nil
 	}
 	save, err := a.configuredSnapshot()
 	if err != nil {
-		log.Warnf("no snapshot can be saved: %v", err)
+		log.Warnf("cannot save a snapshot: %v", err)
 	}
 	var plan joiner.Plan
 	err = a.withOwnMember(ctx, a.options, func(h *host.Host, _ *etcdunit.Target) (err error) {

@@ -31,63 +31,62 @@ func maintainCommand(a *app) *cli.Command {
 	cmd := &maintainCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "maintain",
-		Usage:     "do the upkeep of this host's etcd that is due",
+		Usage:     "run the maintenance tasks that are due on this host",
 		UsageText: "elastic-etcd maintain [--nospace] [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
-		Description: `elastic-etcd-maintain.timer runs it every minute. It renews the certificates from the secret
-after half of their lifetime, which needs no quorum and no restart. In a cluster that a
-secret has founded, it switches auth on, once.
+		Description: `elastic-etcd-maintain.timer runs this command once a minute. Its tasks are:
+- Renew the certificates that are derived from the secret, after half of their lifetime. This
+  needs neither a quorum nor a restart.
+- Enable authentication, once, in a cluster that was bootstrapped with a secret.
+- Take a health sample of this host's member, for elastic-etcd doctor.
+- Record in the cluster that a member is down, so that later commands do not have to wait for
+  --dead-after again.
+- Release the restart lock if a restart on this host was killed. A lock that was taken with
+  elastic-etcd hold is never released.
+- Promote this host's learner once it has caught up, as elastic-etcd promote does. In a full
+  cluster whose voters are all alive, it remains a learner.
+- Update the file given as --endpoints-file, as elastic-etcd endpoints --write does.
+- Compare the members' data hashes once a day. maintain fails for as long as a hash differs, and
+  repairs nothing.
+- Defragment this host's member if much of its database is unused. Only one member is
+  defragmented at a time, and a leader transfers leadership first. --defrag=now ignores the
+  thresholds and --defrag-hours, but all safety checks still apply.
+- Save the cluster's first snapshot, on the leader's host, if the snapshot timer is enabled.
+- Restart an etcd that had to start at a different address, once its own address is back.
+- Carry out this host's part of a rolling operation, such as restart --all. maintain keeps
+  running until that operation has finished.
 
-It takes a reading of its member, from which elastic-etcd doctor tells what has happened.
+On a host with --group, it has these additional tasks:
+- Evict a member that has been dead for ten times --dead-after, but keep at least as many voters
+  as the size of the discovery token.
+- Register this host's member with the token if it is not registered, and delete the
+  registrations of former members.
+- Publish once an hour whether etcd's next minor version could run on this host's data, and
+  force a raft snapshot if that version needs one.
+- Save a snapshot, on the leader's host, whenever the cluster's latest snapshot is older than a
+  day and the snapshot timer is enabled.
 
-It records in the cluster that a member is down, so that no later command waits --dead-after anew.
-
-It releases the restart lock of a restart on this host that was killed, but never that of hold.
-
-It promotes this host's learner once that has caught up, as elastic-etcd promote does. In a
-full cluster whose voters are all alive, the learner stays one.
-
-With --group it evicts a member that has been dead for ten times --dead-after, but keeps as many
-voters as the size of the discovery token. It also registers its member in the token if that is
-missing, and deletes the registrations of former members. Once an hour it publishes whether the
-next minor version of etcd could run on its data, and forces a raft snapshot if that is needed.
-
-With --endpoints-file it keeps that file current, as elastic-etcd endpoints --write does.
-
-Once a day it compares the hashes of the members. It fails for as long as one differs, and
-repairs nothing.
-
-It defragments the member of this host if much of its database is free: one member at a time,
-and a leader hands over first. --defrag=now ignores the thresholds and the hours. All safety
-checks still apply.
-
-If the snapshot timer is enabled, the leader's host saves the first snapshot of a cluster. With
---group it also saves one whenever the cluster's last is older than a day.
-
-It restarts an etcd that had to start at another address, once its own is back.
-
-It does this host's part of an order, such as that of restart --all, and stays until that ends.
-
---nospace is for a cluster that takes no writes because a database has reached its quota. On
-any host that reaches the cluster, it drops all old revisions, defragments the members in turn,
-and clears the alarm NOSPACE. etcd before 3.4.35 and 3.5.17 crashes if its disk has no room for
-that, so only its own host defragments such a member: run it on each, or pass --assume-room.
+Use --nospace if the cluster rejects writes because a database has reached its quota. It
+discards all old revisions, defragments the members one at a time, and clears the NOSPACE alarm.
+You can run it on any host that reaches the cluster. However, etcd before 3.4.35 and 3.5.17
+crashes if its disk is too full for a defragmentation, so such a member is defragmented only by
+its own host. In that case, run the command on every host, or pass --assume-room.
 
 EXAMPLES:
    elastic-etcd maintain --dry-run
-   elastic-etcd maintain --nospace --endpoints=http://10.0.0.1:2379
+   elastic-etcd maintain --nospace
 
-EXIT CODES:
-    0   nothing was due, or it is done
-   75   something is due and must wait: the next run tries again
-   78   something needs a human`,
+EXIT STATUS:
+    0   all tasks that were due are done
+   75   a task is due but has to wait; the next run tries again
+   78   a task needs an operator`,
 		Flags: append([]cli.Flag{
-			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print what is due, and change nothing"},
-			&cli.BoolFlag{Name: "nospace", Destination: &cmd.noSpace, Usage: "free the space of a full cluster, and do nothing else"},
-			&cli.BoolFlag{Name: "assume-room", Destination: &cmd.assumeRoom, Usage: "with --nospace: the disks of the other members have room for a copy of the database"},
-			a.stringFlag(&cmd.hashes, "hashes", maintain.HashesDaily, "`when` to compare the hashes of the members: daily, now or no"),
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the tasks that are due, and change nothing"},
+			&cli.BoolFlag{Name: "nospace", Destination: &cmd.noSpace, Usage: "only free up space in a cluster that has reached its quota"},
+			&cli.BoolFlag{Name: "assume-room", Destination: &cmd.assumeRoom, Usage: "with --nospace: assume that the other members' disks have room for a copy of the database"},
+			a.stringFlag(&cmd.hashes, "hashes", maintain.HashesDaily, "`when` to compare the members' data hashes: daily, now or no"),
 			a.stringFlag(&cmd.defrag.when, "defrag", "auto", "`when` to defragment this host's member: auto, now or no"),
-			a.stringFlag(&cmd.defrag.hours, "defrag-hours", "", "defragment only in this `window`, such as 22:30-04:00"),
-			a.stringFlag(&cmd.defrag.despite, "defrag-despite", "", "defragment despite these `risks`: few-members, defect"),
+			a.stringFlag(&cmd.defrag.hours, "defrag-hours", "", "defragment only during this daily time `window`, such as 22:30-04:00"),
+			a.stringFlag(&cmd.defrag.despite, "defrag-despite", "", "defragment despite these comma-separated `risks`: few-members (the other voters are not a quorum, so clients may have to wait), defect (this etcd version can corrupt its data)"),
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		}, a.endpointsChoreFlags(&cmd.file)...),
 		Action: a.withWholeConfig(cmd.run),

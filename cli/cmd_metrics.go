@@ -40,19 +40,19 @@ func metricsCommand(a *app) *cli.Command {
 	cmd := &metricsCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "metrics",
-		Usage:     "print metrics of this host and its cluster for Prometheus",
+		Usage:     "print Prometheus metrics for this host and its cluster",
 		UsageText: "elastic-etcd metrics [--metrics-dir DIRECTORY] [--unit UNIT] " + help.GlobalOptions,
-		Description: `It queries the cluster once, as status does, and adds the incidents and risks of doctor.
-With --metrics-dir it writes the metrics to ` + statusMetricsFile + ` in that directory, for the
-textfile collector of node_exporter. Run it every minute, by elastic-etcd-metrics.timer.
+		Description: `Queries the cluster once, as status does, and adds the incidents and risks that doctor finds.
+With --metrics-dir it writes the metrics to ` + statusMetricsFile + ` in that directory, for
+node_exporter's textfile collector. Enable elastic-etcd-metrics.timer to run it once a minute.
 
-With ELASTIC_ETCD_METRICS_DIR in the configuration of the host, apply also writes its last
-decision there, to ` + decisionMetricsFile + `.
+If ELASTIC_ETCD_METRICS_DIR is set in the host's configuration, apply also writes its last
+decision to ` + decisionMetricsFile + ` in that directory.
 
 EXAMPLE:
    elastic-etcd metrics --metrics-dir=/var/lib/prometheus/node-exporter
 
-EXIT CODES: 0 also if the cluster has no quorum or does not answer: the metrics say so.`,
+EXIT STATUS: 0 even if the cluster has no quorum or does not respond. The metrics report that.`,
 		Flags: []cli.Flag{
 			a.metricsDirFlag(&cmd.dir),
 			a.unitFlag(),
@@ -63,7 +63,7 @@ EXIT CODES: 0 also if the cluster has no quorum or does not answer: the metrics 
 }
 
 func (a *app) metricsDirFlag(to *string) cli.Flag {
-	return &cli.StringFlag{Name: "metrics-dir", Destination: to, Usage: "write metrics to this `directory` of node_exporter (its --collector.textfile.directory)", Sources: a.variable("metrics-dir")}
+	return &cli.StringFlag{Name: "metrics-dir", Destination: to, Usage: "write metrics to this `directory` (node_exporter's --collector.textfile.directory)", Sources: a.variable("metrics-dir")}
 }
 
 func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
@@ -90,7 +90,7 @@ func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
 		return exit.Refused(err)
 	}
 	if denial, denied := joiner.ShutOut(h.Settings.Policy, o); denied {
-		h.Reporter.Log.Warnf("the metrics of the cluster are left out: %v", host.DeniedExit(denial))
+		h.Reporter.Log.Warnf("the cluster's metrics are omitted: %v", host.DeniedExit(denial))
 	}
 	code := exit.Code(host.StatusExit(h.Settings.Policy, o, s, host.ExitIfFragile))
 	facts := factsForMetrics(ctx, h, t, o)

@@ -28,20 +28,21 @@ func planCommand(a *app) *cli.Command {
 	cmd := &planCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "plan",
-		Usage:     "print what would be done and why, and change nothing",
+		Usage:     "show what the next start of etcd would do and why, without doing it",
 		UsageText: "elastic-etcd plan [-o text|json] [--unit UNIT] [options] " + help.GlobalOptions,
-		Description: `On a configured host it plans the next start of etcd. Otherwise it plans for elastic-etcd
-without a command, or with --unit for apply. The exit code is that of the last step.
+		Description: `On a configured host, this is a dry run of the next start of etcd. On any other host it is a dry
+run of elastic-etcd without a command, or of apply if you pass --unit. The exit status is that
+of the last step in the plan.
 
 EXAMPLE:
    elastic-etcd plan`,
 		Flags: []cli.Flag{
 			a.formatFlag(),
-			a.unitFlagWithUsage("plan for apply with this `unit`: its settings are the defaults of the flags"),
+			a.unitFlagWithUsage("plan what apply would do for this `unit`; flags default to its settings"),
 			a.configFlag(),
-			tracked(&cmd.promotesGiven, &cli.BoolFlag{Name: "promotes", Destination: &cmd.promotes, Usage: "plan for apply --promotes: join as a learner"}),
-			&cli.BoolFlag{Name: "standby", Destination: &cmd.standby, Usage: "plan for apply --standby: wait for a place in a full cluster", Sources: a.variable("standby")},
-			&cli.StringFlag{Name: "observation", Destination: &cmd.observation, Usage: "decide on the observation in this `file`, the JSON of an earlier plan"},
+			tracked(&cmd.promotesGiven, &cli.BoolFlag{Name: "promotes", Destination: &cmd.promotes, Usage: "plan as for apply --promotes: join as a learner"}),
+			&cli.BoolFlag{Name: "standby", Destination: &cmd.standby, Usage: "plan as for apply --standby: wait for a free slot if the cluster is full", Sources: a.variable("standby")},
+			&cli.StringFlag{Name: "observation", Destination: &cmd.observation, Usage: "instead of contacting the cluster, use the observation in this `file`, which is the JSON output of an earlier plan"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			a.ignoresConfig = cmd.observation != ""

@@ -32,23 +32,24 @@ func promoteCommand(a *app) *cli.Command {
 		Name:      "promote",
 		Usage:     "promote this host's learner to a voter once it has caught up",
 		UsageText: "elastic-etcd promote [-o text|json] [--retry] [--unit UNIT [--no-block]] " + help.GlobalOptions,
-		Description: `Run it while etcd runs. It waits until the learner has caught up, removes the dead member
-that it replaces, and promotes it. Then other hosts may change the membership. It can be
-interrupted and run again. For a voter there is nothing to do. On a host that has founded
-a cluster with a secret, it then switches auth on.
+		Description: `Run this while etcd is running. It waits until the learner has caught up, removes the dead
+member that the learner replaces, and promotes the learner. After that, other hosts can change
+the membership again. It is safe to interrupt the command and run it again. If the member is
+already a voter, there is nothing to promote. On a host that has bootstrapped a cluster with a
+secret, promote then enables authentication.
 
-With --no-block it continues with --retry in the unit elastic-etcd-promote-UNIT, and exits
-with 0 once that is started. So in an ExecStartPost=-+, neither a failure nor a large
-snapshot affects the start of etcd.
+With --no-block, it starts the unit elastic-etcd-promote-UNIT, which runs promote --retry, and
+exits with status 0. Use this in ExecStartPost=-+, so that neither a failure nor the transfer of
+a large snapshot affects the start of etcd.
 
-EXAMPLE, in the unit of etcd:
+EXAMPLE, in etcd's unit:
    ExecStartPost=-+/usr/bin/elastic-etcd promote --no-block --unit=etcd.service`,
 		Flags: []cli.Flag{
 			a.formatFlag(),
 			a.unitFlag(),
 			a.configFlag(),
-			&cli.BoolFlag{Name: "no-block", Destination: &cmd.noBlock, Usage: "continue in a separate unit"},
-			&cli.BoolFlag{Name: "retry", Destination: &cmd.retry, Usage: "after --timeout, try again every 5 s until the result is final"},
+			&cli.BoolFlag{Name: "no-block", Destination: &cmd.noBlock, Usage: "continue in the background, in a separate unit"},
+			&cli.BoolFlag{Name: "retry", Destination: &cmd.retry, Usage: "after --timeout, retry every 5 s until the promotion succeeds or is refused"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			a.ignoresConfig = cmd.noBlock // it runs in a unit, which has the configuration as variables
@@ -65,10 +66,10 @@ func (cmd *promoteCmd) run(ctx context.Context, c *cli.Command) error {
 		return cmd.promoteWithRetry(ctx)
 	}
 	if flag := secretIn(cmd.args); flag != "" {
-		return exit.Usagef("--no-block starts a unit with this command line, which every user can read: move the password of %s to a file (--password-file), or to a variable in an EnvironmentFile= of the unit", flag)
+		return exit.Usagef("--no-block starts a unit with this command line, which every user can read: move the password in %s to a file (--password-file), or to a variable in an EnvironmentFile= of the unit", flag)
 	}
 	if cmd.common.unit == "" {
-		return exit.Usagef("--no-block needs the unit that runs etcd: give --unit=UNIT")
+		return exit.Usagef("--no-block needs the unit that runs etcd: pass --unit=UNIT")
 	}
 	t, err := cmd.etcdUnit(ctx)
 	if err != nil {

@@ -24,16 +24,16 @@ import (
 func recoverCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "recover",
-		Usage:     "bring back a cluster that lost its quorum for good, from one survivor",
+		Usage:     "most members are lost: rebuild the cluster from a surviving member's data",
 		UsageText: "elastic-etcd recover COMMAND [options]",
-		Description: `Use it only if most members are lost for good. If their hosts are only down, start them:
-then nothing is lost.
+		Description: `Use this only if a majority of the members is permanently lost. If their hosts are merely down,
+start them instead, and no data is lost.
 
-In an auto-scaling group, suspend the replacements first. Stop etcd on all hosts. Collect on each
-host whose disk can be read, and bring the files to one of them. There the plan says what is lost,
-and what to do next.
+In an auto-scaling group, first suspend the replacement of hosts. Stop etcd on all hosts. Run
+recover collect on every host whose disk is readable, and copy the resulting files to one host.
+There, run recover plan, which tells you what is lost and what to do next.
 
-EXAMPLE, with n2 and n3 lost for good:
+EXAMPLE, if n2 and n3 are permanently lost:
    elastic-etcd recover collect --out=n1.json
    elastic-etcd recover plan --lost=n2,n3 n1.json`,
 		Commands: []*cli.Command{recoverCollectCommand(a), recoverPlanCommand(a), recoverApplyCommand(a), recoverVerifyCommand(a)},
@@ -60,9 +60,10 @@ func recoverCollectCommand(a *app) *cli.Command {
 	cmd := &recoverCollectCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "collect",
-		Usage:     "describe the data of this host, as input for recover plan",
+		Usage:     "describe this host's etcd data, as input for recover plan",
 		UsageText: "elastic-etcd recover collect [--out FILE] [--unit UNIT] " + help.GlobalOptions,
-		Description: `etcd has to be stopped. The data is only read. On a configured host no flag is needed.
+		Description: `Stop etcd first. The data is only read, never changed. On a configured host, no flags are
+needed.
 
 EXAMPLES:
    systemctl stop etcd && elastic-etcd recover collect --out=$(hostname).json
@@ -96,11 +97,11 @@ func (cmd *recoverCollectCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return cmd.refuseRecovery(disaster.WhyNoSurvivor(err, t.Name))
 	}
-	if err := cmd.writeJSON(cmd.out, "what the data of this host has", s); err != nil {
+	if err := cmd.writeJSON(cmd.out, "the description of this host's data", s); err != nil {
 		return err
 	}
-	log.Infof("%q has the data of member %s (%q) of cluster %s: it ends with term %d, entry %d", s.DataDir, s.Member, s.Name, s.Cluster, s.LastTerm, s.LastIndex)
-	log.Info("what to do: copy the files of all hosts to one, and run there: elastic-etcd recover plan FILE...")
+	log.Infof("%q contains the data of member %s (%q) of cluster %s: its log ends at term %d, entry %d", s.DataDir, s.Member, s.Name, s.Cluster, s.LastTerm, s.LastIndex)
+	log.Info("what to do: copy the files from all hosts to one host, and run there: elastic-etcd recover plan FILE...")
 	return nil
 }
 
@@ -114,19 +115,21 @@ func recoverPlanCommand(a *app) *cli.Command {
 	cmd := &recoverPlanCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "plan",
-		Usage:     "find the newest data, and say what is lost and what to do",
+		Usage:     "find the newest data, and show what is lost and what to do next",
 		UsageText: "elastic-etcd recover plan [--lost NAMES] [--out FILE] [-o text|json] FILE...",
-		Description: `The files are those of elastic-etcd recover collect. It asks no host and changes none. The
-plan is written to a file for the chosen host.
+		Description: `Each FILE is the output of elastic-etcd recover collect on one host. This command contacts no
+host and changes no data. It chooses the host to recover from, and writes a plan file to apply
+there.
 
-Name each member whose disk is lost for good with --lost. Another one could have newer data.
+Use --lost to name every member whose disk is permanently lost. Any other member might have
+newer data, so the plan needs its file.
 
 EXAMPLE:
    elastic-etcd recover plan --lost=n2,n3 n1.json`,
 		Flags: []cli.Flag{
 			a.formatFlag(),
-			&cli.StringFlag{Name: "lost", Destination: &cmd.lost, Usage: "`names` or IDs of the members whose data is lost for good, comma-separated"},
-			&cli.BoolFlag{Name: "from-learner", Destination: &cmd.fromLearner, Usage: "recover from a learner if that has the newest data"},
+			&cli.StringFlag{Name: "lost", Destination: &cmd.lost, Usage: "comma-separated `names` or IDs of the members whose data is permanently lost"},
+			&cli.BoolFlag{Name: "from-learner", Destination: &cmd.fromLearner, Usage: "allow recovery from a learner if it has the newest data"},
 			&cli.StringFlag{Name: "out", Destination: &cmd.out, Usage: "write the plan to this `file` (default: recovery-ID.json, or standard output with -o json)"},
 		},
 		Action: cmd.run,
@@ -176,7 +179,7 @@ func (cmd *recoverPlanCmd) showPlan(plan recovery.Plan) error {
 		return exit.Unexpected(err)
 	}
 	if _, err := atomicfile.Write(file, b.Bytes(), 0o644); err != nil {
-		return exit.WriteFailed(fmt.Errorf("%w: give another file with --out", err))
+		return exit.WriteFailed(fmt.Errorf("%w: choose another file with --out", err))
 	}
 	return cmd.deliver("the plan", []byte(format.PrintableLines(plan.Text(file))))
 }
@@ -192,21 +195,21 @@ func recoverApplyCommand(a *app) *cli.Command {
 		Name:      "apply",
 		Usage:     "carry out a recovery plan on this host",
 		UsageText: "elastic-etcd recover apply PLAN [--confirm ID] [--unit UNIT] " + help.GlobalOptions,
-		Description: `On the host that the plan has chosen, it copies the data, starts etcd as a cluster of one,
-and waits until that serves. On another host of the plan it archives the data, so that the
-host joins as a new member. Nothing is deleted.
+		Description: `On the host that the plan has chosen, this command makes a copy of the data, starts etcd as a
+single-member cluster, and waits until it is serving. On the other hosts of the plan, it
+archives the data, so that they join as new members. Nothing is deleted.
 
-Without --confirm it prints what it would do, and changes nothing. If it is interrupted, run
-it again: it continues.
+Without --confirm, it only prints what it would do. If it is interrupted, run it again to
+continue.
 
-The revision, the raft index and the raft term jump above all that clients have seen. So a watch
-from an old revision ends with "compacted", and no client needs a restart. An alarm NOSPACE or
-CORRUPT remains, and the command says how to clear it.
+The revision, the raft index and the raft term are raised above any value that clients have
+seen. A watch from an old revision therefore fails with "compacted", and clients do not need a
+restart. A NOSPACE or CORRUPT alarm remains active, and the command prints how to clear it.
 
 EXAMPLE:
    elastic-etcd recover apply recovery-3f2a91c0.json --confirm 3f2a91c0`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "confirm", Destination: &cmd.confirm, Usage: "the `ID` of the plan"},
+			&cli.StringFlag{Name: "confirm", Destination: &cmd.confirm, Usage: "confirm the plan by giving its `ID`"},
 			a.unitFlag(),
 			a.configFlag(),
 		},
@@ -226,7 +229,7 @@ func (cmd *recoverApplyCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	if refused.Reason == recovery.NotConfirmed {
-		if err := cmd.deliver("what the plan does", []byte(format.PrintableLines(r.Consequences()))); err != nil {
+		if err := cmd.deliver("the consequences of the plan", []byte(format.PrintableLines(r.Consequences()))); err != nil {
 			return err
 		}
 	}
@@ -235,7 +238,7 @@ func (cmd *recoverApplyCmd) run(ctx context.Context, c *cli.Command) error {
 
 func (a *app) openRecovery(ctx context.Context, c *cli.Command) (*disaster.Recovery, error) {
 	if c.Args().Len() != 1 {
-		return nil, exit.Usagef("give the file of elastic-etcd recover plan")
+		return nil, exit.Usagef("pass the plan file that elastic-etcd recover plan has written")
 	}
 	plan, err := disaster.ReadPlan(c.Args().First())
 	if err != nil {
@@ -262,11 +265,14 @@ func recoverVerifyCommand(a *app) *cli.Command {
 		Name:      "verify",
 		Usage:     "check that the recovered cluster is complete",
 		UsageText: "elastic-etcd recover verify PLAN [--unit UNIT] " + help.GlobalOptions,
-		Description: `It also compares the data of all members, and changes nothing. It ends with 75 while members
-are missing. It ends with 78 if the cluster was not recovered by this plan, or if data differs.
+		Description: `Checks the cluster against the plan, and compares the data of all members. It changes nothing.
 
 EXAMPLE:
-   elastic-etcd recover verify recovery-3f2a91c0.json`,
+   elastic-etcd recover verify recovery-3f2a91c0.json
+
+EXIT STATUS:
+   75   some members are still missing
+   78   the cluster was not recovered with this plan, or the members' data differs`,
 		Flags: []cli.Flag{
 			a.unitFlag(),
 			a.configFlag(),

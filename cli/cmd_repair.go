@@ -19,23 +19,23 @@ func repairCommand(a *app) *cli.Command {
 	cmd := &repairCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "repair",
-		Usage:     "archive this host's data, so that it rejoins as a new member",
+		Usage:     "this host's data is damaged: archive it, and rejoin as a new member",
 		UsageText: "elastic-etcd repair [--yes] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
-		Description: `Use it if the data is damaged or rolled back, or if elastic-etcd does not archive it by
-itself. The data is renamed to *.removed-TIME, never deleted. The next start of etcd under
-elastic-etcd removes the old member and joins as a new one.
+		Description: `Use this if the data is damaged or was rolled back, or in other cases where elastic-etcd does
+not archive it automatically. The data is renamed to *.removed-TIME, and never deleted. The next
+time etcd starts, elastic-etcd removes the old member and joins as a new one.
 
-Without --yes it prints the steps, and changes nothing. It refuses if
-- an etcd uses the data,
+Without --yes, it only prints the steps. It refuses to archive the data if:
+- a running etcd is using the data,
 - the other members have no quorum,
 - the data belongs to another cluster, or
-- this host could not join again.
+- this host would not be able to join again.
 
 EXAMPLE:
    elastic-etcd repair --yes && systemctl start etcd`,
 		Flags: []cli.Flag{
 			a.formatFlag(),
-			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive the data"},
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive the data, instead of only printing the steps"},
 			a.unitFlag(),
 			a.configFlag(),
 		},

@@ -25,25 +25,26 @@ func resizeCommand(a *app) *cli.Command {
 	cmd := &resizeCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "resize",
-		Usage:     "set the number of members for all hosts",
+		Usage:     "set the cluster size for all hosts",
 		UsageText: "elastic-etcd resize [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions + " --unset|SIZE",
-		Description: `It runs on any host with the cluster's secret, and writes the size into the cluster. From then
-on, that size counts instead of --cluster-size and the length of --hosts on every host.
+		Description: `Stores the size in the cluster. From then on, it takes precedence over --cluster-size and the
+number of entries in --hosts, on every host. You can run this command on any host that has the
+cluster's secret.
 
-It restarts nothing, and adds and removes no member. It prints the setup for new hosts, or
-which members can leave.
+It restarts nothing, and neither adds nor removes members. Instead, it prints the setup command
+for new hosts, or which members can leave.
 
 EXAMPLES:
    elastic-etcd resize 5
    elastic-etcd resize --dry-run 3
    elastic-etcd resize --unset
 
-EXIT CODES:
-    0   done
-   75   no quorum, or an order is under way`,
+EXIT STATUS:
+    0   success
+   75   there is no quorum, or a rolling operation is in progress`,
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "unset", Destination: &cmd.unset, Usage: "let each host go by its own file again"},
-			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print what would follow, and change nothing"},
+			&cli.BoolFlag{Name: "unset", Destination: &cmd.unset, Usage: "remove the stored size, so that each host uses its own configuration again"},
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the consequences, and change nothing"},
 			a.formatFlag(),
 			a.unitFlag(),
 			a.configFlag(),
@@ -67,7 +68,7 @@ func (cmd *resizeCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	defer h.Close()
 	if h.Settings.CAs == nil {
-		return exit.Usagef("resize needs the cluster's secret: run it as root on a host that elastic-etcd setup has set up; in a cluster without a secret, set --cluster-size on all hosts")
+		return exit.Usagef("resize needs the cluster's secret: run it as root on a host that was set up with elastic-etcd setup. If the cluster has no secret, set --cluster-size on all hosts instead")
 	}
 	if err := cmd.confineHost(h, rightsToWatch()); err != nil {
 		return err
@@ -91,7 +92,7 @@ func (cmd *resizeCmd) run(ctx context.Context, c *cli.Command) error {
 // size returns zero for --unset.
 func (cmd *resizeCmd) size(c *cli.Command) (int, error) {
 	if c.Args().Len() > 1 || c.Args().Present() == cmd.unset {
-		return 0, exit.Usagef("give either the number of members, as in elastic-etcd resize 5, or --unset")
+		return 0, exit.Usagef("pass either the number of members, as in elastic-etcd resize 5, or --unset")
 	}
 	if cmd.unset {
 		return 0, nil

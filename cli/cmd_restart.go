@@ -25,36 +25,38 @@ func restartCommand(a *app) *cli.Command {
 	cmd := &restartCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "restart",
-		Usage:     "restart the etcd of this host when the cluster can do without it",
+		Usage:     "safely restart this host's etcd, or all members one at a time",
 		UsageText: "elastic-etcd restart [--all] [--if-changed] [--yes] [--dry-run] [options] " + help.GlobalOptions,
-		Description: `It reloads systemd and checks that the next start would succeed. Then it takes the hold, hands
-the leadership over, restarts etcd, and waits until the member follows again and serves
-what it did before. It is safe on all hosts at once. An etcd that is stopped is started.
+		Description: `Reloads systemd and checks that the next start of etcd would succeed. It then takes the restart
+lock, transfers leadership, and restarts etcd. Finally it waits until the member has caught up
+and serves the same URLs and APIs as before. It is safe to run on all hosts simultaneously. If
+etcd is stopped, it is started.
 
-With --all, in a cluster with a secret, it orders the same of every member, one at a time and the
-leader last. Each host's maintain finds the order within a minute. Nothing restarts until all
-hosts have reported that they could. After a failure or Ctrl-C, the same command goes on.
+With --all, it performs a rolling restart of all members, with the leader last. This needs a
+cluster with a secret. On each host, maintain picks up the request within a minute. No member
+restarts until every host has reported that it is able to. After a failure or Ctrl-C, run the
+same command again to continue.
 
-No etcd stops after the command has ended, as by Ctrl-C or a lost connection. To let it
-outlive the connection, start it with nohup.
+Once the command has exited, for example after Ctrl-C or a lost ssh connection, no further etcd
+is stopped. To keep it running after a lost connection, start it with nohup.
 
 EXAMPLES:
    elastic-etcd restart
    elastic-etcd restart --all --if-changed
 
-EXIT CODES:
-    0   the member is back, or nothing has changed
-   75   etcd could not stop, or is not back, within --timeout; with --all: a host is down or
-        does not answer, or another order is under way
-   78   the next start would fail or has failed, a member would serve or serves less than before,
-        the outage needs --yes, or Patroni a pause`,
+EXIT STATUS:
+    0   the member is back, or no restart was needed
+   75   etcd could not be stopped safely, or did not come back, within --timeout; with --all
+        also: a host is down or does not respond, or another rolling operation is in progress
+   78   the next start would fail or has failed, a member has lost or would lose a URL or an API,
+        the restart causes an outage and --yes is missing, or Patroni must be paused first`,
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "all", Destination: &cmd.all, Usage: "restart every member, one after the other"},
-			&cli.BoolFlag{Name: "if-changed", Destination: &cmd.restart.IfChanged, Usage: "do nothing unless the binary, the settings or the trusted CAs differ from those of the running etcd"},
-			&cli.BoolFlag{Name: "yes", Destination: &cmd.restart.Yes, Usage: "accept the outage of a cluster of one or two voters"},
-			&cli.BoolFlag{Name: "ignore-lost-endpoints", Destination: &cmd.restart.IgnoreLostEndpoints, Usage: "go on although a member stops serving the JSON gateway, the v2 API or a client URL"},
+			&cli.BoolFlag{Name: "all", Destination: &cmd.all, Usage: "restart all members, one at a time"},
+			&cli.BoolFlag{Name: "if-changed", Destination: &cmd.restart.IfChanged, Usage: "restart only if the binary, the settings or the trusted CAs differ from those of the running etcd"},
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.restart.Yes, Usage: "accept the outage that a restart causes in a cluster of one or two voters"},
+			&cli.BoolFlag{Name: "ignore-lost-endpoints", Destination: &cmd.restart.IgnoreLostEndpoints, Usage: "continue even if a member stops serving the JSON gateway, the v2 API or a client URL"},
 			ignorePatroniFlag(&cmd.ignorePatroni),
-			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.restart.DryRun, Usage: "print what would be done, and change nothing"},
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.restart.DryRun, Usage: "only print what would be done, and change nothing"},
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		},
 		Action: a.withWholeConfig(a.whileAttended(cmd.run)),

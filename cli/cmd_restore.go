@@ -23,34 +23,40 @@ func restoreCommand(a *app) *cli.Command {
 	cmd := &restoreCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "restore",
-		Usage:     "found a cluster on this host from a snapshot",
+		Usage:     "all members are lost: bootstrap a new cluster from a snapshot",
 		UsageText: "elastic-etcd restore [--yes] [--identity FILE] [-o text|json] [--unit UNIT] " + help.GlobalOptions + " FILE",
-		Description: `Use it if the data of all members is lost. Stop etcd on all hosts first. It makes the data of a
-new cluster with this host as its only member, and calls etcdutl for that. It prints how the other
-hosts join. If FILE is a directory, it restores the newest snapshot in it. If it is -, it reads
-standard input. A snapshot that is encrypted with age needs --identity.
+		Description: `Use this if the data of all members is lost. Stop etcd on all hosts first. restore runs etcdutl
+to create the data of a new cluster, with this host as its only member, and prints how the other
+hosts can join.
 
-On a host with --group, a secret and a token, the other hosts join with their settings unchanged,
-unless --unrelated is given. Suspend the group's replacements first.
+If FILE is a directory, the newest snapshot in it is restored. If FILE is -, the snapshot is
+read from standard input. For a snapshot that is encrypted with age, pass --identity.
 
-The cluster gets a new ID. Its revision, raft index and raft term begin above all that clients have
-seen. So a watch from an old revision ends with "compacted", and no client needs a restart. An alarm
-NOSPACE or CORRUPT in the snapshot remains, and the command says how to clear it.
+If this host has --group, a secret and a discovery token, the other hosts join without any
+change to their settings, unless you pass --unrelated. First suspend the group's replacement of
+hosts.
 
-It refuses if
-- an etcd of the former cluster runs, here or on another host,
-- this host has data, and --yes is not given: the data is renamed to *.removed-TIME, never deleted,
-- the snapshot is damaged, or from a newer etcd than this host has, or no identity decrypts it, or
-- there is no etcdutl, or one that is too old.
+The cluster gets a new ID. Its revision, raft index and raft term start above any value that
+clients have seen. A watch from an old revision therefore fails with "compacted", and clients do
+not need a restart. A NOSPACE or CORRUPT alarm in the snapshot remains active, and the command
+prints how to clear it.
+
+It refuses to restore if:
+- a member of the old cluster is still running, on this host or another,
+- this host has etcd data and --yes is missing (with --yes the data is renamed to
+  *.removed-TIME, and never deleted),
+- the snapshot is damaged, comes from a newer etcd than this host's, or cannot be decrypted with
+  any of the identities, or
+- etcdutl is missing or too old.
 
 EXAMPLE:
    elastic-etcd restore --yes /var/backups/etcd && systemctl start etcd`,
 		Flags: []cli.Flag{
 			a.formatFlag(),
-			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive the data that this host has"},
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive this host's existing etcd data"},
 			identityFlag(),
-			tracked(&cmd.bumpGiven, &cli.IntFlag{Name: "bump-revision", Destination: &cmd.bump, DefaultText: "up to the microseconds since 2020", Usage: "`number` of revisions to skip; 0 reuses revision numbers, so clients may keep stale data"}),
-			&cli.StringFlag{Name: "etcdutl", Destination: &cmd.etcdutl, Usage: "etcdutl `file` to call (default: the one in PATH, or else that of a package of etcd)", Sources: a.variable("etcdutl")},
+			tracked(&cmd.bumpGiven, &cli.IntFlag{Name: "bump-revision", Destination: &cmd.bump, DefaultText: "raise the revision to the number of microseconds since 2020", Usage: "`number` of revisions to skip; 0 reuses revision numbers, so clients may keep stale data"}),
+			&cli.StringFlag{Name: "etcdutl", Destination: &cmd.etcdutl, Usage: "executable `file` of etcdutl (default: the one in PATH, otherwise the one in a package of etcd)", Sources: a.variable("etcdutl")},
 			a.unitFlag(),
 			a.configFlag(),
 		},
@@ -99,7 +105,7 @@ func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command) (r disaster.
 		return r, err
 	}
 	if cmd.bump < 0 {
-		return r, exit.Usagef("--bump-revision=%d is below 0", cmd.bump)
+		return r, exit.Usagef("--bump-revision=%d must not be negative", cmd.bump)
 	}
 	if cmd.bumpGiven {
 		r.Bump = new(int64(cmd.bump))

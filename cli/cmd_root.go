@@ -26,9 +26,9 @@ type printCmd struct {
 // flags returns the flags of the root command that no other command inherits.
 func (cmd *printCmd) flags() []cli.Flag {
 	return help.Group("Output",
-		&cli.StringFlag{Name: "o", Destination: &cmd.format, Value: "env", Usage: "`env|dropin|flags|json|yaml`: output format; yaml is --config-file with the decision in it", Local: true},
-		&cli.BoolFlag{Name: "export", Destination: &cmd.export, Usage: "with -o env: put export before each line", Sources: cmd.variable("export"), Local: true},
-		&cli.StringFlag{Name: "requires", Destination: &cmd.requires, Value: "yes", Usage: "`yes|no`: with -o dropin: require elastic-etcd.service", Sources: cmd.variable("requires"), Local: true},
+		&cli.StringFlag{Name: "o", Destination: &cmd.format, Value: "env", Usage: "`env|dropin|flags|json|yaml`: format of etcd's configuration; yaml prints --config-file with the decision merged in", Local: true},
+		&cli.BoolFlag{Name: "export", Destination: &cmd.export, Usage: "with -o env: begin each line with export", Sources: cmd.variable("export"), Local: true},
+		&cli.StringFlag{Name: "requires", Destination: &cmd.requires, Value: "yes", Usage: "`yes|no`: with -o dropin: make etcd's unit require elastic-etcd.service", Sources: cmd.variable("requires"), Local: true},
 	)
 }
 
@@ -118,7 +118,7 @@ func (cmd *printCmd) output() (output, error) {
 	case err != nil:
 		return output{}, exit.Usagef("-o: %w, %s", err, formatYAML)
 	case file != "":
-		return output{}, exit.Usagef("an etcd with --config-file reads nothing else: give -o yaml, and start etcd with the file that it prints")
+		return output{}, exit.Usagef("etcd ignores flags and variables when it is started with --config-file: pass -o yaml, and start etcd with the file that this prints")
 	case requires != "yes" && requires != "no":
 		return output{}, exit.Usagef("--requires=%s is not yes or no", requires)
 	}

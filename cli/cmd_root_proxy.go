@@ -25,9 +25,9 @@ func (cmd *printCmd) noProxyLines(ctx context.Context, h *host.Host, out output,
 	}
 	lines, err := unitfile.RenderNoProxy(out.format, value, out.options)
 	if err != nil {
-		effect := "would dial later members through the proxy of this environment"
+		effect := "would connect to future members through the proxy that is set in this environment"
 		if proxied := f.Vars.Proxied(slices.Concat(f.Gateway, f.Peers)); len(proxied) > 0 {
-			effect = fmt.Sprintf("would dial %s through %s", proxied[0], f.Vars.Describe(proxied[0]))
+			effect = fmt.Sprintf("would connect to %s through %s", proxied[0], f.Vars.Describe(proxied[0]))
 		}
 		h.Reporter.Log.Warnf("etcd %s, and %v. Unless the proxy is meant for etcd (--peer-proxy=yes), run this before etcd: export NO_PROXY=%s", effect, err, format.ShellWord(value))
 	}

@@ -13,17 +13,21 @@ import (
 func secretCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "secret",
-		Usage:     "make and rotate the secret of a cluster",
+		Usage:     "create and rotate a cluster's secret",
 		UsageText: "elastic-etcd secret COMMAND",
-		Description: `EXAMPLE:
+		Description: `The secret is the one file that all hosts of a cluster share. The certificate authority (CA) and
+the hosts' credentials are derived from it.
+
+EXAMPLE:
    elastic-etcd secret new >etcd.secret`,
 		Action: needsCommand,
 		Commands: append([]*cli.Command{a.command(&cli.Command{
 			Name:      "new",
 			Usage:     "print a new secret",
 			UsageText: "elastic-etcd secret new",
-			Description: `One secret serves one cluster, and whoever can read it owns that cluster. If standard output
-is a file, only its owner can read it afterwards.
+			Description: `Use a separate secret for each cluster. Anyone who can read the secret has full control of that
+cluster. If standard output is a file, its permissions are changed so that only its owner can
+read it.
 
 EXAMPLE:
    elastic-etcd secret new >etcd.secret`,

@@ -37,7 +37,7 @@ func (a *app) editSecretFile(_ context.Context, c *cli.Command) error {
 		return exit.Usagef("%w", err)
 	}
 	if a.options.Fleet.SecretFile == "" {
-		return exit.Usagef("the configuration of the host names no secret file")
+		return exit.Usagef("this host's configuration does not set a secret file")
 	}
 	if err := edit.Apply(a.options.Fleet.SecretFile); err != nil {
 		return exit.Refused(err)

@@ -21,9 +21,10 @@ func rotationCommands(a *app) []*cli.Command {
 		secretRotateCommand(a),
 		a.command(&cli.Command{
 			Name:      "ca",
-			Usage:     "print the CA certificates of the secret file",
+			Usage:     "print the CA certificate of each secret in the secret file",
 			UsageText: "elastic-etcd secret ca " + help.GlobalOptions,
-			Description: `They are public. A line before each has the ID of its secret, in the order of the file.
+			Description: `The certificates are public. They are printed in the order of the secret file, each after a
+comment line with the ID of its secret.
 
 EXAMPLE:
    elastic-etcd secret ca --secret-file etcd.secret >ca.pem`,
@@ -32,10 +33,11 @@ EXAMPLE:
 		}),
 		a.command(&cli.Command{
 			Name:      "prefer",
-			Usage:     "put a secret first in the secret file",
+			Usage:     "move a secret to the top of the secret file",
 			UsageText: "elastic-etcd secret prefer ID " + help.GlobalOptions,
-			Description: `This is the second step of elastic-etcd secret rotate, by hand and for this host: a host signs
-with the first secret, once every member accepts it. Comments in the file are not kept.
+			Description: `Performs the second step of elastic-etcd secret rotate manually, on this host only. A host signs
+its certificates with the first secret in its --secret-file, once every member accepts that
+secret. Comments in the file are not preserved.
 
 EXAMPLE:
    elastic-etcd secret prefer c93b41f2`,
@@ -44,10 +46,11 @@ EXAMPLE:
 		}),
 		a.command(&cli.Command{
 			Name:      "drop",
-			Usage:     "take the second secret out of the secret file",
+			Usage:     "remove the second secret from the secret file",
 			UsageText: "elastic-etcd secret drop ID " + help.GlobalOptions,
-			Description: `This is the third step of elastic-etcd secret rotate, by hand and for this host. etcd trusts
-the secret until its next start. Comments in the file are not kept.
+			Description: `Performs the third step of elastic-etcd secret rotate manually, on this host only: it removes
+the secret from --secret-file. etcd continues to trust the removed secret until it is restarted.
+Comments in the file are not preserved.
 
 EXAMPLE:
    elastic-etcd secret drop 5e1c07aa`,
@@ -60,7 +63,7 @@ EXAMPLE:
 
 func (a *app) readSecrets() (secret.CAs, error) {
 	if a.options.Fleet.SecretFile == "" {
-		return nil, exit.Usagef("no secret: give --secret-file=FILE").About("secret-file")
+		return nil, exit.Usagef("no secret was given: pass --secret-file=FILE").About("secret-file")
 	}
 	cas, err := secret.ReadFile(a.options.Fleet.SecretFile)
 	if err != nil {
@@ -108,7 +111,7 @@ func (a *app) editSecrets(edit func(all secret.CAs, id string) (secret.CAs, erro
 	return func(_ context.Context, c *cli.Command) error {
 		id, file := c.Args().First(), a.options.Fleet.SecretFile
 		if c.Args().Len() != 1 || !secret.IsID(id) { // it is not quoted: it may be the secret itself
-			return exit.Usagef("give the ID of a secret: eight characters, which elastic-etcd status and elastic-etcd secret ca show")
+			return exit.Usagef("pass the ID of a secret: the eight characters that elastic-etcd status and elastic-etcd secret ca show")
 		}
 		before, err := a.readSecrets()
 		if err != nil {
@@ -117,7 +120,7 @@ func (a *app) editSecrets(edit func(all secret.CAs, id string) (secret.CAs, erro
 		inUse := a.withoutDropped(before)
 		after, err := edit(inUse, id)
 		if err != nil && inUse.ByID(id) == nil && before.ByID(id) != nil {
-			err = fmt.Errorf("the cluster has dropped the secret %s, and never signs with it again", id)
+			err = fmt.Errorf("the cluster has dropped the secret %s, and will never sign with it again", id)
 		}
 		if err != nil {
 			return exit.Refused(fmt.Errorf("%s: %w", file, err))

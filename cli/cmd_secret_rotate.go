@@ -37,29 +37,30 @@ func secretRotateCommand(a *app) *cli.Command {
 	cmd := &rotateCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "rotate",
-		Usage:     "move all hosts from the old secret in their files to the new one",
+		Usage:     "switch all hosts from the old secret to a new one",
 		UsageText: "elastic-etcd secret rotate [--clients-have WHAT] [--dry-run] [options] " + help.GlobalOptions,
-		Description: `First append a new secret to the secret file of every host. Then run this on any one member.
-It restarts the members in turn so that they trust both, lets them sign with the new one, and
-then removes the old one from the files and restarts them again.
+		Description: `First append a new secret to the secret file on every host. Then run this command on any one
+member. It works in three steps. First, it restarts the members one at a time, so that they
+trust both secrets. Second, it makes them sign with the new secret. Third, it removes the old
+secret from the files, and restarts the members again.
 
-It stops before the second and the third step, and prints what the applications need. On a
-terminal it asks whether they have it. Otherwise, run it again with --clients-have. After any
-interruption, the same command goes on.
+Before the second and the third step, it pauses and prints which files the applications need. On
+a terminal, it asks whether they have them. Otherwise it exits, and you confirm by running it
+again with --clients-have. After any interruption, run the same command again to continue.
 
 EXAMPLES:
    elastic-etcd secret rotate
    elastic-etcd secret rotate --clients-have=both-cas
 
-EXIT CODES:
-    0   the rotation is finished
-   75   a member is down, a host does not answer, or the command was interrupted
-   78   it waits for the applications, a host cannot take a step, or no rotation has begun`,
+EXIT STATUS:
+    0   the rotation is complete
+   75   a member is down, a host does not respond, or the command was interrupted
+   78   the applications need new files, a host cannot perform a step, or no rotation has begun`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "clients-have", Destination: &cmd.clientsHave, Usage: "confirm one step, by `what` every application has: both-cas or new-certificates"},
-			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "accept the outage of a cluster of one or two voters; it confirms no step"},
+			&cli.StringFlag{Name: "clients-have", Destination: &cmd.clientsHave, Usage: "confirm the next step by stating `what` every application now has: both-cas or new-certificates"},
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "accept the outage that a restart causes in a cluster of one or two voters; this does not replace --clients-have"},
 			ignorePatroniFlag(&cmd.ignorePatroni),
-			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print the steps that are left, and change nothing"},
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the remaining steps, and change nothing"},
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		},
 		Action: a.withWholeConfig(a.whileAttended(cmd.run)),
@@ -100,7 +101,7 @@ func (cmd *rotateCmd) walk(ctx context.Context, h *host.Host, t *etcdunit.Target
 		w.Ask = func(ctx context.Context, q secretrotate.Question) bool {
 			// The answer may take hours, in which the hosts must do their upkeep and obey other orders.
 			cluster.End(ctx, nil)
-			return cmd.confirms(ctx, q.String()+"Does every application have that? [y/N] ")
+			return cmd.confirms(ctx, q.String()+"Does every application have these files? [y/N] ")
 		}
 	}
 	result, failed := w.Run(ctx)

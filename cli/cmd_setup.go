@@ -34,34 +34,44 @@ func setupCommand(a *app) *cli.Command {
 	cmd := &setupCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "setup",
-		Usage:     "make this host a member of a cluster with mutual TLS and auth",
+		Usage:     "make this host a member of a cluster with mutual TLS and authentication",
 		UsageText: "elastic-etcd setup --secret-file FILE --hosts LIST [--new] [options] " + help.GlobalOptions,
-		Description: `It installs the secret for root alone, writes and checks /etc/elastic-etcd/elastic-etcd.conf,
-enables and starts etcd and the timer that renews its certificates, and says what etcd waits
-for. Run the same line on each host, in any order. Only the hosts that found the cluster get
---new, which holds until the host is a member. The file keeps the other global options.
+		Description: `Installs the secret so that only root can read it, writes and checks
+/etc/elastic-etcd/elastic-etcd.conf, and enables and starts etcd and the timer that renews its
+certificates. It then waits until etcd is serving, and shows what etcd is waiting for. Ctrl-C
+stops only this wait.
 
-If an address, a DNS record or a disk is missing, it sets the host up all the same, and etcd's
-unit waits for it. Only wrong input fails at once.
+Run the same command on every host, in any order. Pass --new only on the initial members of a
+new cluster. It remains in effect until the host has become a member. The other global options
+that you pass are saved in the configuration file.
 
-With --group, an auto-scaling group creates and destroys the hosts, and all run the same line,
-with a token and without --new. A host leaves the cluster when it powers off, and a new one joins,
-up to seven members. For a lifecycle hook, run setup without --no-block: it exits with 0 only once
-this host is a voter. --group=false switches it off again.
+A member is named after its entry in --hosts, or after its address if it is not listed. Use
+--name to choose another name, --address if the host has several addresses, and --etcd-version
+to choose among the installed packages of etcd.
 
-A new host also gets a daily snapshot, a priority for etcd and, with etcd 3.4, pre-vote. Decline
-them with --daily-snapshot=no, --priority=no and --pre-vote=no. Another run changes these only
-if it has the flag, so a host that was set up without them opts in with yes.
+If an address, a DNS record or a disk is not available yet, the host is set up anyway, and
+etcd's unit waits for it. Only invalid input makes setup fail immediately. If Debian's etcd
+package has started an empty cluster, setup archives its data. It refuses to run on any other
+data.
 
-If firewalld or ufw closes etcd's ports, it prints the command that opens them. It runs that
+A new host also gets a daily snapshot, a higher priority for etcd and, with etcd 3.4, pre-vote.
+Turn these off with --daily-snapshot=no, --priority=no and --pre-vote=no. A later run changes
+them only if you pass the flag, so pass yes to add them to a host that was set up without them.
+
+If firewalld or ufw blocks etcd's ports, setup prints the command that opens them. It runs that
 command only with --open-firewall.
 
-If the host has no unit for etcd, it creates the user, the data directory and the unit for the
-packages elastic-etcd-etcd-MINOR. With --unit-only it does nothing else.
+If the host has no unit for etcd, setup creates the user, the data directory and the unit for
+the elastic-etcd-etcd-MINOR packages. With --unit-only it does nothing else.
 
-It archives the empty cluster that Debian's package starts, and refuses any other data.
-Another run updates the file, and never restarts an etcd that serves. Ctrl-C ends only the wait.
-Until this host has been part of a cluster, another run also corrects the list or the secret.
+Use --group if an auto-scaling group creates and destroys the hosts. All hosts then run the same
+command, with a discovery token and without --new. A host leaves the cluster when it powers off,
+and new hosts join, up to seven members. In a lifecycle hook, omit --no-block: setup then exits
+with status 0 only once this host is a voter. --group=false turns this mode off again.
+
+Running setup again updates the configuration file, and never restarts an etcd that is serving.
+Until the host has been part of a cluster, you can also correct the host list or the secret in
+this way.
 
 EXAMPLES:
    elastic-etcd setup --secret-file etcd.secret --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --new
@@ -69,19 +79,20 @@ EXAMPLES:
    elastic-etcd setup --secret-file etcd.secret --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --no-start
    elastic-etcd setup --secret-file etcd.secret --discovery URL --group --no-block
 
-EXIT CODES:
-    0   etcd serves as a voter; with --no-block, it is starting; with --no-start, the host is set up
-    2   wrong input, such as --group with --new and a list; nothing was changed
-   75   the host is set up, but is no voter after --dead-after and --timeout, and goes on trying
-   78   the host has other data, another configuration or another secret, or etcd was refused`,
+EXIT STATUS:
+    0   etcd is serving as a voter (--no-block: etcd is starting; --no-start: the host is set up)
+    2   invalid input, such as --group with --new and a host list; nothing was changed
+   75   the host is set up, but is not a voter after --dead-after plus --timeout; it keeps trying
+   78   the host already has other data, another configuration or another secret, or the start
+        of etcd was refused`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "daily-snapshot", Destination: &cmd.dailySnapshot, Usage: "`yes|no`: enable or disable the timer that saves a snapshot every day (default: yes on a new host)"},
-			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "show the changes, and make none"},
-			&cli.BoolFlag{Name: "no-block", Destination: &cmd.noBlock, Usage: "do not wait for etcd, as in user data or a playbook"},
-			&cli.BoolFlag{Name: "no-start", Destination: &cmd.noStart, Usage: "enable etcd without starting it, so that restore can follow"},
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only show the changes, and make none"},
+			&cli.BoolFlag{Name: "no-block", Destination: &cmd.noBlock, Usage: "do not wait for etcd to start, for example in user data or a playbook"},
+			&cli.BoolFlag{Name: "no-start", Destination: &cmd.noStart, Usage: "enable etcd but do not start it, so that you can run restore first"},
 			&cli.BoolFlag{Name: "open-firewall", Destination: &cmd.openFirewall, Usage: "open etcd's ports in firewalld or ufw, now and permanently"},
-			&cli.BoolFlag{Name: "unit-only", Destination: &cmd.unitOnly, Usage: "only let the host run the packages of etcd, for a configuration that you write yourself"},
-			a.unitFlagWithUsage("`unit` that runs etcd (default: etcd.service)"),
+			&cli.BoolFlag{Name: "unit-only", Destination: &cmd.unitOnly, Usage: "only create the user, the data directory and the unit for the packages of etcd; use this if you write the configuration yourself"},
+			a.unitFlagWithUsage("systemd `unit` that runs etcd (default: etcd.service)"),
 			a.formatFlag(),
 		},
 		Action: a.withEnv(cmd.run),
@@ -104,7 +115,7 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	if os.Geteuid() != 0 {
-		return exit.Refused(errors.New("setup configures this host: run it as root"))
+		return exit.Refused(errors.New("setup changes this host's configuration: run it as root"))
 	}
 	checker := &setupChecker{}
 	report, err := setup.Run(ctx, request, checker)
@@ -138,7 +149,7 @@ func checkUnitOnly(r setup.Request) error {
 		dropped = slices.Insert(dropped, 0, "open-firewall")
 	}
 	if r.UnitOnly && len(dropped) > 0 {
-		return exit.Usagef("--unit-only writes no configuration, so --%s would have no effect: leave one of them out", dropped[0])
+		return exit.Usagef("--unit-only writes no configuration, so --%s would have no effect: omit one of the two flags", dropped[0])
 	}
 	return nil
 }
@@ -157,7 +168,7 @@ func (cmd *setupCmd) readSecret() (secret.CAs, error) {
 		return nil, exit.Usagef("--secret-file: %w", err)
 	}
 	if err := secret.CheckPrivate(path); err != nil {
-		cmd.complain(fmt.Sprintf("warning: %v: this host gets a copy for root alone", err))
+		cmd.complain(fmt.Sprintf("warning: %v. The copy that setup installs is readable only by root", err))
 	}
 	return cas, nil
 }
@@ -180,7 +191,7 @@ func readSecretOnce(path string) (secret.CAs, error) {
 		return nil, err
 	}
 	if len(text) > maxSecretInput {
-		return nil, fmt.Errorf("%s has more than %d KiB, so it is not a secret", name, maxSecretInput>>10)
+		return nil, fmt.Errorf("%s is larger than %d KiB, so it is not a secret", name, maxSecretInput>>10)
 	}
 	return secret.ParseFile(name, text)
 }

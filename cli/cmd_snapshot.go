@@ -24,9 +24,10 @@ import (
 func snapshotCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "snapshot",
-		Usage:     "save the data of the cluster in a file, and check such files",
+		Usage:     "save a backup of the cluster's data, or check one",
 		UsageText: "elastic-etcd snapshot COMMAND [options]",
-		Description: `A snapshot has all keys at one moment. elastic-etcd restore founds a cluster from one.
+		Description: `A snapshot contains all keys at one point in time. elastic-etcd restore bootstraps a new cluster
+from a snapshot.
 
 EXAMPLE:
    elastic-etcd snapshot save && elastic-etcd snapshot check /var/backups/etcd`,
@@ -46,26 +47,28 @@ func snapshotSaveCommand(a *app) *cli.Command {
 	cmd := &snapshotSaveCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "save",
-		Usage:     "save a snapshot of the cluster, and delete old ones",
+		Usage:     "save a snapshot of the cluster, and delete old snapshots",
 		UsageText: "elastic-etcd snapshot save [--dir DIR] [--recipient KEY] [--run PROGRAM] " + help.GlobalOptions,
-		Description: `It gets the data from a healthy member, checks its hash and every page of the database, and
-prints the path of the new file: etcd-TIME-CLUSTER-rREVISION.db. A file with this name is always
-complete. Only root can read it: it has all keys, also secrets.
+		Description: `Downloads the data from a healthy member, verifies its hash and every database page, and prints
+the path of the new file, etcd-TIME-CLUSTER-rREVISION.db. A file with such a name is always
+complete. Only root can read it, because it contains all keys, including any secrets.
 
-Then it deletes the oldest snapshots of the same cluster. It never deletes other files.
+It then deletes the oldest snapshots of the same cluster. It never deletes other files.
 
-With --recipient, it encrypts the file with age as the data arrives, and the name ends with .db.age.
-The host needs only the public key (age1...). Each of several keys can decrypt the file.
+With --recipient, the data is encrypted with age as it arrives, and the file name ends in
+.db.age. The host needs only the public key (age1...). If you pass several public keys, any one
+of their private keys can decrypt the file.
 
-With --run, a program gets the path as its only argument, for example to copy the file to another
-place. No shell runs it. It may take an hour. With --metrics-dir, the time of its last success
-goes to ` + uploadMetricsFile + ` there.
+With --run, a program is run with the path as its only argument, for example to copy the file
+off the host. It is run without a shell, and has a time limit of one hour. With --metrics-dir,
+the time of its last success is written to ` + uploadMetricsFile + ` in that directory.
 
 EXAMPLE:
    elastic-etcd snapshot save --run=/usr/local/bin/copy-away
 
-EXIT CODES: 75 if no quorum answers, or there is no room. Also if the program fails: then the
-snapshot stays.`,
+EXIT STATUS:
+   75   no quorum responds, the disk is full, or the program of --run failed; in the last case,
+        the snapshot is kept`,
 		Flags:  slices.Concat([]cli.Flag{a.formatFlag()}, cmd.flags(), []cli.Flag{a.unitFlag(), a.configFlag()}),
 		Action: a.withReadableConfig(cmd.run),
 	})
@@ -75,9 +78,9 @@ func (cmd *snapshotSaveCmd) flags() []cli.Flag {
 	a := cmd.app
 	return []cli.Flag{
 		&cli.StringFlag{Name: "dir", Destination: &cmd.dir, Value: backup.DefaultDir, Usage: "`directory` of the snapshots", Sources: a.variable("snapshot-dir")},
-		&cli.IntFlag{Name: "keep", Destination: &cmd.keep, Value: backup.DefaultKeep, Usage: "`number` of snapshots to keep of this cluster", Sources: a.variable("snapshot-keep")},
-		&cli.StringSliceFlag{Name: "recipient", Destination: &cmd.recipients, Usage: "encrypt for this public `key` of age, or the keys in this file; repeat it, or use commas", Sources: a.variable("snapshot-recipient")},
-		&cli.StringFlag{Name: "run", Destination: &cmd.program, Usage: "run this program with the path of the new `file`", Sources: a.variable("snapshot-run")},
+		&cli.IntFlag{Name: "keep", Destination: &cmd.keep, Value: backup.DefaultKeep, Usage: "`number` of this cluster's snapshots to keep", Sources: a.variable("snapshot-keep")},
+		&cli.StringSliceFlag{Name: "recipient", Destination: &cmd.recipients, Usage: "encrypt to this age public `key`, or to the keys in this file; repeat the flag or use commas for several", Sources: a.variable("snapshot-recipient")},
+		&cli.StringFlag{Name: "run", Destination: &cmd.program, Usage: "run this executable `file` with the path of the new snapshot as its argument", Sources: a.variable("snapshot-run")},
 		a.metricsDirFlag(&cmd.metricsDir),
 	}
 }
@@ -119,7 +122,7 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, c *cli.Command) error {
 	to.Meter = cmd.meter(h.Reporter.Log)
 	saved, err := h.SaveSnapshot(ctx, to)
 	if errors.Is(err, fs.ErrPermission) && to.Dir == backup.DefaultDir {
-		return exit.Refused(fmt.Errorf("%w: run this as root, or give a directory of your own as --dir", err))
+		return exit.Refused(fmt.Errorf("%w: run this as root, or pass a directory that you can write to as --dir", err))
 	}
 	if err != nil {
 		return err
@@ -129,7 +132,7 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	if program != "" {
 		if err := backup.RunProgram(ctx, program, saved.File, cmd.env, cmd.stderr); err != nil {
-			return exit.NotNow(fmt.Errorf("%s is saved, but %s failed: %w", saved.File, program, err))
+			return exit.NotNow(fmt.Errorf("%s was saved, but %s failed: %w", saved.File, program, err))
 		}
 		cmd.recordUpload(log, time.Now())
 	}
@@ -173,16 +176,18 @@ func (cmd *snapshotSaveCmd) print(s backup.Snapshot, asJSON bool) error {
 func snapshotCheckCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "check",
-		Usage:     "check that a snapshot is complete, and show what is in it",
+		Usage:     "check that a snapshot is intact, and show what it contains",
 		UsageText: "elastic-etcd snapshot check [--identity FILE] [-o text|json] FILE",
-		Description: `It compares the content with the hash at the end of the file, and reads every page of the
-database. If FILE is a directory, it checks the newest snapshot in it. If it is -, it reads
-standard input. A snapshot that is encrypted with age needs --identity.
+		Description: `Verifies the contents against the hash at the end of the file, and reads every database page.
+
+If FILE is a directory, the newest snapshot in it is checked. If FILE is -, the snapshot is read
+from standard input. For a snapshot that is encrypted with age, pass --identity.
 
 EXAMPLE:
    elastic-etcd snapshot check /var/backups/etcd
 
-EXIT CODES: 78 if the file is damaged or is not a snapshot, or if no identity decrypts it.`,
+EXIT STATUS:
+   78   the file is damaged, is not a snapshot, or cannot be decrypted with any of the identities`,
 		Flags:  []cli.Flag{identityFlag(), a.formatFlag()},
 		Action: a.checkSnapshot,
 
@@ -191,7 +196,7 @@ EXIT CODES: 78 if the file is damaged or is not a snapshot, or if no identity de
 }
 
 func identityFlag() cli.Flag {
-	return &cli.StringSliceFlag{Name: "identity", Usage: "decrypt with a secret key in this `file` of age-keygen; may be repeated"}
+	return &cli.StringSliceFlag{Name: "identity", Usage: "decrypt with a private key from this `file`, as written by age-keygen; can be repeated"}
 }
 
 // snapshotSource returns the snapshot that the argument and --identity name.

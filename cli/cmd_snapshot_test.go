@@ -34,7 +34,7 @@ func TestSnapshotUsage(t *testing.T) {
 		{"snapshot save " + dir, 2, "takes no argument"},
 		{"snapshot save --dir", 2, "a value is missing after --dir (see elastic-etcd snapshot save --help)"},
 		{"restore", 2, "takes one file"},
-		{"restore --bump-revision=-1 " + file, 2, "is below 0"},
+		{"restore --bump-revision=-1 " + file, 2, "must not be negative"},
 		{"restore " + file, 78, "there is no etcdutl in PATH"},
 		{"restore --etcdutl=/bin/echo " + file, 78, "/bin/echo is not etcdutl: \"/bin/echo version\" prints \"version\""},
 		{"restore --etcdutl=" + util + " " + file, 78, "it has no --bump-revision"},

@@ -33,30 +33,34 @@ func statusCommand(a *app) *cli.Command {
 	cmd := &statusCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "status",
-		Usage:     "print the members, their health, and how many may fail",
+		Usage:     "show the members, their health, and how many failures the cluster tolerates",
 		UsageText: "elastic-etcd status [-o text|json] [--watch | --can-stop] [options] " + help.GlobalOptions,
-		Description: `It shows the cluster of the data dir, or else the one that --discovery, another source or
---endpoints lead to. It changes no member, and takes a few seconds at most.
+		Description: `On a member, this shows the cluster that the data directory belongs to. On any other machine,
+say where the cluster is: with --hosts and --secret-file, with --endpoints, or with another
+discovery source such as --discovery. It changes no member, and takes a few seconds at most.
+
+--can-stop only answers a question, and does not take a lock. If several hosts might reboot at
+the same time, use elastic-etcd hold.
 
 EXAMPLES:
    elastic-etcd status
    elastic-etcd status --watch
    elastic-etcd status --can-stop && systemctl reboot
 
-EXIT CODES:
-    0   a voter may fail; with --can-stop: the etcd of this host may stop now
-    3   no voter may fail, as in every cluster of one or two; with --can-stop: it may not stop
-   75   no quorum
-   78   the data dir belongs to another cluster, or the cluster denies access
-
---can-stop is an answer, not a lock. Where several hosts may reboot, use elastic-etcd hold.`,
+EXIT STATUS:
+    0   the cluster tolerates the failure of a voter (--can-stop: this host's etcd can stop now)
+    3   one more failed voter would cost the quorum, which is always so with one or two voters
+        (--can-stop: this host's etcd must not stop now)
+    6   this host has no etcd data and no discovery source
+   75   there is no quorum
+   78   the data directory belongs to another cluster, or the cluster denies access`,
 		Flags: []cli.Flag{
 			a.formatFlag(),
 			&cli.BoolFlag{Name: "watch", Destination: &cmd.watching, Usage: "refresh continuously, and show the progress of a membership change"},
-			&cli.BoolFlag{Name: "defects", Destination: &cmd.defects, Usage: "describe the known defects of the etcd that members run"},
+			&cli.BoolFlag{Name: "defects", Destination: &cmd.defects, Usage: "describe the known defects of the etcd versions that the members run"},
 			a.unitFlag(),
 			a.configFlag(),
-			&cli.BoolFlag{Name: "can-stop", Destination: &cmd.canStop, Usage: "exit with 0 only if the etcd of this host may stop and leave a healthy quorum"},
+			&cli.BoolFlag{Name: "can-stop", Destination: &cmd.canStop, Usage: "exit with status 0 only if a healthy quorum would remain without this host's etcd"},
 		},
 		Action: a.withReadableConfig(cmd.run),
 	})

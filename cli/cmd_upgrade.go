@@ -26,23 +26,27 @@ func upgradeCheckCommand(a *app) *cli.Command {
 	cmd := &upgradeCheckCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "upgrade-check",
-		Usage:     "print whether another etcd version may run on this host now",
+		Usage:     "check whether this host can switch to another etcd version now",
 		UsageText: "elastic-etcd upgrade-check [--to VERSION] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
-		Description: `Run it on each host before you upgrade or downgrade its etcd by hand, as in a container. Elsewhere
-elastic-etcd upgrade does all steps. This command changes nothing, and prints what to run next.
-It ends with 0 if
-- the version fits the cluster: the same minor or the next one, or an older one that etcd's own
-  downgrade has prepared,
-- all members report their version, and none has a known defect that harms the upgrade,
-- that etcd would neither end on a setting of this host, nor ignore one that has an effect,
-- no other host stops its etcd or changes the members,
-- all other members are healthy, and
-- they keep a quorum. A cluster of one or two is down until the etcd is back.
+		Description: `Run this on each host before you upgrade or downgrade its etcd manually, for example in a
+container. In other cases, elastic-etcd upgrade performs all the steps for you. This command
+changes nothing, and prints what to run next.
+
+It exits with status 0 if all of the following are true:
+- The version is compatible with the cluster. It is the same minor version, the next one, or an
+  older one for which etcd's own downgrade has been enabled.
+- All members report their version, and none has a known defect that affects the upgrade.
+- The new etcd would neither fail on one of this host's settings, nor ignore a setting that
+  currently has an effect.
+- No other host is stopping its etcd or changing the membership.
+- All other members are healthy.
+- The other members keep a quorum. A cluster of one or two voters is an exception: it is
+  unavailable until etcd is back.
 
 EXAMPLE:
    elastic-etcd upgrade-check --to=3.6.16`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "to", Destination: &cmd.to, Usage: "`version` to install, or the minor of an installed package (default: that of the etcd that is installed)"},
+			&cli.StringFlag{Name: "to", Destination: &cmd.to, Usage: "`version` that you plan to install, or the minor version of an installed package (default: the version of the installed etcd)"},
 			a.formatFlag(),
 			a.unitFlag(),
 			a.configFlag(),
@@ -74,7 +78,7 @@ func (cmd *upgradeCheckCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	if err := render.Upgrade(cmd.stdout, plan, asJSON); err != nil {
-		return exit.Unexpected(fmt.Errorf("write the answer: %w", err))
+		return exit.Unexpected(fmt.Errorf("write the result: %w", err))
 	}
 	if plan.Exit != joiner.ExitDone {
 		return h.Finish(plan)

@@ -29,32 +29,34 @@ func upgradeCommand(a *app) *cli.Command {
 	cmd := &upgradeCmd{app: a}
 	return a.command(&cli.Command{
 		Name:      "upgrade",
-		Usage:     "move all members to another version of etcd, one at a time",
+		Usage:     "upgrade all members to another etcd version, one at a time",
 		UsageText: "elastic-etcd upgrade --to VERSION [--this-host] [--yes] [--dry-run] " + help.GlobalOptions,
-		Description: `Install the packages elastic-etcd-etcd-MINOR on all hosts, and run it on one member of a cluster
-with a secret. It prints its route through each minor between. Every host checks its packages,
-settings and data against the whole route. Then it saves a snapshot, and the members restart one
-at a time for each minor. It edits no settings. After an interruption, run it again.
+		Description: `Install the elastic-etcd-etcd-MINOR packages on all hosts, and then run this command on one
+member of a cluster that has a secret. It prints the upgrade path, which goes through every
+minor version in between. Every host checks its packages, settings and data against the whole
+path. The command then saves a snapshot, and performs a rolling restart for each minor version.
+It does not edit any settings. After an interruption, run it again to continue.
 
-It also moves a cluster from the distribution's etcd onto the packages, and to a newer patch
-release. It goes back only after etcdctl downgrade enable.
+It can also switch a cluster from the distribution's etcd to these packages, or to a newer patch
+release. It downgrades only after you have run etcdctl downgrade enable.
 
---this-host takes only the member of this host, by one minor at most. It needs no secret, and is
-safe on all hosts at once.
+With --this-host, it upgrades only this host's member, by at most one minor version. That needs
+no secret, and is safe to run on all hosts simultaneously.
 
 EXAMPLES:
    elastic-etcd upgrade --to=3.7 --dry-run
    elastic-etcd upgrade --this-host --to=3.6
 
-EXIT CODES:
-    0   it is done, or nothing was to do
-   75   a host is down or busy, or the command was interrupted: run it again
-   78   a host needs a package or another setting, its etcd has failed, or an outage needs --yes`,
+EXIT STATUS:
+    0   the upgrade is complete, or there was nothing to do
+   75   a host is down or busy, or the command was interrupted; run it again
+   78   a host lacks a package or needs a different setting, its etcd has failed, or the upgrade
+        causes an outage and --yes is missing`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "to", Destination: &cmd.to, Usage: "the `version`: a minor such as 3.7, or the release that must be installed"},
-			&cli.BoolFlag{Name: "this-host", Destination: &cmd.thisHost, Usage: "upgrade only the member of this host, by one step"},
-			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "accept the outages of a cluster of one or two voters"},
-			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "print the route, check this host, and change nothing"},
+			&cli.StringFlag{Name: "to", Destination: &cmd.to, Usage: "target `version`: a minor version such as 3.7, or an exact release, which must be installed"},
+			&cli.BoolFlag{Name: "this-host", Destination: &cmd.thisHost, Usage: "upgrade only this host's member, by at most one minor version"},
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "accept the outages that the restarts cause in a cluster of one or two voters"},
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the upgrade path and check this host; change nothing"},
 			ignorePatroniFlag(&cmd.ignorePatroni),
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		},
@@ -71,7 +73,7 @@ func (cmd *upgradeCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	if cmd.to == "" {
-		return exit.Usagef("no version: give --to=MINOR, such as --to=3.7")
+		return exit.Usagef("no target version was given: pass --to=MINOR, such as --to=3.7")
 	}
 	goal, err := upgrade.ParseGoal(cmd.to)
 	if err != nil {
@@ -83,7 +85,7 @@ func (cmd *upgradeCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	defer t.Close()
 	if t.Manager == nil {
-		return exit.Usagef("no systemd unit is known to run etcd: give --unit=UNIT, or upgrade by hand with elastic-etcd upgrade-check")
+		return exit.Usagef("no systemd unit is known to run etcd: pass --unit=UNIT, or upgrade manually with the help of elastic-etcd upgrade-check")
 	}
 	h, err := cmd.openOwnMember(ctx, t, cmd.options.WithoutDeadAfter())
 	if err != nil {

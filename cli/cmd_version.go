@@ -18,7 +18,7 @@ var stamped string
 func versionCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:      "version",
-		Usage:     "print the version, as --version does",
+		Usage:     "print the version of elastic-etcd",
 		UsageText: "elastic-etcd version [-o text|json]",
 		Description: `EXAMPLE:
    elastic-etcd version -o json`,

@@ -77,9 +77,9 @@ func (a *app) readConfig(changes bool) (*conffile.Config, error) {
 	case conf == nil || !a.isAboutHost(conf):
 		return nil, nil
 	case err != nil && (changes || !conffile.OnlyUnreadable(err)):
-		return nil, exit.Refused(fmt.Errorf("the configuration of this host has mistakes, and elastic-etcd check-config lists them: %s", format.OneLine(err)))
+		return nil, exit.Refused(fmt.Errorf("this host's configuration has mistakes, which elastic-etcd check-config lists: %s", format.OneLine(err)))
 	case err != nil:
-		a.complain("not read: " + format.OneLine(err) + ": run this as root, or give the flags")
+		a.complain("part of the configuration was not read: " + format.OneLine(err) + ": run this as root, or pass the settings as flags")
 	}
 	conf.UnitGiven, conf.ForChange = a.common.unitGiven, changes
 	return conf, nil

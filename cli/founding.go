@@ -16,6 +16,6 @@ func (a *app) spendMark(s settings.Settings) {
 		return
 	}
 	if err := mark.Remove(); err != nil {
-		a.complain("after the loss of its disk, this host could found a cluster again: " + err.Error())
+		a.complain("cannot revoke --new, so this host could bootstrap a second cluster if it loses its disk: " + err.Error())
 	}
 }

@@ -59,7 +59,7 @@ func (a *app) refusal(f *exit.Error) joiner.Plan {
 	case f.Code == exit.CodeGate:
 		plan.Exit = joiner.ExitNotNow
 	case a.isGate():
-		plan.Hint = "correct the configuration: elastic-etcd check-config finds mistakes; then run systemctl daemon-reload && systemctl start " + cmp.Or(generator.OwnUnit(), "etcd")
+		plan.Hint = "correct the configuration (elastic-etcd check-config lists the errors), then run systemctl daemon-reload && systemctl start " + cmp.Or(generator.OwnUnit(), "etcd")
 	}
 	return plan
 }
@@ -73,12 +73,12 @@ func (a *app) failUnit(ctx context.Context, code int) int {
 	}
 	down, err := generator.KeepDown(ctx, unit)
 	if err != nil {
-		fmt.Fprintf(a.stderr, "systemctl --failed does not show this refusal: %s\n", format.Printable(err.Error()))
+		fmt.Fprintf(a.stderr, "systemctl --failed will not show this refusal: %s\n", format.Printable(err.Error()))
 	}
 	if !down {
 		return code
 	}
-	fmt.Fprintf(a.stderr, "systemd does not try again: when the cause is gone, run systemctl restart %s\n", unit)
+	fmt.Fprintf(a.stderr, "systemd will not retry. When you have fixed the cause, run systemctl restart %s\n", unit)
 	return exit.CodeGate
 }
 
@@ -86,7 +86,7 @@ func (a *app) failUnit(ctx context.Context, code int) int {
 func (a *app) forgetRefusal(ctx context.Context) {
 	if unit := generator.OwnUnit(); unit != "" {
 		if err := generator.LetRestart(ctx, unit); err != nil {
-			fmt.Fprintf(a.stderr, "systemd does not restart %s after a crash, run systemctl daemon-reload: %s\n", unit, format.Printable(err.Error()))
+			fmt.Fprintf(a.stderr, "systemd will not restart %s after a crash until you run systemctl daemon-reload: %s\n", unit, format.Printable(err.Error()))
 		}
 	}
 }
@@ -98,7 +98,7 @@ func refuseCommand(a *app) *cli.Command {
 		Name:   "refuse",
 		Hidden: true,
 		Action: func(_ context.Context, c *cli.Command) error {
-			return exit.Refused(errors.New("the configuration is bad: " + c.Args().First()))
+			return exit.Refused(errors.New("the configuration is invalid: " + c.Args().First()))
 		},
 	})
 }

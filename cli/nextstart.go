@@ -43,7 +43,7 @@ func recordStart(h *host.Host, t *etcdunit.Target) {
 		return
 	}
 	if err := restart.RecordStart(h, t); err != nil {
-		h.Reporter.Log.Warnf("status will not show whether this etcd waits for a restart: %v", err)
+		h.Reporter.Log.Warnf("status will not be able to show whether this etcd needs a restart: %v", err)
 	}
 }
 

@@ -14,7 +14,7 @@ func checkPasswordFiles(conf *conffile.Config) []conffile.Finding {
 		file := conf.Variables().Get(environ.OfFlag(flag))
 		password, _ := boundedfile.Line(file)
 		if unseen := boundedfile.Unseen(password); unseen != "" {
-			all = append(all, conffile.Finding{Place: file, Warning: true, Text: "the password " + unseen + ", which counts as a part of it: remove that unless it is meant"})
+			all = append(all, conffile.Finding{Place: file, Warning: true, Text: "the password " + unseen + ", which is treated as part of the password: remove it unless that is intended"})
 		}
 	}
 	return all

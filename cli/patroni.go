@@ -13,7 +13,7 @@ import (
 
 // ignorePatroniFlag is for each command that restarts members or switches auth on.
 func ignorePatroniFlag(to *bool) cli.Flag {
-	return &cli.BoolFlag{Name: "ignore-patroni", Destination: to, Usage: "go on even if an old Patroni may demote its primary, or fail at its next start"}
+	return &cli.BoolFlag{Name: "ignore-patroni", Destination: to, Usage: "continue even if an old version of Patroni might demote its primary, or fail at its next start"}
 }
 
 // warnOfPatronisPrefix catches the usual mistake on Debian, whose configurations do not use Patroni's default namespace.
@@ -26,6 +26,6 @@ func warnOfPatronisPrefix(h *host.Host, client etcdauth.Client) {
 		return slices.ContainsFunc(client.Rights, func(r etcdauth.Right) bool { return r.Prefix && strings.HasPrefix(dir, r.Key) })
 	}
 	if len(dirs) > 0 && !slices.ContainsFunc(dirs, isCovered) {
-		h.Reporter.Log.Warnf("the Patroni of this host keeps its keys in %q, to which %s has no right; what to do: if the client is for that one, run client add with that --prefix and --replace", dirs[0], client.Name)
+		h.Reporter.Log.Warnf("Patroni on this host stores its keys under %q, which %s cannot access; what to do: if the client is meant for this Patroni, run client add again with that --prefix and with --replace", dirs[0], client.Name)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -54,7 +55,7 @@ func writeCommand(b *strings.Builder, name string, c *cli.Command) {
 		fmt.Fprintf(b, "\n%s\n", strings.TrimSpace(indented.ReplaceAllStringFunc(c.Description, codeBlock)))
 	}
 	if help.TakesGlobalOptions(c) && len(help.Documented(c)) == 0 {
-		b.WriteString("\nThe global options are the flags of `elastic-etcd`, except for its output.\n")
+		b.WriteString("\nThe global options are the flags of `elastic-etcd` itself, except those under Output.\n")
 	}
 	if len(help.Documented(c)) > 0 {
 		b.WriteString("\n| command | |\n|---|---|\n")
@@ -80,10 +81,18 @@ func writeFlags(b *strings.Builder, c *cli.Command) {
 		if g.Title != "Options" {
 			fmt.Fprintf(b, "\n### %s\n", g.Title)
 		}
-		b.WriteString("\n| flag | default | variable | |\n|---|---|---|---|\n")
-		for _, f := range g.Flags {
-			b.WriteString(flagRow(f))
-		}
+		writeFlagTable(b, g.Flags)
+	}
+	if global := slices.Concat(help.MentionedGlobalFlags(c, new(app).root().Flags)); len(global) > 0 {
+		b.WriteString("\nRelated global options:\n")
+		writeFlagTable(b, global)
+	}
+}
+
+func writeFlagTable(b *strings.Builder, flags []cli.Flag) {
+	b.WriteString("\n| flag | default | variable | |\n|---|---|---|---|\n")
+	for _, f := range flags {
+		b.WriteString(flagRow(f))
 	}
 }
 

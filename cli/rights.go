@@ -104,11 +104,11 @@ func (a *app) confine(log *logrus.Logger, r sandbox.Rights) error {
 	case a.restrict == nil, mode == "no", a.options.Sources.Command != "", mode == "auto" && sandbox.SeccompFiltered():
 		return nil
 	case !r.Reachable():
-		log.Debug("the kernel does not confine this process: a file system does not answer")
+		log.Debug("running without Landlock, because a file system does not respond")
 		return nil
 	}
 	if err := a.restrict(r); err != nil {
-		log.Debugf("the kernel does not confine this process: %v", err)
+		log.Debugf("running without Landlock: %v", err)
 	}
 	return nil
 }

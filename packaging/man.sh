@@ -48,7 +48,7 @@ program() {
         sed 's/^This page lists .*/Each command has its own page, such as **elastic-etcd-status**(8)./'
 }
 
-program | page elastic-etcd 8 'found, join or resume an etcd cluster when a host boots'
+program | page elastic-etcd 8 'set up, operate and recover etcd clusters'
 program | sed -n '/^| command/,/^$/s/^| `\(.*\)` | \(.*\) |$/\1 \2/p' | while read -r name about; do
     verb "$name" | page "elastic-etcd-$name" 8 "$about"
 done

@@ -7,8 +7,8 @@ version_schema: none
 section: admin
 maintainer: elastic-etcd <https://github.com/sttts/elastic-etcd>
 description: |
-  found, join or resume an etcd cluster when a host boots
-  When a host boots, it decides how etcd founds, joins or resumes its cluster, and
+  set up, operate and recover etcd clusters
+  When a host boots, it decides whether etcd bootstraps, joins or resumes its cluster, and
   configures etcd with a systemd drop-in. It does nothing before
   /etc/elastic-etcd/elastic-etcd.conf exists.
 homepage: https://github.com/sttts/elastic-etcd
@@ -25,7 +25,7 @@ overrides:
       - /bin/sh # for the scripts
 rpm:
   group: System Environment/Daemons
-  summary: found, join or resume an etcd cluster when a host boots
+  summary: set up, operate and recover etcd clusters
   # Not the name of the build machine.
   buildhost: localhost
 # Single files, not a tree: an rpm would own /usr/bin otherwise.

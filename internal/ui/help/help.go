@@ -25,14 +25,14 @@ const (
 	GlobalOptions = "[global options]"
 )
 
-// install gives a command and its subcommands their help pages. The flag library
-// would print all flags of a decision on each page, in lines of any length. It ignores
-// the page of a command with visible subcommands, so they are hidden.
-func install(parent string, c *cli.Command) {
+// install gives a command and its subcommands their help pages. The flag library would print all
+// global flags on each page, in lines of any length. It ignores the custom page of a command that
+// has visible subcommands, so install hides them.
+func install(parent string, c *cli.Command, global []cli.Flag) {
 	name := parent + " " + c.Name
-	c.CustomHelpTemplate = lazyPage(c, func(as *cli.Command) string { return page(name, as, as.Commands) })
+	c.CustomHelpTemplate = lazyPage(c, func(as *cli.Command) string { return page(name, as, global) })
 	for _, sub := range c.Commands {
-		install(name, sub)
+		install(name, sub, global)
 		sub.Hidden = true
 	}
 }
@@ -52,37 +52,52 @@ func Documented(c *cli.Command) []*cli.Command {
 	return slices.DeleteFunc(slices.Clone(c.Commands), func(sub *cli.Command) bool { return sub.Usage == "" })
 }
 
-// page lays out the usage, the description, the commands and the flags.
-func page(name string, c *cli.Command, commands []*cli.Command) string {
+// page lays out the usage, the description, the subcommands and the flags of a command.
+func page(name string, c *cli.Command, global []cli.Flag) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s - %s\n\nUSAGE:\n   %s\n", name, c.Usage, cmp.Or(c.UsageText, name))
-	if c.Description != "" {
-		fmt.Fprintf(&b, "\n%s\n", c.Description)
+	writeIntroduction(&b, name, c)
+	if subcommands := Documented(c); len(subcommands) > 0 {
+		writeCommands(&b, name, subcommands)
+		for _, sub := range subcommands {
+			writeFlags(&b, "Options of "+sub.Name+" in the example", exampleFlags(name, c, sub))
+		}
+		return b.String()
 	}
-	if len(commands) > 0 {
-		writeCommands(&b, name, commands)
-	}
+	inUsage, inDescription := MentionedGlobalFlags(c, global)
+	writeFlags(&b, "Main options", inUsage)
 	for _, g := range FlagGroups(c.Flags) {
 		writeFlags(&b, g.Title, g.Flags)
 	}
+	writeFlags(&b, "Related global options", inDescription)
 	if slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return Variable(f) != "" }) {
 		fmt.Fprintf(&b, "\n%s\n", variablesUsage)
 	}
 	if slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return otherVariable(f) != "" }) {
 		fmt.Fprintf(&b, "%s\n", bracketsUsage)
 	}
-	if TakesGlobalOptions(c) && len(commands) == 0 {
-		b.WriteString("The global options describe this host and its cluster: see elastic-etcd help options.\n")
+	if TakesGlobalOptions(c) {
+		fmt.Fprintf(&b, "%s\n", globalUsage)
 	}
 	return b.String()
 }
 
+func writeIntroduction(b *strings.Builder, name string, c *cli.Command) {
+	fmt.Fprintf(b, "%s - %s\n\nUSAGE:\n   %s\n", name, c.Usage, cmp.Or(c.UsageText, name))
+	if c.Description != "" {
+		fmt.Fprintf(b, "\n%s\n", c.Description)
+	}
+}
+
 const (
-	variablesUsage = "Variables set flags, too: ELASTIC_ETCD_DATA_DIR is --data-dir."
-	bracketsUsage  = "Variables with other names are in [brackets]."
+	variablesUsage = "Environment variables can set flags too: for example, ELASTIC_ETCD_DATA_DIR sets --data-dir."
+	bracketsUsage  = "A variable whose name does not follow this pattern is shown in [brackets]."
+	globalUsage    = "Run elastic-etcd help " + optionsTopic + " to see all global options."
 )
 
 func writeFlags(b *strings.Builder, title string, flags []cli.Flag) {
+	if len(flags) == 0 {
+		return
+	}
 	fmt.Fprintf(b, "\n%s:\n", strings.ToUpper(title))
 	for _, f := range flags {
 		b.WriteString(helpLines(f))
@@ -107,7 +122,7 @@ func writeCommands(b *strings.Builder, name string, commands []*cli.Command) {
 		}
 		fmt.Fprintf(b, "   %-13s  %s\n", c.Name, c.Usage)
 	}
-	fmt.Fprintf(b, "\nSee %s COMMAND --help.\n", name)
+	fmt.Fprintf(b, "\nRun %s COMMAND --help for more about a command.\n", name)
 }
 
 // TakesGlobalOptions reports whether a command accepts the flags of the root command.

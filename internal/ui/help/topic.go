@@ -16,7 +16,7 @@ const optionsTopic = "options"
 // main, so that it fits on about two screens. The topic "options" has them all.
 func InstallAll(root *cli.Command, main []string) {
 	for _, c := range root.Commands {
-		install(root.Name, c)
+		install(root.Name, c, root.Flags)
 	}
 	root.CustomRootCommandHelpTemplate = lazyPage(root, func(as *cli.Command) string { return mainPage(as, main) })
 	root.Commands = append(root.Commands, topic(root))
@@ -24,14 +24,13 @@ func InstallAll(root *cli.Command, main []string) {
 
 func mainPage(root *cli.Command, main []string) string {
 	flags := slices.DeleteFunc(slices.Clone(root.Flags), func(f cli.Flag) bool { return !slices.Contains(main, f.Names()[0]) })
-	commands := append(Documented(root), &cli.Command{Name: "help", Usage: "print the help of a command, or all global options"})
-	withoutFlags := *root
-	withoutFlags.Flags = nil
+	commands := append(Documented(root), &cli.Command{Name: "help", Usage: "show the help for a command, or all global options"})
 
 	var b strings.Builder
-	b.WriteString(page(root.Name, &withoutFlags, commands))
-	writeFlags(&b, "Main options", flags)
-	fmt.Fprintf(&b, "\n%s\nSee %s help %s for all options, such as those for DNS, peer TLS and v3 discovery.\n", variablesUsage, root.Name, optionsTopic)
+	writeIntroduction(&b, root.Name, root)
+	writeCommands(&b, root.Name, commands)
+	writeFlags(&b, "Main options of setup", flags)
+	fmt.Fprintf(&b, "\n%s\n%s\n", variablesUsage, globalUsage)
 	return b.String()
 }
 

@@ -28,10 +28,10 @@ func UsageError(err error, commands []string) *exit.Error {
 	text = oneDash.ReplaceAllString(text, "${1}-$2")
 	text = strings.Replace(text, "flag needs an argument: ", "a value is missing after ", 1)
 	if before, _, found := strings.Cut(text, ": strconv."); found {
-		text = before + ": want a whole number"
+		text = before + ": expected a whole number"
 	}
 	if before, _, found := strings.Cut(text, ": time: "); found {
-		text = before + ": want a duration such as 90s or 5m"
+		text = before + ": expected a duration such as 90s or 5m"
 	}
 	command := "elastic-etcd"
 	if m := (*commandError)(nil); errors.As(err, &m) {
@@ -64,7 +64,7 @@ func suggestFlag(c *cli.Command, err error) error {
 // NoCommand returns the error for a first argument that is none of the named subcommands.
 func NoCommand(c *cli.Command, names []string) error {
 	name := c.Args().First()
-	return exit.Usagef("%q is not a command of %s%s (there are: %s)", name, c.FullName(), format.Suggestion("", name, names), strings.Join(names, ", "))
+	return exit.Usagef("%q is not a command of %s%s (available commands: %s)", name, c.FullName(), format.Suggestion("", name, names), strings.Join(names, ", "))
 }
 
 // CommandNames returns the names of the visible subcommands, including help.

@@ -114,9 +114,9 @@ func checkOwnLog(path string, info os.FileInfo) error {
 	case !known || !info.Mode().IsRegular():
 		return fmt.Errorf("%s is not a regular file", path)
 	case stat.Nlink != 1:
-		return fmt.Errorf("%s has %d hard links, so it may be another file: remove it", path, stat.Nlink)
+		return fmt.Errorf("%s has %d hard links, so writing to it could modify another file: remove it", path, stat.Nlink)
 	case int(stat.Uid) != os.Geteuid():
-		return fmt.Errorf("%s belongs to user %d: remove it", path, stat.Uid)
+		return fmt.Errorf("%s belongs to another user (UID %d): remove it", path, stat.Uid)
 	}
 	return nil
 }
