@@ -5,7 +5,7 @@
 // can visit every state.
 //
 // The rules come from etcd's sources. testdata/verdicts.txt lists their results, and
-// e2e/simulator_test.go checks real servers against the same file.
+// e2e/suite/conformance checks real servers against the same file.
 //
 // Only tests may use this package. It imports joiner, so tests in package joiner cannot
 // import it. Those that need it are in package joiner_test.

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Retired is a setting that a minor of etcd 3 has dropped. e2e/startcheck compares the table with real servers.
+// Retired is a setting that a minor of etcd 3 has dropped. e2e/suite/startcheck compares the table with real servers.
 type Retired struct {
 	Flag string
 	Gone int64 // the first minor without it

@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestCheckRoute has the rules for an etcd that is not installed. e2e/startcheck asks real ones.
+// TestCheckRoute has the rules for an etcd that is not installed. e2e/suite/startcheck asks real ones.
 func TestCheckRoute(t *testing.T) {
 	const inVariables, inCommand = "Environment= of etcd.service: ", "ExecStart= of etcd.service: "
 	for _, c := range []struct {

@@ -1,5 +1,5 @@
 // Package startcheck finds what would keep etcd from starting, or from answering once it runs. It
-// is never stricter than etcd: what it cannot know is no problem, and e2e/startcheck compares
+// is never stricter than etcd: what it cannot know is no problem, and e2e/suite/startcheck compares
 // each rule with real servers.
 //
 // It is the upper layer, for etcd's own settings: package preflight checks how the members see this host.

@@ -14,7 +14,7 @@ import (
 )
 
 // TestWhatCannotBeKnown: a missing key is certain only if nothing on the way to etcd can supply it.
-// e2e/startcheck has the rules themselves.
+// e2e/suite/startcheck has the rules themselves.
 func TestWhatCannotBeKnown(t *testing.T) {
 	dir := t.TempDir()
 	script := func(name, text string) []string {
