@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v3"
 
@@ -116,7 +115,7 @@ func (a *app) root() *cli.Command {
 		UsageText:   "elastic-etcd " + help.GlobalOptions + " [COMMAND [options]]",
 		Description: description,
 		Flags:       slices.Concat(a.decisionFlags(), decide.flags(), a.loggingFlags()),
-		Action:      a.withEnv(decide.run),
+		Action:      a.withEnv(withoutArguments(decide.run)),
 		Commands: slices.Concat(
 			help.Task("Set up", setupCommand(a), secretCommand(a), clientCommand(a), adoptCommand(a), authCommand(a)),
 			help.Task("Operate", statusCommand(a), doctorCommand(a), planCommand(a), explainCommand(a), checkConfigCommand(a), metricsCommand(a), endpointsCommand(a),
@@ -140,17 +139,6 @@ func (a *app) command(c *cli.Command) *cli.Command {
 	return c
 }
 
-// noArguments returns a usage error if a command has positional arguments.
-func noArguments(c *cli.Command) error {
-	switch names := help.CommandNames(c); {
-	case !c.Args().Present():
-		return nil
-	case len(names) > 1:
-		return help.NoCommand(c, names)
-	}
-	return exit.Usagef("%s takes no argument, but got %q (see %[1]s --help)", c.FullName(), c.Args().First())
-}
-
 const description = `Create a secret, and run setup on each host. From then on, elastic-etcd runs before every start
 of etcd, and decides whether this host should bootstrap a cluster, join one, resume as a member,
 wait, or refuse to start.
@@ -168,25 +156,3 @@ If etcd must not start, it prints nothing there. The log goes to standard error.
 
 EXIT STATUS: 0 success, 1 unexpected error, 2 invalid usage, 3 no failure tolerated (status),
 4 problems found (doctor), 6 not configured, 75 try again later, 78 refused: needs an operator.`
-
-// argument returns the only argument of a command.
-func argument(c *cli.Command, what string) (string, error) {
-	if c.Args().Len() != 1 {
-		return "", exit.Usagef("%s takes one %s", c.FullName(), what)
-	}
-	return c.Args().First(), nil
-}
-
-// needsCommand runs when no subcommand was given.
-func needsCommand(_ context.Context, c *cli.Command) error {
-	var names []string
-	for _, sub := range c.Commands {
-		if sub.Name != "help" {
-			names = append(names, sub.Name)
-		}
-	}
-	if c.Args().Present() {
-		return help.NoCommand(c, names)
-	}
-	return exit.Usagef("%s needs a command: %s", c.FullName(), strings.Join(names, " or "))
-}

@@ -49,18 +49,11 @@ EXIT STATUS:
 			a.unitFlagWithUsage("systemd `unit` that runs etcd (default: detected from the running etcd)"),
 			a.formatFlag(),
 		},
-		Action: a.withEnv(cmd.run),
+		Action: a.withEnv(a.withTextOrJSON(cmd.run)),
 	})
 }
 
-func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
-	asJSON, err := cmd.wantsJSON()
-	if err != nil {
-		return err
-	}
+func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error {
 	given, err := adopt.Keep(givenFlags(c))
 	if err != nil {
 		return err

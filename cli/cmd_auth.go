@@ -42,16 +42,13 @@ password.
 EXAMPLE:
    elastic-etcd auth enable`,
 			Flags:  []cli.Flag{ignorePatroniFlag(&cmd.ignorePatroni), a.unitFlag(), a.configFlag()},
-			Action: a.withWholeConfig(cmd.enable),
+			Action: a.withWholeConfig(withoutArguments(cmd.enable)),
 		})},
 		Action: needsCommand,
 	})
 }
 
-func (cmd *authCmd) enable(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
+func (cmd *authCmd) enable(ctx context.Context, _ *cli.Command) error {
 	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) (err error) {
 		var afterwards []string
 		if !cmd.ignorePatroni {

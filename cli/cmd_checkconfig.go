@@ -42,18 +42,11 @@ EXIT STATUS:
     6   this host has no configuration
    78   the configuration has errors`,
 		Flags:  []cli.Flag{a.formatFlag()},
-		Action: a.checkConfig,
+		Action: a.withTextOrJSON(a.checkConfig),
 	})
 }
 
-func (a *app) checkConfig(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
-	asJSON, err := a.wantsJSON()
-	if err != nil {
-		return err
-	}
+func (a *app) checkConfig(ctx context.Context, _ *cli.Command, asJSON bool) error {
 	conf, err := conffile.Read(a.hostRoot)
 	if conf == nil {
 		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: run elastic-etcd setup, or write /etc/elastic-etcd/elastic-etcd.conf (there is an example in /usr/share/elastic-etcd/elastic-etcd.conf.example)"))

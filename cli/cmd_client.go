@@ -206,18 +206,11 @@ Run this as root on a member, or on any other machine with --secret-file and --h
 EXAMPLE:
    elastic-etcd client list`,
 		Flags:  []cli.Flag{cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag()},
-		Action: cmd.withReadableConfig(cmd.list),
+		Action: cmd.withReadableConfig(cmd.withTextOrJSON(cmd.list)),
 	})
 }
 
-func (cmd *clientCmd) list(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
-	asJSON, err := cmd.wantsJSON()
-	if err != nil {
-		return err
-	}
+func (cmd *clientCmd) list(ctx context.Context, _ *cli.Command, asJSON bool) error {
 	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) error {
 		all, err := cluster.List(ctx)
 		if err != nil {
@@ -292,18 +285,11 @@ newer commands. No member is contacted.
 EXAMPLE:
    eval "$(elastic-etcd client env)"; etcdctl get --prefix /`,
 		Flags:  []cli.Flag{cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag()},
-		Action: cmd.withReadableConfig(cmd.printEnv),
+		Action: cmd.withReadableConfig(cmd.withTextOrJSON(cmd.printEnv)),
 	})
 }
 
-func (cmd *clientCmd) printEnv(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
-	asJSON, err := cmd.wantsJSON()
-	if err != nil {
-		return err
-	}
+func (cmd *clientCmd) printEnv(ctx context.Context, _ *cli.Command, asJSON bool) error {
 	admin, err := cmd.adminAccess(ctx)
 	switch {
 	case err != nil:

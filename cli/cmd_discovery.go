@@ -68,7 +68,7 @@ EXIT STATUS:
 			&cli.StringFlag{Name: "secret-file", Destination: &cmd.token.SecretFile, Usage: "write the token's secret, which discovery delete needs, to this new `file` (mode 0600)"},
 			&cli.StringFlag{Name: "token-file", Destination: &cmd.token.TokenFile, Usage: "`file` with the secret that the service requires for creating tokens (see its --new-token-file)"},
 		}, a.serviceTLSFlags(&cmd.token.TLS)...),
-		Action: a.withEnv(cmd.run),
+		Action: a.withEnv(withoutArguments(cmd.run)),
 	})
 }
 
@@ -81,10 +81,7 @@ func (a *app) serviceTLSFlags(files *etcdapi.TLSFiles) []cli.Flag {
 	}
 }
 
-func (cmd *discoveryNewCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
+func (cmd *discoveryNewCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err := cmd.token.Check(); err != nil {
 		return err
 	}

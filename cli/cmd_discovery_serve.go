@@ -29,14 +29,11 @@ cluster instead.
 EXAMPLE:
    elastic-etcd discovery serve --listen=10.0.0.100:8087 --data=/var/lib/elastic-etcd-discovery.db`,
 		Flags:  slices.Concat(cmd.serviceFlags(), cmd.storeFlags(), cmd.limitFlags(), cmd.servingTLSFlags()),
-		Action: a.withEnv(cmd.run),
+		Action: a.withEnv(withoutArguments(cmd.run)),
 	})
 }
 
-func (cmd *discoveryServeCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
+func (cmd *discoveryServeCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err := cmd.service.Check(cmd.env); err != nil {
 		return err
 	}

@@ -61,14 +61,11 @@ EXIT STATUS:
 			&cli.StringFlag{Name: "o", Destination: &a.common.format, Value: "text", Usage: "`text|json|html`: output format"},
 			a.unitFlag(), a.configFlag(),
 		},
-		Action: a.withReadableConfig(cmd.run),
+		Action: a.withReadableConfig(withoutArguments(cmd.run)),
 	})
 }
 
 func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
 	show, known := map[string]func(io.Writer, doctor.Report) error{"text": doctor.WriteText, "json": doctor.WriteJSON, "html": doctor.WriteHTML}[cmd.common.format]
 	if !known {
 		return exit.Usagef("-o=%s is not text, json or html", cmd.common.format)
@@ -77,16 +74,11 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	t, err := cmd.etcdUnit(ctx)
+	h, t, disconnect, err := cmd.connect(ctx, cmd.asObserver(false))
 	if err != nil {
 		return err
 	}
-	defer t.Close()
-	h, err := cmd.openObserver(ctx, t, false)
-	if err != nil {
-		return err
-	}
-	defer h.Close()
+	defer disconnect()
 	ownHost := cmd.describeHost(ctx, c, t)
 	proxy := risk.ReadProxy(h.Settings, t)
 	if err := cmd.confineHost(h, rightsToWatch()); err != nil {

@@ -61,7 +61,7 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	h, err := cmd.connect(ctx, who)
+	h, err := cmd.openToEvict(ctx, who)
 	if err != nil {
 		return err
 	}
@@ -88,8 +88,8 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 	return nil
 }
 
-// connect connects to the cluster of this host, or to the one that the flags name.
-func (cmd *evictCmd) connect(ctx context.Context, who string) (*host.Host, error) {
+// openToEvict connects to the cluster of this host, or to the one that the flags name.
+func (cmd *evictCmd) openToEvict(ctx context.Context, who string) (*host.Host, error) {
 	s, err := cmd.observerSettings(ctx, cmd.options)
 	if err != nil {
 		return nil, err

@@ -33,14 +33,11 @@ EXAMPLE, in /etc/zincati/config.d/50-etcd.toml:
    updates.strategy = "fleet_lock"
    updates.fleet_lock.base_url = "http://127.0.0.1:8088/"`,
 		Flags:  []cli.Flag{&cli.StringFlag{Name: "listen", Destination: &cmd.listen, Usage: "loopback `address` and port to listen on", Value: "127.0.0.1:8088"}, a.unitFlag(), a.configFlag()},
-		Action: a.withWholeConfig(cmd.run),
+		Action: a.withWholeConfig(withoutArguments(cmd.run)),
 	})
 }
 
-func (cmd *fleetLockCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
+func (cmd *fleetLockCmd) run(ctx context.Context, _ *cli.Command) error {
 	log, err := logging.NewForService(cmd.logOptions, cmd.stderr)
 	if err != nil {
 		return err
@@ -61,16 +58,11 @@ func (cmd *fleetLockCmd) run(ctx context.Context, c *cli.Command) error {
 // the members change while the service runs.
 func (cmd *fleetLockCmd) ofMember(ask func(*host.Host, context.Context) (bool, joiner.Plan, error)) fleetlock.Question {
 	return func(ctx context.Context) (yes bool, plan joiner.Plan, err error) {
-		t, err := cmd.etcdUnit(ctx)
+		h, _, disconnect, err := cmd.connect(ctx, cmd.asMember(cmd.options.WithoutDeadAfter()))
 		if err != nil {
 			return false, plan, err
 		}
-		defer t.Close()
-		h, err := cmd.openOwnMember(ctx, t, cmd.options.WithoutDeadAfter())
-		if err != nil {
-			return false, plan, err
-		}
-		defer h.Close()
+		defer disconnect()
 		h.Settings.Policy.FleetLock = true
 		return ask(h, ctx)
 	}

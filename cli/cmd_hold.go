@@ -35,14 +35,11 @@ EXIT STATUS:
     0   it is safe to stop etcd
    75   the lock could not be taken within --timeout`,
 		Flags:  []cli.Flag{&cli.BoolFlag{Name: "release", Destination: &cmd.release, Usage: "release this host's restart lock"}, a.formatFlag(), a.unitFlag(), a.configFlag()},
-		Action: a.withWholeConfig(cmd.run),
+		Action: a.withWholeConfig(withoutArguments(cmd.run)),
 	})
 }
 
-func (cmd *holdCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
+func (cmd *holdCmd) run(ctx context.Context, _ *cli.Command) error {
 	if !cmd.release && cmd.isSwitchedOff(ctx) {
 		log, err := cmd.logger()
 		if err == nil {

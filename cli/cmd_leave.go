@@ -35,14 +35,13 @@ EXAMPLE:
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.withWholeConfig(func(ctx context.Context, c *cli.Command) error {
-			if err := noArguments(c); err != nil {
-				return err
-			}
-			if c.Bool("at-poweroff") {
-				return a.leaveAtPowerOff(ctx, c)
-			}
-			return a.changeOwnMember(ctx, a.options, joiner.RunLeave)
-		}),
+		Action: a.withWholeConfig(withoutArguments(a.leave)),
 	})
+}
+
+func (a *app) leave(ctx context.Context, c *cli.Command) error {
+	if c.Bool("at-poweroff") {
+		return a.leaveAtPowerOff(ctx, c)
+	}
+	return a.changeOwnMember(ctx, a.options, joiner.RunLeave)
 }

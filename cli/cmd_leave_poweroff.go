@@ -50,7 +50,7 @@ func (a *app) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
 	if left || etcdWasStopped || save == nil {
 		return err
 	}
-	return errors.Join(save.run(ctx, c), err)
+	return errors.Join(a.withTextOrJSON(save.run)(ctx, c), err)
 }
 
 // powersOff trusts its caller on a host without systemd, where only a shutdown script passes --at-poweroff.

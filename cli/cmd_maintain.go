@@ -89,18 +89,11 @@ EXIT STATUS:
 			a.stringFlag(&cmd.defrag.despite, "defrag-despite", "", "defragment despite these comma-separated `risks`: few-members (the other voters are not a quorum, so clients may have to wait), defect (this etcd version can corrupt its data)"),
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		}, a.endpointsChoreFlags(&cmd.file)...),
-		Action: a.withWholeConfig(cmd.run),
+		Action: a.withWholeConfig(a.withTextOrJSON(cmd.run)),
 	})
 }
 
-func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
-	asJSON, err := cmd.wantsJSON()
-	if err != nil {
-		return err
-	}
+func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
 	if cmd.noSpace {
 		return cmd.freeSpace(ctx, asJSON)
 	}
@@ -112,16 +105,11 @@ func (cmd *maintainCmd) run(ctx context.Context, c *cli.Command) error {
 		cmd.renewAnyway(ctx)
 		return err
 	}
-	t, err := cmd.etcdUnit(ctx)
+	h, t, disconnect, err := cmd.connect(ctx, cmd.asMember(cmd.options))
 	if err != nil {
 		return err
 	}
-	defer t.Close()
-	h, err := cmd.openOwnMember(ctx, t, cmd.options)
-	if err != nil {
-		return err
-	}
-	defer h.Close()
+	defer disconnect()
 	if !cmd.dryRun { // promote may have come before etcd had data
 		cmd.spendMark(h.Settings)
 	}

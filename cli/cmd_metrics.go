@@ -58,7 +58,7 @@ EXIT STATUS: 0 even if the cluster has no quorum or does not respond. The metric
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.withReadableConfig(cmd.run),
+		Action: a.withReadableConfig(withoutArguments(cmd.run)),
 	})
 }
 
@@ -66,20 +66,12 @@ func (a *app) metricsDirFlag(to *string) cli.Flag {
 	return &cli.StringFlag{Name: "metrics-dir", Destination: to, Usage: "write metrics to this `directory` (node_exporter's --collector.textfile.directory)", Sources: a.variable("metrics-dir")}
 }
 
-func (cmd *metricsCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
-	t, err := cmd.etcdUnit(ctx)
+func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
+	h, t, disconnect, err := cmd.connect(ctx, cmd.asObserver(false))
 	if err != nil {
 		return err
 	}
-	defer t.Close()
-	h, err := cmd.openObserver(ctx, t, false)
-	if err != nil {
-		return err
-	}
-	defer h.Close()
+	defer disconnect()
 	needs, comparisons := rightsForMetrics(cmd.options, h.Settings, cmd.env, cmd.dir), statedir.ComparisonsOf(h.Settings.HistoryDir)
 	needs.Reads = sandbox.Distinct(append(needs.Reads, string(comparisons), statedir.VitalsDir(h.Settings.HistoryDir), "/sys")...) // a reading has etcd's cgroup and disk
 	if err := cmd.confineHost(h, needs); err != nil {

@@ -46,15 +46,12 @@ EXAMPLE:
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			a.ignoresConfig = cmd.observation != ""
-			return a.withReadableConfig(cmd.run)(ctx, c)
+			return a.withReadableConfig(withoutArguments(cmd.run))(ctx, c)
 		},
 	})
 }
 
-func (cmd *planCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
+func (cmd *planCmd) run(ctx context.Context, _ *cli.Command) error {
 	show, known := map[string]func(io.Writer, decisionlog.Report) error{"text": render.PlanText, "json": writeReportJSON}[cmd.common.format]
 	if !known {
 		return exit.Usagef("-o=%s is not text or json", cmd.common.format)

@@ -53,15 +53,12 @@ EXAMPLE, in etcd's unit:
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			a.ignoresConfig = cmd.noBlock // it runs in a unit, which has the configuration as variables
-			return a.withWholeConfig(cmd.run)(ctx, c)
+			return a.withWholeConfig(withoutArguments(cmd.run))(ctx, c)
 		},
 	})
 }
 
-func (cmd *promoteCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
+func (cmd *promoteCmd) run(ctx context.Context, _ *cli.Command) error {
 	if !cmd.noBlock {
 		return cmd.promoteWithRetry(ctx)
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/disaster"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -73,14 +72,11 @@ EXAMPLES:
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.withReadableConfig(cmd.run),
+		Action: a.withReadableConfig(withoutArguments(cmd.run)),
 	})
 }
 
-func (cmd *recoverCollectCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
+func (cmd *recoverCollectCmd) run(ctx context.Context, _ *cli.Command) error {
 	log, err := cmd.logger()
 	if err != nil {
 		return err
@@ -244,20 +240,13 @@ func (a *app) openRecovery(ctx context.Context, c *cli.Command) (*disaster.Recov
 	if err != nil {
 		return nil, err
 	}
-	t, err := a.etcdUnit(ctx)
+	h, t, _, err := a.connect(ctx, a.asNextStart(func(s *settings.Settings) {
+		s.Etcd = etcdbin.Source{Given: true} // the start of etcd checks its version
+	}))
 	if err != nil {
 		return nil, err
 	}
-	s, err := a.rehearsedSettings(ctx, t)
-	if err == nil {
-		s.Etcd = etcdbin.Source{Given: true} // the start of etcd checks its version
-		var h *host.Host
-		if h, err = a.open(s); err == nil {
-			return disaster.NewRecovery(h, t, a.host, plan), nil
-		}
-	}
-	t.Close()
-	return nil, err
+	return disaster.NewRecovery(h, t, a.host, plan), nil // its Close closes h and t
 }
 
 func recoverVerifyCommand(a *app) *cli.Command {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -39,33 +40,20 @@ EXAMPLE:
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.withWholeConfig(cmd.run),
+		Action: a.withWholeConfig(withoutArguments(cmd.run)),
 	})
 }
 
-func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
+func (cmd *repairCmd) run(ctx context.Context, _ *cli.Command) error {
 	show, err := cmd.stepsFormat()
 	if err != nil {
 		return err
 	}
-	t, err := cmd.etcdUnit(ctx)
+	h, _, disconnect, err := cmd.connect(ctx, cmd.asNextStart(func(s *settings.Settings) { s.Policy.Consents = cmd.yes }))
 	if err != nil {
 		return err
 	}
-	defer t.Close()
-	s, err := cmd.rehearsedSettings(ctx, t)
-	if err != nil {
-		return err
-	}
-	s.Policy.Consents = cmd.yes
-	h, err := cmd.open(s)
-	if err != nil {
-		return err
-	}
-	defer h.Close()
+	defer disconnect()
 	plan, err := h.Run(ctx, joiner.RunRepair)
 	if err != nil {
 		return err
@@ -73,7 +61,7 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	if plan.Reason != joiner.RepairUnasked {
 		return cmd.finish(h, plan)
 	}
-	if err := show(cmd.stdout, joiner.RepairSteps(s.Policy, h.Last)); err != nil {
+	if err := show(cmd.stdout, joiner.RepairSteps(h.Settings.Policy, h.Last)); err != nil {
 		return exit.Unexpected(err)
 	}
 	return h.Finish(plan)

@@ -59,31 +59,16 @@ EXIT STATUS:
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.restart.DryRun, Usage: "only print what would be done, and change nothing"},
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		},
-		Action: a.withWholeConfig(a.whileAttended(cmd.run)),
+		Action: a.withWholeConfig(a.whileAttended(a.withTextOrJSON(cmd.run))),
 	})
 }
 
-func (cmd *restartCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
-	asJSON, err := cmd.wantsJSON()
+func (cmd *restartCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
+	h, t, disconnect, err := cmd.connect(ctx, cmd.asMemberInUnit(restart.ErrNoUnit))
 	if err != nil {
 		return err
 	}
-	t, err := cmd.etcdUnit(ctx)
-	if err != nil {
-		return err
-	}
-	defer t.Close()
-	if t.Manager == nil {
-		return restart.ErrNoUnit
-	}
-	h, err := cmd.openOwnMember(ctx, t, cmd.options.WithoutDeadAfter())
-	if err != nil {
-		return err
-	}
-	defer h.Close()
+	defer disconnect()
 	if cmd.all {
 		return cmd.restartAll(ctx, h, t)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/command/disaster"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -72,22 +73,14 @@ func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer r.File.Close()
-	t, err := cmd.etcdUnit(ctx)
+	h, _, disconnect, err := cmd.connect(ctx, cmd.asNextStart(func(s *settings.Settings) {
+		s.Policy.Consents = cmd.yes
+		s.Policy.ClientURLs = confload.OwnClientURLs(*s, cmd.options.Given.ClientPort)
+	}))
 	if err != nil {
 		return err
 	}
-	defer t.Close()
-	s, err := cmd.rehearsedSettings(ctx, t)
-	if err != nil {
-		return err
-	}
-	s.Policy.Consents = cmd.yes
-	s.Policy.ClientURLs = confload.OwnClientURLs(s, cmd.options.Given.ClientPort)
-	h, err := cmd.open(s)
-	if err != nil {
-		return err
-	}
-	defer h.Close()
+	defer disconnect()
 	plan, err := r.Run(ctx, h)
 	if err != nil {
 		return err

@@ -33,10 +33,7 @@ func (cmd *printCmd) flags() []cli.Flag {
 }
 
 // run decides, changes the membership if needed, and prints the configuration.
-func (cmd *printCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
+func (cmd *printCmd) run(ctx context.Context, _ *cli.Command) error {
 	out, err := cmd.output()
 	if err != nil {
 		return err

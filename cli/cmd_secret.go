@@ -31,15 +31,12 @@ read it.
 
 EXAMPLE:
    elastic-etcd secret new >etcd.secret`,
-			Action: a.newSecret,
+			Action: withoutArguments(a.newSecret),
 		})}, rotationCommands(a)...),
 	})
 }
 
-func (a *app) newSecret(_ context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
+func (a *app) newSecret(_ context.Context, _ *cli.Command) error {
 	line := secret.New().Reveal() + "\n"
 	if f, is := a.stdout.(*os.File); is {
 		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {

@@ -29,7 +29,7 @@ comment line with the ID of its secret.
 EXAMPLE:
    elastic-etcd secret ca --secret-file etcd.secret >ca.pem`,
 			Flags:  []cli.Flag{a.configFlag()},
-			Action: a.withReadableConfig(a.printCAs),
+			Action: a.withReadableConfig(withoutArguments(a.printCAs)),
 		}),
 		a.command(&cli.Command{
 			Name:      "prefer",
@@ -91,10 +91,7 @@ func (a *app) withoutDropped(cas secret.CAs) secret.CAs {
 	return cas.Except(dropped)
 }
 
-func (a *app) printCAs(_ context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
+func (a *app) printCAs(_ context.Context, _ *cli.Command) error {
 	cas, err := a.readSecrets()
 	if err != nil {
 		return err

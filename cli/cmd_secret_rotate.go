@@ -63,14 +63,11 @@ EXIT STATUS:
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the remaining steps, and change nothing"},
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		},
-		Action: a.withWholeConfig(a.whileAttended(cmd.run)),
+		Action: a.withWholeConfig(a.whileAttended(withoutArguments(cmd.run))),
 	})
 }
 
-func (cmd *rotateCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
+func (cmd *rotateCmd) run(ctx context.Context, _ *cli.Command) error {
 	switch rotation.Confirmation(cmd.clientsHave) {
 	case "", rotation.BothCAs, rotation.NewCertificates:
 	default:

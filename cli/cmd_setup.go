@@ -95,22 +95,16 @@ EXIT STATUS:
 			a.unitFlagWithUsage("systemd `unit` that runs etcd (default: etcd.service)"),
 			a.formatFlag(),
 		},
-		Action: a.withEnv(cmd.run),
+		Action: a.withEnv(a.withTextOrJSON(cmd.run)),
 	})
 }
 
-func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
-	asJSON, err := cmd.wantsJSON()
-	if err != nil {
-		return err
-	}
+func (cmd *setupCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error {
 	request := setup.Request{Flags: givenFlags(c), New: cmd.options.Fleet.New, DryRun: cmd.dryRun, NoStart: cmd.noStart, UnitOnly: cmd.unitOnly, DailySnapshot: cmd.dailySnapshot, OpenFirewall: cmd.openFirewall}
 	if err := cmp.Or(settings.CheckYesOrNo("daily-snapshot", cmd.dailySnapshot), checkUnitOnly(request)); err != nil {
 		return err
 	}
+	var err error
 	if request.Secret, err = exit.OnSignal(ctx, cmd.readSecret); err != nil {
 		return err
 	}

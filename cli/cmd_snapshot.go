@@ -70,7 +70,7 @@ EXIT STATUS:
    75   no quorum responds, the disk is full, or the program of --run failed; in the last case,
         the snapshot is kept`,
 		Flags:  slices.Concat([]cli.Flag{a.formatFlag()}, cmd.flags(), []cli.Flag{a.unitFlag(), a.configFlag()}),
-		Action: a.withReadableConfig(cmd.run),
+		Action: a.withReadableConfig(a.withTextOrJSON(cmd.run)),
 	})
 }
 
@@ -85,14 +85,7 @@ func (cmd *snapshotSaveCmd) flags() []cli.Flag {
 	}
 }
 
-func (cmd *snapshotSaveCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
-	asJSON, err := cmd.wantsJSON()
-	if err != nil {
-		return err
-	}
+func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
 	log, err := cmd.logger()
 	if err != nil {
 		return err

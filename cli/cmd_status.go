@@ -62,17 +62,14 @@ EXIT STATUS:
 			a.configFlag(),
 			&cli.BoolFlag{Name: "can-stop", Destination: &cmd.canStop, Usage: "exit with status 0 only if a healthy quorum would remain without this host's etcd"},
 		},
-		Action: a.withReadableConfig(cmd.run),
+		Action: a.withReadableConfig(withoutArguments(cmd.run)),
 	})
 }
 
 // statusFormat prints a status in one of the formats of -o.
 type statusFormat func(w io.Writer, s joiner.Status, now time.Time) error
 
-func (cmd *statusCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
+func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	text := render.StatusText
 	if cmd.defects {
 		text = render.StatusWithDefects

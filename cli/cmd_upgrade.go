@@ -51,28 +51,16 @@ EXAMPLE:
 			a.unitFlag(),
 			a.configFlag(),
 		},
-		Action: a.withReadableConfig(cmd.run),
+		Action: a.withReadableConfig(a.withTextOrJSON(cmd.run)),
 	})
 }
 
-func (cmd *upgradeCheckCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
-	asJSON, err := cmd.wantsJSON()
+func (cmd *upgradeCheckCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
+	h, t, disconnect, err := cmd.connect(ctx, cmd.openToCheck)
 	if err != nil {
 		return err
 	}
-	t, err := cmd.etcdUnit(ctx)
-	if err != nil {
-		return err
-	}
-	defer t.Close()
-	h, err := cmd.connect(ctx, t)
-	if err != nil {
-		return err
-	}
-	defer h.Close()
+	defer disconnect()
 	plan, err := upgrade.CheckByHand(ctx, h, t, cmd.env)
 	if err != nil {
 		return err
@@ -86,9 +74,9 @@ func (cmd *upgradeCheckCmd) run(ctx context.Context, c *cli.Command) error {
 	return nil
 }
 
-// connect connects to the cluster of this host. The etcd that may run here is the one
+// openToCheck connects to the cluster of this host. The etcd that may run here is the one
 // of --to, or the one that is installed.
-func (cmd *upgradeCheckCmd) connect(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
+func (cmd *upgradeCheckCmd) openToCheck(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
 	s, err := confload.Resolve(ctx, cmd.input(t, cmd.options.WithoutDeadAfter()), confload.Observer)
 	if err != nil {
 		return nil, err

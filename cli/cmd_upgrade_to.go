@@ -60,18 +60,11 @@ EXIT STATUS:
 			ignorePatroniFlag(&cmd.ignorePatroni),
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		},
-		Action: a.withWholeConfig(a.whileAttended(cmd.run)),
+		Action: a.withWholeConfig(a.whileAttended(a.withTextOrJSON(cmd.run))),
 	})
 }
 
-func (cmd *upgradeCmd) run(ctx context.Context, c *cli.Command) error {
-	if err := noArguments(c); err != nil {
-		return err
-	}
-	asJSON, err := cmd.wantsJSON()
-	if err != nil {
-		return err
-	}
+func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
 	if cmd.to == "" {
 		return exit.Usagef("no target version was given: pass --to=MINOR, such as --to=3.7")
 	}
@@ -79,19 +72,12 @@ func (cmd *upgradeCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return exit.Usagef("--to: %w", err)
 	}
-	t, err := cmd.etcdUnit(ctx)
+	errNoUnit := exit.Usagef("no systemd unit is known to run etcd: pass --unit=UNIT, or upgrade manually with the help of elastic-etcd upgrade-check")
+	h, t, disconnect, err := cmd.connect(ctx, cmd.asMemberInUnit(errNoUnit))
 	if err != nil {
 		return err
 	}
-	defer t.Close()
-	if t.Manager == nil {
-		return exit.Usagef("no systemd unit is known to run etcd: pass --unit=UNIT, or upgrade manually with the help of elastic-etcd upgrade-check")
-	}
-	h, err := cmd.openOwnMember(ctx, t, cmd.options.WithoutDeadAfter())
-	if err != nil {
-		return err
-	}
-	defer h.Close()
+	defer disconnect()
 	run := upgrade.Run{Member: cmd.upgradePart(h, t), Goal: goal, Yes: cmd.yes, IgnorePatroni: cmd.ignorePatroni, Root: cmd.hostRoot, Snapshots: backup.BeforeUpgrade(cmd.env), Out: cmd.stdout}
 	run.DryRun, run.Snapshots.Meter = cmd.dryRun, cmd.meter(h.Reporter.Log)
 	if asJSON {

@@ -23,19 +23,12 @@ func versionCommand(a *app) *cli.Command {
 		Description: `EXAMPLE:
    elastic-etcd version -o json`,
 		Flags: []cli.Flag{a.formatFlag()},
-		Action: func(_ context.Context, c *cli.Command) error {
-			if err := noArguments(c); err != nil {
-				return err
-			}
-			asJSON, err := a.wantsJSON()
-			if err != nil {
-				return err
-			}
+		Action: a.withTextOrJSON(func(_ context.Context, _ *cli.Command, asJSON bool) error {
 			if err := a.printVersion(asJSON); err != nil {
 				return exit.Unexpected(fmt.Errorf("write the version: %w", err))
 			}
 			return nil
-		},
+		}),
 	})
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -137,68 +136,4 @@ func (a *app) observerSettings(ctx context.Context, o settings.Options) (setting
 	}
 	defer t.Close()
 	return confload.Resolve(ctx, a.input(t, o), confload.Observer)
-}
-
-// openReadOnly connects a command that changes nothing. Unless needsData is set, it goes on if the
-// user may not read the data directory.
-func (a *app) openReadOnly(ctx context.Context, needsData bool) (*host.Host, error) {
-	t, err := a.etcdUnit(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer t.Close()
-	return a.openObserver(ctx, t, needsData)
-}
-
-// openObserver is openReadOnly for a command that has further questions about the unit.
-func (a *app) openObserver(ctx context.Context, t *etcdunit.Target, needsData bool) (*host.Host, error) {
-	s, err := confload.Resolve(ctx, a.input(t, a.options.WithoutDeadAfter()), confload.Observer)
-	if err != nil {
-		return nil, err
-	}
-	s.Etcd = etcdbin.Source{Given: true} // its version does not matter
-	s.SkipsDeniedData = !needsData
-	return a.open(s)
-}
-
-// openOwnMember connects to the cluster of this host's member, whose etcd runs.
-func (a *app) openOwnMember(ctx context.Context, t *etcdunit.Target, o settings.Options) (*host.Host, error) {
-	s, err := confload.Resolve(ctx, a.input(t, o), confload.Member)
-	if err != nil {
-		return nil, err
-	}
-	return a.open(s)
-}
-
-// changeOwnMember runs a decision about this host's member. It prints no configuration.
-func (a *app) changeOwnMember(ctx context.Context, o settings.Options, decide host.Decision) error {
-	return a.withOwnMember(ctx, o, func(h *host.Host, t *etcdunit.Target) error {
-		if err := a.confineHost(h, rightsOfMember(h.Settings)); err != nil {
-			return err
-		}
-		plan, err := h.RunAsMember(ctx, t, decide)
-		if err != nil {
-			return err
-		}
-		return a.finish(h, plan)
-	})
-}
-
-// withOwnMember connects to the cluster of this host's member, for as long as the work takes.
-func (a *app) withOwnMember(ctx context.Context, o settings.Options, work func(*host.Host, *etcdunit.Target) error) error {
-	t, err := a.etcdUnit(ctx)
-	if err != nil {
-		return err
-	}
-	defer t.Close()
-	if _, err := a.wantsJSON(); err != nil {
-		return err
-	}
-	h, err := a.openOwnMember(ctx, t, o)
-	if err != nil {
-		return err
-	}
-	defer h.Close()
-	a.spendMark(h.Settings) // promote follows each start
-	return work(h, t)
 }

@@ -46,16 +46,11 @@ func (p servingPart) Check(ctx context.Context, task rollout.Task) (due bool, er
 
 // openForOrder is rolloutexec.Follower.Open.
 func (a *app) openForOrder(ctx context.Context) (rolloutexec.Fresh, error) {
-	t, err := a.etcdUnit(ctx)
+	h, t, disconnect, err := a.connect(ctx, a.asMember(a.options.WithoutDeadAfter()))
 	if err != nil {
 		return rolloutexec.Fresh{}, err
 	}
-	h, err := a.openOwnMember(ctx, t, a.options.WithoutDeadAfter())
-	if err != nil {
-		t.Close()
-		return rolloutexec.Fresh{}, err
-	}
-	return rolloutexec.Fresh{Keys: rolloutexec.KeysOf(h.Settings), Parts: a.parts(h, t), Reporter: h.Reporter, Close: func() { h.Close(); t.Close() }}, nil
+	return rolloutexec.Fresh{Keys: rolloutexec.KeysOf(h.Settings), Parts: a.parts(h, t), Reporter: h.Reporter, Close: disconnect}, nil
 }
 
 // giveOrders runs work in a session, and prints what became of its orders.

@@ -1,0 +1,66 @@
+package cli
+
+import (
+	"context"
+	"strings"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// withoutArguments wraps a command that takes no positional arguments.
+func withoutArguments(action cli.ActionFunc) cli.ActionFunc {
+	return func(ctx context.Context, c *cli.Command) error {
+		if err := noArguments(c); err != nil {
+			return err
+		}
+		return action(ctx, c)
+	}
+}
+
+// withTextOrJSON wraps a command that takes no positional arguments, and that has formatFlag. It
+// rejects an unknown format before the command does anything.
+func (a *app) withTextOrJSON(action func(ctx context.Context, c *cli.Command, asJSON bool) error) cli.ActionFunc {
+	return withoutArguments(func(ctx context.Context, c *cli.Command) error {
+		asJSON, err := a.wantsJSON()
+		if err != nil {
+			return err
+		}
+		return action(ctx, c, asJSON)
+	})
+}
+
+// noArguments returns a usage error if a command has positional arguments.
+func noArguments(c *cli.Command) error {
+	switch names := help.CommandNames(c); {
+	case !c.Args().Present():
+		return nil
+	case len(names) > 1:
+		return help.NoCommand(c, names)
+	}
+	return exit.Usagef("%s takes no argument, but got %q (see %[1]s --help)", c.FullName(), c.Args().First())
+}
+
+// argument returns the only argument of a command.
+func argument(c *cli.Command, what string) (string, error) {
+	if c.Args().Len() != 1 {
+		return "", exit.Usagef("%s takes one %s", c.FullName(), what)
+	}
+	return c.Args().First(), nil
+}
+
+// needsCommand runs when no subcommand was given.
+func needsCommand(_ context.Context, c *cli.Command) error {
+	var names []string
+	for _, sub := range c.Commands {
+		if sub.Name != "help" {
+			names = append(names, sub.Name)
+		}
+	}
+	if c.Args().Present() {
+		return help.NoCommand(c, names)
+	}
+	return exit.Usagef("%s needs a command: %s", c.FullName(), strings.Join(names, " or "))
+}

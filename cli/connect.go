@@ -1,0 +1,115 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+)
+
+// An opener resolves a command's settings from its flags and etcd's unit, and opens the host with them.
+type opener func(context.Context, *etcdunit.Target) (*host.Host, error)
+
+// connect opens etcd's unit, and then this host and its cluster. disconnect closes both.
+func (a *app) connect(ctx context.Context, open opener) (h *host.Host, t *etcdunit.Target, disconnect func(), err error) {
+	if t, err = a.etcdUnit(ctx); err != nil {
+		return nil, nil, nil, err
+	}
+	if h, err = open(ctx, t); err != nil {
+		t.Close()
+		return nil, nil, nil, err
+	}
+	return h, t, func() { h.Close(); t.Close() }, nil
+}
+
+// asObserver is for a command that can run on any host that reaches the cluster. Unless needsData is
+// set, the command continues if the user is not allowed to read the data directory.
+func (a *app) asObserver(needsData bool) opener {
+	return func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
+		s, err := confload.Resolve(ctx, a.input(t, a.options.WithoutDeadAfter()), confload.Observer)
+		if err != nil {
+			return nil, err
+		}
+		s.Etcd = etcdbin.Source{Given: true} // its version does not matter
+		s.SkipsDeniedData = !needsData
+		return a.open(s)
+	}
+}
+
+// asMember is for a command that acts for this host's member while its etcd is running.
+func (a *app) asMember(o settings.Options) opener {
+	return func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
+		s, err := confload.Resolve(ctx, a.input(t, o), confload.Member)
+		if err != nil {
+			return nil, err
+		}
+		return a.open(s)
+	}
+}
+
+// asMemberInUnit is asMember for a command that restarts etcd. It fails with errNoUnit if etcd does
+// not run in a systemd unit.
+func (a *app) asMemberInUnit(errNoUnit error) opener {
+	return func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
+		if t.Manager == nil {
+			return nil, errNoUnit
+		}
+		return a.asMember(a.options.WithoutDeadAfter())(ctx, t)
+	}
+}
+
+// asNextStart is for a command that prepares the data for the next start of etcd. It uses the
+// settings of that start, after adjust has changed them.
+func (a *app) asNextStart(adjust func(*settings.Settings)) opener {
+	return func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
+		s, err := a.rehearsedSettings(ctx, t)
+		if err != nil {
+			return nil, err
+		}
+		adjust(&s)
+		return a.open(s)
+	}
+}
+
+// openReadOnly connects as an observer, for a command that has no further use for etcd's unit.
+func (a *app) openReadOnly(ctx context.Context, needsData bool) (*host.Host, error) {
+	h, t, _, err := a.connect(ctx, a.asObserver(needsData))
+	if err != nil {
+		return nil, err
+	}
+	t.Close()
+	return h, nil
+}
+
+// changeOwnMember runs a decision about this host's member. It prints no configuration.
+func (a *app) changeOwnMember(ctx context.Context, o settings.Options, decide host.Decision) error {
+	return a.withOwnMember(ctx, o, func(h *host.Host, t *etcdunit.Target) error {
+		if err := a.confineHost(h, rightsOfMember(h.Settings)); err != nil {
+			return err
+		}
+		plan, err := h.RunAsMember(ctx, t, decide)
+		if err != nil {
+			return err
+		}
+		return a.finish(h, plan)
+	})
+}
+
+// withOwnMember runs work while it is connected as this host's member.
+func (a *app) withOwnMember(ctx context.Context, o settings.Options, work func(*host.Host, *etcdunit.Target) error) error {
+	h, t, disconnect, err := a.connect(ctx, func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
+		if _, err := a.wantsJSON(); err != nil {
+			return nil, err
+		}
+		return a.asMember(o)(ctx, t)
+	})
+	if err != nil {
+		return err
+	}
+	defer disconnect()
+	a.spendMark(h.Settings) // promote follows each start
+	return work(h, t)
+}
