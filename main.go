@@ -1,5 +1,6 @@
-// Command elastic-etcd adds this host to an etcd cluster, or founds one, and configures
-// etcd for it. See README.md.
+// Command elastic-etcd sets up, operates and recovers etcd clusters. Before each start of etcd, it
+// decides whether this host bootstraps a cluster, joins one or resumes as a member, and configures
+// etcd accordingly. Package cli implements the commands. See README.md.
 package main
 
 import (
@@ -13,21 +14,23 @@ import (
 )
 
 func main() {
-	// A crash of the Go runtime must end by a signal. For systemd, its exit code 2 would be a
-	// final answer. The memory may have passwords, so there is no core file.
+	// Make a crash of the Go runtime raise a signal. By default it exits with status 2, which our
+	// units treat as a final refusal that systemd does not retry. Core dumps are disabled, because the
+	// memory may contain passwords.
 	debug.SetTraceback("crash")
 	_ = syscall.Setrlimit(syscall.RLIMIT_CORE, &syscall.Rlimit{})
 	os.Exit(cli.Main(untilSignal()))
 }
 
-// untilSignal returns a context that SIGINT, SIGTERM and SIGHUP cancel, so that the command can release
-// its locks. A second SIGINT or SIGTERM kills the process. SIGHUP never does, because one lost
-// connection sends it several times: by the kernel, by the shell, and by logind after its SIGTERM.
+// untilSignal returns a context that SIGINT, SIGTERM and SIGHUP cancel, so that the command can
+// release its locks. A second SIGINT or SIGTERM kills the process. A second SIGHUP does not, because a
+// single lost connection causes several of them: from the kernel, from the shell, and from logind
+// after its SIGTERM.
 func untilSignal() context.Context {
-	signal.Ignore(syscall.SIGPIPE) // a restart of the journal must not end a wait
+	signal.Ignore(syscall.SIGPIPE) // a restart of journald must not kill a waiting command
 	stopped, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(stopped, stop)
-	if signal.Ignored(syscall.SIGHUP) { // by nohup
+	if signal.Ignored(syscall.SIGHUP) { // as under nohup
 		return stopped
 	}
 	ctx, _ := signal.NotifyContext(stopped, syscall.SIGHUP) // the handler stays until the process exits

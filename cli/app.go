@@ -1,5 +1,6 @@
-// Package cli is the command line. It defines the commands and their flags, connects them to the
-// packages that do the work, and turns their results into output and an exit code.
+// Package cli implements the command line. It defines the commands, their flags and their help, calls
+// the packages that do the work (mainly those in internal/command and internal/ops), and turns the
+// results into output and an exit status. Each command is in the files named cmd_NAME*.go.
 package cli
 
 import (
@@ -24,35 +25,40 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// MessageID marks decisions in the journal: each change of a membership, and the end of each run.
+// MessageID is the MESSAGE_ID of decisions in the journal: each membership change, and the result of
+// each run.
 const MessageID = logging.MessageID
 
-// app is one run of the command line.
+// app holds the state of one invocation.
 type app struct {
 	args   []string
 	env    environ.Vars
 	stdout io.Writer
 	stderr io.Writer
 
-	hostRoot string // where the configuration of the host is; tests set another root
+	hostRoot string // prefix of the paths of the host's configuration; empty except in tests
 
 	// restrict irrevocably limits the process to the given rights. If nil, there is no sandbox.
 	restrict func(sandbox.Rights) error
 
 	helpErr error // why a help page could not be printed
 
-	// The values of the flags that commands share. Those of one command are in its own type.
+	// The values of the flags that several commands share. A flag of a single command is stored in
+	// that command's own type.
 	options    settings.Options
 	logOptions logging.Options
 	common     commonOptions
-	// inherited is env as this process got it, before variables were added or dropped.
+	// inherited is the environment that this process started with, before variables were added to env
+	// or dropped from it.
 	inherited environ.Vars
-	// wrapperPassesEnv is about the unit, not about the cluster: see etcdconf.Config.Vouched.
+	// wrapperPassesEnv is not in options, because it describes etcd's unit and not the cluster. See
+	// etcdconf.Config.Vouched.
 	wrapperPassesEnv bool
 
-	// host is the configuration of the host, once it has been added to env and the flags.
+	// host is the host's configuration. It is nil until useConfig has applied it to env and the flags.
 	host *conffile.Config
-	// ignoresConfig is set by a command that has all its settings without that configuration.
+	// ignoresConfig is set by a command that gets all its settings from elsewhere, and so must not
+	// read the host's configuration.
 	ignoresConfig bool
 }
 
@@ -84,7 +90,7 @@ func (a *app) run(ctx context.Context) int {
 	}
 	a.reportFailure(failed)
 	if ctx.Err() != nil && failed.Code == exit.CodeUnexpected {
-		return joiner.ExitNotNow // a signal is no failure for systemd
+		return joiner.ExitNotNow // systemd must not treat an interruption by a signal as a failure
 	}
 	if a.isGate() && ctx.Err() == nil {
 		return a.failUnit(ctx, failed.Code)
@@ -92,13 +98,13 @@ func (a *app) run(ctx context.Context) int {
 	return failed.Code
 }
 
-// multiCall rewrites two other ways to call the binary into commands: the name under which systemd
-// runs it as a generator, and --version.
+// multiCall translates two other ways of calling the binary into ordinary commands: running it under
+// the name of the systemd generator, and --version.
 func multiCall(args []string) []string {
 	switch {
 	case len(args) > 0 && filepath.Base(args[0]) == generator.Name:
 		return append([]string{"elastic-etcd", "generator"}, args[1:]...)
-	case len(args) == 2 && (args[1] == "--version" || args[1] == "-version"):
+	case len(args) == 2 && isFlag(args[1], "version"):
 		return []string{args[0], "version"}
 	}
 	return args
@@ -117,11 +123,11 @@ func (a *app) root() *cli.Command {
 		Flags:       slices.Concat(a.decisionFlags(), decide.flags(), a.loggingFlags()),
 		Action:      a.withEnv(withoutArguments(decide.run)),
 		Commands: slices.Concat(
-			help.Task("Set up", setupCommand(a), secretCommand(a), clientCommand(a), adoptCommand(a), authCommand(a)),
-			help.Task("Operate", statusCommand(a), doctorCommand(a), planCommand(a), explainCommand(a), checkConfigCommand(a), metricsCommand(a), endpointsCommand(a),
+			help.GroupCommands("Set up", setupCommand(a), secretCommand(a), clientCommand(a), adoptCommand(a), authCommand(a)),
+			help.GroupCommands("Operate", statusCommand(a), doctorCommand(a), planCommand(a), explainCommand(a), checkConfigCommand(a), metricsCommand(a), endpointsCommand(a),
 				restartCommand(a), holdCommand(a), upgradeCommand(a), upgradeCheckCommand(a), resizeCommand(a), leaveCommand(a), evictCommand(a), maintainCommand(a)),
-			help.Task("Back up and recover", snapshotCommand(a), restoreCommand(a), recoverCommand(a), repairCommand(a)),
-			help.Task("Advanced and internal commands", discoveryCommand(a), applyCommand(a), promoteCommand(a), fleetLockCommand(a), generatorCommand(a),
+			help.GroupCommands("Back up and recover", snapshotCommand(a), restoreCommand(a), recoverCommand(a), repairCommand(a)),
+			help.GroupCommands("Advanced and internal commands", discoveryCommand(a), applyCommand(a), promoteCommand(a), fleetLockCommand(a), generatorCommand(a),
 				refuseCommand(a), completionCommand(a), completeCommand(a), versionCommand(a)),
 		),
 		HideVersion: true, // -v is the log level
@@ -131,7 +137,8 @@ func (a *app) root() *cli.Command {
 	return root
 }
 
-// command sets what all commands share: the streams, and errors without the help page.
+// command applies the settings that all commands share. It sets the output streams, and keeps the flag
+// library from printing the help page after an error.
 func (a *app) command(c *cli.Command) *cli.Command {
 	c.Writer, c.ErrWriter = helpWriter{a.stdout, &a.helpErr}, a.stderr
 	c.ExitErrHandler = func(context.Context, *cli.Command, error) {}

@@ -25,8 +25,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// elastic runs one command line as main does. On a busy machine, its -timeout may end before
-// it has seen anything. Then it gets more time.
+// elastic runs one command line as main does. On a busy machine, -timeout may expire before the first
+// observation is complete. In that case it runs the command again with a longer timeout.
 func elastic(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	code, stdout, stderr = elasticOnce(t, env, args...)
@@ -189,7 +189,7 @@ func TestCommandLineOf2016(t *testing.T) {
 	cases.Wait()
 }
 
-// TestVariables: only the variables of the run count, not those of the process.
+// TestVariables: Run reads the variables that are passed to it, and ignores those of the process.
 func TestVariables(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("ELASTIC_ETCD_NAME", "n8")
@@ -221,7 +221,7 @@ func TestNotConfigured(t *testing.T) {
 	}
 }
 
-// TestInterrupted: an interrupted wait says so, and ends with 75.
+// TestInterrupted: an interrupted wait says so, and exits with status 75.
 func TestInterrupted(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
@@ -392,8 +392,8 @@ func parsed(t *testing.T, args ...string) *app {
 	return a
 }
 
-// TestMain lets the test binary act as an etcd, which prints the version in the file
-// beside it, as elastic-etcd, and as one that does what it must not.
+// TestMain lets the test binary act as three other programs: an etcd that prints the version from a
+// file next to it, elastic-etcd itself, and an elastic-etcd that tries to exceed its sandbox.
 func TestMain(m *testing.M) {
 	_ = flag.Set("test.parallel", "16") // most of these tests wait
 	debug.SetGCPercent(800)             // saves a sixth of the time

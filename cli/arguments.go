@@ -34,7 +34,8 @@ func (a *app) withTextOrJSON(action func(ctx context.Context, c *cli.Command, as
 
 // noArguments returns a usage error if a command has positional arguments.
 func noArguments(c *cli.Command) error {
-	switch names := help.CommandNames(c); {
+	names := help.CommandNames(c)
+	switch {
 	case !c.Args().Present():
 		return nil
 	case len(names) > 1:
@@ -51,7 +52,8 @@ func argument(c *cli.Command, what string) (string, error) {
 	return c.Args().First(), nil
 }
 
-// needsCommand runs when no subcommand was given.
+// needsCommand is the action of a command that only groups subcommands. It runs if no known subcommand
+// was given.
 func needsCommand(_ context.Context, c *cli.Command) error {
 	var names []string
 	for _, sub := range c.Commands {
@@ -64,3 +66,6 @@ func needsCommand(_ context.Context, c *cli.Command) error {
 	}
 	return exit.Usagef("%s needs a command: %s", c.FullName(), strings.Join(names, " or "))
 }
+
+// isFlag reports whether arg is the named flag, with one dash or two.
+func isFlag(arg, name string) bool { return arg == "-"+name || arg == "--"+name }

@@ -61,9 +61,9 @@ func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error
 	if os.Geteuid() != 0 {
 		return exit.Refused(errors.New("adopt needs to read etcd's data and private keys: run it as root"))
 	}
-	do := cmd.first
+	do := cmd.adoptNew
 	if conf, _ := conffile.Read(""); conf != nil {
-		do = cmd.again
+		do = cmd.recheck
 	}
 	report, err := do(ctx, given)
 	if err != nil {
@@ -75,20 +75,22 @@ func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error
 	return nil
 }
 
-// givenFlags returns the flags that the command line or a variable sets, of those that a
-// configuration can have.
+// givenFlags returns the flags that were set on the command line or by a variable, and that can be
+// saved in a configuration file.
 func givenFlags(c *cli.Command) confwrite.Flags {
 	given := confwrite.Flags{}
 	for _, f := range slices.Concat(c.Root().Flags, c.Flags) {
-		if local, is := f.(cli.LocalFlag); f.IsSet() && help.Variable(f) != "" && (!is || !local.IsLocal()) {
+		local, canBeLocal := f.(cli.LocalFlag)
+		isLocal := canBeLocal && local.IsLocal()
+		if f.IsSet() && help.Variable(f) != "" && !isLocal {
 			given[f.Names()[0]] = fmt.Sprint(f.Get())
 		}
 	}
 	return given
 }
 
-// first adopts a host without a configuration.
-func (cmd *adoptCmd) first(ctx context.Context, given adopt.Flags) (none adopt.Report, err error) {
+// adoptNew adopts a host that has no configuration yet.
+func (cmd *adoptCmd) adoptNew(ctx context.Context, given adopt.Flags) (none adopt.Report, err error) {
 	t, err := adopt.Unit(ctx, cmd.common.unit)
 	if err != nil {
 		return none, err
@@ -105,7 +107,8 @@ func (cmd *adoptCmd) first(ctx context.Context, given adopt.Flags) (none adopt.R
 	}
 	report := proposal.Report(t.Name, change)
 	warnings, err := checkDraft(ctx, proposal.File.Draft(), t)
-	if report.Warnings = append(report.Warnings, warnings...); err != nil || !cmd.yes {
+	report.Warnings = append(report.Warnings, warnings...)
+	if err != nil || !cmd.yes {
 		return report, err
 	}
 	report.State = adopt.Written
@@ -115,9 +118,10 @@ func (cmd *adoptCmd) first(ctx context.Context, given adopt.Flags) (none adopt.R
 	})
 }
 
-// again checks a host that has a configuration. It completes a run that was killed before its reload.
-func (cmd *adoptCmd) again(ctx context.Context, given adopt.Flags) (adopt.Report, error) {
-	conf, _ := conffile.Read("") // checkHost reports its mistakes
+// recheck checks a host that already has a configuration. If an earlier run was killed before it
+// reloaded systemd, recheck performs that reload.
+func (cmd *adoptCmd) recheck(ctx context.Context, given adopt.Flags) (adopt.Report, error) {
+	conf, _ := conffile.Read("") // checkHost reports any error
 	report, err := adopt.Again(conf, given)
 	if err != nil {
 		return report, err
@@ -142,11 +146,11 @@ func checkHost(ctx context.Context) (warnings []string, err error) {
 	if conf == nil {
 		return nil, exit.Refused(errors.New("elastic-etcd is disabled on the kernel command line: remove elastic_etcd=no from it"))
 	}
-	return sortFindings(findings(ctx, conf, err))
+	return splitFindings(findings(ctx, conf, err))
 }
 
-// sortFindings returns the warnings, and the mistakes as an error.
-func sortFindings(all []conffile.Finding) (warnings []string, err error) {
+// splitFindings separates the warnings from the mistakes, and combines the mistakes into one error.
+func splitFindings(all []conffile.Finding) (warnings []string, err error) {
 	var mistakes []string
 	for _, f := range all {
 		if f.Warning {

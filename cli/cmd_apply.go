@@ -25,7 +25,7 @@ type applyCmd struct {
 	standby, promotes, retry bool
 	awaitMounts              bool
 	metricsDir               string
-	loaded                   bool // CheckLoaded has passed. With --retry, files may change after systemd has read them.
+	loaded                   bool // CheckLoaded has passed. It is not repeated, because during --retry the files may change after systemd has read them.
 }
 
 func applyCommand(a *app) *cli.Command {
@@ -77,9 +77,10 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 		}
 		err = cmd.tryOnce(ctx, c)
 	}
-	// systemd does not start etcd while it stops the unit, whatever the exit code. Any
-	// code but 0 would mark the unit as failed.
-	if err != nil && ctx.Err() != nil && (cmd.isGate() || cmd.retry) && generator.Stopping() {
+	// While systemd is stopping the unit, it does not start etcd, whatever our exit status is. Any
+	// status other than 0 would only mark the unit as failed.
+	interrupted, runsInUnit := err != nil && ctx.Err() != nil, cmd.isGate() || cmd.retry
+	if interrupted && runsInUnit && generator.Stopping() {
 		return nil
 	}
 	var f *exit.Error
@@ -111,14 +112,15 @@ func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	if err := cmd.dropUntrustedEnv(ctx); err != nil {
-		return err // --metrics-dir may be one of the variables that are refused
+		return err // write no metrics: --metrics-dir may come from a rejected variable
 	}
 	plan, err := cmd.decide(ctx)
 	cmd.writeMetrics(plan, err)
 	return err
 }
 
-// decide returns the last plan, which is zero if the run ended before a decision.
+// decide returns the last plan. The plan is the zero value if the run failed before it made a
+// decision.
 func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 	t, err := etcdunit.ForApply(ctx, cmd.unit)
 	if err != nil {
@@ -136,23 +138,23 @@ func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 		cmd.loaded = true
 	}
 	if t.Gates {
-		if err := t.Reloadable(); err != nil && t.Unit.KeptDown() { // forgetRefusal reloads systemd
+		if err := t.Reloadable(); err != nil && t.Unit.KeptDown() { // clearRefusal reloads systemd
 			return none, err
 		}
-		cmd.forgetRefusal(ctx)
+		cmd.clearRefusal(ctx)
 	}
-	s, err := cmd.markedSettings(ctx, t, confload.Start)
+	s, err := cmd.settingsWithBootstrapPermit(ctx, t, confload.Start)
 	if err != nil {
 		return none, err
 	}
-	cmd.spendMark(s)
+	cmd.revokeBootstrapPermit(s)
 	s.Policy.Standby, s.Policy.Promotes, s.Policy.StartsEtcd = cmd.standby, cmd.promotes, t.StartsEtcd()
 	h, err := cmd.openToStart(s, t)
 	if err != nil {
 		return none, err
 	}
 	defer h.Close()
-	if !cmd.retry { // the next try may find another data dir
+	if !cmd.retry { // a sandbox is permanent, and the next attempt may use another data directory
 		if err := cmd.confineHost(h, rightsToApply(s, t, cmd.metricsDir)); err != nil {
 			return none, err
 		}
@@ -168,7 +170,7 @@ func (cmd *applyCmd) configure(ctx context.Context, h *host.Host, t *etcdunit.Ta
 		return plan, err
 	}
 	if plan.Step == joiner.StepEmit {
-		if err := confload.Renew(h.Settings.Certs); err != nil { // a spare may have waited for months
+		if err := confload.Renew(h.Settings.Certs); err != nil { // a standby host may have waited for months
 			return plan, err
 		}
 		t.Etcd.Release, t.Etcd.Binary = h.Last.EtcdRelease, h.Etcd.Chosen.Etcd
@@ -190,14 +192,14 @@ func (cmd *applyCmd) configure(ctx context.Context, h *host.Host, t *etcdunit.Ta
 	return plan, h.Finish(plan)
 }
 
-// writeMetrics writes how apply ended, if --metrics-dir is set. A failure does not change
-// the decision.
-func (cmd *applyCmd) writeMetrics(plan joiner.Plan, ended error) {
+// writeMetrics writes the result of apply to --metrics-dir, if that is set. A failure to write does
+// not change the decision.
+func (cmd *applyCmd) writeMetrics(plan joiner.Plan, runErr error) {
 	dir := cmd.metricsDir
 	if dir == "" {
 		return
 	}
-	text, err := render.MetricsText(render.DecisionMetrics(plan, exit.Code(ended), time.Now()))
+	text, err := render.MetricsText(render.DecisionMetrics(plan, exit.Code(runErr), time.Now()))
 	if err == nil {
 		err = writeMetrics(dir, decisionMetricsFile, text)
 	}

@@ -9,8 +9,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestGate: --gate ends with 255 if another try may help, and keeps the code if a human
-// is needed. An ExecCondition= takes all codes below 255 for a final no.
+// TestGate: --gate exits with status 255 if a retry may help, and keeps the original status if an
+// operator is needed. systemd does not retry after an ExecCondition= that exits with a status below
+// 255.
 func TestGate(t *testing.T) {
 	t.Parallel()
 	foreign := []string{"-discovery=ftp://x/y"}

@@ -70,9 +70,9 @@ func (cmd *authCmd) enable(ctx context.Context, _ *cli.Command) error {
 	})
 }
 
-// asAdmin connects to the cluster as etcd's user root, on any host that has the secret. The work may
-// write below one directory.
-func (a *app) asAdmin(ctx context.Context, writes string, work func(*host.Host, *etcdauth.Cluster) error) error {
+// asAdmin runs work while it is connected to the cluster as etcd's user root. That is possible on any
+// host that has the secret. The sandbox allows work to write only below writableDir.
+func (a *app) asAdmin(ctx context.Context, writableDir string, work func(*host.Host, *etcdauth.Cluster) error) error {
 	h, err := a.openReadOnly(ctx, false)
 	if err != nil {
 		return err
@@ -81,7 +81,7 @@ func (a *app) asAdmin(ctx context.Context, writes string, work func(*host.Host, 
 	if h.Settings.CAs == nil {
 		return errNoSecret()
 	}
-	if err := a.confineHost(h, rightsToWatch().AlsoWriting(writes)); err != nil {
+	if err := a.confineHost(h, rightsToWatch().AlsoWriting(writableDir)); err != nil {
 		return err
 	}
 	cluster, err := h.DialAdmin(ctx)

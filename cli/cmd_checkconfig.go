@@ -51,7 +51,7 @@ func (a *app) checkConfig(ctx context.Context, _ *cli.Command, asJSON bool) erro
 	if conf == nil {
 		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: run elastic-etcd setup, or write /etc/elastic-etcd/elastic-etcd.conf (there is an example in /usr/share/elastic-etcd/elastic-etcd.conf.example)"))
 	}
-	all := slices.Concat(findings(ctx, conf, err), upkeepFindings(conf), firewallFindings(ctx, conf))
+	all := slices.Concat(findings(ctx, conf, err), maintenanceFindings(conf), firewallFindings(ctx, conf))
 	write := conf.WriteFindings
 	if asJSON {
 		write = conf.WriteFindingsJSON
@@ -65,7 +65,7 @@ func (a *app) checkConfig(ctx context.Context, _ *cli.Command, asJSON bool) erro
 	return nil
 }
 
-// findings returns what is wrong with a configuration, which was read with the error err.
+// findings returns the problems of a configuration. err is the error from reading it.
 func findings(ctx context.Context, conf *conffile.Config, err error) []conffile.Finding {
 	all := conf.Mistakes(err, knownNames())
 	if slices.ContainsFunc(all, conffile.IsMistake) {
@@ -84,7 +84,7 @@ func checkSettings(ctx context.Context, conf *conffile.Config) []conffile.Findin
 	defer t.Close()
 	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf), t.CheckSlips(conf), t.CheckDependents(ctx))
 	s, err := configuredSettings(ctx, conf, t.AtNextStart(conf))
-	all = append(all, checkPasswordFiles(conf)...) // after the settings, which say with whose rights a file is read
+	all = append(all, checkPasswordFiles(conf)...) // must follow the settings, which determine with whose permissions a file is read
 	if err == nil {
 		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s), confload.CheckCompaction(conf, s))
 		all = append(all, sandboxFindings(ctx, conf, t.Manager, s)...)
@@ -107,7 +107,7 @@ func configuredSettings(ctx context.Context, conf *conffile.Config, t *etcdunit.
 	return configuredSettingsWith(ctx, conf, t, nil)
 }
 
-// configuredSettingsWith is configuredSettings with more variables.
+// configuredSettingsWith is like configuredSettings, but also applies the variables in env.
 func configuredSettingsWith(ctx context.Context, conf *conffile.Config, t *etcdunit.Target, env environ.Vars) (settings.Settings, error) {
 	a := &app{hostRoot: conf.Root, env: env}
 	flags := a.root().Flags
@@ -120,10 +120,10 @@ func configuredSettingsWith(ctx context.Context, conf *conffile.Config, t *etcdu
 		return settings.Settings{}, err
 	}
 	a.options.Fleet.Draft = conf.Secret
-	return a.rehearsedSettings(ctx, t)
+	return a.dryRunSettings(ctx, t)
 }
 
-// settingsFindings returns the problems of settings that are well-formed.
+// settingsFindings returns the problems that remain after the settings have been parsed successfully.
 func settingsFindings(s settings.Settings) []conffile.Finding {
 	var all []conffile.Finding
 	for _, text := range s.Warnings {
@@ -147,16 +147,18 @@ func settingsFindings(s settings.Settings) []conffile.Finding {
 	return all
 }
 
-// etcdFindings returns what would keep etcd from starting, or the members from trusting it.
+// etcdFindings returns the problems that would keep etcd from starting, or the other members from
+// trusting it.
 func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Settings) (all []conffile.Finding) {
 	etcd := etcdbin.Program{Source: s.Etcd}
-	release, _ := etcd.Release(ctx) // without it, only the rules of all versions apply
+	release, _ := etcd.Release(ctx) // if it is unknown, only the checks for all versions apply
 	if lack := etcd.Lack(release.Version); lack != nil {
 		all = append(all, conffile.Finding{Text: lack.Text + ": " + lack.Hint})
 	}
 	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: etcd.Itself(), Package: etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
-		onMissingDisk := s.Unmounted != nil && (p.Flag == "data-dir" || p.Flag == "wal-dir")
-		if conf.Provisional && onMissingDisk { // the problem is that of the empty mount point
+		aboutDataDir := p.Flag == "data-dir" || p.Flag == "wal-dir"
+		onMissingDisk := s.Unmounted != nil && aboutDataDir
+		if conf.Provisional && onMissingDisk { // the check has seen only the empty mount point
 			continue
 		}
 		mayPass := conf.Provisional && p.Passing
@@ -164,7 +166,7 @@ func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Setting
 	}
 	faults, _ := s.Next.Certificate(s.OwnCerts, s.Policy.PeerURLs, release.Version, time.Now())
 	for _, fault := range faults {
-		onlyClock := fault.Dated && s.Certs != nil // the start signs anew once the clock is right
+		onlyClock := fault.Dated && s.Certs != nil // the certificate is reissued at the next start once the clock is right
 		all = append(all, conffile.Finding{Place: fault.What, Text: fault.Wrong, Warning: fault.Doubtful || onlyClock})
 	}
 	return all

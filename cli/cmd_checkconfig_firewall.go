@@ -8,14 +8,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
 )
 
-// firewallFindings warns of ports that are closed, or will be after a reboot. It is not among the
-// findings that other commands ask for, because it takes a second and does not affect a start.
+// firewallFindings warns about ports that are closed, or that will be closed after a reboot. Only
+// check-config calls it, because it takes a second and a closed port does not keep etcd from starting.
 func firewallFindings(ctx context.Context, conf *conffile.Config) (all []conffile.Finding) {
 	if conf.Root != "" || !firewall.IsReadable() {
 		return nil
 	}
 	s, err := new(setupChecker).Settings(ctx, conf)
-	if err != nil { // which is a finding already
+	if err != nil { // checkSettings has reported it
 		return nil
 	}
 	for _, f := range host.InspectFirewall(ctx, s, nil) {

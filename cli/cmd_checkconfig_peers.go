@@ -16,10 +16,14 @@ import (
 // peerCheckTimeout bounds the only part of check-config that uses the network.
 const peerCheckTimeout = 10 * time.Second
 
-// peerFindings shows etcd's peer certificate to the members that run. Without a certificate it
-// sends nothing, and without a cluster it finds nothing: that may be yet to be founded.
+// peerFindings presents etcd's peer certificate to the running members, and reports those that reject
+// it. If etcd has no certificate, it sends nothing. It is not a problem if no cluster answers, because
+// the cluster may not have been bootstrapped yet.
 func peerFindings(ctx context.Context, s settings.Settings) (all []conffile.Finding) {
-	if s.Dialer == nil || s.Dialer.Cert == "" && !s.Dialer.AutoTLS {
+	if s.Dialer == nil {
+		return nil
+	}
+	if hasCertificate := s.Dialer.Cert != "" || s.Dialer.AutoTLS; !hasCertificate {
 		return nil
 	}
 	s.SkipsDeniedData = true

@@ -10,7 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
-// sandboxFindings returns the paths that a unit of elastic-etcd cannot use.
+// sandboxFindings reports the configured paths that the sandbox of one of elastic-etcd's units makes
+// inaccessible.
 func sandboxFindings(ctx context.Context, conf *conffile.Config, m etcdunit.Manager, s settings.Settings) []conffile.Finding {
 	p := conffile.Paths{
 		Reads:    []string{s.Policy.DataDir, s.Policy.WALDir, s.Client.CA, s.Client.Cert, s.Client.Key, s.Peer.CA, s.Peer.Cert, s.Peer.Key},

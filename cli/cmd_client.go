@@ -83,7 +83,7 @@ EXAMPLE:
 			&cli.BoolFlag{Name: "replace", Destination: &cmd.replace, Usage: "replace the permissions of an existing client; it also gets a new password, unless --out contains its current one"},
 			cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag(),
 		},
-		DisableSliceFlagSeparator: true, // a key may have a comma
+		DisableSliceFlagSeparator: true, // a key may contain a comma
 		Action:                    cmd.withWholeConfig(cmd.add),
 	})
 }
@@ -147,7 +147,7 @@ func (cmd *clientCmd) renew(ctx context.Context, c *cli.Command) error {
 	})
 }
 
-// name returns the argument. It also rejects a wrong -o, before anything is changed.
+// name returns the argument NAME. It also rejects an invalid -o, before anything is changed.
 func (cmd *clientCmd) name(c *cli.Command) (string, error) {
 	name, err := argument(c, "NAME")
 	if err == nil {
@@ -159,7 +159,7 @@ func (cmd *clientCmd) name(c *cli.Command) (string, error) {
 	return name, etcdauth.CheckReserved(name)
 }
 
-// issue lets write fill --out, and prints the result.
+// issue calls write to create the client's files in --out, and prints the result.
 func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.Host, *etcdauth.Cluster, etcdauth.Out) (etcdauth.Issued, error)) error {
 	installedIn, err := etcdauth.InstalledIn(cmd.installedIn)
 	if err != nil {
@@ -181,7 +181,7 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 			h.Reporter.Log.Warn(warning)
 		}
 		size := cmp.Or(cluster.Status.Cluster.Size, h.Settings.Policy.Size)
-		if h.Settings.Policy.Group { // its size is a maximum
+		if h.Settings.Policy.Group { // a group's cluster size is only an upper limit
 			size, _ = h.Last.Discovery.GroupMinimum()
 		}
 		if voters := cluster.Status.Voters; voters < size {

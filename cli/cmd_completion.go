@@ -33,8 +33,8 @@ EXAMPLES, for ~/.bashrc, ~/.zshrc (below compinit), ~/.config/fish/config.fish a
 	})
 }
 
-// completeCommand is what the completion scripts call. Its arguments are the words up to the
-// cursor. It prints each possible completion with a tab and its description.
+// completeCommand is the hidden command that the completion scripts call. Its arguments are the words
+// up to the cursor. It prints each possible completion, followed by a tab and a description.
 func completeCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:            "complete",

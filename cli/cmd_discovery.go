@@ -237,7 +237,7 @@ func (cmd *discoveryDeleteCmd) run(ctx context.Context, c *cli.Command) error {
 	return tokens.Delete(ctx, c.Args().First(), cmd.secretFile, cmd.tls, cmd.env)
 }
 
-// openToken connects to the token of the command line and its cluster.
+// openToken connects to the discovery token that the command line names, and to the token's cluster.
 func (a *app) openToken(c *cli.Command) (*host.Host, error) {
 	if c.Args().Len() > 1 {
 		return nil, exit.Usagef("%q: pass only one token at a time", c.Args().Slice())

@@ -55,8 +55,8 @@ func (cmd *discoveryServeCmd) serviceFlags() []cli.Flag {
 	)
 }
 
-// storeFlags say where the discovery service keeps its data. Their variables differ
-// from those of a host that uses a service.
+// storeFlags say where the discovery service stores its data. Their variables have names of their own,
+// so that they do not collide with those of a host that uses a discovery service.
 func (cmd *discoveryServeCmd) storeFlags() []cli.Flag {
 	o := &cmd.service
 	return help.Group("Store",

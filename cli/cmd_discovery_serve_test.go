@@ -129,8 +129,8 @@ func TestDiscoveryServeLogsDates(t *testing.T) {
 	}
 }
 
-// TestDiscoveryServeProbes: the service warns at once of a store that is down or wants
-// a password, and serves as soon as the store answers.
+// TestDiscoveryServeProbes: the service warns immediately if its store is down or requires a password,
+// and serves as soon as the store answers.
 func TestDiscoveryServeProbes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
@@ -189,7 +189,7 @@ func TestDiscoveryServeDamaged(t *testing.T) {
 	}
 }
 
-// TestDiscoveryServeForeign: so does the database of an etcd.
+// TestDiscoveryServeForeign: the service refuses to open etcd's own database.
 func TestDiscoveryServeForeign(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "db")
 	db, err := bbolt.Open(path, 0o600, nil)
@@ -205,8 +205,8 @@ func TestDiscoveryServeForeign(t *testing.T) {
 	}
 }
 
-// TestQuotaFlags: an address has a quota, except behind a load balancer. Explicit flags
-// always count.
+// TestQuotaFlags: an address has a quota, except behind a load balancer. Explicit flags always take
+// precedence.
 func TestQuotaFlags(t *testing.T) {
 	for _, c := range []struct {
 		env  []string

@@ -88,13 +88,14 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return exit.Refused(err)
 	}
-	if ctx.Err() != nil { // then the members only seem to be down
+	if ctx.Err() != nil { // after an interruption, the members would wrongly appear to be down
 		return exit.NotNow(context.Cause(ctx))
 	}
-	end := withHintsInFile(h, host.StatusExit(h.Settings.Policy, o, facts.Present.Status, func(joiner.Status) error { return nil }))
+	statusErr := withHintsInFile(h, host.StatusExit(h.Settings.Policy, o, facts.Present.Status, func(joiner.Status) error { return nil }))
 	knowsCluster := facts.Present.Status.Voters > 0 || o.Disk.MemberID != 0
-	if refused := end != nil && exit.Code(end) != joiner.ExitNotNow; refused || !knowsCluster {
-		return end
+	refused := statusErr != nil && exit.Code(statusErr) != joiner.ExitNotNow
+	if refused || !knowsCluster {
+		return statusErr
 	}
 	facts.Since, facts.Until, facts.Host = since, until, ownHost
 	facts.Present.Proxy = proxy
@@ -108,27 +109,29 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	switch {
 	case !report.NeedsAction():
-		return end
-	case end == nil:
+		return statusErr
+	case statusErr == nil:
 		return exit.Silently(exit.CodeFindings)
 	}
-	return exit.With(exit.CodeFindings, whyNoQuorum(report, joiner.WhyNot(h.Settings.Policy, o).Reason, end))
+	return exit.With(exit.CodeFindings, whyNoQuorum(report, joiner.WhyNot(h.Settings.Policy, o).Reason, statusErr))
 }
 
-// whyNoQuorum returns the line that follows a report without a quorum. The error of status is kept only if it
-// may know more than the report, as about a denied access.
-func whyNoQuorum(r doctor.Report, reason joiner.Reason, ofStatus error) error {
+// whyNoQuorum returns the error to print after the report if there is no quorum. It keeps the error
+// that status would return only if that error may add something to the report, for example that access
+// was denied.
+func whyNoQuorum(r doctor.Report, reason joiner.Reason, statusErr error) error {
+	unreachable := reason == joiner.ClusterNoQuorum || reason == joiner.ClusterUnreachable
 	switch {
 	case r.QuorumLost:
 		return fmt.Errorf("etcd has no quorum: the report says what to do (%s)", reason)
-	case r.ExplainsNoQuorum() && (reason == joiner.ClusterNoQuorum || reason == joiner.ClusterUnreachable):
+	case r.ExplainsNoQuorum() && unreachable:
 		return fmt.Errorf("this host cannot reach a quorum: the report says what to check (%s)", reason)
 	}
-	return ofStatus
+	return statusErr
 }
 
-// period returns the times of --since and --until. until is zero for a report that reaches to the present.
-// An empty period is an error, because it would look like good health.
+// period returns the times of --since and --until. until is zero if the report extends to the present.
+// An empty period is an error, because its report would look like that of a healthy cluster.
 func (cmd *doctorCmd) period(hasSince bool, now time.Time) (since, until time.Time, err error) {
 	if since, err = timespec.Parse(cmd.since, now); err != nil {
 		return since, until, exit.Usagef("--since=%q: %v", cmd.since, err)
@@ -139,7 +142,8 @@ func (cmd *doctorCmd) period(hasSince bool, now time.Time) (since, until time.Ti
 	if cmd.until == "" {
 		return since, until, nil
 	}
-	switch until, err = timespec.Parse(cmd.until, now); {
+	until, err = timespec.Parse(cmd.until, now)
+	switch {
 	case err != nil:
 		return since, until, exit.Usagef("--until=%q: %v", cmd.until, err)
 	case !until.Before(now):
@@ -153,7 +157,8 @@ func (cmd *doctorCmd) period(hasSince bool, now time.Time) (since, until time.Ti
 	return since, until, nil
 }
 
-// describeHost finds out how this host would get a history.
+// describeHost collects what the report needs in order to explain how to record a history on this
+// host.
 func (cmd *doctorCmd) describeHost(ctx context.Context, c *cli.Command, t *etcdunit.Target) doctor.Host {
 	h := doctor.Host{HistoryDir: cmd.options.HistoryDir, Root: os.Geteuid() == 0, Configured: cmd.host != nil, Maintain: cmd.maintainLine(c)}
 	if h.Configured && t.Manager != nil {
@@ -165,13 +170,14 @@ func (cmd *doctorCmd) describeHost(ctx context.Context, c *cli.Command, t *etcdu
 	return h
 }
 
-// maintainLine returns the command maintain with the flags and variables of this one. It leaves out those of the
-// discovery, which a member does not need, and which may be secret.
+// maintainLine returns a command line for maintain with the flags and variables of this run. It omits
+// the discovery flags, which a member does not need and which may be secret.
 func (cmd *doctorCmd) maintainLine(c *cli.Command) string {
 	line := "elastic-etcd maintain"
 	for _, f := range slices.Concat(c.Root().Flags, c.Flags) {
 		name := f.Names()[0]
-		given := f.IsSet() && (cmd.host == nil || slices.Contains(cmd.host.Overridden, name))
+		notFromFile := cmd.host == nil || slices.Contains(cmd.host.Overridden, name)
+		given := f.IsSet() && notFromFile
 		if given && !strings.HasPrefix(name, "discovery") && !slices.Contains([]string{"o", "v", "since", "until"}, name) {
 			line += " --" + name + "=" + format.ShellWord(fmt.Sprint(c.Value(name)))
 		}

@@ -23,7 +23,8 @@ type endpointsCmd struct {
 	accept string
 }
 
-// The flags have no variables: on a member that has a file configured, the command must still print.
+// endpointsCommand defines flags without variables. Otherwise it would not print the list on a member
+// whose configuration names an endpoints file.
 func endpointsCommand(a *app) *cli.Command {
 	cmd := &endpointsCmd{app: a}
 	f := &cmd.file
@@ -63,8 +64,8 @@ EXIT STATUS:
 	})
 }
 
-// endpointsChoreFlags are the flags of maintain for its endpoints file.
-func (a *app) endpointsChoreFlags(f *endpoints.File) []cli.Flag {
+// endpointsFileFlags are the flags with which maintain keeps an endpoints file up to date.
+func (a *app) endpointsFileFlags(f *endpoints.File) []cli.Flag {
 	return []cli.Flag{
 		a.stringFlag(&f.Path, "endpoints-file", "", "keep the voters' client URLs up to date in this `file`"),
 		a.stringFlag(&f.Format.Kind, "endpoints-format", "text", "`text|env|json`: format of --endpoints-file"),
@@ -74,8 +75,8 @@ func (a *app) endpointsChoreFlags(f *endpoints.File) []cli.Flag {
 	}
 }
 
-// confineWithFile is confineHost for a command that may also write an endpoints file. It does nothing
-// if a program follows, which may need other rights.
+// confineWithFile is like confineHost, for a command that may also write an endpoints file. It sets up
+// no sandbox if a program is run after the write, because that program may need other access.
 func (a *app) confineWithFile(h *host.Host, r sandbox.Rights, f endpoints.File) error {
 	switch {
 	case f.Path == "":
@@ -91,13 +92,17 @@ func (cmd *endpointsCmd) check(c *cli.Command) (accept joiner.ID, err error) {
 	if err := cmp.Or(noArguments(c), f.Format.Check("-o", "--variable")); err != nil {
 		return 0, err
 	}
+	namesFile := f.Path != "" && !strings.HasSuffix(f.Path, "/")
 	switch {
-	case c.IsSet("write") && (f.Path == "" || strings.HasSuffix(f.Path, "/")):
+	case c.IsSet("write") && !namesFile:
 		return 0, exit.Usagef("--write=%s does not name a file", f.Path)
 	case f.Program != "" && f.Path == "":
 		return 0, exit.Usagef("--run needs --write, because the program is run when the file changes")
-	case cmd.accept != "" && (accept.UnmarshalText([]byte(cmd.accept)) != nil || accept == 0):
-		return 0, exit.Usagef("--accept=%s is not a cluster ID in hexadecimal", cmd.accept)
+	}
+	if cmd.accept != "" {
+		if err := accept.UnmarshalText([]byte(cmd.accept)); err != nil || accept == 0 {
+			return 0, exit.Usagef("--accept=%s is not a cluster ID in hexadecimal", cmd.accept)
+		}
 	}
 	f.Env, f.Log = cmd.env, cmd.stderr
 	f.Program, err = backup.TrustedProgram("--run", f.Program)
@@ -126,9 +131,9 @@ func (cmd *endpointsCmd) run(ctx context.Context, c *cli.Command) error {
 	observe := func(ctx context.Context) (joiner.Status, joiner.Observation, error) {
 		return host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 	}
-	list, unknown := endpoints.Find(ctx, h.Settings, observe, last, accept)
+	list, findErr := endpoints.Find(ctx, h.Settings, observe, last, accept)
 	switch {
-	case unknown != nil:
+	case findErr != nil:
 	case cmd.file.Path == "":
 		warnOfOmitted(h, list)
 		return cmd.show("the endpoints", cmd.file.Format.Render(list))
@@ -142,8 +147,8 @@ func (cmd *endpointsCmd) run(ctx context.Context, c *cli.Command) error {
 			h.Reporter.Log.Infof("wrote %s to %s", strings.Join(list.URLs, ","), cmd.file.Path)
 		}
 	}
-	_, err = cmd.file.Notify(ctx, last) // one that has failed need not wait for the cluster
-	return cmp.Or(err, unknown)
+	_, err = cmd.file.Notify(ctx, last) // retry a failed program even if the cluster is unreachable
+	return cmp.Or(err, findErr)
 }
 
 func warnOfOmitted(h *host.Host, list endpoints.List) {

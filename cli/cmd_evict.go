@@ -97,8 +97,8 @@ func (cmd *evictCmd) openToEvict(ctx context.Context, who string) (*host.Host, e
 	s.Etcd = etcdbin.Source{Given: true} // its version does not matter
 	hostname, _ := os.Hostname()
 	s.Policy.Evicts, s.Policy.Name = who, cmp.Or(s.Policy.Name, hostname)
-	// The run needs an identity of its own: the member of this host may hold an intent to join or to
-	// promote, and two runs must not share an intent.
+	// This run needs its own identity for the membership lock. This host's member may be holding that
+	// lock in order to join or to be promoted, and two runs must never share it.
 	s.Policy.Own, s.Policy.OwnName = []string{"evict-" + rand.Text()}, s.Policy.Name
 	return cmd.open(s)
 }

@@ -150,7 +150,7 @@ func TestPicture(t *testing.T) {
 	}
 }
 
-// TestHistory: a run that ends keeps its decision, without the token.
+// TestHistory: a run saves its final decision, without the token.
 func TestHistory(t *testing.T) {
 	t.Parallel()
 	dir, discovery := filepath.Join(t.TempDir(), "new"), deadDiscovery(t)
@@ -171,8 +171,7 @@ func TestHistory(t *testing.T) {
 	}
 }
 
-// TestHistoryFails: a directory that cannot be written changes nothing but for one
-// warning.
+// TestHistoryFails: an unwritable history directory causes one warning, and has no other effect.
 func TestHistoryFails(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "file")

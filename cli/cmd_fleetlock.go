@@ -51,12 +51,12 @@ func (cmd *fleetLockCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 	log.Infof("answering FleetLock clients at http://%s", l.Addr())
 	logging.Notify(daemon.SdNotifyReady)
-	return fleetlock.Serve(ctx, l, log, cmd.ofMember((*host.Host).MayReboot), cmd.ofMember((*host.Host).IsBack))
+	return fleetlock.Serve(ctx, l, log, cmd.reconnecting((*host.Host).MayReboot), cmd.reconnecting((*host.Host).IsBack))
 }
 
-// ofMember returns a Question that connects to the cluster anew each time, because the settings and
-// the members change while the service runs.
-func (cmd *fleetLockCmd) ofMember(ask func(*host.Host, context.Context) (bool, joiner.Plan, error)) fleetlock.Question {
+// reconnecting returns a Question that reconnects to the cluster for every request, because the settings
+// and the members can change while the service is running.
+func (cmd *fleetLockCmd) reconnecting(ask func(*host.Host, context.Context) (bool, joiner.Plan, error)) fleetlock.Question {
 	return func(ctx context.Context) (yes bool, plan joiner.Plan, err error) {
 		h, _, disconnect, err := cmd.connect(ctx, cmd.asMember(cmd.options.WithoutDeadAfter()))
 		if err != nil {

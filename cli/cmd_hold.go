@@ -40,7 +40,7 @@ EXIT STATUS:
 }
 
 func (cmd *holdCmd) run(ctx context.Context, _ *cli.Command) error {
-	if !cmd.release && cmd.isSwitchedOff(ctx) {
+	if !cmd.release && cmd.onlyHoldUnitStops(ctx) {
 		log, err := cmd.logger()
 		if err == nil {
 			log.Infof("not taking the restart lock: %s is being stopped, but the host and etcd keep running", generator.HoldUnit)
@@ -56,9 +56,10 @@ func (cmd *holdCmd) run(ctx context.Context, _ *cli.Command) error {
 	})
 }
 
-// isSwitchedOff reports whether this is the ExecStop= of the hold unit while etcd keeps running, as for
-// systemctl disable --now. Nothing would end that hold. If systemd does not say, a shutdown is assumed.
-func (cmd *holdCmd) isSwitchedOff(ctx context.Context) bool {
+// onlyHoldUnitStops reports whether this run is the ExecStop= of the hold unit while etcd keeps running,
+// as with systemctl disable --now. In that case nothing would ever release the restart lock. If
+// systemd gives no answer, it assumes that the host is shutting down.
+func (cmd *holdCmd) onlyHoldUnitStops(ctx context.Context) bool {
 	if cmd.env.Get("SERVICE_RESULT") == "" { // systemd sets it for the commands that stop a unit
 		return false
 	}

@@ -16,8 +16,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// leaveAtPowerOff is the ExecStop= of the leave unit. A host whose etcd runs and cannot leave takes the
-// quorum with it, so it saves a snapshot. It does that itself, because systemd starts no unit during a shutdown.
+// leaveAtPowerOff is the ExecStop= of the leave unit. If etcd is running and its member cannot leave,
+// the power-off costs the cluster its quorum, so this function saves a snapshot. It cannot leave that
+// to the snapshot unit, because systemd starts no units during a shutdown.
 func (a *app) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
 	log, err := a.logger()
 	if err != nil {
@@ -53,9 +54,11 @@ func (a *app) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
 	return errors.Join(a.withTextOrJSON(save.run)(ctx, c), err)
 }
 
-// powersOff trusts its caller on a host without systemd, where only a shutdown script passes --at-poweroff.
+// powersOff reports whether the host is powering off. Without systemd it assumes so, because there
+// only a shutdown script passes --at-poweroff.
 func powersOff(ctx context.Context) (bool, error) {
-	// This is the test of sd_booted(3). Such a host may have other files in /run/systemd, as those of elogind.
+	// This is the same test as in sd_booted(3). A host without systemd may still have other files in
+	// /run/systemd, such as those of elogind.
 	if _, err := os.Stat(sysroot.Path(generator.RuntimeDir)); errors.Is(err, fs.ErrNotExist) {
 		return true, nil
 	}
@@ -77,8 +80,9 @@ func (a *app) configuredSnapshot() (*snapshotSaveCmd, error) {
 	return save, nil
 }
 
-// leavesInstead reports whether this is the ExecStop= of a unit on a host of a group that powers off. A
-// restart lock would only delay that host, and those that leave with it.
+// leavesInstead reports whether this run is a unit's ExecStop= on a host with --group that is powering
+// off. Such a host leaves the cluster, so a restart lock would only delay it and the other hosts that
+// are leaving at the same time.
 func (cmd *holdCmd) leavesInstead(ctx context.Context) bool {
 	if !cmd.options.Fleet.Group || cmd.env.Get("SERVICE_RESULT") == "" {
 		return false

@@ -88,7 +88,7 @@ EXIT STATUS:
 			a.stringFlag(&cmd.defrag.hours, "defrag-hours", "", "defragment only during this daily time `window`, such as 22:30-04:00"),
 			a.stringFlag(&cmd.defrag.despite, "defrag-despite", "", "defragment despite these comma-separated `risks`: few-members (the other voters are not a quorum, so clients may have to wait), defect (this etcd version can corrupt its data)"),
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
-		}, a.endpointsChoreFlags(&cmd.file)...),
+		}, a.endpointsFileFlags(&cmd.file)...),
 		Action: a.withWholeConfig(a.withTextOrJSON(cmd.run)),
 	})
 }
@@ -110,8 +110,8 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) er
 		return err
 	}
 	defer disconnect()
-	if !cmd.dryRun { // promote may have come before etcd had data
-		cmd.spendMark(h.Settings)
+	if !cmd.dryRun { // promote does this too, but may have run before etcd had data
+		cmd.revokeBootstrapPermit(h.Settings)
 	}
 	if err := cmd.confineWithFile(h, rightsToMaintain(h.Settings), cmd.file); err != nil {
 		return err
@@ -120,9 +120,10 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) er
 		defrag.Quota = maintain.QuotaOf(h.Settings.EtcdConf)
 	}
 	cmd.file.Env, cmd.file.Log = cmd.env, cmd.stderr
-	run := maintain.Run{Host: h, Endpoints: cmd.file, Defrag: defrag, DryRun: cmd.dryRun, Hashes: cmd.hashes, Open: cmd.openForOrder, Unit: t, Version: version()}
+	run := maintain.Run{Host: h, Endpoints: cmd.file, Defrag: defrag, DryRun: cmd.dryRun, Hashes: cmd.hashes, Open: cmd.openForRollout, Unit: t, Version: version()}
 	report, failed := run.All(ctx)
-	if len(report.Done) == 0 && !asJSON && (failed != nil || logging.UnderJournal()) { // no line every minute
+	omitEmptyReport := failed != nil || logging.UnderJournal() // the timer must not log a line every minute
+	if len(report.Done) == 0 && !asJSON && omitEmptyReport {
 		return failed
 	}
 	if err := report.Write(cmd.stdout, asJSON); err != nil {
@@ -131,8 +132,9 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) er
 	return failed
 }
 
-// renewAnyway renews the certificates in a run that ends with a wrong setting of another chore. A
-// typing error there must not let them expire. The next good run reports what fails here.
+// renewAnyway renews the certificates in a run that fails because another task has an invalid setting.
+// A typo in such a setting must not let the certificates expire. Errors are ignored here, because the
+// next run with valid settings reports them.
 func (cmd *maintainCmd) renewAnyway(ctx context.Context) {
 	t, err := cmd.etcdUnit(ctx)
 	if err != nil {

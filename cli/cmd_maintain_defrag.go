@@ -8,10 +8,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// defragOptions are the flags of maintain for its defragmentation.
+// defragOptions are the flags of maintain that control defragmentation.
 type defragOptions struct{ when, hours, despite string }
 
-// read returns the settings of the defragmentation, or nil if it is off.
+// read returns the defragmentation settings, or nil if defragmentation is disabled.
 func (o defragOptions) read(env environ.Vars) (*joiner.Defrag, error) {
 	hours, err := joiner.ParseHours(o.hours)
 	if err != nil {
@@ -25,7 +25,8 @@ func (o defragOptions) read(env environ.Vars) (*joiner.Defrag, error) {
 		}
 		d.Despite = append(d.Despite, risk)
 	}
-	switch variable := environ.OfFlag("defrag"); {
+	variable := environ.OfFlag("defrag")
+	switch {
 	case d.Now && env.Get(variable) == "now":
 		return nil, exit.Usagef("%s=now would defragment every minute: remove it, and run: elastic-etcd maintain --defrag=now", variable).About("defrag")
 	case o.when == "no":

@@ -8,7 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// freeSpace is maintain --nospace. Unlike the chores, it runs on any host that reaches the cluster.
+// freeSpace implements maintain --nospace. Unlike the other maintenance tasks, it runs on any host
+// that reaches the cluster.
 func (cmd *maintainCmd) freeSpace(ctx context.Context, asJSON bool) error {
 	h, err := cmd.openReadOnly(ctx, false)
 	if err != nil {

@@ -24,8 +24,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The files in --metrics-dir. apply writes one and metrics the other, so that neither
-// shows what the other saw long ago.
+// The files in --metrics-dir. apply and metrics each write their own file, so that neither command
+// republishes values that the other observed long ago.
 const (
 	decisionMetricsFile = "elastic-etcd-decision.prom"
 	statusMetricsFile   = "elastic-etcd-status.prom"
@@ -73,7 +73,7 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 	defer disconnect()
 	needs, comparisons := rightsForMetrics(cmd.options, h.Settings, cmd.env, cmd.dir), statedir.ComparisonsOf(h.Settings.HistoryDir)
-	needs.Reads = sandbox.Distinct(append(needs.Reads, string(comparisons), statedir.VitalsDir(h.Settings.HistoryDir), "/sys")...) // a reading has etcd's cgroup and disk
+	needs.Reads = sandbox.Distinct(append(needs.Reads, string(comparisons), statedir.VitalsDir(h.Settings.HistoryDir), "/sys")...) // a health sample reads etcd's cgroup and disk
 	if err := cmd.confineHost(h, needs); err != nil {
 		return err
 	}
@@ -108,10 +108,11 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 	return cmd.deliver("the metrics", text)
 }
 
-// factsTimeout leaves a slow cluster more time than doctor does, and is well within the limit of the unit.
+// factsTimeout gives a slow cluster more time than doctor does, but is well within the timeout of the
+// metrics unit.
 const factsTimeout = 15 * time.Second
 
-// factsForMetrics returns the facts of doctor for an observation that is already made.
+// factsForMetrics gathers the facts that doctor needs, reusing the observation o.
 func factsForMetrics(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation) doctor.Facts {
 	ctx, cancel := context.WithTimeout(ctx, factsTimeout)
 	defer cancel()
@@ -142,7 +143,7 @@ func risksOf(r doctor.Report) (all []render.Risk) {
 	return all
 }
 
-// writeMetrics replaces a file atomically, so that node_exporter never reads a part of it.
+// writeMetrics replaces a file atomically, so that node_exporter never reads a partial file.
 func writeMetrics(dir, name string, text []byte) error {
 	if _, err := atomicfile.Write(filepath.Join(dir, name), text, 0o644); err != nil {
 		return exit.WriteFailed(fmt.Errorf("metrics: %w", err))

@@ -60,7 +60,8 @@ func (cmd *planCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	if last := &r.Plans[len(r.Plans)-1]; cmd.host != nil && cmd.common.format == "text" {
+	last := &r.Plans[len(r.Plans)-1]
+	if cmd.host != nil && cmd.common.format == "text" {
 		last.Hint = environ.InFile(last.Hint, last.HintFlags())
 	}
 	var b bytes.Buffer
@@ -70,8 +71,8 @@ func (cmd *planCmd) run(ctx context.Context, _ *cli.Command) error {
 	if _, err := cmd.stdout.Write(b.Bytes()); err != nil {
 		return exit.Unexpected(fmt.Errorf("write the plan: %w", err))
 	}
-	if code := r.Plans[len(r.Plans)-1].Exit; code != joiner.ExitDone {
-		return exit.Silently(code)
+	if last.Exit != joiner.ExitDone {
+		return exit.Silently(last.Exit)
 	}
 	return nil
 }
@@ -88,7 +89,7 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	if err := t.CheckEnvironment(); err != nil {
 		return decisionlog.Report{}, err
 	}
-	s, err := cmd.markedSettings(ctx, t, confload.Rehearsal)
+	s, err := cmd.settingsWithBootstrapPermit(ctx, t, confload.Rehearsal)
 	if err != nil {
 		return decisionlog.Report{}, err
 	}
@@ -113,7 +114,7 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	return decisionlog.NewReport(s.Policy, o, plans), nil
 }
 
-// replay decides on the observation of an earlier plan.
+// replay repeats the decision on the observation that an earlier plan has saved.
 func replay(file string) (decisionlog.Report, error) {
 	r, err := decisionlog.Read(file)
 	if err != nil {

@@ -52,7 +52,7 @@ EXAMPLE, in etcd's unit:
 			&cli.BoolFlag{Name: "retry", Destination: &cmd.retry, Usage: "after --timeout, retry every 5 s until the promotion succeeds or is refused"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
-			a.ignoresConfig = cmd.noBlock // it runs in a unit, which has the configuration as variables
+			a.ignoresConfig = cmd.noBlock // --no-block runs in etcd's unit, which passes the configuration as variables
 			return a.withWholeConfig(withoutArguments(cmd.run))(ctx, c)
 		},
 	})
@@ -62,7 +62,7 @@ func (cmd *promoteCmd) run(ctx context.Context, _ *cli.Command) error {
 	if !cmd.noBlock {
 		return cmd.promoteWithRetry(ctx)
 	}
-	if flag := secretIn(cmd.args); flag != "" {
+	if flag := flagWithPassword(cmd.args); flag != "" {
 		return exit.Usagef("--no-block starts a unit with this command line, which every user can read: move the password in %s to a file (--password-file), or to a variable in an EnvironmentFile= of the unit", flag)
 	}
 	if cmd.common.unit == "" {
@@ -73,11 +73,11 @@ func (cmd *promoteCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	defer t.Close()
-	return cmd.startBeside(ctx, t)
+	return cmd.startTransientUnit(ctx, t)
 }
 
-// promoteWithRetry repeats the promotion if --retry is given. systemd cannot do that, because version
-// 239 does not let a transient unit tell a temporary failure from a final one.
+// promoteWithRetry repeats the promotion if --retry is given. We cannot leave that to systemd, because
+// in version 239 a transient unit cannot distinguish a temporary failure from a final one.
 func (cmd *promoteCmd) promoteWithRetry(ctx context.Context) error {
 	for {
 		err := cmd.withOwnMember(ctx, cmd.options, func(h *host.Host, t *etcdunit.Target) error { return cmd.promote(ctx, h, t) })
@@ -98,19 +98,20 @@ func (cmd *promoteCmd) promoteWithRetry(ctx context.Context) error {
 	}
 }
 
-// promote completes a start: that of a learner, and that of a cluster which is to get auth.
+// promote does the work that follows a start of etcd. It promotes a learner, and enables
+// authentication in a newly bootstrapped cluster.
 func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
 	if err := cmd.confineHost(h, rightsToMaintain(h.Settings)); err != nil {
 		return err
 	}
-	cmd.restrict = nil // the limits last, and the kernel stacks only 16 of them
+	cmd.restrict = nil // do not sandbox again on a retry: the kernel stacks at most 16 Landlock rulesets
 	plan, err := h.RunAsMember(ctx, t, joiner.RunPromotion)
 	if err == nil && plan.Exit == joiner.ExitDone {
 		h.WarnOfOpenPorts(ctx, h.Last)
 		restart.RefreshNote(ctx, h, t)
 		upgrade.PublishIfReady(ctx, h)
 		err = h.AwaitAuth(ctx)
-		if lost := h.Serving().Recheck(ctx); lost != nil { // the command that has restarted etcd may be gone
+		if lost := h.Serving().Recheck(ctx); lost != nil { // the command that restarted etcd may have exited before it could check
 			h.Reporter.Log.Warn(lost)
 		}
 	}
@@ -120,8 +121,8 @@ func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *etcdunit.Ta
 	return cmd.finish(h, plan)
 }
 
-// startBeside runs the same command line in a transient unit.
-func (cmd *promoteCmd) startBeside(ctx context.Context, t *etcdunit.Target) error {
+// startTransientUnit runs the same command line in a transient unit.
+func (cmd *promoteCmd) startTransientUnit(ctx context.Context, t *etcdunit.Target) error {
 	log, err := cmd.logger()
 	if err != nil {
 		return err
@@ -137,37 +138,39 @@ func (cmd *promoteCmd) startBeside(ctx context.Context, t *etcdunit.Target) erro
 	return nil
 }
 
-// withRetry returns the command line with --retry in the place of --no-block.
+// withRetry returns the command line with --retry instead of --no-block.
 func withRetry(args []string) []string {
 	return append(slices.DeleteFunc(slices.Clone(args), func(arg string) bool {
 		name, _, _ := strings.Cut(strings.TrimLeft(arg, "-"), "=")
-		return arg == "--" || (strings.HasPrefix(arg, "-") && (name == "no-block" || name == "retry"))
+		isReplaced := strings.HasPrefix(arg, "-") && slices.Contains([]string{"no-block", "retry"}, name)
+		return arg == "--" || isReplaced
 	}), "--retry")
 }
 
-// secretIn returns the flag of a command line that contains a password.
-func secretIn(args []string) string {
+// flagWithPassword returns the flag in args whose value contains a password, or "" if there is none.
+func flagWithPassword(args []string) string {
 	for i, arg := range args {
 		name, value, given := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		if !given && i+1 < len(args) {
 			value = args[i+1]
 		}
+		isUser := name == "user" || name == "discovery-user"
 		switch {
 		case !strings.HasPrefix(arg, "-"):
-		case name == "discovery-password", (name == "user" || name == "discovery-user") && strings.Contains(value, ":"):
+		case name == "discovery-password", isUser && strings.Contains(value, ":"):
 			return "--" + name
 		}
 	}
 	return ""
 }
 
-// envForUnit returns the variables that the transient unit needs. Every user can read the
-// environment of a unit, so passwords are left out. They come from the EnvironmentFile= of etcd's
-// unit, or from --password-file.
+// envForUnit returns the variables that the transient unit needs. It omits passwords, because every
+// user can read a unit's environment. The unit gets them from the EnvironmentFile= of etcd's unit, or
+// from --password-file.
 func envForUnit(env []string) []string {
 	return slices.DeleteFunc(slices.Clone(env), func(kv string) bool {
 		name, value, _ := strings.Cut(kv, "=")
-		return !strings.HasPrefix(name, environ.Prefix) || strings.HasSuffix(name, "_PASSWORD") ||
-			strings.HasSuffix(name, "_USER") && strings.Contains(value, ":")
+		userWithPassword := strings.HasSuffix(name, "_USER") && strings.Contains(value, ":")
+		return !strings.HasPrefix(name, environ.Prefix) || strings.HasSuffix(name, "_PASSWORD") || userWithPassword
 	})
 }

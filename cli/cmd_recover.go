@@ -40,7 +40,8 @@ EXAMPLE, if n2 and n3 are permanently lost:
 	})
 }
 
-// refuseRecovery logs why a command of recover goes no further, and returns its exit code.
+// refuseRecovery logs why a recover command refuses to continue, and returns an error with the exit
+// status for a refusal.
 func (a *app) refuseRecovery(r recovery.Refusal) error {
 	log, err := a.logger()
 	if err != nil {

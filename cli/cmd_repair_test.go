@@ -82,8 +82,8 @@ func TestRepairKeepsData(t *testing.T) {
 	}
 }
 
-// TestRepairOver: a repair that a crash cut short after the archive is complete, and
-// names the archive.
+// TestRepairOver: if a repair crashed after it archived the data, the next one reports that it is
+// complete, and names the archive.
 func TestRepairOver(t *testing.T) {
 	dir := t.TempDir()
 	archive := filepath.Join(dir, "member.removed-20260101T000000Z")

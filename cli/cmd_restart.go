@@ -59,7 +59,7 @@ EXIT STATUS:
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.restart.DryRun, Usage: "only print what would be done, and change nothing"},
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		},
-		Action: a.withWholeConfig(a.whileAttended(a.withTextOrJSON(cmd.run))),
+		Action: a.withWholeConfig(a.cancelOnHangup(a.withTextOrJSON(cmd.run))),
 	})
 }
 

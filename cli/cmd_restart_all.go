@@ -11,10 +11,10 @@ import (
 )
 
 func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
-	o := rolloutexec.Options{Title: "restart --all", DryRun: cmd.restart.DryRun, Yes: cmd.restart.Yes, IgnorePatroni: cmd.ignorePatroni, Own: servingPart{restartPart{h, t}, h, t}}
-	return cmd.giveOrders(ctx, h, o, func(s *rolloutexec.Session) error {
+	o := rolloutexec.Options{Title: "restart --all", DryRun: cmd.restart.DryRun, Yes: cmd.restart.Yes, IgnorePatroni: cmd.ignorePatroni, Own: servingGuard{restartHandler{h, t}, h, t}}
+	return cmd.coordinateRollout(ctx, h, o, func(s *rolloutexec.Session) error {
 		restart.WarnOfAllDependents(ctx, h, t, s.Status())
-		if cmd.restart.IgnoreLostEndpoints && !cmd.restart.DryRun { // a host without a change takes no turn
+		if cmd.restart.IgnoreLostEndpoints && !cmd.restart.DryRun { // here too, because a host that needs no restart is skipped
 			if err := h.Serving().Forget(ctx); err != nil {
 				return err
 			}
@@ -23,16 +23,18 @@ func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit
 	})
 }
 
-// restartPart is what a host does for restart --all.
-type restartPart struct {
+// restartHandler carries out this host's share of restart --all.
+type restartHandler struct {
 	h *host.Host
 	t *etcdunit.Target
 }
 
-func (p restartPart) Check(ctx context.Context, task rollout.Task) (due bool, err error) {
-	// Only the turn reloads systemd, and then sees what has changed in the files of the unit.
-	if canTell := p.t.Manager != nil && p.t.Unit.Up && !p.t.Unit.Stale; task.IfChanged && canTell {
-		_, _ = p.h.Observe(ctx) // only the cluster shows a downgrade; Changed does without it
+func (p restartHandler) Check(ctx context.Context, task rollout.Task) (due bool, err error) {
+	// systemd is reloaded only in Do. If the unit's files have changed since the last reload, this
+	// check cannot see how, and has to assume that a restart is due.
+	canCompare := p.t.Manager != nil && p.t.Unit.Up && !p.t.Unit.Stale
+	if task.IfChanged && canCompare {
+		_, _ = p.h.Observe(ctx) // needed only to detect a downgrade, so Changed also works if it fails
 		if changes, err := restart.Changed(ctx, p.h, p.t); err == nil && len(changes) == 0 {
 			return false, nil
 		}
@@ -40,7 +42,7 @@ func (p restartPart) Check(ctx context.Context, task rollout.Task) (due bool, er
 	return true, restart.Check(ctx, p.h, p.t)
 }
 
-func (p restartPart) Do(ctx context.Context, task rollout.Task) error {
+func (p restartHandler) Do(ctx context.Context, task rollout.Task) error {
 	_, err := restart.Run(ctx, p.h, p.t, restart.Options{Yes: task.Outage, IfChanged: task.IfChanged, IgnoreLostEndpoints: task.IgnoreLostEndpoints})
 	return err
 }

@@ -63,7 +63,7 @@ EXAMPLE:
 		},
 		Action: a.withWholeConfig(cmd.run),
 
-		DisableSliceFlagSeparator: true, // a path may have a comma
+		DisableSliceFlagSeparator: true, // a path may contain a comma
 	})
 }
 
@@ -103,7 +103,7 @@ func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command) (r disaster.
 	if cmd.bumpGiven {
 		r.Bump = new(int64(cmd.bump))
 	}
-	if _, err = cmd.findEtcdutl(ctx, joiner.Version{}); err != nil { // before gigabytes are read
+	if _, err = cmd.findEtcdutl(ctx, joiner.Version{}); err != nil { // fail early, before gigabytes are read
 		return r, err
 	}
 	if r.File, r.Snapshot, err = source.Open(ctx); err != nil {

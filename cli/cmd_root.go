@@ -81,22 +81,22 @@ func (cmd *printCmd) print(ctx context.Context, h *host.Host, out output) error 
 	return h.Finish(plan)
 }
 
-// formatYAML is etcd's configuration file with the decision in it.
+// formatYAML prints etcd's configuration file with the decision merged in.
 const formatYAML unitfile.Format = "yaml"
 
 // output is the format of the configuration.
 type output struct {
 	format  unitfile.Format
 	options unitfile.Options
-	etcd    *etcdunit.Target // has the settings of the configuration file, for formatYAML
+	etcd    *etcdunit.Target // the settings from etcd's configuration file, for formatYAML
 }
 
 func (o output) render(c joiner.EtcdConfig) ([]byte, error) {
-	nested := o.format == unitfile.JSON && len(c.More) > 0 // a file has the TLS settings in sections
+	nested := o.format == unitfile.JSON && len(c.More) > 0 // etcd's configuration file nests the TLS settings in sections
 	if o.format != formatYAML && !nested {
 		return unitfile.Render(o.format, c, o.options)
 	}
-	if _, err := unitfile.Render(unitfile.JSON, c, o.options); err != nil { // the same values are refused
+	if _, err := unitfile.Render(unitfile.JSON, c, o.options); err != nil { // reject the same values as the other formats
 		return nil, err
 	}
 	if nested {

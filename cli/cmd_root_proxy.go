@@ -12,12 +12,12 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// noProxyLines returns what the output needs so that an etcd with the environment of this process
-// bypasses its proxy. If the format cannot set a variable, it warns instead.
+// noProxyLines returns the lines to add to the output so that etcd bypasses the proxy that is set in
+// this process's environment. If the output format cannot set a variable, it logs a warning instead.
 func (cmd *printCmd) noProxyLines(ctx context.Context, h *host.Host, out output, c joiner.EtcdConfig) []byte {
 	f := h.Settings.ProxyFacts(h.Last, c)
 	f.Vars = proxyenv.Read(cmd.env.Get)
-	f.Shared = out.format == unitfile.DropIn // the unit may pull an image
+	f.Shared = out.format == unitfile.DropIn // the unit may need the proxy to pull an image
 	f.Verdict = f.Probe(ctx)
 	value := f.NoProxy()
 	if value == "" {

@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// secretEditCommand is what elastic-etcd-secret@.service runs. maintain reads the reason of a failure
-// from the status of that unit.
+// secretEditCommand is the hidden command that elastic-etcd-secret@.service runs. It reports a failure
+// in the unit's status text, where maintain reads it.
 func secretEditCommand(a *app) *cli.Command {
 	edit := a.withWholeConfig(a.editSecretFile)
 	return a.command(&cli.Command{

@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// rotationCommands returns the commands below secret that serve a rotation.
+// rotationCommands returns the subcommands of secret that are used in a rotation.
 func rotationCommands(a *app) []*cli.Command {
 	return []*cli.Command{
 		secretRotateCommand(a),
@@ -72,7 +72,8 @@ func (a *app) readSecrets() (secret.CAs, error) {
 	return cas, nil
 }
 
-// withoutDropped leaves out a secret that this host knows to be dropped, unless the file has no other.
+// withoutDropped omits a secret that this host knows the cluster has dropped, unless it is the only
+// secret in the file.
 func (a *app) withoutDropped(cas secret.CAs) secret.CAs {
 	dir := a.options.Fleet.TLSDir
 	switch {
@@ -97,7 +98,7 @@ func (a *app) printCAs(_ context.Context, _ *cli.Command) error {
 		return err
 	}
 	var text []byte
-	for _, ca := range a.withoutDropped(cas) { // the empty line is for a file without a final newline, to which this is appended
+	for _, ca := range a.withoutDropped(cas) { // the leading newline allows appending to a file that lacks a final one
 		text = fmt.Appendf(text, "\n# the CA of the secret %s\n%s", ca.ID, secret.CertificatePEM(ca.Cert))
 	}
 	return a.deliver("the CAs", text)
@@ -107,7 +108,7 @@ func (a *app) printCAs(_ context.Context, _ *cli.Command) error {
 func (a *app) editSecrets(edit func(all secret.CAs, id string) (secret.CAs, error)) cli.ActionFunc {
 	return func(_ context.Context, c *cli.Command) error {
 		id, file := c.Args().First(), a.options.Fleet.SecretFile
-		if c.Args().Len() != 1 || !secret.IsID(id) { // it is not quoted: it may be the secret itself
+		if c.Args().Len() != 1 || !secret.IsID(id) { // do not print the argument: it may be the secret itself
 			return exit.Usagef("pass the ID of a secret: the eight characters that elastic-etcd status and elastic-etcd secret ca show")
 		}
 		before, err := a.readSecrets()

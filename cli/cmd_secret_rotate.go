@@ -63,7 +63,7 @@ EXIT STATUS:
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the remaining steps, and change nothing"},
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		},
-		Action: a.withWholeConfig(a.whileAttended(withoutArguments(cmd.run))),
+		Action: a.withWholeConfig(a.cancelOnHangup(withoutArguments(cmd.run))),
 	})
 }
 
@@ -76,27 +76,28 @@ func (cmd *rotateCmd) run(ctx context.Context, _ *cli.Command) error {
 	if cmd.options.Fleet.SecretFile == "" {
 		return exit.Refused(errors.New("this host has no secret to rotate: run this as root on a member of a cluster that has one"))
 	}
-	return cmd.withOwnMember(ctx, cmd.options.WithoutDeadAfter(), func(h *host.Host, t *etcdunit.Target) error { return cmd.walk(ctx, h, t) })
+	return cmd.withOwnMember(ctx, cmd.options.WithoutDeadAfter(), func(h *host.Host, t *etcdunit.Target) error { return cmd.rotate(ctx, h, t) })
 }
 
-func (cmd *rotateCmd) walk(ctx context.Context, h *host.Host, t *etcdunit.Target) (err error) {
+func (cmd *rotateCmd) rotate(ctx context.Context, h *host.Host, t *etcdunit.Target) (err error) {
 	cluster := &secretrotate.Cluster{Host: h, File: cmd.options.Fleet.SecretFile}
 	cluster.Result = rolloutexec.Result{Command: rotateTitle, DryRun: cmd.dryRun, Orders: []rolloutexec.Outcome{}}
 	cluster.Begin = func(ctx context.Context, first rollout.Task) (*rolloutexec.Session, error) {
-		s, err := rolloutexec.Begin(ctx, h, rolloutexec.Options{Title: rotateTitle, DryRun: cmd.dryRun, Yes: cmd.yes, IgnorePatroni: cmd.ignorePatroni, Own: cmd.parts(h, t)[first.Verb]})
+		s, err := rolloutexec.Begin(ctx, h, rolloutexec.Options{Title: rotateTitle, DryRun: cmd.dryRun, Yes: cmd.yes, IgnorePatroni: cmd.ignorePatroni, Own: cmd.rolloutHandlers(h, t)[first.Verb]})
 		if err == nil {
 			restart.WarnOfAllDependents(ctx, h, t, s.Status())
 		}
 		return s, err
 	}
-	w := secretrotate.Walk{World: cluster, File: cluster.File, Command: cmd.again(), DryRun: cmd.dryRun, Confirmed: rotation.Confirmation(cmd.clientsHave)}
+	w := secretrotate.Walk{World: cluster, File: cluster.File, Command: cmd.commandToContinue(), DryRun: cmd.dryRun, Confirmed: rotation.Confirmation(cmd.clientsHave)}
 	w.Announce = func(title string) { h.Reporter.Log.Info(title) }
 	if w.Applications, err = cluster.Applications(ctx); err != nil {
 		return err
 	}
 	if cmd.common.format != "json" && cmd.isOnTerminal() {
 		w.Ask = func(ctx context.Context, q secretrotate.Question) bool {
-			// The answer may take hours, in which the hosts must do their upkeep and obey other orders.
+			// The user may take hours to answer. Finish the rolling operation first, so that the hosts
+			// can do their maintenance and take part in other rolling operations in the meantime.
 			cluster.End(ctx, nil)
 			return cmd.confirms(ctx, q.String()+"Does every application have these files? [y/N] ")
 		}
@@ -111,8 +112,9 @@ func (cmd *rotateCmd) walk(ctx context.Context, h *host.Host, t *etcdunit.Target
 	return failed
 }
 
-// again returns the command with the consents that this run has got.
-func (cmd *rotateCmd) again() string {
+// commandToContinue returns the command line that continues the rotation, with the confirmation
+// flags of this run.
+func (cmd *rotateCmd) commandToContinue() string {
 	line := "elastic-etcd " + rotateTitle
 	if cmd.yes {
 		line += " --yes"
@@ -123,14 +125,14 @@ func (cmd *rotateCmd) again() string {
 	return line
 }
 
-func (cmd *rotateCmd) write(orders rolloutexec.Result, result secretrotate.Result) error {
+func (cmd *rotateCmd) write(rollouts rolloutexec.Result, result secretrotate.Result) error {
 	if cmd.common.format == "json" {
 		return format.WriteJSON(cmd.stdout, struct {
 			rolloutexec.Result
 			Rotation secretrotate.Result `json:"rotation"`
-		}{orders, result})
+		}{rollouts, result})
 	}
-	if err := orders.Write(cmd.stdout, false); err != nil {
+	if err := rollouts.Write(cmd.stdout, false); err != nil {
 		return err
 	}
 	_, err := io.WriteString(cmd.stdout, result.Text(cmd.dryRun))
@@ -147,7 +149,8 @@ func (a *app) isOnTerminal() bool {
 	return isFile && isTerminal(stderr) && isTerminal(os.Stdin)
 }
 
-// confirms asks a question on the terminal. Anything but a yes is a no, and so is a signal.
+// confirms asks a yes-or-no question on the terminal. A signal, or any answer other than yes, means
+// no.
 func (a *app) confirms(ctx context.Context, question string) bool {
 	fmt.Fprint(a.stderr, question)
 	line, _ := exit.OnSignal(ctx, func() (string, error) { return bufio.NewReader(os.Stdin).ReadString('\n') })

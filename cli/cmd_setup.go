@@ -133,7 +133,7 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error
 	return err
 }
 
-// checkUnitOnly rejects the flags that --unit-only would drop.
+// checkUnitOnly rejects the flags that would have no effect with --unit-only.
 func checkUnitOnly(r setup.Request) error {
 	dropped := slices.DeleteFunc(r.Flags.Names(), func(flag string) bool { return flag == "unit" || flag == "etcd-version" })
 	if r.DailySnapshot != "" {
@@ -148,10 +148,11 @@ func checkUnitOnly(r setup.Request) error {
 	return nil
 }
 
-// maxSecretInput bounds what is read of a pipe, in bytes.
+// maxSecretInput is the maximum number of bytes to read from a pipe.
 const maxSecretInput = 64 << 10
 
-// readSecret reads -secret-file once, so it may be a pipe. It returns nil without the flag.
+// readSecret reads --secret-file only once, so that it can be a pipe. It returns nil if the flag is
+// not set.
 func (cmd *setupCmd) readSecret() (secret.CAs, error) {
 	path := cmd.options.Fleet.SecretFile
 	if path == "" {
@@ -192,7 +193,7 @@ func readSecretOnce(path string) (secret.CAs, error) {
 
 // awaitService waits until etcd serves, and then says whether other hosts can connect to it.
 func (cmd *setupCmd) awaitService(ctx context.Context, report *setup.Report, s settings.Settings, asJSON bool) error {
-	if asJSON { // the report comes only after a wait that the firewall may prolong
+	if asJSON { // warn now: the report is printed after the wait, which the firewall may prolong
 		for _, warning := range report.Firewall {
 			cmd.complain("warning: " + warning)
 		}
@@ -226,7 +227,7 @@ func (cmd *setupCmd) wait(ctx context.Context, report setup.Report, s settings.S
 	return w.Wait(ctx)
 }
 
-// setupChecker checks as check-config does, and remembers the settings that it has read.
+// setupChecker runs the checks of check-config for setup, and keeps the settings that it has read.
 type setupChecker struct{ settings settings.Settings }
 
 func (c *setupChecker) Settings(ctx context.Context, draft *conffile.Config) (settings.Settings, error) {
@@ -246,13 +247,14 @@ func (*setupChecker) Draft(ctx context.Context, draft *conffile.Config, t *etcdu
 func (*setupChecker) Host(ctx context.Context) ([]string, error) {
 	conf, err := conffile.Read("")
 	if conf == nil {
-		return checkHost(ctx) // which says why
+		return checkHost(ctx) // it explains why there is no configuration
 	}
 	conf.Provisional = true
-	return sortFindings(findings(ctx, conf, err))
+	return splitFindings(findings(ctx, conf, err))
 }
 
-// withoutPlaceholders reads the settings again if they were derived before the address or DNS was there.
+// withoutPlaceholders reads the settings again if they were derived before the host's address or a DNS
+// record was available.
 func withoutPlaceholders(ctx context.Context, s settings.Settings) settings.Settings {
 	if s.Awaited == "" {
 		return s
@@ -265,9 +267,9 @@ func withoutPlaceholders(ctx context.Context, s settings.Settings) settings.Sett
 	return s
 }
 
-// checkDraft checks a configuration that is not written yet. That the unit does not call
-// elastic-etcd is no mistake then.
+// checkDraft checks a configuration that has not been written yet. At that point it is not a mistake
+// that etcd's unit does not call elastic-etcd.
 func checkDraft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) (warnings []string, err error) {
 	unwired := t.CheckWiring(draft)
-	return sortFindings(slices.DeleteFunc(findings(ctx, draft, nil), func(f conffile.Finding) bool { return slices.Contains(unwired, f) }))
+	return splitFindings(slices.DeleteFunc(findings(ctx, draft, nil), func(f conffile.Finding) bool { return slices.Contains(unwired, f) }))
 }

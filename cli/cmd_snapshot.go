@@ -107,7 +107,7 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 		return err
 	}
 	defer h.Close()
-	if program == "" { // a program may need any right
+	if program == "" { // the program of --run may need any access, so it gets no sandbox
 		if err := cmd.confineHost(h, rightsToWatch().AlsoWriting(to.Dir)); err != nil {
 			return err
 		}
@@ -136,15 +136,16 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 // uploadMetricsFile is the file in --metrics-dir that snapshot save writes.
 const uploadMetricsFile = "elastic-etcd-upload.prom"
 
-// expectUpload writes the metric before the first upload, so that there is an alert if none ever
-// succeeds.
+// expectUpload creates the metric before the first upload, so that an alert fires even if no upload
+// ever succeeds.
 func (cmd *snapshotSaveCmd) expectUpload(log *logrus.Logger) {
 	if _, err := os.Stat(filepath.Join(cmd.metricsDir, uploadMetricsFile)); err != nil {
 		cmd.recordUpload(log, time.Time{})
 	}
 }
 
-// recordUpload only warns if it fails, because the snapshot matters more than its metric.
+// recordUpload writes the time of the last successful upload. A failure is only a warning, because the
+// snapshot matters more than its metric.
 func (cmd *snapshotSaveCmd) recordUpload(log *logrus.Logger, succeeded time.Time) {
 	if cmd.program == "" || cmd.metricsDir == "" {
 		return
@@ -184,7 +185,7 @@ EXIT STATUS:
 		Flags:  []cli.Flag{identityFlag(), a.formatFlag()},
 		Action: a.checkSnapshot,
 
-		DisableSliceFlagSeparator: true, // a path may have a comma
+		DisableSliceFlagSeparator: true, // a path may contain a comma
 	})
 }
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestSnapshotUsage: what is no snapshot needs a human, and wrong usage is named.
+// TestSnapshotUsage: a file that is not a snapshot is refused, and a usage error names its cause.
 func TestSnapshotUsage(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "backup.db")

@@ -26,7 +26,7 @@ import (
 type statusCmd struct {
 	*app
 	watching, canStop, defects bool
-	ownRestart                 []string // why this host's etcd waits for a restart
+	ownRestart                 []string // the reasons why this host's etcd needs a restart
 }
 
 func statusCommand(a *app) *cli.Command {
@@ -96,17 +96,17 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err := cmd.confineHost(h, needs); err != nil {
 		return err
 	}
-	ends := host.ExitIfFragile
+	exitFor := host.ExitIfFragile
 	if cmd.canStop {
-		ends = host.ExitUnlessCanStop
+		exitFor = host.ExitUnlessCanStop
 	}
 	if cmd.watching {
-		return cmd.watch(ctx, h, show, ends)
+		return cmd.watch(ctx, h, show, exitFor)
 	}
-	return cmd.once(ctx, h, show, ends)
+	return cmd.once(ctx, h, show, exitFor)
 }
 
-func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat, ends func(joiner.Status) error) error {
+func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat, exitFor func(joiner.Status) error) error {
 	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 	if err != nil {
 		return exit.Refused(err)
@@ -117,7 +117,7 @@ func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat,
 		if warning := render.LoginsWarning(h.KeptLogins(ctx, s)); warning != "" {
 			h.Reporter.Log.Warn(warning)
 		}
-		if !cmd.canStop { // scripts repeat that
+		if !cmd.canStop { // skip the slow checks: scripts run --can-stop in a loop
 			h.WarnOfOpenPorts(ctx, o)
 			for _, dead := range risk.OfGateways(s, h.DeadGateways(ctx, s)) {
 				h.Reporter.Log.Warn(logging.WithHint(format.Printable(dead.Text), dead.Remedy))
@@ -130,15 +130,16 @@ func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat,
 			return exit.Unexpected(err)
 		}
 	}
-	return withHintsInFile(h, host.StatusExit(h.Settings.Policy, o, s, ends))
+	return withHintsInFile(h, host.StatusExit(h.Settings.Policy, o, s, exitFor))
 }
 
-// withHintsInFile makes an error advise settings instead of flags, if this host has a configuration.
-func withHintsInFile(h *host.Host, end error) error {
-	if f := (*exit.Error)(nil); h.Reporter.Configured && errors.As(end, &f) && f.Err != nil {
+// withHintsInFile rewrites the advice in an error to name configuration variables instead of flags, if
+// this host has a configuration file.
+func withHintsInFile(h *host.Host, result error) error {
+	if f := (*exit.Error)(nil); h.Reporter.Configured && errors.As(result, &f) && f.Err != nil {
 		f.Err = errors.New(environ.InFile(f.Err.Error(), f.HintFlags))
 	}
-	return end
+	return result
 }
 
 func (cmd *statusCmd) print(s joiner.Status, show statusFormat) error {
@@ -152,20 +153,20 @@ func (cmd *statusCmd) print(s joiner.Status, show statusFormat) error {
 	return nil
 }
 
-// watch shows the status until a signal ends it.
-func (cmd *statusCmd) watch(ctx context.Context, h *host.Host, show statusFormat, ends func(joiner.Status) error) error {
+// watch refreshes the status until a signal interrupts it.
+func (cmd *statusCmd) watch(ctx context.Context, h *host.Host, show statusFormat, exitFor func(joiner.Status) error) error {
 	p := &h.Settings.Policy
 	if p.DeadAfter = joiner.Duration(cmd.options.DeadAfter); p.DeadAfter <= 0 {
 		return exit.Usagef("--dead-after=%s must be longer than zero", p.DeadAfter).About("dead-after")
 	}
 	scr := render.NewScreen(cmd.stdout, cmd.env)
 	if _, terminal := render.TerminalSize(cmd.stderr); terminal && cmd.logOptions.Dir == "" {
-		h.Reporter.Log.SetOutput(io.Discard) // the log would be in the middle of the screen
+		h.Reporter.Log.SetOutput(io.Discard) // log lines would garble the screen
 	}
-	return host.Watch(ctx, *p, h.Observe, ends, func(s joiner.Status, end error) error {
+	return host.Watch(ctx, *p, h.Observe, exitFor, func(s joiner.Status, result error) error {
 		if cmd.common.format == "json" {
 			return cmd.print(s, show)
 		}
-		return scr.Draw(render.FrameOf(*p, s, end, time.Now()))
+		return scr.Draw(render.FrameOf(*p, s, result, time.Now()))
 	})
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// secrets asks the members which secrets they trust and sign with. Without a secret it asks nobody.
+// secrets asks the members which secrets they trust and which one they sign with. If this host has no
+// secret, it sends no requests.
 func (cmd *statusCmd) secrets(ctx context.Context, h *host.Host, status joiner.Status) (found render.Secrets) {
 	if h.Settings.CAs == nil {
 		return found
@@ -38,7 +39,7 @@ func (cmd *statusCmd) secrets(ctx context.Context, h *host.Host, status joiner.S
 	return found
 }
 
-// withSecrets adds them to a format.
+// withSecrets returns a format that prints the state of the secrets along with the status.
 func (cmd *statusCmd) withSecrets(show statusFormat, secrets render.Secrets) statusFormat {
 	if cmd.common.format == "json" {
 		return secrets.StatusJSON

@@ -1,90 +1,105 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"io"
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-type upgradeCheckCmd struct {
+type upgradeCmd struct {
 	*app
-	to string
+	to                    string
+	thisHost, yes, dryRun bool
+	ignorePatroni         bool
 }
 
-func upgradeCheckCommand(a *app) *cli.Command {
-	cmd := &upgradeCheckCmd{app: a}
+func upgradeCommand(a *app) *cli.Command {
+	cmd := &upgradeCmd{app: a}
 	return a.command(&cli.Command{
-		Name:      "upgrade-check",
-		Usage:     "check whether this host can switch to another etcd version now",
-		UsageText: "elastic-etcd upgrade-check [--to VERSION] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
-		Description: `Run this on each host before you upgrade or downgrade its etcd manually, for example in a
-container. In other cases, elastic-etcd upgrade performs all the steps for you. This command
-changes nothing, and prints what to run next.
+		Name:      "upgrade",
+		Usage:     "upgrade all members to another etcd version, one at a time",
+		UsageText: "elastic-etcd upgrade --to VERSION [--this-host] [--yes] [--dry-run] " + help.GlobalOptions,
+		Description: `Install the elastic-etcd-etcd-MINOR packages on all hosts, and then run this command on one
+member of a cluster that has a secret. It prints the upgrade path, which goes through every
+minor version in between. Every host checks its packages, settings and data against the whole
+path. The command then saves a snapshot, and performs a rolling restart for each minor version.
+It does not edit any settings. After an interruption, run it again to continue.
 
-It exits with status 0 if all of the following are true:
-- The version is compatible with the cluster. It is the same minor version, the next one, or an
-  older one for which etcd's own downgrade has been enabled.
-- All members report their version, and none has a known defect that affects the upgrade.
-- The new etcd would neither fail on one of this host's settings, nor ignore a setting that
-  currently has an effect.
-- No other host is stopping its etcd or changing the membership.
-- All other members are healthy.
-- The other members keep a quorum. A cluster of one or two voters is an exception: it is
-  unavailable until etcd is back.
+It can also switch a cluster from the distribution's etcd to these packages, or to a newer patch
+release. It downgrades only after you have run etcdctl downgrade enable.
 
-EXAMPLE:
-   elastic-etcd upgrade-check --to=3.6.16`,
+With --this-host, it upgrades only this host's member, by at most one minor version. That needs
+no secret, and is safe to run on all hosts simultaneously.
+
+EXAMPLES:
+   elastic-etcd upgrade --to=3.7 --dry-run
+   elastic-etcd upgrade --this-host --to=3.6
+
+EXIT STATUS:
+    0   the upgrade is complete, or there was nothing to do
+   75   a host is down or busy, or the command was interrupted; run it again
+   78   a host lacks a package or needs a different setting, its etcd has failed, or the upgrade
+        causes an outage and --yes is missing`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "to", Destination: &cmd.to, Usage: "`version` that you plan to install, or the minor version of an installed package (default: the version of the installed etcd)"},
-			a.formatFlag(),
-			a.unitFlag(),
-			a.configFlag(),
+			&cli.StringFlag{Name: "to", Destination: &cmd.to, Usage: "target `version`: a minor version such as 3.7, or an exact release, which must be installed"},
+			&cli.BoolFlag{Name: "this-host", Destination: &cmd.thisHost, Usage: "upgrade only this host's member, by at most one minor version"},
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "accept the outages that the restarts cause in a cluster of one or two voters"},
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the upgrade path and check this host; change nothing"},
+			ignorePatroniFlag(&cmd.ignorePatroni),
+			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		},
-		Action: a.withReadableConfig(a.withTextOrJSON(cmd.run)),
+		Action: a.withWholeConfig(a.cancelOnHangup(a.withTextOrJSON(cmd.run))),
 	})
 }
 
-func (cmd *upgradeCheckCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
-	h, t, disconnect, err := cmd.connect(ctx, cmd.openToCheck)
+func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
+	if cmd.to == "" {
+		return exit.Usagef("no target version was given: pass --to=MINOR, such as --to=3.7")
+	}
+	goal, err := upgrade.ParseGoal(cmd.to)
+	if err != nil {
+		return exit.Usagef("--to: %w", err)
+	}
+	errNoUnit := exit.Usagef("no systemd unit is known to run etcd: pass --unit=UNIT, or upgrade manually with the help of elastic-etcd upgrade-check")
+	h, t, disconnect, err := cmd.connect(ctx, cmd.asMemberInUnit(errNoUnit))
 	if err != nil {
 		return err
 	}
 	defer disconnect()
-	plan, err := upgrade.CheckByHand(ctx, h, t, cmd.env)
+	run := upgrade.Run{Member: cmd.upgradeHandler(h, t), Goal: goal, Yes: cmd.yes, IgnorePatroni: cmd.ignorePatroni, Root: cmd.hostRoot, Snapshots: backup.BeforeUpgrade(cmd.env), Out: cmd.stdout}
+	run.DryRun, run.Snapshots.Meter = cmd.dryRun, cmd.meter(h.Reporter.Log)
+	if asJSON {
+		run.Out = io.Discard
+	}
+	do := run.WholeCluster
+	if cmd.thisHost {
+		do = run.ThisHost
+	}
+	result, failed := do(ctx) // without Landlock, because the checks run each etcd
+	if asJSON {
+		err = format.WriteJSON(cmd.stdout, result)
+	} else {
+		err = result.WriteText(cmd.stdout)
+	}
 	if err != nil {
-		return err
+		return cmp.Or[error](failed, exit.Unexpected(fmt.Errorf("write the report: %w", err)))
 	}
-	if err := render.Upgrade(cmd.stdout, plan, asJSON); err != nil {
-		return exit.Unexpected(fmt.Errorf("write the result: %w", err))
-	}
-	if plan.Exit != joiner.ExitDone {
-		return h.Finish(plan)
-	}
-	return nil
+	return failed
 }
 
-// openToCheck connects to the cluster of this host. The etcd that may run here is the one
-// of --to, or the one that is installed.
-func (cmd *upgradeCheckCmd) openToCheck(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
-	s, err := confload.Resolve(ctx, cmd.input(t, cmd.options.WithoutDeadAfter()), confload.Observer)
-	if err != nil {
-		return nil, err
-	}
-	if cmd.to != "" {
-		if s.Etcd, err = upgrade.Named(ctx, cmd.to, s.Etcd, etcdbin.Of(cmd.hostRoot, t.Name).Installed()); err != nil {
-			return nil, exit.Usagef("--to: %w", err)
-		}
-	}
-	return cmd.open(s)
+// upgradeHandler returns the handler that upgrades this host's member.
+func (a *app) upgradeHandler(h *host.Host, t *etcdunit.Target) upgrade.Member {
+	return upgrade.Member{Host: h, Unit: t, Packages: etcdbin.Of(a.hostRoot, t.Name)}
 }

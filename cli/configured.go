@@ -16,8 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// dropUntrustedEnv rejects or drops the variables that a user other than root could have set for a
-// process of root.
+// dropUntrustedEnv protects a process that runs as root. It rejects or drops the variables that
+// another user could have set.
 func (a *app) dropUntrustedEnv(ctx context.Context) (err error) {
 	a.env, err = etcdunit.DropUntrustedEnv(ctx, a.env)
 	return err
@@ -34,19 +34,20 @@ func (a *app) withEnv(action cli.ActionFunc) cli.ActionFunc {
 	}
 }
 
-// withReadableConfig wraps a command that changes neither members nor data. It goes on without the
-// configuration files that the user cannot read.
+// withReadableConfig wraps a command that changes neither the membership nor etcd's data. The command
+// runs even if the user cannot read some of the configuration files.
 func (a *app) withReadableConfig(action cli.ActionFunc) cli.ActionFunc {
 	return a.withConfig(action, false)
 }
 
-// withWholeConfig wraps a command that may change members or data, and so must not run on a part of
-// the configuration.
+// withWholeConfig wraps a command that may change the membership or etcd's data, and therefore must
+// not run with an incomplete configuration.
 func (a *app) withWholeConfig(action cli.ActionFunc) cli.ActionFunc {
 	return a.withConfig(action, true)
 }
 
-// withConfig runs a command with the configuration of this host, if that applies to it.
+// withConfig runs a command with this host's configuration, if the command line refers to this host's
+// etcd.
 func (a *app) withConfig(action cli.ActionFunc, changes bool) cli.ActionFunc {
 	return a.withEnv(func(ctx context.Context, c *cli.Command) error {
 		conf, err := a.readConfig(changes)
@@ -73,10 +74,12 @@ func (a *app) readConfig(changes bool) (*conffile.Config, error) {
 		return nil, nil
 	}
 	conf, err := conffile.Read(a.hostRoot)
-	switch {
-	case conf == nil || !a.isAboutHost(conf):
+	if conf == nil || !a.isAboutHost(conf) {
 		return nil, nil
-	case err != nil && (changes || !conffile.OnlyUnreadable(err)):
+	}
+	tolerable := err != nil && !changes && conffile.OnlyUnreadable(err)
+	switch {
+	case err != nil && !tolerable:
 		return nil, exit.Refused(fmt.Errorf("this host's configuration has mistakes, which elastic-etcd check-config lists: %s", format.OneLine(err)))
 	case err != nil:
 		a.complain("part of the configuration was not read: " + format.OneLine(err) + ": run this as root, or pass the settings as flags")
@@ -94,14 +97,14 @@ func (a *app) isAboutHost(conf *conffile.Config) bool {
 	return !a.options.Given.Source
 }
 
-// useConfig gives the flags that are not set yet their values from the configuration. It does so
-// by adding variables behind those of the environment, so the order is: flag, environment, kernel
-// command line, files. A source on the command line replaces all those of the configuration.
+// useConfig sets the flags that are still unset from the configuration. It appends the configuration's
+// variables to those of the environment, so the precedence is: flag, environment, kernel command line,
+// files. A discovery source on the command line replaces all the sources in the configuration.
 func (a *app) useConfig(conf *conffile.Config, flags []cli.Flag) error {
 	conf.Overridden = help.FlagNames(slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool { return !f.IsSet() }))
 	configured := conf.Variables()
 	if a.options.Given.Source {
-		sources := help.Variables(&cli.Command{Flags: slices.Concat(new(app).sourceFlags(), new(app).etcd3Flags())})
+		sources := help.Variables(&cli.Command{Flags: slices.Concat(new(app).sourceFlags(), new(app).v3DiscoveryFlags())})
 		sources = append(sources, environ.OfFlag("hosts"))
 		configured = slices.DeleteFunc(configured, func(kv string) bool {
 			name, _, _ := strings.Cut(kv, "=")

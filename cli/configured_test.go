@@ -41,8 +41,8 @@ func onHost(t *testing.T, root string, env environ.Vars, line string) (code int,
 	return code, out.String(), log.String()
 }
 
-// TestPlainCommands: flag, environment, kernel command line, files and etcd's own
-// settings count in this order.
+// TestPlainCommands: the precedence is flag, environment, kernel command line, files, and etcd's own
+// settings.
 func TestPlainCommands(t *testing.T) {
 	files := map[string]string{
 		"proc/cmdline": "ro elastic_etcd.name=kernel\n",
@@ -77,8 +77,8 @@ func TestPlainCommands(t *testing.T) {
 	}
 }
 
-// TestOtherHost: the configuration of this host does not count for another unit or
-// another cluster, nor if it is switched off.
+// TestOtherHost: this host's configuration is ignored for another unit or another cluster, and if it
+// is disabled.
 func TestOtherHost(t *testing.T) {
 	const conf = "ELASTIC_ETCD_NAME=file\nELASTIC_ETCD_DISCOVERY=http://127.0.0.1:1/x\n"
 	for line, cmdline := range map[string]string{
@@ -127,7 +127,7 @@ func TestBadConfiguration(t *testing.T) {
 	}
 }
 
-// TestUnusableFiles: a file that other users can write, or that is none, is named.
+// TestUnusableFiles: the error names a file that other users can write, or that is not a regular file.
 func TestUnusableFiles(t *testing.T) {
 	for says, spoil := range map[string]func(path string) error{
 		"elastic-etcd.conf can be written by": func(path string) error { return os.Chmod(path, 0o666) },

@@ -65,7 +65,7 @@ func (a *app) asMemberInUnit(errNoUnit error) opener {
 // settings of that start, after adjust has changed them.
 func (a *app) asNextStart(adjust func(*settings.Settings)) opener {
 	return func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
-		s, err := a.rehearsedSettings(ctx, t)
+		s, err := a.dryRunSettings(ctx, t)
 		if err != nil {
 			return nil, err
 		}
@@ -84,7 +84,8 @@ func (a *app) openReadOnly(ctx context.Context, needsData bool) (*host.Host, err
 	return h, nil
 }
 
-// changeOwnMember runs a decision about this host's member. It prints no configuration.
+// changeOwnMember makes and carries out a decision about this host's member, such as to leave. Unlike
+// a start, it prints no configuration for etcd.
 func (a *app) changeOwnMember(ctx context.Context, o settings.Options, decide host.Decision) error {
 	return a.withOwnMember(ctx, o, func(h *host.Host, t *etcdunit.Target) error {
 		if err := a.confineHost(h, rightsOfMember(h.Settings)); err != nil {
@@ -110,6 +111,6 @@ func (a *app) withOwnMember(ctx context.Context, o settings.Options, work func(*
 		return err
 	}
 	defer disconnect()
-	a.spendMark(h.Settings) // promote follows each start
+	a.revokeBootstrapPermit(h.Settings) // promote runs after each start of etcd, and gets here
 	return work(h, t)
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// stringFlag returns a flag that its variable can set, too. So do intFlag, boolFlag and
-// durationFlag.
+// stringFlag returns a flag that can also be set by its environment variable. The same goes for
+// intFlag, boolFlag and durationFlag.
 func (a *app) stringFlag(to *string, name, value, usage string) *cli.StringFlag {
 	return &cli.StringFlag{Name: name, Destination: to, Value: value, Usage: usage, Sources: a.variable(name)}
 }
@@ -33,19 +33,20 @@ func (a *app) durationFlag(to *time.Duration, name string, value time.Duration, 
 	return &cli.DurationFlag{Name: name, Destination: to, Value: value, Usage: usage, Sources: a.variable(name)}
 }
 
-// tracked makes a flag record that the command line or a variable has set it.
+// tracked makes a flag record in set that it was given on the command line or by a variable.
 func tracked[T, C any, V cli.ValueCreator[T, C]](set *bool, f *cli.FlagBase[T, C, V]) cli.Flag {
 	f.Validator = func(T) error { *set = true; return nil }
 	return f
 }
 
-// decisionFlags are the flags that a decision depends on. Many have the names, defaults
-// and variables of the tool of 2016.
+// decisionFlags are the global flags that a decision depends on. Many keep the names, defaults and
+// variables of the original elastic-etcd of 2016.
 func (a *app) decisionFlags() []cli.Flag {
-	return slices.Concat(a.fleetFlags(), a.hostFlags(), a.sourceFlags(), a.membershipFlags(), a.accessFlags(), a.etcd3Flags())
+	return slices.Concat(a.fleetFlags(), a.hostFlags(), a.sourceFlags(), a.membershipFlags(), a.accessFlags(), a.v3DiscoveryFlags())
 }
 
-// fleetFlags can be the same on all hosts. Each derives its name, URLs and certificates from them.
+// fleetFlags can be the same on all hosts. Each host derives its own name, URLs and certificates from
+// them.
 func (a *app) fleetFlags() []cli.Flag {
 	o := &a.options.Fleet
 	return help.Group("Settings that can be the same on all hosts",
@@ -112,8 +113,8 @@ func (a *app) accessFlags() []cli.Flag {
 	)
 }
 
-// loggingFlags are those of glog, which the tool of 2016 used. The hidden ones are
-// accepted, some without effect.
+// loggingFlags are the flags of glog, which the original elastic-etcd of 2016 used. The hidden ones
+// are accepted for compatibility, and some of them are ignored.
 func (a *app) loggingFlags() []cli.Flag {
 	o := &a.logOptions
 	return help.Group("Logging",
@@ -128,8 +129,8 @@ func (a *app) loggingFlags() []cli.Flag {
 	)
 }
 
-// sourceFlags say where members are and how a cluster is founded. They have the names
-// of etcd's flags, where etcd has one.
+// sourceFlags say where to find the members, and how to bootstrap a cluster. Where etcd has an
+// equivalent flag, they use its name.
 func (a *app) sourceFlags() []cli.Flag {
 	o, given := &a.options.Sources, &a.options.Given
 	return help.Group("Where to find the cluster",
@@ -146,8 +147,8 @@ func (a *app) sourceFlags() []cli.Flag {
 	)
 }
 
-// etcd3Flags are those of the discovery protocol of etcd 3.6.
-func (a *app) etcd3Flags() []cli.Flag {
+// v3DiscoveryFlags configure the v3 discovery protocol of etcd 3.6.
+func (a *app) v3DiscoveryFlags() []cli.Flag {
 	o, given := &a.options.Sources, &a.options.Given
 	return help.Group("v3 discovery",
 		tracked(&given.Source, a.stringFlag(&o.V3.Token, "discovery-token", "", "the cluster's `token` in the v3 discovery protocol (etcd 3.6 and later)")),
@@ -157,7 +158,8 @@ func (a *app) etcd3Flags() []cli.Flag {
 		a.stringFlag(&o.V3.Key, "discovery-key", "", "private key `file` for --discovery-cert"),
 		a.stringFlag(&o.V3.User, "discovery-user", "", "user `name` for the etcd cluster that stores the token"),
 		a.stringFlag(&o.V3PasswordFile, "discovery-password-file", "", "`file` with the password of --discovery-user (or set ELASTIC_ETCD_DISCOVERY_PASSWORD)"),
-		// Hidden, because other users can read command lines. It works, because etcd has it.
+		// Hidden, because other users can read a command line. It is accepted because etcd has the
+		// same flag.
 		&cli.StringFlag{Name: "discovery-password", Destination: &o.V3.Password, Sources: a.variable("discovery-password"), Hidden: true},
 		a.boolFlag(&o.V3.InsecureTransport, "discovery-insecure-transport", true, "connect without TLS to discovery endpoints that have no scheme, unless TLS files are given"),
 		a.boolFlag(&o.V3.InsecureSkipVerify, "discovery-insecure-skip-tls-verify", false, "do not verify the server certificates of discovery endpoints"),
@@ -168,7 +170,8 @@ func (a *app) etcd3Flags() []cli.Flag {
 	)
 }
 
-// commonOptions are the flags that many commands have. Only one command runs, so they share them.
+// commonOptions are the flags that many commands define. Only one command runs, so they can share the
+// storage.
 type commonOptions struct {
 	unit      string
 	unitGiven bool
@@ -226,12 +229,13 @@ func (v variable) String() string { return fmt.Sprintf("environment variable %q"
 // GoString hides the other variables: one may be a password.
 func (v variable) GoString() string { return v.String() }
 
-// variable returns the variable of a flag: the prefix and the name in capitals.
+// variable returns the environment variable of a flag: ELASTIC_ETCD_ followed by the flag's name in
+// upper case.
 func (a *app) variable(flag string) cli.ValueSourceChain {
 	return cli.NewValueSourceChain(variable{environ.OfFlag(flag), &a.env})
 }
 
-// readVariables gives each flag that is not set yet the value of its variable.
+// readVariables sets each flag that is still unset from its variable.
 func readVariables(flags []cli.Flag) error {
 	for _, f := range flags {
 		if err := f.PostParse(); err != nil {

@@ -18,20 +18,22 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// isGate reports whether this run is the ExecCondition= that decides whether etcd starts. It reads
-// the raw arguments, because a command line that the flag library rejects must keep etcd down too.
-// A later --gate=false, as from the kernel command line, is ignored: systemd would then take a
-// refusal for a skipped unit and not for a failure.
+// isGate reports whether this run is the gate: the ExecCondition= that decides whether etcd starts. It
+// inspects the raw arguments, because etcd must also stay down if the flag library rejects the command
+// line. A later --gate=false, for example from the kernel command line, is ignored, because systemd
+// would then treat a refusal as a skipped unit instead of a failure.
 func (a *app) isGate() bool {
-	return slices.ContainsFunc(a.args, setsGate) || len(a.args) > 1 && a.args[1] == "refuse"
+	isRefuse := len(a.args) > 1 && a.args[1] == "refuse"
+	return isRefuse || slices.ContainsFunc(a.args, setsGate)
 }
 
-// setsGate reports whether an argument is --gate in any spelling. Every value but false counts,
-// even an invalid one.
+// setsGate reports whether an argument is --gate in any spelling. Every value other than false enables
+// the gate, even an invalid one.
 func setsGate(arg string) bool {
 	name, value, _ := strings.Cut(strings.TrimSpace(arg), "=")
 	on, err := strconv.ParseBool(value)
-	return (name == "--gate" || name == "-gate") && (on || err != nil)
+	isFalse := err == nil && !on
+	return isFlag(name, "gate") && !isFalse
 }
 
 // reportFailure prints why a run failed, unless that is in the log already.
@@ -44,15 +46,15 @@ func (a *app) reportFailure(f *exit.Error) {
 		if a.isGate() { // an ExecStartPost= must not change the status of a running etcd
 			logging.NotifyEnd(plan)
 		}
-		if logging.JournalDecision(plan, "") {
+		if journaled := logging.JournalDecision(plan, ""); journaled {
 			return
 		}
 	}
 	a.complain(strings.TrimSuffix(f.Error(), "\n"))
 }
 
-// refusal turns an error into a plan for the journal. In a gate, an error that no rule decided is a
-// mistake in the configuration, and the hint says so.
+// refusal turns an error into a plan, so that it can be written to the journal. In the gate, an error
+// that did not come from a decision is a mistake in the configuration, and the hint says so.
 func (a *app) refusal(f *exit.Error) joiner.Plan {
 	plan := joiner.Plan{Step: joiner.StepRefuse, Text: strings.TrimSpace(f.Error()), Exit: f.Code}
 	switch {
@@ -64,8 +66,8 @@ func (a *app) refusal(f *exit.Error) joiner.Plan {
 	return plan
 }
 
-// failUnit makes systemd count a final refusal as a failure of the unit, and returns the
-// exit code for that.
+// failUnit makes systemd treat a final refusal as a failure of the unit, and returns the exit status
+// that achieves this.
 func (a *app) failUnit(ctx context.Context, code int) int {
 	unit := generator.OwnUnit()
 	if code == exit.CodeGate || unit == "" {
@@ -82,8 +84,8 @@ func (a *app) failUnit(ctx context.Context, code int) int {
 	return exit.CodeGate
 }
 
-// forgetRefusal lets systemd restart the unit again after a refusal.
-func (a *app) forgetRefusal(ctx context.Context) {
+// clearRefusal undoes failUnit, so that systemd restarts the unit automatically again.
+func (a *app) clearRefusal(ctx context.Context) {
 	if unit := generator.OwnUnit(); unit != "" {
 		if err := generator.LetRestart(ctx, unit); err != nil {
 			fmt.Fprintf(a.stderr, "systemd will not restart %s after a crash until you run systemctl daemon-reload: %s\n", unit, format.Printable(err.Error()))
@@ -91,8 +93,8 @@ func (a *app) forgetRefusal(ctx context.Context) {
 	}
 }
 
-// refuseCommand runs in place of apply if the generator found a bad configuration. It
-// prints why, and keeps etcd down.
+// refuseCommand runs instead of apply if the generator has found the configuration invalid. It prints
+// the reason, and keeps etcd from starting.
 func refuseCommand(a *app) *cli.Command {
 	return a.command(&cli.Command{
 		Name:   "refuse",

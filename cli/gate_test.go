@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestRefusal: the failure of an ExecCondition= is about the configuration, unless
-// systemd tries again. That of a command at a terminal need not be.
+// TestRefusal: a failure of the ExecCondition= is blamed on the configuration, unless systemd retries.
+// A failure of a command on a terminal is not.
 func TestRefusal(t *testing.T) {
 	for _, c := range []struct {
 		line string
@@ -31,8 +31,8 @@ func TestRefusal(t *testing.T) {
 	}
 }
 
-// TestGateSpellings: in an ExecCondition=, systemd takes the exit codes 1 to 254 for success. So
-// each spelling must make a gate, also if the command line is wrong.
+// TestGateSpellings: systemd does not treat the statuses 1 to 254 of an ExecCondition= as a failure.
+// Every spelling of --gate must therefore be recognized, even if the command line is invalid.
 func TestGateSpellings(t *testing.T) {
 	for flags, want := range map[string]bool{
 		"--gate": true, "-gate": true, "--gate=true": true, "-gate=1": true, "--gate=T": true, "--gate=": true,

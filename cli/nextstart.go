@@ -17,8 +17,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// nextStart is host.Host.NextStart. It reads the configuration anew, because this process may be older
-// than its last change. On a host without one, the flags of this command stand for those of the unit.
+// nextStart implements host.Host.NextStart. It rereads the configuration, which may have changed since
+// this process started. On a host without a configuration, it assumes that the unit uses the same
+// flags as this command.
 func (a *app) nextStart(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
 	conf, err := conffile.Read(a.hostRoot)
 	switch {
@@ -35,10 +36,11 @@ func (a *app) nextStart(ctx context.Context, t *etcdunit.Target) (settings.Setti
 	return s, cmp.Or(next.CheckEnvironment(), conf.Locate(err))
 }
 
-// recordStart lets later commands compare the next start with this one. A decision that no start of
-// the unit follows records nothing.
+// recordStart saves the settings of this start, so that later commands can compare the next start with
+// it. It records nothing if the unit will not start after this decision.
 func recordStart(h *host.Host, t *etcdunit.Target) {
-	starts := t.Unit.Deciding || (!t.Gates && !h.Last.Disk.Running)
+	precedesStart := !t.Gates && !h.Last.Disk.Running
+	starts := t.Unit.Deciding || precedesStart
 	if t.Manager == nil || !starts {
 		return
 	}
@@ -47,8 +49,8 @@ func recordStart(h *host.Host, t *etcdunit.Target) {
 	}
 }
 
-// restartReasons is restart.Reasons for a command that has closed its unit. Only root can read the
-// record of a start.
+// restartReasons calls restart.Reasons for a command that has already closed etcd's unit. It returns
+// nothing for users other than root, who cannot read the record of the last start.
 func (a *app) restartReasons(ctx context.Context, h *host.Host) []string {
 	if a.host == nil || os.Geteuid() != 0 {
 		return nil

@@ -42,7 +42,8 @@ func (a *app) open(s settings.Settings) (*host.Host, error) {
 	return h, nil
 }
 
-// openToStart is open for the start of a unit, and for its plan, which so makes the same checks.
+// openToStart is like open, for the start of a unit. plan uses it too, so that it makes the same
+// checks as the real start.
 func (a *app) openToStart(s settings.Settings, t *etcdunit.Target) (*host.Host, error) {
 	h, err := a.open(s)
 	if err != nil {
@@ -52,8 +53,8 @@ func (a *app) openToStart(s settings.Settings, t *etcdunit.Target) (*host.Host, 
 	return h, nil
 }
 
-// etcdUnit returns the unit that runs etcd. It asks systemd only if --unit or the configuration of
-// the host names one. Without a unit, etcd's configuration file stands in for it.
+// etcdUnit returns the unit that runs etcd. It queries systemd only if --unit or the host's
+// configuration names a unit. Without a unit, etcd's settings come from its configuration file.
 func (a *app) etcdUnit(ctx context.Context) (t *etcdunit.Target, err error) {
 	switch {
 	case a.host != nil:
@@ -73,8 +74,8 @@ func (a *app) etcdUnit(ctx context.Context) (t *etcdunit.Target, err error) {
 	return t, nil
 }
 
-// etcdWithoutUnit returns the settings of an etcd that a script starts. ETCD_CONFIG_FILE may be meant
-// for an etcd in a container, so it counts only if it can be read.
+// etcdWithoutUnit returns the settings of an etcd that is started by a script. ETCD_CONFIG_FILE may be
+// a path inside a container, so it is ignored if the file cannot be read.
 func (a *app) etcdWithoutUnit() *etcdunit.Target {
 	t := etcdunit.OfFile(cmp.Or(a.common.etcdFile, a.env.Get("ETCD_CONFIG_FILE")))
 	if a.common.etcdFile == "" && t.Etcd.Unread != nil {
@@ -83,32 +84,35 @@ func (a *app) etcdWithoutUnit() *etcdunit.Target {
 	return t
 }
 
-// input returns what this command knows before it reads anything about etcd.
+// input collects the flags, the environment and the unit, from which confload resolves the settings.
 func (a *app) input(t *etcdunit.Target, o settings.Options) confload.Input {
 	return confload.Input{Options: o, Env: a.env, Root: a.hostRoot, Unit: t, Logf: a.warnf, Provisional: a.host != nil && a.host.Provisional}
 }
 
-// warnf logs before the command has opened its host. A wrong flag of the log is reported then.
+// warnf logs a warning before the command has opened its host. If a logging flag is invalid, the
+// warning is dropped, and open reports the flag later.
 func (a *app) warnf(format string, args ...any) {
 	if log, err := a.logger(); err == nil {
 		log.Warnf(format, args...)
 	}
 }
 
-// rehearsedSettings returns the settings of the next start of etcd, for a command that is not that start.
-func (a *app) rehearsedSettings(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+// dryRunSettings returns the settings that the next start of etcd would use, for a command that
+// does not start etcd.
+func (a *app) dryRunSettings(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
 	return a.startSettings(ctx, a.input(t, a.options), confload.Rehearsal)
 }
 
-// markedSettings returns the settings of a start with the --new that setup has kept for it.
-func (a *app) markedSettings(ctx context.Context, t *etcdunit.Target, purpose confload.Purpose) (settings.Settings, error) {
+// settingsWithBootstrapPermit returns the settings of a start, including the --new that setup has recorded for it.
+func (a *app) settingsWithBootstrapPermit(ctx context.Context, t *etcdunit.Target, purpose confload.Purpose) (settings.Settings, error) {
 	in := a.input(t, a.options)
 	in.Marked = true
 	return a.startSettings(ctx, in, purpose)
 }
 
-// startSettings adds what only the start of a unit has. On a configured host, the generator makes
-// elastic-etcd promote follow that start, so the host can join as a learner.
+// startSettings resolves the settings, and adds those that apply only to the start of a unit. On a
+// configured host, the generator arranges for elastic-etcd promote to run after that start, so the
+// host can join as a learner.
 func (a *app) startSettings(ctx context.Context, in confload.Input, purpose confload.Purpose) (settings.Settings, error) {
 	t := in.Unit
 	t.Etcd.Vouched = a.wrapperPassesEnv
@@ -121,8 +125,8 @@ func (a *app) startSettings(ctx context.Context, in confload.Input, purpose conf
 	if err != nil {
 		return s, err
 	}
-	if doubt := t.Etcd.Doubt(s.FounderConfig()); doubt != "" {
-		s.Doubts = append(s.Doubts, doubt)
+	if warning := t.Etcd.Doubt(s.FounderConfig()); warning != "" {
+		s.Doubts = append(s.Doubts, warning)
 	}
 	return s, nil
 }

@@ -6,8 +6,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
-// checkPasswordFiles warns of characters that an editor hides. Only a login shows whether they are
-// meant. A file that cannot be read is reported with the other settings.
+// checkPasswordFiles warns about characters in a password that are invisible in an editor. This is
+// only a warning, because only a login can show whether they are intended. An unreadable file is
+// reported along with the other settings.
 func checkPasswordFiles(conf *conffile.Config) []conffile.Finding {
 	var all []conffile.Finding
 	for _, flag := range []string{"password-file", "discovery-password-file"} {

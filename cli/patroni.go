@@ -16,7 +16,8 @@ func ignorePatroniFlag(to *bool) cli.Flag {
 	return &cli.BoolFlag{Name: "ignore-patroni", Destination: to, Usage: "continue even if an old version of Patroni might demote its primary, or fail at its next start"}
 }
 
-// warnOfPatronisPrefix catches the usual mistake on Debian, whose configurations do not use Patroni's default namespace.
+// warnOfPatronisPrefix warns if a client for Patroni has no access to the keys of this host's Patroni.
+// That is a common mistake on Debian, whose configurations do not use Patroni's default namespace.
 func warnOfPatronisPrefix(h *host.Host, client etcdauth.Client) {
 	if !strings.Contains(client.Name, "patroni") || client.MetricsOnly {
 		return

@@ -16,19 +16,20 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
-// rightsToWatch returns what a command needs that changes nothing on this host, and may wait for
-// hours. It may read all files, because resolv.conf, certificates and etcd can be replaced
-// meanwhile, and a Landlock rule for a file does not cover its replacement.
+// rightsToWatch returns the rights for a command that changes nothing on this host, and may run for
+// hours. It can read all files, because resolv.conf, certificates and etcd can be replaced in the
+// meantime, and a Landlock rule for a file does not cover its replacement.
 func rightsToWatch() sandbox.Rights {
 	return sandbox.Rights{Reads: []string{sandbox.Everywhere}, Connects: true}
 }
 
-// rightsOfMember returns what a command needs that changes the members.
+// rightsOfMember returns the rights for a command that changes the membership.
 func rightsOfMember(s settings.Settings) sandbox.Rights {
 	return rightsToWatch().AlsoWriting(s.Snapshots.Dir, statedir.HistoryDir(s.HistoryDir))
 }
 
-// rightsToMaintain returns what a command needs that also renews the certificates, and records an upgrade.
+// rightsToMaintain returns the rights for a command that also renews the certificates and records an
+// upgrade.
 func rightsToMaintain(s settings.Settings) sandbox.Rights {
 	if s.Certs == nil {
 		return rightsOfMember(s)
@@ -40,17 +41,17 @@ func rightsToMaintain(s settings.Settings) sandbox.Rights {
 	return r
 }
 
-// rightsToStart returns what a decision about the start of etcd needs.
+// rightsToStart returns the rights for deciding how etcd starts.
 func rightsToStart(s settings.Settings) sandbox.Rights {
 	r := rightsToMaintain(s).AlsoWriting(datadir.Paths(s.Policy.DataDir, s.Policy.WALDir)...)
 	if s.Policy.WALDir != "" {
-		r = r.AlsoWriting(filepath.Dir(s.Policy.WALDir)) // for its archive
+		r = r.AlsoWriting(filepath.Dir(s.Policy.WALDir)) // to archive the WAL directory
 	}
 	return r
 }
 
-// rightsToApply returns what apply needs. It configures the unit of etcd, and may keep its
-// own unit down.
+// rightsToApply returns the rights for apply, which also configures etcd's unit, and may keep its own
+// unit from restarting.
 func rightsToApply(s settings.Settings, t *etcdunit.Target, metricsDir string) sandbox.Rights {
 	r := rightsToStart(s).AlsoWriting(generator.RuntimeDir, t.DropIn, t.EnvFile, t.Files.Merged, metricsDir)
 	if p := s.Etcd.Packages; p != nil {
@@ -59,7 +60,7 @@ func rightsToApply(s settings.Settings, t *etcdunit.Target, metricsDir string) s
 	return r
 }
 
-// rightsToInspect returns what a command needs that changes nothing, and ends within seconds.
+// rightsToInspect returns the rights for a command that changes nothing and exits within seconds.
 func rightsToInspect(o settings.Options, s settings.Settings, env environ.Vars) sandbox.Rights {
 	reads := append(sandbox.SystemFiles(env), s.OwnCerts.CA, s.OwnCerts.Cert, s.OwnCerts.Key, s.Client.CA, s.Client.Cert, s.Client.Key)
 	if s.Policy.DataDir != "" {
@@ -68,7 +69,7 @@ func rightsToInspect(o settings.Options, s settings.Settings, env environ.Vars) 
 	return sandbox.Rights{Reads: sandbox.Distinct(append(reads, o.Files()...)...), Connects: true}
 }
 
-// rightsForMetrics returns what the command metrics needs. It also reads the directory that it
+// rightsForMetrics returns the rights for the command metrics, which also reads the directory that it
 // writes to.
 func rightsForMetrics(o settings.Options, s settings.Settings, env environ.Vars, dir string) sandbox.Rights {
 	r := rightsToInspect(o, s, env).AlsoWriting(dir)
@@ -76,9 +77,9 @@ func rightsForMetrics(o settings.Options, s settings.Settings, env environ.Vars,
 	return r
 }
 
-// rightsToServe returns what the discovery service needs once its database is open: it rereads its
-// certificate after a renewal. If its store is an etcd, it also resolves names, and may read all
-// files.
+// rightsToServe returns the rights for the discovery service once its database is open. It has to
+// reread its certificate after a renewal. If its store is an etcd cluster, it also resolves names, so
+// it can read all files.
 func rightsToServe(o serve.Options) sandbox.Rights {
 	if o.Endpoints != "" {
 		return rightsToWatch()
@@ -92,9 +93,9 @@ func rightsToServe(o serve.Options) sandbox.Rights {
 	return sandbox.Rights{Reads: sandbox.Distinct(reads...)}
 }
 
-// confine limits the process to these rights. It does nothing with -discovery-command, whose
-// program may need others. If the kernel fails to apply the limits, the command goes on without
-// them.
+// confine uses Landlock to limit the process to the given rights. It does nothing with
+// --discovery-command, whose program may need other rights. If the kernel cannot apply the limits, the
+// command continues without them.
 func (a *app) confine(log *logrus.Logger, r sandbox.Rights) error {
 	mode := a.options.Landlock
 	if err := settings.CheckLandlock(mode); err != nil {
@@ -113,8 +114,8 @@ func (a *app) confine(log *logrus.Logger, r sandbox.Rights) error {
 	return nil
 }
 
-// confineHost is confine for a command that may run etcd to ask for its version. It does nothing if
-// that program is a script or a launcher.
+// confineHost is like confine, for a command that may run etcd to ask for its version. It does nothing
+// if the etcd program is a script or a launcher.
 func (a *app) confineHost(h *host.Host, r sandbox.Rights) error {
 	h.FindLogFile()
 	if !h.Etcd.Confinable() {

@@ -54,7 +54,7 @@ func TestRights(t *testing.T) {
 // TestFileFlags: status may read every file that a flag of the network names.
 func TestFileFlags(t *testing.T) {
 	a := &app{}
-	for _, f := range slices.Concat(a.sourceFlags(), a.accessFlags(), a.etcd3Flags()) {
+	for _, f := range slices.Concat(a.sourceFlags(), a.accessFlags(), a.v3DiscoveryFlags()) {
 		s, isText := f.(*urfave.StringFlag)
 		if isText && strings.Contains(s.Usage, "`file`") != slices.Contains(parsed(t, "-"+s.Name+"=/given").options.Files(), "/given") {
 			t.Errorf("-%s: %s", s.Name, s.Usage)

@@ -29,7 +29,8 @@ func (a *app) show(what string, text []byte) error {
 	return nil
 }
 
-// helpWriter keeps the first error in printing a help page. The flag library drops it.
+// helpWriter records the first error that occurs while a help page is printed, because the flag
+// library discards it.
 type helpWriter struct {
 	to  io.Writer
 	err *error
@@ -93,17 +94,17 @@ func (a *app) deliver(what string, b []byte) error {
 	return exit.WriteFailed(fmt.Errorf("write %s: %w", what, err))
 }
 
-// finish ends a command that takes steps, as Host.Finish does. With -o json it also prints the
-// steps, of which the last says how the run ended.
+// finish reports the result of a command that takes steps, by calling Host.Finish. With -o json it
+// also prints the steps, the last of which is the result.
 func (a *app) finish(h *host.Host, plan joiner.Plan) error {
-	end := h.Finish(plan)
+	result := h.Finish(plan)
 	if a.common.format != "json" {
-		return end
+		return result
 	}
 	if err := render.StepsJSON(a.stdout, append(h.Taken, plan)); err != nil {
 		return exit.Unexpected(fmt.Errorf("write the steps: %w", err))
 	}
-	return end
+	return result
 }
 
 // stepsFormat returns the function that prints steps in the format of -o.
@@ -130,7 +131,8 @@ func (a *app) writeJSON(file, what string, v any) error {
 	return nil
 }
 
-// meter shows the progress of long transfers: on a terminal in one line, otherwise in the log.
+// meter shows the progress of long transfers: in a single line on a terminal, and otherwise in the
+// log.
 func (a *app) meter(log *logrus.Logger) *backup.Meter {
 	if _, terminal := render.TerminalSize(a.stderr); terminal {
 		return backup.OnTerminal(a.stderr)

@@ -18,7 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestFullStdout: output that is lost is neither success nor wrong usage.
+// TestFullStdout: a failure to write the output is reported neither as success nor as a usage error.
 func TestFullStdout(t *testing.T) {
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
 	if err != nil {

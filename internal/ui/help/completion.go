@@ -9,8 +9,8 @@ import (
 	"github.com/urfave/cli/v3"
 )
 
-// Scripts holds a completion script for each shell, which calls elastic-etcd complete. The flag
-// library's own scripts complete no values, and its script for bash needs bash-completion.
+// Scripts holds a completion script for each shell. Each script calls elastic-etcd complete. The flag
+// library's own scripts do not complete values, and its script for bash needs bash-completion.
 //
 //go:embed completion
 var Scripts embed.FS
@@ -25,7 +25,7 @@ func Complete(root *cli.Command, words []string) []string {
 		return nil
 	}
 	at, last := root, words[len(words)-1]
-	flag := "" // whose value is next
+	flag := "" // the flag whose value comes next
 	for _, word := range words[:len(words)-1] {
 		sub := at.Command(word)
 		switch {
@@ -44,8 +44,8 @@ func Complete(root *cli.Command, words []string) []string {
 	})
 }
 
-// candidates returns all that may follow in the command at, before it is filtered by what was
-// typed. flag is the flag whose value comes next, if any.
+// candidates returns every word that can come next in the command at, not yet filtered by what the
+// user has typed. flag is the flag whose value comes next, if any.
 func candidates(root, at *cli.Command, flag, last string) []string {
 	name, _, valued := strings.Cut(last, "=")
 	switch {
@@ -59,7 +59,8 @@ func candidates(root, at *cli.Command, flag, last string) []string {
 	return flagLines(root, at, len(last) > 1 && last[1] != '-')
 }
 
-// choices returns the completions for a placeholder such as text|json or FILE, each behind before.
+// choices returns the completions for a placeholder such as text|json or FILE, each prefixed with
+// before.
 func choices(word, before string) []string {
 	if word == "FILE" || word == "DIRECTORY" {
 		return []string{anyFile}

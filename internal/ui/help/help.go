@@ -1,5 +1,6 @@
-// Package help lays out the help pages, completes command lines, and rewords the errors of the flag
-// library. That library would print every global flag on every page, and complete no values.
+// Package help formats the help pages of package cli, completes command lines for the shells, and
+// rewords the errors of the flag library (urfave/cli). On its own, that library would print every
+// global flag on every page, and would not complete the values of flags.
 package help
 
 import (
@@ -21,7 +22,7 @@ const (
 	// helpColumn is where the descriptions of flags start.
 	helpColumn = 33
 
-	// GlobalOptions marks the usage of commands that take the flags of a decision.
+	// GlobalOptions appears in the usage line of each command that accepts the global flags.
 	GlobalOptions = "[global options]"
 )
 
@@ -37,9 +38,9 @@ func install(parent string, c *cli.Command, global []cli.Flag) {
 	}
 }
 
-// lazyPage returns a help template that lays out the page only when it is printed: most
-// runs print none. The page shows the command as it is now. Later the flag library adds
-// flags and commands of its own.
+// lazyPage returns a help template that lays out the page only when it is printed, because most runs
+// print no help. The page shows a copy of the command, because the flag library later adds flags and
+// commands of its own.
 func lazyPage(c *cli.Command, layOut func(as *cli.Command) string) string {
 	as := *c
 	c.Metadata = map[string]any{"page": func() string { return layOut(&as) }}
@@ -104,15 +105,16 @@ func writeFlags(b *strings.Builder, title string, flags []cli.Flag) {
 	}
 }
 
-// Task sets the title under which the help lists the commands, and returns them.
-func Task(title string, commands ...*cli.Command) []*cli.Command {
+// GroupCommands sets the heading under which the help lists the commands, and returns them.
+func GroupCommands(title string, commands ...*cli.Command) []*cli.Command {
 	for _, c := range commands {
 		c.Category = title
 	}
 	return commands
 }
 
-// writeCommands lists the commands by task. One without a task stays with those before it.
+// writeCommands lists the commands under their headings. A command without a heading is listed under
+// the previous one.
 func writeCommands(b *strings.Builder, name string, commands []*cli.Command) {
 	var last string
 	for _, c := range commands {
@@ -128,7 +130,7 @@ func writeCommands(b *strings.Builder, name string, commands []*cli.Command) {
 // TakesGlobalOptions reports whether a command accepts the flags of the root command.
 func TakesGlobalOptions(c *cli.Command) bool { return strings.Contains(c.UsageText, GlobalOptions) }
 
-// flagGroup is a part of the flags of a command.
+// flagGroup is a list of flags that share a heading.
 type flagGroup struct {
 	Title string
 	Flags []cli.Flag
@@ -142,7 +144,7 @@ func Group(title string, flags ...cli.Flag) []cli.Flag {
 	return flags
 }
 
-// FlagGroups returns the visible flags by title, in their order.
+// FlagGroups returns the visible flags grouped by heading, in the order of their definition.
 func FlagGroups(flags []cli.Flag) []flagGroup {
 	var groups []flagGroup
 	for _, f := range flags {
@@ -159,7 +161,7 @@ func FlagGroups(flags []cli.Flag) []flagGroup {
 	return groups
 }
 
-// helpLines describes a flag. A long name has a line of its own.
+// helpLines returns a flag's entry on a help page. A long name gets a line of its own.
 func helpLines(f cli.Flag) string {
 	flag, usage := flagHelp(f)
 	lines := wrapped(usage, Width-helpColumn)
@@ -209,7 +211,7 @@ func wrapped(text string, width int) []string {
 	return lines
 }
 
-// placeholder is the word in a usage text that stands for the value.
+// placeholder matches the word in backquotes that names a flag's value in its usage text.
 var placeholder = regexp.MustCompile("`([^`]+)`")
 
 // Describe returns the name of a flag, the placeholder for its value, and its usage text.

@@ -12,8 +12,8 @@ import (
 // optionsTopic is the page with all global flags: elastic-etcd help options.
 const optionsTopic = "options"
 
-// InstallAll gives every command its help page. The main page shows only the global flags named in
-// main, so that it fits on about two screens. The topic "options" has them all.
+// InstallAll gives every command its help page. To keep the main page short, it shows only the global
+// flags named in main. The topic "options" lists all of them.
 func InstallAll(root *cli.Command, main []string) {
 	for _, c := range root.Commands {
 		install(root.Name, c, root.Flags)
@@ -34,7 +34,8 @@ func mainPage(root *cli.Command, main []string) string {
 	return b.String()
 }
 
-// topic returns a command that has nothing but a help page: the flag library knows no other topics.
+// topic returns a command that consists only of a help page, because the flag library has no other way
+// to define a help topic.
 func topic(root *cli.Command) *cli.Command {
 	options := cli.Command{Usage: "the flags that describe this host and its cluster", UsageText: root.Name + " [options] [COMMAND [options]]", Flags: root.Flags}
 	c := &cli.Command{

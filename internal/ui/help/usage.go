@@ -61,7 +61,7 @@ func suggestFlag(c *cli.Command, err error) error {
 	return fmt.Errorf("%w%s", err, format.Suggestion("--", strings.TrimLeft(name, "-"), FlagNames(known)))
 }
 
-// NoCommand returns the error for a first argument that is none of the named subcommands.
+// NoCommand returns the error for a first argument that is not one of the named subcommands.
 func NoCommand(c *cli.Command, names []string) error {
 	name := c.Args().First()
 	return exit.Usagef("%q is not a command of %s%s (available commands: %s)", name, c.FullName(), format.Suggestion("", name, names), strings.Join(names, ", "))

@@ -13,15 +13,15 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// MessageID marks decisions in the journal: each change of a membership, and the end of
+// MessageID is the MESSAGE_ID of decisions in the journal: each membership change, and the result of
 // each run.
 const MessageID = "5f2a6c31d0b94e0c8a3c7e914d2f6b08"
 
 // JournalEnabled reports whether decisions go to the journal. Unit tests switch that off.
 var JournalEnabled = journal.Enabled
 
-// JournalDecision writes a decision to the journal, with fields to search for, and with the path of
-// its file in the history. It reports whether that succeeded.
+// JournalDecision writes a decision to the journal, with searchable fields and with the path of the
+// file in which the decision was saved for explain. It reports whether that succeeded.
 func JournalDecision(plan joiner.Plan, file string) bool {
 	if !JournalEnabled() {
 		return false
@@ -39,7 +39,7 @@ func JournalDecision(plan joiner.Plan, file string) bool {
 		"ELASTIC_ETCD_HISTORY": file,
 	})
 	if plan.Step.Changes() {
-		delete(vars, "ELASTIC_ETCD_EXIT") // the run goes on
+		delete(vars, "ELASTIC_ETCD_EXIT") // the run continues, so there is no exit status yet
 	}
 	err := journal.Send(journalText(plan), priority, vars)
 	if err == nil && plan.Hint != "" && plan.Exit != joiner.ExitDone {

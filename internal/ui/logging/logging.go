@@ -1,5 +1,6 @@
-// Package logging tells the operator what a run does: in the log, in the journal, and in
-// systemctl status.
+// Package logging reports to the operator what a command is doing: on standard error or in a log file,
+// in the journal, and in the status line of systemctl status. Package render, in contrast, formats the
+// results that a command prints to standard output.
 package logging
 
 import (
@@ -19,7 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Options are the flags of glog, which the tool of 2016 used.
+// Options are the flags of glog, which the original elastic-etcd of 2016 used.
 type Options struct {
 	Verbosity              int
 	Dir, StderrThreshold   string
@@ -53,7 +54,7 @@ func New(o Options, stderr io.Writer) (*logrus.Logger, error) {
 	return log, nil
 }
 
-// NewForService is like New, but each line has the date, because a service logs for weeks.
+// NewForService is like New, but includes the date in each line, because a service runs for weeks.
 func NewForService(o Options, stderr io.Writer) (*logrus.Logger, error) {
 	log, err := New(o, stderr)
 	if err == nil && log.Formatter == (lineFormatter{}) { // the journal adds the date itself
@@ -89,8 +90,9 @@ func logToFile(log *logrus.Logger, o Options, stderr io.Writer) error {
 	return nil
 }
 
-// openLog opens a log to append to. In a directory that others can write to, such as
-// /tmp, the path may be a link to a file of root, or a file of another user.
+// openLog opens a log file for appending. It checks the file, because in a directory that other users
+// can write to, such as /tmp, the path could be a link to one of root's files, or a file that another
+// user owns.
 func openLog(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0o640)
 	if err != nil {
@@ -107,7 +109,8 @@ func openLog(path string) (*os.File, error) {
 	return f, nil
 }
 
-// checkOwnLog returns an error unless the log is a regular file of this user with a single name.
+// checkOwnLog returns an error unless the log is a regular file that this user owns and that has no
+// other hard links.
 func checkOwnLog(path string, info os.FileInfo) error {
 	stat, known := info.Sys().(*syscall.Stat_t)
 	switch {

@@ -12,7 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// startExtension is how much more time to start each NotifyWaiting requests from systemd.
+// startExtension is how much additional start-up time each call of NotifyWaiting requests from
+// systemd.
 const startExtension = 30 * time.Second
 
 // Notify sends messages to systemd. In an ExecCondition= or ExecStartPre= it works only
@@ -21,7 +22,8 @@ func Notify(lines ...string) {
 	_, _ = daemon.SdNotify(false, strings.Join(lines, "\n"))
 }
 
-// maxStatus bounds a status, in bytes. systemd ignores messages of more than 4096.
+// maxStatus is the maximum length of a status, in bytes. systemd ignores messages longer than 4096
+// bytes.
 const maxStatus = 3000
 
 // statusLine returns the message that sets the line "Status:" of systemctl status.
@@ -34,8 +36,8 @@ func NotifyWaiting(text string) {
 	Notify(statusLine(text), fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", startExtension.Microseconds()))
 }
 
-// NotifyEnd shows a refusal in systemctl status. After a success it clears the status, because the
-// unit would show it for as long as etcd runs.
+// NotifyEnd shows a failure or a refusal in systemctl status. After a success it clears the status,
+// which the unit would otherwise keep showing for as long as etcd runs.
 func NotifyEnd(plan joiner.Plan) {
 	if plan.Exit == joiner.ExitDone {
 		notifyStatus("")
@@ -44,7 +46,7 @@ func NotifyEnd(plan joiner.Plan) {
 	notifyStatus(WithHint(headline(plan), plan.Hint))
 }
 
-// headline returns how a run ended, in one line.
+// headline summarizes the result of a failed run in one line.
 func headline(plan joiner.Plan) string {
 	outcome := "refused"
 	switch plan.Exit {
@@ -67,7 +69,7 @@ func WithHint(text, hint string) string {
 	return text + "; what to do: " + hint
 }
 
-// shortened truncates a text to limit bytes, and marks the cut with dots.
+// shortened truncates a text to limit bytes, and appends dots if it has done so.
 func shortened(text string, limit int) string {
 	if len(text) <= limit {
 		return text

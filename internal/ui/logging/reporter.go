@@ -14,43 +14,44 @@ import (
 // heartbeat is how often a continuing wait is logged again.
 const heartbeat = 10 * time.Second
 
-// Reporter logs each decision once, and a long wait at every heartbeat.
+// Reporter logs the decisions of a run. It logs each decision once, and repeats a long wait at every
+// heartbeat.
 type Reporter struct {
 	Log     *logrus.Logger
 	History *decisionlog.Recorder
 	Until   time.Time // the deadline of the run; zero if it has none
-	// Configured reports that this host has a configuration file. Hints then also name the
-	// variables that stand for their flags there.
+	// Configured is true if this host has a configuration file. Hints then also name the variables to
+	// set in that file for the flags that they mention.
 	Configured bool
-	// OnStep receives each step and each wait of a run that goes on. It may be nil.
+	// OnStep, if not nil, is called for each step and each wait, but not for the final result.
 	OnStep func(joiner.Plan)
 
 	reason joiner.Reason // of the last line
 	at     time.Time     // time of the last line
 	cause  joiner.Cause  // of the last failure
-	hinted bool          // the hint of this reason was logged
+	hinted bool          // the hint for this reason has been logged
 }
 
 // NewReporter returns a Reporter that writes to log and keeps no history.
 func NewReporter(log *logrus.Logger) *Reporter { return &Reporter{Log: log} }
 
-// Step reports a step or a wait of a run that goes on: in the log and in systemctl status, and for
-// a lasting change also in the history and the journal.
+// Step reports a step or a wait in the log and in systemctl status. A step that makes a lasting change
+// is also saved in the history and written to the journal.
 func (r *Reporter) Step(plan joiner.Plan) {
 	if plan.Final() {
-		return // the command reports it by End
+		return // the command reports the final result with End
 	}
 	if r.OnStep != nil {
 		r.OnStep(plan)
 	}
 	file := ""
 	if plan.Step.Lasting() {
-		file = r.History.Keep(decisionlog.Changes, plan) // each attempt: the next one may succeed
+		file = r.History.Keep(decisionlog.Changes, plan) // save every attempt, because any of them may succeed
 	}
 	NotifyWaiting(r.status(plan))
 	r.warn(plan.Cause)
 	entry := r.Log.WithFields(fields(plan))
-	if left := r.left(plan); left != "" {
+	if left := r.timeLeft(plan); left != "" {
 		entry = entry.WithField("left", left)
 	}
 	if r.repeats(plan) {
@@ -59,14 +60,17 @@ func (r *Reporter) Step(plan joiner.Plan) {
 	}
 	long := plan.Reason == r.reason
 	r.reason, r.at = plan.Reason, time.Now()
-	if plan.Step.Lasting() && JournalDecision(plan, file) && UnderJournal() {
-		return
+	if plan.Step.Lasting() {
+		if journaled := JournalDecision(plan, file); journaled && UnderJournal() {
+			return
+		}
 	}
 	entry.Info(plan.Text)
 	r.advise(plan, long)
 }
 
-// Waiting reports a wait that no plan describes, in the log and to OnStep. The empty text ends that wait.
+// Waiting reports a wait that no plan describes, in the log and to OnStep. An empty reason means that
+// the wait is over.
 func (r *Reporter) Waiting(why string) {
 	if why != "" {
 		r.Log.Info("waiting: " + why)
@@ -85,27 +89,28 @@ func (r *Reporter) advise(plan joiner.Plan, long bool) {
 	r.hinted = long
 }
 
-// left returns how long a wait may go on, "" without a limit.
-func (r *Reporter) left(plan joiner.Plan) string {
+// timeLeft returns the time until the deadline of a wait, or "" if there is none.
+func (r *Reporter) timeLeft(plan joiner.Plan) string {
 	if plan.Step.Changes() || r.Until.IsZero() {
 		return ""
 	}
 	return max(time.Until(r.Until), 0).Round(time.Second).String()
 }
 
-// status returns a step or a wait for systemctl status.
+// status describes a step or a wait for systemctl status.
 func (r *Reporter) status(plan joiner.Plan) string {
 	if plan.Step.Changes() {
 		return plan.Text
 	}
 	text := fmt.Sprintf("waiting (%s): %s", plan.Reason, plan.Text)
-	if left := r.left(plan); left != "" {
+	if left := r.timeLeft(plan); left != "" {
 		text += ", " + left + " left"
 	}
 	return WithHint(text, r.hint(plan))
 }
 
-// hint returns what to do, in the words of the place where this host has its settings.
+// hint returns the plan's advice. On a configured host, it names configuration variables for the
+// flags.
 func (r *Reporter) hint(plan joiner.Plan) string {
 	if r.Configured {
 		return environ.InFile(plan.Hint, plan.HintFlags())
@@ -113,7 +118,7 @@ func (r *Reporter) hint(plan joiner.Plan) string {
 	return plan.Hint
 }
 
-// warn logs why a step failed, once for the same cause.
+// warn logs why a step failed, unless the previous failure had the same cause.
 func (r *Reporter) warn(cause *joiner.Cause) {
 	if cause == nil {
 		r.cause = joiner.Cause{}
@@ -134,7 +139,7 @@ func (r *Reporter) repeats(plan joiner.Plan) bool {
 	return plan.Reason == r.reason && time.Since(r.at) < heartbeat
 }
 
-// End logs how a run ended.
+// End reports the final result of a run.
 func (r *Reporter) End(plan joiner.Plan) {
 	file := r.History.Keep(decisionlog.Ends, plan)
 	plan.Hint = r.hint(plan)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestCheckUpkeep(t *testing.T) {
+func TestCheckMaintenance(t *testing.T) {
 	const good = "ETCD_NAME=a\nETCD_INITIAL_ADVERTISE_PEER_URLS=http://127.0.0.1:1\nELASTIC_ETCD_DISCOVERY=http://127.0.0.1:1/x\n"
 	for line, mistake := range map[string]string{
 		"DEFRAG_HOURS=2-5am":     "not a window of hours",

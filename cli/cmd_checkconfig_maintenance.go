@@ -12,33 +12,33 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// upkeepFindings returns the values that maintain and snapshot save refuse. No start of etcd reads
-// them, so they would only show when a timer fails.
-func upkeepFindings(conf *conffile.Config) []conffile.Finding {
+// maintenanceFindings reports the settings that maintain and snapshot save would reject. A start of etcd
+// does not read them, so without this check they would be noticed only when a timer's service fails.
+func maintenanceFindings(conf *conffile.Config) []conffile.Finding {
 	env := conf.Variables()
 	value := func(flag string) string { return env.Get(environ.OfFlag(flag)) }
 	var all []conffile.Finding
-	note := func(err error) {
+	add := func(err error) {
 		if err != nil {
 			all = append(all, conffile.Finding{Text: conf.Locate(err).Error()})
 		}
 	}
 
 	_, err := defragOptions{when: value("defrag"), hours: value("defrag-hours"), despite: value("defrag-despite")}.read(env)
-	note(err)
-	note(maintain.CheckHashes(cmp.Or(value("hashes"), maintain.HashesDaily)))
+	add(err)
+	add(maintain.CheckHashes(cmp.Or(value("hashes"), maintain.HashesDaily)))
 	if value("endpoints-file") != "" {
 		f := endpoints.Format{Kind: cmp.Or(value("endpoints-format"), "text"), Variable: cmp.Or(value("endpoints-variable"), endpoints.DefaultVariable)}
-		note(f.Check("--endpoints-format", "--endpoints-variable"))
+		add(f.Check("--endpoints-format", "--endpoints-variable"))
 	}
 	if keep := value("snapshot-keep"); keep != "" {
 		if n, err := strconv.ParseInt(keep, 0, 0); err != nil || n < 1 {
-			note(exit.Usagef("--keep: %q is not a whole number of at least 1", keep).About("snapshot-keep"))
+			add(exit.Usagef("--keep: %q is not a whole number of at least 1", keep).About("snapshot-keep"))
 		}
 	}
 	if keys := value("snapshot-recipient"); keys != "" {
 		if err := (backup.Recipients{keys}).Check(); err != nil {
-			note(exit.Usagef("%w", err).About("snapshot-recipient"))
+			add(exit.Usagef("%w", err).About("snapshot-recipient"))
 		}
 	}
 	return all

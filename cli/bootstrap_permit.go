@@ -6,16 +6,17 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 )
 
-// spendMark ends the --new of setup once this host has the data of a member.
-func (a *app) spendMark(s settings.Settings) {
-	mark := statedir.NewMarkOf(a.hostRoot, s.Policy.Unit)
-	if !mark.Exists() {
+// revokeBootstrapPermit removes the file in which setup has recorded --new, once this host has the data of a
+// member. From then on, the host is no longer allowed to bootstrap a cluster.
+func (a *app) revokeBootstrapPermit(s settings.Settings) {
+	permit := statedir.NewMarkOf(a.hostRoot, s.Policy.Unit)
+	if !permit.Exists() {
 		return
 	}
 	if d, err := datadir.Read(s.Policy.DataDir, s.Policy.WALDir); err != nil || !statedir.SpendsNewMark(d) {
 		return
 	}
-	if err := mark.Remove(); err != nil {
+	if err := permit.Remove(); err != nil {
 		a.complain("cannot revoke --new, so this host could bootstrap a second cluster if it loses its disk: " + err.Error())
 	}
 }

@@ -18,10 +18,11 @@ import (
 // hangupPoll is how often a command checks that its output is still open.
 const hangupPoll = 50 * time.Millisecond
 
-// whileAttended interrupts a command that restarts etcd once its pipe or terminal is closed. That is the
-// only sign of a lost ssh connection without a terminal, which sends no SIGHUP. Under nohup the command
-// goes on, and also as a service, because the journal may restart.
-func (a *app) whileAttended(action cli.ActionFunc) cli.ActionFunc {
+// cancelOnHangup wraps a command that restarts etcd, and cancels it once its pipe or terminal is
+// closed. An ssh session without a terminal sends no SIGHUP, so the closed pipe is the only sign that
+// the connection was lost. The command is not canceled under nohup, nor in a service, where the pipe
+// also closes when journald restarts.
+func (a *app) cancelOnHangup(action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
 		if signal.Ignored(syscall.SIGHUP) || logging.UnderJournal() {
 			return action(ctx, c)

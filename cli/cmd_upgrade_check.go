@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+type upgradeCheckCmd struct {
+	*app
+	to string
+}
+
+func upgradeCheckCommand(a *app) *cli.Command {
+	cmd := &upgradeCheckCmd{app: a}
+	return a.command(&cli.Command{
+		Name:      "upgrade-check",
+		Usage:     "check whether this host can switch to another etcd version now",
+		UsageText: "elastic-etcd upgrade-check [--to VERSION] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		Description: `Run this on each host before you upgrade or downgrade its etcd manually, for example in a
+container. In other cases, elastic-etcd upgrade performs all the steps for you. This command
+changes nothing, and prints what to run next.
+
+It exits with status 0 if all of the following are true:
+- The version is compatible with the cluster. It is the same minor version, the next one, or an
+  older one for which etcd's own downgrade has been enabled.
+- All members report their version, and none has a known defect that affects the upgrade.
+- The new etcd would neither fail on one of this host's settings, nor ignore a setting that
+  currently has an effect.
+- No other host is stopping its etcd or changing the membership.
+- All other members are healthy.
+- The other members keep a quorum. A cluster of one or two voters is an exception: it is
+  unavailable until etcd is back.
+
+EXAMPLE:
+   elastic-etcd upgrade-check --to=3.6.16`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "to", Destination: &cmd.to, Usage: "`version` that you plan to install, or the minor version of an installed package (default: the version of the installed etcd)"},
+			a.formatFlag(),
+			a.unitFlag(),
+			a.configFlag(),
+		},
+		Action: a.withReadableConfig(a.withTextOrJSON(cmd.run)),
+	})
+}
+
+func (cmd *upgradeCheckCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
+	h, t, disconnect, err := cmd.connect(ctx, cmd.openToCheck)
+	if err != nil {
+		return err
+	}
+	defer disconnect()
+	plan, err := upgrade.CheckByHand(ctx, h, t, cmd.env)
+	if err != nil {
+		return err
+	}
+	if err := render.Upgrade(cmd.stdout, plan, asJSON); err != nil {
+		return exit.Unexpected(fmt.Errorf("write the result: %w", err))
+	}
+	if plan.Exit != joiner.ExitDone {
+		return h.Finish(plan)
+	}
+	return nil
+}
+
+// openToCheck connects to this host's cluster. The etcd version to check is that of --to, or by
+// default the installed one.
+func (cmd *upgradeCheckCmd) openToCheck(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
+	s, err := confload.Resolve(ctx, cmd.input(t, cmd.options.WithoutDeadAfter()), confload.Observer)
+	if err != nil {
+		return nil, err
+	}
+	if cmd.to != "" {
+		if s.Etcd, err = upgrade.Named(ctx, cmd.to, s.Etcd, etcdbin.Of(cmd.hostRoot, t.Name).Installed()); err != nil {
+			return nil, exit.Usagef("--to: %w", err)
+		}
+	}
+	return cmd.open(s)
+}

@@ -1,0 +1,69 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/sttts/elastic-etcd/internal/command/secretrotate"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// rolloutHandlers returns this host's handler for each kind of rolling operation.
+func (a *app) rolloutHandlers(h *host.Host, t *etcdunit.Target) map[rollout.Verb]rolloutexec.Part {
+	handlers := map[rollout.Verb]rolloutexec.Part{
+		rollout.Restart: restartHandler{h, t},
+		rollout.Prefer:  secretrotate.NewPart(h, t, a.options.Fleet.SecretFile),
+		rollout.Drop:    secretrotate.NewPart(h, t, a.options.Fleet.SecretFile),
+		rollout.Upgrade: a.upgradeHandler(h, t),
+	}
+	for verb, handler := range handlers {
+		handlers[verb] = servingGuard{handler, h, t}
+	}
+	return handlers
+}
+
+// servingGuard wraps a handler, and rejects a task while this host's member serves fewer URLs or APIs
+// than before its last restart. On its own, the handler would often report that there is nothing left
+// to do, and the rolling operation would move on to the next host.
+type servingGuard struct {
+	rolloutexec.Part
+	h *host.Host
+	t *etcdunit.Target
+}
+
+func (p servingGuard) Check(ctx context.Context, task rollout.Task) (due bool, err error) {
+	due, err = p.Part.Check(ctx, task)
+	if err != nil || task.IgnoreLostEndpoints {
+		return due, err
+	}
+	return due, restart.CheckServing(ctx, p.h, p.t, due && task.Verb != rollout.Prefer)
+}
+
+// openForRollout connects afresh for a rolling operation that maintain takes part in.
+func (a *app) openForRollout(ctx context.Context) (rolloutexec.Fresh, error) {
+	h, t, disconnect, err := a.connect(ctx, a.asMember(a.options.WithoutDeadAfter()))
+	if err != nil {
+		return rolloutexec.Fresh{}, err
+	}
+	return rolloutexec.Fresh{Keys: rolloutexec.KeysOf(h.Settings), Parts: a.rolloutHandlers(h, t), Reporter: h.Reporter, Close: disconnect}, nil
+}
+
+// coordinateRollout runs work with this host as the coordinating host, and prints the outcome of the rolling
+// operations that work has started.
+func (a *app) coordinateRollout(ctx context.Context, h *host.Host, o rolloutexec.Options, work func(*rolloutexec.Session) error) error {
+	s, err := rolloutexec.Begin(ctx, h, o)
+	if err != nil {
+		return err
+	}
+	failed := work(s)
+	if err := s.End(ctx, failed).Write(a.stdout, a.common.format == "json"); err != nil {
+		return cmp.Or[error](failed, exit.Unexpected(fmt.Errorf("write the report: %w", err)))
+	}
+	return failed
+}
