@@ -26,16 +26,16 @@ func (p Policy) unitName() string {
 // Restored returns the last plan of a restore. Its text says how the other hosts join.
 func Restored(p Policy, o Observation, restored Plan) Plan {
 	text := fmt.Sprintf("the snapshot %q is restored as cluster %s", p.Restore.File, restored.Cluster)
-	steps := fmt.Sprintf("start etcd here%s; then on each other host, move the old data away (with the same data dir as here: %s), %s, and start etcd",
+	steps := fmt.Sprintf("start etcd here%s; then on each other host, move the old data away (with the same data directory as here: %s), %s, and start etcd",
 		p.systemctl("start"), p.moveAway("old"), othersJoin(p, o, restored))
 	switch _, succeeds := SuccessionOf(p, o, restored.Cluster); {
 	case !p.Group:
 	case succeeds:
-		text, steps = text+", which succeeds the cluster of "+o.Discovery.Name(), stepsInGroup(p)
+		text, steps = text+", which is the successor of the cluster of "+o.Discovery.Name(), stepsInGroup(p)
 	case o.Discovery.Founded(restored.Cluster):
 		steps = stepsInGroup(p)
 	case o.Discovery.registers():
-		text += ", which the hosts of the group do not join by their token, because " + cmp.Or(p.noSuccessor(), "the discovery service does not know its founders")
+		text += ", which the hosts of the group will not join through their token, because " + cmp.Or(p.noSuccessor(), "the discovery service does not know its initial members")
 		fallthrough
 	default:
 		steps = p.suspendFirst() + steps + "; finally resume the group's replacements"

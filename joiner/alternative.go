@@ -76,10 +76,10 @@ func (d Decision) memberFacts(c Cluster, m Member, health func(*Observation) *He
 		})
 	}
 	if c.ProgressUnknown == "" && !m.Health.Following {
-		set("had followed the leader's log", func(h *Health) { h.Following, h.Stalled = true, 0 })
+		set("had been caught up with the leader's log", func(h *Health) { h.Following, h.Stalled = true, 0 })
 	}
 	if verdictOn(d.Policy, c, m) != dead && c.Leader != m.ID {
-		set("had been silent and stalled for "+d.Policy.DeadAfter.String(), func(h *Health) {
+		set("had been unreachable and without progress for "+d.Policy.DeadAfter.String(), func(h *Health) {
 			*h = Health{Match: h.Match, Silent: d.Policy.DeadAfter, Stalled: d.Policy.DeadAfter}
 		})
 	}
@@ -106,10 +106,10 @@ func (d Decision) clusterFacts(c Cluster, cluster func(*Observation) *Cluster) [
 func (d Decision) diskFacts() []fact {
 	var list []fact
 	if d.Observation.Disk.Running {
-		list = append(list, fact{"no etcd had run on the data dir", func(_ *Policy, o *Observation) { o.Disk.Running = false }})
+		list = append(list, fact{"no etcd had run on the data directory", func(_ *Policy, o *Observation) { o.Disk.Running = false }})
 	}
 	if d.Observation.Disk.State != DiskFresh {
-		list = append(list, fact{"the data dir had been empty", func(_ *Policy, o *Observation) { o.Disk = Disk{State: DiskFresh} }})
+		list = append(list, fact{"the data directory had been empty", func(_ *Policy, o *Observation) { o.Disk = Disk{State: DiskFresh} }})
 	}
 	return list
 }

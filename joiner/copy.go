@@ -48,7 +48,7 @@ func CopiedData(p Policy, o Observation) *Plan {
 		hint = advise("give this host its own name and address (%s, %s); then, %s", flagName, flagPeerURLs, hint)
 	}
 	return refuse(DataElsewhere,
-		fmt.Sprintf("this host is not a member: the data dir %q is a copy of that of member %s, which answers at %s", p.DataDir, describe(m), m.Health.Reached), hint)
+		fmt.Sprintf("this host is not a member: the data directory %q is a copy of the data of member %s, which answers at %s", p.DataDir, describe(m), m.Health.Reached), hint)
 }
 
 // holdOfCopy lets a host with a copy reboot at any time. The restart lock of the original is not its own to

@@ -8,7 +8,7 @@ import "fmt"
 
 const hintRepair = "to archive the data and join as a new member, run: elastic-etcd repair"
 
-var hintLenient = advise("to start etcd all the same and let it decide, set ELASTIC_ETCD_DATA_CHECK=warn or pass %s=warn", flagDataCheck)
+var hintLenient = advise("to start etcd anyway and let it check the data itself, set ELASTIC_ETCD_DATA_CHECK=warn or pass %s=warn", flagDataCheck)
 
 // damaged refuses data on which etcd would end, or would start without its log.
 func (o Observation) damaged(p Policy) *Plan {
@@ -19,7 +19,7 @@ func (o Observation) damaged(p Policy) *Plan {
 }
 
 func (o Observation) damage(p Policy) string {
-	return fmt.Sprintf("the data dir %q is damaged: %s", p.DataDir, o.Disk.Detail)
+	return fmt.Sprintf("the data directory %q is damaged: %s", p.DataDir, o.Disk.Detail)
 }
 
 // despiteDamage lets a plan for data whose damage is left to etcd pass if it changes nothing.
@@ -27,7 +27,7 @@ func (o Observation) despiteDamage(p Policy, plan *Plan) *Plan {
 	if o.Disk.Detail == "" || !plan.Step.Changes() {
 		return plan
 	}
-	return refuse(DataDamaged, fmt.Sprintf("%s; a start needs the step %q first (%s), which is not taken for damaged data", o.damage(p), plan.Step, plan.Reason), hintRepair)
+	return refuse(DataDamaged, fmt.Sprintf("%s; starting etcd requires the step %q first (%s), which is never performed on damaged data", o.damage(p), plan.Step, plan.Reason), hintRepair)
 }
 
 // unlessLenient returns a refusal that rests on the check of the data, or nil if the operator

@@ -20,7 +20,7 @@ func decide(p Policy, o Observation) *Plan {
 			func() *Plan { return o.packaged(p) }, // the next start would be refused
 			func() *Plan { return inUse(p) },
 			func() *Plan {
-				return resume(p, o, ResumeRunning, "etcd is already running on the data dir: nothing is changed")
+				return resume(p, o, ResumeRunning, "etcd is already running on the data directory: nothing is changed")
 			})
 	case o.Disk.Unmounted != nil:
 		return o.Disk.Unmounted.refusal()
@@ -59,8 +59,8 @@ func inUse(p Policy) *Plan {
 	if !p.StartsEtcd {
 		return nil
 	}
-	return notNow(DataInUse, fmt.Sprintf("another etcd runs on the data dir %q, and the one of this unit would wait for its lock", p.DataDir),
-		"stop the other etcd, which this command shows: fuser -v "+shellWord(strings.TrimRight(p.DataDir, "/")+"/member/snap/db"))
+	return notNow(DataInUse, fmt.Sprintf("another etcd is running on the data directory %q, so the etcd of this unit would block on its lock", p.DataDir),
+		"stop the other etcd; to find its process, run: fuser -v "+shellWord(strings.TrimRight(p.DataDir, "/")+"/member/snap/db"))
 }
 
 // ours returns the cluster to join, or nil if no such cluster has a quorum. If there
@@ -128,7 +128,7 @@ func wait[H hintText](r Reason, text string, hint H) *Plan {
 // watch continues to observe until the evidence is sufficient.
 func watch(text string) *Plan {
 	plan := Plan{Step: StepWatch, Reason: WatchMembers, Text: text, Exit: ExitNotNow}
-	return plan.withHint(advise("a verdict takes the whole of %s under one leader: try again, or give more time (%s)", flagDeadAfter, flagTimeout))
+	return plan.withHint(advise("a member counts as dead only after it has been watched for the whole of %s without a change of leader: try again, or allow more time (%s)", flagDeadAfter, flagTimeout))
 }
 
 // nameArchives adds the paths of archived data to a plan that needs an operator. An

@@ -29,7 +29,7 @@ func withData(p Policy, o Observation) *Plan {
 	switch {
 	case !listed && !o.archives(p, c):
 		return unconfirmed(p, o, c, fmt.Sprintf("has removed member %s", o.Disk.MemberID),
-			"the data is not moved; if it is true, stop etcd and run: elastic-etcd repair")
+			"the data is not archived; if the member was indeed removed, stop etcd and run: elastic-etcd repair")
 	case !listed:
 		return removed(p, o, c)
 	case !sameURLs(m.PeerURLs, p.PeerURLs) && !o.Disk.mayMove(c):
@@ -68,7 +68,7 @@ func leftBehind(p Policy, o Observation, c Cluster, listed bool) *Plan {
 		text += fmt.Sprintf(", from the data of member %s (plan %q)", r.Member, r.Plan)
 	}
 	return refuse(RecoveredWithoutUs,
-		fmt.Sprintf("%s, as %s says: with the old data in %q, this host could form a second cluster", text, r.From, p.DataDir),
+		fmt.Sprintf("%s, according to %s: with the old data in %q, this host could form a second cluster", text, r.From, p.DataDir),
 		"to archive the old data and join the recovered cluster as a new member, run: elastic-etcd repair --yes")
 }
 
@@ -82,16 +82,16 @@ func restoredElsewhere(p Policy, o Observation, r Recovery) *Plan {
 		return restoredTwice(p, o, r)
 	}
 	return refuse(RecoveredWithoutUs,
-		fmt.Sprintf("a snapshot of cluster %s was restored as cluster %s, as %s says: with the old data in %q, this host could form a second cluster", o.Disk.ClusterID, r.Restored, r.From, p.DataDir),
-		fmt.Sprintf("to join the restored cluster as a new member, move the old data away: %s; then %s; to go on with the old data, stop etcd at %s, move its data away there, and start etcd here", p.moveAway("old"), o.toRestored(p, r), r.From.URL))
+		fmt.Sprintf("a snapshot of cluster %s was restored as cluster %s, according to %s: with the old data in %q, this host could form a second cluster", o.Disk.ClusterID, r.Restored, r.From, p.DataDir),
+		fmt.Sprintf("to join the restored cluster as a new member, move the old data away: %s; then %s; to keep the old data instead, stop etcd at %s, move its data away there, and start etcd here", p.moveAway("old"), o.toRestored(p, r), r.From.URL))
 }
 
 // restoredTwice refuses to choose between two restores, as of two operators at the same time.
 // Clients would reach both clusters.
 func restoredTwice(p Policy, o Observation, r Recovery) *Plan {
 	return refuse(RecoveredTwice,
-		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot, and so was cluster %s, as %s says: both would serve", o.Disk.ClusterID, p.DataDir, r.Restored, r.From),
-		fmt.Sprintf("decide which of the two to keep; to join the other as a new member, move this data away: %s; then %s; to keep this data, stop etcd on the hosts of the other, such as %s, move their data away, and start etcd here", p.moveAway("old"), o.toRestored(p, r), r.From.URL))
+		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot, and so was cluster %s, according to %s: both clusters would accept writes", o.Disk.ClusterID, p.DataDir, r.Restored, r.From),
+		fmt.Sprintf("decide which of the two to keep; to join the other cluster as a new member, move this data away: %s; then %s; to keep this data, stop etcd on the hosts of the other cluster, such as %s, move their data away, and start etcd here", p.moveAway("old"), o.toRestored(p, r), r.From.URL))
 }
 
 // formerServes refuses restored data while the former cluster has a quorum again: its hosts came
@@ -107,8 +107,8 @@ func (o Observation) formerServes(p Policy) *Plan {
 	}
 	c := o.Clusters[i]
 	return refuse(RecoveredTwice,
-		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot of cluster %s, but that has a quorum again (%s): both would serve", o.Disk.ClusterID, p.DataDir, c.ID, c.Word),
-		fmt.Sprintf("decide which of the two to keep; to go on with cluster %s, move this data away: %s; then start etcd; to keep this data, stop etcd on the hosts of cluster %[1]s, move their data away, and start etcd here", c.ID, p.moveAway("restored")))
+		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot of cluster %s, but the original cluster has a quorum again (%s): both clusters would accept writes", o.Disk.ClusterID, p.DataDir, c.ID, c.Word),
+		fmt.Sprintf("decide which of the two to keep; to keep cluster %s, move this data away: %s; then start etcd; to keep this data, stop etcd on the hosts of cluster %[1]s, move their data away, and start etcd here", c.ID, p.moveAway("restored")))
 }
 
 // contradicts returns a member of the cluster that this host's data has removed. A removal
@@ -125,8 +125,8 @@ func (d Disk) contradicts(c Cluster) (Member, bool) {
 // clients rely on.
 func recoveredTwice(p Policy, o Observation, c Cluster, other Member) *Plan {
 	return refuse(RecoveredTwice,
-		fmt.Sprintf("cluster %s exists twice: the data in %q has removed member %s, but that member serves the cluster without this host, as %s says", c.ID, p.DataDir, describe(other), c.Word),
-		"decide which of the two to keep; to give up the data of this host and join the other, run: elastic-etcd repair --yes; to keep this data, stop etcd on the hosts of the other, start it here, then run elastic-etcd repair --yes there")
+		fmt.Sprintf("cluster %s exists twice: the data in %q records the removal of member %s, but that member still runs the cluster without this host, according to %s", c.ID, p.DataDir, describe(other), c.Word),
+		"decide which of the two to keep; to archive the data of this host and join the other cluster, run: elastic-etcd repair --yes; to keep this data, stop etcd on the hosts of the other cluster, start it here, then run elastic-etcd repair --yes there")
 }
 
 // startable replaces a plan to start etcd by a refusal if etcd would end on its data.
@@ -141,11 +141,11 @@ func (o Observation) startable(p Policy, plan *Plan) *Plan {
 // members to move data (see trust.go). etcd resumes, and learns from its peers whether
 // the member was removed.
 func unconfirmed(p Policy, o Observation, c Cluster, says, so string) *Plan {
-	text := fmt.Sprintf("cluster %s %s, as %s says", c.ID, says, c.Word)
+	text := fmt.Sprintf("cluster %s %s, according to %s", c.ID, says, c.Word)
 	if o.mayConfirm(c) {
-		return watch(text + ": waiting for another member that this host's data knows to confirm it")
+		return watch(text + ": waiting for another member listed in this host's data to confirm it")
 	}
-	return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("%s; fewer than two members that the data dir %q knows confirm this from their known addresses, so %s", text, p.DataDir, so))
+	return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("%s; fewer than two members listed in the data directory %q confirm this from their known addresses, so %s", text, p.DataDir, so))
 }
 
 // listedElsewhere says what becomes of a member that is listed at other peer URLs. The data of a
@@ -154,7 +154,7 @@ func listedElsewhere(p Policy, c Cluster, m Member) string {
 	if verdictOn(p, c, m) == alive {
 		return "etcd starts; if that member runs on another host, this data is a copy: stop etcd here, and run: elastic-etcd repair"
 	}
-	return "the peer URLs of the member stay for now; if this host has moved, elastic-etcd promote updates them once etcd runs"
+	return "the peer URLs of the member are left unchanged; if this host has moved, elastic-etcd promote updates them once etcd runs"
 }
 
 // mayConfirm reports whether another member may still back the claim. The watch for a move
@@ -188,7 +188,7 @@ func withDataAlone(p Policy, o Observation) *Plan {
 	}
 	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool { return o.isOurs(c, p) })
 	if d, found := o.disputed(); found && d.Cluster == o.Disk.ClusterID {
-		return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("this host has data of cluster %s, but %s and %s give different member lists of it", d.Cluster, d.One, d.Other))
+		return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("this host has data of cluster %s, but %s and %s report different member lists of it", d.Cluster, d.One, d.Other))
 	}
 	if i < 0 || o.knows(o.Disk.ClusterID) {
 		if plan := o.seenOlder(); plan != nil {
@@ -204,8 +204,8 @@ func withDataAlone(p Policy, o Observation) *Plan {
 // confirms the state of that data, so it is never archived automatically.
 func belongsElsewhere(p Policy, o Observation, c Cluster) *Plan {
 	return refuse(DataForeign,
-		fmt.Sprintf("the data dir %q belongs to cluster %s, but %s answers as cluster %s", p.DataDir, o.Disk.ClusterID, c.From, c.ID),
-		fmt.Sprintf("pass the data dir of cluster %s, or the addresses of the members of cluster %s; if this host leaves cluster %[2]s for good, stop etcd and move the data away: %[3]s", c.ID, o.Disk.ClusterID, p.moveAway(o.Disk.ClusterID.String())))
+		fmt.Sprintf("the data directory %q belongs to cluster %s, but %s answers as cluster %s", p.DataDir, o.Disk.ClusterID, c.From, c.ID),
+		fmt.Sprintf("pass the data directory of cluster %s, or the addresses of the members of cluster %s; if this host leaves cluster %[2]s for good, stop etcd and move the data away: %[3]s", c.ID, o.Disk.ClusterID, p.moveAway(o.Disk.ClusterID.String())))
 }
 
 // unheard explains why no quorum confirms the cluster of this host's data.
@@ -215,9 +215,9 @@ func (o Observation) unheard(p Policy) string {
 	case p.Endpoints || len(o.Views) > 0 || len(o.Discovery.Entries) > 0 || slices.ContainsFunc(o.Hints, hinted):
 		return "and no quorum of it answers"
 	case len(why) > 0:
-		return "and no source gives the addresses of its other members: " + strings.Join(why, "; ")
+		return "and no source provides the addresses of its other members: " + strings.Join(why, "; ")
 	case o.Discovery.Kind != "":
-		return "and no source gives the addresses of its other members: " + o.Discovery.Name() + " has no registration"
+		return "and no source provides the addresses of its other members: " + o.Discovery.Name() + " has no registration"
 	}
 	return "and no other member is configured (--discovery, --endpoints)"
 }
@@ -279,7 +279,7 @@ func moved(p Policy, o Observation, c Cluster, m Member) *Plan {
 			return watch(text + ", and other members name it as leader: waiting to see whether it is still alive")
 		}
 		return refuse(DataElsewhere, text+", and the member is running there",
-			"never run one data dir on two hosts; to archive this copy and join as a new member, run: elastic-etcd repair")
+			"never run one data directory on two hosts; to archive this copy and join as a new member, run: elastic-etcd repair")
 	case starting:
 		return c.inFlightPlan()
 	case dead:
@@ -297,13 +297,13 @@ func moved(p Policy, o Observation, c Cluster, m Member) *Plan {
 				"run: "+p.updateByHand(m))
 		}
 		if c.Denied != nil { // etcd alone would start, too
-			return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("%s, and these peer URLs stay for now, as this host may not update them (%s): %s", text, c.Denied.Reason, c.Denied.Text))
+			return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("%s, and the listed peer URLs are left unchanged, because this host is not permitted to update them (%s): %s", text, c.Denied.Reason, c.Denied.Text))
 		}
 		if plan := (joining{p, o, c}).mayMove(); plan != nil {
 			return plan
 		}
 		if len(o.Preflight.Unstartable) > 0 { // whether it starts is for etcd to say
-			return resume(p, o, ResumeUnconfirmed, text+", and these peer URLs stay for now, as this host's etcd may fail to start")
+			return resume(p, o, ResumeUnconfirmed, text+", and the listed peer URLs are left unchanged, because this host's etcd may fail to start")
 		}
 		if plan := c.ensureIntent(p, Intent{Purpose: ToRepair}); plan != nil {
 			return plan
@@ -323,7 +323,7 @@ func movedOnto(p Policy, c Cluster, m Member, text string) *Plan {
 		return nil
 	}
 	other := c.Members[i]
-	hint := fmt.Sprintf("use the data dir of member %s, or give this host other peer URLs", other.ID)
+	hint := fmt.Sprintf("use the data directory of member %s, or give this host other peer URLs", other.ID)
 	switch verdictOn(p, c, other) {
 	case alive, starting:
 		text += ", but member " + describe(other) + " has these peer URLs and is alive"
@@ -361,6 +361,6 @@ func (o Observation) rolledBack(p Policy, c Cluster, m Member) *Plan {
 		return nil
 	}
 	return refuse(DataDamaged,
-		fmt.Sprintf("the data dir %q was rolled back: its log ends with entry %d, but member %s acknowledged entry %d to the leader of cluster %s", p.DataDir, o.Disk.Last, m.ID, held, c.ID),
+		fmt.Sprintf("the data directory %q was rolled back: its log ends with entry %d, but member %s acknowledged entry %d to the leader of cluster %s", p.DataDir, o.Disk.Last, m.ID, held, c.ID),
 		"use the newest data of this member; if it is lost, to archive this copy and join as a new member, run: elastic-etcd repair")
 }

@@ -91,7 +91,7 @@ func (j joining) adopt(m Member) *Plan {
 	}
 	state := "has never run"
 	if j.unproven(m) {
-		state = "has no name yet (the leader does not tell whether it has run)"
+		state = "has no name yet (the leader does not report whether it has run)"
 	}
 	return j.start(m, fmt.Sprintf("cluster %s lists this host as %s, which %s: joining as this member", j.c.ID, m.label(), state))
 }
@@ -143,10 +143,10 @@ func (m Member) label() string {
 // formerSelf handles this host's member entry after the loss of its data. A member must
 // never start again without its log.
 func (j joining) formerSelf(m Member) *Plan {
-	text := fmt.Sprintf("cluster %s lists this host as member %s, but its data dir %q is empty", j.c.ID, describe(m), j.p.DataDir)
+	text := fmt.Sprintf("cluster %s lists this host as member %s, but its data directory %q is empty", j.c.ID, describe(m), j.p.DataDir)
 	return j.held(m, held{
 		text: text, removed: FormerSelf,
-		inUse: OwnURLsInUse, inUseHint: advise("pass the data dir of the running etcd (%s), or give this host another peer URL", flagDataDir),
+		inUse: OwnURLsInUse, inUseHint: advise("pass the data directory of the running etcd (%s), or give this host another peer URL", flagDataDir),
 		kept: FormerSelfKept, keptHint: fmt.Sprintf("run: etcdctl member remove %s && etcdctl member add %s", m.ID, memberAdd(j.p)+j.learnerOption(m)),
 	})
 }
@@ -161,7 +161,7 @@ func (j joining) overlapping(m Member) *Plan {
 	return j.held(m, held{
 		text:    fmt.Sprintf("member %s has the peer URLs %q, which overlap with %q of this host", describe(m), m.PeerURLs, j.p.PeerURLs),
 		removed: reason,
-		inUse:   URLsInUse, inUseHint: advise("give every host peer URLs of its own (%s)", flagPeerURLs),
+		inUse:   URLsInUse, inUseHint: advise("give every host unique peer URLs (%s)", flagPeerURLs),
 		kept: URLsHeld, keptHint: fmt.Sprintf("run: elastic-etcd evict %s", m.ID),
 	})
 }
@@ -187,7 +187,7 @@ func (j joining) held(m Member, h held) *Plan {
 	case starting:
 		return j.c.inFlightPlan()
 	case undecided:
-		return j.watching(m, "it holds a peer URL of this host")
+		return j.watching(m, "it has a peer URL of this host")
 	case unknowable:
 		return noEvidence(j.c, m)
 	}
@@ -213,7 +213,7 @@ func (j joining) namesake(m Member) *Plan {
 			return watch(fmt.Sprintf("member %s has the name of this host, and other members name it as leader: waiting to see whether it is still alive", describe(m)))
 		}
 		return refuse(NameInUse, fmt.Sprintf("member %s runs at %q and has the name of this host", describe(m), m.PeerURLs),
-			advise("give every host a name of its own (%s)", flagName))
+			advise("give every host a unique name (%s)", flagName))
 	case starting:
 		return j.c.inFlightPlan()
 	case undecided:
@@ -235,7 +235,7 @@ func watchingMember(c Cluster, m Member, why string) *Plan {
 	plan := watch(fmt.Sprintf("watching whether member %s is dead (%s): %s", describe(m), why, evidence(c, m)))
 	if m.Health.Unclear != "" {
 		plan.Text += "; it answers, but the answer is not understood: " + m.Health.Unclear
-		return plan.withHint(advise("correct the certificates, the clock or the user; if another server has the address of that member now, docs/troubleshooting.md says what to do (watch-members)"))
+		return plan.withHint(advise("correct the certificates, the clock or the user; if another server has the address of that member now, docs/troubleshooting.md explains what to do (watch-members)"))
 	}
 	return plan
 }

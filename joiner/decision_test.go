@@ -25,15 +25,15 @@ func TestAlternatives(t *testing.T) {
 		want     string
 	}{
 		{"a removal", on(RulesJoin, host(4), held3), `
-			if ` + n2 + ` had been silent and stalled for 1m0s: quorum-at-risk
+			if ` + n2 + ` had been unreachable and without progress for 1m0s: quorum-at-risk
 			if ` + n3 + ` had answered this host: full
-			if ` + n3 + ` had followed the leader's log: full
+			if ` + n3 + ` had been caught up with the leader's log: full
 			if --join-strategy had been prepare: not-prepared
 			if --join-strategy had been add: full
 			if --dead-after had been more than 1m0s: watch-members`},
 		{"a full cluster", on(RulesJoin, host(4), observed(cluster("healthy healthy healthy"))), `
-			if ` + n2 + ` had been silent and stalled for 1m0s: intent-claim
-			if ` + n3 + ` had been silent and stalled for 1m0s: intent-claim
+			if ` + n2 + ` had been unreachable and without progress for 1m0s: intent-claim
+			if ` + n3 + ` had been unreachable and without progress for 1m0s: intent-claim
 			if --join-strategy had been prepare: not-prepared
 			if --cluster-size had been 4: intent-claim`},
 	} {

@@ -103,7 +103,7 @@ func promotionLost() Defect {
 		Effect:     "the promotion of a learner is missing in the database: after a direct upgrade to 3.6, no member starts (too many learner members in cluster)",
 		Upstream:   []int{19557, 20793},
 		Workaround: "run etcd 3.5.26 or later on every member before the upgrade to 3.6",
-		Handling:   "adds this host as a voter if there are more voters than one and --learner=always is not set; otherwise warns. Refuses to start etcd 3.6 on data with which it would end",
+		Handling:   "adds this host as a voter if there is more than one voter and --learner=always is not set; otherwise warns. Refuses to start etcd 3.6 on data with which it would crash",
 	}
 }
 
@@ -114,7 +114,7 @@ func promotionReplayed() Defect {
 		Effect:     "a member that replays several promotions from its WAL fails to start (too many learner members in cluster)",
 		Upstream:   []int{20340, 20387},
 		Workaround: "run etcd 3.6.4 or later on every member",
-		Handling:   "adds this host as a voter if there are more voters than one and --learner=always is not set; otherwise warns",
+		Handling:   "adds this host as a voter if there is more than one voter and --learner=always is not set; otherwise warns",
 	}
 }
 
@@ -125,7 +125,7 @@ func unstartedPromoted() Defect {
 		Effect:     "etcd promotes a learner that has never started, which can cost the cluster its quorum",
 		Upstream:   []int{15096},
 		Workaround: "promote with elastic-etcd promote instead of etcdctl",
-		Handling:   "promotes only a learner that follows the leader's log",
+		Handling:   "promotes only a learner that is caught up with the leader's log",
 	}
 }
 
@@ -136,7 +136,7 @@ func membersReturn() Defect {
 		Effect:     "removed members are listed again after the upgrade to 3.6",
 		Upstream:   []int{20967},
 		Workaround: "run etcd 3.5.26 or later on every member before the first one runs 3.6",
-		Handling:   "refuses to start or join with etcd 3.6 beside such a member",
+		Handling:   "refuses to start or join with etcd 3.6 while such a member is in the cluster",
 	}
 }
 
@@ -166,7 +166,7 @@ func peerStaysLost() Defect {
 	return Defect{
 		Name: "peer-stays-lost", During: []Operation{DuringAdd, DuringRemove},
 		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}, {Version{3, 6}, 0, notFixed}, {Version{3, 7}, 0, notFixed}},
-		Effect:     "after a fault of the network, a member can believe that a healthy peer is lost until one of the two restarts, and refuse changes of the members (unhealthy cluster)",
+		Effect:     "after a network failure, a member can believe that a healthy peer is lost until one of the two restarts, and refuse membership changes (unhealthy cluster)",
 		Upstream:   []int{14523},
 		Workaround: "send the change to another member (etcdctl --endpoints), or restart the one that refuses it",
 		Handling:   "sends the change to another member",
@@ -199,7 +199,7 @@ func nestedUnchecked() Defect {
 	return Defect{
 		Name: "nested-txn-unchecked", During: []Operation{DuringAccess},
 		Affected:   []Releases{{Version{3, 4}, 0, 42}, {Version{3, 5}, 0, 28}, {Version{3, 6}, 0, 9}},
-		Effect:     "etcd checks no permission inside a nested transaction, so every client that the port admits can read and write all keys, even without a login",
+		Effect:     "etcd checks no permission inside a nested transaction, so every client that can connect to the port can read and write all keys, even without a login",
 		Upstream:   []int{},
 		Advisory:   "CVE-2026-33343",
 		Workaround: "upgrade etcd, or give certificates only to applications that may see all keys",
@@ -235,7 +235,7 @@ func nospaceSkipsAuth() Defect {
 		Name: "nospace-skips-auth", During: []Operation{DuringAccess},
 		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}},
 		FixedMinor: Version{3, 6},
-		Effect:     "under the alarm NOSPACE, every client that the port admits can delete keys and switch auth off, even with a certificate that has no login. Such a client can also fill the database with leases",
+		Effect:     "while the NOSPACE alarm is raised, every client that can connect to the port can delete keys and switch auth off, even with a certificate that has no login. Such a client can also fill the database with leases",
 		Upstream:   []int{22386},
 		Workaround: "upgrade etcd to 3.6, or give certificates only to applications that may change all keys",
 		Handling:   "client add and client remove warn",
@@ -247,9 +247,9 @@ func txnDiverges() Defect {
 		Name: "txn-diverges", During: []Operation{DuringUse},
 		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}, {Version{3, 6}, 0, notFixed}},
 		FixedMinor: Version{3, 7},
-		Effect:     "a transaction that writes, and reads a compacted or future revision, fails on the member that gets it and succeeds on the others, so their data differs for good",
+		Effect:     "a transaction that writes, and reads a compacted or future revision, fails on the member that receives it and succeeds on the others, so their data diverges permanently",
 		Upstream:   []int{18667, 21432},
-		Workaround: "name no revision in a transaction that writes, least of all one from before a restore or a recovery",
+		Workaround: "do not specify a revision in a transaction that writes, especially not a revision from before a restore or a recovery",
 		Handling:   "maintain finds the member that differs when it compares the hashes",
 	}
 }
@@ -261,7 +261,7 @@ func leasesRevoked() Defect {
 		Effect:     "a leader whose disk has stalled can afterwards revoke all leases, and with them Patroni's leader key",
 		Upstream:   []int{15247},
 		Workaround: "upgrade etcd, and give it a disk of its own",
-		Handling:   "status names it",
+		Handling:   "status reports it",
 	}
 }
 
@@ -272,8 +272,8 @@ func passwordEmptied() Defect {
 		FixedMinor: Version{3, 5},
 		Effect:     "during an upgrade, a password that is set through a member with 3.5 is empty on the members with 3.4",
 		Upstream:   []int{11943},
-		Workaround: "add no user and change no password with etcdctl until all members run 3.5",
-		Handling:   "its own commands set no password in that way; upgrade-check warns",
+		Workaround: "do not add users or change passwords with etcdctl until all members run 3.5",
+		Handling:   "its own commands never set a password in this way; upgrade-check warns",
 	}
 }
 
@@ -400,7 +400,7 @@ func (o Observation) endsByLearners(p Policy) *Plan {
 		return nil
 	}
 	d := promotionLost()
-	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and the data dir %q still lists voters as learners (%d): %s (%s, %s)", o.etcd(), p.DataDir, o.Disk.LostPromotions, d.Effect, d.Name, d.Numbers()),
+	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and the data directory %q still lists voters as learners (%d): %s (%s, %s)", o.etcd(), p.DataDir, o.Disk.LostPromotions, d.Effect, d.Name, d.Numbers()),
 		"install etcd 3.5.26 or a later 3.5 on this host, start it once, and then upgrade to 3.6")
 }
 
@@ -411,7 +411,7 @@ func (c Cluster) mayUpdate(m Member) *Plan {
 	if !found || !m.Learner {
 		return nil
 	}
-	return refuse(EtcdDefect, fmt.Sprintf("learner %s of cluster %s is listed at %q, but this host, which has its data, has another address; its peer URLs are not updated, as etcd %s of member %s has a defect: %s (%s, %s)", describe(m), c.ID, m.PeerURLs, by.release(), describe(by), d.Effect, d.Name, d.Numbers()),
+	return refuse(EtcdDefect, fmt.Sprintf("learner %s of cluster %s is listed at %q, but this host, which has its data, has another address; its peer URLs are not updated, because etcd %s of member %s has a defect: %s (%s, %s)", describe(m), c.ID, m.PeerURLs, by.release(), describe(by), d.Effect, d.Name, d.Numbers()),
 		fmt.Sprintf("remove the learner, and this host joins as a new member: etcdctl member remove %s", m.ID))
 }
 

@@ -87,7 +87,7 @@ func decideDefrag(p Policy, o Observation) Plan {
 	case !d.Now && (own.Learner || !d.due(own.Details)):
 		return Plan{Step: StepDone, Reason: HoldDone, Text: "no defragmentation is due"}
 	case !d.Now && !d.Hours.has(d.Began+o.Elapsed):
-		return Plan{Step: StepDone, Reason: HoldDone, Text: fmt.Sprintf("the defragmentation is left for the hours %s", d.Hours)}
+		return Plan{Step: StepDone, Reason: HoldDone, Text: fmt.Sprintf("the defragmentation is postponed until the hours %s", d.Hours)}
 	case o.shutOut(p) != nil:
 		return *o.shutOut(p)
 	case !s.Quorum:
@@ -111,20 +111,20 @@ func (d defragmenting) unfit() *Plan {
 	const not = "this host's member is not defragmented: "
 	switch {
 	case d.s.Data != OwnMember || !d.o.Disk.Running || d.o.runsCopy(d.p, d.own):
-		return notNow(HoldRefused, not+fmt.Sprintf("no member of cluster %s runs on the data dir %q", d.c.ID, d.p.DataDir),
-			advise("start etcd, or pass its data dir (%s)", flagDataDir))
+		return notNow(HoldRefused, not+fmt.Sprintf("no member of cluster %s runs on the data directory %q", d.c.ID, d.p.DataDir),
+			advise("start etcd, or pass its data directory (%s)", flagDataDir))
 	case d.c.API == "v2":
 		return refuse(HoldRefused, not+"etcd 2 has no database", "upgrade etcd")
 	case d.own.Learner:
 		return notNow(HoldRefused, not+"it is a learner", "promote it first: elastic-etcd promote")
 	case slices.Equal(d.s.Alarms(), []string{"NOSPACE"}):
-		return notNow(HoldRefused, not+"the alarm NOSPACE is raised, so the cluster cannot record a hold", "run: elastic-etcd maintain --nospace")
+		return notNow(HoldRefused, not+"the NOSPACE alarm is raised, so the cluster cannot store the defragmentation lock", "run: elastic-etcd maintain --nospace")
 	case len(d.s.Alarms()) > 0:
 		return notNow(HoldRefused, not+"the cluster has the alarm "+strings.Join(d.s.Alarms(), ", "), "remove its cause first: elastic-etcd status names the member")
 	case d.c.deniesIntent():
 		return d.c.denial(d.p, "record a defragmentation")
 	case d.c.NoIntent != "":
-		return refuse(HoldRefused, not+"the cluster cannot record a hold: "+d.c.NoIntent, "remove the cause, then run this again")
+		return refuse(HoldRefused, not+"the cluster cannot store the defragmentation lock: "+d.c.NoIntent, "remove the cause, then run this again")
 	}
 	return nil
 }
@@ -138,7 +138,7 @@ func (d defragmenting) withoutConsent() *Plan {
 		return slices.Contains(d.Despite, r)
 	}
 	if d.s.Voters < 3 && !accepted(RiskFewMembers) {
-		risks = append(risks, "the cluster has fewer than three voters, so its clients may have to wait meanwhile")
+		risks = append(risks, "the cluster has fewer than three voters, so its clients may have to wait during the defragmentation")
 	}
 	if defect, has := d.own.DefragDefect(); has && !accepted(RiskDefect) {
 		reason = EtcdDefect
@@ -148,7 +148,7 @@ func (d defragmenting) withoutConsent() *Plan {
 		return nil
 	}
 	plan := refuse(reason, "this host's member is defragmented only with your consent: "+strings.Join(risks, "; and "),
-		advise("remove the cause, or accept it: %s=%s", flagDefragDespite, strings.Join(all, ",")))
+		advise("remove the cause, or accept the risk: %s=%s", flagDefragDespite, strings.Join(all, ",")))
 	plan.unconsented = true
 	return plan
 }
@@ -160,7 +160,7 @@ func (p Plan) NeedsConsent() bool { return p.unconsented }
 func (d defragmenting) withoutRoom() *Plan {
 	if needed := d.own.Details.CopySize() + roomBesideCopy; d.o.Disk.Free < needed {
 		return notNow(DataNoSpace, fmt.Sprintf("%d MB are free for %q, and a defragmentation needs %d MB", d.o.Disk.Free/1e6, d.p.DataDir, needed/1e6),
-			"free some space on that disk, but delete nothing in the data dir")
+			"free some space on that disk, but delete nothing in the data directory")
 	}
 	return nil
 }
@@ -174,8 +174,8 @@ func (d defragmenting) othersFirst() *Plan {
 		plan.queued = d.c.Intent.Purpose == ToDefragment || d.c.Intent.Purpose == ToCompare
 		return plan
 	case held && holder.ID == d.own.ID:
-		return wait(JoinInFlight, "this host has a hold, and its etcd may stop at any time: the defragmentation waits",
-			"restart etcd; if it is not to stop, run: elastic-etcd hold --release")
+		return wait(JoinInFlight, "this host holds the restart lock, so its etcd may stop at any time: the defragmentation waits",
+			"restart etcd; if the restart is no longer planned, run: elastic-etcd hold --release")
 	}
 	return d.c.heldAgainst(d.own)
 }
@@ -185,11 +185,11 @@ func (d defragmenting) othersFirst() *Plan {
 func (d defragmenting) withoutTolerance() *Plan {
 	for _, m := range d.c.onlyVoters() {
 		if !d.s.Takes(m) || !m.Health.QuorumConfirmed {
-			return wait(QuorumAtRisk, fmt.Sprintf("member %s does not follow the leader, or does not answer this host: the defragmentation waits", describe(m)), statusHint)
+			return wait(QuorumAtRisk, fmt.Sprintf("member %s is not caught up with the leader, or does not answer this host: the defragmentation waits", describe(m)), statusHint)
 		}
 	}
 	if may, why := d.s.MayStop(); !may && d.s.Voters >= 3 {
-		return wait(QuorumAtRisk, "this host's member may not pause: "+why, d.s.stopHint())
+		return wait(QuorumAtRisk, "this host's member must not be paused: "+why, d.s.stopHint())
 	}
 	return nil
 }
@@ -206,7 +206,7 @@ func (d defragmenting) next() *Plan {
 			return cmp.Or(c.compareAsLeaders(d.own.ID, a, b), cmp.Compare(b.Details.unused(), a.Details.unused()))
 		})
 		return &Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: c.ID, Member: &next,
-			Text: fmt.Sprintf("this host leads cluster %s: moving the leadership to member %s", c.ID, describe(next))}
+			Text: fmt.Sprintf("this host is the leader of cluster %s: moving the leadership to member %s", c.ID, describe(next))}
 	}
 	return &Plan{Step: StepDefragment, Reason: HoldDone, Cluster: c.ID, Member: &d.own, Intent: c.heldIntent(d.p),
 		Text: fmt.Sprintf("defragmenting this host's member %s: %d of %d MB are in use", describe(d.own), db.DBInUse/1e6, db.DBSize/1e6)}

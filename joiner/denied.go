@@ -27,9 +27,9 @@ func (f Failure) answer(p Policy, text string) *Plan {
 	case f.Dated:
 		return wait(f.Denied, text, "renew the expired certificate, or correct the clock of this host or of the server")
 	case f.Rotates && p.Standby:
-		return wait(f.Denied, text, advise("write the new password to %s: it is read again", flagPasswordFile))
+		return wait(f.Denied, text, advise("write the new password to %s: the file is read again automatically", flagPasswordFile))
 	case p.HasSecret && f.Denied == TLSFailed && f.Secret == "":
-		return refuse(f.Denied, text, advise("this host has a secret: check that the addresses are those of its cluster, and that the members have the same secret; if they have not moved onto it: %s", f.hint()))
+		return refuse(f.Denied, text, advise("this host has a secret: check that the addresses are those of its cluster, and that the members have the same secret; if they do not use the secret yet: %s", f.hint()))
 	}
 	return refuse(f.Denied, text, f.hint())
 }
@@ -49,23 +49,23 @@ func (f Failure) text() string {
 	case "":
 		return fmt.Sprintf("%s: %s", f.URL, f.Error)
 	case "peer":
-		return fmt.Sprintf("%s shows a self-signed certificate, as etcd makes it with --peer-auto-tls: %s", f.URL, f.Error)
+		return fmt.Sprintf("%s presents a self-signed certificate, of the kind that etcd creates with --peer-auto-tls: %s", f.URL, f.Error)
 	}
-	return fmt.Sprintf("%s shows a self-signed certificate, as etcd makes it with --auto-tls: %s", f.URL, f.Error)
+	return fmt.Sprintf("%s presents a self-signed certificate, of the kind that etcd creates with --auto-tls: %s", f.URL, f.Error)
 }
 
 // hint says what to do about a denial.
 func (f Failure) hint() advice {
 	if f.Secret != "" {
-		return advise("either that host, with the secret %s, or this one has the wrong secret: on the host that has, run elastic-etcd setup again with the right file, or correct %s, and then try again here; if that host belongs to another cluster, correct the addresses", f.Secret, flagSecretFile)
+		return advise("either that host, with the secret %s, or this host has the wrong secret: on the host with the wrong one, run elastic-etcd setup again with the right file, or correct %s, and then try again here; if that host belongs to another cluster, correct the addresses", f.Secret, flagSecretFile)
 	}
 	switch f.AutoTLS {
 	case "":
 		return deniedHint(f.Denied)
 	case "peer":
-		return advise("pass %s, as to etcd: answers of peer ports then count like those over plain http", flagPeerAutoTLS)
+		return advise("pass %s, as you do to etcd: answers from peer ports are then trusted no more than answers over plain http", flagPeerAutoTLS)
 	}
-	return advise("there is no CA, so copy the file fixtures/client/cert.pem from the data dir of every member into one file, and pass %s=FILE; add that of each later member, or give the members certificates of a CA (docs/tls-and-auth.md)", flagCACert)
+	return advise("there is no CA, so copy the file fixtures/client/cert.pem from the data directory of every member into one file, and pass %s=FILE; add the certificate of each member that joins later, or give the members certificates signed by a CA (docs/tls-and-auth.md)", flagCACert)
 }
 
 // nameDenied replaces a wait for servers if they run and deny access to this host.

@@ -15,8 +15,8 @@ func (d Discovery) dependsOnDNS() bool { return d.FromDNS || d.Kind == KindSRV }
 
 // tooFewInDNS waits for an answer with as many hosts as the size.
 func (f founding) tooFewInDNS() *Plan {
-	text := fmt.Sprintf("%s: %d of %d founders (%s)", f.list.source, f.list.size, f.p.Size, f.list.names())
-	hint := advise("add the DNS records of the other founders, or pass their number as %s", flagClusterSize)
+	text := fmt.Sprintf("%s: %d of %d initial members (%s)", f.list.source, f.list.size, f.p.Size, f.list.names())
+	hint := advise("add the DNS records of the other initial members, or pass their number as %s", flagClusterSize)
 	if f.o.Discovery.FromDNS {
 		hint = advise("%s; to bootstrap with fewer hosts than the size, list their addresses, or write each as NAME=HOST", hint)
 	}
@@ -31,7 +31,7 @@ func (f founding) awaitStableDNS() *Plan {
 	}
 	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
 		Text: fmt.Sprintf("%s: %s, but DNS may not list all hosts yet: waiting until its answer has stayed the same for %s", f.list.source, f.list.place(), f.p.DeadAfter)}
-	return plan.withHint(advise("try again, or give more time (%s); if the answer keeps changing, use a discovery token: elastic-etcd discovery new", flagTimeout))
+	return plan.withHint(advise("try again, or allow more time (%s); if the answer keeps changing, use a discovery token: elastic-etcd discovery new", flagTimeout))
 }
 
 // dnsWarning warns a host that is about to bootstrap a cluster from a list in DNS.

@@ -127,7 +127,7 @@ func (j joining) keepAlive(m Member) *Plan {
 		life = "its etcd runs on this host"
 	}
 	return refuse(EvictAlive, fmt.Sprintf("member %s of cluster %s is not dead: %s", describe(m), j.c.ID, life),
-		"to take out a member that runs, run on its host: elastic-etcd leave")
+		"to remove a running member, run on its host: elastic-etcd leave")
 }
 
 // signOfLife says what shows that a member is alive.
@@ -135,7 +135,7 @@ func signOfLife(m Member) string {
 	if m.Health.Reached != "" {
 		return "answers at " + m.Health.Reached
 	}
-	return "follows the leader's log"
+	return "replicates the leader's log"
 }
 
 // runsOnThisHost reports whether the etcd of a member holds the lock of this host's data dir. That is
@@ -153,5 +153,5 @@ func (j joining) evicted() *Plan {
 		text = fmt.Sprintf("%q is not a member of cluster %s any more", j.p.Evicts, j.c.ID)
 	}
 	return &Plan{Step: StepDone, Reason: EvictDone, Exit: ExitDone,
-		Text: text + "; disable the etcd of a host that you took out, or its next start joins again as a new member"}
+		Text: text + "; disable the etcd of a host that you have evicted, or its next start joins again as a new member"}
 }

@@ -86,9 +86,9 @@ func (s Sighting) Doubt() (text, hint string) {
 }
 
 func (s Sighting) doubt() (text string, hint advice) {
-	does, hint := "does not answer", advise("if that is an old member, stop it, also if it hangs; if it is none, pass %s=%s", flagUnrelated, shellWord(s.URL))
+	does, hint := "does not answer", advise("if that is an old member, stop it, even if it hangs; if it is not a member, pass %s=%s", flagUnrelated, shellWord(s.URL))
 	if s.Denied != "" {
-		does, hint = "denies access to this host", advise("%s, or let this host ask it: %s", hint, deniedHint(s.Denied))
+		does, hint = "denies access to this host", advise("%s, or let this host query it: %s", hint, deniedHint(s.Denied))
 	}
 	return fmt.Sprintf("a server runs at %s and %s, so it may be a member of the former cluster: %s", s.URL, does, s.Error), hint
 }
@@ -104,7 +104,7 @@ func Unreached(seen []Sighting) string {
 	if len(urls) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("no connection can be made to %q: these members count as off; if they are only cut off or paused, keep them from coming back, or two clusters take writes", urls)
+	return fmt.Sprintf("no connection can be made to %q: these members are assumed to be powered off; if they are only partitioned or paused, prevent them from coming back, or two clusters will accept writes", urls)
 }
 
 // CheckUnrelated returns an error unless a value of Policy.Unrelated is a cluster ID or a URL.

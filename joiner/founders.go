@@ -123,9 +123,9 @@ func (f founderList) conflict(mine Entry) error {
 // place says which founders a list has.
 func (f founderList) place() string {
 	if f.size == 1 {
-		return "this host is the only founder"
+		return "this host is the only initial member"
 	}
-	return fmt.Sprintf("this host is one of %d founders (%s)", f.size, f.names())
+	return fmt.Sprintf("this host is one of %d initial members (%s)", f.size, f.names())
 }
 
 func (f founderList) recording(mine Entry) *Plan {

@@ -35,9 +35,9 @@ func withoutQuorum(p Policy, o Observation) *Plan {
 
 func withoutDiscovery(p Policy, o Observation) *Plan {
 	if !p.Endpoints && len(o.Hints) == 0 {
-		data, bySetup := "this host has no data", "run elastic-etcd setup --secret-file FILE --hosts LIST (the founders of a new cluster add --new)"
+		data, bySetup := "this host has no data", "run elastic-etcd setup --secret-file FILE --hosts LIST (the initial members of a new cluster add --new)"
 		if p.DataDir == "" { // status and evict need none
-			data, bySetup = "no data dir is given", "run this as root on a host that elastic-etcd setup has set up"
+			data, bySetup = "no data directory is given", "run this as root on a host that was configured with elastic-etcd setup"
 		}
 		plan := Plan{Step: StepRefuse, Reason: NotConfigured, Exit: ExitNotConfigured,
 			Text: "no source of members is configured, and " + data}
@@ -61,7 +61,7 @@ func discoveryUnusable(p Policy, o Observation) *Plan {
 			advise("start the members at the configured addresses (%s, or another source of members); a new token would create a second cluster", flagEndpoints))
 	case d.Missing:
 		return refuse(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s", strings.TrimPrefix(d.Name(), "discovery ")),
-			advise("check the token for a typing mistake; if the service has lost it and the cluster exists, name its members (%s) and their number (%s): a new token would found a second cluster; otherwise create a token and pass the same one to all hosts: elastic-etcd discovery new", flagEndpoints, flagClusterSize))
+			advise("check the token for a typing mistake; if the service has lost it and the cluster exists, name its members (%s) and their number (%s): a new token would bootstrap a second cluster; otherwise create a token and pass the same one to all hosts: elastic-etcd discovery new", flagEndpoints, flagClusterSize))
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func noQuorum(o Observation) *Plan {
 
 // tooFew handles a member that claims a quorum that too few other members confirm.
 func tooFew(o Observation, v View) *Plan {
-	return wait(ClusterNoQuorum, fmt.Sprintf("%s lists the members of cluster %s, but no quorum of them confirms this list to this host: nothing is changed without a quorum%s", v.From, v.ClusterID, o.failure()),
+	return wait(ClusterNoQuorum, fmt.Sprintf("%s lists the members of cluster %s, but this host cannot get a quorum of them to confirm the list: nothing is changed without a quorum%s", v.From, v.ClusterID, o.failure()),
 		advise("let this host reach the client URLs of the members (if they are not listed, pass %s), or pass the CA of the cluster (%s)", flagClientPort, flagCACert))
 }
 
@@ -152,9 +152,9 @@ func (d Discovery) mend(registered bool) string {
 		return "create a token and pass the same one to all hosts: elastic-etcd discovery new"
 	}
 	if !registered {
-		return "an invalid registration keeps its place, and this host has not registered yet: create a token and pass the same one to all hosts: elastic-etcd discovery new"
+		return "an invalid registration permanently occupies a slot of the token, and this host has not registered yet: create a token and pass the same one to all hosts: elastic-etcd discovery new"
 	}
-	return "an invalid registration keeps its place: create a token and pass the same one to all hosts: elastic-etcd discovery new"
+	return "an invalid registration permanently occupies a slot of the token: create a token and pass the same one to all hosts: elastic-etcd discovery new"
 }
 
 // founding holds the input of a host whose discovery source has valid registrations.
@@ -188,16 +188,16 @@ func (f founding) incomplete() *Plan {
 	}
 	switch {
 	case f.record() && registered:
-		return wait(FoundersMissing, fmt.Sprintf("%d of %d founders registered (%s)%s", len(f.list.peers), f.list.size, f.list.names(), f.sizeNote()),
-			"start the other founders with the same discovery URL")
+		return wait(FoundersMissing, fmt.Sprintf("%d of %d initial members registered (%s)%s", len(f.list.peers), f.list.size, f.list.names(), f.sizeNote()),
+			"start the other initial members with the same discovery URL")
 	case f.record():
 		return &Plan{Step: StepRegister, Reason: FounderRegister, Entry: &f.mine,
-			Text: fmt.Sprintf("%d of %d founders registered: registering this host%s", len(f.list.peers), f.list.size, f.sizeNote())}
+			Text: fmt.Sprintf("%d of %d initial members registered: registering this host%s", len(f.list.peers), f.list.size, f.sizeNote())}
 	case f.spent():
 		return f.lostDisk()
 	}
 	return &Plan{Step: StepRecord, Reason: FounderRecord, Entry: &f.mine,
-		Text: fmt.Sprintf("this host can be founder %d of %d: recording that its etcd never ran%s", len(f.list.peers)+1, f.list.size, f.sizeNote())}
+		Text: fmt.Sprintf("this host can be initial member %d of %d: recording that its etcd never ran%s", len(f.list.peers)+1, f.list.size, f.sizeNote())}
 }
 
 // renamed refuses a founder whose name or address has changed before its etcd first ran. A second
@@ -212,7 +212,7 @@ func (f founding) renamed() *Plan {
 		return nil
 	}
 	was := f.list.peers[i]
-	return f.nameInUse(fmt.Sprintf("%s: this host registered as %q at %q, and is %q at %q now", f.list.source, was.Name, was.URLs, f.p.Name, f.p.PeerURLs),
+	return f.nameInUse(fmt.Sprintf("%s: this host registered as %q at %q, but is now configured as %q at %q", f.list.source, was.Name, was.URLs, f.p.Name, f.p.PeerURLs),
 		advise("set the former name and peer URLs again (%s, %s), or create a token and pass the same one to all hosts: elastic-etcd discovery new", flagName, flagPeerURLs))
 }
 
@@ -226,7 +226,7 @@ func (f founding) sizeNote() string {
 	if !f.p.sized() || f.p.Size == f.list.size {
 		return ""
 	}
-	return fmt.Sprintf("; --cluster-size=%d does not change the number of founders, which %s sets: it applies to hosts that join later", f.p.Size, f.list.source)
+	return fmt.Sprintf("; --cluster-size=%d does not change the number of initial members, which is set by %s: it applies only to hosts that join later", f.p.Size, f.list.source)
 }
 
 // record reports whether the founder record proves that this host's etcd never ran
@@ -296,23 +296,23 @@ func (f founding) surplus() *Plan {
 	if plan := first(f.renamed, f.tooPlain); plan != nil {
 		return plan
 	}
-	hint := "start the founders"
+	hint := "start the initial members"
 	if f.p.Group { // its initial members may have been replaced long ago
-		hint = "boot the hosts that were members last; if all are destroyed, suspend the group's replacements, and restore a snapshot on one host (docs/group.md)"
+		hint = "boot the hosts that were the last members; if all of them are destroyed, suspend the group's replacements, and restore a snapshot on one host (docs/group.md)"
 	}
-	return wait(ClusterUnreachable, fmt.Sprintf("%d founders registered (%s), without this host: it waits for their cluster%s",
+	return wait(ClusterUnreachable, fmt.Sprintf("%d initial members registered (%s), and this host is not one of them: it waits for their cluster%s",
 		f.list.size, f.list.names(), f.o.failure()), hint)
 }
 
 // differs returns a plan if a running member contradicts the list of founders.
 func (f founding) differs(v View) *Plan {
 	if !f.list.servedBy(v) {
-		text := fmt.Sprintf("%s serves cluster %s, not cluster %s of the %d founders", v.From, v.ClusterID, f.list.clusterID(), f.list.size)
+		text := fmt.Sprintf("%s serves cluster %s, not cluster %s of the %d initial members", v.From, v.ClusterID, f.list.clusterID(), f.list.size)
 		if _, unformed := f.o.unformed(v.ClusterID); unformed && f.list.listed {
-			return wait(FoundersDiffer, fmt.Sprintf("%s: it was started with another list of founders, and waits for %q", text, peerURLsOf(v.Members)),
-				"give all founders the same list: on the host that has the wrong one, run elastic-etcd setup again, or correct its settings and move its data away")
+			return wait(FoundersDiffer, fmt.Sprintf("%s: it was started with another list of initial members, and waits for %q", text, peerURLsOf(v.Members)),
+				"give all initial members the same list: on the host that has the wrong list, run elastic-etcd setup again, or correct its settings and move its data away")
 		}
-		return wait(FoundersDiffer, text, "check whether another cluster uses the address of a founder")
+		return wait(FoundersDiffer, text, "check whether another cluster uses the address of an initial member")
 	}
 	for _, m := range v.Members {
 		if m.ID.String() == f.mine.Key && m.Started() {
@@ -324,7 +324,7 @@ func (f founding) differs(v View) *Plan {
 
 func (f founding) found() *Plan {
 	return &Plan{Step: StepEmit, Reason: Found,
-		Text: fmt.Sprintf("all %d founders %s (%s): they found cluster %s%s", f.list.size, f.list.are(), f.list.names(), f.list.clusterID(), f.sizeNote()),
+		Text: fmt.Sprintf("all %d initial members %s (%s): bootstrapping cluster %s%s", f.list.size, f.list.are(), f.list.names(), f.list.clusterID(), f.sizeNote()),
 		Config: &EtcdConfig{
 			Name: f.p.Name, DataDir: f.p.DataDir, WALDir: f.p.WALDir,
 			InitialAdvertisePeerURLs: f.p.PeerURLs,
@@ -339,9 +339,9 @@ func (f founding) found() *Plan {
 // other founders have a quorum, this host is replaced automatically. Their silence may
 // be temporary, so the plan is a wait.
 func (f founding) lostDisk() *Plan {
-	is := "this host is a founder of " + f.list.source
+	is := "this host is an initial member of " + f.list.source
 	if !f.list.has(f.mine) {
-		is = "this host has the spent record of a founder, but no registration in " + f.list.source
+		is = "this host has a bootstrap record that is already used, but no registration in " + f.list.source
 	}
 	if f.spent() && f.o.Disk.Record.Mark != "" {
 		return f.marked(f.o.Disk.Record.Mark)
@@ -350,14 +350,14 @@ func (f founding) lostDisk() *Plan {
 	if f.o.Discovery.Source == SourceHosts {
 		otherwise = "if all disks are lost, restore a snapshot: elastic-etcd restore FILE"
 	}
-	return wait(FounderLostDisk, fmt.Sprintf("%s; its data dir %q has no WAL, and no record proves that its etcd never ran", is, f.p.DataDir),
-		"start the other founders: once they have a quorum, this host joins as a new member; "+otherwise)
+	return wait(FounderLostDisk, fmt.Sprintf("%s; its data directory %q has no WAL, and no record proves that its etcd never ran", is, f.p.DataDir),
+		"start the other initial members: once they have a quorum, this host joins as a new member; "+otherwise)
 }
 
 // marked handles a founder whose data dir has no record, but a mark beside it.
 func (f founding) marked(path string) *Plan {
-	return wait(FounderLostDisk, fmt.Sprintf("%s: this host is a founder, the file %q shows that it has founded before, and its data dir %q is empty", f.list.source, path, f.p.DataDir),
-		fmt.Sprintf("start the other founders: once they have a quorum, this host joins as a new member; if the cluster never ran, or the data of all founders is lost: rm %q", path))
+	return wait(FounderLostDisk, fmt.Sprintf("%s: this host is an initial member, the file %q shows that it has taken part in a bootstrap before, and its data directory %q is empty", f.list.source, path, f.p.DataDir),
+		fmt.Sprintf("start the other initial members: once they have a quorum, this host joins as a new member; if the cluster never ran, or the data of all initial members is lost, run: rm %q", path))
 }
 
 // The kinds of sources that can found a cluster.
@@ -461,7 +461,7 @@ func (f founding) silent() *Plan {
 	}
 	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
 		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s", f.list.source, f.list.place(), f.p.DeadAfter, seen)}
-	return plan.withHint(advise("if the cluster has run before, start the other members first, and %s; if it is new, try again, or give more time (%s)", f.o.Discovery.stopFounding("pass "), flagTimeout))
+	return plan.withHint(advise("if the cluster has run before, start the other members first, and %s; if it is new, try again, or allow more time (%s)", f.o.Discovery.stopFounding("pass "), flagTimeout))
 }
 
 // mayHaveOthers reports whether the cluster of a static list may have other members. One that
@@ -479,13 +479,13 @@ func (o Observation) listGiven(p Policy) (text string, warn bool) {
 	}
 	mend := "--initial-cluster-state=new is set: set it to existing once the cluster is running"
 	if o.Discovery.Source == SourceHosts {
-		mend = "--new is given: leave it out once the cluster is running (after setup, that happens by itself)"
+		mend = "--new is given: leave it out once the cluster is running (on a host that was configured with setup, this is automatic)"
 	}
-	risk := "a founder that loses its disk, and reaches no other member during --dead-after, founds a second cluster without the acknowledged writes"
+	risk := "an initial member that loses its disk, and reaches no other member during --dead-after, bootstraps a second cluster without the acknowledged writes"
 	if namesNoOthers := o.Discovery.Size == 1 && !p.Endpoints && len(o.Hints) == 0; namesNoOthers && !o.Discovery.FromDNS {
-		risk = "this host founds a second cluster if it loses its disk, even while the others run, because the list has no address of theirs"
+		risk = "this host bootstraps a second cluster if it loses its disk, even while the others run, because the list contains none of their addresses"
 	}
-	return fmt.Sprintf("%s can found a cluster, as %s. Otherwise %s", o.Discovery.Name(), mend, risk), true
+	return fmt.Sprintf("%s can bootstrap a cluster, because %s. Otherwise %s", o.Discovery.Name(), mend, risk), true
 }
 
 // notListed handles a host that is missing in a static list.
@@ -493,9 +493,9 @@ func (f founding) notListed() *Plan {
 	if f.o.hasStarted() {
 		return noQuorum(f.o)
 	}
-	return wait(FounderNotListed, fmt.Sprintf("%s has %d founders (%s), but not %q at %q: this host waits for their cluster%s",
+	return wait(FounderNotListed, fmt.Sprintf("%s has %d initial members (%s), but not %q at %q: this host waits for their cluster%s",
 		f.list.source, f.list.size, f.list.names(), f.p.Name, f.p.PeerURLs, f.o.failure()),
-		f.o.orStaleHosts("start the founders; if this host should be a founder, add its name and peer URLs to the list exactly as shown"))
+		f.o.orStaleHosts("start the initial members; if this host should be an initial member, add its name and peer URLs to the list exactly as shown"))
 }
 
 // lateFounder records a founder of a static list that starts after the others have a
@@ -538,10 +538,10 @@ func (f founding) forgotten() *Plan {
 	if !f.o.HasForgotten() || !f.record() {
 		return nil
 	}
-	text := fmt.Sprintf("%s has lost the registration of this host, which it had acknowledged", f.list.source)
+	text := fmt.Sprintf("%s has lost the registration of this host, although it had acknowledged that registration", f.list.source)
 	if f.o.Forgotten < forgottenAfter {
-		return watch(text + ": waiting, as a replica may lag behind")
+		return watch(text + ": waiting, because a replica of the service may be lagging")
 	}
-	return refuse(RegistrationLost, text+": it was restored from an older copy, or the token was deleted and created again. Founders that registered earlier may be running",
+	return refuse(RegistrationLost, text+": the service was restored from an older copy, or the token was deleted and created again. Initial members that registered earlier may be running",
 		advise("if one of them is running, pass its client URL: %s=URL; if none has ever run, create a new token and pass it to all hosts: elastic-etcd discovery new", flagEndpoints))
 }

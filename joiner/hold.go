@@ -18,7 +18,7 @@ func DecideHold(p Policy, o Observation) Plan {
 	own, _ := s.Cluster.member(s.Self)
 	switch {
 	case !p.Releases && !s.Quorum && o.isStopped(p, own): // a reboot may bring it back
-		return *mayStopNow(fmt.Sprintf("no etcd runs on the data dir %q", p.DataDir))
+		return *mayStopNow(fmt.Sprintf("no etcd runs on the data directory %q", p.DataDir))
 	case !found:
 		return WhyNot(p, o)
 	case o.shutOut(p) != nil:
@@ -58,19 +58,19 @@ func (s Status) hold(p Policy, stopped bool) *Plan {
 	may, why := s.MayStop()
 	switch {
 	case !may && s.Quorum && (s.Voters < 3 && !c.grows(p) || !listed): // waiting does not help
-		return refuse(HoldRefused, "this host's etcd may not stop: "+why, "if the cluster may be down meanwhile, stop it all the same")
+		return refuse(HoldRefused, "this host's etcd must not stop: "+why, "if an outage of the cluster is acceptable, stop etcd anyway")
 	case !may && s.Quorum && c.mayBeForged() && !c.hasClosedLeader():
-		return c.atRisk("a stop of this host's etcd", "start a member that is down")
+		return c.atRisk("stopping this host's etcd", "start a member that is down")
 	case !may:
-		return wait(QuorumAtRisk, "this host's etcd may not stop: "+why, s.stopHint())
+		return wait(QuorumAtRisk, "this host's etcd must not stop: "+why, s.stopHint())
 	case !listed || m.Learner || (stopped && !s.Takes(m)):
 		return mayStopNow(why)
 	case c.deniesIntent():
-		return c.denial(p, "record that its etcd stops")
+		return c.denial(p, "take the restart lock")
 	case slices.ContainsFunc(c.onlyVoters(), func(other Member) bool { return other.ID != m.ID && !s.Takes(other) }):
 		return wait(QuorumAtRisk, fmt.Sprintf("%d of %d voters are healthy: another host may be restarting", s.Healthy, s.Voters), statusHint)
 	case c.NoIntent != "":
-		return refuse(HoldRefused, "the cluster cannot record that this host's etcd stops: "+c.NoIntent, "stop one host at a time, each after elastic-etcd status --can-stop")
+		return refuse(HoldRefused, "the cluster cannot store the restart lock: "+c.NoIntent, "stop one host at a time, each after elastic-etcd status --can-stop")
 	}
 	return cmp.Or(c.takeHold(p, m), mayStopNow(why+"; no other host may stop until this etcd has started again"))
 }
@@ -93,7 +93,7 @@ func IsBack(p Policy, o Observation) (back bool, why Plan) {
 	case !s.Quorum:
 		return false, *cmp.Or(o.hidden(p), wait(QuorumAtRisk, "the cluster has no quorum", statusHint))
 	case listed && !m.Learner && !s.Takes(m):
-		return false, *wait(QuorumAtRisk, fmt.Sprintf("this host's member %s does not follow the leader's log yet", describe(m)), statusHint)
+		return false, *wait(QuorumAtRisk, fmt.Sprintf("this host's member %s has not caught up with the leader's log yet", describe(m)), statusHint)
 	}
 	return true, Plan{}
 }

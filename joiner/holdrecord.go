@@ -34,8 +34,8 @@ func (c Cluster) heldAgainst(self Member) *Plan {
 	if !held || m.ID == self.ID || self.Learner {
 		return nil
 	}
-	return wait(JoinInFlight, fmt.Sprintf("host %q at %q has a hold, and its etcd has not stopped yet: this host waits", m.Name, m.PeerURLs),
-		"restart the etcd of that host; if it is not to stop, run there: elastic-etcd hold --release")
+	return wait(JoinInFlight, fmt.Sprintf("host %q at %q holds the restart lock, and its etcd has not stopped yet: this host waits", m.Name, m.PeerURLs),
+		"restart the etcd of that host; if the restart is no longer planned, run there: elastic-etcd hold --release")
 }
 
 // takeHold returns the step that gives this host the intent to stop for its full time, and the
@@ -57,7 +57,7 @@ func (c Cluster) takeHold(p Policy, self Member) *Plan {
 		want.HoldRevision = c.Hold.Revision
 	}
 	if recorded := c.Hold != nil && c.Hold.Member == self.ID && !c.Hold.Restarted; !recorded {
-		return c.claim(IntentClaim, want, fmt.Sprintf("claiming the intent in cluster %s: %s", c.ID, ToStop.shown()))
+		return c.claim(IntentClaim, want, fmt.Sprintf("taking the restart lock in cluster %s: %s", c.ID, ToStop.shown()))
 	}
 	want.FleetLock = want.FleetLock && c.Hold.FleetLock // else the client would release the hold of an operator
 	if c.Hold.PID == 0 {                                // the lock of an operator outlasts a restart that is interrupted or killed
@@ -87,7 +87,7 @@ func (c Cluster) releaseHold(p Policy, self ID) *Plan {
 	record := *c.Hold
 	record.Record = true
 	return &Plan{Step: StepRelease, Reason: IntentRelease, Cluster: c.ID, Intent: &record,
-		Text: fmt.Sprintf("releasing the hold of this host in cluster %s: other hosts may stop again", c.ID)}
+		Text: fmt.Sprintf("releasing the restart lock of this host in cluster %s: other hosts may stop again", c.ID)}
 }
 
 // withoutHold decides for a host that gives up its hold.
@@ -95,15 +95,15 @@ func (s Status) withoutHold(p Policy) *Plan {
 	c := s.Cluster
 	switch {
 	case !s.Quorum:
-		return wait(QuorumAtRisk, "the hold of this host cannot be released: the cluster has no quorum", statusHint)
+		return wait(QuorumAtRisk, "the restart lock of this host cannot be released: the cluster has no quorum", statusHint)
 	case c.deniesIntent():
-		return c.denial(p, "release its hold")
+		return c.denial(p, "release its restart lock")
 	case c.NoIntent != "":
-		return refuse(HoldRefused, "the hold of this host cannot be released: "+c.NoIntent, "remove the cause, then run this again")
+		return refuse(HoldRefused, "the restart lock of this host cannot be released: "+c.NoIntent, "remove the cause, then run this again")
 	case c.Intent != nil && c.Intent.Unclear != "":
 		return c.inFlightPlan()
 	case !slices.Contains(c.ids(), s.Self):
-		return refuse(HoldRefused, fmt.Sprintf("no member of cluster %s is known to be that of this host", c.ID), "run this on the host that has the hold, which elastic-etcd status names")
+		return refuse(HoldRefused, fmt.Sprintf("no member of cluster %s is known to belong to this host", c.ID), "run this on the host that holds the restart lock: elastic-etcd status shows which one")
 	}
 	if plan := c.releaseHold(p, s.Self); plan != nil {
 		return plan
@@ -111,5 +111,5 @@ func (s Status) withoutHold(p Policy) *Plan {
 	if i := c.heldIntent(p); i != nil && i.Purpose == ToStop && !p.FleetLock { // an older elastic-etcd writes no record
 		return c.release(*i)
 	}
-	return &Plan{Step: StepDone, Reason: HoldDone, Exit: ExitDone, Text: "this host has no hold: its etcd must not stop without a new one"}
+	return &Plan{Step: StepDone, Reason: HoldDone, Exit: ExitDone, Text: "this host does not hold the restart lock: take the lock again before you stop its etcd"}
 }

@@ -23,7 +23,7 @@ func ParseHours(text string) (Hours, error) {
 	case !fromOK || !untilOK || from == day:
 		return Hours{}, fmt.Errorf("%q is not a window of hours, such as 2-5 or 22:30-04:00", text)
 	case from == until:
-		return Hours{}, fmt.Errorf("the window %q ends when it begins: the whole day is 0-24", text)
+		return Hours{}, fmt.Errorf("the window %q has the same start and end: the whole day is 0-24", text)
 	}
 	return Hours{from, until}, nil
 }

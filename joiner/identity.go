@@ -118,8 +118,8 @@ func (o Observation) foreign(p Policy) *Plan {
 	if o.Discovery.Kind == "" || o.namesOther(c) {
 		return nil
 	}
-	return wait(ClusterForeign, fmt.Sprintf("%s leads to cluster %s (%s), which its founders did not form: this host does not join it", o.Discovery.Name(), c.ID, c.From),
-		advise("start the founders; or, if this host belongs to that cluster (a cluster restored from a backup has a new ID), pass its members with %s, and %s", flagEndpoints, o.Discovery.stopFounding("with a list also ")))
+	return wait(ClusterForeign, fmt.Sprintf("%s leads to cluster %s (%s), which its initial members did not bootstrap: this host does not join it", o.Discovery.Name(), c.ID, c.From),
+		advise("start the initial members; or, if this host belongs to that cluster (a cluster restored from a backup has a new ID), pass its members with %s, and %s", flagEndpoints, o.Discovery.stopFounding("with a list also ")))
 }
 
 // ownURLsTaken refuses if an etcd outside the cluster to join already uses a peer URL of this

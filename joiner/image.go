@@ -52,7 +52,7 @@ func (j joining) imageFits() *Plan {
 
 func (j joining) imageTooOld(because string, needed Version) *Plan {
 	return waitForImage(fmt.Sprintf("this host's etcd has version %s, and %s: no old member is left, so an older image cannot undo the upgrade", j.o.EtcdVersion, because),
-		fmt.Sprintf("launch hosts from an image that has etcd %s; going back needs a login on the members (docs/restart.md)", needed))
+		fmt.Sprintf("launch hosts from an image that has etcd %s; a downgrade requires logging in to the members (docs/restart.md)", needed))
 }
 
 func waitForImage(text, hint string) *Plan {
@@ -84,10 +84,10 @@ func (j joining) upgradeObstacle() *Plan {
 	}
 	old := j.notUpgraded()
 	if j.c.UpgradeObstacle != "" {
-		return j.notYet(j.c.UpgradeObstacle, "correct what this line names")
+		return j.notYet(j.c.UpgradeObstacle, "fix the problem described above")
 	}
 	if v2 := j.c.V2; v2.At != "" && j.c.Version.next() == firstWithoutV2 {
-		return j.notYet(v2.At+" serves the API v2, and one write by it would crash the new etcd", "move the clients to the API v3, and remove --enable-v2 from all members (docs/restart.md)")
+		return j.notYet(v2.At+" serves the v2 API, and a single write through that API would crash the new etcd", "move the clients to the v3 API, and remove --enable-v2 from all members (docs/restart.md)")
 	}
 	for _, m := range old {
 		if plan := j.memberObstacle(m); plan != nil {
@@ -115,14 +115,14 @@ func (j joining) memberObstacle(m Member) *Plan {
 	case !to.NeedsReadiness(), m.Readiness == Ready:
 		return nil
 	case m.Readiness == HasV2Data:
-		return j.notYet(who+" has data of the API v2, on which the new etcd would crash",
+		return j.notYet(who+" has data of the v2 API, on which the new etcd would crash",
 			fmt.Sprintf("to see how to remove it, run on that host: elastic-etcd upgrade-check --to=%s.0", to))
 	case m.Readiness == HasOldEntries:
 		return j.notYet(who+" has entries of an older etcd after its last raft snapshot, on which the new etcd would crash",
 			"its host tries every hour to make etcd save a raft snapshot; to see why that fails, run there: journalctl -u elastic-etcd-maintain.service")
 	}
 	return j.notYet("the host of "+who+" has not published whether its data is ready",
-		"wait a minute; if this stays, check that the host was set up with --group and the same secret, that its clock is right, and that elastic-etcd-maintain.timer runs there")
+		"wait a minute; if the problem persists, check that the host was set up with --group and the same secret, that its clock is right, and that elastic-etcd-maintain.timer runs there")
 }
 
 func (j joining) notYet(why, hint string) *Plan {

@@ -1,6 +1,7 @@
 package joiner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -74,15 +75,22 @@ const (
 	ToCompare    Purpose = "compare"    // each member in turn computes a hash, and applies no write meanwhile
 )
 
+// lockName returns what messages call the lock that is taken for this purpose.
+func (p Purpose) lockName() string {
+	return cmp.Or(lockNames[p], "membership lock")
+}
+
+var lockNames = map[Purpose]string{ToStop: "restart lock", ToDefragment: "defragmentation lock"}
+
 // shown says what the host does, for its own log.
 func (p Purpose) shown() string {
 	switch p {
 	case ToStop:
-		return "the etcd of this host stops for a while"
+		return "this host is about to stop its etcd temporarily"
 	case ToDefragment:
-		return "this host defragments its member"
+		return "this host is about to defragment its member"
 	}
-	return fmt.Sprintf("this host changes its membership (%s)", p)
+	return fmt.Sprintf("this host is about to change the membership (%s)", p)
 }
 
 // IntentKey is the key of the intent in the cluster.
@@ -192,10 +200,10 @@ func (c Cluster) ensureIntent(p Policy, want Intent) *Plan {
 		if i != nil {
 			want.Revision = i.Revision
 		}
-		return c.claim(IntentClaim, want, fmt.Sprintf("claiming the intent in cluster %s: %s", c.ID, want.Purpose.shown()))
+		return c.claim(IntentClaim, want, fmt.Sprintf("taking the %s in cluster %s: %s", want.Purpose.lockName(), c.ID, want.Purpose.shown()))
 	case want.Replaces != 0 && i.Replaces != want.Replaces:
 		want.Revision = i.Revision
-		return c.claim(IntentClaim, want, fmt.Sprintf("claiming the intent in cluster %s: this host replaces member %s", c.ID, want.Replaces))
+		return c.claim(IntentClaim, want, fmt.Sprintf("taking the membership lock in cluster %s: this host replaces member %s", c.ID, want.Replaces))
 	case i.Left < renewBelow:
 		return c.renewal(*i)
 	}
@@ -220,7 +228,7 @@ func (c Cluster) waitsFor(p Policy) bool {
 }
 
 func (c Cluster) renewal(i Intent) *Plan {
-	return c.claim(IntentRenew, i, fmt.Sprintf("renewing the intent in cluster %s: %s", c.ID, i.Purpose.shown()))
+	return c.claim(IntentRenew, i, fmt.Sprintf("renewing the %s in cluster %s: %s", i.Purpose.lockName(), c.ID, i.Purpose.shown()))
 }
 
 func (c Cluster) claim(r Reason, i Intent, text string) *Plan {
@@ -236,18 +244,18 @@ func (i *Intent) covers(purpose Purpose) bool {
 func (c Cluster) inFlightPlan() *Plan {
 	i := c.Intent
 	if i.Unclear != "" {
-		return wait(JoinInFlight, fmt.Sprintf("cannot read whether another host is changing the membership of cluster %s: %s", c.ID, i.Unclear), "let this host reach the client URLs of the members")
+		return wait(JoinInFlight, fmt.Sprintf("cannot determine whether another host is changing the membership of cluster %s: %s", c.ID, i.Unclear), "let this host reach the client URLs of the members")
 	}
 	does := fmt.Sprintf("is changing the membership of cluster %s (%s)", c.ID, i.Purpose)
 	switch i.Purpose {
 	case ToStop:
-		does = "stops its etcd for a while, as for a reboot"
+		does = "is stopping its etcd temporarily, for example to reboot"
 	case ToDefragment:
-		does = "defragments its member"
+		does = "is defragmenting its member"
 	case ToCompare:
-		does = "compares the hashes of the members"
+		does = "is comparing the hashes of the members"
 	}
-	return wait(JoinInFlight, fmt.Sprintf("host %q at %q %s: this host waits; without a sign of that host, the intent expires in %s",
+	return wait(JoinInFlight, fmt.Sprintf("host %q at %q %s: this host waits; unless that host renews its lock, the lock expires in %s",
 		i.Name, i.PeerURLs, does, i.Left.Round()), c.inFlightHint())
 }
 
@@ -256,15 +264,15 @@ func (c Cluster) inFlightHint() string {
 	i := c.Intent
 	switch {
 	case i.Left > 2*Duration(IntentTime):
-		return "no host sets an intent for so long, unless the clock of an etcd 2.3 is wrong: delete the key " + IntentKey
+		return "elastic-etcd never takes a lock for this long, unless the clock of an etcd 2.3 is wrong: delete the key " + IntentKey
 	case i.Purpose == ToDefragment, i.Purpose == ToCompare:
-		return "wait until that is done; an intent that is not renewed expires"
+		return "wait until that host has finished; a lock that is not renewed expires"
 	case slices.ContainsFunc(c.Members, func(m Member) bool {
 		return m.Learner && m.Health.Reached != "" && sameURLs(m.PeerURLs, i.PeerURLs)
 	}):
-		return "run elastic-etcd promote on that host, unless systemd does; an intent that is not renewed expires"
+		return "run elastic-etcd promote on that host, unless systemd runs it already; a lock that is not renewed expires"
 	}
-	return "let the etcd of that host start; an intent that is not renewed expires"
+	return "let the etcd of that host start; a lock that is not renewed expires"
 }
 
 // heldIntent returns a copy of this host's intent, or nil if the cluster has none of
@@ -307,12 +315,12 @@ func (o Observation) abandonPlan(p Policy) *Plan {
 }
 
 func (c Cluster) release(i Intent) *Plan {
-	finished := "change of the membership"
+	lock := "membership lock" // for ToStop, the record of the restart lock stays: see releaseHold
 	if i.Purpose == ToDefragment {
-		finished = "turn to defragment"
+		lock = ToDefragment.lockName()
 	}
 	return &Plan{Step: StepRelease, Reason: IntentRelease, Cluster: c.ID, Intent: &i,
-		Text: fmt.Sprintf("releasing the intent in cluster %s: this host has finished its %s", c.ID, finished)}
+		Text: fmt.Sprintf("releasing the %s in cluster %s: this host no longer needs it", lock, c.ID)}
 }
 
 // PendingJoinKey is the key of the join record. It has no lease: if a host dies between the
@@ -379,7 +387,7 @@ func (c Cluster) forget(p Policy) *Plan {
 
 func (c Cluster) forgetting(begun *Intent) *Plan {
 	return &Plan{Step: StepForget, Reason: JoinOver, Cluster: c.ID, Intent: begun,
-		Text: fmt.Sprintf("clearing the join record of host %q in cluster %s: the join is over", begun.Name, c.ID)}
+		Text: fmt.Sprintf("clearing the join record of host %q in cluster %s: the join has ended", begun.Name, c.ID)}
 }
 
 // beginning returns the members at the start of a join. It includes members that an
@@ -411,7 +419,7 @@ func (c Cluster) untouched() bool {
 func (o Observation) unrecorded(plan Plan) Plan {
 	c, found := o.cluster(plan.Cluster)
 	if found && c.NoIntent != "" && plan.Step.Lasting() && plan.Step != StepArchive {
-		plan.Text += "; no intent is recorded for this: " + c.NoIntent
+		plan.Text += "; this change is made without the membership lock: " + c.NoIntent
 	}
 	return plan
 }

@@ -30,8 +30,8 @@ func (j joining) asLearner() (learner bool, refused *Plan) {
 		return false, wait(VersionUndecided, fmt.Sprintf("the version of cluster %s is unknown: this host cannot tell whether it supports learners", j.c.ID),
 			"let this host reach /version on the client or peer URLs of the members")
 	case second:
-		return false, refuse(OneToTwo, fmt.Sprintf("cluster %s has one voter: after the add of a second voter, it would stop serving until that voter has started", j.c.ID),
-			advise("found the cluster with three members; or, with etcd 3.4 or later, let this host join as a learner first (%s=auto)", flagLearner))
+		return false, refuse(OneToTwo, fmt.Sprintf("cluster %s has one voter: if a second voter were added, the cluster would have no quorum until that voter has started", j.c.ID),
+			advise("bootstrap the cluster with three members; or, with etcd 3.4 or later, let this host join as a learner first (%s=auto)", flagLearner))
 	case j.p.Learner == LearnerAlways:
 		return false, refuse(NoLearners, fmt.Sprintf("cluster %s has version %s, which does not support learners", j.c.ID, j.c.Version),
 			advise("upgrade the cluster to 3.4 or later, or omit %s=always", flagLearner))

@@ -19,11 +19,11 @@ func decideLeave(p Policy, o Observation) *Plan {
 	switch {
 	case !m.Learner && c.voters() == 1:
 		return refuse(LeaveLast, fmt.Sprintf("member %s is the last voter of cluster %s", describe(m), c.ID),
-			"to shut down the cluster, stop etcd and keep or archive its data dir")
+			"to shut down the cluster, stop etcd and keep or archive its data directory")
 	case c.Denied != nil:
 		return j.admitted()
 	case !m.Learner && c.dependsOn(m, c.voters()-1):
-		return wait(QuorumAtRisk, "this host may not leave: "+c.whyDependent(m), OpenPortsHint)
+		return wait(QuorumAtRisk, "this host must not leave: "+c.whyDependent(m), OpenPortsHint)
 	case !c.safeToLeave(m):
 		return c.atRisk("the removal of this host", "start the other members first")
 	}
@@ -43,7 +43,7 @@ func (o Observation) leaver(p Policy) (joining, Member, *Plan) {
 	m, listed := o.self(p, c)
 	switch {
 	case !listed && o.Disk.State == DiskData && !o.Disk.Trusts(c):
-		return joining{}, m, wait(ClusterNoQuorum, fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members that the data dir %q knows confirm this", c.ID, o.Disk.MemberID, c.Word, p.DataDir), advise("start the other members, or pass the CA of the cluster (%s)", flagCACert))
+		return joining{}, m, wait(ClusterNoQuorum, fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members listed in the data directory %q confirm this", c.ID, o.Disk.MemberID, c.Word, p.DataDir), advise("start the other members, or pass the CA of the cluster (%s)", flagCACert))
 	case !listed:
 		return joining{}, m, left(p, c)
 	}
@@ -55,19 +55,19 @@ func (o Observation) unclearLeaver(given Policy, c Cluster, m Member) *Plan {
 	p, copied := given.as(m), CopiedData(given, o)
 	switch {
 	case copied != nil:
-		return refuse(LeaveUnclear, copied.Text, advise("to take that member out, run elastic-etcd leave on its host; %s", copied.advice()))
+		return refuse(LeaveUnclear, copied.Text, advise("to remove that member, run elastic-etcd leave on its host; %s", copied.advice()))
 	case !o.isSelf(given, m):
-		return refuse(LeaveUnclear, fmt.Sprintf("member %s has the peer URLs %q, which do not match all settings of this host (data dir %q, name %q, peer URLs %q)", describe(m), m.PeerURLs, p.DataDir, p.Name, p.PeerURLs),
-			advise("pass the data dir of this host's etcd (%s), and this host's %s and %s", flagDataDir, flagName, flagPeerURLs))
+		return refuse(LeaveUnclear, fmt.Sprintf("member %s has the peer URLs %q, which do not match all settings of this host (data directory %q, name %q, peer URLs %q)", describe(m), m.PeerURLs, p.DataDir, p.Name, p.PeerURLs),
+			advise("pass the data directory of this host's etcd (%s), and this host's %s and %s", flagDataDir, flagName, flagPeerURLs))
 	case o.runsCopy(given, m):
-		return refuse(LeaveUnclear, fmt.Sprintf("an etcd runs here on the data of member %s, but that member answers at %s: one of the two hosts has a copy of the data, and the removal would end both", describe(m), m.Health.Reached),
-			"if the copy is here, stop etcd, and run: elastic-etcd repair; if this host gets a new address, restart etcd first: systemctl restart "+p.unitName())
+		return refuse(LeaveUnclear, fmt.Sprintf("an etcd runs here on the data of member %s, but that member answers at %s: one of the two hosts has a copy of the data, and the removal would stop etcd on both", describe(m), m.Health.Reached),
+			"if the copy is here, stop etcd, and run: elastic-etcd repair; if this host is moving to a new address, restart etcd first: systemctl restart "+p.unitName())
 	case o.mayRunCopy(given, c, m):
 		return wait(LeaveUnclear, fmt.Sprintf("an etcd runs here on the data of member %s, which is alive, is listed at %q, and does not answer this host: it may run there, and this host may have a copy of its data", describe(m), m.PeerURLs),
 			"let this host reach that member: elastic-etcd status shows why it does not")
 	case o.Disk.State == DiskData && !o.Disk.Running && (m.Health.Reached != "" || c.participates(m)):
-		return refuse(LeaveUnclear, fmt.Sprintf("no etcd runs on the data dir %q, but its member %s %s: this host has a copy of the data of another one", p.DataDir, describe(m), signOfLife(m)),
-			"to archive the copy, run: elastic-etcd repair; to take the member out, run elastic-etcd leave on its host")
+		return refuse(LeaveUnclear, fmt.Sprintf("no etcd runs on the data directory %q, but its member %s %s: this host has a copy of the data of another host", p.DataDir, describe(m), signOfLife(m)),
+			"to archive the copy, run: elastic-etcd repair; to remove the member, run elastic-etcd leave on its host")
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func (o Observation) unclearLeaver(given Policy, c Cluster, m Member) *Plan {
 func (c Cluster) handOver(m Member) *Plan {
 	if next, found := c.successor(m); c.Leader == m.ID && found && c.movesLeader() {
 		return &Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: c.ID, Member: &next,
-			Text: fmt.Sprintf("this host leads cluster %s: moving the leadership to member %s", c.ID, describe(next))}
+			Text: fmt.Sprintf("this host is the leader of cluster %s: moving the leadership to member %s", c.ID, describe(next))}
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ import (
 // host waits only for the time of an election, and then resumes.
 func (o Observation) ofAnother(p Policy) *Plan {
 	v, found := o.claimant(p)
-	text := fmt.Sprintf("the data dir %q belongs to cluster %s, but %s answers as cluster %s, which is the cluster of %s and lists this host", p.DataDir, o.Disk.ClusterID, v.From, v.ClusterID, o.Discovery.Name())
+	text := fmt.Sprintf("the data directory %q belongs to cluster %s, but %s answers as cluster %s, which is the cluster of %s and lists this host", p.DataDir, o.Disk.ClusterID, v.From, v.ClusterID, o.Discovery.Name())
 	switch {
 	case !found:
 		return nil
@@ -31,7 +31,7 @@ func (o Observation) ofAnother(p Policy) *Plan {
 }
 
 func wrongDisk(p Policy) string {
-	return fmt.Sprintf("pass the data dir of this host's member; if there is none, stop etcd and move this one away: %s", p.moveAway("foreign"))
+	return fmt.Sprintf("pass the data directory of this host's member; if there is none, stop etcd and move this one away: %s", p.moveAway("foreign"))
 }
 
 // claimant returns a member of the token's cluster that lists this host although the
@@ -69,7 +69,7 @@ func (o Observation) otherToken(p Policy) (text string, warn bool) {
 	if mayBeSuccessor || o.restoredAsSuccessor(p) {
 		return "", false
 	}
-	text = fmt.Sprintf("%s belongs to cluster %s, but the data dir %q belongs to cluster %s", o.Discovery.Name(), other, p.DataDir, o.Disk.ClusterID)
+	text = fmt.Sprintf("%s belongs to cluster %s, but the data directory %q belongs to cluster %s", o.Discovery.Name(), other, p.DataDir, o.Disk.ClusterID)
 	if o.Disk.Restored {
 		return text + ", which was restored from a snapshot: remove the old token from the settings of all hosts, and keep the data", true
 	}
@@ -87,7 +87,7 @@ func (o Observation) otherURLs(p Policy) (text string, warn bool) {
 	if !listed || !o.Disk.Running || !p.Announces || sameURLs(m.PeerURLs, p.PeerURLs) || !onHosts(m.Health.Reached, m.PeerURLs) {
 		return "", false
 	}
-	return fmt.Sprintf("cluster %s lists this host's member at %s, where it runs, but this host is configured with %s: the next start of etcd updates the list or is refused, so correct the settings before if the list is right",
+	return fmt.Sprintf("cluster %s lists this host's member at %s, where it runs, but this host is configured with %s: the next start of etcd updates the list or is refused, so if the member list is right, correct the settings before you restart etcd",
 		c.ID, someURLs(m.PeerURLs), someURLs(p.PeerURLs)), true
 }
 
@@ -101,13 +101,13 @@ func (o Observation) renumbered(p Policy) (text string, warn bool) {
 	if i := slices.IndexFunc(o.Disk.Members, func(other Member) bool { return other.ID != m.ID && overlap(other.PeerURLs, p.PeerURLs) }); i >= 0 {
 		return exchanged(p, m, o.Disk.Members[i]), true
 	}
-	return fmt.Sprintf("the data dir %q lists this host's member %s at %s, but this host is configured with %s. %s", p.DataDir, m.ID, someURLs(m.PeerURLs), someURLs(p.PeerURLs), o.oldAddressesBack(p)), true
+	return fmt.Sprintf("the data directory %q lists this host's member %s at %s, but this host is configured with %s. %s", p.DataDir, m.ID, someURLs(m.PeerURLs), someURLs(p.PeerURLs), o.oldAddressesBack(p)), true
 }
 
 // exchanged explains that this host has the address of another member. Its old address may be in
 // use, so it must not be added to this host.
 func exchanged(p Policy, m, other Member) string {
-	return fmt.Sprintf("the data dir %q has the data of member %s, which is listed at %s, but this host is configured with the peer URLs of member %s, %s. Two hosts may have exchanged their disks or addresses, and the members do not find each other. Stop etcd on both, then put the disks back, or give each host the address of its data",
+	return fmt.Sprintf("the data directory %q has the data of member %s, which is listed at %s, but this host is configured with the peer URLs of member %s, %s. Two hosts may have exchanged their disks or addresses, and the members do not find each other. Stop etcd on both, then put the disks back, or give each host the address of its data",
 		p.DataDir, describe(m), someURLs(m.PeerURLs), describe(other), someURLs(other.PeerURLs))
 }
 
@@ -118,7 +118,7 @@ func (o Observation) movedAway(p Policy) (text string, warn bool) {
 	if !o.alone() || len(o.Disk.Members) < 2 || len(known) == 0 || len(given) == 0 || !allAddresses(known, given) || onSomeHost(known, given) {
 		return "", false
 	}
-	text = fmt.Sprintf("the data dir %q lists the other members at %s, but this host is configured with %s", p.DataDir, someURLs(known), someURLs(given))
+	text = fmt.Sprintf("the data directory %q lists the other members at %s, but this host is configured with %s", p.DataDir, someURLs(known), someURLs(given))
 	if _, explained := o.renumbered(p); explained {
 		return text, true
 	}
@@ -196,7 +196,7 @@ func (o Observation) packaged(p Policy) *Plan {
 		own, host = p.PeerURLs[0], fmt.Sprintf("this host at %q", p.PeerURLs)
 	}
 	return refuse(DataPackaged,
-		fmt.Sprintf("the data dir %q holds a single-member cluster at %s, as created by the first start of an etcd package, but %s is configured for a larger cluster", p.DataDir, at, host),
+		fmt.Sprintf("the data directory %q holds a single-member cluster at %s, as created by the first start of an etcd package, but %s is configured for a larger cluster", p.DataDir, at, host),
 		advise("to join the larger cluster, stop etcd and move the data away: %s; to grow a cluster from this data instead, start etcd here without elastic-etcd, and run: etcdctl member update %s --peer-urls=%s; then pass %s with this host's client URL on the other hosts, which must not have such data", p.moveAway("package"), o.Disk.MemberID, own, flagEndpoints))
 }
 

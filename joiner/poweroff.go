@@ -56,7 +56,7 @@ func decidePowerOff(p Policy, o Observation) *Plan {
 	wasRemoved := found && o.Disk.State == DiskData && !listed // its etcd exits then
 	if !o.Disk.Running && !wasRemoved {
 		return &Plan{Step: StepDone, Reason: HoldDone, Exit: ExitDone,
-			Text: fmt.Sprintf("no etcd runs on the data dir %q, so this host powers off without leaving its cluster", p.DataDir)}
+			Text: fmt.Sprintf("no etcd runs on the data directory %q, so this host powers off without leaving its cluster", p.DataDir)}
 	}
 	j, m, plan := o.leaver(p)
 	switch {

@@ -82,9 +82,9 @@ func (o Observation) deliverable() *Plan {
 	}
 	text := "cannot pass the decision to etcd: " + o.Preflight.Undeliverable
 	if o.Preflight.UndeliverableForGood {
-		return refuse(AnswerUndeliverable, text, "correct what this line names")
+		return refuse(AnswerUndeliverable, text, "fix the problem described above")
 	}
-	return notNow(AnswerUndeliverable, text, "give that place a disk that is mounted, writable and not full")
+	return notNow(AnswerUndeliverable, text, "make sure that the file system of that path is mounted, writable and not full")
 }
 
 // launchable refuses if etcd would fail on its files or settings. The member would be added
@@ -96,9 +96,9 @@ func (o Observation) launchable() *Plan {
 	}
 	text := "etcd could not start on this host: " + faults(found)
 	if slices.ContainsFunc(found, func(f Fault) bool { return !f.Passing }) {
-		return refuse(AnswerUndeliverable, text, "correct what this line names")
+		return refuse(AnswerUndeliverable, text, "fix the problem described above")
 	}
-	return notNow(AnswerUndeliverable, text, "provide what this line names, or correct the setting")
+	return notNow(AnswerUndeliverable, text, "provide what is missing, or correct the setting")
 }
 
 // mayMove returns a refusal if the peer URLs of this host's member must not be updated.
@@ -174,7 +174,7 @@ func (p Policy) schemeHint(scheme string) advice {
 	case !p.HasSecret:
 		return byHand
 	case scheme == "http":
-		return advise("a host from elastic-etcd setup uses https: adopt the members and move them onto the secret (docs/adopt.md), then start etcd here again; without setup, leave out the secret, %s", byHand)
+		return advise("a host configured by elastic-etcd setup uses https: adopt the members and migrate them to the secret (docs/adopt.md), then start etcd here again; without setup, leave out the secret, %s", byHand)
 	}
 	return advise("remove the peer URL with http from the settings of this host, and run elastic-etcd setup again; without setup, %s", byHand)
 }
@@ -245,7 +245,7 @@ func (o Observation) resolved() *Plan {
 func (p Policy) named() *Plan {
 	own, far := find(p.PeerURLs, func(u *url.URL) bool { return !local(u) })
 	if far && isLoopbackName(p.Name) {
-		return notNow(HostUnnamed, fmt.Sprintf("this host is called %q and would advertise %s: other hosts without a name are called the same", p.Name, own),
+		return notNow(HostUnnamed, fmt.Sprintf("this host is called %q and would advertise %s: other hosts without a name have the same name", p.Name, own),
 			advise("wait until the host has its name, or give it one: hostnamectl hostname NAME; or pass %s=NAME", flagName))
 	}
 	return nil
@@ -332,7 +332,7 @@ func (o Observation) onOneMachine(p Policy) bool {
 // and a new member could copy wrong data.
 func (j joining) noAlarm() *Plan {
 	if slices.Contains(j.c.Alarms, AlarmRecovery) {
-		return wait(RecoveryUnfinished, fmt.Sprintf("cluster %s was recovered on one host, but recover apply has not ended there: the cluster takes no writes yet", j.c.ID),
+		return wait(RecoveryUnfinished, fmt.Sprintf("cluster %s was recovered on one host, but recover apply has not finished there: the cluster accepts no writes yet", j.c.ID),
 			"run the same elastic-etcd recover apply on that host again")
 	}
 	who := ""
@@ -344,7 +344,7 @@ func (j joining) noAlarm() *Plan {
 	if who == "" && !slices.Contains(j.c.Alarms, "CORRUPT") {
 		return nil
 	}
-	return refuse(AlarmCorrupt, fmt.Sprintf("the alarm CORRUPT is raised in cluster %s%s: the members hold different data", j.c.ID, who),
+	return refuse(AlarmCorrupt, fmt.Sprintf("the CORRUPT alarm is raised in cluster %s%s: the members hold different data", j.c.ID, who),
 		"find the member with wrong data (etcdctl endpoint hashkv --cluster), remove it (elastic-etcd leave on its host), then run: etcdctl alarm disarm")
 }
 
@@ -367,7 +367,7 @@ func (c Cluster) spaceWarning() string {
 	if !raised {
 		return ""
 	}
-	return fmt.Sprintf("the alarm NOSPACE is raised in cluster %s, which accepts no writes: to free space and clear it, run: elastic-etcd maintain --nospace", c.ID)
+	return fmt.Sprintf("the NOSPACE alarm is raised in cluster %s, which accepts no writes: to free space and clear it, run: elastic-etcd maintain --nospace", c.ID)
 }
 
 // A member that advertises a loopback address works only for members on its own
@@ -434,7 +434,7 @@ func (f founding) dialable() *Plan {
 	for _, p := range f.list.peers {
 		if !overlap(p.URLs, f.p.PeerURLs) && beyondReach(p.URLs, f.p.PeerURLs) {
 			return refuse(MemberUndialable,
-				fmt.Sprintf("%s: founder %q is at %q: other hosts cannot reach this address", f.list.source, p.Name, p.URLs),
+				fmt.Sprintf("%s: initial member %q is at %q: other hosts cannot reach this address", f.list.source, p.Name, p.URLs),
 				advise("on that host, pass %s=http://ADDRESS:2380; %s", flagPeerURLs, f.o.Discovery.mend(true)))
 		}
 	}
@@ -448,7 +448,7 @@ func (f founding) given() *Plan {
 	if f.list.size < 2 {
 		return nil
 	}
-	text := fmt.Sprintf("this host would be one of %d founders", f.list.size)
+	text := fmt.Sprintf("this host would be one of %d initial members", f.list.size)
 	if f.p.Defaulted && !f.list.listed {
 		return noAddress(f.p, text+", but no peer URL is configured: it would advertise etcd's default "+f.p.PeerURLs[0])
 	}
@@ -460,5 +460,5 @@ func (f founding) given() *Plan {
 
 func noAddress(p Policy, text string) *Plan {
 	return refuse(AdvertiseLoopback, text,
-		p.addressHint("founders", " (for a cluster on one machine: http://localhost:PORT)"))
+		p.addressHint("initial members", " (for a cluster on one machine: http://localhost:PORT)"))
 }

@@ -31,10 +31,10 @@ func decidePromotion(p Policy, o Observation) *Plan {
 		return plan
 	}
 	if o.Disk.State == DiskDamaged { // etcd may also be creating its files right now
-		return wait(PromoteNotStarted, fmt.Sprintf("the data dir %q is damaged: %s", p.DataDir, o.Disk.Detail), advise("check the log of this host's etcd; if it uses --wal-dir, pass the same %s here", flagWALDir))
+		return wait(PromoteNotStarted, fmt.Sprintf("the data directory %q is damaged: %s", p.DataDir, o.Disk.Detail), advise("check the log of this host's etcd; if it uses --wal-dir, pass the same %s here", flagWALDir))
 	}
 	if o.Disk.State != DiskData {
-		return wait(PromoteNotStarted, fmt.Sprintf("no etcd has started on the data dir %q yet", p.DataDir), "start etcd")
+		return wait(PromoteNotStarted, fmt.Sprintf("no etcd has started on the data directory %q yet", p.DataDir), "start etcd")
 	}
 	c, found := o.cluster(o.Disk.ClusterID)
 	if !found {
@@ -43,12 +43,12 @@ func decidePromotion(p Policy, o Observation) *Plan {
 	m, listed := c.member(o.Disk.MemberID)
 	switch {
 	case !listed && !o.Disk.Trusts(c):
-		return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members that the data dir %q knows confirm this", c.ID, o.Disk.MemberID, c.Word, p.DataDir), "check the log of this host's etcd: it reports if its member was removed")
+		return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members listed in the data directory %q confirm this", c.ID, o.Disk.MemberID, c.Word, p.DataDir), "check the log of this host's etcd: it reports if its member was removed")
 	case !listed:
 		return refuse(PromoteNotMember, fmt.Sprintf("cluster %s does not list member %s, whose data is in %q", c.ID, o.Disk.MemberID, p.DataDir),
 			"stop etcd; the next run of elastic-etcd archives the data and joins as a new member")
 	case !m.Learner && c.voters() == 1 && movedHere(p, o, c, m) && !o.Disk.Running:
-		return wait(PromoteNotStarted, fmt.Sprintf("the only voter of cluster %s is listed at %q, and no etcd runs on the data dir %q yet", c.ID, m.PeerURLs, p.DataDir), "start etcd here, or stop it there")
+		return wait(PromoteNotStarted, fmt.Sprintf("the only voter of cluster %s is listed at %q, and no etcd runs on the data directory %q yet", c.ID, m.PeerURLs, p.DataDir), "start etcd here, or stop it there")
 	case movedHere(p, o, c, m) && !(m.Learner && m.Health.Following): // one that gets the log is promoted first
 		return updateMoved(p, c, m)
 	case !m.Learner && m.Health.Reached == "" && mayGetAddress(p, o, c, m):
@@ -89,7 +89,7 @@ func awaitMoved(p Policy, c Cluster, m Member) *Plan {
 	}
 	return wait(PromoteNotStarted,
 		fmt.Sprintf("cluster %s lists member %s at %q, not at %q, and this host's etcd does not answer yet", c.ID, describe(m), m.PeerURLs, p.PeerURLs),
-		"check the log of this host's etcd; if it serves, and no etcd of this member runs at the old address, run: "+p.updateByHand(m))
+		"check the log of this host's etcd; if it is serving clients, and no etcd of this member runs at the old address, run: "+p.updateByHand(m))
 }
 
 // updateMoved does not wait for the join of another host: the new etcd asks the voters at their
@@ -188,7 +188,7 @@ func (j promoting) progress() string {
 	}
 	const megabyte = 1_000_000
 	leader, _ := j.c.member(j.c.Leader)
-	return fmt.Sprintf("it receives a snapshot, and has %d of %d MB", j.o.Disk.Incoming/megabyte, max(leader.Details.DBSize, j.o.Disk.Incoming)/megabyte)
+	return fmt.Sprintf("it is receiving a snapshot, and has %d of %d MB", j.o.Disk.Incoming/megabyte, max(leader.Details.DBSize, j.o.Disk.Incoming)/megabyte)
 }
 
 // caughtUp is stricter than etcd, which accepts a learner with nine tenths of the
@@ -239,7 +239,7 @@ func (j promoting) takeOutHint(m Member) string {
 	if verdictOn(j.p, j.c, m) != dead {
 		return "; or remove the learner: elastic-etcd leave"
 	}
-	return fmt.Sprintf("; or, as member %s is dead, run: elastic-etcd evict %s", describe(m), m.ID)
+	return fmt.Sprintf("; or, because member %s is dead, run: elastic-etcd evict %s", describe(m), m.ID)
 }
 
 // noPlace waits for a free place without holding the intent.

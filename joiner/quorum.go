@@ -68,9 +68,9 @@ func (c Cluster) atRisk(change, format string, args ...any) *Plan {
 	hint := advise(format, args...)
 	text := fmt.Sprintf("with %d of %d voters healthy, %s would put the quorum of cluster %s at risk", c.healthy(), c.voters(), change, c.ID)
 	if c.ProgressUnknown != "" {
-		text += " (the leader's progress is unknown, so only members that answered with a quorum count as healthy: " + c.ProgressUnknown + ")"
+		text += " (the leader's replication progress is unknown, so only members that answered with a quorum count as healthy: " + c.ProgressUnknown + ")"
 		if c.mayBeForged() {
-			text += "; one of them is not counted, as without TLS another host may answer at the address of a dead member"
+			text += "; one of them is not counted, because without TLS another host could answer at the address of a dead member"
 		}
 		hint = advise("let this host reach /debug/vars on the leader's client URL (or pass the leader's --listen-client-http-urls in %s), or %s", flagEndpoints, hint)
 	}
@@ -164,7 +164,7 @@ func evidence(c Cluster, m Member) string {
 		return fmt.Sprintf("no answer to this host for %s, and the leader is sending it a snapshot", m.Health.Silent.Round())
 	}
 	if m.Health.Recorded > m.Health.Stalled {
-		return fmt.Sprintf("no answer to this host for %s, no progress in the leader's log for %s by the cluster's record (match %d)",
+		return fmt.Sprintf("no answer to this host for %s, no progress in the leader's log for %s according to the cluster's down-since record (match %d)",
 			m.Health.Silent.Round(), m.Health.Recorded.Round(), m.Health.Match)
 	}
 	return fmt.Sprintf("no answer to this host for %s, no progress in the leader's log for %s (match %d)",

@@ -30,7 +30,7 @@ func (q Quota) Warning(database string, size int64) string {
 	if !q.ReachedBy(size) {
 		return ""
 	}
-	return fmt.Sprintf("%s has %d bytes, and %s: the cluster will take no writes; raise etcd's quota-backend-bytes on all hosts, or free space with elastic-etcd maintain --nospace", database, size, q)
+	return fmt.Sprintf("%s has %d bytes, and %s: the cluster will accept no writes; raise etcd's quota-backend-bytes on all hosts, or free space with elastic-etcd maintain --nospace", database, size, q)
 }
 
 // sender returns the member whose database a new member would get: the leader, which sends its whole
@@ -57,9 +57,9 @@ func (j joining) withinQuota() *Plan {
 	if own.Assumed || !own.ReachedBy(m.Details.DBSize) || fullAlready {
 		return nil
 	}
-	hint := "set etcd's quota-backend-bytes on this host as on the members"
+	hint := "set etcd's quota-backend-bytes on this host to the same value as on the members"
 	if theirs != 0 {
-		hint += fmt.Sprintf(", such as by ETCD_QUOTA_BACKEND_BYTES=%d", theirs)
+		hint += fmt.Sprintf(", for example with ETCD_QUOTA_BACKEND_BYTES=%d", theirs)
 	}
 	return refuse(DataNoSpace, fmt.Sprintf("the database of member %s has %d bytes, and %s: as a member, it would stop the writes of cluster %s", describe(m), m.Details.DBSize, own, j.c.ID), hint)
 }
@@ -79,6 +79,6 @@ func (o Observation) quotaWarning(Policy) (text string, warn bool) {
 	if slices.ContainsFunc(others, func(m Member) bool { return m.Details.DBQuota > 0 && m.Details.DBQuota <= own.Bytes }) {
 		return "", false
 	}
-	return fmt.Sprintf("%s, less than the other members, and cluster %s takes no writes above the smallest quota: set etcd's quota-backend-bytes to %d, as on member %s",
+	return fmt.Sprintf("%s, less than the other members, and cluster %s accepts no writes above the smallest quota: set etcd's quota-backend-bytes to %d, as on member %s",
 		own, c.ID, others[0].Details.DBQuota, describe(others[0])), true
 }

@@ -197,12 +197,12 @@ func (o Observation) recovering(p Policy) *Plan {
 	switch {
 	case found && !o.Disk.Trusts(c):
 		return notNow(RecoveryNotLost,
-			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but %s says that it has a quorum without it", r.Plan, r.Cluster, c.Word),
-			advise("if that is a member, the cluster lives: to join it as a new member, run: elastic-etcd repair --yes; if it is none, stop that server, or pass the CA of the cluster (%s)", flagCACert))
+			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but %s reports that the cluster has a quorum without this host", r.Plan, r.Cluster, c.Word),
+			advise("if that server is a member, the cluster is still running: to join it as a new member, run: elastic-etcd repair --yes; if it is not a member, stop that server, or pass the CA of the cluster (%s)", flagCACert))
 	case found:
 		return refuse(RecoveryNotLost,
-			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but that cluster has a quorum without it (%s)", r.Plan, r.Cluster, c.Word),
-			"to give up the recovery, archive this host's data and join as a new member, run: elastic-etcd repair --yes")
+			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but that cluster has a quorum without this host (%s)", r.Plan, r.Cluster, c.Word),
+			"to abandon the recovery, archive this host's data and join as a new member, run: elastic-etcd repair --yes")
 	}
 	switch {
 	case o.companions() && o.watched() < resumeGrace:
@@ -213,7 +213,7 @@ func (o Observation) recovering(p Policy) *Plan {
 			"stop etcd on all other old members (elastic-etcd plan shows their addresses), then start etcd here again")
 	}
 	return &Plan{Step: StepRecover, Reason: RecoveryForced, Cluster: r.Cluster,
-		Text: fmt.Sprintf("recovery plan %s: making member %s the only one of cluster %s, with its whole log, in the data dir %q", r.Plan, r.Member, r.Cluster, p.DataDir)}
+		Text: fmt.Sprintf("recovery plan %s: making member %s the only member of cluster %s, with its whole log, in the data directory %q", r.Plan, r.Member, r.Cluster, p.DataDir)}
 }
 
 // recovered returns the disk after that.

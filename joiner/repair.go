@@ -13,7 +13,7 @@ func DecideRepair(p Policy, o Observation) Plan { return o.nameArchives(o.onWord
 func decideRepair(p Policy, o Observation) *Plan {
 	switch d, disputed := o.disputed(); {
 	case o.Disk.Running:
-		return refuse(RepairRunning, fmt.Sprintf("etcd is running on the data dir %q: its data is not archived", p.DataDir),
+		return refuse(RepairRunning, fmt.Sprintf("etcd is running on the data directory %q: its data is not archived", p.DataDir),
 			"stop etcd, then run elastic-etcd repair again"+p.systemctl("stop"))
 	case o.Disk.Unmounted != nil:
 		return o.Disk.Unmounted.refusal()
@@ -34,7 +34,7 @@ func decideRepair(p Policy, o Observation) *Plan {
 	}
 	if end := last(o.rejoins(p)); end.Step != StepEmit {
 		if end.Reason == ClusterFull { // as for a copy, or a member that was replaced
-			end = *end.withHint(advise("if the cluster does not need this host, keep its etcd off%s; %s", p.systemctl("disable --now"), end.advice()))
+			end = *end.withHint(advise("if the cluster does not need this host, leave its etcd stopped%s; %s", p.systemctl("disable --now"), end.advice()))
 		}
 		return kept(p, afterRepair, &end)
 	}
@@ -77,7 +77,7 @@ func (o Observation) giveUp(p Policy, c Cluster) *Plan {
 
 // givenUp ends a repair whose data is already archived, possibly by an interrupted run.
 func (o Observation) givenUp(p Policy) *Plan {
-	plan := &Plan{Step: StepDone, Reason: RepairDone, Exit: ExitDone, Text: fmt.Sprintf("the data dir %q has no member data", p.DataDir)}
+	plan := &Plan{Step: StepDone, Reason: RepairDone, Exit: ExitDone, Text: fmt.Sprintf("the data directory %q has no member data", p.DataDir)}
 	if len(o.Disk.Archives) > 0 {
 		plan.Text += ", and " + o.Disk.archived()
 	}
@@ -87,14 +87,14 @@ func (o Observation) givenUp(p Policy) *Plan {
 
 // condition describes the data to archive.
 func (o Observation) condition(p Policy) string {
-	text := fmt.Sprintf("the data dir %q", p.DataDir)
+	text := fmt.Sprintf("the data directory %q", p.DataDir)
 	if o.Disk.ClusterID != 0 {
 		text += fmt.Sprintf(" holds member %s of cluster %s", o.Disk.MemberID, o.Disk.ClusterID)
 	}
 	o.Elapsed, o.Unwatched, o.Confirmed = max(o.Elapsed, resumeGrace), 0, 0
 	switch without := Decide(p, o); {
 	case o.Disk.State != DiskDamaged:
-		return fmt.Sprintf("%s; with this data, a start of etcd ends in %s", text, without.Reason)
+		return fmt.Sprintf("%s; with this data, starting etcd results in %s", text, without.Reason)
 	case o.Disk.ClusterID != 0:
 		return fmt.Sprintf("%s and is damaged: %s", text, o.Disk.Detail)
 	}
@@ -102,7 +102,7 @@ func (o Observation) condition(p Policy) string {
 }
 
 // afterRepair introduces the predicted result of the first start after a repair.
-const afterRepair = "after a repair, the start of etcd would end with: "
+const afterRepair = "after a repair, starting etcd would result in: "
 
 // kept explains why the data is not archived: the plan prevents this host from joining
 // again.
@@ -127,7 +127,7 @@ func (o Observation) withoutOthers(p Policy) *Plan {
 	}
 	hint := advise("start the other members, then run elastic-etcd repair again")
 	if v, lives := o.startedView(); lives && (Cluster{Members: v.Members}).voters() == 2 {
-		hint = advise("recover the cluster from the other member (%s): stop etcd there, and run: elastic-etcd recover collect; when it serves again, run elastic-etcd repair here", v.From)
+		hint = advise("recover the cluster from the other member (%s): stop etcd there, and run: elastic-etcd recover collect; when the cluster is running again, run elastic-etcd repair here", v.From)
 	}
 	return kept(p, "a repair needs a quorum of the other members: ", plan.withHint(hint))
 }

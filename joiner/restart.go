@@ -41,7 +41,7 @@ func DecideRestart(p Policy, o Observation) Plan {
 	own := s.Own()
 	r := restarting{*cmp.Or(p.Restart, &Restart{}), p, o, s, s.Cluster, own}
 	if o.isStopped(p, own) && !s.Takes(own) {
-		return *mayStopNow(fmt.Sprintf("no etcd runs on the data dir %q", p.DataDir))
+		return *mayStopNow(fmt.Sprintf("no etcd runs on the data directory %q", p.DataDir))
 	}
 	if plan := r.withOutage(); plan != nil {
 		return *plan
@@ -80,12 +80,12 @@ func (r restarting) withOutage() *Plan {
 	if own.ID == 0 || own.Learner || c.voters() >= 3 {
 		return nil
 	}
-	const down = "the cluster has fewer than three voters, so it serves no client until this etcd is back"
+	const down = "the cluster has fewer than three voters, so it cannot serve clients until this etcd is back"
 	switch {
 	case c.inFlight(r.p):
 		return c.inFlightPlan()
 	case !r.Outage:
-		return refuse(HoldRefused, "this host's etcd may not stop: "+down, "to accept that, run this command again with --yes")
+		return refuse(HoldRefused, "this host's etcd must not stop: "+down, "to accept that, run this command again with --yes")
 	}
 	return mayStopNow(down)
 }
@@ -98,7 +98,7 @@ func (r restarting) byClock() *Plan {
 	if plan := r.c.heldAgainst(r.own); plan != nil {
 		return plan
 	}
-	const why = "the cluster has the alarm NOSPACE and grants no hold, so the hosts take turns by the clock"
+	const why = "the cluster cannot store the restart lock because of the NOSPACE alarm, so each host restarts in its own time slot"
 	var ids []ID
 	for _, m := range r.c.onlyVoters() {
 		if m.ID != r.own.ID && !m.Health.QuorumConfirmed { // in a log that stands still, a stopped member seems to follow
@@ -110,9 +110,9 @@ func (r restarting) byClock() *Plan {
 	begins := Duration(slices.Index(sorted(ids), r.own.ID)) * restartTurn
 	since := (r.Began + r.o.Elapsed + round - begins) % round
 	if since >= restartWindow {
-		return wait(QuorumAtRisk, fmt.Sprintf("%s: that of this host begins in %s", why, (round-since).Round()), advise("give more time (%s)", flagTimeout))
+		return wait(QuorumAtRisk, fmt.Sprintf("%s: the time slot of this host begins in %s", why, (round-since).Round()), advise("allow more time (%s)", flagTimeout))
 	}
-	return mayStopNow(why + ", and it is this host's turn")
+	return mayStopNow(why + ", and the time slot of this host has begun")
 }
 
 // handOver moves the leadership to a voter that follows, so that the stop costs no election.
@@ -123,7 +123,7 @@ func (r restarting) handOver() *Plan {
 		return nil
 	}
 	return &Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: r.c.ID, Member: &next,
-		Text: fmt.Sprintf("this host leads cluster %s: moving the leadership to member %s", r.c.ID, describe(next))}
+		Text: fmt.Sprintf("this host is the leader of cluster %s: moving the leadership to member %s", r.c.ID, describe(next))}
 }
 
 // ForeseeRestart predicts the steps of RunRestart.
@@ -164,13 +164,13 @@ func RefusedAfterStop(p Policy, o Observation) (plan Plan, refused bool) {
 	s, _ := StatusOf(p, o)
 	own := s.Own()
 	if o.Disk.State == DiskFresh && o.Disk.Moved == nil && o.Disk.Unmounted == nil {
-		return *refuse(DataElsewhere, fmt.Sprintf("member %s runs on this host, but the data dir %q has none of its data: the start would take that for a lost disk", describe(own), p.DataDir),
-			"correct the data dir in the settings"), own.Health.Reached != ""
+		return *refuse(DataElsewhere, fmt.Sprintf("member %s runs on this host, but the data directory %q has none of its data: the start would mistake this for a lost disk", describe(own), p.DataDir),
+			"correct the data directory in the settings"), own.Health.Reached != ""
 	}
 	o.Disk.Running, o.Disk.Last = false, 0 // the end of a log that grows says nothing about a rollback
 	o.Disk.StorageVersion = cmp.Or(own.Details.StorageVersion, o.Disk.StorageVersion)
 	if text, tooOld := o.ageWarning(p); tooOld && o.EtcdVersion.Known() { // a start only warns, because it has nothing to lose
-		return *refuse(VersionSkew, text, "elastic-etcd upgrade-check says which version may run here"), true
+		return *refuse(VersionSkew, text, "elastic-etcd upgrade-check shows which version may run here"), true
 	}
 	o.Elapsed = p.DeadAfter + resumeGrace
 	o.Clusters, o.Views = nil, nil

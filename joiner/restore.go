@@ -72,7 +72,7 @@ func (o Observation) stillRuns(p Policy) *Plan {
 		}
 	}
 	if o.Disk.Running {
-		return refuse(RestoreRunning, fmt.Sprintf("etcd is running on the data dir %q: nothing is restored", p.DataDir), stopAll)
+		return refuse(RestoreRunning, fmt.Sprintf("etcd is running on the data directory %q: nothing is restored", p.DataDir), stopAll)
 	}
 	for _, v := range o.Views {
 		if former(v.ClusterID, v.Named) {
@@ -83,7 +83,7 @@ func (o Observation) stillRuns(p Policy) *Plan {
 }
 
 func (o Observation) memberRuns(cluster ID, at, stopAll string) *Plan {
-	return refuse(RestoreRunning, fmt.Sprintf("a member of cluster %s is running at %s: with others it may have a quorum again, beside the restored cluster", cluster, at),
+	return refuse(RestoreRunning, fmt.Sprintf("a member of cluster %s is running at %s: together with other old members it could regain a quorum, and run alongside the restored cluster", cluster, at),
 		advise("%s%s", stopAll, o.orUnrelated(cluster)))
 }
 
@@ -93,7 +93,7 @@ func (o Observation) orUnrelated(cluster ID) advice {
 	if cluster == o.Disk.ClusterID {
 		return advice{}
 	}
-	return advise("; if that cluster is to go on, for other clients than the restored one, pass %s=%s", flagUnrelated, cluster)
+	return advise("; if that cluster should keep running, and has different clients than the restored cluster, pass %s=%s", flagUnrelated, cluster)
 }
 
 // sighted applies the rule of former.go to the cluster of the snapshot, and to that of this host's
@@ -144,7 +144,7 @@ func (o Observation) restoredAlready(p Policy) *Plan {
 			text, hint := r.doubt()
 			return notNow(RestoreRunning, "a restored cluster could be a second one: "+text, hint)
 		default:
-			return refuse(RestoreRunning, fmt.Sprintf("another host has restored a snapshot of the same cluster as cluster %s, as %s says: this one would be a second one", r.Restored, r.From),
+			return refuse(RestoreRunning, fmt.Sprintf("another host has restored a snapshot of the same cluster as cluster %s, according to %s: restoring here would create a second cluster", r.Restored, r.From),
 				fmt.Sprintf("to join that cluster as a new member, do what elastic-etcd restore printed on that host; to restore this snapshot instead, stop etcd at %s first", r.From.URL))
 		}
 	}
@@ -172,7 +172,7 @@ func (o Observation) mayRestore(p Policy) *Plan {
 		return refuse(VersionSkew, o.EtcdLacks.Text, o.EtcdLacks.Hint)
 	}
 	if own, of := o.EtcdVersion, p.Restore.Version; own.Known() && !own.atLeast(of) {
-		return refuse(VersionSkew, fmt.Sprintf("the snapshot %q is of etcd %s, and this host has etcd %s", p.Restore.File, of, own),
+		return refuse(VersionSkew, fmt.Sprintf("the snapshot %q was written by etcd %s, and this host has etcd %s", p.Restore.File, of, own),
 			fmt.Sprintf("install etcd %s, or restore a snapshot of etcd %s", of, own))
 	}
 	if p.Defaulted {
@@ -183,9 +183,9 @@ func (o Observation) mayRestore(p Policy) *Plan {
 
 // makeWay archives the data of the former member, if the operator has confirmed it.
 func (o Observation) makeWay(p Policy) *Plan {
-	text := fmt.Sprintf("the data dir %q has data", p.DataDir)
+	text := fmt.Sprintf("the data directory %q has data", p.DataDir)
 	if o.Disk.ClusterID != 0 {
-		text = fmt.Sprintf("the data dir %q has the data of member %s of cluster %s", p.DataDir, o.Disk.MemberID, o.Disk.ClusterID)
+		text = fmt.Sprintf("the data directory %q has the data of member %s of cluster %s", p.DataDir, o.Disk.MemberID, o.Disk.ClusterID)
 	}
 	switch {
 	case o.Disk.NoArchive != "":
@@ -193,7 +193,7 @@ func (o Observation) makeWay(p Policy) *Plan {
 			"move older archives (*.removed-*) or other files elsewhere, then restore again")
 	case !p.Consents:
 		return refuse(RestoreUnasked, text+", which may be newer than the snapshot: nothing is changed without --yes",
-			"to lose less, recover from this data: elastic-etcd recover collect; to archive it and restore the snapshot: elastic-etcd restore --yes "+p.Restore.Flags+shellWord(p.Restore.File))
+			"to lose fewer writes, recover from this data: elastic-etcd recover collect; to archive it and restore the snapshot: elastic-etcd restore --yes "+p.Restore.Flags+shellWord(p.Restore.File))
 	}
 	return &Plan{Step: StepArchive, Reason: Restore, RecordRun: !o.Discovery.foundedAlone(p), Text: text + ": archiving it, to restore the snapshot"}
 }

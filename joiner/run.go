@@ -250,13 +250,13 @@ func (o Observation) knownAfter(p Policy, plan Plan, age time.Duration) *Observa
 // unseen returns the plan of a run that ended during its first observation. It names
 // the sources that had not answered.
 func unseen(o Observation) Plan {
-	text := "the time was up before the first observation was complete"
+	text := "the timeout expired before the first observation was complete"
 	if why := o.unanswered(); len(why) > 0 {
 		text += ": " + strings.Join(why, "; ")
 	} else {
 		text += o.failure()
 	}
-	return *watch(text).withHint(advise("give more time (%s), or check why the sources of members do not answer", flagTimeout))
+	return *watch(text).withHint(advise("allow more time (%s), or check why the sources of members do not answer", flagTimeout))
 }
 
 // unanswered quotes the sources that failed.

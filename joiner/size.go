@@ -19,6 +19,6 @@ func (r Resized) SizeWarning() string {
 	if r.SizeIgnored == "" {
 		return ""
 	}
-	return "the size in the cluster does not count, so each host goes by its own file: " + r.SizeIgnored +
+	return "the size stored in the cluster is ignored, so each host uses the size in its own configuration file: " + r.SizeIgnored +
 		"; on a member, run elastic-etcd resize with the right size, or elastic-etcd resize --unset"
 }

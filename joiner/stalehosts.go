@@ -28,7 +28,7 @@ func (o Observation) orStaleHosts(hint string) string {
 	if !o.hasHosts() || o.Disk.State == DiskData {
 		return hint
 	}
-	return hint + "; if the hosts in --hosts have been replaced, that list is out of date: elastic-etcd status on a member prints the line for a new host"
+	return hint + "; if the hosts in --hosts have been replaced, that list is out of date: elastic-etcd status on a member prints the setup command for a new host"
 }
 
 // StaleHosts describes a --hosts of which so few entries are members that the cluster would survive

@@ -342,10 +342,10 @@ func (s Status) confirmedStop() (may bool, why advice) {
 	case !s.Quorum:
 		return false, advise("the cluster has no quorum")
 	case s.Data == OwnForeign:
-		return false, advise("the data dir belongs to another cluster")
+		return false, advise("the data directory belongs to another cluster")
 	}
 	if may, why = s.mayStop(); may && !s.Backed {
-		return false, advise("%s, but the members that this host's data knows do not confirm this (without TLS, other hosts could answer for them: pass the CA of the cluster, %s, or check the status on their hosts)", why, flagCACert)
+		return false, advise("%s, but the members listed in this host's data do not confirm this (without TLS, other hosts could answer for them: pass the CA of the cluster, %s, or check the status on their hosts)", why, flagCACert)
 	}
 	return may, why
 }
@@ -370,13 +370,13 @@ func (s Status) canStop() (may bool, why advice) {
 	switch inFlight, held := c.inFlight(Policy{}.as(m)), c.heldAgainst(m); {
 	case !may || !listed || m.Learner:
 	case inFlight && c.Intent.Unclear != "":
-		return false, advise("it is not known whether another host stops its etcd first: %s", c.Intent.Unclear)
+		return false, advise("it is not known whether another host is about to stop its etcd: %s", c.Intent.Unclear)
 	case inFlight && c.Intent.Purpose == ToStop:
-		return false, advise("host %q stops its etcd first: run elastic-etcd hold, which waits until that is back", c.Intent.Name)
+		return false, advise("host %q stops its etcd first: run elastic-etcd hold, which waits until that etcd is back", c.Intent.Name)
 	case inFlight && c.Intent.Purpose == ToDefragment:
-		return false, advise("host %q defragments its member: run elastic-etcd hold, which waits until that is done", c.Intent.Name)
+		return false, advise("host %q is defragmenting its member: run elastic-etcd hold, which waits until it has finished", c.Intent.Name)
 	case inFlight && c.Intent.Purpose == ToCompare:
-		return false, advise("host %q compares the hashes of the members: run elastic-etcd hold, which waits until that is done", c.Intent.Name)
+		return false, advise("host %q is comparing the hashes of the members: run elastic-etcd hold, which waits until it has finished", c.Intent.Name)
 	case held != nil:
 		return false, advise("host %q stops its etcd first: %s", c.Hold.Name, held.advice())
 	}

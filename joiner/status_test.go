@@ -186,7 +186,7 @@ func TestMayStop(t *testing.T) {
 		{"one that was removed", host(9), hasData(9, cluster("healthy healthy dead")), true, "not a member"},
 		{"data of another cluster", host(1, func(p *Policy) { p.Announces = true }), with(hasData(1, cluster("healthy healthy healthy", func(c *Cluster) { c.ID = 7 }, named)), func(o *Observation) { o.Discovery = Discovery{} }), false, "another cluster"},
 		{"no quorum", host(1), with(hasData(1), func(o *Observation) { o.Views = []View{served(1, "healthy healthy healthy")} }), false, "no quorum"},
-		{"only a stranger says that it is a member no more", host(1), hasData(1, cluster("", alsoMember(member(9, "healthy")))), false, "not a member of cluster " + clusterID.String() + ", but the members that this host's data knows"},
+		{"only a stranger says that it is a member no more", host(1), hasData(1, cluster("", alsoMember(member(9, "healthy")))), false, "not a member of cluster " + clusterID.String() + ", but the members listed in this host's data"},
 		{"only a stranger says that all are healthy", host(1), hasData(1, cluster("healthy dead dead", alsoMember(member(8, "healthy"), member(9, "healthy"), member(7, "healthy")))), false, ""},
 		{"the leader cannot be asked, and one may be forged", host(1), hasData(1, cluster("healthy healthy healthy", noProof)), false, "1 of 3 voters"},
 	} {
@@ -217,7 +217,7 @@ func TestCanStop(t *testing.T) {
 		}
 	}
 	s, _ := StatusOf(host(1), hasData(1, cluster(healthy, intent(2, func(i *Intent) { i.Purpose = ToCompare }))))
-	if may, why := s.CanStop(); may || !strings.Contains(why, `"n2" compares the hashes`) {
+	if may, why := s.CanStop(); may || !strings.Contains(why, `"n2" is comparing the hashes`) {
 		t.Errorf("during a comparison: %v, %s", may, why)
 	}
 }

@@ -54,7 +54,7 @@ func (j joining) removalHint() string {
 		return ""
 	}
 	if m, found := j.longest(j.c.Members, dead); found {
-		return fmt.Sprintf(" (the cluster is full: first run elastic-etcd evict %s, as member %s is dead)", m.ID, describe(m))
+		return fmt.Sprintf(" (the cluster is full: first run elastic-etcd evict %s, because member %s is dead)", m.ID, describe(m))
 	}
 	return " (the cluster is full: this command exceeds its size; to find a dead member to remove first, run: elastic-etcd status)"
 }
@@ -146,7 +146,7 @@ func (j joining) allowed() string {
 	case j.p.Group:
 		by = "the default of --group"
 	case j.p.Size < 0 && d.Size > 0 && d.Listed():
-		by = "the number of its founders"
+		by = "the number of its initial members"
 	case j.p.Size < 0 && d.Size > 0:
 		by = "the size of its token"
 	case j.p.Settled:
@@ -370,7 +370,7 @@ func (j joining) addAtRisk() *Plan {
 func (j joining) addition(learner bool, r Reason, why string) *Plan {
 	as := "voter"
 	if learner {
-		as = "learner, for elastic-etcd promote to make a voter"
+		as = "learner, which elastic-etcd promote later makes a voter"
 	}
 	return &Plan{Step: StepAdd, Reason: r, Cluster: j.c.ID, Seen: j.c.ids(), Intent: j.c.heldIntent(j.p), Learner: learner,
 		RecordRun: slices.Contains(j.o.Discovery.Successors, j.c.ID),
@@ -405,5 +405,5 @@ func (j joining) snapshotFirst(m Member) *Plan {
 		return nil
 	}
 	return &Plan{Step: StepSnapshot, Reason: SnapshotFirst, Cluster: j.c.ID, Member: &m,
-		Text: fmt.Sprintf("without %s, cluster %s loses its quorum with the next voter that fails: saving a snapshot before the removal", m.short(), j.c.ID)}
+		Text: fmt.Sprintf("without %s, cluster %s loses its quorum if one more voter fails: saving a snapshot before the removal", m.short(), j.c.ID)}
 }

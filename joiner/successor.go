@@ -178,6 +178,6 @@ func (p Policy) suspendFirst() string {
 
 // stepsInGroup says what follows a restore that the other hosts find by their token.
 func stepsInGroup(p Policy) string {
-	return fmt.Sprintf("%sstart etcd here%s; hosts without data join by themselves; terminate each host that has old data, or move that away (with the same data dir as here: %s) and start etcd there; finally resume the group's replacements",
+	return fmt.Sprintf("%sstart etcd here%s; hosts without data join by themselves; terminate each host that has old data, or move that away (with the same data directory as here: %s) and start etcd there; finally resume the group's replacements",
 		p.suspendFirst(), p.systemctl("start"), p.moveAway("old"))
 }

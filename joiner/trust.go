@@ -549,7 +549,7 @@ func (o Observation) disputed() (Dispute, bool) {
 // listsDiffer waits until only one of two contradicting lists remains.
 func listsDiffer(d Dispute) *Plan {
 	return wait(ListsDiffer,
-		fmt.Sprintf("%s and %s give different member lists of cluster %s, and no evidence shows which one is correct", d.One, d.Other, d.Cluster),
+		fmt.Sprintf("%s and %s report different member lists of cluster %s, and no evidence shows which one is correct", d.One, d.Other, d.Cluster),
 		advise("find out which of the two is a member of your cluster, and stop the other one; or pass the client URLs of the members (%s) or the CA of the cluster (%s)", flagEndpoints, flagCACert))
 }
 

@@ -24,14 +24,14 @@ func (m Moved) Text(p Policy) string {
 // would be removed.
 func (m Moved) refusal(p Policy) *Plan {
 	return refuse(DataElsewhere, m.Text(p),
-		advise("correct the setting (%s, %s), or move the data to the new path while etcd is stopped; to go on without that data, run: rm %s", flagDataDir, flagWALDir, shellWord(m.File)))
+		advise("correct the setting (%s, %s), or move the data to the new path while etcd is stopped; to continue without that data, run: rm %s", flagDataDir, flagWALDir, shellWord(m.File)))
 }
 
 func dirs(dataDir, walDir string) string {
 	if walDir == "" {
 		return fmt.Sprintf("%q", dataDir)
 	}
-	return fmt.Sprintf("%q with the WAL dir %q", dataDir, walDir)
+	return fmt.Sprintf("%q with the WAL directory %q", dataDir, walDir)
 }
 
 // asMeant refuses to make a member from settings that their author did not mean.
@@ -39,6 +39,6 @@ func (o Observation) asMeant() *Plan {
 	if len(o.Preflight.Slips) == 0 {
 		return nil
 	}
-	return refuse(AnswerUndeliverable, "etcd would not get the settings that were meant: "+strings.Join(o.Preflight.Slips, "; "),
+	return refuse(AnswerUndeliverable, "etcd would not get the intended settings: "+strings.Join(o.Preflight.Slips, "; "),
 		"correct that line, and run systemctl daemon-reload")
 }

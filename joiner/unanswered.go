@@ -16,7 +16,7 @@ func (f founding) hanging() *Plan {
 		return nil
 	}
 	return wait(ClusterUnreachable,
-		fmt.Sprintf("%s: a server at %s accepts connections and does not answer, so it may be a member of a cluster that exists already: this host founds none beside it", f.list.source, hung[0].URL),
+		fmt.Sprintf("%s: a server at %s accepts connections and does not answer, so it may be a member of a cluster that exists already: this host does not bootstrap another one", f.list.source, hung[0].URL),
 		advise("if that is an etcd that hangs, restart it; if it has nothing to do with this cluster, pass %s=%s", flagUnrelated, shellWord(hung[0].URL)))
 }
 
@@ -89,5 +89,5 @@ func (o Observation) unreachedHosts(p Policy) (text string, warn bool) {
 			urls = append(urls, f.URL)
 		}
 	}
-	return fmt.Sprintf("no connection can be made to %q: these hosts count as off, but a firewall looks the same, and if members run behind one, this host founds a second cluster", urls), len(urls) > 0
+	return fmt.Sprintf("no connection can be made to %q: these hosts are assumed to be powered off, but they could also be behind a firewall; if members are running there, this host bootstraps a second cluster", urls), len(urls) > 0
 }

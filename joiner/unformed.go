@@ -34,11 +34,11 @@ func (o Observation) formedInstead() (Cluster, bool) {
 func ForeignData(p Policy, o Observation, c Cluster) Plan {
 	v, unformed := o.unformed(o.Disk.ClusterID)
 	if !unformed {
-		return *refuse(DataForeign, fmt.Sprintf("the data dir belongs to cluster %s, of which no member was found, not to cluster %s", o.Disk.ClusterID, c.ID),
+		return *refuse(DataForeign, fmt.Sprintf("the data directory belongs to cluster %s, of which no member was found, not to cluster %s", o.Disk.ClusterID, c.ID),
 			"if this host was set up with a wrong list of hosts, run elastic-etcd setup again with the right one; elastic-etcd plan shows what a start of etcd does with this data")
 	}
 	return *refuse(DataForeign,
-		fmt.Sprintf("cluster %s has a quorum, but the data dir belongs to another cluster, %s, which has not formed: this host began it with the founders %q", c.ID, v.ClusterID, peerURLsOf(v.Members)),
+		fmt.Sprintf("cluster %s has a quorum, but the data directory belongs to another cluster, %s, which has not formed: this host tried to bootstrap it with the initial members %q", c.ID, v.ClusterID, peerURLsOf(v.Members)),
 		fmt.Sprintf("run elastic-etcd setup again with the same --hosts as on the others; without setup, correct the list, stop etcd, move the data away, and start etcd again: %s", p.moveAway("unformed")))
 }
 
@@ -61,12 +61,12 @@ func (o Observation) nameFounders(p Policy, plan *Plan) *Plan {
 		return plan
 	}
 	v := o.Views[i]
-	text := fmt.Sprintf("cluster %s has not formed yet as far as %s knows, which waits for most of the founders %q", v.ClusterID, v.From, peerURLsOf(v.Members))
+	text := fmt.Sprintf("cluster %s has not formed yet, according to %s, which is waiting for a majority of the initial members %q", v.ClusterID, v.From, peerURLsOf(v.Members))
 	if o.Disk.State == DiskData {
-		return wait(ClusterUnreachable, text, "start the other founders with the same list (if they have never run, with --new), and open their peer ports; if this list is wrong, run elastic-etcd setup again with the right one")
+		return wait(ClusterUnreachable, text, "start the other initial members with the same list (if they have never run, with --new), and open their peer ports; if this list is wrong, run elastic-etcd setup again with the right one")
 	}
 	return wait(ClusterUnreachable, text+"; this host is one of them, but was started without --new",
-		"if the cluster has run before, start its other members; if it is new, each founder needs --new")
+		"if the cluster has run before, start its other members; if it is new, each initial member needs --new")
 }
 
 func peerURLsOf(members []Member) (urls []string) {

@@ -21,7 +21,7 @@ type Unmounted struct {
 func (u Unmounted) Text() string {
 	text := fmt.Sprintf("%s is on the disk at %s, which is not mounted", u.Dir, u.Point)
 	if u.Outdated {
-		text += "; the data that is there instead is older than the last start of etcd"
+		text += "; the data in the directory underneath the mount point is older than the last start of etcd"
 	}
 	return text
 }
@@ -36,7 +36,7 @@ func (u Unmounted) Hint() string {
 		commands = append(commands, "rm "+shellWord(u.File))
 	}
 	steps = append(steps, "run: "+strings.Join(commands, " && "))
-	return fmt.Sprintf("mount that disk, or a new and empty one, at %s; to go on without a disk there, %s", u.Point, strings.Join(steps, ", and "))
+	return fmt.Sprintf("mount that disk, or a new and empty one, at %s; to continue without a disk there, %s", u.Point, strings.Join(steps, ", and "))
 }
 
 // refusal keeps the empty mount point from being taken for a lost disk. The host would remove its

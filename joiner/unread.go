@@ -62,7 +62,7 @@ func unreadMark(p Policy, o Observation, r Recovery) *Plan {
 			advise("%s; to join it as a new member, move this data away: %s; then %s", hint, p.moveAway("old"), o.toRestored(p, r)))
 	}
 	return wait(RecoveryUnclear,
-		fmt.Sprintf("%s lists too few members that the data in %q knows, so cluster %s may have been recovered without this host, but its key %s cannot be read: %s", r.From, p.DataDir, o.Disk.ClusterID, RecoveredKey, r.Unread),
+		fmt.Sprintf("%s lists too few of the members in the data in %q, so cluster %s may have been recovered without this host, but its key %s cannot be read: %s", r.From, p.DataDir, o.Disk.ClusterID, RecoveredKey, r.Unread),
 		advise("%s; to archive the old data and join as a new member, run with these options: elastic-etcd repair --yes; if the cluster was never recovered, pass %s=%s", readHint, flagUnrelated, shellWord(r.From.URL)))
 }
 

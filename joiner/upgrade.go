@@ -70,17 +70,17 @@ func (u upgrading) oneMinor() *Plan {
 	case to == of.next():
 		return nil
 	case u.c.everyServer(func(v Version) bool { return v != of && to.mayJoin(v) }):
-		return wait(VersionUndecided, fmt.Sprintf("all members that answer are newer than cluster %s, which still has version %s", u.c.ID, of), "start all its members, and wait some seconds")
+		return wait(VersionUndecided, fmt.Sprintf("all members that answer are newer than cluster %s, which still has version %s", u.c.ID, of), "start all its members, and wait a few seconds")
 	}
-	return refuse(VersionSkew, fmt.Sprintf("etcd %s is more than one minor newer than cluster %s, which has version %s: it would crash the other members", u.o.etcd(), u.c.ID, of),
+	return refuse(VersionSkew, fmt.Sprintf("etcd %s is more than one minor version newer than cluster %s, which has version %s: it would crash the other members", u.o.etcd(), u.c.ID, of),
 		fmt.Sprintf("upgrade all members to %s first", of.next()))
 }
 
 // unprepared refuses to start an older etcd before etcd has prepared the downgrade. It does
 // so only while all members run the newer one.
 func (c Cluster) unprepared(older Version) *Plan {
-	return refuse(VersionDowngrade, fmt.Sprintf("this host's etcd has version %s, but the downgrade of cluster %s from %s is not prepared: with this etcd it never would be", older, c.ID, c.Version),
-		fmt.Sprintf("install etcd %[1]s again, start it, and wait until this says that etcd %[2]s may run: elastic-etcd upgrade-check --to=%[2]s.PATCH", c.Version, older))
+	return refuse(VersionDowngrade, fmt.Sprintf("this host's etcd has version %s, but the downgrade of cluster %s from %s is not prepared: starting this etcd would prevent the preparation", older, c.ID, c.Version),
+		fmt.Sprintf("install etcd %[1]s again, start it, and wait until the following command reports that etcd %[2]s may run: elastic-etcd upgrade-check --to=%[2]s.PATCH", c.Version, older))
 }
 
 // firstDowngradable is the first etcd that supports a downgrade.
@@ -92,11 +92,11 @@ func (c Cluster) older(to Version) *Plan {
 	text := fmt.Sprintf("etcd %s is older than cluster %s, which has version %s", to, c.ID, c.Version)
 	switch {
 	case !c.Version.atLeast(firstDowngradable):
-		return refuse(VersionSkew, text, fmt.Sprintf("etcd %s has no downgrade: restore a snapshot from before the upgrade (elastic-etcd restore)", c.Version))
+		return refuse(VersionSkew, text, fmt.Sprintf("etcd %s does not support downgrades: restore a snapshot from before the upgrade (elastic-etcd restore)", c.Version))
 	case to.next() != c.Version:
-		return refuse(VersionSkew, text, "downgrade by one minor at a time")
+		return refuse(VersionSkew, text, "downgrade by one minor version at a time")
 	case c.Downgrading:
-		return wait(VersionDowngrade, text+" until its downgrade is prepared", "wait some seconds, while all members run")
+		return wait(VersionDowngrade, text+" until its downgrade is prepared", "keep all members running, and wait a few seconds")
 	}
 	return refuse(VersionSkew, text, fmt.Sprintf("save a snapshot (elastic-etcd snapshot save), then run: etcdctl downgrade validate %[1]s && etcdctl downgrade enable %[1]s", to))
 }
@@ -108,7 +108,7 @@ func (u upgrading) ownKnown() *Plan {
 	if u.own.ID == 0 || sameMinor || u.own.release().Known() || u.o.isStopped(u.p, u.own) {
 		return nil
 	}
-	return wait(VersionUnknown, fmt.Sprintf("this host's member %s did not tell its version, so it is not known whether etcd %s may follow it", describe(u.own), u.o.EtcdVersion),
+	return wait(VersionUnknown, fmt.Sprintf("this host's member %s did not report its version, so it is not known whether etcd %s can replace it", describe(u.own), u.o.EtcdVersion),
 		"let this host reach the client URL of its own member: elastic-etcd status shows why it does not")
 }
 
@@ -119,7 +119,7 @@ func (u upgrading) storageReady() *Plan {
 	if !of.Known() || u.o.EtcdVersion.atLeast(of) {
 		return nil
 	}
-	return wait(VersionDowngrade, fmt.Sprintf("etcd has not converted the data of this host from %s to %s yet", of, u.o.EtcdVersion), "wait some seconds")
+	return wait(VersionDowngrade, fmt.Sprintf("etcd has not converted the data of this host from %s to %s yet", of, u.o.EtcdVersion), "wait a few seconds")
 }
 
 // withoutDefect refuses a newer minor while a member has a defect that harms the upgrade.
@@ -139,7 +139,7 @@ func (u upgrading) settingsFit() *Plan {
 	if len(u.o.Preflight.Unstartable) == 0 {
 		return nil
 	}
-	return refuse(VersionSkew, faults(u.o.Preflight.Unstartable), "change what this line names, and ask again")
+	return refuse(VersionSkew, faults(u.o.Preflight.Unstartable), "change the settings named above, and run this command again")
 }
 
 // alone waits for another host that stops its etcd or changes the members.
@@ -156,7 +156,7 @@ func (u upgrading) alone() *Plan {
 func (u upgrading) othersHealthy() *Plan {
 	for _, m := range u.c.Members {
 		if m.ID != u.s.Self && !u.s.Takes(m) {
-			return wait(QuorumAtRisk, fmt.Sprintf("member %s is not healthy, and an upgrade needs all others", describe(m)), "start it, or remove it if it is dead: elastic-etcd evict "+m.ID.String())
+			return wait(QuorumAtRisk, fmt.Sprintf("member %s is not healthy, and an upgrade requires all other members to be healthy", describe(m)), "start it, or remove it if it is dead: elastic-etcd evict "+m.ID.String())
 		}
 	}
 	return nil
@@ -170,7 +170,7 @@ func (u upgrading) othersKnown() *Plan {
 	}
 	for _, m := range u.c.Members {
 		if m.ID != u.s.Self && !m.release().Known() {
-			return wait(VersionUnknown, fmt.Sprintf("member %s did not tell this host its version, and some have a defect that harms an upgrade", describe(m)), "let this host reach the client URL of that member")
+			return wait(VersionUnknown, fmt.Sprintf("member %s did not report its version to this host, and some versions have a defect that harms an upgrade", describe(m)), "let this host reach the client URL of that member")
 		}
 	}
 	return nil
@@ -183,13 +183,13 @@ func (u upgrading) mayStop() *Plan {
 	case may:
 		return u.ready(why, true)
 	case u.own.ID == 0:
-		return refuse(HoldRefused, "this host's etcd may not stop: "+why, "run this command on the host of a member")
+		return refuse(HoldRefused, "this host's etcd must not stop: "+why, "run this command on the host of a member")
 	case u.c.mayBeForged():
-		return u.c.atRisk("a stop of this host's etcd", statusHint)
+		return u.c.atRisk("stopping this host's etcd", statusHint)
 	case u.s.Voters < 3 && u.s.Healthy == u.s.Voters && !u.c.grows(u.p):
 		return u.ready("the cluster is down until this etcd is back, as always in a cluster of one or two", false)
 	}
-	return wait(QuorumAtRisk, "this host's etcd may not stop: "+why, u.s.stopHint())
+	return wait(QuorumAtRisk, "this host's etcd must not stop: "+why, u.s.stopHint())
 }
 
 // ready ends with the commands to run. A hold lasts two minutes, so the download comes first.
@@ -200,7 +200,7 @@ func (u upgrading) ready(why string, hold bool) *Plan {
 	to := u.o.etcd()
 	text := fmt.Sprintf("this host's etcd may be replaced by %s now: %s%s", to, why, u.v2Doubt())
 	if names, fixed := u.o.EtcdRelease.defects(); len(names) > 0 {
-		text += fmt.Sprintf("; %s has known defects (%s), which %s has not", to, strings.Join(names, ", "), fixed)
+		text += fmt.Sprintf("; %s has known defects (%s), which are fixed in %s", to, strings.Join(names, ", "), fixed)
 	}
 	for _, warning := range u.c.UnmetConditions(u.o.EtcdVersion) {
 		text += "; warning: " + warning

@@ -14,7 +14,7 @@ type upgradeCondition struct {
 }
 
 var upgradeConditions = []upgradeCondition{
-	{to: Version{3, 5}, text: "etcd does not support this upgrade one by one while auth is on: until all members run 3.5, add no user and change no password with etcdctl (password-emptied, etcd#11943), and do not run etcdctl auth status, on which an older 3.4 ends; meanwhile, a client with a password and several endpoints can stall for seconds, because 3.4 and 3.5 reject each other's auth tokens"},
+	{to: Version{3, 5}, text: "etcd does not support this rolling upgrade while auth is on: until all members run 3.5, do not add users or change passwords with etcdctl (password-emptied, etcd#11943), and do not run etcdctl auth status, which crashes older 3.4 releases; meanwhile, a client with a password and several endpoints can stall for seconds, because 3.4 and 3.5 reject each other's auth tokens"},
 	{to: Version{3, 6}, least: 32},
 	{to: Version{3, 7}, least: 11},
 }

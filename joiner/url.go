@@ -75,10 +75,10 @@ func peerURL(s string) (string, error) {
 	}
 	host, port, err := net.SplitHostPort(u.Host)
 	if n, e := strconv.ParseUint(port, 10, 16); err != nil || e != nil || host == "" || n == 0 {
-		return "", fmt.Errorf("peer URL %q: want scheme://host:port", ShownURL(s))
+		return "", fmt.Errorf("peer URL %q: expected scheme://host:port", ShownURL(s))
 	}
 	if u.Path != "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
-		return "", fmt.Errorf("peer URL %q: want scheme://host:port and nothing behind it", ShownURL(s))
+		return "", fmt.Errorf("peer URL %q: expected scheme://host:port, and nothing after the port", ShownURL(s))
 	}
 	return u.String(), nil
 }

@@ -34,13 +34,13 @@ const mostNamed = 5
 func (v V2Data) what() string {
 	switch {
 	case len(v.Keys) > mostNamed:
-		return fmt.Sprintf("keys of the API v2 (%q and more)", v.Keys[:mostNamed])
+		return fmt.Sprintf("keys of the v2 API (%q and more)", v.Keys[:mostNamed])
 	case len(v.Keys) > 0:
-		return fmt.Sprintf("keys of the API v2 (%q)", v.Keys)
+		return fmt.Sprintf("keys of the v2 API (%q)", v.Keys)
 	case v.Auth:
-		return "users or roles of the API v2"
+		return "users or roles of the v2 API"
 	}
-	return "traces of the API v2 (deleted or hidden keys, or quorum reads) in its log or raft snapshot"
+	return "traces of the v2 API (deleted or hidden keys, or quorum reads) in its log or raft snapshot"
 }
 
 // wayOut says how a cluster gets rid of it. A raft snapshot ends the replay of older requests.
@@ -49,7 +49,7 @@ func (v V2Data) wayOut() string {
 	if !v.stored() {
 		return snapshot
 	}
-	return "move the clients to the API v3, and delete all keys, directories, users and roles of the API v2 (docs/restart.md); then " + snapshot
+	return "move the clients to the v3 API, and delete all keys, directories, users and roles of the v2 API (docs/restart.md); then " + snapshot
 }
 
 // ends reports whether an etcd ends on a data dir. From 3.6 on, it panics at a request in the log.
@@ -60,7 +60,7 @@ func (v V2Data) ends(p Policy, etcd Version) bool {
 
 // endText says that the etcd of this host would end on its data.
 func (o Observation) endText(p Policy) string {
-	return fmt.Sprintf("the data dir %q has %s: etcd %s would end on that", p.DataDir, o.Disk.V2.what(), o.etcd())
+	return fmt.Sprintf("the data directory %q has %s: etcd %s would crash on this data", p.DataDir, o.Disk.V2.what(), o.etcd())
 }
 
 // endsByV2 refuses to start an etcd that would end on this host's data.
@@ -121,7 +121,7 @@ func (j joining) withoutV2() *Plan {
 	if !v.stored() || !j.o.LeavesV2(j.c) || j.p.DropsV2 {
 		return nil
 	}
-	return refuse(VersionSkew, fmt.Sprintf("cluster %s has %s, as %s says: etcd %s would end on that", j.c.ID, v.what(), v.At, j.o.etcd()),
+	return refuse(VersionSkew, fmt.Sprintf("cluster %s has %s, according to %s: etcd %s would crash on this data", j.c.ID, v.what(), v.At, j.o.etcd()),
 		"keep etcd 3.5 on this host for now; before the upgrade, "+v.wayOut())
 }
 
@@ -135,7 +135,7 @@ func (o Observation) v2Warning(p Policy) (text string, warn bool) {
 	if c == nil || o.Disk.State != DiskFresh || !o.LeavesV2(*c) || !c.everyServer(Version.HasV2) {
 		return "", false
 	}
-	return fmt.Sprintf("etcd %s ends if clients of the API v2 have used cluster %s, and only the data of a member shows that: to find out, run there: elastic-etcd upgrade-check --to=%[1]s", o.etcd(), c.ID), true
+	return fmt.Sprintf("etcd %s crashes if clients of the v2 API have used cluster %s, and only the data of a member shows that: to find out, run there: elastic-etcd upgrade-check --to=%[1]s", o.etcd(), c.ID), true
 }
 
 // v2Gone refuses an upgrade that would end on data of the API v2.
@@ -155,9 +155,9 @@ func (u upgrading) v2Doubt() string {
 	case own.V2.stored():
 		return fmt.Sprintf("; the new etcd drops the %s", own.V2.what())
 	case own.State != DiskData || own.V2.Unread != "":
-		return "; it is not known whether the data has keys of the API v2, on which the new etcd would end: " + cmp.Or(own.V2.Unread, own.Unread, "pass the data dir of this host's etcd (--data-dir)")
+		return "; it is not known whether the data has keys of the v2 API, on which the new etcd would crash: " + cmp.Or(own.V2.Unread, own.Unread, "pass the data directory of this host's etcd (--data-dir)")
 	case u.c.V2.At != "":
-		return fmt.Sprintf("; %s serves the API v2, and one write or quorum read by it would end the new etcd: first remove --enable-v2 from all members", u.c.V2.At)
+		return fmt.Sprintf("; %s serves the v2 API, and a single write or quorum read through that API would crash the new etcd: first remove --enable-v2 from all members", u.c.V2.At)
 	}
 	return ""
 }
@@ -167,5 +167,5 @@ func (v V2Data) NotInSnapshot() string {
 	if !v.stored() {
 		return ""
 	}
-	return fmt.Sprintf("the cluster has %s, and no snapshot has them: a restore loses them, only elastic-etcd recover keeps them", v.what())
+	return fmt.Sprintf("the cluster has %s, and snapshots do not include them: a restore loses them, only elastic-etcd recover keeps them", v.what())
 }

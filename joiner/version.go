@@ -96,11 +96,11 @@ func (o Observation) ageWarning(p Policy) (text string, warn bool) {
 	switch {
 	case o.Disk.State != DiskData || o.Disk.Running || p.AnyVersion:
 	case !mine.Known():
-		return "the version of this host's etcd is unknown: an etcd more than one minor newer than the cluster would crash its members (pass --etcd-binary or --etcd-version)", true
+		return "the version of this host's etcd is unknown: an etcd more than one minor version newer than the cluster would crash its members (pass --etcd-binary or --etcd-version)", true
 	case found && c.decided() && !c.Downgrading && !mine.atLeast(c.Version):
 		return fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: etcd does not start if it is older than its cluster (install etcd %[3]s, or correct --etcd-version)", mine, c.ID, c.Version), true
 	case mine.atLeast(firstDowngradable) && !mine.atLeast(o.Disk.StorageVersion): // 3.5 does not look at the format
-		return fmt.Sprintf("this host's etcd has version %s, and its data has the format of etcd %s: etcd does not start on that (install etcd %[2]s again, start it, and follow the steps of a downgrade; or correct --etcd-version)", mine, o.Disk.StorageVersion), true
+		return fmt.Sprintf("this host's etcd has version %s, and its data has the format of etcd %s: etcd does not start on such data (install etcd %[2]s again, start it, and follow the steps of a downgrade; or correct --etcd-version)", mine, o.Disk.StorageVersion), true
 	}
 	return "", false
 }
@@ -116,8 +116,8 @@ func (o Observation) spares(cluster ID, members []Member) *Plan {
 }
 
 func (o Observation) tooNew(what string) *Plan {
-	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and %s: an etcd that is more than one minor newer would crash its members", o.EtcdVersion, what),
-		advise("nothing was changed: install the previous etcd version or the next minor, and upgrade all members one minor at a time (if another etcd binary is used than was checked, pass %s or %s)", flagEtcdBinary, flagEtcdVersion))
+	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and %s: an etcd that is more than one minor version newer would crash its members", o.EtcdVersion, what),
+		advise("nothing was changed: install the previous etcd version or the next minor version, and upgrade all members one minor version at a time (if another etcd binary is used than was checked, pass %s or %s)", flagEtcdBinary, flagEtcdVersion))
 }
 
 func (j joining) version() *Plan {
@@ -140,10 +140,10 @@ func (j joining) version() *Plan {
 	case !theirs.Known(), theirs == undecidedVersion && j.mayFitServers(mine):
 		return wait(VersionUndecided, fmt.Sprintf("cluster %s has not agreed on a version yet", j.c.ID), "start all its members, or install their etcd version on this host")
 	case theirs == undecidedVersion:
-		return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and members of cluster %s have version %s: only the same or the next minor can join safely", mine, j.c.ID, j.c.servers()),
+		return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and members of cluster %s have version %s: only the same or the next minor version can join safely", mine, j.c.ID, j.c.servers()),
 			"install the etcd version of the members on this host")
 	}
-	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: only the same or the next minor can join safely", mine, j.c.ID, theirs),
+	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: only the same or the next minor version can join safely", mine, j.c.ID, theirs),
 		fmt.Sprintf("install etcd %s or %s on this host, or upgrade the cluster first", theirs, theirs.next()))
 }
 
@@ -213,12 +213,12 @@ func ParseRelease(s string) (Release, error) {
 	for _, part := range strings.Split(core, ".") {
 		v, err := strconv.ParseUint(part, 10, 32)
 		if err != nil {
-			return Release{}, fmt.Errorf("version %.80q: want major.minor.patch", s)
+			return Release{}, fmt.Errorf("version %.80q: expected major.minor.patch", s)
 		}
 		n = append(n, int64(v))
 	}
 	if len(n) != 3 {
-		return Release{}, fmt.Errorf("version %.80q: want major.minor.patch", s)
+		return Release{}, fmt.Errorf("version %.80q: expected major.minor.patch", s)
 	}
 	return Release{Version{n[0], n[1]}, n[2]}, nil
 }

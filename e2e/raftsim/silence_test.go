@@ -88,7 +88,7 @@ func TestRecordShortens(t *testing.T) {
 			h.report(t)
 		}
 		if slices.ContainsFunc(h.log, func(line string) bool {
-			return strings.Contains(line, ": remove ") && strings.Contains(line, "by the cluster's record")
+			return strings.Contains(line, ": remove ") && strings.Contains(line, "according to the cluster's down-since record")
 		}) {
 			return
 		}

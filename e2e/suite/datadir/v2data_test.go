@@ -134,7 +134,7 @@ func TestV2Cluster(t *testing.T) {
 	hosts := s.Lab.Hosts(3, "3.5")
 	startWithV2(s, hosts...)
 	s.RequestV2(hosts[0], "PUT keys/service/config?value=1")
-	s.WantTexts(snapshotOf(s, s.Lab.Host("3.5")), 0, `"/service"`, "no snapshot has them")
+	s.WantTexts(snapshotOf(s, s.Lab.Host("3.5")), 0, `"/service"`, "snapshots do not include them")
 
 	hosts[2].Kill()
 	s.WantSameMembers(hosts[0], func() { s.WantTexts(s.Elastic(s.Lab.Host("3.6")), 78, "reason=version-skew", `"/service"`) })
@@ -144,7 +144,7 @@ func TestV2Cluster(t *testing.T) {
 	l := &scenario.QuorumLoss{Scenario: s, Hosts: hosts, Survivor: hosts[0], Survivors: hosts[:1]}
 	l.MakePlan()
 	l.WantSuccess(l.Recover())
-	s.WantTexts(snapshotOf(s, l.Survivor), 0, `"/service"`, "no snapshot has them") // only the data dir tells now
+	s.WantTexts(snapshotOf(s, l.Survivor), 0, `"/service"`, "snapshots do not include them") // only the data dir tells now
 	l.Survivor.Stop()
 	startWithV2(s, l.Survivor)
 	s.RequestV2(l.Survivor, "GET keys/service/config")

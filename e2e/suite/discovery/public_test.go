@@ -161,7 +161,7 @@ func TestSourcesPublic(t *testing.T) {
 			hosts := s.Lab.Hosts(4, version)
 			s.WantWait(s.ask(hosts[0]), "founders-missing")
 			runs := []*cluster.Running{s.ask(hosts[0]), s.ask(hosts[1])}
-			s.Lab.WaitFor("two to be registered", scenario.Logged(runs[1], "2 of 3 founders registered"))
+			s.Lab.WaitFor("two to be registered", scenario.Logged(runs[1], "2 of 3 initial members registered"))
 			startDiscovering(hosts[2], token) // plain etcd
 			for i, run := range runs {
 				r := run.Wait()

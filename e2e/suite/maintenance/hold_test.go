@@ -145,7 +145,7 @@ func TestFleetLock(t *testing.T) {
 	s.WantPromoted(s.Promote(hosts[0])) // it may still run since the last boot
 	s.WantFleetLockAnswer(hosts[1], "pre-reboot", 409, `"kind":"join-in-flight"`)
 	expireIntent(s, hosts[0])
-	s.WantFleetLockAnswer(hosts[1], "pre-reboot", 409, "has a hold")
+	s.WantFleetLockAnswer(hosts[1], "pre-reboot", 409, "holds the restart lock")
 	s.WantFleetLockAnswer(hosts[0], "steady-state", 200, "") // it does not reboot after all
 	s.WantFleetLockAnswer(hosts[1], "pre-reboot", 200, "")
 	hosts[1].Kill()

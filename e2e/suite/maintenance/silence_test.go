@@ -18,7 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-const byRecord = "by the cluster's record"
+const byRecord = "according to the cluster's down-since record"
 
 // upkeep runs maintain on a host. It must say this of records, or with "" nothing.
 func upkeep(s *scenario.Scenario, h *cluster.Host, says string, more ...string) {

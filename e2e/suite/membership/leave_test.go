@@ -167,7 +167,7 @@ func TestLeaveCopy(t *testing.T) {
 	s.WantSameMembers(hosts[1], func() { s.WantExit(s.Leave(double), 78, "leave-unclear") })
 	for command, code := range map[string]int{"status": 78, "doctor": 78, "maintain": 78, "promote": 78, "hold": 0} {
 		r := s.Lab.Elastic(command, "-data-dir="+double.DataDir, "-name="+double.Name, "-initial-advertise-peer-urls="+double.PeerURL())
-		if r.Code != code || !strings.Contains(r.Stderr, "is a copy of that of member") || strings.Contains(r.Stdout, "(this host)") {
+		if r.Code != code || !strings.Contains(r.Stderr, "is a copy of the data of member") || strings.Contains(r.Stdout, "(this host)") {
 			t.Errorf("%s on the copy: %s", command, r)
 		}
 	}

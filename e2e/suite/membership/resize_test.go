@@ -68,7 +68,7 @@ func TestResize(t *testing.T) {
 
 			_, err = c.Put(t.Context(), joiner.SizeKey, string(rollout.SealSize(nil, id, 9)))
 			must(l, err)
-			l.WantOutput(hosts[4], 75, "-o=flags", "does not count", "not signed", "the limit is 3 (--cluster-size)")
+			l.WantOutput(hosts[4], 75, "-o=flags", "is ignored", "not signed", "the limit is 3 (--cluster-size)")
 			l.WantOutput(hosts[0], 0, "resize --unset -o=json", `"size": null`)
 			l.WantOutput(hosts[0], 0, "status -o=json", `"size": null`)
 		})

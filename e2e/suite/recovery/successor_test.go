@@ -30,7 +30,7 @@ func TestGroupAfterDisasters(t *testing.T) {
 
 	run := g.StartElastic(waiting, "-o=flags")
 	g.AwaitReason(run, "unreachable")
-	g.restore(first, snapshot, "which succeeds the cluster of", "")
+	g.restore(first, snapshot, "which is the successor of the cluster of", "")
 	g.joins(waiting, run, 2)
 	successor := strings.Fields(g.WaitVoters(2))[1]
 
@@ -41,7 +41,7 @@ func TestGroupAfterDisasters(t *testing.T) {
 	g.WantWait(g.StartElastic(late, "-o=flags"), "cluster-foreign")
 	founder.Kill()
 
-	g.restore(second, snapshot, "which succeeds the cluster of", "")
+	g.restore(second, snapshot, "which is the successor of the cluster of", "")
 	g.WaitVoters(1)
 	g.Want(g.StartElastic(waiting, "-o=flags").Wait(), 78, "recovered-without-us")
 	first.Launch(nil, g.started[first]...) // as if it reached no restored member

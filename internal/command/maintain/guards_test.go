@@ -74,7 +74,7 @@ func TestTimerRestartsEtcdAtItsAddress(t *testing.T) {
 		want    effect
 	}{
 		"under the lock":   {3, (*simulation).asItIs, effect{events: "reload lock restart unlock", actions: 1}},
-		"a member is down": {3, (*simulation).losesMember, effect{"reload", 0, 75, "may not stop"}},
+		"a member is down": {3, (*simulation).losesMember, effect{"reload", 0, 75, "must not stop"}},
 		"no quorum":        {3, func(s *simulation) { s.NoQuorum = true }, effect{"reload", 0, 75, "quorum"}},
 		"two voters":       {2, (*simulation).asItIs, effect{events: "reload restart", actions: 1}},
 		"a dry run":        {3, (*simulation).dryRun, effect{actions: 1}},

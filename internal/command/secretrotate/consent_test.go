@@ -35,7 +35,7 @@ func TestDropRestartsOnlyIfTheClusterAllows(t *testing.T) {
 		"three voters":             {voters: 3, events: "reload lock restart unlock", err: "<nil>"},
 		"two voters":               {voters: 2, events: "reload", err: "--yes"},
 		"two voters, with consent": {voters: 2, outage: true, events: "reload restart", err: "<nil>"},
-		"a member is down":         {voters: 3, outage: true, prepare: func(w *hosttest.World) { w.Down(2) }, events: "reload", err: "may not stop"},
+		"a member is down":         {voters: 3, outage: true, prepare: func(w *hosttest.World) { w.Down(2) }, events: "reload", err: "must not stop"},
 		"the unit is masked":       {voters: 3, prepare: func(w *hosttest.World) { w.Loaded.Loaded = false }, err: "is masked"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -63,8 +63,8 @@ func TestWhenEtcdMayStop(t *testing.T) {
 	}{
 		"a follower":                {3, Options{}, unchanged, outcome{events: restarted}},
 		"the leader":                {3, Options{}, leads, outcome{events: "reload lock move-leader restart unlock"}},
-		"a member is down":          {3, Options{}, otherIsDown, outcome{"reload", 75, "may not stop"}},
-		"also with --yes":           {3, Options{Yes: true}, otherIsDown, outcome{"reload", 75, "may not stop"}},
+		"a member is down":          {3, Options{}, otherIsDown, outcome{"reload", 75, "must not stop"}},
+		"also with --yes":           {3, Options{Yes: true}, otherIsDown, outcome{"reload", 75, "must not stop"}},
 		"no quorum":                 {3, Options{Yes: true}, func(w *hosttest.World) { w.NoQuorum = true }, outcome{"reload", 75, "quorum"}},
 		"one of five is down":       {5, Options{}, otherIsDown, outcome{"reload", 75, "4 of 5 voters"}},
 		"two voters":                {2, Options{}, unchanged, outcome{"reload", 78, "--yes"}},
@@ -85,7 +85,7 @@ func TestWhenEtcdMayStop(t *testing.T) {
 				}
 				return nil
 			}
-		}, outcome{"reload lock move-leader unlock", 75, "may not stop"}},
+		}, outcome{"reload lock move-leader unlock", 75, "must not stop"}},
 		"a member fails after the handover": {3, Options{}, func(w *hosttest.World) {
 			leads(w)
 			began := time.Now()
@@ -95,7 +95,7 @@ func TestWhenEtcdMayStop(t *testing.T) {
 				}
 				return nil
 			}
-		}, outcome{"reload lock move-leader unlock", 75, "may not stop"}},
+		}, outcome{"reload lock move-leader unlock", 75, "must not stop"}},
 
 		"no unit":                  {3, Options{}, func(w *hosttest.World) { w.Unit.Manager = nil }, outcome{"", exit.Code(ErrNoUnit), "--unit"}},
 		"the unit is masked":       {3, Options{}, func(w *hosttest.World) { w.Loaded.Loaded = false }, outcome{"reload", 78, "is masked"}},
@@ -111,7 +111,7 @@ func TestWhenEtcdMayStop(t *testing.T) {
 		"the program is too old":        {3, Options{}, func(w *hosttest.World) { w.Next.Etcd.Version.Minor = 4 }, outcome{"reload", 78, "would fail"}},
 
 		"a dry run":                      {3, Options{DryRun: true}, func(w *hosttest.World) { leads(w); w.Loaded.Stale = true }, outcome{}},
-		"a dry run checks the quorum":    {3, Options{DryRun: true}, otherIsDown, outcome{"", 75, "may not stop"}},
+		"a dry run checks the quorum":    {3, Options{DryRun: true}, otherIsDown, outcome{"", 75, "must not stop"}},
 		"a dry run checks the next etcd": {3, Options{DryRun: true}, lacksProgram, outcome{"", 78, "would fail"}},
 	} {
 		simulated(t, name, c.voters, func(t *testing.T, w *hosttest.World) {
@@ -146,7 +146,7 @@ func TestSuccessNeedsTheMemberBack(t *testing.T) {
 		"it does not replicate": {func(w *hosttest.World) {
 			w.Started()
 			w.Member(1).Health.Following = false
-		}, outcome{underWay, 75, "does not follow"}},
+		}, outcome{underWay, 75, "has not caught up"}},
 		"it does not answer":     {func(w *hosttest.World) { w.Started(); w.Member(1).Health.QuorumConfirmed = false }, outcome{underWay, 75, "does not answer"}},
 		"the cluster is unknown": {func(w *hosttest.World) { w.Started(); w.Fail(hosttest.Observe, errInjected) }, outcome{underWay, 75, "injected"}},
 		"systemd is silent":      {func(w *hosttest.World) { w.Started(); w.Fail(hosttest.ReadState, errInjected) }, outcome{underWay, 75, "is not back"}},
@@ -213,9 +213,9 @@ func TestBeforeAndUndo(t *testing.T) {
 		want            outcome
 	}{
 		"all is well":         {calls: "before", want: outcome{events: "lock reload restart unlock"}},
-		"a member is down":    {prepare: otherIsDown, want: outcome{"", 75, "may not stop"}},
+		"a member is down":    {prepare: otherIsDown, want: outcome{"", 75, "must not stop"}},
 		"Before fails":        {beforeErr: exit.Refused(errInjected), calls: "before", want: outcome{"lock unlock", 78, "injected"}},
-		"a member goes down":  {before: otherIsDown, calls: "before, undo while it runs", want: outcome{"lock reload unlock reload", 75, "may not stop"}},
+		"a member goes down":  {before: otherIsDown, calls: "before, undo while it runs", want: outcome{"lock reload unlock reload", 75, "must not stop"}},
 		"the start is broken": {before: lacksProgram, calls: "before, undo while it runs", want: outcome{"lock reload reload unlock", 78, "would fail"}},
 		"etcd is slow":        {before: func(w *hosttest.World) { w.Boot = func() {} }, calls: "before", want: outcome{"lock reload restart", 75, "is not back"}},
 		"etcd crashes":        {before: crashes, calls: "before, undo", want: outcome{"lock reload restart reload restart unlock", 78, "runs again as it did before"}},

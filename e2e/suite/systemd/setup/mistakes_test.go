@@ -40,7 +40,7 @@ func TestSystemdSetupMistakes(t *testing.T) {
 
 	a.Shell("umask 077; elastic-etcd secret new >/root/wrong.secret")
 	waits(a, setup+"wrong.secret --new --hosts "+a.Addr+",10.99.0.201", "At 10.99.0.201, nothing answers", "stops if either")
-	f.Shell(b, right+" --new", "78", "or this one has the wrong secret")
+	f.Shell(b, right+" --new", "78", "or this host has the wrong secret")
 	f.ShellWithoutChange(a, setup+"etcd.secret --dry-run --new", "0", "keep the former secret")
 	f.Shell(a, setup+"etcd.secret --no-block --new", "0", "Kept the former secret")
 	f.Shell(a, "cmp /etc/elastic-etcd/secret.replaced-* wrong.secret; echo $?; ls /var/lib/etcd/default", "0", "0\n", "member\n")

@@ -191,7 +191,7 @@ func TestSystemdDisturbed(t *testing.T) {
 		token := f.NewToken(2)
 		first, second := f.NewHost(token, "ELASTIC_ETCD_TIMEOUT=80s"), f.NewHost(token)
 		first.Boot()
-		f.WaitStatusText(first, "1 of 2 founders registered")
+		f.WaitStatusText(first, "1 of 2 initial members registered")
 		first.Run("systemctl", "daemon-reload")
 		first.Run("systemctl", "daemon-reexec")
 		first.Run("systemctl", "daemon-reload")
@@ -310,9 +310,9 @@ func TestSystemdStop(t *testing.T) {
 		token := f.NewToken(2)
 		first, second := f.NewHost(token, "ELASTIC_ETCD_TIMEOUT=80s"), f.NewHost(token)
 		first.Boot()
-		stops(f, first, "1 of 2 founders registered")
+		stops(f, first, "1 of 2 initial members registered")
 		first.Run("systemctl", "start", "--no-block", "etcd.service")
-		restarts(f, first, "1 of 2 founders registered")
+		restarts(f, first, "1 of 2 initial members registered")
 		second.Boot()
 		systemd.WaitActive(second)
 		systemd.WaitActive(first)
@@ -331,14 +331,14 @@ func TestSystemdCrash(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
 		m := f.NewHost(f.NewToken(2), "ELASTIC_ETCD_TIMEOUT=80s")
 		m.Boot()
-		m.Shell("kill -QUIT " + waits(f, m, "1 of 2 founders registered"))
+		m.Shell("kill -QUIT " + waits(f, m, "1 of 2 initial members registered"))
 		m.WaitFor("another try", "etcd.service", func() error {
 			if restarts := systemd.EtcdProperty(m, "NRestarts"); restarts != "1" {
 				return fmt.Errorf("%s restarts, the unit is %s", restarts, systemd.EtcdProperty(m, "ActiveState"))
 			}
 			return nil
 		})
-		waits(f, m, "1 of 2 founders registered")
+		waits(f, m, "1 of 2 initial members registered")
 	})
 }
 
@@ -352,7 +352,7 @@ func TestSystemdStopOneshot(t *testing.T) {
 			return strings.TrimSpace(m.Run("systemctl", "show", "-P", property, "elastic-etcd.service"))
 		}
 		m.WaitFor("the decision to wait", "elastic-etcd.service", func() error {
-			if text := of("StatusText"); !strings.Contains(text, "1 of 2 founders registered") {
+			if text := of("StatusText"); !strings.Contains(text, "1 of 2 initial members registered") {
 				return fmt.Errorf("the status text is %q", text)
 			}
 			return nil

@@ -303,8 +303,8 @@ func TestSystemdPatience(t *testing.T) {
 	if restarts := systemd.EtcdProperty(first, "NRestarts"); restarts != "0" {
 		t.Fatalf("the unit was restarted %s times", restarts)
 	}
-	f.WaitStatusText(first, "waiting (founders-missing): 1 of 2 founders registered")
-	f.WaitStatusText(first, "s left; what to do: start the other founders")
+	f.WaitStatusText(first, "waiting (founders-missing): 1 of 2 initial members registered")
+	f.WaitStatusText(first, "s left; what to do: start the other initial members")
 	second.Boot()
 	systemd.WaitActive(first)
 	systemd.WaitActive(second)

@@ -53,7 +53,7 @@ func TestSystemdTypedSettings(t *testing.T) {
 	m.Shell("rm " + wrapper + "; systemctl daemon-reload")
 
 	restartWith(f, m, "ETCD_DATA_DIR=/var/lib/etcd/c")
-	isRefused(f, m, "to go on without that data, run: rm /var/lib/elastic-etcd/history/starts/etcd.service.json")
+	isRefused(f, m, "to continue without that data, run: rm /var/lib/elastic-etcd/history/starts/etcd.service.json")
 	m.Shell("rm /var/lib/elastic-etcd/history/starts/etcd.service.json; systemctl start --no-block etcd")
 	systemd.WaitActive(m)
 	f.WantMembers(hosts[1], hosts...)
