@@ -25,7 +25,7 @@ func onlyServices(next http.Handler) http.Handler {
 		case err != nil:
 			refuse(w, http.StatusForbidden, "unknown-user", err.Error())
 		case !isServiceUser(user):
-			refuse(w, http.StatusForbidden, "not-a-service", fmt.Sprintf("user %d may not ask: only root and the users of services may", user))
+			refuse(w, http.StatusForbidden, "not-a-service", fmt.Sprintf("user %d is not allowed to use this lock: only root and system service users are", user))
 		default:
 			next.ServeHTTP(w, r)
 		}
@@ -51,7 +51,7 @@ func userOfClient(r *http.Request) (uint64, error) {
 			}
 		}
 	}
-	return 0, errors.New("no program of this host has the other end of the connection")
+	return 0, errors.New("no process on this host owns the other end of the connection")
 }
 
 // established is the state of an open connection in /proc/net/tcp. Other states must not count,

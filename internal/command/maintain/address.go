@@ -22,7 +22,7 @@ func returnToAddress(ctx context.Context, r *Run) error {
 		return err
 	}
 	if r.Unit.Manager == nil {
-		return exit.Refused(fmt.Errorf("etcd has started at another address while %s was missing, and this host has it again: restart etcd, and it goes back", s.ReturnsTo))
+		return exit.Refused(fmt.Errorf("etcd was started at another address while %s was missing, and this host has that address again: restart etcd to move it back", s.ReturnsTo))
 	}
 	if !r.DryRun {
 		status, _ := joiner.StatusOf(s.Policy, o)

@@ -19,7 +19,7 @@ func switchAuthOn(ctx context.Context, r *Run) error {
 		cluster, err = h.AdminOf(o)
 	}
 	if err != nil {
-		h.Reporter.Log.Warnf("auth may still be off, and the next run looks again: %v", err)
+		h.Reporter.Log.Warnf("auth may still be off, and the next run checks again: %v", err)
 		return nil
 	}
 	defer cluster.Close()

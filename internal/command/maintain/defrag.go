@@ -90,7 +90,7 @@ func (m measured) Observe(ctx context.Context) (joiner.Observation, error) {
 func (m measured) withFreeSpace(o joiner.Observation) (_ joiner.Observation, err error) {
 	if o.Disk.Running {
 		if o.Disk.Free, err = datadir.FreeBesideDatabase(m.Settings.Policy.DataDir); err != nil {
-			return o, fmt.Errorf("read the free space of the data dir: %w", err)
+			return o, fmt.Errorf("read the free space of the data directory: %w", err)
 		}
 	}
 	return o, nil

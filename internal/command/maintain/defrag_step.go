@@ -43,7 +43,7 @@ func (r defragmenter) carryOutDefrag(ctx context.Context, p joiner.Policy, plan 
 	took := time.Since(began).Round(time.Millisecond)
 	h.Reporter.History.Ended(err)
 	if ctx.Err() != nil {
-		return exit.NotNow(fmt.Errorf("interrupted: etcd may still be at work, and the hold expires within %s", joiner.IntentTime))
+		return exit.NotNow(fmt.Errorf("interrupted: etcd may still be defragmenting, and the defragmentation lock expires within %s", joiner.IntentTime))
 	}
 	joiner.EndDefrag(ctx, p, m, h)
 	h.RecordVitals(ctx, h.Last) // the others have seen an election, and doctor should know why
@@ -83,7 +83,7 @@ func (r defragmenter) defragmentHeld(ctx context.Context, plan joiner.Plan, alon
 		return err
 	}
 	if err != nil && ctx.Err() == nil {
-		h.Reporter.Log.Warnf("%v: etcd may still be at work, so the hold stays until the member serves again", err)
+		h.Reporter.Log.Warnf("%v: etcd may still be defragmenting, so the defragmentation lock is kept until the member answers requests again", err)
 	}
 	for r.api.Serves(ctx, plan.Cluster, *plan.Member) != nil {
 		sleep.For(ctx, host.RetryPause)
@@ -111,11 +111,11 @@ func (r defragmenter) watchTurn(ctx context.Context, plan joiner.Plan, alone boo
 		turn := joiner.DecideTurn(o, plan.Cluster, plan.Member.ID)
 		switch {
 		case err == nil && !o.Disk.Running:
-			return errors.New("etcd has ended during the defragmentation: its log says why")
+			return errors.New("etcd has exited during the defragmentation: its log says why")
 		case turn == joiner.TurnIsLost:
 			return errHangs
 		case turn == joiner.TurnStalls && was != turn:
-			h.Reporter.Log.Warnf("the log of %s stands still: the hold ends in %s, unless it moves again", nameOf(*plan.Member), joiner.IntentTime)
+			h.Reporter.Log.Warnf("%s has stopped replicating: the defragmentation lock expires in %s, unless replication resumes", nameOf(*plan.Member), joiner.IntentTime)
 		case turn == joiner.TurnGoesOn && err == nil && !alone: // a host that cannot read its data dir has a bad disk
 			failed := r.api.KeepIntent(ctx, plan.Cluster, &hold)
 			if failed != nil && !failing && ctx.Err() == nil {
@@ -132,7 +132,7 @@ func (r defragmenter) watchTurn(ctx context.Context, plan joiner.Plan, alone boo
 	return ctx.Err()
 }
 
-var errHangs = errors.New("etcd hangs in its defragmentation, or its member was removed, so this host gives up its hold: check the disk, then restart etcd")
+var errHangs = errors.New("etcd hangs in its defragmentation, or its member was removed, so this host gives up the defragmentation lock: check the disk, then restart etcd")
 
 // timerPeriod is how often the timer starts maintain.
 const timerPeriod = time.Minute

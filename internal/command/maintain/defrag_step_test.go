@@ -79,7 +79,7 @@ func TestDefragmentHeld(t *testing.T) {
 		"the only voter":       {change: func(*busyCluster) {}, alone: true, calls: "defragment"},
 		"the answer is lost":   {change: func(c *busyCluster) { c.err = errors.New("reset") }, calls: "defragment follower, renew", err: "reset"},
 		"it has not begun":     {change: func(c *busyCluster) { c.err = etcdapi.ErrNotBegun }, calls: "defragment follower", err: etcdapi.ErrNotBegun.Error()},
-		"etcd ends":            {change: func(c *busyCluster) { c.disk.Running = false }, calls: "defragment follower", err: "etcd has ended"},
+		"etcd ends":            {change: func(c *busyCluster) { c.disk.Running = false }, calls: "defragment follower", err: "etcd has exited"},
 		"its log stands still": {change: stalledFor(time.Second), calls: "defragment follower"},
 		"it hangs":             {change: stalledFor(joiner.IntentTime), calls: "defragment follower", err: "etcd hangs"},
 	} {

@@ -159,7 +159,7 @@ func (r comparer) compareUnderIntent(ctx context.Context, s joiner.Status, known
 		err = r.api.RecordComparison(ctx, c.ID, record)
 	}
 	if err != nil {
-		h.Reporter.Log.Warnf("the other hosts do not learn the result of the comparison: %v", err)
+		h.Reporter.Log.Warnf("the result of the comparison could not be shared with the other hosts: %v", err)
 		return next, failed
 	}
 	next.Recorded = next.Tried
@@ -246,7 +246,7 @@ func (c Comparison) failure() error {
 	found := fmt.Sprintf("at revision %d (%s)", c.Revision, c.Compared.Format(time.RFC3339))
 	const again = "then run: elastic-etcd maintain --hashes=now"
 	if c.Tied {
-		return exit.Refused(fmt.Errorf("the data of %s differs %s, and no majority tells which is right: compare their keys, replace the wrong member, %s", namesOf(members), found, again))
+		return exit.Refused(fmt.Errorf("the data of %s differs %s, and there is no majority to show which is right: compare their keys, replace the wrong member, %s", namesOf(members), found, again))
 	}
 	return exit.Refused(fmt.Errorf("the data of %s differs from that of the others %s: replace that member (elastic-etcd leave on its host), %s", namesOf(members), found, again))
 }

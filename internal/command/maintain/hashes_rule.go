@@ -92,20 +92,20 @@ func whyNotCompare(s joiner.Status, forced bool) string {
 	c := s.Cluster
 	for _, m := range votersOf(c.Members) {
 		if !s.Takes(m) || !m.Health.QuorumConfirmed {
-			return namesOf([]joiner.Member{m}) + " does not follow the leader, or does not answer this host"
+			return namesOf([]joiner.Member{m}) + " is not caught up with the leader, or does not answer this host"
 		}
 	}
 	switch holder, held := c.Holder(); {
 	case held:
-		return fmt.Sprintf("host %q has a hold, and its etcd may stop at any time", holder.Name)
+		return fmt.Sprintf("host %q has the restart lock, and its etcd may stop at any time", holder.Name)
 	case c.InFlight() && c.Intent.Unclear != "":
-		return "the intents of other hosts cannot be read: " + c.Intent.Unclear
+		return "the membership lock cannot be read: " + c.Intent.Unclear
 	case c.InFlight():
-		return fmt.Sprintf("host %q has the intent to %s", c.Intent.Name, c.Intent.Purpose)
+		return fmt.Sprintf("host %q has taken the membership lock to %s", c.Intent.Name, c.Intent.Purpose)
 	case forced:
 		return ""
 	case s.Voters < 3:
-		return "the quorum needs each voter"
+		return "every voter is needed for the quorum"
 	case len(s.Alarms()) > 0:
 		return "the cluster has the alarm " + strings.Join(s.Alarms(), ", ")
 	}

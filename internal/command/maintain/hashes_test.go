@@ -57,7 +57,7 @@ func TestComparisons(t *testing.T) {
 }
 
 func TestStoredComparison(t *testing.T) {
-	const want = `member a1 ("n1"), member b2 ("n2") differs at revision 42 (2026-12-26T10:00:00Z), and no majority`
+	const want = `member a1 ("n1"), member b2 ("n2") differs at revision 42 (2026-12-26T10:00:00Z), and there is no majority`
 	if got := fmt.Sprint(LastComparison("testdata/hashes", 0xc1).failure()); !strings.Contains(got, want) {
 		t.Errorf("got %s, want %s", got, want)
 	}

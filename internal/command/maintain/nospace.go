@@ -218,7 +218,7 @@ func (r rescuer) awaitServing(ctx context.Context, cluster joiner.ID, m joiner.M
 		}
 		sleep.For(limited, host.RetryPause)
 		if limited.Err() != nil {
-			return joiner.Status{}, fmt.Errorf("%s does not serve after its defragmentation: %w", nameOf(m), err)
+			return joiner.Status{}, fmt.Errorf("%s does not answer requests after its defragmentation: %w", nameOf(m), err)
 		}
 	}
 	return r.statusOf(ctx, cluster)
@@ -269,7 +269,7 @@ func (r rescuer) stillFull(ctx context.Context, cluster joiner.ID, full []joiner
 	defer cancel()
 	var all Prefix
 	if err := r.api.EachKey(ctx, cluster, all.add); err != nil {
-		log.Warnf("the largest prefixes are those of the first %d keys: %v", all.Keys, err)
+		log.Warnf("the list of the largest prefixes covers only the first %d keys: %v", all.Keys, err)
 	}
 	r.report.Largest = all.largest()
 	return fmt.Errorf("live keys fill the quota, so no alarm is cleared: %s still has %s; "+

@@ -93,7 +93,7 @@ func TestWhenARescueHoldsBack(t *testing.T) {
 		"the alarm CORRUPT": {change: func(c *fullCluster) { c.Members[1].Alarms = []string{"CORRUPT"} }, err: "never clears it"},
 		"no alarm, and a host changes the membership": {
 			change: func(c *fullCluster) { noAlarm(c); c.Intent = &joiner.Intent{Left: joiner.Duration(joiner.IntentTime)} },
-			err:    "changes the membership",
+			err:    "is changing the membership",
 		},
 		"under the alarm, a lock cannot be released": {change: func(c *fullCluster) { c.Hold = &joiner.Intent{Member: 3} }, calls: allShrunk + ", clear"},
 		"a follower stays full": {

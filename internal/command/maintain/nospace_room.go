@@ -35,7 +35,7 @@ func (d disks) lacks(bytes int64, what string) error {
 	return nil
 }
 
-const freeDiskHint = "free some space on that disk, but delete nothing in the data dir; then run this command again"
+const freeDiskHint = "free some space on that disk, but delete nothing in the data directory; then run this command again"
 
 // lacksCopy refuses if this host's disk cannot take the copy of its member's database.
 func (d disks) lacksCopy(c joiner.Cluster) error {

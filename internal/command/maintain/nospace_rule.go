@@ -41,7 +41,7 @@ func planRescue(s joiner.Status) (p rescue, err error) {
 		switch {
 		case !m.Started():
 		case !answers(m):
-			p.warnings = append(p.warnings, nameOf(m)+" does not answer, and is left out: if the alarm returns with it, run this command again")
+			p.warnings = append(p.warnings, nameOf(m)+" does not answer, and is left out: if it raises the alarm again when it is back, run this command again")
 		case m.Learner:
 			p.warnings = append(p.warnings, nameOf(m)+" is a learner, which etcd does not defragment")
 		case m.ID == s.Cluster.Leader:
@@ -55,7 +55,7 @@ func planRescue(s joiner.Status) (p rescue, err error) {
 		return p, exit.NotNow(errors.New("no voter reported its database size: see elastic-etcd status"))
 	}
 	if defect := defragRisk(s.Cluster); defect != "" {
-		p.warnings = append(p.warnings, defect+"; all members follow the log, so none needs a snapshot")
+		p.warnings = append(p.warnings, defect+"; all members are caught up, so none needs a snapshot")
 	}
 	return p, nil
 }
@@ -71,11 +71,11 @@ func mayRescue(s joiner.Status, alarmed bool) error {
 	busy := held || hasIntent
 	switch {
 	case len(behind) > 0 && defect != "":
-		return exit.NotNow(fmt.Errorf("%s; not all members follow the log: start or remove %s, and run this command again", defect, namesOf(behind)))
+		return exit.NotNow(fmt.Errorf("%s; not all members are caught up: start or remove %s, and run this command again", defect, namesOf(behind)))
 	case len(behind) > 0 && !alarmed:
-		return exit.NotNow(fmt.Errorf("the cluster still takes writes, and not all members follow the log: start or remove %s first", namesOf(behind)))
+		return exit.NotNow(fmt.Errorf("the cluster still accepts writes, and not all members are caught up: start or remove %s first", namesOf(behind)))
 	case busy && !alarmed:
-		return exit.NotNow(errors.New("the cluster still takes writes, and another host has a hold or changes the membership: see elastic-etcd status"))
+		return exit.NotNow(errors.New("the cluster still accepts writes, and another host has the restart lock or is changing the membership: see elastic-etcd status"))
 	}
 	return nil
 }

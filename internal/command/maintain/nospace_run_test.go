@@ -86,14 +86,14 @@ func TestFreeSpace(t *testing.T) {
 				c.runs("3.5.16")
 				c.afterDefrag = func() { c.Members[2].Health.Following = false }
 			},
-			assumeRoom: true, calls: firstTurn, err: "not all members follow",
+			assumeRoom: true, calls: firstTurn, err: "not all members are caught up",
 		},
 		"without the alarm, a host takes a hold after the first turn": {
 			change: func(c *fullCluster) {
 				c.Members[0].Alarms = nil
 				c.afterDefrag = func() { c.Hold = &joiner.Intent{Member: 3} }
 			},
-			calls: firstTurn, err: "has a hold",
+			calls: firstTurn, err: "has the restart lock",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

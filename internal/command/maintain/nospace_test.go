@@ -18,8 +18,8 @@ func TestPlanRescue(t *testing.T) {
 		"a learner":            {func(m []joiner.Member) { m[1].Learner = true }, `turns 31 [member 2 ("") is a learner`},
 		"one is down":          {func(m []joiner.Member) { m[2].Details = joiner.Details{} }, `turns 21 [member 3 ("") does not answer`},
 		"cleared by hand":      {func(m []joiner.Member) { m[0].Alarms = nil }, "turns 231"},
-		"no alarm, one down":   {func(m []joiner.Member) { m[0].Alarms, m[2].Details = nil, joiner.Details{} }, "still takes writes"},
-		"the defect, one lags": {func(m []joiner.Member) { m[0].Details.Version, m[2].Health = "3.5.16", joiner.Health{} }, "not all members follow"},
+		"no alarm, one down":   {func(m []joiner.Member) { m[0].Alarms, m[2].Details = nil, joiner.Details{} }, "still accepts writes"},
+		"the defect, one lags": {func(m []joiner.Member) { m[0].Details.Version, m[2].Health = "3.5.16", joiner.Health{} }, "not all members are caught up"},
 		"during a recovery":    {func(m []joiner.Member) { m[1].Alarms = []string{joiner.AlarmRecovery} }, "recover apply"},
 	} {
 		s := joiner.Status{Quorum: true, Cluster: joiner.Cluster{Leader: 1}}

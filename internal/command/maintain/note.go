@@ -25,7 +25,7 @@ func publishNote(ctx context.Context, r *Run) error {
 		return note
 	}
 	if err := hostinfo.Publish(ctx, h.API.Store(s.Cluster.ID), s.Cluster.Members, s.Self, next); err != nil {
-		h.Reporter.Log.Debugf("the note of this host is not current: %v", err)
+		h.Reporter.Log.Debugf("the host info of this host was not updated: %v", err)
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ func recordSilence(ctx context.Context, r *Run) error {
 		}
 		errs = append(errs, err)
 		if written {
-			r.Did("record that member %s is silent", s.Member)
+			r.Did("record that member %s is unreachable", s.Member)
 		}
 	}
 	if err := errors.Join(errs...); err != nil {

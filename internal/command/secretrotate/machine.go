@@ -38,7 +38,7 @@ func askMembers(ctx context.Context, h *host.Host) (seen, error) {
 		complete := len(members) > 0 && !slices.ContainsFunc(members, func(m rotation.Member) bool { return !m.Answers })
 		switch {
 		case ctx.Err() != nil:
-			return seen{}, exit.NotNow(errors.New("interrupted: the same command goes on from here"))
+			return seen{}, exit.NotNow(errors.New("interrupted: to resume, run the same command again"))
 		case complete:
 			return seen{s, members, dropped}, nil
 		case time.Now().After(end) || host.WaitingCannotHelp(h.Settings.Policy, o, s):
@@ -69,13 +69,13 @@ func (m machine) Own(ctx context.Context) (rotation.Member, error) {
 	if i := slices.IndexFunc(s.members, func(m rotation.Member) bool { return m.ID == s.status.Self && m.Answers }); i >= 0 {
 		return s.members[i], nil
 	}
-	return rotation.Member{}, exit.NotNow(errors.Join(errors.New("its own member does not answer it"), err))
+	return rotation.Member{}, exit.NotNow(errors.Join(errors.New("its own etcd member does not answer"), err))
 }
 
 func (m machine) Edit(ctx context.Context, e Edit) error {
 	switch {
 	case strings.HasPrefix(m.file, "/run/credentials/"):
-		return errors.New("it is a credential of systemd")
+		return errors.New("it is a systemd credential")
 	case m.t.Manager == nil:
 		return restart.ErrNoUnit
 	}

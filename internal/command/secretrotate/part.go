@@ -96,7 +96,7 @@ func (p Part) edit(ctx context.Context, e Edit, want secret.CAs) error {
 	}
 	has, err := secret.ReadFile(p.File)
 	if err == nil && has.String() != want.String() {
-		return fmt.Errorf("the configuration of this host names another file than %s, which maintain reads", p.File)
+		return fmt.Errorf("the configuration of this host names a secret file other than %s, which is the one that maintain reads", p.File)
 	}
 	return err
 }
@@ -110,5 +110,5 @@ func (p Part) byHand(t rollout.Task, err error) error {
 	if t.Verb == rollout.Drop {
 		change = "remove the secret " + t.Secret
 	}
-	return exit.Refused(fmt.Errorf("its secret file cannot be changed (%w): on that host run elastic-etcd secret %s %s, or %s where the file comes from; then run elastic-etcd secret rotate again", err, t.Verb, t.Secret, change))
+	return exit.Refused(fmt.Errorf("its secret file cannot be changed (%w): on that host run elastic-etcd secret %s %s, or %s in the source from which the file is deployed; then run elastic-etcd secret rotate again", err, t.Verb, t.Secret, change))
 }

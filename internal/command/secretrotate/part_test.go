@@ -130,7 +130,7 @@ func TestUnitEditsAnotherFile(t *testing.T) {
 	h := newTestHost(t, "a", next, old)
 	h.edits = newTestHost(t, "b", next, old).file
 	err := h.part().Do(t.Context(), rollout.Task{Verb: rollout.Drop, Secret: old.ID})
-	if err == nil || !strings.Contains(err.Error(), "names another file") || h.restarts > 0 {
+	if err == nil || !strings.Contains(err.Error(), "names a secret file other than") || h.restarts > 0 {
 		t.Errorf("%d restarts: %v", h.restarts, err)
 	}
 }

@@ -54,7 +54,7 @@ func (r *Result) follow(route rotation.Route, apps etcdauth.Applications) {
 func (r *Result) finish(apps etcdauth.Applications) {
 	r.Finished, r.Left = true, []Stage{}
 	if apps.Exist {
-		text := fmt.Sprintf("last, take the CA of %s away from the applications, as a reader of that secret can pose as a member towards them.\nThis writes their new ca.pem:", r.Old)
+		text := fmt.Sprintf("finally, remove the CA of %s from the applications, because anyone who knows that secret can impersonate a member to them.\nThis writes their new ca.pem:", r.Old)
 		r.Afterwards = &Question{Text: text, Commands: []string{writeCAs}}
 	}
 }
@@ -67,10 +67,10 @@ func questionOf(needs rotation.Confirmation, route rotation.Route, apps etcdauth
 	q.Text = fmt.Sprintf("every application needs both CAs, or it rejects the members once they sign with %s.\n", route.New)
 	if needs == rotation.NewCertificates {
 		files, fallback = "ca.pem, client.pem and client-key.pem", "elastic-etcd client add --help"
-		q.Text = fmt.Sprintf("every application needs a new certificate, as those from %s stop working.\n", route.Old)
+		q.Text = fmt.Sprintf("every application needs a new certificate, because the certificates from %s will stop working.\n", route.Old)
 	}
 	if len(apps.Clients) == 0 {
-		q.Text += "The cluster has keys, but knows no client by name. Whatever uses them needs its " + files + ":"
+		q.Text += "The cluster contains keys, but has no named clients. Each application that uses the keys needs its " + files + ":"
 		q.Commands = []string{fallback}
 		return q
 	}
@@ -116,7 +116,7 @@ func (r Result) Text(dryRun bool) string {
 			if s.question != nil {
 				fmt.Fprintf(&b, "would stop for a confirmation, or --clients-have=%s: %s", s.Needs, s.question)
 			}
-			fmt.Fprintf(&b, "would take %s\n", s.title)
+			fmt.Fprintf(&b, "would run %s\n", s.title)
 		}
 	}
 	return b.String()

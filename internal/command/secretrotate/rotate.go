@@ -72,7 +72,7 @@ func (w *Walk) run(ctx context.Context) error {
 		w.result.follow(route, w.Applications)
 		next := route.Stages[0]
 		if ordered[next.Step] == attempts {
-			return exit.NotNow(fmt.Errorf("%s: the hosts have done their part, but it does not show at %s: elastic-etcd status has the details, and the same command tries again", route.Title(next.Step), strings.Join(route.Left.Names(), ", ")))
+			return exit.NotNow(fmt.Errorf("%s: all hosts have reported success, but the change is not visible on %s: elastic-etcd status has the details; to retry, run the same command again", route.Title(next.Step), strings.Join(route.Left.Names(), ", ")))
 		}
 		if w.DryRun {
 			return w.World.Carry(ctx, taskOf(route))

@@ -162,7 +162,7 @@ func TestGoesOnAfterAnyInterruption(t *testing.T) {
 func TestStepWithoutEffect(t *testing.T) {
 	c := newTestCluster(t)
 	c.deaf = true
-	if _, err := c.run(Walk{}); exit.Code(err) != joiner.ExitNotNow || !strings.Contains(err.Error(), "does not show at a, b, c") {
+	if _, err := c.run(Walk{}); exit.Code(err) != joiner.ExitNotNow || !strings.Contains(err.Error(), "is not visible on a, b, c") {
 		t.Errorf("after %v: %v", c.log, err)
 	}
 }
@@ -172,7 +172,7 @@ func TestDryRun(t *testing.T) {
 	c.deaf = true
 	r, err := c.run(Walk{Applications: patroni, DryRun: true})
 	text := r.Text(true)
-	if err != nil || slices.Contains(c.log, "resign") || strings.Count(text, "would take step") != 3 || strings.Count(text, "would stop") != 2 {
+	if err != nil || slices.Contains(c.log, "resign") || strings.Count(text, "would run step") != 3 || strings.Count(text, "would stop") != 2 {
 		t.Errorf("did %v: %v\n%s", c.log, err, text)
 	}
 }

@@ -89,7 +89,7 @@ func (g Guard) AwaitOthers(ctx context.Context) error {
 		records, unknown := g.records(ctx)
 		for _, m := range g.Status.Cluster.Members {
 			if r, exists := records[m.ID]; exists && r.Lost == "" && m.ID != g.Status.Self {
-				unknown = fmt.Errorf("the host of member %q has not confirmed that it serves as before its last restart", m.Name)
+				unknown = fmt.Errorf("the host of member %q has not confirmed that the member serves the same endpoints as before its last restart", m.Name)
 			}
 		}
 		if err := g.lossOfOthers(records); err != nil || unknown == nil {
@@ -171,7 +171,7 @@ func (g Guard) settle(ctx context.Context, r record, grace time.Duration) error 
 		lost = losses(ctx, g.Prober, endpoints)
 	}
 	if ctx.Err() != nil {
-		return exit.NotNow(errors.New("interrupted before it was known whether the member serves as before"))
+		return exit.NotNow(errors.New("interrupted while checking whether the member serves the same endpoints as before"))
 	}
 	unchanged := r.Lost != "" && len(lost) > 0
 	r.Lost = ""
@@ -199,7 +199,7 @@ func (g Guard) update(ctx context.Context, r record) {
 		err = g.Store.Put(ctx, g.key(r))
 	}
 	if err != nil {
-		g.Log.Warnf("other hosts do not know what this member serves: %v", err)
+		g.Log.Warnf("could not tell the other hosts which endpoints this member serves: %v", err)
 	}
 }
 

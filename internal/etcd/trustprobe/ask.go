@@ -158,7 +158,7 @@ func request(ctx context.Context, d etcdconn.Dialer, address string, config *tls
 	}
 	status, err := bufio.NewReader(conn).Peek(len("HTTP/1.1 200"))
 	if err == nil && (string(status[:5]) != "HTTP/" || string(status[9:]) == "400") { // 400: http at a port with TLS
-		return errors.New("no answer of etcd")
+		return errors.New("the response is not from etcd")
 	}
 	return err
 }

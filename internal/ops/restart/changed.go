@@ -30,7 +30,7 @@ const (
 	Unknown    Kind = "unknown" // anything may have
 )
 
-var unknown = Change{Unknown, "it is not known with what etcd has started: an older elastic-etcd has started it, or none"}
+var unknown = Change{Unknown, "it is not known which binary and settings etcd is running with, because it was started by an older elastic-etcd or without elastic-etcd"}
 
 // Changed returns how the next start of the unit would differ from the etcd that it runs.
 func Changed(ctx context.Context, h host.View, t *etcdunit.Target) ([]Change, error) {

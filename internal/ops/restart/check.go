@@ -33,7 +33,7 @@ func Check(ctx context.Context, h Host, t *etcdunit.Target) error {
 		return exit.Unexpected(err)
 	}
 	if !t.Unit.Loaded {
-		return exit.Refused(fmt.Errorf("%s is masked, or has a mistake: systemctl status %s says which", t.Name, format.ShellWord(t.Name)))
+		return exit.Refused(fmt.Errorf("%s is masked, or its unit file is invalid: systemctl status %s says which", t.Name, format.ShellWord(t.Name)))
 	}
 	if err := t.CanRestartAlone(ctx); err != nil {
 		return err
@@ -46,7 +46,7 @@ func Check(ctx context.Context, h Host, t *etcdunit.Target) error {
 }
 
 // ErrNoUnit is the error on a host whose etcd has no unit.
-var ErrNoUnit = exit.Usagef("no systemd unit is known to run etcd: give --unit=UNIT, or run elastic-etcd hold, and then restart etcd in the way in which it was started")
+var ErrNoUnit = exit.Usagef("no systemd unit is known to run etcd: give --unit=UNIT, or run elastic-etcd hold, and then restart etcd in the way that it was started")
 
 // wouldFail says of an error of the next start that nothing was stopped.
 func wouldFail(err error) error {
@@ -98,7 +98,7 @@ func faultsOf(ctx context.Context, next *host.Host, unit generator.Execution) (f
 	}
 	ownFiles := unit.OwnRoot || len(unit.Before) > 0 // the unit may bring its program
 	if program := next.Etcd.Binary; errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(program) && !ownFiles {
-		faults = append(faults, "there is no program "+program)
+		faults = append(faults, "the program "+program+" does not exist")
 	}
 	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: next.Etcd.Itself(), Package: next.Etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
 		if !p.Doubt && !p.Caution {

@@ -70,6 +70,6 @@ func (r *run) withStoppedRetries(err error) error {
 	if err == nil || r.stoppedFor == nil {
 		return err
 	}
-	return exit.With(exit.Code(err), fmt.Errorf("%w; etcd stays stopped, because each further try would restart %s: correct the cause, and run on that host: elastic-etcd restart",
+	return exit.With(exit.Code(err), fmt.Errorf("%w; etcd stays stopped, because each further attempt to start it would restart %s: correct the cause, and run on that host: elastic-etcd restart",
 		err, strings.Join(r.stoppedFor, ", ")))
 }

@@ -67,7 +67,7 @@ func (f failedStart) reason() string {
 	case ran:
 		return f.endOfEtcd()
 	}
-	return cmp.Or(f.systemdSays(), f.now.Status, "it has ended")
+	return cmp.Or(f.systemdSays(), f.now.Status, "it has exited")
 }
 
 // failedDependency prefers a unit that has failed to one that is merely not running, such as a oneshot service.
@@ -113,7 +113,7 @@ const firstStatusOfSystemd = 200
 
 // statusesOfSystemd are the common ones of "Process Exit Codes" in systemd.exec(5).
 var statusesOfSystemd = map[int32]string{
-	200: "CHDIR: WorkingDirectory= is missing or closed to the user",
+	200: "CHDIR: WorkingDirectory= is missing, or the user cannot access it",
 	203: "EXEC: the file is missing, or cannot be executed",
 	205: "LIMITS: a resource limit cannot be set",
 	209: "STDOUT: StandardOutput= cannot be opened",

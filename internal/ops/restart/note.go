@@ -31,7 +31,7 @@ func RefreshNote(ctx context.Context, h host.View, t *etcdunit.Target) {
 		}
 	})
 	if err != nil {
-		h.Config().Reporter.Log.Debugf("the note of this host stays as it is: %v", err)
+		h.Config().Reporter.Log.Debugf("the host info of this host was not updated: %v", err)
 	}
 }
 

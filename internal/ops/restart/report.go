@@ -16,7 +16,7 @@ func (r Result) WriteText(w io.Writer) error {
 	}
 	switch {
 	case r.Action == None:
-		lines = append(lines, "nothing to do: etcd runs with the binary, the settings and the trusted CAs of its next start")
+		lines = append(lines, "nothing to do: etcd runs with the same binary, settings and trusted CAs that a restart would give it")
 	case r.DryRun:
 		for _, plan := range r.Plans {
 			lines = append(lines, plan.Text)

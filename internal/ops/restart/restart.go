@@ -119,7 +119,7 @@ func (r *run) run(ctx context.Context) error {
 		err = r.restart(ctx)
 	}
 	stopped := r.result.Action != None
-	underWay := err != nil && stopped && !errors.Is(err, errFailed) // systemd goes on with the restart
+	underWay := err != nil && stopped && !errors.Is(err, errFailed) // systemd continues with the restart
 	if err != nil && prepared && !underWay {
 		err = r.undo(ctx, stopped, err)
 	}
@@ -312,7 +312,7 @@ func (r *run) undo(ctx context.Context, stopped bool, failure error) error {
 	}
 	switch {
 	case err != nil:
-		return exit.With(exit.Code(failure), fmt.Errorf("%w; the way back has failed, too: %v", failure, err))
+		return exit.With(exit.Code(failure), fmt.Errorf("%w; the rollback has failed, too: %v", failure, err))
 	case restarts:
 		return exit.With(exit.Code(failure), fmt.Errorf("%w; etcd runs again as it did before", failure))
 	}

@@ -164,7 +164,7 @@ func TestInterruptedRestart(t *testing.T) {
 	for at, want := range map[hosttest.Event]outcome{
 		hosttest.Reload:    {"reload", 75, "etcd was not restarted"},
 		hosttest.ReadState: {"reload lock unlock", 75, "etcd was not restarted"},
-		hosttest.Restart:   {"reload lock restart", 75, "systemd goes on"},
+		hosttest.Restart:   {"reload lock restart", 75, "systemd continues"},
 	} {
 		simulated(t, string(at), 3, func(t *testing.T, w *hosttest.World) {
 			ctx, interrupt := context.WithCancel(t.Context())

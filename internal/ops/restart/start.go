@@ -111,7 +111,7 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 				r.endHold(ctx)
 			}
 		case now.Sub == "start":
-			why = "etcd runs, and is not ready: it may be waiting for a quorum"
+			why = "etcd is running, but is not ready: it may be waiting for a quorum"
 		}
 		if time.Since(logged) > heartbeat {
 			r.h.Reporter.Log.Info("waiting for etcd: " + why)
@@ -120,9 +120,9 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 		sleep.For(limited, poll)
 	}
 	if ctx.Err() != nil {
-		return exit.NotNow(fmt.Errorf("interrupted: systemd goes on with the restart, as systemctl status %s shows", unit))
+		return exit.NotNow(fmt.Errorf("interrupted: systemd continues with the restart, as systemctl status %s shows", unit))
 	}
-	return exit.NotNow(fmt.Errorf("etcd is not back after %s: %s; it goes on trying, and journalctl -u %s has its log", time.Since(began).Round(time.Second), why, unit))
+	return exit.NotNow(fmt.Errorf("etcd is not back after %s: %s; it keeps trying, and journalctl -u %s has its log", time.Since(began).Round(time.Second), why, unit))
 }
 
 const noAnswer = "its member does not answer this host"

@@ -72,7 +72,7 @@ func (c *carrying) joinSeries(ctx context.Context) error {
 			c.unfinished.Members = append(c.unfinished.Members, m.ID)
 		}
 	} else if !c.rule.AgreeOnly {
-		c.log.Infof("this continues the unfinished order of %s: a host that has had its turn acts again only if it has changed", c.unfinished.Since.Local().Format(time.DateTime))
+		c.log.Infof("resuming the unfinished rolling operation of %s: hosts that are already done are skipped, unless something has changed on them", c.unfinished.Since.Local().Format(time.DateTime))
 	}
 	o.Series = c.unfinished.Series
 	return err
@@ -142,7 +142,7 @@ func (c *carrying) giveTurn(ctx context.Context, turn rollout.Turn) error {
 	if _, again := c.began[turn.Member]; !again {
 		m, _ := c.rule.UnderWay()
 		c.began[turn.Member] = time.Now()
-		c.log.Infof("%s has its turn to %s", rollout.Name(m), c.rule.Order.Task)
+		c.log.Infof("asking %s to %s", rollout.Name(m), c.rule.Order.Task)
 	}
 	return nil
 }
@@ -159,17 +159,17 @@ func (c *carrying) finish(ctx context.Context) error {
 		err = c.store.Delete(ctx, rollout.UnfinishedKey)
 	}
 	if err != nil {
-		return exit.NotNow(fmt.Errorf("all hosts have had their turn, but that could not be recorded: %w; what to do: run this command again", err))
+		return exit.NotNow(fmt.Errorf("all hosts are done, but that could not be recorded: %w; what to do: run this command again", err))
 	}
 	return nil
 }
 
 func (c *carrying) interrupted() error {
-	text := "no host is under way, and none begins"
+	text := "no host is in the middle of its step, and no further host will begin"
 	if m, open := c.rule.UnderWay(); open {
-		text = rollout.Name(m) + " finishes its turn only if it has stopped its etcd already, and no other host begins"
+		text = rollout.Name(m) + " finishes its step only if it has already stopped its etcd, and no further host will begin"
 	}
-	return exit.NotNow(errors.New("interrupted: " + text + "; what to do: to go on, run this command again"))
+	return exit.NotNow(errors.New("interrupted: " + text + "; what to do: to resume, run this command again"))
 }
 
 // logProgress logs each new state of a host.
@@ -182,7 +182,7 @@ func (c *carrying) logProgress() {
 		c.logged[m.ID] = r.State
 		switch r.State {
 		case rollout.Ready:
-			c.log.Infof("%s could %s", rollout.Name(m), c.rule.Order.Task)
+			c.log.Infof("%s is ready to %s", rollout.Name(m), c.rule.Order.Task)
 		case rollout.Unchanged:
 			c.log.Infof("%s has nothing to do", rollout.Name(m))
 		case rollout.Unable:

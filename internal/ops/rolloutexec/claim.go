@@ -41,7 +41,7 @@ func (c *claim) take(ctx context.Context, waits func(string)) error {
 			return c.publish(ctx)
 		}
 		if time.Since(since) > 2*rollout.BeatTime {
-			waits("the order of a command that has ended to lapse")
+			waits("the rolling operation of an earlier command to expire")
 		}
 		sleep.For(ctx, pollTime)
 	}
@@ -51,11 +51,11 @@ func (c *claim) take(ctx context.Context, waits func(string)) error {
 // second returns the error for a key that another command has.
 func (c *claim) second(k etcdapi.Key) error {
 	o, err := rollout.OpenOrder(c.keys.Require, k.Value)
-	text := fmt.Sprintf("another order is under way: %.80q, typed on host %.80q", o.Title, o.By)
+	text := fmt.Sprintf("another rolling operation is in progress: %.80q, started from host %.80q", o.Title, o.By)
 	if err != nil {
-		text += fmt.Sprintf(" (it does not count on this host, because %v)", err)
+		text += fmt.Sprintf(" (this host ignores it, because %v)", err)
 	}
-	return exit.NotNow(errors.New(text + "; what to do: wait until that command has ended, then run this one again"))
+	return exit.NotNow(errors.New(text + "; what to do: wait until that command has finished, then run this one again"))
 }
 
 // announce changes the order. If it cannot be written now, a later beat does that.

@@ -17,7 +17,7 @@ func TestCommandThatHasLostItsKeyGivesNoTurn(t *testing.T) {
 		w.change(func() {
 			b.during = func() { w.change(func() { w.put(etcdapi.Key{Name: rollout.CurrentKey, Value: other}) }) }
 		})
-		w.restartAll("a", 75, `another order is under way: "secret rotate"`)
+		w.restartAll("a", 75, `another rolling operation is in progress: "secret rotate"`)
 		w.wantStopped("b")
 	})
 }
@@ -28,14 +28,14 @@ func TestDryRunNamesAnotherCommand(t *testing.T) {
 		w.wantError(err, 0)
 		defer first.End(w.ctx, nil)
 		_, err = w.host("b").begin(w.ctx, Options{DryRun: true})
-		w.wantError(err, 75, "another order is under way")
+		w.wantError(err, 75, "another rolling operation is in progress")
 	})
 }
 
 func TestOnlyAMemberGivesOrders(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		_, err := (&fakeHost{w: w, keys: oneKey}).begin(w.ctx, Options{})
-		w.wantError(err, 78, "no member")
+		w.wantError(err, 78, "not a member")
 	})
 }
 

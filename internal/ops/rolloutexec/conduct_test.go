@@ -86,11 +86,11 @@ func TestFaultsBeforeTheFirstTurn(t *testing.T) {
 		within time.Duration
 	}{
 		"down":          {func(_ *world, c *fakeHost) { c.down = true }, 75, `the etcd of host "c" is down`, 6 * time.Second},
-		"no timer":      {func(_ *world, c *fakeHost) { c.stopTimer() }, 75, `host "c" has not answered within 1m30s: its timer is off`, 2 * period},
+		"no timer":      {func(_ *world, c *fakeHost) { c.stopTimer() }, 75, `host "c" has not answered within 1m30s: either its maintenance timer is stopped`, 2 * period},
 		"too old":       {func(w *world, c *fakeHost) { c.stopTimer(); delete(w.keys, hostinfo.Key('c')) }, 75, `host "c" has not answered within 1m30s: its elastic-etcd is too old`, 2 * period},
 		"unable":        {func(_ *world, c *fakeHost) { c.unable = errors.New("no room\x1b") }, 78, `host "c" cannot restart: no room\x1b`, period},
-		"more secrets":  {func(_ *world, c *fakeHost) { c.keys = twoKeys }, 78, `host "c" cannot restart: the order does not count there, because it is not signed with the secret bbbbbbbb`, period},
-		"other secrets": {func(_ *world, c *fakeHost) { c.keys = rollout.Keys{"cccccccc": nil} }, 78, `host "c" cannot restart: its report does not count, because it is not signed with the secret aaaaaaaa, but only with cccccccc`, period},
+		"more secrets":  {func(_ *world, c *fakeHost) { c.keys = twoKeys }, 78, `host "c" cannot restart: that host ignores the request, because it is not signed with the secret bbbbbbbb`, period},
+		"other secrets": {func(_ *world, c *fakeHost) { c.keys = rollout.Keys{"cccccccc": nil} }, 78, `host "c" cannot restart: its report is invalid, because it is not signed with the secret aaaaaaaa, but only with cccccccc`, period},
 		"NOSPACE":       {func(w *world, _ *fakeHost) { w.alarms = []string{"NOSPACE"} }, 78, "elastic-etcd restart on one host after the other", 0},
 		"two voters":    {func(_ *world, c *fakeHost) { c.learner = true }, 78, "pass --yes", 0},
 	} {
@@ -145,7 +145,7 @@ func TestSecondOrder(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		first, err := w.host("a").begin(w.ctx, Options{})
 		w.wantError(err, 0)
-		w.restartAll("b", 75, `another order is under way: "restart --all", typed on host "a"`)
+		w.restartAll("b", 75, `another rolling operation is in progress: "restart --all", started from host "a"`)
 		w.wantError(first.Agree(w.ctx, restartTask), 0)
 		w.wantStopped("")
 		began := time.Now()
@@ -164,9 +164,9 @@ func TestInterrupt(t *testing.T) {
 		b := w.host("b")
 		w.change(func() { b.during = interrupt })
 		_, err := b.command(ctx, Options{}, restartTask)
-		w.wantError(err, 75, `interrupted: host "b" finishes its turn`)
+		w.wantError(err, 75, `interrupted: host "b" finishes its step`)
 		w.wantStopped("b")
-		if text := textOf(w.restartAll("c", 0)); !strings.Contains(text, `"b"  unchanged: it has had its turn`) {
+		if text := textOf(w.restartAll("c", 0)); !strings.Contains(text, `"b"  unchanged: it was already done`) {
 			w.Errorf("the result is\n%s", text)
 		}
 		w.wantStopped("bca")
@@ -193,8 +193,8 @@ func TestPowerCutDuringTheTurn(t *testing.T) {
 		code int
 		says string
 	}{
-		10 * time.Second: {78, `host "c" has failed: its turn was cut short`},
-		3 * time.Minute:  {75, `host "c" has begun its turn, and has reported nothing for 1m30s`},
+		10 * time.Second: {78, `host "c" has failed: it was interrupted during its step`},
+		3 * time.Minute:  {75, `host "c" began its step, and then sent no report for 1m30s`},
 	} {
 		inWorld(t, "abc", func(w *world) {
 			h := w.host("c")
@@ -220,7 +220,7 @@ func TestHostGoesAwayAfterItHasAgreed(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		b, c := w.host("b"), w.host("c")
 		w.change(func() { b.during = c.stopTimer })
-		w.restartAll("a", 75, `host "c" has agreed, but has not begun its turn`)
+		w.restartAll("a", 75, `host "c" was ready, but did not begin`)
 		w.wantStopped("b")
 	})
 }
@@ -248,7 +248,7 @@ func TestOutageThatLasts(t *testing.T) {
 		b := w.host("b")
 		w.change(func() { b.fails = errors.New("port in use") })
 		_, err := w.host("a").command(w.ctx, Options{Yes: true}, restartTask)
-		w.wantError(err, 75, `no quorum for 5m0s, since the turn of host "b"`)
+		w.wantError(err, 75, `no quorum for 5m0s, which began when host "b" was asked to proceed`)
 		w.wantStopped("b")
 	})
 }
@@ -262,7 +262,7 @@ func TestMembersChange(t *testing.T) {
 		w.change(func() {
 			b.during = func() { w.change(func() { w.hosts = slices.Delete(w.hosts, 3, 4) }) }
 		})
-		w.restartAll("a", 75, `host "d" has left the cluster during this order`)
+		w.restartAll("a", 75, `host "d" left the cluster during this rolling operation`)
 		w.wantStopped("bcdab")
 	})
 }

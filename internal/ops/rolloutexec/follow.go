@@ -116,7 +116,7 @@ func (f *following) rehearse() error {
 	if move.Action == rollout.Reject {
 		return exit.Refused(errors.New(format.Printable(move.Why)))
 	}
-	f.Did("follow the order %.80q of host %.80q", move.Order.Title, move.Order.By)
+	f.Did("take part in the rolling operation %.80q, started from host %.80q", move.Order.Title, move.Order.By)
 	return nil
 }
 
@@ -175,7 +175,7 @@ func (f *following) obey(ctx context.Context, move rollout.Move) {
 	}
 	part, due := fresh.Parts[move.Task.Verb], false
 	if part == nil {
-		err = fmt.Errorf("its elastic-etcd is too old for this order: it cannot %s", move.Task)
+		err = fmt.Errorf("its elastic-etcd is too old for this rolling operation: it cannot %s", move.Task)
 	} else {
 		due, err = part.Check(ctx, move.Task)
 	}
@@ -185,6 +185,6 @@ func (f *following) obey(ctx context.Context, move rollout.Move) {
 	}
 	f.rule.Report = f.rule.Checked(move.Order, rand.Text(), due, err)
 	if err != nil {
-		f.log.Warnf("this host cannot %s for the order of host %.80q: %v", move.Task, move.Order.By, err)
+		f.log.Warnf("this host cannot %s, as requested by host %.80q: %v", move.Task, move.Order.By, err)
 	}
 }

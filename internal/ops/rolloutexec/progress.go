@@ -17,7 +17,7 @@ func UnderWay(ctx context.Context, h *host.Host, s joiner.Status) *rollout.Progr
 	values, _ := readValues(ctx, h.API.Store(s.Cluster.ID))
 	progress, err := rollout.ProgressIn(KeysOf(h.Settings).Require, s.Cluster.ID, values)
 	if err != nil {
-		h.Reporter.Log.Warnf("the order in the key %s does not count on this host, because %v", rollout.CurrentKey, err)
+		h.Reporter.Log.Warnf("the rolling operation in the key %s is ignored on this host, because %v", rollout.CurrentKey, err)
 	}
 	return progress
 }

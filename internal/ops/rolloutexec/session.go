@@ -77,7 +77,7 @@ func Begin(ctx context.Context, h Host, o Options) (*Session, error) {
 	own := h.Config()
 	p := own.Settings.Policy
 	if own.Settings.Certs == nil {
-		return nil, exit.Refused(fmt.Errorf("%s needs a member of a cluster with a secret, which signs its orders; what to do: run elastic-etcd restart on each host, which is safe on all at once", o.Title))
+		return nil, exit.Refused(fmt.Errorf("%s needs a member of a cluster with a secret, because its requests to the other hosts must be signed; what to do: run elastic-etcd restart on each host, which is safe to do on all hosts at the same time", o.Title))
 	}
 	status, seen, err := host.AwaitStatus(ctx, p, h.Observe)
 	if err != nil {
@@ -102,7 +102,7 @@ func Begin(ctx context.Context, h Host, o Options) (*Session, error) {
 func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 	self := c.status.Own()
 	if self.ID == 0 {
-		return nil, exit.Refused(fmt.Errorf("this host is no member of cluster %s; what to do: run this command on a member", c.status.Cluster.ID))
+		return nil, exit.Refused(fmt.Errorf("this host is not a member of cluster %s; what to do: run this command on a member", c.status.Cluster.ID))
 	}
 	if stop := rollout.Admit(c.status, o.Yes); stop != nil {
 		return nil, stopped(stop)

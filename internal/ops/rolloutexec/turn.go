@@ -19,13 +19,13 @@ import (
 // confirmPoll is the pause between two reads of the order while etcd is ready to stop.
 const confirmPoll = 25 * time.Millisecond
 
-var errCommandGone = exit.NotNow(errors.New("the command of the rolling operation has ended, or does not answer"))
+var errCommandGone = exit.NotNow(errors.New("the command that coordinates the rolling operation has exited, or does not answer"))
 
 // act takes this host's turn, and leaves the result in the report.
 func (f *following) act(ctx context.Context, part Part, reporter *logging.Reporter, move rollout.Move) {
 	record := f.rule.Begun(move.Order)
 	if err := f.disk.Save(record); err != nil {
-		f.rule.Report = f.rule.Checked(move.Order, "", false, fmt.Errorf("record the order: %w", err))
+		f.rule.Report = f.rule.Checked(move.Order, "", false, fmt.Errorf("record the start of the rolling operation on this host: %w", err))
 		return
 	}
 	f.log.Infof("this host begins to %s, in the rolling operation that was started from host %.80q", move.Task, move.Order.By)
@@ -34,13 +34,13 @@ func (f *following) act(ctx context.Context, part Part, reporter *logging.Report
 	err := t.run(ctx, func(ctx context.Context) error { return part.Do(ctx, move.Task) })
 	if err != nil && t.givenUp {
 		// The host is ready as before, so a command that is still alive gives it another turn.
-		f.log.Warnf("this host gives up its turn to %s, because %v: %v", move.Task, errCommandGone, err)
+		f.log.Warnf("this host abandons its attempt to %s, because %v: %v", move.Task, errCommandGone, err)
 		f.rule.Report = f.rule.Checked(move.Order, rand.Text(), true, nil)
 	} else {
 		f.endTurn(record, move, err)
 	}
 	if unsaved := f.disk.Save(f.rule.Record); unsaved != nil {
-		f.log.Warnf("record the end of the turn: %v", unsaved)
+		f.log.Warnf("record the result of this host's step: %v", unsaved)
 	}
 	if ctx.Err() != nil { // the unit stops, and the command would wait in vain
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollout.BeatTime)
@@ -55,7 +55,7 @@ func (f *following) endTurn(record rollout.Record, move rollout.Move, err error)
 	if err != nil {
 		f.failed = classified(fmt.Errorf("%s: %w", move.Task, err))
 	} else {
-		f.Did("%s, by the order of host %.80q", move.Task, move.Order.By)
+		f.Did("%s, as requested by host %.80q", move.Task, move.Order.By)
 	}
 }
 

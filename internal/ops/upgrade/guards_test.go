@@ -89,7 +89,7 @@ func TestCheckOfAnUpgradeByHand(t *testing.T) {
 	}{
 		"all is well":      {func(*upgrading) {}, 0, ""},
 		"a member is down": {func(u *upgrading) { u.Down(2); u.Host.Settings.Policy.DataDir = dir }, 75, ""},
-		"an old log":       {func(u *upgrading) { u.Host.Settings.Policy.DataDir = dir }, 78, "would end on them"},
+		"an old log":       {func(u *upgrading) { u.Host.Settings.Policy.DataDir = dir }, 78, "would crash at startup"},
 		"an old Patroni":   {func(u *upgrading) { u.AddPatroni(u.T, "4.0.7") }, 0, "warning: "},
 		"a setting that etcd 3.7 lacks": {func(u *upgrading) {
 			u.Host.Settings.EtcdConf = etcdconf.OfEnviron([]string{"ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=true"})
@@ -124,7 +124,7 @@ func TestNoRoute(t *testing.T) {
 		err    string
 	}{
 		"a copy of a member":  {"3.7", func(d *joiner.Disk, _ *joiner.Cluster) { d.Running, d.MemberRemote = false, true }, 78, "is a copy"},
-		"a removed member":    {"3.7", func(d *joiner.Disk, _ *joiner.Cluster) { d.MemberID = 4 }, 78, "this host is no member"},
+		"a removed member":    {"3.7", func(d *joiner.Disk, _ *joiner.Cluster) { d.MemberID = 4 }, 78, "this host is not a member"},
 		"no version":          {"3.7", func(_ *joiner.Disk, c *joiner.Cluster) { c.Version = joiner.Version{} }, 75, "has not agreed on a version"},
 		"the initial version": {"3.7", func(_ *joiner.Disk, c *joiner.Cluster) { c.Version = minor(0) }, 75, "has not agreed on a version"},
 		"an older release":    {"3.6.15", func(*joiner.Disk, *joiner.Cluster) {}, 78, "is newer than 3.6.15"},

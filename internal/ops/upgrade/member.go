@@ -46,9 +46,9 @@ func (m Member) facts(ctx context.Context) (f Facts, err error) {
 		r, err := etcdapi.LocalVersion(ctx, p.Etcd)
 		switch {
 		case err != nil:
-			m.log().Warnf("the package %s does not count: %v", etcdbin.PackageName(p.Minor), err)
+			m.log().Warnf("the package %s is ignored: %v", etcdbin.PackageName(p.Minor), err)
 		case r.Version != p.Minor:
-			m.log().Warnf("the package %s does not count: %s is etcd %s", etcdbin.PackageName(p.Minor), p.Etcd, r)
+			m.log().Warnf("the package %s is ignored: %s is etcd %s", etcdbin.PackageName(p.Minor), p.Etcd, r)
 		default:
 			f.Installed = append(f.Installed, r)
 		}
@@ -259,7 +259,7 @@ func (m Member) settledFacts(ctx context.Context) (Facts, error) {
 	err := m.await(ctx, func(o joiner.Observation) error {
 		s, err := Facts{Policy: m.settings().Policy, Observation: o}.status()
 		if err == nil && o.Disk.Running && !releaseOf(s.Own()).Known() {
-			return exit.NotNow(errors.New("the etcd of this host runs, and does not tell its version: elastic-etcd status shows why"))
+			return exit.NotNow(errors.New("the etcd of this host is running, but does not report its version: elastic-etcd status shows why"))
 		}
 		return err
 	})

@@ -40,9 +40,9 @@ func endsOnLog(p joiner.Policy, to joiner.Version) bool {
 func oldEntries(to joiner.Version) string {
 	what := "entries of etcd 3.5 or older"
 	if to.Minor == 6 {
-		what = "quorum reads of the API v2"
+		what = "quorum reads of the v2 API"
 	}
-	return fmt.Sprintf("the log of this host has %s after its last raft snapshot, and etcd %s would end on them", what, to)
+	return fmt.Sprintf("the write-ahead log of this host contains %s after its last raft snapshot, and etcd %s would crash at startup when it replays them", what, to)
 }
 
 func snapshotOnce(to joiner.Version) string {

@@ -25,10 +25,10 @@ type Goal struct {
 // ParseGoal reads a minor such as 3.7, or a release such as 3.7.3.
 func ParseGoal(text string) (g Goal, err error) {
 	if g.Minor, err = etcdbin.ParseMinor(text); err != nil {
-		return g, fmt.Errorf("version %.80q: want a minor such as 3.7, or a release such as 3.7.3", text)
+		return g, fmt.Errorf("version %.80q: expected a minor version such as 3.7, or a release such as 3.7.3", text)
 	}
 	if g.Minor.Major != 3 || g.Minor.Minor < etcdbin.Oldest.Minor || g.Minor.Minor > 99 {
-		return g, fmt.Errorf("there is no package of etcd %s: they begin with %s", g.Minor, etcdbin.Oldest)
+		return g, fmt.Errorf("there is no package of etcd %s: the oldest packaged version is %s", g.Minor, etcdbin.Oldest)
 	}
 	g.Exact, _ = joiner.ParseRelease(text)
 	return g, nil
@@ -62,11 +62,11 @@ func (f Facts) status() (joiner.Status, error) {
 	case !found || !s.Quorum:
 		return s, host.ExitUnlessDone(joiner.WhyNot(f.Policy, f.Observation))
 	case s.Self == 0:
-		return s, exit.Refused(errors.New("this host is no member: run this command on the host of a member"))
+		return s, exit.Refused(errors.New("this host is not a member: run this command on the host of a member"))
 	case v.Major == 3 && v.Minor == 0, !v.Known():
 		return s, exit.NotNow(fmt.Errorf("cluster %s has not agreed on a version yet: start all its members", s.Cluster.ID))
 	case v.Major != 3 || v.Minor+1 < etcdbin.Oldest.Minor:
-		return s, exit.Refused(fmt.Errorf("cluster %s has version %s, and the packages begin with %s: upgrade it to 3.4 by hand first (docs/restart.md)", s.Cluster.ID, v, etcdbin.Oldest))
+		return s, exit.Refused(fmt.Errorf("cluster %s has version %s, but the oldest packaged version is %s: upgrade it to 3.4 by hand first (docs/restart.md)", s.Cluster.ID, v, etcdbin.Oldest))
 	}
 	return s, nil
 }
@@ -95,7 +95,7 @@ func (f Facts) FirstStep(goal Goal) (first joiner.Version, err error) {
 	return after(c.Version), nil
 }
 
-const downHint = "upgrade goes back only by one minor, after etcdctl downgrade enable (docs/restart.md)"
+const downHint = "upgrade can go back by only one minor version, and only after etcdctl downgrade enable (docs/restart.md)"
 
 func (g Goal) isBelow(r joiner.Release) bool {
 	return r.Minor > g.Minor.Minor || (g.Exact.Version == r.Version && r.Patch > g.Exact.Patch)
@@ -191,7 +191,7 @@ func (f Facts) packages(running joiner.Release, first joiner.Version, goal Goal,
 		}
 	}
 	if len(missing) > 0 {
-		return nil, exit.Refused(fmt.Errorf("the way to etcd %s needs packages that are not installed: %s", goal, strings.Join(missing, " ")))
+		return nil, exit.Refused(fmt.Errorf("the upgrade to etcd %s needs packages that are not installed: %s", goal, strings.Join(missing, " ")))
 	}
 	return steps, nil
 }

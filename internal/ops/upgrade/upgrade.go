@@ -51,7 +51,7 @@ func (r *Run) WholeCluster(ctx context.Context) (Result, error) {
 
 func (r *Run) wholeCluster(ctx context.Context) error {
 	if r.settings().CAs == nil {
-		return exit.Refused(errors.New("upgrade needs a cluster with a secret, which signs its orders; what to do: for one minor after the other, run this on each host, which is safe on all at once: elastic-etcd upgrade --this-host --to=MINOR"))
+		return exit.Refused(errors.New("upgrade needs a cluster with a secret, because its requests to the other hosts must be signed; what to do: for each minor version in sequence, run this on each host, which is safe to do on all hosts at the same time: elastic-etcd upgrade --this-host --to=MINOR"))
 	}
 	f, err := r.facts(ctx)
 	if err != nil {
@@ -202,7 +202,7 @@ func (r *Run) begin(title string) {
 // The unit and the user of etcd stay those of Debian's package, although its program does not run any more.
 const (
 	debianPackage     = "/var/lib/dpkg/info/etcd-server.list"
-	keepDebianPackage = "keep the package etcd-server installed and held on each host that has it: its removal takes etcd's unit away, and a purge deletes /var/lib/etcd"
+	keepDebianPackage = "keep the package etcd-server installed and held on each host that has it: removing it deletes etcd's systemd unit, and purging it deletes /var/lib/etcd"
 )
 
 func (r *Run) end(err error) (Result, error) {
@@ -267,7 +267,7 @@ func (r Result) WriteText(w io.Writer) error {
 	case r.DryRun:
 		last = "nothing was changed: to do it, run this command without --dry-run"
 	case len(r.Route) > 0:
-		last = "done: etcd " + r.Route[len(r.Route)-1] + " runs"
+		last = "done: etcd " + r.Route[len(r.Route)-1] + " is running"
 	}
 	if slices.Contains(r.Warnings, keepDebianPackage) {
 		last += "\n" + keepDebianPackage

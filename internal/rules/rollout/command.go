@@ -174,7 +174,7 @@ func (c Command) betweenTurns() Step {
 	case lock != nil:
 		return Step{}
 	case ready[0].turns >= maxTurns:
-		return Step{Stop: notNow(fmt.Sprintf("%s has missed its turn %d times, because it and this command did not hear from each other in time", Name(ready[0].Member), maxTurns),
+		return Step{Stop: notNow(fmt.Sprintf("%s was asked to proceed %d times and never did, because it and this command did not hear from each other in time", Name(ready[0].Member), maxTurns),
 			"elastic-etcd doctor shows whether a disk or the network is slow; correct that, "+again)}
 	}
 	return Step{Turn: Turn{ready[0].ID, ready[0].report.Nonce}}
@@ -193,7 +193,7 @@ func (c Command) withoutQuorum() Step {
 	}
 	text := fmt.Sprintf("cluster %s has had no quorum for %s", c.Order.Cluster, c.Timeout)
 	if m, open := c.UnderWay(); open {
-		return Step{Stop: notNow(text+", since the turn of "+Name(m), "journalctl -u elastic-etcd-maintain on that host shows why; start its etcd, "+again)}
+		return Step{Stop: notNow(text+", which began when "+Name(m)+" was asked to proceed", "journalctl -u elastic-etcd-maintain on that host shows why; start its etcd, "+again)}
 	}
 	return Step{Stop: notNow(text, "start the members that elastic-etcd status shows as down, "+again)}
 }
@@ -216,10 +216,10 @@ func (c Command) duringTurn(t tracked) Step {
 	case t.silent <= patience:
 		return Step{}
 	case t.report.State == Ready:
-		return Step{Stop: notNow(fmt.Sprintf("%s has agreed, but has not begun its turn within %s", Name(t.Member), patience),
+		return Step{Stop: notNow(fmt.Sprintf("%s was ready, but did not begin within %s of being asked to proceed", Name(t.Member), patience),
 			"check that the host is up, and that elastic-etcd-maintain.timer runs there; "+again)}
 	}
-	return Step{Stop: notNow(fmt.Sprintf("%s has begun its turn, and has reported nothing for %s: it may have lost its power or its network", Name(t.Member), patience),
+	return Step{Stop: notNow(fmt.Sprintf("%s began its step, and then sent no report for %s: it may have lost power or its network connection", Name(t.Member), patience),
 		"bring that host and its etcd up, "+again)}
 }
 
@@ -227,7 +227,7 @@ func (c Command) duringTurn(t tracked) Step {
 func (c Command) memberGone() *Stop {
 	for _, id := range slices.Sorted(maps.Keys(c.members)) {
 		if !lists(c.status.Cluster, id) {
-			return notNow(Name(c.members[id].Member)+" has left the cluster during this order", "wait until the members are as they should be, "+again)
+			return notNow(Name(c.members[id].Member)+" left the cluster during this rolling operation", "wait until the cluster has the members that it should have, "+again)
 		}
 	}
 	return nil
@@ -237,10 +237,10 @@ func (c Command) memberGone() *Stop {
 func Admit(s joiner.Status, outage bool) *Stop {
 	switch alarms := s.Alarms(); {
 	case slices.Contains(alarms, "NOSPACE"):
-		return refused("the cluster has the alarm NOSPACE, so it can store no order",
+		return refused("the cluster has the alarm NOSPACE, so it cannot store the state of a rolling operation",
 			"run elastic-etcd maintain --nospace; or raise the quota, and run elastic-etcd restart on one host after the other")
 	case len(alarms) > 0:
-		return refused(fmt.Sprintf("the cluster has the alarm %s, so it can store no order", alarms[0]), "elastic-etcd status shows what to do")
+		return refused(fmt.Sprintf("the cluster has the alarm %s, so it cannot store the state of a rolling operation", alarms[0]), "elastic-etcd status shows what to do")
 	case s.Voters < 3 && !outage:
 		return refused(fmt.Sprintf("a cluster of %d has no quorum while a voter restarts", s.Voters), "to accept that outage, pass --yes")
 	}
@@ -255,7 +255,7 @@ func Down(s joiner.Status) *Stop {
 		case !m.Started():
 			all = append(all, Name(m)+" has never started its etcd")
 		case !s.Takes(m) && m.Health.Reached != "":
-			all = append(all, "the etcd of "+Name(m)+" does not follow the leader")
+			all = append(all, "the etcd of "+Name(m)+" is not caught up with the leader")
 		case !s.Takes(m):
 			all = append(all, "the etcd of "+Name(m)+" is down")
 		}
@@ -263,7 +263,7 @@ func Down(s joiner.Status) *Stop {
 	if all == nil {
 		return nil
 	}
-	return notNow(strings.Join(all, "; "), "start it, or remove the member by elastic-etcd evict; "+again)
+	return notNow(strings.Join(all, "; "), "start it, or remove the member with elastic-etcd evict; "+again)
 }
 
 func (c Command) awaitMembers() (step Step, waits bool) {
@@ -307,7 +307,7 @@ func (c Command) withoutAgreement(unable, missing []tracked) *Stop {
 		case tooEarly:
 			return "has not answered yet"
 		case c.Noted[t.ID]:
-			return fmt.Sprintf("has not answered within %s: its timer is off, its maintain fails or is busy, or it is back at an elastic-etcd that is too old for orders", c.patience())
+			return fmt.Sprintf("has not answered within %s: either its maintenance timer is stopped, maintain fails or is still busy there, or its elastic-etcd was downgraded to a version without rolling operations", c.patience())
 		}
 		return fmt.Sprintf("has not answered within %s: %s", c.patience(), NoNote)
 	})
@@ -323,7 +323,7 @@ func (c Command) withoutAgreement(unable, missing []tracked) *Stop {
 }
 
 // NoNote is what is known about a host that has left no note in the cluster.
-const NoNote = "its elastic-etcd is too old for orders, or its timer has never run"
+const NoNote = "its elastic-etcd is too old for rolling operations, or its maintenance timer has never run"
 
 func (c Command) waitsFor(missing []tracked) string {
 	var names []string

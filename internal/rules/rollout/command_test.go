@@ -81,7 +81,7 @@ func TestWhenTheCommandGivesATurn(t *testing.T) {
 		"c acts without a turn":  {func(r *rollout) { r.reports(3, Acting) }, 0, "wait"},
 		"c is down":              {func(r *rollout) { down(r, 3) }, time.Second, "wait"},
 		"c stays down":           {func(r *rollout) { down(r, 3) }, 2 * downTime, `exit 75: the etcd of host "c" is down`},
-		"c does not replicate":   {func(r *rollout) { r.member(3).Health = joiner.Health{Reached: "https://c"} }, long, `exit 75: the etcd of host "c" does not follow`},
+		"c does not replicate":   {func(r *rollout) { r.member(3).Health = joiner.Health{Reached: "https://c"} }, long, `exit 75: the etcd of host "c" is not caught up`},
 		"c has never started":    {func(r *rollout) { *r.member(3) = joiner.Member{ID: 3} }, long, "exit 75: the host at [] has never started"},
 		"the alarm NOSPACE":      {func(r *rollout) { r.seen.Status.Cluster.Alarms = []string{"NOSPACE"} }, 0, "exit 78: the cluster has the alarm NOSPACE"},
 		"the alarm CORRUPT":      {func(r *rollout) { r.seen.Status.Cluster.Alarms = []string{"CORRUPT"} }, 0, "exit 78: the cluster has the alarm CORRUPT"},
@@ -94,18 +94,18 @@ func TestWhenTheCommandGivesATurn(t *testing.T) {
 		"c was removed": {func(r *rollout) {
 			r.after(0)
 			r.seen.Status.Cluster.Members = r.seen.Status.Cluster.Members[:2]
-		}, 0, `exit 75: host "c" has left`},
+		}, 0, `exit 75: host "c" left the cluster`},
 		"b has left in its turn": {func(r *rollout) {
 			r.turnOfB(Acting)
 			r.after(0)
 			r.seen.Status.Cluster.Members = slices.Delete(slices.Clone(r.seen.Status.Cluster.Members), 1, 2)
-		}, 0, `exit 75: host "b" has left`},
+		}, 0, `exit 75: host "b" left the cluster`},
 
 		"b has not begun":    {func(r *rollout) { r.turnOfB(Ready) }, time.Minute, "wait"},
-		"b never begins":     {func(r *rollout) { r.turnOfB(Ready) }, long, `exit 75: host "b" has agreed, but`},
+		"b never begins":     {func(r *rollout) { r.turnOfB(Ready) }, long, `exit 75: host "b" was ready, but`},
 		"b has a new nonce":  {func(r *rollout) { r.turnOfB(Ready); r.seen.Reports[2] = Report{State: Ready, Nonce: "new"} }, 0, "turn of 2 with new"},
 		"b acts":             {func(r *rollout) { r.turnOfB(Acting); down(r, 2) }, time.Minute, "wait"},
-		"b falls silent":     {func(r *rollout) { r.turnOfB(Acting) }, long, `exit 75: host "b" has begun its turn`},
+		"b falls silent":     {func(r *rollout) { r.turnOfB(Acting) }, long, `exit 75: host "b" began its step`},
 		"b has failed":       {func(r *rollout) { r.turnOfB(Failed) }, 0, `exit 78: host "b" has failed`},
 		"b is done":          {func(r *rollout) { r.turnOfB(Done) }, 0, toC},
 		"b is done and down": {func(r *rollout) { r.turnOfB(Done); down(r, 2) }, time.Minute, "wait"},

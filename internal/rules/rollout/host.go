@@ -74,12 +74,12 @@ func (h Host) Next(keys Keys, sealed []byte) Move {
 	case claimsThisCluster && o.Serial == "" && justBegun:
 		// The command has other secrets, or is none. It can be told so once it has given a task.
 	case err != nil:
-		m.Action, m.Why = Reject, fmt.Sprintf("the order in the key %s does not count, because %v", CurrentKey, err)
+		m.Action, m.Why = Reject, fmt.Sprintf("the rolling operation in the key %s is ignored, because %v", CurrentKey, err)
 		if claimsThisCluster && o.Serial != "" && len(o.Serial) <= maxSerial {
-			m.Report = Report{Member: h.Member, Serial: o.Serial, State: Unable, Why: fmt.Sprintf("the order does not count there, because %v: %s", err, sameSecrets)}
+			m.Report = Report{Member: h.Member, Serial: o.Serial, State: Unable, Why: fmt.Sprintf("that host ignores the request, because %v: %s", err, sameSecrets)}
 		}
 	case o.Cluster != h.Cluster:
-		m.Action, m.Why = Reject, fmt.Sprintf("the order in the key %s does not count, because it is for cluster %s, as after a restore from a snapshot", CurrentKey, o.Cluster)
+		m.Action, m.Why = Reject, fmt.Sprintf("the rolling operation in the key %s is ignored, because it is for cluster %s, which happens after a restore from a snapshot", CurrentKey, o.Cluster)
 	case h.Still > LapseTime || h.Stayed > stayTime:
 		m.Action = Leave
 	case o.Serial == "":
@@ -126,7 +126,7 @@ func (h Host) Checked(o Order, nonce string, due bool, err error) Report {
 	case due:
 		r.State, r.Nonce = Ready, nonce
 	case h.taskOf(o) != o.Task:
-		r.State, r.Why = Unchanged, "it has had its turn in the unfinished order"
+		r.State, r.Why = Unchanged, "it was already done in the earlier, unfinished run"
 	default:
 		r.State = Unchanged
 	}
@@ -151,7 +151,7 @@ func (r Record) Ended(err error) Record {
 func (h Host) Recall() Report {
 	r := Report{Member: h.Member, Serial: h.Record.Serial, State: h.Record.State, Why: h.Record.Why}
 	if r.State != Done && r.State != Failed {
-		r.State, r.Why = Failed, "its turn was cut short, as by a loss of power"
+		r.State, r.Why = Failed, "it was interrupted during its step, for example by a power failure"
 	}
 	return r
 }

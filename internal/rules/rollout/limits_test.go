@@ -43,7 +43,7 @@ func TestHowTheCommandWaits(t *testing.T) {
 
 		"b waits":           {func(r *rollout) { r.bWaits() }, time.Minute, "wait"},
 		"b waits for long":  {func(r *rollout) { r.bWaits(); r.bBeats(long) }, 0, `exit 75: host "b" could not stop its etcd within 5m0s: a defragmentation`},
-		"b waits, and dies": {func(r *rollout) { r.bWaits() }, 2 * time.Minute, `exit 75: host "b" has begun its turn`},
+		"b waits, and dies": {func(r *rollout) { r.bWaits() }, 2 * time.Minute, `exit 75: host "b" began its step`},
 		"b is only slow":    {func(r *rollout) { r.turnOfB(Acting); r.bBeats(long) }, 0, "wait"},
 		"b has waited, and restarts": {func(r *rollout) {
 			r.bWaits()
@@ -61,7 +61,7 @@ func TestHowTheCommandWaits(t *testing.T) {
 				r.turnOfB(Ready)
 				r.seen.Reports[2] = Report{State: Ready, Nonce: strings.Repeat("n", n+1)}
 			}
-		}, 0, `exit 75: host "b" has missed its turn 5 times`},
+		}, 0, `exit 75: host "b" was asked to proceed 5 times`},
 
 		"c was healthy for long": {func(r *rollout) { r.after(long); r.member(3).Health = joiner.Health{} }, time.Second, "wait"},
 		"the time without a quorum does not count": {func(r *rollout) {
@@ -78,7 +78,7 @@ func TestHowTheCommandWaits(t *testing.T) {
 			r.seen.Status.Cluster.Members, r.seen.Passed = append(r.seen.Status.Cluster.Members, d), long
 			r.Command = r.Note(r.seen)
 		}, 0, "wait"},
-		"the quorum is lost in a turn": {func(r *rollout) { r.turnOfB(Acting); r.seen.Status.Quorum = false }, long, `exit 75: cluster 7 has had no quorum for 5m0s, since the turn of host "b"`},
+		"the quorum is lost in a turn": {func(r *rollout) { r.turnOfB(Acting); r.seen.Status.Quorum = false }, long, `exit 75: cluster 7 has had no quorum for 5m0s, which began when host "b" was asked to proceed`},
 		"the own host acts without a quorum": {func(r *rollout) {
 			r.after(0)
 			r.seen.Status.Quorum, r.seen.Own = false, Record{Serial: "s", State: Acting}

@@ -119,14 +119,14 @@ func OpenReports(keys Keys, o Order, values map[string][]byte) map[joiner.ID]Rep
 			continue
 		}
 		if err != nil {
-			r = Report{Member: r.Member, Serial: r.Serial, State: Unable, Why: "its report does not count, because " + err.Error() + ": " + sameSecrets}
+			r = Report{Member: r.Member, Serial: r.Serial, State: Unable, Why: "its report is invalid, because " + err.Error() + ": " + sameSecrets}
 		}
 		reports[r.Member] = r
 	}
 	return reports
 }
 
-const sameSecrets = "the secret files of all hosts must have the same secrets"
+const sameSecrets = "the secret files of all hosts must contain the same secrets"
 
 // Unfinished is the value of UnfinishedKey. It outlives a command that has given a turn, and has not
 // come to its end.

@@ -20,11 +20,11 @@ func TestOpen(t *testing.T) {
 	}
 	for sealed, want := range map[string]string{
 		string(Seal(old, KindOrder, []byte("x"))):    "it is not signed with the secret bbbbbbbb, but only with aaaaaaaa",
-		string(Seal(both, KindReport, []byte("x"))):  "its signature by the secret aaaaaaaa is wrong",
-		strings.Replace(good, "1", "2", 1):           "its signature by the secret aaaaaaaa is wrong",
+		string(Seal(both, KindReport, []byte("x"))):  "its signature for the secret aaaaaaaa is wrong",
+		strings.Replace(good, "1", "2", 1):           "its signature for the secret aaaaaaaa is wrong",
 		`{"payload":"x","signatures":{"\u001b":""}}`: "it is not signed with the secret aaaaaaaa",
-		good + strings.Repeat(" ", maxSealed):        "elastic-etcd has not written it",
-		"null":                                       "elastic-etcd has not written it",
+		good + strings.Repeat(" ", maxSealed):        "it was not written by elastic-etcd",
+		"null":                                       "it was not written by elastic-etcd",
 	} {
 		if _, err := Open(both, KindOrder, []byte(sealed)); err == nil || err.Error() != want {
 			t.Errorf("%.80s: got %v, want %s", sealed, err, want)
@@ -77,10 +77,10 @@ func TestValidate(t *testing.T) {
 		`{"verb":"drop","secret":"0123abcd"}`:                "",
 		`{"verb":"reboot"}`:                                  "too old",
 		`{"verb":"restart","only":"n1"}`:                     "too old",
-		`{"verb":"restart","version":"3.6"}`:                 "wrong version or secret",
-		`{"verb":"upgrade","version":"../3.6","goal":"3.7"}`: "wrong version or secret",
-		`{"verb":"upgrade","version":"3.6\n","goal":"3.7"}`:  "wrong version or secret",
-		`{"verb":"prefer","secret":"--force"}`:               "wrong version or secret",
+		`{"verb":"restart","version":"3.6"}`:                 "invalid version or secret",
+		`{"verb":"upgrade","version":"../3.6","goal":"3.7"}`: "invalid version or secret",
+		`{"verb":"upgrade","version":"3.6\n","goal":"3.7"}`:  "invalid version or secret",
+		`{"verb":"prefer","secret":"--force"}`:               "invalid version or secret",
 	} {
 		var task Task
 		if err := json.Unmarshal([]byte(text), &task); err != nil {

@@ -75,7 +75,7 @@ func Open(keys Keys, kind Kind, sealed []byte) (payload []byte, err error) {
 
 func parseEnvelope(sealed []byte) (e envelope, err error) {
 	if len(sealed) > maxSealed || json.Unmarshal(sealed, &e) != nil || e.Payload == "" {
-		return envelope{}, errors.New("elastic-etcd has not written it")
+		return envelope{}, errors.New("it was not written by elastic-etcd")
 	}
 	return e, nil
 }
@@ -89,7 +89,7 @@ type SignatureError struct {
 func (e *SignatureError) Error() string {
 	switch {
 	case slices.Contains(e.Signers, e.Lacks):
-		return fmt.Sprintf("its signature by the secret %s is wrong", e.Lacks)
+		return fmt.Sprintf("its signature for the secret %s is wrong", e.Lacks)
 	case len(e.Signers) == 0:
 		return fmt.Sprintf("it is not signed with the secret %s", e.Lacks)
 	}

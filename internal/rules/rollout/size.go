@@ -46,7 +46,7 @@ func OpenSize(keys Keys, cluster joiner.ID, sealed []byte) joiner.Resized {
 	case malformed != nil || s.Size < 1 || s.Size > MaxSize:
 		return joiner.Resized{SizeIgnored: "this elastic-etcd cannot read it"}
 	case s.Cluster != cluster:
-		return joiner.Resized{SizeIgnored: fmt.Sprintf("the size %d was set for cluster %s, as before a restore", s.Size, s.Cluster)}
+		return joiner.Resized{SizeIgnored: fmt.Sprintf("the size %d was set for cluster %s, probably before a restore", s.Size, s.Cluster)}
 	}
 	return joiner.Resized{Size: s.Size, SizeLacksSignature: unsigned != nil}
 }

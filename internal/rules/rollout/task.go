@@ -59,13 +59,13 @@ func (t Task) Validate() error {
 	case Prefer, Drop:
 		valid = !hasVersion && isSecretID(t.Secret)
 	default:
-		return fmt.Errorf("its elastic-etcd is too old for this order: it does not know the verb %.20q", t.Verb)
+		return fmt.Errorf("its elastic-etcd is too old for this rolling operation: it does not know the action %.20q", t.Verb)
 	}
 	switch {
 	case t.later:
-		return fmt.Errorf("its elastic-etcd is too old for this order: it does not know all options of %s", t.Verb)
+		return fmt.Errorf("its elastic-etcd is too old for this rolling operation: it does not know all options of %s", t.Verb)
 	case !valid:
-		return fmt.Errorf("the order to %s has a wrong version or secret: %.40q", t.Verb, t.Version+t.Goal+t.Secret)
+		return fmt.Errorf("the request to %s has an invalid version or secret ID: %.40q", t.Verb, t.Version+t.Goal+t.Secret)
 	}
 	return nil
 }

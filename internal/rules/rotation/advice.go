@@ -30,18 +30,18 @@ func (p Progress) Advise(at Place) Advice {
 	case p.Procedure == Rotation:
 		a = p.rotate(at)
 		if at.Unit != "" && p.Next != Restore {
-			a.Text = slices.Insert(a.Text, 0, "to go on, run on one member, once every host's file has the new secret: elastic-etcd secret rotate", "", "or by hand:")
+			a.Text = slices.Insert(a.Text, 0, "to continue, add the new secret to the secret file of every host, and then run on one member: elastic-etcd secret rotate", "", "or by hand:")
 		}
 		a.Title = fmt.Sprintf("rotation from the secret %s to %s", p.Old, p.New)
 	case p.Procedure == FromHTTP:
 		a = p.leaveHTTP(at)
-		a.Title = "move from http onto the secret " + p.New
+		a.Title = "migration from http to the secret " + p.New
 	case p.Procedure == FromOwnCA:
 		a = p.leaveOwnCA(at)
-		a.Title = "move from the cluster's own CA onto the secret " + p.New
+		a.Title = "migration from the cluster's own CA to the secret " + p.New
 	}
 	if silent := p.Members.where(func(m Member) bool { return !m.Answers }); len(silent) > 0 && p.Next != Replace {
-		a.Text = slices.Insert(a.Text, 0, "first start or evict these members, as no step completes without them: "+list(silent))
+		a.Text = slices.Insert(a.Text, 0, "first start or evict these members, because no step can complete without them: "+list(silent))
 	}
 	return a
 }
@@ -59,7 +59,7 @@ func (p Progress) rolling(at Place, text []string, commands ...string) Advice {
 	if len(commands) > 0 {
 		each += ", each after this command:"
 	}
-	return Advice{Text: append(text, "then start etcd anew through elastic-etcd "+each), Commands: commands}
+	return Advice{Text: append(text, "then restart etcd through elastic-etcd "+each), Commands: commands}
 }
 
 func (p Progress) rotate(at Place) Advice {
@@ -71,16 +71,16 @@ func (p Progress) rotate(at Place) Advice {
 	case Sign:
 		a := Advice{Text: []string{
 			fmt.Sprintf("next, step 2 of 3, sign with %s: first give every application both CAs, which this prints: elastic-etcd secret ca%s", p.New, at.Flags),
-			"then run on every host, without a restart; left are " + list(p.Left) + ":",
+			"then run on every host, without a restart (still to do: " + list(p.Left) + "):",
 		}, Commands: []string{"elastic-etcd secret prefer " + p.New + at.Flags}}
 		if at.Flags != "" {
-			a.Text[1] = "then run this on every host, and after it elastic-etcd maintain with the flags of that host; left are " + list(p.Left) + ":"
+			a.Text[1] = "then run this on every host, and after it elastic-etcd maintain with the flags of that host (still to do: " + list(p.Left) + "):"
 			return a
 		}
 		a.Commands = append(a.Commands, "elastic-etcd maintain")
 		return a
 	}
-	return p.rolling(at, []string{fmt.Sprintf("next, step 3 of 3, drop %s: first give every application a new certificate (elastic-etcd client renew NAME --out DIR), as its present one stops working", p.Old)},
+	return p.rolling(at, []string{fmt.Sprintf("next, step 3 of 3, drop %s: first give every application a new certificate (elastic-etcd client renew NAME --out DIR), because its current certificate will stop working", p.Old)},
 		"elastic-etcd secret drop "+p.Old+at.Flags)
 }
 
@@ -88,13 +88,13 @@ func (p Progress) leaveHTTP(at Place) Advice {
 	if p.Next == Trust {
 		return p.rolling(at, []string{
 			"next, step 1 of 2, trust the secret: give every host the secret file and ELASTIC_ETCD_SECRET_FILE (--secret-file)",
-			"where etcd's settings have listen-client-urls, repeat each of its URLs with https://, on the same port",
+			"if etcd's settings have listen-client-urls, add each of those URLs a second time with https://, on the same port",
 		})
 	}
 	if slices.ContainsFunc(p.Left, func(m Member) bool { return m.PlainPeers }) {
 		return p.rolling(at, []string{
 			"next, step 2 of 2, use https: remove " + strings.Join(PeerURLs, " and ") + " from the settings of etcd and elastic-etcd",
-			"applications keep http, unless you also " + closeHTTP,
+			"applications can still use http, unless you also " + closeHTTP,
 			"each restart takes --dead-after longer, because the member's peer URL changes",
 		})
 	}
@@ -108,7 +108,7 @@ func (p Progress) leaveOwnCA(at Place) Advice {
 	case Trust:
 		text := []string{"next, step 1 of 3, trust both: give every host the secret file and ELASTIC_ETCD_SECRET_FILE (--secret-file)"}
 		if len(p.Left.trusting(p.New)) > 0 {
-			text = append(text, "a member with the secret's CA still rejects its certificates: add the CA to both of its CA files, and remove peer-cert-allowed-cn and peer-cert-allowed-hostname from etcd's settings")
+			text = append(text, "a member with the secret's CA still rejects certificates from that CA: add the CA to both of the member's CA files, and remove peer-cert-allowed-cn and peer-cert-allowed-hostname from etcd's settings")
 		}
 		var commands []string
 		for _, file := range at.CAFiles {
@@ -125,7 +125,7 @@ func (p Progress) leaveOwnCA(at Place) Advice {
 		})
 	}
 	return p.rolling(at, []string{
-		"next, step 3 of 3, drop the own CA: first give every application a new certificate (elastic-etcd client add), as its present one stops working",
+		"next, step 3 of 3, drop the cluster's own CA: first give every application a new certificate (elastic-etcd client add), because its current certificate will stop working",
 		"remove trusted-ca-file and peer-trusted-ca-file from etcd's settings, and --cacert and --peer-trusted-ca-file from those of elastic-etcd",
 	})
 }

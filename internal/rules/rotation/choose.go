@@ -54,7 +54,7 @@ func Choose(h Host, members Members) Choice {
 		}
 	}
 	if first := h.Secrets[0]; c.Signs != first {
-		c.Waits = fmt.Sprintf("this host signs with the secret %s until every member accepts %s; not yet: %s", c.Signs, first, list(members.rejecting(first)))
+		c.Waits = fmt.Sprintf("this host signs with the secret %s until every member accepts %s; still missing: %s", c.Signs, first, list(members.rejecting(first)))
 	}
 	if len(c.Keeps) > 0 {
 		c.Early = droppedEarly(c, members)
@@ -92,7 +92,7 @@ func count(b bool) int {
 func droppedEarly(c Choice, members Members) string {
 	old := c.Keeps[0]
 	if old == c.Signs {
-		return fmt.Sprintf("the secret %s was taken out of the secret file too early: this host goes on with its certificate, and cannot renew it; put that line back, and run: elastic-etcd status", old)
+		return fmt.Sprintf("the secret %s was removed from the secret file too early: this host keeps its current certificate, but cannot renew it; put that line back, and run: elastic-etcd status", old)
 	}
 	return fmt.Sprintf("the secret %s is not in the secret file, but stays trusted while members may sign with it: %s; for the next step, run: elastic-etcd status", old, list(members.needing(old)))
 }

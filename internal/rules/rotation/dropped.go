@@ -137,7 +137,7 @@ func returned(secrets []string, members Members) *Progress {
 
 // replaceAdvice says what a host needs that has only a dropped secret. That host cannot read the record.
 func (p Progress) replaceAdvice(at Place) Advice {
-	how := "put the secret " + p.New + " into the secret file in place of the old one, and start etcd anew through elastic-etcd"
+	how := "put the secret " + p.New + " into the secret file in place of the old one, and restart etcd through elastic-etcd"
 	if at.Unit != "" {
 		how = "run elastic-etcd setup with --secret-file and a file that has the secret " + p.New + ", or put that file in place of the old one and run: systemctl restart " + at.Unit
 	}
@@ -154,6 +154,6 @@ func IgnoredLine(file string, inFile secret.CAs, dropped secret.Dropped) string 
 	if i < 0 || len(inFile.Except(dropped)) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the secret %s is ignored, because the cluster has dropped it: remove the %s secret from %s, and from wherever that file comes from",
+	return fmt.Sprintf("the secret %s is ignored, because the cluster has dropped it: remove the %s secret from %s, and from the source from which that file is deployed",
 		inFile[i].ID, [...]string{"first", "second"}[i], file)
 }

@@ -150,7 +150,7 @@ func TestNoStepLeadsBackToADroppedSecret(t *testing.T) {
 		}
 		route, err := RouteOf([]string{"b"}, all, false)
 		if p.Next == Replace && (err == nil || !strings.Contains(err.Error(), "give their hosts the secret b")) {
-			t.Errorf("%s: secret rotate would take %v: %v", c.members, route.Stages, err)
+			t.Errorf("%s: secret rotate would run %v: %v", c.members, route.Stages, err)
 		}
 	}
 }

@@ -75,11 +75,11 @@ func RetainedSettings(m Move, others Members) (retained Settings, why string) {
 	case keepsPeerURLs || keepsCertificates:
 		why = "this is its first start with the secret"
 	case keepsCAs && len(needing) > 0:
-		why = "members may still have certificates of that CA: " + list(needing)
+		why = "members may still have certificates from that CA: " + list(needing)
 	case keepsCAs:
-		why = "its own certificate is still of that CA"
+		why = "its own certificate is still from that CA"
 	default:
 		return retained, ""
 	}
-	return retained, fmt.Sprintf("etcd keeps %s from before the secret, because %s; for the next step, run: elastic-etcd status", strings.Join(slices.Sorted(maps.Keys(retained)), ", "), why)
+	return retained, fmt.Sprintf("etcd keeps %s as they were before the secret was introduced, because %s; for the next step, run: elastic-etcd status", strings.Join(slices.Sorted(maps.Keys(retained)), ", "), why)
 }

@@ -46,7 +46,7 @@ func RouteOf(secrets []string, members Members, used bool) (Route, error) {
 	case p == nil:
 		return Route{}, ErrNoRotation
 	case p.Procedure != Rotation:
-		return Route{}, errors.New("the cluster is still moving onto its secret, and elastic-etcd status prints the next step of that")
+		return Route{}, errors.New("the cluster is still migrating to its secret: elastic-etcd status prints the next step of that migration")
 	case p.Next == Replace:
 		return Route{}, fmt.Errorf("%s; give their hosts the secret %s, as elastic-etcd status describes", p.cutOff(), p.New)
 	case !slices.Contains(secrets, p.New):

@@ -31,7 +31,7 @@ func TestRouteOf(t *testing.T) {
 		"a member is down":         {file: "old new", members: Members{before, {Name: "x"}}, want: "first start or evict x (no answer)"},
 		"this host lacks the new":  {file: "old", members: Members{before, trusting}, want: "lacks the new secret new"},
 		"this host lacks the old":  {file: "new", members: Members{trusting, trusting}, want: "lacks the secret old, with which members sign (b, b)"},
-		"a move from http":         {file: "old", members: Members{{Name: "x", Answers: true, PlainPeers: true}}, want: "still moving onto its secret"},
+		"a move from http":         {file: "old", members: Members{{Name: "x", Answers: true, PlainPeers: true}}, want: "still migrating to its secret"},
 	} {
 		route, err := RouteOf(strings.Fields(c.file), c.members, !c.unused)
 		got := fmt.Sprint(route.Stages)
