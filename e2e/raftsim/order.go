@@ -87,8 +87,8 @@ func (c *Cluster) nonce() string { return strconv.FormatUint(c.nextID(), 36) }
 type commanding struct {
 	*host
 	judge       *orderJudge
-	rule        rollout.Command
-	lease       time.Duration // longer than rollout.LapseTime if elections prolong it
+	rule        rollout.Coordinator
+	lease       time.Duration // longer than rollout.OrderTTL if elections prolong it
 	revision    int64         // of its last write
 	beat        int
 	writing     bool
@@ -103,7 +103,7 @@ func (c *commanding) run(outage bool) string {
 	if !s.Quorum || s.Self == 0 {
 		return "no quorum, or no member"
 	}
-	if stop := rollout.Admit(s, outage); stop != nil {
+	if stop := rollout.CheckCluster(s, outage); stop != nil {
 		return stop.Text
 	}
 	found, free := c.awaitKey()
@@ -111,7 +111,7 @@ func (c *commanding) run(outage bool) string {
 		return "another order is under way"
 	}
 	o := rollout.Order{Cluster: s.Cluster.ID, Session: c.c.nonce(), Serial: c.c.nonce(), Task: rollout.Task{Verb: rollout.Restart, Outage: outage}}
-	unfinished := rollout.OpenUnfinished(orderKeys, found.unfinished)
+	unfinished := rollout.VerifyUnfinished(orderKeys, found.unfinished)
 	if !unfinished.ContinuedBy(o.Task, s.Cluster, c.c.now) {
 		unfinished = rollout.Unfinished{Cluster: o.Cluster, Series: o.Serial, Task: o.Task, Since: c.c.now}
 		for _, m := range s.Cluster.Members {
@@ -119,10 +119,10 @@ func (c *commanding) run(outage bool) string {
 		}
 	}
 	o.Series = unfinished.Series
-	c.rule, c.revision = rollout.Command{Order: o, Timeout: orderTimeout}, found.revision
+	c.rule, c.revision = rollout.Coordinator{Order: o, Timeout: orderTimeout}, found.revision
 	defer c.release()
 	c.c.Go(func() {
-		for ; c.lives(); c.pause(rollout.BeatTime) {
+		for ; c.lives(); c.pause(rollout.HeartbeatInterval) {
 			c.publish()
 		}
 	})
@@ -139,7 +139,7 @@ func (c *commanding) awaitKey() (found stored, free bool) {
 		if found.current != nil && found.revision != first.revision {
 			break
 		}
-		if found.current == nil || c.c.now.Sub(since) > rollout.LapseTime {
+		if found.current == nil || c.c.now.Sub(since) > rollout.OrderTTL {
 			return found, true
 		}
 		c.pause(orderPoll)
@@ -164,7 +164,7 @@ func (c *commanding) publish() {
 	}
 	c.beat++
 	o := c.rule.Order
-	o.Beat = c.beat
+	o.Heartbeat = c.beat
 	sealed, expires := o.Seal(orderKeys), c.c.now.Add(c.lease)
 	c.judge.written, c.judge.alive[o.Serial] = append(c.judge.written, sealed), c.c.now
 	_ = c.write(func(k *keys) error {
@@ -179,28 +179,28 @@ func (c *commanding) carry(unfinished rollout.Unfinished) string {
 	var status joiner.Status
 	for looked := c.c.now; c.lives(); c.pause(orderPoll) {
 		found, in, answered := c.readOrder()
-		reports := rollout.OpenReports(orderKeys, c.rule.Order, found.reports)
-		if acts := reports[c.rule.Order.Turn.Member].State == rollout.Acting; answered && !acts {
+		reports := rollout.VerifyReports(orderKeys, c.rule.Order, found.reports)
+		if acts := reports[c.rule.Order.Permit.Member].State == rollout.Acting; answered && !acts {
 			status = c.status()
 		}
-		seen := rollout.Seen{Passed: c.c.now.Sub(looked), Reports: reports}
+		seen := rollout.Poll{Elapsed: c.c.now.Sub(looked), Reports: reports}
 		if answered && status.Quorum {
 			seen.Status = status
 			c.judge.began(c.rule.Order, in)
 		}
-		c.rule, looked = c.rule.Note(seen), c.c.now
+		c.rule, looked = c.rule.Update(seen), c.c.now
 		switch step := c.rule.Next(); {
 		case step.Stop != nil:
 			return step.Stop.Text
 		case step.Done:
 			_ = c.write(func(k *keys) error { k.order.unfinished = nil; return nil })
 			return "done"
-		case step.Turn.Member != 0:
-			sealed := unfinished.Seal(orderKeys)
-			if c.rule.Order.Turn.Member == 0 && c.write(func(k *keys) error { k.order.unfinished = sealed; return nil }) != nil {
+		case step.Permit.Member != 0:
+			sealed := unfinished.Sign(orderKeys)
+			if c.rule.Order.Permit.Member == 0 && c.write(func(k *keys) error { k.order.unfinished = sealed; return nil }) != nil {
 				return "the cluster takes no write"
 			}
-			c.rule = c.rule.Give(step.Turn)
+			c.rule = c.rule.Grant(step.Permit)
 			c.publish()
 		}
 	}
@@ -248,11 +248,11 @@ func (f *following) run() {
 	}
 	f.rule = rollout.Host{Cluster: o.Disk.ClusterID, Member: o.Disk.MemberID, Record: f.records[f.policy.PeerURLs[0]]}
 	f.current, f.in, f.read = found, in, f.c.now
-	for began := f.c.now; ; f.rule.Stayed = f.c.now.Sub(began) {
+	for began := f.c.now; ; f.rule.RunningFor = f.c.now.Sub(began) {
 		switch move := f.rule.Next(orderKeys, f.current.current); move.Action {
 		case rollout.Leave, rollout.Reject:
 			return
-		case rollout.Say:
+		case rollout.SendReport:
 			f.rule.Report = move.Report
 		case rollout.Check, rollout.Act:
 			f.obey(move)
@@ -266,15 +266,15 @@ func (f *following) run() {
 
 // await reads the order again, and sends the report unless the cluster has it.
 func (f *following) await() bool {
-	for f.pause(orderPoll); f.c.now.Sub(f.read) < rollout.ReportTime && f.stop.Err() == nil; f.pause(orderPoll) {
+	for f.pause(orderPoll); f.c.now.Sub(f.read) < rollout.ReportTimeout && f.stop.Err() == nil; f.pause(orderPoll) {
 		found, in, answered := f.readOrder()
 		if !answered {
 			continue
 		}
-		f.rule.Gap = f.c.now.Sub(f.read)
-		f.rule.Still += min(f.rule.Gap, rollout.BeatTime)
+		f.rule.SinceLastRead = f.c.now.Sub(f.read)
+		f.rule.UnchangedFor += min(f.rule.SinceLastRead, rollout.HeartbeatInterval)
 		if found.revision != f.current.revision {
-			f.rule.Still = 0
+			f.rule.UnchangedFor = 0
 		}
 		f.current, f.in, f.read = found, in, f.c.now
 		f.send(f.rule.Report)
@@ -284,7 +284,7 @@ func (f *following) await() bool {
 }
 
 func (f *following) send(r rollout.Report) {
-	key, sealed := rollout.ReportKey(r.Member), r.Seal(orderKeys)
+	key, sealed := rollout.ReportKey(r.Member), r.Sign(orderKeys)
 	if r.Serial == "" || f.current.current == nil || bytes.Equal(f.current.reports[key], sealed) {
 		return
 	}
@@ -296,7 +296,7 @@ func (f *following) send(r rollout.Report) {
 	})
 }
 
-func (f *following) obey(move rollout.Move) {
+func (f *following) obey(move rollout.Decision) {
 	url := f.policy.PeerURLs[0]
 	var unable error
 	if f.c.troubles[url].fatal {
@@ -304,20 +304,20 @@ func (f *following) obey(move rollout.Move) {
 	}
 	due := !move.Task.IfChanged // no host changes
 	if move.Action != rollout.Act || !due || unable != nil {
-		f.rule.Report = f.rule.Checked(move.Order, f.c.nonce(), due, unable)
+		f.rule.Report = f.rule.ReportOfCheck(move.Order, f.c.nonce(), due, unable)
 		return
 	}
 	f.log(f.policy.Name + " has its turn")
 	f.judge.watchTurn(move.Order, f.rule.Member, f.in)
-	f.records[url] = f.rule.Begun(move.Order)
+	f.records[url] = f.rule.StartRecord(move.Order)
 	err := f.whileBeating(move.Order, func() error { return f.restartEtcd(move.Order) })
 	switch {
 	case f.stop.Err() != nil: // the power is gone
 	case errors.Is(err, errGivenUp):
-		f.rule.Report, f.records[url] = f.rule.Checked(move.Order, f.c.nonce(), true, nil), f.rule.Record
+		f.rule.Report, f.records[url] = f.rule.ReportOfCheck(move.Order, f.c.nonce(), true, nil), f.rule.Record
 	default:
-		f.rule.Record = f.records[url].Ended(err)
-		f.rule.Report, f.records[url] = f.rule.Recall(), f.rule.Record
+		f.rule.Record = f.records[url].WithResult(err)
+		f.rule.Report, f.records[url] = f.rule.RecordedReport(), f.rule.Record
 	}
 }
 
@@ -325,8 +325,8 @@ func (f *following) whileBeating(o rollout.Order, work func() error) error {
 	acting, works := rollout.Report{Member: f.rule.Member, Serial: o.Serial, State: rollout.Acting}, true
 	defer func() { works = false }()
 	f.c.Go(func() {
-		for ; works && f.stop.Err() == nil; f.pause(rollout.BeatTime) {
-			acting.Beat++
+		for ; works && f.stop.Err() == nil; f.pause(rollout.HeartbeatInterval) {
+			acting.Heartbeat++
 			f.send(acting)
 		}
 	})
@@ -342,13 +342,13 @@ var (
 // writes none out of turn.
 func (f *following) confirmStop(o rollout.Order) bool {
 	var first []byte
-	for end := f.c.now.Add(rollout.ConfirmTime); f.c.now.Before(end) && f.stop.Err() == nil; f.pause(orderPoll) {
+	for end := f.c.now.Add(rollout.ConfirmTimeout); f.c.now.Before(end) && f.stop.Err() == nil; f.pause(orderPoll) {
 		found, _, answered := f.readOrder()
 		switch {
 		case !answered:
 		case first == nil:
 			first = found.current
-		case rollout.Underway{Order: o}.Confirmed(orderKeys, first, found.current):
+		case rollout.PermitCheck{Order: o}.Confirmed(orderKeys, first, found.current):
 			return true
 		}
 	}

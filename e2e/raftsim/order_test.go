@@ -24,7 +24,7 @@ func (o *orders) live() bool { return slices.ContainsFunc(o.commands, (*commandi
 // order types restart --all on a host. Some leases outlive their command, as after elections.
 func (h *history) order(s *server) {
 	h.startTimers()
-	c := &commanding{host: h.host(s.url), judge: h.orders.judge, lease: rollout.LapseTime}
+	c := &commanding{host: h.host(s.url), judge: h.orders.judge, lease: rollout.OrderTTL}
 	if h.event.at/7%2 == 1 {
 		c.lease = time.Hour
 	}

@@ -1,5 +1,6 @@
-// Package fleetlock answers the FleetLock protocol, by which Zincati asks whether its host may
-// reboot.
+// Package fleetlock is a local HTTP server for the FleetLock protocol, by which Zincati, the update agent of Fedora
+// CoreOS, asks whether its host may reboot. The caller supplies the decisions, which take and release the restart
+// lock.
 package fleetlock
 
 import (
@@ -34,8 +35,8 @@ func Listen(address string) (net.Listener, error) {
 	return l, nil
 }
 
-// Serve answers the clients on this host until ctx ends. mayReboot decides on a request for the
-// lock, and isBack on its release.
+// Serve answers the clients on this host until ctx is canceled. mayReboot decides on a request for the lock, and
+// isBack decides on a request to release it.
 func Serve(ctx context.Context, l net.Listener, log *logrus.Logger, mayReboot, isBack Question) error {
 	s := &http.Server{Handler: onlyServices(handler(log, mayReboot, isBack)), ReadTimeout: answerTimeout, BaseContext: func(net.Listener) context.Context { return ctx }}
 	context.AfterFunc(ctx, func() { s.Close() })

@@ -14,7 +14,11 @@ import (
 
 // isServiceUser reports whether a user ID belongs to a service such as Zincati. systemd reserves
 // the IDs up to 999 for system users, and 61184 to 65519 for DynamicUser= (see its UIDS-GIDS.md).
-func isServiceUser(user uint64) bool { return user <= 999 || 61184 <= user && user <= 65519 }
+func isServiceUser(user uint64) bool {
+	isSystem := user <= 999
+	isDynamic := 61184 <= user && user <= 65519
+	return isSystem || isDynamic
+}
 
 // onlyServices refuses requests from people who are logged in to this host, and from their
 // programs, because one client can keep all other hosts from rebooting.
@@ -54,8 +58,8 @@ func userOfClient(r *http.Request) (uint64, error) {
 	return 0, errors.New("no process on this host owns the other end of the connection")
 }
 
-// established is the state of an open connection in /proc/net/tcp. Other states must not count,
-// because the kernel lists a closed socket as owned by root.
+// established is the state of an open connection in /proc/net/tcp. Sockets in other states must be ignored, because
+// the kernel lists a closed socket as owned by root.
 const established = "01"
 
 // isAddress reports whether an address in /proc/net/tcp, such as 0100007F:1F98, equals addr. The

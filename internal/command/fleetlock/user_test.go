@@ -45,7 +45,7 @@ func TestOnlyServicesMayAsk(t *testing.T) {
 	}
 }
 
-// TestUserOfClient: the kernel says root for the end that a client has closed.
+// The kernel lists a socket that its client has closed as owned by root.
 func TestUserOfClient(t *testing.T) {
 	for _, address := range []string{"127.0.0.1:0", "[::1]:0"} {
 		l, err := net.Listen("tcp", address)

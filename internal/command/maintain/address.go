@@ -10,15 +10,16 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// returnToAddress restarts an etcd that has started at another address because its own was missing,
-// once the host has that again. The start then takes it, and promote updates the member's entry.
+// returnToAddress handles an etcd that was started at another address because its usual address was missing. Once the
+// host has the usual address again, it restarts etcd. The start then uses that address, and promote updates the
+// member list.
 func returnToAddress(ctx context.Context, r *Run) error {
 	s := r.Host.Settings
 	if !s.ReturnsTo.IsValid() {
 		return nil
 	}
-	o, err := r.look()
-	if err != nil || !o.Disk.Running { // the next start goes back by itself
+	o, err := r.observation()
+	if err != nil || !o.Disk.Running { // if etcd is down, its next start uses the usual address anyway
 		return err
 	}
 	if r.Unit.Manager == nil {
@@ -26,7 +27,7 @@ func returnToAddress(ctx context.Context, r *Run) error {
 	}
 	if !r.DryRun {
 		status, _ := joiner.StatusOf(s.Policy, o)
-		unneeded := !returnNeedsHold(o.Disk, status, s.Policy.PeerURLs)
+		unneeded := !returnNeedsLock(o.Disk, status, s.Policy.PeerURLs)
 		if _, err := restart.Run(ctx, r.Host, r.Unit, restart.Options{WithoutHold: unneeded}); err != nil {
 			return err
 		}
@@ -35,10 +36,10 @@ func returnToAddress(ctx context.Context, r *Run) error {
 	return nil
 }
 
-// returnNeedsHold reports whether the restart must wait for its turn. A cluster of one or two voters
-// grants no hold. A member that has never found a quorum at its present address needs none either,
-// because the others do not depend on it.
-func returnNeedsHold(d joiner.Disk, s joiner.Status, runsAt []string) bool {
+// returnNeedsLock reports whether the restart must take the restart lock. A cluster of one or two voters never grants
+// the lock. A member that has never reached a quorum from its current address does not need the lock either, because
+// the other members do not depend on it.
+func returnNeedsLock(d joiner.Disk, s joiner.Status, runsAt []string) bool {
 	voters, entryUpdated := 0, false
 	for _, m := range d.Members {
 		if !m.Learner {
@@ -48,5 +49,6 @@ func returnNeedsHold(d joiner.Disk, s joiner.Status, runsAt []string) bool {
 			entryUpdated = slices.Equal(m.PeerURLs, runsAt)
 		}
 	}
-	return max(voters, s.Voters) >= 3 && (s.Quorum || entryUpdated)
+	hasReachedQuorum := s.Quorum || entryUpdated
+	return max(voters, s.Voters) >= 3 && hasReachedQuorum
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func TestReturnNeedsHold(t *testing.T) {
+func TestReturnNeedsLock(t *testing.T) {
 	old, moved := []string{"https://10.0.0.1:2380"}, []string{"https://10.0.0.7:2380"}
 	for name, c := range map[string]struct {
 		voters       int
@@ -22,7 +22,7 @@ func TestReturnNeedsHold(t *testing.T) {
 	} {
 		d := joiner.Disk{MemberID: 1, Members: make([]joiner.Member, c.voters)}
 		d.Members[0] = joiner.Member{ID: 1, PeerURLs: c.entry}
-		if got := returnNeedsHold(d, joiner.Status{Quorum: c.quorum}, moved); got != c.want {
+		if got := returnNeedsLock(d, joiner.Status{Quorum: c.quorum}, moved); got != c.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}

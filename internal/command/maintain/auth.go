@@ -6,15 +6,16 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 )
 
-// switchAuthOn asks the cluster only on a founder that has not seen auth settled. Without a quorum it
-// cannot tell whether anything is due, which is no failure of the upkeep.
+// switchAuthOn enables authentication if that is still pending. It contacts the cluster only on an initial member
+// that has not yet seen the final state of authentication. Without a quorum, it cannot find out whether anything is
+// due, and only warns.
 func switchAuthOn(ctx context.Context, r *Run) error {
 	h := r.Host
 	if !h.AuthPending() {
 		return nil
 	}
 	var cluster *etcdauth.Cluster
-	o, err := r.look()
+	o, err := r.observation()
 	if err == nil {
 		cluster, err = h.AdminOf(o)
 	}

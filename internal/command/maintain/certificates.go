@@ -8,8 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// renewCertificates needs neither a quorum nor a running etcd. It signs by the time of the other
-// members if they contradict this host's clock.
+// renewCertificates renews the certificates that are due. It needs neither a quorum nor a running etcd. If the clocks
+// of the other members contradict this host's clock, it uses their time.
 func renewCertificates(ctx context.Context, r *Run) (err error) {
 	certs := r.Host.Settings.Certs
 	if certs == nil {
@@ -17,7 +17,7 @@ func renewCertificates(ctx context.Context, r *Run) (err error) {
 	}
 	var clock host.Clock
 	if confirmed := certs.AtConfirmedTime(); len(confirmed.Due(time.Now())) > 0 {
-		o, _ := r.look() // without members, this host's clock counts
+		o, _ := r.observation() // if no members are known, this host's clock is used
 		clock = r.Host.AskClocks(ctx, o.Disk.Members)
 		if clock.Known {
 			certs = &confirmed
@@ -26,7 +26,7 @@ func renewCertificates(ctx context.Context, r *Run) (err error) {
 	due := certs.Due(clock.Now())
 	if len(due) > 0 && !r.DryRun {
 		if due, err = certs.Renew(clock.Now()); err != nil {
-			return exit.Refused(err) // even a full disk: the unit must fail before the certificates expire
+			return exit.Refused(err) // even for a full disk, because the unit must fail before the certificates expire
 		}
 	}
 	for _, renewal := range due {

@@ -20,22 +20,22 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// QuotaOf returns the quota of the database that etcd's settings name, or zero.
+// QuotaOf returns the database quota from etcd's settings, or zero if they have none.
 func QuotaOf(etcd etcdconf.Config) int64 {
-	quota, _ := strconv.ParseInt(etcd.Get("quota-backend-bytes"), 0, 64) // without one, the member is asked
+	quota, _ := strconv.ParseInt(etcd.Get("quota-backend-bytes"), 0, 64) // if it is zero, the member is asked later
 	return quota
 }
 
-// defragment gives the free space of this host's database back, if enough of it is free.
+// defragment defragments this host's member, if enough of its database is unused.
 func defragment(ctx context.Context, r *Run) error {
 	if r.Defrag == nil {
 		return nil
 	}
-	o, err := r.look()
+	o, err := r.observation()
 	if err != nil {
 		return err
 	}
-	w, p := measured{r.Host}, r.defragPolicy(ctx, o)
+	w, p := hostWithFreeSpace{r.Host}, r.defragPolicy(ctx, o)
 	if o, err = w.withFreeSpace(o); err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func defragment(ctx context.Context, r *Run) error {
 	case plans[0].Step == joiner.StepDone:
 		return nil
 	case r.DryRun || plans[0].Final():
-		return r.reportForecast(plans)
+		return r.reportPlanned(plans)
 	}
 	plan, err := r.Host.Run(ctx, func(ctx context.Context, _ joiner.Policy, _ joiner.World) (joiner.Plan, error) {
 		return joiner.RunDefrag(ctx, p, w)
@@ -55,11 +55,11 @@ func defragment(ctx context.Context, r *Run) error {
 	case plan.Step != joiner.StepDefragment:
 		return r.notDefragmented(plan)
 	}
-	return defragmenter{r, r.Host.API, r.Host.Observe}.carryOutDefrag(ctx, p, plan)
+	return defragmenter{r, r.Host.API, r.Host.Observe}.defragmentAndUnlock(ctx, p, plan)
 }
 
-// defragPolicy adds what only this run knows. It reads the quota from the member's metrics only if
-// nothing else names it, and if it can matter.
+// defragPolicy returns the policy with the values of this run added. It reads the quota from the member's metrics
+// only if the quota is otherwise unknown, and could affect the decision.
 func (r *Run) defragPolicy(ctx context.Context, o joiner.Observation) joiner.Policy {
 	p, d := r.Host.Settings.Policy, *r.Defrag
 	d.Run, d.Began = rand.Text(), joiner.TimeOfDay(time.Now())
@@ -76,10 +76,10 @@ func ownMember(p joiner.Policy, o joiner.Observation) joiner.Member {
 	return s.Own()
 }
 
-// measured is a host whose observations have the free space of its disk.
-type measured struct{ *host.Host }
+// hostWithFreeSpace is a host whose observations include the free space on its disk.
+type hostWithFreeSpace struct{ *host.Host }
 
-func (m measured) Observe(ctx context.Context) (joiner.Observation, error) {
+func (m hostWithFreeSpace) Observe(ctx context.Context) (joiner.Observation, error) {
 	o, err := m.Host.Observe(ctx)
 	if err != nil {
 		return o, err
@@ -87,7 +87,7 @@ func (m measured) Observe(ctx context.Context) (joiner.Observation, error) {
 	return m.withFreeSpace(o)
 }
 
-func (m measured) withFreeSpace(o joiner.Observation) (_ joiner.Observation, err error) {
+func (m hostWithFreeSpace) withFreeSpace(o joiner.Observation) (_ joiner.Observation, err error) {
 	if o.Disk.Running {
 		if o.Disk.Free, err = datadir.FreeBesideDatabase(m.Settings.Policy.DataDir); err != nil {
 			return o, fmt.Errorf("read the free space of the data directory: %w", err)
@@ -96,8 +96,8 @@ func (m measured) withFreeSpace(o joiner.Observation) (_ joiner.Observation, err
 	return o, nil
 }
 
-// reportForecast reports the steps of a dry run, or returns what prevents them.
-func (r *Run) reportForecast(plans []joiner.Plan) error {
+// reportPlanned reports the steps that a dry run has planned, or returns the error that prevents them.
+func (r *Run) reportPlanned(plans []joiner.Plan) error {
 	for _, plan := range plans {
 		m := plan.Member
 		switch plan.Step {
@@ -111,8 +111,8 @@ func (r *Run) reportForecast(plans []joiner.Plan) error {
 	return r.notDefragmented(plans[len(plans)-1])
 }
 
-// notDefragmented returns the error for a plan that ends without a defragmentation. Missing consent
-// is only a warning under the timer, because the operator may withhold it on purpose.
+// notDefragmented returns the error for a plan that ends without a defragmentation. In a routine run, missing consent
+// is only a warning, because the operator may be withholding it on purpose.
 func (r *Run) notDefragmented(plan joiner.Plan) error {
 	reason := cmp.Or(plan.Detail, plan.Reason)
 	text := logging.WithHint(fmt.Sprintf("%s (%s)", plan.Text, reason), plan.Hint)

@@ -15,10 +15,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// renewEvery is the pause between two renewals of the hold.
+// renewEvery is the pause between two renewals of the defragmentation lock.
 const renewEvery = 2 * time.Second
 
-// defragAPI is the part of etcdapi.API that defragments a member under a hold.
+// defragAPI is the part of etcdapi.API that is needed to defragment a member and to renew the lock.
 type defragAPI interface {
 	Defragment(ctx context.Context, cluster joiner.ID, m joiner.Member) error
 	DefragmentFollower(ctx context.Context, cluster joiner.ID, m joiner.Member) error
@@ -26,27 +26,27 @@ type defragAPI interface {
 	KeepIntent(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
 }
 
-// defragmenter carries out joiner.StepDefragment.
+// defragmenter executes joiner.StepDefragment.
 type defragmenter struct {
 	*Run
 	api     defragAPI
 	observe observer
 }
 
-// carryOutDefrag defragments under the hold, and then releases it. etcd goes on if this run is
-// interrupted, so the hold is then left to expire.
-func (r defragmenter) carryOutDefrag(ctx context.Context, p joiner.Policy, plan joiner.Plan) error {
+// defragmentAndUnlock defragments the member while this host has the defragmentation lock, and then releases the
+// lock. If this run is interrupted, etcd keeps defragmenting, so the lock is left to expire.
+func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, plan joiner.Plan) error {
 	h, m, began := r.Host, *plan.Member, time.Now()
 	s, _ := joiner.StatusOf(p, h.Last)
 	h.Report(plan)
-	err := r.defragmentHeld(ctx, plan, s.Voters == 1)
+	err := r.defragmentLocked(ctx, plan, s.Voters == 1)
 	took := time.Since(began).Round(time.Millisecond)
 	h.Reporter.History.Ended(err)
 	if ctx.Err() != nil {
 		return exit.NotNow(fmt.Errorf("interrupted: etcd may still be defragmenting, and the defragmentation lock expires within %s", joiner.IntentTime))
 	}
 	joiner.EndDefrag(ctx, p, m, h)
-	h.RecordVitals(ctx, h.Last) // the others have seen an election, and doctor should know why
+	h.RecordVitals(ctx, h.Last) // the others may have seen a leader election, and doctor needs its cause
 	before, after := m.Details.DBSize, ownMember(p, h.Last).Details.DBSize
 	shrunk := 0 < after && after < before
 	switch {
@@ -54,7 +54,7 @@ func (r defragmenter) carryOutDefrag(ctx context.Context, p joiner.Policy, plan 
 		return exit.NotNow(err)
 	case errors.Is(err, errHangs):
 		return exit.Refused(err)
-	case err != nil && !shrunk: // else only the answer was lost
+	case err != nil && !shrunk: // if the database has shrunk, only the response was lost
 		return err
 	case after == 0:
 		r.Did("defragment member %s (%q) in %s", m.ID, m.Name, took)
@@ -64,9 +64,10 @@ func (r defragmenter) carryOutDefrag(ctx context.Context, p joiner.Policy, plan 
 	return nil
 }
 
-// defragmentHeld returns when the member serves again, has ended or hangs, however the call ends. The
-// only voter has no other member to lead, nor to renew the hold.
-func (r defragmenter) defragmentHeld(ctx context.Context, plan joiner.Plan, alone bool) error {
+// defragmentLocked defragments the member. Whatever the result of that request, it then waits until the member
+// answers requests again, has exited, or hangs. alone is true for the only voter, which has no other member to lead
+// the cluster or to process renewals of the lock.
+func (r defragmenter) defragmentLocked(ctx context.Context, plan joiner.Plan, alone bool) error {
 	h := r.Host
 	call := r.api.DefragmentFollower
 	if alone {
@@ -76,7 +77,7 @@ func (r defragmenter) defragmentHeld(ctx context.Context, plan joiner.Plan, alon
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	defer cancel(nil)
-	watcher.Go(func() { cancel(r.watchTurn(ctx, plan, alone)) })
+	watcher.Go(func() { cancel(r.keepLock(ctx, plan, alone)) })
 
 	err := call(ctx, plan.Cluster, *plan.Member)
 	if errors.Is(err, etcdapi.ErrNotBegun) {
@@ -94,11 +95,11 @@ func (r defragmenter) defragmentHeld(ctx context.Context, plan joiner.Plan, alon
 	return err
 }
 
-// watchTurn renews the hold for as long as the member lives, and returns why waiting any longer is
+// keepLock renews the defragmentation lock while the member is alive. It returns the reason why further waiting is
 // useless. While it runs, other goroutines may use only the API and the log of r.
-func (r defragmenter) watchTurn(ctx context.Context, plan joiner.Plan, alone bool) error {
-	h, hold := r.Host, *plan.Intent
-	lastChores, failing, was := time.Now(), false, joiner.TurnGoesOn
+func (r defragmenter) keepLock(ctx context.Context, plan joiner.Plan, alone bool) error {
+	h, lock := r.Host, *plan.Intent
+	lastUrgentRun, failing, was := time.Now(), false, joiner.TurnGoesOn
 	for {
 		sleep.For(ctx, renewEvery)
 		if ctx.Err() != nil {
@@ -116,17 +117,17 @@ func (r defragmenter) watchTurn(ctx context.Context, plan joiner.Plan, alone boo
 			return errHangs
 		case turn == joiner.TurnStalls && was != turn:
 			h.Reporter.Log.Warnf("%s has stopped replicating: the defragmentation lock expires in %s, unless replication resumes", nameOf(*plan.Member), joiner.IntentTime)
-		case turn == joiner.TurnGoesOn && err == nil && !alone: // a host that cannot read its data dir has a bad disk
-			failed := r.api.KeepIntent(ctx, plan.Cluster, &hold)
+		case turn == joiner.TurnGoesOn && err == nil && !alone: // an error means that the data directory is unreadable, so the disk is bad
+			failed := r.api.KeepIntent(ctx, plan.Cluster, &lock)
 			if failed != nil && !failing && ctx.Err() == nil {
 				h.Reporter.Log.Warnf("%v: trying again", failed)
 			}
 			failing = failed != nil
 		}
 		was = turn
-		if time.Since(lastChores) >= timerPeriod {
-			r.runUrgentChores(ctx, o, err)
-			lastChores = time.Now()
+		if time.Since(lastUrgentRun) >= timerPeriod {
+			r.runUrgentTasks(ctx, o, err)
+			lastUrgentRun = time.Now()
 		}
 	}
 	return ctx.Err()
@@ -137,14 +138,14 @@ var errHangs = errors.New("etcd hangs in its defragmentation, or its member was 
 // timerPeriod is how often the timer starts maintain.
 const timerPeriod = time.Minute
 
-// runUrgentChores does the chores that cannot wait for the end of a long one, because the timer starts
-// no other run meanwhile. It only warns of a failure: if that lasts, the next run fails.
-func (r *Run) runUrgentChores(ctx context.Context, o joiner.Observation, observeErr error) {
-	long := r.chore
-	defer func() { r.chore = long }()
-	r.look = func() (joiner.Observation, error) { return o, observeErr }
-	for _, c := range []chore{{"certificates", renewCertificates}, {"vitals", recordVitals}, {"silence", recordSilence}} {
-		r.chore = c.name
+// runUrgentTasks runs the tasks that cannot wait until a long task has finished. The timer does not start another run
+// in the meantime. A failure is only a warning here. If it persists, the next run fails.
+func (r *Run) runUrgentTasks(ctx context.Context, o joiner.Observation, observeErr error) {
+	long := r.task
+	defer func() { r.task = long }()
+	r.observation = func() (joiner.Observation, error) { return o, observeErr }
+	for _, c := range []task{{"certificates", renewCertificates}, {"vitals", recordSample}, {"silence", recordUnreachable}} {
+		r.task = c.name
 		if err := c.do(ctx, r); err != nil && ctx.Err() == nil {
 			r.Host.Reporter.Log.Warnf("%s: %v", c.name, err)
 		}

@@ -17,8 +17,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// busyCluster has a member whose defragmentation lasts until end. If the call fails with err, it
-// returns at once, and the member goes on.
+// busyCluster has a member whose defragmentation lasts until end. If the call fails with err, it returns immediately,
+// and the member keeps defragmenting.
 type busyCluster struct {
 	*fakeCluster
 	end time.Time
@@ -63,10 +63,10 @@ func (c *busyCluster) KeepIntent(context.Context, joiner.ID, *joiner.Intent) err
 
 func (c *busyCluster) defragment(ctx context.Context, r *Run, alone bool) error {
 	plan := joiner.Plan{Step: joiner.StepDefragment, Cluster: c.ID, Member: &c.Members[0], Intent: &joiner.Intent{}}
-	return defragmenter{r, c, c.Observe}.defragmentHeld(ctx, plan, alone)
+	return defragmenter{r, c, c.Observe}.defragmentLocked(ctx, plan, alone)
 }
 
-func TestDefragmentHeld(t *testing.T) {
+func TestDefragmentLocked(t *testing.T) {
 	stalledFor := func(d time.Duration) func(*busyCluster) {
 		return func(c *busyCluster) { c.Members[0].Health = joiner.Health{Stalled: joiner.Duration(d)} }
 	}

@@ -7,10 +7,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// checkData fails on a cloned machine, so that its unit shows up in systemctl --failed. On a member it
-// records the mount points of the data, which an etcd that an older elastic-etcd has started lacks.
+// checkData fails on a cloned machine, so that the unit shows up in systemctl --failed. On a member, it records the
+// mount points of the data, because that record is missing if an older elastic-etcd has started etcd.
 func checkData(_ context.Context, r *Run) error {
-	o, err := r.look()
+	o, err := r.observation()
 	if err != nil {
 		return nil
 	}

@@ -9,13 +9,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// recordDropped keeps the record of dropped secrets, in the cluster and on this host's disk.
+// recordDropped updates the record of dropped secrets, in the cluster and on this host's disk.
 func recordDropped(ctx context.Context, r *Run) error {
 	certs := r.Host.Settings.Certs
 	if certs == nil {
 		return nil
 	}
-	o, _ := r.look() // without members, only the disk is written
+	o, _ := r.observation() // if no members are known, only the disk is written
 	if s, _ := joiner.StatusOf(r.Host.Settings.Policy, o); s.Data == joiner.OwnMember && s.Quorum {
 		written, failed := r.Host.ShareDropped(ctx, s, r.DryRun)
 		if failed != nil { // the next run tries again, and the other hosts do the same

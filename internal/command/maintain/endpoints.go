@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 )
 
-// writeEndpoints keeps the endpoints file current, if one is configured. A program that has failed
-// runs again even while the cluster does not answer.
+// writeEndpoints keeps the endpoints file up to date, if one is configured. If the program of --endpoints-run failed
+// earlier, it is run again, even while the cluster does not answer.
 func writeEndpoints(ctx context.Context, r *Run) error {
 	file := r.Endpoints
 	if file.Path == "" {
@@ -53,7 +53,7 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 }
 
 func (r *Run) voters() (endpoints.List, error) {
-	o, err := r.look()
+	o, err := r.observation()
 	if err != nil {
 		return endpoints.List{}, err
 	}

@@ -40,7 +40,7 @@ func newCluster() *fakeCluster {
 	return c
 }
 
-// runsHere makes the first member that of this host.
+// runsHere makes the first member run on this host.
 func (c *fakeCluster) runsHere() {
 	c.disk = joiner.Disk{State: joiner.DiskData, Running: true, ClusterID: c.ID, MemberID: 1}
 }

@@ -13,16 +13,17 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// serviceTimeout bounds what one chore asks of the discovery service.
+// serviceTimeout limits the time that one task spends on requests to the discovery service.
 const serviceTimeout = 5 * time.Second
 
-// maxDeletions keeps a run within the rate limit of the discovery service. The next run goes on.
+// maxDeletions keeps a run within the rate limit of the discovery service. The next run deletes more.
 const maxDeletions = 5
 
-// lookWithToken returns an observation with the content of the token. An observation does not wait for
-// a slow discovery service, but keeps what an earlier one has read (Discovery.After).
-func (r *Run) lookWithToken(ctx context.Context) (joiner.Observation, error) {
-	o, err := r.look()
+// observeWithToken returns an observation that includes the entries of the discovery token. An observation does not
+// wait for a slow discovery service, but it keeps what an earlier one has read (see Discovery.After). If the entries
+// are missing, this function therefore reads them first, and then observes again.
+func (r *Run) observeWithToken(ctx context.Context) (joiner.Observation, error) {
+	o, err := r.observation()
 	if err != nil || o.Discovery.Error == "" || !o.IsMember() {
 		return o, err
 	}
@@ -36,14 +37,14 @@ func (r *Run) lookWithToken(ctx context.Context) (joiner.Observation, error) {
 	return r.Host.Observe(ctx)
 }
 
-// followGroup does what nobody logs in for: it keeps the token current, and evicts the members of hosts
-// that were killed and not replaced.
-func followGroup(ctx context.Context, r *Run) error {
+// maintainGroup does the work that no operator does in a group: it keeps the discovery token up to date, and evicts
+// the members whose hosts were destroyed and not replaced.
+func maintainGroup(ctx context.Context, r *Run) error {
 	if !r.Host.Settings.Policy.Group {
 		return nil
 	}
-	o, err := r.lookWithToken(ctx)
-	if err != nil { // other chores report it
+	o, err := r.observeWithToken(ctx)
+	if err != nil { // other tasks report the error
 		return nil
 	}
 	if err := r.updateToken(ctx, o); err != nil { // members do not need the service, and the next run tries again
@@ -104,7 +105,8 @@ func (r *Run) evictDue(ctx context.Context, o joiner.Observation) error {
 	}
 	before := len(h.Taken)
 	plan, err := h.Run(ctx, func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
-		// As for the command evict: this host's member may hold an intent, which this run must not share.
+		// As in the command evict, use a separate identity. This host's member may have the membership lock, and this
+		// run must not share it.
 		p.Own, p.OwnName = []string{"evict-" + rand.Text()}, p.Name
 		return joiner.TryEviction(ctx, p, w)
 	})
@@ -113,7 +115,7 @@ func (r *Run) evictDue(ctx context.Context, o joiner.Observation) error {
 			r.Did("evict the dead member %s (%q)", step.Member.ID, step.Member.Name)
 		}
 	}
-	if err != nil || plan.Step == joiner.StepDone || plan.Reason == joiner.JoinInFlight { // such as the eviction by another host
+	if err != nil || plan.Step == joiner.StepDone || plan.Reason == joiner.JoinInFlight { // for example, another host is already evicting it
 		return err
 	}
 	return exit.With(plan.Exit, fmt.Errorf("a dead member is not evicted: %s", plan.Text))

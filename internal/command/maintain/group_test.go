@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// fakeToken is the token of a cluster whose three founders have left. It answers no observation in time.
+// fakeToken is the token of a cluster whose three initial members have left. It is too slow for every observation.
 type fakeToken struct {
 	*fakeCluster
 	joiner.Discovery
@@ -64,7 +64,7 @@ func (f *fakeToken) run(ctx context.Context) *Run {
 	r := newRun()
 	r.Host.Settings.Policy = joiner.Policy{Group: true, Strategy: joiner.Prune, DeadAfter: joiner.Duration(time.Minute)}
 	r.Host.Observer, r.Host.Sources.Founding, f.host = f, f, r.Host
-	r.look = func() (joiner.Observation, error) { return r.Host.Observe(ctx) }
+	r.observation = func() (joiner.Observation, error) { return r.Host.Observe(ctx) }
 	return r
 }
 
@@ -90,7 +90,7 @@ func TestTokenOfGroup(t *testing.T) {
 			if tc.change != nil {
 				tc.change(token, r)
 			}
-			wantError(t, followGroup(t.Context(), r), "")
+			wantError(t, maintainGroup(t.Context(), r), "")
 			token.wantCalls(t, tc.calls)
 		})
 	}
@@ -102,7 +102,7 @@ func TestEvictionIsDueWithSlowService(t *testing.T) {
 		Health: joiner.Health{Recorded: joiner.Duration(time.Hour)}})
 	r := token.run(t.Context())
 	r.DryRun = true
-	wantError(t, followGroup(t.Context(), r), "")
+	wantError(t, maintainGroup(t.Context(), r), "")
 	if want := []Action{{Text: `evict member 4 ("n4"), unless it proves to be alive`}}; !slices.Equal(r.report.Done, want) {
 		t.Errorf("it would do %v, want %v", r.report.Done, want)
 	}

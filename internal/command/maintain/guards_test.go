@@ -34,14 +34,14 @@ func simulate(t *testing.T, name string, voters int, test func(*simulation)) {
 		synctest.Test(t, func(t *testing.T) {
 			w := hosttest.New(t, voters)
 			r := &Run{Host: w.Host, Unit: w.Unit, Hashes: HashesNo}
-			r.look = func() (joiner.Observation, error) { return w.Host.Observe(t.Context()) }
+			r.observation = func() (joiner.Observation, error) { return w.Host.Observe(t.Context()) }
 			test(&simulation{t, w, r})
 		})
 	})
 }
 
-// effect is what a chore must do to the cluster and to systemd, how many actions it must report, and
-// how it must end.
+// effect is what a task must do to the cluster and to systemd, how many actions it must report, and its expected
+// result.
 type effect struct {
 	events  string
 	actions int
@@ -92,7 +92,7 @@ func TestTimerRestartsEtcdAtItsAddress(t *testing.T) {
 }
 
 // A host with a copy of a member's data would otherwise act in the name of that member.
-func TestHostWithACopyDoesNoChore(t *testing.T) {
+func TestHostWithACopyRunsNoTask(t *testing.T) {
 	simulate(t, "a clone", 3, func(s *simulation) {
 		s.Disk.Running, s.Disk.MemberRemote = false, true
 		s.run.Hashes, s.run.Defrag = HashesNow, &joiner.Defrag{Now: true}
@@ -172,7 +172,7 @@ func TestWhenAMemberIsDefragmented(t *testing.T) {
 	}
 }
 
-// etcd goes on when the request is canceled, so the other members must not pause yet.
+// etcd keeps defragmenting when the request is canceled, so the other members must not pause yet.
 func TestInterruptedDefragmentationKeepsTheLock(t *testing.T) {
 	simulate(t, "interrupted", 3, func(s *simulation) {
 		ctx, interrupt := context.WithCancel(s.Context())
@@ -206,7 +206,7 @@ func TestCertificatesAreWrittenOnlyWhenDue(t *testing.T) {
 	renew := func(dryRun bool) (reported, written bool, err error) {
 		r := newRun()
 		r.DryRun, r.Host.Settings.Certs = dryRun, certs
-		r.look = func() (joiner.Observation, error) { return joiner.Observation{}, errors.New("etcd is down") }
+		r.observation = func() (joiner.Observation, error) { return joiner.Observation{}, errors.New("etcd is down") }
 		err = renewCertificates(t.Context(), r)
 		return len(r.report.Done) > 0, certs.Dir.Certificate(membercerts.MemberFile) != nil, err
 	}

@@ -33,8 +33,8 @@ func CheckHashes(when string) error {
 	return nil
 }
 
-// LastComparison returns what dir has about a cluster. A record that cannot be read counts as none:
-// the next run compares again.
+// LastComparison returns the last comparison of a cluster that is recorded in dir. An unreadable record is ignored,
+// so that the next run compares again.
 func LastComparison(dir statedir.Comparisons, cluster joiner.ID) (c Comparison) {
 	if err := json.Unmarshal(dir.Read(cluster), &c); err != nil {
 		return Comparison{}
@@ -53,7 +53,7 @@ func (c Comparison) save(dir statedir.Comparisons, cluster joiner.ID) error {
 	return nil
 }
 
-// hashAPI is the part of etcdapi.API that compares the hashes of the members under an intent.
+// hashAPI is the part of etcdapi.API that is needed to compare the members' hashes under the membership lock.
 type hashAPI interface {
 	Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
 	Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) error
@@ -63,13 +63,14 @@ type hashAPI interface {
 	RecordComparison(ctx context.Context, cluster joiner.ID, record []byte) error
 }
 
-// comparer carries out a comparison that is due.
+// comparer executes a comparison that is due.
 type comparer struct {
 	*Run
 	api hashAPI
 }
 
-// KnownComparison returns the last result that this host or, by the record in the cluster, another one has.
+// KnownComparison returns the result of the last comparison, whether this host made it, or another host recorded it
+// in the cluster.
 func KnownComparison(ctx context.Context, h *host.Host, o joiner.Observation) Comparison {
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
 	own := LastComparison(statedir.ComparisonsOf(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID))
@@ -79,7 +80,7 @@ func KnownComparison(ctx context.Context, h *host.Host, o joiner.Observation) Co
 	return withRecord(ctx, h.API, s.Cluster, own)
 }
 
-// withRecord adds what the cluster has recorded. A record that cannot be read counts as none.
+// withRecord merges the cluster's record into this host's own result. An unreadable record is ignored.
 func withRecord(ctx context.Context, api hashAPI, c joiner.Cluster, own Comparison) Comparison {
 	var record Comparison
 	if b, err := api.LastComparison(ctx, c.ID); err == nil && json.Unmarshal(b, &record) == nil {
@@ -88,20 +89,21 @@ func withRecord(ctx context.Context, api hashAPI, c joiner.Cluster, own Comparis
 	return own.among(c.Members)
 }
 
-// compareHashes fails in every run for as long as a difference stands, so that the unit stays failed.
+// compareHashes compares the hashes of the members' data, if that is due. While a known difference remains, it fails
+// in every run, so that the unit stays in the failed state.
 func compareHashes(ctx context.Context, r *Run) error {
 	if r.Hashes == HashesNo {
 		return nil
 	}
 	h, forced := r.Host, r.Hashes == HashesNow
-	o, err := r.look()
+	o, err := r.observation()
 	if err != nil && forced {
 		return exit.Refused(err)
 	}
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
 	dir, cluster := statedir.ComparisonsOf(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
 	known := KnownComparison(ctx, h, o)
-	scheduled := dir != "" && s.Self != 0 && known.due(time.Now()) // a host without a history cannot tell when it is due
+	scheduled := dir != "" && s.Self != 0 && known.due(time.Now()) // without a history directory, a host cannot know when it is due
 	unreached := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })
 	var failed error
 	nothingToCompare := s.Cluster.API == "v2" || s.Voters < 2
@@ -116,7 +118,7 @@ func compareHashes(ctx context.Context, r *Run) error {
 	case r.DryRun:
 		r.Did("compare the hashes of the members")
 	default:
-		known, failed = comparer{r, h.API}.compareUnderIntent(ctx, s, known)
+		known, failed = comparer{r, h.API}.compareLocked(ctx, s, known)
 	}
 	if !r.DryRun && !known.Tried.IsZero() {
 		failed = cmp.Or(known.save(dir, cluster), failed)
@@ -124,13 +126,14 @@ func compareHashes(ctx context.Context, r *Run) error {
 	return cmp.Or(known.failure(), failed)
 }
 
-// compareUnderIntent holds the intent meanwhile, so that no other host compares, defragments, stops its
-// etcd or changes the membership. A cluster that takes no writes is compared without one, on request.
-func (r comparer) compareUnderIntent(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
+// compareLocked compares the hashes while it holds the membership lock, so that no other host compares, defragments,
+// stops its etcd or changes the membership. If the cluster accepts no writes, it compares without the lock, but only
+// for --hashes=now.
+func (r comparer) compareLocked(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
 	h, c, forced := r.Host, s.Cluster, r.Hashes == HashesNow
 	p := h.Settings.Policy
 	intent := joiner.Intent{Name: cmp.Or(p.OwnName, p.Name), PeerURLs: p.PeerURLs, Purpose: joiner.ToCompare, Run: rand.Text()}
-	if c.Intent != nil { // it is fulfilled or abandoned
+	if c.Intent != nil { // that lock's change is complete or abandoned
 		intent.Revision = c.Intent.Revision
 	}
 	err := r.api.Claim(ctx, c.ID, &intent)
@@ -142,14 +145,14 @@ func (r comparer) compareUnderIntent(ctx context.Context, s joiner.Status, known
 	case intent.Lease == 0:
 		return r.compare(ctx, s, known)
 	}
-	stop := r.renewIntent(ctx, c.ID, intent)
+	stop := r.renewLock(ctx, c.ID, intent)
 	defer func() {
 		stop()
 		if err := r.api.Release(context.WithoutCancel(ctx), c.ID, intent); err != nil {
 			h.Reporter.Log.Warnf("%v: it expires within %s", err, joiner.IntentTime)
 		}
 	}()
-	known = withRecord(ctx, r.api, c, known) // another host may have finished since
+	known = withRecord(ctx, r.api, c, known) // another host may have finished a comparison in the meantime
 	if !forced && !known.due(time.Now()) {
 		return known, nil
 	}
@@ -166,9 +169,9 @@ func (r comparer) compareUnderIntent(ctx context.Context, s joiner.Status, known
 	return next, failed
 }
 
-// renewIntent renews the intent in the background, until stop is called. Unlike watchTurn it probes no
-// member: a probe that gets no answer closes the connection on which that member is to send its hash.
-func (r comparer) renewIntent(ctx context.Context, cluster joiner.ID, intent joiner.Intent) (stop func()) {
+// renewLock renews the membership lock in the background, until stop is called. Unlike keepLock, it probes no member,
+// because an unanswered probe closes the connection on which that member will send its hash.
+func (r comparer) renewLock(ctx context.Context, cluster joiner.ID, intent joiner.Intent) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var renewer sync.WaitGroup
 	renewer.Go(func() {
@@ -185,9 +188,9 @@ func (r comparer) renewIntent(ctx context.Context, cluster joiner.ID, intent joi
 	return func() { cancel(); renewer.Wait() }
 }
 
-// compare returns what to remember, and an error unless all voters were compared.
+// compare returns the comparison to store. It also returns an error unless all voters were compared.
 func (r comparer) compare(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
-	copies, err := r.steadyCopies(ctx, s)
+	copies, err := r.confirmedHashes(ctx, s)
 	next := known.after(copies, time.Now().UTC())
 	if err != nil {
 		return next, exit.NotNow(err)
@@ -205,10 +208,10 @@ func (r comparer) compare(ctx context.Context, s joiner.Status, known Comparison
 	return next, nil
 }
 
-// steadyCopies asks again after a compaction between two turns, and to confirm a difference: a member that
-// is still deleting after a compaction can have another hash for a moment. It does not ask again
-// after a member has failed.
-func (r comparer) steadyCopies(ctx context.Context, s joiner.Status) (etcdapi.Copies, error) {
+// confirmedHashes asks the members for their hashes. It asks again if a compaction happened between two members'
+// answers. It also asks again to confirm a difference, because a member that is still deleting keys after a
+// compaction can briefly have a different hash. It does not ask again if a member has failed to answer.
+func (r comparer) confirmedHashes(ctx context.Context, s joiner.Status) (etcdapi.Copies, error) {
 	ask := r.api.CopiesOfFollowers
 	if len(s.Alarms()) > 0 { // the next leader may be the one with wrong data
 		ask = r.api.Copies
@@ -237,7 +240,7 @@ func (r comparer) steadyCopies(ctx context.Context, s joiner.Status) (etcdapi.Co
 	}
 }
 
-// failure returns nil if no difference stands.
+// failure returns an error that describes the known difference, or nil if there is none.
 func (c Comparison) failure() error {
 	if len(c.Differing) == 0 {
 		return nil

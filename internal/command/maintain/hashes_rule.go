@@ -12,18 +12,18 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Comparison is what is known of the hashes of a cluster. It is a stored format, on each host and in
-// the cluster.
+// Comparison is the result of comparing the hashes of a cluster's members. It is stored on each host and in the
+// cluster, so its format must stay compatible.
 type Comparison struct {
 	Tried    time.Time `json:"tried"`
 	Compared time.Time `json:"compared,omitzero"` // the last attempt that had a result
 	Revision int64     `json:"revision,omitempty"`
-	// Differing are the members whose hash is not that of most others.
+	// Differing are the members whose hash differs from that of the majority.
 	Differing []Suspect `json:"differing,omitempty"`
-	// Tied reports that no hash has a majority, so that Differing has all members.
+	// Tied is true if no hash has a majority. Differing then lists all members.
 	Tied bool `json:"tied,omitempty"`
-	// Recorded is Tried of the record that this host last saw in the cluster. Adopted is when this host
-	// took the result over from another one, or zero. Both are stored only on the host.
+	// Recorded is the value of Tried in the cluster's record when this host last read it. Adopted is when this host
+	// copied the result from another host, or zero. Both are stored only on the host.
 	Recorded time.Time `json:"recorded,omitzero"`
 	Adopted  time.Time `json:"adopted,omitzero"`
 }
@@ -42,8 +42,8 @@ func (c Comparison) Suspects() (members []joiner.Member) {
 	return members
 }
 
-// due reports whether to compare again: after a day, or after an hour if the last attempt found a
-// difference or had no result. A time in the future comes from a wrong clock.
+// due reports whether it is time to compare again. That is after a day, or after an hour if the last attempt found a
+// difference or had no result. A last attempt in the future is due to a wrong clock, and is ignored.
 func (c Comparison) due(now time.Time) bool {
 	every := 24 * time.Hour
 	if len(c.Differing) > 0 || !c.Compared.Equal(c.Tried) {
@@ -53,14 +53,14 @@ func (c Comparison) due(now time.Time) bool {
 	return now.Sub(since) >= every || now.Before(since)
 }
 
-// shared returns the record for the cluster.
+// shared returns the form that is stored in the cluster.
 func (c Comparison) shared() Comparison {
 	c.Recorded, c.Adopted = time.Time{}, time.Time{}
 	return c
 }
 
-// adopt takes over a record that this host has not seen before. Its times are those of another host's
-// clock, so they only identify it.
+// adopt returns the cluster's record in place of c, if this host has not seen that record before. The record's times
+// come from another host's clock, so they serve only to identify it.
 func (c Comparison) adopt(record Comparison, now time.Time) Comparison {
 	if record.Tried.IsZero() || record.Tried.Equal(c.Recorded) {
 		return c
@@ -69,8 +69,8 @@ func (c Comparison) adopt(record Comparison, now time.Time) Comparison {
 	return record
 }
 
-// among keeps the suspects that are still voters, under the names in the member list. The only voter
-// differs from nobody.
+// among keeps only the suspects that are still voters, and updates their names from the member list. If there is only
+// one voter, it is not a suspect, because there is no member that it could differ from.
 func (c Comparison) among(members []joiner.Member) Comparison {
 	suspects, voters := c.Differing, votersOf(members)
 	c.Differing = nil
@@ -86,8 +86,9 @@ func votersOf(members []joiner.Member) []joiner.Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m joiner.Member) bool { return m.Learner })
 }
 
-// whyNotCompare returns why no member may pause for a hash now, or "". The cluster has a quorum. On request
-// it is also compared if it has two voters, or cannot record an intent.
+// whyNotCompare returns why it is unsafe for a member to pause and compute a hash now, or "" if it is safe. The
+// cluster must have a quorum. If forced, the hashes are compared even in a cluster that has two voters, or that
+// cannot store the membership lock.
 func whyNotCompare(s joiner.Status, forced bool) string {
 	c := s.Cluster
 	for _, m := range votersOf(c.Members) {
@@ -112,8 +113,8 @@ func whyNotCompare(s joiner.Status, forced bool) string {
 	return c.NoIntent
 }
 
-// judge compares the hashes that can be compared, and returns whose those are. Fewer than two
-// are no result. Members that are short of the revision count as having one hash of their own.
+// judge compares the hashes that are comparable, and returns the IDs of their members. Fewer than two hashes give no
+// result. Members that have not reached the revision are treated as sharing one special hash.
 func judge(copies etcdapi.Copies, now time.Time) (c Comparison, compared []joiner.ID) {
 	c = Comparison{Tried: now, Compared: now, Revision: copies.Revision}
 	var hashed, short []etcdapi.Copy
@@ -132,7 +133,9 @@ func judge(copies etcdapi.Copies, now time.Time) (c Comparison, compared []joine
 		}
 		return int64(c.Hash)
 	}
-	alike := append(largestGroup(hashed, func(c etcdapi.Copy) int64 { return c.Compacted }), short...) // a hash covers the history since then
+	// A hash covers the history since the last compaction, so only hashes with the same compaction revision are
+	// comparable.
+	alike := append(largestGroup(hashed, func(c etcdapi.Copy) int64 { return c.Compacted }), short...)
 	most := largestGroup(alike, content)
 	c.Tied = len(most) < len(alike) && 2*len(most) <= len(alike)
 	for _, one := range alike {
@@ -170,8 +173,9 @@ func notCompared(copies etcdapi.Copies) error {
 	return errors.Join(reasons...)
 }
 
-// after returns what to remember after a new attempt. It has a result if all voters were compared, or if
-// it has found a difference. A suspect is cleared by an equal hash or by its removal, not by being down.
+// after returns the comparison to store after a new attempt. An attempt has a result if it compared all voters, or
+// found a difference. A suspect is cleared when its hash is equal or it is removed from the cluster, but not because
+// it is down.
 func (c Comparison) after(copies etcdapi.Copies, now time.Time) Comparison {
 	next, compared := judge(copies, now)
 	complete := len(compared) > 0 && notCompared(copies) == nil

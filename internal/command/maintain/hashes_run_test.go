@@ -18,7 +18,7 @@ type hashedCluster struct {
 	*fakeCluster
 	rounds   []string
 	takes    time.Duration // for each round
-	occupied bool          // another host has the intent
+	occupied bool          // another host has the membership lock
 	stored   []byte
 }
 
@@ -62,7 +62,7 @@ func (c *hashedCluster) RecordComparison(context.Context, joiner.ID, []byte) err
 	return nil
 }
 
-func TestCompareUnderIntent(t *testing.T) {
+func TestCompareLocked(t *testing.T) {
 	for name, want := range map[string]struct {
 		change     func(*hashedCluster)
 		rounds     string
@@ -96,7 +96,7 @@ func TestCompareUnderIntent(t *testing.T) {
 				if want.change != nil {
 					want.change(c)
 				}
-				result, err := comparer{newRun(), c}.compareUnderIntent(t.Context(), joiner.Status{Quorum: true, Cluster: c.Cluster}, Comparison{})
+				result, err := comparer{newRun(), c}.compareLocked(t.Context(), joiner.Status{Quorum: true, Cluster: c.Cluster}, Comparison{})
 				wantError(t, err, want.err)
 				c.wantCalls(t, want.calls)
 				if len(result.Differing) != want.differing {

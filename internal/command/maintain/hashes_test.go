@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// copiesOf has a member for each letter, which is its hash. A capital has compacted further,
-// - is down, and < is short of the revision.
+// copiesOf returns one member for each letter, which is its hash. A capital letter is a member that has compacted
+// further, - is one that is down, and < is one that has not reached the revision.
 func copiesOf(hashes string) (c etcdapi.Copies) {
 	for i, hash := range hashes {
 		one := etcdapi.Copy{Member: joiner.ID(i + 1), Hash: uint32(hash)}
@@ -63,7 +63,7 @@ func TestStoredComparison(t *testing.T) {
 	}
 }
 
-// A host takes each record over once, and counts the day by its own clock.
+// A host adopts each record once, and measures the day until the next comparison by its own clock.
 func TestAdoptedComparison(t *testing.T) {
 	now := time.Now()
 	for _, skew := range []time.Duration{0, 100 * time.Hour, -100 * time.Hour} {

@@ -12,7 +12,7 @@ import (
 
 // promoteLearner promotes this host's learner if promote has failed, or was never run.
 func promoteLearner(ctx context.Context, r *Run) error {
-	o, err := r.look()
+	o, err := r.observation()
 	if err != nil {
 		return nil
 	}
@@ -27,7 +27,7 @@ func promoteLearner(ctx context.Context, r *Run) error {
 		}
 	}
 	switch {
-	case plan.Reason == joiner.PromoteFull: // a learner beside a full cluster may be meant to stay one
+	case plan.Reason == joiner.PromoteFull: // in a full cluster, a learner may be meant to stay a learner
 		return nil
 	case plan.Step == joiner.StepDone, r.DryRun && plan.Step.Changes():
 		r.Did("promote the learner %q to a voter", m.Name)
@@ -47,8 +47,7 @@ func isBlocked(plan joiner.Plan) bool {
 	return plan.Step == joiner.StepWait || plan.Step == joiner.StepRefuse
 }
 
-// promoteRuns reports whether the unit of promote is at work. Two runs on one host would share the
-// membership-change lock.
+// promoteRuns reports whether the unit of promote is running. Two runs on one host would share the membership lock.
 func (r *Run) promoteRuns(ctx context.Context) bool {
 	if r.Unit.Manager == nil {
 		return false

@@ -29,7 +29,7 @@ func TestPromotionIsDue(t *testing.T) {
 			p := joiner.Policy{Name: "n3", PeerURLs: c.Members[2].PeerURLs, Size: 3, Strategy: joiner.Replace, DeadAfter: joiner.Duration(time.Minute)}
 			tc.change(c, &p)
 			r.Host.Settings.Policy, r.DryRun, r.Unit = p, true, &etcdunit.Target{}
-			r.look = func() (joiner.Observation, error) { return c.Observe(t.Context()) }
+			r.observation = func() (joiner.Observation, error) { return c.Observe(t.Context()) }
 			wantError(t, promoteLearner(t.Context(), r), tc.err)
 			if due := len(r.report.Done) > 0; due != tc.due {
 				t.Errorf("it would do %v", r.report.Done)

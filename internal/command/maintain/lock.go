@@ -12,8 +12,8 @@ import (
 
 // releaseStaleLock releases the restart lock of a process on this host that was killed before it stopped etcd.
 func releaseStaleLock(ctx context.Context, r *Run) error {
-	o, err := r.look()
-	if err != nil || r.Unit.Manager == nil { // other chores report the error
+	o, err := r.observation()
+	if err != nil || r.Unit.Manager == nil { // other tasks report the error
 		return nil
 	}
 	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
@@ -27,7 +27,7 @@ func releaseStaleLock(ctx context.Context, r *Run) error {
 		return err
 	}
 	if !r.DryRun {
-		// This deletes only the revision that was observed, and so no lock that was taken since.
+		// This deletes only the observed revision of the key, so it cannot delete a lock that was taken since.
 		if err := r.Host.API.Release(ctx, s.Cluster.ID, lock); err != nil {
 			return exit.NotNow(err)
 		}
@@ -36,8 +36,8 @@ func releaseStaleLock(ctx context.Context, r *Run) error {
 	return nil
 }
 
-// orphanedLock returns the restart lock if a process on this host has taken it, and no longer exists.
-// The lock of the command hold names no process, so it is never orphaned.
+// orphanedLock returns the restart lock if it was taken by a process on this host that has since exited. A lock from
+// the command hold names no process, so it is never orphaned.
 func orphanedLock(s joiner.Status, exists func(pid int) bool) (lock joiner.Intent, orphaned bool) {
 	if !s.Quorum || s.Cluster.Hold == nil || s.Cluster.NoIntent != "" {
 		return lock, false
@@ -48,8 +48,8 @@ func orphanedLock(s joiner.Status, exists func(pid int) bool) (lock joiner.Inten
 	return lock, ofLocalProcess && !exists(lock.PID)
 }
 
-// keepsRunning reports whether systemd is not about to stop the unit. An etcd that is stopping needs its
-// lock, and its next start releases it.
+// keepsRunning reports whether the unit is running and systemd is not about to stop it. An etcd that is stopping
+// needs its lock, and its next start releases the lock.
 func keepsRunning(unit generator.State) bool { return unit.Active == "active" && !unit.Queued }
 
 func processExists(pid int) bool { return !errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) }

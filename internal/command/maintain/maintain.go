@@ -1,5 +1,8 @@
-// Package maintain does the upkeep of this host's member. Each chore first checks whether it is due,
-// which it rarely is.
+// Package maintain implements the command maintain, which a systemd timer runs once a minute on each host. It goes
+// through a fixed list of maintenance tasks for this host's member, such as renewing certificates, defragmenting, and
+// taking part in a rolling operation. Each task first checks whether it has anything to do, and usually it has not.
+//
+// The package also implements maintain --nospace, with which an operator frees a cluster that has reached its quota.
 package maintain
 
 import (
@@ -16,71 +19,71 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// chore is one kind of upkeep. It reports what it does by Run.Did, and changes nothing in a dry run.
-type chore struct {
+// task is one kind of maintenance. It reports each action with Run.Did, and changes nothing in a dry run.
+type task struct {
 	name string
 	do   func(context.Context, *Run) error
 }
 
-// chores run in this order. The failure of one does not keep the next from running.
-var chores = []chore{
-	{"rotation", followRotation},
+// tasks run in this sequence. If one fails, the following ones still run.
+var tasks = []task{
+	{"rotation", chooseSecret},
 	{"certificates", renewCertificates},
 	{"data", checkData}, // on a host with a copy of a member's data, the run ends here
-	{"vitals", recordVitals},
-	{"lock", releaseStaleLock}, // before those that wait for the restart lock
+	{"vitals", recordSample},
+	{"lock", releaseStaleLock}, // before the tasks that wait for the restart lock
 	{"auth", switchAuthOn},
 	{"size", signSize},
 	{"succession", signSuccession},
-	{"silence", recordSilence},
-	{"learner", promoteLearner}, // after silence, whose record shows that the member to replace is dead
-	{"group", followGroup},
-	{"note", publishNote},
+	{"silence", recordUnreachable},
+	{"learner", promoteLearner}, // after "silence", which records that the member to replace is unreachable
+	{"group", maintainGroup},
+	{"note", publishHostInfo},
 	{"readiness", publishReadiness},
 	{"endpoints", writeEndpoints},
 	{"hashes", compareHashes},
 	{"defrag", defragment},
-	{"snapshot", startSnapshot},  // after defrag, which would wait for it
-	{"address", returnToAddress}, // after those that need etcd, because it restarts it
-	{"order", followOrders},      // last, because it stays
+	{"snapshot", startSnapshot},     // after "defrag", which would otherwise wait for the snapshot
+	{"address", returnToAddress},    // after the tasks that need etcd, because it restarts etcd
+	{"order", joinRollingOperation}, // last, because it runs until the operation is over
 }
 
 // observer makes a new observation, as host.Host.Observe does.
 type observer func(context.Context) (joiner.Observation, error)
 
-// Run is one run of all chores.
+// Run is one run of all maintenance tasks.
 type Run struct {
 	Host   *host.Host
 	DryRun bool
-	Defrag *joiner.Defrag // nil switches the defragmentation off
-	Hashes string         // when to compare them
-	// Endpoints is the file to keep current, if it has a path.
+	Defrag *joiner.Defrag // nil disables defragmentation
+	Hashes string         // the value of --hashes
+	// Endpoints is the file to keep up to date. It is ignored if its path is empty.
 	Endpoints endpoints.File
-	// Unit runs etcd. It is the zero value if etcd has none.
+	// Unit is the systemd unit that runs etcd. It is the zero value if there is none.
 	Unit *etcdunit.Target
-	// Version is that of elastic-etcd.
+	// Version is the version of elastic-etcd.
 	Version string
-	// Open is rolloutexec.Follower.Open. Without it, no order is followed.
+	// Open is passed on as rolloutexec.Follower.Open. If it is nil, the run takes no part in rolling operations.
 	Open func(context.Context) (rolloutexec.Fresh, error)
 
 	report  Report
-	chore   string // the one that runs
-	hasCopy bool   // see checkData
-	// look returns the observation that all chores share. Its first call makes it.
-	look func() (joiner.Observation, error)
+	task    string // the name of the task that is running
+	hasCopy bool   // this host has a copy of another member's data; see checkData
+	// observation returns the observation that all tasks share. The first call observes the cluster.
+	observation func() (joiner.Observation, error)
 }
 
-// All runs the chores. The error has the exit code of the worst failure.
+// All runs all tasks. If several fail, the error has the exit status of the first failure that is not temporary.
 func (r *Run) All(ctx context.Context) (Report, error) {
 	r.report = Report{DryRun: r.DryRun, Done: []Action{}}
-	r.look = sync.OnceValues(func() (joiner.Observation, error) { return r.Host.Observe(ctx) })
+	r.observation = sync.OnceValues(func() (joiner.Observation, error) { return r.Host.Observe(ctx) })
 	var failures []error
 	code := joiner.ExitNotNow
-	for _, c := range chores {
-		if r.hasCopy { // the other chores would act in the name of the original
+	for _, c := range tasks {
+		if r.hasCopy { // the other tasks would act in the name of the original member
 			break
 		}
-		r.chore = c.name
+		r.task = c.name
 		err := c.do(ctx, r)
 		if err == nil {
 			continue
@@ -99,8 +102,8 @@ func (r *Run) All(ctx context.Context) (Report, error) {
 	return r.report, nil
 }
 
-// Did records what a chore has done, or would do in a dry run. The text begins with a verb, as in
-// "renew member.pem".
+// Did records an action that a task has taken, or would take in a dry run. The text begins with a verb, as in "renew
+// member.pem".
 func (r *Run) Did(format string, args ...any) {
-	r.report.Done = append(r.report.Done, Action{r.chore, fmt.Sprintf(format, args...)})
+	r.report.Done = append(r.report.Done, Action{r.task, fmt.Sprintf(format, args...)})
 }

@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	// turnTime bounds the compaction and the defragmentation of one member.
-	turnTime = 30 * time.Minute
-	// surveyTime bounds the search for the largest prefixes.
-	surveyTime = 2 * time.Minute
+	// memberTimeout limits the compaction of one member, and also its defragmentation.
+	memberTimeout = 30 * time.Minute
+	// prefixScanTimeout limits the search for the largest prefixes.
+	prefixScanTimeout = 2 * time.Minute
 )
 
-// rescueAPI is the part of etcdapi.API that frees the space of a cluster.
+// rescueAPI is the part of etcdapi.API that is needed to free the space of a cluster.
 type rescueAPI interface {
 	WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member
 	Revision(ctx context.Context, cluster joiner.ID) (int64, error)
@@ -36,18 +36,19 @@ type rescueAPI interface {
 	ClearNoSpace(ctx context.Context, cluster joiner.ID) error
 }
 
-// rescuer carries out the plan of planRescue.
+// rescuer executes the plan from planRescue.
 type rescuer struct {
 	*Run
 	api     rescueAPI
 	observe observer
 }
 
-// NoSpace makes a full cluster take writes again. The timer never does that, because it drops the
-// history that watchers may need, and cannot take the hold under the alarm. With assumeRoom, the
-// operator has checked the disks of the other hosts.
+// NoSpace makes a full cluster accept writes again: it compacts, defragments each member, and clears the alarm
+// NOSPACE. The timer never does this, because compaction discards history that watchers may need, and because the
+// defragmentation lock cannot be taken during the alarm. assumeRoom says that the operator has checked the free space
+// on the other hosts.
 func (r *Run) NoSpace(ctx context.Context, assumeRoom bool) (Report, error) {
-	r.report, r.chore = Report{DryRun: r.DryRun, Done: []Action{}}, "nospace"
+	r.report, r.task = Report{DryRun: r.DryRun, Done: []Action{}}, "nospace"
 	err := rescuer{r, r.Host.API, r.Host.Observe}.freeSpace(ctx, assumeRoom)
 	_, classified := errors.AsType[*exit.Error](err)
 	switch {
@@ -70,7 +71,7 @@ func (r rescuer) freeSpace(ctx context.Context, assumeRoom bool) error {
 	if err != nil {
 		return err
 	}
-	if len(plan.turns) == 0 {
+	if len(plan.members) == 0 {
 		log.Infof("cluster %s has no alarm NOSPACE, and no member is known to be at %d%% of its quota", s.Cluster.ID, fullPercent)
 		return nil
 	}
@@ -81,27 +82,27 @@ func (r rescuer) freeSpace(ctx context.Context, assumeRoom bool) error {
 	if err != nil {
 		return err
 	}
-	if err := room.lacks(0, "a compaction"); err != nil {
+	if err := room.requireRoom(0, "a compaction"); err != nil {
 		return err
 	}
-	if err := r.compactAll(ctx, s.Cluster.ID, plan.turns); err != nil {
+	if err := r.compactAll(ctx, s.Cluster.ID, plan.members); err != nil {
 		return err
 	}
 	if s, err = r.statusOf(ctx, s.Cluster.ID); err != nil { // the compaction has changed the sizes
 		return err
 	}
 	var last joiner.Member
-	turns := slices.DeleteFunc(plan.turns, func(m joiner.Member) bool { return !room.mayDefragment(m) })
-	for i, m := range turns {
+	members := slices.DeleteFunc(plan.members, func(m joiner.Member) bool { return !room.mayDefragment(m) })
+	for i, m := range members {
 		if err := r.checkRoom(s, m); err != nil {
 			return err
 		}
-		if s, err = r.takeTurn(ctx, s, m, fmt.Sprintf("%d of %d", i+1, len(turns))); err != nil {
+		if s, err = r.defragmentMember(ctx, s, m, fmt.Sprintf("%d of %d", i+1, len(members))); err != nil {
 			return err
 		}
 		last = memberIn(s.Cluster, m.ID)
 	}
-	if percent, _ := last.Details.QuotaPercent(); percent >= fullPercent && !r.DryRun { // no other turn would help
+	if percent, _ := last.Details.QuotaPercent(); percent >= fullPercent && !r.DryRun { // defragmenting other members would not help
 		return exit.Refused(r.stillFull(ctx, s.Cluster.ID, []joiner.Member{last}))
 	}
 	if err := room.leftToTheirHosts(s.Cluster, last.Details.DBSize); err != nil {
@@ -110,24 +111,24 @@ func (r rescuer) freeSpace(ctx context.Context, assumeRoom bool) error {
 	return r.clearAlarm(ctx, s)
 }
 
-// readDisks measures the disk of this host's member, if it has one.
+// readDisks measures the free disk space of this host's member, if this host runs one.
 func (r rescuer) readDisks(s joiner.Status, assumeRoom bool) (disks, error) {
 	o := r.Host.Last
 	if s.Data != joiner.OwnMember || !o.Disk.Running {
 		return disks{assumed: assumeRoom}, nil
 	}
-	o, err := measured{r.Host}.withFreeSpace(o)
+	o, err := hostWithFreeSpace{r.Host}.withFreeSpace(o)
 	return disks{own: s.Self, free: o.Disk.Free, assumed: assumeRoom}, err
 }
 
-// checkRoom refuses the turn of this host's member on a full disk. A dry run has not compacted, so
-// it cannot know the size of the copy, and only warns.
+// checkRoom refuses to defragment this host's member if its disk is too full. A dry run has not compacted, so it
+// cannot know the size of the new database file, and only warns.
 func (r rescuer) checkRoom(s joiner.Status, m joiner.Member) error {
 	room, err := r.readDisks(s, false)
 	if err != nil || m.ID != room.own {
 		return err
 	}
-	err = room.lacksCopy(s.Cluster)
+	err = room.requireRoomForCopy(s.Cluster)
 	if err != nil && r.DryRun {
 		r.Host.Reporter.Log.Warnf("unless the compaction frees enough: %v", err)
 		return nil
@@ -135,7 +136,7 @@ func (r rescuer) checkRoom(s joiner.Status, m joiner.Member) error {
 	return err
 }
 
-// statusWithQuotas observes anew, and fails without a quorum.
+// statusWithQuotas observes the cluster, and adds each member's quota. It fails if there is no quorum.
 func (r rescuer) statusWithQuotas(ctx context.Context) (joiner.Status, error) {
 	h := r.Host
 	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, r.observe)
@@ -159,7 +160,7 @@ func (r rescuer) compactAll(ctx context.Context, cluster joiner.ID, members []jo
 	if !r.DryRun {
 		r.Host.Reporter.Log.Infof("compacting cluster %s to revision %d", cluster, revision)
 		for _, m := range members {
-			limited, cancel := context.WithTimeout(ctx, turnTime)
+			limited, cancel := context.WithTimeout(ctx, memberTimeout)
 			err := r.api.Compact(limited, cluster, m, revision)
 			cancel()
 			if err != nil {
@@ -171,12 +172,12 @@ func (r rescuer) compactAll(ctx context.Context, cluster joiner.ID, members []jo
 	return nil
 }
 
-// takeTurn defragments one member, and returns the status after that.
-func (r rescuer) takeTurn(ctx context.Context, s joiner.Status, m joiner.Member, turn string) (joiner.Status, error) {
+// defragmentMember defragments one member, and returns the status of the cluster afterwards.
+func (r rescuer) defragmentMember(ctx context.Context, s joiner.Status, m joiner.Member, position string) (joiner.Status, error) {
 	if err := mayRescue(s, slices.Contains(s.Alarms(), joiner.AlarmNoSpace)); err != nil {
 		return s, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, turnTime)
+	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	if next, found := nextLeader(s, m); found {
 		if !r.DryRun {
@@ -187,10 +188,10 @@ func (r rescuer) takeTurn(ctx context.Context, s joiner.Status, m joiner.Member,
 		r.Did("hand the leadership to %s", nameOf(next))
 	}
 	if r.DryRun {
-		r.Did("defragment %s: %s", nameOf(m), fillOf(m))
+		r.Did("defragment %s: %s", nameOf(m), describeSize(m))
 		return s, nil
 	}
-	r.Host.Reporter.Log.Infof("defragmenting %s, %s: %s", nameOf(m), turn, fillOf(m))
+	r.Host.Reporter.Log.Infof("defragmenting %s, %s: %s", nameOf(m), position, describeSize(m))
 	err := r.api.Defragment(ctx, s.Cluster.ID, m)
 	switch {
 	case err != nil && strings.Contains(err.Error(), syscall.ENOSPC.Error()): // etcd sends only the text
@@ -201,7 +202,7 @@ func (r rescuer) takeTurn(ctx context.Context, s joiner.Status, m joiner.Member,
 	after, err := r.awaitServing(ctx, s.Cluster.ID, m)
 	for _, now := range after.Cluster.Members {
 		if now.ID == m.ID {
-			r.Did("defragment %s: from %s to %s", nameOf(m), format.Bytes(m.Details.DBSize), fillOf(now))
+			r.Did("defragment %s: from %s to %s", nameOf(m), format.Bytes(m.Details.DBSize), describeSize(now))
 		}
 	}
 	return after, err
@@ -224,7 +225,7 @@ func (r rescuer) awaitServing(ctx context.Context, cluster joiner.ID, m joiner.M
 	return r.statusOf(ctx, cluster)
 }
 
-// statusOf is statusWithQuotas, and refuses if another cluster answers.
+// statusOf is like statusWithQuotas, but refuses to continue if a different cluster answers.
 func (r rescuer) statusOf(ctx context.Context, cluster joiner.ID) (joiner.Status, error) {
 	s, err := r.statusWithQuotas(ctx)
 	if err == nil && s.Cluster.ID != cluster {
@@ -243,7 +244,7 @@ func (r rescuer) clearAlarm(ctx context.Context, s joiner.Status) error {
 	}
 	for _, m := range s.Cluster.Members {
 		if answers(m) && m.Details.DBQuota == 0 {
-			r.Host.Reporter.Log.Warnf("%s does not report its quota: if %s is above it, the alarm returns", nameOf(m), fillOf(m))
+			r.Host.Reporter.Log.Warnf("%s does not report its quota: if %s is above it, the alarm returns", nameOf(m), describeSize(m))
 		}
 	}
 	if !slices.Contains(s.Alarms(), joiner.AlarmNoSpace) {
@@ -256,16 +257,17 @@ func (r rescuer) clearAlarm(ctx context.Context, s joiner.Status) error {
 	return nil
 }
 
-// stillFull explains why some members are full after their turn, and puts the largest prefixes into the report.
+// stillFull explains why some members are still full after their defragmentation, and adds the largest prefixes to
+// the report.
 func (r rescuer) stillFull(ctx context.Context, cluster joiner.ID, full []joiner.Member) error {
 	i := slices.IndexFunc(full, func(m joiner.Member) bool { return !m.Learner })
 	if i < 0 {
 		return fmt.Errorf("learner %s has %s, and would raise the alarm NOSPACE again: "+
-			"run elastic-etcd leave on its host, and then this command again", nameOf(full[0]), fillOf(full[0]))
+			"run elastic-etcd leave on its host, and then this command again", nameOf(full[0]), describeSize(full[0]))
 	}
 	log := r.Host.Reporter.Log
 	log.Info("looking for the largest prefixes")
-	ctx, cancel := context.WithTimeout(ctx, surveyTime)
+	ctx, cancel := context.WithTimeout(ctx, prefixScanTimeout)
 	defer cancel()
 	var all Prefix
 	if err := r.api.EachKey(ctx, cluster, all.add); err != nil {
@@ -274,5 +276,5 @@ func (r rescuer) stillFull(ctx context.Context, cluster joiner.ID, full []joiner
 	r.report.Largest = all.largest()
 	return fmt.Errorf("live keys fill the quota, so no alarm is cleared: %s still has %s; "+
 		"delete keys (etcdctl del --prefix works under the alarm), or raise etcd's --quota-backend-bytes and run elastic-etcd restart on each host; "+
-		"then run this command again", nameOf(full[i]), fillOf(full[i]))
+		"then run this command again", nameOf(full[i]), describeSize(full[i]))
 }

@@ -9,26 +9,27 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// spareRoom is what must stay free on a disk, in bytes, so that etcd can compact and commit. A full
-// cluster writes little, and etcd has allocated its next WAL file in advance.
+// spareRoom is how many bytes must stay free on a disk, so that etcd can compact and commit. It is small because a
+// full cluster writes little, and because etcd has already allocated its next WAL file.
 const spareRoom = 4 << 20
 
-// disks is what a host knows of the members' disks. etcd does not report free space, so the host
-// knows only its own disk.
+// disks is what a host knows about the free space on the members' disks. etcd does not report free space, so the host
+// knows only about its own disk.
 type disks struct {
 	own     joiner.ID // the member that runs on this host, or zero
-	free    int64     // bytes beside its database
-	assumed bool      // the operator has checked the others
+	free    int64     // free bytes on the file system of that member's database
+	assumed bool      // the operator has checked the disks of the other hosts
 }
 
-// mayDefragment reports whether m either has a disk that can be checked, or runs an etcd that survives
-// a full disk.
+// mayDefragment reports whether it is safe for this host to defragment m. It is if this host can check m's disk, if
+// the operator has checked it, or if m runs a release of etcd that survives a full disk.
 func (d disks) mayDefragment(m joiner.Member) bool {
 	return m.ID == d.own || d.assumed || m.SurvivesFailedDefrag()
 }
 
-// lacks refuses if this host's disk has no room for so many more bytes.
-func (d disks) lacks(bytes int64, what string) error {
+// requireRoom returns a refusal if this host's disk has no room for that many more bytes. what names the action that
+// needs them.
+func (d disks) requireRoom(bytes int64, what string) error {
 	if needed := bytes + spareRoom; d.own != 0 && d.free < needed {
 		return exit.Refused(fmt.Errorf("the disk of this host's member has %s free, and %s needs %s: %s", format.Bytes(d.free), what, format.Bytes(needed), freeDiskHint))
 	}
@@ -37,14 +38,15 @@ func (d disks) lacks(bytes int64, what string) error {
 
 const freeDiskHint = "free some space on that disk, but delete nothing in the data directory; then run this command again"
 
-// lacksCopy refuses if this host's disk cannot take the copy of its member's database.
-func (d disks) lacksCopy(c joiner.Cluster) error {
-	return d.lacks(memberIn(c, d.own).Details.CopySize(), "a defragmentation")
+// requireRoomForCopy returns a refusal if this host's disk has no room for the copy of the database that a
+// defragmentation writes.
+func (d disks) requireRoomForCopy(c joiner.Cluster) error {
+	return d.requireRoom(memberIn(c, d.own).Details.CopySize(), "a defragmentation")
 }
 
-// leftToTheirHosts returns an error if members that this host may not defragment still need it.
-// shrunk is the size of a database that this run has defragmented, or zero. It stands in for a quota
-// that is unknown.
+// leftToTheirHosts returns an error if some members still need a defragmentation that this host cannot safely start.
+// shrunk is the size of a database that this run has defragmented, or zero. If a member's quota is unknown, its size
+// is compared with shrunk instead.
 func (d disks) leftToTheirHosts(c joiner.Cluster, shrunk int64) error {
 	left := slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool {
 		if m.Learner || !answers(m) || d.mayDefragment(m) {
@@ -63,7 +65,7 @@ func (d disks) leftToTheirHosts(c joiner.Cluster, shrunk int64) error {
 		namesOf(left), left[0].Details.Version, format.Bytes(left[0].Details.CopySize()+spareRoom)))
 }
 
-// diskFull explains a defragmentation that has failed for lack of room.
+// diskFull explains a defragmentation that has failed because the disk is full.
 func diskFull(m joiner.Member, err error) error {
 	if !m.SurvivesFailedDefrag() {
 		return fmt.Errorf("%w: restart the etcd of %s, which crashes at its next write; %s", err, nameOf(m), freeDiskHint)

@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestDisks: member 1 runs on this host and is defragmented, and member 2 has a disk that is unknown.
+// Member 1 runs on this host and has been defragmented. The free disk space of member 2 is unknown.
 func TestDisks(t *testing.T) {
 	const mb = 1_000_000
 	for name, c := range map[string]struct {
@@ -29,7 +29,7 @@ func TestDisks(t *testing.T) {
 			{ID: 1, Details: joiner.Details{Version: "3.5.16", DBSize: 10 * mb, DBQuota: 100 * mb}},
 			{ID: 2, Details: c.other},
 		}}
-		if got := fmt.Sprintln(c.disks.lacksCopy(cluster), c.disks.leftToTheirHosts(cluster, 10*mb)); !strings.HasPrefix(got, c.want) {
+		if got := fmt.Sprintln(c.disks.requireRoomForCopy(cluster), c.disks.leftToTheirHosts(cluster, 10*mb)); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: got %swant %s", name, got, c.want)
 		}
 	}

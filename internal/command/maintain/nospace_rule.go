@@ -11,12 +11,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// fullPercent is the share of its quota from which a database would soon raise the alarm again.
+// fullPercent is the percentage of its quota at which a database counts as full, because it would soon raise the
+// alarm again.
 const fullPercent = 90
 
-// rescue is the plan of maintain --nospace. It has no turns if there is nothing to do.
+// rescue is the plan of maintain --nospace. It has no members if there is nothing to do.
 type rescue struct {
-	turns    []joiner.Member // the members to defragment, the leader last
+	members  []joiner.Member // the members to defragment, the leader last
 	warnings []string
 }
 
@@ -47,11 +48,11 @@ func planRescue(s joiner.Status) (p rescue, err error) {
 		case m.ID == s.Cluster.Leader:
 			leader = append(leader, m)
 		default:
-			p.turns = append(p.turns, m)
+			p.members = append(p.members, m)
 		}
 	}
-	p.turns = append(p.turns, leader...)
-	if len(p.turns) == 0 {
+	p.members = append(p.members, leader...)
+	if len(p.members) == 0 {
 		return p, exit.NotNow(errors.New("no voter reported its database size: see elastic-etcd status"))
 	}
 	if defect := defragRisk(s.Cluster); defect != "" {
@@ -60,11 +61,11 @@ func planRescue(s joiner.Status) (p rescue, err error) {
 	return p, nil
 }
 
-// mayRescue returns an error if no member may be defragmented now. It is checked again before each
-// turn. Under the alarm, a member that is down is no obstacle: the cluster takes no writes anyway,
-// and that member may never return.
+// mayRescue returns an error if it is unsafe to defragment any member now. It is checked again before each member.
+// During the alarm, a member that is down is no obstacle, because the cluster accepts no writes anyway, and that
+// member may never return.
 func mayRescue(s joiner.Status, alarmed bool) error {
-	behind := slices.DeleteFunc(slices.Clone(s.Cluster.Members), func(m joiner.Member) bool { return !m.Started() || follows(s, m) })
+	behind := slices.DeleteFunc(slices.Clone(s.Cluster.Members), func(m joiner.Member) bool { return !m.Started() || isCaughtUp(s, m) })
 	defect := defragRisk(s.Cluster)
 	_, held := s.Cluster.Holder()
 	hasIntent := s.Cluster.Intent != nil && s.Cluster.Intent.Left > 0
@@ -80,8 +81,9 @@ func mayRescue(s joiner.Status, alarmed bool) error {
 	return nil
 }
 
-// defragRisk describes the defect of the first voter whose defragmentation can corrupt it, or is "".
-// A member without peers receives no snapshot.
+// defragRisk describes the first voter whose release of etcd can corrupt its data if it receives a raft snapshot
+// during a defragmentation. It returns "" if there is none. A member without peers is not at risk, because it
+// receives no snapshots.
 func defragRisk(c joiner.Cluster) string {
 	for _, m := range c.Members {
 		if d, has := m.DefragDefect(); has && !m.Learner && len(c.Members) > 1 {
@@ -91,7 +93,8 @@ func defragRisk(c joiner.Cluster) string {
 	return ""
 }
 
-// nextLeader returns the voter that leads while m is defragmented, if m leads and another one can.
+// nextLeader returns the voter that should lead while m is defragmented. It returns false if m is not the leader, or
+// if no other voter can take over.
 func nextLeader(s joiner.Status, m joiner.Member) (joiner.Member, bool) {
 	if m.ID != s.Cluster.Leader {
 		return joiner.Member{}, false
@@ -99,7 +102,7 @@ func nextLeader(s joiner.Status, m joiner.Member) (joiner.Member, bool) {
 	return s.Cluster.Successor(answers)
 }
 
-// fullMembers returns those that are known to be near their quota.
+// fullMembers returns the members that are known to be near their quota.
 func fullMembers(c joiner.Cluster) []joiner.Member {
 	return slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool {
 		percent, known := m.Details.QuotaPercent()
@@ -107,8 +110,8 @@ func fullMembers(c joiner.Cluster) []joiner.Member {
 	})
 }
 
-// follows reports whether a member answers this host and is healthy.
-func follows(s joiner.Status, m joiner.Member) bool { return answers(m) && s.Takes(m) }
+// isCaughtUp reports whether a member answers this host and is healthy.
+func isCaughtUp(s joiner.Status, m joiner.Member) bool { return answers(m) && s.Takes(m) }
 
 // answers reports whether a member has returned its status on its client port.
 func answers(m joiner.Member) bool { return m.Details.DBSize > 0 }
@@ -123,8 +126,8 @@ func namesOf(members []joiner.Member) string {
 	return strings.Join(names, ", ")
 }
 
-// fillOf describes how large the database of a member is.
-func fillOf(m joiner.Member) string {
+// describeSize describes the size of a member's database, relative to its quota if that is known.
+func describeSize(m joiner.Member) string {
 	d := m.Details
 	if percent, known := d.QuotaPercent(); known {
 		return fmt.Sprintf("%s, %d%% of its quota of %s", format.Bytes(d.DBSize), percent, format.Bytes(d.DBQuota))

@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestPlanRescue changes a cluster of three full members, of which the first leads and has the alarm.
+// TestPlanRescue varies a cluster of three full members, of which the first is the leader and has the alarm.
 func TestPlanRescue(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func([]joiner.Member)
@@ -34,7 +34,7 @@ func TestPlanRescue(t *testing.T) {
 		c.change(s.Cluster.Members)
 		plan, err := planRescue(s)
 		got := "turns "
-		for _, m := range plan.turns {
+		for _, m := range plan.members {
 			got += m.ID.String()
 		}
 		if got = fmt.Sprintln(got, plan.warnings, err); !strings.Contains(got, c.want) {

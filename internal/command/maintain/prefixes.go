@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Prefix sums up the keys that begin alike.
+// Prefix sums up the keys that have a common prefix.
 type Prefix struct {
 	Prefix string   `json:"prefix"`
 	Keys   int      `json:"keys"`
@@ -24,8 +24,8 @@ const (
 	prefixesKept = 5  // on each level
 )
 
-// add counts a key. Keys must come in their order: then a prefix is complete when the next one
-// begins, and can be forgotten unless it is among the largest.
+// add counts a key. Keys must be added in sorted order. A prefix is then complete when the next one begins, and can
+// be discarded unless it is among the largest.
 func (p *Prefix) add(key string, bytes int64) {
 	key = key[:min(len(key), prefixLength)]
 	for depth := 0; ; depth++ {

@@ -8,11 +8,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// publishReadiness lets the hosts of a new image upgrade the cluster of a group. Like the note, the
-// statement itself is not reported.
+// publishReadiness publishes whether this member's data is ready for the next minor version, so that hosts with a
+// newer image can upgrade the cluster of a group. As with the host info, the write itself is not reported.
 func publishReadiness(ctx context.Context, r *Run) error {
-	o, err := r.look()
-	if err != nil || r.DryRun || !o.Disk.Running { // other chores report the error
+	o, err := r.observation()
+	if err != nil || r.DryRun || !o.Disk.Running { // other tasks report the error
 		return nil
 	}
 	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)

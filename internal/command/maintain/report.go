@@ -16,7 +16,7 @@ type Report struct {
 	Largest []Prefix `json:"largest_prefixes,omitempty"`
 }
 
-// Action is one thing that a chore has done.
+// Action is one thing that a maintenance task has done. Chore is the name of that task.
 type Action struct {
 	Chore string `json:"chore"`
 	Text  string `json:"text"`

@@ -8,11 +8,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// followRotation chooses the secret for renewCertificates, which reports what follows from that.
-// It also records the secrets that are dropped.
-func followRotation(ctx context.Context, r *Run) error {
+// chooseSecret chooses the secret that renewCertificates signs with. That task reports any renewal that results.
+// chooseSecret also records which secrets have been dropped.
+func chooseSecret(ctx context.Context, r *Run) error {
 	choice := r.Host.ChooseSecret(ctx, func() joiner.Observation {
-		o, _ := r.look() // without members, nothing changes
+		o, _ := r.observation() // if no members are known, nothing changes
 		return o
 	})
 	unrecorded := recordDropped(ctx, r)

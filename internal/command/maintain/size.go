@@ -7,10 +7,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// signSize adds the signature of a new secret to the size of the cluster, so that the size outlives the
-// old secret in a rotation by hand, too.
+// signSize adds the signature of a new secret to the stored cluster size, so that the size stays valid after the old
+// secret is dropped, even in a manual rotation.
 func signSize(ctx context.Context, r *Run) error {
-	o, err := r.look()
+	o, err := r.observation()
 	if err != nil {
 		return nil
 	}

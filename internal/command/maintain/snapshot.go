@@ -13,21 +13,23 @@ import (
 
 const (
 	snapshotService = "elastic-etcd-snapshot.service"
-	// groupSnapshotAge is the age at which the last snapshot of a group is too old.
+	// groupSnapshotAge is the age at which a group needs a new snapshot.
 	groupSnapshotAge = 24 * time.Hour
-	// snapshotRetry lies between two runs of the service, so that an upload that fails is not tried every minute.
+	// snapshotRetry is the minimum time between two runs of the service, so that a failing upload is not retried
+	// every minute.
 	snapshotRetry = 10 * time.Minute
 )
 
-// startSnapshot saves the snapshots for which the daily timer would be too late: the first one of a
-// cluster, and those of a group whose hosts do not live until midnight. Only the leader's host does, so no
-// lock is needed. The work is left to the timer's service, which has the sandbox and the time for an upload.
+// startSnapshot starts the snapshots for which the daily timer would be too late: the first snapshot of a cluster,
+// and the snapshots of a group whose hosts do not live until midnight. Only the leader's host does this, so no lock
+// is needed. The daily timer's service does the work, because it has the right sandbox, and enough time for an
+// upload.
 func startSnapshot(ctx context.Context, r *Run) error {
 	h := r.Host
 	if h.Settings.Snapshots.TimerEnabled.IsZero() || r.Unit == nil || r.Unit.Manager == nil {
 		return nil
 	}
-	o, _ := r.look()
+	o, _ := r.observation()
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
 	leads := s.Quorum && s.Data == joiner.OwnMember && s.Cluster.Leader == s.Self
 	if !leads || s.Cluster.API == "v2" {
@@ -50,7 +52,7 @@ func startSnapshot(ctx context.Context, r *Run) error {
 	return nil
 }
 
-// lastSnapshot returns zero if none is known.
+// lastSnapshot returns the time of the cluster's last snapshot, or zero if none is known.
 func (r *Run) lastSnapshot(ctx context.Context, cluster joiner.ID) (time.Time, error) {
 	if !r.Host.Settings.Policy.Group {
 		last, _ := snapshot.Latest(r.Host.Settings.Snapshots.Dir, cluster)
@@ -63,13 +65,16 @@ func (r *Run) lastSnapshot(ctx context.Context, cluster joiner.ID) (time.Time, e
 	return backup.LastSaved(key.Value, cluster), nil
 }
 
-// snapshotIsDue also distrusts a time far in the future, which a wrong clock may have left.
+// snapshotIsDue reports whether to start a snapshot. In a group, a last snapshot far in the future also counts as too
+// old, because its time comes from a wrong clock.
 func snapshotIsDue(now, last time.Time, group bool) bool {
-	return last.IsZero() || (group && now.Sub(last).Abs() > groupSnapshotAge)
+	tooOld := group && now.Sub(last).Abs() > groupSnapshotAge
+	return last.IsZero() || tooOld
 }
 
 func mayStartSnapshot(now time.Time, service generator.State) bool {
-	idle := !service.Queued && (service.Active == "inactive" || service.Active == "failed")
+	stopped := service.Active == "inactive" || service.Active == "failed"
+	idle := stopped && !service.Queued
 	ranRecently := service.MainStarted != 0 && now.Sub(service.Since).Abs() < snapshotRetry
 	return service.Load == "loaded" && idle && !ranRecently
 }

@@ -78,7 +78,7 @@ func TestStartSnapshot(t *testing.T) {
 		"a group, not uploaded":  {func(h snapshotHost) { h.Host.Settings.Policy.Group = true; h.hasFile(time.Hour) }, true},
 		"a group, just recorded": {func(h snapshotHost) {
 			h.Host.Settings.Policy.Group = true
-			_, _ = h.run.look()
+			_, _ = h.run.observation()
 			h.Host.RecordSnapshot(h.t.Context())
 		}, false},
 	} {
@@ -88,7 +88,7 @@ func TestStartSnapshot(t *testing.T) {
 			w.Host.Settings.Snapshots = backup.Store{Dir: t.TempDir(), TimerEnabled: time.Now()}
 			service := &snapshotUnit{state: generator.State{Load: "loaded", Active: "inactive"}}
 			r := &Run{Host: w.Host, Unit: &etcdunit.Target{Manager: service}}
-			r.look = func() (joiner.Observation, error) { return w.Host.Observe(t.Context()) }
+			r.observation = func() (joiner.Observation, error) { return w.Host.Observe(t.Context()) }
 			c.given(snapshotHost{w, t, service, r})
 			if err := startSnapshot(t.Context(), r); err != nil || service.started != c.starts {
 				t.Errorf("started: %v, want %v: %v", service.started, c.starts, err)

@@ -6,12 +6,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// signSuccession is signSize for the record by which the hosts of a group find their restored cluster.
+// signSuccession does the same as signSize for the record by which the hosts of a group find their restored cluster.
 func signSuccession(ctx context.Context, r *Run) error {
 	if !r.Host.Settings.Policy.Group {
 		return nil
 	}
-	o, err := r.look()
+	o, err := r.observation()
 	if err != nil || !o.IsMember() {
 		return nil
 	}

@@ -14,21 +14,21 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Cluster is the World of a member's host. It signs with the secrets that the file had at the start of
-// the command, also after this host has dropped one.
+// Cluster implements World on a member's host. It signs with the secrets that the file contained when the command
+// started, even after this host has dropped one of them.
 type Cluster struct {
 	Host *host.Host
 	File string
-	// Begin starts a session for a first task.
+	// Begin starts a session. It is called with the first task.
 	Begin func(context.Context, rollout.Task) (*rolloutexec.Session, error)
-	// Result is that of no order. End adds to it.
+	// Result starts as the result of a command that has run no task. End adds the outcomes of the tasks.
 	Result rolloutexec.Result
 
 	session *rolloutexec.Session
-	status  joiner.Status // of the last Observe
+	status  joiner.Status // from the last call of Observe
 }
 
-// Applications returns what the cluster knows of them.
+// Applications returns what the cluster knows about the applications that use it.
 func (c *Cluster) Applications(ctx context.Context) (etcdauth.Applications, error) {
 	admin, err := c.Host.DialAdmin(ctx)
 	if err != nil {
@@ -38,9 +38,9 @@ func (c *Cluster) Applications(ctx context.Context) (etcdauth.Applications, erro
 	return admin.Applications(ctx)
 }
 
-// Observe reads the file anew, because the orders change it.
+// Observe implements World. It rereads the secret file each time, because the steps change it.
 func (c *Cluster) Observe(ctx context.Context) ([]string, rotation.Members, error) {
-	s, err := askMembers(ctx, c.Host)
+	s, err := probeMembers(ctx, c.Host)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -58,8 +58,8 @@ func (c *Cluster) Observe(ctx context.Context) ([]string, rotation.Members, erro
 	return all.IDs(), s.members, nil
 }
 
-// RecordDropped writes the cluster's record at the end of a rotation, so that a host which joins at
-// once finds it. If that fails, the next maintain of any host writes it.
+// RecordDropped stores the dropped secret in the cluster's record at the end of a rotation, so that a host which
+// joins immediately afterwards finds it. If that fails, the next run of maintain on any host stores it.
 func (c *Cluster) RecordDropped(ctx context.Context) {
 	if c.Host.Settings.Certs == nil {
 		return
@@ -69,7 +69,7 @@ func (c *Cluster) RecordDropped(ctx context.Context) {
 	}
 }
 
-// Resign signs the size that resize has set, and the record of a restore in a group.
+// Resign signs two stored values again: the cluster size that resize has set, and the record of a restore in a group.
 func (c *Cluster) Resign(ctx context.Context) error {
 	cluster := c.Host.Last.Disk.ClusterID
 	if err := c.Host.ResignSize(ctx, cluster); err != nil {
@@ -81,8 +81,9 @@ func (c *Cluster) Resign(ctx context.Context) error {
 	return nil
 }
 
-// Carry gives an order. The session stays open, so that the next one does not wait for the timers.
-func (c *Cluster) Carry(ctx context.Context, t rollout.Task) error {
+// RunTask runs a task on all hosts. The session stays open, so that the next task does not have to wait for the
+// hosts' timers.
+func (c *Cluster) RunTask(ctx context.Context, t rollout.Task) error {
 	if c.session == nil {
 		session, err := c.Begin(ctx, t)
 		if err != nil {
@@ -93,8 +94,8 @@ func (c *Cluster) Carry(ctx context.Context, t rollout.Task) error {
 	return c.session.Carry(ctx, t)
 }
 
-// End ends the session if there is one, and returns what became of the orders of all sessions. failed is
-// the error with which the command ends, if any.
+// End closes the session if there is one, and returns the outcomes of the tasks of all sessions. failed is the
+// command's error, if any.
 func (c *Cluster) End(ctx context.Context, failed error) rolloutexec.Result {
 	if c.session != nil {
 		last := c.session.End(ctx, failed)

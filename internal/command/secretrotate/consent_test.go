@@ -67,7 +67,7 @@ type failingCluster struct {
 
 func (c failingCluster) Resign(context.Context) error { return c.resign }
 
-func (c failingCluster) Carry(_ context.Context, t rollout.Task) error {
+func (c failingCluster) RunTask(_ context.Context, t rollout.Task) error {
 	c.log = append(c.log, string(t.Verb))
 	return c.carry
 }

@@ -13,18 +13,18 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
-// check is the edit that only finds out whether the file can be changed.
+// check is the verb of an edit that only tests whether the file can be changed.
 const check rollout.Verb = "check"
 
-// Edit is a change of the secret file. Its text is all that elastic-etcd-secret@.service is told.
+// Edit is a change to the secret file. Its String form is the only input that elastic-etcd-secret@.service receives.
 type Edit struct {
 	Verb   rollout.Verb
-	Secret string // an ID
+	Secret string // the ID of a secret
 }
 
 func (e Edit) String() string { return string(e.Verb) + "-" + e.Secret }
 
-// ParseEdit reads the text of an edit. The error does not quote it, as it may be a secret.
+// ParseEdit parses the String form of an edit. The error does not quote the text, because it could be a secret.
 func ParseEdit(text string) (Edit, error) {
 	verb, id, _ := strings.Cut(text, "-")
 	e := Edit{rollout.Verb(verb), id}
@@ -35,7 +35,7 @@ func ParseEdit(text string) (Edit, error) {
 	return e, nil
 }
 
-// result returns the secrets that a file has after the edit.
+// result returns the secrets that the file contains after the edit.
 func (e Edit) result(all secret.CAs) (secret.CAs, error) {
 	switch e.Verb {
 	case rollout.Prefer:
@@ -47,7 +47,7 @@ func (e Edit) result(all secret.CAs) (secret.CAs, error) {
 	return all, err
 }
 
-// Apply changes the file. A file that already has the result stays as it is, with its comments.
+// Apply changes the file. If the edit would change nothing, the file is not rewritten, and so keeps its comments.
 func (e Edit) Apply(file string) error {
 	before, err := secret.ReadFile(file)
 	if err != nil {
@@ -65,8 +65,8 @@ func (e Edit) Apply(file string) error {
 	return after.Rewrite(file)
 }
 
-// checkWritable asks about the directory, in which the file is replaced, and about the file, which may
-// be immutable or a mount.
+// checkWritable checks the directory, because the file is replaced by a rename. It also checks the file itself, which
+// may be immutable or a mount point.
 func checkWritable(file string) error {
 	target, err := filepath.EvalSymlinks(file)
 	if err != nil {

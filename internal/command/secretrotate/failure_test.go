@@ -12,10 +12,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 )
 
-// silentHost is a testHost whose member stops answering. It returns what that member has shown before.
-type silentHost struct{ *testHost }
+// unreachableHost is a testHost whose member stops answering. It returns the member's earlier probe result.
+type unreachableHost struct{ *testHost }
 
-func (h silentHost) Own(context.Context) (rotation.Member, error) {
+func (h unreachableHost) Own(context.Context) (rotation.Member, error) {
 	return h.member, errors.New("does not answer")
 }
 
@@ -24,8 +24,8 @@ type damagingHost struct{ *testHost }
 
 func (h damagingHost) Edit(context.Context, Edit) error { return os.Remove(h.file) }
 
-// A member that went on without its file would take the step back at its next start, while the command
-// takes the next one.
+// A member that changed although its file did not would undo the step at its next start, while the command is already
+// running the next step.
 func TestMemberStaysIfItsFileCannotFollow(t *testing.T) {
 	old, next := newSecrets(t)
 	for name, c := range map[string]struct {
@@ -36,7 +36,7 @@ func TestMemberStaysIfItsFileCannotFollow(t *testing.T) {
 		"it lacks the secret":   {func(h *testHost) Machine { h.write(old); return h }, "secret: "},
 		"it is read-only":       {func(h *testHost) Machine { h.readOnly = true; return h }, "read-only file system"},
 		"the edit has lost it":  {func(h *testHost) Machine { return damagingHost{h} }, "no such file"},
-		"the member is unknown": {func(h *testHost) Machine { return silentHost{h} }, "does not answer"},
+		"the member is unknown": {func(h *testHost) Machine { return unreachableHost{h} }, "does not answer"},
 	} {
 		for task, h := range map[rollout.Task]*testHost{
 			{Verb: rollout.Prefer, Secret: next.ID}: newTestHost(t, "a", old, next),

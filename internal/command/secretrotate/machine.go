@@ -17,38 +17,38 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// answerTime is how long a member may take to answer, as when it has just restarted.
-const answerTime = 15 * time.Second
+// answerTimeout is how long a member may take to answer, for example because it has just restarted.
+const answerTimeout = 15 * time.Second
 
-// seen is what a host finds out about the secrets of its cluster.
-type seen struct {
+// probeResult is what a host has found out about the secrets of its cluster.
+type probeResult struct {
 	status  joiner.Status
 	members rotation.Members
 	dropped secret.Dropped
 }
 
-// askMembers returns what the ports of the members show.
-func askMembers(ctx context.Context, h *host.Host) (seen, error) {
-	for end := time.Now().Add(answerTime); ; {
+// probeMembers probes the ports of all members. It retries for up to answerTimeout while a member does not answer.
+func probeMembers(ctx context.Context, h *host.Host) (probeResult, error) {
+	for end := time.Now().Add(answerTimeout); ; {
 		s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 		if err != nil {
-			return seen{}, exit.Refused(err)
+			return probeResult{}, exit.Refused(err)
 		}
 		members, dropped := h.AskSecrets(ctx, s)
 		complete := len(members) > 0 && !slices.ContainsFunc(members, func(m rotation.Member) bool { return !m.Answers })
 		switch {
 		case ctx.Err() != nil:
-			return seen{}, exit.NotNow(errors.New("interrupted: to resume, run the same command again"))
+			return probeResult{}, exit.NotNow(errors.New("interrupted: to resume, run the same command again"))
 		case complete:
-			return seen{s, members, dropped}, nil
+			return probeResult{s, members, dropped}, nil
 		case time.Now().After(end) || host.WaitingCannotHelp(h.Settings.Policy, o, s):
-			return seen{s, members, dropped}, host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })
+			return probeResult{s, members, dropped}, host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })
 		}
 		sleep.For(ctx, host.RetryPause)
 	}
 }
 
-// NewPart returns the part of this host, whose secret is in file.
+// NewPart returns the handler for this host. file is the path of its secret file.
 func NewPart(h *host.Host, t *etcdunit.Target, file string) Part {
 	p := Part{Machine: machine{h, t, file}, File: file}
 	if h.Settings.Certs != nil {
@@ -57,7 +57,7 @@ func NewPart(h *host.Host, t *etcdunit.Target, file string) Part {
 	return p
 }
 
-// machine is a host with systemd.
+// machine implements Machine on a host with systemd.
 type machine struct {
 	h    *host.Host
 	t    *etcdunit.Target
@@ -65,7 +65,7 @@ type machine struct {
 }
 
 func (m machine) Own(ctx context.Context) (rotation.Member, error) {
-	s, err := askMembers(ctx, m.h)
+	s, err := probeMembers(ctx, m.h)
 	if i := slices.IndexFunc(s.members, func(m rotation.Member) bool { return m.ID == s.status.Self && m.Answers }); i >= 0 {
 		return s.members[i], nil
 	}

@@ -11,19 +11,19 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// Machine is what a Part needs of its host.
+// Machine is the access that a Part needs to its host.
 type Machine interface {
-	// Own returns what the ports of this host's member show.
+	// Own probes the ports of this host's member.
 	Own(ctx context.Context) (rotation.Member, error)
-	// Edit has the secret file changed by one who may write it.
+	// Edit has the secret file changed by a service that has write access to it.
 	Edit(ctx context.Context, e Edit) error
-	// Sign renews the certificates with the first of the secrets, if all members accept that.
+	// Sign renews the certificates with the first of the secrets, if all members accept that secret.
 	Sign(ctx context.Context, all secret.CAs) error
 	CheckRestart(ctx context.Context) error
 	Restart(ctx context.Context, outage bool) error
 }
 
-// Part is a host's part of the orders prefer and drop.
+// Part executes the tasks prefer and drop on one host.
 type Part struct {
 	Machine Machine
 	File    string
@@ -31,11 +31,11 @@ type Part struct {
 	Dropped secret.Dropped
 }
 
-// work is what is left of a task on this host.
+// work is what this host still has to do for a task.
 type work struct {
 	edit   bool       // the file must change
-	after  secret.CAs // what it has then
-	member bool       // the member must sign anew, or restart
+	after  secret.CAs // the content of the file after the change
+	member bool       // the member needs a new certificate, or a restart
 }
 
 func (p Part) workOf(ctx context.Context, t rollout.Task) (w work, err error) {
@@ -45,7 +45,7 @@ func (p Part) workOf(ctx context.Context, t rollout.Task) (w work, err error) {
 	}
 	w.after, err = Edit{t.Verb, t.Secret}.result(before)
 	if ignoredFirst := t.Verb == rollout.Drop && before[0].ID == t.Secret && p.Dropped.Has(before[0]); ignoredFirst {
-		w.after, err = before, nil // the unit never removes the first secret, and a restart ends the trust in it
+		w.after, err = before, nil // the service never removes the first secret, and a restart is enough to stop trusting it
 	}
 	if err != nil {
 		return w, exit.Refused(fmt.Errorf("%s: %w", p.File, err))
@@ -57,17 +57,17 @@ func (p Part) workOf(ctx context.Context, t rollout.Task) (w work, err error) {
 	w.edit = w.after.String() != before.String()
 	if t.Verb == rollout.Drop {
 		w.member = slices.Contains(own.Trusts, t.Secret)
-	} else { // a certificate of the operator's at the client port stays
+	} else { // a certificate that the operator has configured for the client port stays
 		w.member = slices.ContainsFunc(own.Signs, func(id string) bool { return id != t.Secret && id != rotation.OwnCA })
 	}
 	return w, nil
 }
 
-// Check reports whether this host has something to do, and returns an error if it could not.
+// Check reports whether this host has something to do for the task, and returns an error if it cannot do it.
 func (p Part) Check(ctx context.Context, t rollout.Task) (due bool, err error) {
 	w, err := p.workOf(ctx, t)
 	if err == nil && w.edit {
-		err = p.byHand(t, p.Machine.Edit(ctx, Edit{check, t.Secret}))
+		err = p.withManualSteps(t, p.Machine.Edit(ctx, Edit{check, t.Secret}))
 	}
 	if err == nil && w.member && t.Verb == rollout.Drop {
 		err = p.Machine.CheckRestart(ctx)
@@ -75,11 +75,11 @@ func (p Part) Check(ctx context.Context, t rollout.Task) (due bool, err error) {
 	return w.edit || w.member, err
 }
 
-// Do changes the file, and then the member.
+// Do changes the secret file, and then restarts the member or renews its certificates.
 func (p Part) Do(ctx context.Context, t rollout.Task) error {
 	w, err := p.workOf(ctx, t)
 	if err == nil && w.edit {
-		err = p.byHand(t, p.edit(ctx, Edit{t.Verb, t.Secret}, w.after))
+		err = p.withManualSteps(t, p.edit(ctx, Edit{t.Verb, t.Secret}, w.after))
 	}
 	switch {
 	case err != nil || !w.member:
@@ -101,8 +101,8 @@ func (p Part) edit(ctx context.Context, e Edit, want secret.CAs) error {
 	return err
 }
 
-// byHand adds the way around an edit that fails.
-func (p Part) byHand(t rollout.Task, err error) error {
+// withManualSteps adds to the error of a failed edit how the operator can make the change manually.
+func (p Part) withManualSteps(t rollout.Task, err error) error {
 	if err == nil {
 		return nil
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
-// testHost has a real secret file, and a member that follows it as etcd does.
+// testHost has a real secret file, and a member that reacts to it as etcd does.
 type testHost struct {
 	*testing.T
 	file     string

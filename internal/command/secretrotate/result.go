@@ -10,20 +10,20 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Result is the key rotation of secret rotate -o json, which docs/json.md documents.
+// Result is the value of "rotation" in the output of secret rotate -o json. docs/json.md documents it.
 type Result struct {
 	New      string          `json:"new"`
 	Old      string          `json:"old"`
 	Finished bool            `json:"finished"`
-	Taken    []rotation.Step `json:"taken"` // by this run
+	Taken    []rotation.Step `json:"taken"` // the steps that this run has completed
 	Left     []Stage         `json:"left"`
-	// Waits is the question before which the run has stopped.
+	// Waits is the confirmation for which the run has stopped, if any.
 	Waits *Question `json:"waits"`
 	// Afterwards is what the applications need after the last step.
 	Afterwards *Question `json:"afterwards"`
 }
 
-// Stage is a step that is left.
+// Stage is a remaining step.
 type Stage struct {
 	Step  rotation.Step         `json:"step"`
 	Needs rotation.Confirmation `json:"needs,omitempty"`
@@ -39,7 +39,7 @@ type Question struct {
 	Commands []string              `json:"commands"`
 }
 
-func (r *Result) follow(route rotation.Route, apps etcdauth.Applications) {
+func (r *Result) setRoute(route rotation.Route, apps etcdauth.Applications) {
 	r.New, r.Old, r.Left = route.New, route.Old, nil
 	var asked rotation.Confirmation
 	for _, s := range route.Stages {
@@ -81,7 +81,8 @@ func questionOf(needs rotation.Confirmation, route rotation.Route, apps etcdauth
 	return q
 }
 
-// renewal returns the command for a client, whose name may be any text if etcdctl has added it.
+// renewal returns the command that renews a client's certificate. The name can be any text if the user was added with
+// etcdctl.
 func renewal(name string) string {
 	word, out := format.ShellWord(name), "--out "+format.ShellWord("etcd-"+url.PathEscape(name))
 	if strings.HasPrefix(name, "-") {
@@ -99,7 +100,7 @@ func (q Question) String() string {
 	return text
 }
 
-// Text returns the result for people.
+// Text returns the result in human-readable form.
 func (r Result) Text(dryRun bool) string {
 	var b strings.Builder
 	switch {

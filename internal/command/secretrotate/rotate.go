@@ -1,5 +1,6 @@
-// Package secretrotate carries out the rotation of the secret as orders: Walk on the host where the command is
-// typed, and Part on each host. The rules are in package rotation.
+// Package secretrotate implements the command secret rotate, which replaces the cluster's secret in three rolling
+// operations. Walk runs on the coordinating host, and Part on every host. Package rotation decides which step comes
+// next, and package rolloutexec runs it on the hosts.
 package secretrotate
 
 import (
@@ -16,38 +17,39 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// World is the cluster, as the command sees and changes it.
+// World is the command's access to the cluster. Tests replace it.
 type World interface {
-	// Observe returns the IDs in this host's secret file, and what the members show.
+	// Observe returns the IDs of the secrets in this host's file, and the result of probing the members.
 	Observe(ctx context.Context) (secrets []string, members rotation.Members, err error)
-	// Resign signs what the cluster keeps for good with both secrets.
+	// Resign signs the values that the cluster stores permanently with both secrets.
 	Resign(ctx context.Context) error
-	// Carry has all hosts do a task.
-	Carry(ctx context.Context, t rollout.Task) error
+	// RunTask runs a task on all hosts.
+	RunTask(ctx context.Context, t rollout.Task) error
 }
 
-// Walk is one run of secret rotate. It keeps nothing between runs, because the members show each step.
+// Walk is one run of secret rotate. It stores nothing between runs, because probing the members shows which steps are
+// complete.
 type Walk struct {
 	World        World
 	Applications etcdauth.Applications
 	File         string // this host's secret file
-	Command      string // that goes on, without a confirmation
+	Command      string // the command line that resumes the rotation, without --clients-have
 	DryRun       bool
 	// Confirmed is what the operator has stated on the command line.
 	Confirmed rotation.Confirmation
-	// Ask asks the operator. It is nil if there is no terminal.
+	// Ask asks the operator for a confirmation. It is nil if there is no terminal.
 	Ask func(context.Context, Question) bool
-	// Announce is told each step before it begins.
+	// Announce is called with the title of each step before the step begins.
 	Announce func(title string)
 
 	result Result
 }
 
-// attempts is how often one run orders a step. A host keeps the old CA if a member does not answer in
-// the moment of its start, so a step may need a second round.
+// attempts is how often one run tries a step. A host keeps the old CA if some member does not answer while the host
+// restarts, so a step may need a second round.
 const attempts = 2
 
-// Run takes the steps that are left, until one needs a confirmation that it does not get.
+// Run executes the remaining steps. It stops before a step whose confirmation the operator does not give.
 func (w *Walk) Run(ctx context.Context) (Result, error) {
 	w.result = Result{Taken: []rotation.Step{}, Left: []Stage{}}
 	err := w.run(ctx)
@@ -55,33 +57,33 @@ func (w *Walk) Run(ctx context.Context) (Result, error) {
 }
 
 func (w *Walk) run(ctx context.Context) error {
-	ordered := map[rotation.Step]int{}
+	tries := map[rotation.Step]int{}
 	for {
 		secrets, members, err := w.World.Observe(ctx)
 		if err != nil {
 			return err
 		}
 		route, err := rotation.RouteOf(secrets, members, w.Applications.Exist)
-		if errors.Is(err, rotation.ErrNoRotation) && len(ordered) > 0 {
+		if errors.Is(err, rotation.ErrNoRotation) && len(tries) > 0 {
 			w.result.finish(w.Applications)
 			return nil
 		}
 		if err != nil {
 			return w.refusal(err, secrets)
 		}
-		w.result.follow(route, w.Applications)
+		w.result.setRoute(route, w.Applications)
 		next := route.Stages[0]
-		if ordered[next.Step] == attempts {
+		if tries[next.Step] == attempts {
 			return exit.NotNow(fmt.Errorf("%s: all hosts have reported success, but the change is not visible on %s: elastic-etcd status has the details; to retry, run the same command again", route.Title(next.Step), strings.Join(route.Left.Names(), ", ")))
 		}
 		if w.DryRun {
-			return w.World.Carry(ctx, taskOf(route))
+			return w.World.RunTask(ctx, taskOf(route))
 		}
 		if err := w.confirm(ctx, route); err != nil {
 			return err
 		}
-		ordered[next.Step]++
-		if err := w.take(ctx, route); err != nil {
+		tries[next.Step]++
+		if err := w.runStep(ctx, route); err != nil {
 			return err
 		}
 	}
@@ -89,7 +91,7 @@ func (w *Walk) run(ctx context.Context) error {
 
 func (w *Walk) refusal(err error, secrets []string) error {
 	switch {
-	case errors.Is(err, rotation.ErrSilent):
+	case errors.Is(err, rotation.ErrUnreachable):
 		return exit.NotNow(err)
 	case errors.Is(err, rotation.ErrNoRotation):
 		file := format.ShellWord(w.File)
@@ -114,15 +116,15 @@ func (w *Walk) confirm(ctx context.Context, route rotation.Route) error {
 	return exit.Refused(fmt.Errorf("the rotation waits before %s. Once the applications are ready, run: %s --clients-have=%s", route.Title(route.Stages[0].Step), w.Command, needs))
 }
 
-// take orders the next step.
-func (w *Walk) take(ctx context.Context, route rotation.Route) error {
+// runStep runs the next step on all hosts.
+func (w *Walk) runStep(ctx context.Context, route rotation.Route) error {
 	step := route.Stages[0].Step
 	w.Announce(route.Title(step))
-	// At every step, because the operator may take a later one by hand.
+	// This is repeated at every step, because the operator may do a later step manually.
 	if err := w.World.Resign(ctx); err != nil {
 		return err
 	}
-	if err := w.World.Carry(ctx, taskOf(route)); err != nil {
+	if err := w.World.RunTask(ctx, taskOf(route)); err != nil {
 		return err
 	}
 	if !slices.Contains(w.result.Taken, step) {

@@ -16,13 +16,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// testCluster runs the parts of three hosts, each of which has both secrets in its file.
+// testCluster runs the handlers of three hosts, each of which has both secrets in its file.
 type testCluster struct {
 	hosts     []*testHost
 	old, next *secret.CA
 	typedOn   int
-	turns     int  // that are left before an interruption, if not negative
-	deaf      bool // no order has an effect
+	turns     int  // the number left before an interruption; negative for none
+	deaf      bool // no task has an effect
 	log       []string
 }
 
@@ -49,7 +49,7 @@ func (c *testCluster) Resign(context.Context) error {
 	return nil
 }
 
-func (c *testCluster) Carry(ctx context.Context, t rollout.Task) error {
+func (c *testCluster) RunTask(ctx context.Context, t rollout.Task) error {
 	c.log = append(c.log, string(t.Verb))
 	for _, h := range c.hosts {
 		if c.turns--; c.turns == -1 {
@@ -99,7 +99,7 @@ func TestWithoutApplications(t *testing.T) {
 	}
 }
 
-func TestConfirmationCountsForOneStep(t *testing.T) {
+func TestConfirmationIsValidForOneStep(t *testing.T) {
 	c := newTestCluster(t)
 	for _, run := range []struct {
 		confirmed, waits rotation.Confirmation
@@ -126,8 +126,8 @@ func TestConfirmationCountsForOneStep(t *testing.T) {
 	}
 }
 
-// TestPrompt: certificates cannot be new before the members sign with the new secret, so a flag that
-// says so at the beginning does not count.
+// New certificates cannot be issued before the members sign with the new secret, so a flag that confirms them at the
+// start is ignored.
 func TestPrompt(t *testing.T) {
 	c := newTestCluster(t)
 	var asked []rotation.Confirmation
@@ -145,7 +145,7 @@ func TestPrompt(t *testing.T) {
 	}
 }
 
-func TestGoesOnAfterAnyInterruption(t *testing.T) {
+func TestResumesAfterAnyInterruption(t *testing.T) {
 	for turns := range 9 {
 		for typedOn := range 3 {
 			c := newTestCluster(t)

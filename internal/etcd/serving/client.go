@@ -25,26 +25,26 @@ type Prober interface {
 	Probe(ctx context.Context, api API, url string) error
 }
 
-// Client is the Prober of real members. It makes a new connection for each request, as a client does that
-// has just started. Its requests are serializable reads, so they need no quorum and write nothing to the
-// log. It never logs in: if etcd demands a user, the request has come all the way.
+// Client is the Prober for real members. It opens a new connection for each request, like a client that has just
+// started. Its requests are serializable reads, so they need no quorum, and add nothing to the raft log. It never
+// logs in, because an error that asks for a user already proves that the request has reached etcd.
 type Client struct {
 	// Identities are tried in order at an https URL. There must be at least one.
 	Identities []*tls.Config
 }
 
 const (
-	// plainHTTP is no API of a member. It shows whether a port speaks HTTP at all.
+	// plainHTTP is not one of etcd's APIs. Probing it shows whether a port speaks HTTP at all.
 	plainHTTP API = "http"
 
 	requestTimeout = 3 * time.Second
 	maxAnswer      = 64 << 10 // bytes
-	// fromEtcd begins each error of etcd's server, and none of the gateway or of a proxy.
+	// fromEtcd is the prefix of every error from the etcd server. Errors from the gateway or a proxy do not have it.
 	fromEtcd = "etcdserver: "
 )
 
 var (
-	// With auth on, etcd rejects such a certificate before the gateway gets the request.
+	// If authentication is enabled, etcd rejects such a certificate before the request reaches the gateway.
 	errCommonName = errors.New("it rejects a client certificate that has a common name")
 	errNoV2Keys   = errors.New("it has no keys")
 	errTimeout    = fmt.Errorf("no answer within %s", requestTimeout)
@@ -54,7 +54,7 @@ var (
 func (c Client) Probe(ctx context.Context, api API, url string) (failure error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, requestTimeout, errTimeout)
 	defer cancel()
-	ask := map[API]func(context.Context, string, *tls.Config) error{GRPC: askGRPC, Gateway: askGateway, V2: askV2, plainHTTP: askVersion}[api]
+	ask := map[API]func(context.Context, string, *tls.Config) error{GRPC: probeGRPC, Gateway: probeGateway, V2: probeV2, plainHTTP: probeVersion}[api]
 	for _, identity := range c.Identities {
 		err := ask(ctx, url, identity)
 		if err == nil || errors.Is(err, errNoV2Keys) {
@@ -67,13 +67,13 @@ func (c Client) Probe(ctx context.Context, api API, url string) (failure error) 
 	return failure
 }
 
-// connect does not use the fallback of a etcdconn.Dialer for the own member, which would hide that etcd has
-// stopped listening at an address.
+// connect dials exactly this address. It does not use the fallback that an etcdconn.Dialer has for this host's
+// member, because that would hide that etcd has stopped listening at the address.
 func connect(ctx context.Context, address string) (net.Conn, error) {
 	return etcdconn.Dialer{}.Dial(ctx, address)
 }
 
-func askGRPC(ctx context.Context, url string, identity *tls.Config) error {
+func probeGRPC(ctx context.Context, url string, identity *tls.Config) error {
 	config := etcdconn.Config(url, identity, connect, maxAnswer)
 	config.MaxUnaryRetries = 1 // the number of attempts
 	client, err := clientv3.New(config)
@@ -88,7 +88,7 @@ func askGRPC(ctx context.Context, url string, identity *tls.Config) error {
 	return errors.New(rpctypes.ErrorDesc(err))
 }
 
-func askGateway(ctx context.Context, url string, identity *tls.Config) error {
+func probeGateway(ctx context.Context, url string, identity *tls.Config) error {
 	a, err := send(ctx, identity, http.MethodPost, url+"/v3/kv/range", `{"key":"Xw==","serializable":true,"count_only":true}`)
 	switch {
 	case err != nil:
@@ -103,8 +103,8 @@ func askGateway(ctx context.Context, url string, identity *tls.Config) error {
 	return a
 }
 
-// askV2 must not ask for a quorum: that read would go through the log, and crash each etcd 3.6.
-func askV2(ctx context.Context, url string, identity *tls.Config) error {
+// probeV2 must not ask for a quorum read. Such a read would be written to the raft log, and crash every etcd 3.6.
+func probeV2(ctx context.Context, url string, identity *tls.Config) error {
 	a, err := send(ctx, identity, http.MethodGet, url+"/v2/keys/", "")
 	switch {
 	case err != nil:
@@ -117,7 +117,7 @@ func askV2(ctx context.Context, url string, identity *tls.Config) error {
 	return a
 }
 
-func askVersion(ctx context.Context, url string, identity *tls.Config) error {
+func probeVersion(ctx context.Context, url string, identity *tls.Config) error {
 	a, err := send(ctx, identity, http.MethodGet, url+"/version", "")
 	if err == nil && a.status != http.StatusOK {
 		return a
@@ -125,13 +125,13 @@ func askVersion(ctx context.Context, url string, identity *tls.Config) error {
 	return err
 }
 
-// answer is an HTTP response. It is also the error for one that is not wanted.
+// answer is an HTTP response. It also serves as the error for an unexpected response.
 type answer struct {
 	status int
 	body   string
 }
 
-// message returns the text of an error of the gateway, or "".
+// message returns the text of a gateway error, or "".
 func (a answer) message() string {
 	var fields struct{ Message, Error string }
 	_ = json.Unmarshal([]byte(a.body), &fields) // other bodies have no message

@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// inParallel calls f for all items at once, and returns the results in their order.
+// inParallel calls f for all items concurrently, and returns the results in the order of the items.
 func inParallel[T any](items []T, f func(T) error) []error {
 	results := make([]error, len(items))
 	var all sync.WaitGroup
@@ -20,7 +20,8 @@ func inParallel[T any](items []T, f func(T) error) []error {
 	return results
 }
 
-// probeAll repeats a request that has timed out, because a busy host is no evidence of a missing endpoint.
+// probeAll probes the endpoints in parallel. It retries a request once if it times out, because the host may only be
+// busy.
 func probeAll(ctx context.Context, p Prober, endpoints []Endpoint) []error {
 	return inParallel(endpoints, func(e Endpoint) error {
 		err := p.Probe(ctx, e.API, e.URL)
@@ -31,8 +32,8 @@ func probeAll(ctx context.Context, p Prober, endpoints []Endpoint) []error {
 	})
 }
 
-// served returns what a member serves at the URLs that it advertises, and at those where it listens. The v2
-// API counts only if it has keys, because it is often on without a client.
+// served returns the endpoints that a member serves, at its advertised URLs and at its listen URLs. The v2 API is
+// included only if it has keys, because it is often enabled although no client uses it.
 func served(ctx context.Context, p Prober, advertised, listeners []string) (all []Endpoint) {
 	var candidates []Endpoint
 	advertised = dialable(advertised)
@@ -51,11 +52,12 @@ func served(ctx context.Context, p Prober, advertised, listeners []string) (all 
 	return all
 }
 
-// losses returns the endpoints that answer worse than they did.
+// losses probes the endpoints, and returns those that do not work as they did before.
 func losses(ctx context.Context, p Prober, endpoints []Endpoint) (lost []Loss) {
 	for i, err := range probeAll(ctx, p, endpoints) {
 		e := endpoints[i]
-		asBefore := err == nil || errors.Is(err, errNoV2Keys) || (e.Unverified && errors.Is(err, errCommonName))
+		stillUnverified := e.Unverified && errors.Is(err, errCommonName)
+		asBefore := err == nil || errors.Is(err, errNoV2Keys) || stillUnverified
 		if !asBefore {
 			lost = append(lost, Loss{e, err.Error()})
 		}
@@ -63,11 +65,11 @@ func losses(ctx context.Context, p Prober, endpoints []Endpoint) (lost []Loss) {
 	return lost
 }
 
-// maxMembers bounds the requests, because a list of members may be forged.
+// maxMembers bounds the number of requests, because a member list may be forged.
 const maxMembers = 16
 
-// DeadGateways returns why the JSON gateway of a member does not work, by its ID. A sound member costs one
-// request.
+// DeadGateways returns the members whose JSON gateway does not work, with the reason for each. It makes one request
+// for a member whose gateway works.
 func DeadGateways(ctx context.Context, p Prober, members []joiner.Member) map[joiner.ID]string {
 	members = members[:min(len(members), maxMembers)]
 	dead := map[joiner.ID]string{}
@@ -79,15 +81,15 @@ func DeadGateways(ctx context.Context, p Prober, members []joiner.Member) map[jo
 	return dead
 }
 
-// whyGatewayIsDead blames the gateway only at a port that answers other HTTP requests of this host. Otherwise
-// the cause may be a firewall, this host's certificate, or a separate port for HTTP.
+// whyGatewayIsDead returns an error only if the gateway fails on a port that answers other HTTP requests from this
+// host. On any other port, the cause could be a firewall, this host's certificate, or a separate port for HTTP.
 func whyGatewayIsDead(ctx context.Context, p Prober, m joiner.Member) (cause error) {
 	if !m.Health.QuorumConfirmed {
 		return nil
 	}
 	for _, url := range dialable(m.ClientURLs) {
 		if joiner.Loopback(url) && !slices.ContainsFunc(m.PeerURLs, joiner.Loopback) {
-			continue // it leads to this host, whichever member advertises it
+			continue // a loopback URL would reach this host, and not the member that advertises it
 		}
 		err := p.Probe(ctx, Gateway, url)
 		if err == nil || errors.Is(err, errCommonName) {

@@ -1,6 +1,7 @@
-// Package serving finds out what a member serves to clients, and whether a restart has taken any of that
-// away. A member can replicate the log and count for the quorum while its JSON gateway, which Patroni
-// uses, is dead.
+// Package serving probes which APIs a member serves to clients at which URLs, and detects whether a restart has lost
+// any of these endpoints. Being healthy is not enough: a member can replicate the log and count for the quorum while
+// its JSON gateway, which Patroni uses, is broken. Package restart uses a Guard to stop a rolling restart before a
+// second member loses the same endpoint.
 package serving
 
 import (
@@ -29,7 +30,8 @@ type Endpoint struct {
 	API        API    `json:"api"`
 	URL        string `json:"url"`
 	Advertised bool   `json:"advertised,omitempty"`
-	// Unverified reports that the gateway was enabled, but rejected this host's certificate for its common name.
+	// Unverified is true if the gateway was enabled, but could not be tested, because etcd rejected this host's
+	// certificate for having a common name.
 	Unverified bool `json:"unverified,omitempty"`
 }
 
@@ -41,7 +43,7 @@ type Loss struct {
 	Why string
 }
 
-// describe names the first loss with its cause, and counts the others, which mostly have the same.
+// describe names the first loss and its cause. It only counts the other losses, which usually have the same cause.
 func describe(lost []Loss) string {
 	text := fmt.Sprintf("%s (%.200s)", lost[0].Endpoint, lost[0].Why)
 	if len(lost) > 1 {
@@ -50,17 +52,19 @@ func describe(lost []Loss) string {
 	return text
 }
 
-// maxURLs bounds the requests, because a list of URLs may be forged.
+// maxURLs bounds the number of requests, because a list of URLs may be forged.
 const maxURLs = 8
 
 // dialable returns the http and https URLs of a list, with loopback in place of a wildcard address.
 func dialable(urls []string) (all []string) {
 	for _, raw := range urls {
 		u, err := url.Parse(strings.TrimSpace(raw))
-		if err != nil || (u.Scheme != "http" && u.Scheme != "https") {
+		if err != nil || !slices.Contains([]string{"http", "https"}, u.Scheme) {
 			continue
 		}
-		if ip, err := netip.ParseAddr(u.Hostname()); u.Hostname() == "" || (err == nil && ip.IsUnspecified()) {
+		ip, err := netip.ParseAddr(u.Hostname())
+		isUnspecified := err == nil && ip.IsUnspecified()
+		if u.Hostname() == "" || isUnspecified {
 			u.Host = net.JoinHostPort("127.0.0.1", u.Port()) // Go listens on both address families
 		}
 		if origin := (&url.URL{Scheme: u.Scheme, Host: u.Host}).String(); !slices.Contains(all, origin) {
@@ -70,8 +74,9 @@ func dialable(urls []string) (all []string) {
 	return all[:min(len(all), maxURLs)]
 }
 
-// expected returns what a member must serve that served before, and advertises these URLs now. Two changes
-// are no loss: a new address of the member, and the end of http at an address that already had https.
+// expected returns the endpoints that a member must serve after a restart, given those that it served before and the
+// URLs that it advertises now. Two changes are not a loss: the member has moved to a new address, or it has closed
+// http at an address where it already served https.
 func expected(before []Endpoint, advertised []string) (all []Endpoint) {
 	advertised = dialable(advertised)
 	for _, e := range before {

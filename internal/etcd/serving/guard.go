@@ -18,32 +18,32 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Prefix begins the key of a member's record, and its ID follows.
+// Prefix, followed by a member's ID, is the key of that member's record.
 const Prefix = "_elastic-etcd/served/"
 
-// record is what a member served before its restart. Its host writes it before the stop, and deletes it
-// once the member serves all of that again.
+// record lists the endpoints that a member served before its restart. Its host writes the record before it stops
+// etcd, and deletes it once the member serves all of them again.
 //
-// It is in the cluster because the restart lock ends as soon as etcd has started. Another host may then get
-// the lock before this one has compared, and must know that it has to wait.
+// The record is stored in the cluster because the restart lock is released as soon as etcd has started. Another host
+// may then get the lock before this host has checked its endpoints, and needs to know that it must wait.
 type record struct {
 	Endpoints []Endpoint `json:"endpoints"`
-	Lost      string     `json:"lost,omitempty"` // set once the comparison has failed
+	Lost      string     `json:"lost,omitempty"` // describes the lost endpoints, once the check has failed
 
 	revision int64
 }
 
-// ErrLost is in the error about a member that serves less than before its restart.
+// ErrLost is wrapped by the error about a member that serves fewer endpoints than before its restart.
 var ErrLost = errors.New("no other member restarts")
 
 const (
-	// Grace is how long a member that is back may take to serve again.
+	// Grace is how long a restarted member that is healthy again may take to serve its endpoints.
 	Grace = 10 * time.Second
 	poll  = 100 * time.Millisecond
 )
 
-// Guard keeps a rolling restart from taking an endpoint away from a second member. The zero value does
-// nothing, which suits a host that knows no member of its own.
+// Guard stops a rolling restart after one member has lost an endpoint, so that no second member loses it too. The
+// zero value does nothing, which suits a host that does not know its own member.
 type Guard struct {
 	Status joiner.Status
 	Prober Prober
@@ -51,7 +51,7 @@ type Guard struct {
 	Log    logrus.FieldLogger
 }
 
-// Served returns what this host's member serves now. listeners are the URLs of its running etcd.
+// Served returns the endpoints that this host's member serves now. listeners are the listen URLs of the running etcd.
 func (g Guard) Served(ctx context.Context, listeners []string) []Endpoint {
 	if g.Prober == nil {
 		return nil
@@ -68,7 +68,8 @@ func (g Guard) CheckNext(served []Endpoint, next etcdconf.Config) error {
 	return exit.Refused(fmt.Errorf("etcd is not restarted, because it would stop serving %s; what to do: correct its settings. %s", describe(lost), g.ifIntended("")))
 }
 
-// CheckOthers fails if another member has lost an endpoint, unless this one has too: its restart may be the repair.
+// CheckOthers fails if another member has lost an endpoint. It does not fail if this member has lost one too, because
+// this restart may be the fix.
 func (g Guard) CheckOthers(ctx context.Context) error {
 	records, _ := g.records(ctx) // AwaitOthers reads them again
 	return g.lossOfOthers(records)
@@ -83,7 +84,7 @@ func (g Guard) lossOfOthers(records map[joiner.ID]record) error {
 	return nil
 }
 
-// AwaitOthers is CheckOthers, once no other host is still comparing.
+// AwaitOthers waits until no other host is still checking its endpoints, and then does the same as CheckOthers.
 func (g Guard) AwaitOthers(ctx context.Context) error {
 	for end := time.Now().Add(2 * Grace); ctx.Err() == nil; sleep.For(ctx, poll) {
 		records, unknown := g.records(ctx)
@@ -95,7 +96,7 @@ func (g Guard) AwaitOthers(ctx context.Context) error {
 		if err := g.lossOfOthers(records); err != nil || unknown == nil {
 			return err
 		}
-		if time.Now().After(end) { // its command was killed before the stop, because each start settles the record
+		if time.Now().After(end) { // each start resolves the record, so that host's command was killed before it stopped etcd
 			g.Log.Warn(unknown)
 			return nil
 		}
@@ -103,44 +104,46 @@ func (g Guard) AwaitOthers(ctx context.Context) error {
 	return exit.NotNow(ctx.Err())
 }
 
-// Record stores what the member must serve after its restart, right before the stop, and returns that.
+// Record stores and returns the endpoints that the member must serve after its restart. It is called immediately
+// before etcd stops.
 func (g Guard) Record(ctx context.Context, served []Endpoint) []Endpoint {
 	earlier := g.own(ctx)
-	if earlier.Lost != "" { // a repair may take away what only the faulty start has added
+	if earlier.Lost != "" { // the fix may remove endpoints that only the faulty start has added
 		served = nil
 	}
 	r := record{Endpoints: union(earlier.Endpoints, served)}
 	if g.Store == nil || len(r.Endpoints) == 0 {
 		return r.Endpoints
 	}
-	if err := g.Store.Put(ctx, g.key(r)); err != nil { // as with the alarm NOSPACE
+	if err := g.Store.Put(ctx, g.key(r)); err != nil { // for example during the alarm NOSPACE
 		g.Log.Warnf("other hosts will not know if this member loses an endpoint: %v", err)
 	}
 	return r.Endpoints
 }
 
-// Confirm returns nil once the restarted member serves what it did before. Without endpoints, it takes
-// those of the record, as after a start that has failed.
+// Confirm returns nil once the restarted member serves the endpoints in before. If before is empty, as it is after a
+// failed start, Confirm uses the endpoints in the member's record.
 func (g Guard) Confirm(ctx context.Context, before []Endpoint) error {
 	if len(before) == 0 {
 		return g.Recheck(ctx)
 	}
-	return g.settle(ctx, record{Endpoints: before}, Grace)
+	return g.resolve(ctx, record{Endpoints: before}, Grace)
 }
 
-// Recheck is Confirm for a record that an earlier restart has left. Without one, it costs one read.
+// Recheck does the same as Confirm for a record that an earlier restart has left. If there is none, it makes only one
+// read request.
 func (g Guard) Recheck(ctx context.Context) error {
 	switch r := g.own(ctx); {
 	case r.revision == 0:
 		return nil
 	case r.Lost != "":
-		return g.settle(ctx, r, 0)
+		return g.resolve(ctx, r, 0)
 	default:
-		return g.settle(ctx, r, Grace)
+		return g.resolve(ctx, r, Grace)
 	}
 }
 
-// Forget accepts the losses of all members.
+// Forget accepts the lost endpoints of all members, by deleting their records.
 func (g Guard) Forget(ctx context.Context) error {
 	records, err := g.records(ctx)
 	for member, r := range records {
@@ -154,8 +157,9 @@ func (g Guard) Forget(ctx context.Context) error {
 	return nil
 }
 
-// settle compares the member with its record, and deletes that or adds the loss to it.
-func (g Guard) settle(ctx context.Context, r record, grace time.Duration) error {
+// resolve probes the endpoints in the member's record. It deletes the record if all of them work, and otherwise adds
+// the loss to it.
+func (g Guard) resolve(ctx context.Context, r record, grace time.Duration) error {
 	if g.Prober == nil {
 		return nil
 	}
@@ -164,7 +168,7 @@ func (g Guard) settle(ctx context.Context, r record, grace time.Duration) error 
 	lost := losses(ctx, g.Prober, endpoints)
 	for end := time.Now().Add(grace); len(lost) > 0 && time.Now().Before(end) && ctx.Err() == nil; {
 		sleep.For(ctx, 5*poll)
-		endpoints = nil // one answer is enough, so slow answers at different times add up to no loss
+		endpoints = nil // retry only the failed endpoints, because one answer from each is enough
 		for _, l := range lost {
 			endpoints = append(endpoints, l.Endpoint)
 		}
@@ -193,7 +197,7 @@ func (g Guard) update(ctx context.Context, r record) {
 	case g.Store == nil:
 	case r.Lost == "":
 		err = g.Store.Delete(ctx, keyName(g.Status.Self))
-	case r.revision != 0: // the command that has written it may have confirmed it meanwhile
+	case r.revision != 0: // the command that wrote the record may have deleted it in the meantime
 		_, err = g.Store.PutIf(ctx, g.key(r))
 	default:
 		err = g.Store.Put(ctx, g.key(r))
@@ -236,7 +240,7 @@ func (g Guard) own(ctx context.Context) record {
 	return records[g.Status.Self]
 }
 
-// records returns the valid records of the present members.
+// records returns the valid records of the current members.
 func (g Guard) records(ctx context.Context) (map[joiner.ID]record, error) {
 	if g.Store == nil {
 		return nil, nil
@@ -251,7 +255,7 @@ func (g Guard) records(ctx context.Context) (map[joiner.ID]record, error) {
 	return all, err
 }
 
-// parseRecord leaves out what it cannot use, because any client may have written the key.
+// parseRecord discards whatever it cannot use, because any client may have written the key.
 func parseRecord(k etcdapi.Key) (r record) {
 	if json.Unmarshal(k.Value, &r) != nil {
 		r = record{}

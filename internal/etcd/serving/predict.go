@@ -48,13 +48,13 @@ func isOff(etcd etcdconf.Config, flag string) bool {
 func whyNoGateway(e Endpoint, next etcdconf.Config) string {
 	const flag = "enable-grpc-gateway"
 	is34 := next.Release.Known() && next.Release.Minor == 4
-	certificate, _ := next.Lookup("cert-file") // with that of a secret, elastic-etcd enables the gateway in the file
+	certificate, _ := next.Lookup("cert-file") // if the certificate is from the secret, elastic-etcd enables the gateway in the file
 	switch {
 	case isOff(next, flag):
 		return flag + " is off"
 	case is34 && next.File != "" && next.Get(flag) == "" && certificate.From != etcdconf.Derived:
 		return "etcd 3.4 with a configuration file needs " + flag + ": true"
-	case e.Unverified: // it may be dead already
+	case e.Unverified: // the gateway may be broken already
 		return ""
 	}
 	return whyCannotDialItself(next)
@@ -67,15 +67,15 @@ func whyNoV2(next etcdconf.Config) string {
 	return ""
 }
 
-// whyCannotDialItself finds a certificate that is only for servers. The gateway is a gRPC client of its own
-// member, and presents that certificate.
+// whyCannotDialItself detects a certificate that is valid only for servers. The gateway connects to its own member as
+// a gRPC client, and presents that certificate.
 func whyCannotDialItself(next etcdconf.Config) string {
 	listeners := urlsOf(next, "listen-client-urls")
 	onlyTLS := len(listeners) > 0 && !slices.ContainsFunc(listeners, func(url string) bool { return strings.HasPrefix(url, "http:") })
 	if !onlyTLS || next.Get("trusted-ca-file") == "" || next.Get("client-cert-file") != "" || !next.Whole() {
 		return ""
 	}
-	text, _ := boundedfile.Read(next.OnHost("cert-file")) // the check of the start names a file that cannot be read
+	text, _ := boundedfile.Read(next.OnHost("cert-file")) // the check of the next start reports a file that cannot be read
 	block, _ := pem.Decode(text)
 	if block == nil {
 		return ""

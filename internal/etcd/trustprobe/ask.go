@@ -1,4 +1,6 @@
-// Package trustprobe finds out from the ports of the members which secrets they trust and sign with.
+// Package trustprobe connects to the peer and client ports of the members, and finds out from the TLS handshakes
+// which secrets each member trusts and signs with. Package rotation decides the next step of a secret rotation from
+// the result.
 package trustprobe
 
 import (
@@ -23,11 +25,11 @@ import (
 
 const (
 	timeout = 2 * time.Second
-	// Lists of members may be forged.
+	// These limits bound the number of requests, because a member list may be forged.
 	maxMembers, maxURLs = 64, 4
 )
 
-// Members asks all members at once. It sends them no secret, and takes a few seconds at most.
+// Members probes all members in parallel. It sends them no secret, and takes a few seconds at most.
 func Members(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, members []joiner.Member) rotation.Members {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -36,18 +38,18 @@ func Members(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, members []j
 	for i, m := range members {
 		seen[i] = rotation.Member{ID: m.ID, Name: m.Name}
 		if i < maxMembers {
-			all.Go(func() { seen[i] = member(ctx, d, cas, m) })
+			all.Go(func() { seen[i] = probeMember(ctx, d, cas, m) })
 		}
 	}
 	all.Wait()
 	return seen
 }
 
-func member(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, m joiner.Member) rotation.Member {
+func probeMember(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, m joiner.Member) rotation.Member {
 	var client port
 	var both sync.WaitGroup
-	both.Go(func() { client = askURLs(ctx, d, cas, secret.Admin(), m.ClientURLs) })
-	peer := askURLs(ctx, d, cas, secret.Member(), m.PeerURLs)
+	both.Go(func() { client = probeURLs(ctx, d, cas, secret.Admin(), m.ClientURLs) })
+	peer := probeURLs(ctx, d, cas, secret.Member(), m.PeerURLs)
 	both.Wait()
 	seen := rotation.Member{ID: m.ID, Name: m.Name}
 	seen.Answers = peer.cert != nil || peer.plain
@@ -62,13 +64,14 @@ func member(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, m joiner.Mem
 		}
 	}
 	seen.Signs, seen.Trusts = slices.Compact(seen.Signs), slices.Compact(slices.Sorted(slices.Values(seen.Trusts)))
-	if peer.cert == nil { // http shows nothing, but both ports get the secret's CA at the same start
+	if peer.cert == nil { // http reveals no CAs, but both ports get the secret's CA at the same start
 		peer = client
 	} else {
 		seen.After = secret.FormerOf(peer.cert)
 	}
 	for _, id := range peer.accepts {
-		// A port that asks for no certificate answers everybody. Its etcd still checks those that it dials.
+		// A port that does not ask for a client certificate answers everybody, so also require that the member lists
+		// the CA. Its etcd still verifies the members that it connects to.
 		clientPortAccepts := client.cert == nil || slices.Contains(client.accepts, id)
 		if slices.Contains(peer.trusts, id) && clientPortAccepts {
 			seen.Accepts = append(seen.Accepts, id)
@@ -77,21 +80,21 @@ func member(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, m joiner.Mem
 	return seen
 }
 
-// port is what one port has shown.
+// port is the result of probing one port.
 type port struct {
 	plain           bool              // it answers over http
 	cert            *x509.Certificate // nil if it does not speak TLS
 	trusts, accepts []string
 }
 
-// askURLs returns the first port that answers.
-func askURLs(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, as secret.Subject, urls []string) port {
+// probeURLs probes the URLs in parallel, and returns the result of the first that answers.
+func probeURLs(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, as secret.Subject, urls []string) port {
 	urls = urls[:min(len(urls), maxURLs)]
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ports := make(chan port, len(urls))
 	for _, raw := range urls {
-		go func() { ports <- askPort(ctx, d, cas, as, raw) }()
+		go func() { ports <- probePort(ctx, d, cas, as, raw) }()
 	}
 	for range urls {
 		if p := <-ports; p.plain || p.cert != nil {
@@ -101,10 +104,11 @@ func askURLs(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, as secret.S
 	return port{}
 }
 
-// askPort tries TLS also at a URL with http: etcd can serve both on one port, and a list can be old.
-func askPort(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, as secret.Subject, raw string) (p port) {
+// probePort probes one URL. It tries TLS even for an http URL, because etcd can serve both on one port, and because
+// the member list may be out of date.
+func probePort(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, as secret.Subject, raw string) (p port) {
 	u, err := url.Parse(raw)
-	if err != nil || (u.Scheme != "http" && u.Scheme != "https") {
+	if err != nil || !slices.Contains([]string{"http", "https"}, u.Scheme) {
 		return p
 	}
 	if u.Scheme == "http" {
@@ -118,12 +122,12 @@ func askPort(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, as secret.S
 	return p
 }
 
-// recordingConfig presents a certificate from one secret, whichever CAs the server asks for. During
-// the handshake, it records the certificate and the CAs of the server in p.
+// recordingConfig returns a TLS configuration that presents a certificate from ca, whichever CAs the server asks for.
+// During the handshake, it records the server's certificate and trusted CAs in p.
 func (p *port) recordingConfig(cas secret.CAs, ca *secret.CA, as secret.Subject) *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS12,
-		InsecureSkipVerify: true, // the point is to learn of CAs that this host does not know
+		InsecureSkipVerify: true, // the purpose is to discover CAs that this host does not know
 		VerifyConnection: func(state tls.ConnectionState) error {
 			cert := state.PeerCertificates[0]
 			if claims := secret.IssuerOf(cert); cas.ByID(claims) != nil && cas.SignerOf(cert) == nil {
@@ -139,8 +143,8 @@ func (p *port) recordingConfig(cas secret.CAs, ca *secret.CA, as secret.Subject)
 	}
 }
 
-// request returns nil if a server answers a request. A handshake would prove nothing: with TLS 1.3
-// it ends before the server has seen the certificate.
+// request returns nil if the server answers an HTTP request. A successful handshake would prove nothing, because with
+// TLS 1.3 the client completes it before the server has checked the client's certificate.
 func request(ctx context.Context, d etcdconn.Dialer, address string, config *tls.Config) error {
 	raw, err := d.Dial(ctx, address)
 	if err != nil {
@@ -157,10 +161,15 @@ func request(ctx context.Context, d etcdconn.Dialer, address string, config *tls
 		return err
 	}
 	status, err := bufio.NewReader(conn).Peek(len("HTTP/1.1 200"))
-	if err == nil && (string(status[:5]) != "HTTP/" || string(status[9:]) == "400") { // 400: http at a port with TLS
+	if err != nil {
+		return err
+	}
+	isHTTP := string(status[:5]) == "HTTP/"
+	expectsTLS := string(status[9:]) == "400" // the answer to plain http at a TLS port
+	if !isHTTP || expectsTLS {
 		return errors.New("the response is not from etcd")
 	}
-	return err
+	return nil
 }
 
 // namesOf returns the names of the CAs with these subjects.

@@ -49,7 +49,7 @@ func serveTLS(t *testing.T, signer *secret.CA, trusted ...*secret.CA) string {
 	return server.URL
 }
 
-// TestMembers asks from a host that has the secrets old and next.
+// TestMembers probes from a host that has the secrets old and next.
 func TestMembers(t *testing.T) {
 	old, next, unknown := newCA(t), newCA(t), newCA(t)
 	forger := newCA(t)

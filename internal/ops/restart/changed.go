@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Change is one difference between the running etcd and the next start.
+// Change is one difference between the running etcd and the etcd that the next start would run.
 type Change struct {
 	Kind Kind   `json:"kind"`
 	Text string `json:"text"`
@@ -27,12 +27,12 @@ const (
 	Binary     Kind = "binary"
 	Settings   Kind = "settings"
 	TrustedCAs Kind = "trusted-cas"
-	Unknown    Kind = "unknown" // anything may have
+	Unknown    Kind = "unknown" // anything may have changed
 )
 
 var unknown = Change{Unknown, "it is not known which binary and settings etcd is running with, because it was started by an older elastic-etcd or without elastic-etcd"}
 
-// Changed returns how the next start of the unit would differ from the etcd that it runs.
+// Changed returns what a restart of the unit would change, compared with the etcd that is running.
 func Changed(ctx context.Context, h host.View, t *etcdunit.Target) ([]Change, error) {
 	running, known := runningInputs(t)
 	if !known {
@@ -45,8 +45,8 @@ func Changed(ctx context.Context, h host.View, t *etcdunit.Target) ([]Change, er
 	return differences(running, nextInputs(ctx, h, s)), nil
 }
 
-// Reasons returns why this host's etcd waits for a restart, as hostinfo.Note.Restart has it. Only the
-// configuration of a host says what the next start gets: without one, its flags may be any.
+// Reasons returns why this host's etcd needs a restart, in the form that the host info publishes. It returns nil if
+// that is unknown. That is always so on a host without a configuration, whose next start could have any flags.
 func Reasons(ctx context.Context, h host.View, t *etcdunit.Target) []string {
 	if t.Manager == nil || !t.Unit.Up || !h.Config().Reporter.Configured {
 		return nil
@@ -62,10 +62,10 @@ func Reasons(ctx context.Context, h host.View, t *etcdunit.Target) []string {
 	return reasons
 }
 
-// nextInputs is inputsOf with the package of etcd that the start would choose, and with the CAs that it
-// would first write from the secret.
+// nextInputs is like inputsOf, but also predicts which package of etcd the start would choose, and which CAs it would
+// write from the secret.
 func nextInputs(ctx context.Context, h host.View, s settings.Settings) inputs {
-	if h.Latest().Disk.State != "" { // only the cluster shows a downgrade
+	if h.Latest().Disk.State != "" { // a downgrade can be detected only from the cluster
 		s.Etcd.Choose(ctx, h.Latest().Versions(s.Policy), joiner.Version{})
 	}
 	in := inputsOf(s)
@@ -74,7 +74,7 @@ func nextInputs(ctx context.Context, h host.View, s settings.Settings) inputs {
 	}
 	(&host.Host{Settings: s}).ChooseSecret(ctx, func() joiner.Observation {
 		if h.Latest().Disk.State == "" {
-			_, _ = h.Observe(ctx) // without members, no CA is dropped
+			_, _ = h.Observe(ctx) // if this fails, no members are known, and no CA is dropped
 		}
 		return h.Latest()
 	})
@@ -86,7 +86,7 @@ func nextInputs(ctx context.Context, h host.View, s settings.Settings) inputs {
 	return in
 }
 
-// differences compares two starts. It names settings, and never shows their values.
+// differences compares two starts. It names the settings that differ, but never shows their values.
 func differences(running, next inputs) (all []Change) {
 	if running.Binary != next.Binary {
 		all = append(all, Change{Binary, "the binary has changed"})

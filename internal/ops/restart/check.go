@@ -22,8 +22,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Check returns an error if the unit cannot be restarted without stopping others, or if its etcd would
-// not come back. It changes nothing.
+// Check returns an error if the unit cannot be restarted without stopping other units, or if its etcd would not start
+// again. It changes nothing.
 func Check(ctx context.Context, h Host, t *etcdunit.Target) error {
 	if t.Manager == nil {
 		return ErrNoUnit
@@ -39,7 +39,7 @@ func Check(ctx context.Context, h Host, t *etcdunit.Target) error {
 		return err
 	}
 	s, err := h.Config().NextStart(ctx, t)
-	if err == nil && t.Unit.Up { // an etcd that is down has nothing to lose, and its start knows best
+	if err == nil && t.Unit.Up { // if etcd is down, trying to start it does no harm, and is the best check
 		err = checkStart(ctx, h, s, t)
 	}
 	return wouldFail(err)
@@ -48,7 +48,7 @@ func Check(ctx context.Context, h Host, t *etcdunit.Target) error {
 // ErrNoUnit is the error on a host whose etcd has no unit.
 var ErrNoUnit = exit.Usagef("no systemd unit is known to run etcd: give --unit=UNIT, or run elastic-etcd hold, and then restart etcd in the way that it was started")
 
-// wouldFail says of an error of the next start that nothing was stopped.
+// wouldFail wraps an error from the check of the next start, to say that etcd was not stopped.
 func wouldFail(err error) error {
 	if err == nil {
 		return nil
@@ -60,8 +60,8 @@ func wouldFail(err error) error {
 	return exit.Refused(err)
 }
 
-// checkStart goes beyond the decision of a start, which lets a member with data try whatever is
-// wrong. It reports only what is certain.
+// checkStart checks the next start more strictly than the start itself does, which lets a member with data try to
+// start whatever is wrong. It reports only failures that are certain.
 func checkStart(ctx context.Context, h Host, s settings.Settings, t *etcdunit.Target) error {
 	quiet := logrus.New()
 	quiet.SetOutput(io.Discard)
@@ -70,14 +70,14 @@ func checkStart(ctx context.Context, h Host, s settings.Settings, t *etcdunit.Ta
 		return err
 	}
 	defer next.Close()
-	refusal, rejecting, err := next.RehearseRestart(ctx) // first, because it chooses among the packages of etcd
+	refusal, rejecting, err := next.RehearseRestart(ctx) // first, because it chooses the package of etcd
 	faults := faultsOf(ctx, next, t.Unit.Execution)
 	switch {
 	case ctx.Err() != nil:
 		return exit.NotNow(ctx.Err())
 	case len(faults) > 0:
 		return errors.New(strings.Join(faults, "; "))
-	case !t.Unit.Wired: // no decision precedes the start
+	case !t.Unit.Wired: // the unit starts etcd without asking elastic-etcd
 		return nil
 	case refusal != nil:
 		return exit.With(refusal.Exit, errors.New(logging.WithHint(refusal.Text, refusal.Hint)))
@@ -89,14 +89,14 @@ func checkStart(ctx context.Context, h Host, s settings.Settings, t *etcdunit.Ta
 	return t.PlanProxy(ctx, s, next.Last, s.FounderConfig()).Check(ctx)
 }
 
-// faultsOf returns the settings and files on which etcd would end, or for which no member would trust it.
+// faultsOf returns the settings and files that would make etcd exit, or make the other members reject it.
 func faultsOf(ctx context.Context, next *host.Host, unit generator.Execution) (faults []string) {
 	s := next.Settings
-	release, err := next.Etcd.Release(ctx) // without it, only the rules of all versions apply
+	release, err := next.Etcd.Release(ctx) // if the release is unknown, only the rules common to all versions apply
 	if lack := next.Etcd.Lack(release.Version); lack != nil {
 		return []string{lack.Text + ": " + lack.Hint}
 	}
-	ownFiles := unit.OwnRoot || len(unit.Before) > 0 // the unit may bring its program
+	ownFiles := unit.OwnRoot || len(unit.Before) > 0 // the program may exist only once the unit runs
 	if program := next.Etcd.Binary; errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(program) && !ownFiles {
 		faults = append(faults, "the program "+program+" does not exist")
 	}

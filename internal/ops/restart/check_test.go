@@ -60,7 +60,7 @@ func notWired(change func(*hosttest.World)) func(*hosttest.World) {
 	return func(w *hosttest.World) { w.Loaded.Wired = false; change(w) }
 }
 
-// The last of five members leads. A row without an error must not keep etcd from restarting.
+// The last of five members is the leader. In a row without an error, etcd must be allowed to restart.
 func TestNoStopIfTheNextStartWouldFail(t *testing.T) {
 	rejects := joiner.PeerAnswer{Error: "bad certificate", Rejects: true}
 	badSetting := nextStartHas("ETCD_LISTEN_CLIENT_URLS=ftp://192.0.2.1:2379")
@@ -117,7 +117,7 @@ func TestDryRunNeedsTheCluster(t *testing.T) {
 	})
 }
 
-// A rolling operation may restart a member that has lost an endpoint only with other settings.
+// A rolling operation may restart a member that has lost an endpoint only if its settings have changed.
 func TestOnlyAChangeCanRepairALostEndpoint(t *testing.T) {
 	simulated(t, "the gateway", 3, func(t *testing.T, w *hosttest.World) {
 		if err := RecordStart(w.Host, w.Unit); err != nil {

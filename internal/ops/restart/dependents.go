@@ -15,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// warnOfDependents names the units of this host that the restart leaves running, and that a failure
-// would still stop. Check refuses a restart that cannot leave them running.
+// warnOfDependents names the units on this host that keep running during the restart, but that systemd would stop if
+// etcd failed to start. If the restart itself would stop them, Check refuses it.
 func warnOfDependents(ctx context.Context, h host.View, t *etcdunit.Target) {
 	if t.CanRestartAlone(ctx) != nil {
 		return
@@ -26,30 +26,30 @@ func warnOfDependents(ctx context.Context, h host.View, t *etcdunit.Target) {
 	}
 }
 
-// WarnOfAllDependents names the units that stop with etcd on every host, before a rolling operation.
-// Those of the other hosts are as old as their last run of maintain.
+// WarnOfAllDependents names the units on all hosts that systemd stops together with etcd. It is called before a
+// rolling operation. What it knows about another host dates from the last run of maintain there.
 func WarnOfAllDependents(ctx context.Context, h host.View, t *etcdunit.Target, s joiner.Status) {
 	warnOfDependents(ctx, h, t)
-	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
+	ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
 	defer cancel()
-	notes, _ := hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID)) // each host checks its own units in any case
+	infos, _ := hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID)) // each host checks its own units in any case
 	for _, m := range s.Cluster.Members {
-		if units := notes[m.ID].Dependents; units != "" && m.ID != s.Self {
+		if units := infos[m.ID].Dependents; units != "" && m.ID != s.Self {
 			h.Config().Reporter.Log.Warnf("on host %q, systemd stops %s if etcd fails to start. To see how to remove that dependency, run there: elastic-etcd check-config",
 				m.Name, format.Printable(units))
 		}
 	}
 }
 
-// stopRetries stops the unit after the new etcd has exited, if other units depend on it: systemd would
-// restart them with each further try, whatever the mode of our own job was. It leaves the tries alone
-// if the cluster needs this member, or if etcd has not run, because the start may then only be waiting.
+// stopRetries stops the unit after the new etcd has exited, if other units depend on it. Otherwise systemd would
+// restart those units with each retry, regardless of the mode of our own job. It lets systemd keep retrying if the
+// cluster needs this member, or if etcd has not run yet, because the start may then only be waiting.
 func (r *run) stopRetries(ctx context.Context, s *start, now generator.State) {
-	const fewestVoters = 3 // of a cluster that has a quorum without this member
+	const fewestVoters = 3 // the smallest cluster that has a quorum without this member
 	status, _ := joiner.StatusOf(r.h.Settings.Policy, r.h.Latest())
 	ran := now.MainStarted != s.before.MainStarted && now.MainStarted != 0
 	pausing := strings.HasPrefix(now.Sub, "auto-restart")
-	dispensable := r.held && status.Voters >= fewestVoters
+	dispensable := r.hasLock && status.Voters >= fewestVoters
 	if !ran || !pausing || !dispensable {
 		return
 	}
@@ -65,7 +65,7 @@ func (r *run) stopRetries(ctx context.Context, s *start, now generator.State) {
 	r.stoppedFor = d.Running
 }
 
-// withStoppedRetries adds to a failure that etcd stays down.
+// withStoppedRetries adds to an error that etcd stays stopped, if stopRetries has stopped it.
 func (r *run) withStoppedRetries(err error) error {
 	if err == nil || r.stoppedFor == nil {
 		return err

@@ -17,7 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// failure returns the error for a start that is over without an etcd.
+// failure returns the error for a start that has finished without a running etcd.
 func (r *run) failure(ctx context.Context, s *start, now generator.State, began time.Time) error {
 	f := failedStart{
 		before: s.before, now: now, began: began,
@@ -28,18 +28,18 @@ func (r *run) failure(ctx context.Context, s *start, now generator.State, began 
 	return exit.Refused(fmt.Errorf("%w: %s; journalctl -u %s has the log", errFailed, f.reason(), format.ShellWord(r.t.Name)))
 }
 
-// failedStart is the evidence on why a unit has not started. Much of what systemd reports may be left over
-// from the etcd that has just stopped, so each part counts only if it is newer than the request.
+// failedStart holds the evidence of why a unit did not start. Much of what systemd reports may be left over from the
+// etcd that has just stopped, so each piece is used only if it is newer than the restart request.
 type failedStart struct {
 	before, now generator.State
 	began       time.Time
 
 	stateOf func(unit string) (generator.State, error)
-	output  func(since time.Time) []string // of the unit's processes
-	systemd func() []string                // its warnings and errors about the unit
+	output  func(since time.Time) []string // the output of the unit's processes
+	systemd func() []string                // systemd's warnings and errors about the unit
 }
 
-// reason follows the steps of a start, and names the first that has failed.
+// reason goes through the phases of a start, and describes the first one that failed.
 func (f failedStart) reason() string {
 	o := f.now.Outcome
 	hasBegun := f.now.Invocation != "" && f.now.Invocation != f.before.Invocation
@@ -51,26 +51,27 @@ func (f failedStart) reason() string {
 	case o.Result == "start-limit-hit":
 		return "it has been started too often (StartLimitBurst=), which systemctl reset-failed clears"
 	case !hasBegun:
-		return cmp.Or(f.failedDependency(), f.systemdSays(), "systemd has not started it")
+		return cmp.Or(f.failedDependency(), f.systemdMessage(), "systemd has not started it")
 	case o.Result == "resources":
-		return cmp.Or(f.systemdSays(), "systemd could not prepare its process, as when an EnvironmentFile= is missing")
+		return cmp.Or(f.systemdMessage(), "systemd could not prepare its process, as when an EnvironmentFile= is missing")
 	case o.Result == "oom-kill":
 		return "the kernel's OOM killer has killed it: it needs more memory, or a higher MemoryMax="
 	case o.Result == "timeout":
 		return f.timeout(ran, commandFailed)
 	case o.Result == "watchdog":
 		return "systemd has killed it, because etcd does not support WatchdogSec="
-	case commandFailed && o.Control.Own && f.now.Status != "": // elastic-etcd has left its reason there
+	case commandFailed && o.Control.Own && f.now.Status != "": // elastic-etcd has put its reason into the unit's status text
 		return f.now.Status
 	case commandFailed:
-		return o.Control.Directive + "=" + shortened(o.Control.Command) + " " + f.ending(o.Control)
+		return o.Control.Directive + "=" + shortened(o.Control.Command) + " " + f.describeExit(o.Control)
 	case ran:
-		return f.endOfEtcd()
+		return f.whyEtcdExited()
 	}
-	return cmp.Or(f.systemdSays(), f.now.Status, "it has exited")
+	return cmp.Or(f.systemdMessage(), f.now.Status, "it has exited")
 }
 
-// failedDependency prefers a unit that has failed to one that is merely not running, such as a oneshot service.
+// failedDependency names the dependency that prevented the start. It prefers a unit that has failed to one that is
+// merely not running, such as a oneshot service.
 func (f failedStart) failedDependency() (why string) {
 	for unit := range strings.FieldsSeq(f.now.Outcome.Needs) {
 		switch s, err := f.stateOf(unit); {
@@ -97,21 +98,21 @@ func (f failedStart) timeout(ran, commandFailed bool) string {
 	return limit
 }
 
-// endOfEtcd prefers etcd's own words to its exit status, which is nearly always 1.
-func (f failedStart) endOfEtcd() string {
+// whyEtcdExited prefers etcd's own error message to its exit status, which is nearly always 1.
+func (f failedStart) whyEtcdExited() string {
 	main := f.now.Outcome.Main
 	main.Status = f.now.MainStatus
-	words := ""
+	message := ""
 	if !main.Killed && main.Status != 0 && main.Status < firstStatusOfSystemd {
-		words = f.lastWordsOf(main)
+		message = f.exitMessageOf(main)
 	}
-	return cmp.Or(words, "its program "+f.ending(main))
+	return cmp.Or(message, "its program "+f.describeExit(main))
 }
 
-// firstStatusOfSystemd begins the exit codes with which systemd fails before it runs a program.
+// firstStatusOfSystemd is the lowest of the exit statuses with which systemd reports that it could not run a program.
 const firstStatusOfSystemd = 200
 
-// statusesOfSystemd are the common ones of "Process Exit Codes" in systemd.exec(5).
+// statusesOfSystemd explains the common statuses from "Process Exit Codes" in systemd.exec(5).
 var statusesOfSystemd = map[int32]string{
 	200: "CHDIR: WorkingDirectory= is missing, or the user cannot access it",
 	203: "EXEC: the file is missing, or cannot be executed",
@@ -125,8 +126,8 @@ var statusesOfSystemd = map[int32]string{
 	243: "CREDENTIALS: a file of LoadCredential= cannot be read",
 }
 
-// ending continues a sentence whose subject is a command.
-func (f failedStart) ending(e generator.Exit) string {
+// describeExit says how a command exited. The result continues a sentence whose subject is the command.
+func (f failedStart) describeExit(e generator.Exit) string {
 	switch {
 	case e.Killed && e.Status == int32(syscall.SIGKILL): // systemd recognizes the OOM killer only from version 243 on, and with cgroup v2
 		return "was killed by signal 9 (SIGKILL), perhaps by the OOM killer, which journalctl -k shows"
@@ -135,26 +136,26 @@ func (f failedStart) ending(e generator.Exit) string {
 	case statusesOfSystemd[e.Status] != "":
 		return fmt.Sprintf("could not be run by systemd (status %d/%s)", e.Status, statusesOfSystemd[e.Status])
 	case e.Status >= firstStatusOfSystemd && e.Status < 255:
-		return strings.TrimSuffix(fmt.Sprintf("could not be run by systemd (status %d): %s", e.Status, f.systemdSays()), ": ")
-	case e.Directive == "ExecStartPost": // the last lines are those of etcd's shutdown
+		return strings.TrimSuffix(fmt.Sprintf("could not be run by systemd (status %d): %s", e.Status, f.systemdMessage()), ": ")
+	case e.Directive == "ExecStartPost": // the last lines of the journal are from etcd's shutdown, not from this command
 		return fmt.Sprintf("exited with status %d", e.Status)
 	}
-	return strings.TrimSuffix(fmt.Sprintf("exited with status %d: %s", e.Status, f.lastWordsOf(e)), ": ")
+	return strings.TrimSuffix(fmt.Sprintf("exited with status %d: %s", e.Status, f.exitMessageOf(e)), ": ")
 }
 
-func (f failedStart) lastWordsOf(e generator.Exit) string {
+func (f failedStart) exitMessageOf(e generator.Exit) string {
 	if e.Started.Before(f.began) {
 		e.Started = f.began
 	}
-	return lastWords(f.output(e.Started))
+	return exitMessage(f.output(e.Started))
 }
 
-// complaint matches the messages of systemd that give a cause, and not merely the result.
-var complaint = regexp.MustCompile(`Failed (to|at step) |Dependency failed|Assertion failed|Start request repeated`)
+// causePattern matches the messages of systemd that give the cause of a failure, and not merely its result.
+var causePattern = regexp.MustCompile(`Failed (to|at step) |Dependency failed|Assertion failed|Start request repeated`)
 
-func (f failedStart) systemdSays() string {
+func (f failedStart) systemdMessage() string {
 	lines := f.systemd()
-	i := slices.IndexFunc(lines, complaint.MatchString)
+	i := slices.IndexFunc(lines, causePattern.MatchString)
 	switch {
 	case i < 0:
 		return ""
@@ -164,21 +165,22 @@ func (f failedStart) systemdSays() string {
 	return shortened(lines[i])
 }
 
-// logSince returns the last lines of a unit's journal that match, none without a journal.
+// logSince returns the last matching lines of a unit's journal. If there is no journal, it returns one empty line.
 func logSince(ctx context.Context, unit string, since time.Time, matches ...string) []string {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	_ = exec.CommandContext(ctx, "journalctl", "--sync").Run() // the last line may still be on its way
+	_ = exec.CommandContext(ctx, "journalctl", "--sync").Run() // journald may not have stored the last line yet
 	args := []string{"--quiet", "--output=cat", "--lines=500", "--unit=" + unit, fmt.Sprintf("--since=@%d.%06d", since.Unix(), since.Nanosecond()/1e3)}
 	out, _ := exec.CommandContext(ctx, "journalctl", append(args, matches...)...).Output()
 	return strings.Split(strings.TrimSpace(string(out)), "\n")
 }
 
-// fatal matches the line with which etcd ends: from zap, from the logger of etcd 3.4, or from Go.
+// fatal matches the last message of an etcd that fails, whether it comes from zap, from the logger of etcd 3.4, or
+// from Go.
 var fatal = regexp.MustCompile(`"level":"(fatal|panic)"| C \| |^panic: |^flag provided but not defined|^invalid .*value `)
 
-// lastWords returns why a program has ended according to its log.
-func lastWords(lines []string) string {
+// exitMessage returns the line of a program's log that says why it exited.
+func exitMessage(lines []string) string {
 	line := lines[len(lines)-1]
 	if i := slices.IndexFunc(lines, fatal.MatchString); i >= 0 {
 		line = lines[i]
@@ -190,9 +192,9 @@ func lastWords(lines []string) string {
 	return shortened(line)
 }
 
-// maxWords bounds a line of a log in a message, in bytes.
-const maxWords = 400
+// maxLineLength limits the length of a log line that is quoted in a message, in bytes.
+const maxLineLength = 400
 
 func shortened(line string) string {
-	return strings.ToValidUTF8(line[:min(len(line), maxWords)], "")
+	return strings.ToValidUTF8(line[:min(len(line), maxLineLength)], "")
 }

@@ -14,8 +14,8 @@ import (
 
 var errGateClosed = errors.New("the command has ended")
 
-// The gate is the last thing before the stop. By then, the lock names the process, for maintain to release
-// it if that is killed.
+// The gate is the last step before the stop. By then, the lock names the process, so that maintain can release the
+// lock if that process is killed.
 func TestClosedGateKeepsEtcdRunning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := hosttest.New(t, 3)

@@ -26,7 +26,7 @@ type Host interface {
 	GuardPatroni(ctx context.Context, goal joiner.Version, ignore bool) (warnings []string, err error)
 	WarnOfPatroni(ctx context.Context)
 
-	// The record from which doctor tells a restart from an outage.
+	// The history by which doctor distinguishes a planned restart from an outage.
 	RecordVitals(ctx context.Context, o joiner.Observation)
 	MarkVitals(did incident.Cause)
 }

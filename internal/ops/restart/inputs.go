@@ -23,18 +23,18 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
-// inputs are what etcd reads only when it starts. Its certificates are not among them, because it
-// reads those at each handshake.
+// inputs are the things that etcd reads only when it starts. Its certificates are not among them, because it reads
+// those at each TLS handshake.
 //
-// Each start records them, since the process cannot be asked: the sandbox of maintain hides its
-// variables, and a file that it has read may have changed since.
+// Each start records its inputs, because they cannot be read from the running process: the sandbox of maintain hides
+// the environment of etcd, and a file that etcd has read may have changed since.
 type inputs struct {
-	// Invocation is systemd's ID of the start, or "" if another unit has decided for it.
+	// Invocation is systemd's invocation ID of the start. It is "" if elastic-etcd ran in a different unit than etcd.
 	Invocation string              `json:"invocation,omitempty"`
 	Binary     string              `json:"binary"`
-	Settings   map[string]string   `json:"settings"` // digests, as a value may be a password
-	CAs        map[string][]string `json:"cas"`      // by the flag of their file
-	// Listeners are the client URLs at which it listens. Settings has their changes.
+	Settings   map[string]string   `json:"settings"` // digests of the values, because a value may be a password
+	CAs        map[string][]string `json:"cas"`      // by the flag that names their file
+	// Listeners are the client URLs at which etcd listens. They are not compared, because a change shows in Settings.
 	Listeners []string `json:"listeners,omitempty"`
 }
 
@@ -49,7 +49,7 @@ func inputsOf(s settings.Settings) inputs {
 		values[derived.Flag] = derived.Value
 	}
 	maps.Copy(values, map[string]string{"name": p.Name, "data-dir": p.DataDir, "wal-dir": p.WALDir, "initial-advertise-peer-urls": strings.Join(p.PeerURLs, ",")})
-	if s.Prioritized { // systemd sets most of it only at a start
+	if s.Prioritized { // systemd applies most of the priority settings only at a start
 		values["priority"] = "yes"
 	}
 	for name, value := range values {
@@ -69,7 +69,7 @@ func binaryOf(s settings.Settings) string {
 	switch {
 	case s.EtcdConf.ImageVersion() != "":
 		return s.EtcdConf.ImageVersion()
-	case s.EtcdBinary != "" && s.EtcdBinary != program: // the etcd behind a script
+	case s.EtcdBinary != "" && s.EtcdBinary != program: // a wrapper script starts etcd
 		return programDigest(program) + " " + programDigest(s.EtcdBinary)
 	}
 	return programDigest(program)
@@ -77,8 +77,8 @@ func binaryOf(s settings.Settings) string {
 
 func digest(b []byte) string { return fmt.Sprintf("%.16x", sha256.Sum256(b)) }
 
-// programDigest identifies a program by its size and its beginning, which has the ID of the build. So
-// a copy is the same program, and neither a start nor the timer reads 25 MB.
+// programDigest identifies a program by its size and its first 64 KiB, which contain the build ID. A copy therefore
+// counts as the same program, and neither a start nor the timer has to read 25 MB.
 func programDigest(path string) string {
 	info, err := os.Stat(path)
 	if err != nil || !info.Mode().IsRegular() {
@@ -89,16 +89,17 @@ func programDigest(path string) string {
 		return "unreadable"
 	}
 	defer f.Close()
-	head, _ := io.ReadAll(io.LimitReader(f, 64<<10)) // a part is another digest, and so a change
+	head, _ := io.ReadAll(io.LimitReader(f, 64<<10)) // a short read gives a different digest, and so counts as a change
 	return fmt.Sprintf("%d-%s", info.Size(), digest(head))
 }
 
-// casIn names the certificates in a file, sorted: that of a secret by its ID, and others by a digest.
+// casIn identifies the certificates in a file: the CA of a secret by the secret's ID, and any other by a digest. The
+// result is sorted.
 func casIn(path string) (names []string) {
 	if path == "" {
 		return nil
 	}
-	text, _ := boundedfile.Read(path) // the check of the start names a file that cannot be read
+	text, _ := boundedfile.Read(path) // Check reports a file that cannot be read
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		name := digest(block.Bytes)
 		if cert, err := x509.ParseCertificate(block.Bytes); err == nil && secret.IssuerOf(cert) != "" {
@@ -110,15 +111,16 @@ func casIn(path string) (names []string) {
 	return slices.Compact(names)
 }
 
-// recordPath is below /run, because no etcd outlives a boot.
+// recordPath returns the file that records a unit's inputs. It is below /run, because it is meaningless after a
+// reboot.
 func recordPath(t *etcdunit.Target) string {
 	return filepath.Join(t.HostRoot, "/run/elastic-etcd", t.Name+".started")
 }
 
-// RecordStart records with what the etcd of a unit starts now.
+// RecordStart records the inputs with which the unit's etcd is about to start.
 func RecordStart(h host.View, t *etcdunit.Target) error {
 	s := h.Config().Settings
-	s.Etcd = h.Config().Etcd.Source // with the package that the decision has chosen
+	s.Etcd = h.Config().Etcd.Source // includes the package that this start has chosen
 	in := inputsOf(s)
 	if t.Gates {
 		in.Invocation = t.Unit.Invocation

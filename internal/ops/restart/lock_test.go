@@ -95,7 +95,7 @@ func TestRestartThatGivesUpLeavesNoRecord(t *testing.T) {
 	})
 }
 
-// systemd drops requests while it reloads. That is no failed start, after which the lock would be released.
+// systemd drops requests while it reloads. That must not count as a failed start, which would release the lock.
 func TestUnansweredRequestDoesNotEndTheStart(t *testing.T) {
 	simulated(t, "during the start", 3, func(t *testing.T, w *hosttest.World) {
 		w.Boot = func() {

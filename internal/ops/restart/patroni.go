@@ -6,7 +6,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// guardPatroni has no objection to the start of an etcd that is down.
+// guardPatroni refuses, or warns of, a restart that would harm an old version of Patroni. Starting an etcd that is
+// down is always allowed.
 func (r *run) guardPatroni(ctx context.Context) (err error) {
 	switch {
 	case !r.t.Unit.Up:

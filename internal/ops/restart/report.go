@@ -8,7 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// WriteText prints the result of a run that has succeeded. The steps of a real run are in its log.
+// WriteText prints the result of a successful run. It lists the steps only for a dry run, because a real run has
+// logged them.
 func (r Result) WriteText(w io.Writer) error {
 	var lines []string
 	for _, c := range r.Changes {

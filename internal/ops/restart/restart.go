@@ -1,5 +1,8 @@
-// Package restart restarts the etcd of this host without harm to its cluster, and finds out whether
-// that is due. The rules for the stop are in package joiner.
+// Package restart restarts this host's etcd through systemd without endangering the cluster, and finds out whether a
+// restart is needed. It checks that the next start will work, takes the restart lock, restarts the unit, and waits
+// until the member is healthy and serves the same endpoints as before.
+//
+// Package joiner decides when etcd may stop. Package rolloutexec coordinates the restarts of all hosts.
 package restart
 
 import (
@@ -21,18 +24,18 @@ type Options struct {
 	DryRun    bool
 	Yes       bool // accept the outage of a cluster of one or two voters
 	IfChanged bool // leave a running etcd alone unless Changed finds something
-	// IgnoreLostEndpoints accepts that this member, or another, serves less than before its restart.
+	// IgnoreLostEndpoints accepts that this or another member serves fewer endpoints than before its restart.
 	IgnoreLostEndpoints bool
-	// WithoutHold is for a caller that knows that no other member depends on this one.
+	// WithoutHold skips the restart lock. The caller must know that no other member depends on this one.
 	WithoutHold bool
-	// ProtectPatroni refuses a restart that would hurt an old Patroni. Otherwise that is a warning.
+	// ProtectPatroni refuses a restart that would harm an old version of Patroni. Without it, Run only warns.
 	ProtectPatroni bool
-	// Before prepares the next start under the hold, as by a change of the binary. The start is checked
-	// after it, and not in a dry run.
+	// Before prepares the next start, for example by switching the binary. It is called while this host has the
+	// restart lock. The next start is checked after it, so a dry run, which does not call it, skips that check.
 	Before func(context.Context) error
-	// Undo is called if the restart fails after Before has succeeded. stopped is false if the old etcd
-	// still runs, and true if the new one has failed to start. In that case etcd is started once more if
-	// Undo reports that it has taken Before back. It is not called for an etcd that is only slow.
+	// Undo is called if the restart fails after Before has succeeded. stopped is false if the old etcd is still
+	// running, and true if the new one has failed to start. In the second case, etcd is started once more if Undo
+	// reports that it has reverted the work of Before. Undo is not called if etcd is merely slow to start.
 	Undo func(ctx context.Context, stopped bool) (undone bool, err error)
 }
 
@@ -46,38 +49,40 @@ const (
 	Restarted Action = "restart"
 )
 
-// Result is the report of a run. With an error, it says how far the run came.
+// Result is the report of a run. If the run fails, it shows how far the run got.
 type Result struct {
 	Unit    string        `json:"unit"`
 	DryRun  bool          `json:"dry_run"`
 	Action  Action        `json:"action"`
 	Changes []Change      `json:"changes"`
 	Plans   []joiner.Plan `json:"plans"` // the steps before the stop
-	// Down is the time from the request to stop until the member followed again.
+	// Down is the time from the request to stop etcd until the member was healthy again.
 	Down joiner.Duration `json:"down,omitzero"`
 }
 
 // run is one restart.
 type run struct {
 	Options
-	h      configured
-	t      *etcdunit.Target
-	result Result
-	held   bool // this host may have the hold
+	h       configured
+	t       *etcdunit.Target
+	result  Result
+	hasLock bool // this host may be holding the restart lock
 
-	stoppedFor []string // the dependents for which etcd was stopped after a failed start
+	stoppedFor []string // the dependent units because of which etcd was stopped after a failed start
 
-	served []serving.Endpoint // what its member must serve again
+	served []serving.Endpoint // the endpoints that the member must serve again after the restart
 }
 
-// Run restarts the etcd of a unit, or starts it, and returns once its member follows the leader again.
-// It is safe on all hosts at once. h is this host's member, as for a hold. Errors have an exit code.
+// Run restarts the etcd of a unit, or starts it if it is down, and returns once its member has caught up with the
+// leader. It is safe to call on all hosts at the same time. h must be set up for this host's member, in the same way
+// as for the command hold. Errors carry an exit status.
 func Run(ctx context.Context, h Host, t *etcdunit.Target, o Options) (Result, error) {
 	r := &run{Options: o, h: configure(h), result: Result{Unit: t.Name, DryRun: o.DryRun, Action: None, Changes: []Change{}, Plans: []joiner.Plan{}}}
 	if t.Manager == nil {
 		return r.result, ErrNoUnit
 	}
-	// The connection of t ends with ctx. It would then be unknown whether systemd has got a request.
+	// The connection of t to systemd closes when ctx is canceled. It would then be unknown whether systemd has
+	// received a request, so use a connection that stays open.
 	own, err := t.Reconnect(context.WithoutCancel(ctx))
 	if err != nil {
 		return r.result, exit.Unexpected(err)
@@ -106,10 +111,10 @@ func (r *run) run(ctx context.Context) error {
 		warnOfDependents(ctx, r.h, r.t)
 	}
 	if r.DryRun {
-		return r.foresee(ctx)
+		return r.dryRun(ctx)
 	}
 	if o, err := r.h.Observe(ctx); err == nil {
-		r.h.RecordVitals(ctx, o) // the counters end with etcd
+		r.h.RecordVitals(ctx, o) // etcd's counters are lost when it exits
 	}
 	prepared, err := r.prepare(ctx)
 	if err == nil {
@@ -123,9 +128,9 @@ func (r *run) run(ctx context.Context) error {
 	if err != nil && prepared && !underWay {
 		err = r.undo(ctx, stopped, err)
 	}
-	// An etcd that is still stopping needs its hold, and its start releases that.
-	if r.held && !underWay {
-		r.endHold(ctx)
+	// An etcd that is still stopping needs the restart lock. Its next start releases the lock.
+	if r.hasLock && !underWay {
+		r.releaseLock(ctx)
 	}
 	if err != nil {
 		return err
@@ -136,8 +141,8 @@ func (r *run) run(ctx context.Context) error {
 	return err
 }
 
-// clearForStop records what the member serves. That may wait for another host, so only afterwards does it
-// confirm that the command of a rolling operation still runs.
+// clearForStop does the last steps before etcd stops. It first records the member's endpoints, which may have to wait
+// for another host. Only then does it confirm that the coordinator of a rolling operation is still running.
 func (r *run) clearForStop(ctx context.Context) error {
 	wasDown := !r.h.Latest().Disk.Running
 	err := r.recordServed(ctx)
@@ -148,7 +153,7 @@ func (r *run) clearForStop(ctx context.Context) error {
 		err = r.confirmStillDown(ctx)
 	}
 	if err != nil {
-		_ = r.h.Serving().Recheck(context.WithoutCancel(ctx)) // deletes the record, for which other hosts would wait
+		_ = r.h.Serving().Recheck(context.WithoutCancel(ctx)) // deletes the record, because other hosts would wait for it
 	}
 	return err
 }
@@ -162,17 +167,17 @@ func (r *run) confirmStillDown(ctx context.Context) error {
 	return nil
 }
 
-// endHold releases the restart lock. One from the command hold stays if etcd was not stopped.
-func (r *run) endHold(ctx context.Context) {
+// releaseLock releases the restart lock. If etcd was not stopped, it keeps a lock that the command hold has taken.
+func (r *run) releaseLock(ctx context.Context) {
 	p := r.h.Settings.Policy
 	if r.result.Action == None {
 		p = r.policy()
 	}
 	joiner.EndHold(ctx, p, r.h.Latest(), r.h)
-	r.held = false
+	r.hasLock = false
 }
 
-// isDue reads the unit anew, and finds the changes.
+// isDue rereads the unit, adds the changes to the result, and reports whether etcd must be restarted.
 func (r *run) isDue(ctx context.Context) (bool, error) {
 	if err := r.reread(ctx); err != nil {
 		return false, err
@@ -188,7 +193,7 @@ func (r *run) isDue(ctx context.Context) (bool, error) {
 		return true, nil
 	}
 	if r.IfChanged {
-		_, _ = r.h.Observe(ctx) // Changed does without it, and the turn reports the error
+		_, _ = r.h.Observe(ctx) // Changed works without an observation, and awaitLock reports the error
 	}
 	changes, err := Changed(ctx, r.h, r.t)
 	r.result.Changes = append(r.result.Changes, changes...)
@@ -204,8 +209,8 @@ func (r *run) reread(ctx context.Context) error {
 	return nil
 }
 
-// reload lets systemd read the files of the unit, unless the configuration has mistakes. The generator
-// would then keep etcd down after its next crash.
+// reload makes systemd reload the unit's files, unless the configuration is invalid. After a reload with an invalid
+// configuration, the systemd generator would keep etcd from starting after its next crash.
 func (r *run) reload(ctx context.Context) error {
 	if _, err := r.h.Config().NextStart(ctx, r.t); errors.Is(err, host.ErrMistakes) {
 		return wouldFail(err)
@@ -229,8 +234,8 @@ func (r *run) policy() joiner.Policy {
 	return p
 }
 
-// foresee is the dry run.
-func (r *run) foresee(ctx context.Context) error {
+// dryRun does the checks of a restart, and adds the planned steps to the result.
+func (r *run) dryRun(ctx context.Context) error {
 	if r.Before == nil {
 		if err := Check(ctx, r.h, r.t); err != nil {
 			return err
@@ -253,11 +258,11 @@ func (r *run) foresee(ctx context.Context) error {
 	return nil
 }
 
-// prepare does all that comes before the stop, and reports whether Before has run. The turn of this
-// host is decided last, so that nothing slow lies between that decision and the stop.
+// prepare does everything that precedes the stop, and reports whether Before has run. The decision that etcd may stop
+// comes last, so that nothing slow happens between that decision and the stop.
 func (r *run) prepare(ctx context.Context) (prepared bool, err error) {
 	if r.Before != nil {
-		if err := r.awaitTurn(ctx); err != nil {
+		if err := r.awaitLock(ctx); err != nil {
 			return false, err
 		}
 		if err := r.Before(ctx); err != nil {
@@ -274,11 +279,11 @@ func (r *run) prepare(ctx context.Context) (prepared bool, err error) {
 	if err := r.readServed(ctx); err != nil {
 		return prepared, err
 	}
-	return prepared, r.awaitTurn(ctx)
+	return prepared, r.awaitLock(ctx)
 }
 
-// awaitTurn returns nil once etcd may stop.
-func (r *run) awaitTurn(ctx context.Context) error {
+// awaitLock takes the restart lock, and returns nil once etcd is allowed to stop.
+func (r *run) awaitLock(ctx context.Context) error {
 	if !r.t.Unit.Up || r.WithoutHold {
 		return nil
 	}
@@ -291,13 +296,13 @@ func (r *run) awaitTurn(ctx context.Context) error {
 	}
 	r.result.Plans = append(append(r.result.Plans, r.h.Steps()[before:]...), plan)
 	if plan.Step == joiner.StepDone {
-		r.held = true
+		r.hasLock = true
 		r.h.Reporter.End(plan)
 	}
 	return host.ExitUnlessDone(plan)
 }
 
-// undo takes Before back after a failure, and returns that failure with what has come of it.
+// undo reverts the work of Before after a failure. It returns that failure, extended by the outcome of the rollback.
 func (r *run) undo(ctx context.Context, stopped bool, failure error) error {
 	if r.Undo == nil {
 		return failure

@@ -16,7 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// outcome is what a run must do to the cluster and to systemd, and how it must end.
+// outcome is what a run must do to the cluster and to systemd, and its expected result.
 type outcome struct {
 	events string
 	code   int
@@ -207,7 +207,7 @@ func TestBeforeAndUndo(t *testing.T) {
 	for name, c := range map[string]struct {
 		prepare, before func(*hosttest.World) // before is the effect of Options.Before
 		beforeErr       error
-		kept            bool // Undo does not take Before back
+		kept            bool // Undo does not revert Before
 		undoErr         error
 		calls           string
 		want            outcome

@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 )
 
-// CheckServing is a host's check for a rolling operation, before any member stops. It fails if the next start
-// is certain to lose an endpoint, or if the last one has. restarts says that this host would restart etcd.
+// CheckServing is a host's check before a rolling operation stops any member. It fails if the next start is certain
+// to lose an endpoint, or if the last start has lost one. restarts says whether this host would restart etcd.
 func CheckServing(ctx context.Context, h Host, t *etcdunit.Target, restarts bool) error {
 	if t.Manager == nil || !t.Unit.Up {
 		return nil
@@ -22,7 +22,7 @@ func CheckServing(ctx context.Context, h Host, t *etcdunit.Target, restarts bool
 	if !restarts {
 		return lost
 	}
-	if lost != nil { // only a start with other settings can repair it
+	if lost != nil { // only a restart with different settings can bring the endpoint back
 		if changes, _ := Changed(ctx, h, t); len(changes) == 0 || slices.Contains(changes, unknown) {
 			return lost
 		}
@@ -31,7 +31,8 @@ func CheckServing(ctx context.Context, h Host, t *etcdunit.Target, restarts bool
 	return err
 }
 
-// servedUntilStop returns what the running etcd serves, and an error if the next one cannot serve all of that.
+// servedUntilStop returns the endpoints that the running etcd serves. It also returns an error if the next start
+// cannot serve all of them.
 func servedUntilStop(ctx context.Context, h Host, t *etcdunit.Target) ([]serving.Endpoint, error) {
 	next, err := h.Config().NextStart(ctx, t)
 	if err != nil {
@@ -47,8 +48,8 @@ func servedUntilStop(ctx context.Context, h Host, t *etcdunit.Target) ([]serving
 	return served, guard.CheckNext(served, next.EtcdConf)
 }
 
-// readServed notes what etcd serves, and refuses a restart that would take clients from this member, or
-// from a second one.
+// readServed finds out which endpoints etcd serves. It refuses the restart if this member would lose one of them, or
+// if another member has already lost one.
 func (r *run) readServed(ctx context.Context) (err error) {
 	if !r.t.Unit.Up || r.IgnoreLostEndpoints {
 		return nil
@@ -60,8 +61,8 @@ func (r *run) readServed(ctx context.Context) (err error) {
 	return err
 }
 
-// recordServed writes what etcd serves into the cluster. It needs the restart lock, because only then is it certain
-// that the host which restarted before this one has written its record.
+// recordServed stores the endpoints that etcd serves in the cluster. The caller must have the restart lock, because
+// only then is it certain that the host which restarted before this one has written its record.
 func (r *run) recordServed(ctx context.Context) error {
 	if !r.t.Unit.Up || r.IgnoreLostEndpoints {
 		return nil
@@ -74,11 +75,11 @@ func (r *run) recordServed(ctx context.Context) error {
 	if time.Since(began) < time.Second {
 		return nil
 	}
-	return r.awaitTurn(ctx) // the last decision is too old for a stop
+	return r.awaitLock(ctx) // too much time has passed since the decision that etcd may stop
 }
 
-// confirmServed returns nil if the member serves what it did before its last restart, by this run or an
-// earlier one.
+// confirmServed returns nil if the member serves the same endpoints as before its last restart, whether this run or
+// an earlier one restarted it.
 func (r *run) confirmServed(ctx context.Context) error {
 	switch guard := r.h.Serving(); {
 	case r.DryRun:
@@ -90,7 +91,8 @@ func (r *run) confirmServed(ctx context.Context) error {
 	}
 }
 
-// hasLostClientPort reports whether the member served gRPC at an advertised URL, and does so at none now.
+// hasLostClientPort reports whether the member served gRPC at an advertised URL before the restart, and now serves it
+// at none of them.
 func (r *run) hasLostClientPort(ctx context.Context) bool {
 	isGRPC := func(e serving.Endpoint) bool { return e.API == serving.GRPC && e.Advertised }
 	return slices.ContainsFunc(r.served, isGRPC) && !slices.ContainsFunc(r.h.Serving().Served(ctx, nil), isGRPC)

@@ -19,32 +19,35 @@ import (
 
 const (
 	poll = 100 * time.Millisecond
-	// etcdStart is the time for etcd itself. The decision before it may use all of --timeout.
-	etcdStart = time.Minute
-	// heartbeat is how often a wait is logged.
-	heartbeat = 10 * time.Second
+	// etcdStartTimeout is the time that etcd itself gets to start. It is added to --timeout, because the decision
+	// that precedes the start may use all of that.
+	etcdStartTimeout = time.Minute
+	// logInterval is how often a wait is logged.
+	logInterval = 10 * time.Second
 )
 
-// errFailed is in the error of a start that has ended without an etcd.
+// errFailed is wrapped by the error of a start that has finished without a running etcd.
 var errFailed = errors.New("etcd did not start")
 
-// start follows one start of the unit.
+// start tracks one start of the unit.
 type start struct {
-	before     generator.State // before the request
-	invocation string          // of this start, once systemd has begun it
+	before     generator.State // the state of the unit before the restart request
+	invocation string          // systemd's invocation ID of this start, once it has begun
 }
 
-// note records the first invocation after the request.
-func (s *start) note(now generator.State) {
+// update remembers the first invocation that follows the restart request.
+func (s *start) update(now generator.State) {
 	if now.Invocation != s.before.Invocation {
 		s.invocation = cmp.Or(s.invocation, now.Invocation)
 	}
 }
 
-// failed reports whether the start is over without an etcd. systemd may be trying again.
+// failed reports whether the start has finished without a running etcd. systemd may already be retrying.
 func (s *start) failed(now generator.State) bool {
-	down := !now.Queued && (now.Active == "failed" || now.Active == "inactive")
-	triesAgain := s.invocation != "" && (strings.HasPrefix(now.Sub, "auto-restart") || now.Invocation != s.invocation)
+	stopped := now.Active == "failed" || now.Active == "inactive"
+	down := stopped && !now.Queued
+	pastThisStart := strings.HasPrefix(now.Sub, "auto-restart") || now.Invocation != s.invocation
+	triesAgain := s.invocation != "" && pastThisStart
 	return down || triesAgain
 }
 
@@ -73,18 +76,19 @@ func (r *run) restart(ctx context.Context) error {
 	return nil
 }
 
-// awaitReturn waits until the start has failed, the member is back, or the time is up. A member that
-// has answered this host before must do so again, because an idle log shows no difference.
+// awaitReturn waits until the start has failed, the member is healthy again, or the time is up. answered says whether
+// the member answered this host before the restart. If so, it must answer again, because in an idle cluster the raft
+// log does not show whether it is back.
 func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answered bool) error {
 	unit := format.ShellWord(r.t.Name)
-	limited, cancel := context.WithTimeout(ctx, r.h.Settings.Timeout+etcdStart)
+	limited, cancel := context.WithTimeout(ctx, r.h.Settings.Timeout+etcdStartTimeout)
 	defer cancel()
-	why, logged, silentSince := "systemd has not started it yet", began, began
+	why, logged, unreachableSince := "systemd has not started it yet", began, began
 	for limited.Err() == nil {
 		now, err := r.t.Manager.State(limited, r.t.Name)
-		s.note(now)
+		s.update(now)
 		if !s.runs(now) {
-			silentSince = time.Now()
+			unreachableSince = time.Now()
 		}
 		switch {
 		case err != nil: // systemd drops requests while it reloads
@@ -94,10 +98,13 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 		case s.runs(now):
 			missing := r.whyNotBack(limited, answered)
 			if missing != noAnswer || r.ownMember().Health.Reached == "" {
-				silentSince = time.Now()
+				unreachableSince = time.Now()
 			}
-			longSilent := time.Since(silentSince) > serving.Grace
-			if missing == "" || (longSilent && r.hasLostClientPort(limited)) { // confirmServed reports that loss
+			graceOver := time.Since(unreachableSince) > serving.Grace
+			if missing == "" {
+				return nil
+			}
+			if graceOver && r.hasLostClientPort(limited) { // confirmServed reports that loss
 				return nil
 			}
 			if limited.Err() == nil {
@@ -105,15 +112,16 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 			}
 		case now.Sub == "condition" && now.Status != "":
 			why = now.Status
-			// A start at other peer URLs takes the hold of its old etcd for that of another host.
-			waitsForHold := s.invocation != "" && strings.Contains(why, "("+string(joiner.JoinInFlight)+")")
-			if r.held && waitsForHold {
-				r.endHold(ctx)
+			// If the peer URLs have changed, the starting member does not recognize the restart lock that this host
+			// took before it stopped etcd. It would wait for its own lock, so release the lock here.
+			waitsForLock := s.invocation != "" && strings.Contains(why, "("+string(joiner.JoinInFlight)+")")
+			if r.hasLock && waitsForLock {
+				r.releaseLock(ctx)
 			}
 		case now.Sub == "start":
 			why = "etcd is running, but is not ready: it may be waiting for a quorum"
 		}
-		if time.Since(logged) > heartbeat {
+		if time.Since(logged) > logInterval {
 			r.h.Reporter.Log.Info("waiting for etcd: " + why)
 			logged = time.Now()
 		}
@@ -127,7 +135,7 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 
 const noAnswer = "its member does not answer this host"
 
-// whyNotBack returns "" if this host's member takes part in its cluster again.
+// whyNotBack returns why this host's member is not yet taking part in its cluster again, or "" if it is.
 func (r *run) whyNotBack(ctx context.Context, mustAnswer bool) string {
 	o, err := r.h.Observe(ctx)
 	if err != nil {

@@ -16,76 +16,80 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// observeTime is how old the status may be while no report changes. An observation costs a log entry.
-const observeTime = time.Second
+// maxStatusAge is how old the cluster status may get while no report changes. Each observation adds an entry to the
+// raft log, so the status is not read at every poll.
+const maxStatusAge = time.Second
 
-// carrying is one order of a session.
-type carrying struct {
+// operation is one task of a session, while the coordinator runs it on all hosts.
+type operation struct {
 	*Session
-	rule       rollout.Command
+	rule       rollout.Coordinator
 	require    rollout.Keys
-	unfinished rollout.Unfinished // what to leave behind from the first turn on
+	unfinished rollout.Unfinished // stored in the cluster before the first permit
 
-	reports          map[joiner.ID]rollout.Report // of the last read
-	looked, observed time.Time
+	reports          map[joiner.ID]rollout.Report // from the last poll
+	polled, observed time.Time
 	logged           map[joiner.ID]rollout.State
-	began, ended     map[joiner.ID]time.Time // the turns
+	began, ended     map[joiner.ID]time.Time // of each host's step
 }
 
-func (s *Session) give(ctx context.Context, t rollout.Task, agreeOnly bool) error {
+// runTask runs a task on all hosts. With checkOnly, it only waits until all hosts are ready for it.
+func (s *Session) runTask(ctx context.Context, t rollout.Task, checkOnly bool) error {
 	t.Outage = s.Yes
 	if err := t.Validate(); err != nil {
 		return exit.Usagef("%w", err)
 	}
-	c := &carrying{Session: s, require: s.keys().Require, looked: time.Now(),
+	c := &operation{Session: s, require: s.keys().Require, polled: time.Now(),
 		logged: map[joiner.ID]rollout.State{}, began: map[joiner.ID]time.Time{}, ended: map[joiner.ID]time.Time{}}
-	c.rule = rollout.Command{Order: s.head, AgreeOnly: agreeOnly, Timeout: s.timeout, Noted: s.noted(ctx)}
+	c.rule = rollout.Coordinator{Order: s.baseOrder, CheckOnly: checkOnly, Timeout: s.timeout, HasHostInfo: s.supportingHosts(ctx)}
 	c.rule.Order.Task, c.rule.Order.Serial = t, rand.Text()
 	if err := c.joinSeries(ctx); err != nil {
 		return classified(err)
 	}
 	if s.DryRun {
-		return c.rehearse(ctx)
+		return c.dryRun(ctx)
 	}
-	if !agreeOnly && !t.IfChanged {
+	if !checkOnly && !t.IfChanged {
 		if err := s.Guard(ctx, t); err != nil {
 			return err
 		}
 	}
-	s.waits = ""
-	s.claim.announce(ctx, c.rule.Order)
+	s.loggedWait = ""
+	s.ownership.announce(ctx, c.rule.Order)
 	err := c.run(ctx)
-	if !agreeOnly || err != nil {
+	if !checkOnly || err != nil {
 		s.result.Orders = append(s.result.Orders, c.outcome())
 	}
 	return err
 }
 
-// joinSeries makes the order continue an unfinished one with the same task, or begin a series.
-func (c *carrying) joinSeries(ctx context.Context) error {
+// joinSeries makes the operation resume an unfinished one with the same task. If there is none, it begins a new
+// series.
+func (c *operation) joinSeries(ctx context.Context) error {
 	k, err := c.store.Get(ctx, rollout.UnfinishedKey)
 	o := &c.rule.Order
-	c.unfinished = rollout.OpenUnfinished(c.require, k.Value)
+	c.unfinished = rollout.VerifyUnfinished(c.require, k.Value)
 	if !c.unfinished.ContinuedBy(o.Task, c.status.Cluster, time.Now()) {
 		c.unfinished = rollout.Unfinished{Cluster: o.Cluster, Series: o.Serial, Task: o.Task, Since: time.Now().UTC().Truncate(time.Second)}
 		for _, m := range c.status.Cluster.Members {
 			c.unfinished.Members = append(c.unfinished.Members, m.ID)
 		}
-	} else if !c.rule.AgreeOnly {
+	} else if !c.rule.CheckOnly {
 		c.log.Infof("resuming the unfinished rolling operation of %s: hosts that are already done are skipped, unless something has changed on them", c.unfinished.Since.Local().Format(time.DateTime))
 	}
 	o.Series = c.unfinished.Series
 	return err
 }
 
-func (c *carrying) run(ctx context.Context) error {
+func (c *operation) run(ctx context.Context) error {
 	for {
-		before := c.rule.Report(c.rule.Order.Turn.Member)
-		c.rule = c.rule.Note(c.look(ctx))
+		before := c.rule.Report(c.rule.Order.Permit.Member)
+		c.rule = c.rule.Update(c.poll(ctx))
 		c.logProgress()
 		step := c.rule.Next()
 		c.warnOfLock(step.Locked)
-		switch lost := c.claim.check(); {
+		lost := c.ownership.check()
+		switch {
 		case ctx.Err() != nil:
 			return c.interrupted()
 		case lost != nil:
@@ -94,68 +98,69 @@ func (c *carrying) run(ctx context.Context) error {
 			return stopped(step.Stop)
 		case step.Done:
 			return c.finish(ctx)
-		case step.Turn.Member != 0:
-			if err := c.giveTurn(ctx, step.Turn); err != nil {
+		case step.Permit.Member != 0:
+			if err := c.grantPermit(ctx, step.Permit); err != nil {
 				return err
 			}
 		case c.rule.OwesHeartbeat(before):
-			c.claim.announce(ctx, c.rule.Order)
+			c.ownership.announce(ctx, c.rule.Order)
 		}
-		c.waitFor(step.Waits)
-		sleep.For(ctx, pollTime)
+		c.waitFor(step.WaitingFor)
+		sleep.For(ctx, pollInterval)
 	}
 }
 
-// look reads the reports, and then the status if a decision may depend on it.
-func (c *carrying) look(ctx context.Context) rollout.Seen {
+// poll reads the reports, and then the cluster status if a decision may depend on it.
+func (c *operation) poll(ctx context.Context) rollout.Poll {
 	values, err := readValues(ctx, c.store)
-	seen := rollout.Seen{Status: c.status, Reports: rollout.OpenReports(c.require, c.rule.Order, values)}
-	acts := seen.Reports[c.rule.Order.Turn.Member].State == rollout.Acting
-	outdated := !maps.Equal(seen.Reports, c.reports) || time.Since(c.observed) > observeTime
+	seen := rollout.Poll{Status: c.status, Reports: rollout.VerifyReports(c.require, c.rule.Order, values)}
+	acts := seen.Reports[c.rule.Order.Permit.Member].State == rollout.Acting
+	outdated := !maps.Equal(seen.Reports, c.reports) || time.Since(c.observed) > maxStatusAge
 	if outdated && !acts {
 		var failed error
 		seen.Status, failed = c.observe(ctx)
 		err = errors.Join(err, failed)
 		c.observed = time.Now()
 	}
-	answers := err == nil && seen.Status.Quorum && seen.Status.Cluster.ID == c.head.Cluster
+	answers := err == nil && seen.Status.Quorum && seen.Status.Cluster.ID == c.baseOrder.Cluster
 	if answers {
 		c.status, c.reports = seen.Status, seen.Reports
 	} else {
 		seen.Status, seen.Own, c.reports = joiner.Status{}, c.disk.Read(), nil
 	}
-	seen.Passed, c.looked = time.Since(c.looked), time.Now()
+	seen.Elapsed, c.polled = time.Since(c.polled), time.Now()
 	return seen
 }
 
-func (c *carrying) giveTurn(ctx context.Context, turn rollout.Turn) error {
+func (c *operation) grantPermit(ctx context.Context, permit rollout.Permit) error {
 	if err := c.Guard(ctx, c.rule.Order.Task); err != nil {
 		return err
 	}
-	if c.rule.Order.Turn.Member == 0 {
-		if err := c.store.Put(ctx, etcdapi.Key{Name: rollout.UnfinishedKey, Value: c.unfinished.Seal(c.claim.keys.Sign)}); err != nil {
+	if c.rule.Order.Permit.Member == 0 {
+		if err := c.store.Put(ctx, etcdapi.Key{Name: rollout.UnfinishedKey, Value: c.unfinished.Sign(c.ownership.keys.Sign)}); err != nil {
 			return classified(err)
 		}
 	}
-	c.rule, c.looked = c.rule.Give(turn), time.Now()
-	c.claim.announce(ctx, c.rule.Order)
-	if _, again := c.began[turn.Member]; !again {
-		m, _ := c.rule.UnderWay()
-		c.began[turn.Member] = time.Now()
+	c.rule, c.polled = c.rule.Grant(permit), time.Now()
+	c.ownership.announce(ctx, c.rule.Order)
+	if _, again := c.began[permit.Member]; !again {
+		m, _ := c.rule.ActiveMember()
+		c.began[permit.Member] = time.Now()
 		c.log.Infof("asking %s to %s", rollout.Name(m), c.rule.Order.Task)
 	}
 	return nil
 }
 
-// finish forgets the unfinished order, or the next command with this task would do nothing.
-func (c *carrying) finish(ctx context.Context) error {
-	leftBehind := c.rule.Order.Turn.Member != 0 || c.rule.Order.Series != c.rule.Order.Serial
-	if c.rule.AgreeOnly || !leftBehind {
+// finish deletes the record of the unfinished operation. Otherwise the next command with the same task would skip all
+// hosts.
+func (c *operation) finish(ctx context.Context) error {
+	leftBehind := c.rule.Order.Permit.Member != 0 || c.rule.Order.Series != c.rule.Order.Serial
+	if c.rule.CheckOnly || !leftBehind {
 		return nil
 	}
 	err := c.store.Delete(ctx, rollout.UnfinishedKey)
-	for end := time.Now().Add(rollout.LapseTime); err != nil && ctx.Err() == nil && time.Now().Before(end); {
-		sleep.For(ctx, pollTime)
+	for end := time.Now().Add(rollout.OrderTTL); err != nil && ctx.Err() == nil && time.Now().Before(end); {
+		sleep.For(ctx, pollInterval)
 		err = c.store.Delete(ctx, rollout.UnfinishedKey)
 	}
 	if err != nil {
@@ -164,16 +169,16 @@ func (c *carrying) finish(ctx context.Context) error {
 	return nil
 }
 
-func (c *carrying) interrupted() error {
+func (c *operation) interrupted() error {
 	text := "no host is in the middle of its step, and no further host will begin"
-	if m, open := c.rule.UnderWay(); open {
+	if m, open := c.rule.ActiveMember(); open {
 		text = rollout.Name(m) + " finishes its step only if it has already stopped its etcd, and no further host will begin"
 	}
 	return exit.NotNow(errors.New("interrupted: " + text + "; what to do: to resume, run this command again"))
 }
 
 // logProgress logs each new state of a host.
-func (c *carrying) logProgress() {
+func (c *operation) logProgress() {
 	for _, m := range rollout.Sequence(c.status) {
 		r := c.rule.Report(m.ID)
 		if r.State == c.logged[m.ID] {
@@ -194,10 +199,10 @@ func (c *carrying) logProgress() {
 	}
 }
 
-// rehearse is the dry run: it checks what this host can see, and notes the sequence.
-func (c *carrying) rehearse(ctx context.Context) error {
+// dryRun checks what this host can check by itself, and adds the planned sequence of the hosts to the result.
+func (c *operation) dryRun(ctx context.Context) error {
 	t := c.rule.Order.Task
-	if stop := rollout.Down(c.status); stop != nil {
+	if stop := rollout.CheckMembers(c.status); stop != nil {
 		return stopped(stop)
 	}
 	due := true
@@ -207,15 +212,15 @@ func (c *carrying) rehearse(ctx context.Context) error {
 			return exit.Refused(fmt.Errorf("this host cannot %s: %w", t, err))
 		}
 	}
-	if c.rule.AgreeOnly {
+	if c.rule.CheckOnly {
 		return nil
 	}
 	outcome := Outcome{Task: t}
 	for _, m := range rollout.Sequence(c.status) {
 		h := HostOutcome{ID: m.ID, Name: m.Name, State: Planned}
 		switch {
-		case !c.rule.Noted[m.ID]:
-			h.Text = rollout.NoNote
+		case !c.rule.HasHostInfo[m.ID]:
+			h.Text = rollout.NoHostInfo
 		case m.ID == c.status.Self && !due:
 			h.State = rollout.Unchanged
 		case t.IfChanged && m.ID != c.status.Self:
@@ -227,8 +232,8 @@ func (c *carrying) rehearse(ctx context.Context) error {
 	if err := c.Guard(ctx, t); err != nil {
 		return err
 	}
-	lock := rollout.Locked(c.status, t)
-	if t.IfChanged && !due { // it may be that no host needs the lock
+	lock := rollout.CheckLock(c.status, t)
+	if t.IfChanged && !due { // possibly no host needs the lock
 		c.warnOfLock(lock)
 		return nil
 	}

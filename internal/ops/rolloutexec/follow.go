@@ -21,48 +21,50 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Part is what a host does for one verb.
+// Part is the handler that executes the tasks of one verb on a host.
 type Part interface {
-	// Check changes nothing. It reports whether the host has something to do, or why it could not. It is
-	// called when the order arrives, and again right before Do.
+	// Check reports whether the host has something to do for the task, or returns an error if it cannot do the task.
+	// It changes nothing. It is called when the Order arrives, and again immediately before Do.
 	Check(context.Context, rollout.Task) (due bool, err error)
-	// Do returns once the task is done, and this host's member follows again. Its context is canceled if the
-	// command ends before etcd stops. It must stop etcd only by restart.Run with that context.
+	// Do executes the task, and returns once this host's member is healthy again. Its context is canceled if the
+	// coordinator exits before etcd stops. To stop etcd, Do must call restart.Run with that context.
 	Do(context.Context, rollout.Task) error
 }
 
-// Fresh is a host with its files as they are now. They may change while a run of maintain stays.
+// Fresh holds the keys and handlers that follow from the host's current files. Those files may change while a run of
+// maintain takes part in an operation.
 type Fresh struct {
 	Keys  Keys
 	Parts map[rollout.Verb]Part
-	// Reporter is the one to which the parts report their waits.
+	// Reporter receives the handlers' messages about what they are waiting for.
 	Reporter *logging.Reporter
 	Close    func()
 }
 
-// Follower is one run of maintain on the host of a member.
+// Follower is one run of maintain on a member's host, as a participant in rolling operations.
 type Follower struct {
 	Host   *host.Host
 	DryRun bool
-	// Open reads the settings anew, for each check and each turn.
+	// Open reloads the settings. It is called before each check and each step.
 	Open func(context.Context) (Fresh, error)
 	// Did records an action, as maintain.Run.Did does.
 	Did func(format string, args ...any)
 }
 
-// Follow does this host's part of the orders of a session, if there is one, and returns when that ends.
-// Without one it costs one read. Without a secret or a quorum it does nothing.
-func (f Follower) Follow(ctx context.Context, seen joiner.Observation) error {
+// Run takes part in the current rolling operation, and returns when the coordinator's session ends. If there is no
+// operation, it makes one read request. Without a secret or a quorum, it does nothing.
+func (f Follower) Run(ctx context.Context, seen joiner.Observation) error {
 	s := f.Host.Settings
 	if s.Certs == nil || !seen.IsMember() {
 		return nil
 	}
-	r := following{Follower: f, store: f.Host.API.Store(seen.Disk.ClusterID), keys: KeysOf(s), log: f.Host.Reporter.Log,
+	r := participation{Follower: f, store: f.Host.API.Store(seen.Disk.ClusterID), keys: KeysOf(s), log: f.Host.Reporter.Log,
 		disk: statedir.LastOrderIn(string(s.Certs.Dir)), rule: rollout.Host{Cluster: seen.Disk.ClusterID, Member: seen.Disk.MemberID}}
-	return r.follow(ctx)
+	return r.participate(ctx)
 }
 
-type following struct {
+// participation is the state of a Follower while an operation is running.
+type participation struct {
 	Follower
 	store etcdapi.Store
 	keys  Keys
@@ -70,17 +72,17 @@ type following struct {
 	disk  statedir.LastOrder
 	rule  rollout.Host
 
-	current etcdapi.Key // the order as it was last read
-	read    time.Time   // when that was
-	failed  error       // why a turn of this run has failed
+	current etcdapi.Key // the Order, from the last read
+	readAt  time.Time   // the time of that read
+	failed  error       // the error of a step that has failed in this run
 }
 
-func (f *following) follow(ctx context.Context) (err error) {
+func (f *participation) participate(ctx context.Context) (err error) {
 	if f.current, err = f.store.Get(ctx, rollout.CurrentKey); err != nil || f.current.Revision == 0 {
-		return nil // a cluster that does not answer can give no order
+		return nil // a cluster that does not answer cannot run an operation
 	}
 	if f.DryRun {
-		return f.rehearse()
+		return f.dryRun()
 	}
 	lock, err := f.disk.Lock()
 	if errors.Is(err, statedir.ErrFollowed) {
@@ -89,8 +91,8 @@ func (f *following) follow(ctx context.Context) (err error) {
 		return exit.WriteFailed(err)
 	}
 	defer lock.Close()
-	f.rule.Record, f.read = f.disk.Read(), time.Now()
-	for began := time.Now(); ; f.rule.Stayed = time.Since(began) {
+	f.rule.Record, f.readAt = f.disk.Read(), time.Now()
+	for began := time.Now(); ; f.rule.RunningFor = time.Since(began) {
 		switch move := f.rule.Next(f.keys.Require, f.current.Value); move.Action {
 		case rollout.Leave:
 			return f.failed
@@ -98,20 +100,20 @@ func (f *following) follow(ctx context.Context) (err error) {
 			f.rule.Report = move.Report
 			f.send(ctx)
 			return exit.Refused(errors.New(format.Printable(move.Why) + ": this host does nothing"))
-		case rollout.Say:
+		case rollout.SendReport:
 			f.rule.Report = move.Report
 		case rollout.Check, rollout.Act:
-			f.obey(ctx, move)
-			f.read = time.Now()
+			f.checkAndExecute(ctx, move)
+			f.readAt = time.Now()
 		}
-		goesOn := f.await(ctx)
-		if !goesOn {
+		continues := f.await(ctx)
+		if !continues {
 			return f.failed
 		}
 	}
 }
 
-func (f *following) rehearse() error {
+func (f *participation) dryRun() error {
 	move := f.rule.Next(f.keys.Require, f.current.Value)
 	if move.Action == rollout.Reject {
 		return exit.Refused(errors.New(format.Printable(move.Why)))
@@ -120,13 +122,13 @@ func (f *following) rehearse() error {
 	return nil
 }
 
-// await reads the order again, and then sends this host's report unless the cluster has it. It reports
-// false if ctx has ended, or no quorum has answered for long.
-func (f *following) await(ctx context.Context) bool {
-	for time.Since(f.read) < rollout.ReportTime && ctx.Err() == nil {
+// await reads the Order again, and then sends this host's report unless the cluster already has it. It returns false
+// if ctx is canceled, or if no quorum has answered for rollout.ReportTimeout.
+func (f *participation) await(ctx context.Context) bool {
+	for time.Since(f.readAt) < rollout.ReportTimeout && ctx.Err() == nil {
 		keys, err := f.store.List(ctx, rollout.Prefix)
 		if err != nil {
-			sleep.For(ctx, pollTime)
+			sleep.For(ctx, pollInterval)
 			continue
 		}
 		var current, report etcdapi.Key
@@ -139,51 +141,51 @@ func (f *following) await(ctx context.Context) bool {
 			}
 		}
 		changed := current.Revision != f.current.Revision
-		f.rule.Gap, f.read, f.current = time.Since(f.read), time.Now(), current
-		f.rule.Still += min(f.rule.Gap, rollout.BeatTime) // the command could not beat without a quorum
-		if report.Lease != current.Lease || !bytes.Equal(report.Value, f.rule.Report.Seal(f.keys.Sign)) {
+		f.rule.SinceLastRead, f.readAt, f.current = time.Since(f.readAt), time.Now(), current
+		f.rule.UnchangedFor += min(f.rule.SinceLastRead, rollout.HeartbeatInterval) // capped, because no heartbeat can be written without a quorum
+		if report.Lease != current.Lease || !bytes.Equal(report.Value, f.rule.Report.Sign(f.keys.Sign)) {
 			f.send(ctx)
 		}
 		if changed {
-			f.rule.Still = 0
+			f.rule.UnchangedFor = 0
 			return true
 		}
-		return sleep.For(ctx, pollTime)
+		return sleep.For(ctx, pollInterval)
 	}
 	return false
 }
 
-// send writes the report under the lease of the order, with which it ends. await repeats a write that
-// has failed.
-func (f *following) send(ctx context.Context) {
+// send writes the report. It attaches the Order's lease, so that both expire together. If the write fails, await
+// repeats it.
+func (f *participation) send(ctx context.Context) {
 	if f.rule.Report.Serial != "" && f.current.Lease != 0 {
-		_ = f.store.Put(ctx, etcdapi.Key{Name: rollout.ReportKey(f.rule.Member), Value: f.rule.Report.Seal(f.keys.Sign), Lease: f.current.Lease})
+		_ = f.store.Put(ctx, etcdapi.Key{Name: rollout.ReportKey(f.rule.Member), Value: f.rule.Report.Sign(f.keys.Sign), Lease: f.current.Lease})
 	}
 }
 
-// obey checks the task, and does it if this host has the turn. It leaves the result in the report.
-func (f *following) obey(ctx context.Context, move rollout.Move) {
+// checkAndExecute checks the task, and executes it if this host has the permit. It leaves the result in the report.
+func (f *participation) checkAndExecute(ctx context.Context, move rollout.Decision) {
 	fresh, err := f.Open(ctx)
 	if err != nil {
-		f.rule.Report = f.rule.Checked(move.Order, "", false, err)
+		f.rule.Report = f.rule.ReportOfCheck(move.Order, "", false, err)
 		return
 	}
 	defer fresh.Close()
 	f.keys = fresh.Keys
 	if _, err := rollout.OpenOrder(f.keys.Require, f.current.Value); err != nil {
-		return // the file has got another secret, and the next move rejects the order
+		return // the secret file has changed, and the next decision rejects the Order
 	}
-	part, due := fresh.Parts[move.Task.Verb], false
-	if part == nil {
+	handler, due := fresh.Parts[move.Task.Verb], false
+	if handler == nil {
 		err = fmt.Errorf("its elastic-etcd is too old for this rolling operation: it cannot %s", move.Task)
 	} else {
-		due, err = part.Check(ctx, move.Task)
+		due, err = handler.Check(ctx, move.Task)
 	}
 	if move.Action == rollout.Act && due && err == nil {
-		f.act(ctx, part, fresh.Reporter, move)
+		f.execute(ctx, handler, fresh.Reporter, move)
 		return
 	}
-	f.rule.Report = f.rule.Checked(move.Order, rand.Text(), due, err)
+	f.rule.Report = f.rule.ReportOfCheck(move.Order, rand.Text(), due, err)
 	if err != nil {
 		f.log.Warnf("this host cannot %s, as requested by host %.80q: %v", move.Task, move.Order.By, err)
 	}

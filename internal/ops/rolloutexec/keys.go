@@ -1,5 +1,8 @@
-// Package rolloutexec carries out the rules of package rollout: a Session those of the command, and Follow
-// those of a host.
+// Package rolloutexec runs rolling operations against a real cluster. Package rollout defines the protocol and makes
+// the decisions. This package reads and writes the keys in etcd, sends the heartbeats, and waits.
+//
+// A Session is the coordinator's side, which restart --all, upgrade and secret rotate use. A Follower is the side of
+// each host, which maintain runs.
 package rolloutexec
 
 import (
@@ -11,12 +14,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 )
 
-// Keys are those with which a host signs, and those that it requires of others.
+// Keys are the keys with which a host signs, and the keys whose signatures it requires from other hosts.
 type Keys struct{ Sign, Require rollout.Keys }
 
-// KeysOf returns the keys of all secrets in the file. Only the secret that this host's certificate
-// names as its former one is not required: other hosts may have dropped it already, and its thief gains
-// nothing, because the new one is required.
+// KeysOf returns the keys of all secrets in the secret file. All are required, except for the secret that this host's
+// certificate names as its previous one. Other hosts may have dropped that secret already, and someone who has stolen
+// it gains nothing, because the new secret is still required.
 func KeysOf(s settings.Settings) Keys {
 	k := Keys{Sign: s.CAs.OrderKeys()}
 	k.Require = maps.Clone(k.Sign)

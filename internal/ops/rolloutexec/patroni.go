@@ -14,14 +14,15 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
-// PatroniSteps are the commands that an old Patroni needs of the operator.
+// PatroniSteps are the commands that the operator must run because of an old version of Patroni.
 type PatroniSteps struct {
-	Pause  []string `json:"pause"`  // before the order can go on
+	Pause  []string `json:"pause"`  // before the operation can continue
 	Resume []string `json:"resume"` // afterwards
 }
 
-// Guard refuses a task that may cost a cluster of Patroni its primary, or keep it from starting. Carry calls it before
-// each turn, and in a dry run. Unless the task has IfChanged, it also does so before it waits for the hosts.
+// Guard refuses a task that could make a Patroni cluster lose its primary, or prevent it from starting. The session
+// calls it before each permit, and in a dry run. Unless the task has IfChanged, the session also calls it before it
+// waits for the hosts.
 func (s *Session) Guard(ctx context.Context, t rollout.Task) error {
 	if s.IgnorePatroni || t.Verb == rollout.Prefer {
 		return nil
@@ -36,7 +37,7 @@ func (s *Session) Guard(ctx context.Context, t rollout.Task) error {
 			s.log.Warn(warning)
 		}
 	}
-	// A node that loses its lease has no key, so the session remembers whom it has seen.
+	// The key of a Patroni node disappears when the node loses its lease, so remember every cluster that was seen.
 	for _, c := range v.NeedPause() {
 		if !slices.ContainsFunc(s.oldPatronis, func(seen patroni.Cluster) bool { return seen.Dir == c.Dir }) {
 			s.oldPatronis = append(s.oldPatronis, c)
@@ -52,19 +53,19 @@ func (s *Session) Guard(ctx context.Context, t rollout.Task) error {
 	return nil
 }
 
-// judgePatroni judges an upgrade by its goal, so that it is refused before the first step.
+// judgePatroni checks Patroni against the final version of an upgrade, so that a refusal comes before the first step.
 func (s *Session) judgePatroni(ctx context.Context, t rollout.Task) (patroni.Verdict, error) {
-	goal, _ := etcdbin.ParseMinor(t.Goal) // only an upgrade has one
+	goal, _ := etcdbin.ParseMinor(t.Goal) // only an upgrade has a goal
 	v, err := s.checkPatroni(ctx, s.status.Cluster, goal)
 	for attempt := 1; err != nil && attempt < patroni.Attempts; attempt++ {
 		sleep.For(ctx, time.Second)
-		_, _ = s.observe(ctx) // finds the leader anew; the next read reports a failure
+		_, _ = s.observe(ctx) // finds the current leader; if this fails, so does the next read
 		v, err = s.checkPatroni(ctx, s.status.Cluster, goal)
 	}
 	return v, err
 }
 
-// remindOfPatroni says how to end a pause that the session has relied on.
+// remindOfPatroni tells the operator how to resume the Patroni clusters that were paused for this session.
 func (s *Session) remindOfPatroni() {
 	if s.exposed || s.DryRun {
 		return

@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// UnderWay returns the order of a cluster, or nil if there is none, or if this host cannot tell.
+// UnderWay returns the cluster's running operation. It returns nil if there is none, or if this host cannot find out.
 func UnderWay(ctx context.Context, h *host.Host, s joiner.Status) *rollout.Progress {
 	if h.Settings.CAs == nil || !s.Quorum {
 		return nil
@@ -22,7 +22,7 @@ func UnderWay(ctx context.Context, h *host.Host, s joiner.Status) *rollout.Progr
 	return progress
 }
 
-// readValues returns the order and the reports, by their keys.
+// readValues returns the stored Order and reports, by key name.
 func readValues(ctx context.Context, store etcdapi.Store) (map[string][]byte, error) {
 	keys, err := store.List(ctx, rollout.Prefix)
 	values := map[string][]byte{}

@@ -15,7 +15,7 @@ import (
 
 var restartEach = rollout.Task{Verb: rollout.Restart}
 
-// All hosts agree before the first turn. Each row changes host c after that, while b restarts.
+// All hosts report ready before the first permit. Each row then changes host c while b restarts.
 func TestHostChecksAgainBeforeItActs(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*fakeHost)
@@ -50,7 +50,7 @@ func TestHostThatNeedsNoRestartAnyMoreIsSkipped(t *testing.T) {
 	})
 }
 
-func TestPatroniIsCheckedBeforeEachTurn(t *testing.T) {
+func TestPatroniIsCheckedBeforeEachPermit(t *testing.T) {
 	exposed := patroni.Verdict{Exposed: []patroni.Cluster{{Dir: "/service/pg1", Scope: "pg1"}}}
 	for name, c := range map[string]struct {
 		dryRun  bool
@@ -86,7 +86,7 @@ func TestPatroniIsCheckedBeforeEachTurn(t *testing.T) {
 	}
 }
 
-// brokenPart is the part of the command's own host in a dry run.
+// brokenPart is the handler of the coordinating host in a dry run.
 type brokenPart struct{ Part }
 
 func (brokenPart) Check(context.Context, rollout.Task) (bool, error) {
@@ -107,13 +107,13 @@ func TestDryRunFindsWhatThisHostSees(t *testing.T) {
 	})
 }
 
-func TestNoHostActsOnAnAgreement(t *testing.T) {
+func TestNoHostActsDuringCheckAll(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		s, err := w.host("a").begin(w.ctx, Options{})
 		w.wantError(err, 0)
-		w.wantError(s.Agree(w.ctx, rollout.Task{Verb: rollout.Drop, Secret: "no ID"}), 2)
-		w.wantError(s.Agree(w.ctx, rollout.Task{Verb: rollout.Drop, Secret: "aaaaaaaa"}), 78, "too old")
-		w.wantError(s.Agree(w.ctx, restartEach), 0)
+		w.wantError(s.CheckAll(w.ctx, rollout.Task{Verb: rollout.Drop, Secret: "no ID"}), 2)
+		w.wantError(s.CheckAll(w.ctx, rollout.Task{Verb: rollout.Drop, Secret: "aaaaaaaa"}), 78, "too old")
+		w.wantError(s.CheckAll(w.ctx, restartEach), 0)
 		s.End(w.ctx, nil)
 		w.wantStopped("")
 	})
@@ -124,10 +124,10 @@ func TestMaintainDoesNotActInADryRun(t *testing.T) {
 		c := w.host("c")
 		c.stopTimer()
 		w.running.Go(func() {
-			f := following{Follower: Follower{DryRun: true, Did: func(string, ...any) {}}, store: fakeStore{c}, keys: c.bothKeys(), log: quiet(), disk: c.disk,
+			f := participation{Follower: Follower{DryRun: true, Did: func(string, ...any) {}}, store: fakeStore{c}, keys: c.bothKeys(), log: quiet(), disk: c.disk,
 				rule: rollout.Host{Cluster: c.status().Cluster.ID, Member: c.id}}
 			for sleep.For(w.ctx, period) {
-				if err := f.follow(w.ctx); err != nil {
+				if err := f.participate(w.ctx); err != nil {
 					w.Error(err)
 				}
 			}

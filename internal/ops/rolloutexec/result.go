@@ -14,41 +14,41 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Result is the output of a command that gives orders, which docs/json.md documents.
+// Result is the output of a command that runs rolling operations. docs/json.md documents it.
 type Result struct {
 	Command  string    `json:"command"`
 	DryRun   bool      `json:"dry_run"`
 	Complete bool      `json:"complete"`
 	Error    *string   `json:"error"`
 	Orders   []Outcome `json:"orders"`
-	// Patroni is set if an old Patroni needs a pause.
+	// Patroni is set if an old version of Patroni must be paused.
 	Patroni *PatroniSteps `json:"patroni,omitempty"`
-	// PatroniWarnings say what an old Patroni needs besides.
+	// PatroniWarnings say what else an old version of Patroni needs.
 	PatroniWarnings []string `json:"patroni_warnings,omitempty"`
 }
 
-// Outcome is what became of one order. The hosts are in the order of their turns.
+// Outcome is the result of one task. The hosts are listed in the sequence in which they acted.
 type Outcome struct {
 	Task  rollout.Task  `json:"task"`
 	Hosts []HostOutcome `json:"hosts"`
 }
 
-// HostOutcome is the last that is known of a host.
+// HostOutcome is the last known state of a host.
 type HostOutcome struct {
 	ID    joiner.ID        `json:"id"`
 	Name  string           `json:"name"`
 	State rollout.State    `json:"state"`
 	Text  string           `json:"text"`
-	Took  *joiner.Duration `json:"took"` // its turn
+	Took  *joiner.Duration `json:"took"` // the duration of its step
 }
 
 // Planned is the state of a host in a dry run.
 const Planned rollout.State = "planned"
 
-func (c *carrying) outcome() Outcome {
+func (c *operation) outcome() Outcome {
 	members := rollout.Sequence(c.status)
-	turnOf := func(m joiner.Member) time.Time { return cmp.Or(c.began[m.ID], c.looked.Add(time.Hour)) }
-	slices.SortStableFunc(members, func(a, b joiner.Member) int { return turnOf(a).Compare(turnOf(b)) })
+	startOf := func(m joiner.Member) time.Time { return cmp.Or(c.began[m.ID], c.polled.Add(time.Hour)) }
+	slices.SortStableFunc(members, func(a, b joiner.Member) int { return startOf(a).Compare(startOf(b)) })
 	out := Outcome{Task: c.rule.Order.Task}
 	for _, m := range members {
 		r := c.rule.Report(m.ID)

@@ -22,40 +22,40 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Options are those of a session.
+// Options configure a Session.
 type Options struct {
 	// Title is the command as status shows it, such as "restart --all".
 	Title  string
 	DryRun bool
 	// Yes accepts the outage of a cluster with one or two voters.
 	Yes bool
-	// IgnorePatroni switches Guard off.
+	// IgnorePatroni disables Guard.
 	IgnorePatroni bool
-	// Own is this host's part, which a dry run checks. It may be nil.
+	// Own is the handler of this host, with which a dry run checks the task. It may be nil.
 	Own Part
 }
 
-// Session is the run of a command that gives orders. No other command can give any until End. It logs
-// its progress. It is not safe for concurrent use.
+// Session coordinates the rolling operations of one command, and logs their progress. No other command can start an
+// operation until End is called. A Session is not safe for concurrent use.
 type Session struct {
 	Options
 	cluster
-	claim  *claim
-	head   rollout.Order // without a task
-	result Result
-	waits  string // what the log last said that the session waits for
-	locked string // what it last said about the restart lock
+	ownership  *ownership
+	baseOrder  rollout.Order // the fields that all Orders of the session share
+	result     Result
+	loggedWait string // the last logged reason for waiting
+	loggedLock string // the last logged warning about the restart lock
 
-	oldPatronis []patroni.Cluster // those that need a pause
-	exposed     bool              // one of them has stopped the session
+	oldPatronis []patroni.Cluster // the Patroni clusters that must be paused
+	exposed     bool              // one of them is not paused, which has stopped the session
 
-	stopBeat context.CancelFunc
-	beating  sync.WaitGroup
+	stopHeartbeats context.CancelFunc
+	heartbeats     sync.WaitGroup
 }
 
-// cluster is what a session needs of its host.
+// cluster is the session's access to the cluster and to its own host.
 type cluster struct {
-	status  joiner.Status // the last one with a quorum
+	status  joiner.Status // the last status that showed a quorum
 	observe func(context.Context) (joiner.Status, error)
 	keys    func() Keys
 	disk    statedir.LastOrder // this host's record
@@ -104,45 +104,45 @@ func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 	if self.ID == 0 {
 		return nil, exit.Refused(fmt.Errorf("this host is not a member of cluster %s; what to do: run this command on a member", c.status.Cluster.ID))
 	}
-	if stop := rollout.Admit(c.status, o.Yes); stop != nil {
+	if stop := rollout.CheckCluster(c.status, o.Yes); stop != nil {
 		return nil, stopped(stop)
 	}
 	s := &Session{Options: o, cluster: c, result: Result{Command: o.Title, DryRun: o.DryRun, Orders: []Outcome{}}}
-	s.head = rollout.Order{Cluster: c.status.Cluster.ID, Session: rand.Text(), By: self.Name, Title: o.Title}
-	s.claim = &claim{store: c.store, keys: c.keys(), order: s.head}
+	s.baseOrder = rollout.Order{Cluster: c.status.Cluster.ID, Session: rand.Text(), By: self.Name, Title: o.Title}
+	s.ownership = &ownership{store: c.store, keys: c.keys(), order: s.baseOrder}
 	if o.DryRun {
 		k, err := c.store.Get(ctx, rollout.CurrentKey)
 		if err == nil && k.Lease != 0 {
-			err = s.claim.second(k)
+			err = s.ownership.conflictError(k)
 		}
 		return s, classified(err)
 	}
-	if err := s.claim.take(ctx, s.waitFor); err != nil {
+	if err := s.ownership.acquire(ctx, s.waitFor); err != nil {
 		s.release(ctx)
 		return nil, classified(err)
 	}
-	beat, stop := context.WithCancel(ctx)
-	s.stopBeat = stop
-	s.beating.Go(func() { s.claim.beat(beat) })
+	heartbeatCtx, stop := context.WithCancel(ctx)
+	s.stopHeartbeats = stop
+	s.heartbeats.Go(func() { s.ownership.sendHeartbeats(heartbeatCtx) })
 	return s, nil
 }
 
-// Status returns the status of the cluster as the session last saw it with a quorum.
+// Status returns the last status of the cluster that showed a quorum.
 func (s *Session) Status() joiner.Status { return s.status }
 
-// Agree returns once every host has reported that it could do the task. None acts.
-func (s *Session) Agree(ctx context.Context, t rollout.Task) error { return s.give(ctx, t, true) }
+// CheckAll returns once every host has reported that it can do the task. No host acts.
+func (s *Session) CheckAll(ctx context.Context, t rollout.Task) error { return s.runTask(ctx, t, true) }
 
-// Carry lets the hosts agree, and then do the task one at a time, the leader last. The first failure
-// ends it.
-func (s *Session) Carry(ctx context.Context, t rollout.Task) error { return s.give(ctx, t, false) }
+// Carry waits until all hosts are ready, and then has them do the task one at a time, the leader last. It stops at
+// the first failure.
+func (s *Session) Carry(ctx context.Context, t rollout.Task) error { return s.runTask(ctx, t, false) }
 
-// End ends the session, and returns its result. err is the error with which the command ends, if any.
-// A host that has stopped its etcd starts it again, and no other etcd stops.
+// End closes the session, and returns its result. err is the command's error, if any. A host that has already stopped
+// its etcd starts it again, and no other host stops its etcd.
 func (s *Session) End(ctx context.Context, err error) Result {
-	if s.stopBeat != nil {
-		s.stopBeat()
-		s.beating.Wait()
+	if s.stopHeartbeats != nil {
+		s.stopHeartbeats()
+		s.heartbeats.Wait()
 		s.release(ctx)
 	}
 	s.remindOfPatroni()
@@ -156,33 +156,33 @@ func (s *Session) End(ctx context.Context, err error) Result {
 func (s *Session) release(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
-	s.claim.release(ctx)
+	s.ownership.release(ctx)
 }
 
-// noted returns the members whose hosts have said that they follow orders. Without an answer, it takes
-// none for too old.
-func (s *Session) noted(ctx context.Context) map[joiner.ID]bool {
-	noted := map[joiner.ID]bool{}
+// supportingHosts returns the members whose host info says that they support rolling operations. If the host info
+// cannot be read, it assumes that they do.
+func (s *Session) supportingHosts(ctx context.Context) map[joiner.ID]bool {
+	supporting := map[joiner.ID]bool{}
 	for _, m := range s.status.Cluster.Members {
 		k, err := s.store.Get(ctx, hostinfo.Key(m.ID))
-		note, _ := hostinfo.Parse(k.Value)
-		noted[m.ID] = err != nil || note.Orders >= hostinfo.Protocol
+		info, _ := hostinfo.Parse(k.Value)
+		supporting[m.ID] = err != nil || info.Orders >= hostinfo.Protocol
 	}
-	return noted
+	return supporting
 }
 
-// waitFor logs what the session waits for, unless it has just done so.
+// waitFor logs what the session is waiting for, unless the last such message was the same.
 func (s *Session) waitFor(what string) {
-	if what != "" && what != s.waits {
-		s.waits = what
+	if what != "" && what != s.loggedWait {
+		s.loggedWait = what
 		s.log.Info("waiting for " + format.Printable(what))
 	}
 }
 
 // warnOfLock names the host that has the restart lock, once.
 func (s *Session) warnOfLock(lock *rollout.Stop) {
-	if lock != nil && lock.Text != s.locked {
-		s.locked = lock.Text
+	if lock != nil && lock.Text != s.loggedLock {
+		s.loggedLock = lock.Text
 		s.log.Warn(format.Printable(logging.WithHint(lock.Text, lock.Hint)))
 	}
 }
@@ -194,7 +194,7 @@ func stopped(stop *rollout.Stop) error {
 	return exit.With(stop.Exit, errors.New(format.Printable(logging.WithHint(stop.Text, stop.Hint))))
 }
 
-// classified gives an error of the cluster the exit code for another try.
+// classified marks an error from the cluster as temporary, unless it already has an exit status.
 func classified(err error) error {
 	if _, has := errors.AsType[*exit.Error](err); has || err == nil {
 		return err

@@ -49,7 +49,7 @@ type world struct {
 	keys     map[string]etcdapi.Key
 	leases   map[int64]time.Time
 	revision int64
-	stopped  []string       // the hosts whose etcd was stopped by an order
+	stopped  []string       // the hosts whose etcd was stopped by a rolling operation
 	lock     *joiner.Intent // the restart lock, as the command hold takes it
 	timeout  time.Duration  // --timeout of the commands
 	log      *logrus.Logger // of the commands
@@ -77,14 +77,14 @@ type fakeHost struct {
 	down, learner, changed bool
 	unable, fails          error
 	slow                   time.Duration // added to its restart
-	blocked                bool          // its turn waits, as for a lock that the command has not seen
+	blocked                bool          // its step waits, as if for a lock that the coordinator has not seen
 	during                 func()        // runs once, while its etcd is down
 	off                    bool          // it has no power
 	stopTimer              func()
 	errs                   []string // of its runs of maintain
 }
 
-// inWorld runs a test on a cluster whose first host leads, and whose timers run.
+// inWorld runs a test on a cluster whose first host is the leader, and whose timers are running.
 func inWorld(t *testing.T, names string, test func(w *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -148,9 +148,9 @@ func (h *fakeHost) maintain(ctx context.Context) error {
 		reporter := logging.NewReporter(quiet())
 		return Fresh{Keys: h.bothKeys(), Parts: map[rollout.Verb]Part{rollout.Restart: fakePart{h, reporter}}, Reporter: reporter, Close: func() {}}, nil
 	}
-	f := following{Follower: Follower{Open: open, Did: func(string, ...any) {}}, store: fakeStore{h}, keys: h.bothKeys(), log: quiet(), disk: h.disk,
+	f := participation{Follower: Follower{Open: open, Did: func(string, ...any) {}}, store: fakeStore{h}, keys: h.bothKeys(), log: quiet(), disk: h.disk,
 		rule: rollout.Host{Cluster: h.status().Cluster.ID, Member: h.id}}
-	return f.follow(ctx)
+	return f.participate(ctx)
 }
 
 // fakePart restarts the etcd of a fakeHost.
@@ -165,7 +165,7 @@ func (h fakePart) Check(_ context.Context, t rollout.Task) (due bool, err error)
 	return due, err
 }
 
-// Do takes no hold, so the order alone must keep a second member from stopping.
+// Do takes no restart lock, so the protocol alone must keep a second member from stopping.
 func (h fakePart) Do(ctx context.Context, _ rollout.Task) (err error) {
 	h.w.onStep(h.name, stepTurn)
 	if err := h.awaitLock(ctx); err != nil {
@@ -211,7 +211,7 @@ func (h fakePart) awaitLock(ctx context.Context) error {
 	}
 }
 
-// cutPower ends all that the host does. Its disk is then as it was at that moment.
+// cutPower stops everything that the host is doing. Its disk stays as it was at that moment.
 func (h *fakeHost) cutPower() (powerOn func()) {
 	record := h.disk.Read()
 	h.w.change(func() { h.off, h.down = true, true })
@@ -264,7 +264,7 @@ func (h *fakeHost) begin(ctx context.Context, o Options) (*Session, error) {
 
 var restartTask = rollout.Task{Verb: rollout.Restart}
 
-// restartAll runs the command on a host. It must end with this code, and its error must have the parts.
+// restartAll runs the command on a host. It must exit with this status, and its error must contain the parts.
 func (w *world) restartAll(on string, code int, parts ...string) Result {
 	w.Helper()
 	result, err := w.host(on).command(w.ctx, Options{}, restartTask)
@@ -370,7 +370,7 @@ func (s fakeStore) KeepAlive(ctx context.Context, lease int64) error {
 		if !w.lives(lease) {
 			return etcdapi.ErrLeaseGone
 		}
-		w.leases[lease] = time.Now().Add(rollout.LapseTime)
+		w.leases[lease] = time.Now().Add(rollout.OrderTTL)
 		return nil
 	})
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// oldLog returns a data dir whose log has entries of etcd 3.5, and no raft snapshot.
+// oldLog returns a data directory whose write-ahead log has entries of etcd 3.5, and no raft snapshot.
 func oldLog(t *testing.T) string {
 	dir := t.TempDir()
 	if out, err := exec.Command("tar", "-xzf", "../../../datadir/testdata/3.5.35.tar.gz", "-C", dir, "--exclude=*.snap").CombinedOutput(); err != nil {
@@ -60,7 +60,7 @@ func TestUpgradeProtectsClients(t *testing.T) {
 	}
 }
 
-// etcd 3.7 panics at an entry of 3.5 that it replays. This simulated member never makes a raft snapshot.
+// etcd 3.7 panics when it replays an entry of 3.5. This simulated member never saves a raft snapshot.
 func TestNoStartOnALogThatEtcdCannotReplay(t *testing.T) {
 	dir := oldLog(t)
 	for name, c := range map[string]struct {
@@ -159,7 +159,7 @@ func TestNoStepWithoutAQuorum(t *testing.T) {
 	}
 }
 
-// An enabled downgrade allows one step back. It does not let an upgrade skip a minor.
+// An enabled downgrade allows one step back. It does not let an upgrade skip a minor version.
 func TestDowngradeSkipsNoMinorOnTheWayUp(t *testing.T) {
 	f := factsOf(t, "3.5.35 3.5.35 3.5.35", allPackages)
 	f.Observation.Clusters[0].Downgrading = true

@@ -23,7 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Member is the etcd of this host, with its packages.
+// Member upgrades the etcd of this host, using the installed packages.
 type Member struct {
 	Host     Host
 	Unit     *etcdunit.Target
@@ -31,7 +31,7 @@ type Member struct {
 	DryRun   bool
 }
 
-// facts observes the cluster, and asks each package for its release.
+// facts observes the cluster, and runs the etcd of each package to find out its release.
 func (m Member) facts(ctx context.Context) (f Facts, err error) {
 	f.Policy = m.settings().Policy
 	f.Policy.DropsV2 = f.Policy.DropsV2 || m.settings().EtcdConf.Get("v2-deprecation") == settings.SkipV2Check
@@ -56,7 +56,8 @@ func (m Member) facts(ctx context.Context) (f Facts, err error) {
 	return f, nil
 }
 
-// check returns this host's route, or why it could not go all of it. Its settings add to the warnings.
+// check returns this host's route, or an error if the host could not complete it. It also checks etcd's settings
+// against each release on the route, and adds the warnings to the route.
 func (m Member) check(ctx context.Context, f Facts, first joiner.Version, goal Goal) (Route, error) {
 	next, err := m.nextStart(ctx)
 	if err == nil {
@@ -84,7 +85,7 @@ func (m Member) check(ctx context.Context, f Facts, first joiner.Version, goal G
 		programs = append(programs, startcheck.Program{Path: p.Etcd, Package: p.Etcd, Version: step.Version, Release: step})
 	}
 	problems := next.Next.CheckRoute(ctx, present, programs...)
-	if len(programs) > 0 && !slices.ContainsFunc(problems, startcheck.Problem.Stops) { // the present etcd may have them, too
+	if len(programs) > 0 && !slices.ContainsFunc(problems, startcheck.Problem.Stops) { // also find faults that the current etcd shares
 		problems = append(problems, slices.DeleteFunc(next.Next.Check(ctx, programs[0]), func(p startcheck.Problem) bool { return !p.Stops() })...)
 	}
 	var faults []string
@@ -101,7 +102,7 @@ func (m Member) check(ctx context.Context, f Facts, first joiner.Version, goal G
 	return r, checkRoom(f.Policy.DataDir)
 }
 
-// nextStart returns the settings of etcd as its files have them now, after what the operator has corrected.
+// nextStart returns the settings that etcd's files contain now, so that it sees any fixes that the operator has made.
 func (m Member) nextStart(ctx context.Context) (s settings.Settings, err error) {
 	if m.Unit.Manager == nil {
 		return s, restart.ErrNoUnit
@@ -126,8 +127,8 @@ func (m Member) nextStart(ctx context.Context) (s settings.Settings, err error) 
 	return m.Host.Config().NextStart(ctx, t)
 }
 
-// walFile is the size of a file of etcd's log, in bytes. Each start allocates one, and a new minor writes a
-// raft snapshot and converts the database on top of that.
+// walFile is the size of one file of etcd's write-ahead log, in bytes. Each start allocates such a file. In addition,
+// a new minor version writes a raft snapshot and converts the database.
 const walFile = 64 << 20
 
 func checkRoom(dataDir string) error {
@@ -137,7 +138,7 @@ func checkRoom(dataDir string) error {
 	return nil
 }
 
-// isDue reports whether this host has yet to take a step.
+// isDue reports whether this host still has to upgrade to the minor version step.
 func (m Member) isDue(ctx context.Context, r Route, step joiner.Version) bool {
 	if len(r.Steps) == 0 || r.Steps[0].Version != step {
 		return false
@@ -154,11 +155,11 @@ func (m Member) isDue(ctx context.Context, r Route, step joiner.Version) bool {
 	return slices.ContainsFunc(changes, func(c restart.Change) bool { return c.Kind == restart.Binary })
 }
 
-// step replaces this host's etcd by the first package of its route.
+// step replaces this host's etcd by the first package on its route.
 func (m Member) step(ctx context.Context, f Facts, r Route, yes bool) error {
 	from, to := r.From.Version, r.Steps[0]
 	record, _ := m.Packages.Read()
-	if u := record.Upgrade; u != nil && u.To == to.Version && u.Tried && r.From == to { // only its end was cut off
+	if u := record.Upgrade; u != nil && u.To == to.Version && u.Tried && r.From == to { // an earlier run was interrupted just before it finished
 		return m.finish(to)
 	}
 	err := m.await(ctx, func(o joiner.Observation) error {
@@ -180,10 +181,10 @@ func (m Member) step(ctx context.Context, f Facts, r Route, yes bool) error {
 			return nil
 		},
 		Undo: func(ctx context.Context, stopped bool) (bool, error) {
-			return undo(m.Packages, stopped, func() error { return m.wayBack(ctx, from) })
+			return undo(m.Packages, stopped, func() error { return m.checkRollback(ctx, from) })
 		},
 	})
-	if errors.Is(err, serving.ErrLost) && result.Action != restart.None { // the new etcd runs all the same
+	if errors.Is(err, serving.ErrLost) && result.Action != restart.None { // the new etcd is running despite the error
 		return errors.Join(err, m.finish(to))
 	}
 	if err != nil || m.DryRun {
@@ -192,19 +193,21 @@ func (m Member) step(ctx context.Context, f Facts, r Route, yes bool) error {
 	return m.finish(to)
 }
 
-// undo is restart.Options.Undo. It gives the upgrade up, unless the new etcd has started and wayBack forbids that.
-func undo(packages etcdbin.Host, stopped bool, wayBack func() error) (undone bool, err error) {
+// undo implements restart.Options.Undo. It abandons the upgrade, unless the new etcd has started and checkRollback
+// forbids going back.
+func undo(packages etcdbin.Host, stopped bool, checkRollback func() error) (undone bool, err error) {
 	r, _ := packages.Read()
-	if r.Upgrade == nil { // systemd has tried again, and that start has taken the old etcd
+	if r.Upgrade == nil { // systemd has retried, and that start has already gone back to the old etcd
 		return true, nil
 	}
 	if stopped || r.Upgrade.Tx != 0 { // an earlier attempt may have opened the data
-		if err := wayBack(); err != nil {
-			// upgrade needs a quorum, which a cluster of one or two has only once this member runs.
+		if err := checkRollback(); err != nil {
+			// The hint begins with restart because upgrade needs a quorum, which a cluster of one or two voters has
+			// only once this member runs.
 			return false, fmt.Errorf("%w; what to do: correct the cause, and run on that host: elastic-etcd restart --if-changed && elastic-etcd upgrade --this-host --to=%s", err, r.Upgrade.To)
 		}
 	}
-	overwritten := r.InUse && r.Minor == r.Upgrade.To // a package has no older patch release beside it
+	overwritten := r.InUse && r.Minor == r.Upgrade.To // a patch release replaces the older one, so there is nothing to go back to
 	return !overwritten, packages.AbandonUpgrade()
 }
 
@@ -218,8 +221,8 @@ func (m Member) finish(to joiner.Release) error {
 	return nil
 }
 
-// wayBack returns nil if the old etcd may start again, after the new one has failed.
-func (m Member) wayBack(ctx context.Context, from joiner.Version) error {
+// checkRollback returns nil if it is safe to start the old etcd again after the new one has failed.
+func (m Member) checkRollback(ctx context.Context, from joiner.Version) error {
 	s, _, err := host.AwaitStatus(ctx, m.settings().Policy, m.Host.Observe)
 	failed := etcdbin.Failed{From: from, Opened: m.Packages.Opened(m.settings().Policy.DataDir), Self: s.Self}
 	if err == nil && s.Quorum {
@@ -228,8 +231,8 @@ func (m Member) wayBack(ctx context.Context, from joiner.Version) error {
 	return etcdbin.WayBack(failed)
 }
 
-// await observes until a rule has no objection, has one that does not pass, or --timeout is over.
-// In a rolling operation, the command shows this wait, and bounds it by its own --timeout.
+// await polls the cluster until rule returns nil or a permanent error, or until --timeout expires. In a rolling
+// operation, the coordinator displays this wait, and limits it by its own --timeout.
 func (m Member) await(ctx context.Context, rule func(joiner.Observation) error) error {
 	end, logged := time.Now().Add(m.settings().Timeout), ""
 	reporter := m.Host.Config().Reporter
@@ -243,7 +246,7 @@ func (m Member) await(ctx context.Context, rule func(joiner.Observation) error) 
 		if err == nil || exit.Code(err) != joiner.ExitNotNow || m.DryRun || time.Now().After(end) {
 			return err
 		}
-		if why, _, _ := strings.Cut(err.Error(), ";"); why != logged { // the rest may count down
+		if why, _, _ := strings.Cut(err.Error(), ";"); why != logged { // the rest of the message may contain a countdown
 			reporter.Waiting(why)
 			logged = why
 		}
@@ -254,7 +257,8 @@ func (m Member) await(ctx context.Context, rule func(joiner.Observation) error) 
 	}
 }
 
-// settledFacts is facts, once the cluster has a quorum and a version. Other hosts may be restarting.
+// settledFacts waits until the cluster has a quorum and a version, and then calls facts. The wait is needed because
+// other hosts may be restarting.
 func (m Member) settledFacts(ctx context.Context) (Facts, error) {
 	err := m.await(ctx, func(o joiner.Observation) error {
 		s, err := Facts{Policy: m.settings().Policy, Observation: o}.status()

@@ -25,7 +25,8 @@ func (u *upgrading) writeRecord(r etcdbin.Record) {
 	u.must(os.WriteFile(u.run.Packages.File, text, 0o644))
 }
 
-// Each row changes a host that runs the package of 3.7.3. A wrong no lets the next step begin without it.
+// Each row changes a host that runs the package of 3.7.3. If its step were skipped by mistake, the next one would
+// begin without this host.
 func TestWhenAStepIsDue(t *testing.T) {
 	type state struct {
 		*upgrading
@@ -58,7 +59,7 @@ func TestWhenAStepIsDue(t *testing.T) {
 	}
 }
 
-// Only an upgrade whose new etcd has started from the package, and runs, ends without another restart.
+// An upgrade finishes without another restart only if the new etcd was started from the package, and is running.
 func TestUpgradeAfterAnEarlierAttempt(t *testing.T) {
 	restarted := ending{events: "lock reload restart unlock", record: "3.7"}
 	for name, c := range map[string]struct {
@@ -82,7 +83,7 @@ func TestUpgradeAfterAnEarlierAttempt(t *testing.T) {
 	}
 }
 
-// The check counts for the files of the unit as they are, and not as systemd has loaded them.
+// The check must use the unit's files as they are on disk, and not as systemd has loaded them.
 func TestUpgradeChecksAChangedUnit(t *testing.T) {
 	afterReload := func(change func(*upgrading)) func(*upgrading) {
 		return func(u *upgrading) { u.On[hosttest.Reload] = func() error { change(u); return nil } }
@@ -127,7 +128,7 @@ func TestFactsRestOnEvidence(t *testing.T) {
 	})
 }
 
-func TestWaitThatCannotHelpEndsAtOnce(t *testing.T) {
+func TestUselessWaitFailsImmediately(t *testing.T) {
 	for name, c := range map[string]struct {
 		objection           error
 		dryRun, interrupted bool
@@ -157,7 +158,7 @@ func TestWaitThatCannotHelpEndsAtOnce(t *testing.T) {
 	}
 }
 
-func TestTurnEndsAtASettingThatTheNewEtcdLacks(t *testing.T) {
+func TestStepFailsOnASettingThatTheNewEtcdLacks(t *testing.T) {
 	onHost(t, "set after the check", 3, func(u *upgrading) {
 		u.Next.Next = startcheck.Of(u.Loaded, etcdconf.OfEnviron([]string{"ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=true"}))
 		task := task(minor(7), u.run.Goal)

@@ -15,28 +15,36 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Up to 3.5, each member writes some entries of the log in the format of the API v2. etcd replays the log from
-// its last raft snapshot, and 3.7 panics at such an entry. So a member must have made a raft snapshot with 3.6.
-// Likewise, 3.4 logs a quorum read of the API v2 for each request for /health, and 3.6 panics at that. So such a
-// member must have made one with 3.5. etcd makes one only after --snapshot-count entries, which takes a quiet
-// cluster weeks.
+// At startup, etcd replays its write-ahead log from the last raft snapshot, and newer versions panic on some old
+// entries. There are two cases.
+//
+// Up to etcd 3.5, each member writes some entries in the format of the v2 API, and etcd 3.7 panics on them. Before it
+// upgrades to 3.7, a member must therefore have saved a raft snapshot while running 3.6.
+//
+// etcd 3.4 logs a v2 quorum read for each request to /health, and etcd 3.6 panics on those. Before it upgrades to
+// 3.6, such a member must have saved a raft snapshot while running 3.5.
+//
+// etcd saves a raft snapshot only every --snapshot-count entries, which can take weeks in a quiet cluster.
 
-// endsOn reports whether an etcd would end on what it replays.
-func endsOn(r datadir.V2Replay, to joiner.Version) bool {
-	return (to.Minor == 6 && r.Requests) || (to.Minor >= 7 && r.Entries)
+// crashesOn reports whether etcd of the version to would crash when it replays these entries.
+func crashesOn(r datadir.V2Replay, to joiner.Version) bool {
+	if to.Minor == 6 {
+		return r.Requests
+	}
+	return to.Minor >= 7 && r.Entries
 }
 
-// endsOnLog is endsOn for the log of this host. It is false if that cannot be read.
-func endsOnLog(p joiner.Policy, to joiner.Version) bool {
+// crashesOnLog applies crashesOn to this host's write-ahead log. It returns false if the log cannot be read.
+func crashesOnLog(p joiner.Policy, to joiner.Version) bool {
 	for range 3 { // a read may fail while etcd writes
 		if r, err := datadir.ReadV2Replay(p.DataDir, p.WALDir); err == nil {
-			return endsOn(r, to)
+			return crashesOn(r, to)
 		}
 	}
 	return false
 }
 
-// oldEntries says why an etcd would end on the log.
+// oldEntries explains why etcd of the version to would crash on this host's write-ahead log.
 func oldEntries(to joiner.Version) string {
 	what := "entries of etcd 3.5 or older"
 	if to.Minor == 6 {
@@ -49,15 +57,15 @@ func snapshotOnce(to joiner.Version) string {
 	return fmt.Sprintf("restart this host's etcd 3.%d once with ETCD_SNAPSHOT_COUNT=1, and once more without it", to.Minor-1)
 }
 
-// Between two reads of the log, each of the writers adds this many entries. If a write takes 10 ms, the
-// 100,000 entries of etcd 3.5 take half a minute.
+// Between two reads of the log, each of the writers adds entriesEach entries. If a write takes 10 ms, the 100,000
+// entries that etcd 3.5 needs for a raft snapshot take half a minute.
 const writers, entriesEach = 32, 128
 
-// forceRaftSnapshot adds entries to the log until this host's member has made a raft snapshot. They delete a
-// key that does not exist, so they change no key and no revision.
+// forceRaftSnapshot adds entries to the raft log until this host's member has saved a raft snapshot. Each entry
+// deletes a key that does not exist, so no key and no revision changes.
 func (m Member) forceRaftSnapshot(ctx context.Context, from, to joiner.Version) error {
 	p, store := m.settings().Policy, m.Host.Store(m.Host.Latest().Disk.ClusterID)
-	if m.DryRun || to != after(from) || !endsOnLog(p, to) {
+	if m.DryRun || to != nextMinor(from) || !crashesOnLog(p, to) {
 		return nil
 	}
 	if !m.Host.Latest().Disk.Running {
@@ -67,18 +75,19 @@ func (m Member) forceRaftSnapshot(ctx context.Context, from, to joiner.Version) 
 	return addEntries(ctx, p, store, m.settings().Timeout, to)
 }
 
-// addEntries writes until the log of this host has nothing on which etcd would crash in a version.
+// addEntries writes until this host's log contains nothing on which etcd of the version to would crash.
 func addEntries(ctx context.Context, p joiner.Policy, store etcdapi.Store, timeout time.Duration, to joiner.Version) error {
-	due := func() bool { // a read may fail while etcd writes, and that shows no snapshot
+	due := func() bool { // a read may fail while etcd writes, and then no snapshot is proven
 		r, err := datadir.ReadV2Replay(p.DataDir, p.WALDir)
-		return err != nil || endsOn(r, to)
+		return err != nil || crashesOn(r, to)
 	}
 	return fillLog(ctx, timeout, to, due, func(ctx context.Context) error {
 		return store.Delete(ctx, rollout.Prefix+"none")
 	})
 }
 
-// fillLog calls write for as long as due. Another member may restart meanwhile, so a failure ends only one round.
+// fillLog calls write in rounds, for as long as due returns true. A failed write ends only the current round, because
+// another member may just be restarting.
 func fillLog(ctx context.Context, timeout time.Duration, to joiner.Version, due func() bool, write func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -13,20 +13,21 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// prepareTime limits the load on the cluster if etcd saves no raft snapshot, as with a huge --snapshot-count.
-const prepareTime = 2 * time.Minute
+// prepareTimeout limits the load on the cluster if etcd saves no raft snapshot, as with a huge --snapshot-count.
+const prepareTimeout = 2 * time.Minute
 
-// Readiness tells the new hosts of a group whether the next minor version could run on this member's data.
+// Readiness publishes whether the next minor version of etcd could run on this member's data. New hosts of a group
+// read that before they join with that version.
 type Readiness struct {
 	Host   *host.Host
 	Status joiner.Status
 }
 
-func (r Readiness) next() joiner.Version { return after(r.Status.Cluster.Version) }
+func (r Readiness) next() joiner.Version { return nextMinor(r.Status.Cluster.Version) }
 
 func (r Readiness) store() etcdapi.Store { return r.Host.Store(r.Status.Cluster.ID) }
 
-// IsDue reports whether the cluster lacks a recent statement of this member. It costs one read at most.
+// IsDue reports whether the cluster lacks a recent statement for this member. It makes at most one read request.
 func (r Readiness) IsDue(ctx context.Context) bool {
 	s, own := r.Status, r.Status.Own()
 	isNeeded := r.Host.Settings.Policy.Group && r.next().NeedsReadiness() && releaseOf(own).Version == s.Cluster.Version
@@ -39,8 +40,8 @@ func (r Readiness) IsDue(ctx context.Context) bool {
 	return err == nil && rollout.OpenStatement(r.Host.Settings.CAs.OrderKeys(), s.Cluster.ID, own, key.Value, now).IsDue(now)
 }
 
-// Publish reads the data of this member, and stores the result. If a raft snapshot is all that the member
-// lacks, it makes etcd save one first, and reports that it has tried.
+// Publish checks this member's data, and stores the result in the cluster. If the member only lacks a raft snapshot,
+// Publish first makes etcd save one. forced reports that it has tried to.
 func (r Readiness) Publish(ctx context.Context) (forced bool, err error) {
 	found, err := r.read(ctx)
 	if err != nil {
@@ -49,15 +50,16 @@ func (r Readiness) Publish(ctx context.Context) (forced bool, err error) {
 	if found != joiner.HasOldEntries {
 		return false, r.write(ctx, found)
 	}
-	failed := addEntries(ctx, r.Host.Settings.Policy, r.store(), prepareTime, r.next())
+	failed := addEntries(ctx, r.Host.Settings.Policy, r.store(), prepareTimeout, r.next())
 	if found, err = r.read(ctx); err == nil {
 		err = r.write(ctx, found)
 	}
 	return true, errors.Join(failed, err)
 }
 
-// PublishIfReady is Publish for a member that has just joined, because the next host may come before its
-// first maintain. That run handles everything else, and reports a failure.
+// PublishIfReady publishes the statement of a member that has just joined, because the next new host may arrive
+// before maintain first runs here. It does so only if the member is ready. maintain handles all other cases, and
+// reports failures.
 func PublishIfReady(ctx context.Context, h *host.Host) {
 	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
 	r := Readiness{h, s}
@@ -89,13 +91,13 @@ func (r Readiness) read(ctx context.Context) (joiner.Readiness, error) {
 	return readinessOf(log, v2, r.next()), nil
 }
 
-// readinessOf judges the data of a member. As in outgrowsV2Reads, a raft snapshot leaves the quorum reads
-// of the API v2 behind only if no member serves that API.
+// readinessOf evaluates a member's data. As in snapshotRemovesV2Reads, a raft snapshot gets rid of v2 quorum reads
+// only if no member serves the v2 API.
 func readinessOf(log datadir.V2Replay, v2 joiner.V2Data, to joiner.Version) joiner.Readiness {
 	switch {
 	case v2.Saved, log.Writes, log.Requests && v2.At != "":
 		return joiner.HasV2Data
-	case endsOn(log, to):
+	case crashesOn(log, to):
 		return joiner.HasOldEntries
 	}
 	return joiner.Ready
@@ -105,9 +107,9 @@ func readinessOf(log datadir.V2Replay, v2 joiner.V2Data, to joiner.Version) join
 func (r Readiness) write(ctx context.Context, found joiner.Readiness) error {
 	own := r.Status.Own()
 	s := rollout.Statement{Cluster: r.Status.Cluster.ID, Member: own.ID, Etcd: own.Details.Version, Readiness: found, Checked: time.Now().UTC().Truncate(time.Second)}
-	lease, err := r.store().Grant(ctx, rollout.StatementLife)
+	lease, err := r.store().Grant(ctx, rollout.StatementTTL)
 	if err != nil {
 		return err
 	}
-	return r.store().Put(ctx, etcdapi.Key{Name: rollout.ReadinessKey(own.ID), Value: s.Seal(r.Host.Settings.CAs.OrderKeys()), Lease: lease})
+	return r.store().Put(ctx, etcdapi.Key{Name: rollout.ReadinessKey(own.ID), Value: s.Sign(r.Host.Settings.CAs.OrderKeys()), Lease: lease})
 }

@@ -1,6 +1,9 @@
-// Package upgrade moves the members of a cluster to another release of etcd, from the packages that stand
-// side by side. route.go has the rules, which are pure functions. Member carries out a step on this host,
-// and Cluster orders the steps on all hosts.
+// Package upgrade moves the members of a cluster to another release of etcd. It uses our packages of etcd, one for
+// each minor version, which are installed side by side.
+//
+// The pure functions in route.go plan the route, which is the list of releases to go through. Member executes one
+// step on this host, using package restart. Run is the command upgrade, which uses package rolloutexec to run each
+// step on all hosts.
 package upgrade
 
 import (
@@ -16,13 +19,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Goal is the version that the operator asks for: the installed release of a minor, or exactly one release.
+// Goal is the version that the operator asks for. It is either an exact release, or a minor version, which stands for
+// whichever release of it is installed.
 type Goal struct {
 	Minor joiner.Version
-	Exact joiner.Release // zero for any
+	Exact joiner.Release // zero if any release will do
 }
 
-// ParseGoal reads a minor such as 3.7, or a release such as 3.7.3.
+// ParseGoal parses a minor version such as 3.7, or a release such as 3.7.3.
 func ParseGoal(text string) (g Goal, err error) {
 	if g.Minor, err = etcdbin.ParseMinor(text); err != nil {
 		return g, fmt.Errorf("version %.80q: expected a minor version such as 3.7, or a release such as 3.7.3", text)
@@ -41,15 +45,15 @@ func (g Goal) String() string {
 	return g.Minor.String()
 }
 
-// Facts are what one host knows.
+// Facts are what one host knows when it plans an upgrade.
 type Facts struct {
 	Policy      joiner.Policy
-	Observation joiner.Observation // with the data of the API v2
-	Installed   []joiner.Release   // what the binaries of its packages report
-	OnlyV2Reads bool               // the requests of the API v2 in its log are all quorum reads
+	Observation joiner.Observation // including the data of the v2 API
+	Installed   []joiner.Release   // the releases that the binaries of its packages report
+	OnlyV2Reads bool               // all v2 requests in its write-ahead log are quorum reads
 }
 
-// status returns the cluster, or why an upgrade cannot be planned now.
+// status returns the status of the cluster, and an error if no upgrade can be planned now.
 func (f Facts) status() (joiner.Status, error) {
 	s, found := joiner.StatusOf(f.Policy, f.Observation)
 	if denial, denied := joiner.ShutOut(f.Policy, f.Observation); denied {
@@ -58,7 +62,8 @@ func (f Facts) status() (joiner.Status, error) {
 	if copied := joiner.CopiedData(f.Policy, f.Observation); copied != nil {
 		return s, host.ExitUnlessDone(*copied)
 	}
-	switch v := s.Cluster.Version; {
+	v := s.Cluster.Version
+	switch {
 	case !found || !s.Quorum:
 		return s, host.ExitUnlessDone(joiner.WhyNot(f.Policy, f.Observation))
 	case s.Self == 0:
@@ -71,45 +76,48 @@ func (f Facts) status() (joiner.Status, error) {
 	return s, nil
 }
 
-// FirstStep returns the minor with which the members begin their way to a goal. Each later minor follows.
+// FirstStep returns the first minor version that the members must install. Every later minor version up to the goal
+// follows.
 func (f Facts) FirstStep(goal Goal) (first joiner.Version, err error) {
 	s, err := f.status()
 	if err != nil {
 		return first, err
 	}
 	c := s.Cluster
-	if c.Downgrading && goal.Minor.Minor <= c.Version.Minor { // the operator has enabled that
+	if c.Downgrading && goal.Minor.Minor <= c.Version.Minor { // the operator has enabled a downgrade
 		return goal.Minor, nil
 	}
 	for _, m := range c.Members {
 		if goal.isBelow(releaseOf(m)) {
-			return first, exit.Refused(fmt.Errorf("member %q runs etcd %s, which is newer than %s: %s", m.Name, releaseOf(m), goal, downHint))
+			return first, exit.Refused(fmt.Errorf("member %q runs etcd %s, which is newer than %s: %s", m.Name, releaseOf(m), goal, downgradeHint))
 		}
 	}
 	switch {
 	case goal.Minor.Minor < c.Version.Minor:
-		return first, exit.Refused(fmt.Errorf("cluster %s has version %s, which is newer than %s: %s", c.ID, c.Version, goal, downHint))
+		return first, exit.Refused(fmt.Errorf("cluster %s has version %s, which is newer than %s: %s", c.ID, c.Version, goal, downgradeHint))
 	case goal.Minor == c.Version, f.patchesFirst(c):
 		return c.Version, nil
 	}
-	return after(c.Version), nil
+	return nextMinor(c.Version), nil
 }
 
-const downHint = "upgrade can go back by only one minor version, and only after etcdctl downgrade enable (docs/restart.md)"
+const downgradeHint = "upgrade can go back by only one minor version, and only after etcdctl downgrade enable (docs/restart.md)"
 
 func (g Goal) isBelow(r joiner.Release) bool {
-	return r.Minor > g.Minor.Minor || (g.Exact.Version == r.Version && r.Patch > g.Exact.Patch)
+	hasNewerPatch := g.Exact.Version == r.Version && r.Patch > g.Exact.Patch
+	return r.Minor > g.Minor.Minor || hasNewerPatch
 }
 
-// patchesFirst reports whether the members take a newer release of their own minor before the next one.
-// They must if theirs has a defect that harms the upgrade. If etcd's maintainers merely ask for it, they
-// do if it is installed.
+// patchesFirst reports whether the members must install a newer patch release of their current minor version before
+// they move to the next. They must if their release has a defect that harms the upgrade. If etcd's maintainers only
+// recommend a newer patch release, the members use it if it is installed.
 func (f Facts) patchesFirst(c joiner.Cluster) bool {
 	installed, _ := f.installed(c.Version)
 	return slices.ContainsFunc(c.Members, func(m joiner.Member) bool {
 		r := releaseOf(m)
-		askedFor := r.Patch < joiner.LeastBefore(after(c.Version)).Patch && r.Patch < installed.Patch
-		return r.Version == c.Version && (askedFor || harmsUpgrade(r))
+		recommended := r.Patch < joiner.LeastBefore(nextMinor(c.Version)).Patch && r.Patch < installed.Patch
+		needsPatch := recommended || harmsUpgrade(r)
+		return r.Version == c.Version && needsPatch
 	})
 }
 
@@ -117,15 +125,16 @@ func harmsUpgrade(r joiner.Release) bool {
 	return slices.ContainsFunc(joiner.Defects(), func(d joiner.Defect) bool { return slices.Contains(d.During, joiner.DuringUpgrade) && d.Affects(r) })
 }
 
-// Route is the way of one host.
+// Route lists the releases that one host goes through.
 type Route struct {
-	From joiner.Release // what its member runs; only the minor, and a patch of 0, if it is down
-	// Steps are the packages that it runs in turn. It leaves out those that it has passed.
+	From joiner.Release // the release that its member runs; if it is down, the minor version with patch 0
+	// Steps are the releases that it will run, one after the other. Those that it has already passed are left out.
 	Steps    []joiner.Release
 	Warnings []string
 }
 
-// Route returns this host's way from a first step to the goal, or the first obstacle on it that does not pass.
+// Route returns this host's route from the minor version first to the goal. It returns an error for the first
+// obstacle that waiting would not remove.
 func (f Facts) Route(first joiner.Version, goal Goal) (r Route, err error) {
 	s, err := f.status()
 	if err != nil {
@@ -136,11 +145,11 @@ func (f Facts) Route(first joiner.Version, goal Goal) (r Route, err error) {
 		return r, err
 	}
 	o := f.Observation
-	if f.outgrowsV2Reads(s.Cluster) {
+	if f.snapshotRemovesV2Reads(s.Cluster) {
 		o.Disk.V2.Logged = false
 	}
-	if len(r.Steps) > 0 && r.Steps[0].Version == after(r.From.Version) && r.From.Minor > s.Cluster.Version.Minor {
-		o = withMembersAt(o, r.From) // the others are on their way through the former step
+	if len(r.Steps) > 0 && r.Steps[0].Version == nextMinor(r.From.Version) && r.From.Minor > s.Cluster.Version.Minor {
+		o = withMembersAt(o, r.From) // assume that the other members will complete the previous step
 	}
 	for _, step := range r.Steps {
 		o.EtcdRelease, o.EtcdVersion = step, step.Version
@@ -154,9 +163,9 @@ func (f Facts) Route(first joiner.Version, goal Goal) (r Route, err error) {
 	return r, nil
 }
 
-// outgrowsV2Reads reports whether the raft snapshot that the step to 3.6 forces leaves the API v2 behind. It does
-// not while a member serves that API, because more requests may follow.
-func (f Facts) outgrowsV2Reads(c joiner.Cluster) bool {
+// snapshotRemovesV2Reads reports whether the raft snapshot that is forced before the step to 3.6 removes the last v2
+// requests from the replayed log. It does not while a member serves the v2 API, because more requests may follow.
+func (f Facts) snapshotRemovesV2Reads(c joiner.Cluster) bool {
 	own := f.Observation.Disk
 	return f.OnlyV2Reads && own.Running && !own.V2.Saved && c.V2.At == ""
 }
@@ -169,15 +178,16 @@ func (f Facts) running(s joiner.Status) joiner.Release {
 	return joiner.Release{Version: cmp.Or(f.Observation.Disk.StorageVersion, s.Cluster.Version)}
 }
 
-// packages returns the installed release of each step that a host has not passed.
+// packages returns the installed release for each step that this host has not yet passed.
 func (f Facts) packages(running joiner.Release, first joiner.Version, goal Goal, downgrading bool) (steps []joiner.Release, err error) {
 	var missing []string
-	for minor := first; minor.Minor <= goal.Minor.Minor; minor = after(minor) {
+	for minor := first; minor.Minor <= goal.Minor.Minor; minor = nextMinor(minor) {
 		installed, found := f.installed(minor)
 		isGoal := minor == goal.Minor
 		isOlder := found && installed.Version == running.Version && installed.Patch < running.Patch
+		isPassed := minor.Minor < running.Minor || isOlder
 		switch {
-		case !isGoal && !downgrading && (minor.Minor < running.Minor || isOlder):
+		case !isGoal && !downgrading && isPassed:
 		case !found:
 			missing = append(missing, etcdbin.PackageName(minor))
 		case isGoal && goal.Exact.Known() && installed != goal.Exact:
@@ -185,7 +195,7 @@ func (f Facts) packages(running joiner.Release, first joiner.Version, goal Goal,
 		case isOlder:
 			return nil, exit.Refused(fmt.Errorf("this host runs etcd %s, and the package %s has the older %s: install a newer one", running, etcdbin.PackageName(minor), installed))
 		case minor.Minor < running.Minor && !downgrading:
-			return nil, exit.Refused(fmt.Errorf("this host runs etcd %s, which is newer than %s: %s", running, goal, downHint))
+			return nil, exit.Refused(fmt.Errorf("this host runs etcd %s, which is newer than %s: %s", running, goal, downgradeHint))
 		default:
 			steps = append(steps, installed)
 		}
@@ -196,7 +206,7 @@ func (f Facts) packages(running joiner.Release, first joiner.Version, goal Goal,
 	return steps, nil
 }
 
-// withMembersAt returns the observation as it will be once all members run a release or a later one.
+// withMembersAt returns the observation as it will be once all members run the release r or a later one.
 func withMembersAt(o joiner.Observation, r joiner.Release) joiner.Observation {
 	o.Clusters = slices.Clone(o.Clusters)
 	for i := range o.Clusters {
@@ -204,25 +214,27 @@ func withMembersAt(o joiner.Observation, r joiner.Release) joiner.Observation {
 		c.Version, c.Members = r.Version, slices.Clone(c.Members)
 		for j := range c.Members {
 			m := &c.Members[j]
-			if has := releaseOf(*m); has.Minor < r.Minor || (has.Minor == r.Minor && has.Patch < r.Patch) {
+			running := releaseOf(*m)
+			hasOlderPatch := running.Minor == r.Minor && running.Patch < r.Patch
+			if running.Minor < r.Minor || hasOlderPatch {
 				m.Version, m.Details.Version = r.Version, r.String()
 			}
 		}
 	}
-	if r.Version.HasV2() && !harmsUpgrade(r) { // its start repairs them
+	if r.Version.HasV2() && !harmsUpgrade(r) { // this release repairs lost promotions when it starts
 		o.Disk.LostPromotions = 0
 	}
 	return o
 }
 
-// MayGo returns nil if this host's etcd may be replaced by a release now. An error that exit.Retryable
-// accepts is worth waiting for.
+// MayGo returns nil if it is safe to replace this host's etcd by the release to now. If exit.Retryable accepts the
+// error, the caller should wait and try again.
 func (f Facts) MayGo(to joiner.Release) error {
 	s, err := f.status()
 	if err != nil {
 		return err
 	}
-	if from := f.running(s); to.Version == after(from.Version) {
+	if from := f.running(s); to.Version == nextMinor(from.Version) {
 		if err := Settled(s, from.Version); err != nil && from.Minor > s.Cluster.Version.Minor {
 			return err
 		}
@@ -235,7 +247,8 @@ func (f Facts) MayGo(to joiner.Release) error {
 	return host.ExitUnlessDone(joiner.DecideUpgrade(f.Policy, o))
 }
 
-// Settled returns nil once a cluster has completed the step to a minor, and otherwise what is missing.
+// Settled returns nil once the cluster has completed the step to a minor version. Otherwise the error says what is
+// missing.
 func Settled(s joiner.Status, minor joiner.Version) error {
 	for _, m := range s.Cluster.Members {
 		if !m.Version.Known() || m.Version.Minor < minor.Minor {
@@ -251,7 +264,7 @@ func Settled(s joiner.Status, minor joiner.Version) error {
 	return nil
 }
 
-// converted returns an error while the data of a member has the format of an older minor.
+// converted returns an error while a member's data is in the format of an older minor version.
 func converted(m joiner.Member, minor joiner.Version) error {
 	if format := m.Details.StorageVersion; format.Known() && format.Minor < minor.Minor {
 		return exit.NotNow(fmt.Errorf("etcd has not converted the data of member %q to %s yet", m.Name, minor))
@@ -266,12 +279,12 @@ func (f Facts) installed(minor joiner.Version) (joiner.Release, bool) {
 	return joiner.Release{}, false
 }
 
-// releaseOf returns the zero value for a member that has not told its release.
+// releaseOf returns the release that a member has reported, or the zero value.
 func releaseOf(m joiner.Member) joiner.Release {
 	r, _ := joiner.ParseRelease(m.Details.Version)
 	return r
 }
 
-func after(v joiner.Version) joiner.Version {
+func nextMinor(v joiner.Version) joiner.Version {
 	return joiner.Version{Major: v.Major, Minor: v.Minor + 1}
 }

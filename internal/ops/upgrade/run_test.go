@@ -26,7 +26,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// upgrading is a host with etcd 3.6.16 that has the package of 3.7.3, and is to take it.
+// upgrading is a host with etcd 3.6.16 that is about to upgrade to the installed package of 3.7.3.
 type upgrading struct {
 	*testing.T
 	*hosttest.World
@@ -98,7 +98,7 @@ func (u *upgrading) crashOnce() {
 
 func (u *upgrading) isFirst() { u.runs(joiner.ID(len(u.Cluster.Members)), "3.6.16") }
 
-// record says which etcd the next start takes.
+// record says which etcd the next start will use.
 func (u *upgrading) record() string {
 	switch r, _ := u.run.Packages.Read(); {
 	case r.Upgrade != nil:
@@ -109,7 +109,7 @@ func (u *upgrading) record() string {
 	return "old"
 }
 
-// ending is what a run must do to the cluster, to systemd and to the record, and how it must end.
+// ending is what a run must do to the cluster, to systemd and to the record, and its expected result.
 type ending struct {
 	events, record string
 	code           int
@@ -187,7 +187,7 @@ func TestUpgradeOfThisHost(t *testing.T) {
 	}
 }
 
-// A host checks everything again when its turn comes, and takes the consent from the task.
+// A host checks everything again when it gets the permit, and takes the operator's consent from the task.
 func TestUpgradeByTask(t *testing.T) {
 	to37 := rollout.Task{Verb: rollout.Upgrade, Version: "3.7", Goal: "3.7"}
 	withOutage := to37

@@ -26,8 +26,8 @@ type Run struct {
 	Yes           bool // accept the outage of a cluster of one or two voters
 	Snapshots     backup.Store
 	IgnorePatroni bool
-	Root          string // of this host's files
-	// Out gets the route before anything is done.
+	Root          string // the root directory of this host's files
+	// Out receives the route before anything is changed, and the path of the snapshot.
 	Out io.Writer
 
 	result Result
@@ -40,10 +40,10 @@ type Result struct {
 	Route    []string `json:"route"` // the steps
 	Warnings []string `json:"warnings"`
 	Snapshot *string  `json:"snapshot"`
-	Changed  bool     `json:"changed"` // an etcd was replaced, or would be
+	Changed  bool     `json:"changed"` // an etcd was replaced or, in a dry run, would be
 }
 
-// WholeCluster takes all members to the goal, by an order for each minor.
+// WholeCluster upgrades all members to the goal, with one rolling operation for each minor version.
 func (r *Run) WholeCluster(ctx context.Context) (Result, error) {
 	r.begin("upgrade --to " + r.Goal.String())
 	return r.end(r.wholeCluster(ctx))
@@ -75,10 +75,10 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if arrived { // only the hosts know whether they run the packages, and the newest of them
+	if arrived { // only each host knows whether it runs its package, and the newest build of it
 		err = r.confirm(ctx, session, first)
 	} else {
-		err = r.courseOf(session).follow(ctx, status.Cluster.Version, first, r.Goal)
+		err = r.procedureOf(session).run(ctx, status.Cluster.Version, first, r.Goal)
 	}
 	r.result.Result = session.End(ctx, err)
 	r.result.Changed = slices.ContainsFunc(r.result.Orders, func(o rolloutexec.Outcome) bool {
@@ -95,7 +95,7 @@ func task(step joiner.Version, goal Goal) rollout.Task {
 	return rollout.Task{Verb: rollout.Upgrade, Version: step.String(), Goal: goal.String()}
 }
 
-// confirm gives the last order to a cluster that seems to need none.
+// confirm runs the last step on a cluster that appears to be at the goal already. Only hosts that have changed act.
 func (r *Run) confirm(ctx context.Context, s *rolloutexec.Session, step joiner.Version) error {
 	if r.DryRun {
 		return nil
@@ -105,40 +105,41 @@ func (r *Run) confirm(ctx context.Context, s *rolloutexec.Session, step joiner.V
 	return s.Carry(ctx, t)
 }
 
-// course is what the command does in the cluster on its way.
-type course struct {
-	guard, agree, carry func(context.Context, rollout.Task) error
-	save                func(context.Context) error
-	awaitVersion        func(context.Context, joiner.Version) error
+// procedure holds the actions of a cluster upgrade. They are functions so that tests can check their sequence.
+type procedure struct {
+	guard, checkAll, runTask func(context.Context, rollout.Task) error
+	save                     func(context.Context) error
+	awaitVersion             func(context.Context, joiner.Version) error
 }
 
-func (r *Run) courseOf(s *rolloutexec.Session) course {
-	c := course{guard: s.Guard, agree: s.Agree, carry: s.Carry, save: r.saveSnapshot, awaitVersion: r.awaitVersion}
-	if r.DryRun { // it shows the route first, and Carry asks the guard
+func (r *Run) procedureOf(s *rolloutexec.Session) procedure {
+	c := procedure{guard: s.Guard, checkAll: s.CheckAll, runTask: s.Carry, save: r.saveSnapshot, awaitVersion: r.awaitVersion}
+	if r.DryRun { // a dry run shows the route first, and the session calls Guard afterwards
 		c.guard = func(context.Context, rollout.Task) error { return nil }
 	}
 	return c
 }
 
-// follow lets all hosts check the whole route, saves the snapshot, and gives the order for each minor. The
-// cluster has the version present. The guard comes first, so that the operator need not wait for its answer.
-func (c course) follow(ctx context.Context, present, first joiner.Version, goal Goal) error {
+// run has all hosts check the whole route, saves a snapshot, and then upgrades to each minor version. present is the
+// current cluster version. The Patroni guard comes first, so that the operator sees a refusal without waiting for the
+// hosts.
+func (c procedure) run(ctx context.Context, present, first joiner.Version, goal Goal) error {
 	if err := c.guard(ctx, task(first, goal)); err != nil {
 		return err
 	}
-	if err := c.agree(ctx, task(first, goal)); err != nil {
+	if err := c.checkAll(ctx, task(first, goal)); err != nil {
 		return err
 	}
 	if err := c.save(ctx); err != nil {
 		return err
 	}
-	if first.Minor > present.Minor { // an interrupted run may have ended just before this wait
+	if first.Minor > present.Minor { // an interrupted run may have exited just before it waited for this version
 		if err := c.awaitVersion(ctx, present); err != nil {
 			return err
 		}
 	}
-	for step := first; step.Minor <= goal.Minor.Minor; step = after(step) {
-		if err := c.carry(ctx, task(step, goal)); err != nil {
+	for step := first; step.Minor <= goal.Minor.Minor; step = nextMinor(step) {
+		if err := c.runTask(ctx, task(step, goal)); err != nil {
 			return err
 		}
 		if err := c.awaitVersion(ctx, step); err != nil {
@@ -148,7 +149,8 @@ func (c course) follow(ctx context.Context, present, first joiner.Version, goal 
 	return nil
 }
 
-// awaitVersion waits until etcd has completed a step. The next minor would crash the members before.
+// awaitVersion waits until etcd has completed the step to a minor version. Until then, members would crash if they
+// were started with the next one.
 func (r *Run) awaitVersion(ctx context.Context, minor joiner.Version) error {
 	if r.DryRun {
 		return nil
@@ -159,7 +161,8 @@ func (r *Run) awaitVersion(ctx context.Context, minor joiner.Version) error {
 	})
 }
 
-// ThisHost takes the member of this host one step. It needs no secret, and is safe on all hosts at once.
+// ThisHost upgrades only this host's member, by one step. It needs no secret, and is safe to run on all hosts at the
+// same time.
 func (r *Run) ThisHost(ctx context.Context) (Result, error) {
 	r.begin("upgrade --this-host --to " + r.Goal.String())
 	return r.end(r.thisHost(ctx))
@@ -185,7 +188,8 @@ func (r *Run) thisHost(ctx context.Context) error {
 	}
 	to := route.Steps[0]
 	begun := slices.ContainsFunc(status.Cluster.Members, func(m joiner.Member) bool { return releaseOf(m) == to })
-	if !begun && (r.Yes || status.Voters >= 3) { // otherwise the restart is refused
+	restartAllowed := r.Yes || status.Voters >= 3
+	if !begun && restartAllowed {
 		if err := r.saveSnapshot(ctx); err != nil {
 			return err
 		}
@@ -199,7 +203,8 @@ func (r *Run) begin(title string) {
 	r.result = Result{Result: rolloutexec.Result{Command: title, DryRun: r.DryRun, Orders: []rolloutexec.Outcome{}}, From: []string{}, Route: []string{}, Warnings: []string{}}
 }
 
-// The unit and the user of etcd stay those of Debian's package, although its program does not run any more.
+// After an upgrade, etcd still uses the unit and the user from Debian's package, although that package's binary is
+// not run.
 const (
 	debianPackage     = "/var/lib/dpkg/info/etcd-server.list"
 	keepDebianPackage = "keep the package etcd-server installed and held on each host that has it: removing it deletes etcd's systemd unit, and purging it deletes /var/lib/etcd"
@@ -210,14 +215,15 @@ func (r *Run) end(err error) (Result, error) {
 	if err == nil && r.result.Changed && !r.DryRun && absent == nil {
 		r.result.Warnings = append(r.result.Warnings, keepDebianPackage)
 	}
-	if r.result.Complete = err == nil; err != nil {
+	r.result.Complete = err == nil
+	if err != nil {
 		r.result.Error = format.OrNull(err.Error())
 		err = exit.With(exit.Code(err), err)
 	}
 	return r.result, err
 }
 
-// announce prints the route of some members, with the releases that this host has.
+// announce prints the route from the releases of these members to the releases that are installed on this host.
 func (r *Run) announce(f Facts, members []joiner.Member, first joiner.Version, own Route) {
 	for _, m := range members {
 		if release := releaseOf(m).String(); !slices.Contains(r.result.From, release) {
@@ -225,7 +231,7 @@ func (r *Run) announce(f Facts, members []joiner.Member, first joiner.Version, o
 		}
 	}
 	slices.Sort(r.result.From)
-	for step := first; step.Minor <= r.Goal.Minor.Minor; step = after(step) {
+	for step := first; step.Minor <= r.Goal.Minor.Minor; step = nextMinor(step) {
 		text := step.String()
 		if release, found := f.installed(step); found {
 			text = release.String()
@@ -253,7 +259,7 @@ func (r *Run) saveSnapshot(ctx context.Context) error {
 	return nil
 }
 
-// WriteText prints how a run has ended.
+// WriteText prints the outcome of a run.
 func (r Result) WriteText(w io.Writer) error {
 	if r.Changed || !r.Complete {
 		if err := r.Write(w, false); err != nil || !r.Complete {

@@ -23,9 +23,9 @@ import (
 
 func minor(n int64) joiner.Version { return joiner.Version{Major: 3, Minor: n} }
 
-// TestCourse: no order is carried out before all hosts have agreed and the snapshot is saved, and nothing
-// follows a failure.
-func TestCourse(t *testing.T) {
+// TestProcedure checks that no step runs before all hosts are ready and the snapshot is saved, and that nothing runs
+// after a failure.
+func TestProcedure(t *testing.T) {
 	all := []string{"guard 3.5 3.6.16", "agree 3.5 3.6.16", "save", "await 3.4", "carry 3.5 3.6.16", "await 3.5", "carry 3.6 3.6.16", "await 3.6"}
 	goal, _ := ParseGoal("3.6.16")
 	for fails := range len(all) + 1 {
@@ -41,18 +41,19 @@ func TestCourse(t *testing.T) {
 				return errors.Join(t.Validate(), do(what+" "+t.Version+" "+t.Goal))
 			}
 		}
-		err := course{
-			guard: ordered("guard"), agree: ordered("agree"), carry: ordered("carry"),
+		err := procedure{
+			guard: ordered("guard"), checkAll: ordered("agree"), runTask: ordered("carry"),
 			save:         func(context.Context) error { return do("save") },
 			awaitVersion: func(_ context.Context, v joiner.Version) error { return do("await " + v.String()) },
-		}.follow(t.Context(), minor(4), minor(5), goal)
+		}.run(t.Context(), minor(4), minor(5), goal)
 		if want := all[:min(fails+1, len(all))]; !slices.Equal(done, want) || (err == nil) != (fails == len(all)) {
 			t.Errorf("got %q, %v; want %q", done, err, want)
 		}
 	}
 }
 
-// TestFillLog: it writes only until the snapshot is made, outlasts a failure, and gives up in the end.
+// TestFillLog checks that fillLog writes only until the snapshot is saved, survives a failure, and eventually gives
+// up.
 func TestFillLog(t *testing.T) {
 	for count, want := range map[int64]int{0: 0, 3000: 0, math.MaxInt64: 75} {
 		synctest.Test(t, func(t *testing.T) {
@@ -70,10 +71,10 @@ func TestFillLog(t *testing.T) {
 	}
 }
 
-func TestEndsOn(t *testing.T) {
+func TestCrashesOn(t *testing.T) {
 	for replay, first := range map[datadir.V2Replay]int64{{}: 8, {Entries: true}: 7, {Entries: true, Requests: true}: 6} {
 		for to := int64(5); to <= 7; to++ {
-			if got := endsOn(replay, minor(to)); got != (to >= first) {
+			if got := crashesOn(replay, minor(to)); got != (to >= first) {
 				t.Errorf("etcd 3.%d ends on %+v: got %t", to, replay, got)
 			}
 		}
@@ -137,7 +138,8 @@ func TestUndo(t *testing.T) {
 	}
 }
 
-// TestUndoOfSecondAttempt: an attempt that ends before its start does not open the way back that the first has closed.
+// If the first attempt has made a rollback unsafe, a second attempt that fails before it starts etcd must not allow
+// one.
 func TestUndoOfSecondAttempt(t *testing.T) {
 	packages := etcdbin.Host{File: filepath.Join(t.TempDir(), "etcd.service.etcd")}
 	first, _ := json.Marshal(etcdbin.Record{InUse: true, Minor: minor(5), Upgrade: &etcdbin.Upgrade{To: minor(6), Tried: true, Tx: 7}})

@@ -8,15 +8,15 @@ import (
 )
 
 const (
-	// nonceTime is how long a host may go without reading the order, and still take a turn for its nonce.
-	// After a longer gap, the turn may be from a command that has ended, or from recovered data.
-	nonceTime = 10 * time.Second
-	// stayTime is how long a run of maintain stays. The next run goes on, after the other chores. It leaves
-	// room for a turn below the time limit of the unit.
-	stayTime = 20 * time.Minute
+	// nonceTTL is how long a host's nonce stays valid if the host does not read the Order. After a longer gap, a
+	// permit with that nonce could come from a coordinator that has exited, or from recovered data.
+	nonceTTL = 10 * time.Second
+	// maxRunTime is how long one run of maintain takes part in an operation. The next run does the other maintenance
+	// tasks, and then takes over. The value leaves enough time for a step before the time limit of the systemd unit.
+	maxRunTime = 20 * time.Minute
 )
 
-// Record is the last order that a host has begun to obey, as it keeps it on disk.
+// Record is what a host stores on its disk about the last task that it began to execute.
 type Record struct {
 	Cluster joiner.ID `json:"cluster"`
 	Serial  string    `json:"serial"`
@@ -25,15 +25,16 @@ type Record struct {
 	Why     string    `json:"why,omitempty"`
 }
 
-// Host is what one run of maintain knows about itself.
+// Host is the state of one run of maintain that takes part in a rolling operation.
 type Host struct {
 	Cluster, Member joiner.ID
 	Record          Record
-	// Report is the last one that this run has made.
+	// Report is the last report that this run has made.
 	Report Report
-	// Gap is the time between this reading of the order and the one before, or the last Check if that is
-	// later. Still is for how long the order has not changed, and Stayed how long this run has followed.
-	Gap, Still, Stayed time.Duration
+	// SinceLastRead is the time from the previous read of the Order, or from the last Check if that is later, to the
+	// current read. UnchangedFor is how long the Order has not changed. RunningFor is how long this run has taken
+	// part.
+	SinceLastRead, UnchangedFor, RunningFor time.Duration
 }
 
 // Action is what a host does next.
@@ -41,19 +42,20 @@ type Action string
 
 // The actions.
 const (
-	Wait  Action = "wait"
-	Leave Action = "leave"  // the order is over, or this run is
-	Check Action = "check"  // find out whether Move.Task could be done, and report by Host.Checked
-	Say   Action = "report" // write Move.Report
-	// Act saves Host.Begun, does Move.Task, saves Record.Ended, and reports by Host.Recall. A host that
-	// gives the turn up (Underway) restores its record instead, and reports by Host.Checked.
+	Wait       Action = "wait"
+	Leave      Action = "leave"  // the operation is over, or this run must exit
+	Check      Action = "check"  // find out whether Decision.Task can be done, and send Host.ReportOfCheck
+	SendReport Action = "report" // write Decision.Report
+	// Act means: save Host.StartRecord, do Decision.Task, save Record.WithResult, and send Host.RecordedReport. A
+	// host that abandons its permit (see PermitCheck) restores its previous record instead, and sends
+	// Host.ReportOfCheck.
 	Act Action = "act"
-	// Reject writes Move.Report if there is one, and leaves with Move.Why as an error.
+	// Reject means: write Decision.Report if there is one, and exit with Decision.Why as the error.
 	Reject Action = "reject"
 )
 
-// Move is an action with its values.
-type Move struct {
+// Decision is an Action with its arguments.
+type Decision struct {
 	Action Action
 	Order  Order
 	Task   Task
@@ -61,18 +63,19 @@ type Move struct {
 	Why    string
 }
 
-// Next decides on the value of CurrentKey, which is nil if there is none.
-func (h Host) Next(keys Keys, sealed []byte) Move {
-	if sealed == nil {
-		return Move{Action: Leave}
+// Next decides what the host does, given the value of CurrentKey. That value is nil if the key does not exist.
+func (h Host) Next(keys Keys, stored []byte) Decision {
+	if stored == nil {
+		return Decision{Action: Leave}
 	}
-	o, err := OpenOrder(keys, sealed)
-	m := Move{Action: Wait, Order: o, Task: h.taskOf(o)}
+	o, err := OpenOrder(keys, stored)
+	m := Decision{Action: Wait, Order: o, Task: h.taskOf(o)}
 	_, unsigned := err.(*SignatureError)
-	claimsThisCluster, justBegun := unsigned && o.Cluster == h.Cluster, h.Still <= LapseTime && h.Stayed <= LapseTime
+	claimsThisCluster, justBegun := unsigned && o.Cluster == h.Cluster, h.UnchangedFor <= OrderTTL && h.RunningFor <= OrderTTL
 	switch {
 	case claimsThisCluster && o.Serial == "" && justBegun:
-		// The command has other secrets, or is none. It can be told so once it has given a task.
+		// The coordinator has different secrets, or the value is forged. Wait, because a report that says so needs
+		// the serial of a task.
 	case err != nil:
 		m.Action, m.Why = Reject, fmt.Sprintf("the rolling operation in the key %s is ignored, because %v", CurrentKey, err)
 		if claimsThisCluster && o.Serial != "" && len(o.Serial) <= maxSerial {
@@ -80,14 +83,14 @@ func (h Host) Next(keys Keys, sealed []byte) Move {
 		}
 	case o.Cluster != h.Cluster:
 		m.Action, m.Why = Reject, fmt.Sprintf("the rolling operation in the key %s is ignored, because it is for cluster %s, which happens after a restore from a snapshot", CurrentKey, o.Cluster)
-	case h.Still > LapseTime || h.Stayed > stayTime:
+	case h.UnchangedFor > OrderTTL || h.RunningFor > maxRunTime:
 		m.Action = Leave
 	case o.Serial == "":
 	case h.Report.Serial != o.Serial:
-		return h.first(m)
-	case h.Report.State == Ready && h.Gap > nonceTime:
+		return h.firstAnswer(m)
+	case h.Report.State == Ready && h.SinceLastRead > nonceTTL:
 		m.Action = Check
-	case h.Report.State == Ready && o.Turn == Turn{h.Member, h.Report.Nonce}:
+	case h.Report.State == Ready && o.Permit == Permit{h.Member, h.Report.Nonce}:
 		m.Action = Act
 	}
 	return m
@@ -95,21 +98,22 @@ func (h Host) Next(keys Keys, sealed []byte) Move {
 
 const maxSerial = 64 // bytes
 
-// first decides on an order that this run has not answered yet.
-func (h Host) first(m Move) Move {
+// firstAnswer decides what to do about a task that this run has not answered yet.
+func (h Host) firstAnswer(m Decision) Decision {
 	invalid := m.Order.Task.Validate()
 	switch {
-	case h.Record.Cluster == h.Cluster && h.Record.Serial == m.Order.Serial: // each order is obeyed once
-		m.Action, m.Report = Say, h.Recall()
+	case h.Record.Cluster == h.Cluster && h.Record.Serial == m.Order.Serial: // a task is never executed twice
+		m.Action, m.Report = SendReport, h.RecordedReport()
 	case invalid != nil:
-		m.Action, m.Report = Say, h.Checked(m.Order, "", false, invalid)
+		m.Action, m.Report = SendReport, h.ReportOfCheck(m.Order, "", false, invalid)
 	default:
 		m.Action = Check
 	}
 	return m
 }
 
-// taskOf lets a host that has had its turn in the unfinished order act again only if it has changed since.
+// taskOf returns the task for this host. If the Order resumes an unfinished operation in which this host was already
+// done, the host acts again only if something has changed on it since.
 func (h Host) taskOf(o Order) Task {
 	if h.Record.Cluster == o.Cluster && h.Record.Series == o.Series && h.Record.State == Done {
 		o.Task.IfChanged = true
@@ -117,8 +121,8 @@ func (h Host) taskOf(o Order) Task {
 	return o.Task
 }
 
-// Checked returns the report after a Check. The nonce must be random.
-func (h Host) Checked(o Order, nonce string, due bool, err error) Report {
+// ReportOfCheck returns the report to send after a Check. The nonce must be random.
+func (h Host) ReportOfCheck(o Order, nonce string, due bool, err error) Report {
 	r := Report{Member: h.Member, Serial: o.Serial}
 	switch {
 	case err != nil:
@@ -133,13 +137,13 @@ func (h Host) Checked(o Order, nonce string, due bool, err error) Report {
 	return r
 }
 
-// Begun returns the record to save before the host acts.
-func (h Host) Begun(o Order) Record {
+// StartRecord returns the record to save before the host acts.
+func (h Host) StartRecord(o Order) Record {
 	return Record{Cluster: o.Cluster, Serial: o.Serial, Series: o.Series, State: Acting}
 }
 
-// Ended returns the record to save after that.
-func (r Record) Ended(err error) Record {
+// WithResult returns the record to save after the host has acted. err is the result of the task.
+func (r Record) WithResult(err error) Record {
 	r.State = Done
 	if err != nil {
 		r.State, r.Why = Failed, err.Error()
@@ -147,8 +151,9 @@ func (r Record) Ended(err error) Record {
 	return r
 }
 
-// Recall returns the report on the order of the record, while this run does not act.
-func (h Host) Recall() Report {
+// RecordedReport returns the report that follows from the host's record. It must not be called while this run is
+// acting, because it takes an unfinished record to mean that an earlier run was interrupted.
+func (h Host) RecordedReport() Report {
 	r := Report{Member: h.Member, Serial: h.Record.Serial, State: h.Record.State, Why: h.Record.Why}
 	if r.State != Done && r.State != Failed {
 		r.State, r.Why = Failed, "it was interrupted during its step, for example by a power failure"

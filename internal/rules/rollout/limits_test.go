@@ -13,21 +13,21 @@ func (r *rollout) lockedBy(id joiner.ID) {
 	r.seen.Status.Cluster.Hold = &joiner.Intent{Member: id}
 }
 
-// bWaits gives host b the turn, in which it cannot stop its etcd.
+// bWaits grants host b the permit, and b reports that it cannot stop its etcd.
 func (r *rollout) bWaits() {
-	r.turnOfB(Acting)
+	r.permitB(Acting)
 	r.seen.Reports[2] = Report{Member: 2, Serial: "s", State: Acting, Why: "a defragmentation"}
 }
 
-// bBeats lets a time pass, in which host b renews its report.
-func (r *rollout) bBeats(d time.Duration) {
+// bSendsHeartbeats lets time pass while host b renews its report.
+func (r *rollout) bSendsHeartbeats(d time.Duration) {
 	r.after(d)
 	report := r.seen.Reports[2]
-	report.Beat++
+	report.Heartbeat++
 	r.seen.Reports[2] = report
 }
 
-// Each wait of the command ends after its own limit, and in an error. None ends in a turn.
+// Each wait of the coordinator fails after its own timeout. None results in a permit.
 func TestHowTheCommandWaits(t *testing.T) {
 	const long, toB = 10 * time.Minute, "turn of 2 with nonce 2"
 	for name, c := range map[string]struct {
@@ -42,43 +42,43 @@ func TestHowTheCommandWaits(t *testing.T) {
 		"c takes it late":        {func(r *rollout) { r.after(long); r.lockedBy(3) }, time.Minute, "wait"},
 
 		"b waits":           {func(r *rollout) { r.bWaits() }, time.Minute, "wait"},
-		"b waits for long":  {func(r *rollout) { r.bWaits(); r.bBeats(long) }, 0, `exit 75: host "b" could not stop its etcd within 5m0s: a defragmentation`},
+		"b waits for long":  {func(r *rollout) { r.bWaits(); r.bSendsHeartbeats(long) }, 0, `exit 75: host "b" could not stop its etcd within 5m0s: a defragmentation`},
 		"b waits, and dies": {func(r *rollout) { r.bWaits() }, 2 * time.Minute, `exit 75: host "b" began its step`},
-		"b is only slow":    {func(r *rollout) { r.turnOfB(Acting); r.bBeats(long) }, 0, "wait"},
+		"b is only slow":    {func(r *rollout) { r.permitB(Acting); r.bSendsHeartbeats(long) }, 0, "wait"},
 		"b has waited, and restarts": {func(r *rollout) {
 			r.bWaits()
 			r.after(long)
 			r.reports(2, Acting)
 		}, 0, "wait"},
-		"b was quiet before its turn":  {func(r *rollout) { r.after(long); r.Command = r.Give(r.Next().Turn) }, time.Minute, "wait"},
-		"b acts, and the leader moves": {func(r *rollout) { r.turnOfB(Ready); r.seen.Status.Cluster.Leader = 2 }, time.Minute, "wait"},
+		"b was quiet before its turn":  {func(r *rollout) { r.after(long); r.Coordinator = r.Grant(r.Next().Permit) }, time.Minute, "wait"},
+		"b acts, and the leader moves": {func(r *rollout) { r.permitB(Ready); r.seen.Status.Cluster.Leader = 2 }, time.Minute, "wait"},
 		"b acts, and c is removed": {func(r *rollout) {
-			r.turnOfB(Acting)
+			r.permitB(Acting)
 			r.seen.Status.Cluster.Members = r.seen.Status.Cluster.Members[:2]
 		}, time.Minute, "wait"},
 		"b misses each turn": {func(r *rollout) {
-			for n := range maxTurns {
-				r.turnOfB(Ready)
+			for n := range maxPermits {
+				r.permitB(Ready)
 				r.seen.Reports[2] = Report{State: Ready, Nonce: strings.Repeat("n", n+1)}
 			}
 		}, 0, `exit 75: host "b" was asked to proceed 5 times`},
 
 		"c was healthy for long": {func(r *rollout) { r.after(long); r.member(3).Health = joiner.Health{} }, time.Second, "wait"},
 		"the time without a quorum does not count": {func(r *rollout) {
-			r.turnOfB(Acting)
+			r.permitB(Acting)
 			r.after(0)
 			r.seen.Status.Quorum = false
 			r.after(time.Minute)
-			r.seen.Status.Quorum, r.seen.Passed = true, long
-			r.Command = r.Note(r.seen)
+			r.seen.Status.Quorum, r.seen.Elapsed = true, long
+			r.Coordinator = r.Update(r.seen)
 		}, 0, "wait"},
 		"a host that joins late has its time": {func(r *rollout) {
 			r.after(0)
 			d := joiner.Member{ID: 4, Name: "d", ClientURLs: []string{"https://d"}, Health: joiner.Health{Following: true}}
-			r.seen.Status.Cluster.Members, r.seen.Passed = append(r.seen.Status.Cluster.Members, d), long
-			r.Command = r.Note(r.seen)
+			r.seen.Status.Cluster.Members, r.seen.Elapsed = append(r.seen.Status.Cluster.Members, d), long
+			r.Coordinator = r.Update(r.seen)
 		}, 0, "wait"},
-		"the quorum is lost in a turn": {func(r *rollout) { r.turnOfB(Acting); r.seen.Status.Quorum = false }, long, `exit 75: cluster 7 has had no quorum for 5m0s, which began when host "b" was asked to proceed`},
+		"the quorum is lost in a turn": {func(r *rollout) { r.permitB(Acting); r.seen.Status.Quorum = false }, long, `exit 75: cluster 7 has had no quorum for 5m0s, which began when host "b" was asked to proceed`},
 		"the own host acts without a quorum": {func(r *rollout) {
 			r.after(0)
 			r.seen.Status.Quorum, r.seen.Own = false, Record{Serial: "s", State: Acting}
@@ -94,8 +94,8 @@ func TestHowTheCommandWaits(t *testing.T) {
 	}
 }
 
-// Anybody who may write keys can put an order there, or copy a report to the key of another member.
-func TestWhatAHostMakesOfOtherOrders(t *testing.T) {
+// Anyone with write access can store an Order, or copy a report to another member's key.
+func TestHostRejectsInvalidOrders(t *testing.T) {
 	stranger := Keys{"cccccccc": []byte("c")}
 	for name, c := range map[string]struct {
 		host   Host
@@ -106,32 +106,32 @@ func TestWhatAHostMakesOfOtherOrders(t *testing.T) {
 		"no order":                        {Host{}, nil, Leave, ""},
 		"no task yet":                     {Host{Report: Report{Serial: "earlier"}}, Order{Cluster: 7}.Seal(both), Wait, ""},
 		"another secret, and no task yet": {Host{}, Order{Cluster: 7}.Seal(stranger), Wait, ""},
-		"it stands still":                 {Host{Still: time.Minute}, Order{Cluster: 7}.Seal(stranger), Reject, ""},
-		"it beats without a task":         {Host{Stayed: time.Minute}, Order{Cluster: 7}.Seal(stranger), Reject, ""},
+		"it stands still":                 {Host{UnchangedFor: time.Minute}, Order{Cluster: 7}.Seal(stranger), Reject, ""},
+		"it beats without a task":         {Host{RunningFor: time.Minute}, Order{Cluster: 7}.Seal(stranger), Reject, ""},
 		"another secret, and a task":      {Host{}, Order{Cluster: 7, Serial: "s"}.Seal(stranger), Reject, Unable},
 		"a forged serial":                 {Host{}, Order{Cluster: 7, Serial: strings.Repeat("s", maxSerial+1)}.Seal(stranger), Reject, ""},
 		"of another cluster":              {Host{}, Order{Cluster: 8, Serial: "s"}.Seal(stranger), Reject, ""},
-		"no second check after its turn":  {Host{Report: Report{Serial: "s", State: Done}, Gap: time.Minute}, Order{Cluster: 7, Serial: "s"}.Seal(both), Wait, ""},
+		"no second check after its turn":  {Host{Report: Report{Serial: "s", State: Done}, SinceLastRead: time.Minute}, Order{Cluster: 7, Serial: "s"}.Seal(both), Wait, ""},
 	} {
 		c.host.Cluster, c.host.Member = 7, 1
 		if m := c.host.Next(both, c.sealed); m.Action != c.want || m.Report.State != c.report {
 			t.Errorf("%s: %s with the report %q, want %s and %q", name, m.Action, m.Report.State, c.want, c.report)
 		}
 	}
-	misplaced := map[string][]byte{ReportKey(2): Report{Member: 1, Serial: "s", State: Done}.Seal(both)}
-	if got := OpenReports(both, Order{Serial: "s"}, misplaced); len(got) > 0 {
+	misplaced := map[string][]byte{ReportKey(2): Report{Member: 1, Serial: "s", State: Done}.Sign(both)}
+	if got := VerifyReports(both, Order{Serial: "s"}, misplaced); len(got) > 0 {
 		t.Errorf("a report under the key of another member counts: %v", got)
 	}
 }
 
-func TestTurnEndsWithItsCommand(t *testing.T) {
-	given := Order{Cluster: 7, Serial: "s", Beat: 4, Turn: Turn{1, "n"}}
-	for unchanged, want := range map[time.Duration]bool{BeatTime: false, LapseTime + BeatTime: true} {
-		if got := (Underway{given, unchanged}).Over(both, given.Seal(both)); got != want {
+func TestPermitIsRevokedWhenTheCoordinatorExits(t *testing.T) {
+	given := Order{Cluster: 7, Serial: "s", Heartbeat: 4, Permit: Permit{1, "n"}}
+	for unchanged, want := range map[time.Duration]bool{HeartbeatInterval: false, OrderTTL + HeartbeatInterval: true} {
+		if got := (PermitCheck{given, unchanged}).Revoked(both, given.Seal(both)); got != want {
 			t.Errorf("after %s without a heartbeat, the turn is over: %t", unchanged, got)
 		}
 	}
-	if (Underway{Order: given}).Confirmed(both, nil, given.Seal(both)) {
+	if (PermitCheck{Order: given}).Confirmed(both, nil, given.Seal(both)) {
 		t.Error("an order that was put back passes for a heartbeat")
 	}
 }

@@ -6,10 +6,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Locked returns why no host gets a turn for the task while one has the restart lock, or nil. The host with
-// the lock gets none either: its restart would release a lock that its operator still relies on. A
+// CheckLock returns a Stop if some host has the restart lock and the task needs it, and otherwise nil. Even the host
+// that has the lock gets no permit, because its restart would release a lock that its operator still relies on. A
 // cluster of one or two voters restarts without the lock.
-func Locked(s joiner.Status, t Task) *Stop {
+func CheckLock(s joiner.Status, t Task) *Stop {
 	holder, held := s.Cluster.Holder()
 	if !held || !t.Restarts() || s.Voters < 3 {
 		return nil

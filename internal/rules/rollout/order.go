@@ -1,12 +1,18 @@
-// Package rollout has the orders by which a command on one host makes all hosts act, one at a time: their
-// formats, their signatures, and the rules of the command (Command) and of a host (Host). It knows no
-// clock, file or network. Package rolloutexec carries the rules out.
+// Package rollout defines the protocol of rolling operations, in which a command on one host makes all hosts restart
+// etcd, upgrade it or change their secret, one host at a time. It contains the formats of the keys in etcd, their
+// signatures, and the decisions of the command (Coordinator) and of each host (Host). It uses no clock, file or
+// network. Package rolloutexec does the I/O.
 //
-// The command writes an Order. Each host answers with a Report that has a random nonce. Once all could
-// act, the command gives one of them the Turn, which repeats that nonce. So only a living command makes
-// a host act: an order that is replayed, restored from a snapshot or kept by a prolonged lease has no
-// nonce of a present report. Right before it stops etcd, the host makes sure once more that the command
-// is alive (Underway).
+// The coordinator writes an Order, the signed request that names the Task. Each host checks whether it could do the
+// task, and answers with a Report that contains a random nonce. Once all hosts are ready, the coordinator adds a
+// Permit to the Order, which names one host and repeats that host's nonce.
+//
+// The nonce ensures that only a running coordinator can make a host act. An Order that was replayed, restored from a
+// snapshot, or kept alive by an extended lease does not contain the nonce of a current report. Immediately before it
+// stops etcd, the host checks once more that the coordinator is running (see PermitCheck).
+//
+// Two other values in etcd use the same signatures, and so are defined here: the cluster size, and each member's
+// readiness for the next minor version.
 package rollout
 
 import (
@@ -16,7 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The keys of an order. Those of the order and the reports have the command's lease.
+// The keys of a rolling operation. CurrentKey and the reports are attached to the coordinator's lease.
 const (
 	Prefix        = "_elastic-etcd/order/"
 	CurrentKey    = Prefix + "current"
@@ -27,94 +33,96 @@ const (
 func ReportKey(member joiner.ID) string { return Prefix + member.String() }
 
 const (
-	// BeatTime is how often the command writes its order anew, and a host that acts its report.
-	BeatTime = 2 * time.Second
-	// LapseTime is how long an order outlives its last beat.
-	LapseTime = 20 * time.Second
-	// ReportTime is how long the command waits for a host that says nothing. The timer of maintain has a
-	// period of one minute.
-	ReportTime = 90 * time.Second
+	// HeartbeatInterval is how often the coordinator rewrites the Order, and an acting host its report.
+	HeartbeatInterval = 2 * time.Second
+	// OrderTTL is how long an Order stays valid after its last heartbeat.
+	OrderTTL = 20 * time.Second
+	// ReportTimeout is how long the coordinator waits for a host that sends no report. It is longer than the period
+	// of the maintenance timer, which is one minute.
+	ReportTimeout = 90 * time.Second
 )
 
-// Order is the value of CurrentKey.
+// Order is the coordinator's request to all hosts, and the value of CurrentKey. Its name is that of the key and of
+// the JSON output. The manual calls it a rolling operation.
 type Order struct {
 	Cluster joiner.ID `json:"cluster"`
-	// Session is random for each run of a command. By names its host, and Title the command, for people.
-	Session string `json:"session"`
-	By      string `json:"by"`
-	Title   string `json:"title"`
-	Beat    int    `json:"beat"`
-	// Serial is random for each task of a session. It is "" before the first one.
+	// Session is a random ID of one run of a command. By is the name of the coordinating host, and Title the command
+	// line. Both are only displayed.
+	Session   string `json:"session"`
+	By        string `json:"by"`
+	Title     string `json:"title"`
+	Heartbeat int    `json:"beat"`
+	// Serial is a random ID of one task of the session. It is "" before the first task.
 	Serial string `json:"serial,omitempty"`
-	// Series is the Serial of the unfinished order that this one continues, or else its own.
+	// Series is the Serial of the unfinished operation that this one resumes. If there is none, it equals Serial.
 	Series string `json:"series,omitempty"`
 	Task   Task   `json:"task,omitzero"`
-	Turn   Turn   `json:"turn,omitzero"`
+	Permit Permit `json:"turn,omitzero"`
 }
 
-// Turn lets one host act.
-type Turn struct {
+// Permit allows one host to proceed with the task.
+type Permit struct {
 	Member joiner.ID `json:"member"`
-	Nonce  string    `json:"nonce"` // of that host's report
+	Nonce  string    `json:"nonce"` // copied from that host's report
 }
 
-// Seal returns the stored form.
-func (o Order) Seal(keys Keys) []byte { return sealJSON(keys, KindOrder, o) }
+// Seal returns the signed form that is stored in etcd.
+func (o Order) Seal(keys Keys) []byte { return signJSON(keys, KindOrder, o) }
 
-// OpenOrder reads the stored form. With an error, it returns what the value claims, which is good for
-// a message and nothing else.
-func OpenOrder(keys Keys, sealed []byte) (Order, error) {
-	return openJSON[Order](keys, KindOrder, sealed)
+// OpenOrder verifies and decodes the stored form. Along with an error, it returns the unverified content, which the
+// caller must use only for messages.
+func OpenOrder(keys Keys, stored []byte) (Order, error) {
+	return verifyJSON[Order](keys, KindOrder, stored)
 }
 
-// State is how far a host is with an order.
+// State is a host's progress with a task.
 type State string
 
 // The states.
 const (
-	Silent    State = "silent"    // stands for a missing report in the output
-	Ready     State = "ready"     // it could act, and waits for its turn
-	Unable    State = "unable"    // it could not
-	Unchanged State = "unchanged" // it has nothing to do
+	Silent    State = "silent"    // only in the output: the host has sent no report
+	Ready     State = "ready"     // the host can do the task, and waits for a permit
+	Unable    State = "unable"    // the host cannot do the task
+	Unchanged State = "unchanged" // the host has nothing to do
 	Acting    State = "acting"
 	Done      State = "done"
 	Failed    State = "failed"
 )
 
-// Finished reports whether the host needs no turn any more.
+// Finished reports whether the host is done or has nothing to do, and so needs no permit.
 func (s State) Finished() bool { return s == Done || s == Unchanged }
 
-// Report is a host's answer to an order.
+// Report is a host's answer to an Order.
 type Report struct {
 	Member joiner.ID `json:"member"`
 	Serial string    `json:"serial"`
 	State  State     `json:"state"`
 	Nonce  string    `json:"nonce,omitempty"`
 	// Why is untrusted text. In the state Acting, it says what the host waits for before it can stop etcd.
-	Why  string `json:"why,omitempty"`
-	Beat int    `json:"beat,omitempty"`
+	Why       string `json:"why,omitempty"`
+	Heartbeat int    `json:"beat,omitempty"`
 }
 
-// Waits reports whether the host has its turn, and cannot stop its etcd yet.
-func (r Report) Waits() bool { return r.State == Acting && r.Why != "" }
+// IsBlocked reports whether the host is acting, but cannot stop its etcd yet.
+func (r Report) IsBlocked() bool { return r.State == Acting && r.Why != "" }
 
-// maxWhy keeps a report below maxSealed, even if each character needs two escapes.
+// maxWhy keeps a report below maxSigned, even if every character is escaped twice.
 const maxWhy = 1500 // bytes
 
-// Seal returns the stored form.
-func (r Report) Seal(keys Keys) []byte {
+// Sign returns the signed form that is stored in etcd.
+func (r Report) Sign(keys Keys) []byte {
 	if len(r.Why) > maxWhy {
 		r.Why = r.Why[:maxWhy] + "..."
 	}
-	return sealJSON(keys, KindReport, r)
+	return signJSON(keys, KindReport, r)
 }
 
-// OpenReports returns the reports on an order among the values of keys. A report that is not signed
-// with all of the keys counts as that of a host that is unable.
-func OpenReports(keys Keys, o Order, values map[string][]byte) map[joiner.ID]Report {
+// VerifyReports returns the reports that answer o. values maps etcd keys to their values. If a report is not signed
+// with all of keys, its host is treated as unable.
+func VerifyReports(keys Keys, o Order, values map[string][]byte) map[joiner.ID]Report {
 	reports := map[joiner.ID]Report{}
-	for key, sealed := range values {
-		r, err := openJSON[Report](keys, KindReport, sealed)
+	for key, stored := range values {
+		r, err := verifyJSON[Report](keys, KindReport, stored)
 		if key != ReportKey(r.Member) || r.Serial == "" || r.Serial != o.Serial {
 			continue
 		}
@@ -128,8 +136,8 @@ func OpenReports(keys Keys, o Order, values map[string][]byte) map[joiner.ID]Rep
 
 const sameSecrets = "the secret files of all hosts must contain the same secrets"
 
-// Unfinished is the value of UnfinishedKey. It outlives a command that has given a turn, and has not
-// come to its end.
+// Unfinished is the value of UnfinishedKey. The coordinator writes it before the first permit, and deletes it when
+// all hosts are done. If the coordinator exits in between, the key lets the next command resume the operation.
 type Unfinished struct {
 	Cluster joiner.ID   `json:"cluster"`
 	Members []joiner.ID `json:"members"`
@@ -138,27 +146,27 @@ type Unfinished struct {
 	Since   time.Time   `json:"since"`
 }
 
-// Seal returns the stored form.
-func (u Unfinished) Seal(keys Keys) []byte { return sealJSON(keys, KindUnfinished, u) }
+// Sign returns the signed form that is stored in etcd.
+func (u Unfinished) Sign(keys Keys) []byte { return signJSON(keys, KindUnfinished, u) }
 
-// OpenUnfinished reads the stored form. It returns the zero value for one that does not count.
-func OpenUnfinished(keys Keys, sealed []byte) Unfinished {
-	u, err := openJSON[Unfinished](keys, KindUnfinished, sealed)
+// VerifyUnfinished verifies and decodes the stored form. It returns the zero value if that is invalid.
+func VerifyUnfinished(keys Keys, stored []byte) Unfinished {
+	u, err := verifyJSON[Unfinished](keys, KindUnfinished, stored)
 	if err != nil {
 		return Unfinished{}
 	}
 	return u
 }
 
-// ContinuedBy reports whether an order with this task goes on where the unfinished one ended. After a
-// restore or a recovery it does not, because they leave members behind.
+// ContinuedBy reports whether an operation with the task t resumes the unfinished one. It never does after a restore
+// or a recovery, because both remove members.
 func (u Unfinished) ContinuedBy(t Task, c joiner.Cluster, now time.Time) bool {
 	t.Outage = u.Task.Outage
 	age := now.Sub(u.Since).Abs()
-	gone := slices.ContainsFunc(u.Members, func(id joiner.ID) bool { return !lists(c, id) })
+	gone := slices.ContainsFunc(u.Members, func(id joiner.ID) bool { return !hasMember(c, id) })
 	return u.Cluster == c.ID && u.Task == t && age < 24*time.Hour && !gone
 }
 
-func lists(c joiner.Cluster, id joiner.ID) bool {
+func hasMember(c joiner.Cluster, id joiner.ID) bool {
 	return slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return m.ID == id })
 }

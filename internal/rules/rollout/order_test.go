@@ -13,31 +13,31 @@ var (
 	both = Keys{"aaaaaaaa": []byte("old"), "bbbbbbbb": []byte("new")}
 )
 
-func TestOpen(t *testing.T) {
-	good := string(Seal(both, KindOrder, []byte(`{"a":"<1>"}`)))
-	if payload, err := Open(old, KindOrder, []byte(good)); err != nil || string(payload) != `{"a":"<1>"}` {
+func TestVerify(t *testing.T) {
+	good := string(Sign(both, KindOrder, []byte(`{"a":"<1>"}`)))
+	if payload, err := Verify(old, KindOrder, []byte(good)); err != nil || string(payload) != `{"a":"<1>"}` {
 		t.Errorf("got %s, %v", payload, err)
 	}
 	for sealed, want := range map[string]string{
-		string(Seal(old, KindOrder, []byte("x"))):    "it is not signed with the secret bbbbbbbb, but only with aaaaaaaa",
-		string(Seal(both, KindReport, []byte("x"))):  "its signature for the secret aaaaaaaa is wrong",
+		string(Sign(old, KindOrder, []byte("x"))):    "it is not signed with the secret bbbbbbbb, but only with aaaaaaaa",
+		string(Sign(both, KindReport, []byte("x"))):  "its signature for the secret aaaaaaaa is wrong",
 		strings.Replace(good, "1", "2", 1):           "its signature for the secret aaaaaaaa is wrong",
 		`{"payload":"x","signatures":{"\u001b":""}}`: "it is not signed with the secret aaaaaaaa",
-		good + strings.Repeat(" ", maxSealed):        "it was not written by elastic-etcd",
+		good + strings.Repeat(" ", maxSigned):        "it was not written by elastic-etcd",
 		"null":                                       "it was not written by elastic-etcd",
 	} {
-		if _, err := Open(both, KindOrder, []byte(sealed)); err == nil || err.Error() != want {
+		if _, err := Verify(both, KindOrder, []byte(sealed)); err == nil || err.Error() != want {
 			t.Errorf("%.80s: got %v, want %s", sealed, err, want)
 		}
 	}
-	if _, err := Open(nil, KindOrder, []byte(good)); err == nil {
+	if _, err := Verify(nil, KindOrder, []byte(good)); err == nil {
 		t.Error("it opens without a key")
 	}
 }
 
-func TestLongReasonStillOpens(t *testing.T) {
-	o, r := Order{Serial: "s"}, Report{Member: 1, Serial: "s", State: Failed, Why: strings.Repeat("\x01", maxSealed)}
-	if got := OpenReports(both, o, map[string][]byte{ReportKey(1): r.Seal(both), ReportKey(2): r.Seal(both)}); len(got) != 1 || got[1].State != Failed {
+func TestLongReasonIsStillValid(t *testing.T) {
+	o, r := Order{Serial: "s"}, Report{Member: 1, Serial: "s", State: Failed, Why: strings.Repeat("\x01", maxSigned)}
+	if got := VerifyReports(both, o, map[string][]byte{ReportKey(1): r.Sign(both), ReportKey(2): r.Sign(both)}); len(got) != 1 || got[1].State != Failed {
 		t.Errorf("got %.200v", got)
 	}
 }
@@ -53,7 +53,7 @@ func sample(t *testing.T, name string) []byte {
 }
 
 func TestStoredOrder(t *testing.T) {
-	want := Order{Cluster: 0xc1, Session: "S", By: "n1", Title: "upgrade --to 3.7", Beat: 4, Serial: "B", Series: "A", Task: Task{Verb: Upgrade, Version: "3.6", Goal: "3.7"}, Turn: Turn{0x2a, "N"}}
+	want := Order{Cluster: 0xc1, Session: "S", By: "n1", Title: "upgrade --to 3.7", Heartbeat: 4, Serial: "B", Series: "A", Task: Task{Verb: Upgrade, Version: "3.6", Goal: "3.7"}, Permit: Permit{0x2a, "N"}}
 	if got, err := OpenOrder(both, sample(t, "order-1.json")); err != nil || got != want {
 		t.Errorf("got %+v, %v", got, err)
 	}
@@ -64,8 +64,8 @@ func TestStoredOrder(t *testing.T) {
 }
 
 func TestStoredReport(t *testing.T) {
-	want := Report{Member: 0x2a, Serial: "B", State: Acting, Nonce: "N", Why: "n3 holds the restart lock", Beat: 4}
-	if got := OpenReports(both, Order{Serial: "B"}, map[string][]byte{ReportKey(0x2a): sample(t, "report-1.json")})[0x2a]; got != want || !got.Waits() {
+	want := Report{Member: 0x2a, Serial: "B", State: Acting, Nonce: "N", Why: "n3 holds the restart lock", Heartbeat: 4}
+	if got := VerifyReports(both, Order{Serial: "B"}, map[string][]byte{ReportKey(0x2a): sample(t, "report-1.json")})[0x2a]; got != want || !got.IsBlocked() {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -92,26 +92,26 @@ func TestValidate(t *testing.T) {
 	}
 }
 
-// Each row changes one thing about a host that has its turn.
+// Each row changes one thing about a host that has the permit.
 func TestWhenAHostActs(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*Host, *Order)
 		want   Action
 	}{
 		"its turn":            {func(*Host, *Order) {}, Act},
-		"another's turn":      {func(_ *Host, o *Order) { o.Turn.Member = 2 }, Wait},
-		"an earlier nonce":    {func(_ *Host, o *Order) { o.Turn.Nonce = "earlier" }, Wait},
+		"another's turn":      {func(_ *Host, o *Order) { o.Permit.Member = 2 }, Wait},
+		"an earlier nonce":    {func(_ *Host, o *Order) { o.Permit.Nonce = "earlier" }, Wait},
 		"a new run":           {func(h *Host, _ *Order) { h.Report = Report{} }, Check},
-		"obeyed already":      {func(h *Host, o *Order) { h.Report, h.Record = Report{}, h.Begun(*o) }, Say},
-		"it is unable":        {func(h *Host, o *Order) { h.Report, o.Turn.Nonce = Report{Serial: "s", State: Unable}, "" }, Wait},
-		"after a gap":         {func(h *Host, _ *Order) { h.Gap = time.Minute }, Check},
-		"the command is dead": {func(h *Host, _ *Order) { h.Still = time.Minute }, Leave},
-		"it has stayed long":  {func(h *Host, _ *Order) { h.Stayed = time.Hour }, Leave},
+		"obeyed already":      {func(h *Host, o *Order) { h.Report, h.Record = Report{}, h.StartRecord(*o) }, SendReport},
+		"it is unable":        {func(h *Host, o *Order) { h.Report, o.Permit.Nonce = Report{Serial: "s", State: Unable}, "" }, Wait},
+		"after a gap":         {func(h *Host, _ *Order) { h.SinceLastRead = time.Minute }, Check},
+		"the command is dead": {func(h *Host, _ *Order) { h.UnchangedFor = time.Minute }, Leave},
+		"it has stayed long":  {func(h *Host, _ *Order) { h.RunningFor = time.Hour }, Leave},
 		"another cluster":     {func(_ *Host, o *Order) { o.Cluster = 8 }, Reject},
-		"an unknown verb":     {func(h *Host, o *Order) { h.Report, o.Task.Verb = Report{}, "reboot" }, Say},
+		"an unknown verb":     {func(h *Host, o *Order) { h.Report, o.Task.Verb = Report{}, "reboot" }, SendReport},
 	} {
 		h := Host{Cluster: 7, Member: 1, Report: Report{Member: 1, Serial: "s", State: Ready, Nonce: "n"}}
-		o := Order{Cluster: 7, Serial: "s", Series: "s", Task: Task{Verb: Restart}, Turn: Turn{1, "n"}}
+		o := Order{Cluster: 7, Serial: "s", Series: "s", Task: Task{Verb: Restart}, Permit: Permit{1, "n"}}
 		c.change(&h, &o)
 		if got := h.Next(both, o.Seal(both)).Action; got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)

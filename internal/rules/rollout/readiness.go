@@ -7,16 +7,17 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// ReadinessPrefix begins the key of each Statement. The ID of the member follows.
+// ReadinessPrefix, followed by a member's ID, is the key of that member's Statement.
 const ReadinessPrefix = "_elastic-etcd/readiness/"
 
-// KindReadiness is the kind of a sealed Statement.
+// KindReadiness is the kind of a signed Statement.
 const KindReadiness Kind = "readiness"
 
-// StatementLife is how long a Statement is valid. Its host renews it much earlier.
-const StatementLife = 3 * time.Hour
+// StatementTTL is how long a Statement is valid. Its host renews it long before it expires.
+const StatementTTL = 3 * time.Hour
 
-// Statement is what the host of a member of a group has found in its data about the next minor version.
+// Statement says whether the next minor version of etcd could run on a member's data. The hosts of a group publish it
+// for new hosts, which may come with that version.
 type Statement struct {
 	Cluster   joiner.ID        `json:"cluster"`
 	Member    joiner.ID        `json:"member"`
@@ -28,37 +29,38 @@ type Statement struct {
 // ReadinessKey returns the key of a member's Statement.
 func ReadinessKey(member joiner.ID) string { return ReadinessPrefix + member.String() }
 
-// Seal returns the stored form of the statement.
-func (s Statement) Seal(keys Keys) []byte {
-	payload, _ := json.Marshal(s) // cannot fail: it has only strings, numbers and a time of the clock
-	return Seal(keys, KindReadiness, payload)
+// Sign returns the signed form that is stored in etcd.
+func (s Statement) Sign(keys Keys) []byte {
+	payload, _ := json.Marshal(s) // cannot fail: it has only strings, numbers and the current time
+	return Sign(keys, KindReadiness, payload)
 }
 
-// OpenStatement returns the statement in a value if it is current, and about this member as it runs now.
-// Otherwise it returns the zero value.
+// OpenStatement verifies and decodes a stored Statement. It returns the zero value unless the statement is unexpired,
+// and describes this member with the release that it runs now.
 //
-// As for a size, the signature of one key is enough, so that a rotation does not stop an upgrade. A host
-// without a secret verifies none: there, whoever may write the key may also remove members.
-func OpenStatement(keys Keys, cluster joiner.ID, m joiner.Member, sealed []byte, now time.Time) Statement {
+// As with the cluster size, one valid signature is enough, so that a secret rotation does not block an upgrade. A
+// host without a secret verifies no signature, because in such a cluster anyone who can write the key can also remove
+// members.
+func OpenStatement(keys Keys, cluster joiner.ID, m joiner.Member, stored []byte, now time.Time) Statement {
 	signed := len(keys) == 0
 	for id, key := range keys {
-		_, err := Open(Keys{id: key}, KindReadiness, sealed)
+		_, err := Verify(Keys{id: key}, KindReadiness, stored)
 		signed = signed || err == nil
 	}
 	var s Statement
-	e, err := parseEnvelope(sealed)
+	e, err := parseEnvelope(stored)
 	if !signed || err != nil || json.Unmarshal([]byte(e.Payload), &s) != nil {
 		return Statement{}
 	}
 	isAboutMember := s.Cluster == cluster && s.Member == m.ID && s.Etcd == m.Details.Version
-	if !isAboutMember || now.Sub(s.Checked).Abs() > StatementLife {
+	if !isAboutMember || now.Sub(s.Checked).Abs() > StatementTTL {
 		return Statement{}
 	}
 	return s
 }
 
-// IsDue reports whether the host reads its data again. That takes the whole write-ahead log, so it is
-// rare. It is sooner for data of the API v2, which an operator may be removing.
+// IsDue reports whether the host should check its data again. The check reads the whole write-ahead log, so it is
+// rare. It is more frequent if v2 data was found, because an operator may be removing that data.
 func (s Statement) IsDue(now time.Time) bool {
 	every := time.Hour
 	if s.Readiness == joiner.HasV2Data {

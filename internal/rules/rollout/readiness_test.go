@@ -9,7 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestOpenStatement reads the stored sample, and lets it count only for what it states.
+// TestOpenStatement reads the stored sample, and checks that it is valid only for the member and release that it
+// names.
 func TestOpenStatement(t *testing.T) {
 	keys, other := Keys{"0123abcd": []byte("key")}, Keys{"4567cdef": []byte("other")}
 	checked := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -24,8 +25,8 @@ func TestOpenStatement(t *testing.T) {
 	m, rotating := member(0xa1, "3.6.16"), Keys{"0123abcd": keys["0123abcd"], "4567cdef": other["4567cdef"]}
 	for name, got := range map[string]Statement{
 		"the sample":        OpenStatement(keys, 0xc1, m, stored, checked),
-		"during a rotation": OpenStatement(rotating, 0xc1, m, want.Seal(keys), checked.Add(time.Hour)),
-		"without a secret":  OpenStatement(nil, 0xc1, m, want.Seal(nil), checked),
+		"during a rotation": OpenStatement(rotating, 0xc1, m, want.Sign(keys), checked.Add(time.Hour)),
+		"without a secret":  OpenStatement(nil, 0xc1, m, want.Sign(nil), checked),
 	} {
 		if got != want {
 			t.Errorf("%s: got %+v", name, got)
@@ -33,14 +34,14 @@ func TestOpenStatement(t *testing.T) {
 	}
 	for name, got := range map[string]Statement{
 		"missing":         OpenStatement(keys, 0xc1, m, nil, checked),
-		"unsigned":        OpenStatement(keys, 0xc1, m, want.Seal(nil), checked),
-		"another secret":  OpenStatement(keys, 0xc1, m, want.Seal(other), checked),
+		"unsigned":        OpenStatement(keys, 0xc1, m, want.Sign(nil), checked),
+		"another secret":  OpenStatement(keys, 0xc1, m, want.Sign(other), checked),
 		"changed":         OpenStatement(keys, 0xc1, member(0xa1, "3.6.17"), bytes.Replace(stored, []byte("3.6.16"), []byte("3.6.17"), 1), checked),
 		"another cluster": OpenStatement(keys, 0xc2, m, stored, checked),
 		"another member":  OpenStatement(keys, 0xc1, member(0xa2, "3.6.16"), stored, checked),
 		"another etcd":    OpenStatement(keys, 0xc1, member(0xa1, "3.5.35"), stored, checked),
-		"expired":         OpenStatement(keys, 0xc1, m, stored, checked.Add(StatementLife+time.Second)),
-		"from the future": OpenStatement(keys, 0xc1, m, stored, checked.Add(-StatementLife-time.Second)),
+		"expired":         OpenStatement(keys, 0xc1, m, stored, checked.Add(StatementTTL+time.Second)),
+		"from the future": OpenStatement(keys, 0xc1, m, stored, checked.Add(-StatementTTL-time.Second)),
 	} {
 		if got.Readiness != "" || !got.IsDue(checked) {
 			t.Errorf("%s: got %+v", name, got)

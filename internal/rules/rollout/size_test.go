@@ -36,7 +36,7 @@ func TestOpenSize(t *testing.T) {
 		"unsigned":                       {keys: before, sealed: SealSize(nil, cluster, 5), ignored: "not signed"},
 		"a bare number":                  {keys: before, sealed: []byte("5"), ignored: "not written by elastic-etcd"},
 		"empty":                          {keys: before, ignored: "not written by elastic-etcd"},
-		"another kind":                   {keys: before, sealed: Seal(before, KindReport, []byte(`{"cluster":"c0ffee","size":5}`)), ignored: "is wrong"},
+		"another kind":                   {keys: before, sealed: Sign(before, KindReport, []byte(`{"cluster":"c0ffee","size":5}`)), ignored: "is wrong"},
 		"zero, which would be no limit":  {keys: before, sealed: SealSize(before, cluster, 0), ignored: "cannot read"},
 		"too large":                      {keys: before, sealed: SealSize(before, cluster, MaxSize+1), ignored: "cannot read"},
 		"no keys":                        {sealed: five, ignored: "cannot read"},

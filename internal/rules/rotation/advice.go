@@ -6,21 +6,21 @@ import (
 	"strings"
 )
 
-// Place is what the commands of an advice must know of this host. All are words for a shell.
+// Place describes this host, as far as the commands in an Advice depend on it. All values are quoted for a shell.
 type Place struct {
 	Unit    string   // "" if a script starts etcd
-	Flags   string   // that say where the secret file is, each after a blank; "" on a configured host
-	CAFiles []string // those of etcd's own settings
+	Flags   string   // the flags that locate the secret file, each preceded by a space; "" on a configured host
+	CAFiles []string // the CA files that etcd's own settings name
 }
 
-// Advice is the next step, for people.
+// Advice describes the next step to the operator.
 type Advice struct {
 	Title    string
 	Text     []string
-	Commands []string // for each host, after Text
+	Commands []string // to run on each host; printed after Text
 }
 
-// Advise words the next step.
+// Advise returns the instructions for the next step.
 func (p Progress) Advise(at Place) Advice {
 	var a Advice
 	switch {
@@ -40,13 +40,13 @@ func (p Progress) Advise(at Place) Advice {
 		a = p.leaveOwnCA(at)
 		a.Title = "migration from the cluster's own CA to the secret " + p.New
 	}
-	if silent := p.Members.where(func(m Member) bool { return !m.Answers }); len(silent) > 0 && p.Next != Replace {
-		a.Text = slices.Insert(a.Text, 0, "first start or evict these members, because no step can complete without them: "+list(silent))
+	if unreachable := p.Members.where(func(m Member) bool { return !m.Answers }); len(unreachable) > 0 && p.Next != Replace {
+		a.Text = slices.Insert(a.Text, 0, "first start or evict these members, because no step can complete without them: "+list(unreachable))
 	}
 	return a
 }
 
-// rolling returns the advice for a step that ends with a restart of each member that is left.
+// rolling returns the advice for a step that ends with a restart of each remaining member.
 func (p Progress) rolling(at Place, text []string, commands ...string) Advice {
 	each := "on " + list(p.Left) + ", one host after the other"
 	if at.Unit != "" {

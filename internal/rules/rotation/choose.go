@@ -7,39 +7,43 @@ import (
 	"strings"
 )
 
-// Host is the state of a host's files.
+// Host describes the secrets in a host's files. All strings are IDs of secrets.
 type Host struct {
-	Secrets []string // in the secret file; the operator wants the first to sign
+	Secrets []string // the secrets in its secret file; the operator wants it to sign with the first
 	Trusts  []string // the secrets in its CA file
-	Signs   string   // the issuer of its certificate, "" if it has none that is still usable
-	After   string   // the secret that it signed with before, if its certificate says so
-	// Alone reports that no list of the members is known, so that nobody could be asked.
+	Signs   string   // the issuer of its certificate, or "" if it has no usable certificate
+	After   string   // the secret that it signed with before, if its certificate records that
+	// Alone is true if the host knows no member list, and so could not probe any member.
 	Alone bool
 }
 
-// Settled reports that there is nothing to choose, so that no member need be asked.
+// Settled reports whether the host knows only one secret. It then has no choice to make, and does not need to probe
+// the members.
 func (h Host) Settled() bool {
 	other := func(id string) bool { return id != "" && id != h.Secrets[0] }
 	return !slices.ContainsFunc(slices.Concat(h.Secrets, h.Trusts, []string{h.Signs}), other)
 }
 
-// Choice says with which secret a host signs, and which it trusts beyond its file.
+// Choice says which secret a host signs with, and which secrets it trusts in addition to those in its file.
 type Choice struct {
-	// Signs may be a secret that was removed from the file. Then the certificate stays, and is not renewed.
+	// Signs may be a secret that was removed from the file. The host then keeps its certificate, but cannot renew it.
 	Signs string
-	// After is the secret that Signs follows, if this host changes to it.
+	// After is the previous signing secret, if this host is switching to Signs.
 	After string
-	// Keeps are the secrets that were removed from the file, and that members may still sign with.
+	// Keeps are the secrets that stay trusted although they were removed from the file, because members may still
+	// sign with them.
 	Keeps []string
-	// Waits says why the first secret does not sign yet, and Early which step was taken too soon.
+	// Waits says why the host does not sign with the first secret yet. Early says which step the operator took too
+	// soon.
 	Waits, Early string
 }
 
-// Choose returns the secrets that work with the members, as near to the file as is safe.
+// Choose decides which secrets a host uses. It follows the secret file as closely as it can without cutting the host
+// off from the members.
 func Choose(h Host, members Members) Choice {
 	c := Choice{Signs: signer(h, members)}
-	// An old copy of the file only takes the second step back. With a note, the old secret would pass for
-	// the new one, and the third step would drop the wrong one.
+	// If an old copy of the file comes back, it only undoes the second step, and After must stay empty. Otherwise the
+	// old secret would look like the new one, and the third step would drop the wrong secret.
 	goesBack := c.Signs == h.After && slices.Contains(h.Secrets, h.Signs)
 	if c.Signs != h.Signs && !goesBack {
 		c.After = h.Signs
@@ -62,18 +66,19 @@ func Choose(h Host, members Members) Choice {
 	return c
 }
 
-// signer returns the first secret once all accept it. Until then it is the one that most accept,
-// which for a member is nearly always the one that it has. A new host follows the members.
+// signer returns the secret to sign with. That is the first secret in the file, once all members accept it. Until
+// then it is the secret that the most members accept. On a member, that is nearly always the secret that it already
+// uses, and a new host chooses the same as the members.
 func signer(h Host, members Members) string {
 	if !h.Alone && len(members.rejecting(h.Secrets[0])) == 0 {
 		return h.Secrets[0]
 	}
 	score := func(id string) []int {
-		takers := len(members) - len(members.rejecting(id))
-		if !slices.Contains(h.Secrets, id) { // no request can be made without it
-			takers = len(members.trusting(id))
+		accepting := len(members) - len(members.rejecting(id))
+		if !slices.Contains(h.Secrets, id) { // this host cannot probe with a secret that it does not have
+			accepting = len(members.trusting(id))
 		}
-		return []int{takers, count(id == h.Signs), len(members.signing(id))}
+		return []int{accepting, count(id == h.Signs), len(members.signing(id))}
 	}
 	candidates := h.Secrets
 	if h.Signs != "" {

@@ -14,7 +14,7 @@ const DroppedKey = "_elastic-etcd/dropped"
 
 const (
 	kindDropped rollout.Kind = "dropped"
-	// maxRecorded is how many revocations fit into a signed value.
+	// maxRecorded is how many entries fit into a signed value.
 	maxRecorded = 50
 )
 
@@ -23,16 +23,16 @@ type record struct {
 	Dropped secret.Dropped `json:"dropped"`
 }
 
-// OpenDropped reads the value of DroppedKey. It returns nothing for one that is forged or damaged.
+// OpenDropped verifies and decodes the value of DroppedKey. It returns nil if the value is forged or damaged.
 //
-// An entry needs two signatures. The dropped secret has signed the entry, so the thief of an old secret
-// cannot drop the new one. A secret that remains has signed the record, so he cannot drop the old one
-// early either, and a reader is never left without a secret.
-func OpenDropped(cas secret.CAs, sealed []byte) secret.Dropped {
+// An entry needs two signatures. The entry itself is signed with the dropped secret, so someone who has stolen the
+// old secret cannot drop the new one. The whole record is signed with a secret that remains, so they cannot drop the
+// old one early either, and a host that reads the record always has a secret left.
+func OpenDropped(cas secret.CAs, stored []byte) secret.Dropped {
 	keys := cas.OrderKeys()
 	for _, ca := range cas {
 		var r record
-		payload, err := rollout.Open(rollout.Keys{ca.ID: keys[ca.ID]}, kindDropped, sealed)
+		payload, err := rollout.Verify(rollout.Keys{ca.ID: keys[ca.ID]}, kindDropped, stored)
 		if err == nil && json.Unmarshal(payload, &r) == nil && !r.Dropped.HasID(ca.ID) {
 			return signed(r.Dropped)
 		}
@@ -44,24 +44,25 @@ func signed(d secret.Dropped) secret.Dropped {
 	return slices.DeleteFunc(slices.Clone(d), func(r secret.Revocation) bool { return !r.Signed() })
 }
 
-// SealDropped returns the value of DroppedKey for the entries that other hosts can verify, or nil if
-// there are none.
+// SealDropped returns the signed value of DroppedKey. It includes only the entries that other hosts can verify, and
+// returns nil if there are none.
 func SealDropped(cas secret.CAs, d secret.Dropped) []byte {
 	d = signed(d)
 	if len(d) == 0 {
 		return nil
 	}
 	payload, _ := json.Marshal(record{d[max(0, len(d)-maxRecorded):]}) // cannot fail: it has only strings and bytes
-	return rollout.Seal(cas.OrderKeys(), kindDropped, payload)
+	return rollout.Sign(cas.OrderKeys(), kindDropped, payload)
 }
 
-// Unrecorded returns the entries that a host knows, and that the cluster's record lacks and can take.
+// Unrecorded returns the known entries that are missing from the cluster's record, and that can be added to it.
 func Unrecorded(known, recorded secret.Dropped) secret.Dropped {
 	known = signed(known)
 	return slices.DeleteFunc(known[max(0, len(known)-maxRecorded):], func(r secret.Revocation) bool { return recorded.HasID(r.ID) })
 }
 
-// leaving returns those that have changed from a secret to one of these, and no longer trust it.
+// leaving returns the members that have switched from the secret former to one of secrets, and do not trust former
+// any more.
 func (all Members) leaving(former string, secrets []string) Members {
 	return all.where(func(m Member) bool {
 		signsWithOne := len(m.Signs) > 0 && m.Signs[0] != former && slices.Contains(secrets, m.Signs[0])
@@ -69,9 +70,10 @@ func (all Members) leaving(former string, secrets []string) Members {
 	})
 }
 
-// SeenDropped returns the secrets that most members have left for one in this host's file. That needs
-// no record, so it also finds a rotation by hand. size is the number of members, with those that were
-// not asked. One member is not enough, because the thief of an old secret could have added it.
+// SeenDropped returns the secrets that a majority of the members have replaced by a secret in this host's file. It
+// does not depend on the cluster's record, so it also detects a manual rotation. size is the number of members,
+// including those that were not probed. A single member is not enough evidence, because someone who has stolen an old
+// secret could have added that member.
 func (all Members) SeenDropped(secrets []string, size int) (ids []string) {
 	for _, m := range all {
 		if m.After != "" && !slices.Contains(ids, m.After) && len(all.leaving(m.After, secrets)) > size/2 {
@@ -81,30 +83,31 @@ func (all Members) SeenDropped(secrets []string, size int) (ids []string) {
 	return ids
 }
 
-// MostDistrust reports whether most members are seen not to trust a secret. Until then, one host that
-// has dropped it early must not make the others drop it, because applications may still need it.
+// MostDistrust reports whether a majority of the members answer and do not trust a secret. Until then, one host that
+// has dropped the secret early must not make the others drop it, because applications may still need it.
 func (all Members) MostDistrust(id string) bool {
 	return len(all.where(func(m Member) bool { return m.Answers && !slices.Contains(m.Trusts, id) })) > len(all)/2
 }
 
-// Replacement returns the one of the given secrets that the other members use in place of all that a
-// host has, as when that host was reverted to a snapshot from before a rotation. It is "" without one.
+// Replacement returns the secret in given that the other members use instead of all the secrets in has, or "" if
+// there is none. That happens, for example, if this host was reverted to a disk snapshot from before a rotation.
 func (all Members) Replacement(given, has []string) string {
 	trustsOld := func(m Member) bool {
 		return slices.ContainsFunc(has, func(id string) bool { return slices.Contains(m.Trusts, id) })
 	}
 	for _, id := range given {
 		moved := all.where(func(m Member) bool { return slices.Contains(m.Accepts, id) && !trustsOld(m) })
-		saysSo := slices.ContainsFunc(has, func(old string) bool { return moved.follow(id, old) })
-		isEarlier := slices.ContainsFunc(has, func(old string) bool { return all.follow(old, id) })
-		if !isEarlier && (saysSo || len(moved) > len(all.where(trustsOld))) {
+		certificateSaysSo := slices.ContainsFunc(has, func(old string) bool { return moved.switched(id, old) })
+		isEarlier := slices.ContainsFunc(has, func(old string) bool { return all.switched(old, id) })
+		isReplacement := certificateSaysSo || len(moved) > len(all.where(trustsOld))
+		if isReplacement && !isEarlier {
 			return id
 		}
 	}
 	return ""
 }
 
-// Knowing returns the members with Dropped filled in.
+// Knowing returns a copy of the members in which Dropped is filled in from the list of dropped secrets.
 func (all Members) Knowing(dropped []string) Members {
 	all = slices.Clone(all)
 	for i, m := range all {
@@ -115,8 +118,8 @@ func (all Members) Knowing(dropped []string) Members {
 	return all
 }
 
-// returned finds a dropped secret that members still have. No step leads back to it.
-func returned(secrets []string, members Members) *Progress {
+// usingDropped detects members that still use a dropped secret. The next step never leads back to that secret.
+func usingDropped(secrets []string, members Members) *Progress {
 	isCutOff := func(m Member) bool {
 		if len(m.Signs) == 0 || slices.Contains(secrets, m.Signs[0]) {
 			return false
@@ -135,7 +138,8 @@ func returned(secrets []string, members Members) *Progress {
 	return nil
 }
 
-// replaceAdvice says what a host needs that has only a dropped secret. That host cannot read the record.
+// replaceAdvice says how to fix a host whose only secret was dropped. That host cannot find out by itself, because it
+// cannot read the cluster's record.
 func (p Progress) replaceAdvice(at Place) Advice {
 	how := "put the secret " + p.New + " into the secret file in place of the old one, and restart etcd through elastic-etcd"
 	if at.Unit != "" {
@@ -148,7 +152,8 @@ func (p Progress) cutOff() string {
 	return fmt.Sprintf("the cluster has dropped the secret %s, and these members are cut off because they still sign with it: %s", p.Old, list(p.Left))
 }
 
-// IgnoredLine returns the warning for a secret file that has a dropped secret beside another, or "".
+// IgnoredLine returns a warning if the secret file contains a dropped secret as well as a valid one, and otherwise
+// "".
 func IgnoredLine(file string, inFile secret.CAs, dropped secret.Dropped) string {
 	i := slices.IndexFunc(inFile, dropped.Has)
 	if i < 0 || len(inFile.Except(dropped)) == 0 {

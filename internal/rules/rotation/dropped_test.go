@@ -25,7 +25,7 @@ func TestOpenDropped(t *testing.T) {
 	old, next, other := newCA(t), newCA(t), newCA(t)
 	forge := func(by *secret.CA, r secret.Revocation) []byte {
 		payload, _ := json.Marshal(record{secret.Dropped{r}})
-		return rollout.Seal(secret.CAs{by}.OrderKeys(), kindDropped, payload)
+		return rollout.Sign(secret.CAs{by}.OrderKeys(), kindDropped, payload)
 	}
 	good := SealDropped(secret.CAs{next}, secret.Dropped{old.Revocation()})
 	renamed, resigned := old.Revocation(), next.Revocation()
@@ -52,7 +52,7 @@ func TestOpenDropped(t *testing.T) {
 	}
 }
 
-func TestLongRecordStillOpens(t *testing.T) {
+func TestLongRecordIsStillValid(t *testing.T) {
 	var all secret.Dropped
 	for range 2 * maxRecorded {
 		all = all.With(newCA(t).Revocation())
@@ -141,7 +141,7 @@ func TestNoStepLeadsBackToADroppedSecret(t *testing.T) {
 		{"b/b b/b ab/b", []string{"a"}, "drop [n2]"},
 	} {
 		all := members(c.members).Knowing(c.recorded)
-		for i := range all { // this host can only ask with its own secret
+		for i := range all { // this host can probe only with its own secret
 			all[i].Accepts = slices.DeleteFunc(all[i].Accepts, func(id string) bool { return id != "b" })
 		}
 		p := ProgressOf([]string{"b"}, all)

@@ -4,7 +4,7 @@ import (
 	"slices"
 )
 
-// Procedure is what a cluster is in the middle of.
+// Procedure is the kind of change that a cluster is going through: a rotation, or one of two migrations to a secret.
 type Procedure string
 
 // The procedures.
@@ -14,32 +14,34 @@ const (
 	FromOwnCA Procedure = "from-own-ca"
 )
 
-// Step is one round through the members.
+// Step is a change that every member must make before the next step begins.
 type Step string
 
-// The steps, in their order. A move from http has no Drop.
+// The steps. Trust, Sign and Drop follow each other, but a migration from http has no Drop. Restore and Replace are
+// not part of a procedure, and fix a mistake.
 const (
-	Restore Step = "restore" // no step of a procedure: this host's file lacks a secret that is in use
-	Replace Step = "replace" // nor is this: members sign with a secret that the cluster has dropped
+	Restore Step = "restore" // this host's file lacks a secret that is in use
+	Replace Step = "replace" // members sign with a secret that the cluster has dropped
 	Trust   Step = "trust"
 	Sign    Step = "sign"
 	Drop    Step = "drop"
 )
 
-// Progress is how far a cluster is.
+// Progress says how far a cluster has come in a procedure.
 type Progress struct {
 	Procedure Procedure
 	Next      Step
-	// New is the secret that the cluster moves onto, and Old the one that it leaves, if any.
+	// New is the secret that the cluster is switching to, and Old is the one that it replaces, if any.
 	New, Old string
-	// Left are the members that have not taken the step Next.
+	// Left are the members that have not completed the step Next.
 	Left    Members
 	Members Members
 }
 
-// ProgressOf returns the next step for a secret file with these secrets, nil if there is none.
+// ProgressOf returns the next step, as seen from a host whose file contains these secrets. It returns nil if there is
+// nothing to do.
 func ProgressOf(secrets []string, members Members) *Progress {
-	for _, rule := range []func([]string, Members) *Progress{returned, lacking, rotating, fromHTTP, fromOwnCA} {
+	for _, rule := range []func([]string, Members) *Progress{usingDropped, missingFromFile, rotating, fromHTTP, fromOwnCA} {
 		if p := rule(secrets, members); p != nil {
 			p.Members = members
 			return p
@@ -48,8 +50,8 @@ func ProgressOf(secrets []string, members Members) *Progress {
 	return nil
 }
 
-// lacking finds a secret that members sign with or trust, but that is not in the file.
-func lacking(secrets []string, members Members) *Progress {
+// missingFromFile detects a secret that members sign with or trust, but that is not in this host's file.
+func missingFromFile(secrets []string, members Members) *Progress {
 	for _, m := range members {
 		for _, id := range slices.Concat(m.Signs, m.Trusts) {
 			if id == OwnCA || slices.Contains(secrets, id) {
@@ -57,12 +59,12 @@ func lacking(secrets []string, members Members) *Progress {
 			}
 			p := &Progress{Procedure: Rotation, Next: Restore, New: secrets[0], Old: id, Left: members.signing(id)}
 			switch {
-			case len(p.Left) > 0 && len(members.rejecting(p.New)) == 0 && !members.follow(id, p.New):
-				p.Next = Sign // too early, but they can go on without it
+			case len(p.Left) > 0 && len(members.rejecting(p.New)) == 0 && !members.switched(id, p.New):
+				p.Next = Sign // it was removed too early, but the members can continue without it
 			case len(p.Left) > 0:
-			case members.follow(p.New, id):
+			case members.switched(p.New, id):
 				p.Next, p.Left = Drop, members.trusting(id)
-			default: // a rotation that has not reached this host, or was given up
+			default: // a rotation that has not reached this host, or was abandoned
 				p.Next, p.New, p.Old, p.Left = Trust, id, secrets[0], members.where(func(m Member) bool { return !slices.Contains(m.Trusts, id) })
 				if len(p.Left) == 0 {
 					p.Next, p.New, p.Old, p.Left = Drop, secrets[0], id, members
@@ -74,18 +76,18 @@ func lacking(secrets []string, members Members) *Progress {
 	return nil
 }
 
-// follow reports whether a member has changed from one secret to the next.
-func (all Members) follow(next, former string) bool {
+// switched reports whether some member has switched from the secret former to the secret next.
+func (all Members) switched(next, former string) bool {
 	return slices.ContainsFunc(all.signing(next), func(m Member) bool { return m.After == former })
 }
 
-// direction returns which of two secrets is the new one. The file cannot say that: it has the new
-// one last before the second step, and first after it.
+// direction finds out which of two secrets is the new one. The file does not show that, because the new secret is
+// last in it before the second step, and first afterwards.
 func direction(first, second string, members Members) (next, former string) {
 	switch {
-	case members.follow(first, second):
+	case members.switched(first, second):
 		return first, second
-	case members.follow(second, first), len(members.signing(second)) == 0:
+	case members.switched(second, first), len(members.signing(second)) == 0:
 		return second, first
 	}
 	return first, second
@@ -101,11 +103,12 @@ func rotating(secrets []string, members Members) *Progress {
 	rejecting := members.rejecting(p.New)
 	allSignWithNew := len(members.signing(p.Old)) == 0 && len(behind) == 0
 	noneSignsWithNew := len(members.signing(p.New)) == 0
+	trustIncomplete := noneSignsWithNew && len(rejecting) > 0
 	seenToReject := slices.ContainsFunc(rejecting, func(m Member) bool { return m.Answers })
 	switch {
 	case allSignWithNew && p.New == secrets[0]:
 		p.Next, p.Left = Drop, members.trusting(p.Old)
-	case (noneSignsWithNew && len(rejecting) > 0) || seenToReject:
+	case trustIncomplete || seenToReject:
 		p.Next, p.Left = Trust, rejecting
 	default:
 		p.Next, p.Left = Sign, behind
@@ -125,8 +128,8 @@ func fromHTTP(secrets []string, members Members) *Progress {
 	return p
 }
 
-// onHTTPS reports whether a peer port has a certificate from a secret. That member has seen that all
-// accept it.
+// onHTTPS reports whether some member's peer port has a certificate from one of the secrets. That member switched
+// only after it had seen that all members accept the secret.
 func onHTTPS(secrets []string, members Members) bool {
 	return slices.ContainsFunc(members, func(m Member) bool {
 		return !m.PlainPeers && len(m.Signs) > 0 && slices.Contains(secrets, m.Signs[0])
@@ -138,7 +141,7 @@ func fromOwnCA(secrets []string, members Members) *Progress {
 	ownPeer := func(m Member) bool { return m.Signs[0] == OwnCA }
 	signing, trusting := members.signing(OwnCA), members.trusting(OwnCA)
 	switch {
-	case len(trusting) == 0 && !slices.ContainsFunc(signing, ownPeer): // a certificate for the clients alone may stay
+	case len(trusting) == 0 && !slices.ContainsFunc(signing, ownPeer): // a member may keep such a certificate on its client port
 		return nil
 	case len(signing) > 0 && len(members.rejecting(p.New)) > 0:
 		p.Next, p.Left = Trust, members.rejecting(p.New)

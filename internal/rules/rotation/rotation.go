@@ -1,9 +1,10 @@
-// Package rotation has the rules by which a running cluster changes its secret, or moves onto one
-// from http or from a CA of its own. They are pure functions of what the ports of the members show.
+// Package rotation decides the steps by which a running cluster rotates its secret, or migrates to a secret from
+// plain http or from a CA of its own. Its functions are pure. Their input is what package trustprobe finds on the
+// members' ports, and package secretrotate executes the steps of a rotation.
 //
-// etcd reads its CAs only at its start, and its certificate at each handshake. So a CA is first
-// trusted by all, then signed with, and the one before it is dropped last. A member that does not
-// answer has taken none of these steps.
+// etcd reads its trusted CAs only when it starts, but reads its certificate at each TLS handshake. There are
+// therefore three steps: all members trust the new CA, then all sign with it (use a certificate that it has issued),
+// and finally all drop the old CA. A member that does not answer is assumed to have completed none of these steps.
 package rotation
 
 import (
@@ -12,47 +13,47 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// OwnCA stands for any CA that is not from a secret. A secret is named by its ID.
+// OwnCA stands for any CA that is not derived from a secret. The CA of a secret is identified by the secret's ID.
 const OwnCA = "own"
 
-// Member is what the ports of a member show.
+// Member is the result of probing a member's peer and client ports.
 type Member struct {
 	ID   joiner.ID
 	Name string
-	// Answers reports that its peer port answers. Otherwise nothing else is known.
+	// Answers is true if its peer port answers. Otherwise the fields below are unknown.
 	Answers bool
-	// PlainPeers and PlainClients report that it advertises or serves http.
+	// PlainPeers and PlainClients are true if it advertises or serves http on that port.
 	PlainPeers, PlainClients bool
-	// Trusts are the CAs that it names when it asks for a certificate.
+	// Trusts are the CAs that it lists when it asks for a client certificate.
 	Trusts []string
-	// Accepts are the secrets of this host with whose certificates a request got an answer.
+	// Accepts are the secrets of this host whose certificates it has accepted, by answering a request.
 	Accepts []string
-	// Signs are the issuers of the certificates that it serves with, that of the peer port first.
+	// Signs are the issuers of its server certificates, starting with the peer port's.
 	Signs []string
-	// After is the secret that it signed with before, if its certificate says so.
+	// After is the secret that it signed with before, if its certificate records that.
 	After string
 	// Dropped are the secrets that it trusts or signs with although the cluster has dropped them.
 	Dropped []string
 }
 
-// Members are the members that must agree to a step.
+// Members are all the members that must complete a step.
 type Members []Member
 
 func (all Members) where(is func(Member) bool) Members {
 	return slices.DeleteFunc(slices.Clone(all), func(m Member) bool { return !is(m) })
 }
 
-// rejecting returns those that have not accepted a secret.
+// rejecting returns the members that have not accepted a secret.
 func (all Members) rejecting(secret string) Members {
 	return all.where(func(m Member) bool { return !slices.Contains(m.Accepts, secret) })
 }
 
-// signing returns those that are seen to sign with a CA.
+// signing returns the members that are known to sign with a CA.
 func (all Members) signing(ca string) Members {
 	return all.where(func(m Member) bool { return slices.Contains(m.Signs, ca) })
 }
 
-// needing returns those that may be cut off by a host that does not trust a CA.
+// needing returns the members that a host might lose contact with if it did not trust a CA.
 func (all Members) needing(ca string) Members {
 	return all.where(func(m Member) bool { return !m.Answers || slices.Contains(m.Signs, ca) })
 }
@@ -61,7 +62,7 @@ func (all Members) trusting(ca string) Members {
 	return all.where(func(m Member) bool { return slices.Contains(m.Trusts, ca) })
 }
 
-// Names returns the names for a message. Those of silent members say so.
+// Names returns the members' names for a message, and marks the members that do not answer.
 func (all Members) Names() (names []string) {
 	for _, m := range all {
 		name := m.Name

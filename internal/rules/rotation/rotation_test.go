@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// members reads "TRUSTS/SIGNS[/AFTER]" for each member, with a letter for each secret and o for the
-// own CA. "down" does not answer, and a leading "http:" has http at both ports.
+// members parses "TRUSTS/SIGNS[/AFTER]" for each member, with one letter for each secret, and o for the cluster's own
+// CA. "down" is a member that does not answer, and the prefix "http:" means http on both ports.
 func members(text string) (all Members) {
 	cas := func(letters string) (ids []string) {
 		for _, letter := range letters {
@@ -63,7 +63,7 @@ func TestChoose(t *testing.T) {
 	}
 }
 
-// After the second step, the hosts get the file of the first one again, as from the operator's own copy.
+// After the second step, the hosts get the secret file of the first step again, for example from the operator's copy.
 func TestOldCopyKeepsTheDirection(t *testing.T) {
 	h := Host{Secrets: []string{"a", "b"}, Trusts: []string{"a", "b"}, Signs: "b", After: "a"}
 	c := Choose(h, members("ab/b/a ab/b/a"))
@@ -90,7 +90,7 @@ func TestChooseWithoutMembers(t *testing.T) {
 	}
 }
 
-// Without the secret, a host cannot try whether members accept it. That they trust it must count instead.
+// Without the secret, a host cannot test whether the members accept it, so it must rely on their list of trusted CAs.
 func TestCertificateOfARemovedSecretStays(t *testing.T) {
 	all := members("ab/a a/a")
 	all[0].Accepts, all[1].Accepts = []string{"b"}, nil

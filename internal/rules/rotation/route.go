@@ -6,40 +6,41 @@ import (
 	"slices"
 )
 
-// Confirmation is the operator's statement about the applications. No port of a member shows it.
+// Confirmation is the operator's statement that the applications are ready for a step. Probing the members cannot
+// show that.
 type Confirmation string
 
-// The confirmations. Each counts for one step.
+// The confirmations. Each is valid for one step.
 const (
 	BothCAs         Confirmation = "both-cas"         // before a member signs with the new secret
 	NewCertificates Confirmation = "new-certificates" // before a member stops trusting the old one
 )
 
-// Stage is a step that is left, with the confirmation that must come before it, if any.
+// Stage is a remaining step, with the confirmation that it requires, if any.
 type Stage struct {
 	Step  Step
 	Needs Confirmation
 }
 
-// Route is what is left of a rotation.
+// Route is the remaining part of a rotation.
 type Route struct {
 	New, Old string
 	Stages   []Stage
-	// Left are the members that have not taken the first of the stages.
+	// Left are the members that have not completed the first of the stages.
 	Left Members
 }
 
 // Errors of RouteOf.
 var (
-	ErrNoRotation = errors.New("no rotation is under way")
-	ErrSilent     = errors.New("a rotation needs every member")
+	ErrNoRotation  = errors.New("no rotation is under way")
+	ErrUnreachable = errors.New("a rotation needs every member")
 )
 
-// RouteOf returns the steps that a host with these secrets in its file can order. used says whether
-// the cluster has applications.
+// RouteOf returns the remaining steps of a rotation, for a coordinating host whose file contains these secrets. used
+// says whether any application uses the cluster.
 func RouteOf(secrets []string, members Members, used bool) (Route, error) {
-	if silent := members.where(func(m Member) bool { return !m.Answers }); len(silent) > 0 {
-		return Route{}, fmt.Errorf("%w: first start or evict %s", ErrSilent, list(silent))
+	if unreachable := members.where(func(m Member) bool { return !m.Answers }); len(unreachable) > 0 {
+		return Route{}, fmt.Errorf("%w: first start or evict %s", ErrUnreachable, list(unreachable))
 	}
 	p := ProgressOf(secrets, members)
 	switch {
@@ -59,7 +60,7 @@ func RouteOf(secrets []string, members Members, used bool) (Route, error) {
 	if used && len(members.signing(p.Old)) > 0 {
 		sign.Needs = BothCAs
 	}
-	if secrets[0] == p.New { // hosts then sign with it as soon as all trust it, without an order
+	if secrets[0] == p.New { // hosts then sign with it by themselves, as soon as all members trust it
 		trust.Needs = sign.Needs
 	}
 	if used && len(members.trusting(p.Old)) > 0 {
@@ -69,7 +70,7 @@ func RouteOf(secrets []string, members Members, used bool) (Route, error) {
 	return Route{New: p.New, Old: p.Old, Stages: stages[next:], Left: p.Left}, nil
 }
 
-// Title words a step of the route.
+// Title returns the heading of a step.
 func (r Route) Title(s Step) string {
 	switch s {
 	case Trust:

@@ -9,20 +9,20 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// publishNote tells the other hosts about this one. Notes are only displayed, so neither a write nor a
-// failure is reported: this host's user may have no right to them.
-func publishNote(ctx context.Context, r *Run) error {
-	o, _ := r.look() // without a quorum there is nowhere to write
+// publishHostInfo tells the other hosts about this one. Host info is only displayed, and this host's etcd user may
+// not be allowed to write it, so the task reports neither a write nor a failure.
+func publishHostInfo(ctx context.Context, r *Run) error {
+	o, _ := r.observation() // without a quorum there is nowhere to write
 	h := r.Host
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
 	writable := s.Quorum && s.Cluster.NoIntent == "" && len(s.Alarms()) == 0
 	if r.DryRun || !writable || s.Data != joiner.OwnMember || !o.Disk.Running {
 		return nil
 	}
-	note := hostinfo.Note{Version: r.Version, Orders: hostinfo.Protocol, Restart: restart.Reasons(ctx, h, r.Unit), Size: max(h.Settings.Policy.Size, 0)}
+	info := hostinfo.Note{Version: r.Version, Orders: hostinfo.Protocol, Restart: restart.Reasons(ctx, h, r.Unit), Size: max(h.Settings.Policy.Size, 0)}
 	next := func(before hostinfo.Note) hostinfo.Note {
-		note.Host = risk.OfHost(ctx, h, r.Unit, s, before.Host)
-		return note
+		info.Host = risk.OfHost(ctx, h, r.Unit, s, before.Host)
+		return info
 	}
 	if err := hostinfo.Publish(ctx, h.API.Store(s.Cluster.ID), s.Cluster.Members, s.Self, next); err != nil {
 		h.Reporter.Log.Debugf("the host info of this host was not updated: %v", err)

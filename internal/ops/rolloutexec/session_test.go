@@ -20,7 +20,8 @@ func textOf(r Result) string {
 	return b.String()
 }
 
-// Only the first turn waits for the timer. A finished order leaves nothing behind, so the next begins anew.
+// Only the first step waits for the timers. A finished operation leaves no state, so the next one starts from
+// scratch.
 func TestRestartAll(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		began := time.Now()
@@ -40,12 +41,12 @@ func TestRestartAll(t *testing.T) {
 	})
 }
 
-func TestNothingIsWrittenWithoutAnOrder(t *testing.T) {
+func TestNothingIsWrittenWithoutAnOperation(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		var before int64
 		w.change(func() { before = w.revision; delete(w.keys, hostinfo.Key('c')) })
 		result, err := w.host("a").command(w.ctx, Options{DryRun: true}, restartTask)
-		want := "would restart, one host at a time:\n  62  \"b\"  planned\n  63  \"c\"  planned: " + rollout.NoNote + "\n  61  \"a\"  planned\n" + onlyThisHost
+		want := "would restart, one host at a time:\n  62  \"b\"  planned\n  63  \"c\"  planned: " + rollout.NoHostInfo + "\n  61  \"a\"  planned\n" + onlyThisHost
 		if text := textOf(result); err != nil || text != want {
 			w.Errorf("%v\n%s", err, text)
 		}
@@ -77,8 +78,8 @@ func TestIfChanged(t *testing.T) {
 	})
 }
 
-// Each of these faults stops the order before any member stops. Once it is mended, the same command succeeds.
-func TestFaultsBeforeTheFirstTurn(t *testing.T) {
+// Each of these faults stops the operation before any member stops. Once it is fixed, the same command succeeds.
+func TestFaultsBeforeTheFirstPermit(t *testing.T) {
 	for name, c := range map[string]struct {
 		fault  func(w *world, c *fakeHost)
 		code   int
@@ -113,7 +114,7 @@ func TestFaultsBeforeTheFirstTurn(t *testing.T) {
 	}
 }
 
-// The command goes on where it has ended, unless that is long ago, or a host or the members have changed.
+// The command resumes where it stopped, unless that was long ago, or a host or the membership has changed.
 func TestFailedStart(t *testing.T) {
 	for name, c := range map[string]struct {
 		meanwhile func(w *world)
@@ -141,12 +142,12 @@ func TestFailedStart(t *testing.T) {
 	}
 }
 
-func TestSecondOrder(t *testing.T) {
+func TestSecondOperation(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		first, err := w.host("a").begin(w.ctx, Options{})
 		w.wantError(err, 0)
 		w.restartAll("b", 75, `another rolling operation is in progress: "restart --all", started from host "a"`)
-		w.wantError(first.Agree(w.ctx, restartTask), 0)
+		w.wantError(first.CheckAll(w.ctx, restartTask), 0)
 		w.wantStopped("")
 		began := time.Now()
 		w.wantError(first.Carry(w.ctx, restartTask), 0)
@@ -173,7 +174,7 @@ func TestInterrupt(t *testing.T) {
 	})
 }
 
-func TestPowerCutOfTheTypingHost(t *testing.T) {
+func TestPowerCutOfTheCoordinatingHost(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		ctx, kill := context.WithCancel(w.ctx)
 		a, b := w.host("a"), w.host("b")
@@ -182,13 +183,13 @@ func TestPowerCutOfTheTypingHost(t *testing.T) {
 		_, _ = a.command(ctx, Options{}, restartTask)
 		time.Sleep(5 * time.Second)
 		powerOn()
-		w.change(func() { w.leases[w.keys[rollout.CurrentKey].Lease] = time.Now().Add(time.Hour) }) // as by elections
+		w.change(func() { w.leases[w.keys[rollout.CurrentKey].Lease] = time.Now().Add(time.Hour) }) // as leader elections do
 		w.restartAll("c", 0)
 		w.wantStopped("bca")
 	})
 }
 
-func TestPowerCutDuringTheTurn(t *testing.T) {
+func TestPowerCutDuringAStep(t *testing.T) {
 	for off, c := range map[time.Duration]struct {
 		code int
 		says string
@@ -207,16 +208,16 @@ func TestPowerCutDuringTheTurn(t *testing.T) {
 	}
 }
 
-func TestLongTurn(t *testing.T) {
+func TestLongStep(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		b := w.host("b")
-		w.change(func() { b.slow = 2 * rollout.ReportTime })
+		w.change(func() { b.slow = 2 * rollout.ReportTimeout })
 		w.restartAll("a", 0)
 		w.wantStopped("bca")
 	})
 }
 
-func TestHostGoesAwayAfterItHasAgreed(t *testing.T) {
+func TestHostGoesAwayAfterItWasReady(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		b, c := w.host("b"), w.host("c")
 		w.change(func() { b.during = c.stopTimer })
@@ -225,12 +226,12 @@ func TestHostGoesAwayAfterItHasAgreed(t *testing.T) {
 	})
 }
 
-// The lease lapses while there is no quorum, and the command takes its key again.
+// The lease expires while there is no quorum, and the command then acquires its key again.
 func TestOutage(t *testing.T) {
 	for names, stopped := range map[string]string{"a": "a", "ab": "ba"} {
 		inWorld(t, names, func(w *world) {
 			h := w.host(stopped[:1])
-			w.change(func() { h.slow = 2 * rollout.LapseTime })
+			w.change(func() { h.slow = 2 * rollout.OrderTTL })
 			_, err := h.command(w.ctx, Options{Yes: true}, restartTask)
 			w.wantError(err, 0)
 			w.wantStopped(stopped)
@@ -267,8 +268,8 @@ func TestMembersChange(t *testing.T) {
 	})
 }
 
-// A copy of the keys during a turn is put back, with a lease that lasts: by a restore, by a recovery, or by
-// someone who has the admin's certificate. No host obeys it, even if it has lost its record.
+// The keys are copied while a host has the permit, and later put back with a long lease, as a restore, a recovery or
+// someone with the admin's certificate could do. No host acts on them, even if it has lost its record.
 func TestReplay(t *testing.T) {
 	for _, restored := range []bool{false, true} {
 		inWorld(t, "abc", func(w *world) {
@@ -296,7 +297,8 @@ func TestReplay(t *testing.T) {
 	}
 }
 
-// The thief of the old secret cannot give orders, also not to a run of maintain that began before the file got the new one.
+// Someone who has stolen the old secret cannot make a host act, not even a run of maintain that started before the
+// new secret was added to the file.
 func TestStolenSecret(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		thief, err := w.host("a").begin(w.ctx, Options{})
@@ -315,7 +317,7 @@ func TestStolenSecret(t *testing.T) {
 	})
 }
 
-// A run of maintain by hand beside that of the timer does not act, too.
+// If maintain is run manually while the timer's run is active, only one of them acts.
 func TestTwoRunsOnOneHost(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		b := w.host("b")

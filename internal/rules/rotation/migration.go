@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// Settings are settings of etcd from before the secret, by their flags. An empty value stands for
-// one that elastic-etcd does not know, and must not set.
+// Settings are the settings that etcd had before the secret was introduced, by flag name. An empty value means that
+// elastic-etcd does not know the value, and must not set it.
 type Settings map[string]string
 
-// The settings that a move replaces, in the groups that go together.
+// The settings that a migration to a secret replaces, in groups that must change together.
 var (
 	PeerURLs     = []string{"initial-advertise-peer-urls", "listen-peer-urls"}
 	ClientURLs   = []string{"advertise-client-urls", "listen-client-urls"}
@@ -19,15 +19,16 @@ var (
 	CAs          = []string{"trusted-ca-file", "peer-trusted-ca-file"}
 )
 
-// Move is a start of a member whose settings from before the secret are gone, or some of them.
+// Move describes the start of a member during a migration to a secret, after the operator has removed some or all of
+// its earlier settings.
 type Move struct {
 	Secrets []string
-	Gone    Settings // what its etcd had at its last start, and the configuration has not
-	// First reports that this is its first start with a secret.
+	Gone    Settings // the settings that etcd had at its last start, and that the configuration now lacks
+	// First is true at the member's first start with a secret.
 	First bool
-	// OwnCertificate reports that the configuration still has a certificate of its own for the peers.
+	// OwnCertificate is true if the configuration still names a peer certificate that is not from the secret.
 	OwnCertificate bool
-	// ClosesHTTP reports that the operator has declared that no application needs http.
+	// ClosesHTTP is true if the operator has declared that no application needs http.
 	ClosesHTTP bool
 }
 
@@ -47,13 +48,15 @@ func (s Settings) only(flags []string) Settings {
 	return chosen
 }
 
-// RetainedSettings returns the removed settings that etcd must keep for now, because other members or
-// the applications need them. why names a step that was taken too early.
+// RetainedSettings returns the removed settings that etcd must keep for now, because other members or the
+// applications need them. If the operator took a step too early, why explains that.
 func RetainedSettings(m Move, others Members) (retained Settings, why string) {
 	lagging, needing := others.rejecting(m.Secrets[0]), others.needing(OwnCA)
-	secretIsTrusted := (len(lagging) == 0 && !m.First) || onHTTPS(m.Secrets, others)
+	allAccept := len(lagging) == 0 && !m.First
+	secretIsTrusted := allAccept || onHTTPS(m.Secrets, others)
 	keepsPeerURLs := !secretIsTrusted && m.Gone.hasAny(PeerURLs)
 	keepsCertificates := !secretIsTrusted && m.Gone.hasAny(Certificates)
+	keepsPeerSettings := keepsPeerURLs || keepsCertificates
 	needsOwnCA := keepsCertificates || m.OwnCertificate || len(needing) > 0
 	keepsCAs := needsOwnCA && m.Gone.hasAny(CAs)
 
@@ -70,9 +73,9 @@ func RetainedSettings(m Move, others Members) (retained Settings, why string) {
 	retained = m.Gone.only(flags)
 
 	switch {
-	case (keepsPeerURLs || keepsCertificates) && len(lagging) > 0:
+	case keepsPeerSettings && len(lagging) > 0:
 		why = fmt.Sprintf("not every member accepts the secret %s yet: %s", m.Secrets[0], list(lagging))
-	case keepsPeerURLs || keepsCertificates:
+	case keepsPeerSettings:
 		why = "this is its first start with the secret"
 	case keepsCAs && len(needing) > 0:
 		why = "members may still have certificates from that CA: " + list(needing)

@@ -7,10 +7,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// recordSilence starts the clock of -dead-after in the cluster for a member that is down, and stops it
-// for one that is back. Without a quorum there is nothing to record.
-func recordSilence(ctx context.Context, r *Run) error {
-	o, err := r.look()
+// recordUnreachable records in the cluster since when a member has been unreachable, which starts the clock for
+// --dead-after. It deletes that record once the member is back. Without a quorum, nothing can be recorded.
+func recordUnreachable(ctx context.Context, r *Run) error {
+	o, err := r.observation()
 	if err != nil {
 		return nil
 	}

@@ -12,16 +12,17 @@ import (
 	"strings"
 )
 
-// Keys are the keys of a host's secrets, by the ID of the secret.
+// Keys maps the ID of each of a host's secrets to the signing key that is derived from it.
 type Keys map[string][]byte
 
-// IDs returns the IDs in their alphabetical order.
+// IDs returns the IDs of the secrets, sorted.
 func (k Keys) IDs() []string { return slices.Sorted(maps.Keys(k)) }
 
-// Kind says what a sealed value is. It is signed too, so that one kind cannot pass for another.
+// Kind is the type of a signed value. The signature covers it, so that a value of one kind cannot be passed off as
+// another.
 type Kind string
 
-// The kinds of sealed values.
+// The kinds of signed values.
 const (
 	KindOrder      Kind = "order"
 	KindReport     Kind = "report"
@@ -29,8 +30,8 @@ const (
 	KindSize       Kind = "size"
 )
 
-// maxSealed bounds a value, which whoever may write its key can forge.
-const maxSealed = 16 << 10 // bytes
+// maxSigned limits the size of a stored value, because anyone with write access to its key can forge it.
+const maxSigned = 16 << 10 // bytes
 
 // envelope is the stored format, which docs/trust.md specifies.
 type envelope struct {
@@ -38,14 +39,14 @@ type envelope struct {
 	Signatures map[string]string `json:"signatures"`
 }
 
-// Seal signs a payload, which must be UTF-8 text, with each of the keys.
-func Seal(keys Keys, kind Kind, payload []byte) []byte {
+// Sign signs a payload, which must be UTF-8 text, with each of the keys. It does not encrypt it.
+func Sign(keys Keys, kind Kind, payload []byte) []byte {
 	e := envelope{Payload: string(payload), Signatures: map[string]string{}}
 	for id, key := range keys {
 		e.Signatures[id] = signature(key, kind, e.Payload)
 	}
-	sealed, _ := json.Marshal(e) // cannot fail: it has only strings
-	return sealed
+	stored, _ := json.Marshal(e) // cannot fail: it has only strings
+	return stored
 }
 
 func signature(key []byte, kind Kind, payload string) string {
@@ -54,10 +55,10 @@ func signature(key []byte, kind Kind, payload string) string {
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
-// Open returns the payload if it has a good signature for every one of the keys. One is not enough:
-// during a rotation, whoever has stolen the old secret could order the hosts to drop the new one.
-func Open(keys Keys, kind Kind, sealed []byte) (payload []byte, err error) {
-	e, err := parseEnvelope(sealed)
+// Verify returns the payload if it has a valid signature for every one of the keys. One signature is not enough:
+// during a rotation, someone who has stolen the old secret could otherwise tell the hosts to drop the new one.
+func Verify(keys Keys, kind Kind, stored []byte) (payload []byte, err error) {
+	e, err := parseEnvelope(stored)
 	if err != nil {
 		return nil, err
 	}
@@ -73,17 +74,17 @@ func Open(keys Keys, kind Kind, sealed []byte) (payload []byte, err error) {
 	return []byte(e.Payload), nil
 }
 
-func parseEnvelope(sealed []byte) (e envelope, err error) {
-	if len(sealed) > maxSealed || json.Unmarshal(sealed, &e) != nil || e.Payload == "" {
+func parseEnvelope(stored []byte) (e envelope, err error) {
+	if len(stored) > maxSigned || json.Unmarshal(stored, &e) != nil || e.Payload == "" {
 		return envelope{}, errors.New("it was not written by elastic-etcd")
 	}
 	return e, nil
 }
 
-// SignatureError means that a value has no good signature for one of the keys.
+// SignatureError means that a value has no valid signature for one of the keys.
 type SignatureError struct {
 	Lacks   string   // the ID of that key's secret
-	Signers []string // the secrets that the value names; nothing proves that they have signed it
+	Signers []string // the secrets that the value claims to be signed with; unverified
 }
 
 func (e *SignatureError) Error() string {
@@ -100,20 +101,20 @@ func isSecretID(text string) bool {
 	return len(text) == 8 && strings.Trim(text, "0123456789abcdef") == ""
 }
 
-// sealJSON seals a struct of this package.
-func sealJSON[T Order | Report | Unfinished](keys Keys, kind Kind, value T) []byte {
-	payload, _ := json.Marshal(value) // cannot fail: it has only strings, numbers and a time of the clock
-	return Seal(keys, kind, payload)
+// signJSON encodes a value as JSON, and signs it.
+func signJSON[T Order | Report | Unfinished](keys Keys, kind Kind, value T) []byte {
+	payload, _ := json.Marshal(value) // cannot fail: it has only strings, numbers and the current time
+	return Sign(keys, kind, payload)
 }
 
-// openJSON returns what a value claims, even with the error that it is not signed.
-func openJSON[T Order | Report | Unfinished](keys Keys, kind Kind, sealed []byte) (value T, err error) {
-	e, err := parseEnvelope(sealed)
+// verifyJSON verifies and decodes a value. It returns the decoded content even if a signature is invalid.
+func verifyJSON[T Order | Report | Unfinished](keys Keys, kind Kind, stored []byte) (value T, err error) {
+	e, err := parseEnvelope(stored)
 	if err != nil {
 		return value, err
 	}
 	malformed := json.Unmarshal([]byte(e.Payload), &value)
-	if _, err := Open(keys, kind, sealed); err != nil {
+	if _, err := Verify(keys, kind, stored); err != nil {
 		return value, err
 	}
 	return value, malformed

@@ -8,32 +8,32 @@ import (
 
 // Each row changes one thing about the heartbeat that confirms a stop.
 func TestConfirmed(t *testing.T) {
-	given := Order{Cluster: 7, Serial: "s", Beat: 4, Turn: Turn{1, "n"}}
+	given := Order{Cluster: 7, Serial: "s", Heartbeat: 4, Permit: Permit{1, "n"}}
 	for name, c := range map[string]struct {
 		change func(*Order)
 		keys   Keys
 		want   bool
 	}{
 		"the next heartbeat":  {func(*Order) {}, both, true},
-		"no new heartbeat":    {func(o *Order) { o.Beat = 4 }, both, false},
-		"a replayed one":      {func(o *Order) { o.Beat = 3 }, both, false},
+		"no new heartbeat":    {func(o *Order) { o.Heartbeat = 4 }, both, false},
+		"a replayed one":      {func(o *Order) { o.Heartbeat = 3 }, both, false},
 		"of another command":  {func(o *Order) { o.Serial = "t" }, both, false},
-		"another host's turn": {func(o *Order) { o.Turn.Member = 2 }, both, false},
+		"another host's turn": {func(o *Order) { o.Permit.Member = 2 }, both, false},
 		"a signature lacking": {func(*Order) {}, old, false},
 	} {
 		next := given
-		next.Beat++
+		next.Heartbeat++
 		c.change(&next)
-		if got := (Underway{Order: given}).Confirmed(both, given.Seal(both), next.Seal(c.keys)); got != c.want {
+		if got := (PermitCheck{Order: given}).Confirmed(both, given.Seal(both), next.Seal(c.keys)); got != c.want {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}
-	if (Underway{Order: given}).Confirmed(both, given.Seal(both), nil) {
+	if (PermitCheck{Order: given}).Confirmed(both, given.Seal(both), nil) {
 		t.Error("an order that was deleted confirms the stop")
 	}
 }
 
-func TestLocked(t *testing.T) {
+func TestCheckLock(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*joiner.Status, *Task)
 		want   bool
@@ -46,7 +46,7 @@ func TestLocked(t *testing.T) {
 		holder := joiner.Member{ID: 1, Name: "a", Health: joiner.Health{Reached: "https://a"}}
 		s, task := joiner.Status{Voters: 3, Cluster: joiner.Cluster{Members: []joiner.Member{holder}, Hold: &joiner.Intent{Member: 1}}}, Task{Verb: Drop}
 		c.change(&s, &task)
-		if got := Locked(s, task); (got != nil) != c.want {
+		if got := CheckLock(s, task); (got != nil) != c.want {
 			t.Errorf("%s: got %+v", name, got)
 		}
 	}

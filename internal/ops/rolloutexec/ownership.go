@@ -13,43 +13,44 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
-// pollTime is the pause between two reads of the keys during an order. A watch would be faster, but
-// each would have to follow its member's restart.
-const pollTime = 200 * time.Millisecond
+// pollInterval is the pause between two reads of the keys during an operation. A watch would be faster, but it would
+// have to be reestablished whenever its member restarts.
+const pollInterval = 200 * time.Millisecond
 
-// claim is a session's hold on the key of the order. Its methods may be called concurrently.
-type claim struct {
+// ownership is a session's exclusive use of rollout.CurrentKey. Its methods may be called concurrently.
+type ownership struct {
 	store etcdapi.Store
 	keys  Keys
 
 	mu              sync.Mutex // protects the fields below
 	order           rollout.Order
 	lease, revision int64
-	lost            error // another command has taken the key
+	lost            error // set once another command has taken the key
 }
 
-// take writes the order, unless a living command has the key. Only its beat proves that: elections
-// prolong the lease of a dead one, and a snapshot brings it back.
-func (c *claim) take(ctx context.Context, waits func(string)) error {
+// acquire writes the Order, unless another command that is still running owns the key. Only a heartbeat proves that
+// the owner is running, because leader elections extend the lease of a dead command, and a restore from a snapshot
+// brings the lease back.
+func (c *ownership) acquire(ctx context.Context, waits func(string)) error {
 	first, err := c.store.Get(ctx, rollout.CurrentKey)
 	for k, since := first, time.Now(); err == nil; k, err = c.store.Get(ctx, rollout.CurrentKey) {
 		if k.Lease != 0 && k.Revision != first.Revision {
-			return c.second(k)
+			return c.conflictError(k)
 		}
-		if k.Lease == 0 || time.Since(since) > rollout.LapseTime {
+		if k.Lease == 0 || time.Since(since) > rollout.OrderTTL {
 			c.revision = k.Revision
 			return c.publish(ctx)
 		}
-		if time.Since(since) > 2*rollout.BeatTime {
+		if time.Since(since) > 2*rollout.HeartbeatInterval {
 			waits("the rolling operation of an earlier command to expire")
 		}
-		sleep.For(ctx, pollTime)
+		sleep.For(ctx, pollInterval)
 	}
 	return err
 }
 
-// second returns the error for a key that another command has.
-func (c *claim) second(k etcdapi.Key) error {
+// conflictError returns the error for a key that another command owns.
+func (c *ownership) conflictError(k etcdapi.Key) error {
 	o, err := rollout.OpenOrder(c.keys.Require, k.Value)
 	text := fmt.Sprintf("another rolling operation is in progress: %.80q, started from host %.80q", o.Title, o.By)
 	if err != nil {
@@ -58,24 +59,24 @@ func (c *claim) second(k etcdapi.Key) error {
 	return exit.NotNow(errors.New(text + "; what to do: wait until that command has finished, then run this one again"))
 }
 
-// announce changes the order. If it cannot be written now, a later beat does that.
-func (c *claim) announce(ctx context.Context, o rollout.Order) {
+// announce replaces the Order. If the write fails, the next heartbeat repeats it.
+func (c *ownership) announce(ctx context.Context, o rollout.Order) {
 	c.mu.Lock()
-	o.Beat = c.order.Beat
+	o.Heartbeat = c.order.Heartbeat
 	c.order = o
 	c.mu.Unlock()
 	_ = c.publish(ctx)
 }
 
-// beat writes the order anew until ctx ends.
-func (c *claim) beat(ctx context.Context) {
-	eachBeat(ctx, func() { _ = c.publish(ctx) }) // the session itself notices a lost quorum, and a lost key
+// sendHeartbeats rewrites the Order regularly, until ctx is canceled.
+func (c *ownership) sendHeartbeats(ctx context.Context) {
+	everyHeartbeat(ctx, func() { _ = c.publish(ctx) }) // the session itself notices if it loses the quorum or the key
 }
 
-// eachBeat calls do after each rollout.BeatTime, until ctx ends.
-func eachBeat(ctx context.Context, do func()) {
+// everyHeartbeat calls do after each rollout.HeartbeatInterval, until ctx is canceled.
+func everyHeartbeat(ctx context.Context, do func()) {
 	for {
-		sleep.For(ctx, rollout.BeatTime)
+		sleep.For(ctx, rollout.HeartbeatInterval)
 		if ctx.Err() != nil {
 			return
 		}
@@ -83,8 +84,8 @@ func eachBeat(ctx context.Context, do func()) {
 	}
 }
 
-// publish renews the lease and writes the order. It takes the key again if that has lapsed.
-func (c *claim) publish(ctx context.Context) error {
+// publish renews the lease and writes the Order. If the key has expired, it creates it again.
+func (c *ownership) publish(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.lost != nil {
@@ -93,7 +94,7 @@ func (c *claim) publish(ctx context.Context) error {
 	if err := c.renewLease(ctx); err != nil {
 		return err
 	}
-	c.order.Beat++
+	c.order.Heartbeat++
 	for range 2 {
 		revision, err := c.store.PutIf(ctx, etcdapi.Key{Name: rollout.CurrentKey, Value: c.order.Seal(c.keys.Sign), Revision: c.revision, Lease: c.lease})
 		if err != nil {
@@ -109,33 +110,33 @@ func (c *claim) publish(ctx context.Context) error {
 		}
 		o, err := rollout.OpenOrder(c.keys.Sign, k.Value)
 		if ours := err == nil && o.Session == c.order.Session; k.Revision != 0 && !ours {
-			c.lost = c.second(k)
+			c.lost = c.conflictError(k)
 			return c.lost
 		}
-		c.revision = k.Revision // it has lapsed, or the answer to a write was lost
+		c.revision = k.Revision // the key has expired, or the response to a write was lost
 	}
 	return errors.New("the key " + rollout.CurrentKey + " keeps changing")
 }
 
-func (c *claim) renewLease(ctx context.Context) error {
+func (c *ownership) renewLease(ctx context.Context) error {
 	if c.lease != 0 {
 		if err := c.store.KeepAlive(ctx, c.lease); !errors.Is(err, etcdapi.ErrLeaseGone) {
 			return err
 		}
 	}
-	lease, err := c.store.Grant(ctx, rollout.LapseTime)
+	lease, err := c.store.Grant(ctx, rollout.OrderTTL)
 	c.lease = lease
 	return err
 }
 
-func (c *claim) check() error {
+func (c *ownership) check() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.lost
 }
 
-// release deletes the order and its reports. If that fails, they expire.
-func (c *claim) release(ctx context.Context) {
+// release deletes the Order and its reports by revoking their lease. If that fails, they expire.
+func (c *ownership) release(ctx context.Context) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.lease != 0 {

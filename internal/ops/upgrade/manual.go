@@ -14,8 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Named returns the etcd that upgrade-check --to names. That is a binary if a package or the host's own
-// program has that version, so that it can be asked about the settings.
+// Named returns the etcd that the flag --to of upgrade-check names. If an installed package or the host's own etcd
+// has that version, the result is that binary, so that the settings can be checked against it.
 func Named(ctx context.Context, version string, own etcdbin.Source, installed []etcdbin.Package) (etcdbin.Source, error) {
 	release, notRelease := etcdapi.ParseRelease(version)
 	minor, _ := etcdbin.ParseMinor(version)
@@ -35,8 +35,9 @@ func Named(ctx context.Context, version string, own etcdbin.Source, installed []
 	return etcdbin.Source{Given: true, Version: release}, nil
 }
 
-// CheckByHand decides whether the operator may now replace this host's etcd by the one of its settings.
-// Without a unit or a configuration file, etcd is taken to have the variables of environ.
+// CheckByHand decides whether it is safe for the operator to replace this host's etcd manually by the etcd that h is
+// configured with. If there is no unit and no configuration file, it assumes that etcd runs with the variables in
+// environ.
 func CheckByHand(ctx context.Context, h Host, t *etcdunit.Target, environ []string) (joiner.Plan, error) {
 	o, err := h.ObserveWithV2(ctx)
 	if err != nil {
@@ -66,7 +67,7 @@ func CheckByHand(ctx context.Context, h Host, t *etcdunit.Target, environ []stri
 		warnings = append(warnings, "; warning: "+warning)
 	}
 	plan.Text += strings.Join(warnings, "")
-	if endsOnLog(f.Policy, o.EtcdVersion) {
+	if crashesOnLog(f.Policy, o.EtcdVersion) {
 		plan = joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.VersionSkew, Exit: joiner.ExitNeedsHuman, Text: oldEntries(o.EtcdVersion), Hint: snapshotOnce(o.EtcdVersion)}
 	}
 	if to := o.EtcdVersion; to.Minor >= etcdbin.Oldest.Minor && own.Settings.CheckPackages() == nil {

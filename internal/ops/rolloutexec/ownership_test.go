@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Two commands that both gave turns would stop two members at once.
-func TestCommandThatHasLostItsKeyGivesNoTurn(t *testing.T) {
+// Two commands that both granted permits would stop two members at the same time.
+func TestCommandThatHasLostItsKeyGrantsNoPermit(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		b, other := w.host("b"), rollout.Order{Cluster: w.cluster, Session: "other", By: "c", Title: "secret rotate"}.Seal(oneKey)
 		w.change(func() {
@@ -32,14 +32,14 @@ func TestDryRunNamesAnotherCommand(t *testing.T) {
 	})
 }
 
-func TestOnlyAMemberGivesOrders(t *testing.T) {
+func TestOnlyAMemberCoordinates(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		_, err := (&fakeHost{w: w, keys: oneKey}).begin(w.ctx, Options{})
 		w.wantError(err, 78, "not a member")
 	})
 }
 
-// unfinishedFails is a cluster in which requests of one kind fail for the key of the unfinished order.
+// unfinishedFails is a cluster in which one kind of request fails for rollout.UnfinishedKey.
 type unfinishedFails struct {
 	etcdapi.Store
 	request string
@@ -98,8 +98,8 @@ func TestNoFailureOfTheCommandIsDropped(t *testing.T) {
 	}
 }
 
-// The command has agreed on a healthy cluster, and sees the fault only if it observes again.
-func TestCommandObservesAgainBeforeEachTurn(t *testing.T) {
+// The cluster was healthy when the hosts reported ready, so the command sees the fault only if it observes again.
+func TestCommandObservesAgainBeforeEachPermit(t *testing.T) {
 	inWorld(t, "abcde", func(w *world) {
 		e := w.host("e")
 		w.onStep = func(_, step string) { w.change(func() { e.down = e.down || step == stepBack }) }

@@ -10,15 +10,15 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// rollout is a command in a healthy cluster of the hosts a, b and c. a leads, and all have agreed.
+// rollout is a coordinator in a healthy cluster of the hosts a, b and c. a is the leader, and all hosts are ready.
 type rollout struct {
-	Command
-	seen Seen
+	Coordinator
+	seen Poll
 }
 
 func newRollout() *rollout {
-	r := &rollout{Command: Command{Order: Order{Cluster: 7, Serial: "s", Task: Task{Verb: Restart}}, Timeout: 5 * time.Minute}}
-	r.seen = Seen{Status: joiner.Status{Cluster: joiner.Cluster{ID: 7, Leader: 1}, Quorum: true, Voters: 3, Self: 1}, Reports: map[joiner.ID]Report{}}
+	r := &rollout{Coordinator: Coordinator{Order: Order{Cluster: 7, Serial: "s", Task: Task{Verb: Restart}}, Timeout: 5 * time.Minute}}
+	r.seen = Poll{Status: joiner.Status{Cluster: joiner.Cluster{ID: 7, Leader: 1}, Quorum: true, Voters: 3, Self: 1}, Reports: map[joiner.ID]Report{}}
 	for i, name := range []string{"a", "b", "c"} {
 		m := joiner.Member{ID: joiner.ID(i + 1), Name: name, ClientURLs: []string{"https://" + name}, Health: joiner.Health{Following: true}}
 		r.seen.Status.Cluster.Members = append(r.seen.Status.Cluster.Members, m)
@@ -33,21 +33,21 @@ func (r *rollout) reports(id joiner.ID, s State) {
 
 func (r *rollout) member(id joiner.ID) *joiner.Member {
 	members := &r.seen.Status.Cluster.Members
-	*members = slices.Clone(*members) // the command keeps the last status
+	*members = slices.Clone(*members) // the coordinator keeps the last status
 	return &(*members)[id-1]
 }
 
-// after lets the command observe the cluster now, and again after a time.
+// after makes the coordinator poll the cluster now, and again after the given time.
 func (r *rollout) after(d time.Duration) {
-	for _, r.seen.Passed = range []time.Duration{0, d} {
-		r.Command = r.Note(r.seen)
+	for _, r.seen.Elapsed = range []time.Duration{0, d} {
+		r.Coordinator = r.Update(r.seen)
 	}
 }
 
-// turnOfB gives the first turn, to which host b responds with a state.
-func (r *rollout) turnOfB(s State) {
+// permitB grants the first permit to host b, which responds with the given state.
+func (r *rollout) permitB(s State) {
 	r.after(0)
-	r.Command = r.Give(r.Next().Turn)
+	r.Coordinator = r.Grant(r.Next().Permit)
 	r.reports(2, s)
 }
 
@@ -57,13 +57,13 @@ func (r *rollout) decision() string {
 		return fmt.Sprintf("exit %d: %s", step.Stop.Exit, step.Stop.Text)
 	case step.Done:
 		return "done"
-	case step.Turn.Member != 0:
-		return fmt.Sprintf("turn of %s with %s", step.Turn.Member, step.Turn.Nonce)
+	case step.Permit.Member != 0:
+		return fmt.Sprintf("turn of %s with %s", step.Permit.Member, step.Permit.Nonce)
 	}
 	return "wait"
 }
 
-func TestWhenTheCommandGivesATurn(t *testing.T) {
+func TestWhenAPermitIsGranted(t *testing.T) {
 	const long, toB, toC = 10 * time.Minute, "turn of 2 with nonce 2", "turn of 3 with nonce 3"
 	down := func(r *rollout, id joiner.ID) { r.member(id).Health = joiner.Health{} }
 	for name, c := range map[string]struct {
@@ -72,7 +72,7 @@ func TestWhenTheCommandGivesATurn(t *testing.T) {
 		want   string
 	}{
 		"all have agreed":        {func(*rollout) {}, 0, toB},
-		"only to agree":          {func(r *rollout) { r.AgreeOnly = true }, 0, "done"},
+		"only to agree":          {func(r *rollout) { r.CheckOnly = true }, 0, "done"},
 		"a learner is first":     {func(r *rollout) { r.member(3).Learner = true }, 0, toC},
 		"b has nothing to do":    {func(r *rollout) { r.reports(2, Unchanged) }, 0, toC},
 		"c has not answered":     {func(r *rollout) { delete(r.seen.Reports, 3) }, time.Minute, "wait"},
@@ -80,7 +80,7 @@ func TestWhenTheCommandGivesATurn(t *testing.T) {
 		"c is unable":            {func(r *rollout) { r.reports(3, Unable) }, 0, `exit 78: host "c" cannot restart`},
 		"c acts without a turn":  {func(r *rollout) { r.reports(3, Acting) }, 0, "wait"},
 		"c is down":              {func(r *rollout) { down(r, 3) }, time.Second, "wait"},
-		"c stays down":           {func(r *rollout) { down(r, 3) }, 2 * downTime, `exit 75: the etcd of host "c" is down`},
+		"c stays down":           {func(r *rollout) { down(r, 3) }, 2 * downTolerance, `exit 75: the etcd of host "c" is down`},
 		"c does not replicate":   {func(r *rollout) { r.member(3).Health = joiner.Health{Reached: "https://c"} }, long, `exit 75: the etcd of host "c" is not caught up`},
 		"c has never started":    {func(r *rollout) { *r.member(3) = joiner.Member{ID: 3} }, long, "exit 75: the host at [] has never started"},
 		"the alarm NOSPACE":      {func(r *rollout) { r.seen.Status.Cluster.Alarms = []string{"NOSPACE"} }, 0, "exit 78: the cluster has the alarm NOSPACE"},
@@ -96,22 +96,22 @@ func TestWhenTheCommandGivesATurn(t *testing.T) {
 			r.seen.Status.Cluster.Members = r.seen.Status.Cluster.Members[:2]
 		}, 0, `exit 75: host "c" left the cluster`},
 		"b has left in its turn": {func(r *rollout) {
-			r.turnOfB(Acting)
+			r.permitB(Acting)
 			r.after(0)
 			r.seen.Status.Cluster.Members = slices.Delete(slices.Clone(r.seen.Status.Cluster.Members), 1, 2)
 		}, 0, `exit 75: host "b" left the cluster`},
 
-		"b has not begun":    {func(r *rollout) { r.turnOfB(Ready) }, time.Minute, "wait"},
-		"b never begins":     {func(r *rollout) { r.turnOfB(Ready) }, long, `exit 75: host "b" was ready, but`},
-		"b has a new nonce":  {func(r *rollout) { r.turnOfB(Ready); r.seen.Reports[2] = Report{State: Ready, Nonce: "new"} }, 0, "turn of 2 with new"},
-		"b acts":             {func(r *rollout) { r.turnOfB(Acting); down(r, 2) }, time.Minute, "wait"},
-		"b falls silent":     {func(r *rollout) { r.turnOfB(Acting) }, long, `exit 75: host "b" began its step`},
-		"b has failed":       {func(r *rollout) { r.turnOfB(Failed) }, 0, `exit 78: host "b" has failed`},
-		"b is done":          {func(r *rollout) { r.turnOfB(Done) }, 0, toC},
-		"b is done and down": {func(r *rollout) { r.turnOfB(Done); down(r, 2) }, time.Minute, "wait"},
-		"b stays down":       {func(r *rollout) { r.turnOfB(Done); down(r, 2) }, long, `exit 75: the etcd of host "b" is down`},
-		"b agrees once more": {func(r *rollout) { r.turnOfB(Done); r.after(0); r.reports(2, Ready) }, 0, toC},
-		"all are done":       {func(r *rollout) { r.turnOfB(Done); r.reports(1, Done); r.reports(3, Done) }, 0, "done"},
+		"b has not begun":    {func(r *rollout) { r.permitB(Ready) }, time.Minute, "wait"},
+		"b never begins":     {func(r *rollout) { r.permitB(Ready) }, long, `exit 75: host "b" was ready, but`},
+		"b has a new nonce":  {func(r *rollout) { r.permitB(Ready); r.seen.Reports[2] = Report{State: Ready, Nonce: "new"} }, 0, "turn of 2 with new"},
+		"b acts":             {func(r *rollout) { r.permitB(Acting); down(r, 2) }, time.Minute, "wait"},
+		"b falls silent":     {func(r *rollout) { r.permitB(Acting) }, long, `exit 75: host "b" began its step`},
+		"b has failed":       {func(r *rollout) { r.permitB(Failed) }, 0, `exit 78: host "b" has failed`},
+		"b is done":          {func(r *rollout) { r.permitB(Done) }, 0, toC},
+		"b is done and down": {func(r *rollout) { r.permitB(Done); down(r, 2) }, time.Minute, "wait"},
+		"b stays down":       {func(r *rollout) { r.permitB(Done); down(r, 2) }, long, `exit 75: the etcd of host "b" is down`},
+		"b agrees once more": {func(r *rollout) { r.permitB(Done); r.after(0); r.reports(2, Ready) }, 0, toC},
+		"all are done":       {func(r *rollout) { r.permitB(Done); r.reports(1, Done); r.reports(3, Done) }, 0, "done"},
 		"the own host fails with the quorum": {func(r *rollout) {
 			r.after(0)
 			r.seen.Status.Quorum, r.seen.Own = false, Record{Serial: "s", State: Failed}
@@ -130,26 +130,27 @@ func TestWhenTheCommandGivesATurn(t *testing.T) {
 	}
 }
 
-func TestOnlySignedReportsOfThisOrderCount(t *testing.T) {
+func TestOnlySignedReportsOfThisTaskAreUsed(t *testing.T) {
 	ready := Report{Member: 1, Serial: "s", State: Ready, Nonce: "n"}
 	for name, c := range map[string]struct {
 		serial string
 		sealed []byte
 		want   State
 	}{
-		"signed":               {"s", ready.Seal(both), Ready},
-		"with the old secret":  {"s", ready.Seal(old), Unable},
-		"of another order":     {"t", ready.Seal(both), ""},
-		"before the first one": {"", Report{Member: 1, State: Ready}.Seal(both), ""},
+		"signed":               {"s", ready.Sign(both), Ready},
+		"with the old secret":  {"s", ready.Sign(old), Unable},
+		"of another order":     {"t", ready.Sign(both), ""},
+		"before the first one": {"", Report{Member: 1, State: Ready}.Sign(both), ""},
 	} {
-		if got := OpenReports(both, Order{Serial: c.serial}, map[string][]byte{ReportKey(1): c.sealed})[1].State; got != c.want {
+		if got := VerifyReports(both, Order{Serial: c.serial}, map[string][]byte{ReportKey(1): c.sealed})[1].State; got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}
 }
 
-// A host that has had its turn in an unfinished order is skipped, so a wrong yes leaves an etcd unchanged.
-func TestWhenAnOrderContinues(t *testing.T) {
+// A host that was already done in an unfinished operation is skipped, so resuming by mistake leaves an etcd
+// unchanged.
+func TestWhenAnOperationIsResumed(t *testing.T) {
 	now, task, cluster := time.Now(), Task{Verb: Restart}, newRollout().seen.Status.Cluster
 	for name, c := range map[string]struct {
 		change func(*Unfinished)
@@ -166,7 +167,7 @@ func TestWhenAnOrderContinues(t *testing.T) {
 	} {
 		u := Unfinished{Cluster: 7, Members: []joiner.ID{1, 2, 3}, Task: task, Since: now}
 		c.change(&u)
-		if got := OpenUnfinished(both, u.Seal(c.keys)).ContinuedBy(task, cluster, now); got != c.want {
+		if got := VerifyUnfinished(both, u.Sign(c.keys)).ContinuedBy(task, cluster, now); got != c.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}
@@ -175,17 +176,17 @@ func TestWhenAnOrderContinues(t *testing.T) {
 func TestWhatAHostReports(t *testing.T) {
 	o := Order{Cluster: 7, Serial: "s", Series: "first", Task: Task{Verb: Restart}}
 	h, failure := Host{Cluster: 7, Member: 1}, fmt.Errorf("no room")
-	recalled := func(r Record) Report { return Host{Record: r}.Recall() }
+	recalled := func(r Record) Report { return Host{Record: r}.RecordedReport() }
 	for name, c := range map[string]struct {
 		report Report
 		want   State
 	}{
-		"a check finds work":    {h.Checked(o, "n", true, nil), Ready},
-		"a check finds none":    {h.Checked(o, "n", false, nil), Unchanged},
-		"a check fails":         {h.Checked(o, "n", true, failure), Unable},
-		"a turn has succeeded":  {recalled(h.Begun(o).Ended(nil)), Done},
-		"a turn has failed":     {recalled(h.Begun(o).Ended(failure)), Failed},
-		"a turn has had no end": {recalled(h.Begun(o)), Failed},
+		"a check finds work":    {h.ReportOfCheck(o, "n", true, nil), Ready},
+		"a check finds none":    {h.ReportOfCheck(o, "n", false, nil), Unchanged},
+		"a check fails":         {h.ReportOfCheck(o, "n", true, failure), Unable},
+		"a turn has succeeded":  {recalled(h.StartRecord(o).WithResult(nil)), Done},
+		"a turn has failed":     {recalled(h.StartRecord(o).WithResult(failure)), Failed},
+		"a turn has had no end": {recalled(h.StartRecord(o)), Failed},
 	} {
 		if c.report.State != c.want {
 			t.Errorf("%s: %s, want %s", name, c.report.State, c.want)

@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// commandProcess returns a copy of a host to run the command on, its context, and a function that ends it.
-// SIGHUP cancels the context, like every signal that the command handles. After SIGKILL, none of its
+// commandProcess returns a copy of a host to run the command on, the command's context, and a function that sends it
+// a signal. SIGHUP cancels the context, like every signal that the command handles. After SIGKILL, none of its
 // requests arrives either.
 func (w *world) commandProcess(on, signal string) (*fakeHost, context.Context, func()) {
 	h := w.host(on)
@@ -24,8 +24,8 @@ func (w *world) commandProcess(on, signal string) (*fakeHost, context.Context, f
 	}
 }
 
-// No etcd stops after the command has ended, and the same command then restarts each of the others once.
-func TestCommandEndsAtEachStep(t *testing.T) {
+// No etcd stops after the command has exited. Running the command again restarts each remaining member once.
+func TestCommandExitsAtEachStep(t *testing.T) {
 	for _, signal := range []string{"SIGHUP", "SIGKILL"} {
 		for _, name := range []string{"b", "c", "a"} {
 			for _, step := range []string{stepCheck, stepTurn, stepWait, stepGate, stepDown, stepBack} {
@@ -59,7 +59,8 @@ func (w *world) endCommandAt(signal, name, step string) {
 	})
 }
 
-// A host does not go on waiting for the restart lock, where it would keep the next command waiting.
+// A host stops waiting for the restart lock when the command exits, because it would otherwise block the next
+// command.
 func TestWaitingHostGivesUp(t *testing.T) {
 	for _, signal := range []string{"SIGHUP", "SIGKILL"} {
 		inWorld(t, "abc", func(w *world) {
@@ -70,7 +71,7 @@ func TestWaitingHostGivesUp(t *testing.T) {
 			w.onStep = func(_, step string) {
 				if step == stepWait {
 					end()
-					w.change(func() { // as elections do
+					w.change(func() { // as leader elections do
 						lastWait = time.Now()
 						if lease := w.keys[rollout.CurrentKey].Lease; signal == "SIGKILL" {
 							w.leases[lease] = time.Now().Add(time.Hour)
@@ -82,7 +83,7 @@ func TestWaitingHostGivesUp(t *testing.T) {
 			ended := time.Now()
 			w.wantStopped("")
 			w.change(func() {
-				if waited := lastWait.Sub(ended); waited > rollout.LapseTime+2*rollout.BeatTime {
+				if waited := lastWait.Sub(ended); waited > rollout.OrderTTL+2*rollout.HeartbeatInterval {
 					w.Errorf("%s: the host has waited for another %s on the simulated clock", signal, waited)
 				}
 			})
@@ -90,7 +91,7 @@ func TestWaitingHostGivesUp(t *testing.T) {
 	}
 }
 
-// A command that does not answer for a moment, as after Ctrl-Z, gives the turn again. It does not do so forever.
+// A command that is briefly unresponsive, for example after Ctrl-Z, grants the permit again, but not forever.
 func TestCommandPauses(t *testing.T) {
 	for pauses, c := range map[int]struct {
 		code    int
@@ -102,7 +103,7 @@ func TestCommandPauses(t *testing.T) {
 				if step == stepGate && pauses > 0 {
 					pauses--
 					w.change(func() { process.off = true })
-					time.AfterFunc(rollout.ConfirmTime+time.Second, func() { w.change(func() { process.off = false }) })
+					time.AfterFunc(rollout.ConfirmTimeout+time.Second, func() { w.change(func() { process.off = false }) })
 				}
 			}
 			_, err := process.command(ctx, Options{}, restartTask)
@@ -112,7 +113,7 @@ func TestCommandPauses(t *testing.T) {
 	}
 }
 
-// logOfCommands returns what the commands log from now on. Read it only while none runs.
+// logOfCommands returns what the commands log from now on. Read it only while no command is running.
 func (w *world) logOfCommands() *strings.Builder {
 	var log strings.Builder
 	w.log.SetOutput(&log)

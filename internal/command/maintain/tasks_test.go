@@ -40,7 +40,7 @@ func TestWhenTheTimerReleasesTheRestartLock(t *testing.T) {
 	}
 }
 
-// silences is a cluster that counts the changes of its records of silence.
+// silences is a cluster that counts the changes to its records of unreachable members.
 type silences struct {
 	host.Members
 	unsupported bool
@@ -61,7 +61,7 @@ func (s *silences) ForgetSilence(context.Context, joiner.ID, joiner.FoundSilence
 }
 
 // Member 2 is down and has no record. Member 3 is back, and its record would let another host remove it.
-func TestWhenTheTimerChangesRecordsOfSilence(t *testing.T) {
+func TestWhenTheTimerRecordsUnreachableMembers(t *testing.T) {
 	for name, c := range map[string]struct {
 		api     silences
 		dryRun  bool
@@ -77,7 +77,7 @@ func TestWhenTheTimerChangesRecordsOfSilence(t *testing.T) {
 			s.Down(2)
 			s.Cluster.Silences = []joiner.FoundSilence{{Silence: joiner.Silence{Cluster: s.Cluster.ID, Member: 3}, Intact: true}}
 			s.Host.API, s.run.DryRun = &c.api, c.dryRun
-			s.want(c.want, recordSilence(s.Context(), s.run))
+			s.want(c.want, recordUnreachable(s.Context(), s.run))
 			if c.api.changes != c.changes {
 				s.Errorf("%d changes, want %d", c.api.changes, c.changes)
 			}
@@ -92,7 +92,7 @@ func (promoting) State(context.Context, string) (generator.State, error) {
 	return generator.State{Active: "active"}, nil
 }
 
-// Two runs on one host would share the membership-change lock.
+// Two runs on one host would share the membership lock.
 func TestTimerLeavesALearnerToPromote(t *testing.T) {
 	for name, c := range map[string]struct {
 		prepare func(*simulation)
@@ -115,7 +115,7 @@ type neverCompared struct{ host.Members }
 
 func (neverCompared) LastComparison(context.Context, joiner.ID) ([]byte, error) { return nil, nil }
 
-// A comparison pauses each member in turn. Here, one that begins fails at its lock.
+// A comparison pauses one member after the other. Here, a comparison that begins fails when it takes its lock.
 func TestWhenHashesAreCompared(t *testing.T) {
 	now := func(change func(*simulation)) func(*simulation) {
 		return func(s *simulation) { s.run.Hashes = HashesNow; change(s) }

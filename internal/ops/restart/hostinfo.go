@@ -10,17 +10,17 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// noteTimeout bounds the requests for notes, which nothing depends on.
-const noteTimeout = 3 * time.Second
+// hostInfoTimeout limits the requests for host info, which is only displayed.
+const hostInfoTimeout = 3 * time.Second
 
-// RefreshNote takes the reasons for a restart out of this host's note once etcd has started, so that
-// the other hosts need not wait for the timer. That makes up for a failure, too.
+// RefreshNote removes the reasons for a restart from this host's host info once etcd has started, so that the other
+// hosts see the change before the next run of maintain. If it fails, that run makes the change.
 func RefreshNote(ctx context.Context, h host.View, t *etcdunit.Target) {
 	s, _ := joiner.StatusOf(h.Config().Settings.Policy, h.Latest())
 	if t.Manager == nil || !s.Quorum || s.Self == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
+	ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
 	defer cancel()
 	err := hostinfo.Amend(ctx, h.Store(s.Cluster.ID), s.Self, func(n *hostinfo.Note) {
 		if current := n.Restart != nil && len(n.Restart) == 0; current {
@@ -35,16 +35,16 @@ func RefreshNote(ctx context.Context, h host.View, t *etcdunit.Target) {
 	}
 }
 
-// Waiting returns the value of joiner.Status.Restarts. own is the result of Reasons, and beats the
-// note of this host unless it is nil.
+// Waiting returns why each member needs a restart, for joiner.Status.Restarts. own is the result of Reasons. Unless
+// it is nil, it takes precedence over this host's host info.
 func Waiting(ctx context.Context, h host.View, s joiner.Status, own []string) map[joiner.ID][]string {
 	all := map[joiner.ID][]string{}
 	if s.Quorum {
-		ctx, cancel := context.WithTimeout(ctx, noteTimeout)
+		ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
 		defer cancel()
-		notes, _ := hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID)) // a user may lack the right
-		for member, note := range notes {
-			all[member] = note.Restart
+		infos, _ := hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID)) // the etcd user may lack the permission
+		for member, info := range infos {
+			all[member] = info.Restart
 		}
 	}
 	if own != nil {

@@ -1,0 +1,16 @@
+package maintain
+
+import (
+	"context"
+
+	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+)
+
+// joinRollingOperation takes part in a rolling operation if one is running, and returns when its coordinator exits.
+func joinRollingOperation(ctx context.Context, r *Run) error {
+	o, err := r.observation()
+	if err != nil || r.Open == nil {
+		return nil
+	}
+	return rolloutexec.Follower{Host: r.Host, DryRun: r.DryRun, Open: r.Open, Did: r.Did}.Run(ctx, o)
+}

@@ -1,0 +1,12 @@
+package maintain
+
+import "context"
+
+// recordSample adds a health sample to the history that doctor analyzes. As with the host info, this is not reported
+// as an action.
+func recordSample(ctx context.Context, r *Run) error {
+	if o, err := r.observation(); err == nil && !r.DryRun {
+		r.Host.RecordVitals(ctx, o)
+	}
+	return nil
+}

@@ -1,0 +1,400 @@
+package rollout
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// downTolerance is how long a member may be down before the first permit is granted. It is long enough for a leader
+// election.
+const downTolerance = 5 * time.Second
+
+// Coordinator is the state of the command that runs a rolling operation. Update adds the result of a poll to it, and
+// Next decides what to do.
+type Coordinator struct {
+	Order Order
+	// CheckOnly ends the operation as soon as every host has reported that it is ready. No host acts.
+	CheckOnly bool
+	// Timeout bounds each wait: for a quorum, for the restart lock, and for a host to answer or to stop its etcd.
+	Timeout time.Duration
+	// HasHostInfo lists the members whose host info says that they support rolling operations. It affects only the
+	// wording of messages.
+	HasHostInfo map[joiner.ID]bool
+
+	status      joiner.Status
+	members     map[joiner.ID]memberState // every member that was in the member list during this operation
+	noQuorumFor time.Duration             // how long no quorum has answered
+	lockedFor   time.Duration             // how long the restart lock has delayed the next permit
+}
+
+// memberState is a member with the last report of its host. Its durations advance only while a quorum answers.
+type memberState struct {
+	joiner.Member
+	report               Report
+	noReportFor, downFor time.Duration
+	blockedFor           time.Duration // how long its host has waited to stop etcd while it had a permit
+	permits              int           // how many permits it was granted
+}
+
+// Poll is the result of one poll of the cluster by the coordinator.
+type Poll struct {
+	Elapsed time.Duration // since the previous poll
+	// Status shows no quorum if the reports could not be read. Unless a host is acting, the caller must observe it
+	// after the last change of the reports, so that no decision pairs new reports with an old status.
+	Status  joiner.Status
+	Reports map[joiner.ID]Report // from VerifyReports
+	// Own is the record on the disk of the coordinating host. Without a quorum, it replaces that host's report.
+	Own Record
+}
+
+// Update returns the coordinator's state after a poll.
+func (c Coordinator) Update(s Poll) Coordinator {
+	if !s.Status.Quorum || s.Status.Cluster.ID != c.Order.Cluster {
+		c.noQuorumFor += s.Elapsed
+		failedHere := s.Own.Serial == c.Order.Serial && s.Own.State == Failed
+		if own, listed := c.members[c.status.Self]; listed && failedHere {
+			own.report, c.members = Host{Member: own.ID, Record: s.Own}.RecordedReport(), c.cloneMembers()
+			c.members[own.ID] = own
+		}
+		return c
+	}
+	if c.noQuorumFor > 0 {
+		s.Elapsed = 0
+	}
+	c.lockedFor += s.Elapsed
+	if c.lock() == nil {
+		c.lockedFor = 0
+	}
+	c.noQuorumFor, c.status, c.members = 0, s.Status, c.cloneMembers()
+	for _, m := range s.Status.Cluster.Members {
+		t, known := c.members[m.ID]
+		if known {
+			t.noReportFor, t.downFor = t.noReportFor+s.Elapsed, t.downFor+s.Elapsed
+		}
+		if t.report.IsBlocked() {
+			t.blockedFor += s.Elapsed
+		}
+		t.Member = m
+		if s.Status.Takes(m) {
+			t.downFor = 0
+		}
+		if r, there := s.Reports[m.ID]; there && r != t.report && !t.report.State.Finished() {
+			t.report, t.noReportFor = r, 0
+		}
+		c.members[m.ID] = t
+	}
+	return c
+}
+
+// Grant returns the coordinator's state after it has granted a permit.
+func (c Coordinator) Grant(permit Permit) Coordinator {
+	c.Order.Permit, c.members = permit, c.cloneMembers()
+	t := c.members[permit.Member]
+	t.noReportFor, t.permits = 0, t.permits+1
+	c.members[permit.Member] = t
+	return c
+}
+
+func (c Coordinator) cloneMembers() map[joiner.ID]memberState {
+	members := map[joiner.ID]memberState{}
+	maps.Copy(members, c.members)
+	return members
+}
+
+// Report returns the last report of a member's host.
+func (c Coordinator) Report(member joiner.ID) Report { return c.members[member].report }
+
+// ActiveMember returns the member whose host has the permit and has not finished its step.
+func (c Coordinator) ActiveMember() (joiner.Member, bool) {
+	t, given := c.members[c.Order.Permit.Member]
+	unfinished := t.report.State == Ready || t.report.State == Acting
+	return t.Member, given && unfinished
+}
+
+// Step is what the coordinator does next. The zero value means that it waits.
+type Step struct {
+	Permit Permit // the permit to grant, if it names a member
+	Done   bool   // all hosts have finished or, with CheckOnly, are ready
+	Stop   *Stop  // set if the operation ends early
+	// WaitingFor says what the coordinator waits for, if that is worth logging.
+	WaitingFor string
+	// Locked is set while a host has the restart lock and no host is acting, even if the coordinator also waits for
+	// something else.
+	Locked *Stop
+}
+
+// Stop is the reason why an operation ends early, or cannot begin.
+type Stop struct {
+	Exit       int
+	Text, Hint string
+}
+
+const thenRetry = "then run this command again"
+
+func notNow(text, hint string) *Stop  { return &Stop{joiner.ExitNotNow, text, hint} }
+func refused(text, hint string) *Stop { return &Stop{joiner.ExitNeedsHuman, text, hint} }
+
+// Next decides what the coordinator does next. It grants a permit only while every member is healthy, every host has
+// reported that it is ready or finished, no other host is acting, and no host has the restart lock.
+func (c Coordinator) Next() Step {
+	if failed := c.inState(Failed); len(failed) > 0 {
+		return Step{Stop: refused(c.describeEach(failed, func(t memberState) string { return "has failed: " + t.report.Why }), "fix that host and start its etcd, "+thenRetry)}
+	}
+	if c.noQuorumFor > 0 || !c.status.Quorum {
+		return c.withoutQuorum()
+	}
+	if m, open := c.ActiveMember(); open && !c.missedPermit() && hasMember(c.status.Cluster, m.ID) {
+		return c.duringStep(c.members[m.ID])
+	}
+	if stop := cmp.Or(c.memberGone(), CheckCluster(c.status, c.Order.Task.Outage)); stop != nil {
+		return Step{Stop: stop}
+	}
+	step := c.betweenPermits()
+	step.Locked = c.lock()
+	return step
+}
+
+// maxPermits limits how often the same host is granted a permit, if it keeps missing or abandoning them.
+const maxPermits = 5
+
+func (c Coordinator) betweenPermits() Step {
+	if step, waits := c.awaitMembers(); waits {
+		return step
+	}
+	if step, waits := c.awaitReports(); waits {
+		return step
+	}
+	ready := c.inState(Ready)
+	lock := c.lock()
+	switch {
+	case c.CheckOnly || len(ready) == 0:
+		return Step{Done: true}
+	case lock != nil && c.lockedFor > c.Timeout:
+		return Step{Stop: notNow(fmt.Sprintf("gave up after %s: %s", c.Timeout, lock.Text), lock.Hint+"; "+thenRetry)}
+	case lock != nil:
+		return Step{}
+	case ready[0].permits >= maxPermits:
+		return Step{Stop: notNow(fmt.Sprintf("%s was asked to proceed %d times and never did, because it and this command did not hear from each other in time", Name(ready[0].Member), maxPermits),
+			"elastic-etcd doctor shows whether a disk or the network is slow; correct that, "+thenRetry)}
+	}
+	return Step{Permit: Permit{ready[0].ID, ready[0].report.Nonce}}
+}
+
+func (c Coordinator) lock() *Stop { return CheckLock(c.status, c.Order.Task) }
+
+func (c Coordinator) reportTimeout() time.Duration { return min(ReportTimeout, c.Timeout) }
+
+func (c Coordinator) withoutQuorum() Step {
+	if c.noQuorumFor <= downTolerance {
+		return Step{}
+	}
+	if c.noQuorumFor <= c.Timeout {
+		return Step{WaitingFor: "a quorum"}
+	}
+	text := fmt.Sprintf("cluster %s has had no quorum for %s", c.Order.Cluster, c.Timeout)
+	if m, open := c.ActiveMember(); open {
+		return Step{Stop: notNow(text+", which began when "+Name(m)+" was asked to proceed", "journalctl -u elastic-etcd-maintain on that host shows why; start its etcd, "+thenRetry)}
+	}
+	return Step{Stop: notNow(text, "start the members that elastic-etcd status shows as down, "+thenRetry)}
+}
+
+// missedPermit reports whether the host has chosen a new nonce, so that it cannot use its permit. All checks must be
+// repeated before the next permit, because the cluster may have been recovered in the meantime.
+func (c Coordinator) missedPermit() bool {
+	r := c.Report(c.Order.Permit.Member)
+	return r.State == Ready && r.Nonce != c.Order.Permit.Nonce
+}
+
+func (c Coordinator) duringStep(t memberState) Step {
+	timeout := max(c.reportTimeout(), OrderTTL) // the host checks its next start before it reports
+	switch {
+	case t.report.IsBlocked() && t.blockedFor > c.Timeout:
+		return Step{Stop: notNow(fmt.Sprintf("%s could not stop its etcd within %s: %s", Name(t.Member), c.Timeout, t.report.Why),
+			"remove that cause or pass a longer --timeout, "+thenRetry)}
+	case t.noReportFor <= timeout && t.report.IsBlocked():
+		return Step{WaitingFor: fmt.Sprintf("%s, which cannot stop its etcd yet: %s", Name(t.Member), t.report.Why)}
+	case t.noReportFor <= timeout:
+		return Step{}
+	case t.report.State == Ready:
+		return Step{Stop: notNow(fmt.Sprintf("%s was ready, but did not begin within %s of being asked to proceed", Name(t.Member), timeout),
+			"check that the host is up, and that elastic-etcd-maintain.timer runs there; "+thenRetry)}
+	}
+	return Step{Stop: notNow(fmt.Sprintf("%s began its step, and then sent no report for %s: it may have lost power or its network connection", Name(t.Member), timeout),
+		"bring that host and its etcd up, "+thenRetry)}
+}
+
+// memberGone stops the operation if a member was removed while it ran. That also covers a recovery, which always
+// removes members.
+func (c Coordinator) memberGone() *Stop {
+	for _, id := range slices.Sorted(maps.Keys(c.members)) {
+		if !hasMember(c.status.Cluster, id) {
+			return notNow(Name(c.members[id].Member)+" left the cluster during this rolling operation", "wait until the cluster has the members that it should have, "+thenRetry)
+		}
+	}
+	return nil
+}
+
+// CheckCluster returns the reason why a cluster with a quorum cannot run a rolling operation, or nil. outage is the
+// operator's consent to a loss of the quorum.
+func CheckCluster(s joiner.Status, outage bool) *Stop {
+	switch alarms := s.Alarms(); {
+	case slices.Contains(alarms, "NOSPACE"):
+		return refused("the cluster has the alarm NOSPACE, so it cannot store the state of a rolling operation",
+			"run elastic-etcd maintain --nospace; or raise the quota, and run elastic-etcd restart on one host after the other")
+	case len(alarms) > 0:
+		return refused(fmt.Sprintf("the cluster has the alarm %s, so it cannot store the state of a rolling operation", alarms[0]), "elastic-etcd status shows what to do")
+	case s.Voters < 3 && !outage:
+		return refused(fmt.Sprintf("a cluster of %d has no quorum while a voter restarts", s.Voters), "to accept that outage, pass --yes")
+	}
+	return nil
+}
+
+// CheckMembers returns nil if all members are healthy. Otherwise it names those that keep the operation from
+// continuing.
+func CheckMembers(s joiner.Status) *Stop {
+	var all []string
+	for _, m := range Sequence(s) {
+		switch {
+		case !m.Started():
+			all = append(all, Name(m)+" has never started its etcd")
+		case !s.Takes(m) && m.Health.Reached != "":
+			all = append(all, "the etcd of "+Name(m)+" is not caught up with the leader")
+		case !s.Takes(m):
+			all = append(all, "the etcd of "+Name(m)+" is down")
+		}
+	}
+	if all == nil {
+		return nil
+	}
+	return notNow(strings.Join(all, "; "), "start it, or remove the member with elastic-etcd evict; "+thenRetry)
+}
+
+func (c Coordinator) awaitMembers() (step Step, waits bool) {
+	stop := CheckMembers(c.status)
+	if stop == nil {
+		return Step{}, false
+	}
+	limit := max(c.reportTimeout(), downTolerance)
+	if c.Order.Permit.Member == 0 {
+		limit = downTolerance
+	}
+	if slices.ContainsFunc(c.listed(), func(t memberState) bool { return t.downFor > limit }) {
+		return Step{Stop: stop}, true
+	}
+	return Step{}, true
+}
+
+// awaitReports waits for the reports of all hosts, even if one has already reported that it is unable, so that a
+// single run names every host that needs fixing.
+func (c Coordinator) awaitReports() (step Step, waits bool) {
+	unable := c.inState(Unable)
+	missing := slices.DeleteFunc(c.listed(), func(t memberState) bool {
+		return t.report.State == Ready || t.report.State == Unable || t.report.State.Finished()
+	})
+	if slices.ContainsFunc(missing, func(t memberState) bool { return t.noReportFor <= c.reportTimeout() }) {
+		return Step{WaitingFor: c.waitsFor(missing)}, true
+	}
+	if len(missing)+len(unable) == 0 {
+		return Step{}, false
+	}
+	return Step{Stop: c.notReady(unable, missing)}, true
+}
+
+// notReady names the hosts that cannot do the task, and those that have not answered. If the timeout is too short for
+// each host's timer to fire, it blames the timeout and not the hosts.
+func (c Coordinator) notReady(unable, missing []memberState) *Stop {
+	tooEarly := c.Timeout < ReportTimeout
+	text := c.describeEach(slices.Concat(unable, missing), func(t memberState) string {
+		switch {
+		case t.report.State == Unable:
+			return fmt.Sprintf("cannot %s: %s", c.Order.Task, t.report.Why)
+		case tooEarly:
+			return "has not answered yet"
+		case c.HasHostInfo[t.ID]:
+			return fmt.Sprintf("has not answered within %s: either its maintenance timer is stopped, maintain fails or is still busy there, or its elastic-etcd was downgraded to a version without rolling operations", c.reportTimeout())
+		}
+		return fmt.Sprintf("has not answered within %s: %s", c.reportTimeout(), NoHostInfo)
+	})
+	switch {
+	case len(unable) > 0:
+		return refused(text, "fix that, "+thenRetry)
+	case tooEarly:
+		return notNow(fmt.Sprintf("--timeout=%s is too short, because each host looks for a rolling operation only once a minute: %s", c.Timeout, text),
+			fmt.Sprintf("run this command again with --timeout=%s or more", ReportTimeout))
+	}
+	return notNow(text, "on that host, install this version of elastic-etcd, and run systemctl enable --now elastic-etcd-maintain.timer; "+
+		"if the timer runs already, journalctl -u elastic-etcd-maintain.service shows why it does not answer; "+thenRetry)
+}
+
+// NoHostInfo explains why a host may not have published any host info in the cluster.
+const NoHostInfo = "its elastic-etcd is too old for rolling operations, or its maintenance timer has never run"
+
+func (c Coordinator) waitsFor(missing []memberState) string {
+	var names []string
+	for _, t := range missing {
+		if c.HasHostInfo[t.ID] {
+			names = append(names, Name(t.Member))
+		} else {
+			names = append(names, Name(t.Member)+" ("+NoHostInfo+")")
+		}
+	}
+	return "the next run of maintain on " + strings.Join(names, ", ")
+}
+
+// listed returns the current members in the sequence in which they act.
+func (c Coordinator) listed() (all []memberState) {
+	for _, m := range Sequence(c.status) {
+		all = append(all, c.members[m.ID])
+	}
+	return all
+}
+
+func (c Coordinator) inState(s State) []memberState {
+	return slices.DeleteFunc(c.listed(), func(t memberState) bool { return t.report.State != s })
+}
+
+func (c Coordinator) describeEach(all []memberState, says func(memberState) string) string {
+	var parts []string
+	for _, t := range all {
+		parts = append(parts, Name(t.Member)+" "+says(t))
+	}
+	return strings.Join(parts, "; ")
+}
+
+// Sequence returns the members in the sequence in which they act. Learners come first, because a failure does the
+// least harm there. The leader comes last, so that leadership is transferred only once.
+func Sequence(s joiner.Status) []joiner.Member {
+	rank := func(m joiner.Member) int {
+		switch {
+		case m.Learner:
+			return 0
+		case m.ID == s.Cluster.Leader:
+			return 2
+		}
+		return 1
+	}
+	members := ByName(s.Cluster.Members)
+	slices.SortStableFunc(members, func(a, b joiner.Member) int { return cmp.Compare(rank(a), rank(b)) })
+	return members
+}
+
+// ByName returns a copy of members, sorted by name and then by ID.
+func ByName(members []joiner.Member) []joiner.Member {
+	return slices.SortedFunc(slices.Values(members), func(a, b joiner.Member) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
+	})
+}
+
+// Name returns the words by which a message refers to the host of a member.
+func Name(m joiner.Member) string {
+	if m.Name == "" {
+		return fmt.Sprintf("the host at %q", m.PeerURLs)
+	}
+	return fmt.Sprintf("host %q", m.Name)
+}
