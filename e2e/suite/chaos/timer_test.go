@@ -33,7 +33,7 @@ func (t *upkeepTimer) step(nodes []*node) {
 // ended wants that no fault fails the unit, except a disk that vanished during the run. A member
 // that has moved to eth1 gets the restart that maintain does by itself under systemd.
 func (t *upkeepTimer) ended(r cluster.Result) {
-	if strings.Contains(r.Stdout+r.Stderr, "restart etcd, and it goes back") {
+	if strings.Contains(r.Stdout+r.Stderr, "restart etcd to move it back") {
 		t.on.reboot()
 		return
 	}

@@ -87,7 +87,7 @@ func TestDefragSlow(t *testing.T) {
 				t.Errorf("another host may stop: %s", r)
 			}
 			cutConnections(s, run)
-			s.Lab.WaitFor("the call to fail", scenario.Logged(run, "the hold stays"))
+			s.Lab.WaitFor("the call to fail", scenario.Logged(run, "the defragmentation lock is kept"))
 			expireIntent(s, others[0])
 			s.Lab.WaitFor("the hold to be taken again", func(ctx context.Context) error { return hasKey(ctx, others[0], joiner.IntentKey) })
 			slow.Freeze() // it does not even follow the log

@@ -514,7 +514,7 @@ func moveFromOwnCA(t *testing.T, version string, inFile bool) {
 	r.wantNext("from-own-ca sign 3")
 	r.app.Store(oldApp()) // it reads the CA file again
 	has()
-	r.restart("may still have certificates of that CA", hosts[0])
+	r.restart("may still have certificates from that CA", hosts[0])
 	has("trusted-ca-file")
 	r.restart("", hosts[1:]...)
 

@@ -67,7 +67,7 @@ func rotateSecret(f *systemd.Fleet, hosts []*machine.Machine, file, next string)
 			h.Shell("echo " + next + " >>" + file)
 		}
 	}
-	typed(rotate+" --dry-run", "0", "would take step 1 of 3", "would stop", renew)
+	typed(rotate+" --dry-run", "0", "would run step 1 of 3", "would stop", renew)
 	typed(rotate, "78", odd.Addr, "not signed with the secret")
 	odd.Shell("echo " + next + " >>" + file)
 	both := odd.Run("cat", file)

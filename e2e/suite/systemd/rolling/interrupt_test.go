@@ -53,7 +53,7 @@ func (r rollingRestart) endAfterTurnIsGiven(signal string) {
 	release := r.startBehindLock()
 	r.signalMaintain("SIGSTOP")
 	release()
-	r.awaitOutput("has its turn")
+	r.awaitOutput("asking host")
 	r.end(signal)
 	r.signalMaintain("SIGCONT")
 }

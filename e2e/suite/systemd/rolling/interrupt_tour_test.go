@@ -39,7 +39,7 @@ func (r rollingRestart) endBeforeAllAnswer(signal string) {
 	late := r.hosts[2]
 	late.Shell("systemctl stop elastic-etcd-maintain.timer elastic-etcd-maintain.service; systemctl reset-failed")
 	r.start()
-	r.awaitOutput("could restart")
+	r.awaitOutput("is ready to restart")
 	r.end(signal)
 	late.Shell("systemctl start elastic-etcd-maintain.timer")
 }

@@ -79,13 +79,13 @@ func TestSystemdOrderFaults(t *testing.T) {
 		return err
 	})
 	f.Shell(b, "elastic-etcd status -o json", "0", `"command": "restart --all"`, `"state": "ready"`)
-	f.Shell(b, restartAll, "75", "another order is under way", named(a))
-	f.Shell(a, "systemctl stop typed; cat typed", "0", "interrupted: no host is under way")
+	f.Shell(b, restartAll, "75", "another rolling operation is in progress", named(a))
+	f.Shell(a, "systemctl stop typed; cat typed", "0", "interrupted: no host is in the middle of its step")
 	f.Shell(b, restartAll+" --timeout=3s", "75", "--timeout=3s is too short", named(c)+" has not answered yet")
 
 	forged := `{"payload":"{\"serial\":\"1\",\"task\":{\"verb\":\"restart\"}}","signatures":{"0123abcd":"00"}}`
 	f.Shell(c, `eval "$(elastic-etcd client env)"; etcdctl put _elastic-etcd/order/current '`+forged+`'`, "0")
-	f.Shell(c, "elastic-etcd maintain", "78", "does not count", "but only with 0123abcd", "this host does nothing")
+	f.Shell(c, "elastic-etcd maintain", "78", "is ignored", "but only with 0123abcd", "this host does nothing")
 	if now := etcdRuns(hosts); !slices.Equal(now, before) {
 		t.Fatalf("an etcd has restarted: %q, and before %q", now, before)
 	}
@@ -114,7 +114,7 @@ func TestSystemdOrderFaults(t *testing.T) {
 	broken.Shell("sed -i /CLIENT_HTTP_URLS/d " + systemd.ConfigFile + "; systemctl daemon-reload; systemctl reset-failed etcd; systemctl restart etcd")
 	waitAllHealthy(broken)
 	mended := systemd.EtcdProperty(broken, "InvocationID")
-	f.Shell(broken, restartAll, "0", "continues the unfinished order", named(broken)+" is done")
+	f.Shell(broken, restartAll, "0", "resuming the unfinished rolling operation", named(broken)+" is done")
 	for i, m := range others {
 		hadTurn := slices.Contains(failed.Orders[0].Hosts, struct{ Name, State string }{m.Addr, "done"})
 		if restarted := systemd.EtcdProperty(m, "InvocationID") != halfway[i]; restarted == hadTurn {

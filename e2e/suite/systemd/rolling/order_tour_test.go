@@ -35,5 +35,5 @@ func TestOperationsOutage(t *testing.T) {
 	})
 	m.Reboot()
 	systemd.WaitActive(m)
-	f.Shell(hosts[1], restartAll+" --yes", "0", "continues the unfinished order", fmt.Sprintf("host %q is done", m.Addr))
+	f.Shell(hosts[1], restartAll+" --yes", "0", "resuming the unfinished rolling operation", fmt.Sprintf("host %q is done", m.Addr))
 }
