@@ -44,7 +44,7 @@ func (r rollingRestart) startBehindLock() (release func()) {
 	r.Shell(r.hosts[0], restartAll+" --dry-run", "75", `host "`+holder.Addr+`" has the restart lock`, "elastic-etcd hold --release")
 	r.start()
 	r.awaitOutput("elastic-etcd hold --release")
-	r.await(r.hosts[0], `test "$(grep -c 'could restart' /root/rolling)" = 3`)
+	r.await(r.hosts[0], `test "$(grep -c 'is ready to restart' /root/rolling)" = 3`)
 	return func() { r.Shell(holder, "elastic-etcd hold --release", "0") }
 }
 
