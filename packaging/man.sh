@@ -11,7 +11,8 @@ trap 'rm -rf "$tools"' EXIT
 GOBIN=$tools go install github.com/cpuguy83/go-md2man/v2@v2.0.7
 
 body() { # the page without its title and without links to other pages
-    sed -E -e '1d; /^<!--/d; /^Next: /d; s/\[([^]]*)\]\([^):]*\)/\1/g' \
+    # The text of a link may span lines, so the first sed reads the whole page at once.
+    sed -E -e ':all' -e '$!{N; b all' -e '}' -e 's/\[([^][]*)\]\([^):]*\)/\1/g' | sed -E -e '1d; /^<!--/d; /^Next: /d' \
         -e 's/reference\.md/**elastic-etcd**(8)/; s/strategies\.md/**elastic-etcd**(7)/; s/configuration\.md/**elastic-etcd.conf**(5)/' | awk '
         /^- / && last ~ /^[^- ]/ { print "" }
         { last = $0 }
