@@ -99,7 +99,7 @@ func TestHostWithACopyRunsNoTask(t *testing.T) {
 		_, err := s.run.All(s.Context())
 		s.want(effect{"", 0, 78, "is a copy"}, err)
 		if strings.Contains(fmt.Sprint(err), "\n") {
-			s.Errorf("a later chore has run: %v", err)
+			s.Errorf("a later task has run: %v", err)
 		}
 	})
 }

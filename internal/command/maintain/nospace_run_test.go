@@ -81,14 +81,14 @@ func TestFreeSpace(t *testing.T) {
 		"a disk is full":           {change: func(c *fullCluster) { c.defragErr = syscall.ENOSPC }, calls: firstTurn, err: "free some space"},
 		"a full disk crashes etcd": {change: func(c *fullCluster) { c.runs("3.5.16") }, calls: compacted, err: "still to defragment"},
 		"another cluster answers":  {change: func(c *fullCluster) { c.afterDefrag = func() { c.ID++ } }, calls: firstTurn, err: "answers in place of"},
-		"a member of an etcd with the defect falls behind after the first turn": {
+		"a member of an etcd with the defect falls behind after the first member": {
 			change: func(c *fullCluster) {
 				c.runs("3.5.16")
 				c.afterDefrag = func() { c.Members[2].Health.Following = false }
 			},
 			assumeRoom: true, calls: firstTurn, err: "not all members are caught up",
 		},
-		"without the alarm, a host takes a hold after the first turn": {
+		"without the alarm, a host takes the restart lock after the first member": {
 			change: func(c *fullCluster) {
 				c.Members[0].Alarms = nil
 				c.afterDefrag = func() { c.Hold = &joiner.Intent{Member: 3} }
@@ -115,6 +115,6 @@ func TestFreeSpaceInDryRun(t *testing.T) {
 	wantError(t, r.freeSpace(t.Context(), false), "")
 	c.wantCalls(t, "")
 	if len(r.report.Done) != 6 {
-		t.Errorf("got %q, want a compaction, three turns, a change of the leader, and the alarm", r.report.Done)
+		t.Errorf("got %q, want a compaction, three defragmentations, a change of the leader, and the alarm", r.report.Done)
 	}
 }

@@ -151,7 +151,7 @@ func TestResumesAfterAnyInterruption(t *testing.T) {
 			c := newTestCluster(t)
 			c.turns, c.typedOn = turns, typedOn
 			if _, err := c.run(Walk{}); err == nil {
-				t.Fatalf("%d turns were enough", turns)
+				t.Fatalf("%d permits were enough", turns)
 			}
 			r, err := c.run(Walk{})
 			c.wantFinished(t, r, err)

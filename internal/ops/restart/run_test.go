@@ -147,10 +147,10 @@ func TestSuccessNeedsTheMemberBack(t *testing.T) {
 			w.Started()
 			w.Member(1).Health.Following = false
 		}, outcome{underWay, 75, "has not caught up"}},
-		"it does not answer":     {func(w *hosttest.World) { w.Started(); w.Member(1).Health.QuorumConfirmed = false }, outcome{underWay, 75, "does not answer"}},
-		"the cluster is unknown": {func(w *hosttest.World) { w.Started(); w.Fail(hosttest.Observe, errInjected) }, outcome{underWay, 75, "injected"}},
-		"systemd is silent":      {func(w *hosttest.World) { w.Started(); w.Fail(hosttest.ReadState, errInjected) }, outcome{underWay, 75, "is not back"}},
-		"etcd crashes":           {(*hosttest.World).Crashed, outcome{underWay + " unlock", 78, "did not start"}},
+		"it does not answer":      {func(w *hosttest.World) { w.Started(); w.Member(1).Health.QuorumConfirmed = false }, outcome{underWay, 75, "does not answer"}},
+		"the cluster is unknown":  {func(w *hosttest.World) { w.Started(); w.Fail(hosttest.Observe, errInjected) }, outcome{underWay, 75, "injected"}},
+		"systemd does not answer": {func(w *hosttest.World) { w.Started(); w.Fail(hosttest.ReadState, errInjected) }, outcome{underWay, 75, "is not back"}},
+		"etcd crashes":            {(*hosttest.World).Crashed, outcome{underWay + " unlock", 78, "did not start"}},
 	} {
 		simulated(t, name, 3, func(t *testing.T, w *hosttest.World) {
 			w.Boot = func() { c.boot(w) }

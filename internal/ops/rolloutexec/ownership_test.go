@@ -76,9 +76,9 @@ func TestNoFailureOfTheCommandIsDropped(t *testing.T) {
 		change        func(*Session)
 		says, stopped string
 	}{
-		"the unfinished order cannot be read":    {failing("get"), "injected", ""},
-		"the unfinished order cannot be written": {failing("put"), "injected", ""},
-		"the unfinished order cannot be deleted": {failing("delete"), "could not be recorded", "bca"},
+		"the unfinished operation cannot be read":    {failing("get"), "injected", ""},
+		"the unfinished operation cannot be written": {failing("put"), "injected", ""},
+		"the unfinished operation cannot be deleted": {failing("delete"), "could not be recorded", "bca"},
 		"the cluster cannot be observed": {func(s *Session) {
 			s.timeout = period
 			s.observe = func(context.Context) (joiner.Status, error) { return s.status, errInjected }

@@ -23,7 +23,7 @@ func TestHostChecksAgainBeforeItActs(t *testing.T) {
 	}{
 		"its next start would fail": {func(h *fakeHost) { h.unable = errors.New("no program") }, `host "c" cannot restart: no program`},
 		"it has got another secret": {func(h *fakeHost) { h.keys = twoKeys }, "not signed with the secret bbbbbbbb"},
-		"it cannot record its turn": {func(h *fakeHost) {
+		"it cannot record its step": {func(h *fakeHost) {
 			if err := os.MkdirAll(filepath.Join(string(h.disk), "last.json", "in the way"), 0o755); err != nil {
 				h.w.Error(err)
 			}

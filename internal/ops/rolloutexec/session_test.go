@@ -152,7 +152,7 @@ func TestSecondOperation(t *testing.T) {
 		began := time.Now()
 		w.wantError(first.Carry(w.ctx, restartTask), 0)
 		if took := time.Since(began); took > 3*(restartTime+time.Second) {
-			w.Errorf("the hosts have not stayed: a later order took %s on the simulated clock", took)
+			w.Errorf("the hosts have not stayed: a later operation took %s on the simulated clock", took)
 		}
 		first.End(w.ctx, nil)
 		w.wantStopped("bca")

@@ -61,7 +61,7 @@ type world struct {
 // The steps of a host.
 const (
 	stepCheck = "checks its next start"
-	stepTurn  = "begins its turn"
+	stepTurn  = "begins its step"
 	stepWait  = "waits for the restart lock"
 	stepGate  = "is ready to stop etcd"
 	stepDown  = "has stopped etcd"

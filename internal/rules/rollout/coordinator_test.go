@@ -58,44 +58,44 @@ func (r *rollout) decision() string {
 	case step.Done:
 		return "done"
 	case step.Permit.Member != 0:
-		return fmt.Sprintf("turn of %s with %s", step.Permit.Member, step.Permit.Nonce)
+		return fmt.Sprintf("permit for %s with %s", step.Permit.Member, step.Permit.Nonce)
 	}
 	return "wait"
 }
 
 func TestWhenAPermitIsGranted(t *testing.T) {
-	const long, toB, toC = 10 * time.Minute, "turn of 2 with nonce 2", "turn of 3 with nonce 3"
+	const long, toB, toC = 10 * time.Minute, "permit for 2 with nonce 2", "permit for 3 with nonce 3"
 	down := func(r *rollout, id joiner.ID) { r.member(id).Health = joiner.Health{} }
 	for name, c := range map[string]struct {
 		change func(*rollout)
 		passes time.Duration
 		want   string
 	}{
-		"all have agreed":        {func(*rollout) {}, 0, toB},
-		"only to agree":          {func(r *rollout) { r.CheckOnly = true }, 0, "done"},
-		"a learner is first":     {func(r *rollout) { r.member(3).Learner = true }, 0, toC},
-		"b has nothing to do":    {func(r *rollout) { r.reports(2, Unchanged) }, 0, toC},
-		"c has not answered":     {func(r *rollout) { delete(r.seen.Reports, 3) }, time.Minute, "wait"},
-		"c never answers":        {func(r *rollout) { delete(r.seen.Reports, 3) }, long, `exit 75: host "c" has not answered`},
-		"c is unable":            {func(r *rollout) { r.reports(3, Unable) }, 0, `exit 78: host "c" cannot restart`},
-		"c acts without a turn":  {func(r *rollout) { r.reports(3, Acting) }, 0, "wait"},
-		"c is down":              {func(r *rollout) { down(r, 3) }, time.Second, "wait"},
-		"c stays down":           {func(r *rollout) { down(r, 3) }, 2 * downTolerance, `exit 75: the etcd of host "c" is down`},
-		"c does not replicate":   {func(r *rollout) { r.member(3).Health = joiner.Health{Reached: "https://c"} }, long, `exit 75: the etcd of host "c" is not caught up`},
-		"c has never started":    {func(r *rollout) { *r.member(3) = joiner.Member{ID: 3} }, long, "exit 75: the host at [] has never started"},
-		"the alarm NOSPACE":      {func(r *rollout) { r.seen.Status.Cluster.Alarms = []string{"NOSPACE"} }, 0, "exit 78: the cluster has the alarm NOSPACE"},
-		"the alarm CORRUPT":      {func(r *rollout) { r.seen.Status.Cluster.Alarms = []string{"CORRUPT"} }, 0, "exit 78: the cluster has the alarm CORRUPT"},
-		"two voters":             {func(r *rollout) { r.seen.Status.Voters = 2 }, 0, "exit 78: a cluster of 2"},
-		"two, with consent":      {func(r *rollout) { r.seen.Status.Voters, r.Order.Task.Outage = 2, true }, 0, toB},
-		"no quorum":              {func(r *rollout) { r.after(0); r.seen.Status.Quorum = false }, time.Minute, "wait"},
-		"no quorum from the top": {func(r *rollout) { r.seen.Status.Quorum = false }, 0, "wait"},
-		"no quorum for long":     {func(r *rollout) { r.seen.Status.Quorum = false }, long, "exit 75: cluster 7 has had no quorum"},
-		"another cluster":        {func(r *rollout) { r.after(0); r.seen.Status.Cluster.ID = 8 }, time.Minute, "wait"},
+		"all are ready":           {func(*rollout) {}, 0, toB},
+		"only to agree":           {func(r *rollout) { r.CheckOnly = true }, 0, "done"},
+		"a learner is first":      {func(r *rollout) { r.member(3).Learner = true }, 0, toC},
+		"b has nothing to do":     {func(r *rollout) { r.reports(2, Unchanged) }, 0, toC},
+		"c has not answered":      {func(r *rollout) { delete(r.seen.Reports, 3) }, time.Minute, "wait"},
+		"c never answers":         {func(r *rollout) { delete(r.seen.Reports, 3) }, long, `exit 75: host "c" has not answered`},
+		"c is unable":             {func(r *rollout) { r.reports(3, Unable) }, 0, `exit 78: host "c" cannot restart`},
+		"c acts without a permit": {func(r *rollout) { r.reports(3, Acting) }, 0, "wait"},
+		"c is down":               {func(r *rollout) { down(r, 3) }, time.Second, "wait"},
+		"c stays down":            {func(r *rollout) { down(r, 3) }, 2 * downTolerance, `exit 75: the etcd of host "c" is down`},
+		"c does not replicate":    {func(r *rollout) { r.member(3).Health = joiner.Health{Reached: "https://c"} }, long, `exit 75: the etcd of host "c" is not caught up`},
+		"c has never started":     {func(r *rollout) { *r.member(3) = joiner.Member{ID: 3} }, long, "exit 75: the host at [] has never started"},
+		"the alarm NOSPACE":       {func(r *rollout) { r.seen.Status.Cluster.Alarms = []string{"NOSPACE"} }, 0, "exit 78: the cluster has the alarm NOSPACE"},
+		"the alarm CORRUPT":       {func(r *rollout) { r.seen.Status.Cluster.Alarms = []string{"CORRUPT"} }, 0, "exit 78: the cluster has the alarm CORRUPT"},
+		"two voters":              {func(r *rollout) { r.seen.Status.Voters = 2 }, 0, "exit 78: a cluster of 2"},
+		"two, with consent":       {func(r *rollout) { r.seen.Status.Voters, r.Order.Task.Outage = 2, true }, 0, toB},
+		"no quorum":               {func(r *rollout) { r.after(0); r.seen.Status.Quorum = false }, time.Minute, "wait"},
+		"no quorum from the top":  {func(r *rollout) { r.seen.Status.Quorum = false }, 0, "wait"},
+		"no quorum for long":      {func(r *rollout) { r.seen.Status.Quorum = false }, long, "exit 75: cluster 7 has had no quorum"},
+		"another cluster":         {func(r *rollout) { r.after(0); r.seen.Status.Cluster.ID = 8 }, time.Minute, "wait"},
 		"c was removed": {func(r *rollout) {
 			r.after(0)
 			r.seen.Status.Cluster.Members = r.seen.Status.Cluster.Members[:2]
 		}, 0, `exit 75: host "c" left the cluster`},
-		"b has left in its turn": {func(r *rollout) {
+		"b has left during its step": {func(r *rollout) {
 			r.permitB(Acting)
 			r.after(0)
 			r.seen.Status.Cluster.Members = slices.Delete(slices.Clone(r.seen.Status.Cluster.Members), 1, 2)
@@ -103,9 +103,9 @@ func TestWhenAPermitIsGranted(t *testing.T) {
 
 		"b has not begun":    {func(r *rollout) { r.permitB(Ready) }, time.Minute, "wait"},
 		"b never begins":     {func(r *rollout) { r.permitB(Ready) }, long, `exit 75: host "b" was ready, but`},
-		"b has a new nonce":  {func(r *rollout) { r.permitB(Ready); r.seen.Reports[2] = Report{State: Ready, Nonce: "new"} }, 0, "turn of 2 with new"},
+		"b has a new nonce":  {func(r *rollout) { r.permitB(Ready); r.seen.Reports[2] = Report{State: Ready, Nonce: "new"} }, 0, "permit for 2 with new"},
 		"b acts":             {func(r *rollout) { r.permitB(Acting); down(r, 2) }, time.Minute, "wait"},
-		"b falls silent":     {func(r *rollout) { r.permitB(Acting) }, long, `exit 75: host "b" began its step`},
+		"b stops reporting":  {func(r *rollout) { r.permitB(Acting) }, long, `exit 75: host "b" began its step`},
 		"b has failed":       {func(r *rollout) { r.permitB(Failed) }, 0, `exit 78: host "b" has failed`},
 		"b is done":          {func(r *rollout) { r.permitB(Done) }, 0, toC},
 		"b is done and down": {func(r *rollout) { r.permitB(Done); down(r, 2) }, time.Minute, "wait"},
@@ -181,12 +181,12 @@ func TestWhatAHostReports(t *testing.T) {
 		report Report
 		want   State
 	}{
-		"a check finds work":    {h.ReportOfCheck(o, "n", true, nil), Ready},
-		"a check finds none":    {h.ReportOfCheck(o, "n", false, nil), Unchanged},
-		"a check fails":         {h.ReportOfCheck(o, "n", true, failure), Unable},
-		"a turn has succeeded":  {recalled(h.StartRecord(o).WithResult(nil)), Done},
-		"a turn has failed":     {recalled(h.StartRecord(o).WithResult(failure)), Failed},
-		"a turn has had no end": {recalled(h.StartRecord(o)), Failed},
+		"a check finds work":     {h.ReportOfCheck(o, "n", true, nil), Ready},
+		"a check finds none":     {h.ReportOfCheck(o, "n", false, nil), Unchanged},
+		"a check fails":          {h.ReportOfCheck(o, "n", true, failure), Unable},
+		"a step has succeeded":   {recalled(h.StartRecord(o).WithResult(nil)), Done},
+		"a step has failed":      {recalled(h.StartRecord(o).WithResult(failure)), Failed},
+		"a step was interrupted": {recalled(h.StartRecord(o)), Failed},
 	} {
 		if c.report.State != c.want {
 			t.Errorf("%s: %s, want %s", name, c.report.State, c.want)

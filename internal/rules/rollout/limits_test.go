@@ -29,7 +29,7 @@ func (r *rollout) bSendsHeartbeats(d time.Duration) {
 
 // Each wait of the coordinator fails after its own timeout. None results in a permit.
 func TestHowTheCommandWaits(t *testing.T) {
-	const long, toB = 10 * time.Minute, "turn of 2 with nonce 2"
+	const long, toB = 10 * time.Minute, "permit for 2 with nonce 2"
 	for name, c := range map[string]struct {
 		change func(*rollout)
 		passes time.Duration
@@ -50,13 +50,13 @@ func TestHowTheCommandWaits(t *testing.T) {
 			r.after(long)
 			r.reports(2, Acting)
 		}, 0, "wait"},
-		"b was quiet before its turn":  {func(r *rollout) { r.after(long); r.Coordinator = r.Grant(r.Next().Permit) }, time.Minute, "wait"},
-		"b acts, and the leader moves": {func(r *rollout) { r.permitB(Ready); r.seen.Status.Cluster.Leader = 2 }, time.Minute, "wait"},
+		"b sent no report before its permit": {func(r *rollout) { r.after(long); r.Coordinator = r.Grant(r.Next().Permit) }, time.Minute, "wait"},
+		"b acts, and the leader moves":       {func(r *rollout) { r.permitB(Ready); r.seen.Status.Cluster.Leader = 2 }, time.Minute, "wait"},
 		"b acts, and c is removed": {func(r *rollout) {
 			r.permitB(Acting)
 			r.seen.Status.Cluster.Members = r.seen.Status.Cluster.Members[:2]
 		}, time.Minute, "wait"},
-		"b misses each turn": {func(r *rollout) {
+		"b misses each permit": {func(r *rollout) {
 			for n := range maxPermits {
 				r.permitB(Ready)
 				r.seen.Reports[2] = Report{State: Ready, Nonce: strings.Repeat("n", n+1)}
@@ -78,7 +78,7 @@ func TestHowTheCommandWaits(t *testing.T) {
 			r.seen.Status.Cluster.Members, r.seen.Elapsed = append(r.seen.Status.Cluster.Members, d), long
 			r.Coordinator = r.Update(r.seen)
 		}, 0, "wait"},
-		"the quorum is lost in a turn": {func(r *rollout) { r.permitB(Acting); r.seen.Status.Quorum = false }, long, `exit 75: cluster 7 has had no quorum for 5m0s, which began when host "b" was asked to proceed`},
+		"the quorum is lost during a step": {func(r *rollout) { r.permitB(Acting); r.seen.Status.Quorum = false }, long, `exit 75: cluster 7 has had no quorum for 5m0s, which began when host "b" was asked to proceed`},
 		"the own host acts without a quorum": {func(r *rollout) {
 			r.after(0)
 			r.seen.Status.Quorum, r.seen.Own = false, Record{Serial: "s", State: Acting}
@@ -111,7 +111,7 @@ func TestHostRejectsInvalidOrders(t *testing.T) {
 		"another secret, and a task":      {Host{}, Order{Cluster: 7, Serial: "s"}.Seal(stranger), Reject, Unable},
 		"a forged serial":                 {Host{}, Order{Cluster: 7, Serial: strings.Repeat("s", maxSerial+1)}.Seal(stranger), Reject, ""},
 		"of another cluster":              {Host{}, Order{Cluster: 8, Serial: "s"}.Seal(stranger), Reject, ""},
-		"no second check after its turn":  {Host{Report: Report{Serial: "s", State: Done}, SinceLastRead: time.Minute}, Order{Cluster: 7, Serial: "s"}.Seal(both), Wait, ""},
+		"no second check after its step":  {Host{Report: Report{Serial: "s", State: Done}, SinceLastRead: time.Minute}, Order{Cluster: 7, Serial: "s"}.Seal(both), Wait, ""},
 	} {
 		c.host.Cluster, c.host.Member = 7, 1
 		if m := c.host.Next(both, c.sealed); m.Action != c.want || m.Report.State != c.report {
@@ -128,7 +128,7 @@ func TestPermitIsRevokedWhenTheCoordinatorExits(t *testing.T) {
 	given := Order{Cluster: 7, Serial: "s", Heartbeat: 4, Permit: Permit{1, "n"}}
 	for unchanged, want := range map[time.Duration]bool{HeartbeatInterval: false, OrderTTL + HeartbeatInterval: true} {
 		if got := (PermitCheck{given, unchanged}).Revoked(both, given.Seal(both)); got != want {
-			t.Errorf("after %s without a heartbeat, the turn is over: %t", unchanged, got)
+			t.Errorf("after %s without a heartbeat, the permit is revoked: %t", unchanged, got)
 		}
 	}
 	if (PermitCheck{Order: given}).Confirmed(both, nil, given.Seal(both)) {

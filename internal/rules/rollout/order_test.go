@@ -98,17 +98,17 @@ func TestWhenAHostActs(t *testing.T) {
 		change func(*Host, *Order)
 		want   Action
 	}{
-		"its turn":            {func(*Host, *Order) {}, Act},
-		"another's turn":      {func(_ *Host, o *Order) { o.Permit.Member = 2 }, Wait},
-		"an earlier nonce":    {func(_ *Host, o *Order) { o.Permit.Nonce = "earlier" }, Wait},
-		"a new run":           {func(h *Host, _ *Order) { h.Report = Report{} }, Check},
-		"obeyed already":      {func(h *Host, o *Order) { h.Report, h.Record = Report{}, h.StartRecord(*o) }, SendReport},
-		"it is unable":        {func(h *Host, o *Order) { h.Report, o.Permit.Nonce = Report{Serial: "s", State: Unable}, "" }, Wait},
-		"after a gap":         {func(h *Host, _ *Order) { h.SinceLastRead = time.Minute }, Check},
-		"the command is dead": {func(h *Host, _ *Order) { h.UnchangedFor = time.Minute }, Leave},
-		"it has stayed long":  {func(h *Host, _ *Order) { h.RunningFor = time.Hour }, Leave},
-		"another cluster":     {func(_ *Host, o *Order) { o.Cluster = 8 }, Reject},
-		"an unknown verb":     {func(h *Host, o *Order) { h.Report, o.Task.Verb = Report{}, "reboot" }, SendReport},
+		"it has the permit":         {func(*Host, *Order) {}, Act},
+		"a permit for another host": {func(_ *Host, o *Order) { o.Permit.Member = 2 }, Wait},
+		"an earlier nonce":          {func(_ *Host, o *Order) { o.Permit.Nonce = "earlier" }, Wait},
+		"a new run":                 {func(h *Host, _ *Order) { h.Report = Report{} }, Check},
+		"obeyed already":            {func(h *Host, o *Order) { h.Report, h.Record = Report{}, h.StartRecord(*o) }, SendReport},
+		"it is unable":              {func(h *Host, o *Order) { h.Report, o.Permit.Nonce = Report{Serial: "s", State: Unable}, "" }, Wait},
+		"after a gap":               {func(h *Host, _ *Order) { h.SinceLastRead = time.Minute }, Check},
+		"the command is dead":       {func(h *Host, _ *Order) { h.UnchangedFor = time.Minute }, Leave},
+		"it has stayed long":        {func(h *Host, _ *Order) { h.RunningFor = time.Hour }, Leave},
+		"another cluster":           {func(_ *Host, o *Order) { o.Cluster = 8 }, Reject},
+		"an unknown verb":           {func(h *Host, o *Order) { h.Report, o.Task.Verb = Report{}, "reboot" }, SendReport},
 	} {
 		h := Host{Cluster: 7, Member: 1, Report: Report{Member: 1, Serial: "s", State: Ready, Nonce: "n"}}
 		o := Order{Cluster: 7, Serial: "s", Series: "s", Task: Task{Verb: Restart}, Permit: Permit{1, "n"}}

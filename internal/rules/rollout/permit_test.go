@@ -14,12 +14,12 @@ func TestConfirmed(t *testing.T) {
 		keys   Keys
 		want   bool
 	}{
-		"the next heartbeat":  {func(*Order) {}, both, true},
-		"no new heartbeat":    {func(o *Order) { o.Heartbeat = 4 }, both, false},
-		"a replayed one":      {func(o *Order) { o.Heartbeat = 3 }, both, false},
-		"of another command":  {func(o *Order) { o.Serial = "t" }, both, false},
-		"another host's turn": {func(o *Order) { o.Permit.Member = 2 }, both, false},
-		"a signature lacking": {func(*Order) {}, old, false},
+		"the next heartbeat":    {func(*Order) {}, both, true},
+		"no new heartbeat":      {func(o *Order) { o.Heartbeat = 4 }, both, false},
+		"a replayed one":        {func(o *Order) { o.Heartbeat = 3 }, both, false},
+		"of another command":    {func(o *Order) { o.Serial = "t" }, both, false},
+		"another host's permit": {func(o *Order) { o.Permit.Member = 2 }, both, false},
+		"a signature lacking":   {func(*Order) {}, old, false},
 	} {
 		next := given
 		next.Heartbeat++
