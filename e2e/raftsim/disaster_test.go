@@ -198,7 +198,7 @@ func (h *history) settle(o *host, keep, leave recovery.Plan) {
 // joinOthers lets other hosts join the recovered cluster. Half of those that lost their disks stay
 // down until the faults end, so that an old disk can come back first. The operator repairs those
 // that have their old data: left alone, they could start while no recovered member answers
-// (docs/disaster.md, "One window stays open").
+// (docs/disaster.md, "This protection has a gap").
 func (h *history) joinOthers(o *host, plan recovery.Plan) {
 	h.kept = nil
 	for _, s := range plan.Survivors {
@@ -328,7 +328,7 @@ func (h *history) comesBack(s *server) {
 
 // undo lets all hosts come back whose disks counted as lost, while the operator is about to
 // recover the cluster without them. One that is a quorum alone takes writes at once, which only the
-// operator can prevent (docs/disaster.md, "One window stays open").
+// operator can prevent (docs/disaster.md, "This protection has a gap").
 func (h *history) undo(*server) {
 	if h.kept == nil || h.forgiven || slices.ContainsFunc(h.justLost, func(s *server) bool { return len(voters(s)) == 1 }) {
 		return

@@ -70,7 +70,7 @@ func freesSpace(f *systemd.Fleet, m *machine.Machine) {
 
 func setsMark(f *systemd.Fleet, m *machine.Machine) {
 	foundsAlone(f, m)
-	f.FollowManual(m, "docs/disaster.md", "the mark yourself", withoutSecret...)
+	f.FollowManual(m, "docs/disaster.md", "the marker yourself", withoutSecret...)
 	f.WantCommand(m, "etcdctl get "+joiner.RecoveredKey, "0", "by-hand")
 }
 
