@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Alternative is the plan that follows if a single fact is different.
+// Alternative is the plan that would have resulted if a single fact had been different.
 type Alternative struct {
 	If   string `json:"if"`
 	Plan Plan   `json:"plan"`
@@ -17,7 +17,7 @@ func (d Decision) Alternatives() []Alternative {
 	now, facts := d.Replay(), d.facts()
 	var list []Alternative
 	for _, f := range facts[:min(len(facts), maxFacts)] {
-		if plan := f.on(d).Replay(); !plan.does(now) {
+		if plan := f.on(d).Replay(); !plan.hasEffectOf(now) {
 			list = append(list, Alternative{If: f.text, Plan: plan})
 		}
 	}
@@ -28,15 +28,15 @@ func (d Decision) Alternatives() []Alternative {
 // facts.
 const maxFacts = 200
 
-// does reports whether two plans lead to the same change, or to the same end.
-func (p Plan) does(other Plan) bool {
+// hasEffectOf reports whether two plans make the same change, or end the run in the same way.
+func (p Plan) hasEffectOf(other Plan) bool {
 	if p.Step.Changes() {
 		other.Reason = p.Reason
 	}
 	return p.SameAs(other)
 }
 
-// fact is a change of one fact of a decision.
+// fact is a hypothetical change to one input of a decision.
 type fact struct {
 	text   string
 	change func(p *Policy, o *Observation)
@@ -88,7 +88,7 @@ func (d Decision) memberFacts(c Cluster, m Member, health func(*Observation) *He
 
 func (d Decision) clusterFacts(c Cluster, cluster func(*Observation) *Cluster) []fact {
 	var list []fact
-	if c.Intent != nil && c.heldIntent(d.Policy) == nil {
+	if c.Intent != nil && c.ownLock(d.Policy) == nil {
 		list = append(list, fact{fmt.Sprintf("host %q had not been changing the membership", c.Intent.Name),
 			func(_ *Policy, o *Observation) { cluster(o).Intent = nil }})
 	}
@@ -126,7 +126,7 @@ func (d Decision) policyFacts() []fact {
 		list = append(list, fact{fmt.Sprintf("--cluster-size had been %d", size), func(p *Policy, _ *Observation) { p.Size, p.Settled = size, false }})
 	}
 	if m := d.Plan.Member; m != nil && d.Plan.Step == StepRemove {
-		shown := m.Health.quietFor(d.Policy)
+		shown := m.Health.downFor(d.Policy)
 		list = append(list, fact{fmt.Sprintf("--dead-after had been more than %s", shown.Round()), func(p *Policy, _ *Observation) { p.DeadAfter = shown + 1 }})
 	}
 	return list

@@ -2,9 +2,9 @@ package joiner
 
 import "context"
 
-// A group that shrinks by killing hosts sends no new host that would remove their members. Each dead
-// voter raises the quorum, so maintain evicts it. Nobody has said that its host is gone, so this
-// waits much longer than evict does, and keeps the cluster at its minimum size.
+// When a group shrinks by killing hosts, no new host arrives that would remove their members. Each dead voter
+// raises the quorum, so maintain evicts it. No operator has confirmed that the host is gone, so maintain waits much
+// longer than the command evict does, and never shrinks the cluster below its minimum size.
 
 // evictionFactor is how many times --dead-after a member must be down before maintain evicts it.
 const evictionFactor = 10
@@ -12,7 +12,8 @@ const evictionFactor = 10
 // defaultMinimum is the minimum number of voters of a group that has no token.
 const defaultMinimum = 3
 
-// evictAfter must be shorter than the life of the record that measures it.
+// evictAfter returns how long a member must be down before it is evicted. This must be shorter than the TTL of the
+// down-since record that measures it.
 func (p Policy) evictAfter() Duration {
 	return min(evictionFactor*p.DeadAfter, Duration(SilenceTime/2))
 }
@@ -20,7 +21,7 @@ func (p Policy) evictAfter() Duration {
 // GroupMinimum returns the number of voters below which maintain evicts none. It is unknown if there is
 // a token that does not report its size.
 func (d Discovery) GroupMinimum() (voters int, known bool) {
-	if !d.registers() {
+	if !d.hasRegistrations() {
 		return defaultMinimum, true
 	}
 	return d.Size, d.Size > 0
@@ -54,19 +55,20 @@ func (c Cluster) isAbandoned(p Policy, m Member) bool {
 	if c.ProgressUnknown != "" || m.Health.showsLife() || hasRestartLock {
 		return false
 	}
-	// An entry that has never started gets no record of silence. Its host has had the time of its intent.
+	// An entry that has never started gets no down-since record. Its host has had the whole TTL of its membership
+	// lock to start it.
 	if !m.Started() {
 		return !c.joins(m, p)
 	}
-	// A new leader starts the record anew, which can only delay the eviction.
+	// The record starts over under a new leader, which can only delay the eviction.
 	return m.Health.Recorded >= p.evictAfter()
 }
 
-// TryEviction is RunEvict for a timer, and for the members that are due. It ends at the first wait,
-// because the next run tries again.
+// TryEviction is like RunEvict, but for a timer, and only for the members that are due. It returns at the first
+// wait, because the next run tries again.
 func TryEviction(ctx context.Context, p Policy, w World) (Plan, error) {
 	p.EvictsDue = true
 	plan, o, err := loop(ctx, &p, w, RulesEvict, func(plan Plan) bool { return plan.Final() || plan.Step == StepWait })
-	abandonIntent(ctx, p, plan, o, w)
+	releaseUnusedLock(ctx, p, plan, o, w)
 	return plan, err
 }

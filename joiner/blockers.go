@@ -17,8 +17,8 @@ func (c Cluster) hangs(m Member) bool {
 	return m.Started() && h.Reached == "" && !h.failsFast() && h.Unclear == "" && !(c.ProgressUnknown == "" && h.Following)
 }
 
-// failsFast reports whether a connection to the member fails at once or reaches
-// another member. Then a joining etcd does not wait for it.
+// failsFast reports whether a connection to the member fails immediately or reaches another member. A joining etcd
+// does not wait for such a member.
 func (h Health) failsFast() bool { return h.Refused || h.Other != "" }
 
 // unresponsiveMember handles members that hang, before an add and before the start of
@@ -38,25 +38,25 @@ func (j joining) unresponsiveMember() *Plan {
 	return nil
 }
 
-// hangingMembers returns the members that hang, except this host's own entry and the member
-// but. A member listed at a loopback address counts as well: a joining etcd would
-// connect to itself.
+// hangingMembers returns the members that hang, except this host's own entry and the member with the ID but. A
+// member that is listed at a loopback address counts as well, because a joining etcd would connect to itself.
 func (j joining) hangingMembers(but ID) []Member {
 	return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
-		return !j.c.hangs(m) && !j.beyondReach(m) || m.ID == but || sameURLs(m.PeerURLs, j.p.PeerURLs)
+		delaysJoin := j.c.hangs(m) || j.beyondReach(m)
+		return !delaysJoin || m.ID == but || sameURLs(m.PeerURLs, j.p.PeerURLs)
 	})
 }
 
 // removeAll removes all these members, or none. The first removal waits until every verdict
 // is certain.
 func (j joining) removeAll(some []Member, r Reason, why string) *Plan {
-	if m, ok := j.longest(some, undecided); ok {
+	if m, ok := j.firstToRemove(some, undecided); ok {
 		return j.watching(m, why)
 	}
-	if m, ok := j.longest(some, unknowable); ok {
+	if m, ok := j.firstToRemove(some, unknowable); ok {
 		return noEvidence(j.c, m)
 	}
-	return j.takeOut(some, r)
+	return j.removeIfDead(some, r)
 }
 
 // blocking handles an etcd with the defect adds-refused, which admits no member while a
@@ -75,8 +75,8 @@ func (j joining) blocking() *Plan {
 		advise("start that voter; or, if it is dead, let this host remove it: %s=prune", flagJoinStrategy))
 }
 
-// blockers returns the voters that are down and so block an add, except the member but.
-// If the leader's progress is unknown, it returns none.
+// blockers returns the voters that block an add because they are down, except the member with the ID but. It
+// returns none if the leader's progress is unknown.
 func (j joining) blockers(but ID) []Member {
 	if _, refused := addsRefused().confirmedMember(j.c); !refused || j.c.ProgressUnknown != "" {
 		return nil

@@ -23,7 +23,7 @@ type testCase struct {
 // verbs are the commands of the cases.
 var verbs = map[string]func(Policy, Observation) []Plan{
 	"start": turn, "next": only(Decide), "plan": Foresee,
-	"promote": only(DecidePromotion), "leave": only(DecideLeave), "evict": RulesEvict.foresee, "hold": RulesHold.foresee, "repair": only(DecideRepair),
+	"promote": only(DecidePromotion), "leave": only(DecideLeave), "evict": RulesEvict.predict, "hold": RulesHold.predict, "repair": only(DecideRepair),
 	"restore": restoring, "defrag": ForeseeDefrag, "upgrade": only(DecideUpgrade), "restart": ForeseeRestart, "after-stop": afterStop,
 	"power-off": powerOff,
 }
@@ -31,7 +31,7 @@ var verbs = map[string]func(Policy, Observation) []Plan{
 // powerOff is the foreseen steps of RunPowerOff.
 func powerOff(p Policy, o Observation) []Plan {
 	p.Group, p.PowersOff = true, true
-	return RulesPowerOff.foresee(p, o)
+	return RulesPowerOff.predict(p, o)
 }
 
 // afterStop is the check before a restart.

@@ -18,13 +18,13 @@ const (
 type EtcdConfig struct {
 	Name                     string
 	DataDir                  string
-	WALDir                   string // "" = below the data dir
+	WALDir                   string // "" = below the data directory
 	InitialAdvertisePeerURLs []string
-	InitialCluster           []Peer // empty when etcd resumes from its data dir
+	InitialCluster           []Peer // empty when etcd resumes from its data directory
 	InitialClusterState      string // StateNew or StateExisting
-	InitialClusterToken      string // only when founding
-	// More are settings that follow from this host's address and the cluster's secret. No decision
-	// depends on them.
+	InitialClusterToken      string // only for a bootstrap
+	// More holds settings that are derived from this host's address and the cluster's secret. No decision depends
+	// on them.
 	More []Setting `json:"-"`
 }
 

@@ -7,18 +7,19 @@ import (
 	"strings"
 )
 
-// A member that replicates the leader's log can reach the leader, but not necessarily the other
-// members. Two members can exchange raft messages if at least one of them can connect to the other.
-// So a member whose peer port is closed by a firewall works with every open member, over connections
-// that it makes itself, but two closed members are partitioned from each other. If their leader stops,
-// they cannot elect another.
+// A member that replicates the leader's log can reach the leader, but not necessarily the other members. Two
+// members can exchange raft messages if at least one of them can connect to the other. Call a member "closed" if a
+// firewall blocks its peer port. It still works with every open member, over connections that it makes itself, but
+// two closed members are partitioned from each other. If their leader stops, they cannot elect another.
 //
-// The evidence is Member.Connections, which each etcd reports of itself. That of a closed member usually
-// cannot be read, and is inferred from the others. Only positive evidence counts: without it, two
-// healthy members are assumed to reach each other, and the operator gets a warning.
+// The evidence is Member.Connections, which each etcd reports about itself. For a closed member it usually cannot
+// be read, and is inferred from the others. Only positive evidence counts: without it, two healthy members are
+// assumed to reach each other, and the operator gets a warning.
 
-// lacks reports whether the etcd of m says that it has no connection to other.
-func (m Member) lacks(other Member) bool { return m.Connections != nil && !m.Connections[other.ID] }
+// lacksConnectionTo reports whether the etcd of m says that it has no connection to other.
+func (m Member) lacksConnectionTo(other Member) bool {
+	return m.Connections != nil && !m.Connections[other.ID]
+}
 
 // lostByAll reports whether m is disconnected according to every healthy member whose connections
 // are known, and there is at least one.
@@ -26,7 +27,7 @@ func (c Cluster) lostByAll(m Member) bool {
 	reporting := slices.DeleteFunc(slices.Clone(c.Members), func(by Member) bool {
 		return by.ID == m.ID || by.Connections == nil || !c.isHealthy(by)
 	})
-	return len(reporting) > 0 && !slices.ContainsFunc(reporting, func(by Member) bool { return !by.lacks(m) })
+	return len(reporting) > 0 && !slices.ContainsFunc(reporting, func(by Member) bool { return !by.lacksConnectionTo(m) })
 }
 
 // isClosed reports whether a running member accepts no new connection at its peer port.
@@ -35,24 +36,23 @@ func (c Cluster) isClosed(m Member) bool { return m.Health.PeerPortClosed || c.l
 // cannotConnect reports whether the etcd of one member cannot connect to another.
 func (c Cluster) cannotConnect(from, to Member) bool {
 	if from.Connections != nil {
-		return from.lacks(to)
+		return from.lacksConnectionTo(to)
 	}
 	return c.isClosed(to)
 }
 
-// partitioned reports whether there is evidence that two healthy members cannot reach each other.
-//
-// A connection outlives the closing of a port. If both ports are closed only to this host's new
-// connections, while every etcd that reports is still connected to them, then so are they to each other.
+// partitioned reports whether there is evidence that two healthy members cannot reach each other. An established
+// connection survives when a port is closed. So if this host merely cannot open new connections to both members,
+// while every etcd that reports is still connected to them, they are assumed to be connected to each other as well.
 func (c Cluster) partitioned(a, b Member) bool {
-	if a.ID == b.ID || a.ID == c.Leader || b.ID == c.Leader { // a healthy member follows the leader
+	if a.ID == b.ID || a.ID == c.Leader || b.ID == c.Leader { // a healthy member reaches the leader
 		return false
 	}
-	reportedByEtcd := a.lacks(b) || b.lacks(a) || c.lostByAll(a) || c.lostByAll(b)
+	reportedByEtcd := a.lacksConnectionTo(b) || b.lacksConnectionTo(a) || c.lostByAll(a) || c.lostByAll(b)
 	return reportedByEtcd && c.cannotConnect(a, b) && c.cannotConnect(b, a)
 }
 
-// healthyVoters returns the voters that count for the quorum, except the member but.
+// healthyVoters returns the voters that count for the quorum, except the member with the ID but.
 func (c Cluster) healthyVoters(but ID) []Member {
 	return slices.DeleteFunc(c.onlyVoters(), func(m Member) bool { return m.ID == but || !c.isHealthy(m) })
 }
@@ -68,8 +68,8 @@ func (c Cluster) votesFor(candidate Member, voters []Member) int {
 	return votes
 }
 
-// outOfReach counts the voters that even the best connected one of them cannot reach. Raft needs no
-// more than one voter that reaches a quorum.
+// outOfReach counts the voters that even the best connected voter cannot reach. Raft only needs one voter that
+// reaches a quorum.
 func (c Cluster) outOfReach(voters []Member) int {
 	most := 0
 	for _, m := range voters {
@@ -78,15 +78,15 @@ func (c Cluster) outOfReach(voters []Member) int {
 	return len(voters) - most
 }
 
-// mostVotersSearched bounds the search in survives, whose cost is exponential. A member list may be forged.
-const mostVotersSearched = 11
+// maxVotersSearched bounds the search in survives, whose cost is exponential. A member list may be forged.
+const maxVotersSearched = 11
 
-// tolerance returns how many of the healthy voters may fail, whichever they are, before the others
-// cannot form a quorum with each other. It is negative if they cannot now.
+// tolerance returns how many healthy voters can fail, in the worst case, while the others can still form a quorum
+// with each other. It is negative if they cannot form one now.
 func (c Cluster) tolerance() int {
 	healthy := c.healthyVoters(0)
 	failures := len(healthy) - quorum(c.voters())
-	if len(healthy) > mostVotersSearched || c.partitions(healthy) == nil {
+	if len(healthy) > maxVotersSearched || c.partitions(healthy) == nil {
 		return failures
 	}
 	for failures > 0 && !c.survives(nil, healthy, failures) {
@@ -95,8 +95,8 @@ func (c Cluster) tolerance() int {
 	return failures
 }
 
-// survives reports whether a quorum remains if any of the voters in mayFail fail, up to a number.
-// The voters in staying do not fail.
+// survives reports whether a quorum remains however up to failures voters out of mayFail are chosen to fail. The
+// voters in staying do not fail.
 func (c Cluster) survives(staying, mayFail []Member, failures int) bool {
 	if failures == 0 || len(mayFail) == 0 {
 		left := slices.Concat(staying, mayFail)
@@ -142,17 +142,18 @@ func (s Status) Closed() []Member {
 // closedMembers includes a leader whose progress cannot be read: a quorum has answered, so it runs.
 func (c Cluster) closedMembers() []Member {
 	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool {
-		runs := c.isHealthy(m) || (m.ID == c.Leader && c.hasClosedLeader())
+		isClosedLeader := m.ID == c.Leader && c.hasClosedLeader()
+		runs := c.isHealthy(m) || isClosedLeader
 		return !runs || !c.isClosed(m)
 	})
 }
 
-// OpenPortsHint says what to do about closed members and partitions. Its command does not reload firewalld,
-// because that drops all other runtime rules, which may be what admits SSH.
+// OpenPortsHint says what to do about closed members and partitions. Its command does not reload firewalld, because
+// a reload drops all other runtime rules, which may include the one that allows SSH.
 const OpenPortsHint = "let all members connect to each other's peer and client ports; with firewalld, run on each host: " +
 	"firewall-cmd --add-port=2379/tcp --add-port=2380/tcp && firewall-cmd --permanent --add-port=2379/tcp --add-port=2380/tcp"
 
-// PeerWarnings describes the closed members and the partitions, one in each line.
+// PeerWarnings describes the closed members and the partitions, one per line.
 func (s Status) PeerWarnings() []string {
 	if !s.Quorum {
 		return nil
@@ -160,7 +161,7 @@ func (s Status) PeerWarnings() []string {
 	return s.Cluster.peerWarnings(0)
 }
 
-// peerWarnings leaves out the partitions of the member but.
+// peerWarnings is like PeerWarnings, but omits the partitions of the member with the ID but.
 func (c Cluster) peerWarnings(but ID) (all []string) {
 	if closed := c.closedMembers(); len(closed) > 0 {
 		all = append(all, "new connections to the peer port of "+shortAll(closed)+" fail")
@@ -186,12 +187,12 @@ func (c Cluster) dependsOn(m Member, voters int) bool {
 	return left < quorum(voters) && left+c.outOfReach(c.healthyVoters(m.ID)) >= quorum(voters)
 }
 
-// whyDependent explains dependsOn.
+// whyDependent returns the explanation for a member for which dependsOn is true.
 func (c Cluster) whyDependent(m Member) string {
 	return "the other voters could not form a quorum with each other: " + strings.Join(c.peerWarnings(m.ID), "; ")
 }
 
-// warningWithout returns what to append to the permission to stop or remove m, or "".
+// warningWithout returns a warning to append to the message that permits stopping or removing m, or "".
 func (c Cluster) warningWithout(m Member) string {
 	all := c.peerWarnings(m.ID)
 	unseen := slices.DeleteFunc(c.healthyVoters(m.ID), func(other Member) bool {
@@ -215,21 +216,23 @@ func (c Cluster) hasClosedLeader() bool {
 
 // stopHint says what to do if MayStop refuses.
 func (s Status) stopHint() string {
-	if s.Quorum && (s.Cluster.dependsOn(s.Own(), s.Voters) || s.Cluster.hasClosedLeader()) {
+	isAboutPorts := s.Cluster.dependsOn(s.Own(), s.Voters) || s.Cluster.hasClosedLeader()
+	if s.Quorum && isAboutPorts {
 		return OpenPortsHint
 	}
 	return statusHint
 }
 
-// compareAsLeaders orders voters by how well they could lead the cluster without the member leaving.
-// A leader must reach a quorum. It should be open, because only it tells other hosts who is healthy.
+// compareAsLeaders orders voters by how well they could lead the cluster once the member leaving is gone. A leader
+// must reach a quorum. Its ports should also be open, because other hosts can learn only from the leader who is
+// healthy.
 func (c Cluster) compareAsLeaders(leaving ID, a, b Member) int {
 	voters := c.healthyVoters(leaving)
 	return cmp.Or(cmp.Compare(c.votesFor(a, voters), c.votesFor(b, voters)), compareBool(c.isClosed(b), c.isClosed(a)))
 }
 
-// Successor returns the healthy voter that should get the leadership from the leader, among those for
-// which able is true. It prefers one that reaches the most voters, and then an open one.
+// Successor returns the healthy voter to which the leader should transfer the leadership, among those for which
+// able returns true. It prefers the voter that reaches the most voters, and then one whose ports are open.
 func (c Cluster) Successor(able func(Member) bool) (Member, bool) {
 	some := slices.DeleteFunc(c.healthyVoters(c.Leader), func(m Member) bool { return !able(m) })
 	if len(some) == 0 {

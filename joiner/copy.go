@@ -2,20 +2,20 @@ package joiner
 
 import "fmt"
 
-// A cloned machine has the data of a member that runs on another host. The data names that member,
-// so every command would take the clone for it: it would stop, restart or remove the original, or
-// answer in its name.
+// A cloned machine has the data of a member that runs on another host. The data identifies that member, so every
+// command would mistake the clone for it: it would stop, restart or remove the original, or answer in its name.
 //
-// The evidence is that the member answers while no etcd has this data open. A host that has moved
-// does not meet that condition, because nothing answers for its member until its own etcd runs.
-// Neither does a host behind NAT or in a container, whose etcd holds the lock of the data at
-// whichever address it answers. Some file systems hide that lock, so the member must also have
-// other peer URLs than this host, or answer at an address of another machine.
+// The evidence for a clone is that the member answers while no etcd has this data open. A host that has moved does
+// not meet that condition, because nothing answers for its member until its own etcd runs. Neither does a host
+// behind NAT or in a container, whose etcd holds the lock of the data whatever address it answers at. Some file
+// systems hide that lock, so in addition the member must have other peer URLs than this host, or answer at an
+// address of another machine.
 
 // original returns the member of c that runs on another host, if this host has a copy of its data.
 func (o Observation) original(p Policy, c Cluster) (m Member, isCopy bool) {
 	m, answers := o.answersWithoutData(c)
-	return m, answers && (p.announcesOther(m) || o.Disk.MemberRemote)
+	isElsewhere := p.advertisesOther(m) || o.Disk.MemberRemote
+	return m, answers && isElsewhere
 }
 
 // answersWithoutData returns the member of this host's data if it answers, although no etcd runs on that data.
@@ -28,32 +28,32 @@ func (o Observation) answersWithoutData(c Cluster) (Member, bool) {
 // AnswersWithoutData returns the URL at which the member of this host's data answers although no etcd
 // runs on that data, or "". The observer then fills in Disk.MemberRemote.
 func (o Observation) AnswersWithoutData(p Policy) (url string) {
-	c, _, _ := o.shown(p)
+	c, _, _ := o.clusterToShow(p)
 	if m, answers := o.answersWithoutData(c); answers {
 		return m.Health.Reached
 	}
 	return ""
 }
 
-// CopiedData returns the refusal for a host whose data is a copy of that of a member on another host.
-// It returns nil for all other hosts.
+// CopiedData returns the refusal for a host whose data was copied from a member on another host. It returns nil for
+// all other hosts.
 func CopiedData(p Policy, o Observation) *Plan {
-	c, _, _ := o.shown(p)
+	c, _, _ := o.clusterToShow(p)
 	m, isCopy := o.original(p, c)
 	if !isCopy {
 		return nil
 	}
 	hint := advise("to archive the copy and join as a new member, run: elastic-etcd repair")
-	if !p.announcesOther(m) {
+	if !p.advertisesOther(m) {
 		hint = advise("give this host its own name and address (%s, %s); then, %s", flagName, flagPeerURLs, hint)
 	}
 	return refuse(DataElsewhere,
 		fmt.Sprintf("this host is not a member: the data directory %q is a copy of the data of member %s, which answers at %s", p.DataDir, describe(m), m.Health.Reached), hint)
 }
 
-// holdOfCopy lets a host with a copy reboot at any time. The restart lock of the original is not its own to
-// take or to release.
-func holdOfCopy(p Policy, refusal Plan) Plan {
+// restartLockOfCopy lets a host with copied data reboot at any time. It must neither take nor release the restart
+// lock of the original.
+func restartLockOfCopy(p Policy, refusal Plan) Plan {
 	if p.Releases {
 		return Plan{Step: StepDone, Reason: HoldDone, Exit: ExitDone, Text: "nothing is released, because " + refusal.Text}
 	}

@@ -10,7 +10,7 @@ import (
 // give the same plan. docs/decision-table.md lists the rules by topic, not in the order
 // of evaluation.
 func Decide(p Policy, o Observation) Plan {
-	return o.nameArchives(o.unrecorded(o.onWord(*decide(p, o))))
+	return o.nameArchives(o.explainMissingLock(o.withWitnesses(*decide(p, o))))
 }
 
 func decide(p Policy, o Observation) *Plan {
@@ -38,7 +38,7 @@ func decide(p Policy, o Observation) *Plan {
 	if plan := o.rivalOfSuccessor(p); plan != nil {
 		return plan
 	}
-	switch c, several := o.ours(); {
+	switch c, several := o.clusterToJoin(); {
 	case several:
 		return ambiguous(o)
 	case c != nil:
@@ -50,22 +50,23 @@ func decide(p Policy, o Observation) *Plan {
 	if plan := o.foreign(p); plan != nil {
 		return plan
 	}
-	return nameDenied(p, o, o.nameFounders(p, o.secondVoter(p, withoutQuorum(p, o))))
+	return explainDenial(p, o, o.explainUnformed(p, o.secondVoter(p, withoutQuorum(p, o))))
 }
 
-// inUse refuses a second etcd on the data dir. It would wait for the lock of the first one,
-// without a word, until systemd kills it.
+// inUse refuses to start a second etcd on the data directory. That etcd would block on the file lock of the first one,
+// without logging anything, until systemd kills it.
 func inUse(p Policy) *Plan {
 	if !p.StartsEtcd {
 		return nil
 	}
-	return notNow(DataInUse, fmt.Sprintf("another etcd is running on the data directory %q, so the etcd of this unit would block on its lock", p.DataDir),
-		"stop the other etcd; to find its process, run: fuser -v "+shellWord(strings.TrimRight(p.DataDir, "/")+"/member/snap/db"))
+	return refuseForNow(DataInUse, fmt.Sprintf("another etcd is running on the data directory %q, so the etcd of this unit would block on its lock", p.DataDir),
+		"stop the other etcd; to find its process, run: fuser -v "+shellQuote(strings.TrimRight(p.DataDir, "/")+"/member/snap/db"))
 }
 
-// ours returns the cluster to join, or nil if no such cluster has a quorum. If there
-// are several, the token's cluster wins, unless it has two.
-func (o Observation) ours() (c *Cluster, several bool) {
+// clusterToJoin returns the cluster to join, or nil if no such cluster has a quorum. If several clusters qualify, the
+// one that belongs to the discovery token is preferred. several reports that the choice is ambiguous: two clusters
+// belong to the token, or none of the candidates does.
+func (o Observation) clusterToJoin() (c *Cluster, several bool) {
 	some := o.joinable()
 	ofToken := func(c Cluster) bool { return o.Discovery.LeadsTo(c.ID) }
 	if i := slices.IndexFunc(some, ofToken); i >= 0 {
@@ -77,8 +78,9 @@ func (o Observation) ours() (c *Cluster, several bool) {
 	return &some[0], len(some) > 1
 }
 
-// joinable returns the clusters that this host may join. One host without verified TLS does not
-// count beside a certain cluster that the administrator names.
+// joinable returns the clusters that this host is allowed to join. If one of them is at a configured address and cannot
+// have been forged, clusters that are neither configured nor certain are ignored. Otherwise one unverified server
+// could block the join by posing as a second cluster.
 func (o Observation) joinable() []Cluster {
 	some := slices.DeleteFunc(slices.Clone(o.Clusters), func(c Cluster) bool { return !o.mayJoin(c) })
 	if len(some) < 2 || !slices.ContainsFunc(some, func(c Cluster) bool { return c.Named && c.certain() }) {
@@ -114,18 +116,18 @@ func refuse[H hintText](r Reason, text string, hint H) *Plan {
 	return plan.withHint(adviceOf(hint))
 }
 
-// notNow refuses, but a later start may succeed.
-func notNow[H hintText](r Reason, text string, hint H) *Plan {
+// refuseForNow returns a refusal with exit status 75, because a later attempt may succeed.
+func refuseForNow[H hintText](r Reason, text string, hint H) *Plan {
 	plan := Plan{Step: StepRefuse, Reason: r, Text: text, Exit: ExitNotNow}
 	return plan.withHint(adviceOf(hint))
 }
 
 func wait[H hintText](r Reason, text string, hint H) *Plan {
-	plan := Plan{Step: StepWait, Reason: r, Text: text, Exit: ExitNotNow, outlook: r.outlook()}
+	plan := Plan{Step: StepWait, Reason: r, Text: text, Exit: ExitNotNow, expectedWait: r.expectedWait()}
 	return plan.withHint(adviceOf(hint))
 }
 
-// watch continues to observe until the evidence is sufficient.
+// watch returns a plan to keep observing until there is enough evidence.
 func watch(text string) *Plan {
 	plan := Plan{Step: StepWatch, Reason: WatchMembers, Text: text, Exit: ExitNotNow}
 	return plan.withHint(advise("a member counts as dead only after it has been watched for the whole of %s without a change of leader: try again, or allow more time (%s)", flagDeadAfter, flagTimeout))

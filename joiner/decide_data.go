@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// withData decides for a host whose data dir holds the WAL of a member.
+// withData decides for a host whose data directory holds the WAL of a member.
 func withData(p Policy, o Observation) *Plan {
 	c, found := o.cluster(o.Disk.ClusterID)
 	m, listed := c.member(o.Disk.MemberID)
@@ -27,7 +27,7 @@ func withData(p Policy, o Observation) *Plan {
 		}
 	}
 	switch {
-	case !listed && !o.archives(p, c):
+	case !listed && !o.mayArchive(p, c):
 		return unconfirmed(p, o, c, fmt.Sprintf("has removed member %s", o.Disk.MemberID),
 			"the data is not archived; if the member was indeed removed, stop etcd and run: elastic-etcd repair")
 	case !listed:
@@ -44,21 +44,26 @@ func withData(p Policy, o Observation) *Plan {
 		fmt.Sprintf("this host is member %s of cluster %s and has its data", m.ID, c.ID))
 }
 
-// leftBehind refuses the data of a member that a recovery left behind. With the others
-// that were left behind it could be a quorum of its old list, and so serve a second
-// history of the same cluster. If the recovered cluster is believed enough to move data,
-// the rule for a removed member follows.
+// leftBehind refuses to start a member that a recovery has left behind. Together with the other members that were
+// left behind, it could form a quorum of the old member list, and the cluster would then have two diverging
+// histories.
+//
+// It returns nil if the recovered cluster has enough witnesses to archive this host's data, because the rule for a
+// removed member then applies.
 func leftBehind(p Policy, o Observation, c Cluster, listed bool) *Plan {
-	o.Recoveries = o.marks(p)
-	r, found := o.barredBy(listed && c.certain())
-	if other, twice := o.Disk.contradicts(c); twice && !listed && (found || o.Disk.wasRemoved(c) || o.Disk.Trusts(c)) {
+	o.Recoveries = o.markers(p)
+	r, found := o.blockingMarker(listed && c.certain())
+	other, twice := o.Disk.contradicts(c)
+	isCredible := found || o.Disk.wasRemoved(c) || o.Disk.Trusts(c)
+	if twice && !listed && isCredible {
 		return recoveredTwice(p, o, c, other)
 	}
-	if !found || !listed && o.archives(p, c) && c.Word.has(r.From) {
+	countsAsRemoved := !listed && o.mayArchive(p, c) && c.Word.has(r.From)
+	if !found || countsAsRemoved {
 		return nil
 	}
 	if r.Unread != "" {
-		return unreadMark(p, o, r)
+		return awaitMarker(p, o, r)
 	}
 	if r.Restored != 0 {
 		return restoredElsewhere(p, o, r)
@@ -72,10 +77,11 @@ func leftBehind(p Policy, o Observation, c Cluster, listed bool) *Plan {
 		"to archive the old data and join the recovered cluster as a new member, run: elastic-etcd repair --yes")
 }
 
-// restoredElsewhere refuses data from before a restore. It may be newer than the snapshot, so
-// an operator decides which of the two to keep. With a quorum, the former cluster goes on.
+// restoredElsewhere refuses data from before a restore. That data may be newer than the snapshot, so an operator
+// must decide which of the two to keep. If the former cluster still has a quorum, its members keep running (see
+// blockingMarker).
 func restoredElsewhere(p Policy, o Observation, r Recovery) *Plan {
-	if plan := o.electing(); plan != nil {
+	if plan := o.awaitElection(); plan != nil {
 		return plan
 	}
 	if o.Disk.Restored {
@@ -83,21 +89,21 @@ func restoredElsewhere(p Policy, o Observation, r Recovery) *Plan {
 	}
 	return refuse(RecoveredWithoutUs,
 		fmt.Sprintf("a snapshot of cluster %s was restored as cluster %s, according to %s: with the old data in %q, this host could form a second cluster", o.Disk.ClusterID, r.Restored, r.From, p.DataDir),
-		fmt.Sprintf("to join the restored cluster as a new member, move the old data away: %s; then %s; to keep the old data instead, stop etcd at %s, move its data away there, and start etcd here", p.moveAway("old"), o.toRestored(p, r), r.From.URL))
+		fmt.Sprintf("to join the restored cluster as a new member, move the old data away: %s; then %s; to keep the old data instead, stop etcd at %s, move its data away there, and start etcd here", p.moveAway("old"), o.howToJoinRestored(p, r), r.From.URL))
 }
 
-// restoredTwice refuses to choose between two restores, as of two operators at the same time.
+// restoredTwice refuses to choose between two restores, such as those of two operators who acted simultaneously.
 // Clients would reach both clusters.
 func restoredTwice(p Policy, o Observation, r Recovery) *Plan {
 	return refuse(RecoveredTwice,
 		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot, and so was cluster %s, according to %s: both clusters would accept writes", o.Disk.ClusterID, p.DataDir, r.Restored, r.From),
-		fmt.Sprintf("decide which of the two to keep; to join the other cluster as a new member, move this data away: %s; then %s; to keep this data, stop etcd on the hosts of the other cluster, such as %s, move their data away, and start etcd here", p.moveAway("old"), o.toRestored(p, r), r.From.URL))
+		fmt.Sprintf("decide which of the two to keep; to join the other cluster as a new member, move this data away: %s; then %s; to keep this data, stop etcd on the hosts of the other cluster, such as %s, move their data away, and start etcd here", p.moveAway("old"), o.howToJoinRestored(p, r), r.From.URL))
 }
 
-// formerServes refuses restored data while the former cluster has a quorum again: its hosts came
-// back while no restored member answered, or it was recovered at the same time. The word of a
-// witness must be as good as for the mark of a restore (barredBy).
-func (o Observation) formerServes(p Policy) *Plan {
+// formerHasQuorum refuses restored data while the former cluster has a quorum again. Either its hosts came back while
+// no restored member answered, or it was recovered at the same time. The witness must be as trustworthy as one that
+// reports the marker of a restore (see blockingMarker).
+func (o Observation) formerHasQuorum(p Policy) *Plan {
 	vouched := func(w Witness) bool { return w.Verified || o.vouchesFor(w) }
 	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool {
 		return o.Disk.Restore.left(c) && slices.ContainsFunc(c.Word, vouched)
@@ -111,8 +117,8 @@ func (o Observation) formerServes(p Policy) *Plan {
 		fmt.Sprintf("decide which of the two to keep; to keep cluster %s, move this data away: %s; then start etcd; to keep this data, stop etcd on the hosts of cluster %[1]s, move their data away, and start etcd here", c.ID, p.moveAway("restored")))
 }
 
-// contradicts returns a member of the cluster that this host's data has removed. A removal
-// is for good, and the list is newer than the data. So both have different histories.
+// contradicts returns a member of the cluster that this host's data records as removed. A removal is permanent, and
+// the member list is newer than the data, so the two must have diverging histories.
 func (d Disk) contradicts(c Cluster) (Member, bool) {
 	i := slices.IndexFunc(c.Members, func(m Member) bool { return slices.Contains(d.Gone, m.ID) })
 	if i < 0 {
@@ -129,17 +135,16 @@ func recoveredTwice(p Policy, o Observation, c Cluster, other Member) *Plan {
 		"decide which of the two to keep; to archive the data of this host and join the other cluster, run: elastic-etcd repair --yes; to keep this data, stop etcd on the hosts of the other cluster, start it here, then run elastic-etcd repair --yes there")
 }
 
-// startable replaces a plan to start etcd by a refusal if etcd would end on its data.
+// startable replaces a plan to start etcd with a refusal if etcd would crash on its data.
 func (o Observation) startable(p Policy, plan *Plan) *Plan {
-	if refusal := p.unlessLenient(cmp.Or(o.endsByLearners(p), o.endsByV2(p), o.endsByOldEntries(p))); refusal != nil && plan.Step == StepEmit {
+	if refusal := p.unlessLenient(cmp.Or(o.crashesOnLearners(p), o.crashesOnV2(p), o.crashesOnOldEntries(p))); refusal != nil && plan.Step == StepEmit {
 		return refusal
 	}
 	return plan
 }
 
-// unconfirmed handles a claim about this host's member that is not backed by enough
-// members to move data (see trust.go). etcd resumes, and learns from its peers whether
-// the member was removed.
+// unconfirmed handles a claim about this host's member that too few members confirm to act on it (see trust.go).
+// etcd resumes, and learns from its peers whether the member was removed.
 func unconfirmed(p Policy, o Observation, c Cluster, says, so string) *Plan {
 	text := fmt.Sprintf("cluster %s %s, according to %s", c.ID, says, c.Word)
 	if o.mayConfirm(c) {
@@ -148,8 +153,8 @@ func unconfirmed(p Policy, o Observation, c Cluster, says, so string) *Plan {
 	return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("%s; fewer than two members listed in the data directory %q confirm this from their known addresses, so %s", text, p.DataDir, so))
 }
 
-// listedElsewhere says what becomes of a member that is listed at other peer URLs. The data of a
-// host that has moved is good, and must not be given up.
+// listedElsewhere explains what happens to a member that is listed at other peer URLs. If its host has merely
+// moved, the data is good, so the text must not advise giving it up.
 func listedElsewhere(p Policy, c Cluster, m Member) string {
 	if verdictOn(p, c, m) == alive {
 		return "etcd starts; if that member runs on another host, this data is a copy: stop etcd here, and run: elastic-etcd repair"
@@ -157,8 +162,8 @@ func listedElsewhere(p Policy, c Cluster, m Member) string {
 	return "the peer URLs of the member are left unchanged; if this host has moved, elastic-etcd promote updates them once etcd runs"
 }
 
-// mayConfirm reports whether another member may still back the claim. The watch for a move
-// takes a whole -dead-after, and one slow answer must not end it.
+// mayConfirm reports whether another member may still confirm the claim. Watching a moved member takes the whole of
+// --dead-after, and a single slow answer must not end that watch.
 func (o Observation) mayConfirm(c Cluster) bool {
 	if o.Confirmed > 0 {
 		return o.Elapsed-o.Confirmed < Duration(maxGap)
@@ -166,9 +171,9 @@ func (o Observation) mayConfirm(c Cluster) bool {
 	return o.Disk.vouchers(c) > 0 && o.Elapsed < resumeGrace
 }
 
-// electing waits for a quorum of the members that answer.
-func (o Observation) electing() *Plan {
-	if !o.companions() || o.watched() >= resumeGrace || o.locked() {
+// awaitElection waits briefly for an election if members of this host's cluster answer without a quorum.
+func (o Observation) awaitElection() *Plan {
+	if !o.knownMemberAnswers() || o.watched() >= resumeGrace || o.credentialsRejected() {
 		return nil
 	}
 	return watch(fmt.Sprintf("members of cluster %s answer without a quorum: an election may be in progress", o.Disk.ClusterID))
@@ -180,22 +185,22 @@ func withDataAlone(p Policy, o Observation) *Plan {
 	if plan := o.packaged(p); plan != nil {
 		return plan
 	}
-	if plan := cmp.Or(o.bootstrapAgain(p), o.electing()); plan != nil {
+	if plan := cmp.Or(o.bootstrapAgain(p), o.awaitElection()); plan != nil {
 		return plan
 	}
-	if plan := first(func() *Plan { return o.formerServes(p) }, func() *Plan { return o.ofAnother(p) }); plan != nil {
+	if plan := first(func() *Plan { return o.formerHasQuorum(p) }, func() *Plan { return o.dataOfAnotherCluster(p) }); plan != nil {
 		return plan
 	}
 	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool { return o.isOurs(c, p) })
 	if d, found := o.disputed(); found && d.Cluster == o.Disk.ClusterID {
 		return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("this host has data of cluster %s, but %s and %s report different member lists of it", d.Cluster, d.One, d.Other))
 	}
-	if i < 0 || o.knows(o.Disk.ClusterID) {
+	if i < 0 || o.hasEvidenceOf(o.Disk.ClusterID) {
 		if plan := o.seenOlder(); plan != nil {
 			return plan
 		}
 		return resume(p, o, ResumeUnconfirmed,
-			fmt.Sprintf("this host has data of cluster %s, %s%s", o.Disk.ClusterID, o.unheard(p), o.others()))
+			fmt.Sprintf("this host has data of cluster %s, %s%s", o.Disk.ClusterID, o.whyNoQuorum(p), o.otherClusterRemark()))
 	}
 	return belongsElsewhere(p, o, o.Clusters[i])
 }
@@ -208,10 +213,10 @@ func belongsElsewhere(p Policy, o Observation, c Cluster) *Plan {
 		fmt.Sprintf("pass the data directory of cluster %s, or the addresses of the members of cluster %s; if this host leaves cluster %[2]s for good, stop etcd and move the data away: %[3]s", c.ID, o.Disk.ClusterID, p.moveAway(o.Disk.ClusterID.String())))
 }
 
-// unheard explains why no quorum confirms the cluster of this host's data.
-func (o Observation) unheard(p Policy) string {
+// whyNoQuorum explains why no quorum confirms the cluster of this host's data.
+func (o Observation) whyNoQuorum(p Policy) string {
 	hinted := func(h Hint) bool { return len(h.PeerURLs)+len(h.ClientURLs) > 0 }
-	switch why := o.unanswered(); {
+	switch why := o.sourceErrors(); {
 	case p.Endpoints || len(o.Views) > 0 || len(o.Discovery.Entries) > 0 || slices.ContainsFunc(o.Hints, hinted):
 		return "and no quorum of it answers"
 	case len(why) > 0:
@@ -222,23 +227,23 @@ func (o Observation) unheard(p Policy) string {
 	return "and no other member is configured (--discovery, --endpoints)"
 }
 
-// others names a cluster that answers but may be unrelated.
-func (o Observation) others() string {
+// otherClusterRemark returns a remark about a cluster that answers but may be unrelated, or "".
+func (o Observation) otherClusterRemark() string {
 	if len(o.Clusters) == 0 {
 		return ""
 	}
 	return fmt.Sprintf(" (%s answers as cluster %s)", o.Clusters[0].From, o.Clusters[0].ID)
 }
 
-// resumeGrace is how long a member with data waits for a quorum of the members that
-// answer. etcd elects a leader within two to three seconds.
+// resumeGrace is how long a host with data waits for the members that answer to form a quorum. etcd elects a leader
+// within two to three seconds.
 const resumeGrace = Duration(4 * time.Second)
 
-// companions reports whether a member of this host's cluster answers at an address
-// known to the data.
-func (o Observation) companions() bool {
+// knownMemberAnswers reports whether a member of this host's cluster answers at an address that is listed in the data.
+func (o Observation) knownMemberAnswers() bool {
 	return slices.ContainsFunc(o.Views, func(v View) bool {
-		return v.ClusterID == o.Disk.ClusterID && (len(o.Disk.Members) == 0 || slices.ContainsFunc(o.Disk.Members, func(m Member) bool { return o.Disk.finds(m.ID, v.From) }))
+		isKnown := len(o.Disk.Members) == 0 || slices.ContainsFunc(o.Disk.Members, func(m Member) bool { return o.Disk.listsAt(m.ID, v.From) })
+		return v.ClusterID == o.Disk.ClusterID && isKnown
 	})
 }
 
@@ -247,11 +252,12 @@ func (o Observation) answers(id ID) bool {
 	return slices.ContainsFunc(o.Views, func(v View) bool { return v.ClusterID == id })
 }
 
-// knows reports whether there is evidence of the cluster besides the data dir: a member
-// that answers, or the founders of the discovery token.
-func (o Observation) knows(id ID) bool {
-	f, err := founders(o.Discovery)
-	return o.answers(id) || o.Discovery.registers() && err == nil && f.complete() && f.clusterID() == id
+// hasEvidenceOf reports whether anything besides the data directory shows that the cluster exists: a member that
+// answers, or the initial members of the discovery token.
+func (o Observation) hasEvidenceOf(id ID) bool {
+	f, err := initialMembersOf(o.Discovery)
+	isOfToken := o.Discovery.hasRegistrations() && err == nil && f.complete() && f.clusterID() == id
+	return o.answers(id) || isOfToken
 }
 
 func removed(p Policy, o Observation, c Cluster) *Plan {
@@ -263,14 +269,14 @@ func removed(p Policy, o Observation, c Cluster) *Plan {
 		return refuse(DataUnarchivable, fmt.Sprintf("%s, and the data cannot be archived: %s", text, o.Disk.NoArchive),
 			"move older archives (*.removed-*), other files or the data itself elsewhere; this host then joins as a new member")
 	}
-	// A list does not say who has founded already. With a token, a host without a record
-	// never founds.
+	// A static list does not record which hosts have bootstrapped, so the host must record that itself. With a
+	// token that is unnecessary, because a registered host without a record never bootstraps.
 	return &Plan{Step: StepArchive, Reason: DataRemoved, Cluster: c.ID, RecordRun: o.Discovery.Listed(),
 		Text: text + ": archiving the data; this host joins as a new member"}
 }
 
 // moved handles a member whose host has a new address. If the member still runs at the
-// old address, this host's data dir is a copy.
+// old address, this host's data directory is a copy.
 func moved(p Policy, o Observation, c Cluster, m Member) *Plan {
 	text := fmt.Sprintf("cluster %s lists member %s, whose data is in %q, at %q, not at %q", c.ID, m.ID, p.DataDir, m.PeerURLs, p.PeerURLs)
 	switch verdictOn(p, c, m) {
@@ -294,28 +300,28 @@ func moved(p Policy, o Observation, c Cluster, m Member) *Plan {
 		}
 		if p.Strategy == Prepare {
 			return refuse(NotPrepared, fmt.Sprintf("%s, and strategy %q changes nothing", text, Prepare),
-				"run: "+p.updateByHand(m))
+				"run: "+p.updateCommand(m))
 		}
-		if c.Denied != nil { // etcd alone would start, too
+		if c.Denied != nil { // etcd would also start without elastic-etcd
 			return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("%s, and the listed peer URLs are left unchanged, because this host is not permitted to update them (%s): %s", text, c.Denied.Reason, c.Denied.Text))
 		}
 		if plan := (joining{p, o, c}).mayMove(); plan != nil {
 			return plan
 		}
-		if len(o.Preflight.Unstartable) > 0 { // whether it starts is for etcd to say
+		if len(o.Preflight.Unstartable) > 0 { // let etcd decide whether it can start
 			return resume(p, o, ResumeUnconfirmed, text+", and the listed peer URLs are left unchanged, because this host's etcd may fail to start")
 		}
-		if plan := c.ensureIntent(p, Intent{Purpose: ToRepair}); plan != nil {
+		if plan := c.ensureLock(p, Intent{Purpose: ToRepair}); plan != nil {
 			return plan
 		}
-		return &Plan{Step: StepUpdate, Reason: DataMoved, Cluster: c.ID, Seen: c.ids(), Intent: c.heldIntent(p), Member: &m, Text: text + ": updating its peer URLs"}
+		return &Plan{Step: StepUpdate, Reason: DataMoved, Cluster: c.ID, Seen: c.ids(), Intent: c.ownLock(p), Member: &m, Text: text + ": updating its peer URLs"}
 	case unknowable:
 		return noEvidence(c, m)
 	}
 	return watch(text + ": watching whether it still runs there")
 }
 
-// movedOnto refuses a data dir that was moved to the host of another member. etcd does
+// movedOnto refuses a data directory that was moved to the host of another member. etcd does
 // not accept the same peer URL for two members.
 func movedOnto(p Policy, c Cluster, m Member, text string) *Plan {
 	i := slices.IndexFunc(c.Members, func(other Member) bool { return other.ID != m.ID && overlap(other.PeerURLs, p.PeerURLs) })
@@ -348,13 +354,13 @@ func resume(p Policy, o Observation, r Reason, text string) *Plan {
 	return plan
 }
 
-// A disk that was rolled back to an older copy looks intact. The progress that the leader
-// recorded shows that entries are missing. etcd crashes on this as long as that leader
-// leads. Later it would continue without the entries that it acknowledged.
+// If a disk is rolled back to an older copy, the data looks intact. Only the leader's replication progress shows
+// that entries are missing. etcd crashes on such data for as long as that member remains the leader. Under a later
+// leader it would continue without entries that it had acknowledged.
 
-// rolledBack refuses a log that ends before the entry that this member acknowledged. It
-// ignores a member that answers: its etcd may have started after the disk was read. The hint
-// is to give up data, so the word must be as good as for moving it.
+// rolledBack refuses a log that ends before the last entry that this member has acknowledged. It ignores a member
+// that answers, because its etcd may have started after the disk was read. The hint advises giving up data, so the
+// rule requires the same witnesses as archiving does.
 func (o Observation) rolledBack(p Policy, c Cluster, m Member) *Plan {
 	held := m.Health.Match
 	if o.Disk.Last == 0 || m.Health.Reached != "" || c.ProgressUnknown != "" || held <= o.Disk.Last || !o.Disk.mayMove(c) {

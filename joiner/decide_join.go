@@ -12,8 +12,8 @@ type joining struct {
 	c Cluster
 }
 
-// decide first handles members whose name or peer URLs conflict with this host's.
-// Without a conflict the strategy decides.
+// decide first handles members whose name or peer URLs conflict with this host's. If there is no conflict, the join
+// strategy decides.
 func (j joining) decide() *Plan {
 	if plan := j.o.ownURLsTaken(j.p, &j.c); plan != nil {
 		return plan
@@ -33,21 +33,21 @@ func (j joining) collision(m Member) *Plan {
 	case sameURLs(m.PeerURLs, j.p.PeerURLs) && j.o.unused(m):
 		return j.adopt(m)
 	case sameURLs(m.PeerURLs, j.p.PeerURLs):
-		if plan := j.lateFounder(m); plan != nil {
+		if plan := j.lateInitialMember(m); plan != nil {
 			return plan
 		}
 		return j.formerSelf(m)
 	case overlap(m.PeerURLs, j.p.PeerURLs):
 		return j.overlapping(m)
 	case m.Started() && m.Name == j.p.Name:
-		return j.namesake(m)
+		return j.nameConflict(m)
 	}
 	return nil
 }
 
-// unused reports whether a member entry was never used: the member has not published
-// its name, and its log is empty. A founder's entry has a name from the start, so this
-// host's founder record must prove that its etcd never ran.
+// unused reports whether a member entry has never been used: the member has not published its name, and its log is
+// empty. The entry of an initial member has a name from the beginning, so in that case this host's bootstrap record
+// must prove that its etcd never ran.
 func (o Observation) unused(m Member) bool {
 	if m.Started() || m.Health.Match > 0 || o.ranAs(m.ID) {
 		return false
@@ -62,38 +62,48 @@ func (o Observation) ranAs(id ID) bool {
 	return r != nil && r.Spent && r.MemberID != 0 && r.MemberID == id
 }
 
-// recordFor reports whether an unspent founder record of this member exists.
+// recordFor reports whether an unspent bootstrap record of this member exists.
 func (o Observation) recordFor(id ID) bool {
 	r := o.Disk.Record
 	return r != nil && !r.Spent && r.MemberID == id
 }
 
-// adopt starts this host as an existing, unused member entry. The administrator added
-// the entry, or an interrupted run did, or it belongs to a late founder.
+// adopt starts this host as a member entry that exists but has never been used. The entry was added by the
+// administrator or by an interrupted run, or it belongs to an initial member that starts late.
 //
-// The emitted member list must still be correct when etcd starts. So this host holds
-// the intent until then.
+// The emitted member list must still be correct when etcd starts, so this host holds the membership lock until
+// then.
 func (j joining) adopt(m Member) *Plan {
 	if plan := j.mayAdopt(m); plan != nil {
 		return plan
 	}
-	if plan := j.mayHaveRun(m); plan != nil {
+	if plan := j.awaitProofUnused(m); plan != nil {
 		return plan
 	}
 	if plan := j.unresponsiveMember(); plan != nil && !j.o.EtcdVersion.atLeast(firstBoundedJoinWait) {
 		return plan
 	}
-	if plan := j.ensureIntent(0); plan != nil && (j.p.Strategy != Prepare || plan.Step == StepWait) {
+	if plan := j.lockToAdopt(); plan != nil {
 		return plan
 	}
-	if plan := j.c.forget(j.p); plan != nil && !m.Learner {
+	if plan := j.c.deleteJoinRecord(j.p); plan != nil && !m.Learner {
 		return plan // the member count is back at its target
 	}
 	state := "has never run"
-	if j.unproven(m) {
+	if j.onlyLooksUnused(m) {
 		state = "has no name yet (the leader does not report whether it has run)"
 	}
 	return j.start(m, fmt.Sprintf("cluster %s lists this host as %s, which %s: joining as this member", j.c.ID, m.label(), state))
+}
+
+// lockToAdopt takes the membership lock for the start of an existing entry. With the strategy prepare, this host
+// waits for the lock of another host, but takes none itself.
+func (j joining) lockToAdopt() *Plan {
+	plan := j.ensureLock(0)
+	if plan != nil && j.p.Strategy == Prepare && plan.Step != StepWait {
+		return nil
+	}
+	return plan
 }
 
 // mayAdopt returns a refusal if this host's etcd could not or must not start as this entry.
@@ -101,20 +111,20 @@ func (j joining) mayAdopt(m Member) *Plan {
 	return first(j.o.deliverable, j.o.launchable, j.withinQuota, j.listable, j.anyDialable, j.imageFits, func() *Plan { return j.mayStart(m) }, j.withoutV2)
 }
 
-// unproven reports whether an entry only seems unused. It may have got the log, and lost it before
-// it published its name. etcd panics if it starts as such a member under the same leader.
-func (j joining) unproven(m Member) bool {
+// onlyLooksUnused reports whether an entry looks unused, but nothing proves that it is. The member may have received
+// the log, and lost it before it published its name. etcd panics if it starts as such a member under the same leader.
+func (j joining) onlyLooksUnused(m Member) bool {
 	return j.c.ProgressUnknown != "" && !j.o.Added && !j.o.recordFor(m.ID)
 }
 
-// maxProgressMisses is how many probes in a row may lack the leader's progress before we stop
-// waiting for it. A port that only speaks gRPC never serves it. So many probes take about two seconds.
+// maxProgressMisses is how many consecutive probes may lack the leader's progress before this host stops waiting
+// for it. A port that only speaks gRPC never serves the progress. This many probes take about two seconds.
 const maxProgressMisses = 8
 
-// mayHaveRun waits until the leader tells whether an entry has run. If it never tells, this host
-// starts: an entry that never starts is a burden on the quorum.
-func (j joining) mayHaveRun(m Member) *Plan {
-	if !j.unproven(m) || j.o.Untold >= maxProgressMisses {
+// awaitProofUnused waits until the leader reports whether the entry has run. If the leader never does, this host
+// starts anyway, because a member that never starts weakens the quorum.
+func (j joining) awaitProofUnused(m Member) *Plan {
+	if !j.onlyLooksUnused(m) || j.o.Untold >= maxProgressMisses {
 		return nil
 	}
 	return wait(NoEvidence, fmt.Sprintf("cluster %s lists this host as %s, and only the leader knows whether that member has run: %s", j.c.ID, m.label(), j.c.ProgressUnknown), leaderHint)
@@ -132,7 +142,7 @@ func (j joining) start(m Member, text string) *Plan {
 		}}
 }
 
-// label names the member by its ID. A predicted member has none yet.
+// label names the member by its ID. A member that is added in a dry run has no ID.
 func (m Member) label() string {
 	if m.ID == 0 {
 		return "a member"
@@ -144,7 +154,7 @@ func (m Member) label() string {
 // never start again without its log.
 func (j joining) formerSelf(m Member) *Plan {
 	text := fmt.Sprintf("cluster %s lists this host as member %s, but its data directory %q is empty", j.c.ID, describe(m), j.p.DataDir)
-	return j.held(m, held{
+	return j.resolveURLConflict(m, urlConflict{
 		text: text, removed: FormerSelf,
 		inUse: OwnURLsInUse, inUseHint: advise("pass the data directory of the running etcd (%s), or give this host another peer URL", flagDataDir),
 		kept: FormerSelfKept, keptHint: fmt.Sprintf("run: etcdctl member remove %s && etcdctl member add %s", m.ID, memberAdd(j.p)+j.learnerOption(m)),
@@ -158,7 +168,7 @@ func (j joining) overlapping(m Member) *Plan {
 	if !m.Started() {
 		reason = EntryMismatch
 	}
-	return j.held(m, held{
+	return j.resolveURLConflict(m, urlConflict{
 		text:    fmt.Sprintf("member %s has the peer URLs %q, which overlap with %q of this host", describe(m), m.PeerURLs, j.p.PeerURLs),
 		removed: reason,
 		inUse:   URLsInUse, inUseHint: advise("give every host unique peer URLs (%s)", flagPeerURLs),
@@ -166,9 +176,9 @@ func (j joining) overlapping(m Member) *Plan {
 	})
 }
 
-// held holds the reasons and texts for a member that has a peer URL of this host. The
-// member must be removed before this host can be added.
-type held struct {
+// urlConflict holds the reasons and texts for a member that has a peer URL of this host. The member must be removed
+// before this host can be added.
+type urlConflict struct {
 	text      string
 	removed   Reason // the member is dead and is removed
 	inUse     Reason // the member is alive
@@ -177,7 +187,7 @@ type held struct {
 	keptHint  string
 }
 
-func (j joining) held(m Member, h held) *Plan {
+func (j joining) resolveURLConflict(m Member, h urlConflict) *Plan {
 	switch verdictOn(j.p, j.c, m) {
 	case alive:
 		if j.mayHaveDied(m) {
@@ -197,14 +207,15 @@ func (j joining) held(m Member, h held) *Plan {
 	return j.remove(m, h.removed, h.text)
 }
 
-// mayHaveDied reports whether a silent leader may have died so recently that the
-// members still name it.
+// mayHaveDied reports whether an unreachable leader may have died so recently that the members still name it as
+// their leader.
 func (j joining) mayHaveDied(m Member) bool {
-	return j.c.onlyNamed(m) && j.o.watched() < Duration(electionGrace)
+	return j.c.aliveOnlyAsLeader(m) && j.o.watched() < Duration(electionGrace)
 }
 
-func (j joining) namesake(m Member) *Plan {
-	if plan := j.p.named(); plan != nil { // this host may get another name
+// nameConflict handles a started member that has the same name as this host.
+func (j joining) nameConflict(m Member) *Plan {
+	if plan := j.p.hasRealName(); plan != nil { // this host may still get another name
 		return plan
 	}
 	switch verdictOn(j.p, j.c, m) {
@@ -222,8 +233,8 @@ func (j joining) namesake(m Member) *Plan {
 	return nil
 }
 
-// watching collects evidence about a member. It refuses early if this host could not
-// join anyway.
+// watching keeps collecting evidence about a member. It refuses right away if this host could not join even after
+// the member's removal.
 func (j joining) watching(m Member, why string) *Plan {
 	if plan := j.clearToJoin(); plan != nil {
 		return plan

@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// Rules names the rules that decide, one set for each command. They are functions of
-// plain data, so a run can be replayed from its observations.
+// Rules selects the decision function of a command. All of these functions depend only on plain data, so a run can
+// be replayed from its observations.
 type Rules string
 
 // The sets of rules.
 const (
-	RulesJoin    Rules = "join" // of elastic-etcd without a command, and of apply
+	RulesJoin    Rules = "join" // elastic-etcd without a command, and apply
 	RulesPromote Rules = "promote"
 	RulesLeave   Rules = "leave"
 	RulesEvict   Rules = "evict"
@@ -21,10 +21,10 @@ const (
 	RulesRepair  Rules = "repair"
 	RulesRestore Rules = "restore"
 
-	RulesPowerOff Rules = "power-off" // of leave --at-poweroff
+	RulesPowerOff Rules = "power-off" // leave --at-poweroff
 )
 
-// Decision is a plan with all that it rests on.
+// Decision is a plan together with all the input from which it was decided.
 type Decision struct {
 	Rules       Rules
 	Policy      Policy
@@ -32,11 +32,12 @@ type Decision struct {
 	Plan        Plan
 }
 
-// settle keeps in the policy what later observations no longer show.
+// settle copies into the policy the facts that later observations will no longer show, such as the size of the cluster
+// before a removal.
 func (r Rules) settle(p Policy, o Observation) Policy {
 	switch r {
 	case RulesHold, RulesRestart, RulesDefrag:
-		return p.settleHold(o)
+		return p.settleLockOwner(o)
 	case RulesLeave, RulesPowerOff:
 		return p.SettleLeave(o)
 	case RulesEvict:
@@ -45,7 +46,7 @@ func (r Rules) settle(p Policy, o Observation) Policy {
 	return p.Settle(o)
 }
 
-// Decide applies the rules. Unknown ones are those of a join.
+// Decide calls the decision function that r selects. An unknown value is treated as RulesJoin.
 func (r Rules) Decide(p Policy, o Observation) Plan {
 	switch r {
 	case RulesPromote:
@@ -70,10 +71,10 @@ func (r Rules) Decide(p Policy, o Observation) Plan {
 	return Decide(p, o)
 }
 
-// Replay returns what these rules decide today on the same facts.
+// Replay returns what this version of the rules decides for the recorded input.
 func (d Decision) Replay() Plan { return d.Rules.Decide(d.Policy, d.Observation) }
 
-// SameAs reports whether two plans do the same for the same reason. Texts may differ.
+// SameAs reports whether two plans take the same action for the same reason. Their texts may differ.
 func (p Plan) SameAs(other Plan) bool {
 	return p.Step == other.Step && p.Reason == other.Reason && p.Exit == other.Exit && p.Learner == other.Learner &&
 		p.RecordRun == other.RecordRun && p.Cluster == other.Cluster && p.memberID() == other.memberID()
@@ -86,18 +87,19 @@ func (p Plan) memberID() ID {
 	return p.Member.ID
 }
 
-// Discreet returns the decision with a shortened discovery token: its holder can
-// register.
+// Discreet returns the decision with its discovery token redacted, because anyone who knows the whole token can
+// register with it.
 func (d Decision) Discreet() Decision {
 	return d.mapTokens(func(token string) string {
-		if token == "" || d.Observation.Discovery.Listed() && token == d.Observation.Discovery.Token || shortened(token) {
+		isListToken := d.Observation.Discovery.Listed() && token == d.Observation.Discovery.Token
+		if token == "" || isListToken || shortened(token) {
 			return token
 		}
 		return ShownToken(token)
 	})
 }
 
-// WithToken puts the token back that Discreet shortened. Rules about founders need it.
+// WithToken restores the token that Discreet redacted. The bootstrap rules need the whole token.
 func (d Decision) WithToken(token string) Decision {
 	if token == "" {
 		return d
@@ -111,14 +113,15 @@ func (d Decision) WithToken(token string) Decision {
 	})
 }
 
-// LacksToken reports whether a replay may differ only because the token is shortened: it
-// proves which registrations are those of founders.
+// LacksToken reports whether a replay could give another result merely because the token is redacted. The whole
+// token is needed to verify the registrations of the initial members.
 func (d Decision) LacksToken() bool {
 	founder := slices.ContainsFunc(d.Observation.Discovery.Entries, func(e Entry) bool {
 		p, err := e.Peer()
 		return err == nil && sameURLs(p.URLs, d.Policy.PeerURLs)
 	})
-	return shortened(d.Observation.Discovery.Token) && (founder || len(d.Observation.Clusters) == 0)
+	mayBootstrap := founder || len(d.Observation.Clusters) == 0
+	return shortened(d.Observation.Discovery.Token) && mayBootstrap
 }
 
 func shortened(token string) bool { return strings.HasSuffix(token, "...") }
@@ -149,14 +152,18 @@ func (d Decision) Cluster() (Cluster, bool) {
 	return Cluster{}, false
 }
 
-// Concerns reports whether a decision is about a member, by its name or ID: it is
-// changed, or it is the one of the host that decided.
+// Concerns reports whether a decision is about the member with this name or ID. That is the case if the plan
+// changes the member, or if the member's host made the decision.
 func (d Decision) Concerns(who string) bool {
-	is := func(name string, id ID) bool { return who == name || id != 0 && who == id.String() }
+	is := func(name string, id ID) bool {
+		hasID := id != 0 && who == id.String()
+		return who == name || hasID
+	}
 	if m := d.Plan.Member; m != nil && is(m.Name, m.ID) {
 		return true
 	}
 	c, _ := d.Cluster()
 	own := slices.IndexFunc(c.Members, func(m Member) bool { return sameURLs(m.PeerURLs, d.Policy.PeerURLs) })
-	return is(d.Policy.Name, d.Observation.Disk.MemberID) || own >= 0 && is(d.Policy.Name, c.Members[own].ID)
+	isOwnEntry := own >= 0 && is(d.Policy.Name, c.Members[own].ID)
+	return is(d.Policy.Name, d.Observation.Disk.MemberID) || isOwnEntry
 }

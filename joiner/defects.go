@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// Defect is a known defect of etcd releases in changes of the membership, in
-// upgrades, in upkeep, or in the rights of clients. docs/defects.md shows the table.
+// Defect is a known bug of some etcd releases that affects membership changes, upgrades, maintenance or the
+// permissions of clients. docs/defects.md shows the table.
 type Defect struct {
 	Name       string
 	During     []Operation
 	Affected   []Releases
-	FixedMinor Version // the first minor without it, if no patch release has a fix
+	FixedMinor Version // the first minor version without the defect, if no patch release has a fix
 	Effect     string  // what happens
 	Upstream   []int   // issues and pull requests of etcd-io/etcd
 	Advisory   string  // the CVE of a defect that has no issue
@@ -21,7 +21,7 @@ type Defect struct {
 	Handling   string  // what elastic-etcd does about it
 }
 
-// Operation is what a member or its operator does while a defect has its effect.
+// Operation is an activity of a member or its operator during which a defect takes effect.
 type Operation string
 
 // The operations.
@@ -34,11 +34,11 @@ const (
 	DuringRemove  Operation = "remove"
 	DuringRecover Operation = "recover"
 	DuringDefrag  Operation = "defragment"
-	DuringAccess  Operation = "access" // of an application, with auth on
+	DuringAccess  Operation = "access" // by an application, with auth enabled
 	DuringUse     Operation = "use"    // while clients read and write
 )
 
-// Releases is a range of patch levels of one minor, from From up to but not including
+// Releases is a range of patch levels of one minor version, from From up to but not including
 // Fixed. It has no end if Fixed is negative.
 type Releases struct {
 	Minor       Version
@@ -48,7 +48,8 @@ type Releases struct {
 const notFixed = -1
 
 func (r Releases) has(one Release) bool {
-	return one.Version == r.Minor && one.Patch >= r.From && (r.Fixed == notFixed || one.Patch < r.Fixed)
+	isUnfixed := r.Fixed == notFixed || one.Patch < r.Fixed
+	return one.Version == r.Minor && one.Patch >= r.From && isUnfixed
 }
 
 // String returns the range, such as "3.5.1 to 3.5.19" or "3.4".
@@ -70,7 +71,7 @@ func (d Defect) affects(r Release) bool {
 // Affects reports whether a release is known and has the defect.
 func (d Defect) Affects(r Release) bool { return d.affects(r) }
 
-// Fixed returns the first fixed release of each minor that has one.
+// Fixed returns the first fixed release of each minor version that has one.
 func (d Defect) Fixed() []string {
 	var list []string
 	for _, some := range d.Affected {
@@ -288,7 +289,7 @@ func fullDiskPanics() Defect {
 	}
 }
 
-// DefragDefect returns the defect that makes a defragmentation of this member a risk, if it has it.
+// DefragDefect returns the defect that makes a defragmentation risky, and whether this member has it.
 func (m Member) DefragDefect() (d Defect, has bool) {
 	d = defragCorrupts()
 	return d, d.affects(m.release())
@@ -298,8 +299,8 @@ func (m Member) DefragDefect() (d Defect, has bool) {
 // voter is down. A quorum of the resulting voters must be connected.
 func (r Release) AddsWhileDown() bool { return r.hasLearners() && !addsRefused().affects(r) }
 
-// defects returns the known defects of a release, and the first release of the same minor
-// without them. Those that no release of the minor is without are omitted.
+// defects returns the known defects of a release, and the first release of the same minor version that fixes them
+// all. It omits defects that no release of that minor version fixes.
 func (r Release) defects() (names []string, fixed Release) {
 	for _, d := range Defects() {
 		for _, some := range d.Affected {
@@ -317,8 +318,8 @@ type Exposure struct {
 	Members []Member
 }
 
-// exposures returns the defects of the members whose release is known. Defects without
-// a fixed release are omitted, as no upgrade helps.
+// exposures returns the defects of the members whose release is known. Defects without a fixed patch release are
+// omitted, because installing one would not help.
 func (c Cluster) exposures() []Exposure {
 	var list []Exposure
 	for _, d := range Defects() {
@@ -343,7 +344,10 @@ func (d Defect) among(members []Member) []Member {
 func (d Defect) confirmedMember(c Cluster) (Member, bool) {
 	affected := func(m Member) bool { return d.affects(m.release()) && c.participates(m) }
 	i := slices.IndexFunc(c.Members, affected)
-	if i < 0 || c.mayBeForged() && !slices.ContainsFunc(c.Members[i+1:], affected) {
+	if i < 0 {
+		return Member{}, false
+	}
+	if c.mayBeForged() && !slices.ContainsFunc(c.Members[i+1:], affected) {
 		return Member{}, false
 	}
 	return c.Members[i], true
@@ -354,26 +358,26 @@ func (d Defect) confirmedMember(c Cluster) (Member, bool) {
 // firstWithoutV2 is the first etcd that reads the members only from its v3 database.
 var firstWithoutV2 = Version{3, 6}
 
-// returns refuses to start an etcd 3.6 or later beside members with the defect
+// refuseMembersReturn refuses to start etcd 3.6 or later in a cluster whose members have the defect
 // removed-members-return.
-func (o Observation) returns(c Cluster) *Plan {
+func (o Observation) refuseMembersReturn(c Cluster) *Plan {
 	m, found := membersReturn().confirmedMember(c)
 	if !found || !o.EtcdVersion.atLeast(firstWithoutV2) {
 		return nil
 	}
-	return o.broughtBack(m, c.ID)
+	return o.membersReturnRefusal(m, c.ID)
 }
 
-// seenReturns is returns for single members without a quorum.
-func (o Observation) seenReturns(id ID, met []Member) *Plan {
+// refuseMembersReturnAmong is like refuseMembersReturn, but for single members that answer without a quorum.
+func (o Observation) refuseMembersReturnAmong(id ID, met []Member) *Plan {
 	some := membersReturn().among(met)
 	if len(some) == 0 || !o.EtcdVersion.atLeast(firstWithoutV2) {
 		return nil
 	}
-	return o.broughtBack(some[0], id)
+	return o.membersReturnRefusal(some[0], id)
 }
 
-func (o Observation) broughtBack(m Member, id ID) *Plan {
+func (o Observation) membersReturnRefusal(m Member, id ID) *Plan {
 	d := membersReturn()
 	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and member %s of cluster %s at %q is %s: %s (%s, %s)", o.etcd(), describe(m), id, m.PeerURLs, m.release(), d.Effect, d.Name, d.Numbers()),
 		d.Workaround+"; until then, do not run etcd 3.6 on this host either: elastic-etcd status shows the versions")
@@ -387,9 +391,9 @@ func (o Observation) etcd() string {
 	return o.EtcdVersion.String()
 }
 
-// endsByLearners refuses to start etcd 3.6 or later on data with lost promotions. It
-// counts those members as learners, and starts with one learner at most.
-func (o Observation) endsByLearners(p Policy) *Plan {
+// crashesOnLearners refuses to start etcd 3.6 or later on data with lost promotions. That etcd counts those members
+// as learners, and does not start with more than one learner.
+func (o Observation) crashesOnLearners(p Policy) *Plan {
 	learners := o.Disk.LostPromotions
 	for _, m := range o.Disk.Members {
 		if m.Learner {
@@ -441,7 +445,7 @@ func (j joining) caution() string {
 // promotionWarning warns a host that joins as a learner, or joins a cluster with a
 // learner.
 func (o Observation) promotionWarning(p Policy) (text string, warn bool) {
-	c, several := o.ours()
+	c, several := o.clusterToJoin()
 	if c == nil || several || o.Disk.State == DiskData {
 		return "", false
 	}

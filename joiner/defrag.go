@@ -9,16 +9,17 @@ import (
 	"time"
 )
 
-// A member serves no client while it is defragmented. So its host takes the hold, like one that
-// reboots, but only the intent and not the record: the intent of a run that was killed expires.
+// A member cannot serve clients while it is being defragmented, so its host takes a lock, like a host that reboots.
+// This defragmentation lock is only the leased key (Intent), without the permanent record of a restart lock, so
+// that it expires if the run is killed.
 
-// Defrag has the settings of one run that may defragment this host's member.
+// Defrag holds the settings of one run that may defragment this host's member.
 type Defrag struct {
-	// Run tells the intent of this run from those of other runs on this host.
+	// Run distinguishes the lock of this run from the locks of other runs on this host.
 	Run string `json:"run"`
 	// Now skips the thresholds and the window.
 	Now bool `json:"now,omitempty"`
-	// Hours is the window, and Began the time of the day at which the run began.
+	// Hours is the maintenance window, and Began the time of day at which the run began.
 	Hours Hours    `json:"hours,omitzero"`
 	Began Duration `json:"began,omitempty"`
 	// Quota is the limit of the database in bytes, for a member that does not report it.
@@ -32,21 +33,22 @@ type Risk string
 
 // The risks.
 const (
-	RiskFewMembers Risk = "few-members" // no quorum of other voters serves the clients meanwhile
+	RiskFewMembers Risk = "few-members" // the other voters are not a quorum that could serve clients meanwhile
 	RiskDefect     Risk = "defect"      // see Member.DefragDefect
 )
 
 const (
-	// A small database is not worth the pause. The first two are the limits of OpenShift's operator.
+	// A small database is not worth the pause. The first two thresholds are those of OpenShift's etcd operator.
 	worthwhileSize = 100e6 // bytes
 	worthwhileFree = 45    // percent of the file
 	nearQuota      = 80    // percent of the quota
 	nearQuotaFree  = 20    // percent of the file
-	// roomBesideCopy is what the log may need meanwhile: one more file of the WAL.
+	// roomBesideCopy is the space that the log may need during the defragmentation: one more WAL file.
 	roomBesideCopy = 64 << 20 // bytes
 )
 
-// due reports whether enough of a database is free. One that takes half of its quota is never small.
+// due reports whether enough of the database file is unused to defragment it. A database that takes half of its
+// quota never counts as small.
 func (d Defrag) due(db Details) bool {
 	if db.DBInUse == 0 { // unknown before etcd 3.4
 		return false
@@ -56,10 +58,13 @@ func (d Defrag) due(db Details) bool {
 	if quota := cmp.Or(db.DBQuota, d.Quota); quota > 0 {
 		ofQuota = 100 * size / float64(quota)
 	}
-	return (size > worthwhileSize || ofQuota >= 50) && free >= worthwhileFree || ofQuota >= nearQuota && free >= nearQuotaFree
+	isLarge := size > worthwhileSize || ofQuota >= 50
+	isWorthwhile := isLarge && free >= worthwhileFree
+	isUrgent := ofQuota >= nearQuota && free >= nearQuotaFree
+	return isWorthwhile || isUrgent
 }
 
-// NeedsQuota reports whether the quota is unknown, and could make a defragmentation due.
+// NeedsQuota reports whether the quota is unknown, although it could make a defragmentation due.
 func (d Defrag) NeedsQuota(db Details) bool {
 	const leastQuota = 1 << 20 // bytes: nobody sets less
 	full := Defrag{Quota: max(db.DBSize, leastQuota)}
@@ -68,23 +73,25 @@ func (d Defrag) NeedsQuota(db Details) bool {
 
 func (d Details) unused() int64 { return d.DBSize - d.DBInUse }
 
-// DecideDefrag returns the next plan of a host that keeps the database of its member small. It is a
-// pure function, like Decide. It ends with StepDefragment, or with StepDone if nothing is due.
+// DecideDefrag returns the next plan of a host that defragments its member when that is due. It is a pure function,
+// like Decide. The last plan is StepDefragment, or StepDone if nothing is due.
 func DecideDefrag(p Policy, o Observation) Plan {
 	plan := decideDefrag(p, o)
 	plan.Detail = defragDetails[plan.Reason]
 	return plan
 }
 
-// defragDetails are the reasons of a defragmentation, by the reasons of a hold that programs know it by.
+// defragDetails maps the reasons of the command hold, which a defragmentation reports because programs rely on
+// them, to its own more specific reasons.
 var defragDetails = map[Reason]Reason{HoldRefused: DefragRefused, HoldDone: DefragDone}
 
 func decideDefrag(p Policy, o Observation) Plan {
 	s, _ := StatusOf(p, o)
 	own, _ := s.Cluster.member(s.Self)
 	d := defragmenting{*cmp.Or(p.Defrag, &Defrag{}), p, o, s, s.Cluster, own}
+	isDue := !own.Learner && d.due(own.Details)
 	switch {
-	case !d.Now && (own.Learner || !d.due(own.Details)):
+	case !d.Now && !isDue:
 		return Plan{Step: StepDone, Reason: HoldDone, Text: "no defragmentation is due"}
 	case !d.Now && !d.Hours.has(d.Began+o.Elapsed):
 		return Plan{Step: StepDone, Reason: HoldDone, Text: fmt.Sprintf("the defragmentation is postponed until the hours %s", d.Hours)}
@@ -93,10 +100,10 @@ func decideDefrag(p Policy, o Observation) Plan {
 	case !s.Quorum:
 		return WhyNot(p, o)
 	}
-	return *cmp.Or(d.unfit(), d.withoutConsent(), d.withoutRoom(), d.othersFirst(), d.withoutTolerance(), d.next())
+	return *cmp.Or(d.unfit(), d.withoutConsent(), d.withoutRoom(), d.othersFirst(), d.awaitAllVoters(), d.next())
 }
 
-// defragmenting is a host whose database is due, in a cluster with a quorum.
+// defragmenting holds the input of a host whose database is due for defragmentation, in a cluster with a quorum.
 type defragmenting struct {
 	Defrag
 	p   Policy
@@ -106,22 +113,22 @@ type defragmenting struct {
 	own Member
 }
 
-// unfit refuses what neither waiting nor consent changes.
+// unfit refuses for causes that neither waiting nor the operator's consent would resolve.
 func (d defragmenting) unfit() *Plan {
 	const not = "this host's member is not defragmented: "
 	switch {
 	case d.s.Data != OwnMember || !d.o.Disk.Running || d.o.runsCopy(d.p, d.own):
-		return notNow(HoldRefused, not+fmt.Sprintf("no member of cluster %s runs on the data directory %q", d.c.ID, d.p.DataDir),
+		return refuseForNow(HoldRefused, not+fmt.Sprintf("no member of cluster %s runs on the data directory %q", d.c.ID, d.p.DataDir),
 			advise("start etcd, or pass its data directory (%s)", flagDataDir))
 	case d.c.API == "v2":
 		return refuse(HoldRefused, not+"etcd 2 has no database", "upgrade etcd")
 	case d.own.Learner:
-		return notNow(HoldRefused, not+"it is a learner", "promote it first: elastic-etcd promote")
+		return refuseForNow(HoldRefused, not+"it is a learner", "promote it first: elastic-etcd promote")
 	case slices.Equal(d.s.Alarms(), []string{"NOSPACE"}):
-		return notNow(HoldRefused, not+"the NOSPACE alarm is raised, so the cluster cannot store the defragmentation lock", "run: elastic-etcd maintain --nospace")
+		return refuseForNow(HoldRefused, not+"the NOSPACE alarm is raised, so the cluster cannot store the defragmentation lock", "run: elastic-etcd maintain --nospace")
 	case len(d.s.Alarms()) > 0:
-		return notNow(HoldRefused, not+"the cluster has the alarm "+strings.Join(d.s.Alarms(), ", "), "remove its cause first: elastic-etcd status names the member")
-	case d.c.deniesIntent():
+		return refuseForNow(HoldRefused, not+"the cluster has the alarm "+strings.Join(d.s.Alarms(), ", "), "remove its cause first: elastic-etcd status names the member")
+	case d.c.deniesLock():
 		return d.c.denial(d.p, "record a defragmentation")
 	case d.c.NoIntent != "":
 		return refuse(HoldRefused, not+"the cluster cannot store the defragmentation lock: "+d.c.NoIntent, "remove the cause, then run this again")
@@ -156,16 +163,17 @@ func (d defragmenting) withoutConsent() *Plan {
 // NeedsConsent reports whether a defragmentation is refused for a risk that an operator can accept.
 func (p Plan) NeedsConsent() bool { return p.unconsented }
 
-// withoutRoom refuses if the disk may not take the copy that etcd writes. Some releases end if it does not.
+// withoutRoom refuses if the disk may not have room for the copy that etcd writes. Some releases crash in that
+// case.
 func (d defragmenting) withoutRoom() *Plan {
 	if needed := d.own.Details.CopySize() + roomBesideCopy; d.o.Disk.Free < needed {
-		return notNow(DataNoSpace, fmt.Sprintf("%d MB are free for %q, and a defragmentation needs %d MB", d.o.Disk.Free/1e6, d.p.DataDir, needed/1e6),
+		return refuseForNow(DataNoSpace, fmt.Sprintf("%d MB are free for %q, and a defragmentation needs %d MB", d.o.Disk.Free/1e6, d.p.DataDir, needed/1e6),
 			"free some space on that disk, but delete nothing in the data directory")
 	}
 	return nil
 }
 
-// othersFirst waits for other hosts, and for an operator who holds this one.
+// othersFirst waits while another host holds a lock, or an operator has taken the restart lock of this host.
 func (d defragmenting) othersFirst() *Plan {
 	holder, held := d.c.Holder()
 	switch {
@@ -177,12 +185,12 @@ func (d defragmenting) othersFirst() *Plan {
 		return wait(JoinInFlight, "this host holds the restart lock, so its etcd may stop at any time: the defragmentation waits",
 			"restart etcd; if the restart is no longer planned, run: elastic-etcd hold --release")
 	}
-	return d.c.heldAgainst(d.own)
+	return d.c.awaitRestartLock(d.own)
 }
 
-// withoutTolerance waits until all voters serve. That a voter follows is not enough: its log also
-// does while it is defragmented, as after a run that was killed.
-func (d defragmenting) withoutTolerance() *Plan {
+// awaitAllVoters waits until all voters answer requests. It is not enough that a voter is caught up, because a member
+// keeps replicating while it is being defragmented, for example after a run was killed.
+func (d defragmenting) awaitAllVoters() *Plan {
 	for _, m := range d.c.onlyVoters() {
 		if !d.s.Takes(m) || !m.Health.QuorumConfirmed {
 			return wait(QuorumAtRisk, fmt.Sprintf("member %s is not caught up with the leader, or does not answer this host: the defragmentation waits", describe(m)), statusHint)
@@ -194,30 +202,30 @@ func (d defragmenting) withoutTolerance() *Plan {
 	return nil
 }
 
-// next returns the steps of a host whose turn it is.
+// next returns the next step of a host that is allowed to defragment now.
 func (d defragmenting) next() *Plan {
 	c, db := d.c, d.own.Details
-	if plan := c.ensureIntent(d.p, Intent{Purpose: ToDefragment, Member: d.own.ID, Run: d.Run}); plan != nil {
+	if plan := c.ensureLock(d.p, Intent{Purpose: ToDefragment, Member: d.own.ID, Run: d.Run}); plan != nil {
 		return plan
 	}
 	others := slices.DeleteFunc(c.onlyVoters(), func(m Member) bool { return m.ID == d.own.ID })
 	if c.Leader == d.own.ID && len(others) > 0 { // while a leader is blocked, no member renews a lease
-		next := slices.MaxFunc(others, func(a, b Member) int { // one with a compact database need not hand over soon
+		next := slices.MaxFunc(others, func(a, b Member) int { // prefer a compact database, so that the new leader need not hand over again soon
 			return cmp.Or(c.compareAsLeaders(d.own.ID, a, b), cmp.Compare(b.Details.unused(), a.Details.unused()))
 		})
 		return &Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: c.ID, Member: &next,
 			Text: fmt.Sprintf("this host is the leader of cluster %s: moving the leadership to member %s", c.ID, describe(next))}
 	}
-	return &Plan{Step: StepDefragment, Reason: HoldDone, Cluster: c.ID, Member: &d.own, Intent: c.heldIntent(d.p),
+	return &Plan{Step: StepDefragment, Reason: HoldDone, Cluster: c.ID, Member: &d.own, Intent: c.ownLock(d.p),
 		Text: fmt.Sprintf("defragmenting this host's member %s: %d of %d MB are in use", describe(d.own), db.DBInUse/1e6, db.DBSize/1e6)}
 }
 
-// ForeseeDefrag predicts the steps of RunDefrag.
-func ForeseeDefrag(p Policy, o Observation) []Plan { return RulesDefrag.foresee(p, o) }
+// ForeseeDefrag is a dry run of RunDefrag: it predicts its steps.
+func ForeseeDefrag(p Policy, o Observation) []Plan { return RulesDefrag.predict(p, o) }
 
-// RunDefrag is Run up to StepDefragment, which no time limit may cut short: the caller carries it out,
-// and then calls EndDefrag. It waits for its turn among defragmentations. For all else it waits no
-// longer than an election takes, as the timer comes again.
+// RunDefrag is like Run, but returns at StepDefragment, because no timeout may interrupt that step. The caller
+// executes it, and then calls EndDefrag. RunDefrag waits for the defragmentations of other hosts. For anything else
+// it waits no longer than an election takes, because the timer will start another run.
 func RunDefrag(ctx context.Context, p Policy, w World) (Plan, error) {
 	moved := time.Now()
 	plan, o, err := loop(ctx, &p, w, RulesDefrag, func(plan Plan) bool {
@@ -227,12 +235,12 @@ func RunDefrag(ctx context.Context, p Policy, w World) (Plan, error) {
 		return plan.Final() || plan.Step == StepDefragment || time.Since(moved) > electionGrace
 	})
 	if plan.Step != StepDefragment {
-		abandonIntent(ctx, p, plan, o, w)
+		releaseUnusedLock(ctx, p, plan, o, w)
 	}
 	return plan, err
 }
 
-// EndDefrag releases the hold under which a member was defragmented, and no other.
+// EndDefrag releases the lock under which a member was defragmented, and no other lock.
 func EndDefrag(ctx context.Context, p Policy, m Member, w World) {
-	abandonIntent(ctx, p.as(m), Plan{unconfirmed: true}, Observation{}, w)
+	releaseUnusedLock(ctx, p.as(m), Plan{unconfirmed: true}, Observation{}, w)
 }

@@ -6,23 +6,23 @@ import (
 	"slices"
 )
 
-// A cluster with auth on denies access in one of two ways. It hides its members, and then only
-// failures show it (Failure.Denied): so do etcd 3.5 and later without a login. Or it lists them,
-// and refuses the keys and the changes (Cluster.Denied). Waiting helps in neither case.
+// A cluster with auth enabled denies access in one of two ways. It may hide its members, as etcd 3.5 and later do
+// without a login, and then the denial only shows in Failure.Denied. Or it lists its members, but refuses access to
+// keys and membership changes (Cluster.Denied). Waiting helps in neither case.
 
 // Barred explains why this host can read a cluster but not change it.
 type Barred struct {
 	Reason Reason `json:"reason"` // AuthRequired or AuthFailed
 	Text   string `json:"text"`
-	// Intent reports that this host may not read or write the intent either.
+	// Intent reports that this host is not permitted to read or write the membership lock either.
 	Intent bool `json:"intent,omitempty"`
 	// Rotates has the same meaning as in Failure.
 	Rotates bool `json:"rotates,omitempty"`
 }
 
-// answer is the plan for every denial. Two causes can disappear by themselves, so they are a
-// wait: an expired certificate, and a rotated password on a standby host.
-func (f Failure) answer(p Policy, text string) *Plan {
+// plan returns the plan for a denial. It is a refusal, except for two causes that can disappear by themselves and lead
+// to a wait: an expired certificate, and a rotated password on a standby host.
+func (f Failure) plan(p Policy, text string) *Plan {
 	switch {
 	case f.Dated:
 		return wait(f.Denied, text, "renew the expired certificate, or correct the clock of this host or of the server")
@@ -34,13 +34,13 @@ func (f Failure) answer(p Policy, text string) *Plan {
 	return refuse(f.Denied, text, f.hint())
 }
 
-// hidden returns the plan of a host from which a running server hides the members, or nil.
+// hidden returns the plan for a host to which a running server refuses to show the members, or nil.
 func (o Observation) hidden(p Policy) *Plan {
 	f, found := o.denied()
 	if !found {
 		return nil
 	}
-	return f.answer(p, f.text())
+	return f.plan(p, f.text())
 }
 
 // text describes the failure.
@@ -68,8 +68,9 @@ func (f Failure) hint() advice {
 	return advise("there is no CA, so copy the file fixtures/client/cert.pem from the data directory of every member into one file, and pass %s=FILE; add the certificate of each member that joins later, or give the members certificates signed by a CA (docs/tls-and-auth.md)", flagCACert)
 }
 
-// nameDenied replaces a wait for servers if they run and deny access to this host.
-func nameDenied(p Policy, o Observation, plan *Plan) *Plan {
+// explainDenial replaces a plan that waits for servers with the denial, if those servers are running and deny access
+// to this host.
+func explainDenial(p Policy, o Observation, plan *Plan) *Plan {
 	if !slices.Contains([]Reason{ClusterUnreachable, ClusterNoQuorum, FounderLostDisk, FounderWatch, DiscoveryDown}, plan.Reason) {
 		return plan
 	}
@@ -82,23 +83,23 @@ func (c Cluster) denial(p Policy, what string) *Plan {
 	if b == nil {
 		return nil
 	}
-	return Failure{Denied: b.Reason, Rotates: b.Rotates}.answer(p, fmt.Sprintf("cluster %s does not permit this host to %s: %s", c.ID, what, b.Text))
+	return Failure{Denied: b.Reason, Rotates: b.Rotates}.plan(p, fmt.Sprintf("cluster %s does not permit this host to %s: %s", c.ID, what, b.Text))
 }
 
-// deniesIntent reports whether a denial keeps this host from the intent. A user needs no role
-// root for that, only the keys.
-func (c Cluster) deniesIntent() bool { return c.Denied != nil && c.Denied.Intent }
+// deniesLock reports whether this host is denied access to the membership lock. That access does not require the role
+// root, only permission for the keys.
+func (c Cluster) deniesLock() bool { return c.Denied != nil && c.Denied.Intent }
 
 // rejectsLogin reports whether the cluster lists its members to anyone, as etcd 3.4 does, and
 // rejects the password.
-func (c Cluster) rejectsLogin() bool { return c.deniesIntent() && c.NoIntent == "" }
+func (c Cluster) rejectsLogin() bool { return c.deniesLock() && c.NoIntent == "" }
 
-// ShutOut returns the plan of a command that looks at its cluster, if that hides its members or
-// rejects the password. What this host sees then says nothing about a quorum.
+// ShutOut returns the plan for a command that inspects its cluster, if the cluster hides its members or rejects the
+// password. In that case the observation says nothing about whether there is a quorum.
 func ShutOut(p Policy, o Observation) (Plan, bool) { return planned(o.shutOut(p)) }
 
 func (o Observation) shutOut(p Policy) *Plan {
-	switch c, quorate, _ := o.shown(p); {
+	switch c, quorate, _ := o.clusterToShow(p); {
 	case !quorate:
 		return o.hidden(p)
 	case c.rejectsLogin():
@@ -107,9 +108,9 @@ func (o Observation) shutOut(p Policy) *Plan {
 	return nil
 }
 
-// NotRoot is ShutOut for a command that needs the role root in order to do something.
+// NotRoot is like ShutOut, but for a command that needs the role root. what describes the action, for the message.
 func NotRoot(p Policy, o Observation, what string) (Plan, bool) {
-	c, _, _ := o.shown(p)
+	c, _, _ := o.clusterToShow(p)
 	return planned(cmp.Or(o.shutOut(p), c.denial(p, what)))
 }
 
@@ -120,12 +121,13 @@ func planned(plan *Plan) (Plan, bool) {
 	return *plan, true
 }
 
-// denied returns the failure by which a running server denies access. A TLS failure
-// counts only if no other member can be asked.
+// denied returns the failure with which a running server denies access. A TLS failure counts only if no other
+// member can be queried.
 func (o Observation) denied() (Failure, bool) {
 	for _, kind := range []Failure{{Denied: AuthFailed, Rotates: true}, {Denied: AuthFailed}, {Denied: AuthRequired}, {Denied: TLSFailed}, {Denied: TLSFailed, Dated: true}} {
-		i := slices.IndexFunc(o.Failures, func(f Failure) bool { return f.like(kind) && o.isDenied(f) })
-		if i >= 0 && (kind.Denied != TLSFailed || !o.asked()) {
+		i := slices.IndexFunc(o.Failures, func(f Failure) bool { return f.like(kind) && o.isOurAddress(f) })
+		counts := kind.Denied != TLSFailed || !o.answeredWithoutQuorum()
+		if i >= 0 && counts {
 			return o.Failures[i], true
 		}
 	}
@@ -143,15 +145,15 @@ func (o Observation) AccessDenied() (f Failure, hint string, found bool) {
 	return f, f.hint().text, found && !f.Dated
 }
 
-// isDenied reports whether a failed address belongs to this host's cluster. A
-// registration outlives its host and may lead to an unrelated etcd. So registered
-// addresses count only if a quorum of the founders' addresses deny access.
-func (o Observation) isDenied(f Failure) bool {
+// isOurAddress reports whether a failed address belongs to this host's cluster. A registration outlives its host and
+// may lead to an unrelated etcd, so registered addresses count only if a quorum of the initial members' addresses
+// deny access.
+func (o Observation) isOurAddress(f Failure) bool {
 	ours := func(id ID) bool { return id == o.Disk.ClusterID || o.Discovery.LeadsTo(id) }
-	return f.Named || !o.Discovery.registers() || slices.ContainsFunc(f.Of, ours) || o.foundersDeny()
+	return f.Named || !o.Discovery.hasRegistrations() || slices.ContainsFunc(f.Of, ours) || o.initialMembersDeny()
 }
 
-func (o Observation) foundersDeny() bool {
+func (o Observation) initialMembersDeny() bool {
 	n := 0
 	for _, e := range o.Discovery.Entries[:min(len(o.Discovery.Entries), max(o.Discovery.Size, 0))] {
 		p, err := e.Peer()
@@ -162,15 +164,15 @@ func (o Observation) foundersDeny() bool {
 	return n >= quorum(o.Discovery.Size)
 }
 
-// locked reports whether a cluster rejects this host's credentials. Waiting for an
-// election is useless then.
-func (o Observation) locked() bool {
+// credentialsRejected reports whether a cluster rejects this host's credentials. Waiting for an election is useless
+// then.
+func (o Observation) credentialsRejected() bool {
 	f, found := o.denied()
 	return found && f.Denied != TLSFailed
 }
 
-// asked reports whether a member answered without a quorum.
-func (o Observation) asked() bool {
+// answeredWithoutQuorum reports whether a member answered without a quorum.
+func (o Observation) answeredWithoutQuorum() bool {
 	return slices.ContainsFunc(o.Failures, func(f Failure) bool {
 		return slices.ContainsFunc(o.Views, func(v View) bool { return v.From == f.URL })
 	})

@@ -14,7 +14,7 @@ type Departure struct {
 	Cluster ID        `json:"cluster_id"`
 	Member  ID        `json:"member_id"`
 	Voters  []Voter   `json:"voters"`        // those that remained
-	Time    time.Time `json:"time,omitzero"` // shown, and decides nothing
+	Time    time.Time `json:"time,omitzero"` // only for display
 }
 
 // Voter is a member that remained in the cluster after a Departure.
@@ -36,24 +36,27 @@ func (c Cluster) DepartureOf(member ID, at time.Time) Departure {
 	return d
 }
 
-// hasLeft reports whether the member of this host's data has left for good, so that etcd would only exit
-// on that data. In a group, data that shows the removal replaces a record that a power cut has
-// prevented. Data whose log merely ends with the removal does not: the others may need it to commit that.
+// hasLeft reports whether the member of this host's data has left for good, so that etcd would exit right after
+// starting on that data. In a group, data that shows the removal is accepted in place of the Departure record,
+// which a power cut may have prevented. Data whose log merely ends with the removal is not, because the other
+// members may need this member to commit it.
 func (o Observation) hasLeft(p Policy) bool {
 	d := o.Disk
-	isRemoved := d.Departure != nil || (p.Group && d.Removed)
+	showsRemoval := p.Group && d.Removed
+	isRemoved := d.Departure != nil || showsRemoval
 	return isRemoved && !d.Recovery.Open() && !o.IsMember()
 }
 
-// afterDeparture decides for a host whose member has left. etcd never starts on its data, so that cannot
-// form a second cluster, and it takes no second witness to archive it. But it stays in place until a
-// cluster can admit this host, because a recovery needs it if the last voter never returns.
+// afterDeparture decides for a host whose member has left. etcd never starts on its data, so the data cannot form a
+// second cluster, and archiving it needs no second witness. The data nevertheless stays in place until a cluster
+// can admit this host, because a recovery needs it if the last voter never returns.
 func (o Observation) afterDeparture(p Policy) *Plan {
 	c, found := o.clusterToRejoin()
 	if !found {
 		return o.awaitLastVoter()
 	}
-	// The last voter may have moved, and this host got its address. It updates its entry once it runs.
+	// The last voter may have moved, and this host may have been given its old address. That voter updates its
+	// entry once it runs.
 	isInTheWay := func(m Member) bool { return overlap(m.PeerURLs, p.PeerURLs) && m.Health.Reached != "" }
 	if i := slices.IndexFunc(c.Members, isInTheWay); i >= 0 {
 		return watch(fmt.Sprintf("cluster %s lists member %s, which answers at %s, with a peer URL of this host: waiting until that member has updated its address",
@@ -70,19 +73,20 @@ func (o Observation) afterDeparture(p Policy) *Plan {
 	return plan
 }
 
-// clusterToRejoin returns the cluster of this host's data if that has a quorum, or else the one that a new
-// host would join, as after a restore.
+// clusterToRejoin returns the cluster of this host's data if it has a quorum. Otherwise it returns the cluster that
+// a new host would join, for example after a restore.
 func (o Observation) clusterToRejoin() (Cluster, bool) {
 	if c, found := o.cluster(o.Disk.ClusterID); found {
 		return c, true
 	}
-	if c, several := o.ours(); c != nil && !several && c.certain() {
+	if c, several := o.clusterToJoin(); c != nil && !several && c.certain() {
 		return *c, true
 	}
 	return Cluster{}, false
 }
 
-// awaitLastVoter names the voters that remained. If there are several, all but one may have left later.
+// awaitLastVoter waits for the voters that remained when this host left. If there were several, all but one may
+// have left later.
 func (o Observation) awaitLastVoter() *Plan {
 	if d, found := o.disputed(); found {
 		return listsDiffer(d)
@@ -97,7 +101,7 @@ func (o Observation) awaitLastVoter() *Plan {
 		reason = ClusterNoQuorum
 	}
 	text := fmt.Sprintf("%s, and no quorum of that cluster answers: waiting for %s%s%s", o.Disk.departed(), whom, strings.Join(voters, ", "), o.failure())
-	return wait(reason, strings.Join(append([]string{text}, o.unanswered()...), "; "),
+	return wait(reason, strings.Join(append([]string{text}, o.sourceErrors()...), "; "),
 		boot+"; if the last voter is lost for good, suspend the group's replacements, and run on each host that has data: elastic-etcd recover collect")
 }
 

@@ -2,19 +2,19 @@ package joiner
 
 import "fmt"
 
-// A list of initial members that comes from DNS is not the same on all hosts by itself. A name gains
-// an address as each host of a group boots, and a cache may serve an older answer. Hosts with
-// different lists bootstrap different clusters, and each may get a quorum: {n1} and {n1, n2, n3}.
+// A list of initial members that comes from DNS is not necessarily the same on all hosts. A name gains an address
+// as each host of a group boots, and a cache may serve an older answer. Hosts with different lists bootstrap
+// different clusters, and each of these may get a quorum, such as {n1} and {n1, n2, n3}.
 //
-// If the size is given and there are no more hosts than that, an answer with so many addresses is
-// the only complete one, so all hosts use the same list. In any other case a stable answer only
-// makes that likely, and the host warns.
+// If the size is configured and there are no more hosts than that, an answer with that many addresses is the only
+// complete one, so all hosts use the same list. In any other case a stable answer only makes that likely, and the
+// host logs a warning.
 
 // dependsOnDNS reports whether DNS says who the initial members are.
 func (d Discovery) dependsOnDNS() bool { return d.FromDNS || d.Kind == KindSRV }
 
 // tooFewInDNS waits for an answer with as many hosts as the size.
-func (f founding) tooFewInDNS() *Plan {
+func (f bootstrapping) tooFewInDNS() *Plan {
 	text := fmt.Sprintf("%s: %d of %d initial members (%s)", f.list.source, f.list.size, f.p.Size, f.list.names())
 	hint := advise("add the DNS records of the other initial members, or pass their number as %s", flagClusterSize)
 	if f.o.Discovery.FromDNS {
@@ -23,14 +23,14 @@ func (f founding) tooFewInDNS() *Plan {
 	return wait(FoundersMissing, text, hint)
 }
 
-// awaitStableDNS watches until DNS has given the same list for the whole of --dead-after. A founder
-// record does not end this watch, because it does not say which list its host saw.
-func (f founding) awaitStableDNS() *Plan {
+// awaitStableDNS watches until DNS has returned the same list for the whole of --dead-after. A bootstrap record
+// does not shorten this watch, because it does not say which list its host saw.
+func (f bootstrapping) awaitStableDNS() *Plan {
 	if !f.o.Discovery.dependsOnDNS() || f.o.watched() >= f.p.DeadAfter {
 		return nil
 	}
 	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
-		Text: fmt.Sprintf("%s: %s, but DNS may not list all hosts yet: waiting until its answer has stayed the same for %s", f.list.source, f.list.place(), f.p.DeadAfter)}
+		Text: fmt.Sprintf("%s: %s, but DNS may not list all hosts yet: waiting until its answer has stayed the same for %s", f.list.source, f.list.role(), f.p.DeadAfter)}
 	return plan.withHint(advise("try again, or allow more time (%s); if the answer keeps changing, use a discovery token: elastic-etcd discovery new", flagTimeout))
 }
 

@@ -1,12 +1,59 @@
-// Package joiner decides what a booting etcd host does: found a cluster, join one,
-// resume, or refuse. The package does no I/O.
+// Package joiner decides what a host must do before its etcd starts: bootstrap a new cluster, join an existing one,
+// resume from its data directory, wait, or refuse to start. It also decides when a member may be promoted, removed,
+// restarted, defragmented, upgraded, repaired or restored.
 //
-// Decide maps a Policy (the administrator's settings) and an Observation (the state of
-// the disk, the discovery service and the cluster) to a Plan: one step and its reason.
-// Run observes, decides and executes steps until a plan is final. Foresee predicts
-// those steps. The rules are in docs/decision-table.md.
+// # How a decision is made
 //
-// Start with decide.go, and with trust.go for the evidence that counts. Then read
-// decide_data.go (this host has data), decide_join.go and strategy.go (a cluster has a
-// quorum), and founding.go (no cluster has a quorum).
+// The package does no I/O. [Decide] is a pure function of two values: a [Policy], which holds the administrator's
+// settings, and an [Observation], which holds the state of the disk, the discovery source and the cluster at one
+// moment. It returns a [Plan]: a single step, with a stable [Reason] code and an explanation for the operator.
+//
+// [Run] repeats observe, decide and execute until a plan is final. It reaches the outside through a [World], which
+// the command implements with the packages datadir, discovery and etcdapi, and which the tests simulate. For
+// example, a new host that finds a dead member in a full cluster goes through these plans:
+//
+//	watch, claim (take the membership lock), remove, add, emit (output the configuration for etcd)
+//
+// Each plan follows from the observed state and not from the plan before it, so a run that is killed can simply be
+// started again. An observation is plain data, so a recorded decision can be replayed as a test.
+//
+// # Invariants
+//
+// There are never two clusters. A host bootstraps only if no quorum answers, the list of initial members is
+// complete and includes the host, and a bootstrap record on its disk proves that its etcd has never run. A static
+// list is weaker than a discovery token, because it does not record who has taken part already: a host that has
+// lost its disk can only watch for other members before it bootstraps again. After a recovery or a restore, a
+// recovery marker keeps the members that were left behind from starting on their old data.
+//
+// No change costs the quorum. The voters that are healthy now must be a quorum of the voters after the change, so
+// the cluster keeps working even if a new member never starts. A membership lock, stored in etcd, lets only one
+// host make a change at a time. A restart lock does the same for stopping a member.
+//
+// A healthy member is never removed by another host. That a member does not answer this host proves nothing,
+// because this host may be the one that is partitioned. A member is dead only if the leader, too, has seen no
+// progress from it for the whole of --dead-after, while the logs of a quorum kept growing.
+//
+// Data is never deleted. The data of a removed member is renamed, and only on evidence that a single unverified
+// server cannot forge, or with the operator's consent, or if it is an empty log that holds nothing to lose.
+//
+// A sound member is not kept down. A host that has its data resumes even if nobody answers. Refusing it takes
+// positive evidence of harm.
+//
+// # Names
+//
+// Some exported names differ from the terms of the manual (docs/glossary.md):
+//   - Founder, Found: an initial member, and to bootstrap.
+//   - [Intent]: the membership lock. Hold is the restart lock, and [Turn] the state of the defragmentation lock.
+//   - [Record]: the bootstrap record. [Recovered], or a "mark", is the recovery marker.
+//   - [Testimony], [Word], [Belief]: one server's member list, the witnesses that agree on a list, and a list
+//     that is accepted.
+//   - Silent, [Silence]: unreachable from this host, and the down-since record of such a member.
+//   - [Foresee], [Rehearse]: a dry run.
+//
+// # Where to start reading
+//
+// Start with decide.go, which selects one of three situations: this host has data (decide_data.go), it has none and
+// a cluster has a quorum (decide_join.go, strategy.go), or it has none and no quorum answers (bootstrap.go).
+// quorum.go defines "healthy" and "dead", and trust.go decides which answers to accept. docs/decision-table.md
+// lists every rule, and testdata has examples of each.
 package joiner

@@ -92,7 +92,7 @@ func largestCluster(t *testing.T) int {
 // arithmetic.
 func checkForeseen(t *testing.T, rules Rules, p Policy, states []string, o Observation, reasons map[Reason]int) {
 	t.Helper()
-	plans := rules.foresee(p, o)
+	plans := rules.predict(p, o)
 	fail := func(format string, args ...any) {
 		t.Fatalf("%s as %s with %s, size %d, proof %q: %s", states, p.Name, p.Strategy, p.Size, o.Clusters[0].ProgressUnknown, fmt.Sprintf(format, args...))
 	}

@@ -6,13 +6,15 @@ import (
 	"strings"
 )
 
-// DecideEvict returns the next plan of a run that takes dead members out of a cluster
-// that shrinks. It is a pure function, like Decide. A member is dead by the same rules as
-// for a host that joins. The host that runs it need not be a member.
-func DecideEvict(p Policy, o Observation) Plan { return o.unrecorded(o.onWord(*decideEvict(p, o))) }
+// DecideEvict returns the next plan of a run that removes dead members without replacing them. It is a pure
+// function, like Decide. A member counts as dead by the same rules as in a join. The host that runs the command
+// does not have to be a member.
+func DecideEvict(p Policy, o Observation) Plan {
+	return o.explainMissingLock(o.withWitnesses(*decideEvict(p, o)))
+}
 
 func decideEvict(p Policy, o Observation) *Plan {
-	c, found := o.leaving()
+	c, found := o.targetCluster()
 	if !found {
 		return whyNot(p, o)
 	}
@@ -22,22 +24,22 @@ func decideEvict(p Policy, o Observation) *Plan {
 		return plan
 	}
 	if plan := first(j.admitted, func() *Plan { return j.evict(some) }); plan != nil {
-		return c.unlessHeld(p, plan)
+		return c.releaseBeforeWait(p, plan)
 	}
 	return first(func() *Plan { return c.shrunk(p) }, j.evicted)
 }
 
-// unlessHeld releases the intent before a wait: other hosts may change the members
+// releaseBeforeWait releases the membership lock before a wait, so that other hosts can change the membership
 // meanwhile.
-func (c Cluster) unlessHeld(p Policy, plan *Plan) *Plan {
-	if i := c.heldIntent(p); i != nil && !plan.Step.Changes() && !plan.Final() {
+func (c Cluster) releaseBeforeWait(p Policy, plan *Plan) *Plan {
+	if i := c.ownLock(p); i != nil && !plan.Step.Changes() && !plan.Final() {
 		return c.release(*i)
 	}
 	return plan
 }
 
-// evictees returns the members that may be taken out, or a refusal. There is none if the
-// member was removed since it was first seen.
+// evictees returns the members that may be removed, or a refusal. The list is empty if the named member has been
+// removed since it was first seen.
 func (j joining) evictees() ([]Member, *Plan) {
 	if j.p.EvictsDue {
 		return DueForEviction(j.p, j.o), nil
@@ -63,7 +65,10 @@ func (j joining) evictees() ([]Member, *Plan) {
 // called returns the members with this name or ID.
 func (c Cluster) called(who string) []Member {
 	id, err := ParseID(who)
-	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return m.Name != who && (err != nil || m.ID != id) })
+	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool {
+		hasID := err == nil && m.ID == id
+		return m.Name != who && !hasID
+	})
 }
 
 func describeAll(members []Member) string {
@@ -74,10 +79,10 @@ func describeAll(members []Member) string {
 	return strings.Join(all, ", ")
 }
 
-// settleEvict keeps the ID of the member to take out. No observation shows it after the
+// settleEvict stores the ID of the member to remove in the policy, because no observation shows it after the
 // removal.
 func (p Policy) settleEvict(o Observation) Policy {
-	if c, found := o.leaving(); found && p.Evicts != "" && p.EvictsID == 0 {
+	if c, found := o.targetCluster(); found && p.Evicts != "" && p.EvictsID == 0 {
 		if some := c.called(p.Evicts); len(some) == 1 {
 			p.EvictsID = some[0].ID
 		}
@@ -85,8 +90,8 @@ func (p Policy) settleEvict(o Observation) Policy {
 	return p
 }
 
-// evict removes a dead member, or watches one that may be dead. It returns nil if none of
-// several is dead.
+// evict removes a dead member, or watches one that may be dead. It returns nil if no particular member was named
+// and none is dead.
 func (j joining) evict(some []Member) *Plan {
 	others := slices.DeleteFunc(slices.Clone(some), j.runsOnThisHost)
 	m, v := j.suspect(others)
@@ -104,21 +109,21 @@ func (j joining) evict(some []Member) *Plan {
 	if j.p.Evicts == "" || len(some) == 0 {
 		return nil
 	}
-	return j.keepAlive(some[0])
+	return j.refuseEviction(some[0])
 }
 
 func (j joining) evictDead(m Member) *Plan {
 	if !j.c.safeToRemove(m) {
 		return j.c.atRisk(fmt.Sprintf("the removal of %s (%s)", m.short(), isDead(m)), "start the other members first")
 	}
-	if plan := j.c.ensureIntent(j.p, Intent{Purpose: ToEvict}); plan != nil {
+	if plan := j.c.ensureLock(j.p, Intent{Purpose: ToEvict}); plan != nil {
 		return plan
 	}
 	return j.removal(m, EvictDead, isDead(m))
 }
 
-// keepAlive refuses to take out a member that is not dead.
-func (j joining) keepAlive(m Member) *Plan {
+// refuseEviction refuses to remove a member that is not dead.
+func (j joining) refuseEviction(m Member) *Plan {
 	if verdictOn(j.p, j.c, m) == starting {
 		return j.c.inFlightPlan()
 	}
@@ -130,7 +135,7 @@ func (j joining) keepAlive(m Member) *Plan {
 		"to remove a running member, run on its host: elastic-etcd leave")
 }
 
-// signOfLife says what shows that a member is alive.
+// signOfLife describes the evidence that a member is alive.
 func signOfLife(m Member) string {
 	if m.Health.Reached != "" {
 		return "answers at " + m.Health.Reached
@@ -138,8 +143,8 @@ func signOfLife(m Member) string {
 	return "replicates the leader's log"
 }
 
-// runsOnThisHost reports whether the etcd of a member holds the lock of this host's data dir. That is
-// as good as an answer, which a host may not get from its own member.
+// runsOnThisHost reports whether the etcd of a member holds the lock of this host's data directory. That proves as much
+// as an answer does, and a host cannot always reach its own member.
 func (j joining) runsOnThisHost(m Member) bool {
 	return j.o.Disk.Running && j.o.Disk.MemberID == m.ID
 }

@@ -5,20 +5,20 @@ import (
 	"slices"
 )
 
-// This file answers one question for restore and for recover: may a member of the lost cluster
-// still run? A server that does not say its cluster counts as one. An address at which no
-// connection can be made does not: a host that is off looks like one that is cut off, and only
-// the operator can tell them apart.
+// This file answers one question for restore and for recover: could a member of the lost cluster still be running?
+// A server that does not reveal its cluster is assumed to be such a member. An address to which no connection can
+// be made is not, because a host that is powered off looks the same as one that is partitioned, and only the
+// operator can tell them apart.
 
 // Sighting is what a host finds at an address where a member of a lost cluster may run.
 type Sighting struct {
 	URL string `json:"url"`
 	// For lists the peer URLs of the member that had this address.
 	For []string `json:"for,omitempty"`
-	// Cluster and Members are what the server says. Cluster is zero if it says nothing.
+	// Cluster and Members are what the server reports. Cluster is zero if it reports nothing.
 	Cluster ID       `json:"cluster_id,omitzero"`
 	Members []Member `json:"members,omitempty"`
-	// Error says why it says nothing, and Denied whether it denies access.
+	// Error explains why the server reported nothing, and Denied is set if it denied access.
 	Error  string `json:"error,omitempty"`
 	Denied Reason `json:"bar,omitempty"`
 	// Unreached reports that the address neither accepts nor refuses connections.
@@ -27,19 +27,20 @@ type Sighting struct {
 
 // Former describes the cluster that a restore or a recovery leaves behind.
 type Former struct {
-	// Cluster is its ID. If that is not known, a cluster that lists one of Members is taken for it.
+	// Cluster is its ID. If the ID is unknown, any cluster that lists one of Members is assumed to be the former
+	// cluster.
 	Cluster ID
-	// Members are those that are left behind.
+	// Members lists the members that are left behind.
 	Members []ID
-	// Survivor is the member that a recovery keeps. A list with it and none of the others is that
-	// of the recovered cluster.
+	// Survivor is the member that a recovery keeps. A member list that contains it and none of Members belongs to
+	// the recovered cluster.
 	Survivor ID
-	// Unrelated is that of Policy.
+	// Unrelated has the same meaning as in Policy.
 	Unrelated []string
 }
 
-// MayRun returns a server that is a member of the former cluster, or else one that may be. The
-// second has no Cluster.
+// MayRun returns a server that is a member of the former cluster or, if there is none, a server that may be one. In
+// the second case its Cluster is zero.
 func (f Former) MayRun(seen []Sighting) (Sighting, bool) {
 	seen = slices.DeleteFunc(slices.Clone(seen), func(s Sighting) bool { return f.dismisses(s) })
 	i := slices.IndexFunc(seen, f.runsAt)
@@ -52,17 +53,22 @@ func (f Former) MayRun(seen []Sighting) (Sighting, bool) {
 	return seen[i], true
 }
 
-// dismisses reports whether a sighting does not count. The operator's word covers all ports of a
-// member, but not one at an old member's address that says it is of the former cluster.
+// dismisses reports whether a sighting is ignored. If the operator declares a member unrelated, that covers all its
+// ports. It does not cover a server at an old member's address that reports its cluster, because that can be
+// compared with the former one.
 func (f Former) dismisses(s Sighting) bool {
-	return s.Unreached || overlap(f.Unrelated, append(slices.Clip(s.For), s.URL)) && (len(s.For) == 0 || s.Cluster == 0)
+	isDeclaredUnrelated := overlap(f.Unrelated, append(slices.Clip(s.For), s.URL))
+	isCheckable := len(s.For) > 0 && s.Cluster != 0
+	isExcused := isDeclaredUnrelated && !isCheckable
+	return s.Unreached || isExcused
 }
 
 func (f Former) runsAt(s Sighting) bool {
 	old := slices.ContainsFunc(s.Members, func(m Member) bool { return slices.Contains(f.Members, m.ID) })
 	if f.Survivor != 0 { // a learner lists no members, but its peer port does
 		_, kept := memberIn(s.Members, f.Survivor)
-		return s.Cluster == f.Cluster && len(s.Members) > 0 && (old || !kept)
+		isOldList := old || !kept
+		return s.Cluster == f.Cluster && len(s.Members) > 0 && isOldList
 	}
 	if f.Cluster == 0 {
 		return old
@@ -70,30 +76,31 @@ func (f Former) runsAt(s Sighting) bool {
 	return s.Cluster == f.Cluster
 }
 
-// explainedBy reports whether another port of the same server has said its cluster.
+// explainedBy reports whether other is another port of the same server, and has reported its cluster.
 func (s Sighting) explainedBy(other Sighting) bool {
 	both := func(m Member) bool {
 		urls := slices.Concat(m.PeerURLs, m.ClientURLs)
 		return overlap(urls, []string{s.URL}) && overlap(urls, []string{other.URL})
 	}
-	return other.Cluster != 0 && (overlap(s.For, []string{other.URL}) || slices.ContainsFunc(other.Members, both))
+	isSameServer := overlap(s.For, []string{other.URL}) || slices.ContainsFunc(other.Members, both)
+	return other.Cluster != 0 && isSameServer
 }
 
-// Doubt describes a server that does not say its cluster, and what ends the doubt.
+// Doubt returns the message about a server that does not reveal its cluster, and a hint on how to resolve that.
 func (s Sighting) Doubt() (text, hint string) {
-	text, a := s.doubt()
+	text, a := s.unidentifiedWarning()
 	return text, a.text
 }
 
-func (s Sighting) doubt() (text string, hint advice) {
-	does, hint := "does not answer", advise("if that is an old member, stop it, even if it hangs; if it is not a member, pass %s=%s", flagUnrelated, shellWord(s.URL))
+func (s Sighting) unidentifiedWarning() (text string, hint advice) {
+	does, hint := "does not answer", advise("if that is an old member, stop it, even if it hangs; if it is not a member, pass %s=%s", flagUnrelated, shellQuote(s.URL))
 	if s.Denied != "" {
 		does, hint = "denies access to this host", advise("%s, or let this host query it: %s", hint, deniedHint(s.Denied))
 	}
 	return fmt.Sprintf("a server runs at %s and %s, so it may be a member of the former cluster: %s", s.URL, does, s.Error), hint
 }
 
-// Unreached returns a warning about the peer URLs of old members that only seem to be off, or "".
+// Unreached returns a warning about the peer URLs of old members that are only assumed to be powered off, or "".
 func Unreached(seen []Sighting) string {
 	var urls []string
 	for _, s := range seen {
@@ -116,8 +123,8 @@ func CheckUnrelated(value string) error {
 	return nil
 }
 
-// disowns reports whether the operator has said that a cluster has nothing to do with this host.
-func (p Policy) disowns(cluster ID) bool {
+// isUnrelated reports whether the operator has declared that a cluster has nothing to do with this host.
+func (p Policy) isUnrelated(cluster ID) bool {
 	return slices.ContainsFunc(p.Unrelated, func(value string) bool {
 		id, err := ParseID(value)
 		return err == nil && id == cluster

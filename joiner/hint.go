@@ -77,7 +77,7 @@ func advise(format string, args ...any) advice {
 	return advice{fmt.Sprintf(format, args...), strings.Join(names, " ")}
 }
 
-// hintText is what a rule can give as the hint of a plan.
+// hintText is the set of types that a rule can pass as the hint of a plan.
 type hintText interface{ string | advice }
 
 func adviceOf[H hintText](hint H) advice { return advise("%v", hint) }

@@ -58,7 +58,7 @@ func TestValueIsNoFlag(t *testing.T) {
 }
 
 func TestRefusalKeepsFlags(t *testing.T) {
-	plan := orRefuse("write", &Refusal{Err: errors.New("read-only"), Hint: "pass --data-dir or --wal-dir", HintFlags: "data-dir wal-dir"})
+	plan := refusalOf("write", &Refusal{Err: errors.New("read-only"), Hint: "pass --data-dir or --wal-dir", HintFlags: "data-dir wal-dir"})
 	if got := plan.HintFlags(); !slices.Equal(got, []string{"data-dir", "wal-dir"}) {
 		t.Errorf("the flags are %q", got)
 	}
@@ -66,7 +66,7 @@ func TestRefusalKeepsFlags(t *testing.T) {
 
 func TestDoubtHasTheHintOfARestore(t *testing.T) {
 	s := Sighting{URL: "http://10.0.0.2:2380", Denied: AuthRequired, Error: "user name is empty"}
-	if text, hint := s.Doubt(); text != s.doubted().Text || hint != s.doubted().Hint {
-		t.Errorf("a recovery says %q and %q, a restore %+v", text, hint, s.doubted())
+	if text, hint := s.Doubt(); text != s.unidentifiedRefusal().Text || hint != s.unidentifiedRefusal().Hint {
+		t.Errorf("a recovery says %q and %q, a restore %+v", text, hint, s.unidentifiedRefusal())
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 const day = 24 * time.Hour
 
-// Hours is a window of each day, which may span midnight. The zero value is the whole day.
+// Hours is a daily time window, which may span midnight. The zero value is the whole day.
 type Hours struct{ from, until time.Duration } // since midnight
 
 // ParseHours reads a window such as 2-5 or 22:30-04:00. "" is the whole day.
@@ -29,7 +29,8 @@ func ParseHours(text string) (Hours, error) {
 }
 
 func parseTimeOfDay(text string) (sinceMidnight time.Duration, ok bool) {
-	if text = strings.TrimSpace(text); !strings.Contains(text, ":") {
+	text = strings.TrimSpace(text)
+	if !strings.Contains(text, ":") {
 		text += ":00"
 	}
 	if text == "24:00" {
@@ -45,7 +46,7 @@ func TimeOfDay(t time.Time) Duration {
 	return Duration(time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute + time.Duration(second)*time.Second)
 }
 
-// has reports whether a time of the day is in the window. Its end is not.
+// has reports whether a time of day is within the window. The end of the window is excluded.
 func (h Hours) has(timeOfDay Duration) bool {
 	at := time.Duration(timeOfDay) % day
 	if h.from < h.until {

@@ -34,7 +34,7 @@ func (id *ID) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// FounderID returns the member ID that etcd assigns to a founder: the first eight bytes
+// FounderID returns the member ID that etcd assigns to an initial member: the first eight bytes
 // of the SHA-1 of its sorted peer URLs and the cluster token
 // (server/etcdserver/api/membership/member.go, computeMemberID).
 func FounderID(peerURLs []string, token string) ID {
@@ -43,7 +43,7 @@ func FounderID(peerURLs []string, token string) ID {
 }
 
 // FoundingID returns the cluster ID that etcd derives from the member IDs of the
-// founders (membership/cluster.go, genID).
+// initial members (membership/cluster.go, genID).
 func FoundingID(members []ID) ID {
 	var b []byte
 	for _, id := range sorted(members) {

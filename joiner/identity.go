@@ -5,21 +5,21 @@ import (
 	"slices"
 )
 
-// A discovery token belongs to one cluster: the cluster whose ID derives from the
-// founders' registrations, or in a group its successor (successor.go). Registrations outlive
-// their hosts, and another cluster may use such an address later. Without a token, only
-// addresses that the administrator configured identify the cluster.
+// A discovery token belongs to one cluster: the cluster whose ID is derived from the registrations of the initial
+// members or, in a group, its successor (successor.go). Registrations outlive their hosts, and another cluster may
+// use such an address later. Without a token, only addresses that the administrator configured identify the
+// cluster.
 
-// Founded reports whether the founders of this token formed the cluster. The spelling
-// of the token does not matter.
+// Founded reports whether the initial members of this token bootstrapped the cluster. The spelling of the token
+// does not matter.
 func (d Discovery) Founded(cluster ID) bool {
-	id, known := d.founded()
+	id, known := d.bootstrappedID()
 	return known && id == cluster
 }
 
-// founded returns the ID of the cluster that this token's founders form. It is known
-// once all founders have registered.
-func (d Discovery) founded() (cluster ID, known bool) {
+// bootstrappedID returns the ID of the cluster that this token's initial members bootstrap. It is known once all of
+// them have registered.
+func (d Discovery) bootstrappedID() (cluster ID, known bool) {
 	if d.Size < 1 || len(d.Entries) < d.Size {
 		return 0, false
 	}
@@ -43,17 +43,18 @@ func (d Discovery) After(before Discovery) Discovery {
 	return d
 }
 
-// registers reports whether the source holds registrations. Every client that knows the
-// token can write them, and they never expire.
-func (d Discovery) registers() bool { return d.Kind != "" && !d.Listed() }
+// hasRegistrations reports whether the source holds registrations. Every client that knows the token can write them,
+// and they never expire.
+func (d Discovery) hasRegistrations() bool { return d.Kind != "" && !d.Listed() }
 
-// mayJoin reports whether this host may join a cluster: the token's cluster, or a
-// cluster at an address that the administrator configured. A configured address may
-// belong to another cluster by now. So it does not count if another configured address
-// leads to a different cluster without a quorum, or if a founding list does not match
-// the members. A cluster restored from a backup has a new ID.
+// mayJoin reports whether this host is allowed to join a cluster: the token's cluster, or a cluster at an address
+// that the administrator configured. The second case is needed because a cluster that was restored from a backup
+// has a new ID.
+//
+// A configured address may belong to another cluster by now. It is therefore ignored if another configured address
+// leads to a different cluster without a quorum, or if a static list does not match the members.
 func (o Observation) mayJoin(c Cluster) bool {
-	isConfigured := c.Named && !o.namesOther(c) && o.lists(c)
+	isConfigured := c.Named && !o.namesOther(c) && o.matchesStaticList(c)
 	return o.Discovery.LeadsTo(c.ID) || isConfigured
 }
 
@@ -66,11 +67,11 @@ func (o Observation) namesOther(c Cluster) bool {
 	})
 }
 
-// lists reports whether at least half of the founders in a static list are members of
-// the cluster. Members change over time, so a full match is not required. A recovered
-// cluster starts again with one member. So it is enough if all its members are listed.
-// A list from DNS may have grown since the bootstrap, so there half of the members suffice too.
-func (o Observation) lists(c Cluster) bool {
+// matchesStaticList reports whether at least half of the hosts in a static list are members of the cluster. Members
+// change over time, so a full match is not required. A recovered cluster starts again with one member, so there it is
+// enough that all its members are in the list. A list from DNS may have grown since the bootstrap, so there it is
+// enough that half of the members are in the list.
+func (o Observation) matchesStaticList(c Cluster) bool {
 	if !o.Discovery.Listed() {
 		return true
 	}
@@ -83,7 +84,8 @@ func (o Observation) lists(c Cluster) bool {
 	}
 	recovered := slices.ContainsFunc(o.Recoveries, func(r Recovery) bool { return r.Unread == "" && c.Word.has(r.From) })
 	hasGrown := o.Discovery.dependsOnDNS() && 2*n >= len(c.Members)
-	return 2*n >= len(o.Discovery.Entries) || hasGrown || (recovered && n == len(c.Members))
+	isRecoveredFromList := recovered && n == len(c.Members)
+	return 2*n >= len(o.Discovery.Entries) || hasGrown || isRecoveredFromList
 }
 
 // isOurs reports whether a cluster is certainly this host's cluster. One of these
@@ -105,8 +107,8 @@ func (o Observation) isOurs(c Cluster, p Policy) bool {
 	return most && c.NamedAt > 1
 }
 
-// foreign handles clusters that are not this host's. It prevents a host from joining
-// them, and from founding a cluster while one answers at the addresses of this token.
+// foreign handles clusters that are not this host's. It prevents the host from joining them, and from bootstrapping
+// a cluster while another one answers at the addresses of this token.
 func (o Observation) foreign(p Policy) *Plan {
 	if len(o.Clusters) == 0 {
 		return nil
@@ -119,7 +121,7 @@ func (o Observation) foreign(p Policy) *Plan {
 		return nil
 	}
 	return wait(ClusterForeign, fmt.Sprintf("%s leads to cluster %s (%s), which its initial members did not bootstrap: this host does not join it", o.Discovery.Name(), c.ID, c.From),
-		advise("start the initial members; or, if this host belongs to that cluster (a cluster restored from a backup has a new ID), pass its members with %s, and %s", flagEndpoints, o.Discovery.stopFounding("with a list also ")))
+		advise("start the initial members; or, if this host belongs to that cluster (a cluster restored from a backup has a new ID), pass its members with %s, and %s", flagEndpoints, o.Discovery.howToDisableBootstrap("with a list also ")))
 }
 
 // ownURLsTaken refuses if an etcd outside the cluster to join already uses a peer URL of this
@@ -138,7 +140,8 @@ func (o Observation) ownURLsTaken(p Policy, ours *Cluster) *Plan {
 func (o Observation) otherEtcdAt(peerURLs []string, ours *Cluster) (who string, found bool) {
 	for _, c := range o.Clusters {
 		i := slices.IndexFunc(c.Members, func(m Member) bool { return overlap(m.PeerURLs, peerURLs) && onHosts(m.Health.Reached, peerURLs) })
-		if i >= 0 && (ours == nil || c.ID != ours.ID) {
+		isOurs := ours != nil && c.ID == ours.ID
+		if i >= 0 && !isOurs {
 			return fmt.Sprintf("member %s of another cluster, %s,", describe(c.Members[i]), c.ID), true
 		}
 	}

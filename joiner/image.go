@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// A group upgrades etcd by replacing its hosts with those of a new image. A new host joins with the next
-// minor version, and etcd raises the cluster version once the last old member has left. Nobody runs
-// upgrade, so the new host checks the conditions of that command before it changes any member.
+// A group upgrades etcd by replacing its hosts with hosts from a new image. A new host joins with the next minor
+// version version, and etcd raises the cluster version once the last old member has left. Nobody runs the command
+// upgrade, so the new host checks the same conditions before it changes any member.
 
 // Readiness is what the host of a member has published about its data: whether the next minor version of
 // etcd could run on it. It is empty if there is no current statement.
@@ -23,18 +23,18 @@ const (
 // Next returns the next minor version.
 func (v Version) Next() Version { return v.next() }
 
-// NeedsReadiness reports whether the upgrade to this version has conditions that only the data of the
-// members shows.
+// NeedsReadiness reports whether the upgrade to this version has conditions that can only be checked in the data of
+// the members.
 func (v Version) NeedsReadiness() bool { return v == firstWithoutV2 || v == Version{3, 7} }
 
-// imageFits makes the host of a group wait while its etcd must not join. It is no refusal, because the
+// imageFits makes the host of a group wait while its etcd version must not join. It does not refuse, because the
 // cluster may change, and nobody would start the unit again.
 func (j joining) imageFits() *Plan {
 	mine, theirs := j.o.EtcdVersion, j.c.Version
 	listed := slices.ContainsFunc(j.c.Members, func(m Member) bool { return j.isOwn(m) && !m.Started() })
 	switch {
 	case !j.p.Group || j.p.AnyVersion || !mine.Known() || !j.c.decided() || j.c.Downgrading:
-		return nil // see version
+		return nil // see joining.checkVersion
 	case !mine.atLeast(theirs):
 		return j.imageTooOld(fmt.Sprintf("cluster %s has version %s", j.c.ID, theirs), theirs)
 	case mine == theirs && !listed && j.upgraded(): // etcd may raise the version before this host has started
@@ -57,7 +57,7 @@ func (j joining) imageTooOld(because string, needed Version) *Plan {
 
 func waitForImage(text, hint string) *Plan {
 	plan := wait(VersionSkew, text, hint)
-	plan.outlook = lasting
+	plan.expectedWait = longWait
 	return plan
 }
 
@@ -76,8 +76,8 @@ func (j joining) upgraded() bool {
 	return len(j.notUpgraded()) == 0 && slices.ContainsFunc(j.c.Members, func(m Member) bool { return m.Version == j.c.Version.next() })
 }
 
-// upgradeObstacle returns the first condition that keeps a new host from joining with the next minor
-// version, or nil. It does not depend on this host's etcd, because the choice of that depends on it.
+// upgradeObstacle returns the first condition that keeps a new host from joining with the next minor version, or
+// nil. It must not depend on the version of this host's etcd, because its result is used to choose that version.
 func (j joining) upgradeObstacle() *Plan {
 	if j.upgraded() {
 		return nil
@@ -94,7 +94,7 @@ func (j joining) upgradeObstacle() *Plan {
 			return plan
 		}
 	}
-	if m, found := j.longest(old, undecided); found {
+	if m, found := j.firstToRemove(old, undecided); found {
 		return watchingMember(j.c, m, "the upgrade depends on it unless it is dead")
 	}
 	return nil
@@ -103,7 +103,7 @@ func (j joining) upgradeObstacle() *Plan {
 // memberObstacle returns why an old member is not ready for the next minor version.
 func (j joining) memberObstacle(m Member) *Plan {
 	to, who := j.c.Version.next(), "member "+describe(m)
-	least := LeastBefore(to) // it has none of the defects that harm an upgrade
+	least := LeastBefore(to) // this release has none of the defects that harm an upgrade
 	switch {
 	case verdictOn(j.p, j.c, m) == undecided:
 		return nil

@@ -22,11 +22,15 @@ func (c Cluster) hasLearners() bool {
 func (j joining) asLearner() (learner bool, refused *Plan) {
 	second := j.c.voters() == 1
 	_, _, spoiled := j.spoilsPromotion()
-	wanted := j.p.Learner == LearnerAlways || j.p.Learner != LearnerNever && (j.p.Promotes && !spoiled || second)
+	suitsAuto := j.p.Promotes && !spoiled
+	isPreferred := suitsAuto || second
+	isAutomatic := j.p.Learner != LearnerNever && isPreferred
+	wanted := j.p.Learner == LearnerAlways || isAutomatic
+	needsVersion := second || wanted
 	switch {
 	case wanted && j.c.hasLearners():
 		return true, j.oneLearner()
-	case (second || wanted) && !j.c.Version.Known() && j.c.servers() == "":
+	case needsVersion && !j.c.Version.Known() && j.c.servers() == "":
 		return false, wait(VersionUndecided, fmt.Sprintf("the version of cluster %s is unknown: this host cannot tell whether it supports learners", j.c.ID),
 			"let this host reach /version on the client or peer URLs of the members")
 	case second:
@@ -39,14 +43,14 @@ func (j joining) asLearner() (learner bool, refused *Plan) {
 	return false, nil
 }
 
-// oneLearner waits for an existing learner. etcd permits one learner at a time (always
-// up to 3.5, by default later).
+// oneLearner waits while the cluster has another learner. etcd permits only one learner at a time: always up to
+// 3.5, and by default in later versions.
 func (j joining) oneLearner() *Plan {
 	for _, m := range j.c.Members {
 		if !m.Learner {
 			continue
 		}
-		if plan := j.takeOut([]Member{m}, LearnerDead); plan != nil && j.p.removes() {
+		if plan := j.removeIfDead([]Member{m}, LearnerDead); plan != nil && j.p.removes() {
 			return plan
 		}
 		if j.c.inFlight(j.p) {
@@ -68,10 +72,9 @@ func (j joining) learnerHint(m Member) string {
 	return "check the etcd log of that learner"
 }
 
-// promoteLeft promotes a learner that has caught up but whose host does not promote it,
-// for example because its run was interrupted. If the learner was added beside a dead
-// voter, that voter is removed first.
-func (j joining) promoteLeft() *Plan {
+// promoteAbandoned promotes a learner that has caught up but is not promoted by its own host, for example because the
+// run there was interrupted. If the learner was added to replace a dead voter, that voter is removed first.
+func (j joining) promoteAbandoned() *Plan {
 	for _, m := range j.c.Members {
 		if !m.Learner || !m.Started() || j.c.ProgressUnknown != "" || !m.Health.Following || j.c.inFlight(j.p) {
 			continue
@@ -82,7 +85,7 @@ func (j joining) promoteLeft() *Plan {
 		if !j.c.safeToPromote() {
 			continue
 		}
-		if plan := first(j.admitted, j.noAlarm, func() *Plan { return j.ensureIntent(0) }); plan != nil {
+		if plan := first(j.admitted, j.noAlarm, func() *Plan { return j.ensureLock(0) }); plan != nil {
 			return plan
 		}
 		return j.promotion(m, LearnerLeft, fmt.Sprintf("learner %s has caught up, but its host does not promote it", describe(m)))
@@ -90,21 +93,20 @@ func (j joining) promoteLeft() *Plan {
 	return nil
 }
 
-// catchingUp returns a learner that is catching up and can become a voter. The cluster
-// is full, but will change soon.
+// catchingUp returns a learner that is catching up and can become a voter. In that case the cluster is full, but
+// its membership will change soon.
 func (j joining) catchingUp() (Member, bool) {
 	for _, m := range j.c.Members {
 		h := m.Health
-		if m.Learner && m.Started() && j.c.ProgressUnknown == "" && presumedAlive(verdictOn(j.p, j.c, m)) && !h.Following && h.Stalled < j.p.DeadAfter && j.mayVote() {
+		if m.Learner && m.Started() && j.c.ProgressUnknown == "" && presumedAlive(verdictOn(j.p, j.c, m)) && !h.Following && h.Stalled < j.p.DeadAfter && j.hasVoterSlot() {
 			return m, true
 		}
 	}
 	return Member{}, false
 }
 
-// mayVote reports whether the cluster has room for another voter, if necessary after
-// the removal of a dead one.
-func (j joining) mayVote() bool {
+// hasVoterSlot reports whether the cluster has a slot for another voter, if necessary after the removal of a dead one.
+func (j joining) hasVoterSlot() bool {
 	voters := j.c.voters()
 	if m, found := j.deadVoter(); found && j.p.removes() && j.c.safeToRemove(m) {
 		voters--
@@ -113,7 +115,7 @@ func (j joining) mayVote() bool {
 }
 
 func (j joining) deadVoter() (Member, bool) {
-	return j.longest(j.c.onlyVoters(), dead)
+	return j.firstToRemove(j.c.onlyVoters(), dead)
 }
 
 // replaceFor removes the dead voter that a learner replaces.
@@ -122,7 +124,7 @@ func (j joining) replaceFor(learner Member) *Plan {
 	if !found || !j.p.removes() || !j.c.safeToRemove(m) {
 		return nil
 	}
-	if plan := first(j.admitted, j.noAlarm, func() *Plan { return j.ensureIntent(0) }); plan != nil {
+	if plan := first(j.admitted, j.noAlarm, func() *Plan { return j.ensureLock(0) }); plan != nil {
 		return plan
 	}
 	return j.removal(m, PromoteReplaced, fmt.Sprintf("member %s is dead, and learner %s has caught up to replace it, but its host does not promote it", describe(m), describe(learner)))
@@ -137,14 +139,14 @@ func (j joining) promotion(m Member, r Reason, why string) *Plan {
 	if caution := j.caution(); caution != "" {
 		text += "; " + caution
 	}
-	return &Plan{Step: StepPromote, Reason: r, Cluster: j.c.ID, Seen: j.c.ids(), Intent: j.c.heldIntent(j.p), Member: &m, Text: text}
+	return &Plan{Step: StepPromote, Reason: r, Cluster: j.c.ID, Seen: j.c.ids(), Intent: j.c.ownLock(j.p), Member: &m, Text: text}
 }
 
-// addBeside adds this host as a learner while the dead member is still listed. If the
-// verdict is wrong, nothing is lost. etcd must permit such an add, and the dead member
-// must refuse connections: otherwise a joining etcd would wait long for its answer.
+// addBeside adds this host as a learner while the dead member is still listed, so that nothing is lost if the
+// verdict is wrong. etcd must permit such an add, and the dead member must refuse connections, because a joining
+// etcd would otherwise wait a long time for its answer.
 func (j joining) addBeside() *Plan {
-	m, found := j.longest(j.c.Members, dead)
+	m, found := j.firstToRemove(j.c.Members, dead)
 	gone := found && !m.Learner && m.Started() && m.Health.failsFast() && !j.beyondReach(m)
 	if !gone || !j.c.safeToRemove(m) || !j.c.safeToAdd() || len(j.c.Members) != j.size() || !j.admitsBeside() {
 		return nil
@@ -155,7 +157,7 @@ func (j joining) addBeside() *Plan {
 	if learner, refused := j.asLearner(); refused != nil || !learner {
 		return refused
 	}
-	if plan := j.ensureIntent(m.ID); plan != nil {
+	if plan := j.ensureLock(m.ID); plan != nil {
 		return plan
 	}
 	return j.addition(true, RoomToReplace, fmt.Sprintf("member %s is dead, and will be removed when this host has caught up (%s)", describe(m), evidence(j.c, m)))

@@ -8,7 +8,9 @@ import (
 
 // DecideLeave returns the next plan of a host that leaves its cluster for good. It is a
 // pure function, like Decide. The host's etcd exits when its member is removed.
-func DecideLeave(p Policy, o Observation) Plan { return o.unrecorded(o.onWord(*decideLeave(p, o))) }
+func DecideLeave(p Policy, o Observation) Plan {
+	return o.explainMissingLock(o.withWitnesses(*decideLeave(p, o)))
+}
 
 func decideLeave(p Policy, o Observation) *Plan {
 	j, m, plan := o.leaver(p)
@@ -27,7 +29,7 @@ func decideLeave(p Policy, o Observation) *Plan {
 	case !c.safeToLeave(m):
 		return c.atRisk("the removal of this host", "start the other members first")
 	}
-	if plan := cmp.Or(c.heldAgainst(m), c.ensureIntent(p, Intent{Purpose: ToLeave})); plan != nil {
+	if plan := cmp.Or(c.awaitRestartLock(m), c.ensureLock(p, Intent{Purpose: ToLeave})); plan != nil {
 		return plan
 	}
 	return cmp.Or(c.handOver(m), j.snapshotFirst(m), c.ownRemoval(p, m))
@@ -36,7 +38,7 @@ func decideLeave(p Policy, o Observation) *Plan {
 // leaver returns this host's member with its cluster, and the policy with the identity of that member.
 // If there is no member that certainly belongs to this host, it returns a plan instead.
 func (o Observation) leaver(p Policy) (joining, Member, *Plan) {
-	c, found := o.leaving()
+	c, found := o.targetCluster()
 	if !found {
 		return joining{}, Member{}, whyNot(p, o)
 	}
@@ -50,8 +52,9 @@ func (o Observation) leaver(p Policy) (joining, Member, *Plan) {
 	return joining{p.as(m), o, c}, m, o.unclearLeaver(p, c, m)
 }
 
-// unclearLeaver returns a plan if the member m may be that of another host, or nil.
+// unclearLeaver returns a refusal or a wait if the member m may belong to another host, and nil otherwise.
 func (o Observation) unclearLeaver(given Policy, c Cluster, m Member) *Plan {
+	isAlive := m.Health.Reached != "" || c.participates(m)
 	p, copied := given.as(m), CopiedData(given, o)
 	switch {
 	case copied != nil:
@@ -65,7 +68,7 @@ func (o Observation) unclearLeaver(given Policy, c Cluster, m Member) *Plan {
 	case o.mayRunCopy(given, c, m):
 		return wait(LeaveUnclear, fmt.Sprintf("an etcd runs here on the data of member %s, which is alive, is listed at %q, and does not answer this host: it may run there, and this host may have a copy of its data", describe(m), m.PeerURLs),
 			"let this host reach that member: elastic-etcd status shows why it does not")
-	case o.Disk.State == DiskData && !o.Disk.Running && (m.Health.Reached != "" || c.participates(m)):
+	case o.Disk.State == DiskData && !o.Disk.Running && isAlive:
 		return refuse(LeaveUnclear, fmt.Sprintf("no etcd runs on the data directory %q, but its member %s %s: this host has a copy of the data of another host", p.DataDir, describe(m), signOfLife(m)),
 			"to archive the copy, run: elastic-etcd repair; to remove the member, run elastic-etcd leave on its host")
 	}
@@ -74,7 +77,7 @@ func (o Observation) unclearLeaver(given Policy, c Cluster, m Member) *Plan {
 
 // handOver returns the step that transfers the leadership away from this host's member m, or nil.
 func (c Cluster) handOver(m Member) *Plan {
-	if next, found := c.successor(m); c.Leader == m.ID && found && c.movesLeader() {
+	if next, found := c.successor(m); c.Leader == m.ID && found && c.canTransferLeadership() {
 		return &Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: c.ID, Member: &next,
 			Text: fmt.Sprintf("this host is the leader of cluster %s: moving the leadership to member %s", c.ID, describe(next))}
 	}
@@ -82,15 +85,15 @@ func (c Cluster) handOver(m Member) *Plan {
 }
 
 func (c Cluster) ownRemoval(p Policy, m Member) *Plan {
-	return &Plan{Step: StepRemove, Reason: LeaveMember, Cluster: c.ID, Seen: c.ids(), Intent: c.heldIntent(p), Member: &m,
+	return &Plan{Step: StepRemove, Reason: LeaveMember, Cluster: c.ID, Seen: c.ids(), Intent: c.ownLock(p), Member: &m,
 		Text: fmt.Sprintf("removing this host, member %s, from cluster %s%s", describe(m), c.ID, c.warningWithout(m))}
 }
 
-// SettleLeave is Settle for a host that leaves. It also keeps the name and the peer URLs
-// of this host's member, since no observation shows them after the removal.
+// SettleLeave is like Settle, but for a host that leaves. It also stores the name and the peer URLs of this host's
+// member, because no observation shows them after the removal.
 func (p Policy) SettleLeave(o Observation) Policy {
 	p = p.Settle(o)
-	if c, found := o.leaving(); found {
+	if c, found := o.targetCluster(); found {
 		if m, listed := o.self(p, c); listed {
 			return p.as(m)
 		}
@@ -98,13 +101,13 @@ func (p Policy) SettleLeave(o Observation) Policy {
 	return p
 }
 
-// leaving returns the cluster to leave: the cluster of this host's data, or else the
+// targetCluster returns the cluster that a command acts on: the cluster of this host's data or, without data, the
 // cluster that the sources lead to.
-func (o Observation) leaving() (Cluster, bool) {
+func (o Observation) targetCluster() (Cluster, bool) {
 	if o.Disk.State == DiskData {
 		return o.cluster(o.Disk.ClusterID)
 	}
-	c, several := o.ours()
+	c, several := o.clusterToJoin()
 	if c == nil || several {
 		return Cluster{}, false
 	}
@@ -132,23 +135,25 @@ func (o Observation) isSelf(p Policy, m Member) bool {
 	if o.Disk.State == DiskData {
 		return !elsewhere
 	}
-	return p.Announces && (m.Name == p.Name || !m.Started())
+	nameFits := m.Name == p.Name || !m.Started()
+	return p.Announces && nameFits
 }
 
-// runsCopy reports whether the member of this host's data runs at its listed address, which is not
-// that of this host. A copy may have started while no quorum answered.
+// runsCopy reports whether the etcd on this host runs on a copy: the member of its data answers at its listed
+// address, which is on another host. A copy may have been started while no quorum answered.
 func (o Observation) runsCopy(p Policy, m Member) bool {
 	return o.Disk.Running && p.Announces && onHosts(m.Health.Reached, m.PeerURLs) && !onHosts(m.Health.Reached, p.PeerURLs)
 }
 
-// mayRunCopy is runsCopy for a member that is alive, and does not show this host where.
+// mayRunCopy is like runsCopy, but for a member that is alive and does not answer this host, so that it is unknown
+// where it runs.
 func (o Observation) mayRunCopy(p Policy, c Cluster, m Member) bool {
 	listedHere := slices.ContainsFunc(m.PeerURLs, func(u string) bool { return onHosts(u, p.PeerURLs) })
 	return o.Disk.Running && p.Announces && !listedHere && m.Health.Reached == "" && verdictOn(p, c, m) == alive
 }
 
-// safeToLeave is safeToRemove for this host's member. The other one of two voters may be forged,
-// whether or not the own one answers.
+// safeToLeave is safeToRemove for this host's own member. In a cluster of two voters, the answer of the other voter
+// may be forged, whether or not this host's member answers.
 func (c Cluster) safeToLeave(own Member) bool {
 	leavesOneUnverified := !own.Learner && c.voters() == 2 && c.mayBeForged()
 	return c.safeToRemove(own) && !leavesOneUnverified
@@ -162,32 +167,33 @@ func left(p Policy, c Cluster) *Plan {
 		Text: fmt.Sprintf("this host is not a member of cluster %s; disable its etcd, or the next start joins again as a new member", c.ID)}
 }
 
-// shrunk returns the steps after the removals, or nil. The operator shrinks the cluster,
-// so no join record may let another host fill the place.
+// shrunk returns the cleanup step after the removals, or nil. The operator is shrinking the cluster, so no join
+// record may remain that would let another host fill the slot.
 func (c Cluster) shrunk(p Policy) *Plan {
-	i := c.heldIntent(p)
+	i := c.ownLock(p)
 	switch {
 	case i == nil:
 		return nil
 	case c.PendingJoin != nil:
-		return c.forgetting(c.PendingJoin)
+		return c.joinRecordDeletion(c.PendingJoin)
 	}
 	return c.release(*i)
 }
 
-// firstToMove is the first version that can transfer the leadership.
-var firstToMove = Version{3, 3}
+// firstWithLeaderTransfer is the first version that can transfer the leadership.
+var firstWithLeaderTransfer = Version{3, 3}
 
-// movesLeader checks the versions of the servers if the cluster has not agreed on a
-// version.
-func (c Cluster) movesLeader() bool {
+// canTransferLeadership reports whether the cluster can transfer the leadership. It checks the versions of the
+// servers if the cluster has not agreed on a version.
+func (c Cluster) canTransferLeadership() bool {
 	if c.decided() {
-		return c.API != "v2" && c.Version.atLeast(firstToMove)
+		return c.API != "v2" && c.Version.atLeast(firstWithLeaderTransfer)
 	}
-	return c.everyServer(func(v Version) bool { return v.atLeast(firstToMove) })
+	return c.everyServer(func(v Version) bool { return v.atLeast(firstWithLeaderTransfer) })
 }
 
-// successor returns the best connected healthy voter, and among equals that with the most complete log.
+// successor returns the healthy voter that should become the leader: the one that reaches the most voters and,
+// among equals, the one with the most complete log.
 func (c Cluster) successor(leaver Member) (Member, bool) {
 	able := c.healthyVoters(leaver.ID)
 	if len(able) == 0 {

@@ -5,41 +5,40 @@ import (
 	"time"
 )
 
-// maxGap is the longest gap between two observations of one window. In a longer gap, a
+// maxGap is the longest gap between two observations over which durations keep accumulating. During a longer gap, a
 // member may have answered unnoticed.
 const maxGap = 15 * time.Second
 
-// Ledger derives durations from single observations. The zero value is ready for use.
-// It serves one Run and one cluster at a time.
+// Ledger turns a series of observations into durations: how long each member has been unreachable, and how long it
+// has made no progress. The zero value is ready for use. A Ledger serves one Run and one cluster at a time.
 type Ledger struct {
-	last   time.Time
-	teller teller
-	tracks map[ID]track
+	last       time.Time
+	reportedBy progressSource
+	tracks     map[ID]memberTimers
 }
 
-// teller identifies the source of the replication progress. A new leader or term
-// restarts the window.
-type teller struct {
+// progressSource identifies who reports the replication progress. A new leader or term restarts the measurement.
+type progressSource struct {
 	cluster, leader ID
 	term            uint64
 }
 
-type track struct {
-	silentSince  time.Time // zero: not silent
-	stalledSince time.Time // zero: progress unknown
+type memberTimers struct {
+	silentSince  time.Time // zero if the member is not unreachable
+	stalledSince time.Time // zero if its progress is unknown
 	absentSince  time.Time // for an entry that has not started
 	livedAt      time.Time // the last sign of life
 	match        uint64
-	followed     bool // at the last look, and maybe until the next one
+	followed     bool // it was caught up at the last observation, and may have been until the next one
 }
 
 // Times says when the facts of an observation were learned. A missing time means Now.
 type Times struct {
 	Now     time.Time        // the end of the observation
-	Asked   map[ID]time.Time // when the addresses of a member were asked
-	Matched map[ID]time.Time // when the leader first reported the present Match of a member
+	Asked   map[ID]time.Time // when the addresses of a member were probed
+	Matched map[ID]time.Time // when the leader first reported the current Match of a member
 	Read    time.Time        // when the leader last reported the progress
-	Aged    time.Time        // when the ages of the records of silence were known
+	Aged    time.Time        // when the ages of the down-since records were read
 }
 
 func (at Times) read() time.Time {
@@ -49,42 +48,42 @@ func (at Times) read() time.Time {
 	return at.Read
 }
 
-// of returns the time of one member.
-func of(times map[ID]time.Time, id ID, missing time.Time) time.Time {
+// timeOf returns the time for one member, or missing if there is none.
+func timeOf(times map[ID]time.Time, id ID, missing time.Time) time.Time {
 	if t, known := times[id]; known {
 		return t
 	}
 	return missing
 }
 
-// Note sets how long each member has been silent and stalled, and how long an entry has
-// not started. The caller sets what it observed now: Reached, Unclear, Match, Following
-// and Receiving. A member counts as stalled only while the logs of a quorum grow.
+// Note records an observation, and sets how long each member has been unreachable (Silent), without progress
+// (Stalled) and not started (Unstarted). The caller sets what it has just observed: Reached, Unclear, Match,
+// Following and Receiving. A member counts as stalled only while the logs of a quorum grow.
 func (l *Ledger) Note(at Times, c *Cluster) {
 	now := at.Now
-	src := teller{c.ID, c.Leader, c.Term}
-	if src.cluster != l.teller.cluster || now.Sub(l.last) > maxGap {
+	src := progressSource{c.ID, c.Leader, c.Term}
+	if src.cluster != l.reportedBy.cluster || now.Sub(l.last) > maxGap {
 		l.tracks = nil
 	}
-	counts := c.ProgressUnknown == "" && src == l.teller && l.quorumMoved(*c)
-	next := make(map[ID]track, len(c.Members))
+	counts := c.ProgressUnknown == "" && src == l.reportedBy && l.quorumMoved(*c)
+	next := make(map[ID]memberTimers, len(c.Members))
 	for i := range c.Members {
 		m := &c.Members[i]
 		t, known := l.tracks[m.ID]
-		// The window of a member that is being started begins when its host releases
-		// the intent.
-		t = t.note(at, *m, known && counts, !m.Started() && c.Intent.live() && sameURLs(c.Intent.PeerURLs, m.PeerURLs))
+		// For a member that is being started, the time as unreachable begins when its host releases the membership
+		// lock.
+		t = t.advance(at, *m, known && counts, !m.Started() && c.Intent.live() && sameURLs(c.Intent.PeerURLs, m.PeerURLs))
 		next[m.ID] = t
 		m.Health.Silent, m.Health.Stalled, m.Health.Unstarted = since(now, t.silentSince), 0, since(now, t.absentSince)
-		if t.stalledSince.Equal(l.tracks[m.ID].stalledSince) { // two observations at least show that a log stands still
+		if t.stalledSince.Equal(l.tracks[m.ID].stalledSince) { // it takes at least two observations to show that a log does not advance
 			m.Health.Stalled = since(at.read(), t.stalledSince)
 		}
 		m.Health.Recorded = t.recorded(at, c, m.ID)
 	}
-	l.last, l.teller, l.tracks = now, src, next
+	l.last, l.reportedBy, l.tracks = now, src, next
 }
 
-func (t track) note(at Times, m Member, counts, starting bool) track {
+func (t memberTimers) advance(at Times, m Member, counts, starting bool) memberTimers {
 	now := at.Now
 	switch {
 	case starting:
@@ -92,13 +91,13 @@ func (t track) note(at Times, m Member, counts, starting bool) track {
 	case m.Health.Reached != "" || m.Health.Unclear != "":
 		t.silentSince = time.Time{}
 	case t.silentSince.IsZero():
-		t.silentSince = of(at.Asked, m.ID, now)
+		t.silentSince = timeOf(at.Asked, m.ID, now)
 	}
 	switch {
 	case m.Health.Following || m.Health.Receiving:
 		t.stalledSince = at.read()
 	case !counts || t.followed || t.match != m.Health.Match:
-		t.stalledSince = of(at.Matched, m.ID, at.read())
+		t.stalledSince = timeOf(at.Matched, m.ID, at.read())
 	}
 	h := m.Health
 	if m.Started() || h.Reached != "" || h.Unclear != "" || h.Receiving || t.match != h.Match || t.absentSince.IsZero() {
@@ -111,10 +110,11 @@ func (t track) note(at Times, m Member, counts, starting bool) track {
 	return t
 }
 
-// recorded returns the age of a member's record when the leader last reported the match. This run may
-// have had an answer since, and no right to delete the record.
-func (t track) recorded(at Times, c *Cluster, id ID) Duration {
-	f, found := c.silenceOf(id)
+// recorded returns the age of a member's down-since record at the time when the leader last reported the match
+// index. It returns zero if this run has seen a sign of life since the record was written, because this host may
+// lack the permission to delete the record.
+func (t memberTimers) recorded(at Times, c *Cluster, id ID) Duration {
+	f, found := c.downRecordOf(id)
 	start := cmp.Or(at.Aged, at.Now).Add(-time.Duration(f.Age))
 	if !found || start.Before(t.livedAt) {
 		return 0

@@ -2,7 +2,7 @@ package joiner
 
 import "time"
 
-// LoginCount is what the metrics of one member show of logins.
+// LoginCount holds what the metrics of one member report about logins.
 type LoginCount struct {
 	Served float64 // logins since its start
 	Uptime time.Duration
@@ -14,7 +14,7 @@ type LoginCount struct {
 type KeptLogins struct {
 	TTL        time.Duration
 	Bytes      int64
-	BytesAtTTL int64 // if the logins go on at their rate
+	BytesAtTTL int64 // if the logins continue at their current rate
 }
 
 const (
@@ -23,9 +23,9 @@ const (
 	manyLoginBytes = 100 << 20
 )
 
-// EstimateLogins adds up the logins that have not expired. etcd has no metric for its tokens, but a
-// login passes through the log, so each member keeps those that any member has served. A restart
-// resets the count of a member, which makes the estimate too low.
+// EstimateLogins estimates the memory of the logins that have not expired. etcd has no metric for its tokens, but
+// every login goes through the raft log, so each member keeps the tokens that any member has issued. A restart
+// resets the counter of a member, which makes the estimate too low.
 func EstimateLogins(counts []LoginCount, ttl time.Duration) KeptLogins {
 	var kept, atTTL, heap float64
 	for _, c := range counts {
@@ -34,7 +34,8 @@ func EstimateLogins(counts []LoginCount, ttl time.Duration) KeptLogins {
 		atTTL += perTTL * loginBytes
 		heap = max(heap, float64(c.Heap))
 	}
-	// The members may run with a shorter time than this host knows of. Their heap then shows that.
+	// The members may be configured with a shorter TTL than this host assumes. Their heap is then smaller than the
+	// estimate.
 	if kept < manyLoginBytes || heap < kept/2 {
 		return KeptLogins{}
 	}

@@ -15,7 +15,7 @@ type Observation struct {
 	// Hints lists the member addresses from other sources.
 	Hints []Hint `json:"hints,omitempty"`
 
-	// Clusters lists the believed member lists, one for each cluster. It is empty if no
+	// Clusters has one entry for each cluster whose member list was accepted (see Believe). It is empty if no
 	// quorum answered. Several entries mean that the sources lead to several clusters.
 	Clusters []Cluster `json:"clusters,omitempty"`
 
@@ -25,10 +25,10 @@ type Observation struct {
 	// Views lists the answers of single members, with or without a quorum.
 	Views []View `json:"views,omitempty"`
 
-	// Recoveries lists the marks of recoveries that matter to this host.
+	// Recoveries lists the recovery markers that may concern this host.
 	Recoveries []Recovery `json:"recoveries,omitempty"`
 
-	// Sightings lists what runs at the addresses of former members. Only restore has them.
+	// Sightings lists what runs at the addresses of former members. Only restore collects them.
 	Sightings []Sighting `json:"sightings,omitempty"`
 
 	// Failures lists the URLs without a complete answer.
@@ -39,32 +39,33 @@ type Observation struct {
 	Contacts int `json:"contacts"`
 	Named    int `json:"named,omitempty"`
 
-	// Forgotten is how long an acknowledged registration has been missing without
-	// interruption in this run.
+	// Forgotten is how long this host's registration has been missing from the discovery service, without
+	// interruption in this run, although the service had acknowledged it.
 	Forgotten Duration `json:"forgotten,omitempty"`
 
 	// Elapsed is how long this run has been observing.
 	Elapsed Duration `json:"elapsed"`
 
-	// Confirmed is the Elapsed of the last observation whose answers sufficed to move this host's data.
+	// Confirmed is the value of Elapsed at the last observation that had enough witnesses to archive this host's
+	// data or to update its address.
 	Confirmed Duration `json:"confirmed,omitempty"`
 
-	// Added reports that this run has asked the cluster to add this host, which it did not list.
+	// Added reports that the cluster did not list this host, and that this run has asked it to add the host.
 	Added bool `json:"added,omitempty"`
 
-	// Untold counts the probes in a row in which the leader answered without its replication
+	// Untold counts the consecutive probes in which the leader answered but did not report its replication
 	// progress. It stays zero once this run has read the progress.
 	Untold int `json:"untold,omitempty"`
 
-	// Unwatched is the part of Elapsed to ignore when timing the current condition, such as an
-	// election or a silent leader.
+	// Unwatched is the part of Elapsed to ignore when timing the current condition, such as an election or an
+	// unreachable leader.
 	Unwatched Duration `json:"unwatched,omitempty"`
 
-	// Heard reports that a member of any cluster that has run answered in this run, or denied
-	// access, while a list could found a cluster.
+	// Heard reports that, earlier in this run, a member of a cluster that has already run answered or denied
+	// access. It is only set while a static list could bootstrap a cluster, and prevents that bootstrap.
 	Heard bool `json:"heard,omitempty"`
 
-	// Saved reports that this run has saved a snapshot, or failed to: it does not try again.
+	// Saved reports that this run has tried to save a snapshot. It tries only once, even if that failed.
 	Saved bool `json:"saved,omitempty"`
 
 	// EtcdVersion is the version of this host's etcd, or zero if it is unknown.
@@ -77,17 +78,18 @@ type Observation struct {
 	// EtcdLate explains why etcd did not report its version in time. A retry may
 	// succeed.
 	EtcdLate string `json:"etcd_late,omitempty"`
-	// EtcdLacks is set if this host runs the packages of etcd, and the one that fits is not installed.
+	// EtcdLacks is set if this host runs etcd from packages, and the package of the required version is not
+	// installed.
 	EtcdLacks *Lack `json:"etcd_lacks,omitempty"`
 
-	// Preflight holds the results of this host's checks of itself.
+	// Preflight holds the results of the checks of this host's own configuration.
 	Preflight Preflight `json:"preflight,omitzero"`
 }
 
-// DiskState is the state of the data dir.
+// DiskState is the state of the data directory.
 type DiskState string
 
-// The states of a data dir. Like etcd, elastic-etcd considers a data dir fresh if it
+// The states of a data directory. Like etcd, elastic-etcd considers a data directory fresh if it
 // has no *.wal file, even if other files exist.
 const (
 	DiskFresh   DiskState = "fresh"
@@ -95,7 +97,7 @@ const (
 	DiskDamaged DiskState = "damaged"
 )
 
-// Disk describes the data dir and the WAL dir.
+// Disk describes the data directory and the WAL directory.
 type Disk struct {
 	State DiskState `json:"state"`
 	// MemberID and ClusterID identify the member of the data. They are zero if the data
@@ -105,21 +107,20 @@ type Disk struct {
 	// Members lists the members of the cluster as stored in the data, or nil if it
 	// cannot be read.
 	Members []Member `json:"members,omitempty"`
-	// Gone lists members that the data has removed, at most 256.
+	// Gone lists the members that the data records as removed, at most 256.
 	Gone []ID `json:"gone,omitempty"`
-	// Last is the last entry of the log, 0 if it is not known.
+	// Last is the index of the last log entry, or zero if it is unknown.
 	Last uint64 `json:"last,omitempty"`
-	// StorageVersion is the etcd version that the data is converted for. etcd 3.5 and older do
-	// not store it.
+	// StorageVersion is the etcd version whose storage format the data has. etcd 3.5 and older do not store it.
 	StorageVersion Version `json:"storage_version,omitzero"`
-	// ClusterVersion is the version of the cluster as the data knows it, or zero. It is 3.0 until
-	// the founders have agreed on one.
+	// ClusterVersion is the cluster version that is stored in the data, or zero. It is 3.0 until the initial
+	// members have agreed on a version.
 	ClusterVersion Version `json:"cluster_version,omitzero"`
-	// Downgrading reports that the data knows of an enabled downgrade.
+	// Downgrading reports that, according to the data, a downgrade is enabled.
 	Downgrading bool `json:"downgrading,omitempty"`
 	// LostPromotions counts the voters that the database still lists as learners.
 	LostPromotions int `json:"lost_promotions,omitempty"`
-	// V2 is what the data has of the API v2. It is not read while etcd runs, unless a command needs it.
+	// V2 describes the v2 API content of the data. While etcd runs, it is only read if a command needs it.
 	V2 V2Data `json:"v2,omitzero"`
 	// Unused reports that the log has no entry, no snapshot and no state such as a vote: its
 	// member never took part in the cluster.
@@ -130,14 +131,14 @@ type Disk struct {
 	// whether it was committed.
 	RemovalLogged bool `json:"removal_logged,omitempty"`
 	Running       bool `json:"running,omitempty"` // a running etcd holds the lock
-	// Detail says what is damaged. With the state DiskData, that damage is left to etcd: by
-	// -data-check=warn, or because the check was not tested with this version of etcd.
+	// Detail describes the damage. If State is DiskData nevertheless, etcd is left to judge the damage: either
+	// --data-check=warn is set, or the check was not tested with this version of etcd.
 	Detail string `json:"detail,omitempty"`
-	// Warning says what is odd about data that is not damaged, or why it was not checked.
+	// Warning describes an anomaly in data that is not damaged, or explains why the data was not checked.
 	Warning string `json:"warning,omitempty"`
-	// Incoming counts the bytes that the running etcd has received of a raft snapshot.
+	// Incoming is how many bytes of a raft snapshot the running etcd has received so far.
 	Incoming int64 `json:"incoming,omitempty"`
-	// Free counts the free bytes beside the database. Only a defragmentation asks.
+	// Free is the number of free bytes on the file system of the database. Only a defragmentation reads it.
 	Free int64 `json:"free,omitempty"`
 	// ReadOnly is an etcd directory on a read-only file system, or "".
 	ReadOnly string `json:"read_only,omitempty"`
@@ -148,33 +149,33 @@ type Disk struct {
 	// Archives lists the paths of data that this host archived earlier.
 	Archives []string `json:"archives,omitempty"`
 	Record   *Record  `json:"record,omitempty"`
-	// Unread explains why the data dir was not read, or is "". Only commands that change
-	// nothing go on without it.
+	// Unread explains why the data directory was not read, or is "". Only commands that change nothing continue in that
+	// case.
 	Unread string `json:"unread,omitempty"`
-	// Moved is where the data was at the last start, if that was at other paths.
+	// Moved is set if the last start of etcd used other paths for its data.
 	Moved *Moved `json:"moved,omitempty"`
-	// Unmounted is set while the disk of the data is missing. The data dir is then not read.
+	// Unmounted is set while the disk that holds the data is not mounted. The data directory is then not read.
 	Unmounted *Unmounted `json:"unmounted,omitempty"`
 	// MemberRemote reports that no etcd runs on this data, and that its member answers at an address
 	// that this machine does not have.
 	MemberRemote bool `json:"member_remote,omitempty"`
 	// Restored reports that elastic-etcd restored the data from a snapshot.
 	Restored bool `json:"restored,omitempty"`
-	// Restore is the mark of that restore: which clusters and members it left behind.
+	// Restore is the marker of that restore. It names the clusters and members that were left behind.
 	Restore Recovered `json:"restore,omitzero"`
-	// Recovery is the record of a recovery of this member's cluster that is not complete.
+	// Recovery is set while a recovery of this member's cluster is unfinished.
 	Recovery *RecoveryRecord `json:"recovery,omitempty"`
 	// Departure is set if this member left the cluster when its host powered off.
 	Departure *Departure `json:"departure,omitempty"`
 }
 
-// Record is the founder record, a file in the data dir. A host writes it before it
-// registers as a founder. It proves that the etcd of this host has not run since.
+// Record is the bootstrap record, a file in the data directory. A host writes it before it registers as an initial
+// member. It proves that the etcd of this host has not run since then.
 type Record struct {
 	Token    string `json:"token"`
 	MemberID ID     `json:"member_id"`
 	Nonce    string `json:"nonce"`
-	// WALMarker reports that the WAL dir has a marker as well. etcd 3 deletes the
+	// WALMarker reports that the WAL directory has a marker as well. etcd 3 deletes the
 	// marker when it creates its WAL. etcd 2.3 gets no marker, as it would mistake it
 	// for a WAL.
 	WALMarker bool `json:"wal_marker,omitempty"`
@@ -184,12 +185,12 @@ type Record struct {
 	// created with the record is missing. A spent record without a WAL means that this
 	// host lost its data.
 	Spent bool `json:"spent"`
-	// Mark is the path of the mark beside the data dir, if the record was read from
-	// there because the data dir has none.
+	// Mark is the path of the fallback copy next to the data directory. It is set if the record was read from there
+	// because the data directory has none.
 	Mark string `json:"mark,omitempty"`
 }
 
-// Discovery is the answer of the source that can found a cluster.
+// Discovery is the answer of the discovery source: the one source that can bootstrap a cluster.
 type Discovery struct {
 	Kind    string  `json:"kind,omitempty"`   // KindV2, ...; "" if none is configured
 	Source  string  `json:"source,omitempty"` // for messages; "" means the token
@@ -203,8 +204,8 @@ type Discovery struct {
 	// FromDNS reports that the entries of a static list come from DNS names that may stand for a
 	// group of hosts. It is not set for KindSRV, which always comes from DNS.
 	FromDNS bool `json:"from_dns,omitempty"`
-	// Checked lists the clusters that were asked whether they succeed the token's (see Succession), and
-	// Successors those that do. Only a host of a group asks.
+	// Checked lists the clusters that were asked whether they are successors of the token's cluster (see
+	// Succession), and Successors those that are. Only the hosts of a group ask.
 	Checked    []ID `json:"checked,omitempty"`
 	Successors []ID `json:"successors,omitempty"`
 }
@@ -216,8 +217,8 @@ type Entry struct {
 	Value string `json:"value"` // name=url[,name=url]
 }
 
-// Hint is the answer of a source that gives member addresses but cannot found a
-// cluster.
+// Hint is the answer of a source that provides member addresses but cannot bootstrap a cluster. It is unrelated to
+// Plan.Hint.
 type Hint struct {
 	Source     string   `json:"source"` // for messages
 	PeerURLs   []string `json:"peer_urls,omitempty"`
@@ -227,7 +228,7 @@ type Hint struct {
 	Error   string `json:"error,omitempty"` // why the source failed
 }
 
-// Cluster is a believed member list with the state of its cluster.
+// Cluster is an accepted member list (see Believe), together with the state of that cluster.
 type Cluster struct {
 	ID ID `json:"id"`
 	// Word lists the witnesses of the member list.
@@ -245,18 +246,19 @@ type Cluster struct {
 	// Downgrading reports that a downgrade is enabled (etcdctl downgrade enable).
 	Downgrading bool `json:"downgrading,omitempty"`
 
-	// Intent is the current intent, or nil. NoIntent explains why this cluster cannot
-	// store intents, or is "".
+	// Intent is the current membership lock, or nil. NoIntent explains why the lock cannot be stored in this
+	// cluster, or is "".
 	Intent   *Intent `json:"intent,omitempty"`
 	NoIntent string  `json:"no_intent,omitempty"`
-	// PendingJoin is the join record, or nil. It outlives the intent of the join.
+	// PendingJoin is the join record, or nil. It remains when the membership lock of the join expires.
 	PendingJoin *Intent `json:"begun,omitempty"`
-	// Hold is the record of the last hold, or nil. It outlives the intent to stop.
+	// Hold is the record of the last restart lock, or nil. It has no lease, so it remains when the Intent that was
+	// taken with it expires.
 	Hold *Intent `json:"hold,omitempty"`
-	// Resized has the size that elastic-etcd resize has set.
+	// Resized holds the size that was set with elastic-etcd resize.
 	Resized
-	// Silences lists the records of silent members. LeaderStarted is as in Silence, and is read only
-	// if there is a record.
+	// Silences lists the down-since records of unreachable members. LeaderStarted has the same meaning as in
+	// Silence, and is only read if there is such a record.
 	Silences      []FoundSilence `json:"silences,omitempty"`
 	LeaderStarted int64          `json:"leader_started,omitempty"`
 
@@ -265,11 +267,11 @@ type Cluster struct {
 	// later.
 	Alarms []string `json:"alarms,omitempty"`
 
-	// V2 is what the members tell of the API v2. They are asked only if a command needs it.
+	// V2 is what the members report about their v2 API content. They are only asked if a command needs it.
 	V2 V2Data `json:"v2,omitzero"`
 
-	// UpgradeObstacle is a reason against the next minor version that no other field shows, such as an
-	// old Patroni, or "". Only a new host of a group that has this version looks for one.
+	// UpgradeObstacle is a reason not to upgrade to the next minor version that no other field shows, such as an
+	// old Patroni, or "". It is only determined by a new host of a group that has that version.
 	UpgradeObstacle string `json:"upgrade_obstacle,omitempty"`
 
 	// Denied explains why this host may not change the membership, or is nil.
@@ -292,15 +294,15 @@ type Member struct {
 	// down. 3.5.30, 3.6.11, 3.7 and later do.
 	AddsWhileDown bool   `json:"adds_while_down,omitempty"`
 	Health        Health `json:"health"`
-	// Readiness is read only by a new host of a group that has the next minor version.
+	// Readiness is only read by a new host of a group whose etcd has the next minor version.
 	Readiness Readiness `json:"readiness,omitempty"`
 	// Connections says for each other member whether this member's etcd has an active connection to it
 	// (etcd_network_active_peers). It is nil if that is unknown.
 	Connections map[ID]bool `json:"connections,omitempty"`
 }
 
-// Started reports whether the member has ever published its client URLs. The name is no
-// evidence, as founders have a name from the start.
+// Started reports whether the member has ever published its client URLs. A name is no evidence of that, because
+// initial members have a name from the beginning.
 func (m Member) Started() bool { return len(m.ClientURLs) > 0 }
 
 // Health is the evidence about one member, collected during a run.
@@ -308,11 +310,11 @@ type Health struct {
 	// Reached is the URL that gave a complete answer with the ID of the cluster in this
 	// observation, or "".
 	Reached string `json:"reached,omitempty"`
-	// QuorumConfirmed reports that the member answered with a quorum in this
-	// observation. A member that is cut off from the others answers without one.
+	// QuorumConfirmed reports that the member answered with a quorum in this observation. A member that is
+	// partitioned from the others answers without one.
 	QuorumConfirmed bool `json:"proven,omitempty"`
-	// Unclear explains an answer that shows neither life nor silence, such as a TLS
-	// failure.
+	// Unclear describes a response that shows neither that the member is alive nor that it is unreachable, such as
+	// a TLS failure.
 	Unclear string `json:"unclear,omitempty"`
 	// Refused reports that every address of the member refuses connections. No other
 	// host waits for such a member.
@@ -323,14 +325,14 @@ type Health struct {
 	// PeerPortClosed reports that this host cannot connect to the member's peer port, although
 	// another member of the cluster runs on this host.
 	PeerPortClosed bool `json:"peer_port_closed,omitempty"`
-	// Silent is how long no URL of the member has answered this host.
+	// Silent is how long the member has been unreachable: none of its URLs has answered this host.
 	Silent Duration `json:"silent,omitempty"`
-	// Unstarted is how long an unstarted entry has shown no answer and no progress,
-	// even if a host tries to start it.
+	// Unstarted is how long a member that has never started has neither answered nor made progress. Unlike Silent,
+	// it keeps growing while a host tries to start that member.
 	Unstarted Duration `json:"unstarted,omitempty"`
 	// Match is the highest log index that the leader knows the member to have.
 	Match uint64 `json:"match,omitempty"`
-	// Following reports that Match is at the end of the leader's log.
+	// Following reports that the member is caught up: Match is at the end of the leader's log.
 	Following bool `json:"following,omitempty"`
 	// Receiving reports that the leader is sending a snapshot to the member. Match does
 	// not change during that time.
@@ -338,8 +340,8 @@ type Health struct {
 	// Stalled is how long Match has not changed while a quorum made progress. Leader
 	// and term were the same, and no snapshot was being sent.
 	Stalled Duration `json:"stalled,omitempty"`
-	// Recorded is how long Match has not changed according to a record in the cluster. No host that
-	// looked meanwhile has had an answer.
+	// Recorded is how long Match has not changed according to the member's down-since record. No host that probed
+	// the member during that time has received an answer.
 	Recorded Duration `json:"recorded,omitempty"`
 }
 
@@ -362,11 +364,11 @@ type Failure struct {
 	// Denied is AuthRequired, AuthFailed or TLSFailed if a running server denies
 	// access.
 	Denied Reason `json:"bar,omitempty"`
-	// Dated reports that TLS failed only because of a date. A new certificate or a
-	// corrected clock resolves it.
+	// Dated reports that TLS failed only because a certificate has expired or is not yet valid. A new certificate
+	// or a corrected clock resolves it.
 	Dated bool `json:"dated,omitempty"`
-	// AutoTLS is "client" or "peer" if TLS failed because this port shows the self-signed
-	// certificate of etcd's --auto-tls or --peer-auto-tls.
+	// AutoTLS is "client" or "peer" if TLS failed because this port presents the self-signed certificate of etcd's
+	// --auto-tls or --peer-auto-tls.
 	AutoTLS string `json:"auto_tls,omitempty"`
 	// Secret is the ID of the secret that has signed the server's certificate, if TLS failed because
 	// this host does not have that secret.
@@ -380,8 +382,8 @@ type Failure struct {
 	Of    []ID `json:"of,omitempty"`
 	// For is the peer URL from which this client URL was guessed.
 	For string `json:"for,omitempty"`
-	// Hangs reports that the port accepted a connection, and gave no answer in time. Unreached
-	// reports that it neither accepted nor refused one.
+	// Hangs reports that the port accepted a connection but did not answer in time. Unreached reports that the
+	// connection was neither accepted nor refused.
 	Hangs     bool `json:"hangs,omitempty"`
 	Unreached bool `json:"unreached,omitempty"`
 }
@@ -406,7 +408,7 @@ func (d Duration) Round() Duration {
 	return Duration(time.Duration(d).Round(100 * time.Millisecond))
 }
 
-// cluster returns the believed cluster with this ID.
+// cluster returns the accepted cluster with this ID.
 func (o Observation) cluster(id ID) (Cluster, bool) {
 	for _, c := range o.Clusters {
 		if c.ID == id {
@@ -425,8 +427,8 @@ func (o Observation) IsMember() bool {
 
 func (c Cluster) member(id ID) (Member, bool) { return memberIn(c.Members, id) }
 
-// Gone returns the registrations of a removed member. It never includes the
-// registrations of the founders, which keep their places.
+// Gone returns the registrations of a removed member. It never includes the registrations of the initial members,
+// which occupy their slots permanently.
 func (d Discovery) Gone(m Member) []Entry {
 	if d.Size < 1 || len(d.Entries) <= d.Size {
 		return nil
@@ -448,17 +450,16 @@ type Details struct {
 	// Zero means unknown.
 	DBSize  int64 `json:"db_size,omitempty"`
 	DBInUse int64 `json:"db_in_use,omitempty"`
-	// DBQuota is the size at which etcd raises the alarm NOSPACE. It is negative if there is
-	// none, and zero if unknown: etcd reports it in its status from 3.6 on.
+	// DBQuota is the size at which etcd raises the NOSPACE alarm. It is negative if there is no quota, and zero if
+	// the quota is unknown: only etcd 3.6 and later report it in their status.
 	DBQuota int64 `json:"db_quota,omitempty"`
 	// Committed and Applied are log indexes from the same answer.
 	Committed uint64 `json:"committed,omitempty"`
 	Applied   uint64 `json:"applied,omitempty"`
-	// StorageVersion is the etcd version that the data is converted for. etcd 3.6 and later
-	// report it.
+	// StorageVersion is the etcd version whose storage format the data has. etcd 3.6 and later report it.
 	StorageVersion Version `json:"storage_version,omitzero"`
-	// CertificateEnds is when the first certificate that the member shows to clients and
-	// peers stops being valid. Zero means unknown, as over plain http.
+	// CertificateEnds is the earliest expiry time of the certificates that the member presents to clients and
+	// peers. Zero means unknown, for example over plain http.
 	CertificateEnds time.Time `json:"certificate_ends,omitzero"`
 }
 

@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// These rules apply to a host with data while no quorum of its cluster answers. The
-// data may belong to another cluster than the token, or to one that a package made, or
-// contain outdated addresses.
+// These rules apply to a host with data while no quorum of its cluster answers. The data may belong to a cluster
+// other than the token's, it may have been created by the installation of a package, or it may contain outdated
+// addresses.
 
-// ofAnother handles data of another cluster than the token's, if a member of the
-// token's cluster answers without a quorum and lists this host. With verified TLS it
-// refuses. An unverified list may be forged and must not keep this host down. So this
-// host waits only for the time of an election, and then resumes.
-func (o Observation) ofAnother(p Policy) *Plan {
+// dataOfAnotherCluster handles data that does not belong to the token's cluster, while a member of the token's
+// cluster answers without a quorum and lists this host. If that answer is verified by TLS, it refuses. An unverified
+// list may be forged and must not keep this host down, so the host only waits as long as an election takes, and then
+// resumes.
+func (o Observation) dataOfAnotherCluster(p Policy) *Plan {
 	v, found := o.claimant(p)
 	text := fmt.Sprintf("the data directory %q belongs to cluster %s, but %s answers as cluster %s, which is the cluster of %s and lists this host", p.DataDir, o.Disk.ClusterID, v.From, v.ClusterID, o.Discovery.Name())
 	switch {
@@ -24,7 +24,7 @@ func (o Observation) ofAnother(p Policy) *Plan {
 		return nil
 	case v.Verified:
 		return refuse(DataForeign, text, wrongDisk(p))
-	case o.watched() < resumeGrace && !o.locked():
+	case o.watched() < resumeGrace && !o.credentialsRejected():
 		return watch(text + ": waiting for a quorum of that cluster to confirm it")
 	}
 	return nil
@@ -34,12 +34,12 @@ func wrongDisk(p Policy) string {
 	return fmt.Sprintf("pass the data directory of this host's member; if there is none, stop etcd and move this one away: %s", p.moveAway("foreign"))
 }
 
-// claimant returns a member of the token's cluster that lists this host although the
-// data belongs to another cluster. A verified member comes first. After a restore, the token
-// may still be that of the former cluster, and the data is the right one.
+// claimant returns a member of the token's cluster that lists this host, although the data belongs to another
+// cluster. It prefers a verified member. Restored data is exempt, because the token may still be that of the former
+// cluster, while the data is right.
 func (o Observation) claimant(p Policy) (View, bool) {
 	var found []View
-	if other, known := o.Discovery.founded(); known && o.Discovery.registers() && other != o.Disk.ClusterID && !o.answers(o.Disk.ClusterID) && !p.Defaulted && !o.Disk.Restored {
+	if other, known := o.Discovery.bootstrappedID(); known && o.Discovery.hasRegistrations() && other != o.Disk.ClusterID && !o.answers(o.Disk.ClusterID) && !p.Defaulted && !o.Disk.Restored {
 		for _, v := range o.Views {
 			if v.ClusterID == other && (Cluster{Members: v.Members}).lists(p.PeerURLs) {
 				found = append(found, v)
@@ -58,14 +58,14 @@ func (o Observation) alone() bool {
 	return o.Disk.State == DiskData && !o.Disk.Running && !quorate
 }
 
-// otherToken warns if the token belongs to another cluster than the data. etcd resumes,
-// so clients that know the hosts of both clusters may reach either.
-func (o Observation) otherToken(p Policy) (text string, warn bool) {
-	other, known := o.Discovery.founded()
-	if !o.alone() || !known || !o.Discovery.registers() || other == o.Disk.ClusterID || o.answers(o.Disk.ClusterID) {
+// otherTokenWarning warns if the token and the data belong to different clusters. etcd resumes, so clients that know
+// the hosts of both clusters may reach either one.
+func (o Observation) otherTokenWarning(p Policy) (text string, warn bool) {
+	other, known := o.Discovery.bootstrappedID()
+	if !o.alone() || !known || !o.Discovery.hasRegistrations() || other == o.Disk.ClusterID || o.answers(o.Disk.ClusterID) {
 		return "", false
 	}
-	mayBeSuccessor := p.Group && !o.Disk.Restored && !o.answers(other) // the data of a host that joined does not tell
+	mayBeSuccessor := p.Group && !o.Disk.Restored && !o.answers(other) // the data of a host that joined a successor does not show that it is one
 	if mayBeSuccessor || o.restoredAsSuccessor(p) {
 		return "", false
 	}
@@ -79,9 +79,9 @@ func (o Observation) otherToken(p Policy) (text string, warn bool) {
 	return text + "; if this is the wrong disk, clients may reach two clusters: " + wrongDisk(p), true
 }
 
-// otherURLs warns if this host's etcd runs where the cluster lists it, but the settings have
-// other peer URLs. They may be from before a change by hand.
-func (o Observation) otherURLs(p Policy) (text string, warn bool) {
+// otherURLsWarning warns if this host's etcd runs where the cluster lists it, but the settings have other peer URLs.
+// The settings may predate a manual change.
+func (o Observation) otherURLsWarning(p Policy) (text string, warn bool) {
 	c, _ := o.cluster(o.Disk.ClusterID)
 	m, listed := c.member(o.Disk.MemberID)
 	if !listed || !o.Disk.Running || !p.Announces || sameURLs(m.PeerURLs, p.PeerURLs) || !onHosts(m.Health.Reached, m.PeerURLs) {
@@ -104,16 +104,16 @@ func (o Observation) renumbered(p Policy) (text string, warn bool) {
 	return fmt.Sprintf("the data directory %q lists this host's member %s at %s, but this host is configured with %s. %s", p.DataDir, m.ID, someURLs(m.PeerURLs), someURLs(p.PeerURLs), o.oldAddressesBack(p)), true
 }
 
-// exchanged explains that this host has the address of another member. Its old address may be in
-// use, so it must not be added to this host.
+// exchanged explains that this host has the address of another member. Its old address may be in use, so the text
+// must not advise adding that address to this host.
 func exchanged(p Policy, m, other Member) string {
 	return fmt.Sprintf("the data directory %q has the data of member %s, which is listed at %s, but this host is configured with the peer URLs of member %s, %s. Two hosts may have exchanged their disks or addresses, and the members do not find each other. Stop etcd on both, then put the disks back, or give each host the address of its data",
 		p.DataDir, describe(m), someURLs(m.PeerURLs), describe(other), someURLs(other.PeerURLs))
 }
 
-// movedAway warns if the configured addresses match none of the other members in the
-// data. Host names are not compared, as etcd resolves them again.
-func (o Observation) movedAway(p Policy) (text string, warn bool) {
+// movedAwayWarning warns if the configured addresses match none of the other members in the data. Host names are not
+// compared, because etcd resolves them again.
+func (o Observation) movedAwayWarning(p Policy) (text string, warn bool) {
 	known, given := o.peersKnown(), o.peersGiven(p)
 	if !o.alone() || len(o.Disk.Members) < 2 || len(known) == 0 || len(given) == 0 || !allAddresses(known, given) || onSomeHost(known, given) {
 		return "", false
@@ -179,16 +179,17 @@ func someURLs(urls []string) string {
 	return text
 }
 
-// Some packages start etcd during installation. This leaves the data of a cluster of
-// one at etcd's default URL, with the same IDs on every host. An etcd that resumes from
-// it runs a separate cluster that accepts writes.
+// Some packages start etcd during their installation. This leaves the data of a single-member cluster at etcd's
+// default URL, with the same IDs on every host. An etcd that resumes from that data runs a separate cluster that
+// accepts writes.
 
-// packaged refuses such data if this host is configured for a larger cluster. A loopback
-// peer URL that the administrator gives means a cluster on one machine.
+// packaged refuses such data if this host is configured for a larger cluster. It does not refuse if the
+// administrator configured a loopback peer URL, because that means a cluster on one machine.
 func (o Observation) packaged(p Policy) *Plan {
 	at, alone := o.Disk.aloneAtLoopback()
 	_, reachable := find(p.PeerURLs, func(u *url.URL) bool { return !local(u) })
-	if !alone || o.Disk.foundedUnder(o.Discovery.Token) || !reachable && !p.Defaulted || !o.namesLarger(p) {
+	isLocalOnPurpose := !reachable && !p.Defaulted
+	if !alone || o.Disk.bootstrappedWith(o.Discovery.Token) || isLocalOnPurpose || !o.expectsLargerCluster(p) {
 		return nil
 	}
 	own, host := "http://ADDRESS:2380", "this host, which was given no peer URL (--initial-advertise-peer-urls),"
@@ -211,20 +212,22 @@ func (d Disk) aloneAtLoopback() (at string, alone bool) {
 	return urls[0], !far
 }
 
-// foundedUnder reports whether the only member in the data founded its cluster with this
-// token. No package did that.
-func (d Disk) foundedUnder(token string) bool {
+// bootstrappedWith reports whether the only member in the data bootstrapped its cluster with this token. In that case
+// the data does not come from a package.
+func (d Disk) bootstrappedWith(token string) bool {
 	return token != "" && d.ClusterID == FoundingID([]ID{FounderID(d.Members[0].PeerURLs, token)})
 }
 
-// namesLarger reports whether the sources or settings of this host refer to more than
-// one member. Without a peer URL, the cluster may be on this machine: then only sources
-// count.
-func (o Observation) namesLarger(p Policy) bool {
+// expectsLargerCluster reports whether the sources or settings of this host refer to more than one member. If no peer
+// URL is configured, the cluster may be on this machine alone, so only the sources count.
+func (o Observation) expectsLargerCluster(p Policy) bool {
 	others := func(h Hint) bool {
 		_, found := find(slices.Concat(h.PeerURLs, h.ClientURLs), func(u *url.URL) bool { return !local(u) && !onHosts(u.String(), p.PeerURLs) })
 		return found
 	}
-	return o.Discovery.Size > 1 || o.Discovery.registers() && o.Discovery.Size != 1 || slices.ContainsFunc(o.Hints, others) ||
-		!p.Defaulted && (p.Size > 1 || p.Group || p.Endpoints)
+	tokenMayBeLarger := o.Discovery.hasRegistrations() && o.Discovery.Size != 1
+	bySources := o.Discovery.Size > 1 || tokenMayBeLarger || slices.ContainsFunc(o.Hints, others)
+	expectsOthers := p.Size > 1 || p.Group || p.Endpoints
+	bySettings := !p.Defaulted && expectsOthers
+	return bySources || bySettings
 }

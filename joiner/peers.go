@@ -6,18 +6,18 @@ import (
 	"slices"
 )
 
-// PeerAnswer is what the peer port of a member did with a request that was made as this host's
+// PeerAnswer is the result of a peer-port probe: a request to a member that is made in the same way as this host's
 // etcd would make it.
 type PeerAnswer struct {
 	Member ID     `json:"member"`
 	URL    string `json:"url"`
-	// Error is "" if the member answered. Otherwise it has the likely cause.
+	// Error is "" if the member answered. Otherwise it gives the likely cause.
 	Error string `json:"error,omitempty"`
-	// Rejects reports that TLS failed. Any other error is silence.
+	// Rejects reports that TLS failed. Any other error means that the port is unreachable.
 	Rejects bool `json:"rejects,omitempty"`
 	// Dated has the same meaning as in Fault.
 	Dated bool `json:"dated,omitempty"`
-	// Certificate is the file that was shown to a member that rejects, or "" for none.
+	// Certificate is the file that was presented to a member that rejected it, or "" if none was presented.
 	Certificate string `json:"certificate,omitempty"`
 }
 
@@ -28,10 +28,10 @@ func (a PeerAnswer) String() string {
 	return fmt.Sprintf("TLS to %s fails with this host's peer certificate %s: %s", a.URL, cmp.Or(a.Certificate, "of --peer-auto-tls"), a.Error)
 }
 
-// Peers returns the members of this host's cluster that are known to run, without its own. What
-// answers at the address of any other member may be a stranger, and must not block its removal.
+// Peers returns the other members of this host's cluster that are known to be running. The remaining members are
+// not probed, because an unrelated server may answer at their address, and must not block their removal.
 func (o Observation) Peers(p Policy) []Member {
-	c, several := o.ours()
+	c, several := o.clusterToJoin()
 	if o.Disk.State == DiskData {
 		own, _ := o.cluster(o.Disk.ClusterID)
 		c, several = &own, false
@@ -40,14 +40,15 @@ func (o Observation) Peers(p Policy) []Member {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool {
-		runs := m.Health.Reached != "" || m.Health.Following && m.Health.Unclear != ""
+		isUnclearButCaughtUp := m.Health.Following && m.Health.Unclear != ""
+		runs := m.Health.Reached != "" || isUnclearButCaughtUp
 		return !runs || !m.Started() || m.ID == o.Disk.MemberID || overlap(m.PeerURLs, p.PeerURLs)
 	})
 }
 
-// ToleratesRejections reports whether the members that reject this host's etcd at their peer ports leave it
-// enough to work with. etcd starts if one member answers, but it gets its log from the leader, and
-// it is of little use if it cannot follow most of those who may lead next.
+// ToleratesRejections reports whether this host's etcd can work although some members reject it at their peer
+// ports. etcd starts if one member answers. But it gets its log from the leader, so the leader must accept it, and
+// so must at least half of the members that answer, because any of them may be the next leader.
 func (o Observation) ToleratesRejections(p Policy) bool {
 	peers := o.Peers(p)
 	accepting, rejecting := 0, 0
@@ -67,9 +68,9 @@ func (o Observation) ToleratesRejections(p Policy) bool {
 	return accepting >= rejecting
 }
 
-// welcome refuses if the running members reject this host's etcd at their peer ports, and waits if none
-// answers there. Only a host that wants to join depends on it.
-func (j joining) welcome() *Plan {
+// acceptedByPeers refuses if the running members reject this host's etcd at their peer ports, and waits if none of
+// them answers there. It only applies to a host that is about to join.
+func (j joining) acceptedByPeers() *Plan {
 	var silent []PeerAnswer
 	peers, tolerated := j.o.Peers(j.p), j.o.ToleratesRejections(j.p)
 	for _, a := range j.o.Preflight.Peers {
@@ -84,7 +85,7 @@ func (j joining) welcome() *Plan {
 		case !a.Rejects:
 			silent = append(silent, a)
 		case a.Dated:
-			return notNow(PeerCertificate, text, "renew the certificate, or correct the clock of this host or of that member")
+			return refuseForNow(PeerCertificate, text, "renew the certificate, or correct the clock of this host or of that member")
 		default:
 			return refuse(PeerCertificate, text, `give etcd a peer certificate like those of the members; the log of that member has the exact cause, after "rejected connection"`)
 		}

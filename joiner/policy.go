@@ -12,7 +12,7 @@ type Strategy string
 
 // The strategies.
 const (
-	Prepare Strategy = "prepare" // change nothing: the administrator adds the entry
+	Prepare Strategy = "prepare" // change nothing: the administrator adds the member
 	Add     Strategy = "add"     // add this host if there is room, and never remove a member
 	Replace Strategy = "replace" // like add, but remove one dead member from a full cluster
 	Prune   Strategy = "prune"   // remove every dead member, then add this host
@@ -44,25 +44,24 @@ const SizeOfDiscovery = -1
 type Policy struct {
 	Name     string   `json:"name"`
 	PeerURLs []string `json:"peer_urls"` // sorted, by PeerURLs
-	// Announces reports whether the peer URLs were configured, by flags or in the unit,
-	// and are not etcd's default.
+	// Announces reports whether the peer URLs were configured, by flags or in the unit, and are not etcd's default.
+	// Only then do they identify this host.
 	Announces bool `json:"announces,omitempty"`
 	// Defaulted reports whether the peer URLs are etcd's default because none were
 	// configured.
 	Defaulted bool `json:"defaulted,omitempty"`
-	// Own lists the peer URLs under which the cluster lists this host's member, if
-	// known. They identify this host when leave or promote runs without peer URLs, as
-	// many hosts share etcd's default. Nil means PeerURLs. OwnName is the listed name,
-	// and "" means Name.
+	// Own lists the peer URLs under which the cluster lists this host's member, if they are known. They identify
+	// this host when leave or promote runs without configured peer URLs, because many hosts share etcd's default.
+	// Nil means PeerURLs. OwnName is the listed name, and "" means Name.
 	Own     []string `json:"own,omitempty"`
 	OwnName string   `json:"own_name,omitempty"`
 	DataDir string   `json:"data_dir"`
-	// DataDirOfUnit reports that the unit of etcd names the data dir: no etcd of this host runs on
-	// another.
+	// DataDirOfUnit reports that the data directory was taken from etcd's unit, so this host's etcd cannot be running
+	// on another directory.
 	DataDirOfUnit bool   `json:"data_dir_of_unit,omitempty"`
 	WALDir        string `json:"wal_dir,omitempty"`
 
-	// DropsV2 reports that etcd 3.6 is told to drop the keys of the API v2
+	// DropsV2 reports that etcd 3.6 is configured to drop the keys of the v2 API
 	// (--v2-deprecation=write-only-skip-check).
 	DropsV2 bool `json:"drops_v2,omitempty"`
 
@@ -70,15 +69,15 @@ type Policy struct {
 	// Size is the maximum number of members. Zero means no limit. SizeOfDiscovery means
 	// the size of the discovery source, or the current member count if that is unknown.
 	Size int `json:"size"`
-	// Settled reports that Size is the member count at the first observation of the
-	// cluster, as no size is configured.
+	// Settled reports that no size is configured, and that Size was set to the number of members at the first
+	// observation of the cluster.
 	Settled bool `json:"settled,omitempty"`
-	// DeadAfter is how long a member must be silent and stalled until it counts as
-	// dead.
+	// DeadAfter is how long a member must be unreachable and make no progress before it counts as dead.
 	DeadAfter Duration `json:"dead_after"`
 	// KeepStale refuses to archive the data of a removed member.
 	KeepStale bool `json:"keep_stale,omitempty"`
-	// LenientData turns the check of this host's data into warnings: etcd starts, and decides.
+	// LenientData turns the refusals of the data check into warnings, so that etcd starts and judges the data
+	// itself.
 	LenientData bool `json:"lenient_data,omitempty"`
 	// AnyVersion skips the version check.
 	AnyVersion bool `json:"any_version,omitempty"`
@@ -92,37 +91,36 @@ type Policy struct {
 	Snapshots bool `json:"snapshots,omitempty"`
 	// Group reports that an auto-scaling group creates and destroys the hosts: see group.go.
 	Group bool `json:"group,omitempty"`
-	// PowersOff reports that the run is that of a host that powers off: see poweroff.go.
+	// PowersOff reports that this host is powering off: see poweroff.go.
 	PowersOff bool `json:"powers_off,omitempty"`
-	// Standby waits for room in a full cluster.
+	// Standby makes this host wait for a free slot in a full cluster.
 	Standby bool `json:"standby,omitempty"`
-	// Restore is what elastic-etcd restore restores. Nil for all other commands.
+	// Restore describes the snapshot that elastic-etcd restore restores. It is nil for all other commands.
 	Restore *Restoring `json:"restore,omitempty"`
-	// Defrag has the settings of a run that may defragment. Nil for all others.
+	// Defrag holds the settings of a run that may defragment. It is nil for all other runs.
 	Defrag *Defrag `json:"defrag,omitempty"`
-	// Restart has the settings of a run that restarts etcd. Nil for all others.
+	// Restart holds the settings of a run that restarts etcd. It is nil for all other runs.
 	Restart *Restart `json:"restart,omitempty"`
-	// Former lists the members in its snapshot, and ClientURLs those that the settings give to this
-	// host's etcd. Only restore has them.
+	// Former lists the members in the snapshot, and ClientURLs the configured client URLs of this host's etcd. Only
+	// restore sets them.
 	Former     []Member `json:"former,omitempty"`
 	ClientURLs []string `json:"client_urls,omitempty"`
-	// Unrelated lists cluster IDs and URLs that the operator declares to have nothing to do with the
-	// cluster of this host. It ends doubts about servers that do not say what they are.
+	// Unrelated lists cluster IDs and URLs that, according to the operator, have nothing to do with this host's
+	// cluster. It resolves the cases in which a server does not reveal which cluster it belongs to.
 	Unrelated []string `json:"unrelated,omitempty"`
-	// Unit is the unit that runs etcd, "" if none is known. It is shown, and decides nothing.
+	// Unit is the systemd unit that runs etcd, or "" if it is unknown. It only appears in messages.
 	Unit string `json:"unit,omitempty"`
-	// HasSecret reports that this host is given the secret of its cluster. Only advice depends on it.
+	// HasSecret reports that this host has the secret of its cluster. Only hints depend on it.
 	HasSecret bool `json:"has_secret,omitempty"`
-	// Releases makes hold give up the hold of this host. FleetLock reports that a FleetLock client
-	// asks, which gives up only a hold that one has taken.
+	// Releases makes the command hold release this host's restart lock. FleetLock reports that the request comes
+	// from a FleetLock client, which can only release a lock that was taken through FleetLock.
 	Releases  bool `json:"releases,omitempty"`
 	FleetLock bool `json:"fleet_lock,omitempty"`
 	// Consents reports that an operator confirmed that repair or restore may archive the
 	// data.
 	Consents bool `json:"consents,omitempty"`
-	// Evicts is the name or the ID of the member that evict takes out. "" means every dead
-	// member. EvictsID is the ID once an observation showed it: later, another member may
-	// have the name.
+	// Evicts is the name or the ID of the member that evict removes. "" means every dead member. EvictsID is set as
+	// soon as an observation shows the member's ID, because another member may have the same name later.
 	Evicts   string `json:"evicts,omitempty"`
 	EvictsID ID     `json:"evicts_id,omitempty"`
 	// EvictsDue limits evict to the members of DueForEviction.
@@ -131,19 +129,20 @@ type Policy struct {
 	Endpoints bool `json:"endpoints,omitempty"`
 }
 
-// identity returns the peer URLs that identify this host's intent.
-func (p Policy) identity() []string {
+// ownerURLs returns the peer URLs that identify this host as the owner of a lock.
+func (p Policy) ownerURLs() []string {
 	if p.Own != nil {
 		return p.Own
 	}
 	return p.PeerURLs
 }
 
-// signature returns the name that identifies this host's intent.
-func (p Policy) signature() string { return cmp.Or(p.OwnName, p.Name) }
+// ownerName returns the name that identifies this host as the owner of a lock.
+func (p Policy) ownerName() string { return cmp.Or(p.OwnName, p.Name) }
 
-// run returns what identifies an intent that no other run on this host may use or release, or "".
-func (p Policy) run() string {
+// ownerRun returns the value of Intent.Run for a lock that no other run on this host may use or release. It returns
+// "" if the lock belongs to the host as a whole.
+func (p Policy) ownerRun() string {
 	switch {
 	case p.PowersOff:
 		return powerOffRun
@@ -159,29 +158,30 @@ func (p Policy) as(m Member) Policy {
 	return p
 }
 
-// announcesOther reports whether this host was given other peer URLs than a member is listed with.
-func (p Policy) announcesOther(m Member) bool {
+// advertisesOther reports whether this host is configured with peer URLs that differ from the member's.
+func (p Policy) advertisesOther(m Member) bool {
 	return p.Announces && !sameURLs(m.PeerURLs, p.PeerURLs)
 }
 
-// updateByHand returns the command that gives a member the peer URLs of this host.
-func (p Policy) updateByHand(m Member) string {
+// updateCommand returns the command that sets the peer URLs of a member to those of this host.
+func (p Policy) updateCommand(m Member) string {
 	return fmt.Sprintf("etcdctl member update %s --peer-urls=%s", m.ID, strings.Join(p.PeerURLs, ","))
 }
 
-// moveAway returns the command that moves this host's data away. A WAL elsewhere is data, too. The
-// data dir itself stays: it may be a mount point, and the etcd user may not make a new one.
+// moveAway returns the command that moves this host's data aside, including a WAL in another directory. The data
+// directory itself stays, because it may be a mount point, and the etcd user may lack the permission to create a new
+// one.
 func (p Policy) moveAway(suffix string) string {
 	member, wal := strings.TrimRight(p.DataDir, "/")+"/member", strings.TrimRight(p.WALDir, "/")
-	command := "mv " + shellWord(member) + " " + shellWord(member+"."+suffix)
+	command := "mv " + shellQuote(member) + " " + shellQuote(member+"."+suffix)
 	if wal != "" && !strings.HasPrefix(wal, member+"/") {
-		command += " && mv " + shellWord(wal) + " " + shellWord(wal+"."+suffix)
+		command += " && mv " + shellQuote(wal) + " " + shellQuote(wal+"."+suffix)
 	}
 	return command
 }
 
-// shellWord quotes a path for a command that a human types.
-func shellWord(path string) string {
+// shellQuote quotes a path for a command that an operator will type.
+func shellQuote(path string) string {
 	if plainName.MatchString(strings.ReplaceAll(path, "/", "")) {
 		return path
 	}
@@ -191,7 +191,7 @@ func shellWord(path string) string {
 // removes reports whether the strategy ever removes a member.
 func (p Policy) removes() bool { return p.Strategy == Replace || p.Strategy == Prune }
 
-// keepsData reports whether the data of a removed member is left to an operator.
+// keepsData reports whether archiving the data of a removed member is left to an operator.
 func (p Policy) keepsData() bool { return p.KeepStale || p.Strategy == Prepare }
 
 // LearnerMode says when a host joins as a learner.

@@ -8,35 +8,37 @@ import (
 	"time"
 )
 
-// A host that powers off goes whether the cluster agrees or not. So these rules compare leaving with
-// being down, where those of leave compare it with staying up. The removal of a voter that is about to
-// be down never raises the quorum. It only does harm if the others lack a quorum even then: as a member,
-// this host could restore it by booting again.
+// A host that is powering off goes down whether or not the cluster agrees. These rules therefore compare leaving
+// with being down, whereas the rules of leave compare it with staying up. Removing a voter that is about to be down
+// never raises the quorum. It only does harm if the others lack a quorum even after the removal, because this host,
+// had it stayed a member, could restore the quorum by booting again.
 
-// PowerOffTime is how long a host should need to leave, because clouds cut the power soon after they
-// ask for a shutdown. A host that cannot leave yet waits for --dead-after on top of that.
+// PowerOffTime is how long leaving should take at most, because clouds cut the power soon after they ask for a
+// shutdown. A host that cannot leave yet waits for --dead-after on top of that.
 const PowerOffTime = 20 * time.Second
 
 // powerOffPatience limits the waits that only improve the result, so that time remains for the rest.
 const powerOffPatience = Duration(PowerOffTime / 2)
 
-// powerOffRun is Intent.Run of a host that powers off. It keeps promote and maintain on the same host
-// from using or releasing the intent.
+// powerOffRun is the Intent.Run of a host that is powering off. It keeps promote and maintain on the same host from
+// using or releasing the lock.
 const powerOffRun = "power-off"
 
-// RunPowerOff is RunLeave for a host that powers off. Its result has the reason LeaveDone if the host
-// has left. Once the cluster has confirmed the removal, the run waits for nothing, because the remaining
-// voters may be powering off, too.
+// RunPowerOff is like RunLeave, but for a host that is powering off. Its result has the reason LeaveDone if the
+// host has left. Once the cluster has confirmed the removal, the run waits for nothing, because the remaining
+// voters may be powering off too.
 func RunPowerOff(ctx context.Context, p Policy, w World) (Plan, error) {
 	p.PowersOff = true
 	var previous Plan
 	removed := false
 	plan, o, err := loop(ctx, &p, w, RulesPowerOff, func(plan Plan) bool {
-		removed = removed || (previous.Reason == LeaveMember && plan.Cause == nil)
+		removalSucceeded := previous.Reason == LeaveMember && plan.Cause == nil
+		removed = removed || removalSucceeded
 		previous = plan
-		return plan.Final() || (removed && !plan.Step.Changes())
+		wouldOnlyWait := removed && !plan.Step.Changes()
+		return plan.Final() || wouldOnlyWait
 	})
-	abandonIntent(ctx, p, plan, o, w)
+	releaseUnusedLock(ctx, p, plan, o, w)
 	if removed {
 		return *leftAtPowerOff(o.Disk.ClusterID), nil
 	}
@@ -47,13 +49,13 @@ func RunPowerOff(ctx context.Context, p Policy, w World) (Plan, error) {
 // like Decide.
 func DecidePowerOff(p Policy, o Observation) Plan {
 	p.PowersOff, p.Snapshots = true, false // there is no time for a snapshot before a removal
-	return o.unrecorded(o.onWord(*decidePowerOff(p, o)))
+	return o.explainMissingLock(o.withWitnesses(*decidePowerOff(p, o)))
 }
 
 func decidePowerOff(p Policy, o Observation) *Plan {
-	c, found := o.leaving()
+	c, found := o.targetCluster()
 	_, listed := c.member(o.Disk.MemberID)
-	wasRemoved := found && o.Disk.State == DiskData && !listed // its etcd exits then
+	wasRemoved := found && o.Disk.State == DiskData && !listed // etcd exits when its member is removed
 	if !o.Disk.Running && !wasRemoved {
 		return &Plan{Step: StepDone, Reason: HoldDone, Exit: ExitDone,
 			Text: fmt.Sprintf("no etcd runs on the data directory %q, so this host powers off without leaving its cluster", p.DataDir)}
@@ -61,8 +63,8 @@ func decidePowerOff(p Policy, o Observation) *Plan {
 	j, m, plan := o.leaver(p)
 	switch {
 	case plan == nil:
-		j.c.Intent = j.c.intentAtPowerOff(j.p)
-		return j.c.unlessHeld(j.p, poweringOff{j, m}.decide())
+		j.c.Intent = j.c.lockAtPowerOff(j.p)
+		return j.c.releaseBeforeWait(j.p, poweringOff{j, m}.decide())
 	case plan.Reason == LeaveDone:
 		return leftAtPowerOff(c.ID)
 	}
@@ -74,11 +76,12 @@ func leftAtPowerOff(cluster ID) *Plan {
 		Text: fmt.Sprintf("this host has left cluster %s; if it boots again, it joins as a new member", cluster)}
 }
 
-// intentAtPowerOff returns the intent as it counts for a host that powers off: as expired, unless it
-// is its own or covers a removal. Removals stay serialized, or the last two voters could both leave.
-func (c Cluster) intentAtPowerOff(p Policy) *Intent {
+// lockAtPowerOff returns the membership lock as it applies to a host that is powering off. The lock is treated as
+// expired, unless it belongs to this host or covers a removal. Removals must stay serialized, or the last two voters
+// could both leave.
+func (c Cluster) lockAtPowerOff(p Policy) *Intent {
 	i := c.Intent
-	if !i.live() || i.Unclear != "" || i.by(p) || c.mayRemoveUnder(i) {
+	if !i.live() || i.Unclear != "" || i.heldBy(p) || c.mayRemoveUnder(i) {
 		return i
 	}
 	expired := *i
@@ -86,15 +89,18 @@ func (c Cluster) intentAtPowerOff(p Policy) *Intent {
 	return &expired
 }
 
-// mayRemoveUnder reports whether the host of an intent may be removing a member. One that has not renewed
-// it for ChangeTime has probably lost its power, unless it is to leave and its member still takes part.
+// mayRemoveUnder reports whether the holder of a lock may be removing a member. A holder that has not renewed the
+// lock for ChangeTime has probably lost power, unless it is leaving and its member still takes part in the cluster.
 func (c Cluster) mayRemoveUnder(i *Intent) bool {
 	renewed := i.Left > Duration(IntentTime-ChangeTime)
 	holderRuns := slices.ContainsFunc(c.Members, func(m Member) bool { return sameURLs(m.PeerURLs, i.PeerURLs) && c.participates(m) })
-	return (i.Purpose == ToEvict && renewed) || (i.Purpose == ToLeave && (renewed || holderRuns))
+	holderIsActive := renewed || holderRuns
+	isEvicting := i.Purpose == ToEvict && renewed
+	isLeaving := i.Purpose == ToLeave && holderIsActive
+	return isEvicting || isLeaving
 }
 
-// poweringOff holds the input of a host whose member m is listed, and runs.
+// poweringOff holds the input of a host whose member m is listed and running.
 type poweringOff struct {
 	joining
 	m Member
@@ -114,7 +120,7 @@ func (j poweringOff) decide() *Plan {
 }
 
 func (j poweringOff) claim() *Plan {
-	return j.c.ensureIntent(j.p, Intent{Purpose: ToLeave, Member: j.m.ID, Run: powerOffRun})
+	return j.c.ensureLock(j.p, Intent{Purpose: ToLeave, Member: j.m.ID, Run: powerOffRun})
 }
 
 // removeDeadVoter returns the next step towards the removal of a dead voter, or nil. It precedes the
@@ -124,22 +130,22 @@ func (j poweringOff) removeDeadVoter() *Plan {
 		return nil
 	}
 	others := slices.DeleteFunc(j.c.onlyVoters(), j.runsOnThisHost)
-	if m, found := j.longest(others, dead); found && j.c.safeToRemove(m) {
+	if m, found := j.firstToRemove(others, dead); found && j.c.safeToRemove(m) {
 		return cmp.Or(j.claim(), j.removal(m, EvictDead, isDead(m)))
 	}
-	if j.c.safeToLeave(j.m) { // only a verdict that is about to fall is worth the wait
+	if j.c.safeToLeave(j.m) { // wait only for a verdict that is imminent
 		others = slices.DeleteFunc(others, func(m Member) bool {
 			return m.Health.untilDead(j.p) > j.p.recheck() || j.o.Elapsed >= powerOffPatience
 		})
 	}
-	if m, found := j.longest(others, undecided); found {
+	if m, found := j.firstToRemove(others, undecided); found {
 		return watchingMember(j.c, m, "it would be removed before this host leaves")
 	}
 	return nil
 }
 
-// stayAsLastVoter gives a learner that runs a moment to become a voter, because the cluster then
-// outlives this host.
+// stayAsLastVoter gives a running learner a moment to become a voter, because the cluster would then outlive this
+// host.
 func (j poweringOff) stayAsLastVoter() *Plan {
 	i := slices.IndexFunc(j.c.Members, func(m Member) bool { return m.Learner && j.c.participates(m) })
 	if i >= 0 && j.o.Elapsed < powerOffPatience {

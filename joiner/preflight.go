@@ -9,25 +9,24 @@ import (
 	"time"
 )
 
-// Preflight holds the results of this host's checks of itself: whether other members
-// can reach and trust it, and whether the decision can be passed to etcd.
+// Preflight holds the results of the checks of this host's own configuration: whether other members can reach and
+// trust it, and whether the decision can be passed to etcd.
 type Preflight struct {
 	// Unresolved lists the host names in this host's peer URLs that do not resolve.
 	Unresolved []Fault `json:"unresolved,omitempty"`
 	// Certificate lists the problems of the peer certificate of this host's etcd.
 	Certificate []Fault `json:"certificate,omitempty"`
-	// CertificateEnds is when that certificate stops being valid, or zero.
+	// CertificateEnds is when that certificate expires, or zero.
 	CertificateEnds time.Time `json:"certificate_ends,omitzero"`
-	// Peers lists what the peer ports of the running members say to this host's etcd. Only a host
-	// without data asks them.
+	// Peers lists the results of the peer-port probes of the running members. Only a host without data probes them.
 	Peers []PeerAnswer `json:"peers,omitempty"`
-	// Slips describes the lines of the settings that do not mean what they seem to.
+	// Slips describes syntax errors in the settings: lines that do not mean what they appear to mean.
 	Slips []string `json:"slips,omitempty"`
-	// Doubts describes what may be wrong with the settings, or may be meant. They are only warnings.
+	// Doubts holds warnings about settings that may be wrong, but may also be intended.
 	Doubts []string `json:"doubts,omitempty"`
 	// Unstartable lists the files and settings on which this host's etcd would fail.
 	Unstartable []Fault `json:"unstartable,omitempty"`
-	// Quota is that of this host's etcd.
+	// Quota is the backend quota of this host's etcd.
 	Quota Quota `json:"quota,omitzero"`
 	// Undeliverable explains why the decision cannot be passed to etcd, or is "".
 	Undeliverable string `json:"undeliverable,omitempty"`
@@ -39,25 +38,24 @@ type Preflight struct {
 type Fault struct {
 	What  string `json:"what"` // a file or a host name
 	Wrong string `json:"wrong"`
-	// Dated reports that only a date is wrong. Time, a new certificate or a corrected
-	// clock resolves it.
+	// Dated reports that the only problem is a certificate's validity period. Waiting, a new certificate or a
+	// corrected clock resolves it.
 	Dated bool `json:"dated,omitempty"`
-	// Passing reports that the problem may go away by itself, as a file may still be delivered.
+	// Passing reports that the problem may be transient, for example because a file may still be delivered.
 	Passing bool `json:"passing,omitempty"`
-	// Doubtful reports that the members may accept the certificate all the same.
+	// Doubtful reports that the members may accept the certificate anyway.
 	Doubtful bool `json:"doubtful,omitempty"`
 }
 
 func (f Fault) String() string { return f.What + ": " + f.Wrong }
 
-// clearToJoin returns a refusal if this host must not or could not join. It is checked
-// before the first change, as an etcd that is added and never starts costs the members
-// quorum.
+// clearToJoin returns a refusal if this host must not or could not join. It is checked before the first change,
+// because a voter that is added and never starts weakens the quorum.
 func (j joining) clearToJoin() *Plan {
-	return first(j.o.asMeant, j.admitted, j.imageFits, j.o.writable, j.o.roomy, j.o.deliverable, j.p.named, j.reachable, j.sameScheme, j.certifiedToJoin, j.o.launchable, j.o.resolved, j.dialable, j.welcome, j.noAlarm, j.withinQuota, j.listable, j.version, j.withoutV2)
+	return first(j.o.settingsValid, j.admitted, j.imageFits, j.o.writable, j.o.hasDiskSpace, j.o.deliverable, j.p.hasRealName, j.reachable, j.sameScheme, j.certificateFitsJoin, j.o.launchable, j.o.resolved, j.dialable, j.acceptedByPeers, j.noAlarm, j.withinQuota, j.listable, j.checkVersion, j.withoutV2)
 }
 
-// writable refuses if the data dir is read-only: etcd could never start.
+// writable refuses if the data directory is read-only: etcd could never start.
 func (o Observation) writable() *Plan {
 	if o.Disk.ReadOnly == "" {
 		return nil
@@ -66,12 +64,12 @@ func (o Observation) writable() *Plan {
 		advise("remount it read-write, or pass another %s", flagDataDir))
 }
 
-// roomy refuses if the disk is full: etcd could not start.
-func (o Observation) roomy() *Plan {
+// hasDiskSpace refuses if the disk is full, because etcd could not start.
+func (o Observation) hasDiskSpace() *Plan {
 	if o.Disk.Short == "" {
 		return nil
 	}
-	return notNow(DataNoSpace, "etcd could not start on this host: "+o.Disk.Short, advise("free disk space, or pass another %s (%s)", flagDataDir, flagWALDir))
+	return refuseForNow(DataNoSpace, "etcd could not start on this host: "+o.Disk.Short, advise("free disk space, or pass another %s (%s)", flagDataDir, flagWALDir))
 }
 
 // deliverable refuses if the decision cannot be passed to etcd. The member would be
@@ -84,7 +82,7 @@ func (o Observation) deliverable() *Plan {
 	if o.Preflight.UndeliverableForGood {
 		return refuse(AnswerUndeliverable, text, "fix the problem described above")
 	}
-	return notNow(AnswerUndeliverable, text, "make sure that the file system of that path is mounted, writable and not full")
+	return refuseForNow(AnswerUndeliverable, text, "make sure that the file system of that path is mounted, writable and not full")
 }
 
 // launchable refuses if etcd would fail on its files or settings. The member would be added
@@ -98,16 +96,16 @@ func (o Observation) launchable() *Plan {
 	if slices.ContainsFunc(found, func(f Fault) bool { return !f.Passing }) {
 		return refuse(AnswerUndeliverable, text, "fix the problem described above")
 	}
-	return notNow(AnswerUndeliverable, text, "provide what is missing, or correct the setting")
+	return refuseForNow(AnswerUndeliverable, text, "provide what is missing, or correct the setting")
 }
 
 // mayMove returns a refusal if the peer URLs of this host's member must not be updated.
 // A cluster migrates from http to https by such updates.
 func (j joining) mayMove() *Plan {
-	return first(j.admitted, j.o.deliverable, j.reachable, j.keepsTLS, j.o.certifiedBeyondDoubt, j.o.resolved)
+	return first(j.admitted, j.o.deliverable, j.reachable, j.keepsTLS, j.o.certificateFlawless, j.o.resolved)
 }
 
-// keepsTLS refuses to go back to http while all others use https: the setting is out of date.
+// keepsTLS refuses to go back to http while all other members use https, because the setting must be out of date.
 func (j joining) keepsTLS() *Plan {
 	m, _ := j.c.member(j.o.Disk.MemberID)
 	if _, plain := find(m.PeerURLs, func(u *url.URL) bool { return u.Scheme != "https" }); plain {
@@ -136,8 +134,8 @@ func reachable(p Policy, others []string) *Plan {
 		p.addressHint("members", ""))
 }
 
-// addressHint says how to give this host an address that the others can reach. The remark is
-// for a host that names its peer URL itself.
+// addressHint explains how to give this host an address that the others can reach. remark is appended for a host
+// without a secret, whose peer URL is configured by hand.
 func (p Policy) addressHint(others, remark string) advice {
 	if p.HasSecret {
 		return advise("run elastic-etcd setup again with the address at which the other %s reach this host, in --hosts or as --address; without setup, pass %s=https://ADDRESS:2380", others, flagPeerURLs)
@@ -166,8 +164,8 @@ func sameScheme(p Policy, others []string, schemes ...string) *Plan {
 	return nil
 }
 
-// schemeHint says how this host comes to the scheme of the members. With a secret, it advertises
-// http only if a setting names such a peer URL.
+// schemeHint explains how to switch this host to the scheme of the members. A host with a secret advertises http
+// only if a setting names such a peer URL.
 func (p Policy) schemeHint(scheme string) advice {
 	byHand := advise("pass %s with %s, and configure the listen URL and certificates of etcd accordingly", flagPeerURLs, scheme)
 	switch {
@@ -179,18 +177,18 @@ func (p Policy) schemeHint(scheme string) advice {
 	return advise("remove the peer URL with http from the settings of this host, and run elastic-etcd setup again; without setup, %s", byHand)
 }
 
-// registrable returns a refusal if this host must not register as a founder. A
-// registration keeps its place even if other hosts cannot reach it.
-func (f founding) registrable() *Plan {
+// registrable returns a refusal if this host must not register as an initial member. A registration occupies its
+// slot permanently, even if other hosts cannot reach its address.
+func (f bootstrapping) registrable() *Plan {
 	var others []string
 	for _, p := range f.list.peers {
 		others = append(others, p.URLs...)
 	}
-	return first(f.o.asMeant, f.o.writable, f.o.roomy, f.o.deliverable,
-		f.given, f.named,
+	return first(f.o.settingsValid, f.o.writable, f.o.hasDiskSpace, f.o.deliverable,
+		f.hasExplicitAddress, f.hasRealName,
 		func() *Plan { return reachable(f.p, others) },
 		func() *Plan { return sameScheme(f.p, others, "http", "https") },
-		f.o.certified, f.o.launchable, f.o.resolved, f.dialable)
+		f.o.certificateUsable, f.o.launchable, f.o.resolved, f.dialable)
 }
 
 // others returns the peer URLs of the started members other than this host.
@@ -204,20 +202,22 @@ func (j joining) others() []string {
 	return urls
 }
 
-// certified refuses a peer certificate that no member could accept.
-func (o Observation) certified() *Plan {
+// certificateUsable refuses a peer certificate that no member could accept.
+func (o Observation) certificateUsable() *Plan {
 	return refuseCertificate(slices.DeleteFunc(slices.Clone(o.Preflight.Certificate), func(f Fault) bool { return f.Doubtful }))
 }
 
-// certifiedBeyondDoubt is for a change of a running cluster whose members have not seen the certificate.
-func (o Observation) certifiedBeyondDoubt() *Plan { return refuseCertificate(o.Preflight.Certificate) }
+// certificateFlawless also refuses a certificate that the members might accept. It applies before a change to a
+// running cluster whose members have not seen the certificate.
+func (o Observation) certificateFlawless() *Plan { return refuseCertificate(o.Preflight.Certificate) }
 
-// certifiedToJoin leaves a doubt to the members if they were shown the certificate: see welcome.
-func (j joining) certifiedToJoin() *Plan {
+// certificateFitsJoin checks the peer certificate before a join. In a doubtful case it relies on the members'
+// reaction, if the certificate was presented to them: see acceptedByPeers.
+func (j joining) certificateFitsJoin() *Plan {
 	if slices.ContainsFunc(j.o.Preflight.Peers, func(a PeerAnswer) bool { return strings.HasPrefix(a.URL, "https://") }) {
-		return j.o.certified()
+		return j.o.certificateUsable()
 	}
-	return j.o.certifiedBeyondDoubt()
+	return j.o.certificateFlawless()
 }
 
 func refuseCertificate(found []Fault) *Plan {
@@ -226,7 +226,7 @@ func refuseCertificate(found []Fault) *Plan {
 	}
 	text := "the members would reject the peer certificate of this host: " + faults(found)
 	if !slices.ContainsFunc(found, func(f Fault) bool { return !f.Dated }) {
-		return notNow(PeerCertificate, text, "renew the certificate, or correct the clock of this host")
+		return refuseForNow(PeerCertificate, text, "renew the certificate, or correct the clock of this host")
 	}
 	return refuse(PeerCertificate, text,
 		advise("issue a certificate from the peer CA for all names in %s, valid for server and client use", flagPeerURLs))
@@ -236,27 +236,28 @@ func (o Observation) resolved() *Plan {
 	if len(o.Preflight.Unresolved) == 0 {
 		return nil
 	}
-	return notNow(AdvertiseUnresolved, "this host would advertise a host name that does not resolve: "+faults(o.Preflight.Unresolved),
+	return refuseForNow(AdvertiseUnresolved, "this host would advertise a host name that does not resolve: "+faults(o.Preflight.Unresolved),
 		"add the name to DNS, or to /etc/hosts on every member; or advertise an IP address")
 }
 
-// named refuses the name localhost at an address for other hosts. A host has it until it gets a
-// name, as by DHCP at its first boot, and other new hosts have the same.
-func (p Policy) named() *Plan {
+// hasRealName refuses the name localhost on a host that advertises an address for other hosts. A host has that name
+// until it gets a real one, for example by DHCP at its first boot, and other new hosts have it too.
+func (p Policy) hasRealName() *Plan {
 	own, far := find(p.PeerURLs, func(u *url.URL) bool { return !local(u) })
 	if far && isLoopbackName(p.Name) {
-		return notNow(HostUnnamed, fmt.Sprintf("this host is called %q and would advertise %s: other hosts without a name have the same name", p.Name, own),
+		return refuseForNow(HostUnnamed, fmt.Sprintf("this host is called %q and would advertise %s: other hosts without a name have the same name", p.Name, own),
 			advise("wait until the host has its name, or give it one: hostnamectl hostname NAME; or pass %s=NAME", flagName))
 	}
 	return nil
 }
 
-// named is Policy.named for a founder. The only founder, or a list, may use any name.
-func (f founding) named() *Plan {
+// hasRealName is Policy.hasRealName for an initial member. Any name is allowed for the only initial member, and in a
+// static list.
+func (f bootstrapping) hasRealName() *Plan {
 	if f.list.size < 2 || f.list.listed {
 		return nil
 	}
-	return f.p.named()
+	return f.p.hasRealName()
 }
 
 func faults(list []Fault) string {
@@ -285,7 +286,7 @@ func Warnings(p Policy, o Observation) []string {
 			list = append(list, a.String())
 		}
 	}
-	for _, warning := range []func(Policy) (string, bool){o.ageWarning, o.otherToken, o.otherURLs, o.renumbered, o.movedAway, o.listGiven, o.dnsWarning, o.unreachedHosts, o.v2Warning, o.oldEntriesWarning, o.quotaWarning} {
+	for _, warning := range []func(Policy) (string, bool){o.ageWarning, o.otherTokenWarning, o.otherURLsWarning, o.renumbered, o.movedAwayWarning, o.staticListWarning, o.dnsWarning, o.unreachedHosts, o.v2Warning, o.oldEntriesWarning, o.quotaWarning} {
 		if text, warn := warning(p); warn {
 			list = append(list, text)
 		}
@@ -328,7 +329,7 @@ func (o Observation) onOneMachine(p Policy) bool {
 
 // The following rules check the existing members before this host joins.
 
-// noAlarm refuses while the alarm CORRUPT is raised. etcd then rejects all requests,
+// noAlarm refuses while the CORRUPT alarm is raised. etcd then rejects all requests,
 // and a new member could copy wrong data.
 func (j joining) noAlarm() *Plan {
 	if slices.Contains(j.c.Alarms, AlarmRecovery) {
@@ -360,7 +361,7 @@ func (j joining) listable() *Plan {
 	return nil
 }
 
-// spaceWarning explains how to clear the alarm NOSPACE, or returns "" if it is not
+// spaceWarning explains how to clear the NOSPACE alarm, or returns "" if it is not
 // raised.
 func (c Cluster) spaceWarning() string {
 	raised := slices.Contains(c.Alarms, "NOSPACE") || slices.ContainsFunc(c.Members, func(m Member) bool { return slices.Contains(m.Alarms, "NOSPACE") })
@@ -374,14 +375,19 @@ func (c Cluster) spaceWarning() string {
 // machine. The etcd of a new member on another machine would connect to itself and
 // never start.
 
-// dialable refuses an add if this host cannot reach every member that stays.
+// dialable refuses an add unless this host can reach every member that stays.
 func (j joining) dialable() *Plan {
 	for _, m := range j.c.Members {
-		if j.beyondReach(m) && (!j.p.removes() || presumedAlive(verdictOn(j.p, j.c, m))) {
+		if j.beyondReach(m) && j.stays(m) {
 			return j.undialable(m)
 		}
 	}
 	return nil
+}
+
+// stays reports whether a member will not be removed for this host's join.
+func (j joining) stays(m Member) bool {
+	return !j.p.removes() || presumedAlive(verdictOn(j.p, j.c, m))
 }
 
 // anyDialable refuses to start with an existing entry if this host can reach no member.
@@ -403,7 +409,10 @@ func (j joining) beyondReach(m Member) bool {
 }
 
 func beyondReach(urls, own []string) bool {
-	_, reachable := find(urls, func(u *url.URL) bool { return !undialableURL(u) && (!local(u) || slices.ContainsFunc(own, Loopback)) })
+	_, reachable := find(urls, func(u *url.URL) bool {
+		isInReach := !local(u) || slices.ContainsFunc(own, Loopback)
+		return !undialableURL(u) && isInReach
+	})
 	return len(urls) > 0 && !reachable
 }
 
@@ -428,23 +437,22 @@ func (m Member) likelyPeerURL() string {
 	return scheme + "://ADDRESS:2380"
 }
 
-// dialable refuses to register beside a founder that the others cannot reach: that
+// dialable refuses to register if an initial member has an address that the others cannot reach, because that
 // cluster would never start.
-func (f founding) dialable() *Plan {
+func (f bootstrapping) dialable() *Plan {
 	for _, p := range f.list.peers {
 		if !overlap(p.URLs, f.p.PeerURLs) && beyondReach(p.URLs, f.p.PeerURLs) {
 			return refuse(MemberUndialable,
 				fmt.Sprintf("%s: initial member %q is at %q: other hosts cannot reach this address", f.list.source, p.Name, p.URLs),
-				advise("on that host, pass %s=http://ADDRESS:2380; %s", flagPeerURLs, f.o.Discovery.mend(true)))
+				advise("on that host, pass %s=http://ADDRESS:2380; %s", flagPeerURLs, f.o.Discovery.invalidHint(true)))
 		}
 	}
 	return nil
 }
 
-// given refuses to found a cluster of several members without an explicit, reachable
-// peer URL. For a cluster on one machine, the administrator sets the loopback address
-// explicitly.
-func (f founding) given() *Plan {
+// hasExplicitAddress refuses to bootstrap a cluster of several members without an explicit, reachable peer URL. For a
+// cluster on one machine, the administrator sets the loopback address explicitly.
+func (f bootstrapping) hasExplicitAddress() *Plan {
 	if f.list.size < 2 {
 		return nil
 	}

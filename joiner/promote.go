@@ -10,7 +10,7 @@ import (
 // DecidePromotion returns the next plan of a host whose etcd has started, until its
 // member is a voter. It is a pure function, like Decide.
 func DecidePromotion(p Policy, o Observation) Plan {
-	return o.unrecorded(o.onWord(*decidePromotion(p, o)))
+	return o.explainMissingLock(o.withWitnesses(*decidePromotion(p, o)))
 }
 
 // CaughtUpLearner returns this host's member if it is a learner that runs here and has caught up.
@@ -20,7 +20,8 @@ func CaughtUpLearner(o Observation) (Member, bool) {
 	return m, o.Disk.Running && m.Learner && promoting{joining{o: o, c: c}, m}.caughtUp()
 }
 
-// TryPromotion is RunPromotion for a timer. It ends at the first wait, because the next run tries again.
+// TryPromotion is like RunPromotion, but for a timer: it returns at the first wait, because the next run tries
+// again.
 func TryPromotion(ctx context.Context, p Policy, w World) (Plan, error) {
 	plan, _, err := loop(ctx, &p, w, RulesPromote, func(plan Plan) bool { return plan.Final() || plan.Step == StepWait })
 	return plan, err
@@ -38,7 +39,7 @@ func decidePromotion(p Policy, o Observation) *Plan {
 	}
 	c, found := o.cluster(o.Disk.ClusterID)
 	if !found {
-		return nameDenied(p, o, wait(ClusterNoQuorum, fmt.Sprintf("no quorum of cluster %s answers%s", o.Disk.ClusterID, o.failure()), "check etcd on this host and on the other members"))
+		return explainDenial(p, o, wait(ClusterNoQuorum, fmt.Sprintf("no quorum of cluster %s answers%s", o.Disk.ClusterID, o.failure()), "check etcd on this host and on the other members"))
 	}
 	m, listed := c.member(o.Disk.MemberID)
 	switch {
@@ -49,7 +50,7 @@ func decidePromotion(p Policy, o Observation) *Plan {
 			"stop etcd; the next run of elastic-etcd archives the data and joins as a new member")
 	case !m.Learner && c.voters() == 1 && movedHere(p, o, c, m) && !o.Disk.Running:
 		return wait(PromoteNotStarted, fmt.Sprintf("the only voter of cluster %s is listed at %q, and no etcd runs on the data directory %q yet", c.ID, m.PeerURLs, p.DataDir), "start etcd here, or stop it there")
-	case movedHere(p, o, c, m) && !(m.Learner && m.Health.Following): // one that gets the log is promoted first
+	case movedHere(p, o, c, m) && !(m.Learner && m.Health.Following): // a learner that receives the log is promoted first
 		return updateMoved(p, c, m)
 	case !m.Learner && m.Health.Reached == "" && mayGetAddress(p, o, c, m):
 		return awaitMoved(p, c, m)
@@ -59,61 +60,65 @@ func decidePromotion(p Policy, o Observation) *Plan {
 	return promoting{joining{p.as(m), o, c}, m}.decide()
 }
 
-// movedHere reports whether a member has started at a new address before its entry could be
-// updated, as no quorum answered. It must be updated now, or new members and restarted ones
-// would contact the old address. A learner gets no log before.
+// movedHere reports whether a member has started at a new address before its entry could be updated, because no
+// quorum answered at the time. The entry must be updated now, or new and restarted members would contact the old
+// address. A learner does not receive the log until then.
 func movedHere(p Policy, o Observation, c Cluster, m Member) bool {
-	return p.announcesOther(m) && (!m.Learner && c.voters() == 1 || mayMoveHere(p, o, c, m))
+	isOnlyVoter := !m.Learner && c.voters() == 1
+	mayUpdate := isOnlyVoter || mayMoveHere(p, o, c, m)
+	return p.advertisesOther(m) && mayUpdate
 }
 
-// mayMoveHere applies the rules for data that has moved (moved). The member must answer on this
-// host: else it may run at its old address, and this data is a copy. A learner that gets no log
-// cannot tell its new address, so it must be dead at the old one.
+// mayMoveHere applies the rules for data that has moved (see moved). The member must answer on this host. Otherwise
+// it may be running at its old address, and this data would be a copy. A learner that does not receive the log
+// cannot publish its new address, so it must be dead at the old one.
 func mayMoveHere(p Policy, o Observation, c Cluster, m Member) bool {
-	here := onHosts(m.Health.Reached, p.PeerURLs) || m.Learner && verdictOn(p.as(m), c, m) == dead
+	isDeadLearner := m.Learner && verdictOn(p.as(m), c, m) == dead
+	here := onHosts(m.Health.Reached, p.PeerURLs) || isDeadLearner
 	return here && mayGetAddress(p, o, c, m)
 }
 
-// mayGetAddress reports whether a member whose etcd runs here is listed elsewhere, and may get the
-// peer URLs of this host.
+// mayGetAddress reports whether a member whose etcd runs here is listed elsewhere, and its entry may be updated to
+// the peer URLs of this host.
 func mayGetAddress(p Policy, o Observation, c Cluster, m Member) bool {
-	return p.announcesOther(m) && o.Disk.Running && p.Strategy != Prepare &&
+	return p.advertisesOther(m) && o.Disk.Running && p.Strategy != Prepare &&
 		movedOnto(p, c, m, "") == nil && joining{p, o, c}.mayMove() == nil
 }
 
-// awaitMoved waits, without the intent, for a moved voter that answers nowhere. Its etcd may not have
-// published its new client URLs yet. If the run ended here, nothing would update its entry.
+// awaitMoved waits, without holding the membership lock, for a moved voter that does not answer at any address. Its
+// etcd may not have published its new client URLs yet. If the run ended here, nothing would update its entry.
 func awaitMoved(p Policy, c Cluster, m Member) *Plan {
-	if plan := cmp.Or(c.tidy(p.as(m)), c.tidy(p)); plan != nil {
+	if plan := cmp.Or(c.cleanUpAfterJoin(p.as(m)), c.cleanUpAfterJoin(p)); plan != nil {
 		return plan
 	}
 	return wait(PromoteNotStarted,
 		fmt.Sprintf("cluster %s lists member %s at %q, not at %q, and this host's etcd does not answer yet", c.ID, describe(m), m.PeerURLs, p.PeerURLs),
-		"check the log of this host's etcd; if it is serving clients, and no etcd of this member runs at the old address, run: "+p.updateByHand(m))
+		"check the log of this host's etcd; if it is serving clients, and no etcd of this member runs at the old address, run: "+p.updateCommand(m))
 }
 
-// updateMoved does not wait for the join of another host: the new etcd asks the voters at their
-// listed addresses, and may never start. An update of a peer URL changes no quorum.
+// updateMoved updates the peer URLs of this host's member. It does not wait for another host's join, because the
+// joining etcd contacts the voters at their listed addresses, and might never start. Updating a peer URL does not
+// affect the quorum.
 func updateMoved(p Policy, c Cluster, m Member) *Plan {
 	if plan := cmp.Or(c.denial(p, "change its membership"), c.mayUpdate(m)); plan != nil {
 		return plan
 	}
-	if plan := c.ensureIntent(p, Intent{Purpose: ToRepair}); plan != nil && plan.Step != StepWait {
+	if plan := c.ensureLock(p, Intent{Purpose: ToRepair}); plan != nil && plan.Step != StepWait {
 		return plan
 	}
 	who := "member " + describe(m)
 	if !m.Learner && c.voters() == 1 {
 		who = "its only voter"
 	}
-	return &Plan{Step: StepUpdate, Reason: PromoteMoved, Cluster: c.ID, Seen: c.ids(), Intent: c.heldIntent(p), Member: &m,
+	return &Plan{Step: StepUpdate, Reason: PromoteMoved, Cluster: c.ID, Seen: c.ids(), Intent: c.ownLock(p), Member: &m,
 		Text: fmt.Sprintf("cluster %s lists %s, this host, at %q: updating this to %q", c.ID, who, m.PeerURLs, p.PeerURLs)}
 }
 
-// promoted removes this host's join record and intent, and registers its address with
-// the discovery service. A single voter that has moved could not do this before its
-// start.
+// promoted cleans up after this host has become a voter: it deletes the join record, releases the membership lock,
+// and registers the host's address with the discovery service. A single voter that has moved could not register
+// before its start.
 func promoted(p Policy, o Observation, c Cluster, m Member) *Plan {
-	if plan := c.tidy(p); plan != nil {
+	if plan := c.cleanUpAfterJoin(p); plan != nil {
 		return plan
 	}
 	plan := &Plan{Step: StepDone, Reason: PromoteDone, Exit: ExitDone, Text: fmt.Sprintf("member %s of cluster %s is a voter", describe(m), c.ID)}
@@ -123,12 +128,13 @@ func promoted(p Policy, o Observation, c Cluster, m Member) *Plan {
 	return plan
 }
 
-// tidy returns the step that removes the join record or the intent of a voter's host, or nil.
-func (c Cluster) tidy(p Policy) *Plan {
-	if plan := c.forget(p); plan != nil {
+// cleanUpAfterJoin returns the step that deletes the join record or releases the membership lock of a host that is a
+// voter, or nil.
+func (c Cluster) cleanUpAfterJoin(p Policy) *Plan {
+	if plan := c.deleteJoinRecord(p); plan != nil {
 		return plan
 	}
-	if i := c.heldIntent(p); i != nil && i.Purpose != ToStop {
+	if i := c.ownLock(p); i != nil && i.Purpose != ToStop {
 		return c.release(*i)
 	}
 	return nil
@@ -140,32 +146,31 @@ type promoting struct {
 	m Member
 }
 
-// decide promotes the learner. It holds the intent only while the learner makes
-// progress or a change is made, so that a slow learner never blocks other hosts.
+// decide promotes the learner. It holds the membership lock only while the learner makes progress or a change is
+// being made, so that a slow learner never blocks other hosts.
 func (j promoting) decide() *Plan {
-	if plan := first(j.admitted, j.noAlarm, j.behind, j.replace); plan != nil {
+	if plan := first(j.admitted, j.noAlarm, j.awaitCatchUp, j.replace); plan != nil {
 		return plan
 	}
 	if !j.c.safeToPromote() {
 		return j.c.atRisk("one more voter", "start a member that is down")
 	}
 	if j.c.weakenedBy(j.m) {
-		return j.c.unlessHeld(j.p, wait(QuorumAtRisk, fmt.Sprintf("with learner %s as a voter, cluster %s would survive fewer failures: %s",
+		return j.c.releaseBeforeWait(j.p, wait(QuorumAtRisk, fmt.Sprintf("with learner %s as a voter, cluster %s would survive fewer failures: %s",
 			describe(j.m), j.c.ID, strings.Join(j.c.promoted(j.m).peerWarnings(0), "; ")), OpenPortsHint))
 	}
-	if plan := j.hold(); plan != nil {
+	if plan := j.takeLock(); plan != nil {
 		return plan
 	}
 	return j.promotion(j.m, PromoteReady, fmt.Sprintf("learner %s has caught up", describe(j.m)))
 }
 
-// hold returns the step by which this host gets the intent to promote, or nil if it
-// holds it.
-func (j promoting) hold() *Plan { return j.c.ensureIntent(j.p, Intent{Purpose: ToPromote}) }
+// takeLock returns the step that takes the membership lock for the promotion, or nil if this host holds it.
+func (j promoting) takeLock() *Plan { return j.c.ensureLock(j.p, Intent{Purpose: ToPromote}) }
 
-// behind waits for the learner to catch up, which can take minutes in a large cluster.
-// It does not hold the intent for a learner without progress.
-func (j promoting) behind() *Plan {
+// awaitCatchUp waits for the learner to catch up, which can take minutes in a large cluster. It does not take the
+// membership lock for a learner that makes no progress.
+func (j promoting) awaitCatchUp() *Plan {
 	if j.c.ProgressUnknown != "" && !j.m.Health.QuorumConfirmed {
 		return wait(NoEvidence, fmt.Sprintf("cannot tell whether learner %s has caught up: only the leader knows: %s", describe(j.m), j.c.ProgressUnknown),
 			advise("let this host reach /debug/vars on the leader's client URL (or pass the leader's --listen-client-http-urls in %s)", flagEndpoints))
@@ -174,14 +179,14 @@ func (j promoting) behind() *Plan {
 		return nil
 	}
 	if j.m.Health.Stalled < j.p.DeadAfter {
-		if plan := j.hold(); plan != nil {
+		if plan := j.takeLock(); plan != nil {
 			return plan
 		}
 	}
 	return wait(PromoteBehind, fmt.Sprintf("learner %s has not caught up yet: %s", describe(j.m), j.progress()), "check the log of this host's etcd")
 }
 
-// progress says how far the learner is. Its log stands still while it receives a snapshot.
+// progress describes how far the learner has caught up. Its log does not advance while it receives a snapshot.
 func (j promoting) progress() string {
 	if !j.m.Health.Receiving {
 		return fmt.Sprintf("it has entry %d of %d", j.m.Health.Match, j.c.newest())
@@ -210,20 +215,20 @@ func (c Cluster) newest() uint64 {
 	return n
 }
 
-// replace removes the member that this learner replaces, so that the number of voters
-// stays within the size. A member that is alive again keeps its place.
+// replace removes the member that this learner replaces, so that the number of voters stays within the size. A
+// member that is alive again is not removed.
 func (j promoting) replace() *Plan {
 	m, found := j.replaced()
 	if !found {
 		return nil
 	}
 	if !j.p.removes() && m.ID != j.replaces() {
-		return j.noPlace(fmt.Sprintf("strategy %q never removes a member", j.p.Strategy),
-			advise("%s%s", j.growHint(), j.takeOutHint(m)))
+		return j.noFreeSlot(fmt.Sprintf("strategy %q never removes a member", j.p.Strategy),
+			advise("%s%s", j.growHint(), j.evictHint(m)))
 	}
 	switch verdictOn(j.p, j.c, m) {
 	case alive, starting:
-		return j.noPlace(fmt.Sprintf("member %s, which this host would replace, is alive", describe(m)),
+		return j.noFreeSlot(fmt.Sprintf("member %s, which this host would replace, is alive", describe(m)),
 			advise("%s; or remove the learner: elastic-etcd leave", j.growHint()))
 	case undecided:
 		return watch(fmt.Sprintf("watching whether member %s, which this host replaces, is still dead: %s", describe(m), evidence(j.c, m)))
@@ -233,18 +238,17 @@ func (j promoting) replace() *Plan {
 	return j.takeOver(m)
 }
 
-// takeOutHint names the command that frees a place if the strategy never removes a
-// member.
-func (j promoting) takeOutHint(m Member) string {
+// evictHint names the command that frees a slot if the strategy never removes a member.
+func (j promoting) evictHint(m Member) string {
 	if verdictOn(j.p, j.c, m) != dead {
 		return "; or remove the learner: elastic-etcd leave"
 	}
 	return fmt.Sprintf("; or, because member %s is dead, run: elastic-etcd evict %s", describe(m), m.ID)
 }
 
-// noPlace waits for a free place without holding the intent.
-func (j promoting) noPlace(why string, hint advice) *Plan {
-	if i := j.c.heldIntent(j.p); i != nil {
+// noFreeSlot waits for a free slot without holding the membership lock.
+func (j promoting) noFreeSlot(why string, hint advice) *Plan {
+	if i := j.c.ownLock(j.p); i != nil {
 		return j.c.release(*i)
 	}
 	return wait(PromoteFull, fmt.Sprintf("cluster %s is full, and %s", j.c.ID, why), hint)
@@ -254,15 +258,15 @@ func (j promoting) takeOver(m Member) *Plan {
 	if !j.c.safeToRemove(m) {
 		return j.c.atRisk(fmt.Sprintf("the removal of the dead member %s", describe(m)), "start the other members first")
 	}
-	if plan := j.hold(); plan != nil {
+	if plan := j.takeLock(); plan != nil {
 		return plan
 	}
 	return j.removal(m, PromoteReplaced, fmt.Sprintf("member %s is dead, and this host has caught up to replace it", describe(m)))
 }
 
-// replaced returns the member to replace. This is the member named in the intent,
-// unless it is alive again. Otherwise, in a full cluster, it is a dead voter, or else
-// the voter that keeps this learner from its place.
+// replaced returns the member to replace. This is the member named in the membership lock, unless it is alive
+// again. Otherwise, if the cluster is full, it is a dead voter, or failing that the voter that occupies the slot
+// which this learner needs.
 func (j promoting) replaced() (Member, bool) {
 	named, listed := j.c.member(j.replaces())
 	switch {
@@ -273,11 +277,11 @@ func (j promoting) replaced() (Member, bool) {
 	}
 	voters := j.c.onlyVoters()
 	for _, v := range []verdict{dead, undecided, unknowable, starting} {
-		if m, found := j.longest(voters, v); found {
+		if m, found := j.firstToRemove(voters, v); found {
 			return m, true
 		}
 	}
-	return j.longest(voters, alive)
+	return j.firstToRemove(voters, alive)
 }
 
 func (j promoting) hasRoom() bool {
@@ -295,7 +299,7 @@ func (j promoting) sizeWhenJoining() int {
 	return size
 }
 
-// replaces returns the dead member beside which this host was added, or zero.
+// replaces returns the dead member that this host was added to replace, or zero.
 func (j promoting) replaces() ID {
 	if i := j.c.joinOf(j.p); i != nil {
 		return i.Replaces

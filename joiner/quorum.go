@@ -8,18 +8,22 @@ import (
 // quorum returns the majority of a number of voters.
 func quorum(voters int) int { return voters/2 + 1 }
 
-// QuorumOf reports whether the voters among members for which counts is true are a quorum of all
-// these voters. Learners are not counted.
+// QuorumOf reports whether the voters for which counts returns true are a quorum of all voters among members.
+// Learners are not counted.
 func QuorumOf(members []Member, counts func(Member) bool) bool {
 	c := Cluster{Members: members}
 	counted := slices.DeleteFunc(c.onlyVoters(), func(m Member) bool { return !counts(m) })
 	return len(counted) >= quorum(c.voters())
 }
 
-// keepsQuorum is checked before every change of the membership. The voters that are
-// healthy now must be a quorum of the voters after the change. So the cluster continues
-// to serve even if the new member never starts. etcd's own check is not sufficient:
-// since 3.5 it counts a frozen member as connected.
+// keepsQuorum is the quorum rule, which is checked before every membership change: the voters that are healthy now
+// must be a quorum of the voters after the change. The cluster then keeps working even if a new member never
+// starts.
+//
+// For example, a cluster with two healthy voters out of three must not get a fourth, because the quorum would rise
+// to three. Removing the dead voter first is safe, and so is the add that follows.
+//
+// etcd's own check is not sufficient: since 3.5 it counts a frozen member as connected.
 func keepsQuorum(healthy, votersAfter int) bool {
 	return votersAfter > 0 && healthy >= quorum(votersAfter)
 }
@@ -39,8 +43,8 @@ func (c Cluster) onlyVoters() []Member {
 	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return m.Learner })
 }
 
-// healthy counts the healthy voters. The leader's progress decides. If it is unknown, a
-// voter counts if it answered this host with a quorum.
+// healthy counts the healthy voters, according to the leader's replication progress. If that is unknown, a voter
+// counts if it answered this host with a quorum, and one voter is subtracted if its answer may be forged.
 func (c Cluster) healthy() int {
 	n := len(c.healthyVoters(0))
 	if c.mayBeForged() && n > 1 {
@@ -49,8 +53,8 @@ func (c Cluster) healthy() int {
 	return n
 }
 
-// mayBeForged reports whether another host may answer at the address of a dead member.
-// Neither TLS nor the leader's log excludes this here.
+// mayBeForged reports whether another host could be answering at the address of a dead member, because neither TLS
+// nor the leader's replication progress rules that out.
 func (c Cluster) mayBeForged() bool { return c.ProgressUnknown != "" && !c.verified() }
 
 func (c Cluster) isHealthy(m Member) bool { return m.Started() && c.participates(m) }
@@ -62,8 +66,8 @@ func (c Cluster) participates(m Member) bool {
 	return m.Health.QuorumConfirmed
 }
 
-// atRisk returns the wait for a change that would violate the quorum rule. format and args make
-// its hint, as for advise.
+// atRisk returns the wait for a change that would violate the quorum rule. Its hint is built from format and args,
+// as by advise.
 func (c Cluster) atRisk(change, format string, args ...any) *Plan {
 	hint := advise(format, args...)
 	text := fmt.Sprintf("with %d of %d voters healthy, %s would put the quorum of cluster %s at risk", c.healthy(), c.voters(), change, c.ID)
@@ -88,8 +92,8 @@ func (c Cluster) safeToRemove(m Member) bool {
 	return keepsQuorum(c.healthyWithout(m), c.voters()-1)
 }
 
-// healthyWithout counts the healthy voters that can work with each other once the voter m has stopped
-// or is removed. Every step that stops or removes a voter is decided on this number.
+// healthyWithout counts the healthy voters that can still reach each other once the voter m has stopped or is
+// removed. Every step that stops or removes a voter is based on this number.
 func (c Cluster) healthyWithout(m Member) int {
 	healthy := c.healthy()
 	if c.isHealthy(m) {
@@ -101,24 +105,28 @@ func (c Cluster) healthyWithout(m Member) int {
 type verdict int
 
 const (
-	undecided  verdict = iota // not observed for the whole of -dead-after yet
-	alive                     // answers this host, or follows the leader
-	starting                  // silent, and another host is about to start it
-	dead                      // silent and stalled for the whole of -dead-after
-	unknowable                // silent, and the leader's progress is unknown
+	undecided  verdict = iota // not yet observed for the whole of --dead-after
+	alive                     // answers this host, or is caught up with the leader
+	starting                  // unreachable, but another host is about to start it
+	dead                      // unreachable and without progress for the whole of --dead-after
+	unknowable                // unreachable, and the leader's progress is unknown
 )
 
-// verdictOn returns the verdict on a member. The leader's replication progress decides.
-// This host's own probes can only show that a member is alive. A leader named by a
-// quorum is alive, and a member with unclear evidence is never dead.
+// verdictOn decides whether a member is alive or dead.
+//
+// This host's own probes can only prove that a member is alive: if they fail, this host may be the one that is
+// partitioned. A member is therefore dead only if the leader's replication progress shows the same. The leader that
+// a quorum names is alive, and a member with unclear evidence is never dead.
 func verdictOn(p Policy, c Cluster, m Member) verdict {
 	h := m.Health.withRecord(p)
+	isCaughtUp := c.ProgressUnknown == "" && h.Following
+	tooEarlyToTell := h.Silent < p.DeadAfter && !m.neverStarts(p)
 	switch {
-	case h.Reached != "" || c.Leader == m.ID || (c.ProgressUnknown == "" && h.Following):
+	case h.Reached != "" || c.Leader == m.ID || isCaughtUp:
 		return alive
 	case c.joins(m, p):
 		return starting
-	case h.Unclear != "" || h.Silent < p.DeadAfter && !m.neverStarts(p):
+	case h.Unclear != "" || tooEarlyToTell:
 		return undecided
 	case c.ProgressUnknown != "":
 		return unknowable
@@ -128,10 +136,11 @@ func verdictOn(p Policy, c Cluster, m Member) verdict {
 	return dead
 }
 
-// onlyNamed reports whether a member counts as alive only because other members name it
-// as their leader. After the death of a leader, they do so until the election timeout.
-func (c Cluster) onlyNamed(m Member) bool {
-	return c.Leader == m.ID && m.Health.Reached == "" && (c.ProgressUnknown != "" || !m.Health.Following)
+// aliveOnlyAsLeader reports whether a member counts as alive only because other members name it as their leader. They
+// keep doing so after the leader has died, until the election timeout.
+func (c Cluster) aliveOnlyAsLeader(m Member) bool {
+	noProgressSeen := c.ProgressUnknown != "" || !m.Health.Following
+	return c.Leader == m.ID && m.Health.Reached == "" && noProgressSeen
 }
 
 // presumedAlive reports whether a member does not need to be watched.
@@ -171,14 +180,15 @@ func evidence(c Cluster, m Member) string {
 		m.Health.Silent.Round(), m.Health.Stalled.Round(), m.Health.Match)
 }
 
-// untilVerdict returns how long the evidence on a silent member must still last until the
-// member is dead. It returns the shortest of these times, or zero if no member is watched.
+// untilVerdict returns the shortest time after which one of the watched members will count as dead if it stays
+// unreachable. It returns zero if no member is being watched.
 func (o Observation) untilVerdict(p Policy) Duration {
 	var next Duration
 	for _, c := range o.Clusters {
 		for _, m := range c.Members {
 			left := m.Health.untilDead(p)
-			if verdictOn(p, c, m) == undecided && left > 0 && (next == 0 || left < next) {
+			isSooner := next == 0 || left < next
+			if verdictOn(p, c, m) == undecided && left > 0 && isSooner {
 				next = left
 			}
 		}

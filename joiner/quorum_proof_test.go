@@ -66,7 +66,7 @@ func stepsIn(healthy, voters int) map[string]bool {
 
 // firstChange returns the first plan that changes the members or their leader, if there is one.
 func firstChange(r Rules, p Policy, o Observation) Plan {
-	for _, plan := range r.foresee(p, o) {
+	for _, plan := range r.predict(p, o) {
 		if plan.Step.Lasting() {
 			return plan
 		}

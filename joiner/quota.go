@@ -6,11 +6,11 @@ import (
 )
 
 // Quota is the --quota-backend-bytes of the etcd that is about to start. A member whose database is
-// above its own quota raises the alarm NOSPACE, which stops the writes of all members.
+// above its own quota raises the NOSPACE alarm, which stops the writes of all members.
 type Quota struct {
 	// Bytes is zero if there is no quota, or if it is unknown.
 	Bytes int64 `json:"bytes,omitempty"`
-	// Assumed reports that whatever starts etcd may give it another one.
+	// Assumed reports that the quota is only assumed, because whatever starts etcd may set another one.
 	Assumed bool `json:"assumed,omitempty"`
 }
 
@@ -25,7 +25,7 @@ func (q Quota) String() string {
 	return text
 }
 
-// Warning returns a warning if etcd is to start on a database that reaches the quota, or else "".
+// Warning returns a warning if etcd is about to start on a database that has reached the quota, and "" otherwise.
 func (q Quota) Warning(database string, size int64) string {
 	if !q.ReachedBy(size) {
 		return ""
@@ -33,8 +33,8 @@ func (q Quota) Warning(database string, size int64) string {
 	return fmt.Sprintf("%s has %d bytes, and %s: the cluster will accept no writes; raise etcd's quota-backend-bytes on all hosts, or free space with elastic-etcd maintain --nospace", database, size, q)
 }
 
-// sender returns the member whose database a new member would get: the leader, which sends its whole
-// file. If its size is unknown, the smallest database stands for it.
+// sender returns the member whose database a new member would receive: the leader, which sends its whole file. If
+// the size of the leader's database is unknown, it returns the voter with the smallest one.
 func (c Cluster) sender() (m Member) {
 	for _, other := range c.Members {
 		switch size := other.Details.DBSize; {
@@ -48,12 +48,14 @@ func (c Cluster) sender() (m Member) {
 	return m
 }
 
-// withinQuota refuses a host that would stop the writes of the cluster. If the cluster is full by its
-// own quota, this host makes nothing worse, and may replace a member.
+// withinQuota refuses a host whose quota would stop the writes of the cluster. If the cluster has already reached
+// its own quota, this host makes nothing worse, and is allowed to replace a member.
 func (j joining) withinQuota() *Plan {
 	own, m := j.o.Preflight.Quota, j.c.sender()
 	theirs := m.Details.DBQuota
-	fullAlready := (theirs > 0 && theirs <= own.Bytes) || (theirs == 0 && j.c.spaceWarning() != "")
+	reachedTheirs := theirs > 0 && theirs <= own.Bytes
+	alarmSaysSo := theirs == 0 && j.c.spaceWarning() != ""
+	fullAlready := reachedTheirs || alarmSaysSo
 	if own.Assumed || !own.ReachedBy(m.Details.DBSize) || fullAlready {
 		return nil
 	}
@@ -67,7 +69,7 @@ func (j joining) withinQuota() *Plan {
 // quotaWarning warns if this host would be the first to stop the writes of the cluster.
 func (o Observation) quotaWarning(Policy) (text string, warn bool) {
 	own := o.Preflight.Quota
-	c, _ := o.ours()
+	c, _ := o.clusterToJoin()
 	if c == nil || own.Bytes == 0 {
 		return "", false
 	}

@@ -7,10 +7,9 @@ import (
 	"time"
 )
 
-// Recovered is the mark of a recovery: a cluster that lost its quorum was started again
-// from the data of one member. The mark is a key in the recovered cluster. The other
-// members keep their old data with the same cluster ID. Together they may be a quorum of
-// their old list, so none of them may start again under its old ID.
+// Recovered is the recovery marker: a key which records that a cluster lost its quorum and was started again from
+// the data of one member. The other members keep their old data, with the same cluster ID. Together they may be a
+// quorum of their old member list, so none of them may start again under its old ID.
 type Recovered struct {
 	Plan   string `json:"plan"`   // the ID of the recovery plan
 	Member ID     `json:"member"` // the member whose data was used
@@ -19,15 +18,14 @@ type Recovered struct {
 	// Former lists the clusters that a restore left behind. Members may have joined them after
 	// the snapshot.
 	Former []ID      `json:"former,omitempty"`
-	Time   time.Time `json:"time,omitzero"` // shown, and decides nothing
+	Time   time.Time `json:"time,omitzero"` // only for display
 	// Succession is set by a restore in a group.
 	Succession Succession `json:"succession,omitzero"`
 }
 
-// RestoredFrom returns the mark of a restore, and its key. All members in the snapshot and of the
-// former clusters are left behind: the restored cluster has another ID, but together they could
-// still serve a former one. Each restore has a key of its own, as a snapshot has the marks of
-// earlier ones.
+// RestoredFrom returns the marker of a restore, and its key. All members in the snapshot and all members of the
+// former clusters are left behind: the restored cluster has another ID, but together they could still run a former
+// cluster. Each restore has a key of its own, because a snapshot contains the markers of earlier restores.
 func RestoredFrom(former, members []ID, at time.Time) (key string, mark Recovered) {
 	mark = Recovered{Plan: "restore", Former: former, Time: at}
 	return RestoredKeys + at.UTC().Format("20060102T150405Z"), mark.After(Recovered{Barred: members})
@@ -38,8 +36,8 @@ func (r Recovered) LeftByRestore(member, cluster ID) bool {
 	return slices.Contains(r.Barred, member) || slices.Contains(r.Former, cluster)
 }
 
-// left reports whether a restore left a cluster behind. If the name of the snapshot did not say
-// its cluster, only the members are known.
+// left reports whether a restore left a cluster behind. If the file name of the snapshot did not contain the
+// cluster ID, only the members are known.
 func (r Recovered) left(c Cluster) bool {
 	return slices.Contains(r.Former, c.ID) || slices.ContainsFunc(c.Members, func(m Member) bool { return slices.Contains(r.Barred, m.ID) })
 }
@@ -53,34 +51,34 @@ func overlaps(some, others []ID) bool {
 	return slices.ContainsFunc(some, func(id ID) bool { return slices.Contains(others, id) })
 }
 
-// RestoredKeys is the prefix of the marks of restores.
+// RestoredKeys is the prefix of the markers of restores.
 const RestoredKeys = "_elastic-etcd/restored/"
 
-// RestoredKeysEnd is the end of the range that begins with RecoveredKey and has the marks of
-// all recoveries and restores.
+// RestoredKeysEnd is the end of the key range that begins at RecoveredKey and contains the markers of all
+// recoveries and restores.
 const RestoredKeysEnd = "_elastic-etcd/restored0"
 
-// RecoveredKey is the key of the mark in the cluster. It has no lease: data that was left
-// behind may come back after any time.
+// RecoveredKey is the key of the recovery marker. It has no lease, because data that was left behind may come back
+// at any time.
 const RecoveredKey = "_elastic-etcd/recovered"
 
-// RecoveryAlarm is the member for which a recovered cluster has the alarm CORRUPT at first.
-// With it, etcd takes no writes. recover apply clears it when no other host serves the
-// cluster, so that of two recoveries at once at most one succeeds. The ID spells "recovery".
+// RecoveryAlarm is the member ID for which a recovered cluster initially has a CORRUPT alarm, which makes etcd
+// reject writes. recover apply clears the alarm once no other host serves the cluster, so that at most one of two
+// simultaneous recoveries succeeds. The ID spells "recovery" in ASCII.
 const RecoveryAlarm ID = 0x7265636f76657279
 
 // AlarmRecovery is what this alarm is called.
 const AlarmRecovery = "RECOVERY"
 
-// The bounds of the mark. Any etcd client can write the key.
+// Limits on the marker, because any etcd client can write its key.
 const (
 	maxRecovered = 4 << 10 // bytes
-	maxBarred    = 100     // about half of these bytes
+	maxBarred    = 100     // these take about half of maxRecovered
 	maxPlanID    = 64      // bytes
 )
 
-// ParseRecovered parses the value of the key. An invalid value gives a mark that names
-// no member, because only a recovery writes the key.
+// ParseRecovered parses a recovery marker. An invalid value yields a marker that names no member. It still counts,
+// because only a recovery writes the key.
 func ParseRecovered(value []byte) Recovered {
 	var r Recovered
 	if len(value) > maxRecovered || json.Unmarshal(value, &r) != nil || len(r.Barred) > maxBarred || len(r.Plan) > maxPlanID {
@@ -96,8 +94,8 @@ func (r Recovered) Value() string {
 	return string(b)
 }
 
-// After returns the mark of a recovery with the members that an earlier one has left
-// behind. If there are too many, those of the earlier one are dropped.
+// After returns the marker, extended by the members that an earlier recovery left behind. If there are too many,
+// members of the earlier recovery are dropped.
 func (r Recovered) After(earlier Recovered) Recovered {
 	r.Barred = slices.Clone(r.Barred)
 	for _, id := range earlier.Barred {
@@ -108,41 +106,41 @@ func (r Recovered) After(earlier Recovered) Recovered {
 	return r
 }
 
-// Bars reports whether a member that the cluster does not list was left behind. A mark
-// that names no member counts for all of them.
+// Bars reports whether a member that the cluster does not list was left behind. A marker that names no member
+// applies to all members.
 func (r Recovered) Bars(id ID) bool { return len(r.Barred) == 0 || slices.Contains(r.Barred, id) }
 
-// Recovery is the mark that a member gives. It is read only if that member does not list
-// the member of this host's data, or if this host has none and a list of other founders.
+// Recovery is a recovery marker as one member has reported it. It is only read if that member does not list the
+// member of this host's data, or if this host has no data and a static list that names other initial members.
 type Recovery struct {
 	From  Witness `json:"from"`
-	Lists []ID    `json:"lists,omitempty"` // the members in its list
+	Lists []ID    `json:"lists,omitempty"` // the members that it lists
 	// Claims is true if the member says that a quorum confirms its list.
 	Claims bool `json:"claims,omitempty"`
-	// Unread explains why the mark could not be read. Then it is not known whether there is
-	// one.
+	// Unread explains why the marker could not be read. In that case it is unknown whether there is one.
 	Unread string `json:"unread,omitempty"`
-	// Restored is the cluster of that member, if it is not that of this host's data: a
-	// snapshot of the data's cluster was restored as this one, or with Unread may have been.
+	// Restored is the cluster of that member, if it differs from the cluster of this host's data. A snapshot of the
+	// data's cluster was restored as that cluster or, if Unread is set, may have been.
 	Restored ID `json:"restored,omitzero"`
 	Recovered
 }
 
-// leaves reports whether a recovery may have left this data behind.
+// leavesBehind reports whether a recovery may have left this data behind.
 //
-// The mark does not name the members that joined after the last entry of the survivor. So data that
-// could form a second cluster counts, too, if the list without it has a quorum. Without one, the
-// list may just be older than the data. If another quorum certainly lists the member, the mark may be
-// that of an earlier recovery, and the witness the one that was left behind.
-func (r Recovery) leaves(d Disk, listed bool) bool {
+// The marker does not name members that joined after the survivor's last log entry. Data that could form a second
+// cluster therefore counts as well, provided that the member list which omits it has a quorum. Without a quorum,
+// that list may just be older than the data. It does not count if another quorum certainly lists the member: the
+// marker may then stem from an earlier recovery, and the witness may be the one that was left behind.
+func (r Recovery) leavesBehind(d Disk, listed bool) bool {
 	if r.Unread != "" && r.Restored == 0 {
 		return r.lacksQuorumOf(d) && !r.sharesPast(d)
 	}
-	return r.Bars(d.MemberID) || r.Claims && !listed && r.lacksQuorumOf(d)
+	couldFormSecondCluster := r.Claims && !listed && r.lacksQuorumOf(d)
+	return r.Bars(d.MemberID) || couldFormSecondCluster
 }
 
-// sharesPast reports whether the list has two members that the data knows or has removed. A recovery
-// keeps only one. So it is an older list, as of a member that was cut off.
+// sharesPast reports whether the witness lists two members that the data lists or records as removed. A recovery
+// keeps only one member, so this must simply be an older list, such as that of a partitioned member.
 func (r Recovery) sharesPast(d Disk) bool {
 	unknown := func(id ID) bool {
 		_, member := memberIn(d.Members, id)
@@ -151,43 +149,47 @@ func (r Recovery) sharesPast(d Disk) bool {
 	return len(slices.DeleteFunc(slices.Clone(r.Lists), unknown)) > 1
 }
 
-// lacksQuorumOf reports whether the list lacks so many voters of the data that they are a quorum.
+// lacksQuorumOf reports whether the voters in the data that the witness does not list are a quorum of all voters in
+// the data.
 func (r Recovery) lacksQuorumOf(d Disk) bool {
 	voters := slices.DeleteFunc(slices.Clone(d.Members), func(m Member) bool { return m.Learner })
 	without := slices.DeleteFunc(slices.Clone(voters), func(m Member) bool { return slices.Contains(r.Lists, m.ID) })
 	return len(without) >= quorum(len(voters))
 }
 
-// RecoveryRecord is the record of a recovery that an operator has confirmed on this host: its
-// member becomes the only one of the cluster. The record is in the data dir until the
-// recovered cluster has its mark (Recovered).
+// RecoveryRecord records a recovery that an operator has confirmed on this host, whose member becomes the only
+// member of the cluster. The record stays in the data directory until the recovery marker (Recovered) is stored in the
+// cluster.
 type RecoveryRecord struct {
 	Plan    string `json:"plan"`
 	Cluster ID     `json:"cluster_id"`
 	Member  ID     `json:"member_id"`
 	Barred  []ID   `json:"barred"` // all other members of the cluster that is lost
-	// CarriedOut reports that the data has this host's member alone.
+	// CarriedOut reports that the data has been rewritten to list only this host's member.
 	CarriedOut bool `json:"carried_out,omitempty"`
-	// Listed are the other members that the data lists now. It is not in the record, and not known
-	// while etcd runs.
+	// Listed holds the other members that the data lists now. It is not stored in the record, and is unknown while
+	// etcd runs.
 	Listed []ID `json:"listed,omitempty"`
 }
 
-// Mark returns the mark of the recovery.
+// Mark returns the recovery marker.
 func (r RecoveryRecord) Mark(at time.Time) Recovered {
 	return Recovered{Plan: r.Plan, Member: r.Member, Barred: r.Barred, Time: at}
 }
 
-// Open reports whether the plan is still to be carried out. Data that lists a member of the lost
-// cluster needs it in any case. Any other member has joined since, so the recovery is over.
+// Open reports whether the recovery plan still has to be carried out. That is always so if the data lists only
+// members of the lost cluster. Any other member must have joined since, which means that the recovery is over.
 func (r *RecoveryRecord) Open() bool {
 	joined := func(id ID) bool { return !slices.Contains(r.Barred, id) }
-	return r != nil && (len(r.Listed) > 0 || !r.CarriedOut) && !slices.ContainsFunc(r.Listed, joined)
+	if r == nil {
+		return false
+	}
+	hasWorkLeft := len(r.Listed) > 0 || !r.CarriedOut
+	return hasWorkLeft && !slices.ContainsFunc(r.Listed, joined)
 }
 
-// recovering carries out a confirmed recovery before etcd starts. The data itself then
-// says that this host is alone, so no later start can take out a member again, as one
-// with --force-new-cluster does.
+// recovering carries out a confirmed recovery before etcd starts. Afterwards the data itself says that this host is
+// the only member, so no later start can remove members again, as a forgotten --force-new-cluster would.
 func (o Observation) recovering(p Policy) *Plan {
 	r := o.Disk.Recovery
 	if !r.Open() {
@@ -196,7 +198,7 @@ func (o Observation) recovering(p Policy) *Plan {
 	c, found := o.cluster(r.Cluster)
 	switch {
 	case found && !o.Disk.Trusts(c):
-		return notNow(RecoveryNotLost,
+		return refuseForNow(RecoveryNotLost,
 			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but %s reports that the cluster has a quorum without this host", r.Plan, r.Cluster, c.Word),
 			advise("if that server is a member, the cluster is still running: to join it as a new member, run: elastic-etcd repair --yes; if it is not a member, stop that server, or pass the CA of the cluster (%s)", flagCACert))
 	case found:
@@ -205,10 +207,10 @@ func (o Observation) recovering(p Policy) *Plan {
 			"to abandon the recovery, archive this host's data and join as a new member, run: elastic-etcd repair --yes")
 	}
 	switch {
-	case o.companions() && o.watched() < resumeGrace:
+	case o.knownMemberAnswers() && o.watched() < resumeGrace:
 		return watch(fmt.Sprintf("members of cluster %s answer without a quorum: an election may be in progress, so recovery plan %s waits", r.Cluster, r.Plan))
-	case o.companions():
-		return notNow(RecoveryNotLost,
+	case o.knownMemberAnswers():
+		return refuseForNow(RecoveryNotLost,
 			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but another old member runs: its data may be newer", r.Plan, r.Cluster),
 			"stop etcd on all other old members (elastic-etcd plan shows their addresses), then start etcd here again")
 	}
@@ -216,7 +218,7 @@ func (o Observation) recovering(p Policy) *Plan {
 		Text: fmt.Sprintf("recovery plan %s: making member %s the only member of cluster %s, with its whole log, in the data directory %q", r.Plan, r.Member, r.Cluster, p.DataDir)}
 }
 
-// recovered returns the disk after that.
+// recovered returns the predicted state of the disk after StepRecover.
 func (d Disk) recovered() Disk {
 	r := *d.Recovery
 	r.Listed, r.CarriedOut = nil, true

@@ -8,7 +8,9 @@ import (
 // DecideRepair returns the next plan of a host whose data is to be replaced. It is a
 // pure function, like Decide. It only archives the data. The next run of Decide removes
 // the former member, so the data is archived only if that run would let this host join.
-func DecideRepair(p Policy, o Observation) Plan { return o.nameArchives(o.onWord(*decideRepair(p, o))) }
+func DecideRepair(p Policy, o Observation) Plan {
+	return o.nameArchives(o.withWitnesses(*decideRepair(p, o)))
+}
 
 func decideRepair(p Policy, o Observation) *Plan {
 	switch d, disputed := o.disputed(); {
@@ -18,14 +20,14 @@ func decideRepair(p Policy, o Observation) *Plan {
 	case o.Disk.Unmounted != nil:
 		return o.Disk.Unmounted.refusal()
 	case o.Disk.State == DiskFresh:
-		return o.givenUp(p)
+		return o.alreadyArchived(p)
 	case disputed:
 		return kept(p, "", listsDiffer(d))
 	case o.Disk.NoArchive != "":
 		return refuse(DataUnarchivable, fmt.Sprintf("the data in %q cannot be archived: %s", p.DataDir, o.Disk.NoArchive),
 			"move older archives (*.removed-*) or other files elsewhere, then run elastic-etcd repair again")
 	}
-	c, several := o.ours()
+	c, several := o.clusterToJoin()
 	switch {
 	case c == nil || several:
 		return o.withoutOthers(p)
@@ -33,12 +35,12 @@ func decideRepair(p Policy, o Observation) *Plan {
 		return belongsElsewhere(p, o, *c)
 	}
 	if end := last(o.rejoins(p)); end.Step != StepEmit {
-		if end.Reason == ClusterFull { // as for a copy, or a member that was replaced
+		if end.Reason == ClusterFull { // for example for a copy, or for a member that was replaced
 			end = *end.withHint(advise("if the cluster does not need this host, leave its etcd stopped%s; %s", p.systemctl("disable --now"), end.advice()))
 		}
 		return kept(p, afterRepair, &end)
 	}
-	return o.giveUp(p, *c)
+	return o.archiveForRepair(p, *c)
 }
 
 // RepairSteps predicts the steps of a repair and of the next start of etcd. It returns
@@ -58,16 +60,16 @@ func (o Observation) rejoins(p Policy) []Plan {
 	return Foresee(p, o)
 }
 
-// archivedAs returns the disk after its data was archived. The spent record shows that
-// etcd has run here, so this host never founds again.
+// archivedAs returns the state of the disk after its data was archived. The spent record shows that etcd has run
+// here, so this host never bootstraps again.
 func (d Disk) archivedAs(token string) Disk {
 	return Disk{State: DiskFresh, ReadOnly: d.ReadOnly, Archives: d.Archives, Record: &Record{Token: token, MemberID: d.MemberID, Spent: true}}
 }
 
 func last(plans []Plan) Plan { return plans[len(plans)-1] }
 
-// giveUp archives the data if the operator has confirmed it.
-func (o Observation) giveUp(p Policy, c Cluster) *Plan {
+// archiveForRepair archives the data if the operator has confirmed it.
+func (o Observation) archiveForRepair(p Policy, c Cluster) *Plan {
 	text := fmt.Sprintf("%s; cluster %s has a quorum without this host (%s)", o.condition(p), c.ID, c.Word)
 	if !p.Consents {
 		return refuse(RepairUnasked, text+": nothing is changed without --yes", "to archive the data and join as a new member, run: elastic-etcd repair --yes")
@@ -75,8 +77,8 @@ func (o Observation) giveUp(p Policy, c Cluster) *Plan {
 	return &Plan{Step: StepArchive, Reason: Repair, Cluster: c.ID, RecordRun: true, Text: text + ": archiving the data; the next start of etcd joins as a new member"}
 }
 
-// givenUp ends a repair whose data is already archived, possibly by an interrupted run.
-func (o Observation) givenUp(p Policy) *Plan {
+// alreadyArchived completes a repair whose data is already archived, possibly by an interrupted run.
+func (o Observation) alreadyArchived(p Policy) *Plan {
 	plan := &Plan{Step: StepDone, Reason: RepairDone, Exit: ExitDone, Text: fmt.Sprintf("the data directory %q has no member data", p.DataDir)}
 	if len(o.Disk.Archives) > 0 {
 		plan.Text += ", and " + o.Disk.archived()
@@ -119,7 +121,8 @@ func kept(p Policy, what string, plan *Plan) *Plan {
 // copy.
 func (o Observation) withoutOthers(p Policy) *Plan {
 	plan := &o.rejoins(p)[0]
-	if plan.Step != StepWait && plan.Step != StepRefuse || slices.Contains(ofFounders, plan.Reason) {
+	holdsBack := plan.Step == StepWait || plan.Step == StepRefuse
+	if !holdsBack || slices.Contains(bootstrapReasons, plan.Reason) {
 		plan = noQuorum(o)
 	}
 	if plan.Reason != ClusterNoQuorum && plan.Reason != ClusterUnreachable {
@@ -132,6 +135,5 @@ func (o Observation) withoutOthers(p Policy) *Plan {
 	return kept(p, "a repair needs a quorum of the other members: ", plan.withHint(hint))
 }
 
-// ofFounders lists the reasons that do not apply to a host with data, as its cluster
-// exists already.
-var ofFounders = []Reason{FoundersMissing, FoundersDiffer, FounderNotListed, FounderLostDisk}
+// bootstrapReasons lists the reasons that do not apply to a host with data, because its cluster already exists.
+var bootstrapReasons = []Reason{FoundersMissing, FoundersDiffer, FounderNotListed, FounderLostDisk}

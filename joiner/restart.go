@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// Restart has the settings of one run that restarts this host's etcd.
+// Restart holds the settings of one run that restarts this host's etcd.
 type Restart struct {
 	// Outage reports that the operator accepts the outage of a cluster of one or two voters.
 	Outage bool `json:"outage,omitempty"`
 	// Began is when the run began, as the time since 1970.
 	Began Duration `json:"began,omitempty"`
-	// KeepsLead reports that the leadership could not be moved. etcd tries that itself when it stops.
+	// KeepsLead reports that the leadership could not be transferred. etcd tries that itself when it stops.
 	KeepsLead bool `json:"keeps_lead,omitempty"`
 	// PID is the process of this run, which it records in the restart lock: see Intent.PID.
 	PID int `json:"pid,omitempty"`
@@ -23,16 +23,18 @@ type Restart struct {
 // restartPID returns Restart.PID, or zero if the run is no restart.
 func (p Policy) restartPID() int { return cmp.Or(p.Restart, &Restart{}).PID }
 
-// A cluster with the alarm NOSPACE takes no writes, so it grants no hold. Its voters take turns by the
-// clock instead, in the order of their IDs. Each may stop in the first part of its turn, and the next
-// one finds it missing. That holds while the clocks differ by clearly less than the rest of a turn.
+// A cluster with the NOSPACE alarm accepts no writes, so the restart lock cannot be taken. Its voters use time
+// slots instead, in the order of their IDs. Each voter may stop during the first part of its slot, and the next
+// voter then sees that it is missing. This is safe as long as the clocks differ by clearly less than the rest of a
+// slot.
 const (
-	restartTurn   = Duration(15 * time.Second)
+	restartSlot   = Duration(15 * time.Second)
 	restartWindow = Duration(5 * time.Second)
 )
 
-// DecideRestart returns the next plan of a host that restarts its etcd. It is a pure function, like
-// Decide. It ends with StepDone once etcd may stop: under the hold, and after a leader has handed over.
+// DecideRestart returns the next plan of a host that restarts its etcd. It is a pure function, like Decide. The
+// last plan is StepDone once etcd may stop: the host has the restart lock and, if its member was the leader, has
+// transferred the leadership.
 func DecideRestart(p Policy, o Observation) Plan {
 	if plan := CopiedData(p, o); plan != nil {
 		return *plan
@@ -47,9 +49,10 @@ func DecideRestart(p Policy, o Observation) Plan {
 		return *plan
 	}
 	plan := DecideHold(p, o)
-	needsRecord := plan.Step == StepClaim || (plan.Reason == HoldRefused && r.c.NoIntent != "")
+	cannotStoreLock := plan.Reason == HoldRefused && r.c.NoIntent != ""
+	needsRecord := plan.Step == StepClaim || cannotStoreLock
 	if needsRecord && slices.Contains(s.Alarms(), "NOSPACE") {
-		plan = *r.byClock()
+		plan = *r.byTimeSlot()
 	}
 	switch {
 	case plan.Step == StepDone:
@@ -60,7 +63,7 @@ func DecideRestart(p Policy, o Observation) Plan {
 	return plan
 }
 
-// restarting is a host whose etcd runs, and is to stop and start again.
+// restarting holds the input of a host whose running etcd is to be restarted.
 type restarting struct {
 	Restart
 	p   Policy
@@ -90,24 +93,24 @@ func (r restarting) withOutage() *Plan {
 	return mayStopNow(down)
 }
 
-// byClock stands in for the hold in a cluster that takes no writes.
-func (r restarting) byClock() *Plan {
+// byTimeSlot replaces the restart lock with time slots in a cluster that accepts no writes.
+func (r restarting) byTimeSlot() *Plan {
 	if r.c.inFlight(r.p) {
 		return r.c.inFlightPlan()
 	}
-	if plan := r.c.heldAgainst(r.own); plan != nil {
+	if plan := r.c.awaitRestartLock(r.own); plan != nil {
 		return plan
 	}
 	const why = "the cluster cannot store the restart lock because of the NOSPACE alarm, so each host restarts in its own time slot"
 	var ids []ID
 	for _, m := range r.c.onlyVoters() {
-		if m.ID != r.own.ID && !m.Health.QuorumConfirmed { // in a log that stands still, a stopped member seems to follow
+		if m.ID != r.own.ID && !m.Health.QuorumConfirmed { // while the log does not advance, a stopped member appears to be caught up
 			return wait(QuorumAtRisk, fmt.Sprintf("member %s does not answer this host: it may be restarting", describe(m)), statusHint)
 		}
 		ids = append(ids, m.ID)
 	}
-	round := Duration(len(ids)) * restartTurn
-	begins := Duration(slices.Index(sorted(ids), r.own.ID)) * restartTurn
+	round := Duration(len(ids)) * restartSlot
+	begins := Duration(slices.Index(sorted(ids), r.own.ID)) * restartSlot
 	since := (r.Began + r.o.Elapsed + round - begins) % round
 	if since >= restartWindow {
 		return wait(QuorumAtRisk, fmt.Sprintf("%s: the time slot of this host begins in %s", why, (round-since).Round()), advise("allow more time (%s)", flagTimeout))
@@ -115,22 +118,22 @@ func (r restarting) byClock() *Plan {
 	return mayStopNow(why + ", and the time slot of this host has begun")
 }
 
-// handOver moves the leadership to a voter that follows, so that the stop costs no election.
+// handOver transfers the leadership to a healthy voter, so that stopping etcd does not cause an election.
 func (r restarting) handOver() *Plan {
 	next, found := r.c.successor(r.own)
 	leads := r.own.ID != 0 && r.c.Leader == r.own.ID
-	if !leads || !found || !r.c.movesLeader() || r.KeepsLead {
+	if !leads || !found || !r.c.canTransferLeadership() || r.KeepsLead {
 		return nil
 	}
 	return &Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: r.c.ID, Member: &next,
 		Text: fmt.Sprintf("this host is the leader of cluster %s: moving the leadership to member %s", r.c.ID, describe(next))}
 }
 
-// ForeseeRestart predicts the steps of RunRestart.
-func ForeseeRestart(p Policy, o Observation) []Plan { return RulesRestart.foresee(p, o) }
+// ForeseeRestart is a dry run of RunRestart: it predicts its steps.
+func ForeseeRestart(p Policy, o Observation) []Plan { return RulesRestart.predict(p, o) }
 
-// RunRestart is RunHold with the rules of a restart. The caller stops etcd at once if it ends with
-// StepDone, or else releases the hold.
+// RunRestart is like RunHold, with the rules of a restart. If it returns StepDone, the caller must either stop etcd
+// immediately or release the restart lock.
 func RunRestart(ctx context.Context, p Policy, w World) (Plan, error) {
 	r := *cmp.Or(p.Restart, &Restart{})
 	r.Began, p.Restart = Duration(time.Now().UnixNano()), &r
@@ -145,21 +148,21 @@ func RunRestart(ctx context.Context, p Policy, w World) (Plan, error) {
 	})
 	if plan.Step != StepDone {
 		p.Releases = claimed
-		abandonIntent(ctx, p, plan, o, w)
+		releaseUnusedLock(ctx, p, plan, o, w)
 	}
 	return plan, err
 }
 
-// EndHold releases the hold of this host, if it has one. If the policy has a Restart.PID, it releases
-// only the lock of that process. It works after ctx has ended, too.
+// EndHold releases this host's restart lock, if it has one. If the policy has a Restart.PID, it only releases a
+// lock that this process has taken. It also works after ctx is done.
 func EndHold(ctx context.Context, p Policy, o Observation, w World) {
-	p = p.settleHold(o)
+	p = p.settleLockOwner(o)
 	p.Releases = true
-	abandonIntent(ctx, p, Plan{unconfirmed: true}, Observation{}, w)
+	releaseUnusedLock(ctx, p, Plan{unconfirmed: true}, Observation{}, w)
 }
 
-// RefusedAfterStop returns the refusal that the next start would meet if this host's etcd stopped now.
-// The policy and the observation are those of that start, but etcd still runs.
+// RefusedAfterStop returns the refusal that the next start would meet if this host's etcd stopped now. p and o are
+// the input of that start, except that etcd is still running.
 func RefusedAfterStop(p Policy, o Observation) (plan Plan, refused bool) {
 	s, _ := StatusOf(p, o)
 	own := s.Own()
@@ -167,14 +170,15 @@ func RefusedAfterStop(p Policy, o Observation) (plan Plan, refused bool) {
 		return *refuse(DataElsewhere, fmt.Sprintf("member %s runs on this host, but the data directory %q has none of its data: the start would mistake this for a lost disk", describe(own), p.DataDir),
 			"correct the data directory in the settings"), own.Health.Reached != ""
 	}
-	o.Disk.Running, o.Disk.Last = false, 0 // the end of a log that grows says nothing about a rollback
+	o.Disk.Running, o.Disk.Last = false, 0 // the last index of a growing log says nothing about a rollback
 	o.Disk.StorageVersion = cmp.Or(own.Details.StorageVersion, o.Disk.StorageVersion)
-	if text, tooOld := o.ageWarning(p); tooOld && o.EtcdVersion.Known() { // a start only warns, because it has nothing to lose
+	if text, tooOld := o.ageWarning(p); tooOld && o.EtcdVersion.Known() { // a start only warns about this, because it has nothing to lose
 		return *refuse(VersionSkew, text, "elastic-etcd upgrade-check shows which version may run here"), true
 	}
 	o.Elapsed = p.DeadAfter + resumeGrace
 	o.Clusters, o.Views = nil, nil
-	if s.Quorum && (s.Voters >= 3 || own.Learner || own.ID == 0) {
+	keepsQuorumAfterStop := s.Voters >= 3 || own.Learner || own.ID == 0
+	if s.Quorum && keepsQuorumAfterStop {
 		o.Clusters = []Cluster{s.Cluster.withStopped(p, own)}
 	}
 	plan = Decide(p, o)

@@ -7,17 +7,17 @@ import (
 	"strings"
 )
 
-// Restoring is what an operator asks of a restore.
+// Restoring describes the restore that an operator has requested.
 type Restoring struct {
 	File string `json:"file"`
-	// Flags are those that a command needs to read File, as shell words, each followed by a space.
+	// Flags holds the flags that a command needs to read File, quoted for a shell, each followed by a space.
 	Flags string `json:"flags,omitempty"`
 	// Version is the version of the data in the snapshot.
 	Version Version `json:"version"`
 	// Members counts the members in the snapshot.
 	Members int `json:"members,omitempty"`
-	// Cluster is the former cluster, zero if the name of the file does not say it, and Member one
-	// of its members. They tell whether another host has restored a snapshot of it already.
+	// Cluster is the former cluster, or zero if the file name does not contain its ID, and Member is one of its
+	// members. They are used to detect whether another host has already restored a snapshot of that cluster.
 	Cluster ID `json:"cluster,omitzero"`
 	Member  ID `json:"member,omitzero"`
 	// Token is a new cluster token. With it, the restored cluster and its member get IDs
@@ -37,9 +37,8 @@ func (r Restoring) LeavesBehind(d Disk) []ID {
 	return slices.DeleteFunc(slices.Compact(ids), func(id ID) bool { return id == 0 })
 }
 
-// DecideRestore returns the next plan of a host that founds a cluster from a snapshot. It
-// is a pure function, like Decide. It ends with the configuration to restore the data
-// with.
+// DecideRestore returns the next plan of a host that creates a new cluster from a snapshot. It is a pure function,
+// like Decide. The last plan emits the configuration with which the data is restored.
 func DecideRestore(p Policy, o Observation) Plan { return o.nameArchives(*decideRestore(p, o)) }
 
 func decideRestore(p Policy, o Observation) *Plan {
@@ -50,20 +49,22 @@ func decideRestore(p Policy, o Observation) *Plan {
 		return plan
 	}
 	if o.Disk.State != DiskFresh {
-		return o.makeWay(p)
+		return o.archiveForRestore(p)
 	}
-	if o.Discovery.foundedAlone(p) {
+	if o.Discovery.isOnlyInitialMember(p) {
 		return o.restoreUnderToken(p)
 	}
 	return restore(p, p.Restore.Token)
 }
 
-// stillRuns refuses while an etcd of the former cluster runs or may run, or one of a cluster that was
-// restored from it. A member without a quorum counts, too: the others may come back.
+// stillRuns refuses while a member of the former cluster, or of a cluster that was restored from it, is running or
+// may be running. A member without a quorum counts too, because the others may come back.
 func (o Observation) stillRuns(p Policy) *Plan {
 	stopAll := p.suspendFirst() + "stop etcd on all hosts, then restore again" + p.systemctl("stop")
 	former := func(id ID, named bool) bool {
-		return id == o.Disk.ClusterID || (named || o.Discovery.LeadsTo(id)) && !p.disowns(id)
+		isConfigured := named || o.Discovery.LeadsTo(id)
+		isRelated := isConfigured && !p.isUnrelated(id)
+		return id == o.Disk.ClusterID || isRelated
 	}
 	for _, c := range o.Clusters {
 		if former(c.ID, c.Named) {
@@ -79,7 +80,7 @@ func (o Observation) stillRuns(p Policy) *Plan {
 			return o.memberRuns(v.ClusterID, v.From, stopAll)
 		}
 	}
-	return first(func() *Plan { return o.sighted(p, stopAll) }, func() *Plan { return o.restoredAlready(p) })
+	return first(func() *Plan { return o.formerMemberFound(p, stopAll) }, func() *Plan { return o.restoredAlready(p) })
 }
 
 func (o Observation) memberRuns(cluster ID, at, stopAll string) *Plan {
@@ -87,8 +88,8 @@ func (o Observation) memberRuns(cluster ID, at, stopAll string) *Plan {
 		advise("%s%s", stopAll, o.orUnrelated(cluster)))
 }
 
-// orUnrelated is the way out for a copy of a cluster, as for a staging site. A host with the data of
-// that cluster has none.
+// orUnrelated returns the advice for restoring a copy of a running cluster, for example for a staging site. It
+// returns none on a host that has the data of that cluster.
 func (o Observation) orUnrelated(cluster ID) advice {
 	if cluster == o.Disk.ClusterID {
 		return advice{}
@@ -96,53 +97,55 @@ func (o Observation) orUnrelated(cluster ID) advice {
 	return advise("; if that cluster should keep running, and has different clients than the restored cluster, pass %s=%s", flagUnrelated, cluster)
 }
 
-// sighted applies the rule of former.go to the cluster of the snapshot, and to that of this host's
-// data. They differ if an earlier restore is repeated.
-func (o Observation) sighted(p Policy, stopAll string) *Plan {
+// formerMemberFound applies the rule of former.go to the cluster of the snapshot and to the cluster of this host's
+// data. The two differ if an earlier restore is repeated.
+func (o Observation) formerMemberFound(p Policy, stopAll string) *Plan {
 	seen := slices.Concat(o.Sightings, o.denials(p))
 	for _, cluster := range []ID{p.Restore.Cluster, cmp.Or(o.Disk.ClusterID, p.Restore.Cluster)} {
 		former := Former{Cluster: cluster, Members: (Cluster{Members: p.Former}).ids(), Unrelated: p.Unrelated}
 		switch s, found := former.MayRun(seen); {
 		case !found:
 		case s.Cluster == 0:
-			return s.doubted()
-		case s.Cluster == o.Disk.ClusterID || !p.disowns(s.Cluster):
+			return s.unidentifiedRefusal()
+		case s.Cluster == o.Disk.ClusterID || !p.isUnrelated(s.Cluster):
 			return o.memberRuns(s.Cluster, s.URL, stopAll)
 		}
 	}
 	return nil
 }
 
-// doubted refuses for good if access is denied. A server that hangs may answer or end by itself.
-func (s Sighting) doubted() *Plan {
-	text, hint := s.doubt()
+// unidentifiedRefusal refuses because of a server that does not reveal its cluster. The refusal is final if the
+// server denies access. A server that hangs may still answer or exit by itself.
+func (s Sighting) unidentifiedRefusal() *Plan {
+	text, hint := s.unidentifiedWarning()
 	if s.Denied != "" {
 		return refuse(RestoreRunning, text, hint)
 	}
-	return notNow(RestoreRunning, text, hint)
+	return refuseForNow(RestoreRunning, text, hint)
 }
 
-// denials returns the further servers that deny access, such as at guessed client ports. Only an
-// address that other clusters alone list leads to no former member.
+// denials returns additional servers that deny access, such as those at guessed client ports. It skips only
+// addresses that are listed by other clusters alone, because these cannot lead to a former member.
 func (o Observation) denials(p Policy) (seen []Sighting) {
 	former := func(id ID) bool { return id == o.Disk.ClusterID || id == p.Restore.Cluster || o.Discovery.LeadsTo(id) }
 	for _, f := range o.Failures {
 		asked := slices.ContainsFunc(o.Sightings, func(s Sighting) bool { return s.URL == f.URL })
-		if !asked && f.Denied != "" && (f.Named || len(f.Of) == 0 || slices.ContainsFunc(f.Of, former)) {
+		mayBeFormer := f.Named || len(f.Of) == 0 || slices.ContainsFunc(f.Of, former)
+		if !asked && f.Denied != "" && mayBeFormer {
 			seen = append(seen, Sighting{URL: f.URL, For: strings.Fields(f.For), Error: f.Error, Denied: f.Denied})
 		}
 	}
 	return seen
 }
 
-// restoredAlready refuses beside a cluster that is or may be another restore of the same one.
+// restoredAlready refuses if a cluster answers that is, or may be, another restore of the same cluster.
 func (o Observation) restoredAlready(p Policy) *Plan {
-	for _, r := range o.marks(p) {
+	for _, r := range o.markers(p) {
 		switch {
-		case r.Restored == 0 || p.disowns(r.Restored):
+		case r.Restored == 0 || p.isUnrelated(r.Restored):
 		case r.Unread != "":
-			text, hint := r.doubt()
-			return notNow(RestoreRunning, "a restored cluster could be a second one: "+text, hint)
+			text, hint := r.unreadableWarning()
+			return refuseForNow(RestoreRunning, "a restored cluster could be a second one: "+text, hint)
 		default:
 			return refuse(RestoreRunning, fmt.Sprintf("another host has restored a snapshot of the same cluster as cluster %s, according to %s: restoring here would create a second cluster", r.Restored, r.From),
 				fmt.Sprintf("to join that cluster as a new member, do what elastic-etcd restore printed on that host; to restore this snapshot instead, stop etcd at %s first", r.From.URL))
@@ -151,22 +154,21 @@ func (o Observation) restoredAlready(p Policy) *Plan {
 	return nil
 }
 
-// FormerMembers returns the members that a restore asks: those of this host's data and of the
-// snapshot. A trial at localhost is no rival of members elsewhere, and does not ask them.
+// FormerMembers returns the members that a restore probes: those in this host's data and those in the snapshot. A
+// trial restore at localhost does not compete with members on other hosts, so it does not probe them.
 func (p Policy) FormerMembers(d Disk) []Member {
-	return append(slices.Clip(d.Members), slices.DeleteFunc(slices.Clone(p.Former), p.spares)...)
+	return append(slices.Clip(d.Members), slices.DeleteFunc(slices.Clone(p.Former), p.isTrialAwayFrom)...)
 }
 
-// spares reports whether this restore is a trial at localhost, and the member is elsewhere.
-func (p Policy) spares(m Member) bool {
+// isTrialAwayFrom reports whether this restore is a trial at localhost, and the member is on another host.
+func (p Policy) isTrialAwayFrom(m Member) bool {
 	atLocalhost := func(urls []string) bool {
 		return !slices.ContainsFunc(urls, func(u string) bool { return !slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, hostOf(u)) })
 	}
 	return atLocalhost(p.PeerURLs) && !atLocalhost(m.PeerURLs)
 }
 
-// mayRestore refuses if etcd could not run on the restored data, or not as a member that
-// others can join.
+// mayRestore refuses if etcd could not run on the restored data, or if other hosts could not join it.
 func (o Observation) mayRestore(p Policy) *Plan {
 	if o.EtcdLacks != nil {
 		return refuse(VersionSkew, o.EtcdLacks.Text, o.EtcdLacks.Hint)
@@ -178,11 +180,11 @@ func (o Observation) mayRestore(p Policy) *Plan {
 	if p.Defaulted {
 		return noAddress(p, "no peer URL is configured: other hosts could not join the restored member at etcd's default "+p.PeerURLs[0])
 	}
-	return first(o.writable, o.roomy, func() *Plan { return reachable(p, nil) }, o.certified, o.resolved)
+	return first(o.writable, o.hasDiskSpace, func() *Plan { return reachable(p, nil) }, o.certificateUsable, o.resolved)
 }
 
-// makeWay archives the data of the former member, if the operator has confirmed it.
-func (o Observation) makeWay(p Policy) *Plan {
+// archiveForRestore archives the data of the former member, if the operator has confirmed it.
+func (o Observation) archiveForRestore(p Policy) *Plan {
 	text := fmt.Sprintf("the data directory %q has data", p.DataDir)
 	if o.Disk.ClusterID != 0 {
 		text = fmt.Sprintf("the data directory %q has the data of member %s of cluster %s", p.DataDir, o.Disk.MemberID, o.Disk.ClusterID)
@@ -193,19 +195,19 @@ func (o Observation) makeWay(p Policy) *Plan {
 			"move older archives (*.removed-*) or other files elsewhere, then restore again")
 	case !p.Consents:
 		return refuse(RestoreUnasked, text+", which may be newer than the snapshot: nothing is changed without --yes",
-			"to lose fewer writes, recover from this data: elastic-etcd recover collect; to archive it and restore the snapshot: elastic-etcd restore --yes "+p.Restore.Flags+shellWord(p.Restore.File))
+			"to lose fewer writes, recover from this data: elastic-etcd recover collect; to archive it and restore the snapshot: elastic-etcd restore --yes "+p.Restore.Flags+shellQuote(p.Restore.File))
 	}
-	return &Plan{Step: StepArchive, Reason: Restore, RecordRun: !o.Discovery.foundedAlone(p), Text: text + ": archiving it, to restore the snapshot"}
+	return &Plan{Step: StepArchive, Reason: Restore, RecordRun: !o.Discovery.isOnlyInitialMember(p), Text: text + ": archiving it, to restore the snapshot"}
 }
 
-// foundedAlone reports whether this host is or can be the only founder of a token.
-func (d Discovery) foundedAlone(p Policy) bool {
+// isOnlyInitialMember reports whether this host is or can be the only initial member of a token.
+func (d Discovery) isOnlyInitialMember(p Policy) bool {
 	mine := Registration(p.Name, p.PeerURLs, d.Token)
-	return d.registers() && d.Size == 1 && !slices.ContainsFunc(d.Entries, func(e Entry) bool { return e.Key != mine.Key })
+	return d.hasRegistrations() && d.Size == 1 && !slices.ContainsFunc(d.Entries, func(e Entry) bool { return e.Key != mine.Key })
 }
 
-// restoreUnderToken founds under a new token of size 1, by the rules of founding. Such a
-// token leads all other hosts to the restored cluster.
+// restoreUnderToken restores under a new token of size 1, by the rules of a bootstrap. Such a token leads all other
+// hosts to the restored cluster.
 func (o Observation) restoreUnderToken(p Policy) *Plan {
 	plan := withoutQuorum(p, o)
 	switch {
@@ -229,9 +231,8 @@ func restore(p Policy, token string) *Plan {
 		}}
 }
 
-// SnapshotSources returns the members that may send a snapshot, the best first: this
-// host's own one, then the followers, then the leader, which has most to do. A member
-// whose data may be wrong comes last.
+// SnapshotSources returns the members from which a snapshot can be taken, the best first: this host's own member,
+// then the followers, then the leader, which is the busiest. A member whose data may be corrupt comes last.
 func (s Status) SnapshotSources() []ID {
 	var best, leader, doubtful []ID
 	for _, m := range s.Cluster.Members {

@@ -10,15 +10,14 @@ import (
 
 // World connects Run to the disk, the network and the log.
 type World interface {
-	// Observe returns a new observation. It limits its own duration and obeys ctx. An
-	// unreachable server is part of the observation. An error means that no observation
-	// is possible.
+	// Observe returns a new observation. It limits its own duration and returns when ctx is done. An unreachable
+	// server is part of the observation. An error means that no observation is possible.
 	Observe(ctx context.Context) (Observation, error)
-	// Do executes one step. It must be safe to call for a step that has already been
-	// done. An error is retried until the time is up, unless it is a *Refusal. A claim adds
-	// the lease and the revision to the intent of the plan, if the cluster tells them.
+	// Do executes one step. It must be safe to call for a step that has already been done. After an error the step
+	// is retried until the timeout, unless the error is a *Refusal. For StepClaim, Do stores the lease and the
+	// revision in plan.Intent, if the cluster reports them.
 	Do(ctx context.Context, plan Plan) error
-	// Decided receives each decision with all that it rests on, before Report and Do.
+	// Decided receives each decision with all of its input, before Report and Do.
 	Decided(d Decision)
 	// Report receives every decision, including the repeated ones of a wait.
 	Report(plan Plan)
@@ -32,8 +31,8 @@ type World interface {
 type Refusal struct {
 	Err  error
 	Hint string
-	// HintFlags has the flags of elastic-etcd that Hint names, without their dash and separated by
-	// spaces. They become the HintFlags of the plan.
+	// HintFlags lists the flags of elastic-etcd that Hint mentions, without dashes and separated by spaces. They
+	// become the HintFlags of the plan.
 	HintFlags string
 }
 
@@ -46,37 +45,36 @@ func (r *Refusal) Unwrap() error { return r.Err }
 // ends. It returns the last plan, whose Exit is the exit code.
 func Run(ctx context.Context, p Policy, w World) (Plan, error) {
 	plan, o, err := loop(ctx, &p, w, RulesJoin, Plan.Final)
-	if plan.Reason != ResumeRunning && plan.Reason != DataInUse { // else the intent is that of another run, such as hold
-		p.Releases = plan.Step == StepEmit && o.Disk.State == DiskData // its etcd has stopped, so a hold is over
-		abandonIntent(ctx, p, plan, o, w)
+	if plan.Reason != ResumeRunning && plan.Reason != DataInUse { // otherwise the lock belongs to another run, such as hold
+		p.Releases = plan.Step == StepEmit && o.Disk.State == DiskData // its etcd has stopped, so the restart lock has served its purpose
+		releaseUnusedLock(ctx, p, plan, o, w)
 	}
 	return plan, err
 }
 
-// RunPromotion is Run for a host whose etcd has started. It ends when this host's
-// member is a voter.
+// RunPromotion is like Run, but for a host whose etcd has started. It returns when this host's member is a voter.
 func RunPromotion(ctx context.Context, p Policy, w World) (Plan, error) {
 	plan, _, err := loop(ctx, &p, w, RulesPromote, Plan.Final)
 	return plan, err
 }
 
-// RunLeave is Run for a host that leaves its cluster.
+// RunLeave is like Run, but for a host that leaves its cluster.
 func RunLeave(ctx context.Context, p Policy, w World) (Plan, error) {
 	plan, o, err := loop(ctx, &p, w, RulesLeave, Plan.Final)
-	abandonIntent(ctx, p, plan, o, w)
+	releaseUnusedLock(ctx, p, plan, o, w)
 	return plan, err
 }
 
-// RunEvict is Run for the removal of dead members that no host replaces.
+// RunEvict is like Run, but removes dead members that no host replaces.
 func RunEvict(ctx context.Context, p Policy, w World) (Plan, error) {
 	plan, o, err := loop(ctx, &p, w, RulesEvict, Plan.Final)
-	abandonIntent(ctx, p, plan, o, w)
+	releaseUnusedLock(ctx, p, plan, o, w)
 	return plan, err
 }
 
-// RunHold is Run for a host whose etcd stops for a while. The intent and the record of the
-// hold stay: the next start of etcd by elastic-etcd releases them. A run that fails leaves the record
-// of an earlier one, whose caller may still stop etcd.
+// RunHold is like Run, but takes the restart lock for a host whose etcd is about to stop temporarily. The lock and
+// its record stay in place until elastic-etcd next starts etcd. A failed run does not delete the record of an
+// earlier run, whose caller may still stop etcd.
 func RunHold(ctx context.Context, p Policy, w World) (Plan, error) {
 	claimed := false
 	plan, o, err := loop(ctx, &p, w, RulesHold, func(plan Plan) bool {
@@ -85,38 +83,38 @@ func RunHold(ctx context.Context, p Policy, w World) (Plan, error) {
 	})
 	if plan.Step != StepDone {
 		p.Releases = claimed
-		abandonIntent(ctx, p, plan, o, w)
+		releaseUnusedLock(ctx, p, plan, o, w)
 	}
 	return plan, err
 }
 
-// RunRepair is Run for a host whose data is to be archived. It does not change the
-// membership, so it needs no intent.
+// RunRepair is like Run, but for a host whose data is to be archived. It does not change the membership, so it
+// takes no lock.
 func RunRepair(ctx context.Context, p Policy, w World) (Plan, error) {
 	plan, _, err := loop(ctx, &p, w, RulesRepair, Plan.Final)
 	return plan, err
 }
 
-// RunRestore is Run for a host that founds a cluster from a snapshot.
+// RunRestore is like Run, but for a host that creates a new cluster from a snapshot.
 func RunRestore(ctx context.Context, p Policy, w World) (Plan, error) {
 	plan, _, err := loop(ctx, &p, w, RulesRestore, Plan.Final)
 	return plan, err
 }
 
-// lastLook limits the cleanup after the time of a run is up.
-const lastLook = 10 * time.Second
+// cleanupTimeout limits the cleanup that follows when the timeout of a run has expired.
+const cleanupTimeout = 10 * time.Second
 
-// abandonIntent deletes an intent that this host no longer needs. If this fails, the
-// intent expires. It observes again first, as the last step may have succeeded without
-// an answer, including the add of this host.
-func abandonIntent(ctx context.Context, p Policy, plan Plan, o Observation, w World) {
+// releaseUnusedLock releases a lock that this host no longer needs. If that fails, the lock expires by itself. It
+// observes again first, because the last step, even the add of this host, may have succeeded although its answer was
+// lost.
+func releaseUnusedLock(ctx context.Context, p Policy, plan Plan, o Observation, w World) {
 	if o.abandonPlan(p) == nil && !plan.unconfirmed {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastLook)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	var last Step
-	for { // the intent first, then the join record
+	for { // the lock first, then the join record
 		o, err := w.Observe(ctx)
 		if err != nil || ctx.Err() != nil {
 			return
@@ -131,45 +129,46 @@ func abandonIntent(ctx context.Context, p Policy, plan Plan, o Observation, w Wo
 	}
 }
 
-// electionGrace is how long a rehearsal waits for a quorum or for the leader's
-// progress. After the death of a leader, a cluster has no quorum until the election is
-// over. etcd's default election timeout is 1 s, and 5 s is common over slow links.
+// electionGrace is how long a dry run waits for a quorum or for the leader's progress. After the death of a leader,
+// a cluster has no quorum until the election is over. etcd's default election timeout is 1 s, and 5 s is common
+// over slow links.
 const electionGrace = 10 * time.Second
 
-// Rehearse predicts the steps of Run without any change. It collects the evidence for
-// the decision first. It waits for an election, but not for other hosts or operators.
+// Rehearse is a dry run: it predicts the steps of Run without changing anything. Unlike Foresee, it first collects
+// the evidence for the decision. It waits for an election, but not for other hosts or for an operator.
 func Rehearse(ctx context.Context, p Policy, w World) ([]Plan, Observation, error) {
-	return RulesJoin.rehearse(ctx, p, w)
+	return RulesJoin.dryRun(ctx, p, w)
 }
 
-// RehearseEvict is Rehearse for RunEvict.
+// RehearseEvict is a dry run of RunEvict. See Rehearse.
 func RehearseEvict(ctx context.Context, p Policy, w World) ([]Plan, error) {
-	plans, _, err := RulesEvict.rehearse(ctx, p, w)
+	plans, _, err := RulesEvict.dryRun(ctx, p, w)
 	return plans, err
 }
 
-func (r Rules) rehearse(ctx context.Context, p Policy, w World) ([]Plan, Observation, error) {
+func (r Rules) dryRun(ctx context.Context, p Policy, w World) ([]Plan, Observation, error) {
 	start, settled := time.Now(), p
-	plan, o, err := loop(ctx, &settled, onlyReading{w}, r, func(plan Plan) bool {
-		return plan.Step != StepWatch && !(plan.outlook == passing && time.Since(start) < electionGrace)
+	plan, o, err := loop(ctx, &settled, readOnlyWorld{w}, r, func(plan Plan) bool {
+		return plan.Step != StepWatch && !(plan.expectedWait == shortWait && time.Since(start) < electionGrace)
 	})
 	if err != nil || plan.Final() || plan.Step == StepWatch {
 		return []Plan{plan}, o, err
 	}
-	return r.foresee(p, o), o, nil
+	return r.predict(p, o), o, nil
 }
 
-// mostSteps stops a faulty rule that loops, and a server that confirms steps and does not take
-// them. Real sequences are much shorter.
-const mostSteps = 64
+// maxSteps stops a faulty rule that loops, and a server that confirms steps without executing them. Real sequences are
+// much shorter.
+const maxSteps = 64
 
-// loop runs until done returns true or the time is up. p becomes the settled policy.
+// loop observes, decides and executes until done returns true or the timeout expires. It updates p to the settled
+// policy.
 func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool) (plan Plan, o Observation, err error) {
 	var pace pacer
 	var cause *Cause
 	var last Step          // a repeated step without any effect must not spin
-	var known *Observation // after a step whose whole effect is known
-	var past memory
+	var known *Observation // the predicted observation after a step whose whole effect is known
+	var past runHistory
 	start := time.Now()
 	looked := start
 	for steps := 0; ; {
@@ -179,16 +178,16 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 		seen, err := observe(ctx, w, known)
 		if ctx.Err() != nil {
 			if plan.Step == "" {
-				return unseen(seen), o, nil
+				return timeUpBeforeObservation(seen), o, nil
 			}
 			return timeUp(plan, cause), o, nil // an interrupted observation is no evidence
 		}
 		if err != nil {
-			return orRefuse("cannot observe this host", err), o, unlessRefusal(err)
+			return refusalOf("cannot observe this host", err), o, unlessRefusal(err)
 		}
 		o, *p = seen, past.settle(r, *p, seen)
 		o.Elapsed = Duration(time.Since(start))
-		past.note(*p, &o, Duration(looked.Sub(start)))
+		past.record(*p, &o, Duration(looked.Sub(start)))
 		plan = r.Decide(*p, o)
 		if known != nil && last == StepRemove && plan.Step == StepRemove {
 			known = nil // the next member may have come back meanwhile
@@ -196,7 +195,7 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 		}
 		decision := Decision{r, *p, o, plan}
 		w.Decided(decision)
-		keepSilences(ctx, w, decision)
+		updateDownRecords(ctx, w, decision)
 		plan.Cause = cause
 		if done(plan) {
 			return plan, o, nil
@@ -204,14 +203,16 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 		w.Report(plan)
 		if plan.Step.Changes() {
 			if err = w.Do(ctx, plan); isRefusal(err) {
-				return orRefuse(string(plan.Step), err), o, nil
+				return refusalOf(string(plan.Step), err), o, nil
 			}
-			if cause = causeOf(plan, err); plan.Step == StepAdd {
+			cause = causeOf(plan, err)
+			if plan.Step == StepAdd {
 				past.of(plan.Cluster).added = true
 			}
 			again := plan.Step == last
 			steps++
-			if last = plan.Step; cause == nil && !again && steps < mostSteps {
+			last = plan.Step
+			if cause == nil && !again && steps < maxSteps {
 				pace, known = pacer{}, o.knownAfter(*p, plan, time.Since(looked))
 				continue
 			}
@@ -230,13 +231,12 @@ func observe(ctx context.Context, w World, known *Observation) (Observation, err
 	return w.Observe(ctx)
 }
 
-// stillFresh is how old an observation may be to decide on it again.
+// stillFresh is the maximum age of an observation that is reused for another decision.
 const stillFresh = 2 * time.Second
 
-// knownAfter returns the observation after a step whose whole effect is known, or nil if
-// the cluster must be observed again. That is so for a host with data, which moves only on
-// the word of members. It is also so after an add: etcd may start only when the members
-// know of it.
+// knownAfter returns the observation after a step whose whole effect is known, or nil if the cluster must be
+// observed again. A host with data always observes again, because it acts only on what members confirm. So does a
+// host that was just added, because its etcd may start only once the members know about it.
 func (o Observation) knownAfter(p Policy, plan Plan, age time.Duration) *Observation {
 	claimed := plan.Step == StepClaim && plan.Intent.Lease != 0 && plan.Intent.Revision != 0
 	known := claimed || plan.Step == StepRemove || plan.Step == StepForget
@@ -247,11 +247,11 @@ func (o Observation) knownAfter(p Policy, plan Plan, age time.Duration) *Observa
 	return &after
 }
 
-// unseen returns the plan of a run that ended during its first observation. It names
-// the sources that had not answered.
-func unseen(o Observation) Plan {
+// timeUpBeforeObservation returns the plan of a run that ended during its first observation. It names the sources
+// that had not answered.
+func timeUpBeforeObservation(o Observation) Plan {
 	text := "the timeout expired before the first observation was complete"
-	if why := o.unanswered(); len(why) > 0 {
+	if why := o.sourceErrors(); len(why) > 0 {
 		text += ": " + strings.Join(why, "; ")
 	} else {
 		text += o.failure()
@@ -259,8 +259,8 @@ func unseen(o Observation) Plan {
 	return *watch(text).withHint(advise("allow more time (%s), or check why the sources of members do not answer", flagTimeout))
 }
 
-// unanswered quotes the sources that failed.
-func (o Observation) unanswered() []string {
+// sourceErrors quotes the errors of the sources that failed.
+func (o Observation) sourceErrors() []string {
 	var why []string
 	if d := o.Discovery.failure(); d != "" {
 		why = append(why, d)
@@ -276,8 +276,8 @@ func (o Observation) unanswered() []string {
 	return why
 }
 
-// orRefuse returns the refusal for an error that a retry cannot fix.
-func orRefuse(doing string, err error) Plan {
+// refusalOf returns the refusal for an error that a retry cannot fix.
+func refusalOf(doing string, err error) Plan {
 	hint := advice{}
 	if r := (*Refusal)(nil); errors.As(err, &r) {
 		hint = advice{r.Hint, r.HintFlags}
@@ -329,7 +329,7 @@ func (p Policy) Settle(o Observation) Policy {
 	if p.Size >= 0 || o.Discovery.Size > 0 {
 		return p
 	}
-	c, several := o.ours()
+	c, several := o.clusterToJoin()
 	if c == nil || several {
 		return p
 	}
@@ -342,8 +342,8 @@ func (p Policy) Settle(o Observation) Policy {
 	return p
 }
 
-// pacer increases the pause between observations to one second, and to five seconds on
-// a standby host, which may wait for months.
+// pacer increases the pause between observations up to one second, or up to five seconds on a standby host, which
+// may wait for months.
 type pacer struct{ last time.Duration }
 
 const (
@@ -353,10 +353,11 @@ const (
 	standbyPause  = 5 * time.Second
 )
 
-// next returns the next pause. It ends early when a verdict is due. Zero means that none is.
+// next returns the next pause. The pause is cut short if a verdict is due earlier. A due of zero means that no
+// verdict is pending.
 func (p *pacer) next(plan Plan, due Duration) time.Duration {
 	longest := longestPause
-	if plan.outlook == lasting {
+	if plan.expectedWait == longWait {
 		longest = standbyPause
 	}
 	p.last = min(max(p.last*3/2, shortestPause), longest)

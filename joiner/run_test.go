@@ -351,7 +351,7 @@ func TestRunPausesIfNothingHappens(t *testing.T) {
 		defer cancel()
 		w := &endless{counting{script: script{world: []Observation{claimless}}}, cancel}
 		plan, err := Run(ctx, host(4), w)
-		if steps := len(w.steps); err != nil || plan.Exit != ExitNotNow || steps < mostSteps || steps > 3*mostSteps {
+		if steps := len(w.steps); err != nil || plan.Exit != ExitNotNow || steps < maxSteps || steps > 3*maxSteps {
 			t.Errorf("did %d steps in a minute: %s, %v", steps, plan.Reason, err)
 		}
 	})
@@ -364,7 +364,7 @@ type endless struct {
 }
 
 func (e *endless) Do(ctx context.Context, plan Plan) error {
-	if len(e.steps) > 10*mostSteps {
+	if len(e.steps) > 10*maxSteps {
 		e.cancel()
 	}
 	return e.counting.Do(ctx, plan)

@@ -5,16 +5,16 @@ const SizeKey = "_elastic-etcd/size"
 
 // Resized is what a host with a secret finds in SizeKey. The zero value means that there is no such key.
 type Resized struct {
-	// Size beats the size in the settings of every host. It is zero if the key does not count.
+	// Size takes precedence over the size in the settings of every host. It is zero if the key is ignored.
 	Size int `json:"size,omitempty"`
-	// SizeIgnored says why the key does not count, or is "".
+	// SizeIgnored explains why the key is ignored, or is "".
 	SizeIgnored string `json:"size_ignored,omitempty"`
 	// SizeLacksSignature reports that one of this host's secrets has not signed the size, as at the
 	// beginning of a rotation.
 	SizeLacksSignature bool `json:"size_lacks_signature,omitempty"`
 }
 
-// SizeWarning returns "" unless the key is there and does not count.
+// SizeWarning returns a warning if the key exists but is ignored, and "" otherwise.
 func (r Resized) SizeWarning() string {
 	if r.SizeIgnored == "" {
 		return ""

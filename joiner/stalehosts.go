@@ -5,10 +5,11 @@ import (
 	"slices"
 )
 
-// Hosts get new addresses as they are replaced, and --hosts stays as it was. The members do not need
-// it, as their data knows the others. So nothing fails until a new host finds none of them.
+// Hosts get new addresses as they are replaced, while --hosts stays as it was. The members do not need the list,
+// because their data contains the addresses of the others. So nothing fails until a new host finds none of the
+// listed hosts.
 
-// hostsHint returns the answer of --hosts, unless that founds or is not given.
+// hostsHint returns the addresses from --hosts, unless that flag is missing or is used to bootstrap.
 func (o Observation) hostsHint() (Hint, bool) {
 	i := slices.IndexFunc(o.Hints, func(h Hint) bool { return h.Source == SourceHosts })
 	if i < 0 {
@@ -17,7 +18,7 @@ func (o Observation) hostsHint() (Hint, bool) {
 	return o.Hints[i], true
 }
 
-// hasHosts reports whether --hosts is given, whether or not it founds.
+// hasHosts reports whether --hosts is set, whether or not it is used to bootstrap.
 func (o Observation) hasHosts() bool {
 	_, isHint := o.hostsHint()
 	return isHint || o.Discovery.Source == SourceHosts
@@ -31,17 +32,18 @@ func (o Observation) orStaleHosts(hint string) string {
 	return hint + "; if the hosts in --hosts have been replaced, that list is out of date: elastic-etcd status on a member prints the setup command for a new host"
 }
 
-// StaleHosts describes a --hosts of which so few entries are members that the cluster would survive
-// the loss of them all.
+// StaleHosts describes an outdated --hosts: so few of its entries are members that the cluster would survive the
+// loss of all of them.
 type StaleHosts struct {
 	// Listed counts its entries, and Members those that are members.
 	Listed, Members int
-	// Size is that of the cluster or the Policy, and HasSecret that of the Policy. A new host needs the same.
+	// Size is the size of the cluster or else of the Policy, and HasSecret is copied from the Policy. A new host
+	// needs the same settings.
 	Size      int
 	HasSecret bool
 }
 
-// staleHosts returns nil if --hosts is sound, or if another source may lead a new host to the cluster.
+// staleHosts returns nil if --hosts is up to date, or if another source may lead a new host to the cluster.
 func (o Observation) staleHosts(p Policy, c Cluster) *StaleHosts {
 	hint, isHint := o.hostsHint()
 	var listed []string

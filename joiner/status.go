@@ -17,13 +17,12 @@ type Status struct {
 	// Identified reports whether the data or the peer URLs say which member belongs to
 	// this host.
 	Identified bool
-	// Backed reports whether the member list is verified over TLS, or supported by
-	// members that this host's data knows. It is true if the data lists no members, as
-	// with etcd 2.3.
+	// Backed reports whether the member list is verified over TLS, or confirmed by members that are listed in this
+	// host's data. It is true if the data lists no members, as with etcd 2.3.
 	Backed bool
-	// Data is the relation of this host's data dir to the cluster.
+	// Data is the relation of this host's data directory to the cluster.
 	Data OwnData
-	// Unread explains why the data dir was not read, or is "".
+	// Unread explains why the data directory was not read, or is "".
 	Unread string
 	// Original is the member whose data this host has a copy of. It is zero unless Data is OwnCopy.
 	Original ID
@@ -32,22 +31,21 @@ type Status struct {
 	// Voters counts the listed voters. Healthy counts the healthy ones, or without a
 	// quorum those that answer.
 	Voters, Healthy int
-	// Tolerance is how many healthy voters can fail, whichever they are, before the others
-	// cannot form a quorum with each other. It is negative if there is no quorum.
+	// Tolerance is how many healthy voters can fail, in the worst case, while the others can still form a quorum
+	// with each other. It is negative if there is no quorum.
 	Tolerance int
-	// CertificateEnds is when the peer certificate of this host stops being valid. Zero
-	// means unknown.
+	// CertificateEnds is when the peer certificate of this host expires. Zero means unknown.
 	CertificateEnds time.Time
 	// Newest is the highest log index that any member is known to have.
 	Newest uint64
-	// Auth is "" if it is unknown. Only a host with the cluster's secret asks.
+	// Auth is "" if it is unknown. Only a host that has the cluster's secret queries it.
 	Auth AuthState
 	// StaleHosts is nil unless few entries of --hosts are members.
 	StaleHosts *StaleHosts
 	// FileSizes has the size in the settings of each member's host, as far as it is known.
 	FileSizes map[ID]int
-	// Restarts says why the etcd of a member waits for a restart. The list is empty if it does not, and
-	// nil if that is unknown. Its text comes from other hosts.
+	// Restarts lists, for each member, why its etcd needs a restart. The list is empty if no restart is needed, and
+	// nil if that is unknown. The texts come from other hosts.
 	Restarts map[ID][]string
 }
 
@@ -61,7 +59,7 @@ const (
 	AuthDue AuthState = "due" // off, until promote or maintain runs on this host
 )
 
-// OwnData is the relation of a data dir to a cluster.
+// OwnData is the relation of a data directory to a cluster.
 type OwnData string
 
 // The relations.
@@ -72,7 +70,7 @@ const (
 	OwnUnknown OwnData = "unknown" // data of this cluster, but no quorum confirms the member
 	OwnForeign OwnData = "foreign" // data of another cluster
 	OwnDamaged OwnData = "damaged" // unreadable
-	OwnUnread  OwnData = "unread"  // not read: this user may not, or the data dir is not known
+	OwnUnread  OwnData = "unread"  // not read: this user lacks the permission, or the data directory is unknown
 
 	OwnCopy      OwnData = "copy"      // a copy of the data of a member that runs on another host
 	OwnUnmounted OwnData = "unmounted" // the disk of the data is not mounted
@@ -81,7 +79,7 @@ const (
 // StatusOf returns the status of this host's cluster: the cluster of its data, or else
 // of its sources. ok is false if none is found.
 func StatusOf(p Policy, o Observation) (s Status, ok bool) {
-	if s.Cluster, s.Quorum, ok = o.shown(p); !ok {
+	if s.Cluster, s.Quorum, ok = o.clusterToShow(p); !ok {
 		return Status{CertificateEnds: o.Preflight.CertificateEnds, Unmounted: o.Disk.Unmounted}, false
 	}
 	c := s.Cluster
@@ -93,7 +91,7 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	s.Identified = o.identifies(p, s.Self)
 	s.CertificateEnds = o.Preflight.CertificateEnds
 	s.Backed = len(o.Disk.Members) == 0 || o.Disk.Trusts(c)
-	s.Voters, s.Healthy, s.Newest = c.voters(), s.taking(), c.newest()
+	s.Voters, s.Healthy, s.Newest = c.voters(), s.healthyCount(), c.newest()
 	if !s.Quorum {
 		s.Tolerance = min(s.Healthy-quorum(s.Voters), -1)
 		return s, true
@@ -105,15 +103,17 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	return s, true
 }
 
-// identifies reports whether the data or the peer URLs say which member belongs to this host. An
-// etcd on data that is damaged or was not read may be a member with other URLs.
+// identifies reports whether the data or the peer URLs say which member belongs to this host. An etcd that runs on
+// damaged or unread data may be a member with other URLs.
 func (o Observation) identifies(p Policy, self ID) bool {
-	mayRunUnlisted := o.Disk.Running || (o.Disk.Unread != "" && self == 0)
-	return o.Disk.State == DiskData || (p.Announces && !mayRunUnlisted)
+	mayHideMember := o.Disk.Unread != "" && self == 0
+	mayRunUnlisted := o.Disk.Running || mayHideMember
+	byPeerURLs := p.Announces && !mayRunUnlisted
+	return o.Disk.State == DiskData || byPeerURLs
 }
 
-// taking counts the healthy voters.
-func (s Status) taking() int {
+// healthyCount counts the healthy voters.
+func (s Status) healthyCount() int {
 	n := 0
 	for _, m := range s.Cluster.Members {
 		if !m.Learner && s.Takes(m) {
@@ -123,8 +123,9 @@ func (s Status) taking() int {
 	return n
 }
 
-// shown returns the cluster to show. The cluster of the data comes first, if it has formed.
-func (o Observation) shown(p Policy) (c Cluster, proven, ok bool) {
+// clusterToShow returns the cluster that a status shows, and whether it has a quorum. It prefers the cluster of this
+// host's data, if that cluster has ever formed.
+func (o Observation) clusterToShow(p Policy) (c Cluster, proven, ok bool) {
 	if o.Disk.State == DiskData {
 		if c, ok = o.cluster(o.Disk.ClusterID); ok {
 			return c, true, true
@@ -132,22 +133,22 @@ func (o Observation) shown(p Policy) (c Cluster, proven, ok bool) {
 		if c, ok = o.formedInstead(); ok {
 			return c, true, true
 		}
-		if c, ok = o.unproven(o.Disk.ClusterID); ok {
+		if c, ok = o.clusterWithoutQuorum(o.Disk.ClusterID); ok {
 			return c, false, true
 		}
 	}
-	if own, several := o.ours(); own != nil {
+	if own, several := o.clusterToJoin(); own != nil {
 		return *own, true, !several
 	}
 	if c, ok = o.runsHere(p); ok {
 		return c, true, true
 	}
-	c, ok = o.unproven(o.told())
+	c, ok = o.clusterWithoutQuorum(o.clusterOfViews())
 	return c, false, ok
 }
 
-// runsHere returns the cluster with a member at this host's peer URLs. It stands in for the data
-// dir if this user may not read that. The sources may name only hosts that were replaced.
+// runsHere returns the cluster that has a member at this host's peer URLs. It identifies the cluster if this user
+// is not permitted to read the data directory, because the sources may name only hosts that were replaced.
 func (o Observation) runsHere(p Policy) (Cluster, bool) {
 	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool { return c.lists(p.PeerURLs) })
 	if i < 0 || o.Disk.Unread == "" || !p.Announces {
@@ -156,9 +157,8 @@ func (o Observation) runsHere(p Policy) (Cluster, bool) {
 	return o.Clusters[i], true
 }
 
-// told returns the cluster of the views with the strongest source, or zero if they show
-// several clusters.
-func (o Observation) told() ID {
+// clusterOfViews returns the cluster of the views with the strongest source, or zero if they show several clusters.
+func (o Observation) clusterOfViews() ID {
 	var id ID
 	best := byStrangers
 	for _, v := range o.Views {
@@ -175,19 +175,19 @@ func (o Observation) told() ID {
 // viewOf returns the source of a view's address.
 func (o Observation) viewOf(v View) source {
 	switch {
-	case slices.ContainsFunc(o.Disk.Members, func(m Member) bool { return o.Disk.finds(m.ID, v.From) }):
+	case slices.ContainsFunc(o.Disk.Members, func(m Member) bool { return o.Disk.listsAt(m.ID, v.From) }):
 		return byData
 	case v.Named:
 		return byAdmin
-	case o.Discovery.isFounder(Witness{URL: v.From}):
-		return byFounders
+	case o.Discovery.isInitialMember(Witness{URL: v.From}):
+		return byInitialMembers
 	}
 	return byStrangers
 }
 
-// unproven returns a cluster without a quorum, as described by the view with the
+// clusterWithoutQuorum returns a cluster without a quorum, as described by the view with the
 // strongest source.
-func (o Observation) unproven(id ID) (c Cluster, ok bool) {
+func (o Observation) clusterWithoutQuorum(id ID) (c Cluster, ok bool) {
 	views := slices.DeleteFunc(slices.Clone(o.Views), func(v View) bool { return v.ClusterID != id })
 	if len(views) == 0 {
 		return Cluster{}, false
@@ -252,7 +252,8 @@ func (s Status) Own() Member {
 	return own
 }
 
-// Takes reports whether a member is healthy, or without a quorum whether it answers.
+// Takes reports whether a member is healthy, that is, takes part in the cluster. Without a quorum, it reports
+// whether the member answers.
 func (s Status) Takes(m Member) bool {
 	if !s.Quorum {
 		return m.Started() && m.Health.Reached != ""
@@ -273,13 +274,14 @@ func (s Status) Alarms() []string {
 	return slices.Compact(kinds)
 }
 
-// Clear reports whether another observation would add nothing. For a member that does
-// not follow, one more observation shows whether its log is stalled.
+// Clear reports whether another observation would add no information. For a member that is not caught up, one more
+// observation shows whether its log is advancing.
 func (s Status) Clear() bool {
 	unclear := func(m Member) bool {
 		return m.Started() && !m.Health.Following && !m.Health.Receiving && m.Health.Stalled == 0
 	}
-	return s.Quorum && (s.Cluster.ProgressUnknown != "" || !slices.ContainsFunc(s.Cluster.Members, unclear))
+	isSettled := s.Cluster.ProgressUnknown != "" || !slices.ContainsFunc(s.Cluster.Members, unclear)
+	return s.Quorum && isSettled
 }
 
 // WhyNot returns the plan that explains why no cluster of this host was found, with its
@@ -303,17 +305,16 @@ func whyNot(p Policy, o Observation) *Plan {
 		return withoutDiscovery(p, o)
 	}
 	if o.Discovery.Error != "" && len(o.Views) == 0 {
-		return nameDenied(p, o, o.discoveryDown())
+		return explainDenial(p, o, o.discoveryDown())
 	}
 	if o.Discovery.Missing && o.Contacts == 0 {
 		return wait(ClusterUnreachable, "no address of a member is known: "+o.Discovery.failure(), advise("check the URL of the token, or pass %s", flagEndpoints))
 	}
-	return nameDenied(p, o, withoutOwnQuorum(p, o))
+	return explainDenial(p, o, withoutOwnQuorum(p, o))
 }
 
-// Verdict returns the verdict on a member for people: alive, starting, dead or unknown.
-// evidence is for how long the member has been silent and stalled, up to now. When that
-// is -dead-after, it is dead.
+// Verdict returns the verdict on a member for display: alive, starting, dead or unknown. evidence is how long the
+// member has been unreachable and without progress so far. When that reaches --dead-after, the member is dead.
 func (s Status) Verdict(p Policy, m Member) (verdict string, evidence Duration) {
 	switch verdictOn(p, s.Cluster, m) {
 	case alive:
@@ -321,17 +322,16 @@ func (s Status) Verdict(p Policy, m Member) (verdict string, evidence Duration) 
 	case starting:
 		return "starting", 0
 	case dead:
-		return "dead", m.Health.quietFor(p)
+		return "dead", m.Health.downFor(p)
 	}
 	if s.Cluster.ProgressUnknown != "" {
-		return "unknown", 0 // without the leader's word there is no evidence
+		return "unknown", 0 // without the leader's progress there is no evidence
 	}
-	return "unknown", m.Health.quietFor(p)
+	return "unknown", m.Health.downFor(p)
 }
 
-// MayStop reports whether a quorum of healthy voters remains if this host's etcd stops
-// now, and explains the answer. The answer is no lock: another host may ask at the same
-// time.
+// MayStop reports whether a quorum of healthy voters remains if this host's etcd stops now, and explains the
+// answer. It takes no lock, so another host may get the same answer at the same time.
 func (s Status) MayStop() (may bool, why string) {
 	may, a := s.confirmedStop()
 	return may, a.text
@@ -350,8 +350,8 @@ func (s Status) confirmedStop() (may bool, why advice) {
 	return may, why
 }
 
-// CanStop is MayStop for a host that takes no intent. Another host that did may stop first, and
-// counts as healthy until then.
+// CanStop is like MayStop, but for a host that does not take the restart lock. It also considers another host that
+// has taken a lock: that host may stop first, and counts as healthy until it does.
 func (s Status) CanStop() (may bool, why string) {
 	may, a := s.canStop()
 	return may, a.text
@@ -367,7 +367,7 @@ func (s Status) canStop() (may bool, why advice) {
 	c := s.Cluster
 	m, listed := c.member(s.Self)
 	may, why = s.confirmedStop()
-	switch inFlight, held := c.inFlight(Policy{}.as(m)), c.heldAgainst(m); {
+	switch inFlight, held := c.inFlight(Policy{}.as(m)), c.awaitRestartLock(m); {
 	case !may || !listed || m.Learner:
 	case inFlight && c.Intent.Unclear != "":
 		return false, advise("it is not known whether another host is about to stop its etcd: %s", c.Intent.Unclear)

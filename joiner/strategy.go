@@ -6,16 +6,16 @@ import (
 	"slices"
 )
 
-// admit applies the strategy to a host without a member entry or a conflict.
+// admit applies the join strategy to a host that has no member entry and no conflict.
 func (j joining) admit() *Plan {
 	if j.p.Strategy == Prepare {
 		return j.notPrepared()
 	}
-	if plan := first(j.admitted, j.imageFits, j.promoteLeft); plan != nil { // a spare must not find out on the day that it is needed
+	if plan := first(j.admitted, j.imageFits, j.promoteAbandoned); plan != nil { // a standby host must not learn of these problems only on the day that it is needed
 		return plan
 	}
 	if j.p.Strategy == Prune {
-		if plan := j.takeOut(j.c.Members, PruneDead); plan != nil {
+		if plan := j.removeIfDead(j.c.Members, PruneDead); plan != nil {
 			return plan
 		}
 	}
@@ -28,15 +28,15 @@ func (j joining) admit() *Plan {
 func (j joining) notPrepared() *Plan {
 	var evicted Member
 	if j.full() {
-		evicted, _ = j.longest(j.c.Members, dead)
+		evicted, _ = j.firstToRemove(j.c.Members, dead)
 	}
 	return refuse(NotPrepared, fmt.Sprintf("cluster %s has no entry for this host, and strategy %q changes nothing", j.c.ID, Prepare),
 		"run: etcdctl member add "+memberAdd(j.p)+j.learnerOption(evicted)+j.removalHint())
 }
 
-// learnerOption completes the command that adds this host once a member is removed, if a new
-// voter would cost the cluster its quorum until it has started. Without learners, there is no
-// better command.
+// learnerOption returns the option --learner for the command that adds this host, after the removal of a member if
+// there is one. It does so if a new voter would cost the cluster its quorum until that voter has started. It
+// returns "" otherwise, and for a cluster that does not support learners.
 func (j joining) learnerOption(removed Member) string {
 	voters := j.c.voters() + 1
 	if removed.ID != 0 && !removed.Learner {
@@ -53,7 +53,7 @@ func (j joining) removalHint() string {
 	if !j.full() {
 		return ""
 	}
-	if m, found := j.longest(j.c.Members, dead); found {
+	if m, found := j.firstToRemove(j.c.Members, dead); found {
 		return fmt.Sprintf(" (the cluster is full: first run elastic-etcd evict %s, because member %s is dead)", m.ID, describe(m))
 	}
 	return " (the cluster is full: this command exceeds its size; to find a dead member to remove first, run: elastic-etcd status)"
@@ -67,8 +67,8 @@ func (j joining) size() int {
 	return len(j.c.Members)
 }
 
-// sizeToRestore returns the size for the join record. The size of a group is only a maximum, so its
-// join is over once the host has joined, however many dead members it has removed.
+// sizeToRestore returns the size for the join record. The size of a group is only a maximum, so a join to a group
+// is complete once the host has joined, however many dead members it has removed.
 func (j joining) sizeToRestore() int {
 	if j.p.Group {
 		return 0
@@ -76,9 +76,9 @@ func (j joining) sizeToRestore() int {
 	return j.size()
 }
 
-// knownSize returns the size from resize, the flags, the discovery source, the intent or the
-// join record. The host that wrote an intent determined the size before its first
-// change, so the size stays valid after the intent expires.
+// knownSize returns the size from the first of these that has one: resize, the flags, the discovery source, the
+// membership lock, the join record. The host that took the lock determined the size before its first change, so
+// that size stays valid after the lock expires.
 func knownSize(p Policy, o Observation, c Cluster) (size int, known bool) {
 	switch {
 	case c.Size > 0:
@@ -98,8 +98,7 @@ func knownSize(p Policy, o Observation, c Cluster) (size int, known bool) {
 	return 0, false
 }
 
-// full reports whether the cluster has reached its size. Learners count, as they become
-// voters.
+// full reports whether the cluster has reached its size. Learners count, because they will become voters.
 func (j joining) full() bool { return j.size() > 0 && len(j.c.Members) >= j.size() }
 
 // makeRoom removes a dead member from a full cluster if this makes room for this host.
@@ -110,7 +109,7 @@ func (j joining) makeRoom() *Plan {
 	if plan := j.addBeside(); plan != nil {
 		return plan
 	}
-	if plan := j.takeOut(j.c.Members, FullDead); plan != nil {
+	if plan := j.removeIfDead(j.c.Members, FullDead); plan != nil {
 		return plan
 	}
 	return j.isFull("none of them is dead")
@@ -121,22 +120,22 @@ func (j joining) isFull(why string) *Plan {
 		return j.c.inFlightPlan()
 	}
 	if m, found := j.catchingUp(); found {
-		return wait(LearnerInFlight, fmt.Sprintf("cluster %s has %s, %s, and its learner %s has not caught up yet", j.c.ID, j.c.size(), j.allowed(), describe(m)),
+		return wait(LearnerInFlight, fmt.Sprintf("cluster %s has %s, %s, and its learner %s has not caught up yet", j.c.ID, j.c.memberCount(), j.limitText(), describe(m)),
 			"check the etcd log of that learner")
 	}
-	if m, found := j.unseen(); found {
-		return wait(NoEvidence, fmt.Sprintf("cluster %s has %s, %s, and only the leader knows the state of member %s: %s", j.c.ID, j.c.size(), j.allowed(), describe(m), j.c.ProgressUnknown), leaderHint)
+	if m, found := j.memberWithUnknownState(); found {
+		return wait(NoEvidence, fmt.Sprintf("cluster %s has %s, %s, and only the leader knows the state of member %s: %s", j.c.ID, j.c.memberCount(), j.limitText(), describe(m), j.c.ProgressUnknown), leaderHint)
 	}
-	text := fmt.Sprintf("cluster %s is full: it has %s, %s, and %s", j.c.ID, j.c.size(), j.allowed(), why)
+	text := fmt.Sprintf("cluster %s is full: it has %s, %s, and %s", j.c.ID, j.c.memberCount(), j.limitText(), why)
 	hint := j.growHint()
 	if j.p.Standby {
 		return wait(ClusterFull, text, hint)
 	}
-	return notNow(ClusterFull, text, hint)
+	return refuseForNow(ClusterFull, text, hint)
 }
 
-// allowed names the size limit of the cluster and its source.
-func (j joining) allowed() string {
+// limitText describes the size limit of the cluster and where it comes from.
+func (j joining) limitText() string {
 	by := "its join record"
 	switch d := j.o.Discovery; {
 	case j.c.Size > 0:
@@ -158,7 +157,8 @@ func (j joining) allowed() string {
 // sized reports whether the administrator set a size.
 func (p Policy) sized() bool { return p.Size > 0 && !p.Settled }
 
-// growHint returns the hint for a full cluster. resize needs a secret.
+// growHint returns the hint for a full cluster. It suggests resize only where that command works, which requires a
+// secret.
 func (j joining) growHint() advice {
 	byResize := advise("to grow the cluster, run on a member: elastic-etcd resize %d", j.nextSize())
 	switch {
@@ -176,21 +176,22 @@ func (j joining) nextSize() int {
 	return (others + 1) | 1
 }
 
-// unseen returns a member whose state only the leader knows, while its progress is
-// unknown. That state may show that the cluster will have room.
-func (j joining) unseen() (Member, bool) {
+// memberWithUnknownState returns a member whose state only the leader knows, while the leader's progress is unknown.
+// That state may show that the cluster will have a free slot.
+func (j joining) memberWithUnknownState() (Member, bool) {
 	for _, m := range j.c.Members {
-		silent := j.p.removes() && m.Health.Reached == ""
-		if j.c.ProgressUnknown != "" && m.Started() && (m.Learner || silent) {
+		mayBeDead := j.p.removes() && m.Health.Reached == ""
+		mayFreeSlot := m.Learner || mayBeDead
+		if j.c.ProgressUnknown != "" && m.Started() && mayFreeSlot {
 			return m, true
 		}
 	}
 	return Member{}, false
 }
 
-// takeOut removes a dead member, or watches one that may be dead. It returns nil if all
+// removeIfDead removes a dead member, or watches one that may be dead. It returns nil if all
 // members are alive.
-func (j joining) takeOut(members []Member, r Reason) *Plan {
+func (j joining) removeIfDead(members []Member, r Reason) *Plan {
 	switch m, v := j.suspect(members); v {
 	case dead:
 		return j.remove(m, r, isDead(m))
@@ -204,20 +205,20 @@ func (j joining) takeOut(members []Member, r Reason) *Plan {
 
 func isDead(m Member) string { return fmt.Sprintf("member %s is dead", describe(m)) }
 
-// suspect returns the member to remove first, or else one that may be dead, with the
-// verdict on it. The verdict is alive if there is none.
+// suspect returns the dead member to remove first, together with its verdict. If no member is dead, it returns one
+// that may be. If there is none either, the verdict is alive.
 func (j joining) suspect(members []Member) (Member, verdict) {
 	for _, v := range []verdict{dead, undecided, unknowable} {
-		if m, found := j.longest(members, v); found {
+		if m, found := j.firstToRemove(members, v); found {
 			return m, v
 		}
 	}
 	return Member{}, alive
 }
 
-// longest returns the first member to remove among those with a verdict: an unstarted
-// entry, or else the member that has stalled longest.
-func (j joining) longest(members []Member, v verdict) (Member, bool) {
+// firstToRemove returns the member to remove first among those with the verdict v. It prefers an entry that never
+// started, and then the member that has made no progress for the longest time.
+func (j joining) firstToRemove(members []Member, v verdict) (Member, bool) {
 	var some []Member
 	for _, m := range members {
 		if verdictOn(j.p, j.c, m) == v {
@@ -252,38 +253,39 @@ func (j joining) remove(m Member, r Reason, why string) *Plan {
 		return plan
 	}
 	if j.p.Strategy == Replace && j.stillToAdd(m) > 0 && !j.roomWithout(dead) {
-		if other, ok := j.longest(j.c.Members, undecided); ok && j.roomWithout(dead, undecided) {
+		if other, ok := j.firstToRemove(j.c.Members, undecided); ok && j.roomWithout(dead, undecided) {
 			return j.watching(other, "its removal would make room as well")
 		}
 		return j.isFull(fmt.Sprintf("the removal of member %s would not make room", describe(m)))
 	}
-	// A dead learner has no vote. The quorum rule applies when this host is added.
-	if !j.c.safeToRemove(m) || !m.Learner && !keepsQuorum(j.c.healthy(), j.c.voters()-1+j.stillToAdd(m)) {
+	// A learner has no vote, so removing one is always safe. The quorum rule then applies when this host is added.
+	isAddUnsafe := !m.Learner && !keepsQuorum(j.c.healthy(), j.c.voters()-1+j.stillToAdd(m))
+	if !j.c.safeToRemove(m) || isAddUnsafe {
 		return j.c.atRisk(fmt.Sprintf("the removal of %s (%s)", m.short(), why), "start the other members first")
 	}
-	// After the removal, nothing may block the add.
-	if other, ok := j.longest(j.hangingMembers(m.ID), undecided); ok {
+	// Remove the member only once it is clear that no other member will block the add.
+	if other, ok := j.firstToRemove(j.hangingMembers(m.ID), undecided); ok {
 		return j.watching(other, "a joining etcd would wait for it")
 	}
-	if other, ok := j.longest(j.blockers(m.ID), undecided); ok {
+	if other, ok := j.firstToRemove(j.blockers(m.ID), undecided); ok {
 		return j.watching(other, "etcd admits no new member while it is down")
 	}
-	if plan := j.c.ensureIntent(j.p, Intent{Purpose: ToJoin, Size: j.sizeToRestore(), Of: j.c.beginning()}); plan != nil {
+	if plan := j.c.ensureLock(j.p, Intent{Purpose: ToJoin, Size: j.sizeToRestore(), Of: j.c.membersBeforeJoin()}); plan != nil {
 		return plan
 	}
 	return j.removal(m, r, why)
 }
 
-// size says how many members there are.
-func (c Cluster) size() string {
+// memberCount returns the number of members as text.
+func (c Cluster) memberCount() string {
 	if len(c.Members) == 1 {
 		return "1 member"
 	}
 	return fmt.Sprintf("%d members", len(c.Members))
 }
 
-// roomWithout reports whether this host would have room after the removal of all
-// learners and unstarted entries, and of one voter, with these verdicts.
+// roomWithout reports whether there would be a free slot after removing members with these verdicts: all learners
+// and unstarted entries, but at most one voter.
 func (j joining) roomWithout(verdicts ...verdict) bool {
 	left, voter := len(j.c.Members), 0
 	for _, m := range j.c.Members {
@@ -298,7 +300,8 @@ func (j joining) roomWithout(verdicts ...verdict) bool {
 	return j.size() == 0 || left-voter < j.size()
 }
 
-// stillToAdd returns 1, or 0 if this host has another entry besides m.
+// stillToAdd returns the number of members that this join still adds: 1, or 0 if this host already has an entry
+// other than m.
 func (j joining) stillToAdd(m Member) int {
 	for _, other := range j.c.Members {
 		if other.ID != m.ID && sameURLs(other.PeerURLs, j.p.PeerURLs) {
@@ -316,9 +319,9 @@ func (m Member) short() string {
 	return fmt.Sprintf("%q", m.Name)
 }
 
-// ensureIntent ensures that this host holds the intent to join.
-func (j joining) ensureIntent(replaces ID) *Plan {
-	return j.c.ensureIntent(j.p, Intent{Purpose: ToJoin, Replaces: replaces, Size: j.sizeToRestore()})
+// ensureLock returns the step that takes the membership lock for this join, or nil if this host holds it.
+func (j joining) ensureLock(replaces ID) *Plan {
+	return j.c.ensureLock(j.p, Intent{Purpose: ToJoin, Replaces: replaces, Size: j.sizeToRestore()})
 }
 
 func (c Cluster) ids() []ID {
@@ -345,15 +348,15 @@ func (j joining) add() *Plan {
 	case !j.c.safeToAdd():
 		return j.addAtRisk()
 	}
-	if plan := j.ensureIntent(0); plan != nil {
+	if plan := j.ensureLock(0); plan != nil {
 		return plan
 	}
 	return j.addition(learner, RoomToJoin, fmt.Sprintf("cluster %s has room (%d voters, %d healthy, %s)",
 		j.c.ID, j.c.voters(), j.c.healthy(), j.sizeText()))
 }
 
-// addAtRisk handles a cluster with room where too few voters are healthy for one more. A dead
-// voter is replaced, as in a full cluster. A learner has no part in the quorum.
+// addAtRisk handles a cluster that has a free slot, but too few healthy voters to add another one. A dead voter is
+// replaced, as in a full cluster. Learners are not considered, because they do not affect the quorum.
 func (j joining) addAtRisk() *Plan {
 	if j.c.inFlight(j.p) {
 		return j.c.inFlightPlan()
@@ -362,7 +365,7 @@ func (j joining) addAtRisk() *Plan {
 		return j.c.atRisk("one more voter", "start a member that is down; or, if it is dead, let this host remove it: %s=replace", flagJoinStrategy)
 	}
 	if m, v := j.suspect(j.c.onlyVoters()); v == dead || v == undecided {
-		return j.takeOut([]Member{m}, BlockingDead)
+		return j.removeIfDead([]Member{m}, BlockingDead)
 	}
 	return j.c.atRisk("one more voter", "start a member that is down")
 }
@@ -372,7 +375,7 @@ func (j joining) addition(learner bool, r Reason, why string) *Plan {
 	if learner {
 		as = "learner, which elastic-etcd promote later makes a voter"
 	}
-	return &Plan{Step: StepAdd, Reason: r, Cluster: j.c.ID, Seen: j.c.ids(), Intent: j.c.heldIntent(j.p), Learner: learner,
+	return &Plan{Step: StepAdd, Reason: r, Cluster: j.c.ID, Seen: j.c.ids(), Intent: j.c.ownLock(j.p), Learner: learner,
 		RecordRun: slices.Contains(j.o.Discovery.Successors, j.c.ID),
 		Text:      fmt.Sprintf("%s: adding this host as a %s", why, as)}
 }
@@ -384,24 +387,23 @@ func (j joining) sizeText() string {
 	return fmt.Sprintf("size %d", j.size())
 }
 
-// removal removes a member that is dead.
+// removal returns the step that removes a dead member.
 func (j joining) removal(m Member, r Reason, why string) *Plan {
 	if plan := j.snapshotFirst(m); plan != nil {
 		return plan
 	}
-	return &Plan{Step: StepRemove, Reason: r, Cluster: j.c.ID, Seen: j.c.ids(), Intent: j.c.heldIntent(j.p), Member: &m,
+	return &Plan{Step: StepRemove, Reason: r, Cluster: j.c.ID, Seen: j.c.ids(), Intent: j.c.ownLock(j.p), Member: &m,
 		Text: fmt.Sprintf("%s: removing %s (%s)", why, m.short(), evidence(j.c, m))}
 }
 
-// snapshotFirst returns the step that saves the data before the removal of m, or nil. It
-// does so if the next failure would end the quorum: the data of m may be missing then.
-//
-// It is a step of its own, so that m is observed again before it is removed.
+// snapshotFirst returns the step that saves a snapshot before m is removed, or nil. A snapshot is needed if one
+// more failure after the removal would cost the quorum, because the data of m could then be missed. It is a
+// separate step so that m is observed again before it is removed.
 func (j joining) snapshotFirst(m Member) *Plan {
 	if !j.p.Snapshots || j.o.Saved || j.c.API == "v2" || m.Learner || !m.Started() {
 		return nil
 	}
-	if keepsQuorum(j.c.healthyWithout(m)-1, j.c.voters()-1) { // one more may fail
+	if keepsQuorum(j.c.healthyWithout(m)-1, j.c.voters()-1) { // the cluster survives one more failure
 		return nil
 	}
 	return &Plan{Step: StepSnapshot, Reason: SnapshotFirst, Cluster: j.c.ID, Member: &m,

@@ -8,16 +8,17 @@ import (
 	"slices"
 )
 
-// A restored cluster has a new ID, which does not follow from the founders of the token. The hosts of
-// a group cannot be given other settings, so a restore in a group records that the new cluster
-// succeeds the token's. Hosts without --group neither write nor read that record.
+// A restored cluster has a new ID, which cannot be derived from the initial members of the token. The hosts of a
+// group cannot be given other settings, so a restore in a group records that the new cluster is the successor of
+// the token's cluster. Hosts without --group neither write nor read that record.
 
-// Succession is that record. It is part of the mark of the restore, and docs/trust.md specifies it.
+// Succession records that a restored cluster is the successor of a token's cluster. It is part of the marker of the
+// restore, and docs/trust.md specifies it.
 type Succession struct {
 	// Cluster is the restored cluster. Its snapshots contain the record too, but each cluster that
 	// is restored from them has another ID, so the record is not valid there.
 	Cluster ID `json:"cluster"`
-	// Of is the cluster that the founders of the token formed, also after several restores.
+	// Of is the cluster that the initial members of the token bootstrapped, even after several restores.
 	Of         ID       `json:"of"`
 	Signatures []string `json:"signatures,omitempty"`
 }
@@ -53,7 +54,7 @@ func (keys SuccessionKeys) signers(s Succession, cluster ID) (n int) {
 	return n
 }
 
-// Succeeds reports whether the marks that were read from a cluster make it a successor of the token's.
+// Succeeds reports whether the markers that were read from a cluster make it a successor of the token's cluster.
 func (keys SuccessionKeys) Succeeds(d Discovery, cluster ID, marks []Recovered) bool {
 	return slices.ContainsFunc(marks, func(mark Recovered) bool {
 		return d.Founded(mark.Succession.Of) && keys.signers(mark.Succession, cluster) > 0
@@ -67,15 +68,16 @@ func (keys SuccessionKeys) LacksSignature(s Succession, cluster ID) bool {
 	return 0 < n && n < len(keys)
 }
 
-// LeadsTo reports whether a cluster is the token's: its founders formed it, or it is a successor.
+// LeadsTo reports whether a cluster belongs to the token: either its initial members bootstrapped the cluster, or
+// the cluster is a successor.
 func (d Discovery) LeadsTo(cluster ID) bool {
 	return d.Founded(cluster) || slices.Contains(d.Successors, cluster)
 }
 
-// MayBeSuccessor reports whether a cluster's marks could make it the token's.
+// MayBeSuccessor reports whether the markers of a cluster could show that it belongs to the token.
 func (d Discovery) MayBeSuccessor(cluster ID) bool {
-	founded, known := d.founded()
-	return d.registers() && known && founded != cluster
+	founded, known := d.bootstrappedID()
+	return d.hasRegistrations() && known && founded != cluster
 }
 
 // answeringClusters returns a view for each answer, with or without a quorum.
@@ -90,7 +92,7 @@ func (o Observation) answeringClusters() []View {
 // unchecked reports whether a cluster may be a successor whose record could not be read. An etcd that
 // has started without a quorum answers only at its peer port.
 func (o Observation) unchecked(p Policy, cluster ID) bool {
-	return o.Discovery.MayBeSuccessor(cluster) && !slices.Contains(o.Discovery.Checked, cluster) && !p.disowns(cluster)
+	return o.Discovery.MayBeSuccessor(cluster) && !slices.Contains(o.Discovery.Checked, cluster) && !p.isUnrelated(cluster)
 }
 
 // rivalOfSuccessor keeps a host without data from joining while a successor and another cluster of the
@@ -126,7 +128,7 @@ func (p Policy) noSuccessor() string {
 	switch {
 	case len(p.Unrelated) > 0:
 		return "--unrelated is given"
-	case slices.ContainsFunc(p.Former, p.spares):
+	case slices.ContainsFunc(p.Former, p.isTrialAwayFrom):
 		return "it is a trial at localhost"
 	case !p.Restore.Signs:
 		return "this host has no secret"
@@ -134,10 +136,10 @@ func (p Policy) noSuccessor() string {
 	return ""
 }
 
-// maySucceed waits until a restore in a group knows that no other cluster of the token runs. Without
-// the registrations it knows neither the cluster to succeed, nor the addresses of the latest members.
+// maySucceed makes a restore in a group wait until it knows that no other cluster of the token is running. Without
+// the registrations, it knows neither which cluster it succeeds nor the addresses of the latest members.
 func (o Observation) maySucceed(p Policy) *Plan {
-	if !p.Group || !o.Discovery.registers() || p.noSuccessor() != "" {
+	if !p.Group || !o.Discovery.hasRegistrations() || p.noSuccessor() != "" {
 		return nil
 	}
 	if o.Discovery.Error != "" {
@@ -146,7 +148,7 @@ func (o Observation) maySucceed(p Policy) *Plan {
 	}
 	for _, v := range o.answeringClusters() {
 		if o.unchecked(p, v.ClusterID) {
-			return notNow(RestoreRunning, fmt.Sprintf("cluster %s answers at %s, and its keys cannot be read: it may be an earlier successor of the cluster of %s", v.ClusterID, v.From, o.Discovery.Name()), uncheckedHint(v))
+			return refuseForNow(RestoreRunning, fmt.Sprintf("cluster %s answers at %s, and its keys cannot be read: it may be an earlier successor of the cluster of %s", v.ClusterID, v.From, o.Discovery.Name()), uncheckedHint(v))
 		}
 	}
 	return nil
@@ -157,18 +159,19 @@ func SuccessionOf(p Policy, o Observation, restored ID) (Succession, bool) {
 	if !p.Group || p.noSuccessor() != "" || !o.Discovery.MayBeSuccessor(restored) {
 		return Succession{}, false
 	}
-	founded, _ := o.Discovery.founded()
+	founded, _ := o.Discovery.bootstrappedID()
 	return Succession{Cluster: restored, Of: founded}, true
 }
 
-// restoredAsSuccessor reports whether this host's own restore made its data a successor of the token's
-// cluster. Only root and etcd can write that mark, so its signature is not checked.
+// restoredAsSuccessor reports whether a restore on this host made its data a successor of the token's cluster. Only
+// root and etcd can write that marker, so its signature is not checked.
 func (o Observation) restoredAsSuccessor(p Policy) bool {
 	s := o.Disk.Restore.Succession
 	return p.Group && s.Cluster == o.Disk.ClusterID && o.Discovery.Founded(s.Of)
 }
 
-// suspendFirst begins the steps that stop etcd in a group, whose health check would replace the host.
+// suspendFirst returns the advice that must precede stopping etcd in a group, whose health check would otherwise
+// replace the host.
 func (p Policy) suspendFirst() string {
 	if !p.Group {
 		return ""
@@ -176,7 +179,8 @@ func (p Policy) suspendFirst() string {
 	return "suspend the group's replacements, if you have not yet; then "
 }
 
-// stepsInGroup says what follows a restore that the other hosts find by their token.
+// stepsInGroup returns the instructions after a restore, for a group whose other hosts find the restored cluster
+// through their token.
 func stepsInGroup(p Policy) string {
 	return fmt.Sprintf("%sstart etcd here%s; hosts without data join by themselves; terminate each host that has old data, or move that away (with the same data directory as here: %s) and start etcd there; finally resume the group's replacements",
 		p.suspendFirst(), p.systemctl("start"), p.moveAway("old"))

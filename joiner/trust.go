@@ -9,12 +9,13 @@ import (
 	"strings"
 )
 
-// This file decides which member lists are believed. docs/strategies.md has the rules. The
-// source of an answer counts, not its claims: many hosts know a token, an address
-// outlives its host, and the ID of a cluster can be computed from the registrations of
-// its token.
+// This file decides which member lists are accepted. docs/strategies.md has the rules.
+//
+// What counts is where an answer comes from, and not what it claims. Many hosts know a discovery token, an address
+// may be reused after its host is gone, and anyone can compute the ID of a cluster from the registrations of its
+// token.
 
-// Testimony is the member list from one address.
+// Testimony is the member list that one address has reported.
 type Testimony struct {
 	URL     string
 	Cluster ID
@@ -22,8 +23,8 @@ type Testimony struct {
 	Leader  ID
 	Term    uint64
 	Members []Member
-	// Alone reports that the server claims no quorum. Such an answer supports no list,
-	// but it can contradict one.
+	// Alone reports that the server does not claim a quorum. Such an answer supports no list, but it can contradict
+	// one.
 	Alone bool
 	// Peer reports an answer from a peer port. It identifies neither the server nor a
 	// quorum, so it only confirms a list for which another server claims a quorum.
@@ -39,12 +40,12 @@ type Testimony struct {
 	// IP is the address to which the host name in the URL resolved, or "" without a
 	// host name. One host may have several names.
 	IP string
-	// Bars lists the members that were left behind by a recovery, as the server says.
+	// Bars lists the members that, according to the server, were left behind by a recovery.
 	Bars []ID
 }
 
-// SeveralIPs is the IP of a host name that led to more than one. Its owner can point it at
-// the host of another witness, so it does not count as a host.
+// SeveralIPs is the IP value of a host name that resolved to more than one address. The owner of such a name can
+// point it at the host of another witness, so it is not counted as a separate host.
 const SeveralIPs = "several"
 
 // Witness is an address that supports the member list of a cluster.
@@ -56,20 +57,20 @@ type Witness struct {
 	Named    bool `json:"named,omitempty"`
 	// For lists the peer URLs from which the address was guessed.
 	For []string `json:"for,omitempty"`
-	// Peer reports a peer port. Its answer never permits to move data.
+	// Peer reports a peer port. Its answer is never enough to archive data or to update an address.
 	Peer bool `json:"peer,omitempty"`
 	// IP has the same meaning as in Testimony.
 	IP string `json:"ip,omitempty"`
 }
 
 func (w Witness) String() string {
-	if w.Member == 0 { // a peer port does not say who it is
+	if w.Member == 0 { // a peer port does not identify its member
 		return "the server at " + w.URL
 	}
 	return fmt.Sprintf("member %s at %s", w.Member, w.URL)
 }
 
-// Word lists the witnesses of a member list, sorted by URL.
+// Word is the list of witnesses that support a member list, sorted by URL.
 type Word []Witness
 
 // String names the first witnesses and counts the rest.
@@ -85,7 +86,7 @@ func (w Word) String() string {
 	return strings.Join(names, ", ")
 }
 
-// Belief is a member list with its witnesses.
+// Belief is a member list together with its witnesses. Believe returns the ones that are accepted.
 type Belief struct {
 	Cluster ID
 	Leader  ID
@@ -99,26 +100,25 @@ type Belief struct {
 // Key returns a key that is equal for beliefs with the same content.
 func (b Belief) Key() string { return b.claim }
 
-// Dispute is a cluster with two contradicting member lists that would both be believed,
-// and one witness of each.
+// Dispute is a cluster with two contradicting member lists, each of which would be accepted on its own. It names
+// one witness of each.
 type Dispute struct {
 	Cluster ID      `json:"cluster"`
 	One     Witness `json:"one"`
 	Other   Witness `json:"other"`
 }
 
-// Believe evaluates all answers of one moment. It returns at most one member list for
-// each cluster, and the disputed clusters, both sorted by cluster ID. Known lists the
-// members in the data dir of this host. Discovery contains the founders of its token.
-// Either may be empty.
+// Believe decides which member lists to accept, from all the answers of one observation. It returns at most one
+// list for each cluster, and the disputed clusters, both sorted by cluster ID. known lists the members in this
+// host's data directory, and d contains the initial members of its token. Either may be empty.
 //
-// A list is believed in one of two cases:
-//   - A quorum of its own started voters give it, each at an address that the list
-//     contains, with the same leader and term.
-//   - One answer with it is verified.
+// A list has enough witnesses in one of two cases:
+//   - A quorum of its own started voters report it, each at an address that the list contains, with the same
+//     leader and term.
+//   - One answer that contains it is verified by TLS.
 //
-// It must also beat every other list of its cluster. If all its witnesses are on one
-// host, this includes lists with too few witnesses.
+// To be accepted, it must also beat every other list of the same cluster. If all its witnesses are on one host,
+// that includes lists with too few witnesses.
 func Believe(said []Testimony, known []Member, d Discovery) ([]Belief, []Dispute) {
 	var beliefs []Belief
 	var disputes []Dispute
@@ -141,8 +141,8 @@ func Believe(said []Testimony, known []Member, d Discovery) ([]Belief, []Dispute
 	return beliefs, disputes
 }
 
-// withoutBarred drops the answers of members that a recovery left behind, if a verified
-// answer says so. They only know the list from before the recovery.
+// withoutBarred drops the answers of members that, according to a verified answer, were left behind by a recovery.
+// They only know the list from before the recovery.
 func withoutBarred(said []Testimony) []Testimony {
 	left := said
 	for _, by := range said {
@@ -168,7 +168,7 @@ func witnessed(said []Testimony) []Belief {
 			i, all = len(all), append(all, Belief{Cluster: t.Cluster, Leader: t.Leader, Term: t.Term, Members: t.Members, claim: string(key)})
 			index[all[i].claim] = i
 		}
-		all[i].hear(t)
+		all[i].addWitness(t)
 	}
 	all = slices.DeleteFunc(all, func(b Belief) bool { return len(b.Word)+len(b.alone) == 0 })
 	slices.SortFunc(all, func(a, b Belief) int {
@@ -188,7 +188,7 @@ func confirmed(lists []Belief, said []Testimony) []Belief {
 	}
 	for i := range lists {
 		for _, t := range said {
-			if t.Peer && len(lists[i].Word) > 0 && t.gives(lists[i]) {
+			if t.Peer && len(lists[i].Word) > 0 && t.contains(lists[i]) {
 				lists[i].confirm(t, answered)
 			}
 		}
@@ -196,7 +196,7 @@ func confirmed(lists []Belief, said []Testimony) []Belief {
 	return lists
 }
 
-// confirm adds the member at whose peer port an answer was given.
+// confirm adds a witness for the member whose peer port gave the answer t.
 func (b *Belief) confirm(t Testimony, answered map[ID]bool) {
 	for _, m := range b.Members {
 		w := Witness{URL: t.URL, Member: m.ID, Verified: t.Verified, Named: t.Named, Peer: true, IP: t.IP}
@@ -206,15 +206,14 @@ func (b *Belief) confirm(t Testimony, answered map[ID]bool) {
 	}
 }
 
-// gives reports whether an answer contains this list, regardless of the leader.
-func (t Testimony) gives(b Belief) bool {
+// contains reports whether an answer contains this list, regardless of the leader and the term.
+func (t Testimony) contains(b Belief) bool {
 	t.Leader, t.Term = b.Leader, b.Term
 	return t.Cluster == b.Cluster && len(t.Members) == len(b.Members) && t.claim() == b.claim
 }
 
-// claim returns a key of everything that the witnesses of a list must agree on. It
-// omits the names of unstarted members: with SRV records, founders know each other by
-// different names.
+// claim returns a key made of everything that the witnesses of a list must agree on. It omits the names of
+// unstarted members, because with SRV records the initial members know each other by different names.
 func (t Testimony) claim() string { return string(t.appendClaim(nil)) }
 
 func (t Testimony) appendClaim(b []byte) []byte {
@@ -252,17 +251,19 @@ func appendSorted(b []byte, list []string) []byte {
 	return b
 }
 
-// appendText adds a text with its length, so that no text can look like two.
+// appendText appends a string with its length as a prefix, so that one string cannot be mistaken for two.
 func appendText(b []byte, s string) []byte {
 	return append(appendNumbers(b, uint64(len(s))), s...)
 }
 
-// hear adds the source of an answer as a witness, if the address belongs to the member
-// that answers or the answer is verified.
-func (b *Belief) hear(t Testimony) {
+// addWitness adds the source of an answer as a witness if the answer is verified, or if it comes from a started voter
+// at a configured address or at one of that voter's own addresses.
+func (b *Belief) addWitness(t Testimony) {
 	w := Witness{URL: t.URL, Member: t.Member, Verified: t.Verified, Named: t.Named, For: t.For, IP: t.IP}
 	m, listed := memberIn(b.Members, t.Member)
-	if !t.Verified && !(listed && m.Started() && !m.Learner && (t.Named || w.isAt(m))) {
+	isAtItsAddress := t.Named || w.isAt(m)
+	isListedVoter := listed && m.Started() && !m.Learner && isAtItsAddress
+	if !t.Verified && !isListedVoter {
 		return
 	}
 	if t.Alone {
@@ -290,16 +291,19 @@ func (w Witness) isAt(m Member) bool {
 	return overlap(m.ClientURLs, []string{w.URL}) || overlap(m.PeerURLs, slices.Concat(w.For, []string{w.URL}))
 }
 
-func (b Belief) vouchedFor() bool {
-	return b.verified() || len(b.Word) > 0 && len(b.Word.members()) >= quorum(b.startedVoters())
+// hasEnoughWitnesses reports whether the list is verified by TLS, or supported by a quorum of its started voters.
+func (b Belief) hasEnoughWitnesses() bool {
+	hasQuorum := len(b.Word) > 0 && len(b.Word.members()) >= quorum(b.startedVoters())
+	return b.verified() || hasQuorum
 }
 
 func (b Belief) verified() bool {
 	return slices.ContainsFunc(b.Word, func(w Witness) bool { return w.Verified && !w.Peer })
 }
 
-// Certain reports whether a single address cannot have forged the list.
-func (b Belief) Certain() bool { return b.verified() || b.standing(nil, Discovery{}).several }
+// Certain reports whether the list cannot have been forged by a single host: it is verified by TLS, or its
+// witnesses are on several hosts.
+func (b Belief) Certain() bool { return b.verified() || b.strength(nil, Discovery{}).several }
 
 // members returns the IDs of the members at these addresses.
 func (w Word) members() map[ID]bool {
@@ -325,7 +329,7 @@ func (b Belief) startedVoters() int {
 // best and other contradict each other. If no list has enough witnesses, best is empty.
 func strongest(lists []Belief, known []Member, d Discovery) (best, other Belief, clear bool) {
 	for i, b := range lists {
-		if !b.vouchedFor() {
+		if !b.hasEnoughWitnesses() {
 			continue
 		}
 		rest := slices.Concat(lists[:i], lists[i+1:])
@@ -340,29 +344,30 @@ func strongest(lists []Belief, known []Member, d Discovery) (best, other Belief,
 	return best, other, false
 }
 
-// beats reports whether this list is believed rather than another one of the same
-// cluster. A list with too few witnesses may come from a member that lags behind. So it
-// contradicts only a list that a single host gives, and only from another host.
+// beats reports whether this list is preferred to another list of the same cluster. A list with too few witnesses
+// may simply come from a member that lags behind. It therefore only contradicts a list whose witnesses are all on
+// one host, and only if it comes from another host.
 func (b Belief) beats(o Belief, known []Member, d Discovery) bool {
-	s, other := b.standing(known, d), o.standing(known, d)
-	behind := !o.vouchedFor() && (s.several || o.all().at(b.Word))
-	return s.beats(other) || behind && s.verified == other.verified
+	s, other := b.strength(known, d), o.strength(known, d)
+	cannotContradict := s.several || o.all().onHostsOf(b.Word)
+	isMerelyBehind := !o.hasEnoughWitnesses() && cannotContradict && s.verified == other.verified
+	return s.beats(other) || isMerelyBehind
 }
 
-// at reports whether all witnesses are on hosts that have one of the others too.
-func (w Word) at(others Word) bool {
+// onHostsOf reports whether each witness shares its host with one of the others.
+func (w Word) onHostsOf(others Word) bool {
 	return !slices.ContainsFunc(w, func(w Witness) bool {
 		return w.host() == SeveralIPs || !slices.ContainsFunc(others, func(o Witness) bool { return o.host() == w.host() })
 	})
 }
 
-// standing describes how hard the witnesses of a list are to forge.
-type standing struct {
+// strength describes how hard it would be to forge the witnesses of a list.
+type strength struct {
 	verified bool
 	several  bool   // the witnesses are on more than one host
 	source   source // the strongest source of a witness address
-	// twice reports that the strongest source names witnesses on more than one host. A
-	// host can easily name itself.
+	// twice reports that the strongest source names witnesses on more than one host. One such witness proves
+	// little, because a host can easily name itself.
 	twice bool
 }
 
@@ -370,26 +375,30 @@ type standing struct {
 type source int
 
 const (
-	byStrangers source = iota // another registration, or an answer
-	byFounders                // a registration of a founder
-	byAdmin                   // the settings of the administrator
-	byData                    // this host's data dir, with the ID of the member that answers
+	byStrangers      source = iota // another registration, or an answer
+	byInitialMembers               // a registration of an initial member
+	byAdmin                        // the settings of the administrator
+	byData                         // this host's data directory, with the ID of the member that answers
 )
 
-// beats reports whether these witnesses are stronger. Verified TLS decides. Otherwise
-// they must be stronger in one respect and weaker in none. The term never counts, as it
-// is only a claim. If each list comes from a single host, a founder's address does not
-// count either, as another host may have it by now.
-func (s standing) beats(o standing) bool {
+// beats reports whether these witnesses are stronger than o. Verified TLS decides first. Otherwise they must be
+// stronger in one respect and weaker in none. The raft term is never compared, because it is only a claim. If each
+// list comes from a single host, the address of an initial member does not count either, because another host may
+// have that address by now.
+func (s strength) beats(o strength) bool {
 	if s.verified != o.verified {
 		return s.verified
 	}
 	few, twice, more := compareBool(s.several, o.several), compareBool(s.twice, o.twice), cmp.Compare(s.source, o.source)
-	return few >= 0 && twice >= 0 && more >= 0 && (few > 0 || twice > 0 || more > 0 && (s.several || s.source > byFounders))
+	sourceCounts := s.several || s.source > byInitialMembers
+	hasBetterSource := more > 0 && sourceCounts
+	isNeverWeaker := few >= 0 && twice >= 0 && more >= 0
+	isOnceStronger := few > 0 || twice > 0 || hasBetterSource
+	return isNeverWeaker && isOnceStronger
 }
 
-func (b Belief) standing(known []Member, d Discovery) standing {
-	s := standing{verified: b.verified()}
+func (b Belief) strength(known []Member, d Discovery) strength {
+	s := strength{verified: b.verified()}
 	hosts, named := map[string]bool{}, map[source]map[string]bool{}
 	for _, w := range b.all() {
 		from, host := w.source(known, d), w.host()
@@ -412,14 +421,14 @@ func (w Witness) source(known []Member, d Discovery) source {
 		return byData
 	case w.Named:
 		return byAdmin
-	case d.isFounder(w):
-		return byFounders
+	case d.isInitialMember(w):
+		return byInitialMembers
 	}
 	return byStrangers
 }
 
-// isFounder reports whether a witness is on the host of a founder.
-func (d Discovery) isFounder(w Witness) bool {
+// isInitialMember reports whether a witness is on the host of an initial member.
+func (d Discovery) isInitialMember(w Witness) bool {
 	return slices.ContainsFunc(d.Entries[:min(len(d.Entries), max(d.Size, 0))], func(e Entry) bool {
 		p, err := e.Peer()
 		return err == nil && onHosts(w.URL, p.URLs)
@@ -434,49 +443,50 @@ func memberIn(list []Member, id ID) (Member, bool) {
 	return list[i], true
 }
 
-// movesFor is the number of members that must support a list before this host moves
-// data. So a single forged address never moves data.
-const movesFor = 2
+// witnessesToMove is the number of members that must support a list before this host archives its data or updates its
+// address. A single forged address can therefore cause neither.
+const witnessesToMove = 2
 
-// mayMove reports whether the answers about a cluster suffice to move this host's data.
-// Either an answer is verified, or two members that the data knows support the list
+// mayMove reports whether the answers about a cluster are trustworthy enough to archive this host's data or to
+// update its address. Either an answer is verified, or two members that are listed in the data support the list
 // from their known addresses.
 func (d Disk) mayMove(c Cluster) bool {
-	return c.verified() || d.vouchers(c) >= movesFor
+	return c.verified() || d.vouchers(c) >= witnessesToMove
 }
 
-// wasRemoved reports whether it is certain enough that a cluster without this host's
-// member has removed it. A host that leaves a cluster of two does not learn that its
-// removal was committed, but has it in its log. One member that confirms it is enough then.
+// wasRemoved reports whether it is certain enough that a cluster which does not list this host's member has removed
+// it. A host that leaves a cluster of two never learns that its removal was committed, but it has the removal in
+// its log. In that case, one member that confirms it is enough.
 func (d Disk) wasRemoved(c Cluster) bool {
-	return d.Removed || d.mayMove(c) || d.RemovalLogged && d.vouchers(c) > 0
+	isLoggedAndConfirmed := d.RemovalLogged && d.vouchers(c) > 0
+	return d.Removed || d.mayMove(c) || isLoggedAndConfirmed
 }
 
-// archives reports whether the data of a member that a believed cluster does not list is
-// archived. Unused data holds nothing that could be lost, so any such cluster suffices. But
-// if that data cannot be archived, its word must not keep this host down either.
-func (o Observation) archives(p Policy, c Cluster) bool {
-	return o.Disk.wasRemoved(c) || o.Disk.Unused && o.Disk.NoArchive == "" && !p.keepsData()
+// mayArchive reports whether to archive the data of a member that an accepted cluster does not list. Unused data holds
+// nothing that could be lost, so any such cluster is evidence enough. But if that data cannot be archived, such
+// weak evidence must not keep this host down.
+func (o Observation) mayArchive(p Policy, c Cluster) bool {
+	nothingToLose := o.Disk.Unused && o.Disk.NoArchive == "" && !p.keepsData()
+	return o.Disk.wasRemoved(c) || nothingToLose
 }
 
-// Trusts reports whether the answers about a cluster suffice to keep this host's etcd
-// down.
+// Trusts reports whether the answers about a cluster are trustworthy enough to keep this host's etcd from starting.
 func (d Disk) Trusts(c Cluster) bool {
-	return c.verified() || d.vouchers(c) >= d.enough()
+	return c.verified() || d.vouchers(c) >= d.witnessesToBlock()
 }
 
-// enough returns the number of members that can keep this host down. No data is moved
-// then, so one member suffices if the data knows no other.
-func (d Disk) enough() int {
+// witnessesToBlock returns how many members it takes to keep this host's etcd from starting. No data is moved for
+// that, so one member is enough if the data lists only one other.
+func (d Disk) witnessesToBlock() int {
 	others := len(d.Members)
 	if _, listed := memberIn(d.Members, d.MemberID); listed {
 		others--
 	}
-	return max(1, min(movesFor, others))
+	return max(1, min(witnessesToMove, others))
 }
 
-// vouchers counts the members that support a cluster from the addresses known to the
-// data. Members on the same host count once.
+// vouchers counts the members that support a cluster from addresses that are listed in the data. Members on the
+// same host count once.
 func (d Disk) vouchers(c Cluster) int {
 	ids, hosts := map[ID]bool{}, map[string]bool{}
 	for _, w := range c.Word {
@@ -489,32 +499,36 @@ func (d Disk) vouchers(c Cluster) int {
 	return min(len(ids), len(hosts))
 }
 
-// barredBy returns the mark of a recovery that keeps this host down. No data is moved for
-// it, and a second history cannot be undone, so one witness suffices if more than the
-// token vouches for its address. The ID of the witness does not count: the member that is
-// at a known address now may have joined after the recovery. While this host's member is certainly
-// listed, a mark counts only if it is verified. The mark of a restore counts only while the former
-// cluster has no certain quorum.
-func (o Observation) barredBy(listed bool) (Recovery, bool) {
+// blockingMarker returns the recovery marker that keeps this host's etcd from starting.
+//
+// Obeying a marker moves no data, whereas a second history cannot be undone. One witness is therefore enough if
+// something more than an ordinary registration vouches for its address. The member ID of the witness is not
+// checked, because the member that is now at a known address may have joined after the recovery.
+//
+// While this host's member is certainly listed, only a verified marker counts. The marker of a restore counts only
+// while the former cluster has no certain quorum.
+func (o Observation) blockingMarker(listed bool) (Recovery, bool) {
 	hosts := map[string]bool{}
 	former, found := o.cluster(o.Disk.ClusterID)
 	quorate := found && former.certain()
 	for _, r := range o.Recoveries {
-		if !r.leaves(o.Disk, listed) || listed && !r.From.Verified || r.Restored != 0 && quorate {
+		isOutweighed := listed && !r.From.Verified
+		formerStillRuns := r.Restored != 0 && quorate
+		if !r.leavesBehind(o.Disk, listed) || isOutweighed || formerStillRuns {
 			continue
 		}
 		if host := r.From.host(); host != SeveralIPs {
 			hosts[host] = true
 		}
-		if r.From.Verified || o.vouchesFor(r.From) || len(hosts) >= movesFor {
+		if r.From.Verified || o.vouchesFor(r.From) || len(hosts) >= witnessesToMove {
 			return r, true
 		}
 	}
 	return Recovery{}, false
 }
 
-// vouchesFor reports whether the data of this host, the administrator or a founder's
-// registration names the host of a witness.
+// vouchesFor reports whether the host of a witness is named by this host's data, by the administrator, or by the
+// registration of an initial member.
 func (o Observation) vouchesFor(w Witness) bool {
 	return w.source(o.Disk.Members, o.Discovery) > byStrangers || onHosts(w.URL, o.peersKnown())
 }
@@ -524,8 +538,8 @@ func (w Word) has(one Witness) bool {
 	return slices.ContainsFunc(w, func(w Witness) bool { return w.URL == one.URL })
 }
 
-// finds reports whether a URL is on a host where the data lists this member.
-func (d Disk) finds(id ID, at string) bool {
+// listsAt reports whether the data lists this member on the host of the URL at.
+func (d Disk) listsAt(id ID, at string) bool {
 	m, known := memberIn(d.Members, id)
 	return known && slices.ContainsFunc(slices.Concat(m.PeerURLs, m.ClientURLs), func(u string) bool { return hostOf(u) == hostOf(at) })
 }
@@ -553,8 +567,8 @@ func listsDiffer(d Dispute) *Plan {
 		advise("find out which of the two is a member of your cluster, and stop the other one; or pass the client URLs of the members (%s) or the CA of the cluster (%s)", flagEndpoints, flagCACert))
 }
 
-// onWord adds the witnesses to a plan that depends on a member list.
-func (o Observation) onWord(plan Plan) Plan {
+// withWitnesses adds the witnesses to a plan that depends on a member list.
+func (o Observation) withWitnesses(plan Plan) Plan {
 	if c, found := o.cluster(plan.Cluster); found && plan.Step.Lasting() {
 		plan.Word = c.Word
 	}

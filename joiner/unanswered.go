@@ -5,22 +5,22 @@ import (
 	"slices"
 )
 
-// This file weighs the addresses that give a founder no answer, as former.go does for a restore. A
-// port that accepts a connection and then says nothing may be a member that hangs, with writes that
-// this host has acknowledged. A connection that is refused or never made counts as silence.
+// This file interprets the addresses that do not answer an initial member, as former.go does for a restore. A port
+// that accepts a connection and then says nothing may be a member that hangs, and that has writes which this host
+// has acknowledged. A port counts as unreachable only if the connection is refused or never established.
 
-// hanging keeps a founder without a record from founding beside a server that may be a member.
-func (f founding) hanging() *Plan {
+// hanging keeps an initial member without a record from bootstrapping while a server hangs that may be a member.
+func (f bootstrapping) hanging() *Plan {
 	hung := f.o.hungPorts(f.p)
 	if len(hung) == 0 {
 		return nil
 	}
 	return wait(ClusterUnreachable,
 		fmt.Sprintf("%s: a server at %s accepts connections and does not answer, so it may be a member of a cluster that exists already: this host does not bootstrap another one", f.list.source, hung[0].URL),
-		advise("if that is an etcd that hangs, restart it; if it has nothing to do with this cluster, pass %s=%s", flagUnrelated, shellWord(hung[0].URL)))
+		advise("if that is an etcd that hangs, restart it; if it has nothing to do with this cluster, pass %s=%s", flagUnrelated, shellQuote(hung[0].URL)))
 }
 
-// hungPorts returns the ports that hang, and behind which a member that has run may be.
+// hungPorts returns the ports that hang and may belong to a member that has run.
 func (o Observation) hungPorts(p Policy) (hung []Failure) {
 	for _, f := range o.Failures {
 		if f.Hangs && o.mayHideMember(p, f) && !o.identified(f) {
@@ -30,24 +30,24 @@ func (o Observation) hungPorts(p Policy) (hung []Failure) {
 	return hung
 }
 
-// mayHideMember reports whether a founder has to expect another member at a failed address.
+// mayHideMember reports whether an initial member has to expect another member at a failed address.
 func (o Observation) mayHideMember(p Policy, f Failure) bool {
 	switch {
 	case overlap(slices.Concat(p.PeerURLs, p.Unrelated), []string{f.URL, f.For}):
 		return false
-	case f.For != "" && !o.unreachedAt(f.For): // the client port is a guess, and the peer port says more
+	case f.For != "" && !o.unreachedAt(f.For): // the client port is a guess, and the peer port is better evidence
 		return false
-	case o.Discovery.registers():
-		// A plain etcd that has registered keeps both ports open and silent until the token is full. A
-		// registered host that has lost its disk is stopped by its missing record.
+	case o.Discovery.hasRegistrations():
+		// An etcd that has registered without elastic-etcd keeps both ports open, and does not answer until the
+		// token is full. A registered host that has lost its disk is stopped by its missing bootstrap record.
 		return f.Named && !onHosts(f.URL, o.Discovery.peerURLs())
 	}
 	return true
 }
 
-// identified reports whether an answer shows what runs at a port that hangs. The etcd of another
-// founder answers at its peer port only, until it has a quorum. It has no client URLs in its list
-// yet, so any answer stands for a client port.
+// identified reports whether an answer shows what is running at a port that hangs. Until it has a quorum, the etcd
+// of another initial member answers only at its peer port. Its member list has no client URLs yet, so any answer is
+// accepted as the explanation for a client port that hangs.
 func (o Observation) identified(f Failure) bool {
 	peers := o.Discovery.peerURLs()
 	for _, h := range o.Hints {
@@ -57,9 +57,9 @@ func (o Observation) identified(f Failure) bool {
 	return slices.ContainsFunc(o.Views, func(v View) bool { return !atPeerPort || sameURL(v.From, f.URL) })
 }
 
-// fellSilent reports whether a port that hung has stopped doing so without an answer. Its etcd may be
+// stoppedHanging reports whether a port that hung no longer does, although it has not answered. Its etcd may be
 // restarting.
-func (o Observation) fellSilent(hung Failure) bool {
+func (o Observation) stoppedHanging(hung Failure) bool {
 	stillHangs := slices.ContainsFunc(o.Failures, func(f Failure) bool { return f.Hangs && f.URL == hung.URL })
 	return !stillHangs && !o.identified(hung)
 }
@@ -68,7 +68,7 @@ func (o Observation) unreachedAt(url string) bool {
 	return slices.ContainsFunc(o.Failures, func(f Failure) bool { return f.Unreached && sameURL(f.URL, url) })
 }
 
-// peerURLs returns those of all valid entries.
+// peerURLs returns the peer URLs of all valid entries.
 func (d Discovery) peerURLs() (urls []string) {
 	for _, e := range d.Entries {
 		if p, err := e.Peer(); err == nil {
@@ -78,7 +78,7 @@ func (d Discovery) peerURLs() (urls []string) {
 	return urls
 }
 
-// unreachedHosts warns a founder of the addresses that did not even refuse a connection.
+// unreachedHosts warns an initial member about the addresses that neither accepted nor refused a connection.
 func (o Observation) unreachedHosts(p Policy) (text string, warn bool) {
 	if o.Discovery.Kind == "" || o.Disk.State != DiskFresh || len(o.Clusters) > 0 {
 		return "", false

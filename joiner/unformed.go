@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// The etcd of a founder runs before its cluster has a quorum. If that founder was given another
-// list than the others, as by a typing error, its cluster has another ID and never forms. Such a
-// cluster has lost nothing, so no rule may advise a recovery of it, or prefer it to one that serves.
+// The etcd of an initial member runs before its cluster has a quorum. If that member was given a different list
+// than the others, for example through a typing error, its cluster has another ID and never forms. Such a cluster
+// has lost nothing, so no rule may advise recovering it, or prefer it to a cluster that has a quorum.
 
-// unformed returns the list of a founder of this cluster, if founders answer and none of them knows
-// a member that has ever served.
+// unformed returns the view of an initial member of this cluster, if initial members answer and none of them knows
+// of a member that has ever served clients.
 func (o Observation) unformed(id ID) (View, bool) {
 	views := slices.DeleteFunc(slices.Clone(o.Views), func(v View) bool { return v.ClusterID != id })
 	if len(views) == 0 || (Observation{Views: views}).hasStarted() {
@@ -19,8 +19,8 @@ func (o Observation) unformed(id ID) (View, bool) {
 	return views[0], true
 }
 
-// formedInstead returns the cluster that serves at the configured addresses, if the cluster of this
-// host's data has not formed.
+// formedInstead returns the cluster that has a quorum at the configured addresses, if the cluster of this host's
+// data has never formed.
 func (o Observation) formedInstead() (Cluster, bool) {
 	_, unformed := o.unformed(o.Disk.ClusterID)
 	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool { return c.Named || o.Discovery.LeadsTo(c.ID) })
@@ -42,8 +42,8 @@ func ForeignData(p Policy, o Observation, c Cluster) Plan {
 		fmt.Sprintf("run elastic-etcd setup again with the same --hosts as on the others; without setup, correct the list, stop etcd, move the data away, and start etcd again: %s", p.moveAway("unformed")))
 }
 
-// withoutOwnQuorum is noQuorum for a command that looks at the cluster of this host. The members of
-// a cluster that has a quorum say nothing about one that has none.
+// withoutOwnQuorum is like noQuorum, but for a command that inspects this host's cluster. It ignores the members of
+// other clusters that have a quorum, because they say nothing about this one.
 func withoutOwnQuorum(p Policy, o Observation) *Plan {
 	if o.Disk.State == DiskData {
 		o.Views = slices.DeleteFunc(slices.Clone(o.Views), func(v View) bool {
@@ -51,11 +51,12 @@ func withoutOwnQuorum(p Policy, o Observation) *Plan {
 			return quorate && v.ClusterID != o.Disk.ClusterID
 		})
 	}
-	return o.nameFounders(p, noQuorum(o))
+	return o.explainUnformed(p, noQuorum(o))
 }
 
-// nameFounders replaces "no member answers" if a founder does answer, and waits for the others.
-func (o Observation) nameFounders(p Policy, plan *Plan) *Plan {
+// explainUnformed replaces the message "no member answers" if an initial member does answer and is waiting for the
+// others.
+func (o Observation) explainUnformed(p Policy, plan *Plan) *Plan {
 	i := slices.IndexFunc(o.Views, func(v View) bool { return (Cluster{Members: v.Members}).lists(p.PeerURLs) })
 	if plan.Reason != ClusterUnreachable || o.Discovery.Kind != "" || i < 0 || o.hasStarted() {
 		return plan

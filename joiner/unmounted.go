@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// Unmounted is a file system that should hold the data dir or the WAL dir, and is not mounted.
+// Unmounted is a file system that should hold the data directory or the WAL directory, and is not mounted.
 type Unmounted struct {
-	Dir   string `json:"dir"`   // the data dir or the WAL dir
+	Dir   string `json:"dir"`   // the data directory or the WAL directory
 	Point string `json:"point"` // the mount point
 	// File is the record of the last start, if that names the mount point.
 	File string `json:"file,omitempty"`
 	// HasUnit reports that /etc/fstab or a mount unit names the mount point.
 	HasUnit bool `json:"has_unit,omitempty"`
-	// Outdated reports that Dir has data from before the last start, which the disk usually hides.
+	// Outdated reports that Dir contains data from before the last start, which the mounted disk usually hides.
 	Outdated bool `json:"outdated,omitempty"`
 }
 
@@ -26,27 +26,27 @@ func (u Unmounted) Text() string {
 	return text
 }
 
-// Hint says how to go on with the disk, and without it.
+// Hint explains how to continue, with the disk or without it.
 func (u Unmounted) Hint() string {
 	var steps, commands []string
 	if u.HasUnit {
 		steps, commands = append(steps, "remove it from /etc/fstab, or delete its mount unit"), append(commands, "systemctl daemon-reload")
 	}
 	if u.File != "" {
-		commands = append(commands, "rm "+shellWord(u.File))
+		commands = append(commands, "rm "+shellQuote(u.File))
 	}
 	steps = append(steps, "run: "+strings.Join(commands, " && "))
 	return fmt.Sprintf("mount that disk, or a new and empty one, at %s; to continue without a disk there, %s", u.Point, strings.Join(steps, ", and "))
 }
 
-// refusal keeps the empty mount point from being taken for a lost disk. The host would remove its
-// healthy member and join on the root disk, or bootstrap a second cluster there. It returns nil for nil.
+// refusal keeps the empty mount point from being mistaken for a lost disk. The host would otherwise remove its
+// healthy member and join on the root disk, or bootstrap a second cluster there. It returns nil if u is nil.
 //
-// It ends the run and does not wait, because the address, the certificates and the version of etcd all
-// depend on the data. The caller waits for the disk before it derives them.
+// The plan is a refusal and not a wait, because the address, the certificates and the version of etcd all depend on
+// the data. The caller waits for the disk before it derives them.
 func (u *Unmounted) refusal() *Plan {
 	if u == nil {
 		return nil
 	}
-	return notNow(DiskNotMounted, u.Text(), u.Hint())
+	return refuseForNow(DiskNotMounted, u.Text(), u.Hint())
 }

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// DecideUpgrade reports whether another etcd may replace that of this host now: the one
-// whose release the observation has. It is a pure function, like Decide. Its plan changes
-// nothing. The answer is no lock: hold keeps other hosts from doing the same.
+// DecideUpgrade reports whether this host's etcd may be replaced now by the release in o.EtcdRelease. It is a pure
+// function, like Decide, and its plan changes nothing. It takes no lock: the command hold is what keeps other hosts
+// from upgrading at the same time.
 func DecideUpgrade(p Policy, o Observation) Plan {
 	if plan := CopiedData(p, o); plan != nil {
 		return *plan
@@ -21,15 +21,15 @@ func DecideUpgrade(p Policy, o Observation) Plan {
 		return *plan
 	}
 	own, _ := s.Cluster.member(s.Self)
-	u := upgrading{joining{p.settleHold(o), o, s.Cluster}, s, own}
-	return *first(u.known, u.runsAlready, u.oneMinor, u.ownKnown, u.storageReady, u.withoutDefect, u.v2Gone, u.settingsFit, u.noAlarm, u.alone, u.othersHealthy, u.mayStop)
+	u := upgrading{joining{p.settleLockOwner(o), o, s.Cluster}, s, own}
+	return *first(u.known, u.runsAlready, u.oneMinor, u.ownKnown, u.storageReady, u.withoutDefect, u.v2Gone, u.settingsFit, u.noAlarm, u.awaitOtherHosts, u.othersHealthy, u.mayStop)
 }
 
-// upgrading is a host whose etcd is to be replaced.
+// upgrading holds the input of a host whose etcd is to be replaced.
 type upgrading struct {
 	joining
 	s   Status
-	own Member // zero if this host is no member
+	own Member // zero if this host is not a member
 }
 
 func (u upgrading) known() *Plan {
@@ -42,7 +42,7 @@ func (u upgrading) known() *Plan {
 	return refuse(VersionUnknown, "the version to install is unknown", "pass it: --to=X.Y.Z")
 }
 
-// runsAlready ends the check on a host that is done, and names those that are not.
+// runsAlready ends the check on a host that already runs the release, and names the members that do not.
 func (u upgrading) runsAlready() *Plan {
 	if u.own.Health.Reached == "" || u.own.Details.Version == "" || u.own.release() != u.o.EtcdRelease {
 		return nil
@@ -55,7 +55,8 @@ func (u upgrading) runsAlready() *Plan {
 	return &Plan{Step: StepDone, Reason: UpgradeDone, Exit: ExitDone, Text: text}
 }
 
-// oneMinor lets a cluster go on by one minor at a time, and back only by a downgrade.
+// oneMinor lets a cluster advance by one minor version at a time, and go back only through etcd's downgrade
+// procedure.
 func (u upgrading) oneMinor() *Plan {
 	to, of := u.o.EtcdVersion, u.c.Version
 	switch {
@@ -76,8 +77,8 @@ func (u upgrading) oneMinor() *Plan {
 		fmt.Sprintf("upgrade all members to %s first", of.next()))
 }
 
-// unprepared refuses to start an older etcd before etcd has prepared the downgrade. It does
-// so only while all members run the newer one.
+// unprepared refuses to start an older etcd before the cluster has prepared the downgrade. etcd prepares it only
+// while all members run the newer version.
 func (c Cluster) unprepared(older Version) *Plan {
 	return refuse(VersionDowngrade, fmt.Sprintf("this host's etcd has version %s, but the downgrade of cluster %s from %s is not prepared: starting this etcd would prevent the preparation", older, c.ID, c.Version),
 		fmt.Sprintf("install etcd %[1]s again, start it, and wait until the following command reports that etcd %[2]s may run: elastic-etcd upgrade-check --to=%[2]s.PATCH", c.Version, older))
@@ -86,8 +87,8 @@ func (c Cluster) unprepared(older Version) *Plan {
 // firstDowngradable is the first etcd that supports a downgrade.
 var firstDowngradable = Version{3, 6}
 
-// older refuses an etcd that is older than the cluster. etcd changes the version of the
-// cluster only while all members run: an older member that starts before stops that.
+// older refuses an etcd that is older than the cluster. etcd lowers the cluster version only while all members are
+// running, and an older member that starts too early prevents that.
 func (c Cluster) older(to Version) *Plan {
 	text := fmt.Sprintf("etcd %s is older than cluster %s, which has version %s", to, c.ID, c.Version)
 	switch {
@@ -101,8 +102,8 @@ func (c Cluster) older(to Version) *Plan {
 	return refuse(VersionSkew, text, fmt.Sprintf("save a snapshot (elastic-etcd snapshot save), then run: etcdctl downgrade validate %[1]s && etcdctl downgrade enable %[1]s", to))
 }
 
-// ownKnown waits until this host's etcd has told its release and the version of its data, unless it is
-// stopped or the minor stays. The rules for defects and for a downgrade rest on both.
+// ownKnown waits until this host's etcd has reported its release and the version of its data, unless it is stopped
+// or the minor version does not change. The rules for defects and for a downgrade depend on both.
 func (u upgrading) ownKnown() *Plan {
 	sameMinor := u.o.EtcdVersion == u.c.Version && !u.c.Downgrading
 	if u.own.ID == 0 || sameMinor || u.own.release().Known() || u.o.isStopped(u.p, u.own) {
@@ -122,7 +123,7 @@ func (u upgrading) storageReady() *Plan {
 	return wait(VersionDowngrade, fmt.Sprintf("etcd has not converted the data of this host from %s to %s yet", of, u.o.EtcdVersion), "wait a few seconds")
 }
 
-// withoutDefect refuses a newer minor while a member has a defect that harms the upgrade.
+// withoutDefect refuses a newer minor version while a member has a defect that harms the upgrade.
 func (u upgrading) withoutDefect() *Plan {
 	for _, d := range Defects() {
 		older := slices.DeleteFunc(d.among(u.c.Members), func(m Member) bool { return m.Version.atLeast(u.o.EtcdVersion) })
@@ -131,10 +132,11 @@ func (u upgrading) withoutDefect() *Plan {
 			return refuse(EtcdDefect, fmt.Sprintf("member %s runs etcd %s, which must not be upgraded to %s: %s (%s, %s)", describe(m), m.release(), u.o.EtcdVersion, d.Effect, d.Name, d.Numbers()), d.Workaround)
 		}
 	}
-	return u.o.endsByLearners(u.p)
+	return u.o.crashesOnLearners(u.p)
 }
 
-// settingsFit refuses an etcd that would end on a setting of this host, or would ignore one that has an effect.
+// settingsFit refuses an etcd that would fail to start because of a setting of this host, or would ignore a setting
+// that has an effect.
 func (u upgrading) settingsFit() *Plan {
 	if len(u.o.Preflight.Unstartable) == 0 {
 		return nil
@@ -142,17 +144,17 @@ func (u upgrading) settingsFit() *Plan {
 	return refuse(VersionSkew, faults(u.o.Preflight.Unstartable), "change the settings named above, and run this command again")
 }
 
-// alone waits for another host that stops its etcd or changes the members.
-func (u upgrading) alone() *Plan {
+// awaitOtherHosts waits while another host is stopping its etcd or changing the membership.
+func (u upgrading) awaitOtherHosts() *Plan {
 	if u.c.inFlight(u.p) {
 		return u.c.inFlightPlan()
 	}
 	own, _ := u.c.member(u.s.Self)
-	return u.c.heldAgainst(own)
+	return u.c.awaitRestartLock(own)
 }
 
-// othersHealthy waits for every other member, also for learners: etcd changes the version
-// of a cluster only while all members run.
+// othersHealthy waits until every other member is healthy, including learners, because etcd changes the cluster
+// version only while all members are running.
 func (u upgrading) othersHealthy() *Plan {
 	for _, m := range u.c.Members {
 		if m.ID != u.s.Self && !u.s.Takes(m) {
@@ -162,10 +164,11 @@ func (u upgrading) othersHealthy() *Plan {
 	return nil
 }
 
-// othersKnown waits until every other member has told its release: an older minor may have a
-// defect that harms the upgrade. That a member is healthy, the leader may have said alone.
+// othersKnown waits until every other member has reported its release, because an older minor version may have a
+// defect that harms the upgrade. A member can count as healthy without having answered this host, on the leader's
+// report alone.
 func (u upgrading) othersKnown() *Plan {
-	if u.c.Version.atLeast(u.o.EtcdVersion) { // no new minor
+	if u.c.Version.atLeast(u.o.EtcdVersion) { // the minor version does not rise
 		return nil
 	}
 	for _, m := range u.c.Members {
@@ -192,13 +195,14 @@ func (u upgrading) mayStop() *Plan {
 	return wait(QuorumAtRisk, "this host's etcd must not stop: "+why, u.s.stopHint())
 }
 
-// ready ends with the commands to run. A hold lasts two minutes, so the download comes first.
+// ready returns the final plan, with the commands to run. The restart lock's lease lasts two minutes, so the
+// download comes first.
 func (u upgrading) ready(why string, hold bool) *Plan {
 	if untold := u.othersKnown(); untold != nil {
 		return untold
 	}
 	to := u.o.etcd()
-	text := fmt.Sprintf("this host's etcd may be replaced by %s now: %s%s", to, why, u.v2Doubt())
+	text := fmt.Sprintf("this host's etcd may be replaced by %s now: %s%s", to, why, u.v2Caveat())
 	if names, fixed := u.o.EtcdRelease.defects(); len(names) > 0 {
 		text += fmt.Sprintf("; %s has known defects (%s), which are fixed in %s", to, strings.Join(names, ", "), fixed)
 	}
@@ -215,21 +219,21 @@ func (u upgrading) ready(why string, hold bool) *Plan {
 	return &Plan{Step: StepDone, Reason: UpgradeReady, Exit: ExitDone, Cluster: u.c.ID, Text: text, Hint: hint}
 }
 
-// begun reports whether a member runs the new minor already.
+// begun reports whether a member runs the new minor version already.
 func (u upgrading) begun() bool {
 	return slices.ContainsFunc(u.c.Members, func(m Member) bool { return m.Version == u.o.EtcdVersion })
 }
 
-// Rollout is how far the members of a cluster are on their way to another minor.
+// Rollout describes how far the members of a cluster have progressed towards another minor version.
 type Rollout struct {
 	To   Version
-	Back bool // by etcd's own downgrade
+	Back bool // it is a downgrade through etcd's own procedure
 	// Done lists the members that run it, and Left the others.
 	Done, Left []Member
 }
 
-// Rollout returns the upgrade or downgrade that is not complete, if there is one. Until
-// then, a member is newer than the cluster.
+// Rollout returns the incomplete upgrade or downgrade, if there is one. It is incomplete as long as a member is
+// newer than the cluster version.
 func (s Status) Rollout() (r Rollout, found bool) {
 	c := s.Cluster
 	if !s.Quorum || !c.decided() {
@@ -241,7 +245,8 @@ func (s Status) Rollout() (r Rollout, found bool) {
 			newest = m.Version
 		}
 	}
-	if r.To, r.Back = newest, c.Downgrading; r.Back {
+	r.To, r.Back = newest, c.Downgrading
+	if r.Back {
 		r.To = c.Version
 	}
 	for _, m := range c.Members {

@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// upgradeCondition is what etcd's maintainers ask for before the upgrade to a minor. A condition that
-// is known to prevent harm is a Defect, and a refusal. These only give a warning.
+// upgradeCondition is something that etcd's maintainers recommend before the upgrade to a minor version. It only
+// leads to a warning. A condition that is known to prevent harm is a Defect instead, and leads to a refusal.
 type upgradeCondition struct {
 	to    Version
-	least int64  // the patch level that all members of the minor before should run, or 0
+	least int64  // the patch level that all members of the previous minor version should run, or 0
 	text  string // for a condition of another kind
 }
 
@@ -20,7 +20,7 @@ var upgradeConditions = []upgradeCondition{
 }
 
 // LeastBefore returns the release that etcd's maintainers ask for on all members before the upgrade to a
-// minor, or the zero value.
+// minor version, or the zero value.
 func LeastBefore(to Version) Release {
 	for _, condition := range upgradeConditions {
 		if condition.to == to && condition.least > 0 {
@@ -30,7 +30,7 @@ func LeastBefore(to Version) Release {
 	return Release{}
 }
 
-// UnmetConditions returns a warning for each condition that the members of an older minor do not meet.
+// UnmetConditions returns a warning for each condition that the members of an older minor version do not meet.
 func (c Cluster) UnmetConditions(to Version) (warnings []string) {
 	older := slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return !m.release().Known() || m.Version.atLeast(to) })
 	for _, condition := range upgradeConditions {

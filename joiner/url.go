@@ -41,8 +41,8 @@ func ShownURL(s string) string {
 	return s
 }
 
-// ShownToken returns the beginning of a discovery token for messages. The full token
-// would permit to register.
+// ShownToken returns the beginning of a discovery token for messages. Anyone who sees the full token could register
+// with it.
 func ShownToken(token string) string {
 	u, err := url.Parse(token)
 	if err != nil || u.Host == "" {
@@ -145,7 +145,8 @@ func local(u *url.URL) bool {
 		return true
 	}
 	addr, err := netip.ParseAddr(host)
-	return err == nil && addr.Unmap().IsLoopback() || unspecified(u)
+	isLoopback := err == nil && addr.Unmap().IsLoopback()
+	return isLoopback || unspecified(u)
 }
 
 // unspecified reports whether a URL is at 0.0.0.0 or [::].
@@ -160,13 +161,14 @@ func undialableURL(u *url.URL) bool {
 	addr, err := netip.ParseAddr(u.Hostname())
 	addr = addr.Unmap()
 	linkLocal := addr.Is6() && addr.IsLinkLocalUnicast() && addr.Zone() == ""
-	return err == nil && (linkLocal || addr.IsMulticast() || addr == netip.AddrFrom4([4]byte{255, 255, 255, 255}))
+	isUndialable := linkLocal || addr.IsMulticast() || addr == netip.AddrFrom4([4]byte{255, 255, 255, 255})
+	return err == nil && isUndialable
 }
 
 // canonical returns the normalized spelling of a URL: lower case, no trailing dot in
 // the host name, and an IP address as written by net/netip.
 func canonical(raw string) string {
-	if !spelledFreely(raw) {
+	if !mayBeNonCanonical(raw) {
 		return raw
 	}
 	u, err := url.Parse(raw)
@@ -178,11 +180,13 @@ func canonical(raw string) string {
 	return u.String()
 }
 
-// spelledFreely reports whether a URL may have another spelling. Most URLs do not, so
-// they are not parsed.
-func spelledFreely(raw string) bool {
+// mayBeNonCanonical reports whether a URL may differ from its canonical form. Most URLs cannot, which saves parsing
+// them.
+func mayBeNonCanonical(raw string) bool {
 	for i, c := range []byte(raw) {
-		if 'A' <= c && c <= 'Z' || c == '[' || c == '%' || c == ':' && i > 0 && raw[i-1] == '.' {
+		isUpperCase := 'A' <= c && c <= 'Z'
+		hostEndsInDot := c == ':' && i > 0 && raw[i-1] == '.'
+		if isUpperCase || c == '[' || c == '%' || hostEndsInDot {
 			return true
 		}
 	}

@@ -5,36 +5,36 @@ import (
 	"fmt"
 )
 
-// V2Data is what clients of the API v2 have stored in a cluster of etcd 3.5 or older, such as
-// flannel, or Patroni with the section "etcd". It is not in the database, so no snapshot has it.
+// V2Data describes what clients of the v2 API, such as flannel or Patroni with the section "etcd", have stored in a
+// cluster of etcd 3.5 or older. That data is not in the database, so snapshots do not include it.
 type V2Data struct {
-	// Keys lists some keys and directories at the top. Auth reports users or roles.
+	// Keys lists some top-level keys and directories. Auth reports that there are users or roles.
 	Keys []string `json:"keys,omitempty"`
 	Auth bool     `json:"auth,omitempty"`
-	// Saved reports that the newest raft snapshot in a data dir has any of these, even if they
-	// were deleted since. Logged reports that its WAL has requests of the API v2 after that.
+	// Saved reports that the newest raft snapshot in a data directory has any of these, even if they
+	// were deleted since. Logged reports that its WAL has requests of the v2 API after that.
 	Saved  bool `json:"saved,omitempty"`
 	Logged bool `json:"logged,omitempty"`
-	// OldEntries reports that the WAL has any entry in the format of the API v2 after that snapshot.
+	// OldEntries reports that the WAL has any entry in the format of the v2 API after that snapshot.
 	// Each member with etcd 3.5 or older writes one when it starts, even if no client uses that API.
 	OldEntries bool `json:"old_entries,omitempty"`
-	// At is the client URL of a member that serves the API v2, and has told the keys.
+	// At is the client URL of a member that serves the v2 API and has reported the keys.
 	At string `json:"at,omitempty"`
-	// Unread explains why a data dir was not read for this, or is "".
+	// Unread explains why a data directory was not read for this, or is "".
 	Unread string `json:"unread,omitempty"`
 }
 
 // stored reports whether there are keys, users or roles now.
 func (v V2Data) stored() bool { return len(v.Keys) > 0 || v.Auth }
 
-// mostNamed is how many keys a message names.
-const mostNamed = 5
+// maxKeysNamed is the maximum number of keys that a message names.
+const maxKeysNamed = 5
 
-// what names what there is.
-func (v V2Data) what() string {
+// description describes the v2 data, for messages.
+func (v V2Data) description() string {
 	switch {
-	case len(v.Keys) > mostNamed:
-		return fmt.Sprintf("keys of the v2 API (%q and more)", v.Keys[:mostNamed])
+	case len(v.Keys) > maxKeysNamed:
+		return fmt.Sprintf("keys of the v2 API (%q and more)", v.Keys[:maxKeysNamed])
 	case len(v.Keys) > 0:
 		return fmt.Sprintf("keys of the v2 API (%q)", v.Keys)
 	case v.Auth:
@@ -43,8 +43,9 @@ func (v V2Data) what() string {
 	return "traces of the v2 API (deleted or hidden keys, or quorum reads) in its log or raft snapshot"
 }
 
-// wayOut says how a cluster gets rid of it. A raft snapshot ends the replay of older requests.
-func (v V2Data) wayOut() string {
+// howToRemove explains how to remove the v2 data from a cluster. After a raft snapshot, older requests are no longer
+// replayed.
+func (v V2Data) howToRemove() string {
 	snapshot := "restart each member once with etcd 3.5 and --snapshot-count=1, without --enable-v2"
 	if !v.stored() {
 		return snapshot
@@ -52,30 +53,33 @@ func (v V2Data) wayOut() string {
 	return "move the clients to the v3 API, and delete all keys, directories, users and roles of the v2 API (docs/restart.md); then " + snapshot
 }
 
-// ends reports whether an etcd ends on a data dir. From 3.6 on, it panics at a request in the log.
-// Only 3.6 checks the snapshot, unless it is told to drop the keys. Later versions never read it.
-func (v V2Data) ends(p Policy, etcd Version) bool {
-	return v.Logged && etcd.atLeast(firstWithoutV2) || v.Saved && etcd == firstWithoutV2 && !p.DropsV2
+// crashes reports whether this version of etcd crashes on the data directory. From 3.6 on, etcd panics on a v2
+// request in the log. Only 3.6 checks the raft snapshot, unless it is configured to drop the keys. Later versions
+// never read it.
+func (v V2Data) crashes(p Policy, etcd Version) bool {
+	crashesOnLog := v.Logged && etcd.atLeast(firstWithoutV2)
+	crashesOnSnapshot := v.Saved && etcd == firstWithoutV2 && !p.DropsV2
+	return crashesOnLog || crashesOnSnapshot
 }
 
-// endText says that the etcd of this host would end on its data.
-func (o Observation) endText(p Policy) string {
-	return fmt.Sprintf("the data directory %q has %s: etcd %s would crash on this data", p.DataDir, o.Disk.V2.what(), o.etcd())
+// v2CrashText returns the message that this host's etcd would crash on its data.
+func (o Observation) v2CrashText(p Policy) string {
+	return fmt.Sprintf("the data directory %q has %s: etcd %s would crash on this data", p.DataDir, o.Disk.V2.description(), o.etcd())
 }
 
-// endsByV2 refuses to start an etcd that would end on this host's data.
-func (o Observation) endsByV2(p Policy) *Plan {
-	if !o.Disk.V2.ends(p, o.EtcdVersion) {
+// crashesOnV2 refuses to start an etcd that would crash on this host's v2 data.
+func (o Observation) crashesOnV2(p Policy) *Plan {
+	if !o.Disk.V2.crashes(p, o.EtcdVersion) {
 		return nil
 	}
-	return refuse(VersionSkew, o.endText(p), "nothing is lost: install etcd 3.5 again, and start it; before the upgrade, "+o.Disk.V2.wayOut())
+	return refuse(VersionSkew, o.v2CrashText(p), "nothing is lost: install etcd 3.5 again, and start it; before the upgrade, "+o.Disk.V2.howToRemove())
 }
 
 // CrashesOnOldEntries reports whether etcd panics in this version when it replays V2Data.OldEntries.
 func (v Version) CrashesOnOldEntries() bool { return v.atLeast(Version{3, 7}) }
 
-// oldEntriesWarning says that the etcd of this host would crash on its log. That is no obstacle to
-// planning an upgrade, which makes etcd save a raft snapshot first.
+// oldEntriesWarning warns that this host's etcd would crash on its log. That does not prevent planning an upgrade,
+// because an upgrade makes etcd save a raft snapshot first.
 func (o Observation) oldEntriesWarning(p Policy) (text string, warn bool) {
 	if !o.Disk.V2.OldEntries || !o.EtcdVersion.CrashesOnOldEntries() {
 		return "", false
@@ -83,8 +87,8 @@ func (o Observation) oldEntriesWarning(p Policy) (text string, warn bool) {
 	return fmt.Sprintf("etcd %s would crash at startup, because the write-ahead log in %q has entries of etcd 3.5 or older after its last raft snapshot", o.etcd(), p.DataDir), true
 }
 
-// endsByOldEntries refuses to start an etcd that would crash on this host's log.
-func (o Observation) endsByOldEntries(p Policy) *Plan {
+// crashesOnOldEntries refuses to start an etcd that would crash on this host's log.
+func (o Observation) crashesOnOldEntries(p Policy) *Plan {
 	text, crashes := o.oldEntriesWarning(p)
 	switch {
 	case !crashes:
@@ -98,62 +102,64 @@ func (o Observation) endsByOldEntries(p Policy) *Plan {
 
 // NeedsOwnV2 reports whether the start of this host's etcd in a cluster depends on Disk.V2.
 func (o Observation) NeedsOwnV2(c Cluster) bool {
-	return o.LeavesV2(c) || (o.EtcdVersion.CrashesOnOldEntries() && !c.Version.CrashesOnOldEntries())
+	isFirstToCrash := o.EtcdVersion.CrashesOnOldEntries() && !c.Version.CrashesOnOldEntries()
+	return o.LeavesV2(c) || isFirstToCrash
 }
 
-// LeavesV2 reports whether the etcd of this host knows no API v2, while a cluster may still have
-// its data. Only then does a decision need Cluster.V2.
+// LeavesV2 reports whether this host's etcd no longer supports the v2 API, while the cluster may still have v2
+// data. Only then does a decision need Cluster.V2.
 func (o Observation) LeavesV2(c Cluster) bool {
 	return o.EtcdVersion.atLeast(firstWithoutV2) && c.MayHaveV2()
 }
 
-// MayHaveV2 reports whether a member is old enough for the API v2.
+// MayHaveV2 reports whether a member is old enough for the v2 API.
 func (c Cluster) MayHaveV2() bool {
-	return c.everyServer(Version.HasV2) || c.decided() && c.Version.HasV2()
+	byClusterVersion := c.decided() && c.Version.HasV2()
+	return c.everyServer(Version.HasV2) || byClusterVersion
 }
 
-// HasV2 reports whether etcd can serve the API v2 in this version.
+// HasV2 reports whether etcd can serve the v2 API in this version.
 func (v Version) HasV2() bool { return v.Known() && !v.atLeast(firstWithoutV2) }
 
-// withoutV2 refuses an etcd that would end on the log or the snapshot that the leader sends.
+// withoutV2 refuses an etcd that would crash on the log or the snapshot that the leader sends.
 func (j joining) withoutV2() *Plan {
 	v := j.c.V2
 	if !v.stored() || !j.o.LeavesV2(j.c) || j.p.DropsV2 {
 		return nil
 	}
-	return refuse(VersionSkew, fmt.Sprintf("cluster %s has %s, according to %s: etcd %s would crash on this data", j.c.ID, v.what(), v.At, j.o.etcd()),
-		"keep etcd 3.5 on this host for now; before the upgrade, "+v.wayOut())
+	return refuse(VersionSkew, fmt.Sprintf("cluster %s has %s, according to %s: etcd %s would crash on this data", j.c.ID, v.description(), v.At, j.o.etcd()),
+		"keep etcd 3.5 on this host for now; before the upgrade, "+v.howToRemove())
 }
 
-// v2Warning warns of data on which etcd will end, and warns the first host that joins with an etcd
-// without the API v2: no member tells a stranger what its log has.
+// v2Warning warns about data on which etcd will crash. It also warns the first host that joins with an etcd without
+// the v2 API, because that host cannot find out what the logs of the members contain.
 func (o Observation) v2Warning(p Policy) (text string, warn bool) {
-	if o.Disk.V2.ends(p, o.EtcdVersion) {
-		return o.endText(p), true
+	if o.Disk.V2.crashes(p, o.EtcdVersion) {
+		return o.v2CrashText(p), true
 	}
-	c, _ := o.ours()
+	c, _ := o.clusterToJoin()
 	if c == nil || o.Disk.State != DiskFresh || !o.LeavesV2(*c) || !c.everyServer(Version.HasV2) {
 		return "", false
 	}
 	return fmt.Sprintf("etcd %s crashes if clients of the v2 API have used cluster %s, and only the data of a member shows that: to find out, run there: elastic-etcd upgrade-check --to=%[1]s", o.etcd(), c.ID), true
 }
 
-// v2Gone refuses an upgrade that would end on data of the API v2.
+// v2Gone refuses an upgrade after which etcd would crash on v2 data.
 func (u upgrading) v2Gone() *Plan {
 	v := u.o.Disk.V2
-	if !v.ends(u.p, u.o.EtcdVersion) {
+	if !v.crashes(u.p, u.o.EtcdVersion) {
 		return u.withoutV2()
 	}
-	return refuse(VersionSkew, u.o.endText(u.p), v.wayOut())
+	return refuse(VersionSkew, u.o.v2CrashText(u.p), v.howToRemove())
 }
 
-// v2Doubt completes the answer that an upgrade may begin.
-func (u upgrading) v2Doubt() string {
+// v2Caveat returns a caveat about v2 data for the message that an upgrade may begin, or "".
+func (u upgrading) v2Caveat() string {
 	switch own := u.o.Disk; {
 	case !u.o.LeavesV2(u.c):
 		return ""
 	case own.V2.stored():
-		return fmt.Sprintf("; the new etcd drops the %s", own.V2.what())
+		return fmt.Sprintf("; the new etcd drops the %s", own.V2.description())
 	case own.State != DiskData || own.V2.Unread != "":
 		return "; it is not known whether the data has keys of the v2 API, on which the new etcd would crash: " + cmp.Or(own.V2.Unread, own.Unread, "pass the data directory of this host's etcd (--data-dir)")
 	case u.c.V2.At != "":
@@ -162,10 +168,10 @@ func (u upgrading) v2Doubt() string {
 	return ""
 }
 
-// NotInSnapshot returns the warning that no snapshot has this data, or "" if there is none.
+// NotInSnapshot returns the warning that snapshots do not include the v2 data, or "" if there is no such data.
 func (v V2Data) NotInSnapshot() string {
 	if !v.stored() {
 		return ""
 	}
-	return fmt.Sprintf("the cluster has %s, and snapshots do not include them: a restore loses them, only elastic-etcd recover keeps them", v.what())
+	return fmt.Sprintf("the cluster has %s, and snapshots do not include them: a restore loses them, only elastic-etcd recover keeps them", v.description())
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // Version is the major and minor version of etcd. etcd supports mixed clusters only
-// across one minor. The zero value means unknown.
+// across one minor version. The zero value means unknown.
 type Version struct {
 	Major int64 `json:"major"`
 	Minor int64 `json:"minor"`
@@ -25,26 +25,27 @@ func (v Version) String() string {
 }
 
 // mayJoin reports whether a server of version v may join members of version other. It
-// must have the same minor or the next one. etcd's own check also admits servers that
+// must have the same minor version or the next one. etcd's own check also admits servers that
 // crash older members (3.6 into a 3.4 cluster).
 func (v Version) mayJoin(other Version) bool {
 	return v == other || v == other.next()
 }
 
-// foundsWith reports whether servers of the two versions may found a cluster together.
-// The cluster then has the older version.
-func (v Version) foundsWith(other Version) bool {
+// bootstrapsWith reports whether servers of the two versions can bootstrap a cluster together. The cluster then has
+// the older version.
+func (v Version) bootstrapsWith(other Version) bool {
 	return v.mayJoin(other) || other.mayJoin(v)
 }
 
 // killsMembers reports whether a server of version v writes entries that crash a server
-// of version other. This is so if v is more than one minor newer.
+// of version other. This is so if v is more than one minor version newer.
 func (v Version) killsMembers(other Version) bool {
 	return v.Known() && other.Known() && v.atLeast(other) && !v.mayJoin(other)
 }
 
 func (v Version) atLeast(other Version) bool {
-	return v.Major > other.Major || v.Major == other.Major && v.Minor >= other.Minor
+	hasMinor := v.Major == other.Major && v.Minor >= other.Minor
+	return v.Major > other.Major || hasMinor
 }
 
 func (v Version) next() Version {
@@ -54,28 +55,30 @@ func (v Version) next() Version {
 	return Version{v.Major, v.Minor + 1}
 }
 
-// mayStart returns a refusal if this host's etcd must not start with its existing
-// entry. The version was not checked when the entry was added. A late founder may start
-// even if a version is unknown.
+// mayStart returns a refusal if this host's etcd must not start with its existing entry. The version was not
+// checked when the entry was added. An initial member that starts late is allowed to start even if a version is
+// unknown.
 func (j joining) mayStart(m Member) *Plan {
 	mine, theirs := j.o.EtcdVersion, j.c.Version
 	founder := j.o.recordFor(m.ID)
+	isUnknown := !mine.Known() || !theirs.Known()
 	switch {
-	case founder && (!mine.Known() || !theirs.Known()):
-		return j.o.returns(j.c)
-	case founder && theirs == undecidedVersion && j.c.everyServer(mine.foundsWith):
-		return j.o.returns(j.c) // the members agree on the oldest version once this founder is up
-	case mine.Major == 2 && theirs.Major == 2: // the cluster version is 2.1 until all founders have started
+	case founder && isUnknown:
+		return j.o.refuseMembersReturn(j.c)
+	case founder && theirs == undecidedVersion && j.c.everyServer(mine.bootstrapsWith):
+		return j.o.refuseMembersReturn(j.c) // the members agree on the oldest version once this initial member is up
+	case mine.Major == 2 && theirs.Major == 2: // the cluster version is 2.1 until all initial members have started
 		return nil
 	}
-	return j.version()
+	return j.checkVersion()
 }
 
-// mayResume returns a refusal if this host's etcd must not resume beside the members.
-// An unknown version is not refused, and an older one only during a downgrade: otherwise an
-// etcd that is too old does not start.
-// The cluster version counts, and not the newer version of a member: the data of this
-// host has the cluster version, and an etcd that skips a minor panics on it.
+// mayResume returns a refusal if this host's etcd must not resume in this cluster. An unknown version is not
+// refused. An older version is only refused during a downgrade, because at other times an etcd that is too old
+// simply does not start.
+//
+// The comparison is with the cluster version, even if a member is newer: this host's data has the cluster version,
+// and an etcd that skips a minor version panics on it.
 func (j joining) mayResume() *Plan {
 	if j.c.decided() && j.o.EtcdVersion.killsMembers(j.c.Version) {
 		return j.o.tooNew("cluster " + j.c.ID.String() + " has version " + j.c.Version.String())
@@ -83,10 +86,10 @@ func (j joining) mayResume() *Plan {
 	if j.o.EtcdVersion.Known() && j.c.decided() && j.c.Downgrading && !j.o.EtcdVersion.atLeast(j.c.Version) {
 		return j.c.unprepared(j.o.EtcdVersion)
 	}
-	if plan := j.o.spares(j.c.ID, j.o.Disk.credible(j.c.takingPart(), j.c.verified())); plan != nil && !j.c.decided() {
+	if plan := j.o.refuseCrashingMembers(j.c.ID, j.o.Disk.credible(j.c.takingPart(), j.c.verified())); plan != nil && !j.c.decided() {
 		return plan
 	}
-	return j.o.returns(j.c)
+	return j.o.refuseMembersReturn(j.c)
 }
 
 // ageWarning warns about the version of an etcd that resumes.
@@ -99,15 +102,14 @@ func (o Observation) ageWarning(p Policy) (text string, warn bool) {
 		return "the version of this host's etcd is unknown: an etcd more than one minor version newer than the cluster would crash its members (pass --etcd-binary or --etcd-version)", true
 	case found && c.decided() && !c.Downgrading && !mine.atLeast(c.Version):
 		return fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: etcd does not start if it is older than its cluster (install etcd %[3]s, or correct --etcd-version)", mine, c.ID, c.Version), true
-	case mine.atLeast(firstDowngradable) && !mine.atLeast(o.Disk.StorageVersion): // 3.5 does not look at the format
+	case mine.atLeast(firstDowngradable) && !mine.atLeast(o.Disk.StorageVersion): // 3.5 does not check the format
 		return fmt.Sprintf("this host's etcd has version %s, and its data has the format of etcd %s: etcd does not start on such data (install etcd %[2]s again, start it, and follow the steps of a downgrade; or correct --etcd-version)", mine, o.Disk.StorageVersion), true
 	}
 	return "", false
 }
 
-// spares returns a refusal if this host's etcd would crash a member whose version is
-// known.
-func (o Observation) spares(cluster ID, members []Member) *Plan {
+// refuseCrashingMembers returns a refusal if this host's etcd would crash a member whose version is known.
+func (o Observation) refuseCrashingMembers(cluster ID, members []Member) *Plan {
 	i := slices.IndexFunc(members, func(m Member) bool { return o.EtcdVersion.killsMembers(m.Version) })
 	if i < 0 {
 		return nil
@@ -120,7 +122,7 @@ func (o Observation) tooNew(what string) *Plan {
 		advise("nothing was changed: install the previous etcd version or the next minor version, and upgrade all members one minor version at a time (if another etcd binary is used than was checked, pass %s or %s)", flagEtcdBinary, flagEtcdVersion))
 }
 
-func (j joining) version() *Plan {
+func (j joining) checkVersion() *Plan {
 	mine, theirs := j.o.EtcdVersion, j.c.Version
 	switch {
 	case j.p.AnyVersion:
@@ -136,7 +138,7 @@ func (j joining) version() *Plan {
 		return wait(VersionDowngrade, fmt.Sprintf("cluster %s has version %s, and its downgrade is in progress: no host can join until that is finished", j.c.ID, theirs),
 			"finish the downgrade, or cancel it: etcdctl downgrade cancel")
 	case theirs.Known() && mine.mayJoin(theirs), theirs == undecidedVersion && j.fitsServers(mine):
-		return j.o.returns(j.c)
+		return j.o.refuseMembersReturn(j.c)
 	case !theirs.Known(), theirs == undecidedVersion && j.mayFitServers(mine):
 		return wait(VersionUndecided, fmt.Sprintf("cluster %s has not agreed on a version yet", j.c.ID), "start all its members, or install their etcd version on this host")
 	case theirs == undecidedVersion:
@@ -147,12 +149,12 @@ func (j joining) version() *Plan {
 		fmt.Sprintf("install etcd %s or %s on this host, or upgrade the cluster first", theirs, theirs.next()))
 }
 
-// undecidedVersion is the cluster version until all founders have been running together
-// for some seconds. If a founder dies before that, it stays.
+// undecidedVersion is the cluster version until all initial members have been running together
+// for some seconds. If an initial member dies before that, it stays.
 var undecidedVersion = Version{3, 0}
 
 // decided reports whether the cluster version is the agreed minimum of its members.
-// etcd 2 reports 2.1 until all founders have started.
+// etcd 2 reports 2.1 until all initial members have started.
 func (c Cluster) decided() bool {
 	return c.Version.Known() && c.Version != undecidedVersion && c.Version != Version{2, 1}
 }
@@ -240,7 +242,8 @@ func (r Release) MarshalText() ([]byte, error) {
 
 // UnmarshalText parses the input of ParseRelease, or an empty text.
 func (r *Release) UnmarshalText(text []byte) (err error) {
-	if *r = (Release{}); len(text) > 0 {
+	*r = Release{}
+	if len(text) > 0 {
 		*r, err = ParseRelease(string(text))
 	}
 	return err

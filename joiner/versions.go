@@ -2,18 +2,18 @@ package joiner
 
 import "slices"
 
-// Versions is what an observation says of the etcd that fits a host. A version that is not known, or
-// that the members have not agreed on, is zero.
+// Versions holds the facts from an observation that determine which etcd version a host can run. A version is zero
+// if it is unknown, or if the members have not agreed on it.
 type Versions struct {
 	HasData  bool
-	Recovers bool    // a recovery from the data is confirmed
-	Data     Version // of the cluster, as the data knows it
+	Recovers bool    // an operator has confirmed a recovery from the data
+	Data     Version // the cluster version that is stored in the data
 	Format   Version // see Disk.StorageVersion
 	// OldEntries is V2Data.OldEntries of the data.
 	OldEntries bool
 	// Cluster is the version of the cluster that the host is a member of, or would join.
 	Cluster     Version
-	Downgrading bool // as that cluster says, or else the data
+	Downgrading bool // according to that cluster, or else to the data
 	// Servers are the versions of the other members, if the cluster has no version yet.
 	Servers []Version
 	// JoinsGroup reports that this is a new host of a group, and that Cluster is known. NoUpgrade then
@@ -22,7 +22,7 @@ type Versions struct {
 	NoUpgrade  string
 }
 
-// Versions returns them. It believes the answers that Decide would believe.
+// Versions extracts the version facts from the observation. It accepts the same answers as Decide.
 func (o Observation) Versions(p Policy) Versions {
 	v := Versions{HasData: o.Disk.State != DiskFresh, Recovers: o.Disk.Recovery != nil, Format: o.Disk.StorageVersion, OldEntries: o.Disk.V2.OldEntries}
 	if (Cluster{Version: o.Disk.ClusterVersion}).decided() {
@@ -46,7 +46,7 @@ func (o Observation) Versions(p Policy) Versions {
 		}
 	}
 	for _, m := range members {
-		believed := !v.HasData || o.Disk.finds(m.ID, m.Health.Reached)
+		believed := !v.HasData || o.Disk.listsAt(m.ID, m.Health.Reached)
 		if m.Version.Known() && !isOwn(m) && believed {
 			v.Servers = append(v.Servers, m.Version)
 		}
@@ -57,16 +57,16 @@ func (o Observation) Versions(p Policy) Versions {
 // clusterToRunIn returns the cluster with a quorum in which the etcd of this host would start, or else
 // the zero value.
 func (o Observation) clusterToRunIn() Cluster {
-	if c, _ := o.cluster(o.Disk.ClusterID); o.IsMember() && o.Disk.believesVersion(c) {
+	if c, _ := o.cluster(o.Disk.ClusterID); o.IsMember() && o.Disk.acceptsVersion(c) {
 		return c
 	}
-	if c, several := o.ours(); o.Disk.State == DiskFresh && c != nil && !several {
+	if c, several := o.clusterToJoin(); o.Disk.State == DiskFresh && c != nil && !several {
 		return *c
 	}
 	return Cluster{}
 }
 
-// Lack is an etcd that a host needs, and does not have.
+// Lack describes an etcd version that a host needs but has not installed.
 type Lack struct {
 	Text string `json:"text"`
 	Hint string `json:"hint"`

@@ -139,7 +139,7 @@ func observed(cs ...Cluster) Observation {
 	return Observation{Disk: Disk{State: DiskFresh}, Discovery: disco(founder(1), founder(2), founder(3)), Clusters: cs, EtcdVersion: Version{3, 6}}
 }
 
-// founding is the observation of a host before any cluster answers.
+// foundingBy is the observation of a host before any cluster answers.
 func foundingBy(n int, record string, entries ...Entry) Observation {
 	o := Observation{Disk: Disk{State: DiskFresh}, Discovery: disco(entries...), EtcdVersion: Version{3, 6}}
 	if record != "none" {

@@ -8,23 +8,23 @@ import (
 // These rules keep a mistake in a setting from changing the membership. Neither keeps a host with
 // data from resuming.
 
-// Moved is where this host had its data at its last start, if the settings name other paths now.
+// Moved holds the paths of this host's data at its last start, if the settings now name other paths.
 type Moved struct {
 	DataDir string `json:"data_dir"`
 	WALDir  string `json:"wal_dir,omitempty"`
 	File    string `json:"file"` // the record of that start
 }
 
-// Text says that the data is not where it was.
+// Text returns the message that the data is not where it was.
 func (m Moved) Text(p Policy) string {
 	return fmt.Sprintf("this host has no data in %s, but at its last start it used %s", dirs(p.DataDir, p.WALDir), dirs(m.DataDir, m.WALDir))
 }
 
-// refusal keeps the empty directory from being taken for a lost disk, for which a healthy member
-// would be removed.
+// refusal keeps the empty directory from being mistaken for a lost disk, which would cause the removal of a healthy
+// member.
 func (m Moved) refusal(p Policy) *Plan {
 	return refuse(DataElsewhere, m.Text(p),
-		advise("correct the setting (%s, %s), or move the data to the new path while etcd is stopped; to continue without that data, run: rm %s", flagDataDir, flagWALDir, shellWord(m.File)))
+		advise("correct the setting (%s, %s), or move the data to the new path while etcd is stopped; to continue without that data, run: rm %s", flagDataDir, flagWALDir, shellQuote(m.File)))
 }
 
 func dirs(dataDir, walDir string) string {
@@ -34,8 +34,8 @@ func dirs(dataDir, walDir string) string {
 	return fmt.Sprintf("%q with the WAL directory %q", dataDir, walDir)
 }
 
-// asMeant refuses to make a member from settings that their author did not mean.
-func (o Observation) asMeant() *Plan {
+// settingsValid refuses to create a member from settings that have syntax errors.
+func (o Observation) settingsValid() *Plan {
 	if len(o.Preflight.Slips) == 0 {
 		return nil
 	}

@@ -7,10 +7,12 @@ import (
 	"time"
 )
 
-// Intent records in the cluster which host is changing the membership. It is one key
-// under a lease, so it expires if its host dies. The lease outlives a run: after the
-// add of a member, the membership must not change until the new etcd has started.
-// Otherwise etcd rejects its member list.
+// Intent is the membership lock: a key in the cluster that says which host is changing the membership. The restart
+// lock and the defragmentation lock use the same key, with another Purpose.
+//
+// The key has a lease, so the lock expires if its host dies. The lease outlives the run that took it, because the
+// membership must not change between the add of a member and the start of its etcd. Otherwise etcd rejects its
+// member list.
 type Intent struct {
 	Name     string   `json:"name"`
 	PeerURLs []string `json:"peer_urls"` // sorted; with Name they identify the owner
@@ -24,15 +26,14 @@ type Intent struct {
 	// Size is the size limit of the cluster, computed before the first change. Zero
 	// means no limit.
 	Size int `json:"size,omitempty"`
-	// Of lists the members at the start of a join. It is nil if only the start of etcd
-	// is left to do.
+	// Of lists the members at the beginning of a join. It is nil if the join has nothing left to do but to start
+	// etcd.
 	Of []ID `json:"of,omitempty"`
-	// Since is when the host claimed the intent, by its own clock. It is never compared
-	// with the clock of another host.
+	// Since is when the host took the lock, by its own clock. It is never compared with the clock of another host.
 	Since time.Time `json:"since,omitzero"`
-	// Member is the member whose etcd is to stop, or whose host powers off. Process is when that etcd
-	// was started, in milliseconds since 1970, or zero if that is unknown. FleetLock reports that a
-	// FleetLock client has asked.
+	// Member is the member whose etcd is about to stop, or whose host is powering off. Process is when that etcd
+	// was started, in milliseconds since 1970, or zero if that is unknown. FleetLock reports that a FleetLock
+	// client requested the lock.
 	Member    ID    `json:"member,omitzero"`
 	Process   int64 `json:"process,omitempty"`
 	FleetLock bool  `json:"fleet_lock,omitempty"`
@@ -40,7 +41,7 @@ type Intent struct {
 	// process has exited, its host may release the lock. It is zero for the lock of the command hold,
 	// whose caller may stop etcd at any later time.
 	PID int `json:"pid,omitempty"`
-	// Run is set if the intent belongs to one run alone, and not to its host: see Defrag.Run.
+	// Run is set if the lock belongs to a single run and not to its host: see Defrag.Run.
 	Run string `json:"run,omitempty"`
 
 	// Lease and Revision identify the key in the cluster and are not stored in it.
@@ -49,17 +50,18 @@ type Intent struct {
 	Revision int64 `json:"revision,omitempty"`
 	// Left is the remaining time of the lease.
 	Left Duration `json:"left,omitempty"`
-	// Unclear explains why the intent could not be read.
+	// Unclear explains why the lock could not be read.
 	Unclear string `json:"unclear,omitempty"`
-	// These are not stored either, and concern the record of a hold (Cluster.Hold). HoldRevision is
-	// that of the record that a claim replaces. Restarted reports that the etcd was started again
-	// since. Record reports that a release is of the record.
+	// The remaining fields are not stored either. They concern the record of the restart lock (Cluster.Hold).
+	// HoldRevision is the revision of the record that is replaced when the lock is taken. Restarted reports that
+	// the member's etcd has been started again since the record was written. Record reports that a release applies
+	// to the record.
 	HoldRevision int64 `json:"hold_revision,omitempty"`
 	Restarted    bool  `json:"restarted,omitempty"`
 	Record       bool  `json:"record,omitempty"`
 }
 
-// Purpose says what the membership is changed for.
+// Purpose says why a host has taken the lock.
 type Purpose string
 
 // The purposes.
@@ -69,10 +71,10 @@ const (
 	ToLeave   Purpose = "leave"
 	ToEvict   Purpose = "evict"
 	ToRepair  Purpose = "repair" // updates the peer URLs of a member
-	ToStop    Purpose = "stop"   // etcd stops for a while, and the members stay the same
+	ToStop    Purpose = "stop"   // etcd stops temporarily, and the membership does not change
 
-	ToDefragment Purpose = "defragment" // etcd serves no client for a while
-	ToCompare    Purpose = "compare"    // each member in turn computes a hash, and applies no write meanwhile
+	ToDefragment Purpose = "defragment" // etcd temporarily serves no clients
+	ToCompare    Purpose = "compare"    // one member after another computes a hash, and applies no writes meanwhile
 )
 
 // lockName returns what messages call the lock that is taken for this purpose.
@@ -82,8 +84,8 @@ func (p Purpose) lockName() string {
 
 var lockNames = map[Purpose]string{ToStop: "restart lock", ToDefragment: "defragmentation lock"}
 
-// shown says what the host does, for its own log.
-func (p Purpose) shown() string {
+// description describes what this host is about to do, for its own log.
+func (p Purpose) description() string {
 	switch p {
 	case ToStop:
 		return "this host is about to stop its etcd temporarily"
@@ -93,17 +95,18 @@ func (p Purpose) shown() string {
 	return fmt.Sprintf("this host is about to change the membership (%s)", p)
 }
 
-// IntentKey is the key of the intent in the cluster.
+// IntentKey is the key of the membership lock.
 const IntentKey = "_elastic-etcd/intent"
 
-// IntentTime is the lease time of an intent. It is long enough for etcd to start after
-// elastic-etcd has exited.
+// IntentTime is the TTL of the membership lock. It is long enough for etcd to start after elastic-etcd has exited.
 const IntentTime = 2 * time.Minute
 
-// live reports whether the intent is in force.
-func (i *Intent) live() bool { return i != nil && (i.Left > 0 || i.Unclear != "") }
+// live reports whether the lock is in force. A lock that could not be read is assumed to be.
+func (i *Intent) live() bool { return i != nil && i.mayHaveTimeLeft() }
 
-// Age returns for how long the host has held the intent, or zero if that is unknown.
+func (i *Intent) mayHaveTimeLeft() bool { return i.Left > 0 || i.Unclear != "" }
+
+// Age returns how long the host has held the lock, or zero if that is unknown.
 func (i *Intent) Age(now time.Time) time.Duration {
 	if !i.live() || i.Since.IsZero() {
 		return 0
@@ -111,26 +114,26 @@ func (i *Intent) Age(now time.Time) time.Duration {
 	return max(now.Sub(i.Since), 0)
 }
 
-// OurLease reports whether elastic-etcd may have created a lease of this length. A
-// longer lease could block every host for any time.
+// OurLease reports whether elastic-etcd could have created a lease with this TTL. A longer lease could block all
+// hosts indefinitely.
 func OurLease(granted time.Duration) bool { return granted <= 2*IntentTime }
 
-// by reports whether the intent belongs to this host. The name distinguishes two hosts
-// that were configured with the same peer URLs by mistake.
-func (i *Intent) by(p Policy) bool {
-	return i.live() && i.Unclear == "" && sameURLs(i.PeerURLs, p.identity()) && i.Name == p.signature() && i.Run == p.run()
+// heldBy reports whether the lock belongs to this host. The name distinguishes two hosts that were configured with the
+// same peer URLs by mistake.
+func (i *Intent) heldBy(p Policy) bool {
+	return i.live() && i.Unclear == "" && sameURLs(i.PeerURLs, p.ownerURLs()) && i.Name == p.ownerName() && i.Run == p.ownerRun()
 }
 
-// done reports whether the purpose of the intent is fulfilled, so that another host may
-// take the intent over.
+// done reports whether the purpose of the lock is fulfilled, so that another host may take the lock over.
 func (i *Intent) done(c Cluster) bool {
 	if i.Unclear == "" && i.Purpose == ToStop {
 		return c.restartedAfter(i)
 	}
-	if i.Unclear == "" && i.Purpose == ToLeave && i.Member != 0 { // its host may have lost the power before the release
+	if i.Unclear == "" && i.Purpose == ToLeave && i.Member != 0 { // its host may have lost power before it released the lock
 		return !slices.Contains(c.ids(), i.Member)
 	}
-	if i.Unclear != "" || i.Purpose != ToJoin && i.Purpose != ToPromote {
+	isForJoin := i.Purpose == ToJoin || i.Purpose == ToPromote
+	if i.Unclear != "" || !isForJoin {
 		return false
 	}
 	if _, there := c.member(i.Replaces); there {
@@ -144,21 +147,20 @@ func (i *Intent) done(c Cluster) bool {
 	return false
 }
 
-// inFlight reports whether another host is changing the membership.
+// inFlight reports whether another host holds the lock and still needs it.
 func (c Cluster) inFlight(p Policy) bool {
-	return c.Intent.live() && !c.Intent.by(p) && !c.Intent.done(c) && !c.stuck(p)
+	return c.Intent.live() && !c.Intent.heldBy(p) && !c.Intent.done(c) && !c.stuck(p)
 }
 
-// InFlight reports whether any host has an intent whose purpose is not fulfilled yet.
+// InFlight reports whether any host holds the membership lock for a purpose that is not fulfilled yet.
 func (c Cluster) InFlight() bool { return c.inFlight(Policy{}) }
 
-// ChangeTime is longer than any single change takes. If an intent was not renewed for
-// that long, no change is in progress.
+// ChangeTime is longer than any single change takes. If the lock has not been renewed for that long, no change is
+// in progress.
 const ChangeTime = 20 * time.Second
 
-// stuck reports whether the intent belongs to a host whose etcd never starts and that
-// renews the intent with every try. Another host may take it over while no change is in
-// progress.
+// stuck reports whether the lock belongs to a host whose etcd never starts, and which renews the lock with every
+// attempt. Another host may take it over while no change is in progress.
 func (c Cluster) stuck(p Policy) bool {
 	i := c.Intent
 	if i.Unclear != "" || i.Purpose != ToJoin || i.Left > Duration(IntentTime-ChangeTime) {
@@ -177,30 +179,29 @@ func (c Cluster) joins(m Member, p Policy) bool {
 	return c.inFlight(p) && sameURLs(c.Intent.PeerURLs, m.PeerURLs)
 }
 
-// renewBelow is the remaining time below which an intent is renewed.
+// renewBelow is the remaining TTL below which the lock is renewed.
 const renewBelow = Duration(IntentTime / 2)
 
-// ensureIntent returns the step that puts this host's intent into the cluster, or a
-// wait if another host holds it. It returns nil if this host already holds the intent,
-// or if the cluster cannot store one.
-func (c Cluster) ensureIntent(p Policy, want Intent) *Plan {
-	want.Name, want.PeerURLs, want.Former = p.signature(), p.identity(), c.former(p, want.Purpose)
+// ensureLock returns the step that takes or renews the membership lock, or a wait if another host holds it. It
+// returns nil if this host already holds the lock, or if the cluster cannot store one.
+func (c Cluster) ensureLock(p Policy, want Intent) *Plan {
+	want.Name, want.PeerURLs, want.Former = p.ownerName(), p.ownerURLs(), c.former(p, want.Purpose)
 	if want.Purpose == ToJoin && !c.waitsFor(p) {
-		want.Of = c.beginning() // kept as PendingJoin
+		want.Of = c.membersBeforeJoin() // kept as PendingJoin
 	}
 	switch i := c.Intent; {
 	case c.rejectsLogin():
 		return c.denial(p, "log in")
-	case c.inFlight(p): // applies too if this host cannot write an intent itself
+	case c.inFlight(p): // even if this host cannot take the lock itself
 		return c.inFlightPlan()
 	case c.NoIntent != "":
 		return nil
-	case !i.by(p), !i.covers(want.Purpose), want.Of != nil && !c.hasPendingJoin(p):
-		// An intent whose join record is missing does not cover a join.
+	case !i.heldBy(p), !i.covers(want.Purpose), want.Of != nil && !c.hasPendingJoin(p):
+		// A join needs its join record as well, so take the lock again if the record is missing.
 		if i != nil {
 			want.Revision = i.Revision
 		}
-		return c.claim(IntentClaim, want, fmt.Sprintf("taking the %s in cluster %s: %s", want.Purpose.lockName(), c.ID, want.Purpose.shown()))
+		return c.claim(IntentClaim, want, fmt.Sprintf("taking the %s in cluster %s: %s", want.Purpose.lockName(), c.ID, want.Purpose.description()))
 	case want.Replaces != 0 && i.Replaces != want.Replaces:
 		want.Revision = i.Revision
 		return c.claim(IntentClaim, want, fmt.Sprintf("taking the membership lock in cluster %s: this host replaces member %s", c.ID, want.Replaces))
@@ -221,22 +222,21 @@ func (c Cluster) former(p Policy, purpose Purpose) ID {
 	return 0
 }
 
-// waitsFor reports whether this host already has an unstarted entry. Its start does not
-// change the membership.
+// waitsFor reports whether this host already has an unstarted entry. Starting it does not change the membership.
 func (c Cluster) waitsFor(p Policy) bool {
 	return slices.ContainsFunc(c.Members, func(m Member) bool { return !m.Started() && sameURLs(m.PeerURLs, p.PeerURLs) })
 }
 
 func (c Cluster) renewal(i Intent) *Plan {
-	return c.claim(IntentRenew, i, fmt.Sprintf("renewing the %s in cluster %s: %s", i.Purpose.lockName(), c.ID, i.Purpose.shown()))
+	return c.claim(IntentRenew, i, fmt.Sprintf("renewing the %s in cluster %s: %s", i.Purpose.lockName(), c.ID, i.Purpose.description()))
 }
 
 func (c Cluster) claim(r Reason, i Intent, text string) *Plan {
 	return &Plan{Step: StepClaim, Reason: r, Cluster: c.ID, Intent: &i, Text: text}
 }
 
-// covers reports whether an intent is good enough for another purpose of its host. That
-// to join is read by other hosts.
+// covers reports whether a host can reuse its lock for another purpose. A join cannot, because other hosts read the
+// details of a join from the lock.
 func (i *Intent) covers(purpose Purpose) bool {
 	return i.Purpose == purpose || purpose != ToJoin
 }
@@ -259,7 +259,7 @@ func (c Cluster) inFlightPlan() *Plan {
 		i.Name, i.PeerURLs, does, i.Left.Round()), c.inFlightHint())
 }
 
-// inFlightHint says what ends the intent of another host.
+// inFlightHint explains what will release the lock of another host.
 func (c Cluster) inFlightHint() string {
 	i := c.Intent
 	switch {
@@ -275,26 +275,25 @@ func (c Cluster) inFlightHint() string {
 	return "let the etcd of that host start; a lock that is not renewed expires"
 }
 
-// heldIntent returns a copy of this host's intent, or nil if the cluster has none of
-// it.
-func (c Cluster) heldIntent(p Policy) *Intent {
-	if c.NoIntent != "" || !c.Intent.by(p) {
+// ownLock returns a copy of the membership lock if this host holds it, and nil otherwise.
+func (c Cluster) ownLock(p Policy) *Intent {
+	if c.NoIntent != "" || !c.Intent.heldBy(p) {
 		return nil
 	}
 	i := *c.Intent
 	return &i
 }
 
-// abandonPlan returns the step that removes this host's intent or join record, or nil.
-// It keeps an intent under which this host is about to start as a member, and a join record
-// that the next host needs.
+// abandonPlan returns the step that releases this host's lock or deletes its join record at the end of a run, or
+// nil. It keeps a lock under which this host is about to start as a member, and a join record that the next host
+// needs.
 func (o Observation) abandonPlan(p Policy) *Plan {
 	for _, c := range o.Clusters {
 		data := o.dataIn(p, c, true)
-		if data == OwnCopy && c.lists(p.identity()) { // what is in this host's name is the original's
+		if data == OwnCopy && c.lists(p.ownerURLs()) { // a lock in this host's name belongs to the host that has the original
 			continue
 		}
-		if plan := c.releaseHold(p, o.selfIn(p, c, data)); plan != nil && p.Releases {
+		if plan := c.releaseRestartLock(p, o.selfIn(p, c, data)); plan != nil && p.Releases {
 			return plan
 		}
 		if c.heldForAnotherProcess(p) {
@@ -302,20 +301,28 @@ func (o Observation) abandonPlan(p Policy) *Plan {
 		}
 		listed := false
 		for _, m := range c.Members {
-			listed = listed || sameURLs(m.PeerURLs, p.identity()) && (c.Intent == nil || m.ID != c.Intent.Former)
+			isFormerSelf := c.Intent != nil && m.ID == c.Intent.Former
+			isOwnEntry := sameURLs(m.PeerURLs, p.ownerURLs()) && !isFormerSelf
+			listed = listed || isOwnEntry
 		}
-		if i := c.heldIntent(p); i != nil && (!listed || slices.Contains([]Purpose{ToRepair, ToLeave, ToEvict, ToStop, ToDefragment}, i.Purpose)) {
+		if i := c.ownLock(p); i != nil && !i.isNeededForStart(listed) {
 			return c.release(*i)
 		}
-		if plan := c.forget(p); plan != nil && c.untouched() && c.ActivePendingJoin() == nil {
+		if plan := c.deleteJoinRecord(p); plan != nil && c.untouched() && c.ActivePendingJoin() == nil {
 			return plan
 		}
 	}
 	return nil
 }
 
+// isNeededForStart reports whether the lock must be kept until this host's etcd has started. listed says whether the
+// cluster has an entry for this host.
+func (i *Intent) isNeededForStart(listed bool) bool {
+	return listed && !slices.Contains([]Purpose{ToRepair, ToLeave, ToEvict, ToStop, ToDefragment}, i.Purpose)
+}
+
 func (c Cluster) release(i Intent) *Plan {
-	lock := "membership lock" // for ToStop, the record of the restart lock stays: see releaseHold
+	lock := "membership lock" // for ToStop, the record of the restart lock stays: see releaseRestartLock
 	if i.Purpose == ToDefragment {
 		lock = ToDefragment.lockName()
 	}
@@ -323,16 +330,21 @@ func (c Cluster) release(i Intent) *Plan {
 		Text: fmt.Sprintf("releasing the %s in cluster %s: this host no longer needs it", lock, c.ID)}
 }
 
-// PendingJoinKey is the key of the join record. It has no lease: if a host dies between the
-// removal and the add, its intent expires, but the original size and members must
-// remain known.
+// PendingJoinKey is the key of the join record, which holds the size and the members of the cluster from before a
+// join. It has no lease: if a host dies between the removal and the add, its lock expires, but the next host must
+// still know the original size and members.
 const PendingJoinKey = "_elastic-etcd/begun"
 
-// ActivePendingJoin returns the join record of a join that is incomplete, or nil. A join is
-// complete once its host has joined and the member count is restored. A record without
-// any change, or one that is older than the join of another host, has no effect.
+// ActivePendingJoin returns the join record of an incomplete join, or nil. A join is complete once its host has
+// joined and the number of members is restored. A record is ignored if its join has changed nothing yet, or if
+// another host has joined since.
 func (c Cluster) ActivePendingJoin() *Intent {
-	if c.PendingJoin == nil || c.untouched() && !c.exceeds(c.PendingJoin.Size) || c.PendingJoin.done(c) && c.restored() {
+	if c.PendingJoin == nil {
+		return nil
+	}
+	changedNothing := c.untouched() && !c.exceeds(c.PendingJoin.Size)
+	isComplete := c.PendingJoin.done(c) && c.restored()
+	if changedNothing || isComplete {
 		return nil
 	}
 	if c.overtaken() {
@@ -341,20 +353,20 @@ func (c Cluster) ActivePendingJoin() *Intent {
 	return c.PendingJoin
 }
 
-// overtaken reports whether other hosts have joined since the recorded join began. A learner
-// has not: it may be that of the record, at another address.
+// overtaken reports whether other hosts have joined since the recorded join began. A learner does not count,
+// because it may be the host of the record at another address.
 func (c Cluster) overtaken() bool {
 	return c.PendingJoin != nil && slices.ContainsFunc(c.Members, func(m Member) bool {
 		return !m.Learner && !slices.Contains(c.PendingJoin.Of, m.ID) && !sameURLs(m.PeerURLs, c.PendingJoin.PeerURLs)
 	})
 }
 
-// joinOf returns the intent or join record of this host's join, or nil.
+// joinOf returns the lock or the join record that describes this host's join, or nil.
 func (c Cluster) joinOf(p Policy) *Intent {
-	if i := c.Intent; i.by(p) && i.Purpose == ToJoin {
+	if i := c.Intent; i.heldBy(p) && i.Purpose == ToJoin {
 		return i
 	}
-	if b := c.ActivePendingJoin(); b != nil && sameURLs(b.PeerURLs, p.identity()) {
+	if b := c.ActivePendingJoin(); b != nil && sameURLs(b.PeerURLs, p.ownerURLs()) {
 		return b
 	}
 	return nil
@@ -362,7 +374,7 @@ func (c Cluster) joinOf(p Policy) *Intent {
 
 // hasPendingJoin reports whether the join record belongs to this host.
 func (c Cluster) hasPendingJoin(p Policy) bool {
-	return c.PendingJoin != nil && sameURLs(c.PendingJoin.PeerURLs, p.identity())
+	return c.PendingJoin != nil && sameURLs(c.PendingJoin.PeerURLs, p.ownerURLs())
 }
 
 // Arrived reports whether the host of the join record has joined.
@@ -374,26 +386,26 @@ func (c Cluster) restored() bool {
 	return len(c.Members) >= min(c.PendingJoin.Size, len(c.PendingJoin.Of))
 }
 
-// forget returns the step that deletes the join record, or nil. This host deletes its
-// own record once the member count is restored. It deletes the record of another host
-// once other hosts have joined: if they were removed later, the record would apply
-// again.
-func (c Cluster) forget(p Policy) *Plan {
-	if c.NoIntent != "" || !c.overtaken() && (!c.hasPendingJoin(p) || !c.restored()) {
+// deleteJoinRecord returns the step that deletes the join record, or nil. This host deletes its own record once the
+// number of members is restored. It deletes the record of another host once other hosts have joined, because the
+// record would apply again if those were removed later.
+func (c Cluster) deleteJoinRecord(p Policy) *Plan {
+	isOwnJoinOver := c.hasPendingJoin(p) && c.restored()
+	isObsolete := c.overtaken() || isOwnJoinOver
+	if c.NoIntent != "" || !isObsolete {
 		return nil
 	}
-	return c.forgetting(c.PendingJoin)
+	return c.joinRecordDeletion(c.PendingJoin)
 }
 
-func (c Cluster) forgetting(begun *Intent) *Plan {
+func (c Cluster) joinRecordDeletion(begun *Intent) *Plan {
 	return &Plan{Step: StepForget, Reason: JoinOver, Cluster: c.ID, Intent: begun,
 		Text: fmt.Sprintf("clearing the join record of host %q in cluster %s: the join has ended", begun.Name, c.ID)}
 }
 
-// beginning returns the members at the start of a join. It includes members that an
-// unfinished join has removed, up to its size. Otherwise the next host would compute
-// the size from the smaller cluster.
-func (c Cluster) beginning() []ID {
+// membersBeforeJoin returns the members at the beginning of a join. It includes members that an unfinished join has
+// removed, up to the size of that join. Otherwise the next host would derive the size from the smaller cluster.
+func (c Cluster) membersBeforeJoin() []ID {
 	all := c.ids()
 	if b := c.ActivePendingJoin(); b != nil {
 		most := max(b.Size, len(all)+1) // at least one removed member marks the join as unfinished
@@ -404,9 +416,9 @@ func (c Cluster) beginning() []ID {
 	return all
 }
 
-// exceeds reports whether the cluster has more members than this size only because of learners.
-// One of an abandoned join may be beside the dead member that it was to replace, so the number
-// of members does not tell the size.
+// exceeds reports whether the cluster has more members than size only because of learners. The learner of an
+// abandoned join may be listed together with the dead member that it was to replace, and the number of members then
+// overstates the size.
 func (c Cluster) exceeds(size int) bool { return c.voters() <= size && size < len(c.Members) }
 
 // untouched reports whether the members are the same as when the recorded join began.
@@ -414,9 +426,9 @@ func (c Cluster) untouched() bool {
 	return c.PendingJoin != nil && slices.Equal(sorted(c.PendingJoin.Of), sorted(c.ids()))
 }
 
-// unrecorded adds the reason to a change that is made without an intent. The log
-// already shows the attempt to claim one.
-func (o Observation) unrecorded(plan Plan) Plan {
+// explainMissingLock adds an explanation to a change that is made without the membership lock, because the log
+// already shows the attempt to take it.
+func (o Observation) explainMissingLock(plan Plan) Plan {
 	c, found := o.cluster(plan.Cluster)
 	if found && c.NoIntent != "" && plan.Step.Lasting() && plan.Step != StepArchive {
 		plan.Text += "; this change is made without the membership lock: " + c.NoIntent

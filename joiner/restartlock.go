@@ -6,13 +6,15 @@ import (
 	"slices"
 )
 
-// DecideHold returns the next plan of a host whose etcd stops for a while, as for a reboot.
-// It is a pure function, like Decide. The intent keeps all other hosts from stopping and
-// from changing the members until this etcd is back, or until the intent expires. After that,
-// the record of the hold keeps them from stopping (holdrecord.go).
+// DecideHold returns the next plan of a host that takes the restart lock, because its etcd is about to stop
+// temporarily, for example for a reboot. It is a pure function, like Decide.
+//
+// The leased part of the lock (Intent) keeps all other hosts from stopping their etcd and from changing the
+// membership, until this etcd is back or the lease expires. After that, the record of the lock still keeps them
+// from stopping (restartlockrecord.go).
 func DecideHold(p Policy, o Observation) Plan {
 	if refusal := CopiedData(p, o); refusal != nil {
-		return holdOfCopy(p, *refusal)
+		return restartLockOfCopy(p, *refusal)
 	}
 	s, found := StatusOf(p, o)
 	own, _ := s.Cluster.member(s.Self)
@@ -24,27 +26,28 @@ func DecideHold(p Policy, o Observation) Plan {
 	case o.shutOut(p) != nil:
 		return *o.shutOut(p)
 	case p.Releases:
-		return *s.withoutHold(p)
+		return *s.decideRelease(p)
 	}
-	return *s.Cluster.unlessHeld(p, s.hold(p, o.isStopped(p, own)))
+	return *s.Cluster.releaseBeforeWait(p, s.decideRestartLock(p, o.isStopped(p, own)))
 }
 
-// withoutEtcd reports whether no etcd runs on this host. If the data dir is empty, one may run on
-// another, unless the unit of etcd names it.
+// withoutEtcd reports whether it is certain that no etcd runs on this host. If the data directory is empty, an etcd may
+// be running on another directory, unless the data directory was taken from etcd's unit.
 func (o Observation) withoutEtcd(p Policy) bool {
-	return !o.Disk.Running && o.Disk.Unread == "" && (o.Disk.State != DiskFresh || p.DataDirOfUnit)
+	isRightDir := o.Disk.State != DiskFresh || p.DataDirOfUnit
+	return !o.Disk.Running && o.Disk.Unread == "" && isRightDir
 }
 
-// isStopped reports whether this host's member is known not to run. Only the data dir can show that.
-// Silence cannot: the others may reach a member that its own host does not, as when the name of the
-// host resolves to another address there.
+// isStopped reports whether this host's member is known not to be running. Only the data directory can show that. A
+// missing answer cannot, because the others may reach a member that its own host does not, for example if the
+// host's name resolves to another address locally.
 func (o Observation) isStopped(p Policy, own Member) bool {
 	return o.withoutEtcd(p) && own.Health.Reached == ""
 }
 
-// settleHold gives the policy the name and the peer URLs of this host's member, by which the
-// other hosts and its next start know its intent.
-func (p Policy) settleHold(o Observation) Policy {
+// settleLockOwner stores the name and the peer URLs of this host's member in the policy. The other hosts, and the
+// next start on this host, recognize the lock by them.
+func (p Policy) settleLockOwner(o Observation) Policy {
 	s, _ := StatusOf(p, o)
 	if m, listed := s.Cluster.member(s.Self); listed {
 		return p.as(m)
@@ -52,34 +55,37 @@ func (p Policy) settleHold(o Observation) Policy {
 	return p
 }
 
-func (s Status) hold(p Policy, stopped bool) *Plan {
+func (s Status) decideRestartLock(p Policy, stopped bool) *Plan {
 	c := s.Cluster
 	m, listed := c.member(s.Self)
 	may, why := s.MayStop()
+	staysTooSmall := s.Voters < 3 && !c.grows(p)
+	waitingIsUseless := staysTooSmall || !listed
+	isAlreadyDown := stopped && !s.Takes(m)
 	switch {
-	case !may && s.Quorum && (s.Voters < 3 && !c.grows(p) || !listed): // waiting does not help
+	case !may && s.Quorum && waitingIsUseless:
 		return refuse(HoldRefused, "this host's etcd must not stop: "+why, "if an outage of the cluster is acceptable, stop etcd anyway")
 	case !may && s.Quorum && c.mayBeForged() && !c.hasClosedLeader():
 		return c.atRisk("stopping this host's etcd", "start a member that is down")
 	case !may:
 		return wait(QuorumAtRisk, "this host's etcd must not stop: "+why, s.stopHint())
-	case !listed || m.Learner || (stopped && !s.Takes(m)):
+	case !listed || m.Learner || isAlreadyDown:
 		return mayStopNow(why)
-	case c.deniesIntent():
+	case c.deniesLock():
 		return c.denial(p, "take the restart lock")
 	case slices.ContainsFunc(c.onlyVoters(), func(other Member) bool { return other.ID != m.ID && !s.Takes(other) }):
 		return wait(QuorumAtRisk, fmt.Sprintf("%d of %d voters are healthy: another host may be restarting", s.Healthy, s.Voters), statusHint)
 	case c.NoIntent != "":
 		return refuse(HoldRefused, "the cluster cannot store the restart lock: "+c.NoIntent, "stop one host at a time, each after elastic-etcd status --can-stop")
 	}
-	return cmp.Or(c.takeHold(p, m), mayStopNow(why+"; no other host may stop until this etcd has started again"))
+	return cmp.Or(c.takeRestartLock(p, m), mayStopNow(why+"; no other host may stop until this etcd has started again"))
 }
 
-// grows reports whether a join is not over. A cluster of three may have only two voters until then.
+// grows reports whether a join is in progress. Until it is complete, a cluster of three may have only two voters.
 func (c Cluster) grows(p Policy) bool { return c.inFlight(p) || c.ActivePendingJoin() != nil }
 
-// IsBack reports whether this host's member takes part in the cluster again, or needs not
-// to. Otherwise the plan says why.
+// IsBack reports whether this host's member takes part in the cluster again, or is not required to. If not, why
+// explains the reason.
 func IsBack(p Policy, o Observation) (back bool, why Plan) {
 	s, _ := StatusOf(p, o)
 	m, listed := s.Cluster.member(s.Self)

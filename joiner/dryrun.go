@@ -2,14 +2,14 @@ package joiner
 
 import "slices"
 
-// Foresee predicts the steps of Run if every step succeeds and no other host changes
-// anything. The last plan is a wait, a refusal, or the etcd configuration.
-func Foresee(p Policy, o Observation) []Plan { return RulesJoin.foresee(p, o) }
+// Foresee is a dry run on a single observation. It predicts the steps of Run, assuming that every step succeeds and
+// that no other host changes anything. The last plan is a wait, a refusal, or the etcd configuration.
+func Foresee(p Policy, o Observation) []Plan { return RulesJoin.predict(p, o) }
 
-func (r Rules) foresee(p Policy, o Observation) []Plan {
+func (r Rules) predict(p Policy, o Observation) []Plan {
 	p = r.settle(p, o)
 	var plans []Plan
-	for len(plans) < mostSteps {
+	for len(plans) < maxSteps {
 		plan := r.Decide(p, o)
 		plans = append(plans, plan)
 		if !plan.Step.Changes() {
@@ -33,7 +33,8 @@ func (o Observation) after(p Policy, plan Plan) Observation {
 		o.Discovery.Entries = append(slices.Clone(o.Discovery.Entries), *plan.Entry)
 	case StepArchive:
 		before := o.Disk
-		if o.Disk = (Disk{State: DiskFresh}); plan.RecordRun {
+		o.Disk = Disk{State: DiskFresh}
+		if plan.RecordRun {
 			o.Disk = before.archivedAs(o.Discovery.Token)
 		}
 	case StepRecover:

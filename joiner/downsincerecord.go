@@ -10,28 +10,29 @@ import (
 	"time"
 )
 
-// The keys of the records of silence are from SilenceKeys to SilenceKeysEnd. No older elastic-etcd
-// reads there.
+// The down-since records are in the key range from SilenceKeys to SilenceKeysEnd. Older releases of elastic-etcd do
+// not read that range.
 const (
 	SilenceKeys    = "_elastic-etcd/silent/"
 	SilenceKeysEnd = "_elastic-etcd/silent0"
 )
 
-// SilenceTime is the length of a record's lease. It ends a record that no host deletes.
+// SilenceTime is the TTL of a down-since record, so that a record which no host deletes expires.
 const SilenceTime = 24 * time.Hour
 
-// Silence records that a member did not answer and was behind the log. It is a stored format, which
-// docs/trust.md specifies.
+// Silence is a down-since record: it states that a member was unreachable and behind the leader's log. It is a
+// stored format, which docs/trust.md specifies.
 type Silence struct {
 	Cluster ID     `json:"cluster"`
 	Member  ID     `json:"member"`
 	Leader  ID     `json:"leader"`
 	Term    uint64 `json:"term"`
-	// LeaderStarted is when the leader's process began, in milliseconds since 1970, or zero if it does
-	// not tell. A cluster that etcdutl has restored may repeat all IDs, the term and the match.
+	// LeaderStarted is when the leader's process started, in milliseconds since 1970, or zero if the leader does
+	// not report that. It is needed because a cluster that etcdutl has restored may repeat all IDs, the term and
+	// the match index.
 	LeaderStarted int64  `json:"leader_started"`
 	Match         uint64 `json:"match"`
-	// Lease ties the record to its age: under an older lease it would look older.
+	// Lease ties the record to its age. Otherwise it could be attached to an older lease, and would look older.
 	Lease      int64    `json:"lease,string"`
 	Signatures []string `json:"signatures,omitempty"`
 }
@@ -45,12 +46,13 @@ func (s Silence) signature(key []byte) string {
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
-// SilenceTrust says whose records count. A forged one could get a member removed that only reboots.
+// SilenceTrust says which down-since records are trusted. A forged record could cause the removal of a member that
+// is only rebooting.
 type SilenceTrust struct {
-	// Keys has one key for each secret of this host. A record is signed with all of them, and one
-	// signature is enough. So hosts agree at every stage of a rotation.
+	// Keys has one key for each secret of this host. A record is signed with all of them, and one valid signature
+	// is enough, so hosts agree at every stage of a secret rotation.
 	Keys [][]byte
-	// Unsigned lets every record count.
+	// Unsigned accepts every record, even without a signature.
 	Unsigned bool
 }
 
@@ -76,11 +78,11 @@ type StoredSilence struct {
 	Key             string
 	Value           []byte
 	Revision, Lease int64
-	// Granted and Left are the seconds of the lease. etcd rounds Left down.
+	// Granted and Left are the TTL and the remaining time of the lease, in seconds. etcd rounds Left down.
 	Granted, Left int64
 }
 
-// FoundSilence is what a host makes of a StoredSilence.
+// FoundSilence is a StoredSilence after it has been parsed and checked.
 type FoundSilence struct {
 	Silence  `json:"record"`
 	StoredAt string `json:"key"`
@@ -88,7 +90,7 @@ type FoundSilence struct {
 	// Intact reports that the record is under its own key and its own lease.
 	Intact  bool `json:"intact,omitempty"`
 	Trusted bool `json:"trusted,omitempty"`
-	// Age is a lower bound. A new leader starts all leases anew.
+	// Age is a lower bound, because a new leader resets all leases to their full TTL.
 	Age Duration `json:"age,omitempty"`
 }
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// The advice after a restore names only what is known. A host may run several etcds, so a usual port
-// or the usual unit may be that of another cluster.
+// This file builds the instructions that follow a restore. They name only ports and units that are known, because a
+// host may run several etcds, and the usual port or unit may belong to another cluster.
 
 // systemctl returns ": systemctl VERB UNIT", or "" if the unit of etcd is not known.
 func (p Policy) systemctl(verb string) string {
@@ -18,9 +18,9 @@ func (p Policy) systemctl(verb string) string {
 	return ": systemctl " + verb + " " + p.unitName()
 }
 
-// unitName returns the unit of etcd as a word of a command, or the usual name if it is not known.
+// unitName returns the name of etcd's unit, quoted for a shell. It returns the usual name if the unit is unknown.
 func (p Policy) unitName() string {
-	return shellWord(strings.TrimSuffix(cmp.Or(p.Unit, "etcd"), ".service"))
+	return shellQuote(strings.TrimSuffix(cmp.Or(p.Unit, "etcd"), ".service"))
 }
 
 // Restored returns the last plan of a restore. Its text says how the other hosts join.
@@ -34,7 +34,7 @@ func Restored(p Policy, o Observation, restored Plan) Plan {
 		text, steps = text+", which is the successor of the cluster of "+o.Discovery.Name(), stepsInGroup(p)
 	case o.Discovery.Founded(restored.Cluster):
 		steps = stepsInGroup(p)
-	case o.Discovery.registers():
+	case o.Discovery.hasRegistrations():
 		text += ", which the hosts of the group will not join through their token, because " + cmp.Or(p.noSuccessor(), "the discovery service does not know its initial members")
 		fallthrough
 	default:
@@ -43,28 +43,28 @@ func Restored(p Policy, o Observation, restored Plan) Plan {
 	return Plan{Step: StepDone, Reason: RestoreDone, Exit: ExitDone, Cluster: restored.Cluster, Text: text + "; " + steps}
 }
 
-// othersJoin returns the settings that lead the other hosts to the restored cluster.
-// Without a size, it would be full with its one member.
+// othersJoin returns the settings with which the other hosts join the restored cluster. They include a size,
+// because the cluster would otherwise count as full with its one member.
 func othersJoin(p Policy, o Observation, restored Plan) string {
-	there := p.leadsHere(o)
+	there := p.settingToFindHost(o)
 	switch {
-	case o.Discovery.Kind == "" && o.amongHosts(p): // their number is the size
+	case o.Discovery.Kind == "" && o.amongHosts(p): // the number of hosts is the size
 		return "keep its --hosts"
-	case o.Discovery.registers() && restored.Config.InitialClusterToken == o.Discovery.Token:
+	case o.Discovery.hasRegistrations() && restored.Config.InitialClusterToken == o.Discovery.Token:
 		there = "the same token"
 	case o.Discovery.Listed() && o.Discovery.has(p.PeerURLs):
 		there = "ELASTIC_ETCD_INITIAL_CLUSTER_STATE=existing"
 	case o.Discovery.Listed():
 		there = "ELASTIC_ETCD_INITIAL_CLUSTER_STATE=existing and " + there
-	case o.Discovery.registers(): // anyone who knows the old token can answer for its cluster
+	case o.Discovery.hasRegistrations(): // anyone who knows the old token can answer for its cluster
 		return fmt.Sprintf("remove the old ELASTIC_ETCD_DISCOVERY, set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, formerSize(p, o))
 	}
 	return fmt.Sprintf("set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, formerSize(p, o))
 }
 
-// toRestored says how a host whose old data is moved away joins the cluster that another host has
+// howToJoinRestored explains how a host, once its old data is moved away, joins the cluster that another host has
 // restored.
-func (o Observation) toRestored(p Policy, r Recovery) string {
+func (o Observation) howToJoinRestored(p Policy, r Recovery) string {
 	start := "start etcd" + p.systemctl("start")
 	switch hosts, hasHosts := o.hostsHint(); {
 	case o.Discovery.LeadsTo(r.Restored) && p.Group:
@@ -90,9 +90,9 @@ func (d Discovery) has(peerURLs []string) bool {
 	})
 }
 
-// leadsHere returns the setting with which other hosts find this host's etcd: by a client URL that
-// its settings or the old member at its peer URL have, or else by that peer URL.
-func (p Policy) leadsHere(o Observation) string {
+// settingToFindHost returns the setting with which other hosts find this host's etcd. It uses a client URL from this
+// host's settings or from the old member at the same peer URL. If there is none, it uses the peer URL.
+func (p Policy) settingToFindHost(o Observation) string {
 	if url := p.ClientURLHere(o); url != "" {
 		return "ELASTIC_ETCD_ENDPOINTS=" + url
 	}
@@ -114,15 +114,17 @@ func (p Policy) ClientURLHere(o Observation) string {
 	return ""
 }
 
-// reachedAt reports whether a client URL leads other hosts here. A loopback address leads them to
-// themselves, and the address of another host may be that of a proxy or a copied setting.
+// reachedAt reports whether other hosts reach this host at a client URL. A loopback address would lead them to
+// themselves, and the address of another host may belong to a proxy or come from a copied setting.
 func (p Policy) reachedAt(client string) bool {
 	_, err := PeerURLs([]string{client})
-	return err == nil && (onHosts(client, p.PeerURLs) || !Loopback(client) && slices.Contains(p.ClientURLs, client))
+	isConfigured := !Loopback(client) && slices.Contains(p.ClientURLs, client)
+	leadsHere := onHosts(client, p.PeerURLs) || isConfigured
+	return err == nil && leadsHere
 }
 
-// formerSize returns the size of the cluster before its loss. A snapshot may be of a time
-// when a member was missing.
+// formerSize returns the size of the cluster before it was lost. The snapshot may have been taken while a member
+// was missing.
 func formerSize(p Policy, o Observation) int {
 	switch {
 	case p.sized():

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// withoutQuorum decides for a host without data if no quorum answers. Only this path
-// founds a cluster. Silence of other hosts alone is never a reason to found.
+// withoutQuorum decides for a host without data when no quorum answers. This is the only path that bootstraps a
+// cluster. That other hosts are unreachable is never, by itself, a reason to bootstrap.
 func withoutQuorum(p Policy, o Observation) *Plan {
 	if o.Discovery.Kind == "" {
 		return withoutDiscovery(p, o)
@@ -18,15 +18,15 @@ func withoutQuorum(p Policy, o Observation) *Plan {
 	if plan := discoveryUnusable(p, o); plan != nil {
 		return plan
 	}
-	list, err := founders(o.Discovery)
+	list, err := initialMembersOf(o.Discovery)
 	switch {
 	case err != nil && o.Discovery.Listed() && o.hasStarted(): // once a quorum answers, the list is not needed
 		return noQuorum(o)
 	case err != nil:
 		_, registered := o.Discovery.entry(Registration(p.Name, p.PeerURLs, o.Discovery.Token).Key)
-		return refuse(DiscoveryInvalid, err.Error(), o.Discovery.mend(registered))
+		return refuse(DiscoveryInvalid, err.Error(), o.Discovery.invalidHint(registered))
 	}
-	f := founding{p, o, list, Registration(p.Name, p.PeerURLs, o.Discovery.Token)}
+	f := bootstrapping{p, o, list, Registration(p.Name, p.PeerURLs, o.Discovery.Token)}
 	if list.complete() {
 		return f.complete()
 	}
@@ -48,15 +48,16 @@ func withoutDiscovery(p Policy, o Observation) *Plan {
 
 // discoveryUnusable handles a discovery service that fails or does not know the token.
 func discoveryUnusable(p Policy, o Observation) *Plan {
+	hasOtherSources := p.Endpoints || len(o.Hints) > 0
 	switch d := o.Discovery; {
 	case d.Error != "" && o.hasStarted():
 		return noQuorum(o)
-	case d.Refuses && len(o.Hints) == 0 && !p.Endpoints:
+	case d.Refuses && !hasOtherSources:
 		return refuse(DiscoveryRefused, "the discovery service rejects this host: "+d.Error,
 			"check the user, password, CA, certificate and key for discovery, and the name in the certificate of the service")
 	case d.Error != "":
 		return o.discoveryDown()
-	case d.Missing && (p.Endpoints || len(o.Hints) > 0): // other sources may lead to the cluster later
+	case d.Missing && hasOtherSources: // they may lead to the cluster later
 		return wait(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s, and no quorum answers at the other configured addresses%s", strings.TrimPrefix(d.Name(), "discovery "), o.failure()),
 			advise("start the members at the configured addresses (%s, or another source of members); a new token would create a second cluster", flagEndpoints))
 	case d.Missing:
@@ -74,8 +75,8 @@ func (o Observation) discoveryDown() *Plan {
 		advise("check the %s flags, the service itself, and any HTTP proxy (HTTP_PROXY, HTTPS_PROXY, NO_PROXY)", flagDiscovery))
 }
 
-// hasStarted reports whether any view lists a member that has run. A cluster exists
-// then, and this host must not found another one.
+// hasStarted reports whether any view lists a member that has run. In that case a cluster exists, and this host
+// must not bootstrap another one.
 func (o Observation) hasStarted() bool {
 	_, found := o.startedView()
 	return found
@@ -101,27 +102,27 @@ func addresses(n int) string {
 func noQuorum(o Observation) *Plan {
 	v, lives := o.startedView()
 	if !lives && o.Contacts == 0 {
-		return wait(ClusterUnreachable, "no address of a member is known"+o.silentHints(), advise("check why the sources of members return none, or pass %s", flagEndpoints))
+		return wait(ClusterUnreachable, "no address of a member is known"+o.failedHints(), advise("check why the sources of members return none, or pass %s", flagEndpoints))
 	}
 	if !lives {
-		return wait(ClusterUnreachable, fmt.Sprintf("no member answers at %s%s%s%s", addresses(o.Contacts), o.others(), o.failure(), o.silentHints()),
+		return wait(ClusterUnreachable, fmt.Sprintf("no member answers at %s%s%s%s", addresses(o.Contacts), o.otherClusterRemark(), o.failure(), o.failedHints()),
 			o.orStaleHosts("start the members, or check the addresses; a running member without a quorum may answer at its peer URLs only"))
 	}
 	if i := slices.IndexFunc(o.Views, func(v View) bool { return v.Claims }); i >= 0 {
-		return tooFew(o, o.Views[i])
+		return quorumUnconfirmed(o, o.Views[i])
 	}
 	return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s has no quorum (%s answers): nothing is changed without a quorum%s", v.ClusterID, v.From, o.failure()),
 		"start its other members; if most of them are lost for good, run on each host that has its data: elastic-etcd recover collect")
 }
 
-// tooFew handles a member that claims a quorum that too few other members confirm.
-func tooFew(o Observation, v View) *Plan {
+// quorumUnconfirmed handles a member that claims to have a quorum, which too few other members confirm.
+func quorumUnconfirmed(o Observation, v View) *Plan {
 	return wait(ClusterNoQuorum, fmt.Sprintf("%s lists the members of cluster %s, but this host cannot get a quorum of them to confirm the list: nothing is changed without a quorum%s", v.From, v.ClusterID, o.failure()),
 		advise("let this host reach the client URLs of the members (if they are not listed, pass %s), or pass the CA of the cluster (%s)", flagClientPort, flagCACert))
 }
 
-// failure quotes one failed address. An address that denies access comes first: a
-// server runs there.
+// failure quotes the error of one failed address. It prefers an address that denies access, because a server is
+// running there.
 func (o Observation) failure() string {
 	if len(o.Failures) == 0 {
 		return ""
@@ -130,8 +131,8 @@ func (o Observation) failure() string {
 	return fmt.Sprintf(" (%s: %s)", o.Failures[i].URL, o.Failures[i].Error)
 }
 
-// silentHints quotes the sources that failed.
-func (o Observation) silentHints() string {
+// failedHints quotes the errors of the sources that failed.
+func (o Observation) failedHints() string {
 	var b strings.Builder
 	for _, h := range o.Hints {
 		if h.Error != "" {
@@ -141,8 +142,8 @@ func (o Observation) silentHints() string {
 	return b.String()
 }
 
-// mend returns the hint for invalid registrations.
-func (d Discovery) mend(registered bool) string {
+// invalidHint returns the hint for invalid registrations.
+func (d Discovery) invalidHint(registered bool) string {
 	switch {
 	case d.Kind == KindSRV:
 		return "correct the records in DNS"
@@ -157,17 +158,17 @@ func (d Discovery) mend(registered bool) string {
 	return "an invalid registration permanently occupies a slot of the token: create a token and pass the same one to all hosts: elastic-etcd discovery new"
 }
 
-// founding holds the input of a host whose discovery source has valid registrations.
-type founding struct {
+// bootstrapping holds the input of a host whose discovery source has valid registrations.
+type bootstrapping struct {
 	p    Policy
 	o    Observation
-	list founderList
+	list initialMembers
 	mine Entry
 }
 
-// incomplete handles a token with free places. Founding needs all places, so no cluster
-// exists yet.
-func (f founding) incomplete() *Plan {
+// incomplete handles a token with free slots. A bootstrap requires all slots to be filled, so no cluster exists
+// yet.
+func (f bootstrapping) incomplete() *Plan {
 	if f.o.hasStarted() {
 		return noQuorum(f.o)
 	}
@@ -187,10 +188,10 @@ func (f founding) incomplete() *Plan {
 		return plan
 	}
 	switch {
-	case f.record() && registered:
+	case f.hasRecord() && registered:
 		return wait(FoundersMissing, fmt.Sprintf("%d of %d initial members registered (%s)%s", len(f.list.peers), f.list.size, f.list.names(), f.sizeNote()),
 			"start the other initial members with the same discovery URL")
-	case f.record():
+	case f.hasRecord():
 		return &Plan{Step: StepRegister, Reason: FounderRegister, Entry: &f.mine,
 			Text: fmt.Sprintf("%d of %d initial members registered: registering this host%s", len(f.list.peers), f.list.size, f.sizeNote())}
 	case f.spent():
@@ -200,9 +201,9 @@ func (f founding) incomplete() *Plan {
 		Text: fmt.Sprintf("this host can be initial member %d of %d: recording that its etcd never ran%s", len(f.list.peers)+1, f.list.size, f.sizeNote())}
 }
 
-// renamed refuses a founder whose name or address has changed before its etcd first ran. A second
-// registration would take the place of another founder, and the first one never comes.
-func (f founding) renamed() *Plan {
+// renamed refuses an initial member whose name or address changed before its etcd first ran. A second registration
+// would take the slot of another host, and the first registration would belong to a member that never starts.
+func (f bootstrapping) renamed() *Plan {
 	r := f.o.Disk.Record
 	if r == nil || r.Spent || !r.Registered || r.Token != f.list.token {
 		return nil
@@ -216,47 +217,46 @@ func (f founding) renamed() *Plan {
 		advise("set the former name and peer URLs again (%s, %s), or create a token and pass the same one to all hosts: elastic-etcd discovery new", flagName, flagPeerURLs))
 }
 
-// nameInUse refuses the name of this host, unless the host may get another one.
-func (f founding) nameInUse(text string, hint advice) *Plan {
-	return cmp.Or(f.p.named(), refuse(NameInUse, text, hint))
+// nameInUse refuses the name of this host, unless the host may still get another name.
+func (f bootstrapping) nameInUse(text string, hint advice) *Plan {
+	return cmp.Or(f.p.hasRealName(), refuse(NameInUse, text, hint))
 }
 
-// sizeNote explains a -cluster-size that differs from the number of founders.
-func (f founding) sizeNote() string {
+// sizeNote explains a --cluster-size that differs from the number of initial members.
+func (f bootstrapping) sizeNote() string {
 	if !f.p.sized() || f.p.Size == f.list.size {
 		return ""
 	}
 	return fmt.Sprintf("; --cluster-size=%d does not change the number of initial members, which is set by %s: it applies only to hosts that join later", f.p.Size, f.list.source)
 }
 
-// record reports whether the founder record proves that this host's etcd never ran
-// under this token.
-func (f founding) record() bool {
+// hasRecord reports whether the bootstrap record proves that this host's etcd never ran under this token.
+func (f bootstrapping) hasRecord() bool {
 	id, err := ParseID(f.mine.Key)
 	return err == nil && f.o.recordFor(id) && f.o.Disk.Record.Token == f.list.token
 }
 
-// spent reports whether this host has run as a founder under this token. Either the
-// record in the data dir says so, or the mark beside the data dir, which is valid for
-// one member only.
-func (f founding) spent() bool {
+// spent reports whether this host has already run as an initial member under this token. The evidence is the record
+// in the data directory, or its fallback copy next to the data directory, which is valid for one member only.
+func (f bootstrapping) spent() bool {
 	r := f.o.Disk.Record
 	if r == nil || !r.Spent || r.Token != f.list.token {
 		return false
 	}
 	id, err := ParseID(f.mine.Key)
-	return r.Mark == "" || err == nil && r.MemberID == id
+	isOwnCopy := err == nil && r.MemberID == id
+	return r.Mark == "" || isOwnCopy
 }
 
-// complete handles a token without free places: the cluster may exist already.
-func (f founding) complete() *Plan {
+// complete handles a token without free slots. The cluster may already exist.
+func (f bootstrapping) complete() *Plan {
 	if plan := f.listed(); plan != nil {
 		return plan
 	}
 	switch {
 	case !f.list.has(f.mine):
 		return f.surplus()
-	case !f.record():
+	case !f.hasRecord():
 		return f.lostDisk()
 	}
 	for _, v := range f.o.Views {
@@ -264,12 +264,12 @@ func (f founding) complete() *Plan {
 			return plan
 		}
 	}
-	return f.found()
+	return f.bootstrap()
 }
 
-// tooPlain refuses if all registered URLs use http and this host uses https. Such a
-// host never contacts http addresses (docs/strategies.md), so it would wait forever.
-func (f founding) tooPlain() *Plan {
+// onlyHTTPRegistered refuses if all registered URLs use http and this host uses https. Such a host never contacts
+// http addresses (docs/strategies.md), so it would wait forever.
+func (f bootstrapping) onlyHTTPRegistered() *Plan {
 	var others []string
 	for _, e := range f.o.Discovery.Entries {
 		if p, err := e.Peer(); err == nil {
@@ -287,13 +287,13 @@ func (f founding) tooPlain() *Plan {
 	return plan
 }
 
-// surplus handles a host that registered after the founders. It waits for their
+// surplus handles a host that is not among the initial members because it registered too late. It waits for their
 // cluster.
-func (f founding) surplus() *Plan {
+func (f bootstrapping) surplus() *Plan {
 	if f.o.hasStarted() {
 		return noQuorum(f.o)
 	}
-	if plan := first(f.renamed, f.tooPlain); plan != nil {
+	if plan := first(f.renamed, f.onlyHTTPRegistered); plan != nil {
 		return plan
 	}
 	hint := "start the initial members"
@@ -304,8 +304,8 @@ func (f founding) surplus() *Plan {
 		f.list.size, f.list.names(), f.o.failure()), hint)
 }
 
-// differs returns a plan if a running member contradicts the list of founders.
-func (f founding) differs(v View) *Plan {
+// differs returns a plan if a running member contradicts the list of initial members.
+func (f bootstrapping) differs(v View) *Plan {
 	if !f.list.servedBy(v) {
 		text := fmt.Sprintf("%s serves cluster %s, not cluster %s of the %d initial members", v.From, v.ClusterID, f.list.clusterID(), f.list.size)
 		if _, unformed := f.o.unformed(v.ClusterID); unformed && f.list.listed {
@@ -322,7 +322,7 @@ func (f founding) differs(v View) *Plan {
 	return nil
 }
 
-func (f founding) found() *Plan {
+func (f bootstrapping) bootstrap() *Plan {
 	return &Plan{Step: StepEmit, Reason: Found,
 		Text: fmt.Sprintf("all %d initial members %s (%s): bootstrapping cluster %s%s", f.list.size, f.list.are(), f.list.names(), f.list.clusterID(), f.sizeNote()),
 		Config: &EtcdConfig{
@@ -334,17 +334,21 @@ func (f founding) found() *Plan {
 		}}
 }
 
-// lostDisk handles a founder that cannot prove that its etcd never ran. If it founded
-// again, it would join a quorum without the writes that it once acknowledged. Once the
-// other founders have a quorum, this host is replaced automatically. Their silence may
-// be temporary, so the plan is a wait.
-func (f founding) lostDisk() *Plan {
+// lostDisk handles an initial member that cannot prove that its etcd never ran. If it bootstrapped again, it would
+// take part in a quorum without the writes that it once acknowledged.
+//
+// For example, n1 and n2 have acknowledged a write, and n1 then loses its disk. If n1 started afresh while n2 is
+// down, n1 and n3 would be a quorum that does not have the write.
+//
+// Once the other initial members have a quorum, this host is replaced automatically. They may only be down
+// temporarily, so the plan is a wait.
+func (f bootstrapping) lostDisk() *Plan {
 	is := "this host is an initial member of " + f.list.source
 	if !f.list.has(f.mine) {
 		is = "this host has a bootstrap record that is already used, but no registration in " + f.list.source
 	}
 	if f.spent() && f.o.Disk.Record.Mark != "" {
-		return f.marked(f.o.Disk.Record.Mark)
+		return f.hasFallbackRecord(f.o.Disk.Record.Mark)
 	}
 	otherwise := "if the cluster never ran, or all disks are lost, use a new token"
 	if f.o.Discovery.Source == SourceHosts {
@@ -354,30 +358,30 @@ func (f founding) lostDisk() *Plan {
 		"start the other initial members: once they have a quorum, this host joins as a new member; "+otherwise)
 }
 
-// marked handles a founder whose data dir has no record, but a mark beside it.
-func (f founding) marked(path string) *Plan {
+// hasFallbackRecord handles an initial member whose data directory has no bootstrap record, while the fallback copy
+// next to it exists.
+func (f bootstrapping) hasFallbackRecord(path string) *Plan {
 	return wait(FounderLostDisk, fmt.Sprintf("%s: this host is an initial member, the file %q shows that it has taken part in a bootstrap before, and its data directory %q is empty", f.list.source, path, f.p.DataDir),
 		fmt.Sprintf("start the other initial members: once they have a quorum, this host joins as a new member; if the cluster never ran, or the data of all initial members is lost, run: rm %q", path))
 }
 
-// The kinds of sources that can found a cluster.
+// The kinds of sources that can bootstrap a cluster.
 const (
 	KindV2     = "v2"     // a discovery URL
 	KindV3     = "v3"     // a token in a v3 etcd
-	KindStatic = "static" // -initial-cluster
+	KindStatic = "static" // --initial-cluster
 	KindSRV    = "srv"    // DNS SRV records
 )
 
-// Listed reports whether the source is a static list. A list does not record which
-// hosts have run. So it founds only with -initial-cluster-state=new, and only a host's
-// own record proves that its etcd never ran.
+// Listed reports whether the source is a static list. A list does not record which hosts have run. It therefore
+// bootstraps only with --initial-cluster-state=new, and only a host's own record proves that its etcd never ran.
 func (d Discovery) Listed() bool { return d.Kind == KindStatic || d.Kind == KindSRV }
 
 // SourceHosts is the Source of a list that was derived from --hosts.
 const SourceHosts = "--hosts"
 
-// SourceName returns the Source of a Discovery or a Hint as messages print it: a flag has two dashes.
-// In JSON and in the history some have one, and programs read those.
+// SourceName returns the Source of a Discovery or a Hint as it is printed in messages, where a flag has two dashes.
+// In JSON and in the history, some flags have one dash, and programs depend on that.
 func SourceName(source string) string {
 	if strings.HasPrefix(source, "-") {
 		return "--" + strings.TrimLeft(source, "-")
@@ -385,8 +389,9 @@ func SourceName(source string) string {
 	return source
 }
 
-// stopFounding says how to keep a list from founding. lead goes before the flag of a list of URLs.
-func (d Discovery) stopFounding(lead string) advice {
+// howToDisableBootstrap explains how to keep a static list from bootstrapping. If the advice is to pass a flag, lead
+// is put before it.
+func (d Discovery) howToDisableBootstrap(lead string) advice {
 	if d.Source == SourceHosts {
 		return advise("leave out --new") // it has no variable
 	}
@@ -409,10 +414,10 @@ func (d Discovery) failure() string {
 	return d.Error
 }
 
-// listed applies the additional rules for static lists. With a list, a host writes its
-// founder record after it has watched the other founders, as there is no registration.
-// Once the record exists, the general rules apply.
-func (f founding) listed() *Plan {
+// listed applies the additional rules for static lists. A list has no registration step, so a host writes its
+// bootstrap record only after it has watched for the other initial members. Once the record exists, the general
+// rules apply.
+func (f bootstrapping) listed() *Plan {
 	if !f.o.Discovery.Listed() {
 		return nil
 	}
@@ -424,35 +429,36 @@ func (f founding) listed() *Plan {
 		return f.notListed()
 	case f.p.Size > f.list.size && f.o.Discovery.dependsOnDNS():
 		return f.tooFewInDNS()
-	case f.record():
+	case f.hasRecord():
 		return f.awaitStableDNS()
 	case f.o.hasStarted():
 		return noQuorum(f.o)
 	case f.spent():
 		return f.lostDisk()
 	}
-	if plan := first(f.heard, f.registrable, f.hanging, f.silent, f.awaitStableDNS); plan != nil {
+	if plan := first(f.membersAnsweredEarlier, f.registrable, f.hanging, f.watchForMembers, f.awaitStableDNS); plan != nil {
 		return plan
 	}
 	return f.list.recording(f.mine)
 }
 
-// heard keeps a founder without a record from founding if members have answered in this run. They
-// may have writes that this host acknowledged, however long they are silent now.
-func (f founding) heard() *Plan {
+// membersAnsweredEarlier keeps an initial member without a record from bootstrapping if members have answered earlier
+// in this run. They may have writes that this host acknowledged, however long they have been unreachable since.
+func (f bootstrapping) membersAnsweredEarlier() *Plan {
 	if !f.o.Heard {
 		return nil
 	}
-	return wait(ClusterUnreachable, fmt.Sprintf("%s: %s, but members of a cluster answered earlier in this run: this host waits for them%s", f.list.source, f.list.place(), f.o.failure()),
-		advise("start the other members, and %s; if that was another etcd, and this cluster is new, try again", f.o.Discovery.stopFounding("pass ")))
+	return wait(ClusterUnreachable, fmt.Sprintf("%s: %s, but members of a cluster answered earlier in this run: this host waits for them%s", f.list.source, f.list.role(), f.o.failure()),
+		advise("start the other members, and %s; if that was another etcd, and this cluster is new, try again", f.o.Discovery.howToDisableBootstrap("pass ")))
 }
 
-// silent watches for the whole of -dead-after before a founder without a record founds.
-// This host may have lost its disk, and the others may be about to start with writes
-// that it acknowledged. An answer that cannot be understood does not count as silence.
-func (f founding) silent() *Plan {
+// watchForMembers watches for other members for the whole of --dead-after before an initial member without a record
+// bootstraps. This host may have lost its disk, and the others may be about to start with writes that it
+// acknowledged. A server that denies access does not count as unreachable.
+func (f bootstrapping) watchForMembers() *Plan {
 	_, barred := f.o.denied()
-	if !f.o.mayHaveOthers(f.p) || f.o.watched() >= f.p.DeadAfter && !barred {
+	watchedLongEnough := f.o.watched() >= f.p.DeadAfter && !barred
+	if !f.o.mayHaveOthers(f.p) || watchedLongEnough {
 		return nil
 	}
 	seen := f.o.failure()
@@ -460,20 +466,20 @@ func (f founding) silent() *Plan {
 		seen = "; " + text
 	}
 	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
-		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s", f.list.source, f.list.place(), f.p.DeadAfter, seen)}
-	return plan.withHint(advise("if the cluster has run before, start the other members first, and %s; if it is new, try again, or allow more time (%s)", f.o.Discovery.stopFounding("pass "), flagTimeout))
+		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s", f.list.source, f.list.role(), f.p.DeadAfter, seen)}
+	return plan.withHint(advise("if the cluster has run before, start the other members first, and %s; if it is new, try again, or allow more time (%s)", f.o.Discovery.howToDisableBootstrap("pass "), flagTimeout))
 }
 
-// mayHaveOthers reports whether the cluster of a static list may have other members. One that
-// was founded by one host may have grown since, if its size leaves room or other sources name members.
+// mayHaveOthers reports whether the cluster of a static list may have other members. A cluster that was
+// bootstrapped by a single host may have grown since, if its size allows that or other sources name members.
 func (o Observation) mayHaveOthers(p Policy) bool {
 	mayGrow := p.Group || p.Size > 1 || p.Size == 0 // zero is no limit
 	return o.Discovery.Size > 1 || mayGrow || p.Endpoints || len(o.Hints) > 0
 }
 
-// listGiven warns about a static list with -initial-cluster-state=new: only files on
-// this host's disk show that it has founded before.
-func (o Observation) listGiven(p Policy) (text string, warn bool) {
+// staticListWarning warns about a static list with --initial-cluster-state=new, because only files on this host's
+// disk show that it has bootstrapped before.
+func (o Observation) staticListWarning(p Policy) (text string, warn bool) {
 	if !o.Discovery.Listed() || !o.mayHaveOthers(p) {
 		return "", false
 	}
@@ -489,7 +495,7 @@ func (o Observation) listGiven(p Policy) (text string, warn bool) {
 }
 
 // notListed handles a host that is missing in a static list.
-func (f founding) notListed() *Plan {
+func (f bootstrapping) notListed() *Plan {
 	if f.o.hasStarted() {
 		return noQuorum(f.o)
 	}
@@ -498,27 +504,27 @@ func (f founding) notListed() *Plan {
 		f.o.orStaleHosts("start the initial members; if this host should be an initial member, add its name and peer URLs to the list exactly as shown"))
 }
 
-// lateFounder records a founder of a static list that starts after the others have a
-// quorum. Its entry is unused, but it had no chance to write its founder record
-// earlier.
-func (j joining) lateFounder(m Member) *Plan {
+// lateInitialMember writes the bootstrap record of an initial member of a static list that starts after the others
+// have formed a quorum. Its entry is unused, but it had no chance to write the record earlier.
+func (j joining) lateInitialMember(m Member) *Plan {
 	d, r := j.o.Discovery, j.o.Disk.Record
 	if !d.Listed() || m.Started() || m.Health.Match > 0 || j.c.ProgressUnknown != "" {
 		return nil
 	}
 	mine := Registration(j.p.Name, j.p.PeerURLs, d.Token)
-	l, err := founders(d)
-	if err != nil || !l.has(mine) || l.clusterID() != j.c.ID || r != nil && r.Token == d.Token {
+	l, err := initialMembersOf(d)
+	hasRecord := r != nil && r.Token == d.Token
+	if err != nil || !l.has(mine) || l.clusterID() != j.c.ID || hasRecord {
 		return nil
 	}
 	return l.recording(mine)
 }
 
-// A discovery service restored from an older copy has lost registrations. If other
-// hosts took those places, they would found a second cluster with the same token. A
-// host that has its founder record can detect this.
+// A discovery service that was restored from an older copy has lost registrations. If other hosts took the freed
+// slots, they would bootstrap a second cluster with the same token. A host that has its bootstrap record can detect
+// this.
 
-// forgottenAfter is how long a registration must be missing. A replica of the discovery
+// forgottenAfter is how long a registration must be missing before it counts as lost. A replica of the discovery
 // service may lag behind.
 const forgottenAfter = Duration(10 * time.Second)
 
@@ -526,7 +532,7 @@ const forgottenAfter = Duration(10 * time.Second)
 // registration earlier, and answers without it now.
 func (o Observation) HasForgotten() bool {
 	d, r := o.Discovery, o.Disk.Record
-	if r == nil || !r.Registered || r.Spent || !d.registers() || r.Token != d.Token || d.Error != "" || d.Missing || d.Invalid != "" {
+	if r == nil || !r.Registered || r.Spent || !d.hasRegistrations() || r.Token != d.Token || d.Error != "" || d.Missing || d.Invalid != "" {
 		return false
 	}
 	_, registered := d.entry(r.MemberID.String())
@@ -534,8 +540,8 @@ func (o Observation) HasForgotten() bool {
 }
 
 // forgotten prevents a host from registering again after its registration was lost.
-func (f founding) forgotten() *Plan {
-	if !f.o.HasForgotten() || !f.record() {
+func (f bootstrapping) forgotten() *Plan {
+	if !f.o.HasForgotten() || !f.hasRecord() {
 		return nil
 	}
 	text := fmt.Sprintf("%s has lost the registration of this host, although it had acknowledged that registration", f.list.source)

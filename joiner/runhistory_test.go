@@ -96,7 +96,7 @@ func TestCountIsOfOneCluster(t *testing.T) {
 		"a stranger before":     {[][]Cluster{{cluster(three, other, named)}, {cluster(one, named)}}, 1},
 		"a stranger in between": {[][]Cluster{{cluster(two, named)}, {cluster(one, other, named)}, {cluster(three, named)}}, 2},
 	} {
-		var m memory
+		var m runHistory
 		p := host(4)
 		for _, clusters := range c.looks {
 			p = m.settle(RulesJoin, p, with(observed(clusters...), func(o *Observation) { o.Discovery = Discovery{} }))

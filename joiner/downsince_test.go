@@ -110,7 +110,7 @@ func TestSilenceCountsOrGoes(t *testing.T) {
 		now.Silences = []FoundSilence{signer.Read(silenceIn(now, c.record))}
 		c.cluster(&now)
 		var got []string
-		if _, counts := now.silenceOf(id); counts {
+		if _, counts := now.downRecordOf(id); counts {
 			got = append(got, "counts")
 		}
 		u := ownData(now).SilenceUpkeep()

@@ -10,9 +10,8 @@ import (
 // recommends at most seven voters.
 const MaxDiscoverySize = 99
 
-// founderList holds the first `size` registrations of a discovery token. They are valid
-// and free of conflicts.
-type founderList struct {
+// initialMembers holds the first `size` registrations of a discovery token. They are valid and free of conflicts.
+type initialMembers struct {
 	source string // as shown in messages
 	listed bool   // a static list instead of registrations
 	token  string
@@ -21,10 +20,10 @@ type founderList struct {
 	ids    []ID
 }
 
-// founders validates the first `size` registrations in order of creation. An invalid
-// registration keeps its place, so it makes the whole list invalid.
-func founders(d Discovery) (founderList, error) {
-	f := founderList{source: d.Name(), listed: d.Listed(), token: d.Token, size: d.Size}
+// initialMembersOf validates the first `size` registrations, in the order of their creation. An invalid registration
+// still occupies its slot, so it makes the whole list invalid.
+func initialMembersOf(d Discovery) (initialMembers, error) {
+	f := initialMembers{source: d.Name(), listed: d.Listed(), token: d.Token, size: d.Size}
 	if d.Invalid != "" {
 		return f, fmt.Errorf("%s: %s", f.source, d.Invalid)
 	}
@@ -39,7 +38,7 @@ func founders(d Discovery) (founderList, error) {
 	return f, nil
 }
 
-func (f *founderList) append(e Entry) error {
+func (f *initialMembers) append(e Entry) error {
 	p, err := e.Peer()
 	if err != nil {
 		return err
@@ -61,11 +60,11 @@ func (f *founderList) append(e Entry) error {
 	return nil
 }
 
-func (f founderList) complete() bool { return f.size > 0 && len(f.peers) == f.size }
+func (f initialMembers) complete() bool { return f.size > 0 && len(f.peers) == f.size }
 
-func (f founderList) clusterID() ID { return FoundingID(f.ids) }
+func (f initialMembers) clusterID() ID { return FoundingID(f.ids) }
 
-func (f founderList) names() string {
+func (f initialMembers) names() string {
 	names := make([]string, len(f.peers))
 	for i, p := range f.peers {
 		names[i] = fmt.Sprintf("%q", p.Name)
@@ -73,8 +72,8 @@ func (f founderList) names() string {
 	return strings.Join(names, ", ")
 }
 
-// servedBy reports whether a view lists exactly these founders.
-func (f founderList) servedBy(v View) bool {
+// servedBy reports whether a view lists exactly these initial members.
+func (f initialMembers) servedBy(v View) bool {
 	ids := make([]ID, len(v.Members))
 	for i, m := range v.Members {
 		ids[i] = m.ID
@@ -83,7 +82,7 @@ func (f founderList) servedBy(v View) bool {
 	return v.ClusterID == f.clusterID() && slices.Equal(ids, sorted(f.ids))
 }
 
-func (f founderList) has(e Entry) bool {
+func (f initialMembers) has(e Entry) bool {
 	for _, p := range f.peers {
 		if Registration(p.Name, p.URLs, f.token) == e {
 			return true
@@ -92,14 +91,14 @@ func (f founderList) has(e Entry) bool {
 	return false
 }
 
-func (f founderList) are() string {
+func (f initialMembers) are() string {
 	if f.listed {
 		return "are listed"
 	}
 	return "registered"
 }
 
-func (f founderList) is() string {
+func (f initialMembers) is() string {
 	if f.listed {
 		return "is listed"
 	}
@@ -107,30 +106,31 @@ func (f founderList) is() string {
 }
 
 // conflict returns an error if another host uses this host's name or one of its URLs.
-func (f founderList) conflict(mine Entry) error {
+func (f initialMembers) conflict(mine Entry) error {
 	me, err := mine.Peer()
 	if err != nil {
 		return err
 	}
 	for _, p := range f.peers {
-		if (p.Name == me.Name || overlap(p.URLs, me.URLs)) && Registration(p.Name, p.URLs, f.token) != mine {
+		collides := p.Name == me.Name || overlap(p.URLs, me.URLs)
+		if collides && Registration(p.Name, p.URLs, f.token) != mine {
 			return fmt.Errorf("%s: %q at %q %s already, and conflicts with this host, %q at %q", f.source, p.Name, p.URLs, f.is(), me.Name, me.URLs)
 		}
 	}
 	return nil
 }
 
-// place says which founders a list has.
-func (f founderList) place() string {
+// role describes this host's role among the initial members, for messages.
+func (f initialMembers) role() string {
 	if f.size == 1 {
 		return "this host is the only initial member"
 	}
 	return fmt.Sprintf("this host is one of %d initial members (%s)", f.size, f.names())
 }
 
-func (f founderList) recording(mine Entry) *Plan {
+func (f initialMembers) recording(mine Entry) *Plan {
 	return &Plan{Step: StepRecord, Reason: FounderRecord, Entry: &mine,
-		Text: fmt.Sprintf("%s: %s: recording that its etcd never ran", f.source, f.place())}
+		Text: fmt.Sprintf("%s: %s: recording that its etcd never ran", f.source, f.role())}
 }
 
 // Peer parses a registration as etcd does: name=url[,name=url], with one name.
@@ -168,8 +168,8 @@ func (d Discovery) entry(key string) (Entry, bool) {
 	return d.Entries[i], true
 }
 
-// announcement returns the registration of a host that has joined, so that later hosts
-// find the cluster when the founders are gone. It never takes the place of a founder.
+// announcement returns the registration that a host writes after it has joined, so that later hosts find the
+// cluster when the initial members are gone. It never takes the slot of an initial member.
 func announcement(p Policy, o Observation) *Entry {
 	d := o.Discovery
 	mine := Registration(p.Name, p.PeerURLs, d.Token)
@@ -179,7 +179,7 @@ func announcement(p Policy, o Observation) *Entry {
 	return &mine
 }
 
-// quote returns an untrusted value for messages: quoted, cut, and without a password.
+// quote prepares an untrusted value for a message: it is quoted and truncated, and a password is removed.
 func quote(s string) string {
 	const most = 200
 	s = ShownURL(s)

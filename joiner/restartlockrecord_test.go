@@ -25,10 +25,10 @@ func TestOwnerOfRestartLock(t *testing.T) {
 		cl := cluster("healthy healthy healthy")
 		self := cl.Members[0]
 		for _, pid := range c.takers {
-			if plan := cl.takeHold(as(pid), self); plan != nil {
+			if plan := cl.takeRestartLock(as(pid), self); plan != nil {
 				cl = cl.after(as(pid), *plan)
 			}
-			if again := cl.takeHold(as(pid), self); again != nil {
+			if again := cl.takeRestartLock(as(pid), self); again != nil {
 				t.Errorf("%s: process %d does not have the lock: %s", name, pid, again.Text)
 			}
 		}
@@ -36,7 +36,7 @@ func TestOwnerOfRestartLock(t *testing.T) {
 			t.Errorf("%s: the lock names process %d, want %d", name, cl.Hold.PID, c.owner)
 		}
 		for _, pid := range []int{hold, 100, 200} {
-			if releases := cl.releaseHold(as(pid), self.ID) != nil; releases != (pid == hold || pid == c.owner) {
+			if releases := cl.releaseRestartLock(as(pid), self.ID) != nil; releases != (pid == hold || pid == c.owner) {
 				t.Errorf("%s: process %d releases the lock: %v", name, pid, releases)
 			}
 		}

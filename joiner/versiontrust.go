@@ -1,0 +1,70 @@
+package joiner
+
+import "slices"
+
+// This file decides whose report of a version can keep a host with data from starting. The host's etcd may crash an
+// older member, but an unrelated server at the address of a dead member can claim any version. The claim must
+// therefore be consistent with what this host knows independently, from its data and from the leader's log.
+
+// skewed returns a refusal if the version of this host's etcd must not run in this cluster.
+func (o Observation) skewed(p Policy, c Cluster) *Plan {
+	if o.Disk.acceptsVersion(c) {
+		return (joining{p, o, c}).mayResume()
+	}
+	return o.olderAmong(c.ID, c.Members, false)
+}
+
+// acceptsVersion reports whether the answers are trustworthy enough to accept the version of a cluster.
+func (d Disk) acceptsVersion(c Cluster) bool {
+	isPlausible := d.Trusts(c) && !d.refutes(c.Version)
+	return d.mayMove(c) || isPlausible
+}
+
+// seenOlder is like olderAmong, but for clusters without a quorum.
+func (o Observation) seenOlder() *Plan {
+	for _, v := range o.Views {
+		if plan := o.olderAmong(v.ClusterID, v.Members, v.Verified); plan != nil {
+			return plan
+		}
+	}
+	return nil
+}
+
+// olderAmong checks the members that answer at addresses listed in this host's data. A single credible member is
+// enough to refuse, because this host's etcd would crash it.
+func (o Observation) olderAmong(cluster ID, members []Member, verified bool) *Plan {
+	met := slices.DeleteFunc(slices.Clone(members), func(m Member) bool {
+		return cluster != o.Disk.ClusterID || !o.Disk.listsAt(m.ID, m.Health.Reached)
+	})
+	met = o.Disk.credible(met, verified)
+	if plan := o.refuseCrashingMembers(cluster, met); plan != nil {
+		return plan
+	}
+	return o.refuseMembersReturnAmong(cluster, met)
+}
+
+// takingPart returns the members, except those that are known not to be caught up with the leader. An unrelated
+// server cannot be caught up.
+func (c Cluster) takingPart() []Member {
+	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return c.ProgressUnknown == "" && !m.Health.Following })
+}
+
+// credible drops the members whose version is refuted by the data. The cluster may have been downgraded since, so
+// they are kept if TLS verifies them, or if they are on at least two hosts.
+func (d Disk) credible(members []Member, verified bool) []Member {
+	refuted := func(m Member) bool { return d.refutes(m.Version) }
+	hosts := map[string]bool{}
+	for _, m := range members {
+		if refuted(m) {
+			hosts[hostOf(m.Health.Reached)] = true
+		}
+	}
+	if verified || len(hosts) >= witnessesToMove {
+		return members
+	}
+	return slices.DeleteFunc(members, refuted)
+}
+
+// refutes reports whether no member can have had a version when the data was written: an etcd
+// that is older than its cluster does not start.
+func (d Disk) refutes(v Version) bool { return v.Known() && !v.atLeast(d.ClusterVersion) }
