@@ -7,8 +7,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// readCluster reads a cluster with a quorum. What is said of all its members comes before
-// what is said of one.
+// readCluster reads a cluster with a quorum. Settings for all members are applied before those for a single member.
 func (s *scene) readCluster(a args) {
 	c := cluster("")
 	hosts, others := a.hosts()
@@ -48,7 +47,7 @@ func (s *scene) members(hosts args) []Member {
 	return list
 }
 
-// details reads what is said of members beside their states.
+// details reads the properties of members other than their states.
 func (s *scene) details(hosts args, list []Member) {
 	for i, h := range hosts {
 		m := &list[i]
@@ -71,7 +70,7 @@ func (s *scene) details(hosts args, list []Member) {
 	}
 }
 
-// runs gives all members an etcd. With a patch level only those that answer say so.
+// runs sets the etcd version of all members. Only members that answer report a patch level.
 func (s *scene) runs(c *Cluster, etcd string) {
 	if _, err := ParseRelease(etcd); err == nil {
 		running(etcd)(c)
@@ -81,7 +80,7 @@ func (s *scene) runs(c *Cluster, etcd string) {
 	version(c.Version.Major, c.Version.Minor)(c)
 }
 
-// last is the cluster that a line is about.
+// last returns the cluster that the current line refers to.
 func (s *scene) last() *Cluster {
 	if len(s.obs.Clusters) == 0 {
 		s.fail("which cluster?")
@@ -89,8 +88,8 @@ func (s *scene) last() *Cluster {
 	return &s.obs.Clusters[len(s.obs.Clusters)-1]
 }
 
-// readWitness reads who vouches for the list of the last cluster, where it is not each
-// member that has a quorum.
+// readWitness reads the witnesses of the last cluster's member list. By default, they are the members that have a
+// quorum.
 func (s *scene) readWitness(a args) {
 	n, others := s.first(a)
 	w := witness(n)
@@ -122,7 +121,7 @@ func (s *scene) readDenied(a args) {
 	s.set(s.last().Denied, a...)
 }
 
-// readIntent reads the intent of a host, or why it is not known.
+// readIntent reads the membership lock of a host, or why the lock cannot be read.
 func (s *scene) readIntent(a args) {
 	c := s.last()
 	c.Intent = &Intent{}
@@ -133,15 +132,14 @@ func (s *scene) readIntent(a args) {
 	s.set(c.Intent, others...)
 }
 
-// readHeld reads the record of a hold.
+// readHeld reads the record of a restart lock.
 func (s *scene) readHeld(a args) {
 	n, others := s.first(a)
 	s.last().Hold = &Intent{Name: hostName(n), PeerURLs: []string{hostURL(n)}, Purpose: ToStop, Member: founderID(n), Revision: 9}
 	s.set(s.last().Hold, others...)
 }
 
-// readBegun reads a join record. A join leaves as many members as it found, unless the line
-// says more.
+// readBegun reads a join record. By default, the join restores the number of members that it found.
 func (s *scene) readBegun(a args) {
 	n, others := s.first(a)
 	begun(n)(s.last())
@@ -152,7 +150,7 @@ func (s *scene) readBegun(a args) {
 	}
 }
 
-// readAnswer reads the list that a single member gives.
+// readAnswer reads the member list that a single member reports.
 func (s *scene) readAnswer(a args) {
 	n, a := s.first(a)
 	hosts, others := a.hosts()
@@ -176,8 +174,8 @@ func (s *scene) readDispute(a args) {
 	s.obs.Disputes = append(s.obs.Disputes, d)
 }
 
-// readRecovered reads the mark of a recovery that a member gives, as the member as=. The
-// data of n1 was used, and n2 and n3 were left behind, unless the line says more.
+// readRecovered reads a recovery marker, as reported by the member named in as=. By default, the data of n1 was
+// used, and n2 and n3 were left behind.
 func (s *scene) readRecovered(a args) {
 	n, others := s.first(a)
 	r := Recovery{From: witness(n), Recovered: Recovered{Plan: "3f2a91c0", Member: founderID(1), Barred: []ID{founderID(2), founderID(3)}}}
@@ -198,15 +196,15 @@ func (s *scene) readRecovered(a args) {
 	s.obs.Recoveries = append(s.obs.Recoveries, r)
 }
 
-// denials are what clients say of a member that does not let them in.
+// denials are the errors that clients get from a member that denies access.
 var denials = map[Reason]string{
 	TLSFailed:    "TLS failure: tls: failed to verify certificate: x509: certificate signed by unknown authority",
 	AuthRequired: "member 38d5da3448dc6ba4 answers, but the cluster has auth on, and no user is given",
 	AuthFailed:   `member 38d5da3448dc6ba4 answers, but user "root" is unknown or its password is wrong`,
 }
 
-// readFailure reads why a client port gave no answer: the one that was guessed for a host,
-// or with of= the one that a list has.
+// readFailure reads why a client port did not answer. The port is the one guessed for a host or, with of=, the one
+// in a member list.
 func (s *scene) readFailure(a args) {
 	f := Failure{Error: "no"}
 	hosts, others := a.hosts()
@@ -226,7 +224,7 @@ func (s *scene) readFailure(a args) {
 	s.obs.Failures = append(s.obs.Failures, f)
 }
 
-// readSighting reads what is at the peer port of an old member, or with url= elsewhere.
+// readSighting reads what runs at the peer port of an old member, or at the address in url=.
 func (s *scene) readSighting(a args) {
 	n, others := s.first(a)
 	seen := Sighting{URL: hostURL(n), For: []string{hostURL(n)}}
@@ -243,7 +241,7 @@ func (s *scene) readSighting(a args) {
 	s.obs.Sightings = append(s.obs.Sightings, seen)
 }
 
-// readSnapshot reads the members in the snapshot of a restore, and what else is known of it.
+// readSnapshot reads the members and the other properties of the snapshot to restore.
 func (s *scene) readSnapshot(a args) {
 	hosts, others := a.hosts()
 	for _, h := range hosts {

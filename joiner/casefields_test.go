@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// set gives fields their values, by the names that they have in JSON.
+// set assigns values to fields, which are identified by their JSON names.
 func (s *scene) set(in any, a ...datadriven.CmdArg) {
 	for _, arg := range a {
 		f, found := field(in, arg.Key)
@@ -29,7 +29,7 @@ func (s *scene) set(in any, a ...datadriven.CmdArg) {
 	}
 }
 
-// isZero reports whether a value stands for nothing.
+// isZero reports whether a value means "empty".
 func isZero(vals []string) bool { return len(vals) == 1 && (vals[0] == "none" || vals[0] == "unknown") }
 
 func field(in any, name string) (reflect.Value, bool) {
@@ -43,8 +43,8 @@ func field(in any, name string) (reflect.Value, bool) {
 	return reflect.Value{}, false
 }
 
-// readings are what a value may be in JSON: true, a text, a number, a version, the ID of a
-// host's member, or a list of texts or IDs.
+// readings returns the possible JSON interpretations of a value: true, a string, a number, a version, the ID of a
+// host's member, or a list of strings or IDs.
 func (s *scene) readings(vals []string) []string {
 	if len(vals) == 0 {
 		return []string{"true"}
@@ -70,7 +70,7 @@ func idOf(name string) string {
 	return name
 }
 
-// readV2 reads what there is of the API v2, as in v2=(keys logged).
+// readV2 reads the v2 API content, as in v2=(keys logged).
 func readV2(vals []string) V2Data {
 	has := func(word string) bool { return slices.Contains(strings.Fields(strings.Join(vals, " ")), word) }
 	v := V2Data{Auth: has("auth"), Saved: has("saved"), Logged: has("logged"), OldEntries: has("old-entries")}

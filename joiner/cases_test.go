@@ -28,7 +28,7 @@ var verbs = map[string]func(Policy, Observation) []Plan{
 	"power-off": powerOff,
 }
 
-// powerOff is the foreseen steps of RunPowerOff.
+// powerOff predicts the steps of RunPowerOff.
 func powerOff(p Policy, o Observation) []Plan {
 	p.Group, p.PowersOff = true, true
 	return RulesPowerOff.predict(p, o)
@@ -46,7 +46,7 @@ func only(decide func(Policy, Observation) Plan) func(Policy, Observation) []Pla
 	return func(p Policy, o Observation) []Plan { return []Plan{decide(p, o)} }
 }
 
-// restoring is the next step of a restore, and the end of one that succeeds.
+// restoring returns the next step of a restore, and the final plan if the restore succeeds.
 func restoring(p Policy, o Observation) []Plan {
 	p.Restore = cmp.Or(p.Restore, aSnapshot())
 	plan := RulesRestore.Decide(p, o)
@@ -56,7 +56,7 @@ func restoring(p Policy, o Observation) []Plan {
 	return []Plan{plan, Restored(p, o, plan)}
 }
 
-// turn is the next step, and what follows where that claims an intent or ends a join.
+// turn returns the next step, and also the following ones if that step takes the lock or completes a join.
 func turn(p Policy, o Observation) []Plan {
 	plans := []Plan{Decide(p, o)}
 	for len(plans) < 5 && slices.Contains([]Step{StepClaim, StepForget}, last(plans).Step) {
@@ -66,7 +66,7 @@ func turn(p Policy, o Observation) []Plan {
 	return plans
 }
 
-// TestCases: the cases in testdata end as their files say. After a change on purpose, run it
+// TestCases checks that the cases in testdata give the results in their files. After an intended change, run it
 // with -rewrite and read the diff.
 func TestCases(t *testing.T) {
 	for _, file := range caseFiles(t) {
@@ -103,14 +103,14 @@ func readCase(t testing.TB, d *datadriven.TestData) testCase {
 	return c
 }
 
-// read are the cases for allCases, which reads them once.
+// read caches the cases for allCases.
 var read struct {
 	sync.Once
 	cases []testCase
 }
 
-// allCases are all cases, for tests of what holds in each of them. Tests may change fields
-// of a case, but not what its pointers and slices lead to.
+// allCases returns all cases, for tests of properties that hold in each of them. Tests may change the fields of a
+// case, but not what its pointers and slices refer to.
 func allCases(t testing.TB) []testCase {
 	t.Helper()
 	read.Do(func() {
@@ -127,7 +127,7 @@ func allCases(t testing.TB) []testCase {
 	return slices.Clone(read.cases)
 }
 
-// startCases are those of a host that is about to start etcd.
+// startCases returns the cases of a host that is about to start etcd.
 func startCases(t testing.TB) []testCase {
 	t.Helper()
 	return slices.DeleteFunc(allCases(t), func(c testCase) bool { return !slices.Contains([]string{"start", "next", "plan"}, c.verb) })
@@ -135,8 +135,8 @@ func startCases(t testing.TB) []testCase {
 
 func (c testCase) plans() []Plan { return verbs[c.verb](c.policy, c.obs) }
 
-// shown is what the files have: a line for each step, the words of the last, and what is
-// logged where etcd starts.
+// shown formats a result as it appears in the files: a line for each step, the text of the last step, and the
+// warnings that are logged if etcd starts.
 func (c testCase) shown() string {
 	var lines []string
 	plans := c.plans()

@@ -91,7 +91,7 @@ func (s *scene) fail(why string) {
 	s.t.Fatalf("%s: %s", s.line, why)
 }
 
-// number is that of a host: 3 of n3.
+// number returns the number of a host: 3 for n3.
 func number(name string) (n int, found bool) {
 	digits, found := strings.CutPrefix(name, "n")
 	n, err := strconv.Atoi(digits)
@@ -106,7 +106,7 @@ func (s *scene) number(name string) int {
 	return n
 }
 
-// hosts are the arguments that name a host, and the others.
+// hosts splits the arguments into those that name a host and the others.
 func (a args) hosts() (hosts, others args) {
 	for _, arg := range a {
 		if _, found := number(arg.Key); found {
@@ -118,7 +118,7 @@ func (a args) hosts() (hosts, others args) {
 	return hosts, others
 }
 
-// first is the host that a line begins with, and what follows.
+// first returns the host at the beginning of a line, and the remaining arguments.
 func (s *scene) first(a args) (n int, others args) {
 	if len(a) == 0 {
 		s.fail("which host?")
@@ -133,7 +133,7 @@ func (s *scene) value(arg datadriven.CmdArg) string {
 	return arg.Vals[0]
 }
 
-// readHost reads what this host was told, and what it knows of itself.
+// readHost reads the settings of this host and the results of its own checks.
 func (s *scene) readHost(a args) {
 	s.host, a = s.first(a)
 	s.policy = host(s.host)
@@ -179,8 +179,7 @@ func (s *scene) readAfter(a args) {
 	}
 }
 
-// disk reads a line about the data dir. Data knows the first three hosts, unless the
-// line says more.
+// disk reads a line about the data directory. By default, the data lists the first three hosts.
 func disk(state DiskState) func(*scene, args) {
 	return func(s *scene, a args) {
 		d := Disk{State: state, Record: s.obs.Disk.Record}
@@ -217,7 +216,7 @@ func (s *scene) known(names []string) []Member {
 	return list
 }
 
-// readKnows reads one more member that the data knows: a host at other URLs, or any.
+// readKnows adds a member to those that the data lists: a host at other URLs, or an arbitrary member.
 func (s *scene) readKnows(a args) {
 	var m Member
 	hosts, others := a.hosts()
@@ -256,7 +255,7 @@ func (s *scene) readRecovery(a args) {
 	s.obs.Disk.Recovery = r
 }
 
-// foundBy reads a line about a source, and the founders that it has.
+// foundBy reads a line about a discovery source and its initial members.
 func foundBy(kind, source string) func(*scene, args) {
 	return func(s *scene, a args) {
 		s.obs.Discovery = Discovery{Kind: kind, Source: source, Token: token, Size: 3}
@@ -268,7 +267,7 @@ func foundBy(kind, source string) func(*scene, args) {
 	}
 }
 
-// readRegistration reads one more registration: of a host and its URLs, or any.
+// readRegistration adds a registration: of a host and its URLs, or an arbitrary one.
 func (s *scene) readRegistration(a args) {
 	var e Entry
 	hosts, others := a.hosts()
@@ -279,7 +278,7 @@ func (s *scene) readRegistration(a args) {
 	s.obs.Discovery.Entries = append(s.obs.Discovery.Entries, e)
 }
 
-// each reads a line that adds one to a list.
+// each reads a line that appends an element to a list.
 func each[T any](list func(*Observation) *[]T) func(*scene, args) {
 	return func(s *scene, a args) {
 		var v T

@@ -125,7 +125,7 @@ func TestArchivesQuoted(t *testing.T) {
 	}
 }
 
-// other makes it a cluster that is not the token's.
+// other turns the cluster into one that does not belong to the token.
 func other(c *Cluster) { c.ID = 7 }
 
 func named(c *Cluster) { c.Named = true }
@@ -165,7 +165,7 @@ func TestPackagedWithoutURL(t *testing.T) {
 	}
 }
 
-// A run keeps the ID of the member to evict. One decision by itself finds it by the name.
+// A run remembers the ID of the member to evict. A single decision finds the member by its name.
 func TestEvictByName(t *testing.T) {
 	p := host(4, func(p *Policy) { p.Evicts = "n3" })
 	if plan := DecideEvict(p, observed(cluster("healthy healthy healthy"))); plan.Reason != EvictAlive {

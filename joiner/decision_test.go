@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// held3 is a full cluster whose member n3 is dead, and which this host may change.
+// held3 is a full cluster whose member n3 is dead, and in which this host holds the membership lock.
 var held3 = observed(cluster("healthy healthy dead", intent(4), begun(4, 1, 2, 3)))
 
 func on(r Rules, p Policy, o Observation) Decision { return Decision{r, p, o, r.Decide(p, o)} }
@@ -68,8 +68,7 @@ func asJSON(t *testing.T, v any) string {
 
 func evicting(i *Intent) { i.Purpose = ToEvict }
 
-// TestReplay: all that a run decided can be decided again, from JSON, also where a run
-// remembers something, as leave does.
+// TestReplay: every decision of a run can be replayed from JSON, even if the run keeps state, as leave does.
 func TestReplay(t *testing.T) {
 	mine := intent(1, leaving)
 	for name, c := range map[string]struct {
@@ -112,7 +111,7 @@ func TestReplay(t *testing.T) {
 	}
 }
 
-// TestDiscreet: the history has no token, and a decision about founders needs it back.
+// TestDiscreet: the history does not contain the token, and replaying a bootstrap decision requires it.
 func TestDiscreet(t *testing.T) {
 	d := on(RulesJoin, host(1), foundingBy(1, "unspent", founder(1), founder(2), founder(3)))
 	if d.Plan.Reason != Found {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// TestDefragGivesUpItsTurn: a run that ends releases its own intent, and not that of another run on
-// the same host.
+// TestDefragGivesUpItsTurn: a run that ends releases its own lock, but not the lock of another run on the same
+// host.
 func TestDefragGivesUpItsTurn(t *testing.T) {
 	for run, released := range map[string]bool{"ours": true, "other": false} {
 		c := cluster("healthy healthy healthy")

@@ -2,7 +2,7 @@ package joiner
 
 import "testing"
 
-// TestShutOut: a user without the role root may look at a cluster, and may not save a snapshot.
+// TestShutOut: a user without the role root can inspect a cluster, but cannot save a snapshot.
 func TestShutOut(t *testing.T) {
 	const cluster = "cluster n1=healthy n2=healthy n3=healthy"
 	for input, want := range map[string]struct{ looks, saves Reason }{

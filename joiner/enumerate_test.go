@@ -25,10 +25,10 @@ func multisets(n int, f func(states []string)) {
 	fill(nil, 0)
 }
 
-// Every cluster of up to four members (make test: five, make enumerate: seven) in every combination of
-// states, with and without the leader's progress, as seen by a new host and by every
-// former member, under every strategy and many sizes, and for an operator who takes out
-// one member or every dead one: each predicted sequence obeys the rules.
+// This test checks that each predicted sequence of steps obeys the rules. It covers every cluster of up to four
+// members (make test: five, make enumerate: seven) in every combination of states, with and without the leader's
+// progress. Each cluster is seen by a new host and by every former member, under every strategy and many sizes, and
+// by an operator who evicts one member or every dead one.
 func TestEveryCluster(t *testing.T) {
 	seen, reasons := 0, map[Reason]int{}
 	for n := 1; n <= largestCluster(t); n++ {

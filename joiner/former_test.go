@@ -46,7 +46,7 @@ func TestCheckUnrelated(t *testing.T) {
 	}
 }
 
-// TestCanStopBesideHold: status --can-stop takes no intent, and respects those that it cannot rule out.
+// TestCanStopBesideHold: status --can-stop takes no lock, but respects the locks that it cannot rule out.
 func TestCanStopBesideHold(t *testing.T) {
 	for line, want := range map[string]bool{"held n2": false, "intent unclear=(timed out)": false, "held n1": true, "held n2 restarted": true} {
 		s, _ := StatusOf(readScene(t, "host n1\ndata of=n1 running\ncluster n1=healthy n2=healthy n3=healthy\n"+line))

@@ -95,7 +95,7 @@ func decisions(t *testing.T, r replay) []byte {
 	return printed(t, map[string]any{"plans": all, "status": s, "alarms": strings.Join(s.Alarms(), " "), "clear": s.Clear(), "warnings": strings.Join(Warnings(p, o), "\n")})
 }
 
-// alternatives returns the plans that explain shows beside a decision.
+// alternatives returns the alternative plans that explain shows for a decision.
 func alternatives(p Policy, o Observation) []Plan {
 	var plans []Plan
 	for _, rules := range []Rules{RulesJoin, RulesPromote, RulesLeave, RulesEvict, RulesHold, RulesRepair} {

@@ -29,8 +29,8 @@ func flagsIn(declared, text string) (names []string) {
 	return names
 }
 
-// TestHintFlags: in all cases, the flags in the text of a hint are those in its data. If this fails,
-// pass the flag to advise instead of spelling it.
+// TestHintFlags: in every case, the flags in the text of a hint match HintFlags. If this fails, pass the flag to
+// advise instead of spelling it out.
 func TestHintFlags(t *testing.T) {
 	declared, err := os.ReadFile("hint.go")
 	if err != nil {

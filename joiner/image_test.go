@@ -2,7 +2,7 @@ package joiner
 
 import "testing"
 
-// TestVersionsInGroup checks what the choice between two installed versions rests on.
+// TestVersionsInGroup checks the facts on which the choice between two installed versions is based.
 func TestVersionsInGroup(t *testing.T) {
 	old := Version{3, 6}
 	for name, c := range map[string]struct {

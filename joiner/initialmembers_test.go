@@ -28,7 +28,7 @@ func TestUnknownTokenIsQuoted(t *testing.T) {
 }
 
 // listBy returns the observation of host n, which has a list of hosts 1 to 3 and
-// -initial-cluster-state=new.
+// --initial-cluster-state=new.
 func listBy(n int, record string, change ...func(*Observation)) Observation {
 	o := foundingBy(n, record, founder(1), founder(2), founder(3))
 	o.Discovery.Kind, o.Discovery.Source = KindStatic, "-initial-cluster"
@@ -39,14 +39,14 @@ func listBy(n int, record string, change ...func(*Observation)) Observation {
 	return o
 }
 
-// late is the cluster that hosts 1 and 2 of the list founded without host 3.
+// late is the cluster that hosts 1 and 2 of the list bootstrapped without host 3.
 func late(change ...func(*Cluster)) func(*Observation) {
 	return func(o *Observation) {
 		o.Clusters, o.EtcdVersion = []Cluster{cluster("healthy healthy unstarted", change...)}, Version{3, 6}
 	}
 }
 
-// What is said of a source names it.
+// A message about a source names that source.
 func TestSourceIsNamed(t *testing.T) {
 	about := []Reason{FounderNotListed, FounderRecord, FounderLostDisk, NameInUse, DiscoveryInvalid, FoundersMissing}
 	for _, c := range startCases(t) {

@@ -13,8 +13,8 @@ func leads(n int) func(*Cluster) { return func(c *Cluster) { c.Leader = founderI
 
 var leaving = func(i *Intent) { i.Purpose = ToLeave }
 
-// TestSuccessor: the voter that holds most of the log is to lead, never a learner, a
-// voter that does not take part, or the leaver.
+// TestSuccessor: the next leader is the voter with the most complete log. It is never a learner, an unhealthy
+// voter, or the member that leaves.
 func TestSuccessor(t *testing.T) {
 	learner := asLearner(member(9, "healthy"))
 	learner.Health.Match = 1000
@@ -29,8 +29,8 @@ func TestSuccessor(t *testing.T) {
 	}
 }
 
-// The leader goes: it passes on the leadership, is removed, and nothing is
-// left behind; and if it may not go, neither is anything left behind.
+// A leader that leaves transfers the leadership, is removed, and leaves no lock behind. It leaves none behind
+// either if it is not allowed to leave.
 func TestRunLeave(t *testing.T) {
 	mine := intent(1, leaving)
 	for _, c := range []struct {

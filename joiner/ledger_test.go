@@ -68,7 +68,7 @@ func TestLedgerStartsAnewAfterAGap(t *testing.T) {
 	}
 }
 
-// The window of an unstarted entry continues while a host tries to start it.
+// The timer of an unstarted entry keeps running while a host tries to start it.
 func TestLedgerUnstarted(t *testing.T) {
 	entry := func(change ...func(*Member)) Cluster {
 		c := cluster("healthy healthy", intent(3), alsoMember(member(3, "added")))
@@ -94,8 +94,8 @@ func TestLedgerUnstarted(t *testing.T) {
 	}
 }
 
-// Silence counts from the moment of asking, and a stalled log from the first report of its
-// Match. One observation alone shows no stalled log.
+// A member counts as unreachable from the moment it was probed, and as stalled from the first report of its Match.
+// A single observation cannot show a stalled log.
 func TestLedgerCountsFromTheQuestion(t *testing.T) {
 	var l Ledger
 	start, third := time.Unix(0, 0), moment(10, 5, "").Members[2].ID

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// An intent with a longer lease than any of elastic-etcd is left to an operator.
+// A lock whose lease is longer than any that elastic-etcd creates is left to an operator.
 func TestIntentThatLasts(t *testing.T) {
 	for left, byHand := range map[time.Duration]bool{
 		time.Minute: false, IntentTime + 3*time.Second: false, 24 * time.Hour: true,
@@ -18,8 +18,8 @@ func TestIntentThatLasts(t *testing.T) {
 	}
 }
 
-// TestGivesUpBesideLearner: a host gives up before its first change. The cluster has the learner
-// of an abandoned join beside the dead member, so only the join record knows its size.
+// TestGivesUpBesideLearner: a host gives up before its first change. The cluster lists both the learner of an
+// abandoned join and the dead member, so only the join record has the right size.
 func TestGivesUpBesideLearner(t *testing.T) {
 	beside := alsoMember(asLearner(member(5, "abandoned")))
 	for size, forgets := range map[int]bool{4: false, 5: true} {

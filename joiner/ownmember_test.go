@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestOwnMemberUnreached: in no case does a command allow more because this host gets no answer from
-// its own member, whose etcd runs. If it allows the same, it takes the intent as before.
+// TestOwnMemberUnreached: a command never allows more because this host gets no answer from its own running member.
+// If it allows the same, it still takes the lock.
 func TestOwnMemberUnreached(t *testing.T) {
 	claims := func(plans []Plan) bool {
 		return slices.ContainsFunc(plans, func(p Plan) bool { return p.Step == StepClaim })
@@ -39,8 +39,8 @@ func TestOwnMemberUnreached(t *testing.T) {
 	}
 }
 
-// withoutOwnAnswer returns what a host sees that does not reach its own member. If that leads, the
-// host does not learn who follows.
+// withoutOwnAnswer returns the observation of a host that cannot reach its own member. If that member is the
+// leader, the host does not learn who is caught up.
 func withoutOwnAnswer(o Observation) Observation {
 	o.Clusters = slices.Clone(o.Clusters)
 	for i := range o.Clusters {

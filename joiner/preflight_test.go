@@ -6,13 +6,13 @@ import (
 	"testing"
 )
 
-// listedAt gives the member of a number other peer URLs.
+// listedAt gives the member with this number other peer URLs.
 func listedAt(n int, urls ...string) func(*Cluster) {
 	return func(c *Cluster) { c.Members[n-1].PeerURLs = urls }
 }
 
-// The way out is a command to type: nothing in it is what a member claims, but for
-// an IP address.
+// The hint is a command that an operator will type, so it contains nothing that a member claims, except an IP
+// address.
 func TestWayOutOfUndialable(t *testing.T) {
 	for client, want := range map[string]string{
 		"http://10.77.0.1:2379":             "http://10.77.0.1:2380",

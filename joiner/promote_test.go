@@ -21,14 +21,14 @@ func runs(o Observation) Observation {
 	return o
 }
 
-// nowhere returns a host without given peer URLs. It has etcd's default.
+// nowhere returns a host without configured peer URLs, which has etcd's default.
 func nowhere(n int) Policy {
 	return host(n, func(p *Policy) { p.PeerURLs = []string{"http://localhost:2380"} })
 }
 
 func replacing(n int) func(*Intent) { return func(i *Intent) { i.Replaces = founderID(n) } }
 
-// A learner becomes a voter, and its intent is deleted.
+// A learner becomes a voter, and its membership lock is released.
 func TestRunPromotion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -47,7 +47,7 @@ func TestRunPromotion(t *testing.T) {
 	})
 }
 
-// A host that gives up deletes its intent, unless its etcd is about to start.
+// A host that gives up releases its membership lock, unless its etcd is about to start.
 func TestRunReleasesIntent(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -73,8 +73,8 @@ func TestRunReleasesIntent(t *testing.T) {
 	}
 }
 
-// A voter whose peer URLs the token does not lead to is registered behind the
-// founders: a single one that moved had no quorum to be announced with.
+// A voter whose peer URLs are missing from the token is registered after the initial members. A single voter that
+// moved could not register earlier, because it had no quorum.
 func TestPromotionAnnounces(t *testing.T) {
 	moved := func(n int, o Observation) Observation {
 		o.Clusters[0].Members[0].PeerURLs = []string{hostURL(n)}

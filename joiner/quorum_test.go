@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestDoubt: facts that contradict each other never make a member dead, or a voter healthy.
+// TestDoubt: contradictory facts never make a member dead, or a voter healthy.
 func TestDoubt(t *testing.T) {
 	unclear := member(3, "dead")
 	unclear.Health.Unclear = "tls: bad certificate"
@@ -31,7 +31,7 @@ func TestVerdict(t *testing.T) {
 		name, states string
 		change       []func(*Cluster)
 		want         string
-		part         Duration // of -dead-after
+		part         Duration // of --dead-after
 	}{
 		{"alive", "healthy healthy healthy", nil, "alive", 0},
 		{"dead", "healthy healthy dead", nil, "dead", 1},

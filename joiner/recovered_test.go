@@ -19,8 +19,8 @@ func TestRecoveredValue(t *testing.T) {
 	}
 }
 
-// TestForgedRecovered reads values that no recovery wrote. They bar every member that the
-// cluster does not list, and take no room.
+// TestForgedRecovered reads markers that no recovery wrote. They block every member that the cluster does not list,
+// and their content is not kept.
 func TestForgedRecovered(t *testing.T) {
 	for name, value := range map[string]string{
 		"empty":     "",

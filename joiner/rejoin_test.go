@@ -2,7 +2,7 @@ package joiner
 
 import "testing"
 
-// TestBlocksRejoin: a member that resumes all the same learns why it could not join.
+// TestBlocksRejoin: a member that resumes anyway learns why it could not join again.
 func TestBlocksRejoin(t *testing.T) {
 	p, o := readScene(t, "host n1\ndata of=n1 running\ncluster n1=healthy n2=healthy n3=healthy")
 	if plan, blocked := BlocksRejoin(p, o, o.Clusters[0]); blocked {

@@ -2,8 +2,8 @@ package joiner
 
 import "testing"
 
-// TestRemovedNeverFounds: the data of a removed member is archived, and then no other host
-// answers for long. The host must not found its cluster a second time from a list.
+// TestRemovedNeverFounds: the data of a removed member is archived, and then no other host answers for a long time.
+// The host must not bootstrap its cluster a second time from a static list.
 func TestRemovedNeverFounds(t *testing.T) {
 	o := hasData(1, cluster("healthy healthy healthy", func(c *Cluster) { c.Members = c.Members[1:] }))
 	o.Discovery.Kind = KindStatic

@@ -10,8 +10,8 @@ import (
 
 func consents(p *Policy) { p.Consents = true }
 
-// broken is a host whose data etcd would die of: of host n, or so damaged that it
-// does not tell (0).
+// broken is a host whose data would crash etcd. The data belongs to host n, or is too damaged to identify if n is
+// 0.
 func broken(n int, cs ...Cluster) Observation {
 	o := observed(cs...)
 	o.Disk = Disk{State: DiskDamaged, Detail: `"member/snap/db" is empty`}
@@ -33,8 +33,8 @@ func learnerBroken() Observation {
 	return o
 }
 
-// A repair never begins what the start after it does not finish, and moves nothing
-// for a former self that may run. What it foresees keeps the rules of any join.
+// A repair never begins something that the following start cannot finish, and archives nothing while the host's
+// former member may be running. The steps that it predicts obey the rules of any join.
 func TestRepairRejoins(t *testing.T) {
 	for _, c := range allCases(t) {
 		c.policy.Consents = true
@@ -64,8 +64,8 @@ func TestRepairRejoins(t *testing.T) {
 	}
 }
 
-// The data is archived once, and the run ends there: the start of etcd does the rest.
-// Crashed in between, it finds a host without data, and is done.
+// The data is archived once, and the run ends there: the next start of etcd does the rest. A run that is repeated
+// after a crash finds a host without data, and is done.
 func TestRunRepair(t *testing.T) {
 	before, half, after := broken(3, cluster("healthy healthy dead")), broken(3, cluster("healthy healthy dead")), observed(cluster("healthy healthy dead"))
 	half.Disk.Detail = "member/ is archived, and the WAL dir is not"
@@ -99,8 +99,8 @@ func TestRunRepair(t *testing.T) {
 	}
 }
 
-// The start after a repair follows the rules for a lost disk, for all kinds of hosts, and
-// also if the others fail meanwhile.
+// The start after a repair follows the rules for a lost disk, for all kinds of hosts, even if the other members
+// fail meanwhile.
 func TestStartAfterRepair(t *testing.T) {
 	for name, c := range map[string]struct {
 		p      Policy

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// again returns what a file in JSON keeps of a value.
+// again returns a value after a round trip through JSON.
 func again[T any](t *testing.T, v T) (kept T) {
 	t.Helper()
 	b, err := json.Marshal(v)
@@ -19,8 +19,8 @@ func again[T any](t *testing.T, v T) (kept T) {
 	return kept
 }
 
-// TestLeaveReplays: the first policy and the observations of a leave are enough to decide
-// every step again, also after the member is gone.
+// TestLeaveReplays: the first policy and the observations of a leave are enough to replay every step, even after
+// the member is gone.
 func TestLeaveReplays(t *testing.T) {
 	others := alsoMember(member(2, "healthy"), member(3, "healthy"))
 	p, steps := nowhere(1), []string{}

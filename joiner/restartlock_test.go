@@ -2,7 +2,7 @@ package joiner
 
 import "testing"
 
-// TestIsBack: a host may reboot again once its member follows the log, or if it has none.
+// TestIsBack: a host may reboot again once its member has caught up, or if it has no member.
 func TestIsBack(t *testing.T) {
 	for input, want := range map[string]bool{
 		"host n3\ndata of=n3 running\ncluster n1=healthy n2=healthy n3=healthy":              true,

@@ -5,9 +5,8 @@ import (
 	"testing"
 )
 
-// TestRestoreRecordsRun: once its data is archived, this host cannot found an empty cluster
-// under the same token, if the restore fails. Under a new token of size 1 it founds the
-// restored one.
+// TestRestoreRecordsRun: if the restore fails after the data was archived, this host cannot bootstrap an empty
+// cluster under the same token. Under a new token of size 1, it bootstraps the restored cluster.
 func TestRestoreRecordsRun(t *testing.T) {
 	p := host(1)
 	p.Consents, p.Restore = true, &Restoring{File: "backup.db", Token: "new"}

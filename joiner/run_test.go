@@ -61,7 +61,7 @@ func (s *script) Wait(ctx context.Context, d time.Duration) bool {
 func (s *script) Decided(d Decision) { s.decided = append(s.decided, d) }
 
 var (
-	// claimless is a full cluster before this host has claimed its intent.
+	// claimless is a full cluster before this host has taken the membership lock.
 	claimless = observed(cluster("healthy healthy dead"))
 	full      = observed(cluster("healthy healthy dead", intent(4), begun(4, 1, 2, 3)))
 	roomy     = observed(cluster("healthy healthy", intent(4), begun(4, 1, 2, 3)))
@@ -112,8 +112,8 @@ func TestRunLeavesTheIntentOfHold(t *testing.T) {
 	}
 }
 
-// TestRunHoldReleases: a hold that runs out of time right after its claim releases the
-// intent, also if this host is configured with other peer URLs than its member has.
+// TestRunHoldReleases: a run of hold that times out right after it has taken the lock releases it, even if this
+// host is configured with other peer URLs than its member has.
 func TestRunHoldReleases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
@@ -171,8 +171,7 @@ func TestRunOutOfTimeAfterAStep(t *testing.T) {
 	}
 }
 
-// An observation that was cut off shows no answers. It must not lead to the founding of
-// a cluster.
+// An observation that was interrupted shows no answers. It must not lead to a bootstrap.
 func TestRunDropsAnObservationCutShort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -278,7 +277,7 @@ func TestPauses(t *testing.T) {
 	}
 }
 
-// The pause ends when the evidence on a silent member is complete.
+// The pause ends when the evidence on an unreachable member is complete.
 func TestPauseEndsWithTheWindow(t *testing.T) {
 	c := cluster("healthy healthy silent")
 	h := &c.Members[2].Health
@@ -292,7 +291,7 @@ func TestPauseEndsWithTheWindow(t *testing.T) {
 	}
 }
 
-// counting is a World that counts observations, and tells what a claim wrote.
+// counting is a World that counts observations, and reports the lease and the revision of a claim.
 type counting struct {
 	script
 	observed int
@@ -329,7 +328,7 @@ func TestRunKnowsWhatItDid(t *testing.T) {
 	}
 }
 
-// A second dead member may have come back while the first was removed: the run looks again.
+// A second dead member may have come back while the first was removed, so the run observes again.
 func TestRunLooksBeforeEachRemoval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		back := cluster("healthy healthy healthy dead healthy", intent(6), begun(6, 1, 2, 3, 4, 5))
@@ -344,7 +343,7 @@ func TestRunLooksBeforeEachRemoval(t *testing.T) {
 	})
 }
 
-// A server may confirm all steps and take none, without any pause of its own.
+// A server may confirm every step immediately, and execute none.
 func TestRunPausesIfNothingHappens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -357,7 +356,7 @@ func TestRunPausesIfNothingHappens(t *testing.T) {
 	})
 }
 
-// endless ends a run that takes a step after the other for ever.
+// endless ends a run that would otherwise take steps forever.
 type endless struct {
 	counting
 	cancel func()
@@ -370,8 +369,8 @@ func (e *endless) Do(ctx context.Context, plan Plan) error {
 	return e.counting.Do(ctx, plan)
 }
 
-// TestRunMovesDespiteASlowAnswer: the watch for a move takes a minute. A look in which one
-// member answers too late must not end it.
+// TestRunMovesDespiteASlowAnswer: watching a moved member takes a minute. One observation in which a member answers
+// too late must not end the watch.
 func TestRunMovesDespiteASlowAnswer(t *testing.T) {
 	moved := func(c *Cluster) { c.Members[0].PeerURLs = []string{hostURL(4)} }
 	w := &script{slow: 10 * time.Second, world: []Observation{
@@ -389,8 +388,8 @@ func TestRunMovesDespiteASlowAnswer(t *testing.T) {
 	})
 }
 
-// TestRunKnowsItsEntry: without the leader's progress, a run starts an entry only if it has added
-// it, or if the leader answers and never tells.
+// TestRunKnowsItsEntry: without the leader's progress, a run starts an entry only if it has added that entry
+// itself, or if the leader answers but never reports its progress.
 func TestRunKnowsItsEntry(t *testing.T) {
 	entry, ran := member(4, "added"), member(4, "added")
 	ran.Health.Match = 50

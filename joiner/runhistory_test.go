@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// ending is how a run of two minutes must end in a world.
+// ending is the expected result of a two-minute run in a scripted world.
 type ending struct {
 	world script
 	want  Reason
@@ -33,8 +33,8 @@ func times(n int, o ...Observation) []Observation { return slices.Repeat(o, n) }
 
 func ledBy(i int) func(*Cluster) { return func(c *Cluster) { c.Leader = c.Members[i].ID } }
 
-// TestRunWatchesASilentLeader: the members name a dead leader until their election. Its host has
-// lost its disk, and must not be refused for good, however long it has run before.
+// TestRunWatchesASilentLeader: the members name a dead leader until they elect a new one. Its host has lost its
+// disk, and must not get a final refusal, however long the run has lasted before.
 func TestRunWatchesASilentLeader(t *testing.T) {
 	dead := observed(cluster("dead healthy healthy", noProof, ledBy(0)))
 	again := observed(cluster("dead healthy healthy", noProof, ledBy(0), func(c *Cluster) { c.Term++ }))
@@ -50,8 +50,8 @@ func TestRunWatchesASilentLeader(t *testing.T) {
 	})
 }
 
-// TestRunWaitsOutALateElection: a host with the data of another address watches that member. An
-// election in that time must not start its etcd.
+// TestRunWaitsOutALateElection: a host whose data belongs to a member at another address watches that member. An
+// election during that time must not make it start its etcd.
 func TestRunWaitsOutALateElection(t *testing.T) {
 	watching, back := hasData(1, cluster("silent healthy healthy")), hasData(1, cluster("healthy healthy healthy"))
 	electing := with(hasData(1), func(o *Observation) { o.Views = []View{served(2, "silent healthy healthy")} })
@@ -61,8 +61,8 @@ func TestRunWaitsOutALateElection(t *testing.T) {
 	})
 }
 
-// TestRunFoundsAfterSilenceOnly: a founder of a list may have lost its disk. Only a whole
-// -dead-after in which it could have heard the others lets it found.
+// TestRunFoundsAfterSilenceOnly: an initial member of a static list may have lost its disk. It bootstraps only
+// after a whole --dead-after during which the others could have answered.
 func TestRunFoundsAfterSilenceOnly(t *testing.T) {
 	silent := with(foundingBy(1, "none", founder(1), founder(2), founder(3)), func(o *Observation) { o.Discovery.Kind = KindSRV })
 	member := with(silent, func(o *Observation) { o.Views = []View{served(2, "dead healthy dead")} })
@@ -83,7 +83,8 @@ func TestRunFoundsAfterSilenceOnly(t *testing.T) {
 	})
 }
 
-// Without a size, each cluster keeps the count of its first look, also if another one answers in between.
+// Without a configured size, each cluster keeps the number of members from its first observation, even if another
+// cluster answers in between.
 func TestCountIsOfOneCluster(t *testing.T) {
 	one, two, three := "healthy", "healthy healthy", "healthy healthy healthy"
 	for name, c := range map[string]struct {

@@ -197,7 +197,7 @@ func TestMayStop(t *testing.T) {
 	}
 }
 
-// TestCanStop: a host that another one holds up may not stop, unless its member does not vote.
+// TestCanStop: a host must not stop while another host holds the lock, unless its member does not vote.
 func TestCanStop(t *testing.T) {
 	const healthy = "healthy healthy healthy"
 	for name, c := range map[string]struct {
@@ -228,9 +228,9 @@ func released(c *Cluster) {
 	}
 }
 
-// TestMayStopEverywhere compares the answer with independent arithmetic, for every
-// cluster of up to five voters and each of its members. hold claims an intent only if all
-// of three or more voters are healthy. An upgrade needs all others.
+// TestMayStopEverywhere compares the answer with independent arithmetic, for every cluster of up to five voters and
+// each of its members. hold takes the lock only if there are at least three voters and all are healthy. An upgrade
+// needs all other members.
 func TestMayStopEverywhere(t *testing.T) {
 	kinds, most := []string{"healthy", "stalled", "dead", "added"}, 5
 	if testing.Short() {

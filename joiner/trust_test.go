@@ -11,7 +11,7 @@ const liarURL = "http://10.0.0.9:2379"
 
 func clientURL(n int) string { return member(n, "healthy").ClientURLs[0] }
 
-// says is what host n says of our cluster, with this list.
+// says returns the answer of host n about our cluster, with this member list.
 func says(n int, list []Member, change ...func(*Testimony)) Testimony {
 	t := Testimony{URL: clientURL(n), Cluster: clusterID, Member: founderID(n), Leader: founderID(1), Term: 2, Members: list}
 	for _, f := range change {
@@ -23,10 +23,10 @@ func says(n int, list []Member, change ...func(*Testimony)) Testimony {
 func overTLS(t *Testimony)   { t.Verified = true }
 func byAddress(t *Testimony) { t.Named = true }
 
-// inDoubt says that no quorum stands behind it.
+// inDoubt marks an answer as given without a quorum.
 func inDoubt(t *Testimony) { t.Alone = true }
 
-// barring gives the mark of a recovery that left these hosts behind.
+// barring adds the marker of a recovery that left these hosts behind.
 func barring(hosts ...int) func(*Testimony) {
 	return func(t *Testimony) {
 		for _, n := range hosts {
@@ -40,7 +40,7 @@ func from(url string) func(*Testimony)    { return func(t *Testimony) { t.URL = 
 func as(id ID) func(*Testimony)           { return func(t *Testimony) { t.Member = id } }
 func leading(id ID) func(*Testimony)      { return func(t *Testimony) { t.Leader = id } }
 
-// ledTo is where the host name of an address led.
+// ledTo sets the IP to which the host name of an address resolved.
 func ledTo(ip string) func(*Testimony) { return func(t *Testimony) { t.IP = ip } }
 
 // atPeerPort is an answer at the peer port of host n.
@@ -58,8 +58,8 @@ func onlyHost(n int) []Member { return []Member{member(n, "healthy")} }
 // pairOf is a list of two hosts.
 func pairOf(a, b int) []Member { return []Member{member(a, "healthy"), member(b, "healthy")} }
 
-// The rules of docs/strategies.md: who is believed of those that answer for one
-// cluster, to a host that knows the founders' token.
+// The rules of docs/strategies.md: which of the answers about one cluster a host accepts, if it knows the token of
+// the initial members.
 func TestBelieve(t *testing.T) {
 	real := knownMembers(3)
 	later := []Member{member(4, "healthy"), member(5, "healthy"), member(6, "healthy")}
@@ -149,7 +149,7 @@ func TestBelieve(t *testing.T) {
 
 func ids(list []Member) []ID { return Cluster{Members: list}.ids() }
 
-// Every step that moves data or changes a cluster says on whose word.
+// Every step that moves data or changes a cluster names its witnesses.
 func TestWord(t *testing.T) {
 	for _, c := range startCases(t) {
 		plan := Decide(c.policy, c.obs)
@@ -181,7 +181,7 @@ func TestCanonical(t *testing.T) {
 	}
 }
 
-// Without a quorum status shows what a founder says, and not who came behind them.
+// Without a quorum, status shows the view of an initial member, and not that of a host that registered later.
 func TestStatusOfStrangers(t *testing.T) {
 	stranger := View{From: liarURL, ClusterID: clusterID, Claims: true, Members: onlyHost(9)}
 	elsewhere := View{From: liarURL, ClusterID: 7, Members: onlyHost(9)}

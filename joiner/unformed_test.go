@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestStatusWithMistypedList: the etcd of this host waits for founders that never come, and the others
-// have founded the cluster without it.
+// TestStatusWithMistypedList: the etcd of this host waits for initial members that never come, and the others have
+// bootstrapped the cluster without it.
 func TestStatusWithMistypedList(t *testing.T) {
 	theirs := cluster("healthy healthy unstarted", named, func(c *Cluster) { c.ID = 7 })
 	theirView := served(1, "healthy healthy unstarted")

@@ -28,7 +28,7 @@ func host(n int, change ...func(*Policy)) Policy {
 func strategy(s Strategy) func(*Policy) { return func(p *Policy) { p.Strategy = s } }
 func size(n int) func(*Policy)          { return func(p *Policy) { p.Size = n } }
 
-// founder gives the entry of host n in the token.
+// initial member gives the entry of host n in the token.
 func founder(n int) Entry { return Registration(hostName(n), []string{hostURL(n)}, token) }
 
 func founderID(n int) ID { return FounderID([]string{hostURL(n)}, token) }
@@ -66,7 +66,7 @@ func member(n int, state string) Member {
 	case "abandoned":
 		m.Name, m.ClientURLs = "", nil
 		m.Health = Health{Silent: window, Stalled: window}
-	case "unstarted": // a founder that never ran
+	case "unstarted": // an initial member that never ran
 		m.ClientURLs = nil
 		m.Health = Health{}
 	default:
@@ -96,7 +96,7 @@ func cluster(states string, change ...func(*Cluster)) Cluster {
 	return c
 }
 
-// follower is the first member whose log is up to date: it leads, unless a test says more.
+// follower is the first member that is caught up. By default, it is the leader.
 func follower(list []Member) ID {
 	for _, m := range list {
 		if m.Health.Following {
@@ -106,7 +106,7 @@ func follower(list []Member) ID {
 	return 0
 }
 
-// knownMembers are hosts 1 to n as a data dir knows them.
+// knownMembers returns hosts 1 to n as a data directory lists them.
 func knownMembers(n int) []Member {
 	list := make([]Member, n)
 	for i := range list {
@@ -116,7 +116,7 @@ func knownMembers(n int) []Member {
 	return list
 }
 
-// wordOf are the members that answer with a quorum behind them.
+// wordOf returns the members that answer with a quorum, as witnesses.
 func wordOf(list []Member) Word {
 	var word Word
 	for _, m := range list {
@@ -133,7 +133,7 @@ func alsoMember(ms ...Member) func(*Cluster) {
 	return func(c *Cluster) { c.Members = append(c.Members, ms...) }
 }
 
-// observed is a fresh host's observation of a cluster with the founders'
+// observed is a fresh host's observation of a cluster with the initial members'
 // token.
 func observed(cs ...Cluster) Observation {
 	return Observation{Disk: Disk{State: DiskFresh}, Discovery: disco(founder(1), founder(2), founder(3)), Clusters: cs, EtcdVersion: Version{3, 6}}
@@ -161,7 +161,7 @@ func serving(n int, cs ...Cluster) Observation {
 	return o
 }
 
-// knowing is a host whose data knows the first n hosts as members.
+// knowing is a host whose data lists the first n hosts as members.
 func knowing(n int, o Observation) Observation {
 	o.Disk.Members = knownMembers(n)
 	return o
@@ -186,10 +186,10 @@ func version(major, minor int64) func(*Cluster) {
 	}
 }
 
-// promotes is a host whose wiring runs the promotion.
+// promotes makes it a host on which promote runs after the start of etcd.
 func promotes(p *Policy) { p.Promotes = true }
 
-// intent is that of host n, to join.
+// intent gives host n the membership lock for a join.
 func intent(n int, change ...func(*Intent)) func(*Cluster) {
 	return func(c *Cluster) {
 		c.Intent = &Intent{Name: hostName(n), PeerURLs: []string{hostURL(n)}, Purpose: ToJoin, Lease: 7, Revision: 9, Left: Duration(100 * time.Second)}
@@ -210,8 +210,7 @@ func addsWhileDown(c *Cluster) {
 	}
 }
 
-// begun is what the cluster remembers of the join of host n, which found these
-// members and was to leave as many.
+// begun adds the join record of host n, whose join found these members and is to restore their number.
 func begun(n int, of ...int) func(*Cluster) {
 	return func(c *Cluster) {
 		c.PendingJoin = &Intent{Name: hostName(n), PeerURLs: []string{hostURL(n)}, Purpose: ToJoin, Size: len(of), Revision: 7}
@@ -221,8 +220,8 @@ func begun(n int, of ...int) func(*Cluster) {
 	}
 }
 
-// decideClaimed decides as a host does whose turn it is. A rule that claims for
-// ever ends it too.
+// decideClaimed decides as a host does once it holds the membership lock. It also returns if a rule keeps taking
+// the lock forever.
 func decideClaimed(p Policy, o Observation) Plan {
 	plan := Decide(p, o)
 	for n := 0; n < 4 && (plan.Step == StepClaim || plan.Step == StepForget); n++ {
@@ -232,7 +231,7 @@ func decideClaimed(p Policy, o Observation) Plan {
 	return plan
 }
 
-// running has the members that answer run a release.
+// running makes the members that answer report a release.
 func running(release string) func(*Cluster) {
 	r, err := ParseRelease(release)
 	if err != nil {
