@@ -18,7 +18,7 @@ const maxSecrets = 2
 // ReadFile returns the CAs of the secrets in a file, in its order.
 func ReadFile(path string) (CAs, error) {
 	if Resembles(path) {
-		return nil, errors.New("this is the secret itself, which other users can see in a command line or a variable: give the file that holds it")
+		return nil, errors.New("this is the secret itself, which other users can see in a command line or a variable: give the path of a file that contains it")
 	}
 	text, err := boundedfile.Read(path)
 	if err != nil {
@@ -53,9 +53,9 @@ func ParseFile(name string, content []byte) (all CAs, err error) {
 	}
 	switch {
 	case len(all) == 0:
-		return nil, fmt.Errorf("%s has no secret: elastic-etcd secret new makes one", name)
+		return nil, fmt.Errorf("%s contains no secret: create one with elastic-etcd secret new", name)
 	case len(all) > maxSecrets:
-		return nil, fmt.Errorf("%s has %d secrets: it holds one, and two during a rotation", name, len(all))
+		return nil, fmt.Errorf("%s contains %d secrets, but must contain one, or two during a rotation", name, len(all))
 	}
 	return all, nil
 }
@@ -91,7 +91,7 @@ func CheckPrivate(path string) error {
 		others &^= 0o040
 	}
 	if others != 0 {
-		return fmt.Errorf("%w in %s (mode %04o), and so own the cluster", ErrExposed, path, info.Mode().Perm())
+		return fmt.Errorf("%w in %s (mode %04o), which gives them full control of the cluster", ErrExposed, path, info.Mode().Perm())
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func FormerOf(cert *x509.Certificate) string {
 func (all CAs) Preferring(id string) (CAs, error) {
 	first := all.ByID(id)
 	if first == nil {
-		return nil, fmt.Errorf("it has the secret %s, and not %s: copy the file with both secrets to this host", all, id)
+		return nil, fmt.Errorf("it contains the secret %s, but not %s: copy the file with both secrets to this host", all, id)
 	}
 	return append(CAs{first}, slices.DeleteFunc(slices.Clone(all), func(ca *CA) bool { return ca == first })...), nil
 }
@@ -79,7 +79,7 @@ func (all CAs) Rewrite(path string) error {
 	}
 	info, err := os.Stat(path)
 	if err != nil || !info.Mode().IsRegular() {
-		return errors.Join(err, fmt.Errorf("%s is no regular file: change the secret where it comes from", path))
+		return errors.Join(err, fmt.Errorf("%s is not a regular file: change the secret at its source", path))
 	}
 	var text strings.Builder
 	for _, ca := range all {

@@ -60,13 +60,13 @@ func Parse(text string) (Secret, error) {
 	want := encoding.EncodedLen(keySize + checksumLen)
 	switch {
 	case !known && laterFormat(text):
-		return Secret{}, errors.New("the secret has a typing error in its prefix, or the format of a later elastic-etcd")
+		return Secret{}, errors.New("the secret has a typing error in its prefix, or was created by a later version of elastic-etcd")
 	case !known && len(text) > want && len(text) < want+2*len(prefix):
 		return Secret{}, errors.New("the secret has a typing error: it must begin with " + prefix)
 	case !known:
-		return Secret{}, errors.New("this is not a secret, which begins with " + prefix + ": elastic-etcd secret new makes one")
+		return Secret{}, errors.New("this is not a secret, because it does not begin with " + prefix + ": create one with elastic-etcd secret new")
 	case len(encoded) != want:
-		return Secret{}, fmt.Errorf("the secret has a typing error or is cut: it has %d characters instead of %d", len([]rune(text)), len(prefix)+want)
+		return Secret{}, fmt.Errorf("the secret has a typing error or is truncated: it has %d characters instead of %d", len([]rune(text)), len(prefix)+want)
 	}
 	raw, err := encoding.DecodeString(encoded)
 	if err != nil || len(raw) != keySize+checksumLen || !bytes.Equal(raw[keySize:], checksum(raw[:keySize])) {

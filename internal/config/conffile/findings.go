@@ -59,7 +59,7 @@ func checkNames(lines []generator.Assignment, ours []string) []Finding {
 			near := format.Suggestion("ETCD_", l.Name, etcds)
 			f.Text, f.Warning, f.typo = l.Name+" is not a variable of etcd 2.3 to 3.7"+near, true, near != ""
 		case mark != "":
-			f.Text = fmt.Sprintf("%s has the placeholder %s: fill in the value", l.Name, mark)
+			f.Text = fmt.Sprintf("%s still contains the placeholder %s: fill in the real value", l.Name, mark)
 		default:
 			continue
 		}

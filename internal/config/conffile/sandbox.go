@@ -64,7 +64,7 @@ func (c *Config) checkSandbox(s generator.Sandbox, e generator.Execution, reads 
 		}
 	}
 	closed := func(verb, path, setting string) string {
-		return fmt.Sprintf("%s cannot %s %s: run systemctl daemon-reload, and if this warning stays, add %s to [Service] with systemctl edit %s", s.Unit, verb, path, setting, s.Unit)
+		return fmt.Sprintf("%s cannot %s %s: run systemctl daemon-reload, and if this warning persists, add %s to [Service] with systemctl edit %s", s.Unit, verb, path, setting, s.Unit)
 	}
 	for _, path := range reads {
 		if cure := cureOfHidden(e, path); cure != "" {
@@ -74,7 +74,7 @@ func (c *Config) checkSandbox(s generator.Sandbox, e generator.Execution, reads 
 	for _, w := range s.Writes {
 		switch cure := cureOfHidden(e, w.Dir); {
 		case !filepath.IsAbs(w.Dir):
-			warn(w.Flag, fmt.Sprintf("--%s is a relative path, which means another place to %s than in a shell: give an absolute one", w.Flag, s.Unit))
+			warn(w.Flag, fmt.Sprintf("--%s is a relative path, which %s would resolve differently from a shell: give an absolute path", w.Flag, s.Unit))
 		case cure != "":
 			warn(w.Flag, closed("write to", w.Dir, cure))
 		case e.ReadOnly && !isBelow(w.Dir, slices.Concat(e.Writable, e.Managed)):

@@ -29,19 +29,19 @@ func (f facts) awaitAddress(ctx context.Context) (_ facts, err error) {
 	if !first.missing {
 		return f, nil
 	}
-	f.Logf("this host does not have the address %s of its member: waiting for it for up to %s, unless a quorum answers at another", first.former, f.Options.DeadAfter)
+	f.Logf("this host does not have the address %s of its member: waiting for it for up to %s, unless a quorum is reachable from another address", first.former, f.Options.DeadAfter)
 	end := time.Now().Add(min(f.Options.DeadAfter, f.Options.Timeout))
 	for p := first; p.missing; p = f.place() {
 		mayMove := p.err == nil
 		switch {
 		case mayMove && quorumAnswers(ctx, p.address, f.past.others):
-			f.Logf("a quorum answers at %s: the member moves there", p.address)
+			f.Logf("a quorum is reachable from %s: moving the member to that address", p.address)
 			return f, nil
 		case time.Now().After(end) && mayMove:
-			f.Logf("%s has not come: the member moves to %s, and goes back if it does", p.former, p.address)
+			f.Logf("the address %s has not appeared: moving the member to %s. It will move back if the old address returns", p.former, p.address)
 			return f, nil
 		case time.Now().After(end):
-			return f, exit.NotNow(fmt.Errorf("etcd cannot start yet, because the address %s of its member is missing: bring it up, and systemd tries again by itself; the host has %s, and --address moves the member to one of them", p.former, f.machine.Describe(f.machine.Addrs())))
+			return f, exit.NotNow(fmt.Errorf("etcd cannot start yet, because the address %s of its member is missing: bring it up, and systemd will retry automatically; to move the member instead, give one of this host's addresses, %s, as --address", p.former, f.machine.Describe(f.machine.Addrs())))
 		}
 		sleep.For(ctx, addressPause)
 		if ctx.Err() != nil {
@@ -94,7 +94,7 @@ func accepts(ctx context.Context, from netip.Addr, places []address.Host) bool {
 func (f facts) checkAddress(chosen netip.Addr) error {
 	f.machine, f.machineErr = address.ThisMachine()
 	if now := f.place(); now.err == nil && now.address != chosen {
-		return fmt.Errorf("it began with the address %s, and the host now has the better one %s", chosen, now.address)
+		return fmt.Errorf("this run began with the address %s, but the host now has a more suitable address, %s", chosen, now.address)
 	}
 	return nil
 }

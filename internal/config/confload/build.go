@@ -42,7 +42,7 @@ func (c completed) forStart() (settings.Settings, error) {
 	s, err = c.withTLSToStart(s)
 	if err == nil && c.self.known() && c.purpose == Start {
 		if err := c.moveFile().Save(c.moveTo(c.self.place)); err != nil {
-			c.Logf("the address of this start is not recorded: %v", err)
+			c.Logf("cannot record the address at which etcd starts: %v", err)
 		}
 	}
 	return s, err
@@ -134,7 +134,7 @@ func (c completed) withKnownDataDir(s settings.Settings) settings.Settings {
 	switch {
 	case s.Policy.DataDir != "" || !s.Policy.Announces:
 	case c.Unit.Unknown:
-		s.NoDataDir = "systemd does not say where it is: run this command with sudo, or give --data-dir"
+		s.NoDataDir = "systemd could not be asked for its location: run this command with sudo, or give --data-dir"
 	default:
 		s.NoDataDir = "give --data-dir"
 	}

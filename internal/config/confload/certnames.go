@@ -21,7 +21,7 @@ func parseCertNames(list string) (names []string, err error) {
 		case address.IsDNSName(name):
 			names = append(names, strings.ToLower(name))
 		default:
-			return nil, exit.Usagef("--cert-names has %q, which is no DNS name or address: give one such as etcd.example.com, without a scheme, port or wildcard", item).About("cert-names")
+			return nil, exit.Usagef("--cert-names contains %q, which is neither a DNS name nor an IP address: give a name such as etcd.example.com, without a scheme, port or wildcard", item).About("cert-names")
 		}
 	}
 	return names, nil

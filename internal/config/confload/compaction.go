@@ -48,7 +48,7 @@ func CheckCompaction(conf *conffile.Config, s settings.Settings) []conffile.Find
 	case etcd.Get(compactionMode) == "revision":
 		remedy = "set ETCD_AUTO_COMPACTION_RETENTION=10000"
 	}
-	return []conffile.Finding{{Warning: true, Text: "etcd never compacts, so old revisions fill its quota, and then it takes no writes: " + remedy + ", unless a client compacts, as Kubernetes does"}}
+	return []conffile.Finding{{Warning: true, Text: "etcd never compacts, so old revisions will fill its quota, and etcd will then reject all writes: " + remedy + ", unless a client compacts, as Kubernetes does"}}
 }
 
 // servesKubernetes reports whether this looks like a host of Kubernetes, whose API server compacts.

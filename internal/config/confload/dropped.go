@@ -18,7 +18,7 @@ import (
 func (c completed) ignoreDropped(certs *membercerts.Host) error {
 	dropped := certs.Dir.Dropped()
 	if len(certs.CAs.Except(dropped)) == 0 {
-		return exit.Refused(fmt.Errorf("%s has only the secret %s, which the cluster has dropped: put the cluster's present secret there, which root can read on any healthy member; for a new cluster with that secret, remove %s",
+		return exit.Refused(fmt.Errorf("%s contains only the secret %s, which the cluster has dropped: replace it with the cluster's current secret, which root can read on any healthy member; to bootstrap a new cluster with the dropped secret instead, remove %s",
 			c.secret.Name, certs.CAs, format.ShellWord(string(certs.Dir)))).About("secret-file")
 	}
 	for _, ca := range certs.CAs {

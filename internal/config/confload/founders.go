@@ -23,6 +23,6 @@ func (c completed) checkFounders() error {
 		place := strings.TrimSuffix(net.JoinHostPort(h.Host, strconv.Itoa(h.Port)), ":"+strconv.Itoa(address.PeerPort))
 		named = append(named, h.MemberName()+"="+place)
 	}
-	return exit.Refused(fmt.Errorf("%s in --hosts resolves to several addresses of this host, %s, so the other founders may take it for several hosts: give all of them --hosts=%s, in which each name is one host",
+	return exit.Refused(fmt.Errorf("%s in --hosts resolves to several addresses of this host, %s, so the other initial members might mistake it for several hosts: on all of them, use --hosts=%s, which declares each name to be a single host",
 		own.Host, c.machine.Describe(own.Addrs), format.ShellWord(strings.Join(named, ",")))).About("hosts")
 }

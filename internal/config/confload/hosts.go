@@ -30,7 +30,7 @@ func (f facts) listedHosts(ctx context.Context) (l hostList, err error) {
 	}
 	clientPort := o.Sources.ClientPort
 	if slices.ContainsFunc(hosts, func(h address.Host) bool { return h.Port == clientPort }) { // as Patroni lists them
-		return l, exit.Usagef("--hosts has the port %d, which is that for clients: leave it out, or give the port for peers (%d by default)", clientPort, address.PeerPort).About("hosts")
+		return l, exit.Usagef("--hosts contains the port %d, which is the client port: leave it out, or give the peer port (%d by default)", clientPort, address.PeerPort).About("hosts")
 	}
 	hosts = f.lookUp(ctx, hosts)
 	l.listed, l.openList = address.Expand(hosts)

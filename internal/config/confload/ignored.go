@@ -17,7 +17,7 @@ import (
 func (c completed) ignored(p joiner.Policy) (all []string) {
 	given, listedName := c.Options.Given, c.listedName()
 	report := func(flag, used, by string) {
-		all = append(all, fmt.Sprintf("%s is ignored, because %s sets %q: change that, or remove one of the two", c.describeSetting(flag), by, used))
+		all = append(all, fmt.Sprintf("%s is ignored, because %s sets %q: make the two agree, or remove one of them", c.describeSetting(flag), by, used))
 	}
 	if name := c.etcd.Explicit("name"); name != "" && currentHostname(name) != p.Name && name != p.Name {
 		by := "hosts"

@@ -72,12 +72,12 @@ func (f facts) inheritsSettings() bool { return f.Unit.Name == "" && len(f.etcd.
 func checkFleet(o settings.Options) error {
 	for flag, value := range map[string]string{"hosts": o.Fleet.Hosts, "address": o.Fleet.Address, "tls-dir": o.Fleet.TLSDir, "cert-names": o.Fleet.CertNames} {
 		if secret.Resembles(value) {
-			return exit.Usagef("--%s has a secret as its value: give its file as --secret-file", flag).About(flag)
+			return exit.Usagef("--%s has a secret as its value: put the secret into a file, and give that file as --secret-file", flag).About(flag)
 		}
 	}
 	switch {
 	case o.Fleet.Hosts != "" && o.Sources.InitialCluster != "":
-		return exit.Usagef("--hosts and --initial-cluster are both a list of the members: give one of them").About("hosts", "initial-cluster")
+		return exit.Usagef("--hosts and --initial-cluster both list the members: give only one of them").About("hosts", "initial-cluster")
 	case o.Fleet.CertLifetime < minLifetime:
 		return exit.Usagef("--cert-lifetime=%s is shorter than %s", o.Fleet.CertLifetime, minLifetime).About("cert-lifetime")
 	}

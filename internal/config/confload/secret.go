@@ -70,7 +70,7 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 		}
 		c.followMissedRotation(certs)
 		if err := certs.CheckSecret(); err != nil && datadir.HasData(s.Policy.DataDir, s.Policy.WALDir) {
-			return s, exit.Refused(fmt.Errorf("%s: %w: put this cluster's secret there, during a rotation together with the new one; to replace a lost secret on all hosts at once, remove %s", c.secret.Name, err, format.ShellWord(string(certs.Dir)))).About("secret-file")
+			return s, exit.Refused(fmt.Errorf("%s: %w: put this cluster's secret into that file (during a rotation, both the old and the new secret); to replace a lost secret on all hosts simultaneously, remove %s", c.secret.Name, err, format.ShellWord(string(certs.Dir)))).About("secret-file")
 		}
 		s.Certs, certs.Before = certs, c.before(s)
 	}

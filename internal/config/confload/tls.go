@@ -105,5 +105,5 @@ func temporaryIfExpired(dir membercerts.Dir, now time.Time, why error) error {
 	if cert == nil || !now.After(cert.NotAfter) {
 		return why
 	}
-	return exit.NotNow(fmt.Errorf("%s %v, and is not renewed: %v", dir.Path(membercerts.MemberFile), certfile.InDate(cert, now), why))
+	return exit.NotNow(fmt.Errorf("%s %v, and cannot be renewed: %v", dir.Path(membercerts.MemberFile), certfile.InDate(cert, now), why))
 }

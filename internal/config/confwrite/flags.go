@@ -63,7 +63,7 @@ func (f Flags) checkLogin() error {
 	}
 	ofThisProcess := strings.HasPrefix(file, "/dev/") || strings.HasPrefix(file, "/proc/")
 	if info, err := os.Stat(file); err == nil && (!info.Mode().IsRegular() || ofThisProcess) {
-		return exit.Usagef("--password-file=%s is gone when this command ends, and each start of etcd needs the password: give a regular file", file)
+		return exit.Usagef("--password-file=%s will be gone when this command exits, but each start of etcd needs the password: give a regular file", file)
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func (h Host) Prepare(f File) (c Change, err error) {
 		return c, err
 	}
 	if _, err := os.Lstat(h.path(Path)); !errors.Is(err, fs.ErrNotExist) && f.Earlier == "" {
-		return c, exit.Refused(fmt.Errorf("%s is in the way, and is not overwritten: move it away", Path))
+		return c, exit.Refused(fmt.Errorf("%s already exists, and will not be overwritten: move it away", Path))
 	}
 	if err := onlyRoots(h.path("/"), Path); err != nil {
 		return c, err
@@ -46,7 +46,7 @@ func (h Host) Prepare(f File) (c Change, err error) {
 		return c, exit.Unexpected(err)
 	}
 	if !lasts(c.Binary) {
-		return c, exit.Refused(fmt.Errorf("elastic-etcd is not installed, and systemd will run it at each boot: install the package, or run install -D %s /opt/bin/elastic-etcd and use that file", format.ShellWord(c.Binary)))
+		return c, exit.Refused(fmt.Errorf("elastic-etcd is not installed, but systemd has to run it at each boot: install the package, or run install -D %s /opt/bin/elastic-etcd and use that file", format.ShellWord(c.Binary)))
 	}
 	c.Text += linkNote
 	return c, onlyRoots("/", c.Binary)
@@ -72,7 +72,7 @@ func lasts(program string) bool {
 // onlyRoots refuses a path that another user can change, because root obeys what is there.
 func onlyRoots(root, path string) error {
 	if c, is := errors.AsType[*boundedfile.Changeable](boundedfile.OnlyRoot(root, path)); is {
-		return exit.Refused(fmt.Errorf("root must be the only one who can change %s, but %w: %s", path, c, c.Mend))
+		return exit.Refused(fmt.Errorf("only root must be able to change %s, but %w: %s", path, c, c.Mend))
 	}
 	return nil
 }
@@ -93,9 +93,9 @@ func (c Change) Install(ctx context.Context, check func(context.Context) error) 
 		return nil
 	}
 	if stuck := c.remove(made); stuck != nil {
-		return exit.Refused(fmt.Errorf("%w; the change could not be taken back (%w): run %s", err, stuck, Undo(c.host.Target.Name, c.Text)))
+		return exit.Refused(fmt.Errorf("%w; the change could not be rolled back (%w): run %s", err, stuck, Undo(c.host.Target.Name, c.Text)))
 	}
-	return exit.With(exit.Code(err), fmt.Errorf("%w; this host is as it was", err))
+	return exit.With(exit.Code(err), fmt.Errorf("%w; this host was left unchanged", err))
 }
 
 func missing(paths ...string) []string {

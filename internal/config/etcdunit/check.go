@@ -62,5 +62,5 @@ func checkSecondUnit(u generator.Unit, configured string) []conffile.Finding {
 	if !u.Loaded || !u.Enabled || u.Wired {
 		return nil
 	}
-	return []conffile.Finding{{Warning: true, Text: fmt.Sprintf("%s starts at boot, too, and without elastic-etcd, which configures %s: unless both are meant to run, run systemctl disable --now %s", u.Name, configured, u.Name)}}
+	return []conffile.Finding{{Warning: true, Text: fmt.Sprintf("%s starts at boot, too, but without elastic-etcd, which is configured for %s: unless both are meant to run, run systemctl disable --now %s", u.Name, configured, u.Name)}}
 }

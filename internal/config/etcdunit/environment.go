@@ -98,7 +98,7 @@ func rejectUntrusted(env environ.Vars, trusted map[string]string, unsafeFiles []
 		return nil
 	}
 	slices.Sort(names)
-	return exit.Refused(fmt.Errorf("%s refused: a user other than root may have set it: %s, or set it in /etc/elastic-etcd/elastic-etcd.conf",
+	return exit.Refused(fmt.Errorf("%s refused: a user other than root may have set it: %s, or set the variable in /etc/elastic-etcd/elastic-etcd.conf",
 		strings.Join(slices.Compact(names), ", "), remedies(unsafeFiles)))
 }
 

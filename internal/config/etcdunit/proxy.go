@@ -64,13 +64,13 @@ func (t *Target) planProxy(f proxyenv.Facts, probe func(proxyenv.Facts) proxyenv
 	proxied := p.vars.Proxied(p.dials)
 	switch {
 	case p.NoProxy != "" && p.vars.NoProxy != p.NoProxy && len(proxied) > 0:
-		p.cure = "the command of " + t.Name + " keeps our NO_PROXY from etcd, so give etcd NO_PROXY='*' there"
+		p.cure = "the command of " + t.Name + " does not pass the NO_PROXY of elastic-etcd on to etcd, so set NO_PROXY='*' for etcd in that command"
 		p.Warning = p.uses(proxied[0]) + ": " + p.cure
 	case f.Mode.Chosen():
 	case len(proxied) > 0:
 		p.Warning = p.uses(proxied[0]) + ": " + p.cure + ", and otherwise ELASTIC_ETCD_PEER_PROXY=yes"
 	case f.Verdict == proxyenv.Broken:
-		p.Warning = "etcd bypasses the proxy from " + p.source + ", because it does not reach the members: " + p.cure
+		p.Warning = "etcd bypasses the proxy from " + p.source + ", because the proxy cannot reach the members: " + p.cure
 	}
 	return p
 }
@@ -84,7 +84,7 @@ func (p Proxy) Check(ctx context.Context) error {
 	if proxyenv.Probe(ctx, p.vars, p.dials, true) != proxyenv.Broken {
 		return nil
 	}
-	return fmt.Errorf("%s, which does not connect it: %s", p.uses(p.vars.Proxied(p.dials)[0]), p.cure)
+	return fmt.Errorf("%s, but that proxy cannot connect to it: %s", p.uses(p.vars.Proxied(p.dials)[0]), p.cure)
 }
 
 // checkProxy warns if the next etcd would use a proxy. It does not use the network.

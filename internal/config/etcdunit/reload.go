@@ -25,7 +25,7 @@ func (t *Target) Reloadable() error {
 		return nil
 	}
 	if _, err := conffile.Read(t.HostRoot); err != nil {
-		return exit.Refused(fmt.Errorf("the configuration of this host was changed, and has mistakes: %s (correct them, then run: systemctl daemon-reload && systemctl restart %s)", format.OneLine(err), t.Name))
+		return exit.Refused(fmt.Errorf("the configuration of this host was changed, and contains errors: %s (correct them, then run: systemctl daemon-reload && systemctl restart %s)", format.OneLine(err), t.Name))
 	}
 	return nil
 }
@@ -72,5 +72,5 @@ func checkFreeSpace(dir string, need uint64) error {
 	if free >= need {
 		return nil
 	}
-	return fmt.Errorf("%s has %d MB free, and systemd reloads its units only with %d MB: %w", dir, free>>20, need>>20, syscall.ENOSPC)
+	return fmt.Errorf("%s has %d MB free, but systemd refuses to reload its units with less than %d MB: %w", dir, free>>20, need>>20, syscall.ENOSPC)
 }

@@ -42,7 +42,7 @@ func (t *Target) CheckSettings(o settings.Options) error {
 	for _, dir := range t.untrustedDirs(o) {
 		// An etcd that runs as root has data that is root's, and must still resume.
 		if err := checkDirOf(user, dir.path); err != nil && (runsEtcd || !holdsMember(dir.path)) {
-			return exit.Refused(fmt.Errorf("etcd's --%s refused: a user other than root may have set it, and %w: %s, or give elastic-etcd --%s; or mend this: %s",
+			return exit.Refused(fmt.Errorf("etcd's --%s refused: a user other than root may have set it, and %w: %s, or give elastic-etcd --%s; or fix the permissions: %s",
 				dir.flag, err, handOver(user, dir.path), dir.flag, remedies(t.strangers())))
 		}
 	}
@@ -53,7 +53,7 @@ func (t *Target) CheckSettings(o settings.Options) error {
 // its parent, such as /data, may hold the data of others.
 func handOver(user account.Account, path string) string {
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Sprintf("give the directory to user %d", user.UID)
+		return fmt.Sprintf("make user %d the owner of the directory", user.UID)
 	}
 	return fmt.Sprintf("if the path is right and its disk is mounted, run install -d -o %d -g %d -m 700 %s", user.UID, user.GID, format.ShellWord(path))
 }
@@ -133,7 +133,7 @@ func (t *Target) untrustedDirs(o settings.Options) []etcdDir {
 // user owns. It would not notice a ".." behind the link, nor the links in /proc, whose owner changes.
 func checkDirOf(user account.Account, path string) error {
 	if slices.Contains(strings.Split(path, "/"), "..") {
-		return fmt.Errorf("%q has a \"..\"", path)
+		return fmt.Errorf("%q contains \"..\"", path)
 	}
 	for dir := path; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if real, _ := filepath.EvalSymlinks(dir); strings.HasPrefix(real+"/", "/proc/") {

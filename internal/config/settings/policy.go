@@ -24,7 +24,7 @@ func readPolicy(o Options) (joiner.Policy, error) {
 		return p, err
 	}
 	if p.DataDir == "" && strings.Contains(p.Name, "/") {
-		return p, exit.Usagef("--name=%q has a slash, so NAME.etcd is not a data dir: give --data-dir", p.Name).About("name", "data-dir")
+		return p, exit.Usagef("--name=%q contains a slash, so the default data directory NAME.etcd cannot be used: give --data-dir", p.Name).About("name", "data-dir")
 	}
 	p.DataDir = o.DataDirOrDefault()
 	if p.Size < joiner.SizeOfDiscovery {
@@ -68,7 +68,7 @@ func checkName(name string) error {
 	case strings.ContainsAny(name, ",="):
 		return exit.Usagef("--name=%q: etcd does not support a comma or an equals sign in a name", name).About("name")
 	case len(name) > 255:
-		return exit.Usagef("--name: the name has %d bytes, at most 255 are possible", len(name)).About("name")
+		return exit.Usagef("--name: the name is %d bytes long, but at most 255 are allowed", len(name)).About("name")
 	}
 	return nil
 }

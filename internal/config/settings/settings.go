@@ -130,7 +130,7 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	s.Policy.DropsV2 = env.Get("ETCD_V2_DEPRECATION") == SkipV2Check
 	s.Policy.Endpoints = len(s.Endpoints) > 0
 	if d := o.Fleet.Compaction; d != 0 && d < time.Second {
-		return s, exit.Usagef("--auto-compaction=%s is shorter than a second; 0 leaves it to etcd's settings", d).About("auto-compaction")
+		return s, exit.Usagef("--auto-compaction=%s is shorter than a second; use 0 to leave compaction to etcd's own settings", d).About("auto-compaction")
 	}
 	o.Sources.fromHosts = o.Fleet.Hosts != ""
 	if s.Sources, err = readSources(o.Sources, s); err != nil {

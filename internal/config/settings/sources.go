@@ -57,7 +57,7 @@ func readSources(o SourceOptions, s Settings) (Sources, error) {
 		}
 	}
 	if state == joiner.StateNew && all.Founding.Flag == "" {
-		return all, exit.Usagef("--initial-cluster-state=new needs the founders: give --initial-cluster or --discovery-srv, or --hosts for --new").About("initial-cluster-state", "initial-cluster")
+		return all, exit.Usagef("--initial-cluster-state=new needs a list of the initial members: give --initial-cluster or --discovery-srv, or use --hosts with --new").About("initial-cluster-state", "initial-cluster")
 	}
 	return all, nil
 }
@@ -73,9 +73,9 @@ func (s *Sources) add(src *source) error {
 		s.Hints = append(s.Hints, src.hint)
 		return nil
 	case s.Founding.Flag != "" && src.Flag == joiner.SourceHosts:
-		return exit.Usagef("%s and --hosts with --new would both found a cluster: leave out --new", s.Founding.Flag).About(strings.TrimPrefix(s.Founding.Flag, "--"))
+		return exit.Usagef("%s and --hosts with --new would both bootstrap a cluster: leave out --new", s.Founding.Flag).About(strings.TrimPrefix(s.Founding.Flag, "--"))
 	case s.Founding.Flag != "":
-		return exit.Usagef("%s and %s would both found a cluster: give one of them (with --initial-cluster-state=existing, a list is only a hint)", s.Founding.Flag, src.Flag).
+		return exit.Usagef("%s and %s would both bootstrap a cluster: give only one of them (with --initial-cluster-state=existing, a list is only used to find members)", s.Founding.Flag, src.Flag).
 			About(strings.TrimPrefix(s.Founding.Flag, "--"), strings.TrimPrefix(src.Flag, "--"))
 	}
 	s.Founding = src.FoundingSource
@@ -180,7 +180,7 @@ func clusterToken(o SourceOptions) (string, error) {
 	const maxLength = 1024
 	token := o.InitialClusterToken
 	if token == "" || len(token) > maxLength {
-		return "", exit.Usagef("--initial-cluster-token: the token has %d bytes, want 1 to %d", len(token), maxLength).About("initial-cluster-token")
+		return "", exit.Usagef("--initial-cluster-token: the token is %d bytes long, but must have 1 to %d", len(token), maxLength).About("initial-cluster-token")
 	}
 	return token, nil
 }

@@ -82,7 +82,7 @@ func WriteText(w io.Writer, s Snapshot) error {
 		fmt.Fprintf(&b, "member    %s %s %s\n", m.ID, format.Printable(m.Name), format.Printable(strings.Join(m.PeerURLs, ",")))
 	}
 	if s.Etcd.HasV2() {
-		b.WriteString("note      if the cluster has keys of the API v2, they are in no snapshot\n")
+		b.WriteString("note      snapshots do not contain the keys of the v2 API, if the cluster has any\n")
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -93,5 +93,5 @@ func notSaved(err error) *exit.Error {
 	if errors.Is(err, snapshot.ErrBusy) {
 		return exit.NotNow(err)
 	}
-	return exit.WriteFailed(fmt.Errorf("the snapshot is not saved: %w", err))
+	return exit.WriteFailed(fmt.Errorf("the snapshot was not saved: %w", err))
 }

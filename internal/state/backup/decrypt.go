@@ -25,7 +25,7 @@ var (
 	errNoIdentity    = errors.New("is encrypted: give the file with its secret key as --identity=FILE")
 	errWrongIdentity = errors.New("is encrypted for another key: --identity is the wrong identity")
 	errPassphrase    = errors.New("is encrypted with a passphrase: decrypt it with age --decrypt")
-	errCut           = errors.New("is cut off: its end is missing")
+	errCut           = errors.New("is truncated: its end is missing")
 	errChanged       = errors.New("is damaged: it has changed since it was encrypted")
 )
 

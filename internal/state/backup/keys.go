@@ -67,7 +67,7 @@ func parseRecipients(line string) ([]age.Recipient, error) {
 	}
 	keys, err := age.ParseRecipients(strings.NewReader(strings.Join(strings.Fields(line), "\n")))
 	if err != nil {
-		return nil, errors.New("it is not a public key of age (age1...), or it is mistyped")
+		return nil, errors.New("it is not an age public key (age1...), or it is mistyped")
 	}
 	return keys, nil
 }
@@ -98,11 +98,11 @@ func parseIdentity(line string) ([]age.Identity, error) {
 	case strings.HasPrefix(line, "age1"):
 		return nil, errors.New("it is a public key, which cannot decrypt: give the file that age-keygen has written")
 	case strings.HasPrefix(line, binaryStart), strings.HasPrefix(line, armorStart):
-		return nil, errors.New("the file is encrypted itself: decrypt it with age --decrypt")
+		return nil, errors.New("the file is itself encrypted: decrypt it with age --decrypt")
 	}
 	keys, err := age.ParseIdentities(strings.NewReader(strings.ToUpper(line)))
 	if err != nil {
-		return nil, errors.New("it is not a secret key of age (AGE-SECRET-KEY-1...), or it is mistyped")
+		return nil, errors.New("it is not an age secret key (AGE-SECRET-KEY-1...), or it is mistyped")
 	}
 	return keys, nil
 }
@@ -126,7 +126,7 @@ func readKeyFile[Key any](path string, parse func(line string) ([]Key, error)) (
 		all = append(all, keys...)
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("%s has no key", path)
+		return nil, fmt.Errorf("%s contains no key", path)
 	}
 	return all, nil
 }

@@ -38,7 +38,7 @@ func TrustedProgram(flag, program string) (string, error) {
 	}
 	err = boundedfile.OnlyRoot("/", path)
 	if c := (*boundedfile.Changeable)(nil); errors.As(err, &c) {
-		return "", exit.Refused(fmt.Errorf("%s: root does not run %s: %w: %s", flag, path, c, c.Mend))
+		return "", exit.Refused(fmt.Errorf("%s: refusing to run %s as root: %w: %s", flag, path, c, c.Mend))
 	}
 	return path, err
 }
@@ -47,7 +47,7 @@ func TrustedProgram(flag, program string) (string, error) {
 // elastic-etcd are removed from its environment, because they may contain passwords. Its output
 // goes to log, because standard output is reserved for the result of the command.
 func RunProgram(ctx context.Context, program, argument string, env environ.Vars, log io.Writer) error {
-	ctx, stop := context.WithTimeoutCause(ctx, programTimeout, fmt.Errorf("it did not end within %s", programTimeout))
+	ctx, stop := context.WithTimeoutCause(ctx, programTimeout, fmt.Errorf("it did not finish within %s", programTimeout))
 	defer stop()
 	cmd := exec.CommandContext(ctx, program, argument)
 	cmd.Stdout, cmd.Stderr = log, log

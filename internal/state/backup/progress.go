@@ -72,7 +72,7 @@ func (t Task) line(elapsed time.Duration) string {
 	const megabyte = 1_000_000
 	size, elapsed := (t.Size+megabyte-1)/megabyte, elapsed.Truncate(time.Second)
 	if t.Done == nil || t.Size <= 0 {
-		return fmt.Sprintf("%s: %d MB, for %s", t.What, size, elapsed)
+		return fmt.Sprintf("%s: %d MB, %s elapsed", t.What, size, elapsed)
 	}
-	return fmt.Sprintf("%s: %d %% of %d MB, for %s", t.What, min(t.Done(), t.Size)*100/t.Size, size, elapsed)
+	return fmt.Sprintf("%s: %d %% of %d MB, %s elapsed", t.What, min(t.Done(), t.Size)*100/t.Size, size, elapsed)
 }

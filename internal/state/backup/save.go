@@ -89,7 +89,7 @@ type snapshotSender interface {
 // it tries the next member.
 func (s Store) Save(ctx context.Context, api snapshotSender, status joiner.Status, log *logrus.Logger) (none Snapshot, err error) {
 	if status.Cluster.API == "v2" {
-		return none, exit.Refused(errors.New("an etcd 2.3 sends no snapshots: use etcdctl backup"))
+		return none, exit.Refused(errors.New("etcd 2.3 cannot send snapshots: use etcdctl backup"))
 	}
 	to, err := s.recipients(status.Cluster.ID)
 	if err != nil {
@@ -122,7 +122,7 @@ func (s Store) recipients(cluster joiner.ID) ([]age.Recipient, error) {
 }
 
 // errDamaged means that a snapshot failed its check. The member that sent it may have a bad disk.
-var errDamaged = errors.New("the snapshot is not saved, as it is damaged")
+var errDamaged = errors.New("the snapshot was not saved, because it is damaged")
 
 // saveFrom saves the snapshot of the first member that sends one, and returns that member.
 func (s Store) saveFrom(ctx context.Context, api snapshotSender, dir *snapshot.Dir, to []age.Recipient, cluster joiner.ID, from []joiner.ID) (saved Snapshot, by joiner.ID, err error) {
@@ -132,7 +132,7 @@ func (s Store) saveFrom(ctx context.Context, api snapshotSender, dir *snapshot.D
 	}
 	defer stream.Close()
 	if s.maxSize > 0 && stream.Size > s.maxSize {
-		return saved, stream.Member, fmt.Errorf("the database has %s, which is above the limit of %s for a snapshot before a removal", format.Bytes(stream.Size), format.Bytes(s.maxSize))
+		return saved, stream.Member, fmt.Errorf("the size of the database is %s, which is above the limit of %s for a snapshot before a removal", format.Bytes(stream.Size), format.Bytes(s.maxSize))
 	}
 	f, err := dir.Create(stream.Size, s.roomForEtcd(stream.Size))
 	if err != nil {
@@ -245,7 +245,7 @@ func keepSnapshot(dir *snapshot.Dir, f *snapshot.File, name snapshot.Name, found
 	}
 	saved = describeSnapshot(path, found, name.Encrypted)
 	if saved.Deleted, err = dir.Prune(name, keep); err != nil {
-		return saved, exit.WriteFailed(fmt.Errorf("%s is saved, but older snapshots are not deleted: %w", path, err))
+		return saved, exit.WriteFailed(fmt.Errorf("%s was saved, but older snapshots could not be deleted: %w", path, err))
 	}
 	return saved, nil
 }

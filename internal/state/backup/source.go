@@ -113,7 +113,7 @@ func (in *input) check() (none Snapshot, err error) {
 func (in *input) open() (err error) {
 	if in.Path == stdinPath {
 		if info, err := in.Stdin.Stat(); err != nil || info.Mode()&fs.ModeCharDevice != 0 {
-			return in.refuse(errors.New("is not a pipe or a file: send the snapshot to it"))
+			return in.refuse(errors.New("is not a pipe or a file: pipe or redirect the snapshot into the command"))
 		}
 		return in.spoolStream(in.Stdin)
 	}

@@ -29,9 +29,9 @@ const (
 
 // Why a stream is not read to its end. Each continues a sentence that begins with its name.
 var (
-	errNoSnapshot = errors.New("is not a snapshot: it begins neither as a database of etcd nor as a file of age. If it is compressed, unpack it")
+	errNoSnapshot = errors.New("is not a snapshot: it is neither an etcd database nor a file encrypted with age. If it is compressed, unpack it")
 	errNoDatabase = errors.New("is not a snapshot: its first pages are not those of a database")
-	errTooLong    = errors.New("is not a snapshot: it goes on after the end of its database")
+	errTooLong    = errors.New("is not a snapshot: more data follows after the end of its database")
 )
 
 // spoolStream is spool for a stream of unknown length, which may be wrong or endless. A database
@@ -108,7 +108,7 @@ func statedBinarySize(head []byte, ids []age.Identity) (int64, error) {
 func (in *input) spool(r io.Reader, least, most int64) error {
 	dir := cmp.Or(in.TempDir, "/var/tmp")
 	room := roomIn(dir)
-	noRoom := exit.NotNow(fmt.Errorf("a copy of %s needs more than the %s that %s can spare (TMPDIR names another directory)", displayName(in.Path), format.Bytes(room), dir))
+	noRoom := exit.NotNow(fmt.Errorf("a copy of %s needs more than the %s that %s can spare (set TMPDIR to use another directory)", displayName(in.Path), format.Bytes(room), dir))
 	if least > room {
 		return noRoom
 	}
@@ -119,7 +119,7 @@ func (in *input) spool(r io.Reader, least, most int64) error {
 	}
 	switch {
 	case err != nil:
-		err = exit.WriteFailed(fmt.Errorf("copy %s into %s (TMPDIR names another directory): %w", displayName(in.Path), dir, err))
+		err = exit.WriteFailed(fmt.Errorf("copy %s into %s (set TMPDIR to use another directory): %w", displayName(in.Path), dir, err))
 	case size > most:
 		err = in.refuse(errTooLong)
 	case size > room:

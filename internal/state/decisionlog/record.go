@@ -79,7 +79,7 @@ func Read(path string) (Record, error) {
 		return r, fmt.Errorf("%s is too large for an observation", path)
 	}
 	if err := json.Unmarshal(text, &r); err != nil {
-		return r, fmt.Errorf("%s is not JSON of elastic-etcd plan -o json: %w", path, err)
+		return r, fmt.Errorf("%s is not the JSON output of elastic-etcd plan -o json: %w", path, err)
 	}
 	if r.Policy.Name == "" || len(r.Plans) == 0 {
 		return r, fmt.Errorf("%s has no policy or no plan: give a file that elastic-etcd plan -o json printed", path)

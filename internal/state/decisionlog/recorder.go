@@ -116,7 +116,7 @@ func (r *Recorder) write(f keptFile) (path string) {
 func (r *Recorder) warn(err error) {
 	if err != nil {
 		r.warned.Do(func() {
-			r.Log.Warnf("elastic-etcd explain will not show this run: %v (--history-dir=%s keeps no history)", err, statedir.NoHistory)
+			r.Log.Warnf("elastic-etcd explain will not show this run: %v (--history-dir=%s disables the history)", err, statedir.NoHistory)
 		})
 	}
 }

@@ -43,9 +43,9 @@ func (c clock) whyRenew(present validity, lifetime time.Duration) string {
 	case c.unset():
 		return ""
 	case c.now.Before(present.from.Add(secret.Backdate)):
-		return "it was signed at a later time than the clock shows"
+		return "it was signed at a time that is in the future according to the system clock"
 	case left > lifetime+slack && !c.doubtful():
-		return "it lasts longer than --cert-lifetime, as if signed while the clock was ahead"
+		return "it is valid for longer than --cert-lifetime, as if it was signed while the clock was ahead"
 	}
 	return ""
 }

@@ -74,7 +74,7 @@ func (d Dir) open() (openDir, error) {
 	}
 	lock, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
-		return openDir{}, fmt.Errorf("the certificates need a directory, and not a link: %w", err)
+		return openDir{}, fmt.Errorf("the certificates must be in a real directory, not a symbolic link: %w", err)
 	}
 	root, err := os.OpenRoot(path)
 	if err != nil {
@@ -103,7 +103,7 @@ func (d openDir) check() error {
 	owner := int(info.Sys().(*syscall.Stat_t).Uid)
 	othersCanChange := owner != os.Geteuid() || info.Mode()&0o022 != 0
 	if othersCanChange || !os.SameFile(info, same) {
-		return fmt.Errorf("%s holds the key of etcd's admin, so only user %d may own and change it, but it belongs to user %d with mode %04o: run this command as that user, or move the directory away", d.root.Name(), os.Geteuid(), owner, info.Mode().Perm())
+		return fmt.Errorf("%s contains the key of etcd's admin user, so it must be owned by and writable only for user %d, but it belongs to user %d with mode %04o: run this command as that user, or move the directory away", d.root.Name(), os.Geteuid(), owner, info.Mode().Perm())
 	}
 	return nil
 }

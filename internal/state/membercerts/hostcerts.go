@@ -68,7 +68,7 @@ func (h Host) AtConfirmedTime() Host {
 type Renewal struct{ File, Why string }
 
 // ErrOtherSecret is in the error for a directory whose certificates are from another secret.
-var ErrOtherSecret = errors.New("the secret is that of another cluster")
+var ErrOtherSecret = errors.New("the secret belongs to another cluster")
 
 // CheckSecret returns an error if the directory trusts none of the secrets. Certificates from them
 // would cut this host off from its cluster.
@@ -80,7 +80,7 @@ func (h Host) CheckSecret() error {
 	if len(ofSecrets) == 0 || slices.ContainsFunc(ofSecrets, func(cert *x509.Certificate) bool { return h.CAs.SignerOf(cert) != nil }) {
 		return nil
 	}
-	return fmt.Errorf("%w: it is %s, and the certificates in %s are from the secret %s", ErrOtherSecret, h.CAs, h.Dir, secret.IssuerOf(ofSecrets[0]))
+	return fmt.Errorf("%w: its ID is %s, but the certificates in %s were signed with the secret %s", ErrOtherSecret, h.CAs, h.Dir, secret.IssuerOf(ofSecrets[0]))
 }
 
 // identity is a certificate with its key.
@@ -113,7 +113,7 @@ func (h Host) signer(now time.Time) *secret.CA {
 // Due returns what Renew would write now. It changes nothing.
 func (h Host) Due(now time.Time) (due []Renewal) {
 	if !h.Dir.has(CAFile, h.caFile()) {
-		due = append(due, Renewal{CAFile, "it is to have the CA of " + strings.Join(h.Trusted(), " and ")})
+		due = append(due, Renewal{CAFile, "it must contain the CA of " + strings.Join(h.Trusted(), " and ")})
 	}
 	signer := h.signer(now)
 	if signer == nil {
@@ -131,20 +131,20 @@ func (h Host) Due(now time.Time) (due []Renewal) {
 func (h Host) outdated(id identity, key *ecdsa.PrivateKey, signer *secret.CA, now time.Time) string {
 	cert := h.Dir.Certificate(id.certFile)
 	if cert == nil || key == nil || !key.PublicKey.Equal(cert.PublicKey) {
-		return "it is missing, or does not fit its key"
+		return "it is missing, or does not match its key"
 	}
 	lacks := slices.IndexFunc(id.names, func(name string) bool { return cert.VerifyHostname(name) != nil })
 	switch {
 	case cert.CheckSignatureFrom(signer.Cert) != nil:
 		return "it is not signed by the secret " + signer.ID
 	case id.certFile == MemberFile && h.After != "" && h.After != secret.FormerOf(cert):
-		return "it follows the secret " + h.After
+		return "it must record the previous secret " + h.After
 	case lacks >= 0:
-		return "it does not name " + id.names[lacks]
+		return "it is not valid for " + id.names[lacks]
 	case len(id.names) > 0 && addressIn(cert) != id.names[0]:
 		return "this host's address is now " + id.names[0]
 	case id.certFile == MemberFile && h.missingHostName(cert) != "":
-		return "it does not name " + h.missingHostName(cert)
+		return "it is not valid for " + h.missingHostName(cert)
 	}
 	return h.clock(now).whyRenew(h.Dir.validity(id.certFile), h.Lifetime)
 }

@@ -23,7 +23,7 @@ func LastOrderIn(certs string) LastOrder { return LastOrder(filepath.Join(certs,
 func (d LastOrder) file() string { return filepath.Join(string(d), "last.json") }
 
 // ErrFollowed means that another process of this host follows the orders.
-var ErrFollowed = errors.New("another run of maintain follows the order")
+var ErrFollowed = errors.New("another run of maintain is already executing the rolling operation")
 
 // Lock makes this process the only one of its host that follows orders, until it closes the result.
 func (d LastOrder) Lock() (io.Closer, error) {

@@ -35,7 +35,7 @@ func Open(path string, flag int) (f *os.File, err error) {
 		return err
 	})
 	if errors.Is(err, os.ErrPermission) {
-		err = fmt.Errorf("%w: %w, who cannot read what it leads to: name a file without such a link", err, link)
+		err = fmt.Errorf("%w: %w, who is not allowed to read its target: give a path without such a link", err, link)
 	}
 	return f, err
 }

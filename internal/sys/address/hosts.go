@@ -74,7 +74,7 @@ func ParseHosts(list string) (hosts []Host, err error) {
 		hosts = append(hosts, h)
 	}
 	if len(hosts) == 0 || len(hosts) > maxHosts {
-		return nil, fmt.Errorf("the list has %d hosts, want 1 to %d", len(hosts), maxHosts)
+		return nil, fmt.Errorf("the list has %d hosts, but must have 1 to %d", len(hosts), maxHosts)
 	}
 	return hosts, nil
 }

@@ -36,15 +36,15 @@ func (m Machine) Own(selector string, hosts []Host, before netip.Addr) (netip.Ad
 		case slices.Contains(found, before):
 			return before, nil
 		case len(found) > 1 && len(hosts) > 0 && len(sources) == 0: // DNS or the route may still come
-			return netip.Addr{}, fmt.Errorf("%w that is known to reach the others, so its address is ambiguous: it may be %s: give one of them as --address", ErrNone, m.Describe(found))
+			return netip.Addr{}, fmt.Errorf("%w that is known to reach the others, so its address is ambiguous: it could be %s: give one of them as --address", ErrNone, m.Describe(found))
 		case len(found) > 1:
-			return netip.Addr{}, fmt.Errorf("the address of this host is ambiguous: it may be %s: give one of them, its subnet or its interface as --address", m.Describe(found))
+			return netip.Addr{}, fmt.Errorf("the address of this host is ambiguous: it could be %s: give one of them, its subnet or its interface as --address", m.Describe(found))
 		}
 	}
 	if outer := slices.DeleteFunc(allowed, netip.Addr.IsLoopback); len(outer) > 0 {
-		return netip.Addr{}, fmt.Errorf("%w that lasts: it has %s: if one of them is meant, give it as --address", ErrNone, m.Describe(outer))
+		return netip.Addr{}, fmt.Errorf("%w that is stable: it has %s: if one of them is meant, give it as --address", ErrNone, m.Describe(outer))
 	}
-	return netip.Addr{}, fmt.Errorf("%w but loopback", ErrNone)
+	return netip.Addr{}, fmt.Errorf("%w other than loopback", ErrNone)
 }
 
 // lastResort returns the addresses that may be taken although nothing leads to them. An operator who
@@ -114,7 +114,7 @@ func (m Machine) selected(selector string) (found []netip.Addr, err error) {
 		}
 	}
 	if len(found) == 0 && selector != "" {
-		return nil, fmt.Errorf("%w that fits --address=%s: it has %s", ErrNone, selector, m.Describe(m.Addrs()))
+		return nil, fmt.Errorf("%w that matches --address=%s: it has %s", ErrNone, selector, m.Describe(m.Addrs()))
 	}
 	return found, nil
 }

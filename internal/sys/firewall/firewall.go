@@ -56,7 +56,7 @@ func (f Finding) String() string { return f.Problem() + ". " + f.Remedy() }
 func (f Finding) Problem() string {
 	var problems []string
 	if f.Unread != nil {
-		problems = append(problems, fmt.Sprintf("%s is active, and may keep other hosts from connecting to etcd (%v)", f.Firewall, f.Unread))
+		problems = append(problems, fmt.Sprintf("%s is active, and may prevent other hosts from connecting to etcd (%v)", f.Firewall, f.Unread))
 	}
 	if len(f.Closed) > 0 {
 		problems = append(problems, fmt.Sprintf("%s has closed %s, so other hosts cannot connect to this host's etcd", f.Firewall, portList(f.Closed)))

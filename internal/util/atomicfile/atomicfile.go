@@ -39,7 +39,7 @@ func Update(path string, content []byte, mode fs.FileMode) (changed bool, err er
 			return err
 		}
 		if f.Chown(int(owner.Uid), int(owner.Gid)) != nil {
-			return fmt.Errorf("this user cannot keep its owner and group, %d:%d", owner.Uid, owner.Gid)
+			return fmt.Errorf("this user cannot preserve the file's owner and group, %d:%d", owner.Uid, owner.Gid)
 		}
 		return nil
 	})
