@@ -18,7 +18,7 @@ func TestCheckConfig(t *testing.T) {
 		strings.ReplaceAll(good, "\n", "\r\n"):                 {0, "is valid"},
 		good + "ELASTIC_ETCD_STANBY=true\n":                    {78, ":4: ELASTIC_ETCD_STANBY is not a variable of elastic-etcd: did you mean ELASTIC_ETCD_STANDBY?\n"},
 		good + "ETCD_LISTN_PEER_URLS=x\n":                      {0, ":4: warning: ETCD_LISTN_PEER_URLS is not a variable of etcd 2.3 to 3.7: did you mean ETCD_LISTEN_PEER_URLS?\n"},
-		good + "ELASTIC_ETCD_DISCOVERY=@DISCOVERY_URL@\n":      {78, ":4: ELASTIC_ETCD_DISCOVERY has the placeholder @DISCOVERY_URL@: fill in the value\n"},
+		good + "ELASTIC_ETCD_DISCOVERY=@DISCOVERY_URL@\n":      {78, ":4: ELASTIC_ETCD_DISCOVERY still contains the placeholder @DISCOVERY_URL@: fill in the real value\n"},
 		good + "ELASTIC_ETCD_DISCOVERY=ftp://h/x\n":            {78, ":4: --discovery: "},
 		good + "ELASTIC_ETCD_CACERT=/nonexistent\n":            {78, "/nonexistent"},
 		good + "ELASTIC_ETCD_LEARNER=no\n":                     {78, ":4: --learner"},

@@ -117,7 +117,7 @@ func TestBadConfiguration(t *testing.T) {
 		"ETCD_NAME=a\nELASTIC_ETCD_TIMEOUT=5s\n":                                        {2, ":2: --timeout=5s"},
 		"ETCD_NAME=a\nELASTIC_ETCD_DISCOVRY=http://127.0.0.1:1/x\n":                     {6, ":2: ELASTIC_ETCD_DISCOVRY is not a variable of elastic-etcd: did you mean ELASTIC_ETCD_DISCOVERY?"},
 		"ETCD_NAME=a\nETCD_INITIAL_ADVERTISE_PEER_URL=http://10.0.0.1:2380\n":           {6, ":2: warning: ETCD_INITIAL_ADVERTISE_PEER_URL is not a variable of etcd 2.3 to 3.7: did you mean ETCD_INITIAL_ADVERTISE_PEER_URLS?"},
-		"ETCD_NAME=a\nETCD_DATA_DIR=$DIR/d\nELASTIC_ETCD_DISCOVERY=http://@SERVER@/x\n": {2, ":3: ELASTIC_ETCD_DISCOVERY has the placeholder @SERVER@"},
+		"ETCD_NAME=a\nETCD_DATA_DIR=$DIR/d\nELASTIC_ETCD_DISCOVERY=http://@SERVER@/x\n": {2, ":3: ELASTIC_ETCD_DISCOVERY still contains the placeholder @SERVER@"},
 	} {
 		root := configuredHost(t, map[string]string{"proc/cmdline": "", confFile: conf})
 		code, stdout, stderr := onHost(t, root, nil, "plan")

@@ -89,7 +89,7 @@ func TestTypingErrors(t *testing.T) {
 
 func TestNoSecret(t *testing.T) {
 	line, _ := sample(t)
-	for text, says := range map[string]string{"\n": "has no secret", "hunter2": "not a secret", line + "\n" + New().Reveal() + "\n" + New().Reveal(): "has 3 secrets"} {
+	for text, says := range map[string]string{"\n": "contains no secret", "hunter2": "not a secret", line + "\n" + New().Reveal() + "\n" + New().Reveal(): "contains 3 secrets"} {
 		if _, err := ParseFile("f", []byte(text)); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: %v", text, err)
 		}

@@ -142,7 +142,7 @@ func (o *offsite) wantFaultsNamed(h *cluster.Host) {
 		"download":                                              "is encrypted: ",
 		"--identity other.key download":                         "wrong identity",
 		"--identity etcd-backup.key flipped":                    "is damaged",
-		"--identity etcd-backup.key <(head -c -100 download/*)": "is cut off",
+		"--identity etcd-backup.key <(head -c -100 download/*)": "is truncated",
 	} {
 		out := o.typed("elastic-etcd restore --yes " + args + o.restoreFlags(h) + " || test $? = 78")
 		if made, _ := filepath.Glob(h.DataDir + "/*"); !strings.Contains(out, want) || made != nil {

@@ -102,7 +102,7 @@ func TestCheckChangesNothing(t *testing.T) {
 	}{
 		"prefer":                   {prefer, func(*testHost) {}, "true <nil>"},
 		"it signs already":         {prefer, signs, "false <nil>"},
-		"the file lacks it":        {prefer, func(h *testHost) { h.write(old) }, "and not " + next.ID},
+		"the file lacks it":        {prefer, func(h *testHost) { h.write(old) }, "but not " + next.ID},
 		"the file is read-only":    {prefer, func(h *testHost) { h.readOnly = true }, "(read-only file system): on that host run elastic-etcd secret prefer " + next.ID},
 		"and was changed by hand":  {prefer, func(h *testHost) { h.readOnly = true; h.write(next, old) }, "true <nil>"},
 		"drop":                     {drop, signs, "true <nil>"},

@@ -99,17 +99,17 @@ func TestRefusals(t *testing.T) {
 		}, joiner.ExitNeedsHuman, "would win"},
 		"a directory that all can write": {func(h *testHost, _ *Request) {
 			h.must(os.Chmod(h.root+filepath.Dir(confwrite.Path), 0o777))
-		}, joiner.ExitNeedsHuman, "root must be the only one"},
+		}, joiner.ExitNeedsHuman, "only root must be able to change"},
 		"a damaged secret":            {func(h *testHost, _ *Request) { h.write(SecretPath, "text\n", 0o600) }, joiner.ExitNeedsHuman, "is not overwritten"},
 		"another secret for a member": {func(h *testHost, r *Request) { member(h); r.Secret = newSecret(h.T) }, joiner.ExitNeedsHuman, "another secret"},
 		"a second secret":             {func(h *testHost, r *Request) { member(h); r.Secret = append(newSecret(h.T), h.secret...) }, joiner.ExitNeedsHuman, "to begin a rotation"},
 		"the draft fails its check":   {func(h *testHost, _ *Request) { h.runsOn(packageData, "active"); h.draftErr = mistake }, joiner.ExitNeedsHuman, "a mistake"},
-		"the host fails its check":    {func(h *testHost, _ *Request) { h.runsOn(packageData, "active"); h.hostErr = mistake }, joiner.ExitNeedsHuman, "this host is as it was"},
-		"a masked host fails it":      {func(h *testHost, _ *Request) { h.mask("masked"); h.hostErr = mistake }, joiner.ExitNeedsHuman, "this host is as it was"},
+		"the host fails its check":    {func(h *testHost, _ *Request) { h.runsOn(packageData, "active"); h.hostErr = mistake }, joiner.ExitNeedsHuman, "this host was left unchanged"},
+		"a masked host fails it":      {func(h *testHost, _ *Request) { h.mask("masked"); h.hostErr = mistake }, joiner.ExitNeedsHuman, "this host was left unchanged"},
 		"an update fails its check": {func(h *testHost, r *Request) {
 			member(h)
 			r.Flags["dead-after"], h.hostErr = "3s", mistake
-		}, joiner.ExitNeedsHuman, "this host is as it was"},
+		}, joiner.ExitNeedsHuman, "this host was left unchanged"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHost(t)

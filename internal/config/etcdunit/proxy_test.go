@@ -35,8 +35,8 @@ func TestPlanProxy(t *testing.T) {
 		"podman":                 {command: podman + image, want: ranges},
 		"podman passes none":     {command: podman + "--http-proxy=false " + image},
 		"docker passes none":     {command: "/usr/bin/docker run " + image},
-		"docker passes one":      {command: "/usr/bin/docker run -e https_proxy " + image, want: ranges, warning: "give etcd NO_PROXY"},
-		"a script's NO_PROXY":    {command: script, want: "localhost," + ranges, warning: "give etcd NO_PROXY"},
+		"docker passes one":      {command: "/usr/bin/docker run -e https_proxy " + image, want: ranges, warning: "so set NO_PROXY"},
+		"a script's NO_PROXY":    {command: script, want: "localhost," + ranges, warning: "so set NO_PROXY"},
 	} {
 		c.unit.Name, c.unit.Command = "etcd.service", strings.Fields(cmp.Or(c.command, "/usr/bin/etcd"))
 		f := proxyenv.Facts{Mode: c.mode, Peers: []string{"https://10.0.0.2:2380"}, Gateway: []string{"https://10.0.0.1:2379"}}

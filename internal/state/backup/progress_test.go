@@ -37,7 +37,7 @@ func TestInLog(t *testing.T) {
 		stop()
 		pass(time.Minute)
 
-		want := []string{"saving: 25 % of 200 MB, for 3s", "saving: 100 % of 200 MB, for 6s", "checking: 200 MB, for 3s"}
+		want := []string{"saving: 25 % of 200 MB, 3s elapsed", "saving: 100 % of 200 MB, 6s elapsed", "checking: 200 MB, 3s elapsed"}
 		if !slices.Equal(lines, want) {
 			t.Errorf("logged %q, want %q", lines, want)
 		}
@@ -50,7 +50,7 @@ func TestOnTerminal(t *testing.T) {
 		stop := OnTerminal(&screen).Start(Task{What: "saving", Size: 2e6, Done: func() int64 { return 1e6 }})
 		pass(300 * time.Millisecond)
 		stop()
-		if want := "\rsaving: 50 % of 2 MB, for 0s\x1b[K\r\x1b[K"; screen.String() != want {
+		if want := "\rsaving: 50 % of 2 MB, 0s elapsed\x1b[K\r\x1b[K"; screen.String() != want {
 			t.Errorf("wrote %q, want %q", screen.String(), want)
 		}
 	})

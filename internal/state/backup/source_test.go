@@ -183,7 +183,7 @@ func TestKeys(t *testing.T) {
 		{Recipients{public + " " + strings.ToLower(secret)}.Check(), "is a secret key"},
 		{Recipients{saved(secret)}.Check(), "line 3: it is a secret key"},
 		{Recipients{public[:len(public)-1]}.Check(), "mistyped"},
-		{Recipients{saved("")}.Check(), "has no key"},
+		{Recipients{saved("")}.Check(), "contains no key"},
 		{Recipients{""}.Check(), "is empty"},
 		{Recipients{public, must(age.GenerateHybridIdentity()).Recipient().String()}.Check(), "post-quantum"},
 		{identity(secret), "not the secret key itself"},

@@ -72,7 +72,7 @@ func adoptTakesBack(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	const mask = "/run/systemd/system-generators/elastic-etcd-generator"
 	m.Shell("mkdir -p /run/systemd/system-generators && ln -s /dev/null " + mask)
-	f.WantCommand(m, "elastic-etcd adopt --yes", "78", "this host is as it was")
+	f.WantCommand(m, "elastic-etcd adopt --yes", "78", "this host was left unchanged")
 	m.Run("rm", mask)
 	f.WantCommand(m, "test -e /etc/elastic-etcd", "1", "")
 	wantUnadopted(f, m)

@@ -49,7 +49,7 @@ func TestSystemdSetup(t *testing.T) {
 	f.Shell(m, "systemctl unmask etcd.service && systemctl start etcd.service && etcdctl endpoint health && etcdctl user list", "0")
 	f.ShellWithoutChange(m, setup+" --dry-run", "0", "Would stop the empty cluster", "ELASTIC_ETCD_CLUSTER_SIZE=1", "a snapshot every day", "other users can read the secret")
 	f.ShellWithoutChange(m, setup+" --join-strategy=all", "2", "-join-strategy")
-	f.ShellWithoutChange(m, strings.Replace(setup, m.Addr, m.Addr+":2379", 1), "2", "the port 2379, which is that for clients")
+	f.ShellWithoutChange(m, strings.Replace(setup, m.Addr, m.Addr+":2379", 1), "2", "the port 2379, which is the client port")
 	f.Shell(m, strings.Replace(setup, "etcd.secret", "<(cat etcd.secret)", 1), "0", "Archived", "every day in /var/backups/etcd", "etcd serves")
 	f.Shell(m, "ls /var/lib/etcd/default/member.package-*/wal; stat -c '%U %a' /etc/elastic-etcd/secret; systemctl is-active elastic-etcd-maintain.timer", "0", ".wal", "root 600")
 	f.Shell(m, etcdVariables, "0", "ETCD_AUTO_COMPACTION_RETENTION=1h\n")
@@ -65,7 +65,7 @@ func TestSystemdSetup(t *testing.T) {
 	f.ShellWithoutChange(m, strings.Replace(setup, "etcd.secret", "- -o json", 1)+" <etcd.secret", "0", `"changed": false`, `"serves": true`)
 	f.ShellWithoutChange(m, strings.Replace(setup, "etcd.secret", "other.secret", 1), "78", "another secret", "Rotate")
 	m.Shell("mv /etc/elastic-etcd/secret /root/installed.secret")
-	f.ShellWithoutChange(m, strings.Replace(setup, "etcd.secret", "other.secret", 1), "78", "--secret-file: the secret is that of another cluster")
+	f.ShellWithoutChange(m, strings.Replace(setup, "etcd.secret", "other.secret", 1), "78", "--secret-file: the secret belongs to another cluster")
 	m.Shell("mv /root/installed.secret /etc/elastic-etcd/secret")
 
 	// Without the timer and this line, the host is one from before the defaults.
