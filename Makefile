@@ -8,7 +8,7 @@ BINARY  := $(CURDIR)/bin/elastic-etcd
 export ELASTIC_ETCD_TEST_CACHE := $(CACHE)/etcd
 export ELASTIC_ETCD_BINARY     := $(BINARY)
 
-# The same flags for the program, its tests and the checks: so each package is compiled
+# The program, its tests and the checks use the same flags, so that each package is compiled only
 # once. grpcnotrace leaves out the trace pages of gRPC, which saves 0.4 MB.
 export CGO_ENABLED := 0
 export GOFLAGS     := $(shell go env GOFLAGS) -trimpath -tags=grpcnotrace
@@ -29,7 +29,7 @@ E2E = go run $(GOTESTSUM) --jsonfile=../bin/$(1) --format=standard-quiet --hide-
 # The packages of e2e that neither suite/run.sh nor "make provisioning" runs.
 E2E_REST = ./cmd/... ./etcds/... ./harness/... ./suite/compat ./suite/startcheck
 
-# The tests that only ran out of time, see e2e/harness/timelimit. Up to five get a second try, without the others.
+# Lists the tests that ran out of time (see e2e/harness/timelimit). If there are at most five, they run again afterwards.
 LATE := $(CURDIR)/bin/e2e.late
 
 # The runtime of each Go program sleeps for microseconds at a time. With a timer slack of a
@@ -41,7 +41,7 @@ GOFMT = test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo "run gofmt -w on th
 .DEFAULT_GOAL := help
 .PHONY: help build etcd rootfs demo quick test suite units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group chaos-doctor recover verdicts defects fuzz tour clean
 
-# Targets with "###" come first. The long runs without a mark are in docs/verification.md.
+# Lists the targets marked "###" first, then those marked "##". docs/verification.md describes the other long runs.
 help:
 	@echo "To begin:"
 	@awk -F ':.*### ' '/^[a-z-]+:.*### / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -51,14 +51,14 @@ help:
 build: ### build bin/elastic-etcd: static, trimmed, version stamped
 	@go build -ldflags '$(LDFLAGS)' -o $(BINARY) .
 
-etcd: ## build the pinned etcd servers that tests and demo use (minutes, once)
+etcd: ## build the pinned etcd servers for the tests and the demo (takes minutes the first time)
 	@cd e2e && go run ./cmd/buildetcd
 
 ROOTS ?= bullseye trixie sid
 rootfs: ## build small Debian roots with other versions of systemd for the tests (root only)
 	@for suite in $(ROOTS); do e2e/harness/machine/mkroot.sh $$suite $(CACHE)/rootfs/$$suite || exit 1; done
 
-demo: ### found a secure cluster, add a client, replace a lost host (V=1 shows the commands)
+demo: ### bootstrap a secure cluster, add a client, replace a lost host (V=1 shows the commands)
 	@echo "building elastic-etcd and etcd 3.6.16, which takes minutes once"
 	@while sleep 2; do printf .; done & trap "kill $$!" EXIT; \
 		$(MAKE) -s build && cd e2e && go run ./cmd/buildetcd 3.6.16 && go build -o ../bin/demo ./cmd/demo
@@ -69,7 +69,7 @@ quick: ### before each commit: gofmt, vet and the tests that need no etcd (under
 	@go vet ./...
 	@go test -short ./...
 
-test: build etcd ### run all tests: units, then end to end on real etcd servers
+test: build etcd ### run all tests: unit tests, then end-to-end tests on real etcd servers
 	@[ "$$(id -u)" = 0 ] || echo "make test: not root: the tests on a real systemd are SKIPPED"
 	@for suite in $(ROOTS); do [ -d "$(CACHE)/rootfs/$$suite" ] || echo "make test: the systemd of Debian $$suite is SKIPPED, make rootfs builds it"; done
 	@$(MAKE) -s -j2 -O provisioning endtoend
@@ -79,7 +79,7 @@ suite: build etcd ### run one directory of e2e/suite: SUITE=membership or SUITE=
 	@[ -n "$(SUITE)" ] && [ -d "e2e/suite/$(SUITE)" ] || { echo "make suite: set SUITE to one of:" $$(cd e2e/suite && find * -name '*_test.go' -exec dirname {} + | sort -u); exit 1; }
 	@$(SLACK) cd e2e && ELASTIC_ETCD_TEST_SLOTS=12 go test -count=1 -p 16 -parallel 12 -timeout 45m $(if $(RUN),-v -run '$(value RUN)') ./suite/$(SUITE)/...
 
-# Each mostly waits for one processor, so "make test" runs two at once.
+# Each of these targets mostly uses one processor, so "make test" runs two in parallel.
 units:
 	@ELASTIC_ETCD_ENUMERATE=usual go test ./...
 	@$(MAKE) -s branches RUNS=cases
@@ -101,9 +101,9 @@ endtoend: build etcd units
 # The packages that start goroutines. For the others the race detector has nothing to do.
 CONCURRENT := ./boundedfile ./certfile ./cli ./datadir ./discovery/... ./etcdapi ./internal/... ./preflight
 
-check: lint compat race ### run the linters, the check of compatibility and the race detector
+check: lint compat race ### run the linters, the compatibility check and the race detector
 
-compat: ## fail if a release had a Go identifier, flag, variable, code, JSON key, metric or route that is lost
+compat: ## check that every Go identifier, flag, variable, code, JSON key, metric and route of a release still exists
 	@cd e2e && go test -count=1 ./suite/compat
 
 lint:
@@ -118,7 +118,7 @@ golangci: ## run the linters of .golangci.yml (the first time builds them, which
 race:
 	@CGO_ENABLED=1 go test -short -race $(CONCURRENT)
 
-# Prints the rows that tests and benchmarks log, and to standard error what fails or is skipped.
+# Prints the table rows that tests and benchmarks log. Failures and skipped tests go to standard error.
 ROWS = awk 'BEGIN { print "| what | it takes | beside it | |\n|---|---|---|---|" } \
 	/_test.go:[0-9]+: \|/ { sub(/^[^|]*/, ""); print; fflush(); next } \
 	/_test.go:|FAIL|NOT TESTED/ { print > "/dev/stderr" } /FAIL/ { bad = 1 } END { exit bad }'
@@ -136,7 +136,7 @@ bench: build etcd ## print the table of docs/performance.md, on an idle machine 
 		$(BENCH) -bench Silence -benchtime 1x .; \
 		$(BENCH) -bench BenchmarkData -benchtime 1x .; } | $(ROWS)
 
-# Try the decision on every cluster of up to seven members, and the simulator beside real etcd (long).
+# Test the decision on every cluster of up to seven members, and compare the simulator with real etcd (long).
 enumerate: build etcd
 	@ELASTIC_ETCD_ENUMERATE=7 go test -count=1 -run TestEveryCluster -timeout 30m -v ./joiner
 	@ELASTIC_ETCD_ENUMERATE=7 go test -count=1 -run TestCrashAtEveryStep -timeout 4h -v ./joiner/simulator
@@ -145,44 +145,45 @@ enumerate: build etcd
 	@cd e2e/raftsim && ELASTIC_ETCD_DEPTH=2 go test -count=1 -timeout 24h -v -run TestEveryFault .
 	@cd e2e && ELASTIC_ETCD_ENUMERATE=7 go test -count=1 -parallel 4 -timeout 30m -v -run TestSimulator ./suite/conformance
 
-# The histories on the raft and the rules of each minor version of etcd.
+# Flags that build the raft simulation with the raft library and the rules of another minor version of etcd.
 ETCD_3.5 := -modfile=go.35.mod -tags=grpcnotrace,etcd35
 ETCD_3.7 := -modfile=go.37.mod -tags=grpcnotrace,etcd37
 
 ETCD ?= 3.6
 COUNT ?= 1000000
 SEED ?= 0
-histories: ## play COUNT histories of clusters of real raft nodes, from SEED on, or one HISTORY (ETCD=3.5, 3.6 or 3.7; 35 minutes)
+histories: ## simulate COUNT random histories of real raft nodes, starting at SEED, or one HISTORY (ETCD=3.5, 3.6 or 3.7; 35 minutes)
 	@cd e2e/raftsim && go test -c $(ETCD_$(ETCD)) -o ../../bin/histories-$(ETCD).test .
 	@cd e2e/raftsim && $(if $(HISTORY),ELASTIC_ETCD_HISTORY='$(HISTORY)' ../../bin/histories-$(ETCD).test -test.v -test.run TestHistories,./search.sh ../../bin/histories-$(ETCD).test $(SEED) $(COUNT))
 
 RUNS ?= cases histories
-branches: $(RUNS:%=bin/%.cover) ## count the branches of the decision that the cases and 50,000 histories run. Together they must run all
+branches: $(RUNS:%=bin/%.cover) ## check that the cases and 50,000 histories together cover every branch of the decision
 	@cd e2e/raftsim && go run ./cmd/branches $(foreach run,$(RUNS),$(run)=../../bin/$(run).cover)
 
 .PHONY: bin/cases.cover bin/histories.cover
-bin/cases.cover: # without the proofs: they need z3, and so would the count
+bin/cases.cover: # skips the proofs, so that the coverage does not depend on z3
 	@mkdir -p bin && go test -short -skip Proofs -coverprofile=$@ ./joiner
 bin/histories.cover:
 	@mkdir -p bin && cd e2e/raftsim && ELASTIC_ETCD_HISTORIES=50000 go test -coverpkg=github.com/sttts/elastic-etcd/joiner -coverprofile=../../$@ -timeout 1h -run 'TestHistories|TestEveryReason' .
 
-# Break the safety rules on purpose, one line at a time: a test must find each (long). LAYER=histories runs only these tests, BREAK=words only these breaks.
+# Break the safety rules on purpose, one line at a time: a test must detect each change (long).
+# LAYER=histories runs only that layer of tests, and BREAK=words only the changes with that name.
 breaks:
 	@cd e2e/raftsim && go run ./cmd/breaks -only=$(LAYER) -named='$(BREAK)'
 
-# Tell real clusters every lie that the tests know, where "make test" tells a third.
+# Test real clusters against every false answer of the suite "hostile". "make test" uses a third of them.
 liars: build etcd
 	@cd e2e && ELASTIC_ETCD_LIES=all go test -count=1 -v -parallel 6 -timeout 2h -run '^Test(Liar|Forged)' ./suite/hostile
 
-versions: build etcd ## run every end-to-end test on all etcds and all roots, where "make test" spreads most tests over them (long)
+versions: build etcd ## run every end-to-end test on every version of etcd and systemd; "make test" picks one for most tests (long)
 	@$(SLACK) cd e2e && ELASTIC_ETCD_ALL_VERSIONS=1 suite/run.sh 8 -tags=grpcnotrace,tour -timeout 4h
 	@cd e2e && ELASTIC_ETCD_ALL_VERSIONS=1 go test -count=1 -parallel 8 -timeout 4h $(E2E_REST) ./suite/browser
 
-tour: build etcd ## install hosts from a web site in every way that the pages describe, and type their other commands (root, long)
+tour: build etcd ## install hosts in every way that the manual describes, and run its other commands (root, long)
 	@cd e2e && ELASTIC_ETCD_RESTARTS=5 suite/run.sh 2 -tags=grpcnotrace,tour -v -timeout 1h -run '^Test(Tour|SystemdOrdersUnderPatroni|Secured.*|FedoraCoreOS|Operations.*|Inventory.*|Group.*)$$'
 
 ROUNDS ?= 20
-chaos: build etcd ## let hosts found, grow and be replaced while everything breaks (root, long; ROUNDS=n, SEED=n repeats a round)
+chaos: build etcd ## bootstrap, grow and repair clusters under random faults (root, long; ROUNDS=n, SEED=n repeats a round)
 	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_ROUNDS=$(ROUNDS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -count=1 -v -p 1 -parallel 8 -timeout 12h -run '^Test(Chaos$(if $(filter-out 0,$(SEED)),,|Faults|Crash))$$' ./suite/chaos ./suite/membership
 
 # Launch, terminate, kill and reboot the hosts of a group at random (long; EVENTS=n, SEED=n).
@@ -190,21 +191,21 @@ EVENTS ?= 100
 chaos-group: build etcd
 	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_EVENTS=$(EVENTS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -tags=grpcnotrace,tour -count=1 -v -timeout 12h -run '^TestChaosGroup$$' ./suite/chaos
 
-# Inject random faults, and compare doctor's outages with what clients saw (root, long; ROUNDS=n, SEED=n, PARALLEL=n clusters at once).
+# Inject random faults, and compare doctor's outages with what clients saw (root, long; ROUNDS=n, SEED=n, PARALLEL=n clusters simultaneously).
 PARALLEL ?= 5
 chaos-doctor: ROUNDS = 10
 chaos-doctor: build etcd
 	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_ROUNDS=$(ROUNDS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -tags=grpcnotrace,tour -count=1 -v -parallel $(PARALLEL) -timeout 12h -run '^TestDoctorChaos$$' ./suite/outages
 
-# Lose most members under load and recover, beside etcd's --force-new-cluster (long; ROUNDS=n).
+# Lose most members under load and recover, and compare with etcd's --force-new-cluster (long; ROUNDS=n).
 recover: build etcd
 	@cd e2e && ELASTIC_ETCD_RECOVER_ROUNDS=$(ROUNDS) go test -count=1 -v -parallel 4 -timeout 12h -run '^TestRecover$$' ./suite/recovery
 
 verdicts: ROUNDS = 100
-verdicts: build etcd ## kill members under load and on slow disks: no disk on which etcd starts may be refused (long; ROUNDS=n on each of 3.4 to 3.7)
+verdicts: build etcd ## kill members under load and on slow disks: elastic-etcd must not refuse data on which etcd starts (long; ROUNDS=n on each of 3.4 to 3.7)
 	@cd e2e && ELASTIC_ETCD_VERDICT_ROUNDS=$(ROUNDS) ELASTIC_ETCD_ALL_VERSIONS=1 go test -count=1 -v -parallel 4 -timeout 12h -run '^TestVerdictsAfterKills$$' ./suite/datadir
 
-defects: build etcd ## build one more old etcd, and hold the table of defects to real servers
+defects: build etcd ## build one more old etcd, and check the table of defects against real servers
 	@cd e2e && go run ./cmd/buildetcd 3.6.3
 	@cd e2e && go test -tags=grpcnotrace,defects -count=1 -v -parallel 4 -timeout 20m -run '^Test(Defects|MoreDefects|PromotionLost|PromotionWarned|UpgradeTooEarly|ReplaceTwoOfFive|ReplaceWithRoom|MovedLearner)$$' ./suite/conformance
 
@@ -213,7 +214,7 @@ fuzz: ## fuzz every parser and renderer for FUZZTIME each (long)
 	@go test ./... -list '^Fuzz' | awk '/^Fuzz/ { f[n++] = $$1 } /^ok/ { for (i = 0; i < n; i++) print $$2, f[i]; n = 0 }' | \
 	while read -r package target; do go test "$$package" -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 10x || exit 1; done
 
-clean: ### remove what the other targets made here, the etcd servers too
+clean: ### remove everything that the other targets have built, including the etcd servers
 	@rm -rf bin dist .cache
 
 include packaging/Makefile.inc

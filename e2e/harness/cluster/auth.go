@@ -22,8 +22,8 @@ var (
 	Reader = User{"reader", "the reader's password"}
 )
 
-// EnableAuth turns auth on in the host's cluster, with the users Root and Reader. From
-// then on the harness logs in as Root. A certificate with the name root also does.
+// EnableAuth enables authentication in the host's cluster, with the users Root and Reader. From then on, the
+// harness logs in as Root. A client certificate with the name root also has Root's permissions.
 func (h *Host) EnableAuth() {
 	h.lab.t.Helper()
 	h.lab.WaitFor(h.Name+" to turn auth on", h.tryEnableAuth)

@@ -76,8 +76,8 @@ var clockBinary = sync.OnceValues(func() (string, error) {
 	})
 })
 
-// binaryWithClock returns an elastic-etcd from this repository with a clock that
-// etcds.ClockEnv shifts. It also restarts etcd without systemd: see Host.Unitless.
+// binaryWithClock returns a build of elastic-etcd whose clock is shifted by etcds.ClockEnv. This build can
+// also restart etcd without systemd: see Host.Unitless.
 func (l *Lab) binaryWithClock() string {
 	l.t.Helper()
 	binary, err := clockBinary()

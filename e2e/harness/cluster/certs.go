@@ -67,8 +67,8 @@ func (l *Lab) ClientCerts() Certs {
 	return *l.ca.client
 }
 
-// DatedCerts returns a client certificate for the hosts of a secure lab, with the given
-// validity period. It also serves at the addresses.
+// DatedCerts returns a certificate with the given validity period for a secure lab. It is valid for a client,
+// and for a server at these addresses.
 func (l *Lab) DatedCerts(name string, from, until time.Time, addrs ...string) Certs {
 	l.t.Helper()
 	if l.ca == nil {
@@ -159,8 +159,8 @@ func (h *Host) Certs() Certs {
 	return *h.certs
 }
 
-// Issue creates certificates for a host that is older than the lab's CA. The host does
-// not use them before SpeakTLS.
+// Issue creates certificates for a host that was created before the lab's CA. The host does not use them
+// until SpeakTLS is called.
 func (h *Host) Issue() Certs {
 	h.lab.t.Helper()
 	h.issued = h.lab.ca.issue(h.lab.t, h.dir, h.Name, h.Addr, "127.0.0.1")

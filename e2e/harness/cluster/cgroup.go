@@ -9,13 +9,13 @@ import (
 	"syscall"
 )
 
-// Cgroup is a control group of version 1 with the etcd of one host in it.
+// Cgroup is a control group (version 1) that contains the etcd of one host.
 type Cgroup struct {
 	t   T
 	dir string
 }
 
-// CanConfine reports why Confine does not work here, or nil.
+// CanConfine returns why Confine does not work on this machine, or nil if it does.
 func CanConfine(controller string) error {
 	f, err := os.OpenFile(filepath.Join("/sys/fs/cgroup", controller, "tasks"), os.O_WRONLY, 0)
 	if err != nil {
@@ -45,7 +45,7 @@ func (h *Host) Confine(controller string) Cgroup {
 	return g
 }
 
-// Set writes one of its files.
+// Set writes one of the group's control files.
 func (g Cgroup) Set(file, value string) {
 	g.t.Helper()
 	if err := g.TrySet(file, value); err != nil {
@@ -53,8 +53,8 @@ func (g Cgroup) Set(file, value string) {
 	}
 }
 
-// LimitMemory sets a limit of memory that etcd soon reaches. The kernel refuses one below what the group
-// has allocated, which depends on the garbage collector and on transparent huge pages.
+// LimitMemory sets a memory limit that etcd will soon reach. It tries increasing limits, because the kernel
+// rejects one below the current usage, which depends on the garbage collector and on transparent huge pages.
 func (g Cgroup) LimitMemory() {
 	g.t.Helper()
 	var err error = syscall.EBUSY
@@ -66,7 +66,7 @@ func (g Cgroup) LimitMemory() {
 	}
 }
 
-// TrySet is Set that returns the error.
+// TrySet is like Set, but returns the error.
 func (g Cgroup) TrySet(file, value string) error {
 	return os.WriteFile(filepath.Join(g.dir, file), []byte(value), 0)
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// costs says how much processor time the programs of a Lab took. So the log of a slow test
-// says why it is slow.
+// costs reports how much processor time the programs of a Lab used, so that the log of a slow test shows why
+// it is slow.
 func costs(processes []*Process) string {
 	starts, used := map[string]int{}, map[string]time.Duration{}
 	var names []string

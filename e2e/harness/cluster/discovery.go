@@ -127,7 +127,7 @@ func (d *Discovery) get(ctx context.Context, path string) (string, error) {
 	return string(body), nil
 }
 
-// Dump returns all that the service shows of a token.
+// Dump returns everything that the service reports about a token.
 func (d *Discovery) Dump(token string) string {
 	d.lab.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Disk gives the host a small file system for its data dir. Only the host's processes
-// see it, in their mount namespace. It needs root.
+// Disk gives the host a small file system for its data directory. Only the host's processes see it, in their
+// mount namespace. It needs root.
 func (n *Net) Disk(h *Host) {
 	n.t.Helper()
 	image := filepath.Join(filepath.Dir(h.DataDir), "disk")
@@ -81,7 +81,7 @@ func shell(script string, args ...string) error {
 
 const throttle = "/sys/fs/cgroup/blkio/blkio.throttle.write_iops_device"
 
-// CanSlowDisk reports why SlowDisk does not work here, or nil. SlowDisk needs cgroups
+// CanSlowDisk returns why SlowDisk does not work on this machine, or nil if it does. SlowDisk needs cgroups
 // version 1.
 func CanSlowDisk() error {
 	_, err := os.Stat(throttle)
@@ -102,7 +102,8 @@ func (n *Net) SlowDisk(h *Host, perSecond int) {
 	})
 }
 
-// MemoryDisk is Disk in memory: the load of other tests does not slow it down.
+// MemoryDisk is like Disk, but keeps the data in memory, so that the load of other tests does not slow it
+// down.
 func (n *Net) MemoryDisk(h *Host) {
 	n.t.Helper()
 	n.onDisk(h, "unshare", func() error { return unix.Unshare(unix.CLONE_NEWNS) })

@@ -23,8 +23,8 @@ func PeerCertFlags(c Certs) []string {
 	return []string{"--peer-cert-file=" + c.Cert, "--peer-key-file=" + c.Key, "--peer-trusted-ca-file=" + c.CA, "--peer-client-cert-auth"}
 }
 
-// IdentityFlags returns the host's name, data dir and peer URL as flags that both etcd
-// and elastic-etcd accept.
+// IdentityFlags returns the host's name, data directory and peer URL as flags that both etcd and elastic-etcd
+// accept.
 func (h *Host) IdentityFlags() []string {
 	return []string{
 		"--name=" + h.Name,
@@ -42,8 +42,8 @@ func InitialCluster(hosts ...*Host) string {
 	return strings.Join(list, ",")
 }
 
-// Found starts etcd on all hosts as a new cluster and waits until it is healthy. It
-// uses static flags, not elastic-etcd.
+// Found bootstraps a new cluster on the hosts, and waits until it is healthy. It uses static flags, not
+// elastic-etcd.
 func (l *Lab) Found(hosts ...*Host) {
 	l.t.Helper()
 	for _, h := range hosts {

@@ -22,9 +22,9 @@ type Host struct {
 	DataDir string
 	DNSName string // "" means none
 
-	// Clock shifts the wall clock of the host. Processes that run already keep theirs.
+	// Clock shifts the wall clock of the host. It does not affect processes that are already running.
 	Clock time.Duration
-	// Unitless selects an elastic-etcd whose orders ask the test for a restart, and not systemd.
+	// Unitless selects an elastic-etcd whose rolling operations ask the test, not systemd, to restart etcd.
 	Unitless bool
 	// Wrapper is a command that runs etcd, such as strace with its options.
 	Wrapper []string
@@ -138,9 +138,9 @@ func (h *Host) Launch(env []string, args ...string) {
 	}
 }
 
-// frugal returns variables for programs in Go, as many share few cores here. One thread takes a
-// fifth less processor time, and so does an etcd that collects no garbage below 80 MiB. Variables
-// of a test take precedence.
+// frugal returns environment variables that make Go programs use less processor time, because many of them
+// share a few cores. A single thread saves a fifth, and so does collecting no garbage below 80 MiB. A test's
+// own variables take precedence.
 func frugal() []string { return []string{"GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=80MiB"} }
 
 func (h *Host) clockEnv() []string {

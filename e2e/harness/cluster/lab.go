@@ -141,8 +141,8 @@ func (l *Lab) nextRun(kind string) string {
 	return filepath.Join(l.dir, fmt.Sprintf("%s-%d.log", kind, l.runs))
 }
 
-// environment returns the environment for all child processes: the own one without
-// variables that would configure etcd or elastic-etcd.
+// environment returns the environment for all child processes: that of this process, without the variables
+// that would configure etcd or elastic-etcd.
 func environment(more []string) []string {
 	var env []string
 	for _, e := range os.Environ() {

@@ -9,9 +9,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/netns"
 )
 
-// Net is a Lab in which each host has its own network namespace, with the same loopback
-// address as in any Lab. A switch between the hosts cuts, drops and delays packets. The
-// test and the discovery service use the port Observer, which the faults spare.
+// Net is a Lab in which each host has its own network namespace, with the same loopback address as in any
+// Lab. A switch between the hosts can partition them, and drop and delay packets. The test and the discovery
+// service use the port Observer, which the faults do not affect.
 type Net struct {
 	*Lab
 	*netns.Switch

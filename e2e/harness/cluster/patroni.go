@@ -19,7 +19,7 @@ const python = "/usr/bin/python3"
 // nobody runs PostgreSQL if the tests run as root, which PostgreSQL refuses.
 const nobody = 65534
 
-// CanRunPatroni returns what this machine lacks to run Patroni with PostgreSQL.
+// CanRunPatroni returns what this machine lacks to run Patroni with PostgreSQL, or nil.
 func CanRunPatroni() error {
 	if postgresDir() == "" || exec.Command(python, "-c", "import patroni, etcd").Run() != nil {
 		return errors.New("it needs Debian's packages patroni, python3-etcd and postgresql")
@@ -71,8 +71,8 @@ func (n *Net) StartPatroni(modules string, hosts ...*Host) *Patroni {
 	return n.Lab.StartPatroni(modules, hosts...)
 }
 
-// StartPatroniWith starts a Patroni whose lines about etcd a function returns. The files that the
-// function writes below dir are given to Patroni's user.
+// StartPatroniWith starts a Patroni whose etcd settings are returned by a function. Patroni's user becomes
+// the owner of the files that the function writes below dir.
 func (l *Lab) StartPatroniWith(modules string, etcd func(dir string) string) *Patroni {
 	l.t.Helper()
 	return l.startPatroni("first", modules, etcd)
@@ -163,7 +163,7 @@ func (p *Patroni) remove(t T) {
 	}
 }
 
-// TryWrite commits a transaction that writes. The error has what PostgreSQL said.
+// TryWrite commits a transaction that writes. The error contains PostgreSQL's message.
 func (p *Patroni) TryWrite(ctx context.Context) error {
 	said, err := exec.CommandContext(ctx, filepath.Join(postgresDir(), "psql"), "--no-psqlrc", "--host="+p.dir, "--username=postgres",
 		"--command=create table if not exists writes (at timestamp); insert into writes values (now())").CombinedOutput()

@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// StartReplica starts a second node in the cluster of a Patroni. It has the same lines about etcd, so it uses
+// StartReplica starts a second node in the cluster of a Patroni. It has the same etcd settings, so it uses
 // the same files.
 func (l *Lab) StartReplica(modules string, of *Patroni) *Patroni {
 	l.t.Helper()
@@ -31,7 +31,7 @@ func (p *Patroni) TryQuery(ctx context.Context, query string) (string, error) {
 	return strings.TrimSpace(string(said)), nil
 }
 
-// TryBesidePatroni runs a line of the shell in Patroni's network, such as one with patronictl.
+// TryBesidePatroni runs a shell command, such as patronictl, in Patroni's network.
 func (l *Lab) TryBesidePatroni(p *Patroni, line string) (string, error) {
 	args := slices.Concat(l.PatroniWrapper, []string{"sh", "-ec", line})
 	cmd := exec.Command(args[0], args[1:]...)

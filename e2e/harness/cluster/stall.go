@@ -9,9 +9,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// StallDisks lets no write reach the disks of the hosts, as if they were on one storage that hangs. It needs
-// what SlowDisk needs. The stall ends with the returned function or with the test. A process of its own ends it,
-// so also if the test is killed: nothing can end an etcd that waits for its disk.
+// StallDisks blocks all writes to the disks of the hosts, as if they shared a storage system that hangs. It
+// has the same requirements as SlowDisk. The stall lasts until the returned function is called or the test
+// ends. A separate process lifts it even if the test is killed, because an etcd that waits for its disk
+// cannot be killed.
 func (n *Net) StallDisks(hosts ...*Host) (end func()) {
 	n.t.Helper()
 	const limit = `for disk; do echo "$disk $0" >/sys/fs/cgroup/blkio/blkio.throttle.write_bps_device; done`

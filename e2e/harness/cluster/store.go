@@ -75,7 +75,8 @@ func (l *Lab) WaitSame(hosts ...*Host) {
 	l.WaitFor("the same data on all members", func(ctx context.Context) error { return checkSameData(ctx, hosts) })
 }
 
-// checkSameData asks all hosts at once: one after the other takes too long on a busy machine.
+// checkSameData queries all hosts concurrently, because querying them in turn takes too long on a busy
+// machine.
 func checkSameData(ctx context.Context, hosts []*Host) error {
 	digests, errs := make([]string, len(hosts)), make([]error, len(hosts))
 	var asked sync.WaitGroup

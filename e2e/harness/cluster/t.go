@@ -1,6 +1,6 @@
-// Package cluster is the harness of the end-to-end tests, the demo and the benchmarks.
-// It runs real etcd servers on the standard ports of loopback addresses, and the
-// elastic-etcd binary beside them.
+// Package cluster runs real etcd servers and the elastic-etcd binary as processes, on the
+// standard ports of loopback addresses. The end-to-end tests, the benchmarks and the demo use it.
+// Package scenario adds the steps that tests share.
 //
 // All processes of a Lab end with it, and with the process that created it. Methods
 // that fail the test must be called on the goroutine of the test. The Try... methods

@@ -9,9 +9,9 @@ import (
 	"syscall"
 )
 
-// TestMain implements TestMain for a package with end-to-end tests, and returns the
-// exit code. It builds the elastic-etcd binary once. It keeps all temporary files in
-// one directory and deletes it at the end, also after Ctrl-C.
+// TestMain implements TestMain for a suite, and returns the exit status. It builds the elastic-etcd binary
+// unless BinaryEnv is set. It keeps all temporary files in one directory, and deletes that at the end, even
+// after Ctrl-C.
 func TestMain(m interface{ Run() int }) int {
 	dir, err := os.MkdirTemp("", "elastic-etcd-e2e-")
 	if err != nil {

@@ -11,10 +11,10 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/netns"
 )
 
-// NewUntidyNet creates a Net whose hosts are like real ones. Each has an address that is not
-// loopback, a docker0, a second interface, a host name, Debian's /etc/hosts with the names of the
-// others, and a dead proxy in its environment. This process reaches them only through Dial, so there
-// is no discovery service and no etcd 2.3.
+// NewUntidyNet creates a Net whose hosts are configured like real ones. Each has an address that is not
+// loopback, a docker0, a second interface, a host name, Debian's /etc/hosts with the names of the others, and
+// an unreachable proxy in its environment. This process can reach them only through Dial, so the Net supports
+// neither the discovery service nor etcd 2.3.
 func NewUntidyNet(t T) *Net {
 	t.Helper()
 	return newNet(t, true)
@@ -51,10 +51,11 @@ func (l *Lab) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", addr)
 }
 
-// UseSecret tells the lab that its hosts get their certificates from elastic-etcd, and how to ask them.
+// UseSecret tells the lab that its hosts get their certificates from elastic-etcd. The lab connects to them
+// with admin.
 func (l *Lab) UseSecret(admin *tls.Config) { l.admin = admin }
 
-// LoseAddress takes all addresses from the host's card, as before the answer of a DHCP server.
+// LoseAddress removes all addresses from the host's network card, as if the DHCP server had not answered yet.
 func (n *Net) LoseAddress(h *Host) {
 	n.t.Helper()
 	if err := n.Port(h).DropAddress("0.0.0.0/0"); err != nil {
@@ -70,5 +71,6 @@ func (n *Net) Lease(h *Host) {
 	}
 }
 
-// BuildClocks builds what hosts with a wrong clock run, so that their first start does not have to.
+// BuildClocks builds the binary for hosts with a wrong clock in advance, so that the build does not delay
+// their first start.
 func (l *Lab) BuildClocks() { l.t.Helper(); l.binaryWithClock() }

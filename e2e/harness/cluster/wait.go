@@ -28,8 +28,8 @@ func (l *Lab) WaitForWithin(timeout time.Duration, what string, check func(ctx c
 	}
 }
 
-// TryWaitFor is WaitForWithin for any goroutine. It pauses four times as long as a check
-// takes, up to a second: the etcds need the processor for what they are waited for.
+// TryWaitFor is like WaitForWithin, but returns an error and can be called from any goroutine. It pauses four
+// times as long as a check takes, up to a second, to leave processor time to the etcd servers.
 func TryWaitFor(timeout time.Duration, what string, check func(ctx context.Context) error) error {
 	for end := time.Now().Add(timeout); ; {
 		start := time.Now()
@@ -66,8 +66,8 @@ func (l *Lab) WaitHealthy(members int, hosts ...*Host) {
 	})
 }
 
-// CheckHealthy returns the error that WaitHealthy waits to disappear. It asks all hosts
-// at once. On a busy machine, one attempt is too short to ask nine hosts in turn.
+// CheckHealthy checks the condition of WaitHealthy once. It queries all hosts concurrently, because on a busy
+// machine one attempt is too short to query nine hosts in turn.
 func CheckHealthy(ctx context.Context, members int, hosts ...*Host) error {
 	lists, errs := make([]Membership, len(hosts)), make([]error, len(hosts))
 	var asked sync.WaitGroup

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// speaking is a port with the TLS configuration and the speed of the story.
+// speaking is a listener that applies the story's TLS configuration and speed.
 type speaking struct {
 	net.Listener
 	story Story

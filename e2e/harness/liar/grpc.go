@@ -48,8 +48,8 @@ func (v *v3) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, han
 }
 
 func (v *v3) wantsUser(method string) bool {
-	return v.story.Wants == UserForAll ||
-		v.story.Wants == UserForKeys && (strings.Contains(method, ".KV/") || strings.Contains(method, ".Lease/"))
+	aboutKeys := strings.Contains(method, ".KV/") || strings.Contains(method, ".Lease/")
+	return v.story.Wants == UserForAll || (v.story.Wants == UserForKeys && aboutKeys)
 }
 
 func hasToken(ctx context.Context) bool {
@@ -194,7 +194,7 @@ func (v *v3) do(ctx context.Context, op *pb.RequestOp) *pb.ResponseOp {
 	return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseRange{ResponseRange: res}}
 }
 
-// LeaseGrant pretends to succeed. elastic-etcd calls it to write an intent.
+// LeaseGrant pretends to succeed. elastic-etcd calls it to take the membership-change lock.
 func (v *v3) LeaseGrant(_ context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	v.changed("LeaseGrant %d", r.TTL)
 	return &pb.LeaseGrantResponse{Header: v.header(), ID: 0x1ea5e, TTL: r.TTL}, nil
@@ -206,7 +206,7 @@ func (v *v3) LeaseRevoke(_ context.Context, r *pb.LeaseRevokeRequest) (*pb.Lease
 	return &pb.LeaseRevokeResponse{Header: v.header()}, nil
 }
 
-// LeaseTimeToLive returns the time of the story.
+// LeaseTimeToLive returns the remaining time that the story gives the lease.
 func (v *v3) LeaseTimeToLive(_ context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
 	left := int64(v.store.left(r.ID).Seconds())
 	return &pb.LeaseTimeToLiveResponse{Header: v.header(), ID: r.ID, TTL: left, GrantedTTL: left}, nil

@@ -1,6 +1,6 @@
 // Package liar is the adversary of the end-to-end tests: a server that answers on the
-// ports of an etcd and lies. A Story defines the answers. The liar accepts and records
-// all changes, so that a host that believes it continues.
+// ports of an etcd member with false information. A Story defines the answers. The liar accepts and
+// records all changes, so that a host that trusts it continues, and the test sees what the host did.
 package liar
 
 import (
@@ -17,7 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
-// Story defines the answers of a liar. It does not mention fields with a zero value.
+// Story defines the answers of a liar. The answers omit fields that have their zero value.
 type Story struct {
 	Version string // of the server: 2.3.8 serves the v2 API, all others gRPC
 

@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
-// store is the state of a liar that changes.
+// store is the mutable state of a liar.
 type store struct {
 	mu       sync.Mutex // protects the fields below
 	members  []cluster.Member

@@ -155,8 +155,8 @@ func (m *Machine) command(argv ...string) *exec.Cmd {
 	return nsenter(m.pid, "-m", "-u", "-i", "-n", "-p", "-C", "-r", "-w").command(argv...)
 }
 
-// Login returns the words that run the command after them on the machine, as ssh would. It is nil
-// while the machine is off.
+// Login returns a command prefix that runs a command on the machine, as ssh would. It is nil while the
+// machine is off.
 func (m *Machine) Login() []string {
 	if m.outer == nil {
 		return nil
@@ -164,7 +164,7 @@ func (m *Machine) Login() []string {
 	return m.command("env", "-i", "HOME=/root", "PATH=/usr/sbin:/usr/bin:/sbin:/bin").Args
 }
 
-// place returns where a new file of a machine goes, without an old one.
+// place returns the path on the machine's disk for a new file, and deletes an existing file there.
 func (m *Machine) place(path string) string {
 	m.site.t.Helper()
 	full := filepath.Join(m.disk, "upper", path)
@@ -189,8 +189,8 @@ func (m *Machine) CopyTree(dir string) {
 	m.site.must(exec.Command("cp", "-a", dir+"/.", upper).Run())
 }
 
-// Boot turns the machine on and waits until it has booted. It does not wait for longer
-// jobs, such as an etcd that waits for its founders.
+// Boot turns the machine on and waits until it has booted. It does not wait for longer jobs, such as an etcd
+// that waits for the other initial members.
 func (m *Machine) Boot() {
 	m.site.t.Helper()
 	if m.site.SlowDHCP {
@@ -201,7 +201,7 @@ func (m *Machine) Boot() {
 	m.site.must(m.boot(m.lease()...))
 }
 
-// PowerOn is Boot while no DHCP server answers: eth0 has no address until Lease.
+// PowerOn is like Boot, but no DHCP server answers: eth0 has no address until Lease is called.
 func (m *Machine) PowerOn() {
 	m.site.t.Helper()
 	m.site.must(m.boot())
@@ -336,8 +336,8 @@ func (m *Machine) WaitFor(what, unit string, check func() error) {
 
 const patience = 3 * time.Minute
 
-// waitFor pauses four times as long as a check takes. A check runs commands, and the
-// machine needs the processor for what it is waited for.
+// waitFor pauses four times as long as a check takes, because a check runs commands, and the machine needs
+// processor time to make progress.
 func waitFor(what string, check func() error) error {
 	for end := time.Now().Add(patience); ; {
 		start := time.Now()

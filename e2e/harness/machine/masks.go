@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// masked are the services of a distribution that have nothing to do on a machine. Each
-// would cost several processes at every boot.
+// masked lists the services of a distribution that a test machine does not need. Each would cost several
+// processes at every boot.
 const masked = `
 console-getty kmod-static-nodes ldconfig systemd-battery-check systemd-binfmt systemd-boot-update
 systemd-firstboot systemd-hwdb-update systemd-journal-catalog-update systemd-journal-flush
@@ -19,9 +19,8 @@ systemd-tmpfiles-clean systemd-tpm2-setup systemd-tpm2-setup-early systemd-udev-
 systemd-udev-trigger systemd-udevd systemd-update-done systemd-update-utmp
 systemd-update-utmp-runlevel systemd-user-sessions`
 
-// mask makes what a boot copies to /run/systemd: links that disable the masked services,
-// and the generators of the distribution. Those run at each reload. The one that makes
-// units of init scripts stays.
+// mask creates the files that a boot copies to /run/systemd: links that disable the masked services and the
+// distribution's generators, which would run at each reload. The generator for init scripts stays enabled.
 func (s *Site) mask() error {
 	var errs []error
 	for _, unit := range strings.Fields(masked) {

@@ -7,8 +7,9 @@ import (
 	"runtime"
 )
 
-// Start runs a program of this machine on the network, which costs less than a machine. It
-// may listen at addr, which no machine has. Its connections come from the first such address.
+// Start runs a program of the test machine on the site's network, which is cheaper than booting a machine.
+// The program can listen at addr, which no machine may have. Its connections come from the first such
+// address.
 func (s *Site) Start(addr string, argv ...string) {
 	s.t.Helper()
 	s.must(s.net.run("ip addr add " + addr + "/24 dev switch"))

@@ -18,7 +18,7 @@ func Programs(t testing.TB, what string, programs ...string) {
 	}
 }
 
-// Namespaces skips a test unless it can mount and make networks. Root in a container often cannot.
+// Namespaces skips a test unless it can create mount and network namespaces. Root in a container often cannot.
 func Namespaces(t testing.TB, what string) {
 	t.Helper()
 	if os.Geteuid() != 0 {

@@ -25,5 +25,5 @@ func (p *Port) CloseFirewall(except ...*Port) error {
 	return p.batch("nft", "-f", append([]string{"flush ruleset"}, rules...)...)
 }
 
-// OpenFirewall ends CloseFirewall.
+// OpenFirewall removes the rules of CloseFirewall.
 func (p *Port) OpenFirewall() error { return p.batch("nft", "-f", "flush ruleset") }

@@ -26,7 +26,7 @@ type Link struct {
 	Delay time.Duration
 }
 
-// Cut drops everything.
+// Cut is a link that drops all packets, as in a network partition.
 var Cut = Link{Loss: 1}
 
 // Port is the namespace of a host, with its network card in the switch.

@@ -13,8 +13,8 @@ const device = "tap0"
 // mtu is large, because each frame costs a context switch.
 const mtu = 9000
 
-// openTap creates a network card in the namespace. The file has the frames that are
-// sent on it, and takes those that it receives.
+// openTap creates a network card in the namespace. Reading the file returns the frames that the card sends,
+// and writing to it makes the card receive a frame.
 func openTap(n *Namespace) (tap *os.File, mac net.HardwareAddr, err error) {
 	err = n.Do(func() error {
 		fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)

@@ -13,8 +13,8 @@ func Docker() []string {
 	return []string{"link add docker0 up type bridge", "addr add 172.17.0.1/16 dev docker0"}
 }
 
-// DebianHosts returns the /etc/hosts of one of some numbered hosts, whose names and addresses begin
-// alike. As Debian's installer writes it, the host's own name stands for 127.0.1.1.
+// DebianHosts returns the /etc/hosts for one of several numbered hosts with a common prefix of names and
+// addresses. The host's own name resolves to 127.0.1.1, as it does after an installation of Debian.
 func DebianHosts(name, subnet string, own int) string {
 	text := fmt.Sprintf("127.0.0.1 localhost\n127.0.1.1 %s%d\n::1 localhost ip6-localhost ip6-loopback\n", name, own)
 	for i := 1; i <= 30; i++ {
@@ -59,7 +59,7 @@ func (p *Port) AddAddress(prefix string) error {
 	return p.ip("addr replace " + prefix + " dev " + device)
 }
 
-// DropAddress takes an address from the card in the switch, if it is there.
+// DropAddress removes an address from the port's network card, if the card has it.
 func (p *Port) DropAddress(addr string) error {
 	return p.ip("addr flush dev " + device + " to " + addr)
 }

@@ -9,9 +9,10 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
+// SmallQuota is the etcd flag for a database quota that a test can exceed quickly.
 const SmallQuota = "--quota-backend-bytes=2000000"
 
-// RaiseCorruptAlarm raises the alarm CORRUPT for a member.
+// RaiseCorruptAlarm raises the CORRUPT alarm for a member.
 func (s *Scenario) RaiseCorruptAlarm(h *cluster.Host, member uint64) {
 	s.Helper()
 	raise := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: member, Alarm: pb.AlarmType_CORRUPT}
@@ -20,7 +21,7 @@ func (s *Scenario) RaiseCorruptAlarm(h *cluster.Host, member uint64) {
 	}
 }
 
-// NewWithSmallQuota founds a cluster whose members have a small quota.
+// NewWithSmallQuota bootstraps a cluster with static flags and SmallQuota. It has no discovery service.
 func NewWithSmallQuota(t *testing.T, size int, version string) (*Scenario, []*cluster.Host) {
 	slots.Parallel(t)
 	s := &Scenario{T: t, Lab: cluster.New(t)}

@@ -17,6 +17,7 @@ func PasswordFile(t *testing.T, u cluster.User) string {
 	return path
 }
 
+// WritePassword writes a password and a newline to the file at path.
 func WritePassword(t *testing.T, path, password string) {
 	t.Helper()
 	if err := os.WriteFile(path, []byte(password+"\n"), 0o600); err != nil {
@@ -24,13 +25,14 @@ func WritePassword(t *testing.T, path, password string) {
 	}
 }
 
+// LoginFlags returns the flags with which elastic-etcd logs in as a user.
 func LoginFlags(t *testing.T, u cluster.User) []string {
 	t.Helper()
 	return []string{"-user=" + u.Name, "-password-file=" + PasswordFile(t, u)}
 }
 
-// WantRefused checks that a run ends at once with a final refusal. The run must change
-// nothing and print no password.
+// WantRefused checks that elastic-etcd refuses to start h for this reason, without waiting first. It must not
+// print a password, or change the member list, which is read from admin.
 func (s *Scenario) WantRefused(admin, h *cluster.Host, reason string, more ...string) {
 	s.Helper()
 	s.WantSameMembers(admin, func() {
@@ -44,17 +46,19 @@ func (s *Scenario) WantRefused(admin, h *cluster.Host, reason string, more ...st
 	})
 }
 
-// waited reports whether a run waited. The wait for answers of more members does not
-// count, because a login at an etcd 2.3 is slow.
+// waited reports whether a run waited. The wait for answers of more members is
+// ignored, because a login at an etcd 2.3 is slow.
 func waited(r cluster.Result) bool {
 	for line := range strings.Lines(r.Stderr) {
-		if strings.Contains(line, "step=wait") && !strings.Contains(line, "reason=no-quorum") || strings.Contains(line, "step=watch") {
+		waitsForOtherReason := strings.Contains(line, "step=wait") && !strings.Contains(line, "reason=no-quorum")
+		if waitsForOtherReason || strings.Contains(line, "step=watch") {
 			return true
 		}
 	}
 	return false
 }
 
+// WantNoPassword checks that the output of a run contains no password.
 func (s *Scenario) WantNoPassword(r cluster.Result) {
 	s.Helper()
 	for _, u := range []cluster.User{cluster.Root, cluster.Reader} {
@@ -64,6 +68,7 @@ func (s *Scenario) WantNoPassword(r cluster.Result) {
 	}
 }
 
+// TLSFlags returns the flags with which elastic-etcd uses these client certificates.
 func TLSFlags(c cluster.Certs) []string {
 	return []string{"-cacert=" + c.CA, "-cert=" + c.Cert, "-key=" + c.Key}
 }

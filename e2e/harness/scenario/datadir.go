@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
-// DataDamager is a host whose data is damaged repeatedly.
+// DataDamager damages the data directory of a host in various ways.
 type DataDamager struct {
 	T             *testing.T
 	Lab           *cluster.Lab
@@ -19,16 +19,19 @@ type DataDamager struct {
 	Old           string // a copy of the data from an early point
 }
 
-// Files returns the files that match a pattern, sorted. An etcd 2.3 has no database.
+// Files returns the sorted files in the data directory that match a pattern. At least one must match, unless
+// the pattern is DatabaseFile, because etcd 2.3 has no database.
 func (d *DataDamager) Files(pattern string) []string {
 	d.T.Helper()
 	list, err := filepath.Glob(filepath.Join(d.Host.DataDir, pattern))
-	if err != nil || len(list) == 0 && pattern != DatabaseFile {
+	missing := len(list) == 0 && pattern != DatabaseFile
+	if err != nil || missing {
 		d.T.Fatalf("files %s: %q, %v", pattern, list, err)
 	}
 	return list
 }
 
+// Overwrite writes content into each file at this offset.
 func (d *DataDamager) Overwrite(files []string, at int64, content []byte) {
 	d.Each(files, func(file string) error {
 		f, err := os.OpenFile(file, os.O_WRONLY, 0)
@@ -40,6 +43,7 @@ func (d *DataDamager) Overwrite(files []string, at int64, content []byte) {
 	})
 }
 
+// Each calls do for each file, and fails the test on an error.
 func (d *DataDamager) Each(files []string, do func(string) error) {
 	d.T.Helper()
 	for _, file := range files {
@@ -49,18 +53,20 @@ func (d *DataDamager) Each(files []string, do func(string) error) {
 	}
 }
 
+// Patterns for DataDamager.Files, relative to the data directory.
 const (
 	WALSegments  = "member/wal/*.wal"
 	SnapFiles    = "member/snap/*.snap"
 	DatabaseFile = "member/snap/db"
 )
 
+// Repair runs "elastic-etcd repair" for a host, and waits for the result.
 func (s *Scenario) Repair(h *cluster.Host, more ...string) cluster.Result {
 	s.Helper()
 	return s.Command("repair", h, more...).Wait()
 }
 
-// WantFilesKept checks that f moves no file in a data dir.
+// WantFilesKept checks that f does not add, move or delete a file in the host's data directory.
 func (s *Scenario) WantFilesKept(h *cluster.Host, f func()) {
 	s.Helper()
 	before := s.DataPaths(h)
@@ -70,6 +76,7 @@ func (s *Scenario) WantFilesKept(h *cluster.Host, f func()) {
 	}
 }
 
+// DataPaths returns the paths of all files and directories in the host's data directory.
 func (s *Scenario) DataPaths(h *cluster.Host) (list []string) {
 	s.Helper()
 	err := filepath.Walk(h.DataDir, func(path string, _ os.FileInfo, err error) error {
@@ -82,7 +89,7 @@ func (s *Scenario) DataPaths(h *cluster.Host) (list []string) {
 	return list
 }
 
-// Archives returns the archives of a host's data.
+// Archives returns the directories into which elastic-etcd has moved earlier data of the host.
 func (s *Scenario) Archives(h *cluster.Host) []string {
 	s.Helper()
 	list, err := filepath.Glob(filepath.Join(h.DataDir, "member.removed-*"))

@@ -15,19 +15,21 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
-// DoctorReport is the JSON of doctor.
+// DoctorReport is the part of the output of "doctor -o json" that the tests check.
 type DoctorReport struct {
 	Quorum            bool
 	Memory            struct{ Recording, Shared bool }
 	Incidents, Upkeep []DoctorEntry
 }
 
+// DoctorEntry is an incident or a planned event in a DoctorReport.
 type DoctorEntry struct {
 	Time          time.Time
 	Exact         bool
 	Member, Cause string
 }
 
+// ParseDoctor parses the output of "doctor -o json".
 func ParseDoctor(t testing.TB, out string) (r DoctorReport) {
 	t.Helper()
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
@@ -36,7 +38,7 @@ func ParseDoctor(t testing.TB, out string) (r DoctorReport) {
 	return r
 }
 
-// LastDoctorEntry returns the last entry about a member with a cause.
+// LastDoctorEntry returns the last entry for this member and cause, and whether there is one.
 func LastDoctorEntry(entries []DoctorEntry, member, cause string) (DoctorEntry, bool) {
 	for _, e := range slices.Backward(entries) {
 		if e.Member == member && e.Cause == cause {
@@ -46,12 +48,13 @@ func LastDoctorEntry(entries []DoctorEntry, member, cause string) (DoctorEntry, 
 	return DoctorEntry{}, false
 }
 
-// Unexplained returns the incidents that a busy test machine cannot have caused. It does stall disks and processes.
+// Unexplained returns the incidents other than slow disks and paused processes, which a busy test machine can
+// cause by itself.
 func (r DoctorReport) Unexplained() []DoctorEntry {
 	return slices.DeleteFunc(slices.Clone(r.Incidents), func(e DoctorEntry) bool { return e.Cause == "slow-disk" || e.Cause == "paused" })
 }
 
-// risksOn returns each risk that doctor finds as "CODE URGENCY [MEMBERS]". It leaves out those that depend on
+// risksOn returns each risk that doctor finds as "CODE URGENCY [MEMBERS]". It omits the risks that depend on
 // what else runs on this machine.
 func risksOn(h *cluster.Host) (all []string, err error) {
 	r := h.Elastic("doctor", "-o", "json")
@@ -73,7 +76,8 @@ func risksOn(h *cluster.Host) (all []string, err error) {
 	return all, nil
 }
 
-// WantRisks waits until doctor finds these risks, in this order, and no others but advice.
+// WantRisks waits until doctor reports exactly these risks, in this order. Other risks with the urgency
+// "advice" are ignored.
 func (s *Scenario) WantRisks(h *cluster.Host, want ...string) {
 	s.Helper()
 	s.Lab.WaitFor(fmt.Sprintf("the risks %q", want), func(context.Context) error {
@@ -94,6 +98,7 @@ type Explanation struct {
 	Now    []map[string]any `json:"now"`
 }
 
+// Explain runs "elastic-etcd explain" in the host's directory, and returns its output. It must succeed.
 func (s *Scenario) Explain(h *cluster.Host, args ...string) string {
 	s.Helper()
 	r := s.Lab.ElasticRun(cluster.Command{Args: append([]string{"explain"}, args...), Dir: h.Dir()})
@@ -103,8 +108,8 @@ func (s *Scenario) Explain(h *cluster.Host, args ...string) string {
 	return r.Stdout
 }
 
-// ExplainRemovals returns the removals by a host. It checks that each one is decided again
-// on the same facts, and that its file does not have the token.
+// ExplainRemovals returns the host's recorded decisions to remove a member. It checks that replaying each
+// decision gives the same result, and that the record does not contain the discovery token.
 func (s *Scenario) ExplainRemovals(by *cluster.Host) []Explanation {
 	s.Helper()
 	var list struct{ Decisions []Explanation }
@@ -121,7 +126,9 @@ func (s *Scenario) ExplainRemovals(by *cluster.Host) []Explanation {
 		if d.Replay != "same" || !reflect.DeepEqual(d.Plans, d.Now) {
 			s.Errorf("%s decided %v, and again %v (%s)", by.Name, d.Plans, d.Now, d.Replay)
 		}
-		if kept, err := os.ReadFile(d.File); err != nil || s.Token != "" && strings.Contains(string(kept), path.Base(s.Token)) {
+		kept, err := os.ReadFile(d.File)
+		leaksToken := s.Token != "" && strings.Contains(string(kept), path.Base(s.Token))
+		if err != nil || leaksToken {
 			s.Errorf("%v, or the token is in %s", err, d.File)
 		}
 	}

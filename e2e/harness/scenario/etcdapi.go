@@ -13,9 +13,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// probeTimeout is the time that a frozen member adds to a Look.
+// probeTimeout is the time by which a frozen member delays an observation.
 const probeTimeout = time.Second
 
+// NewAPI returns an etcdapi.API with a short probe timeout. It is closed at the end of the test.
 func NewAPI(t *testing.T, config etcdapi.Config) *etcdapi.API {
 	t.Helper()
 	config.ProbeTimeout = probeTimeout
@@ -35,6 +36,7 @@ type Observer struct {
 	Peer string
 }
 
+// Observe observes the cluster once, and logs how long that took.
 func (w Observer) Observe() etcdapi.Snapshot {
 	w.T.Helper()
 	start := time.Now()
@@ -43,14 +45,14 @@ func (w Observer) Observe() etcdapi.Snapshot {
 	return s
 }
 
-// Cluster returns the only cluster with a quorum.
+// Cluster waits until exactly one cluster has a quorum, and returns it.
 func (w Observer) Cluster() joiner.Cluster {
 	w.T.Helper()
 	return w.WaitFor("a cluster", func(joiner.Cluster) error { return nil })
 }
 
-// WaitFor looks until the only cluster with a quorum is as wanted. A single look may fail
-// because of an election or a busy disk.
+// WaitFor observes until exactly one cluster has a quorum and wanted accepts it. A single observation can
+// fail because of an election or a busy disk.
 func (w Observer) WaitFor(what string, wanted func(joiner.Cluster) error) (c joiner.Cluster) {
 	w.T.Helper()
 	w.Lab.WaitFor(what, func(context.Context) error {
@@ -66,8 +68,8 @@ func (w Observer) WaitFor(what string, wanted func(joiner.Cluster) error) (c joi
 	return c
 }
 
-// EtcdAnswers maps texts from etcd's answers to verdicts: messages for v3, status codes for
-// RequestV2.
+// EtcdAnswers maps etcd's errors to the simulator's names for them. Words is part of the error message in the
+// v3 API, or the HTTP status in the v2 API.
 var EtcdAnswers = []struct{ Words, Verdict string }{
 	{"unhealthy cluster", "unhealthy"},
 	{"not enough started members", "few"},
@@ -84,7 +86,8 @@ var EtcdAnswers = []struct{ Words, Verdict string }{
 	{"no leader", "timeout"},
 }
 
-// RequestV2 sends a request of the API RequestV2, such as "PUT keys/a?value=1". A JSON body may follow.
+// RequestV2 sends a request to etcd's v2 API, such as "PUT keys/a?value=1", and retries until it succeeds. A
+// JSON body can follow after another space.
 func (s *Scenario) RequestV2(h *cluster.Host, request string) {
 	s.Helper()
 	words := append(strings.SplitN(request, " ", 3), "")

@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// ExpireMembershipLock deletes the intent, like the end of its lease.
+// ExpireMembershipLock deletes the key of the membership-change lock, as if its lease had expired.
 func (s *Scenario) ExpireMembershipLock(h *cluster.Host) {
 	s.Helper()
 	const key = "_elastic-etcd/intent"
@@ -35,7 +35,7 @@ func (s *Scenario) ExpireMembershipLock(h *cluster.Host) {
 	})
 }
 
-// NewWithNetwork creates a site on a network with faults.
+// NewWithNetwork is like New, but the hosts are on a network into which the test can inject faults.
 func NewWithNetwork(t *testing.T, size int) (*Scenario, *cluster.Net) {
 	t.Helper()
 	netns.Need(t)
@@ -44,6 +44,7 @@ func NewWithNetwork(t *testing.T, size int) (*Scenario, *cluster.Net) {
 	return NewIn(t, n.Lab, size), n
 }
 
+// NeedDisks skips the test if this machine cannot create the file systems for disk faults.
 func NeedDisks(t *testing.T) {
 	t.Helper()
 	if _, err := exec.LookPath("mkfs.ext4"); err != nil {
@@ -51,9 +52,10 @@ func NeedDisks(t *testing.T) {
 	}
 }
 
-// IsLongChaosRun reports whether this is "make chaos".
+// IsLongChaosRun reports whether ChaosRoundsEnv is set, as it is by "make chaos".
 func IsLongChaosRun() bool { return os.Getenv(ChaosRoundsEnv) != "" }
 
+// ChaosRoundsEnv names the variable that sets the number of rounds of a long chaos run.
 const ChaosRoundsEnv = "ELASTIC_ETCD_CHAOS_ROUNDS"
 
 // PickVictim returns the leader or a follower, and the other hosts.
@@ -66,8 +68,10 @@ func (s *Scenario) PickVictim(hosts []*cluster.Host, leader bool) (*cluster.Host
 	return h, Without(hosts, h)
 }
 
+// ChaosSeedEnv names the variable that sets the random seed, to repeat a round.
 const ChaosSeedEnv = "ELASTIC_ETCD_CHAOS_SEED"
 
+// IntFromEnv returns the number in an environment variable. The test fails if there is none.
 func IntFromEnv(t *testing.T, variable string) int {
 	t.Helper()
 	n, err := strconv.Atoi(os.Getenv(variable))
@@ -77,7 +81,7 @@ func IntFromEnv(t *testing.T, variable string) int {
 	return n
 }
 
-// SetLinks sets the links of a host to the other members.
+// SetLinks sets the quality of the links between h and each other host, in both directions.
 func SetLinks(n *cluster.Net, h *cluster.Host, hosts []*cluster.Host, how netns.Link) {
 	for _, other := range Without(hosts, h) {
 		n.Both(n.Port(h), n.Port(other), how)

@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
-// LiarStage is a cluster with an attacker that knows the token. So the attacker knows the
-// cluster ID and can register after the founders.
+// LiarStage is a cluster with an attacker that knows the discovery token. The attacker therefore knows the
+// cluster ID, and can register after the initial members.
 type LiarStage struct {
 	*Scenario
 	Secure bool
@@ -27,7 +27,7 @@ type LiarStage struct {
 	Term   uint64 // only with etcd 3
 }
 
-// NewLiarStage creates a stage on which nothing runs.
+// NewLiarStage creates the discovery service and the hosts. It starts no etcd and no liar.
 func NewLiarStage(t *testing.T, lab *cluster.Lab, secure bool, size int, version string) *LiarStage {
 	t.Helper()
 	st := &LiarStage{Secure: secure}
@@ -40,7 +40,7 @@ func NewLiarStage(t *testing.T, lab *cluster.Lab, secure bool, size int, version
 	return st
 }
 
-// RecordState records the state of the real cluster.
+// RecordState waits for a leader among the hosts, and updates Real, Leader and Term.
 func (st *LiarStage) RecordState(hosts ...*cluster.Host) {
 	st.Helper()
 	leader := st.Lab.WaitLeader(hosts...)
@@ -62,6 +62,7 @@ func (st *LiarStage) MemberID(h *cluster.Host) uint64 {
 	return st.Member(h).ID
 }
 
+// Member returns the host's entry in Real. The test fails if there is none.
 func (st *LiarStage) Member(h *cluster.Host) cluster.Member {
 	st.Helper()
 	m, listed := st.Real.Of(h)

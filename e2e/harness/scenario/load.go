@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/history"
 )
 
-// FillDatabase writes values of one size until this many bytes of the database are in use.
+// FillDatabase writes values of valueSize bytes until inUse bytes of the database are in use.
 func FillDatabase(b testing.TB, h *cluster.Host, valueSize int, inUse int64) {
 	c, value := h.Client(), strings.Repeat("x", valueSize)
 	for n := 0; ; n++ {
@@ -32,7 +32,7 @@ func FillDatabase(b testing.TB, h *cluster.Host, valueSize int, inUse int64) {
 	}
 }
 
-// Load is a client that reads and writes continuously through changing hosts.
+// Load is a client that reads and writes continuously. Each new connection goes to a random host.
 type Load struct {
 	*history.Client
 	s *Scenario
@@ -41,6 +41,7 @@ type Load struct {
 	hosts []*cluster.Host
 }
 
+// StartLoad starts a Load on these hosts. It stops at the end of the test at the latest.
 func (s *Scenario) StartLoad(hosts []*cluster.Host) *Load {
 	l := &Load{s: s}
 	l.Use(hosts)
@@ -63,10 +64,10 @@ func (l *Load) dial() (history.Store, error) {
 	return h.Store()
 }
 
-// MinOperations is how many operations a history must have to show anything.
+// MinOperations is how many operations a client must complete before its history is meaningful.
 const MinOperations = 20
 
-// Verify checks the client's history, and that all members have the same data.
+// Verify stops the client, and checks that its history is linearizable and that all hosts have the same data.
 func (l *Load) Verify(hosts ...*cluster.Host) {
 	l.s.Helper()
 	l.s.Lab.WaitFor("enough operations", func(context.Context) error {

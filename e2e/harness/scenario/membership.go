@@ -13,7 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
-// WantFleetLockAnswer waits for an answer of the FleetLock service on a host.
+// WantFleetLockAnswer repeats a request to the host's FleetLock service until the response has this status
+// code and contains says.
 func (s *Scenario) WantFleetLockAnswer(h *cluster.Host, question string, code int, says string) {
 	s.Helper()
 	s.Lab.WaitFor("the answer to "+question, func(context.Context) error {
@@ -38,7 +39,7 @@ func (s *Scenario) WantFleetLockAnswer(h *cluster.Host, question string, code in
 	})
 }
 
-// LeaveAtPowerOff runs the shutdown script of a host without systemd.
+// LeaveAtPowerOff starts "leave --at-poweroff", as the shutdown script of a host without systemd does.
 func LeaveAtPowerOff(lab *cluster.Lab, h *cluster.Host, flags ...string) *cluster.Running {
 	return lab.ElasticStart(cluster.Command{
 		Args: slices.Concat([]string{"leave", "--at-poweroff"}, h.IdentityFlags(), flags),
@@ -46,7 +47,7 @@ func LeaveAtPowerOff(lab *cluster.Lab, h *cluster.Host, flags ...string) *cluste
 	})
 }
 
-// Promote runs the promotion on a host whose etcd is running.
+// Promote runs "elastic-etcd promote" for a host whose etcd is running, and waits for the result.
 func (s *Scenario) Promote(h *cluster.Host, more ...string) cluster.Result {
 	s.Helper()
 	return s.Command("promote", h, more...).Wait()
@@ -60,6 +61,7 @@ func (s *Scenario) WantPromoted(r cluster.Result) {
 	}
 }
 
+// CountLearners returns how many of the members are learners.
 func CountLearners(members []cluster.Member) int {
 	n := 0
 	for _, m := range members {
@@ -70,12 +72,13 @@ func CountLearners(members []cluster.Member) int {
 	return n
 }
 
+// Leave runs "elastic-etcd leave" for a host, and waits for the result.
 func (s *Scenario) Leave(h *cluster.Host, more ...string) cluster.Result {
 	s.Helper()
 	return s.Command("leave", h, more...).Wait()
 }
 
-// WaitCaughtUp waits until a learner has applied the whole log.
+// WaitCaughtUp writes a key through at, and waits until the learner has applied the whole log.
 func (s *Scenario) WaitCaughtUp(at, learner *cluster.Host) {
 	s.Helper()
 	at.Put("key", "to follow")

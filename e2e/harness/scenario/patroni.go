@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 )
 
+// NeedPatroni skips the test if this machine cannot run Patroni and PostgreSQL.
 func NeedPatroni(t *testing.T) {
 	t.Helper()
 	if err := cluster.CanRunPatroni(); err != nil {
@@ -22,7 +23,7 @@ func NeedPatroni(t *testing.T) {
 	}
 }
 
-// Patroni4Modules returns the Python modules of Debian 13's Patroni.
+// Patroni4Modules returns the directory with the Python modules of Debian 13's Patroni, or skips the test.
 func Patroni4Modules(t *testing.T) string {
 	t.Helper()
 	root := machine.Root(t, "trixie")
@@ -33,7 +34,7 @@ func Patroni4Modules(t *testing.T) string {
 	return modules
 }
 
-// TransferLeadership raises the raft term: the leader of two hosts hands over to the other one.
+// TransferLeadership makes the other of two hosts the leader, which raises the raft term.
 func (s *Scenario) TransferLeadership(pair []*cluster.Host) {
 	s.Helper()
 	s.Lab.WaitFor("the leader to hand over", func(context.Context) error {
@@ -44,9 +45,8 @@ func (s *Scenario) TransferLeadership(pair []*cluster.Host) {
 	})
 }
 
-// WantPostgresWrites waits until Patroni renews its leader key in the cluster of a host, and
-// PostgreSQL takes a write. A write alone proves little: Patroni may not have noticed yet that
-// it has lost etcd.
+// WantPostgresWrites waits until Patroni renews its leader key in the host's cluster, and PostgreSQL accepts
+// a write. A write alone proves little, because Patroni may not have noticed yet that it has lost etcd.
 func (s *Scenario) WantPostgresWrites(p *cluster.Patroni, at *cluster.Host) {
 	s.Helper()
 	client, least := at.Client(), int64(0)

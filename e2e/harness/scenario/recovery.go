@@ -19,14 +19,14 @@ type QuorumLoss struct {
 	Hosts        []*cluster.Host
 	Survivor     *cluster.Host   // with the newest data
 	Survivors    []*cluster.Host // with a readable disk
-	PlanFile     string          // of the plan
+	PlanFile     string
 	RecoveryPlan recovery.Plan
 	Writes       int
 	Acked        []string // keys of acknowledged writes
-	InWAL        []string // those that the WAL of a survivor has
+	InWAL        []string // the keys of Acked that are in a survivor's WAL
 }
 
-// MakePlan collects the data of the survivors and makes the plan.
+// MakePlan runs "recover collect" on each survivor, and then "recover plan".
 func (l *QuorumLoss) MakePlan(more ...string) recovery.Plan {
 	l.Helper()
 	var lost, files []string
@@ -50,6 +50,7 @@ func (l *QuorumLoss) MakePlan(more ...string) recovery.Plan {
 	return l.RecoveryPlan
 }
 
+// WantSuccess checks that a run exited with status 0.
 func (l *QuorumLoss) WantSuccess(r cluster.Result) {
 	l.Helper()
 	if r.Code != 0 {
@@ -57,16 +58,17 @@ func (l *QuorumLoss) WantSuccess(r cluster.Result) {
 	}
 }
 
-// Apply starts recover apply on a host.
+// Apply starts "recover apply" on a host.
 func (l *QuorumLoss) Apply(h *cluster.Host, more ...string) *cluster.Running {
 	l.Helper()
 	args := slices.Concat([]string{"recover", "apply"}, h.IdentityFlags(), l.Flags(h), more, []string{l.PlanFile})
 	return l.Lab.ElasticStart(cluster.Command{Args: args})
 }
 
+// ConfirmFlag returns the flag that confirms the plan.
 func (l *QuorumLoss) ConfirmFlag() string { return "--confirm=" + l.RecoveryPlan.ID }
 
-// Recover applies the plan while etcd is started as always.
+// Recover applies the plan on Survivor, and meanwhile starts its etcd in the usual way.
 func (l *QuorumLoss) Recover() cluster.Result {
 	l.Helper()
 	run := l.Apply(l.Survivor, l.ConfirmFlag())
@@ -75,8 +77,10 @@ func (l *QuorumLoss) Recover() cluster.Result {
 	return run.Wait()
 }
 
+// RecoveryRecord is the file, relative to the data directory, in which "recover apply" records its plan.
 const RecoveryRecord = "member/elastic-etcd-recovery.json"
 
+// WaitRecorded waits until "recover apply" has written RecoveryRecord. The test fails if it exits first.
 func (l *QuorumLoss) WaitRecorded(run *cluster.Running) {
 	l.Helper()
 	l.Lab.WaitFor("the record of the plan", func(context.Context) error {
@@ -88,6 +92,8 @@ func (l *QuorumLoss) WaitRecorded(run *cluster.Running) {
 	})
 }
 
+// WantApplied checks that "recover apply" succeeded and deleted RecoveryRecord, and waits until Survivor is a
+// healthy cluster of one.
 func (l *QuorumLoss) WantApplied(r cluster.Result) {
 	l.Helper()
 	l.WantSuccess(r)
@@ -97,7 +103,7 @@ func (l *QuorumLoss) WantApplied(r cluster.Result) {
 	l.Lab.WaitHealthy(1, l.Survivor)
 }
 
-// SnapshotArgs returns the arguments to save a snapshot.
+// SnapshotArgs returns the arguments with which elastic-etcd saves a snapshot of the host into dir.
 func (s *Scenario) SnapshotArgs(h *cluster.Host, dir string, more ...string) []string {
 	s.Helper()
 	return slices.Concat([]string{"snapshot", "save", "--dir=" + dir}, h.IdentityFlags(), s.Flags(h, more...))

@@ -21,16 +21,17 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// Scenario is a lab with a discovery service and one token.
+// Scenario is a set of hosts without systemd. Usually it also has a discovery service and a token.
 type Scenario struct {
 	*testing.T
 	Lab       *cluster.Lab
 	Discovery *cluster.Discovery
 	Token     string
-	ListFlags []string                 // flags of a list of founders, instead of the token
-	Outputs   map[*cluster.Host]string // the output of elastic-etcd for each founder
+	ListFlags []string                 // a static list of initial members, used instead of the token
+	Outputs   map[*cluster.Host]string // the output of elastic-etcd for each initial member
 }
 
+// New marks the test as parallel, and creates a Scenario with a token for a cluster of this size.
 func New(t *testing.T, size int) *Scenario {
 	t.Helper()
 	slots.Parallel(t)
@@ -38,13 +39,15 @@ func New(t *testing.T, size int) *Scenario {
 	return NewIn(t, lab, size)
 }
 
+// NewIn creates a Scenario in an existing lab. It does not mark the test as parallel.
 func NewIn(t *testing.T, lab *cluster.Lab, size int) *Scenario {
 	t.Helper()
 	disco := lab.StartDiscovery()
 	return &Scenario{T: t, Lab: lab, Discovery: disco, Token: disco.NewToken(size), Outputs: map[*cluster.Host]string{}}
 }
 
-// Flags returns the common flags of all hosts: short timeouts and the version of etcd.
+// Flags returns the flags that elastic-etcd gets on every host: how to find the cluster, the version of etcd,
+// and short timeouts.
 func (s *Scenario) Flags(h *cluster.Host, more ...string) []string {
 	s.Helper()
 	source := s.ListFlags
@@ -54,7 +57,8 @@ func (s *Scenario) Flags(h *cluster.Host, more ...string) []string {
 	return slices.Concat(source, []string{s.VersionFlag(h), "-dead-after=3s", "-timeout=90s", "-v=2"}, more)
 }
 
-// VersionFlag spares elastic-etcd the runs of etcd --version. The tests on systemd have them.
+// VersionFlag returns the flag with the host's version of etcd, so that elastic-etcd need not run "etcd
+// --version". The systemd suites cover that detection.
 func (s *Scenario) VersionFlag(h *cluster.Host) string {
 	s.Helper()
 	version, err := etcds.Full(h.Version)
@@ -70,12 +74,14 @@ func (s *Scenario) Command(name string, h *cluster.Host, more ...string) *cluste
 	return s.Lab.ElasticStart(cluster.Command{Args: slices.Concat([]string{name}, h.IdentityFlags(), s.Flags(h, more...))})
 }
 
+// Elastic is like Start, but waits for the result.
 func (s *Scenario) Elastic(h *cluster.Host, more ...string) cluster.Result {
 	s.Helper()
 	return s.Start(h, more...).Wait()
 }
 
-// Boot does what a host does at boot: run elastic-etcd, and start etcd with the result.
+// Boot does what a host does at boot: it runs elastic-etcd, which must succeed with this reason, and starts
+// etcd with the printed flags. It returns those flags.
 func (s *Scenario) Boot(reason string, h *cluster.Host, more ...string) string {
 	s.Helper()
 	r := s.Elastic(h, more...)
@@ -84,15 +90,16 @@ func (s *Scenario) Boot(reason string, h *cluster.Host, more ...string) string {
 	return r.Stdout
 }
 
-// ResumeReasons has the reasons to continue with existing data. Which one applies depends on
-// whether the other hosts already have a quorum.
+// ResumeReasons are the reasons for continuing with existing data, in the form that Want accepts. Which one
+// applies depends on whether the other hosts already have a quorum.
 const ResumeReasons = "resume-member or resume-unconfirmed"
 
-// BootstrapReasons has the reasons for which a founder starts its etcd. If the others already
-// have a quorum, a late founder joins.
+// BootstrapReasons are the reasons for which an initial member starts, in the form that Want accepts. An
+// initial member that comes late joins, because the others already have a quorum.
 const BootstrapReasons = "found or join-listed"
 
-// Want checks how a run ended. A failed run must print no configuration.
+// Want checks the exit status and the logged reason of a run. reason can list alternatives, separated by " or
+// ". Only a successful run may print a configuration, and no run may log the token.
 func (s *Scenario) Want(r cluster.Result, code int, reason string) {
 	s.Helper()
 	said := func(reason string) bool { return strings.Contains(r.Stderr, "reason="+reason+" ") }
@@ -110,14 +117,14 @@ func (s *Scenario) Want(r cluster.Result, code int, reason string) {
 	}
 }
 
-// Bootstrap boots all hosts at once and waits until their cluster is healthy.
+// Bootstrap boots all hosts simultaneously, and waits until their cluster is healthy.
 func (s *Scenario) Bootstrap(hosts ...*cluster.Host) {
 	s.Helper()
 	s.BootstrapWith(nil, hosts...)
 }
 
-// BootstrapWith is found with more flags. It starts each etcd as soon as its elastic-etcd
-// is done, because late founders may wait for the others.
+// BootstrapWith is like Bootstrap, with more flags for elastic-etcd. It starts each etcd as soon as its
+// elastic-etcd has exited, because a late initial member may wait for the others.
 func (s *Scenario) BootstrapWith(more []string, hosts ...*cluster.Host) {
 	s.Helper()
 	var runs []*cluster.Running
@@ -133,7 +140,7 @@ func (s *Scenario) BootstrapWith(more []string, hosts ...*cluster.Host) {
 	s.Lab.WaitHealthy(len(hosts), hosts...)
 }
 
-// InExitOrder returns the indexes of the runs in the order in which they end.
+// InExitOrder yields the indexes of the runs in the order in which they exit.
 func (s *Scenario) InExitOrder(runs []*cluster.Running) iter.Seq[int] {
 	ended := make(chan int, len(runs))
 	for i, run := range runs {
@@ -154,8 +161,8 @@ func (s *Scenario) InExitOrder(runs []*cluster.Running) iter.Seq[int] {
 	}
 }
 
-// StartAdmitted starts etcd on each host whose run succeeds, as soon as it ends. The other
-// hosts must report a full cluster.
+// StartAdmitted starts etcd on each host as soon as its run has succeeded, and returns these hosts. The other
+// runs must report that the cluster is full.
 func (s *Scenario) StartAdmitted(hosts []*cluster.Host, runs []*cluster.Running) (members []*cluster.Host) {
 	s.Helper()
 	for i := range s.InExitOrder(runs) {
@@ -171,7 +178,7 @@ func (s *Scenario) StartAdmitted(hosts []*cluster.Host, runs []*cluster.Running)
 	return members
 }
 
-// WantSameMembers checks that f does not change the membership.
+// WantSameMembers checks that f does not change the member list, as read from h.
 func (s *Scenario) WantSameMembers(h *cluster.Host, f func()) {
 	s.Helper()
 	before := MemberIDs(h.Members())
@@ -181,6 +188,7 @@ func (s *Scenario) WantSameMembers(h *cluster.Host, f func()) {
 	}
 }
 
+// MemberIDs returns the sorted IDs of the members.
 func MemberIDs(members []cluster.Member) []uint64 {
 	var list []uint64
 	for _, m := range members {
@@ -190,6 +198,7 @@ func MemberIDs(members []cluster.Member) []uint64 {
 	return list
 }
 
+// WantKey checks that the key "key" has this value, as read from h.
 func (s *Scenario) WantKey(h *cluster.Host, value string) {
 	s.Helper()
 	if got := h.Get("key"); got != value {
@@ -197,7 +206,7 @@ func (s *Scenario) WantKey(h *cluster.Host, value string) {
 	}
 }
 
-// Plan returns the steps that "elastic-etcd plan" prints.
+// Plan runs "elastic-etcd plan", and returns each step as "STEP REASON", and the exit status.
 func (s *Scenario) Plan(h *cluster.Host, more ...string) (steps []string, code int) {
 	s.Helper()
 	r := s.Command("plan", h, append([]string{"-o=json"}, more...)...).Wait()
@@ -213,6 +222,7 @@ func (s *Scenario) Plan(h *cluster.Host, more ...string) (steps []string, code i
 	return steps, r.Code
 }
 
+// SaveConfig writes a configuration file for etcd into a temporary directory, and returns its path.
 func (s *Scenario) SaveConfig(text string) string {
 	s.Helper()
 	file := filepath.Join(s.TempDir(), "etcd.yml")
@@ -222,6 +232,7 @@ func (s *Scenario) SaveConfig(text string) string {
 	return file
 }
 
+// NewDiscoveryClient returns a client of the v2 discovery protocol for this token URL.
 func NewDiscoveryClient(t *testing.T, u string) *discovery.V2 {
 	t.Helper()
 	source, err := discovery.NewV2(u, discovery.Config{})
@@ -231,11 +242,12 @@ func NewDiscoveryClient(t *testing.T, u string) *discovery.V2 {
 	return source
 }
 
-// StaticListFlags returns the flags for a fixed list of founders that may found a cluster.
+// StaticListFlags returns the flags that allow these hosts to bootstrap a cluster from a static list.
 func StaticListFlags(hosts []*cluster.Host) []string {
 	return []string{"-initial-cluster=" + cluster.InitialCluster(hosts...), "-initial-cluster-state=new", "-initial-cluster-token=static"}
 }
 
+// RemoveAll deletes a file or directory, which must exist.
 func RemoveAll(t *testing.T, path string) {
 	t.Helper()
 	if _, err := os.Stat(path); err != nil {
@@ -246,6 +258,7 @@ func RemoveAll(t *testing.T, path string) {
 	}
 }
 
+// HTTPGet returns the body of a URL. A status other than 200 is an error.
 func HTTPGet(ctx context.Context, url string) (string, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -263,6 +276,7 @@ func HTTPGet(ctx context.Context, url string) (string, error) {
 	return string(body), err
 }
 
+// Without returns a copy of hosts that lacks gone.
 func Without(hosts []*cluster.Host, gone *cluster.Host) []*cluster.Host {
 	var rest []*cluster.Host
 	for _, h := range hosts {
@@ -273,6 +287,7 @@ func Without(hosts []*cluster.Host, gone *cluster.Host) []*cluster.Host {
 	return rest
 }
 
+// WantExit checks the exit status and the logged reason of a run. Unlike Want, it ignores standard output.
 func (s *Scenario) WantExit(r cluster.Result, code int, reason string) {
 	s.Helper()
 	if r.Code != code || !strings.Contains(r.Stderr, "reason="+reason+" ") {
@@ -280,7 +295,7 @@ func (s *Scenario) WantExit(r cluster.Result, code int, reason string) {
 	}
 }
 
-// WantInOrder checks the exit code of a run, and that its output has these texts in this order.
+// WantInOrder checks the exit status of a run, and that its output contains these texts in this order.
 func (s *Scenario) WantInOrder(r cluster.Result, code int, texts ...string) {
 	s.Helper()
 	rest, found := r.Stdout+r.Stderr, true
@@ -294,8 +309,8 @@ func (s *Scenario) WantInOrder(r cluster.Result, code int, texts ...string) {
 	}
 }
 
-// EndpointsFlag returns the flag with the endpoints of some hosts. Clusters from lab.Found are not
-// registered with the token.
+// EndpointsFlag returns the flag with the client URLs of the hosts. A cluster from Lab.Found needs it,
+// because its members are not registered with the token.
 func EndpointsFlag(hosts []*cluster.Host) string {
 	var urls []string
 	for _, h := range hosts {
@@ -314,6 +329,7 @@ func (s *Scenario) WantQuorum(hosts ...*cluster.Host) {
 	}
 }
 
+// WantTexts checks the exit status of a run, and that its output contains these texts in any order.
 func (s *Scenario) WantTexts(r cluster.Result, code int, texts ...string) {
 	s.Helper()
 	said := strings.ReplaceAll(r.Stdout+r.Stderr, `\"`, `"`)

@@ -18,7 +18,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// SecretCluster has hosts without systemd that share a secret.
+// SecretCluster is a set of hosts without systemd that share a secret. It is for tests of client
+// applications.
 type SecretCluster struct {
 	*testing.T
 	Lab    *cluster.Lab
@@ -26,6 +27,7 @@ type SecretCluster struct {
 	Secret string
 }
 
+// NewSecretCluster marks the test as parallel, and creates the hosts and their secret. It starts nothing.
 func NewSecretCluster(t *testing.T, size int, version string) *SecretCluster {
 	t.Helper()
 	slots.Parallel(t)
@@ -35,6 +37,7 @@ func NewSecretCluster(t *testing.T, size int, version string) *SecretCluster {
 	return s
 }
 
+// NewSecret writes a new secret to a file with this name in the lab's directory, and returns its path.
 func (s *SecretCluster) NewSecret(name string) string {
 	s.Helper()
 	file := filepath.Join(s.Lab.Dir(), name)
@@ -44,7 +47,8 @@ func (s *SecretCluster) NewSecret(name string) string {
 	return file
 }
 
-// Flags returns those of a host, or for nil those of a machine that has only the secret.
+// Flags returns the flags of elastic-etcd on a host. If h is nil, they are those of a machine that has the
+// secret but is not a member.
 func (s *SecretCluster) Flags(h *cluster.Host) []string {
 	var list []string
 	for _, each := range s.Hosts {
@@ -57,17 +61,19 @@ func (s *SecretCluster) Flags(h *cluster.Host) []string {
 	return append(flags, "--address="+h.Addr, "--name="+h.Name, "--data-dir="+h.DataDir, "--dead-after=1s")
 }
 
+// Start starts elastic-etcd with Flags and these arguments.
 func (s *SecretCluster) Start(h *cluster.Host, args ...string) *cluster.Running {
 	s.Helper()
 	return s.Lab.ElasticStart(cluster.Command{Args: append(s.Flags(h), args...)})
 }
 
+// RunElastic is like Start, but waits for the result.
 func (s *SecretCluster) RunElastic(h *cluster.Host, args ...string) cluster.Result {
 	s.Helper()
 	return s.Start(h, args...).Wait()
 }
 
-// Want checks the exit code, and that the output has these texts.
+// Want checks the exit status of a run, and that its output contains these texts. It returns r.
 func (s *SecretCluster) Want(r cluster.Result, code int, texts ...string) cluster.Result {
 	s.Helper()
 	if r.Code != code || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(r.Stdout+r.Stderr, text) }) {
@@ -76,7 +82,7 @@ func (s *SecretCluster) Want(r cluster.Result, code int, texts ...string) cluste
 	return r
 }
 
-// Bootstrap starts all hosts, and leaves auth to the test.
+// Bootstrap starts all hosts as a new cluster. It does not enable authentication.
 func (s *SecretCluster) Bootstrap(etcdFlags ...string) {
 	s.Helper()
 	var runs []*cluster.Running
@@ -93,10 +99,12 @@ func (s *SecretCluster) Bootstrap(etcdFlags ...string) {
 	s.WaitServing()
 }
 
+// StartEtcd starts the host's etcd with the flags that elastic-etcd has printed.
 func (s *SecretCluster) StartEtcd(h *cluster.Host, flags string, more ...string) {
 	h.Launch(nil, slices.Concat(strings.Fields(flags), []string{"--bcrypt-cost=4"}, more)...)
 }
 
+// WaitServing waits until every host answers a read.
 func (s *SecretCluster) WaitServing() {
 	s.Helper()
 	for _, h := range s.Hosts {
@@ -108,6 +116,7 @@ func (s *SecretCluster) WaitServing() {
 	}
 }
 
+// TLSConfig returns the TLS configuration of a client with these files.
 func (s *SecretCluster) TLSConfig(ca, cert, key string) *tls.Config {
 	s.Helper()
 	config, err := transport.TLSInfo{TrustedCAFile: ca, CertFile: cert, KeyFile: key}.ClientConfig()
@@ -117,6 +126,7 @@ func (s *SecretCluster) TLSConfig(ca, cert, key string) *tls.Config {
 	return config
 }
 
+// Dial returns a client of one host. It is closed at the end of the test.
 func (s *SecretCluster) Dial(h *cluster.Host, config *tls.Config, user, password string) *clientv3.Client {
 	s.Helper()
 	c, err := clientv3.New(clientv3.Config{Endpoints: []string{"https://" + h.Addr + ":2379"}, TLS: config, Username: user, Password: password, Logger: zap.NewNop(), Context: s.Context()})
@@ -127,6 +137,7 @@ func (s *SecretCluster) Dial(h *cluster.Host, config *tls.Config, user, password
 	return c
 }
 
+// Admin returns a client that uses the host's admin certificate.
 func (s *SecretCluster) Admin(h *cluster.Host) *clientv3.Client {
 	s.Helper()
 	dir := h.DataDir + ".tls/"
@@ -142,6 +153,7 @@ type Application struct {
 	Log string
 }
 
+// AddClient runs "client add", which must succeed, and returns its output.
 func (s *SecretCluster) AddClient(h *cluster.Host, name string, args ...string) Application {
 	s.Helper()
 	r := s.Want(s.RunElastic(h, append([]string{"client", "add", name, "-o=json", "--out=" + name}, args...)...), 0)
@@ -152,6 +164,7 @@ func (s *SecretCluster) AddClient(h *cluster.Host, name string, args ...string) 
 	return app
 }
 
+// ReadFile returns the contents of a file without surrounding white space.
 func (s *SecretCluster) ReadFile(file string) string {
 	s.Helper()
 	text, err := os.ReadFile(file)
@@ -161,7 +174,8 @@ func (s *SecretCluster) ReadFile(file string) string {
 	return strings.TrimSpace(string(text))
 }
 
-// WantAuth asks etcd, which refuses a login in other words if auth is off.
+// WantAuth checks whether authentication is enabled. It tries to log in without a password, which etcd
+// rejects with a different message in each case.
 func (s *SecretCluster) WantAuth(on bool) {
 	s.Helper()
 	_, err := s.Admin(s.Hosts[0]).Authenticate(s.Context(), "root", "")

@@ -13,14 +13,15 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
-// SecretGroup is a site whose hosts have one secret and the same flags.
+// SecretGroup is a Scenario whose hosts share a secret and get the same flags.
 type SecretGroup struct {
 	*Scenario
-	SecretFile  string // of the secret
+	SecretFile  string
 	SharedFlags []string
-	asker       *cluster.Host // no member
+	asker       *cluster.Host // runs status, and is not a member
 }
 
+// NewSecretGroup creates a secret, and the flags for a group with these initial members.
 func NewSecretGroup(s *Scenario, founders []*cluster.Host, more ...string) *SecretGroup {
 	s.Helper()
 	l := &SecretGroup{Scenario: s, SecretFile: filepath.Join(s.TempDir(), "etcd.secret")}
@@ -31,7 +32,8 @@ func NewSecretGroup(s *Scenario, founders []*cluster.Host, more ...string) *Secr
 	return l
 }
 
-// StartElastic starts elastic-etcd on a host. Hosts that share one loopback are given their address.
+// StartElastic starts elastic-etcd on a host. On loopback addresses it passes --address, because the host
+// cannot detect its address there.
 func (l *SecretGroup) StartElastic(h *cluster.Host, args ...string) *cluster.Running {
 	l.Helper()
 	own := []string{"--data-dir=" + h.DataDir, l.VersionFlag(h)}
@@ -41,7 +43,7 @@ func (l *SecretGroup) StartElastic(h *cluster.Host, args ...string) *cluster.Run
 	return h.ElasticBare(slices.Concat(args[:1], l.SharedFlags, own, args[1:])...)
 }
 
-// BootAll starts the etcd of each host with nothing but the output of elastic-etcd in a format.
+// BootAll runs elastic-etcd on all hosts with this output format, and starts each etcd with only that output.
 func (l *SecretGroup) BootAll(reason, format string, hosts []*cluster.Host, more ...string) {
 	l.Helper()
 	var runs []*cluster.Running
@@ -59,7 +61,8 @@ func (l *SecretGroup) BootAll(reason, format string, hosts []*cluster.Host, more
 	}
 }
 
-// WaitVoters asks as a host that is no member, with the secret alone. It returns the cluster's line.
+// WaitVoters waits until status reports n healthy voters. It asks from a host that has the secret but is not
+// a member. It returns the output up to the first comma, which identifies the cluster.
 func (l *SecretGroup) WaitVoters(n int) (first string) {
 	l.Helper()
 	if l.asker == nil {
@@ -76,6 +79,7 @@ func (l *SecretGroup) WaitVoters(n int) (first string) {
 	return first
 }
 
+// CAs returns the certificate authorities that are derived from the secret file.
 func (l *SecretGroup) CAs() secret.CAs {
 	l.Helper()
 	cas, err := secret.ReadFile(l.SecretFile)
@@ -85,7 +89,8 @@ func (l *SecretGroup) CAs() secret.CAs {
 	return cas
 }
 
-// WantOutput runs a command, and wants its exit code and these texts in its output or its log.
+// WantOutput runs a command on a host, and checks its exit status and that its output or log contains these
+// texts. It returns the standard output.
 func (l *SecretGroup) WantOutput(h *cluster.Host, code int, command string, texts ...string) string {
 	l.Helper()
 	r := l.StartElastic(h, strings.Fields(command)...).Wait()

@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
-// Status is the tested part of the output of status -o json.
+// Status is the part of the output of "status -o json" that the tests check.
 type Status struct {
 	Quorum                     bool
 	Voters, Healthy, Tolerance int
@@ -24,6 +24,7 @@ type Status struct {
 	}
 }
 
+// MemberStatus is one member in a Status.
 type MemberStatus struct {
 	ID, Name, Role, Stalled string
 	Self, Started, Healthy  bool
@@ -36,7 +37,7 @@ type MemberStatus struct {
 	Alarms                  []string
 }
 
-// Of returns the member of a host.
+// Of returns the member with the host's name, or the zero value.
 func (s Status) Of(h *cluster.Host) MemberStatus {
 	i := slices.IndexFunc(s.Members, func(m MemberStatus) bool { return m.Name == h.Name })
 	if i < 0 {
@@ -45,11 +46,13 @@ func (s Status) Of(h *cluster.Host) MemberStatus {
 	return s.Members[i]
 }
 
+// RunStatus runs "elastic-etcd status" with this output format.
 func (s *Scenario) RunStatus(h *cluster.Host, format string, more ...string) cluster.Result {
 	s.Helper()
 	return s.Command("status", h, append([]string{"-o=" + format}, more...)...).Wait()
 }
 
+// Status runs "elastic-etcd status", and parses its JSON output.
 func (s *Scenario) Status(h *cluster.Host, more ...string) (Status, cluster.Result) {
 	s.Helper()
 	r := s.RunStatus(h, "json", more...)
@@ -60,7 +63,8 @@ func (s *Scenario) Status(h *cluster.Host, more ...string) (Status, cluster.Resu
 	return out, r
 }
 
-// WaitStatus waits for a status, because the leader detects changes with a delay.
+// WaitStatus waits until status has this exit status, number of healthy members and fault tolerance. One run
+// is not enough, because the leader detects changes with a delay.
 func (s *Scenario) WaitStatus(h *cluster.Host, code, healthy, tolerance int, more ...string) Status {
 	s.Helper()
 	var seen Status
@@ -74,7 +78,7 @@ func (s *Scenario) WaitStatus(h *cluster.Host, code, healthy, tolerance int, mor
 	return seen
 }
 
-// WantStatusSummary checks the exit code and the last line of status.
+// WantStatusSummary checks the exit status and the last line of "elastic-etcd status".
 func (s *Scenario) WantStatusSummary(h *cluster.Host, code int, verdict string, more ...string) cluster.Result {
 	s.Helper()
 	r := s.RunStatus(h, "text", more...)

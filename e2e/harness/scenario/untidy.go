@@ -14,7 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
-// NewWithUntidyNetwork has hosts that must find out who they are: see cluster.NewUntidyNet.
+// NewWithUntidyNetwork marks the test as parallel, and creates a Scenario whose hosts must detect their own
+// address among several. See cluster.NewUntidyNet. It has no discovery service.
 func NewWithUntidyNetwork(t *testing.T) (*Scenario, *cluster.Net) {
 	t.Helper()
 	netns.Need(t)
@@ -25,7 +26,7 @@ func NewWithUntidyNetwork(t *testing.T) (*Scenario, *cluster.Net) {
 
 var noProxyAdvice = regexp.MustCompile(`run this before etcd: export NO_PROXY='([^']*)'`)
 
-// AdvisedEnv returns the variable that a run of elastic-etcd has told the operator to export, if any.
+// AdvisedEnv returns the NO_PROXY variable that a run has told the operator to export, if any.
 func AdvisedEnv(r cluster.Result) []string {
 	if advice := noProxyAdvice.FindStringSubmatch(r.Stderr); advice != nil {
 		return []string{"NO_PROXY=" + advice[1]}
@@ -33,7 +34,7 @@ func AdvisedEnv(r cluster.Result) []string {
 	return nil
 }
 
-// UseDNSNames lets --hosts have the names of these hosts.
+// UseDNSNames makes HostsFlag list these hosts by name. It returns hosts.
 func UseDNSNames(hosts []*cluster.Host) []*cluster.Host {
 	for _, h := range hosts {
 		h.DNSName = h.Name
@@ -41,7 +42,7 @@ func UseDNSNames(hosts []*cluster.Host) []*cluster.Host {
 	return hosts
 }
 
-// Handshake connects to a port of a host with a certificate of the secret.
+// Handshake connects to a port of a host, with a client certificate that is signed by the secret's CA.
 func (l *SecretGroup) Handshake(h *cluster.Host, port string, as secret.Subject) (*tls.Conn, error) {
 	plain, err := l.Lab.Dial(l.Context(), net.JoinHostPort(h.Addr, port))
 	if err != nil {
@@ -57,7 +58,8 @@ func (l *SecretGroup) Handshake(h *cluster.Host, port string, as secret.Subject)
 	return conn, nil
 }
 
-// HostsFlag lists hosts by name if they have one in DNS, or else by address.
+// HostsFlag returns the --hosts flag. It lists a host by its DNS name if it has one, and otherwise by its
+// address.
 func HostsFlag(hosts []*cluster.Host) string {
 	var entries []string
 	for _, h := range hosts {

@@ -15,15 +15,14 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
-// The benchmarks compare a run of elastic-etcd with one of etcdctl on the same cluster, or
-// with what else a script would do. "make bench" prints the rows that they log, as
-// docs/performance.md has them.
+// BenchmarkVersion is the version of etcd on which the benchmarks run.
 const BenchmarkVersion = "3.6"
 
+// VersionWithAuth returns the version of etcd, 3.4 or newer, that the name of the test selects.
 func VersionWithAuth(t *testing.T) string { return etcds.Some(t.Name(), etcds.Since("3.4")...)[0] }
 
-// DebianEtcd is the etcd of Debian trixie, which has most of the defects in
-// docs/defects.md. mended is the release of that minor without them.
+// DebianEtcd is the etcd of Debian trixie, which has most of the defects in docs/defects.md. FixedEtcd is a
+// release of the same minor version without them.
 const DebianEtcd, FixedEtcd = "3.5.16", "3.5.35"
 
 // VersionsWithLearners are the versions that support learners.
@@ -52,7 +51,7 @@ func clusterVersion(ctx context.Context, h *cluster.Host) (string, error) {
 	return v.Cluster, json.Unmarshal([]byte(body), &v)
 }
 
-// UpgradeCheck asks whether a host may run a minor.
+// UpgradeCheck runs "upgrade-check" for a host and a minor version, and returns the reason and the result.
 func (s *Scenario) UpgradeCheck(h *cluster.Host, minor string) (reason string, r cluster.Result) {
 	s.Helper()
 	to, err := etcds.Full(minor)
@@ -67,7 +66,8 @@ func (s *Scenario) UpgradeCheck(h *cluster.Host, minor string) (reason string, r
 	return out.Plans[0].Reason, r
 }
 
-// WaitUpgradable waits for the others, and for what etcd prepares.
+// WaitUpgradable waits until "upgrade-check" allows the host to run this minor version. The test fails if the
+// command refuses for good.
 func (s *Scenario) WaitUpgradable(h *cluster.Host, minor string) {
 	s.Helper()
 	s.Lab.WaitFor("the upgrade of "+h.Name+" to "+minor, func(context.Context) error {

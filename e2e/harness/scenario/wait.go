@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
-// WaitLogged waits until the log of the host's etcd has a text.
+// WaitLogged waits until the log of the host's etcd contains a text.
 func WaitLogged(lab *cluster.Lab, h *cluster.Host, text string) {
 	lab.WaitFor(fmt.Sprintf("%q in the log of %s", text, h.Name), func(context.Context) error {
 		if !strings.Contains(h.Log(), text) {
@@ -21,6 +21,7 @@ func WaitLogged(lab *cluster.Lab, h *cluster.Host, text string) {
 	})
 }
 
+// WaitRegistered waits until at least n hosts have registered with the token.
 func (s *Scenario) WaitRegistered(n int) {
 	s.Helper()
 	s.Lab.WaitFor(fmt.Sprintf("%d registrations", n), func(ctx context.Context) error {
@@ -56,13 +57,13 @@ func Logged(run *cluster.Running, text string) func(context.Context) error {
 	}
 }
 
-// Start starts elastic-etcd on a host.
+// Start starts elastic-etcd for a host. If it succeeds, it prints the flags for etcd.
 func (s *Scenario) Start(h *cluster.Host, more ...string) *cluster.Running {
 	s.Helper()
 	return h.ElasticStart(append([]string{"-o=flags"}, s.Flags(h, more...)...)...)
 }
 
-// FirstToExit waits until one of the runs has ended and returns its index.
+// FirstToExit waits until one of the runs has exited, and returns its index.
 func (s *Scenario) FirstToExit(runs []*cluster.Running) (first int) {
 	s.Helper()
 	s.Lab.WaitFor("one of the runs to end", func(context.Context) error {
@@ -75,8 +76,8 @@ func (s *Scenario) FirstToExit(runs []*cluster.Running) (first int) {
 	return first
 }
 
-// RetryWhileUnsure repeats a command that changes nothing while its result is unsure, and returns the last
-// result. One look gives each member two seconds, which a busy machine may exceed.
+// RetryWhileUnsure repeats a read-only command while unsure reports true, and returns the last result.
+// elastic-etcd gives each member two seconds to answer, which a busy machine can exceed.
 func (s *Scenario) RetryWhileUnsure(run func() cluster.Result, unsure func(cluster.Result) bool) (r cluster.Result) {
 	s.Helper()
 	s.Lab.WaitFor("a run that the members answer in time", func(context.Context) error {
@@ -98,8 +99,7 @@ func (s *Scenario) WantWait(run *cluster.Running, reason string) cluster.Result 
 	return r
 }
 
-// AwaitReason waits until a run logs this reason or ends. It reports whether the run is still
-// running.
+// AwaitReason waits until a run logs this reason or exits. It reports whether the run is still running.
 func (s *Scenario) AwaitReason(run *cluster.Running, reason string) bool {
 	s.Helper()
 	says := Logged(run, "reason="+reason+" ")

@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 )
 
-// AwaitFindings waits until doctor exits with status 4, and prints all parts. A single run proves nothing on
-// a busy machine, because doctor leaves out what it cannot read within five seconds.
+// AwaitFindings waits until doctor exits with status 4 and its output contains all parts. A single run proves
+// nothing on a busy machine, because doctor omits what it cannot read within five seconds.
 func (f *Fleet) AwaitFindings(m *machine.Machine, parts ...string) {
 	f.Helper()
 	m.WaitFor(fmt.Sprintf("doctor to report %q", parts), "elastic-etcd-maintain.service", func() error {
@@ -23,7 +23,7 @@ func (f *Fleet) AwaitFindings(m *machine.Machine, parts ...string) {
 	})
 }
 
-// WaitHeld waits until a shutdown waits for other hosts.
+// WaitHeld waits until elastic-etcd-hold.service delays the shutdown of a machine to protect the quorum.
 func WaitHeld(m *machine.Machine) {
 	m.WaitFor("a shutdown that waits", "elastic-etcd-hold.service", func() error {
 		log, err := m.Try("journalctl", "--no-pager", "-u", "elastic-etcd-hold.service")
@@ -34,13 +34,13 @@ func WaitHeld(m *machine.Machine) {
 	})
 }
 
-// ClusterStatus is what matters here of elastic-etcd status.
+// ClusterStatus is the part of the output of "status -o json" that the tests check.
 type ClusterStatus struct {
 	Voters, Healthy int
 	Members         []struct{ Name, Role string }
 }
 
-// Status waits until a cluster answers.
+// Status waits until "elastic-etcd status" prints a result on the machine, and returns it.
 func (f *Fleet) Status(m *machine.Machine) ClusterStatus {
 	f.Helper()
 	var s ClusterStatus
@@ -51,7 +51,7 @@ func (f *Fleet) Status(m *machine.Machine) ClusterStatus {
 	return s
 }
 
-// WantHealthy: these hosts are the cluster, and all of them follow.
+// WantHealthy checks that exactly these hosts are members, and waits until all are healthy voters.
 func (f *Fleet) WantHealthy(hosts []*machine.Machine) {
 	f.Helper()
 	f.WantMembers(hosts[0], hosts...)
@@ -63,7 +63,7 @@ func (f *Fleet) WantHealthy(hosts []*machine.Machine) {
 	})
 }
 
-// WriteKey and WantKey take base64, as etcd's gateway does.
+// WriteKey writes a fixed key and value through etcd's JSON gateway, which expects base64.
 func (f *Fleet) WriteKey(m *machine.Machine) {
 	f.Helper()
 	if out, err := PostToGateway(m, "/v3/kv/put", `{"key":"a2V5","value":"dmFsdWU="}`); err != nil || !strings.Contains(out, " 200 OK") {
@@ -71,6 +71,7 @@ func (f *Fleet) WriteKey(m *machine.Machine) {
 	}
 }
 
+// WantKey checks that the key from WriteKey still has its value.
 func (f *Fleet) WantKey(m *machine.Machine) {
 	f.Helper()
 	if out, err := PostToGateway(m, "/v3/kv/range", `{"key":"a2V5"}`); err != nil || !strings.Contains(out, `"value":"dmFsdWU="`) {

@@ -37,7 +37,7 @@ Restart=on-abnormal
 WantedBy=multi-user.target
 `
 
-// Fleet is a site of machines with etcd and elastic-etcd. One of them runs the
+// Fleet is a network of machines with etcd and elastic-etcd. In a Fleet from NewFleet, one machine runs the
 // discovery service.
 type Fleet struct {
 	*testing.T
@@ -47,6 +47,8 @@ type Fleet struct {
 	Oneshot       bool // use contrib's elastic-etcd.service instead of the generator
 }
 
+// NewFleet marks the test as parallel, and boots the discovery service. All machines boot from root: "/" or a
+// directory from machine.Root.
 func NewFleet(t *testing.T, root string) *Fleet {
 	t.Helper()
 	slots.Parallel(t)
@@ -63,7 +65,7 @@ func NewFleet(t *testing.T, root string) *Fleet {
 	return f
 }
 
-// Install creates a machine with the files of the package.
+// Install creates a machine with etcd, its unit and elastic-etcd. It does not boot the machine.
 func (f *Fleet) Install() *machine.Machine {
 	f.Helper()
 	m := f.Machine()
@@ -122,6 +124,7 @@ func (f *Fleet) Enable(m *machine.Machine, token string, more ...string) {
 	m.Link("../etcd.service", "/etc/systemd/system/multi-user.target.wants/etcd.service")
 }
 
+// WaitActive waits until etcd.service is active.
 func WaitActive(m *machine.Machine) {
 	m.WaitFor("etcd to be active", "etcd.service", func() error {
 		_, err := m.Try("systemctl", "is-active", "etcd.service")
@@ -129,7 +132,7 @@ func WaitActive(m *machine.Machine) {
 	})
 }
 
-// Bootstrap boots n hosts, which found a cluster.
+// Bootstrap boots n new hosts, and waits until they have bootstrapped a cluster.
 func (f *Fleet) Bootstrap(token string, n int) (hosts []*machine.Machine) {
 	f.Helper()
 	for range n {
@@ -149,11 +152,12 @@ func EtcdProperty(m *machine.Machine, property string) string {
 	return UnitProperty(m, "etcd.service", property)
 }
 
+// UnitProperty returns a property of a unit, as "systemctl show" prints it.
 func UnitProperty(m *machine.Machine, unit, property string) string {
 	return strings.TrimSpace(m.Run("systemctl", "show", "-P", property, unit))
 }
 
-// Members returns the names of the members, as the cluster of a machine lists them.
+// Members returns the sorted names of the members of the machine's cluster.
 func (f *Fleet) Members(m *machine.Machine) []string {
 	f.Helper()
 	var names []string
@@ -178,6 +182,7 @@ func (f *Fleet) Members(m *machine.Machine) []string {
 	return names
 }
 
+// WantMembers checks that exactly these hosts are members, as seen from seenBy.
 func (f *Fleet) WantMembers(seenBy *machine.Machine, hosts ...*machine.Machine) {
 	f.Helper()
 	var want []string
@@ -208,6 +213,7 @@ func (f *Fleet) WaitStatusText(m *machine.Machine, reason string) {
 // of them (etcds.Spread), and on all with "make versions".
 var Roots = []string{"this", "bullseye", "trixie", "sid"}
 
+// OnRoots marks the test as parallel, and runs a subtest with a new Fleet for each of these Roots.
 func OnRoots(t *testing.T, roots []string, test func(f *Fleet)) {
 	t.Helper()
 	slots.Parallel(t)
@@ -231,8 +237,8 @@ func (f *Fleet) StartEtcd(m *machine.Machine) {
 	}
 }
 
-// StaticHosts creates hosts that found a cluster by a static list in /etc/default/etcd, as
-// Debian's package has it.
+// StaticHosts creates hosts that bootstrap a cluster from a static list in /etc/default/etcd, the file that
+// Debian's package uses. It does not boot them.
 func (f *Fleet) StaticHosts(n int) (hosts []*machine.Machine) {
 	f.Helper()
 	var list []string
@@ -254,6 +260,7 @@ ETCD_INITIAL_CLUSTER_TOKEN="etcd-cluster"
 	return hosts
 }
 
+// Version returns the version of systemd on a machine.
 func Version(t *testing.T, m *machine.Machine) int {
 	t.Helper()
 	var word string
@@ -265,4 +272,5 @@ func Version(t *testing.T, m *machine.Machine) int {
 	return version
 }
 
+// PromotionUnit is the unit that promotes a learner after etcd.service has started.
 const PromotionUnit = "elastic-etcd-promote-etcd.service"

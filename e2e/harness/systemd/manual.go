@@ -11,8 +11,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 )
 
-// FollowManual types the block after some words of a page, and returns what it prints. Each
-// command must succeed. The pairs replace the example's names, and 10.0.0.1 is the machine.
+// FollowManual runs the commands of the code block that follows these words in a Markdown file, and returns
+// their output. Each command must succeed. pairs are old and new texts to replace in the commands, and
+// 10.0.0.1 is replaced by the machine's address.
 func (f *Fleet) FollowManual(m *machine.Machine, file, words string, pairs ...string) string {
 	f.Helper()
 	b := page.After(f, file, words)
@@ -26,6 +27,7 @@ func (f *Fleet) FollowManual(m *machine.Machine, file, words string, pairs ...st
 	return out
 }
 
+// WantContains checks that text contains part.
 func (f *Fleet) WantContains(text, part string) {
 	f.Helper()
 	if !strings.Contains(text, part) {
@@ -33,7 +35,8 @@ func (f *Fleet) WantContains(text, part string) {
 	}
 }
 
-// ReadmeFleet has hosts with Debian's etcd, on which nothing is typed but what the pages say.
+// ReadmeFleet is a Fleet with Debian's etcd, on which the tests only run commands from the README and the
+// manual.
 type ReadmeFleet struct {
 	*Fleet
 	Secret, Setup string
@@ -41,7 +44,8 @@ type ReadmeFleet struct {
 	AppTLS        atomic.Pointer[tls.Config] // for the next connection of startClient
 }
 
-// WantVoters waits until these hosts are the healthy voters, and may not found again.
+// WantVoters waits until exactly these hosts are healthy voters, and none of them still has a
+// BootstrapPermit.
 func (s *ReadmeFleet) WantVoters(hosts ...*machine.Machine) {
 	s.Helper()
 	hosts[0].WaitFor("a healthy cluster", "etcd.service", func() error {

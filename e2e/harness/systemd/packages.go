@@ -19,7 +19,8 @@ import (
 const (
 	// PackageSiteAddr is where the machines find packages.example.org, and a mirror of Debian.
 	PackageSiteAddr = "10.99.0.253"
-	PackageVersion  = "v1.0.0-rc.1"
+	// PackageVersion is the version of elastic-etcd on that site.
+	PackageVersion = "v1.0.0-rc.1"
 )
 
 // CopyAnsibleRole copies the role and its playbook to a machine that has not booted.
@@ -32,9 +33,10 @@ func (f *Fleet) CopyAnsibleRole(m *machine.Machine) {
 	m.Copy(repo.Path("contrib/ansible/etcd.yml"), "/root/etcd.yml")
 }
 
+// InstallEtcd is the shell command that installs Debian's etcd on a machine.
 const InstallEtcd = "DEBIAN_FRONTEND=noninteractive dpkg --install /var/cache/packages/*.deb"
 
-// BootWithoutEtcd boots a machine that has elastic-etcd as a file only.
+// BootWithoutEtcd boots a machine that has no etcd, and elastic-etcd only as /root/elastic-etcd.
 func (f *Fleet) BootWithoutEtcd() *machine.Machine {
 	f.Helper()
 	m := f.Machine()
@@ -46,7 +48,7 @@ func (f *Fleet) BootWithoutEtcd() *machine.Machine {
 	return m
 }
 
-// Configure installs elastic-etcd and writes its file, as docs/systemd.md says.
+// Configure installs elastic-etcd and writes its configuration file, as docs/systemd.md describes.
 func (f *Fleet) Configure(m *machine.Machine, token string) {
 	f.Helper()
 	m.Shell("cp /root/elastic-etcd /usr/bin && mkdir -p /usr/lib/systemd/system-generators && ln -s /usr/bin/elastic-etcd /usr/lib/systemd/system-generators/elastic-etcd-generator")
@@ -61,11 +63,11 @@ ETCD_ADVERTISE_CLIENT_URLS=http://`+m.Addr+`:2379
 	m.Run("systemctl", "daemon-reload")
 }
 
-// PackagesDir has a directory for each minor of etcd.
+// PackagesDir is where our etcd packages install their programs, in one directory for each minor version.
 const PackagesDir = "/usr/lib/elastic-etcd/etcd"
 
-// AddEtcdPackages gives a machine, on or off, the programs of the packages of these minors, as far as
-// they have been built.
+// AddEtcdPackages copies the programs of our etcd packages for these minor versions to a machine, which can
+// be on or off. It skips the programs that have not been built.
 func (f *Fleet) AddEtcdPackages(m *machine.Machine, minors ...string) {
 	f.Helper()
 	for _, minor := range minors {
@@ -82,7 +84,7 @@ func (f *Fleet) AddEtcdPackages(m *machine.Machine, minors ...string) {
 	}
 }
 
-// WantEtcdProgram checks which file the running etcd of a machine was started from. A package has a link to it.
+// WantEtcdProgram checks which file the machine's running etcd was started from. want can be a symbolic link.
 func (f *Fleet) WantEtcdProgram(m *machine.Machine, want string) {
 	f.Helper()
 	want = strings.TrimSpace(m.Run("readlink", "--canonicalize-missing", want))
@@ -91,9 +93,11 @@ func (f *Fleet) WantEtcdProgram(m *machine.Machine, want string) {
 	}
 }
 
+// BootstrapPermit is the file that "setup --new" creates to allow the host to bootstrap a cluster.
 const BootstrapPermit = "/var/lib/elastic-etcd/etcd.service.new"
 
-// NewDebianFleet is a fleet without a discovery service, for hosts with Debian's etcd.
+// NewDebianFleet marks the test as parallel, and creates a Fleet of Debian trixie without a discovery
+// service.
 func NewDebianFleet(t *testing.T) *Fleet {
 	t.Helper()
 	slots.Parallel(t)
@@ -119,6 +123,7 @@ func (f *Fleet) BootWithPackage() *machine.Machine {
 	return m
 }
 
+// WaitPermitRemoved waits until BootstrapPermit no longer exists on the machine.
 func WaitPermitRemoved(m *machine.Machine) {
 	m.WaitFor("--new to end", "etcd.service", func() error {
 		if _, err := m.Try("test", "-e", BootstrapPermit); err == nil {
@@ -128,7 +133,7 @@ func WaitPermitRemoved(m *machine.Machine) {
 	})
 }
 
-// UseEtcd34 replaces Debian's etcd by one of the minor that Debian 12 has.
+// UseEtcd34 replaces Debian's etcd with etcd 3.4, the minor version of Debian 12.
 func (f *Fleet) UseEtcd34(m *machine.Machine) {
 	f.Helper()
 	etcd, err := etcds.Binary("3.4")

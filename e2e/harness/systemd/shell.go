@@ -18,6 +18,7 @@ func Environ(m *machine.Machine, unit string) []string {
 	return strings.Split(m.Run("sh", "-ec", `cat /proc/$(systemctl show -P MainPID "$1")/environ`, "sh", unit), "\x00")
 }
 
+// WantEnviron checks that the environment of a unit's main process contains these NAME=VALUE entries.
 func (f *Fleet) WantEnviron(m *machine.Machine, unit string, want ...string) {
 	f.Helper()
 	got := Environ(m, unit)
@@ -28,6 +29,7 @@ func (f *Fleet) WantEnviron(m *machine.Machine, unit string, want ...string) {
 	}
 }
 
+// ConfigFile is the configuration file of elastic-etcd on a machine.
 const ConfigFile = "/etc/elastic-etcd/elastic-etcd.conf"
 
 // PostToGateway sends a request to etcd's gateway with bash, because small root directories have
@@ -39,8 +41,8 @@ cat <&3`
 	return m.Try("bash", "-ec", script, "bash", m.Addr, path, body)
 }
 
-// WantNoEtcd checks that no etcd is running. It also searches the journal, because etcd
-// could have ended again.
+// WantNoEtcd checks that no etcd is running. It also searches the journal, because etcd could have started
+// and exited.
 func (f *Fleet) WantNoEtcd(m *machine.Machine) {
 	f.Helper()
 	m.Shell("! ls -l /proc/[0-9]*/exe 2>/dev/null | grep /usr/bin/etcd && ! journalctl -q --no-pager _COMM=etcd | grep .")
@@ -54,7 +56,8 @@ func RetryScript(m *machine.Machine, script string) {
 	})
 }
 
-// WantCommand runs a line as an admin does, and checks its exit code and its words.
+// WantCommand runs a shell command, and checks its exit status and that its output contains says. Unlike
+// Shell, it lets the test continue after a wrong status.
 func (f *Fleet) WantCommand(m *machine.Machine, line, code, says string) {
 	f.Helper()
 	out := m.Shell(line + " 2>&1 && echo exit 0 || echo exit $?")
@@ -64,7 +67,8 @@ func (f *Fleet) WantCommand(m *machine.Machine, line, code, says string) {
 	}
 }
 
-// Shell types a line as root in /root. It must end with this exit code, and print each of the parts.
+// Shell runs a shell command as root in /root, and returns its output. The command must exit with this
+// status, and print each of the parts.
 func (f *Fleet) Shell(m *machine.Machine, line, code string, parts ...string) string {
 	f.Helper()
 	out := m.Run("bash", "-c", "unset TMPDIR; cd /root; { "+line+"\n} 2>&1; echo exit $?")
@@ -79,13 +83,14 @@ func (f *Fleet) Shell(m *machine.Machine, line, code string, parts ...string) st
 	return out
 }
 
-// InterruptedAt returns a line that presses Ctrl-C once a command has printed a text.
+// InterruptedAt returns a shell command that runs command, and sends it SIGINT once it has printed text.
 func InterruptedAt(text, command string) string {
 	return ": >/tmp/out; " + command + " >/tmp/out 2>&1 & while kill -0 $! && ! grep -q '" + text + "' /tmp/out; do sleep 0.2; done; " +
 		"kill -INT $!; wait $!; code=$?; cat /tmp/out; (exit $code)"
 }
 
-// ShellWithoutChange is sh for a line that must not change the host.
+// ShellWithoutChange is like Shell, and also checks that the command changes neither elastic-etcd's files,
+// nor the list of etcd's data, nor the state of etcd.service.
 func (f *Fleet) ShellWithoutChange(m *machine.Machine, line, code string, parts ...string) {
 	f.Helper()
 	const look = `find /etc/elastic-etcd /var/lib/elastic-etcd /run/elastic-etcd-* -type f ! -path '*/history/*' -printf '%p %m %T@\n' 2>/dev/null | sort
@@ -97,6 +102,7 @@ func (f *Fleet) ShellWithoutChange(m *machine.Machine, line, code string, parts 
 	}
 }
 
+// RunLocal runs a program on the machine that runs the tests. It must succeed.
 func (f *Fleet) RunLocal(name string, args ...string) {
 	f.Helper()
 	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {

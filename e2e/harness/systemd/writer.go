@@ -16,7 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 )
 
-// Writer is a client that writes one number after the other to a cluster.
+// Writer is a client that writes increasing numbers to one key.
 type Writer struct {
 	f       *Fleet
 	stop    context.CancelFunc
@@ -24,6 +24,7 @@ type Writer struct {
 	slowest time.Duration // read it after last
 }
 
+// StartWriter starts a Writer on these hosts.
 func (f *Fleet) StartWriter(hosts []*machine.Machine) *Writer {
 	ctx, stop := context.WithCancel(f.Context())
 	w := &Writer{f: f, stop: stop, last: make(chan int, 1)}
@@ -50,7 +51,7 @@ func write(ctx context.Context, hosts []*machine.Machine, n int) bool {
 	return false
 }
 
-// Verify stops the client. The cluster must have its last write.
+// Verify stops the client, and checks that the cluster has its last acknowledged write.
 func (w *Writer) Verify(hosts []*machine.Machine) {
 	w.f.Helper()
 	w.stop()
@@ -58,22 +59,24 @@ func (w *Writer) Verify(hosts []*machine.Machine) {
 	out, err := PostToGateway(hosts[0], "/v3/kv/range", `{"key":"bg=="}`)
 	value := base64.StdEncoding.EncodeToString([]byte(strconv.Itoa(n)))
 	next := base64.StdEncoding.EncodeToString([]byte(strconv.Itoa(n + 1))) // not acknowledged when the client stopped
-	if err != nil || n < len(hosts) || !strings.Contains(out, `"`+value+`"`) && !strings.Contains(out, `"`+next+`"`) {
+	hasLastWrite := strings.Contains(out, `"`+value+`"`) || strings.Contains(out, `"`+next+`"`)
+	if err != nil || n < len(hosts) || !hasLastWrite {
 		w.f.Errorf("after %d writes: %v: %s", n, err, out)
 	}
 	w.f.Logf("%d writes, of which the slowest took %s with its retries", n, w.slowest) // an election takes one to three seconds
 }
 
-// ReconnectSoon lets a client notice at once that a member is back.
+// ReconnectSoon makes a gRPC client reconnect within a quarter of a second after a member is back.
 var ReconnectSoon = grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: time.Second / 4, Multiplier: 1, MaxDelay: time.Second / 4}, MinConnectTimeout: 5 * time.Second}
 
-// KeyWriter writes the keys w/0, w/1 and so on. It tries each until the cluster acknowledges it.
+// KeyWriter writes the keys w/0, w/1 and so on. It retries each key until the cluster acknowledges it.
 type KeyWriter struct {
 	Acknowledged atomic.Int64
 	LongestPause atomic.Int64 // between two acknowledgements, in nanoseconds
 	Cancel       context.CancelFunc
 }
 
+// Run writes five keys per second at most, until the context ends.
 func (w *KeyWriter) Run(ctx context.Context, c *clientv3.Client) {
 	last := time.Now()
 	for pace := time.Tick(200 * time.Millisecond); ctx.Err() == nil; <-pace {
@@ -87,13 +90,13 @@ func (w *KeyWriter) Run(ctx context.Context, c *clientv3.Client) {
 	}
 }
 
-// Stop returns the number of acknowledged writes.
+// Stop stops the writer, and returns the number of acknowledged writes.
 func (w *KeyWriter) Stop() int64 {
 	w.Cancel()
 	return w.Acknowledged.Load()
 }
 
-// LostKeys returns those of the writer's first n keys that a response lacks.
+// LostKeys returns which of a KeyWriter's first n keys are missing from a response.
 func LostKeys(got *clientv3.GetResponse, n int64) (lost []string) {
 	has := map[string]bool{}
 	for _, kv := range got.Kvs {

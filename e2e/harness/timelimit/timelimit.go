@@ -1,8 +1,8 @@
-// Package timelimit tells a test that ran out of time from one that failed. On a busy machine a
+// Package timelimit distinguishes a test that ran out of time from one that failed. On a busy machine a
 // real cluster can be too slow, so "make test" tries the first kind once more.
 //
-// Only the waits of the harness count. What elastic-etcd answers is a result, also the exit code
-// 75 at the end of its -timeout: it may have waited for the wrong thing.
+// This applies only to the waits of the harness. Whatever elastic-etcd answers is a result, even exit
+// status 75 after its -timeout, because it may have waited for the wrong thing.
 package timelimit
 
 import (
@@ -26,9 +26,9 @@ func Errorf(format string, args ...any) error { return Error{fmt.Errorf(format, 
 
 func (e Error) Unwrap() error { return e.error }
 
-// Test returns a test whose Fatalf lists and skips it if an argument is an Error. go test reports
-// a skipped test as failed if anything else fails in it, earlier or in a cleanup. So a time limit
-// hides no other failure.
+// Test wraps t. If an argument of Fatalf is an Error, the wrapper adds the test to the list in ListEnv,
+// and skips it. This hides no other failure, because go test reports a skipped test as failed if
+// anything else fails in it, earlier or in a cleanup.
 func Test(t testing.TB) testing.TB { return &test{TB: t} }
 
 type test struct{ testing.TB }

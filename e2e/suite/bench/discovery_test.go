@@ -25,7 +25,7 @@ import (
 )
 
 // The discovery benchmarks run the same work on three servers in turn: elastic-etcd
-// with a file, elastic-etcd with an etcd 3.6, and the RequestV2 keys of an etcd 3.5, which is
+// with a file, elastic-etcd with an etcd 3.6, and the v2 keys of an etcd 3.5, which is
 // the last server of that protocol. An "x" is the ratio to that etcd. Above one means
 // slower, or more memory.
 

@@ -1,4 +1,4 @@
-// Package compat holds the promise to programs: what a release offered stays.
+// Package compat checks that everything which a release offered to programs still exists.
 //
 // Each directory of testdata describes one release, so that the tests need no git history:
 //

@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// startWithV2 starts etcd 3.5 or older with the API RequestV2, as a founder or on its data.
+// startWithV2 starts etcd 3.5 or older with the v2 API, as a founder or on its data.
 func startWithV2(s *scenario.Scenario, hosts ...*cluster.Host) {
 	s.Helper()
 	for _, h := range hosts {
@@ -24,7 +24,7 @@ func startWithV2(s *scenario.Scenario, hosts ...*cluster.Host) {
 	s.ListFlags = []string{"-endpoints=" + hosts[0].ClientURL(), fmt.Sprint("-cluster-size=", len(hosts))}
 }
 
-// TestV2Upgrade compares the verdicts on data of the API RequestV2 with etcd 3.6: first while the
+// TestV2Upgrade compares the verdicts on data of the v2 API with etcd 3.6: first while the
 // requests are in the log, then after the restart that the hint names.
 func TestV2Upgrade(t *testing.T) {
 	slots.Parallel(t)
@@ -128,7 +128,7 @@ func onCopy(s *scenario.Scenario, h *cluster.Host, version string) *cluster.Host
 }
 
 // TestV2Cluster: a host with etcd 3.6 does not replace a member of a cluster with keys of the
-// API RequestV2. A snapshot is said to lack the keys, and a recovery keeps them.
+// v2 API. A snapshot is said to lack the keys, and a recovery keeps them.
 func TestV2Cluster(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.5")

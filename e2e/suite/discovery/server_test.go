@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// discoveryVersions returns the etcd versions with a discovery client for the RequestV2
+// discoveryVersions returns the etcd versions with a discovery client for the v2
 // protocol. 3.7 has none.
 func discoveryVersions() []string { return []string{"2.3", "3.4", "3.5", "3.6"} }
 

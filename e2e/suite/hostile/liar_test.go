@@ -51,7 +51,7 @@ func newStage(t *testing.T, lab *cluster.Lab, secure bool, size int, version str
 // founded registers the liars with the token.
 func founded(st *scenario.LiarStage, hosts ...*cluster.Host) {
 	st.Helper()
-	if !st.Secure || !strings.HasPrefix(hosts[0].Version, "2.") { // ExpireMembershipLock uses plain http for the RequestV2 API
+	if !st.Secure || !strings.HasPrefix(hosts[0].Version, "2.") { // ExpireMembershipLock uses plain http for the v2 API
 		st.ExpireMembershipLock(hosts[0]) // a late founder may have left one
 	}
 	st.RecordState(hosts...)

@@ -56,7 +56,7 @@ func TestRecoverAheadOfWAL(t *testing.T) {
 	}
 }
 
-// TestRecoverV2Keys: the keys of the RequestV2 API are in the snapshot file and in the log after it. A
+// TestRecoverV2Keys: the keys of the v2 API are in the snapshot file and in the log after it. A
 // write there may depend on the index of an earlier one.
 func TestRecoverV2Keys(t *testing.T) {
 	slots.Parallel(t)

@@ -52,7 +52,7 @@ func TestSystemdOrdersUnderPatroni(t *testing.T) {
 	s := newPatroniSite(t, os.Getenv("ELASTIC_ETCD_PATRONI"))
 	first := s.hosts[0]
 
-	// Monitoring leaves quorum reads of the API RequestV2 in the log of 3.4, on which 3.6 would end.
+	// Monitoring leaves quorum reads of the v2 API in the log of 3.4, on which 3.6 would end.
 	first.Shell(`eval "$(elastic-etcd client env)"; curl -fsS --noproxy '*' --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY https://` + first.Addr + ":2379/health")
 	for _, m := range s.hosts {
 		m.Shell("echo ETCD_SNAPSHOT_COUNT=" + cmp.Or(os.Getenv("ELASTIC_ETCD_ENTRIES"), "10000") + " >>/etc/default/etcd")
