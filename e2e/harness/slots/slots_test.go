@@ -1,0 +1,41 @@
+package slots
+
+import (
+	"errors"
+	"os"
+	"syscall"
+	"testing"
+)
+
+// TestParallel lets a test and its subtest share a single slot. It would hang if the parent kept the slot.
+func TestParallel(t *testing.T) {
+	dir, usual := t.TempDir(), lockDir
+	lockDir = func() (string, error) { return dir, nil }
+	if err := os.Setenv(CountEnv, "1"); err != nil { // t.Setenv would forbid parallel subtests
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		wantTaken(t, false)
+		lockDir = usual
+		os.Unsetenv(CountEnv)
+	})
+	t.Run("parent", func(t *testing.T) {
+		Parallel(t)
+		wantTaken(t, true)
+		t.Run("child", func(t *testing.T) {
+			Parallel(t)
+			wantTaken(t, true)
+		})
+	})
+}
+
+func wantTaken(t *testing.T, want bool) {
+	t.Helper()
+	file, err := lock("slot-0", syscall.LOCK_EX|syscall.LOCK_NB)
+	if err == nil {
+		file.Close()
+	}
+	if errors.Is(err, syscall.EWOULDBLOCK) != want {
+		t.Errorf("want the slot taken: %t; locking it returned %v", want, err)
+	}
+}
