@@ -129,7 +129,7 @@ func (r *restarted) keepsSoundEtcd() {
 	m.Shell("cp " + systemd.ConfigFile + " /root/good.conf")
 	for line, says := range map[string]string{
 		"ETCD_HEARTBEAT_INTERVAL=fast":   "ETCD_HEARTBEAT_INTERVAL",
-		"ETCD_LOG_LEVEL warn":            "contains errors",
+		"ETCD_LOG_LEVEL warn":            "has mistakes",
 		"ETCD_DATA_DIR=/var/lib/etcd/a":  "/var/lib/etcd/a",
 		"ETCD_CERT_FILE=/etc/missing":    "/etc/missing",
 		"ELASTIC_ETCD_JOIN_STRATEGY=all": "all",
