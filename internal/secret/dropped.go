@@ -62,7 +62,8 @@ func (d Dropped) HasID(id string) bool { return slices.Contains(d.IDs(), id) }
 // enough that another key with the same ID can be found.
 func (d Dropped) Has(ca *CA) bool {
 	return slices.ContainsFunc(d, func(r Revocation) bool {
-		return r.ID == ca.ID && (len(r.Key) == 0 || bytes.Equal(r.Key, ca.publicKey()))
+		keyMatches := len(r.Key) == 0 || bytes.Equal(r.Key, ca.publicKey())
+		return r.ID == ca.ID && keyMatches
 	})
 }
 
@@ -71,7 +72,8 @@ func (d Dropped) With(more ...Revocation) Dropped {
 	d = slices.Clone(d)
 	for _, r := range more {
 		i := slices.IndexFunc(d, func(have Revocation) bool {
-			return have.ID == r.ID && (len(have.Key) == 0 || len(r.Key) == 0 || bytes.Equal(have.Key, r.Key))
+			keyMatches := len(have.Key) == 0 || len(r.Key) == 0 || bytes.Equal(have.Key, r.Key)
+			return have.ID == r.ID && keyMatches
 		})
 		switch {
 		case i < 0:

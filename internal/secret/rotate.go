@@ -34,8 +34,8 @@ func (all CAs) IDs() (ids []string) {
 // after begins the organizational unit that names the former secret of a member.
 const after = "after "
 
-// After notes the secret that a member signed with before. Nothing else shows which of two secrets
-// is the new one.
+// After records in the certificate which secret the member signed with before. This is the only way to find out which
+// of two secrets is the new one.
 func (s Subject) After(id string) Subject {
 	if id != "" {
 		s.name.OrganizationalUnit = []string{after + id}
@@ -43,7 +43,7 @@ func (s Subject) After(id string) Subject {
 	return s
 }
 
-// FormerOf returns the note of After, "" for none.
+// FormerOf returns the ID that After has recorded in a certificate, or "" if there is none.
 func FormerOf(cert *x509.Certificate) string {
 	for _, unit := range cert.Subject.OrganizationalUnit {
 		if id, is := strings.CutPrefix(unit, after); is && IsID(id) {

@@ -1,7 +1,8 @@
-// Package secret is the one secret of a cluster, and the CA that follows from it. Every host derives
-// the same CA and signs its own certificates, so there is no signing service.
+// Package secret implements the secret that all hosts of a cluster share, and the certificate authority (CA) that is
+// derived from it. Every host derives the same CA and signs its own certificates, so no signing service is needed.
+// Package membercerts stores and renews those certificates.
 //
-// The text of a secret and the derivation are stored formats, which docs/trust.md specifies.
+// The text form of a secret and the derivation are stable formats, specified in docs/trust.md.
 package secret
 
 import (

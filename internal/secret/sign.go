@@ -5,7 +5,8 @@ import (
 	"crypto/sha256"
 )
 
-// SilenceKeys returns the keys that sign records of silence, one for each secret.
+// SilenceKeys returns the keys that sign the records of how long a member has been unreachable, one key for each
+// secret.
 func (all CAs) SilenceKeys() [][]byte { return all.keysFor("elastic-etcd 1 silence") }
 
 // SuccessionKeys returns the keys that sign that a restored cluster succeeds another, one for each secret.
@@ -21,7 +22,7 @@ func (all CAs) keysFor(info string) (keys [][]byte) {
 	return keys
 }
 
-// OrderKeys returns the keys that sign orders and their reports, by the ID of their secret.
+// OrderKeys returns the keys that sign rolling operations and their reports, by the ID of their secret.
 func (all CAs) OrderKeys() map[string][]byte {
 	keys := map[string][]byte{}
 	for _, ca := range all {

@@ -16,8 +16,8 @@ func Draft(lines []generator.Assignment) *Config {
 // Files returns the files of the configuration, in the order in which they are read.
 func (c *Config) Files() []string { return c.files.Files }
 
-// DraftText is Draft for the text of the main file at path. The other files and the kernel command
-// line count, as they do for Read.
+// DraftText is like Draft, but takes the text of the main file at path. As in Read, the other files and the kernel
+// command line also apply.
 func DraftText(root, path, text string) (c *Config, err error) {
 	c = &Config{Root: root}
 	c.kernel, _ = generator.ReadCmdline(root) // Read reports its mistakes
@@ -26,5 +26,5 @@ func DraftText(root, path, text string) (c *Config, err error) {
 	return c, err
 }
 
-// Place returns the line that decides the value of a flag, "" if no file sets it.
+// Place returns the location ("file:line") of the assignment that sets a flag, or "" if no file sets it.
 func (c *Config) Place(flag string) string { return c.place([]string{flag}) }

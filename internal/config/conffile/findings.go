@@ -146,7 +146,7 @@ func (c *Config) Mistakes(err error, known Names) []Finding {
 	return slices.Concat(all, OfSlips(c.files.Slips), checkNames(c.files.Lines, known.Variables), checkKernel(c.kernel, known.KernelFlags))
 }
 
-// OfSlips returns a finding for each slip. A doubtful one is a warning.
+// OfSlips returns a finding for each syntax error. A line that only might be wrong results in a warning.
 func OfSlips(slips []generator.Slip) []Finding {
 	var all []Finding
 	for _, s := range slips {

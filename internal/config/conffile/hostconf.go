@@ -1,5 +1,6 @@
-// Package conffile reads the configuration of this host, from /etc/elastic-etcd and the kernel
-// command line, and finds its mistakes.
+// Package conffile reads this host's configuration from the files in /etc/elastic-etcd and from the kernel command
+// line, and reports errors in it for check-config. Package confload combines the result with the flags, and package
+// confwrite writes the main file.
 package conffile
 
 import (
@@ -23,16 +24,16 @@ type Config struct {
 	ForChange bool   // the command may change the membership, or data
 	// Overridden lists the flags that the command line or the environment sets.
 	Overridden []string
-	// Secret stands for the secret file in a draft of setup, which installs that file later.
+	// Secret replaces the secret file while setup checks a draft, because setup installs that file later.
 	Secret *secret.Source
-	// PlannedUnit likewise stands for the unit, on a host that has none yet.
+	// PlannedUnit likewise replaces the unit, on a host that has none yet.
 	PlannedUnit *generator.Unit
 	// Provisional makes the checks accept whatever a start of etcd would wait for, as setup does.
 	Provisional bool
 
 	files     generator.Config
 	kernel    generator.Cmdline
-	installed bool // it is no draft, so systemd knows it
+	installed bool // this is not a draft, so systemd has loaded it
 }
 
 // Read reads the configuration below a root directory. It returns nil if there is none, or if the
@@ -47,7 +48,8 @@ func Read(root string) (*Config, error) {
 	c.files, fileErr = generator.ReadConfig(root)
 	c.Unit, _ = generator.UnitOf(c.files, c.kernel)
 	err := errors.Join(lineErr, fileErr)
-	if c.kernel.Off || err == nil && !c.files.Configured() && !c.kernel.Configures() {
+	unconfigured := err == nil && !c.files.Configured() && !c.kernel.Configures()
+	if c.kernel.Off || unconfigured {
 		return nil, nil
 	}
 	return c, err

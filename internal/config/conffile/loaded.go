@@ -16,8 +16,8 @@ func (c *Config) Lost() bool { return c.files.Lost }
 // essential matches the variables without which etcd falls back to http://localhost.
 var essential = regexp.MustCompile(`^(?:ELASTIC_)?(ETCD_(?:SECRET_FILE|HOSTS|ADDRESS|\w+_URLS|(?:PEER_)?CERT_FILE))$`)
 
-// CheckListed returns an error if a unit calls elastic-etcd without the configuration, and has nothing
-// in its place. An empty EnvironmentFile= in a later drop-in has that effect.
+// CheckListed returns an error if a unit calls elastic-etcd without loading the configuration files, and does not set
+// the essential variables in another way. An empty EnvironmentFile= in a later drop-in has that effect.
 func (c *Config) CheckListed(u generator.Unit) error {
 	if !c.installed || !decidesByVariables(u.Decision) {
 		return nil

@@ -23,8 +23,8 @@ type UnitReader interface {
 	Unit(ctx context.Context, name string) (generator.Unit, error)
 }
 
-// CheckSandboxes warns of each path that works in a shell, but not in a unit of elastic-etcd as
-// systemd has loaded it. That may be an old copy, or a host without the generator.
+// CheckSandboxes warns about each path that is accessible from a shell, but not from the sandbox of an elastic-etcd
+// unit as systemd has loaded it. This happens if the unit file is an old copy, or if the host lacks the generator.
 func (c *Config) CheckSandboxes(ctx context.Context, m UnitReader, p Paths) (all []Finding) {
 	if m == nil || !c.installed {
 		return nil
@@ -49,7 +49,7 @@ func (c *Config) CheckSandboxes(ctx context.Context, m UnitReader, p Paths) (all
 	return all
 }
 
-// readOnlyBy has the flags that name files which not all units read.
+// readOnlyBy maps a unit to the flags that name files which only some units read.
 var readOnlyBy = map[string][]string{
 	"elastic-etcd-maintain.service": {"endpoints-run"},
 	"elastic-etcd-snapshot.service": {"snapshot-run", "snapshot-recipient"},
@@ -84,7 +84,7 @@ func (c *Config) checkSandbox(s generator.Sandbox, e generator.Execution, reads 
 	return all
 }
 
-// cureOfHidden returns the setting with which a unit would see a path, "" if it sees it.
+// cureOfHidden returns the systemd setting that would make a path visible to a unit, or "" if it is already visible.
 func cureOfHidden(e generator.Execution, path string) string {
 	switch {
 	case !filepath.IsAbs(path):

@@ -13,10 +13,10 @@ import (
 // EnvironmentFile=.
 const mainFile = "/etc/elastic-etcd/" + generator.ConfigName
 
-// CompleteEnv returns the environment of a process in a unit of elastic-etcd, as if systemd had
-// loaded the whole configuration in place of the main file. Variables beat the configuration, so the
-// main file would otherwise beat the other files and the kernel command line. Any other environment
-// is returned as it is.
+// CompleteEnv returns the environment that a process in an elastic-etcd unit would have if systemd had loaded the whole
+// configuration instead of only the main file. Environment variables take precedence over the configuration, so the
+// main file would otherwise override the other files and the kernel command line. Outside of such a unit, env is
+// returned unchanged.
 func CompleteEnv(ctx context.Context, root string, env environ.Vars) environ.Vars {
 	name := generator.OwnUnit()
 	if !strings.HasPrefix(name, "elastic-etcd") {
@@ -38,8 +38,8 @@ func CompleteEnv(ctx context.Context, root string, env environ.Vars) environ.Var
 	return c.completeEnv(env, u)
 }
 
-// completeEnv keeps a value that comes neither from the main file nor from Environment=, which that
-// file beats, too. Another EnvironmentFile= or a script has set it on purpose.
+// completeEnv leaves a variable alone if its value comes neither from the main file nor from Environment= (which the
+// main file overrides). In that case another EnvironmentFile= or a script has set it on purpose.
 func (c *Config) completeEnv(env environ.Vars, u generator.Unit) environ.Vars {
 	if !slices.Contains(u.EnvironmentFiles, mainFile) || env.Get(environ.OfFlag("config")) == "no" {
 		return env
@@ -54,7 +54,8 @@ func (c *Config) completeEnv(env environ.Vars, u generator.Unit) environ.Vars {
 			return strings.HasSuffix(l.File, mainFile) && l.Name == name && l.Value == value
 		})
 		onPurpose := set && !inMainFile && value != u.Environment[name]
-		if onPurpose || (name == unit && !namesUnit) {
+		isDefaultUnit := name == unit && !namesUnit
+		if onPurpose || isDefaultUnit {
 			continue
 		}
 		complete = slices.DeleteFunc(complete, func(kv string) bool { return strings.HasPrefix(kv, name+"=") })

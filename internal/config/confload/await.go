@@ -21,9 +21,10 @@ const (
 	dialTimeout  = time.Second
 )
 
-// awaitAddress returns the facts once this host has the address in its data. DHCP often answers a moment
-// after the start, and if all members moved meanwhile, they would not find each other. The wait ends
-// early if a quorum answers at a new address, and otherwise after --dead-after.
+// awaitAddress waits until this host has the address that is recorded in its etcd data, and returns the updated facts.
+// DHCP often answers shortly after etcd is started, and if all members moved to other addresses in the meantime, they
+// would not find each other. The wait ends early if a quorum is reachable from a new address, and otherwise after
+// --dead-after.
 func (f facts) awaitAddress(ctx context.Context) (_ facts, err error) {
 	first := f.place()
 	if !first.missing {
@@ -54,9 +55,9 @@ func (f facts) awaitAddress(ctx context.Context) (_ facts, err error) {
 	return f, nil
 }
 
-// quorumAnswers reports whether enough of the other voters accept a connection from an address to be a
-// quorum by themselves. That proves no more than a working network: it only ends a wait, and the
-// member's entry changes by the rules of package joiner.
+// quorumAnswers reports whether enough other voters to form a quorum on their own accept a connection from the given
+// address. This only proves that the network works, so it is only used to stop waiting. Package joiner decides whether
+// the member's peer URL is updated.
 func quorumAnswers(ctx context.Context, from netip.Addr, others []joiner.Member) bool {
 	var answers atomic.Int32
 	var dials sync.WaitGroup
@@ -89,8 +90,8 @@ func accepts(ctx context.Context, from netip.Addr, places []address.Host) bool {
 	return false
 }
 
-// checkAddress returns an error if a start would now choose another address than this one. A host
-// without data decides for minutes, and its interfaces may have come up meanwhile.
+// checkAddress returns an error if a new start would choose a different address. A host without data can take minutes
+// to reach a decision, and more interfaces may have come up in that time.
 func (f facts) checkAddress(chosen netip.Addr) error {
 	f.machine, f.machineErr = address.ThisMachine()
 	if now := f.place(); now.err == nil && now.address != chosen {

@@ -48,8 +48,8 @@ func (c completed) forStart() (settings.Settings, error) {
 	return s, err
 }
 
-// preVote returns etcd's setting for --pre-vote=yes, unless etcd has its own. Members without it
-// answer a pre-vote too, so they need not agree.
+// preVote returns the etcd setting for --pre-vote=yes, unless etcd is already configured explicitly. Members without
+// pre-vote still answer pre-vote requests, so the members need not agree on this setting.
 func (c completed) preVote() []joiner.Setting {
 	if c.options.PreVote != "yes" {
 		return nil
@@ -58,8 +58,8 @@ func (c completed) preVote() []joiner.Setting {
 	return used
 }
 
-// readToStart is settings.Read, except that a host with data starts without its password: it needs
-// none to resume.
+// readToStart is like settings.Read, except that an unusable password file is only a warning on a host with data, which
+// needs no password to resume.
 func (c completed) readToStart() (settings.Settings, error) {
 	o := c.options
 	s, err := settings.Read(o, c.Env, c.Root)
@@ -118,7 +118,7 @@ func (c completed) forObserver() (settings.Settings, error) {
 	return c.withTLS(c.withKnownDataDir(s).ReadOnly())
 }
 
-// withDerived adds what the settings of all purposes have beyond the options.
+// withDerived adds the values that do not come from the options and are needed for every purpose.
 func (c completed) withDerived(s settings.Settings) settings.Settings {
 	s.Policy.Unit, s.EtcdConf, s.Derived = c.Unit.Name, c.conf, c.derived
 	s.CipherSuites = cipherSuites(c.confOrEnviron())

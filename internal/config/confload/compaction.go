@@ -29,7 +29,7 @@ func compaction(etcd etcdconf.Config, retention time.Duration) []joiner.Setting 
 	return used
 }
 
-// CheckCompaction warns of an etcd that keeps all revisions, and so fills its quota in the end.
+// CheckCompaction warns if etcd keeps all revisions, and would therefore eventually exceed its quota.
 func CheckCompaction(conf *conffile.Config, s settings.Settings) []conffile.Finding {
 	etcd := s.EtcdConf
 	set, _ := etcd.Lookup(compactionRetention)

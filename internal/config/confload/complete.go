@@ -19,7 +19,7 @@ type completed struct {
 	move    move
 	options settings.Options // with what the unit sets, and with what is derived
 	conf    etcdconf.Config  // etcd's settings, with the derived ones
-	derived []joiner.Setting // those of them that no explicit one beats
+	derived []joiner.Setting // the derived settings that no explicit setting overrides
 }
 
 // completed fills in the options for which no flag was given, and etcd's settings.
@@ -44,7 +44,8 @@ func hasToken(o settings.Options) bool {
 	return o.Sources.DiscoveryURL != "" || o.Sources.V3.Token != ""
 }
 
-// markedAsNew reports whether the --new of setup holds. Data that cannot be read may be a member's.
+// markedAsNew reports whether the --new that was given to setup still applies. It does not if the data directory cannot
+// be read, because that may contain the data of a member.
 func (f facts) markedAsNew(o settings.Options) bool {
 	founders := cmp.Or(f.Options.Fleet.Hosts, f.Options.Sources.InitialCluster, f.Options.Sources.SRVDomain)
 	if !f.Marked || hasToken(o) || !statedir.NewMarkOf(f.Root, f.Unit.Name).Allows(founders) {
@@ -71,8 +72,9 @@ func withSettingsOfEtcd(o settings.Options, etcd etcdconf.Config) settings.Optio
 	return o
 }
 
-// withListOfFile makes the initial cluster of etcd's configuration file the source, if there is no
-// other. Such a file keeps "initial-cluster-state: new" for good, so only the flag founds a cluster.
+// withListOfFile uses the initial-cluster from etcd's configuration file as the discovery source, if there is no other.
+// Such a file keeps "initial-cluster-state: new" forever, so that line is ignored, and only the flag can bootstrap a
+// cluster.
 func withListOfFile(o settings.Options, etcd etcdconf.Config) settings.Options {
 	list := etcd.Get("initial-cluster")
 	if etcd.File == "" || list == "" || o.Given.Source {
@@ -89,9 +91,11 @@ func withListOfFile(o settings.Options, etcd etcdconf.Config) settings.Options {
 // scheme returns https if etcd has a certificate for the client port (prefix "") or the peer port.
 func (c completed) scheme(o settings.Options, prefix string) string {
 	hasSecret := o.Fleet.SecretFile != ""
-	etcdHasCert := c.etcd.Get(prefix+"cert-file") != "" || (prefix != "" && o.Peer.Cert != "")
+	peerCertGiven := prefix != "" && o.Peer.Cert != ""
+	etcdHasCert := c.etcd.Get(prefix+"cert-file") != "" || peerCertGiven
 	observerWithCA := !c.self.known() && o.Client.CA != ""
-	if (hasSecret || etcdHasCert || observerWithCA) && !c.staysPlain(o, prefix) {
+	hasTLS := hasSecret || etcdHasCert || observerWithCA
+	if hasTLS && !c.staysPlain(o, prefix) {
 		return "https"
 	}
 	return "http"

@@ -12,7 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// identity is who this host is. It is zero if nothing is derived, and on a host that is no member.
+// identity holds the address, name and certificate directory of this host's member. It is zero if nothing is derived,
+// or if the host is not a member.
 type identity struct {
 	place
 	entry address.Host // how the others reach it
@@ -70,9 +71,9 @@ func (f facts) entry(own netip.Addr) address.Host {
 	return self
 }
 
-// keeps returns the list's entry for this host, at the address in the member's data if the host still
-// has that. A list that spells the same place as a DNS name is no reason for a move, which keeps etcd
-// down for --dead-after.
+// keeps returns this host's entry from the list, but with the IP address from the member's data if the host still has
+// that address. If the list merely uses a DNS name for the same address, the member should not change its peer URL,
+// because that keeps etcd down for --dead-after.
 func (p past) keeps(listed address.Host, own netip.Addr) address.Host {
 	samePlace := p.entry.Host == own.String() && p.entry.Port == listed.Port
 	if !samePlace || listed.Host == p.entry.Host {
@@ -83,8 +84,8 @@ func (p past) keeps(listed address.Host, own netip.Addr) address.Host {
 	return kept
 }
 
-// mayLeadTo reports whether a DNS name is not known to be another host's. It may have no address
-// because DNS is down.
+// mayLeadTo reports whether a DNS name could be this host's. A name without addresses could be, because DNS may be
+// down.
 func mayLeadTo(h address.Host, own netip.Addr) bool {
 	return h.OwnName || len(h.Addrs) == 0 || slices.Contains(h.Addrs, own)
 }

@@ -14,7 +14,8 @@ import (
 
 const (
 	mountPause = 250 * time.Millisecond // between two readings of the mount table
-	// gatePatience bounds the wait of a start that systemd repeats. Its exit shows the reason in systemctl status.
+	// gatePatience limits the wait if systemd will retry the start. Exiting early makes the reason visible in systemctl
+	// status.
 	gatePatience = 10 * time.Second
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// ignoreDropped takes the secrets out of use that this host knows to be dropped. It is an error if the
-// file has no other.
+// ignoreDropped stops using the secrets that this host knows the cluster has dropped. It returns an error if the secret
+// file contains no other secret.
 func (c completed) ignoreDropped(certs *membercerts.Host) error {
 	dropped := certs.Dir.Dropped()
 	if len(certs.CAs.Except(dropped)) == 0 {

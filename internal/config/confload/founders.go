@@ -12,7 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// checkFounders returns an error if this host would found from another list than the others may.
+// checkFounders returns an error if this host might bootstrap with a different list of initial members than the other
+// hosts.
 func (c completed) checkFounders() error {
 	own, ambiguous := c.machine.Ambiguous(c.listed)
 	if !ambiguous || c.options.Sources.InitialClusterState != joiner.StateNew {

@@ -18,13 +18,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// move is what a member has left from before its secret: http, or the files of another CA. The
-// operator moves on by removing these settings. One that the cluster still needs is held.
+// move describes the settings that a member still has from before it was given a secret: plain HTTP, or certificates
+// from another CA. The operator migrates by removing these settings from the configuration. A removed setting that the
+// cluster still depends on is retained.
 type move struct {
 	own   rotation.Settings // the TLS files of another CA in the configuration
-	held  rotation.Settings // what has left the configuration, and stays
-	early string            // why, if that is a mistake
-	last  rotation.Settings // what etcd had of all this at its last start
+	held  rotation.Settings // settings that were removed from the configuration, but are retained
+	early string            // a warning, if they were removed too early
+	last  rotation.Settings // the settings of this kind with which etcd last started
 }
 
 func (m move) has(flags ...string) bool {
@@ -64,8 +65,9 @@ func (f facts) ownFiles() rotation.Settings {
 	return own
 }
 
-// ask is the third stage: it finds the settings that are held. Only a start lets one go, and asks the
-// members whether it may. Other commands deal with the etcd that runs.
+// ask is the third stage: it determines which removed settings must be retained. Only a start can give up such a
+// setting, after checking with the other members that this is safe. Other commands work with the etcd that is already
+// running.
 func (f facts) ask(ctx context.Context, self identity) move {
 	if self.certs == "" {
 		return move{}
@@ -122,7 +124,7 @@ func (m move) unknown(gone rotation.Settings) rotation.Settings {
 	return unknown
 }
 
-// mayGo reports whether the members could let one of the settings go.
+// mayGo reports whether any of the removed settings could be given up, depending on the state of the other members.
 func (m move) mayGo(gone rotation.Settings, o settings.Options) bool {
 	unknown := m.unknown(gone)
 	for flag := range gone {
@@ -135,8 +137,8 @@ func (m move) mayGo(gone rotation.Settings, o settings.Options) bool {
 	return false
 }
 
-// gone returns the settings of the last start that the configuration has nothing for. The two URLs
-// of a port go together.
+// gone returns the settings of the last start that have since been removed from the configuration. The listen URL and
+// the advertised URL of a port are treated as one setting.
 func (f facts) gone(last, own rotation.Settings) rotation.Settings {
 	gone := rotation.Settings{}
 	for flag, value := range last {
@@ -204,14 +206,16 @@ func withHTTPS(listeners string) string {
 	return strings.Join(all, ",")
 }
 
-// whileMoving takes out of the derived settings what would shut out members or applications that
-// have not moved yet, and puts in what is held.
+// whileMoving removes the derived settings that would lock out members or applications that have not migrated yet, and
+// adds the retained settings.
 func (c completed) whileMoving(derived []joiner.Setting, o settings.Options) (all []joiner.Setting) {
 	m := c.move
 	if c.self.certs == "" {
 		return derived
 	}
-	asBefore := c.derivesNoURLs() && (isPlain(o.PeerURLs) || m.has("peer-cert-file", "peer-auto-tls"))
+	derivesNoURLs := c.derivesNoURLs()
+	hasOldPeerURLs := isPlain(o.PeerURLs) || m.has("peer-cert-file", "peer-auto-tls")
+	asBefore := derivesNoURLs && hasOldPeerURLs
 	for _, s := range derived {
 		_, held := m.held[s.Flag]
 		urlAsBefore := asBefore && strings.HasSuffix(s.Flag, "-urls")
@@ -277,7 +281,9 @@ func (c completed) ownCAFiles() []string {
 // staysPlain reports whether a member with a secret has http at its client port (prefix "") or at its
 // peer port.
 func (f facts) staysPlain(o settings.Options, prefix string) bool {
-	peers := f.onlyPlain("listen-peer-urls") || (o.Given.PeerURLs && isPlain(o.PeerURLs))
+	plainPeerURLs := o.Given.PeerURLs && isPlain(o.PeerURLs)
+	peers := f.onlyPlain("listen-peer-urls") || plainPeerURLs
 	clients := prefix == "" && f.onlyPlain("listen-client-urls")
-	return o.Fleet.SecretFile != "" && (peers || clients)
+	plain := peers || clients
+	return o.Fleet.SecretFile != "" && plain
 }

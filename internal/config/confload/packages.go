@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// withPackages lets a unit with a record run the packages of etcd. It chooses one by what this host
-// knows without asking. Each observation chooses again.
+// withPackages enables the choice among the packaged etcd versions, if the unit has a record of which etcd it runs. The
+// first choice uses only local information, and is revised after each observation of the cluster.
 func (c completed) withPackages(ctx context.Context, s settings.Settings) (settings.Settings, error) {
 	if c.Unit.Name == "" || c.Unit.Manager == nil {
 		return s, nil

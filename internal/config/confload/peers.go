@@ -15,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 )
 
-// withPeerAccess makes the requests to peer ports show what etcd shows when it dials, unless flags
-// name the files. An invalid certificate is not used: it must not keep this host from resuming.
+// withPeerAccess makes requests to peer ports present the same certificate as etcd does, unless flags name other files.
+// An invalid certificate is skipped, because it must not prevent this host from resuming.
 func withPeerAccess(s settings.TLS, etcd etcdconf.Config, o settings.Options) settings.TLS {
 	switch files := dialFiles(etcd, etcd.Path); {
 	case o.Peer != etcdapi.TLSFiles{}:
@@ -44,7 +44,7 @@ func dialFiles(etcd etcdconf.Config, path func(flag string) string) etcdapi.TLSF
 
 // peerAutoTLS reports whether --peer-auto-tls is in effect. etcd ignores it beside a certificate.
 func peerAutoTLS(etcd etcdconf.Config) bool {
-	on, _ := strconv.ParseBool(etcd.Get("peer-auto-tls")) // etcd ends on any other text
+	on, _ := strconv.ParseBool(etcd.Get("peer-auto-tls")) // etcd exits on any other value
 	return on && etcd.Get("peer-cert-file") == "" && etcd.Get("peer-key-file") == ""
 }
 
@@ -69,8 +69,8 @@ func dialer(etcd etcdconf.Config, o settings.Options, peerURLs []string) *etcdap
 	return &d
 }
 
-// offerAs gives a dialer etcd's TLS versions and cipher suites. If etcd may get suites that are not
-// known here, it offers all: a refusal must not rest on a guess, and a knock sends no secret.
+// offerAs configures a dialer with etcd's TLS versions and cipher suites. If etcd's settings are not fully known, the
+// dialer offers all suites: a refusal must not be based on a guess, and a peer-port probe sends no secret.
 func offerAs(d *etcdapi.PeerDialer, etcd etcdconf.Config) {
 	versions := map[string]uint16{"TLS1.2": tls.VersionTLS12, "TLS1.3": tls.VersionTLS13}
 	d.MinVersion, d.MaxVersion = versions[etcd.Get("tls-min-version")], versions[etcd.Get("tls-max-version")]
@@ -105,7 +105,7 @@ func sourceAddress(etcd etcdconf.Config, peerURLs []string) net.IP {
 	on := false
 	for _, gate := range settings.SplitList(etcd.Get("feature-gates")) {
 		if name, value, _ := strings.Cut(gate, "="); strings.TrimSpace(name) == "SetMemberLocalAddr" {
-			on, _ = strconv.ParseBool(strings.TrimSpace(value)) // etcd ends on any other text
+			on, _ = strconv.ParseBool(strings.TrimSpace(value)) // etcd exits on any other value
 		}
 	}
 	for _, raw := range peerURLs {

@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// past is what this host remembers of where its member was. It is zero for a host without data.
+// past describes the addresses that this host's member had before. It is zero for a host without data.
 type past struct {
 	entry    address.Host    // the member's peer URL in its data
 	resolved address.Host    // entry with the addresses of its name, and with its name in the list
@@ -106,7 +106,8 @@ func (f facts) selector() string {
 	if i := slices.IndexFunc(f.known, h.SamePlace); i >= 0 { // only among the others does a name show that it is local
 		h = f.known[i]
 	}
-	isLocal := len(h.Addrs) > 0 && (h.Addrs[0].IsLoopback() || f.machine.Has(h.Addrs[0]))
+	isOwn := func(ip netip.Addr) bool { return ip.IsLoopback() || f.machine.Has(ip) }
+	isLocal := len(h.Addrs) > 0 && isOwn(h.Addrs[0])
 	if isLocal && !h.OwnName {
 		return h.Addrs[0].String()
 	}

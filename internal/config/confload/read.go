@@ -27,7 +27,7 @@ type facts struct {
 	etcd    etcdconf.Config // what the unit sets, or else what etcd inherits from this process
 
 	secret    secret.Source
-	secretErr error // not every purpose ends on it
+	secretErr error // not fatal for every purpose
 
 	hostList
 	awaited  string         // why listed is a placeholder

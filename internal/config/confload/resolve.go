@@ -1,10 +1,11 @@
-// Package confload turns the flags, the configuration, etcd's unit and the secret into the settings of
-// a command. It has four stages, and each returns a value:
+// Package confload computes the settings of a command from its flags, the configuration files, etcd's systemd unit and
+// the cluster secret. It supplies the values that the operator has left out, and has package settings validate the
+// result. It works in four stages, each of which returns a value:
 //
-//	read    the facts of this host
-//	derive  its address, name and URLs
-//	ask     the members, if a move from http or from another CA depends on them
-//	build   the settings
+//	read    collect facts about this host: its addresses, its data, the secret
+//	derive  choose the member's address, name and URLs
+//	ask     query the other members, if a migration from HTTP or from another CA depends on them
+//	build   assemble the settings
 package confload
 
 import (
@@ -23,10 +24,10 @@ import (
 type Purpose int
 
 const (
-	// Start is for a decision after which etcd starts. Only this purpose waits for a missing address,
-	// and writes: the settings name the host's certificates, so those that are due are signed first.
+	// Start is for a decision after which etcd starts. Only this purpose waits for a missing address and writes files:
+	// the settings refer to the host's certificates, so any that are due are renewed first.
 	Start Purpose = iota
-	// Rehearsal gives the settings of the next start to a command that does not start etcd.
+	// Rehearsal is a dry run. It returns the settings of the next start to a command that does not start etcd.
 	Rehearsal
 	// Member is for a command that acts on this host's member while its etcd runs.
 	Member
@@ -42,7 +43,7 @@ type Input struct {
 	Env     environ.Vars
 	Root    string           // the directory that contains /etc, or "" for /
 	Unit    *etcdunit.Target // the zero value if etcd has no unit
-	// Marked lets the --new that setup has kept for the unit count.
+	// Marked applies the --new that setup has recorded for the unit, if any.
 	Marked bool
 	// Provisional lets a Rehearsal go on without an address or a DNS record that may still come.
 	Provisional bool

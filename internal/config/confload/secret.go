@@ -45,10 +45,11 @@ func tlsSettings(dir membercerts.Dir) (all []joiner.Setting) {
 			joiner.Setting{Flag: prefix + "key-file", Value: dir.Path(membercerts.MemberKeyFile)},
 			joiner.Setting{Flag: prefix + "client-cert-auth", Value: "true"})
 	}
-	// A login expires at each member that a client does not use. An old Patroni does not log in
-	// again to renew its lease, so it would lose its primary together with its member.
+	// An auth token expires on every member that the client does not use. Old versions of Patroni do not log in again
+	// to renew their lease, so they would lose their primary when their member fails.
 	all = append(all, joiner.Setting{Flag: "auth-token-ttl", Value: loginSeconds})
-	// The peer port knows no users. Without this, an application would count as a member there.
+	// The peer port has no authentication by user. Without this setting, it would accept an application's certificate
+	// as that of a member.
 	return append(all, joiner.Setting{Flag: "peer-cert-allowed-cn", Value: secret.MemberName})
 }
 

@@ -63,8 +63,8 @@ func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error
 	return s, nil
 }
 
-// access adds what the requests of this command show: what the flags name, or else certificates from
-// the secret, or else the files of etcd.
+// access selects the client certificates for this command's requests. In order of preference, they come from the flags,
+// from the secret, or from etcd's own files.
 func (c completed) access(t settings.TLS) (settings.TLS, error) {
 	t = withPeerAccess(t, c.conf, c.options)
 	if t.CAs != nil {
@@ -86,8 +86,8 @@ func (c completed) peerFilesToCheck() preflight.Files {
 	return preflight.Files{CA: c.conf.Path("peer-trusted-ca-file"), Cert: c.conf.Path("peer-cert-file"), Key: c.conf.Path("peer-key-file")}
 }
 
-// Renew writes the certificates that are due before a start. A failure does not keep an etcd down that
-// can start with those that it has: the timer tries again, and reports it. certs may be nil.
+// Renew renews the certificates that are due before a start. A failure is ignored if etcd can start with its existing
+// certificates, because the maintenance timer retries the renewal and reports the error. certs may be nil.
 func Renew(certs *membercerts.Host) error {
 	if certs == nil {
 		return nil

@@ -1,5 +1,5 @@
-// Package confwrite gives a host its configuration. It writes the file and reloads systemd,
-// and takes both back if the result does not pass a check.
+// Package confwrite installs the configuration file that package conffile reads. It writes the file, reloads systemd,
+// and rolls the change back if the result fails a check. The commands setup and adopt use it.
 package confwrite
 
 import (
@@ -52,9 +52,9 @@ func Header(by string) string {
 
 var author = regexp.MustCompile(`(?i)written by the command (\w+) of elastic-etcd`)
 
-// WrittenBy reports whether a command has written a text, which an editor may have saved since. If
-// the header was removed, the text must have a line that starts with each of the signs: what that
-// command always writes. A text that starts with another comment is someone else's.
+// WrittenBy reports whether the text of a file was written by the given command, allowing for later edits. signs are
+// the line prefixes that this command always writes. If the header was removed, the text must contain all of them. A
+// text that starts with a different comment was written by someone else.
 func WrittenBy(command, text string, signs ...string) bool {
 	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
 	var words, lines []string

@@ -58,11 +58,14 @@ func (f Flags) Kept() (Flags, error) {
 func (f Flags) checkLogin() error {
 	user, _, inline := strings.Cut(f["user"], ":")
 	file := f["password-file"]
-	if inline || (user != "" && file == "") {
+	lacksFile := user != "" && file == ""
+	if inline || lacksFile {
 		return exit.Usagef("each start of etcd needs the password, and every user can read the configuration: put the password into a file of mode 0600, and give --user=%s --password-file=FILE", user)
 	}
 	ofThisProcess := strings.HasPrefix(file, "/dev/") || strings.HasPrefix(file, "/proc/")
-	if info, err := os.Stat(file); err == nil && (!info.Mode().IsRegular() || ofThisProcess) {
+	info, err := os.Stat(file)
+	isTransient := func() bool { return !info.Mode().IsRegular() || ofThisProcess }
+	if err == nil && isTransient() {
 		return exit.Usagef("--password-file=%s will be gone when this command exits, but each start of etcd needs the password: give a regular file", file)
 	}
 	return nil

@@ -52,7 +52,7 @@ func (h Host) Prepare(f File) (c Change, err error) {
 	return c, onlyRoots("/", c.Binary)
 }
 
-// linkNote tells the link of a change from one that the administrator has made.
+// linkNote is added to the file to record that this change created the generator link, and not the administrator.
 const linkNote = "# It has also made the link " + etcdunit.GeneratorLink + ".\n"
 
 func (h Host) hasGenerator() bool {
@@ -62,14 +62,14 @@ func (h Host) hasGenerator() bool {
 	})
 }
 
-// lasts reports whether a program is at a place for programs, and so is there at the next boot.
+// lasts reports whether a program is installed in a standard location, and will therefore still exist after a reboot.
 func lasts(program string) bool {
 	return slices.ContainsFunc([]string{"/usr/", "/opt/", "/var/opt/", "/var/usrlocal/", "/bin/", "/sbin/"}, func(dir string) bool {
 		return strings.HasPrefix(program, dir)
 	})
 }
 
-// onlyRoots refuses a path that another user can change, because root obeys what is there.
+// onlyRoots refuses a path that a user other than root can change, because root executes or trusts its content.
 func onlyRoots(root, path string) error {
 	if c, is := errors.AsType[*boundedfile.Changeable](boundedfile.OnlyRoot(root, path)); is {
 		return exit.Refused(fmt.Errorf("only root must be able to change %s, but %w: %s", path, c, c.Mend))

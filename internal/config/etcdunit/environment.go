@@ -90,7 +90,9 @@ func rejectUntrusted(env environ.Vars, trusted map[string]string, unsafeFiles []
 	var names []string
 	for _, kv := range env {
 		name, value, _ := strings.Cut(kv, "=")
-		if want, written := trusted[name]; strings.HasPrefix(name, environ.Prefix) && (!written || want != value) {
+		want, written := trusted[name]
+		setByRoot := written && want == value
+		if strings.HasPrefix(name, environ.Prefix) && !setByRoot {
 			names = append(names, name)
 		}
 	}

@@ -1,5 +1,6 @@
-// Package etcdunit represents the systemd unit that runs etcd. It reads what the unit sets for etcd,
-// checks that root can trust those settings, and writes the result of a decision into a drop-in.
+// Package etcdunit represents the systemd unit that runs etcd. It reads the etcd settings from the unit, checks that
+// root can trust them, and passes the result of a bootstrap or join decision to etcd by writing a drop-in. It talks to
+// systemd through package generator.
 package etcdunit
 
 import (
@@ -105,7 +106,10 @@ func Named(ctx context.Context, name string) (*Target, error) {
 func Configured(ctx context.Context, conf *conffile.Config) (*Target, error) {
 	t := &Target{CertsDir: certsDirOf(conf.Root, conf.Unit), Name: conf.Unit, EnvFile: conf.Variables().Get(environ.OfFlag("env-file"))}
 	if conf.Root == "" {
-		if err := t.load(ctx); err != nil && (conf.UnitGiven || conf.ForChange && systemdRuns()) {
+		err := t.load(ctx)
+		changesRunningSystem := conf.ForChange && systemdRuns()
+		needsUnit := conf.UnitGiven || changesRunningSystem
+		if err != nil && needsUnit {
 			t.Close()
 			return nil, exit.Unexpected(err)
 		}

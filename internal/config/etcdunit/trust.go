@@ -20,9 +20,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Packages and playbooks give etcd's settings to etcd's user. Whoever can change them has the rights
-// of that user anyway. So root follows them as far as those rights go: it reads their files as that
-// user, and works only in directories of that user. Names and URLs give no rights on this host.
+// Packages and playbooks often make etcd's user the owner of etcd's settings. Anyone who can change those settings
+// already has the permissions of that user. Root therefore follows them only within those permissions: it reads the
+// files that they name as that user, and works only in directories that the user owns. Member names and URLs need no
+// check, because they grant no access to this host.
 
 // CheckSettings returns an error if etcd's settings cannot be read, and applies that rule to those
 // that another user than root may have written. It comes before any of them is used.
@@ -40,8 +41,10 @@ func (t *Target) CheckSettings(o settings.Options) error {
 		}
 	}
 	for _, dir := range t.untrustedDirs(o) {
-		// An etcd that runs as root has data that is root's, and must still resume.
-		if err := checkDirOf(user, dir.path); err != nil && (runsEtcd || !holdsMember(dir.path)) {
+		// If etcd runs as root, root owns its data, and it must still be able to resume.
+		err := checkDirOf(user, dir.path)
+		isRootsMember := func() bool { return !runsEtcd && holdsMember(dir.path) }
+		if err != nil && !isRootsMember() {
 			return exit.Refused(fmt.Errorf("etcd's --%s refused: a user other than root may have set it, and %w: %s, or give elastic-etcd --%s; or fix the permissions: %s",
 				dir.flag, err, handOver(user, dir.path), dir.flag, remedies(t.strangers())))
 		}
@@ -49,8 +52,8 @@ func (t *Target) CheckSettings(o settings.Options) error {
 	return nil
 }
 
-// handOver says how a directory becomes the user's. One that is missing, as on a new disk, is made:
-// its parent, such as /data, may hold the data of others.
+// handOver returns advice on how to make the user own a directory. If the directory is missing, as on a new disk, the
+// advice is to create it, because its parent, such as /data, may contain the data of other users.
 func handOver(user account.Account, path string) string {
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Sprintf("make user %d the owner of the directory", user.UID)
@@ -74,8 +77,8 @@ func (t *Target) strangers() []error {
 	return all
 }
 
-// author returns the user with whose rights the settings count: etcd's. If that is root or unknown,
-// it is the one user who owns the files, or else nobody.
+// author returns the user whose permissions limit the untrusted settings. That is etcd's user. If etcd runs as root or
+// its user is unknown, it is the user who owns all of the files, or "nobody" if there is no such user.
 func (t *Target) author() (user account.Account, runsEtcd bool) {
 	if user, err := t.Etcd.User.Account(); err == nil && user.UID != 0 {
 		return user, true
@@ -111,9 +114,12 @@ type etcdDir struct{ flag, path string }
 // untrustedDirs returns the directories that another user may have chosen, unless a flag overrides them.
 func (t *Target) untrustedDirs(o settings.Options) []etcdDir {
 	var dirs []etcdDir
-	switch name := t.Etcd.Get("name"); {
+	name := t.Etcd.Get("name")
+	untrustedName := t.untrusted("name") && !o.Given.Name
+	untrustedDefault := t.untrusted("data-dir") || untrustedName
+	switch {
 	case o.Given.DataDir:
-	case t.Etcd.Get("data-dir") == "" && (t.untrusted("data-dir") || t.untrusted("name") && !o.Given.Name):
+	case t.Etcd.Get("data-dir") == "" && untrustedDefault:
 		if o.Given.Name || name == "" {
 			name = o.Name
 		}
@@ -155,7 +161,8 @@ func checkDirOf(user account.Account, path string) error {
 func belongsTo(user account.Account, info fs.FileInfo) bool {
 	stat := info.Sys().(*syscall.Stat_t)
 	inGroup := int(stat.Gid) == user.GID || slices.Contains(user.Groups, int(stat.Gid))
-	return int(stat.Uid) == user.UID || inGroup && info.Mode()&(0o070|fs.ModeSticky) == 0o070
+	groupControls := inGroup && info.Mode()&(0o070|fs.ModeSticky) == 0o070
+	return int(stat.Uid) == user.UID || groupControls
 }
 
 // holdsMember reports whether a directory has the database or the WAL of an etcd, and only root can

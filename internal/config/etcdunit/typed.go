@@ -29,7 +29,9 @@ func (t *Target) slips(conf *conffile.Config) []generator.Slip {
 	for i, s := range all {
 		overridden := env["ELASTIC_"+s.Name] != "" || t.Etcd.Overrides(s.Name)
 		prepared := strings.HasSuffix(s.Name, "_DIR") && s.Assigns && isDir(env[s.Name])
-		all[i].Doubtful = s.Doubtful || ((overridden || prepared) && !s.Swallows)
+		harmless := overridden || prepared
+		mayBeIntended := harmless && !s.Swallows
+		all[i].Doubtful = s.Doubtful || mayBeIntended
 	}
 	return all
 }
@@ -49,7 +51,8 @@ func (t *Target) unread() error {
 	return t.Etcd.Unread
 }
 
-// Slips describes the lines that would misplace the member, and the other lines that look mistyped.
+// Slips describes the syntax errors in the unit's files. harmful lists those that would start the member with the wrong
+// settings, and doubtful the other lines that look mistyped.
 func (t *Target) Slips(conf *conffile.Config) (harmful, doubtful []string) {
 	for _, s := range t.slips(conf) {
 		if s.Doubtful {

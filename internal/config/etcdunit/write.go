@@ -122,8 +122,8 @@ func (t *Target) commandDropIn() string {
 	return filepath.Join(filepath.Dir(t.DropIn), etcdconf.CommandName)
 }
 
-// writeCommand writes or removes that drop-in, and reports whether systemd has it as it is now.
-// It repeats the other drop-in, because the command without its variables would found a cluster.
+// writeCommand writes or removes that drop-in, and reports whether systemd has already loaded it in this form. It
+// repeats the content of the other drop-in, because without its variables the command would bootstrap a new cluster.
 func (t *Target) writeCommand(command string, dropIn []byte, logf func(string, ...any)) (loaded bool, err error) {
 	path := t.commandDropIn()
 	listed := slices.Contains(t.Unit.DropIns, path)
@@ -145,10 +145,10 @@ func (t *Target) writeCommand(command string, dropIn []byte, logf func(string, .
 // maxConfigSize is an upper bound for the configuration, in bytes.
 const maxConfigSize = 64 << 10
 
-// Deliverable checks that Write could configure the unit. It is called before the cluster is
-// changed. A target that is not for apply gets the same checks, but for the trial files.
+// Deliverable checks that Write could configure the unit. It is called before the cluster is changed. For a target that
+// was not created by ForApply, it is a dry run, which skips the test writes.
 func (t *Target) Deliverable(c joiner.EtcdConfig) error {
-	rehearsal := t.DropIn == ""
+	dryRun := t.DropIn == ""
 	if err := errors.Join(t.Reloadable(), t.Etcd.Reaches(c)); err != nil {
 		return err
 	}
@@ -156,12 +156,13 @@ func (t *Target) Deliverable(c joiner.EtcdConfig) error {
 	if err = errors.Join(err, t.checkMounted(c)); err != nil {
 		return err
 	}
-	if t.Manager != nil && (t.reload || rehearsal) {
+	needsReload := t.reload || dryRun
+	if t.Manager != nil && needsReload {
 		if err := checkFreeSpace(filepath.Dir(generator.RuntimeDir), reloadSpace); err != nil {
 			return err
 		}
 	}
-	if rehearsal {
+	if dryRun {
 		return nil
 	}
 	if err := atomicfile.CanWrite(t.DropIn, maxConfigSize); err != nil {

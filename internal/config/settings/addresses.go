@@ -42,7 +42,8 @@ func withPort(address string, port int) string {
 // peerScheme returns the scheme of a bare peer address: that of this host's peer URL or, on a host
 // that has none, https if anything is set for TLS.
 func (s Settings) peerScheme() string {
-	if !s.Policy.Announces && (s.Secret || s.Client != etcdapi.TLSFiles{} || s.Peer != etcdapi.TLSFiles{} || s.PeerAutoTLS) {
+	usesTLS := s.Secret || s.Client != etcdapi.TLSFiles{} || s.Peer != etcdapi.TLSFiles{} || s.PeerAutoTLS
+	if !s.Policy.Announces && usesTLS {
 		return "https"
 	}
 	scheme, _, _ := strings.Cut(s.Policy.PeerURLs[0], "://")

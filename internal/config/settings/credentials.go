@@ -17,8 +17,9 @@ func (l Login) Credentials(env environ.Vars) (etcdapi.Credentials, error) {
 	name, password, inline := strings.Cut(l.User, ":")
 	file := l.PasswordFile
 	variable := env.Get(environ.Password)
+	hasPassword := inline || file != "" || variable != ""
 	switch {
-	case name == "" && (inline || file != "" || variable != ""):
+	case name == "" && hasPassword:
 		return etcdapi.Credentials{}, exit.Usagef("password without a user: give --user=NAME too, or remove the password").About("password-file", "password")
 	case name == "":
 		return etcdapi.Credentials{}, nil

@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 )
 
-// guardFiles keeps a user who can replace one of the files from leading root to a file that this
-// user cannot read. Root would send a line of it to the members as the password, for example.
+// guardFiles prevents a user who can replace one of the files with a link from making root read a file that the user
+// cannot read. Root might otherwise send a line of that file to the members as a password.
 func (o Options) guardFiles() {
 	for _, file := range o.Files() {
 		path, err := filepath.Abs(file)

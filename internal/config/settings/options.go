@@ -56,7 +56,7 @@ type Given struct {
 	Source bool
 }
 
-// SourceOptions are the flags that say where the cluster is, and how it is founded.
+// SourceOptions are the flags that say where the cluster is, and how it is bootstrapped.
 type SourceOptions struct {
 	DiscoveryURL, Endpoints, Command string
 	ClientPort                       int

@@ -1,5 +1,6 @@
-// Package settings validates the global flags, and turns them into the policy for package joiner
-// and the configuration of the connections to the cluster and its discovery sources.
+// Package settings validates the global flags. It turns them into the policy for package joiner, and into the
+// configuration of the connections to the cluster and its discovery sources. Package confload first fills in the values
+// that the operator has not given.
 package settings
 
 import (
@@ -36,7 +37,7 @@ type Settings struct {
 	OwnClientURLs   []string         // what it advertises to clients, if known
 	Next            startcheck.Etcd  // the etcd that starts after the decision; zero if none does
 	Derived         []joiner.Setting // the settings of etcd that follow from the address and the secret
-	Warnings        []string         // mistakes in spite of which a host with data starts
+	Warnings        []string         // errors that do not prevent a host with data from starting
 	Credentials     etcdapi.Credentials
 	Etcd            etcdbin.Source // how to find the version of this host's etcd
 	EtcdBinary      string         // --etcd-binary, as an absolute path
@@ -50,7 +51,7 @@ type Settings struct {
 	UnderSystemd    bool              // systemd runs etcd's unit, and answers this process
 	Slips           []string          // mistyped lines in the files of the unit
 	Ignored         []string          // settings of this member that another setting overrides
-	Doubts          []string          // what may be wrong with the way in which etcd starts, or may be meant
+	Doubts          []string          // warnings about how etcd is started, which may be intentional
 	CipherSuites    []uint16          // etcd's --cipher-suites
 	Thorough        bool              // wait for every address to answer
 	NoDataDir       string            // why the data dir is unknown, if this host should have one
@@ -176,8 +177,8 @@ func ReadEtcd(o Options) (e etcdbin.Source, anyVersion bool, err error) {
 // keys.
 const SkipV2Check = "write-only-skip-check"
 
-// FounderConfig returns the configuration that etcd would get as a founder. It stands in for the
-// real one in checks before the decision, because no longer one is known by then.
+// FounderConfig returns the configuration that etcd would get as an initial member. Checks that run before the decision
+// use it in place of the real configuration, which is not known yet.
 func (s Settings) FounderConfig() joiner.EtcdConfig {
 	p := s.Policy
 	return joiner.EtcdConfig{
@@ -196,7 +197,8 @@ func (s Settings) FounderConfig() joiner.EtcdConfig {
 func (s Settings) ReadOnly() Settings {
 	s.Thorough = true
 	hasSource := s.Sources.Founding.Flag != "" || len(s.Sources.Hints) > 0
-	namesCluster := len(s.Endpoints) > 0 || (s.Secret && hasSource)
+	findsBySecret := s.Secret && hasSource
+	namesCluster := len(s.Endpoints) > 0 || findsBySecret
 	if namesCluster && !s.Policy.Announces {
 		s.Policy.PeerURLs = nil
 	}

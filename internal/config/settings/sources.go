@@ -22,14 +22,14 @@ type Sources struct {
 	HostsMayGrow bool
 }
 
-// FoundingSource is the source that determines the founders of a new cluster.
+// FoundingSource is the discovery source that determines the initial members of a new cluster.
 type FoundingSource struct {
 	Flag  string // the flag that selects it, with its dashes; empty if there is no such source
 	Token string // the cluster token for etcd
 	open  func() (discovery.Source, error)
 }
 
-// source is one discovery source. It can found a cluster, supply addresses, or both.
+// source is one discovery source. It can bootstrap a cluster, supply addresses, or both.
 type source struct {
 	FoundingSource
 	hint   discovery.Hinter // nil if the source supplies no further addresses
@@ -40,7 +40,7 @@ type source struct {
 // sourceReaders has a function for each kind of source, which returns nil if its flag is not given.
 var sourceReaders = []func(SourceOptions, Settings) (*source, error){readV2, readV3, readSRV, readStatic, readCommand}
 
-// readSources reads all sources. At most one of them may found a cluster; the others are hints.
+// readSources reads all sources. At most one of them may bootstrap a cluster. The others only supply addresses.
 func readSources(o SourceOptions, s Settings) (Sources, error) {
 	all := Sources{HostsMayGrow: o.ResolveHosts != nil}
 	state := o.InitialClusterState
@@ -62,7 +62,7 @@ func readSources(o SourceOptions, s Settings) (Sources, error) {
 	return all, nil
 }
 
-// add adds a source, which may be nil. It rejects a second one that would found a cluster.
+// add adds a source, which may be nil. It rejects a second source that would bootstrap a cluster.
 func (s *Sources) add(src *source) error {
 	if src == nil {
 		return nil
@@ -109,7 +109,7 @@ func readV2(o SourceOptions, s Settings) (*source, error) {
 	return &source{FoundingSource: FoundingSource{"--discovery", url, open}, founds: true}, nil
 }
 
-// readStatic reads -initial-cluster, which founds a cluster only with -initial-cluster-state=new.
+// readStatic reads --initial-cluster, which bootstraps a cluster only with --initial-cluster-state=new.
 func readStatic(o SourceOptions, _ Settings) (*source, error) {
 	if o.InitialCluster == "" {
 		return nil, nil
@@ -138,8 +138,8 @@ func readStatic(o SourceOptions, _ Settings) (*source, error) {
 	return &source{hint: list, listed: listed}, nil
 }
 
-// readSRV reads -discovery-srv. Its records are always a hint, and also found a cluster with
-// -initial-cluster-state=new.
+// readSRV reads --discovery-srv. Its records always supply addresses, and with --initial-cluster-state=new they also
+// bootstrap a cluster.
 func readSRV(o SourceOptions, s Settings) (*source, error) {
 	if o.SRVDomain == "" {
 		return nil, nil
@@ -174,8 +174,8 @@ func readCommand(o SourceOptions, s Settings) (*source, error) {
 
 func isNew(o SourceOptions) bool { return o.InitialClusterState == joiner.StateNew }
 
-// clusterToken returns the cluster token for a static list or SRV records. Its length is limited
-// because it goes into the founder record and into etcd's configuration.
+// clusterToken returns the cluster token for a static list or SRV records. Its length is limited because it goes into
+// the bootstrap record and into etcd's configuration.
 func clusterToken(o SourceOptions) (string, error) {
 	const maxLength = 1024
 	token := o.InitialClusterToken

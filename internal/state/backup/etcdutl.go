@@ -55,10 +55,11 @@ func (u *Etcdutl) probe(ctx context.Context, bumpsRevision bool) error {
 		return fmt.Errorf("%s is not etcdutl: \"%[1]s version\" prints %q", u.path, strings.TrimSpace(string(output[:min(len(output), 100)])))
 	}
 	help, err := exec.CommandContext(ctx, u.path, "snapshot", "restore", "--help").CombinedOutput()
+	canBump := bytes.Contains(help, []byte("--bump-revision")) && bytes.Contains(help, []byte("--mark-compacted"))
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s snapshot restore --help: %w", u.path, err)
-	case bumpsRevision && (!bytes.Contains(help, []byte("--bump-revision")) || !bytes.Contains(help, []byte("--mark-compacted"))):
+	case bumpsRevision && !canBump:
 		return fmt.Errorf("%s is too old: it has no --bump-revision, so clients could see older data: give --etcdutl=FILE from a newer etcd, or accept that risk with --bump-revision=0", u.path)
 	}
 	return nil
@@ -66,7 +67,8 @@ func (u *Etcdutl) probe(ctx context.Context, bumpsRevision bool) error {
 
 // CheckVersion returns an error if etcdutl is older than the etcd that wrote the data.
 func (u Etcdutl) CheckVersion(data joiner.Version) error {
-	if u.version.Major > data.Major || (u.version.Major == data.Major && u.version.Minor >= data.Minor) {
+	minorSuffices := u.version.Major == data.Major && u.version.Minor >= data.Minor
+	if u.version.Major > data.Major || minorSuffices {
 		return nil
 	}
 	return exit.Refused(fmt.Errorf("etcdutl %s (%s) is too old for a snapshot from etcd %s: give --etcdutl=FILE from etcd %s", u.version, u.path, data, data))

@@ -1,6 +1,7 @@
-// Package backup saves snapshots of a cluster, checks them, and has etcdutl restore them.
+// Package backup saves snapshots of a cluster, optionally encrypts them with age, verifies them, and restores them by
+// running etcdutl.
 //
-// It is the upper layer, which works with the content: package snapshot names and keeps the files.
+// It deals with the content of snapshots. Package snapshot, one layer below, names, stores and prunes the files.
 package backup
 
 import (
@@ -154,8 +155,8 @@ func (s Store) saveFrom(ctx context.Context, api snapshotSender, dir *snapshot.D
 	return saved, stream.Member, err
 }
 
-// roomForEtcd returns the disk space that a snapshot of this size must leave, in bytes. etcd ends on a
-// full disk, and needs room to grow and for a copy of its database, as when it is defragmented.
+// roomForEtcd returns the disk space that must remain free after a snapshot of this size, in bytes. etcd crashes if its
+// disk is full, and it needs space to grow and to copy its database during a defragmentation.
 func (s Store) roomForEtcd(size int64) int64 {
 	if sameDisk(s.Dir, s.DataDir) {
 		return max(s.spare, joinSize) * size
@@ -171,9 +172,9 @@ func sameDisk(a, b string) bool {
 // hungAfter is how long one write to the file may take.
 const hungAfter = 2 * time.Minute
 
-// impatientWriter calls giveUp while a write takes longer than limit. For as long as a member sends a
-// snapshot, it reuses no page of its database, and a defragmentation blocks all its clients. So a disk
-// that hangs here must not keep the request open.
+// impatientWriter calls giveUp if a write takes longer than limit. While a member sends a snapshot, it cannot reuse
+// pages of its database, and a defragmentation would block all its clients. A local disk that hangs must therefore not
+// keep the request open.
 type impatientWriter struct {
 	io.Writer
 	limit  time.Duration

@@ -1,7 +1,7 @@
-// Package decisionlog records the decisions of this host with the observations behind them, and
-// reads them back for elastic-etcd explain.
+// Package decisionlog records the decisions of this host together with the observations that led to them, and reads
+// them back for elastic-etcd explain.
 //
-// It is the upper layer, and knows what a record means: package history stores the files.
+// It defines the content of a record. Package history, one layer below, stores the files.
 package decisionlog
 
 import (

@@ -1,5 +1,6 @@
-// Package hostinfo keeps one key in the cluster for each member, in which its host tells the others
-// about itself. Notes are not signed, so they are for display only, and their text is untrusted.
+// Package hostinfo maintains the host info: one etcd key per member, in which the member's host publishes its version
+// and its state for the other hosts. Host info is not signed, so it is for display only, and its text must not be
+// trusted.
 package hostinfo
 
 import (
@@ -10,25 +11,26 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Prefix begins the key of each note. The ID of the member follows.
+// Prefix is the prefix of all host info keys. It is followed by the member ID.
 const Prefix = "_elastic-etcd/hosts/"
 
-// Protocol is the version of the orders that this elastic-etcd follows.
+// Protocol is the version of the protocol for rolling operations that this elastic-etcd implements.
 const Protocol = 1
 
-// Note is what a host tells. A member without one has an older elastic-etcd, or its timer has never run.
+// Note is the host info of one member. If a member has none, its host runs an older elastic-etcd, or its maintenance
+// timer has never run.
 type Note struct {
 	Version string `json:"version"` // of elastic-etcd
 	Orders  int    `json:"orders"`  // Protocol
-	// Restart says why its etcd waits for a restart. It is empty if it does not, and nil if the host
-	// cannot tell.
+	// Restart lists the reasons why the host's etcd needs a restart. It is empty if none is needed, and nil if the host
+	// does not know.
 	Restart []string `json:"restart"`
 	Size    int      `json:"size,omitempty"` // the size of the cluster in its own configuration
 	Host
 }
 
-// Host has the facts for doctor that only a member's own host knows. A zero value means unknown. They are
-// coarse, because each change of a note costs an entry in the log.
+// Host holds the facts for doctor that only a member's own host knows. A zero value means unknown. The values are
+// coarse, because each change of the host info adds an entry to the raft log.
 type Host struct {
 	HeartbeatMillis uint32 `json:"heartbeat_ms,omitempty"`
 	ElectionMillis  uint32 `json:"election_ms,omitempty"`
@@ -37,7 +39,7 @@ type Host struct {
 	SharesDisk     bool      `json:"shares_disk,omitempty"`
 	DiskNearlyFull bool      `json:"disk_nearly_full,omitempty"`
 	Snapshots      Snapshots `json:"snapshots,omitempty"`
-	// LastSnapshot is zero while that is recent, so that a daily one does not change the note.
+	// LastSnapshot is zero while the last snapshot is recent, so that a daily snapshot does not change the host info.
 	LastSnapshot time.Time `json:"last_snapshot,omitzero"`
 	// Dependents are the running units that systemd stops with etcd, separated by commas.
 	Dependents string `json:"dependents,omitempty"`
@@ -67,23 +69,23 @@ func (h Host) ElectionTimeout() time.Duration {
 	return time.Duration(h.ElectionMillis) * time.Millisecond
 }
 
-// Any client of etcd may have written a note.
+// These limits exist because any etcd client could have written the host info.
 const (
 	maxNote    = 4 << 10 // bytes
 	maxText    = 200     // bytes
 	maxReasons = 8
 )
 
-// Key returns the key of a member's note.
+// Key returns the key of a member's host info.
 func Key(member joiner.ID) string { return Prefix + member.String() }
 
-// Value returns the stored form of the note.
+// Value returns the host info in its stored form.
 func (n Note) Value() []byte {
 	value, _ := json.Marshal(n.bounded()) // cannot fail: it has only strings, numbers and a time that was parsed
 	return value
 }
 
-// Parse returns the note in a value, and whether it is one.
+// Parse decodes stored host info, and reports whether it is valid.
 func Parse(value []byte) (n Note, valid bool) {
 	if len(value) > maxNote || json.Unmarshal(value, &n) != nil {
 		return Note{}, false

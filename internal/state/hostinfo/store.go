@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// ReadAll returns the notes of a cluster by their members, of which some may be gone.
+// ReadAll returns all host info in a cluster by member ID. Some of these members may have been removed.
 func ReadAll(ctx context.Context, store etcdapi.Store) (map[joiner.ID]Note, error) {
 	keys, err := store.List(ctx, Prefix)
 	if err != nil {
@@ -27,9 +27,9 @@ func ReadAll(ctx context.Context, store etcdapi.Store) (map[joiner.ID]Note, erro
 	return notes, nil
 }
 
-// Publish stores the note of a member unless the cluster has it already, and deletes the notes of
-// members that are gone. If there is nothing to do, it costs one read and no entry in the log.
-// next gets the stored note, or the zero value.
+// Publish stores a member's host info if it has changed, and deletes the host info of removed members. If there is
+// nothing to do, it makes one read request and no write. next receives the stored host info, or the zero value, and
+// returns the new one.
 func Publish(ctx context.Context, store etcdapi.Store, members []joiner.Member, self joiner.ID, next func(before Note) Note) error {
 	keys, err := store.List(ctx, Prefix)
 	if err != nil {
@@ -52,7 +52,8 @@ func Publish(ctx context.Context, store etcdapi.Store, members []joiner.Member, 
 	return errors.Join(errs...)
 }
 
-// Amend changes the note of a member. It writes no first one, which would claim that the timer runs.
+// Amend updates a member's host info. It never creates the key, because the key's existence shows that the maintenance
+// timer runs.
 func Amend(ctx context.Context, store etcdapi.Store, member joiner.ID, change func(*Note)) error {
 	k, err := store.Get(ctx, Key(member))
 	note, valid := Parse(k.Value)
@@ -62,7 +63,7 @@ func Amend(ctx context.Context, store etcdapi.Store, member joiner.ID, change fu
 	before := note.Value()
 	change(&note)
 	if k.Value = note.Value(); !bytes.Equal(k.Value, before) {
-		_, err = store.PutIf(ctx, k) // a note that is newer stays
+		_, err = store.PutIf(ctx, k) // do not overwrite a newer value
 	}
 	return err
 }

@@ -6,10 +6,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
-// A host cannot always tell whether its clock is wrong, or was wrong when it signed: a certificate
-// that seems expired may be that of a host that was off for years. So a new certificate also covers
-// the dates of the one before, and is good whichever clock was right. Only a clock that nothing
-// contradicts may move the end of a certificate closer.
+// A host cannot always know whether its clock is wrong now, or was wrong when it signed a certificate: a certificate
+// that seems expired may belong to a host that was switched off for years. A new certificate therefore also covers the
+// dates of the previous one, so that it is valid whichever clock was right. The expiry date only moves to an earlier
+// time if nothing suggests that the clock is wrong.
 
 // earliest is before this program was written. A clock that shows less has not been set.
 var earliest = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)

@@ -70,8 +70,8 @@ func (h *Host) Ignore(dropped secret.Dropped) {
 	}
 }
 
-// Left returns the secret that the member has signed with before, if the next renewal no longer trusts
-// it. A new secret that is given up before the member has signed with it is not one.
+// Left returns the ID of the secret that the member previously signed with, and whether the next renewal stops trusting
+// it. A new secret that was abandoned before the member signed with it is never returned.
 func (h Host) Left() (id string, left bool) {
 	id = h.former()
 	return id, id != "" && !slices.Contains(h.Trusted(), id)

@@ -1,6 +1,6 @@
-// Package membercerts keeps the certificates that a host signs for itself from the cluster's secret.
-// Keys never leave the host and never change, so a renewal replaces one file, which etcd reads again
-// at each handshake.
+// Package membercerts stores and renews the TLS certificates that a host signs for itself with the CA from package
+// secret. Private keys never leave the host and never change. A renewal therefore replaces only the certificate file,
+// which etcd reloads at each handshake.
 package membercerts
 
 import (
@@ -42,8 +42,8 @@ type Host struct {
 	Lifetime time.Duration
 	// HostNames are what the host calls itself at the moment. The member's certificate has them too.
 	HostNames []string
-	// Signer is the CA to sign with. If nil, the CA of the present certificate goes on, or else the
-	// first: a change of the signer needs the consent of all members.
+	// Signer is the CA to sign with. If it is nil, the CA of the current certificate is used, and otherwise the first
+	// CA, because all members must agree before the signer changes.
 	Signer *secret.CA
 	// After is the secret that Signer follows. The member's certificate names it from then on.
 	After string

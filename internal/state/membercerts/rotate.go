@@ -72,7 +72,8 @@ func (d Dir) Former() string {
 // former returns the secret that the member's next certificate names as the one before.
 func (h Host) former() string {
 	cert := h.Dir.Certificate(MemberFile)
-	keepsSigner := cert != nil && (h.Signer == nil || h.Signer.ID == secret.IssuerOf(cert))
+	isSigner := func(id string) bool { return h.Signer == nil || h.Signer.ID == id }
+	keepsSigner := cert != nil && isSigner(secret.IssuerOf(cert))
 	if h.After == "" && keepsSigner {
 		return secret.FormerOf(cert)
 	}

@@ -9,17 +9,18 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// AuthDue is a file beside the certificates of a founder, which has the ID of the cluster until auth
-// is settled there. Nothing in a cluster shows whether it is older than its secret. The ID keeps the
-// file from counting for a cluster that this host joins or restores later.
+// AuthDue is the path of a file next to the certificates of an initial member. It contains the ID of the new cluster
+// until it has been decided whether authentication is enabled there. The file is needed because nothing in a cluster
+// shows whether it was created before or with its secret. The ID prevents the file from applying to another cluster
+// that this host joins or restores later.
 //
-// It is "" on a host that is no member.
+// It is "" on a host that is not a member.
 type AuthDue string
 
 // AuthDueIn returns the file in a directory of certificates.
 func AuthDueIn(dir string) AuthDue { return AuthDue(filepath.Join(dir, "auth-due")) }
 
-// Record writes the file if etcd founds a cluster with this configuration.
+// Record writes the file if etcd bootstraps a cluster with this configuration.
 func (f AuthDue) Record(c joiner.EtcdConfig) error {
 	if f == "" || c.InitialClusterState != joiner.StateNew || len(c.InitialCluster) == 0 {
 		return nil

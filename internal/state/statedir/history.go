@@ -28,13 +28,14 @@ const (
 // Users other than root keep none by default, because the home directory of an etcd user is often
 // its data directory.
 func HistoryDir(setting string) string {
-	if setting == NoHistory || (setting == DefaultHistoryDir && os.Geteuid() != 0) {
+	defaultForNonRoot := setting == DefaultHistoryDir && os.Geteuid() != 0
+	if setting == NoHistory || defaultForNonRoot {
 		return ""
 	}
 	return setting
 }
 
-// VitalsDir returns the directory of doctor's memory for a value of --history-dir, or "".
+// VitalsDir returns the directory of the health samples for a value of --history-dir, or "" if no history is kept.
 func VitalsDir(setting string) string {
 	if dir := HistoryDir(setting); dir != "" {
 		return filepath.Join(dir, vitalsDir)

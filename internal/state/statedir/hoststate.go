@@ -1,18 +1,18 @@
-// Package statedir owns /var/lib/elastic-etcd: the names and modes of what a host remembers between
-// runs. docs/configuration.md lists these files for operators, and a test compares the two.
+// Package statedir defines the names and permissions of the files in /var/lib/elastic-etcd, in which a host keeps its
+// state between runs. docs/configuration.md lists these files for operators, and a test checks that list.
 //
-//	UNIT.new                 NewMark
+//	UNIT.new                 NewMark: permission to bootstrap a cluster
 //	UNIT.etcd                EtcdRecord: package etcdbin writes it
 //	history/                 HistoryDir: package decisionlog writes its records there
 //	history/starts/          LastStart, MountRecord and MoveFile
 //	history/hashes/          Comparisons
-//	history/vitals/          VitalsDir: package healthlog writes doctor's memory there
+//	history/vitals/          VitalsDir: package healthlog writes the health samples for doctor there
 //	history/defrag-consent   RecordConsentRequest
 //	tls/                     CertsDir: package membercerts writes the certificates, BeforeFile and DroppedFile there
 //	tls/auth-due             AuthDue
-//	tls/order/               LastOrder
+//	tls/order/               LastOrder: the last rolling operation
 //
-// Flags can move the history and the certificates elsewhere, so most functions take their directory.
+// Flags can move the history and the certificates elsewhere, so most functions take the directory as an argument.
 package statedir
 
 import (

@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
-// LastOrder is a directory beside the certificates, with the record of the last order that this host
-// has obeyed. Unlike the history, every host with a secret has that place.
+// LastOrder is the directory with the record of the last rolling operation that this host has executed. It is next to
+// the certificates because every host with a secret has that directory, whereas the history is optional.
 type LastOrder string
 
 // LastOrderIn returns the directory within a directory of certificates.
@@ -22,10 +22,10 @@ func LastOrderIn(certs string) LastOrder { return LastOrder(filepath.Join(certs,
 
 func (d LastOrder) file() string { return filepath.Join(string(d), "last.json") }
 
-// ErrFollowed means that another process of this host follows the orders.
+// ErrFollowed means that another process on this host is already executing rolling operations.
 var ErrFollowed = errors.New("another run of maintain is already executing the rolling operation")
 
-// Lock makes this process the only one of its host that follows orders, until it closes the result.
+// Lock ensures that no other process on this host executes rolling operations until the result is closed.
 func (d LastOrder) Lock() (io.Closer, error) {
 	if err := atomicfile.MakeDirs(string(d)); err != nil {
 		return nil, err

@@ -15,8 +15,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// LastStart remembers where the etcd of a member was last started. An empty data dir at that path is
-// a lost disk. At another path it is more likely a wrong setting. The zero value remembers nothing.
+// LastStart records the data directory with which a member's etcd was last started. If the data directory is empty and
+// its path is unchanged, the disk was lost. If the path has changed, a wrong setting is more likely. The zero value
+// records nothing.
 type LastStart struct {
 	// Moved is where the data was, if etcd would look elsewhere now, and find none.
 	Moved *joiner.Moved
@@ -44,7 +45,9 @@ func RecallStart(dir, unit string, p joiner.Policy) LastStart {
 		return m
 	}
 	// Without a unit, the same URLs may serve one short-lived cluster after another.
-	if !last.sameAs(m.now) && !m.now.hasData() && (last.HadData && unit != "" || last.hasData()) {
+	unitHadData := last.HadData && unit != ""
+	hadData := func() bool { return unitHadData || last.hasData() }
+	if !last.sameAs(m.now) && !m.now.hasData() && hadData() {
 		m.Moved = &joiner.Moved{DataDir: last.DataDir, WALDir: last.WALDir, File: absolute(m.file)}
 	}
 	return m
@@ -72,7 +75,8 @@ func startKey(unit string, peerURLs []string) string {
 }
 
 func (r startRecord) sameAs(other startRecord) bool {
-	return sameDir(r.DataDir, other.DataDir) && (r.WALDir == other.WALDir || sameDir(r.wal(), other.wal()))
+	sameWAL := func() bool { return r.WALDir == other.WALDir || sameDir(r.wal(), other.wal()) }
+	return sameDir(r.DataDir, other.DataDir) && sameWAL()
 }
 
 func (r startRecord) wal() string {

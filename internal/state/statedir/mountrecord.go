@@ -69,7 +69,8 @@ func (r MountRecord) Missing(table func() mounts.Table) *joiner.Unmounted {
 		}
 		written := d.lastWrite() // before the table is read, because it makes autofs mount the disk
 		point := table().Missing(last.Points, d.parts...)
-		if point != "" && (written.IsZero() || written.Before(last.Written)) {
+		lacksCurrentData := written.IsZero() || written.Before(last.Written)
+		if point != "" && lacksCurrentData {
 			return &joiner.Unmounted{Dir: d.path, Point: point, File: r.file, Outdated: !written.IsZero()}
 		}
 	}

@@ -9,38 +9,38 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// NewMark is the path of the file that keeps the --new of setup until this host has founded or joined.
-// The founders may reboot while they wait for each other, so it is a file. It is not in the
-// configuration, where it would outlive the founding, and let a host that has lost its disk found a
-// second cluster.
+// NewMark is the path of the bootstrap permit: a file that records the --new of setup until this host has bootstrapped
+// or joined a cluster. It is a file because the initial members may reboot while they wait for each other. It is not
+// part of the configuration, because there it would remain after the bootstrap, and a host that has lost its disk could
+// bootstrap a second cluster.
 type NewMark string
 
-// NewMarkOf returns the mark of a unit, below a root directory.
+// NewMarkOf returns the bootstrap permit of a unit, below a root directory.
 func NewMarkOf(root, unit string) NewMark {
 	return NewMark(filepath.Join("/", root, Dir, unit+".new"))
 }
 
-// Set lets the unit found the cluster of these founders, as a setting lists them.
+// Set allows the unit to bootstrap a cluster with these initial members, as written in the setting that lists them.
 func (m NewMark) Set(founders string) error {
 	_, err := atomicfile.Write(string(m), []byte(founders+"\n"), publicMode)
 	return err
 }
 
-// Exists reports whether there is a mark, for whichever founders.
+// Exists reports whether there is a permit, for any list of initial members.
 func (m NewMark) Exists() bool {
 	_, err := os.Lstat(string(m))
 	return err == nil
 }
 
-// Allows reports whether the mark was set for these founders. It does not count for a list that was
+// Allows reports whether the permit was written for these initial members. It does not apply if the list has been
 // edited since.
 func (m NewMark) Allows(founders string) bool {
 	text, err := boundedfile.Read(string(m))
 	return err == nil && founders != "" && string(text) == founders+"\n"
 }
 
-// Remove removes the mark, if there is one.
+// Remove removes the permit, if there is one.
 func (m NewMark) Remove() error { return removeIfExists(string(m)) }
 
-// SpendsNewMark reports whether a disk ends the mark: its member has taken part in a cluster.
+// SpendsNewMark reports whether the permit is used up, because the member on this disk has taken part in a cluster.
 func SpendsNewMark(d joiner.Disk) bool { return d.State != joiner.DiskFresh && !d.Unused }

@@ -1,4 +1,5 @@
-// Package account resolves the user of a unit, and lets root use files with that user's rights.
+// Package account looks up the user that a systemd unit runs as, and lets root access files with that user's
+// permissions. This keeps etcd's user from tricking root into reading or writing other files.
 package account
 
 import (

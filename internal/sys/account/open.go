@@ -114,7 +114,9 @@ func openUnlinked(dir int, name string, flag int) (int, error) {
 		return -1, err
 	}
 	fd, stat, err := openAt(dir, name, flag)
-	if err == nil && stat.Mode&unix.S_IFMT == unix.S_IFREG && stat.Nlink > 1 && (parent.Uid != 0 || parent.Mode&0o022 != 0) {
+	isHardLink := stat.Mode&unix.S_IFMT == unix.S_IFREG && stat.Nlink > 1
+	othersCanWriteDir := parent.Uid != 0 || parent.Mode&0o022 != 0
+	if err == nil && isHardLink && othersCanWriteDir {
 		_ = unix.Close(fd)
 		return -1, foreignLink{name, cmp.Or(int(parent.Uid), int(stat.Uid), nobody)}
 	}

@@ -57,7 +57,7 @@ func qualify(short, hosts, resolver string) (full string) {
 		}
 	}
 	for line := range strings.Lines(resolver) {
-		if fields := strings.Fields(line); len(fields) > 1 && (fields[0] == "search" || fields[0] == "domain") {
+		if fields := strings.Fields(line); len(fields) > 1 && slices.Contains([]string{"search", "domain"}, fields[0]) {
 			full = short + "." + canonical(fields[1]) // the last such line counts
 		}
 	}

@@ -1,4 +1,5 @@
-// Package address reads the list of a cluster's hosts, and finds the address of this one.
+// Package address parses the list of a cluster's hosts (--hosts), and chooses the IP address at which this host's etcd
+// listens. Package confload derives the member's name and URLs from that address.
 package address
 
 import (
@@ -27,7 +28,7 @@ type Host struct {
 	Host  string // an address or a DNS name
 	Port  int    // for peers
 	Addrs []netip.Addr
-	// OwnName marks a name of this host whose Addrs say nothing about what the others get for it.
+	// OwnName is set if the entry is a name of this host, and other hosts may resolve it to addresses other than Addrs.
 	OwnName bool
 }
 
@@ -140,7 +141,8 @@ func Resolve(ctx context.Context, r Resolver, hosts []Host) []Host {
 // several entries lead to is listed once.
 func Expand(hosts []Host) (all []Host, fleet bool) {
 	for _, h := range hosts {
-		isFleet := !h.isAddress() && h.Name == "" && (h.hasSeveralHosts() || len(hosts) == 1)
+		mayBeGroup := h.hasSeveralHosts() || len(hosts) == 1
+		isFleet := !h.isAddress() && h.Name == "" && mayBeGroup
 		fleet = fleet || isFleet
 		if !isFleet || h.OwnName {
 			all = append(all, h)

@@ -11,9 +11,9 @@ type Past struct {
 	Left   netip.Addr // that it has given up because it was missing
 }
 
-// Keep returns the address that a member keeps, or zero if it needs a new one. Then missing reports
-// that the address in its data may still come, so it is worth a wait. selector is as for Own, and
-// beats the past.
+// Keep returns the address that a member keeps, or zero if it needs a new one. In that case, missing reports whether
+// the address in its data may still appear, and is therefore worth waiting for. selector has the same meaning as for
+// Own, and takes precedence over earlier addresses.
 func (m Machine) Keep(selector string, p Past) (kept netip.Addr, missing bool) {
 	allowed, _ := m.selected(selector) // Own reports a mistake
 	switch {
@@ -27,7 +27,8 @@ func (m Machine) Keep(selector string, p Past) (kept netip.Addr, missing bool) {
 		return m.unlessBridge(p.InData), false
 	}
 	subnet, err := netip.ParsePrefix(selector)
-	excluded := m.Has(p.InData) || (err == nil && !subnet.Contains(p.InData))
+	outsideSubnet := err == nil && !subnet.Contains(p.InData)
+	excluded := m.Has(p.InData) || outsideSubnet
 	return netip.Addr{}, !excluded
 }
 

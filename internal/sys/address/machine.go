@@ -88,7 +88,7 @@ func (m Machine) Has(ip netip.Addr) bool {
 // They have the same address on many hosts, and are up before the network is.
 var guestBridge = regexp.MustCompile(`^(docker|podman|nerdctl|cni|flannel|cilium|kube-|weave|virbr|lxcbr|lxdbr|incusbr|vboxnet|vmnet|br-[0-9a-f]{12}$)`)
 
-// kind is a reason to doubt that the other hosts can reach this one at an address for years.
+// kind classifies an address by the reason why other hosts might not be able to reach this host there permanently.
 type kind string
 
 const (
@@ -133,7 +133,8 @@ func (m Machine) floats(l Local) bool {
 		return false
 	}
 	besideSubnet := slices.ContainsFunc(m.neighbours(l), func(other Local) bool { return !other.Prefix.IsSingleIP() })
-	return l.Flags&Alias != 0 || (l.Prefix.IsSingleIP() && besideSubnet)
+	addedSingleIP := l.Prefix.IsSingleIP() && besideSubnet
+	return l.Flags&Alias != 0 || addedSingleIP
 }
 
 // neighbours returns the other addresses of the same interface and family.

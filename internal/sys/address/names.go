@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// Localize takes out of resolved names what only this host sees in them, and sets OwnName. Debian's
-// /etc/hosts resolves the host's name to loopback, and systemd-resolved to all of its addresses.
+// Localize removes from resolved names the addresses that only this host gets for them, and sets OwnName. For example,
+// Debian's /etc/hosts resolves the host name to a loopback address, and systemd-resolved resolves it to all of the
+// host's addresses.
 func (m Machine) Localize(hosts []Host) []Host {
 	all := slices.Clone(hosts)
 	for i, h := range hosts {
@@ -17,7 +18,8 @@ func (m Machine) Localize(hosts []Host) []Host {
 		shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.onlyHere)
 		if len(shared) > 0 {
 			all[i].Addrs = m.withoutDoubtful(shared)
-			all[i].OwnName = m.hasSeveral(all[i].Addrs) && (len(hosts) > 1 || m.isNamed(h.Host))
+			namesOneHost := len(hosts) > 1 || m.isNamed(h.Host)
+			all[i].OwnName = m.hasSeveral(all[i].Addrs) && namesOneHost
 			continue
 		}
 		if !m.isNamed(h.Host) && m.isListed(hosts, h.Port) { // as in the /etc/hosts of a cloned machine
@@ -37,7 +39,8 @@ func (m Machine) isListed(hosts []Host, port int) (listed bool) {
 	for _, h := range hosts {
 		shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.onlyHere)
 		isOwn := m.isNamed(h.Host) || len(among(shared, m.Addrs())) > 0
-		listed = listed || (isOwn && h.Port == port)
+		isOwnEntry := isOwn && h.Port == port
+		listed = listed || isOwnEntry
 		spansMachines = spansMachines || len(shared) > 0
 	}
 	return listed && spansMachines
@@ -49,7 +52,7 @@ func (m Machine) onlyHere(ip netip.Addr) bool {
 	return k == loopback || k == linkLocal || k == bridge
 }
 
-// withoutDoubtful leaves of a name that has only addresses of this host those that last, if any do.
+// withoutDoubtful returns only the stable addresses, if all addresses belong to this host and at least one is stable.
 func (m Machine) withoutDoubtful(addrs []netip.Addr) []netip.Addr {
 	if last := m.onlyLasting(addrs); len(last) > 0 && len(among(addrs, m.Addrs())) == len(addrs) {
 		return last
@@ -88,14 +91,16 @@ func (m Machine) MayGrow(hosts []Host) bool {
 	bare := slices.DeleteFunc(slices.Clone(hosts), func(h Host) bool { return h.isAddress() || h.Name != "" || h.Host == "localhost" })
 	hasSeveral := slices.ContainsFunc(bare, Host.hasSeveralHosts)
 	listsHostNames := slices.ContainsFunc(bare, func(h Host) bool { return m.isNamed(h.Host) })
-	return hasSeveral || (len(bare) > 0 && !listsHostNames)
+	mayBeGroup := len(bare) > 0 && !listsHostNames
+	return hasSeveral || mayBeGroup
 }
 
 // Entry returns the index of the entry that stands for the host with this address, or -1. Of several
 // members on one host, the name picks one.
 func Entry(hosts []Host, own netip.Addr, name string) int {
 	here := func(h Host) bool { return slices.Contains(h.Addrs, own) || h.OwnName }
-	if i := slices.IndexFunc(hosts, func(h Host) bool { return h.MemberName() == name && (here(h) || len(h.Addrs) == 0) }); i >= 0 {
+	mayBeHere := func(h Host) bool { return here(h) || len(h.Addrs) == 0 }
+	if i := slices.IndexFunc(hosts, func(h Host) bool { return h.MemberName() == name && mayBeHere(h) }); i >= 0 {
 		return i
 	}
 	return slices.IndexFunc(hosts, here)

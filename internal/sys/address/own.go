@@ -11,10 +11,10 @@ import (
 // ErrNone is in the error for a host that has no fitting address. It may still get one, as by DHCP.
 var ErrNone = errors.New("this host has no address")
 
-// Own returns the address for a host that has none to keep. Of those that selector allows (an
-// address, a subnet or an interface; "" for all), it is the one among the hosts, or else the one on
-// its route to them, or else its only lasting one. before settles a doubt: it is the address of an
-// earlier attempt, or zero.
+// Own chooses the address of a host that has no earlier address to keep. selector limits the candidates to an address,
+// a subnet or an interface, and "" allows all. Own prefers the address that appears in hosts, then the source address
+// of the route to those hosts, and then the only stable address. before breaks a tie: it is the address that an earlier
+// attempt chose, or zero.
 func (m Machine) Own(selector string, hosts []Host, before netip.Addr) (netip.Addr, error) {
 	allowed, err := m.selected(selector)
 	if err != nil {

@@ -1,5 +1,6 @@
-// Package dependents tells users of the units that stop with etcd's, and how to remove that dependency.
-// Package generator finds these units, and keeps them running when it stops or restarts etcd.
+// Package dependents warns about systemd units that are stopped together with etcd, such as a Patroni with
+// Requires=etcd.service, and prints a command that removes the dependency. Package generator finds these units, and
+// keeps them running when it stops or restarts etcd.
 package dependents
 
 import (

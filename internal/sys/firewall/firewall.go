@@ -1,7 +1,7 @@
-// Package firewall finds out whether firewalld or ufw keeps other hosts from etcd's ports, and how to
-// open them. It reads the output of their commands, which unlike firewalld's D-Bus interface is the
-// same in all versions. A packet filter may have rules that they do not show, so a result is never
-// more than a warning.
+// Package firewall checks whether firewalld or ufw blocks other hosts from connecting to etcd's ports, and returns the
+// commands that open them. It parses the output of firewall-cmd and ufw, which, unlike firewalld's D-Bus interface, is
+// the same in all versions. The packet filter may have rules that these tools do not show, so a finding is never more
+// than a warning.
 package firewall
 
 import (

@@ -53,7 +53,7 @@ func inspectFirewalld(ctx context.Context, run Runner, t Traffic) Finding {
 	return f
 }
 
-// readZones asks its questions at once, because each takes a good part of a second.
+// readZones runs its three queries concurrently, because each takes a good part of a second.
 func readZones(ctx context.Context, run Runner) (runtime, permanent zones, defaultZone string, err error) {
 	var out [3]string
 	var errs [3]error
@@ -173,7 +173,9 @@ func (all zones) named(name string) section {
 func (all zones) ofInterface(name string) string {
 	for _, z := range all {
 		for _, bound := range z.fields["interfaces"] {
-			if prefix, wildcard := strings.CutSuffix(bound, "+"); bound == name || (wildcard && strings.HasPrefix(name, prefix)) {
+			prefix, wildcard := strings.CutSuffix(bound, "+")
+			matchesWildcard := wildcard && strings.HasPrefix(name, prefix)
+			if bound == name || matchesWildcard {
 				return z.name
 			}
 		}
@@ -187,7 +189,9 @@ func (all zones) ofInterface(name string) string {
 func (all zones) judge(c connection, interfaceZone string) verdict {
 	for _, z := range all {
 		for _, source := range z.fields["sources"] {
-			if in, known := inNetwork(source, c.source); in || (!known && z.judge(c).admitted) {
+			in, known := inNetwork(source, c.source)
+			mayAdmit := !known && z.judge(c).admitted
+			if in || mayAdmit {
 				return z.judge(c)
 			}
 		}

@@ -60,7 +60,8 @@ func firstRichRule(texts []string, c connection) (richRule, bool) {
 	}), true
 }
 
-// matchesSource takes what it cannot know in favour of the connection.
+// matchesSource reports whether the rule applies to the connection's source. In case of doubt, it assumes that the
+// connection is allowed.
 func (r richRule) matchesSource(c connection) bool {
 	family := r.values["rule family"]
 	if family != "" && c.source.IsValid() && c.source.Is4() != (family == "ipv4") {

@@ -34,7 +34,7 @@ func TrafficOf(ctx context.Context, listens, own, members []string) Traffic {
 func PortsOf(urls []string) (ports []int) {
 	for _, text := range urls {
 		u, err := url.Parse(text)
-		if err != nil || (u.Scheme != "http" && u.Scheme != "https") {
+		if err != nil || !slices.Contains([]string{"http", "https"}, u.Scheme) {
 			continue
 		}
 		addr, _ := netip.ParseAddr(u.Hostname())

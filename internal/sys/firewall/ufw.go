@@ -85,14 +85,17 @@ func parseUFWSide(text string) (s ufwSide) {
 	return s
 }
 
-// matches takes what it cannot know in favour of the connection.
+// matches reports whether the rule applies to a connection. In case of doubt, it assumes that the connection is
+// allowed.
 func (r ufwRule) matches(t Traffic, source netip.Addr, port int) bool {
 	has := func(network string, addr netip.Addr) bool {
 		in, known := inNetwork(network, addr)
-		return network == "" || in || (!known && r.allows)
+		mayAllow := !known && r.allows
+		return network == "" || in || mayAllow
 	}
 	isOtherFamily := func(addr netip.Addr) bool { return addr.IsValid() && addr.Is6() != r.ipv6 }
 	isTCP := func(s ufwSide) bool { return s.protocol == "" || s.protocol == "tcp" }
+	mayAllowInterface := t.Interface == "" && r.allows
 	switch {
 	case isOtherFamily(source), !source.IsValid() && isOtherFamily(t.Address):
 		return false
@@ -100,7 +103,7 @@ func (r ufwRule) matches(t Traffic, source netip.Addr, port int) bool {
 		return false
 	case !has(r.to.network, t.Address), !has(r.from.network, source):
 		return false
-	case r.to.device != "" && r.to.device != t.Interface && (t.Interface != "" || !r.allows):
+	case r.to.device != "" && r.to.device != t.Interface && !mayAllowInterface:
 		return false
 	}
 	return r.to.ports == "" || slices.ContainsFunc(strings.Split(r.to.ports, ","), func(ports string) bool { return inRange(ports, ":", port) })

@@ -1,4 +1,5 @@
-// Package mounts finds out on which mounted disks a directory depends.
+// Package mounts reads the mount table and determines which mount points a directory depends on. Callers use it to
+// distinguish a disk that is not mounted yet from a data directory that is really empty.
 package mounts
 
 import (
@@ -87,8 +88,10 @@ func (t Table) hasParent(m mount) bool {
 // below returns the first mount that a lookup of path enters from parent.
 func (t Table) below(parent mount, path string) (first mount, found bool) {
 	for _, m := range t {
-		isChild := m.id != parent.id && (m.parent == parent.id || (parent.id == "" && !t.hasParent(m)))
-		if isChild && within(path, m.point) && (!found || len(m.point) <= len(first.point)) {
+		belowChroot := parent.id == "" && !t.hasParent(m)
+		isChild := m.parent == parent.id || belowChroot
+		isOutermost := !found || len(m.point) <= len(first.point)
+		if m.id != parent.id && isChild && within(path, m.point) && isOutermost {
 			first, found = m, true
 		}
 	}

@@ -1,4 +1,5 @@
-// Package sandbox lets the kernel refuse the files and ports that a command does not need.
+// Package sandbox uses the kernel's Landlock feature to deny a command access to the files and ports that it does not
+// need.
 package sandbox
 
 import (

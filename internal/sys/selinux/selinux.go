@@ -1,6 +1,6 @@
-// Package selinux finds the files whose SELinux label keeps systemd from running a service. It asks
-// the kernel what the loaded policy allows, so it has no list of good labels, and respects local
-// modules and booleans. Where the kernel does not answer, it reports nothing.
+// Package selinux finds files whose SELinux label prevents systemd from running a service. It asks the kernel what the
+// loaded policy allows, so it needs no list of valid labels, and it respects local modules and booleans. If the kernel
+// does not answer, it reports no problem.
 package selinux
 
 import (

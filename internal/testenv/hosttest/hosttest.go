@@ -1,8 +1,8 @@
-// Package hosttest simulates what surrounds a host.Host and a etcdunit.Target: the cluster, and systemd
-// with the unit of etcd. Unit tests run the real executors against it, such as restart.Run.
+// Package hosttest simulates the environment of a host.Host and an etcdunit.Target: the etcd cluster, and systemd with
+// etcd's unit. Unit tests run the real code, such as restart.Run, against it.
 //
-// It is made for testing/synctest, in which waits and timeouts take no time. Calling a method of
-// host.Members or etcdunit.Manager that it does not simulate panics.
+// It is designed for testing/synctest, in which waits and timeouts take no real time. A method of host.Members or
+// etcdunit.Manager that is not simulated panics when it is called.
 package hosttest
 
 import (

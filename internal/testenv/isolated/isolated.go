@@ -1,6 +1,6 @@
-// Package isolated keeps unit tests away from the etcd, the Patroni and the systemd of the machine on which
-// they run. It covers what a process inherits, etcd's ports, and the paths of sysroot. For other files, each
-// test passes a root directory of its own.
+// Package isolated keeps unit tests from reaching the etcd, Patroni or systemd of the machine on which they run. It
+// covers environment variables, PATH, etcd's default ports, and the paths of package sysroot. For all other files, each
+// test passes its own root directory.
 package isolated
 
 import (

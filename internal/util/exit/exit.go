@@ -24,7 +24,7 @@ const (
 	CodeGate = 255
 )
 
-// Error is an error that ends a command with a particular exit code.
+// Error is an error that makes a command exit with a particular status.
 type Error struct {
 	Code int
 	// Err is the message for the operator. It is nil if the reason is in the log already.
@@ -88,8 +88,8 @@ func WriteFailed(err error) *Error {
 	return Refused(err)
 }
 
-// Code returns the exit code of a command that ended with err. Commands classify all their
-// errors, so one without a code is from the flag library.
+// Code returns the exit status for a command that returned err. Commands classify all their errors, so an unclassified
+// error comes from the flag library.
 func Code(err error) int {
 	if err == nil {
 		return joiner.ExitDone

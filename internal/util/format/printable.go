@@ -1,5 +1,5 @@
-// Package format makes text for terminals, logs and programs. Names and URLs come from other
-// hosts, so it escapes whatever could forge or hide a line.
+// Package format formats text and JSON for terminals, logs and other programs. Names and URLs come from other hosts, so
+// it escapes any character that could forge or hide a line of output.
 package format
 
 import (

@@ -1,4 +1,4 @@
-// Package sleep waits until a time is over or a context ends.
+// Package sleep provides a sleep that a context can cancel.
 package sleep
 
 import (

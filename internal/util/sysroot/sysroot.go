@@ -1,5 +1,5 @@
-// Package sysroot locates the fixed paths of the machine that no caller can pass down, such as the sockets
-// of systemd.
+// Package sysroot lets unit tests redirect fixed system paths that cannot be passed as an argument, such as systemd's
+// sockets.
 package sysroot
 
 // Dir is "" outside of unit tests, which set a directory without files before they begin.

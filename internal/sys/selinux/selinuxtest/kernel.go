@@ -1,4 +1,4 @@
-// Package selinuxtest stands in for SELinux in unit tests.
+// Package selinuxtest provides a fake SELinux kernel interface for unit tests.
 package selinuxtest
 
 import (
