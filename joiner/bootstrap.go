@@ -41,7 +41,7 @@ func withoutDiscovery(p Policy, o Observation) *Plan {
 		}
 		plan := Plan{Step: StepRefuse, Reason: NotConfigured, Exit: ExitNotConfigured,
 			Text: "no source of members is configured, and " + data}
-		return plan.withHint(advise("%s; or pass %s=URL, another source of members (elastic-etcd --help lists them), or %s=URL[,URL]", bySetup, flagDiscovery, flagEndpoints))
+		return plan.withHint(advise("%s; or pass %s=URL, another source of members (elastic-etcd help options lists them), or %s=URL[,URL]", bySetup, flagDiscovery, flagEndpoints))
 	}
 	return noQuorum(o)
 }
