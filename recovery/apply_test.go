@@ -67,7 +67,7 @@ func planOf(t *testing.T, d *datadriven.TestData) Plan {
 		c.survivors = append(c.survivors, readSurvivor(t, name, args))
 	}
 	for _, m := range newestFirst(c.survivors)[0].all() {
-		if !(given{survivors: c.survivors}).isHere(m.ID) {
+		if !(input{survivors: c.survivors}).hasFile(m.ID) {
 			c.Lost = append(c.Lost, m.Name)
 		}
 	}

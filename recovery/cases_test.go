@@ -70,7 +70,7 @@ func (c testCase) short() string {
 	if err != nil {
 		return refusal(err)
 	}
-	text := fmt.Sprintf("%s becomes the cluster", p.Chosen.called())
+	text := fmt.Sprintf("%s becomes the cluster", p.Chosen.displayName())
 	if len(p.Barred) > 0 {
 		text += ", barred: " + names(p.Barred)
 	}

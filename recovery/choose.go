@@ -8,22 +8,22 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Options are what a human says about the hosts.
+// Options holds what the operator declares about the hosts.
 type Options struct {
-	// Lost names the members whose data is lost for good, by name or ID. Each member
-	// without a file has to be among them: a forgotten one could have the newest data.
+	// Lost names the members whose data is permanently lost, by name or ID. Every member without a survivor file must
+	// be listed, because a member that was merely forgotten could have the newest data.
 	Lost []string
-	// Learner permits that a learner becomes the cluster.
+	// Learner allows the cluster to be rebuilt from a learner.
 	Learner bool
 }
 
-// Choose finds the survivor that becomes the cluster. The error is a *Refusal.
+// Choose picks the survivor from which the cluster is rebuilt. The error is a *Refusal.
 //
-// That is the one with the greatest last term and index, by which raft elects, too: its
-// log has each entry that any survivor knows to be committed. The commit index does not
-// show that, as followers learn of it late, and neither does etcd's revision.
+// It picks the survivor with the greatest last term and index, which is also the rule of a raft election. That
+// survivor's log contains every entry that any survivor knows to be committed. The commit index is no substitute,
+// because followers learn it late, and neither is etcd's revision.
 func Choose(survivors []Survivor, o Options) (Plan, error) {
-	g := given{newestFirst(survivors), o}
+	g := input{newestFirst(survivors), o}
 	for _, rule := range rules {
 		if refused := rule(g); refused != nil {
 			return Plan{}, refused
@@ -35,15 +35,15 @@ func Choose(survivors []Survivor, o Options) (Plan, error) {
 	return p, nil
 }
 
-// given is what a choice rests on, the newest data first.
-type given struct {
+// input holds everything that Choose bases its decision on. The survivors are sorted with the newest data first.
+type input struct {
 	survivors []Survivor
 	Options
 }
 
-// newestFirst sorts by the data. Of equal ones a member that has not left is better, then a voter,
-// then the lower ID, so that each order of the files leads to the same plan.
-// A file that was given twice counts once.
+// newestFirst sorts the survivors by their data. Among survivors with equally new data, it prefers a member that has
+// not left the cluster, then a voter, then the lower ID, so that the plan does not depend on the order of the files.
+// It drops a file that was given twice.
 func newestFirst(survivors []Survivor) []Survivor {
 	sorted := slices.SortedFunc(slices.Values(survivors), func(a, b Survivor) int {
 		return cmp.Or(b.compareData(a), compareBools(a.Left != nil, b.Left != nil), compareBools(a.isLearner(), b.isLearner()),
@@ -67,9 +67,9 @@ func compareBools(a, b bool) int {
 	return 1
 }
 
-// others are all members that any survivor lists, and that are not the chosen one. Those
-// of an older list are among them, as they could be a quorum of that list.
-func (g given) others() []Member {
+// others returns all members that any survivor lists, except the chosen one. This includes members from older lists,
+// because they could form a quorum of such a list.
+func (g input) others() []Member {
 	var lists [][]Member
 	for _, s := range g.survivors {
 		lists = append(lists, s.all(), []Member{s.member()})
@@ -77,12 +77,12 @@ func (g given) others() []Member {
 	return without(union(lists...), func(m Member) bool { return m.ID == g.survivors[0].Member })
 }
 
-// here are the members of a list that have a file, and have not left.
-func (g given) here(list []Member) []Member {
+// surviving returns the members of a list that have a survivor file, and have not left the cluster.
+func (g input) surviving(list []Member) []Member {
 	return without(list, func(m Member) bool { return !g.canVote(m) })
 }
 
-func (g given) isHere(id joiner.ID) bool {
+func (g input) hasFile(id joiner.ID) bool {
 	return slices.ContainsFunc(g.survivors, func(s Survivor) bool { return s.Member == id })
 }
 

@@ -6,8 +6,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Former describes what the plan leaves behind, for the rule that it shares with a restore.
-// unrelated is that of joiner.Policy.
+// Former describes the members that the plan leaves behind, as input for the check of old members that a recovery
+// shares with a restore. unrelated is joiner.Policy.Unrelated.
 func (p Plan) Former(unrelated []string) joiner.Former {
 	f := joiner.Former{Cluster: p.Cluster, Survivor: p.Chosen.Member, Unrelated: unrelated}
 	for _, m := range p.Barred {
@@ -16,8 +16,8 @@ func (p Plan) Former(unrelated []string) joiner.Former {
 	return f
 }
 
-// Others returns the members that the plan leaves behind. A plan has no client URLs, so these come
-// from the members that the data of this host knows.
+// Others returns the members that the plan leaves behind. A plan contains no client URLs, so they are taken from
+// known, the member list in this host's data.
 func (p Plan) Others(known []joiner.Member) []joiner.Member {
 	list := make([]joiner.Member, len(p.Barred))
 	for i, m := range p.Barred {

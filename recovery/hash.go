@@ -6,13 +6,13 @@ import (
 	"encoding/json"
 )
 
-// Sealed returns the survivor with its hash.
+// Sealed returns a copy of the survivor with Hash filled in. The hash is a checksum, not a signature.
 func (s Survivor) Sealed() Survivor {
 	s.Hash = s.sum()
 	return s
 }
 
-// Intact reports whether nothing was changed since the survivor was sealed.
+// Intact reports whether the survivor still matches the hash that Sealed computed.
 func (s Survivor) Intact() bool { return s.Hash == s.sum() }
 
 func (s Survivor) sum() string {
@@ -20,15 +20,14 @@ func (s Survivor) sum() string {
 	return digest(s)
 }
 
-// SameData reports whether the data of a host is still as it was: the same member, and
-// not one record more or less in its log.
+// SameData reports whether a host's data is unchanged: it belongs to the same member, and its log has exactly the same
+// records.
 func (s Survivor) SameData(now Survivor) bool {
 	return s.Cluster == now.Cluster && s.Member == now.Member && s.LastTerm == now.LastTerm &&
 		s.LastIndex == now.LastIndex && s.Commit == now.Commit && s.Checksum == now.Checksum
 }
 
-// Intact reports whether the ID of the plan fits its contents, and the hashes of its
-// survivors fit theirs.
+// Intact reports whether the ID of the plan and the hashes of its survivors all match their contents.
 func (p Plan) Intact() bool {
 	for _, s := range append([]Survivor{p.Chosen}, p.Survivors...) {
 		if !s.Intact() {
@@ -38,8 +37,7 @@ func (p Plan) Intact() bool {
 	return p.ID == p.identity()
 }
 
-// idLength is long enough to tell the plans of one bad night apart, and short enough to
-// type.
+// idLength is long enough to distinguish the plans that are made during one outage, and short enough to type.
 const idLength = 8
 
 func (p Plan) identity() string {
@@ -47,7 +45,7 @@ func (p Plan) identity() string {
 	return digest(p)[:idLength]
 }
 
-// digest hashes the JSON of a value of this package, which always has one.
+// digest hashes the JSON encoding of v. The types of this package can always be encoded.
 func digest(v any) string {
 	b, err := json.Marshal(v)
 	if err != nil {

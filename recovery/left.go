@@ -6,38 +6,39 @@ import (
 	"time"
 )
 
-// The hosts of a group leave when they power off, down to one voter. If that never returns, the newest
-// data is that of a host that left. It has all writes until its removal, and none after it.
+// The hosts of a group leave the cluster when they power off, until only one voter remains. If that last voter never
+// returns, the newest data is on a host that has left. That host has all writes up to its removal, and none after it.
 
-// Left says that the member of a survivor left the cluster when its host powered off.
+// Left records that a survivor's member left the cluster when its host powered off.
 type Left struct {
-	Time   time.Time `json:"time,omitzero"` // by the clock of that host; it decides nothing
-	Voters []Member  `json:"voters"`        // those that remained
+	Time   time.Time `json:"time,omitzero"` // from that host's clock, so no decision is based on it
+	Voters []Member  `json:"voters"`        // the voters that remained
 }
 
 // isUsable reports whether etcd can start on the data. A recovery undoes the removal of a member that left.
 func (s Survivor) isUsable() bool { return s.Left != nil || !s.isRemoved() }
 
-// inForce are the lists of members by which the cluster may have gone on. The data of a member that left
-// may not show its removal, nor that of the dead voters before it.
-func (s Survivor) inForce() [][]Member {
+// effectiveLists returns the member lists with which the cluster may have continued. For a member that left, these are
+// the voters that it recorded, because its data may show neither its own removal nor the earlier removals of dead
+// voters.
+func (s Survivor) effectiveLists() [][]Member {
 	if s.Left != nil {
 		return [][]Member{s.Left.Voters}
 	}
 	return s.lists()
 }
 
-// canVote reports whether there is a file of this member, and it has not left.
-func (g given) canVote(m Member) bool {
+// canVote reports whether this member has a survivor file, and has not left the cluster.
+func (g input) canVote(m Member) bool {
 	return slices.ContainsFunc(g.survivors, func(s Survivor) bool { return s.Member == m.ID && s.Left == nil })
 }
 
-// lostAfterDeparture names the writes that the voters in gone took after the chosen member had left.
+// lostAfterDeparture describes the writes that the voters in gone accepted after the chosen member had left.
 func (p Plan) lostAfterDeparture(gone []Member) string {
 	when := ""
 	if !p.Chosen.Left.Time.IsZero() {
-		when = " at " + moment(p.Chosen.Left.Time)
+		when = " at " + formatTime(p.Chosen.Left.Time)
 	}
-	return fmt.Sprintf("All acknowledged writes since %s left the cluster%s, with entry %d: %s went on without it. A snapshot that the last voter saved at its power-off may have them.",
-		p.Chosen.called(), when, p.Chosen.LastIndex, names(gone))
+	return fmt.Sprintf("All acknowledged writes since %s left the cluster%s, at entry %d: %s continued without it. If the last voter saved a snapshot when it powered off, that snapshot may contain them.",
+		p.Chosen.displayName(), when, p.Chosen.LastIndex, names(gone))
 }

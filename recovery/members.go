@@ -7,8 +7,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// lists are the lists of members that may be in force: the one that is known to be
-// committed, and the one that the whole log leads to.
+// lists returns the member lists that may be in effect: the one that is known to be committed, and the one that
+// results from the whole log.
 func (s Survivor) lists() [][]Member {
 	if s.Next == nil {
 		return [][]Member{s.Members}
@@ -16,15 +16,15 @@ func (s Survivor) lists() [][]Member {
 	return [][]Member{s.Members, s.Next}
 }
 
-// last is the list that the whole log leads to.
+// last returns the member list that results from the whole log.
 func (s Survivor) last() []Member { return s.lists()[len(s.lists())-1] }
 
-// all are the members in all lists of a survivor, those of the last one first.
+// all returns the members in all of a survivor's lists, beginning with those in the last list.
 func (s Survivor) all() []Member {
-	return union(s.last(), s.Members, s.inForce()[0])
+	return union(s.last(), s.Members, s.effectiveLists()[0])
 }
 
-// union joins lists. The first entry of a member counts.
+// union merges lists. If a member appears more than once, its first entry is kept.
 func union(lists ...[]Member) []Member {
 	var all []Member
 	for _, m := range slices.Concat(lists...) {
@@ -39,8 +39,8 @@ func has(list []Member, id joiner.ID) bool {
 	return slices.ContainsFunc(list, func(m Member) bool { return m.ID == id })
 }
 
-func without(list []Member, leave func(Member) bool) []Member {
-	return slices.DeleteFunc(slices.Clone(list), leave)
+func without(list []Member, drop func(Member) bool) []Member {
+	return slices.DeleteFunc(slices.Clone(list), drop)
 }
 
 func voters(list []Member) []Member {
@@ -49,17 +49,17 @@ func voters(list []Member) []Member {
 
 func quorum(list []Member) int { return len(voters(list))/2 + 1 }
 
-// isLearner reports whether the survivor does not vote even if its whole log counts.
+// isLearner reports whether the survivor is a learner even after its whole log is applied.
 func (s Survivor) isLearner() bool {
 	return slices.ContainsFunc(s.last(), func(m Member) bool { return m.ID == s.Member && m.Learner })
 }
 
-// isRemoved reports whether the data of a survivor has its own removal.
+// isRemoved reports whether the survivor's data records its own removal.
 func (s Survivor) isRemoved() bool { return !has(s.last(), s.Member) }
 
-// called is how messages and commands name a member: by its name, or by its ID if the
-// name is missing or no plain word. The files may be forged, and people copy commands.
-func (m Member) called() string {
+// displayName returns the name by which messages and commands refer to a member. That is its ID if the name is missing
+// or is not a plain word, because the files could be forged and operators copy commands into a shell.
+func (m Member) displayName() string {
 	if isPlain(m.Name) {
 		return m.Name
 	}
@@ -68,17 +68,17 @@ func (m Member) called() string {
 
 func (s Survivor) member() Member { return Member{ID: s.Member, Name: s.Name} }
 
-func (s Survivor) called() string { return s.member().called() }
+func (s Survivor) displayName() string { return s.member().displayName() }
 
-// at is the host of a survivor, as far as it can be named.
-func (s Survivor) at() string {
+// hostName names the host of a survivor, or describes it if its name is not a plain word.
+func (s Survivor) hostName() string {
 	if isPlain(s.Host) {
 		return s.Host
 	}
-	return "the host of " + s.called()
+	return "the host of " + s.displayName()
 }
 
-// isPlain reports whether a shell takes the text as one word without a special meaning.
+// isPlain reports whether a shell would read the text as one word without a special meaning.
 func isPlain(s string) bool {
 	return s != "" && s[0] != '-' && len(s) <= 255 && !strings.ContainsFunc(s, func(r rune) bool {
 		return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@:", r)
@@ -89,7 +89,7 @@ func isPlain(s string) bool {
 func names(list []Member) string {
 	all := make([]string, len(list))
 	for i, m := range list {
-		all[i] = m.called()
+		all[i] = m.displayName()
 	}
 	return enumerated(all)
 }

@@ -1,40 +1,40 @@
 package recovery
 
-// The reasons why there is no plan. docs/disaster.md says what each means.
+// The reasons why no plan can be made. docs/disaster.md explains each.
 const (
 	// NoSurvivors: no file was given.
 	NoSurvivors Reason = "no-survivors"
 	// UnknownFormat: another version of elastic-etcd wrote the file.
 	UnknownFormat Reason = "unknown-format"
-	// FileDamaged: a file is not as elastic-etcd wrote it.
+	// FileDamaged: a file was changed or damaged after elastic-etcd wrote it.
 	FileDamaged Reason = "file-damaged"
-	// SeveralClusters: the files are of different clusters.
+	// SeveralClusters: the files come from different clusters.
 	SeveralClusters Reason = "several-clusters"
-	// SameMember: two files are of one member.
+	// SameMember: two files describe the same member.
 	SameMember Reason = "same-member"
-	// TwoHistories: the data of two survivors contradicts each other.
+	// TwoHistories: the logs of two survivors contradict each other.
 	TwoHistories Reason = "two-histories"
-	// MemberRemoved: the newest data is of a member that was removed.
+	// MemberRemoved: the newest data belongs to a member that was removed.
 	MemberRemoved Reason = "member-removed"
-	// QuorumSurvives: the survivors are a quorum, so that they only have to start.
+	// QuorumSurvives: the survivors form a quorum, so they only have to be started.
 	QuorumSurvives Reason = "quorum-survives"
-	// UnknownMember: a member that is said to be lost is not in the list.
+	// UnknownMember: --lost names a member that is not in the member list, or the name is ambiguous.
 	UnknownMember Reason = "unknown-member"
-	// NotLost: a member that is said to be lost has a file.
+	// NotLost: --lost names a member that has a survivor file.
 	NotLost Reason = "not-lost"
-	// MemberMissing: a member has no file, and is not said to be lost.
+	// MemberMissing: a member has no survivor file, and --lost does not name it.
 	MemberMissing Reason = "member-missing"
-	// NeverLed: the survivors have only what founders write before the first election.
+	// NeverLed: the cluster never had a leader. The survivors have only the entries from the bootstrap.
 	NeverLed Reason = "never-led"
-	// OnlyLearner: the newest data is of a learner.
+	// OnlyLearner: the newest data belongs to a learner.
 	OnlyLearner Reason = "only-learner"
 )
 
-// The reasons why there is no file of a host.
+// The reasons why recover collect cannot write a survivor file for a host.
 const (
-	// EtcdRuns: an etcd uses the data.
+	// EtcdRuns: an etcd is using the data.
 	EtcdRuns Reason = "etcd-runs"
-	// NoData: the host has no data of a member.
+	// NoData: the host has no etcd data.
 	NoData Reason = "no-data"
 	// DataUnreadable: the data is damaged, or cannot be read.
 	DataUnreadable Reason = "data-unreadable"

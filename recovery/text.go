@@ -10,16 +10,16 @@ import (
 	"time"
 )
 
-// Text says what the plan means, and what to type next, for a human who has never done
-// this. file is where the plan is written.
+// Text explains the plan and lists the commands to run next, for an operator who has never done a recovery. file is
+// the path to which the plan is written.
 func (p Plan) Text(file string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "PLAN %s: %s has the newest data. The cluster starts again from it, as a cluster of one.\n\n", p.ID, p.Chosen.where())
+	fmt.Fprintf(&b, "PLAN %s: %s has the newest data. The cluster starts again from it, with that one member.\n\n", p.ID, p.Chosen.where())
 	p.writeSurvivors(&b)
-	writeList(&b, "LOST FOR SURE", p.lost())
+	writeList(&b, "WILL BE LOST", p.lost())
 	writeList(&b, "MAY BE LOST", p.mayBeLost())
-	writeList(&b, "BECOMES REAL", p.becomesReal())
-	writeList(&b, "BARRED", p.barred())
+	writeList(&b, "WILL BE COMMITTED", p.newlyCommitted())
+	writeList(&b, "EXCLUDED MEMBERS", p.barred())
 	writeList(&b, "NOTE", p.notes())
 	b.WriteString("\nWHAT TO DO, in this order\n")
 	for i, step := range p.steps(file) {
@@ -40,8 +40,7 @@ func writeList(b *strings.Builder, title string, items []string) {
 	}
 }
 
-// indented wraps a text at width. Lines of the text that begin with a blank are commands
-// and stay whole.
+// indented wraps a text at width. Lines that begin with a space are commands, and are not wrapped.
 func indented(text, indent string) string {
 	var lines []string
 	for line := range strings.SplitSeq(text, "\n") {
@@ -66,16 +65,16 @@ func wrapped(text string, width int) []string {
 	return lines
 }
 
-// writeSurvivors prints a table with all members. It has no times: entries carry none, and etcd
-// also writes to its log when it starts or votes, so an old disk may have a new file.
+// writeSurvivors prints a table of all members. It shows no times, because raft entries have none, and file times
+// mislead: etcd also writes to its log when it starts or votes, so old data can be in a recently modified file.
 func (p Plan) writeSurvivors(b *strings.Builder) {
 	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "  MEMBER\tHOST\tITS DATA ENDS WITH\tROLE")
+	fmt.Fprintln(t, "  MEMBER\tHOST\tLAST LOG ENTRY\tROLE")
 	for _, s := range p.Survivors {
-		fmt.Fprintf(t, "  %s\t%s\t%s\t%s\n", s.called(), s.at(), s.end(), p.role(s))
+		fmt.Fprintf(t, "  %s\t%s\t%s\t%s\n", s.displayName(), s.hostName(), s.lastEntry(), p.role(s))
 	}
 	for _, m := range p.gone() {
-		fmt.Fprintf(t, "  %s\t-\t-\tno data\n", m.called())
+		fmt.Fprintf(t, "  %s\t-\t-\tno data\n", m.displayName())
 	}
 	t.Flush()
 }
@@ -87,61 +86,64 @@ func (p Plan) role(s Survivor) string {
 	case s.Member == p.Chosen.Member:
 		return "becomes the cluster"
 	case s.Left != nil:
-		return "it left when its host powered off"
+		return "left the cluster when its host powered off"
 	case s.isRemoved() || !has(p.Chosen.all(), s.Member):
-		return "an old copy: it was removed before"
+		return "outdated: had already been removed"
 	case s.compareData(p.Chosen) == 0:
-		return "as new"
+		return "equally new"
 	case s.LastIndex < p.Chosen.LastIndex:
 		return fmt.Sprintf("%d entries behind", p.Chosen.LastIndex-s.LastIndex)
 	}
 	return "older"
 }
 
-// gone are the barred members without data.
+// gone returns the excluded members that have no survivor file.
 func (p Plan) gone() []Member {
-	g := given{survivors: p.Survivors}
-	return without(p.Barred, func(m Member) bool { return g.isHere(m.ID) })
+	g := input{survivors: p.Survivors}
+	return without(p.Barred, func(m Member) bool { return g.hasFile(m.ID) })
 }
 
-func (s Survivor) end() string { return fmt.Sprintf("term %d, entry %d", s.LastTerm, s.LastIndex) }
+func (s Survivor) lastEntry() string {
+	return fmt.Sprintf("term %d, entry %d", s.LastTerm, s.LastIndex)
+}
 
 func (s Survivor) where() string {
-	if s.at() == s.called() || !isPlain(s.Host) {
-		return s.called()
+	if s.hostName() == s.displayName() || !isPlain(s.Host) {
+		return s.displayName()
 	}
-	return fmt.Sprintf("%s on %s", s.called(), s.at())
+	return fmt.Sprintf("%s on %s", s.displayName(), s.hostName())
 }
 
-func moment(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
 
-// lost is what the choice gives up. A member with an older last term may have entries that
-// the chosen one lacks. The leader of the later term had all committed ones, so these were
-// never committed.
+// lost describes the writes that choosing this survivor discards. A member with an older last term may have entries
+// that the chosen one lacks. The leader of the later term had every committed entry, so those entries were never
+// committed.
 func (p Plan) lost() (lost []string) {
 	var longer, left []string
 	for _, s := range p.Survivors {
 		switch {
 		case p.Chosen.recoveredWithout(s):
-			left = append(left, s.called())
+			left = append(left, s.displayName())
 		case s.LastTerm < p.Chosen.LastTerm && s.LastIndex > p.Chosen.Commit:
-			longer = append(longer, s.called())
+			longer = append(longer, s.displayName())
 		}
 	}
 	if len(longer) > 0 {
-		lost = append(lost, fmt.Sprintf("At most the last writes that %s took while it was cut off from the others. No client was told that they succeeded.", enumerated(longer)))
+		lost = append(lost, fmt.Sprintf("At most the last writes that %s received while it was partitioned from the others. No client was told that they succeeded.", enumerated(longer)))
 	}
 	if len(left) > 0 {
-		lost = append(lost, fmt.Sprintf("All that %s took apart from the recovered cluster, if anything: an earlier recovery left that data behind. If it served later, plan again with its files alone.", enumerated(left)))
+		lost = append(lost, fmt.Sprintf("Any writes that %s accepted outside the recovered cluster: an earlier recovery left that data behind. If it served clients more recently, make a new plan from its files only.", enumerated(left)))
 	}
 	if len(lost) == 0 {
-		return []string{"Nothing of what these disks have."}
+		return []string{"Nothing that is on these disks."}
 	}
 	return lost
 }
 
-// recoveredWithout reports whether a recovery lies between other data and this one. Its term jumps
-// by a thousand at least, to a million or more. Their logs then say nothing about each other.
+// recoveredWithout reports whether this survivor's cluster went through a recovery that left the other survivor
+// behind. A recovery raises the term by at least a thousand, to a million or more. The two logs then cannot be
+// compared.
 func (s Survivor) recoveredWithout(other Survivor) bool {
 	return s.LastTerm >= 1e6 && s.LastTerm-other.LastTerm >= 1e3 && !has(s.Members, other.Member)
 }
@@ -154,18 +156,18 @@ func (p Plan) mayBeLost() []string {
 	case gone != nil && p.Chosen.Left != nil:
 		return []string{p.lostAfterDeparture(gone)}
 	case gone != nil:
-		return []string{fmt.Sprintf("Acknowledged writes after entry %d, if there were any: %s could acknowledge them without these disks. The data does not say how old that entry is.",
+		return []string{fmt.Sprintf("Acknowledged writes after entry %d, if there were any: %s could have acknowledged them without these disks. The data does not show how old that entry is.",
 			p.Chosen.LastIndex, names(gone))}
 	}
 	return []string{"Nothing: each acknowledged write is on at least one of these disks."}
 }
 
-// lostQuorum returns the lost voters if they are a quorum. A write is acknowledged once a quorum
-// has it. So if they are fewer, one of the survivors has each acknowledged write, and then the
-// chosen one has it.
+// lostQuorum returns the lost voters if they form a quorum, and otherwise nil. A write is acknowledged once a quorum
+// has it. So if the lost voters are fewer than a quorum, every acknowledged write is on at least one survivor, and
+// therefore on the chosen one.
 func (p Plan) lostQuorum() []Member {
-	g := given{survivors: p.Survivors}
-	for _, list := range p.Chosen.inForce() {
+	g := input{survivors: p.Survivors}
+	for _, list := range p.Chosen.effectiveLists() {
 		gone := without(voters(list), g.canVote)
 		if len(gone) >= quorum(list) {
 			return gone
@@ -174,9 +176,8 @@ func (p Plan) lostQuorum() []Member {
 	return nil
 }
 
-// becomesReal are the entries that no survivor knows to be committed. With the recovery
-// they are.
-func (p Plan) becomesReal() []string {
+// newlyCommitted describes the entries that no survivor knows to be committed, and that the recovery commits.
+func (p Plan) newlyCommitted() []string {
 	known := uint64(0)
 	for _, s := range p.Survivors {
 		known = max(known, s.Commit)
@@ -189,7 +190,7 @@ func (p Plan) becomesReal() []string {
 	if n == 1 {
 		last = "entry"
 	}
-	return []string{fmt.Sprintf("The last %s in the log of %s, acknowledged or not: a client that got an error or a timeout may find that its write was done.", last, p.Chosen.called())}
+	return []string{fmt.Sprintf("The last %s in the log of %s, acknowledged or not: a client that got an error or a timeout may find that its write took effect.", last, p.Chosen.displayName())}
 }
 
 func (p Plan) barred() []string {
@@ -201,51 +202,51 @@ func (p Plan) barred() []string {
 
 func (p Plan) notes() []string {
 	notes := p.outdated()
-	if p.Chosen.Left != nil { // its lists differ from the others because of that
-		return append(notes, fmt.Sprintf("%s had left the cluster, and the recovery undoes that. The last voter is a quorum by itself: if its host boots again and does not reach the recovered cluster, there are two clusters. Destroy that host first.", p.Chosen.called()))
+	if p.Chosen.Left != nil { // that also explains why its member lists differ from the others
+		return append(notes, fmt.Sprintf("%s had left the cluster, and the recovery undoes that. The last voter is a quorum by itself: if its host boots again and does not reach the recovered cluster, there are two clusters. Destroy that host first.", p.Chosen.displayName()))
 	}
 	if differ := p.otherLists(); len(differ) > 0 {
-		notes = append(notes, fmt.Sprintf("%s lists other members than %s: the members were being changed. The newest list counts, that of %s: %s.",
-			enumerated(differ), p.Chosen.called(), p.Chosen.called(), names(p.Chosen.last())))
+		notes = append(notes, fmt.Sprintf("%s has a different member list than %s, because the membership was being changed. The plan uses the newest list, which is that of %s: %s.",
+			enumerated(differ), p.Chosen.displayName(), p.Chosen.displayName(), names(p.Chosen.last())))
 	}
 	if p.Chosen.Next != nil {
-		notes = append(notes, fmt.Sprintf("The log of %s ends with a change of the members that may not have been acknowledged: from %s to %s.",
-			p.Chosen.called(), names(p.Chosen.Members), names(p.Chosen.Next)))
+		notes = append(notes, fmt.Sprintf("The log of %s ends with a membership change that may not have been acknowledged: from %s to %s.",
+			p.Chosen.displayName(), names(p.Chosen.Members), names(p.Chosen.Next)))
 	}
 	return notes
 }
 
-// outdated names the files that were taken before another host wrote its last data. The
-// cluster may have run again meanwhile. The clocks of the hosts may differ, so a human decides.
+// outdated returns a note for each file that was collected before another host last wrote to its log, because the
+// cluster may have run again in between. The hosts' clocks may differ, so this is left to the operator.
 func (p Plan) outdated() (notes []string) {
 	for _, s := range p.Survivors {
 		later := slices.IndexFunc(p.Survivors, func(other Survivor) bool { return other.Member != s.Member && other.Written.After(s.Taken) })
 		if later >= 0 && !s.Taken.IsZero() {
-			notes = append(notes, fmt.Sprintf("The file of %s is of %s, and %s was written later. If etcd ran on %s after that, its data may be the newest: run elastic-etcd recover collect there again, and make a new plan.",
-				s.called(), moment(s.Taken), p.Survivors[later].called(), s.at()))
+			notes = append(notes, fmt.Sprintf("The file from %s was collected at %s, and the data of %s was written later. If etcd ran on %s after that, its data may be the newest: run elastic-etcd recover collect there again, and make a new plan.",
+				s.displayName(), formatTime(s.Taken), p.Survivors[later].displayName(), s.hostName()))
 		}
 	}
 	return notes
 }
 
-// otherLists are the survivors whose last list has other members than the chosen one's.
+// otherLists returns the survivors whose last member list differs from that of the chosen one.
 func (p Plan) otherLists() []string {
 	var differ []string
 	for _, s := range p.Survivors {
 		if len(s.last()) != len(p.Chosen.last()) || len(union(s.last(), p.Chosen.last())) != len(s.last()) {
-			differ = append(differ, s.called())
+			differ = append(differ, s.displayName())
 		}
 	}
 	return differ
 }
 
-// steps are what a human does next on each host.
+// steps returns the instructions that the operator follows next on each host.
 func (p Plan) steps(file string) []string {
 	name := shellWord(path.Base(file))
 	steps := []string{
-		"On every host but " + p.Chosen.at() + ", keep etcd off: the old members can form the old cluster again." + p.stops(),
-		fmt.Sprintf("Copy the plan to %s, if it is not there yet:\n  scp %s %s:", p.Chosen.at(), shellWord(file), cmp.Or(plainOr(p.Chosen.Host), "HOST")),
-		fmt.Sprintf("On %s, run:\n  elastic-etcd recover apply %s --confirm %s", p.Chosen.at(), name, p.ID),
+		"On every host but " + p.Chosen.hostName() + ", keep etcd stopped, because the old members could form the old cluster again." + p.stops(),
+		fmt.Sprintf("Copy the plan to %s, if it is not there yet:\n  scp %s %s:", p.Chosen.hostName(), shellWord(file), cmp.Or(plainOr(p.Chosen.Host), "HOST")),
+		fmt.Sprintf("On %s, run:\n  elastic-etcd recover apply %s --confirm %s", p.Chosen.hostName(), name, p.ID),
 	}
 	if p.Chosen.Group {
 		return p.stepsInGroup(steps, name)
@@ -258,8 +259,8 @@ func (p Plan) steps(file string) []string {
 	return append(steps, "When all have joined, check the result:\n  elastic-etcd recover verify "+name, p.enable())
 }
 
-// stepsInGroup completes the steps up to recover apply for an auto-scaling group. The check is not a step of
-// its own, because missing hosts come only once the replacements are resumed.
+// stepsInGroup returns the instructions for an auto-scaling group, given those up to recover apply. The verification
+// is not a separate step, because new hosts only appear once the group's replacements are resumed.
 func (p Plan) stepsInGroup(untilApply []string, name string) []string {
 	return slices.Concat(
 		[]string{"Suspend the group's replacements, if you have not yet: its health check would replace the hosts whose etcd is stopped, and their data would be lost."},
@@ -268,7 +269,7 @@ func (p Plan) stepsInGroup(untilApply []string, name string) []string {
 }
 
 func (p Plan) enable() string {
-	return fmt.Sprintf("On %s, let etcd start at boot again%s", p.Chosen.at(), cmp.Or(p.Chosen.systemctl(":\n  ", "enable"), "."))
+	return fmt.Sprintf("On %s, let etcd start at boot again%s", p.Chosen.hostName(), cmp.Or(p.Chosen.systemctl(":\n  ", "enable"), "."))
 }
 
 func (p Plan) rejoins() (steps []string) {
@@ -280,23 +281,23 @@ func (p Plan) rejoins() (steps []string) {
 	return steps
 }
 
-// rejoin says how a survivor that is left behind becomes a new member.
+// rejoin returns the instruction that turns an excluded survivor into a new member.
 func (s Survivor) rejoin() string {
 	if s.Left != nil {
-		return fmt.Sprintf("Do nothing on %s: it has left, so it joins by itself while its unit runs.", s.at())
+		return fmt.Sprintf("Do nothing on %s: it has left, so it joins by itself while its unit runs.", s.hostName())
 	}
 	if start := s.systemctl(" && ", "enable --now"); start != "" {
-		return fmt.Sprintf("When that is done, on %s, run:\n  elastic-etcd repair --yes%s", s.at(), start)
+		return fmt.Sprintf("When that is done, on %s, run:\n  elastic-etcd repair --yes%s", s.hostName(), start)
 	}
-	return fmt.Sprintf("When that is done, on %s, run this with the flags of that host, and then start its etcd:\n  elastic-etcd repair --yes", s.at())
+	return fmt.Sprintf("When that is done, on %s, run this with the flags of that host, and then start its etcd:\n  elastic-etcd repair --yes", s.hostName())
 }
 
-// stops are the commands that stop etcd on the other survivors.
+// stops returns the commands that stop etcd on the other survivors.
 func (p Plan) stops() string {
 	var b strings.Builder
 	before := " "
 	for _, s := range p.Survivors {
-		if stop := s.systemctl(before+"On "+s.at()+":\n  ", "disable --now"); stop != "" && s.Member != p.Chosen.Member && s.Left == nil {
+		if stop := s.systemctl(before+"On "+s.hostName()+":\n  ", "disable --now"); stop != "" && s.Member != p.Chosen.Member && s.Left == nil {
 			b.WriteString(stop)
 			before = "\n"
 		}
@@ -304,8 +305,8 @@ func (p Plan) stops() string {
 	return b.String()
 }
 
-// systemctl returns a command for the unit of this etcd after an introduction, or "" if the unit is
-// not known. etcd.service may be another etcd on the same host.
+// systemctl returns intro followed by a systemctl command for this survivor's unit, or "" if the unit is unknown. It
+// does not guess etcd.service, which could be a different etcd on the same host.
 func (s Survivor) systemctl(intro, verb string) string {
 	if !isPlain(s.Unit) {
 		return ""
@@ -313,7 +314,7 @@ func (s Survivor) systemctl(intro, verb string) string {
 	return intro + "systemctl " + verb + " " + s.Unit
 }
 
-// shellWord quotes a path for a command that a human types.
+// shellWord quotes a path for use in a shell command.
 func shellWord(path string) string {
 	if isPlain(strings.ReplaceAll(path, "/", "")) {
 		return path

@@ -1,8 +1,9 @@
-// Package recovery decides how a cluster that lost its quorum for good is recovered from
-// one surviving member. It is pure: what the hosts have on their disks comes in as plain
-// data, and a plan or a refusal goes out.
+// Package recovery decides how to rebuild a cluster from one surviving member after it has permanently lost its
+// quorum. A Survivor describes what one host still has on its disk. Choose picks the survivor with the newest data and
+// returns a Plan, Plan.Next returns the next step of that plan on a host, and Plan.Verify checks the result.
 //
-// It is the lower layer, which only decides: internal/command/disaster carries its plans out.
+// The package does no I/O: it takes plain data, and returns a plan or a refusal. Package internal/command/disaster
+// reads the disks and executes the steps.
 package recovery
 
 import (
@@ -11,22 +12,22 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Format is the version of the files of survivors and plans.
+// Format is the version of the file format for survivors and plans.
 const Format = 1
 
-// Survivor is what one host has on its disk, read while its etcd is stopped.
+// Survivor describes the etcd data on one host's disk, read while etcd was stopped.
 type Survivor struct {
 	Format int `json:"format"`
-	// Taken is when the data was read. Written is when etcd last wrote to its log, which may be
-	// long after its last entry. Both are by the clock of that host, and decide nothing.
+	// Taken is when the data was read. Written is when etcd last wrote to its log, which may be long after the last
+	// entry was appended. Both come from that host's clock, so no decision is based on them.
 	Taken   time.Time `json:"taken"`
 	Written time.Time `json:"written,omitzero"`
-	// Host, Unit and DataDir say where the data is, for people. Unit is the unit that runs
-	// etcd, "" if the host has none.
+	// Host, Unit and DataDir tell the operator where the data is. Unit is the systemd unit that runs etcd, or "" if
+	// the host has none.
 	Host    string `json:"host"`
 	Unit    string `json:"unit,omitempty"`
 	DataDir string `json:"data_dir"`
-	// Group reports that the host belongs to an auto-scaling group. It changes only the steps to print.
+	// Group reports that the host belongs to an auto-scaling group. It only affects the printed instructions.
 	Group bool `json:"group,omitempty"`
 	// Etcd is the release of the etcd on that host, or zero if it is unknown.
 	Etcd joiner.Release `json:"etcd,omitzero"`
@@ -34,16 +35,16 @@ type Survivor struct {
 	Cluster joiner.ID `json:"cluster_id"`
 	Member  joiner.ID `json:"member_id"`
 	Name    string    `json:"name,omitempty"`
-	// Members is the list after the last change that this data knows to be committed.
+	// Members is the member list after the last membership change that this data knows to be committed.
 	Members []Member `json:"members"`
-	// Next is the list after all changes in the log, if that is another one. It applies
-	// once the whole log counts.
+	// Next is the member list after all membership changes in the log, if that differs from Members. It takes effect
+	// once the whole log is committed.
 	Next []Member `json:"next,omitempty"`
 	// Left is set if the member left the cluster when its host powered off.
 	Left *Left `json:"left,omitempty"`
 
-	// LastTerm and LastIndex are those of the last entry of the log, or of its snapshot if
-	// no entry follows that. Commit is the last entry that this data knows to be committed.
+	// LastTerm and LastIndex identify the last entry of the log, or the raft snapshot if no entry follows it. Commit
+	// is the index of the last entry that this data knows to be committed.
 	LastTerm  uint64 `json:"last_term"`
 	LastIndex uint64 `json:"last_index"`
 	Commit    uint64 `json:"commit"`
@@ -51,7 +52,7 @@ type Survivor struct {
 	// every record that etcd writes.
 	Checksum string `json:"checksum"`
 
-	// Hash covers all other fields, so that a damaged or edited file is found. See Sealed.
+	// Hash covers all other fields, so that a damaged or edited file is detected. See Sealed.
 	Hash string `json:"hash"`
 }
 
@@ -63,23 +64,22 @@ type Member struct {
 	Learner  bool      `json:"learner,omitempty"`
 }
 
-// Plan says which survivor becomes the cluster, and who never comes back as the member
-// that it was.
+// Plan says which survivor the cluster is rebuilt from, and which members must never return with their old identity.
 type Plan struct {
 	Format int `json:"format"`
-	// ID is derived from everything below. A human types it to confirm the plan.
+	// ID is derived from all other fields. The operator enters it to confirm the plan.
 	ID      string    `json:"id"`
 	Cluster joiner.ID `json:"cluster_id"`
 	// Chosen has the greatest (LastTerm, LastIndex): its log has every entry that any
 	// survivor knows to be committed.
 	Chosen Survivor `json:"chosen"`
-	// Barred are all other members that any survivor lists.
+	// Barred are the members that are excluded from the recovered cluster: all other members that any survivor lists.
 	Barred []Member `json:"barred"`
-	// Survivors are all survivors, with the chosen one, best first.
+	// Survivors are all survivors including the chosen one, sorted with the newest data first.
 	Survivors []Survivor `json:"survivors"`
 }
 
-// Refusal is why there is no plan.
+// Refusal explains why a plan cannot be made, applied or verified.
 type Refusal struct {
 	Reason Reason `json:"reason"`
 	Text   string `json:"text"`

@@ -7,52 +7,52 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The reasons why a recovered cluster is not as it should be.
+// The reasons why the verification of a recovered cluster fails.
 const (
 	// NotRecovered: the cluster that answers was not recovered by this plan.
 	NotRecovered Reason = "not-recovered"
 	// DataDiffers: the members have different data.
 	DataDiffers Reason = "data-differs"
-	// Unfinished: recover apply was interrupted, and the cluster takes no writes yet.
+	// Unfinished: recover apply was interrupted, and the cluster does not accept writes yet.
 	Unfinished Reason = "recovery-unfinished"
 	// MembersMissing: the cluster is smaller than it was, or a member does not answer.
 	MembersMissing Reason = "members-missing"
 )
 
-// Running is the cluster that answers.
+// Running describes the cluster that answers after the recovery.
 type Running struct {
 	Members []joiner.Member
-	Mark    joiner.Recovered // zero if it has none
-	// Unfinished reports that the cluster takes no writes yet (joiner.RecoveryAlarm).
+	Mark    joiner.Recovered // the recovery marker; zero if the cluster has none
+	// Unfinished reports that the cluster does not accept writes yet (joiner.RecoveryAlarm).
 	Unfinished bool
-	// Revision is that of all copies.
+	// Revision is the revision at which all copies were hashed.
 	Revision int64
 	Copies   []Copy
 }
 
-// Copy is the data of one member.
+// Copy is the hash of one member's data.
 type Copy struct {
 	Member joiner.ID
 	Hash   uint32 // of all keys up to the revision
 	Error  string // why there is no hash, or ""
 }
 
-// Verify checks that the cluster of this plan is the recovered one, has as many voters as
-// before, and the same data on all members. It returns what it has found, or a *Refusal.
-// One with MembersMissing may pass as more hosts join.
+// Verify checks that the running cluster was recovered by this plan, that it has at least as many voters as before,
+// and that all members have the same data. It returns a summary, or a *Refusal. A refusal with the reason
+// MembersMissing may clear up as more hosts join.
 func (p Plan) Verify(r Running) (string, error) {
-	if refused := p.sound(); refused != nil {
+	if refused := p.validate(); refused != nil {
 		return "", refused
 	}
 	if r.Mark.Plan != p.ID {
-		return "", refusef(NotRecovered, "run elastic-etcd recover apply on "+p.Chosen.at(), "cluster %s has no mark of plan %s", p.Cluster, p.ID)
+		return "", refusef(NotRecovered, "run elastic-etcd recover apply on "+p.Chosen.hostName(), "cluster %s has no recovery marker for plan %s", p.Cluster, p.ID)
 	}
 	if r.Unfinished {
-		return "", refusef(Unfinished, fmt.Sprintf("run on %s again: elastic-etcd recover apply recovery-%s.json", p.Chosen.at(), p.ID),
-			"recover apply has not ended on %s: cluster %s takes no writes yet", p.Chosen.at(), p.Cluster)
+		return "", refusef(Unfinished, fmt.Sprintf("run on %s again: elastic-etcd recover apply recovery-%s.json", p.Chosen.hostName(), p.ID),
+			"recover apply has not finished on %s: cluster %s does not accept writes yet", p.Chosen.hostName(), p.Cluster)
 	}
 	if back := slices.IndexFunc(r.Members, func(m joiner.Member) bool { return has(p.Barred, m.ID) }); back >= 0 {
-		return "", refusef(NotRecovered, "run elastic-etcd status", "cluster %s has member %s, which the plan bars", p.Cluster, r.Members[back].ID)
+		return "", refusef(NotRecovered, "run elastic-etcd status", "cluster %s has member %s, which the plan excludes", p.Cluster, r.Members[back].ID)
 	}
 	if refused := p.sameData(r); refused != nil {
 		return "", refused
@@ -60,19 +60,19 @@ func (p Plan) Verify(r Running) (string, error) {
 	before, now := len(voters(p.Chosen.last())), 0
 	for _, m := range r.Members {
 		if m.Learner {
-			return "", refusef(MembersMissing, "run on its host: elastic-etcd promote", "member %s (%q) is a learner, and no voter yet", m.ID, m.Name)
+			return "", refusef(MembersMissing, "run on its host: elastic-etcd promote", "member %s (%q) is still a learner", m.ID, m.Name)
 		}
 		now++
 	}
 	if missing := before - now; missing > 0 {
-		return "", refusef(MembersMissing, "start etcd by elastic-etcd on that many hosts without data, then run this again",
-			"cluster %s is recovered, and %d of %d voters are missing", p.Cluster, missing, before)
+		return "", refusef(MembersMissing, "start etcd through elastic-etcd on that many hosts without data, then run this again",
+			"cluster %s is recovered, but %d of %d voters are missing", p.Cluster, missing, before)
 	}
 	return fmt.Sprintf("cluster %s is recovered by plan %s: %d members have the same data up to revision %d", p.Cluster, p.ID, len(r.Copies), r.Revision), nil
 }
 
-// sameData compares each copy with that of the member from which the others got theirs. A
-// member that does not answer is missing.
+// sameData compares each member's hash with that of the chosen member, from which the others received their data. A
+// member that does not answer is reported as missing.
 func (p Plan) sameData(r Running) *Refusal {
 	if len(r.Copies) == 0 {
 		return refusef(MembersMissing, "run elastic-etcd status", "cluster %s has no members", p.Cluster)
@@ -80,10 +80,10 @@ func (p Plan) sameData(r Running) *Refusal {
 	first := r.Copies[max(0, slices.IndexFunc(r.Copies, func(c Copy) bool { return c.Member == p.Chosen.Member }))]
 	for _, c := range r.Copies {
 		if m := slices.IndexFunc(r.Members, func(m joiner.Member) bool { return m.ID == c.Member }); m >= 0 && r.Members[m].Learner {
-			continue // etcd gives no hash of a learner
+			continue // etcd does not report the hash of a learner
 		}
 		if c.Error != "" {
-			return refusef(MembersMissing, "run elastic-etcd status", "member %s does not tell the hash of its data: %s", c.Member, c.Error)
+			return refusef(MembersMissing, "run elastic-etcd status", "member %s did not report the hash of its data: %s", c.Member, c.Error)
 		}
 		if c.Hash != first.Hash {
 			return refusef(DataDiffers, fmt.Sprintf("on the host of member %s, stop etcd and run elastic-etcd repair", c.Member),

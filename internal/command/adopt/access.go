@@ -20,31 +20,31 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// connect asks the cluster with one set of TLS files after the other, and keeps the first with which
-// this host may change the membership. Only the members know which that is: a server's certificate
-// may lack the usage for clients, and with auth its common name counts.
+// connect tries each candidate set of TLS files against the cluster, and keeps the first one that allows this host to
+// change the membership. Trying is the only way to find out: a server certificate may not be valid for client
+// authentication, and with auth enabled, its common name decides what it is allowed to do.
 func (a *adoption) connect(ctx context.Context) (joiner.Status, error) {
 	var failed error
 	for _, files := range a.candidates() {
 		o := a.options
 		o.Client = files
-		status, err := a.ask(ctx, o)
+		status, err := a.queryCluster(ctx, o)
 		if err == nil {
 			a.options = o
-			a.learn("cacert", files.CA)
-			a.learn("cert", files.Cert)
-			a.learn("key", files.Key)
+			a.setDefault("cacert", files.CA)
+			a.setDefault("cert", files.Cert)
+			a.setDefault("key", files.Key)
 			return status, nil
 		}
-		if failed == nil || errors.Is(err, errLogin) { // a later stage than any failure of TLS
+		if failed == nil || errors.Is(err, errLogin) { // a rejected login says more than a TLS failure, because it got further
 			failed = err
 		}
 	}
 	return joiner.Status{}, failed
 }
 
-// candidates returns the TLS files that may open the client ports, the likeliest first. Files that
-// flags name are in all of them.
+// candidates returns the sets of TLS files that the client ports might accept, the most likely first. Any file that
+// was given as a flag is part of every set.
 func (a *adoption) candidates() (all []etcdapi.TLSFiles) {
 	given, path := a.options.Client, a.unit.Etcd.Path
 	if !strings.Contains(a.options.Sources.Endpoints, "https://") {
@@ -52,7 +52,7 @@ func (a *adoption) candidates() (all []etcdapi.TLSFiles) {
 	}
 	cas := []string{given.CA}
 	if given.CA == "" {
-		cas = union(nonEmpty(path("trusted-ca-file"), path("peer-trusted-ca-file")), []string{""}) // "": those of the system
+		cas = union(nonEmpty(path("trusted-ca-file"), path("peer-trusted-ca-file")), []string{""}) // "" stands for the system's CAs
 	}
 	for _, ca := range cas {
 		for _, pair := range a.pairs() {
@@ -65,12 +65,12 @@ func (a *adoption) candidates() (all []etcdapi.TLSFiles) {
 	return all
 }
 
-// pairs returns the certificates to try, with their keys. The zero value stands for none.
+// pairs returns the certificate and key pairs to try. The zero value means no client certificate.
 func (a *adoption) pairs() (all []etcdapi.TLSFiles) {
 	if given := a.options.Client; given.Cert != "" || given.Key != "" {
 		return []etcdapi.TLSFiles{given}
 	}
-	if a.unit.Etcd.Path("trusted-ca-file") == "" { // this etcd asks for none
+	if a.unit.Etcd.Path("trusted-ca-file") == "" { // this etcd does not ask for a client certificate
 		all = append(all, etcdapi.TLSFiles{})
 	}
 	for _, prefix := range []string{"client-", "", "peer-client-", "peer-"} {
@@ -85,16 +85,17 @@ func nonEmpty(items ...string) []string {
 	return slices.DeleteFunc(items, func(item string) bool { return item == "" })
 }
 
-// errLogin marks a cluster that has accepted the connection, and not the user.
+// errLogin marks an error in which the cluster accepted the connection, but rejected the user.
 var errLogin = errors.New("the cluster has authentication enabled")
 
-// ask returns the status of the cluster, if this host is a member of it and may change it.
-func (a *adoption) ask(ctx context.Context, o settings.Options) (joiner.Status, error) {
+// queryCluster returns the status of the cluster, or an error unless this host is a member and is allowed to change
+// the membership.
+func (a *adoption) queryCluster(ctx context.Context, o settings.Options) (joiner.Status, error) {
 	s, err := confload.Resolve(ctx, a.input(o), confload.Observer)
 	if err != nil {
 		return joiner.Status{}, err
 	}
-	s.Etcd = etcdbin.Source{Given: true} // its version does not matter yet
+	s.Etcd = etcdbin.Source{Given: true} // the version of etcd does not matter yet
 	h, err := a.open(s)
 	if err != nil {
 		return joiner.Status{}, err
@@ -113,30 +114,30 @@ func (a *adoption) ask(ctx context.Context, o settings.Options) (joiner.Status, 
 	return status, host.StatusExit(s.Policy, seen, status, isMember)
 }
 
-// checkData makes sure that the data dir is the one in use. With another one, the next start would
-// find no data, and replace a healthy member.
+// checkData verifies that the running etcd uses this data directory. If the directory were wrong, the next start would
+// find no data, and would replace a healthy member.
 func (a *adoption) checkData(h observer, dataDir string) error {
 	disk, err := h.ReadDisk()
 	switch {
 	case err != nil:
 		return exit.Refused(err)
 	case !disk.Running:
-		return exit.Refused(fmt.Errorf("no etcd runs on %q, which is the data dir as far as the settings of %s show: give --data-dir=DIRECTORY, as this host calls it", dataDir, a.unit.Name))
+		return exit.Refused(fmt.Errorf("no etcd runs on %q, which is the data directory according to the settings of %s: pass --data-dir=DIRECTORY, with the path as it is on this host", dataDir, a.unit.Name))
 	}
 	return nil
 }
 
 func isMember(s joiner.Status) error {
 	if s.Data != joiner.OwnMember {
-		return exit.Refused(fmt.Errorf("the data of this host is not that of a member of cluster %s: elastic-etcd plan says more", s.Cluster.ID))
+		return exit.Refused(fmt.Errorf("the data on this host does not belong to a member of cluster %s: for details, run elastic-etcd plan", s.Cluster.ID))
 	}
 	return nil
 }
 
 func deniedError(denial joiner.Plan) error {
 	switch denial.Reason {
-	case joiner.AuthRequired: // the usual hint offers a variable, which would not last
-		denial.Hint = "give a user with the role root: --user=NAME --password-file=FILE, or a certificate with that common name: --cert=FILE --key=FILE"
+	case joiner.AuthRequired: // the usual hint suggests an environment variable, which would not be stored
+		denial.Hint = "pass a user with the role root: --user=NAME --password-file=FILE, or a certificate with that common name: --cert=FILE --key=FILE"
 	case joiner.AuthFailed:
 	default:
 		return host.DeniedExit(denial)
@@ -151,7 +152,7 @@ type observer interface {
 	Close()
 }
 
-// openHost connects without a log, because attempts are expected to fail.
+// openHost connects without logging, because some attempts are expected to fail.
 func openHost(s settings.Settings) (observer, error) {
 	log := logrus.New()
 	log.SetOutput(io.Discard)

@@ -1,5 +1,6 @@
-// Package adopt finds the configuration for a host whose etcd runs without elastic-etcd. It asks the
-// unit and the cluster, tries the result, and changes nothing.
+// Package adopt implements the adopt command, which puts a running etcd under the control of elastic-etcd. It derives
+// a configuration from etcd's systemd unit and from the cluster, and tests it in a dry run of the next start. It only
+// proposes that configuration and changes nothing: package confwrite installs it.
 package adopt
 
 import (
@@ -21,10 +22,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// command names the author of the file.
+// command is the name that the header of the configuration file gives as its author.
 const command = "adopt"
 
-// Proposal is the configuration for a member.
+// Proposal is the configuration that adopt proposes for this host's member.
 type Proposal struct {
 	File     confwrite.File
 	Cluster  joiner.Cluster
@@ -32,7 +33,8 @@ type Proposal struct {
 	Warnings []string
 }
 
-// adoption is a proposal in the making. flags and options say the same, as text and as values.
+// adoption holds a proposal while it is being built. flags and options contain the same settings, as text and as
+// parsed values.
 type adoption struct {
 	unit     *etcdunit.Target
 	env      environ.Vars
@@ -42,8 +44,8 @@ type adoption struct {
 	open     func(settings.Settings) (observer, error)
 }
 
-// Propose returns the configuration for the etcd of a unit. given are the flags that Keep has
-// returned, and o has their values.
+// Propose returns a configuration for the etcd that a unit runs. given holds the flags that Keep returned, and o holds
+// their parsed values.
 func Propose(ctx context.Context, t *etcdunit.Target, given Flags, o settings.Options, env environ.Vars) (Proposal, error) {
 	a := &adoption{unit: t, env: env, options: o, open: openHost}
 	return a.propose(ctx, given)
@@ -61,12 +63,12 @@ func (a *adoption) propose(ctx context.Context, given Flags) (Proposal, error) {
 	}
 	c := status.Cluster
 	self := c.Members[slices.IndexFunc(c.Members, func(m joiner.Member) bool { return m.ID == status.Self })]
-	a.takeMembers(c)
-	if err := a.takeIdentity(self); err != nil {
+	a.deriveMembers(c)
+	if err := a.deriveIdentity(self); err != nil {
 		return Proposal{}, err
 	}
-	a.takeVersion(ctx, self)
-	if err := a.rehearse(ctx, c); err != nil {
+	a.deriveVersion(ctx, self)
+	if err := a.dryRun(ctx, c); err != nil {
 		return Proposal{}, err
 	}
 	a.warnOfCluster(status, self)
@@ -77,15 +79,15 @@ func (a *adoption) input(o settings.Options) confload.Input {
 	return confload.Input{Options: o, Env: a.env, Root: a.unit.HostRoot, Unit: a.unit}
 }
 
-// learn sets a flag in the configuration, unless it was given.
-func (a *adoption) learn(flag, value string) { a.flags[flag] = cmp.Or(a.flags[flag], value) }
+// setDefault sets a flag in the configuration, unless the operator has given it.
+func (a *adoption) setDefault(flag, value string) { a.flags[flag] = cmp.Or(a.flags[flag], value) }
 
 func (a *adoption) warnf(format string, args ...any) {
 	a.warnings = append(a.warnings, fmt.Sprintf(format, args...))
 }
 
-// locate finds the data and the client port of the running etcd, with etcd's defaults for what its
-// settings leave out.
+// locate finds the data directory and the client URLs of the running etcd. Where etcd's settings do not specify them,
+// it uses etcd's defaults.
 func (a *adoption) locate(ctx context.Context) (err error) {
 	if a.options, err = confload.Options(ctx, a.options, a.unit); err != nil {
 		return err
@@ -93,14 +95,15 @@ func (a *adoption) locate(ctx context.Context) (err error) {
 	o := &a.options
 	if o.DataDir == "" {
 		o.DataDir, o.Given.DataDir = a.unit.Unit.Path(cmp.Or(o.Name, "default")+".etcd"), true
-		a.learn("data-dir", o.DataDir)
+		a.setDefault("data-dir", o.DataDir)
 	}
 	o.Sources.Endpoints = cmp.Or(o.Sources.Endpoints, strings.Join(o.OwnClientURLs, ","), a.unit.Etcd.Get("listen-client-urls"))
 	return nil
 }
 
-// takeMembers sets the endpoints and the size. Learners count, as they do when a host joins.
-func (a *adoption) takeMembers(c joiner.Cluster) {
+// deriveMembers sets the endpoints and the cluster size from the member list. Learners count towards the size, as they
+// do when a host joins.
+func (a *adoption) deriveMembers(c joiner.Cluster) {
 	var urls []string
 	for _, m := range c.Members {
 		urls = append(urls, endpointOf(m))
@@ -113,8 +116,8 @@ func (a *adoption) takeMembers(c joiner.Cluster) {
 	}
 }
 
-// endpointOf returns a client URL of a member, "" if it has none. Many members also advertise a
-// loopback address, which leads elsewhere on another host.
+// endpointOf returns a client URL of a member, or "" if it has none. It avoids loopback URLs, which many members
+// advertise too, because other hosts cannot reach the member there.
 func endpointOf(m joiner.Member) string {
 	for _, url := range nonEmpty(append([]string{m.Health.Reached}, m.ClientURLs...)...) {
 		if !joiner.Loopback(url) {
@@ -124,14 +127,14 @@ func endpointOf(m joiner.Member) string {
 	return m.Health.Reached
 }
 
-// takeIdentity sets the name and the peer URLs that the member has, if etcd's settings say otherwise.
-// etcd ignores the peer URLs of its settings once it has data, so they may be outdated, and the next
-// start would move the member there.
-func (a *adoption) takeIdentity(self joiner.Member) error {
+// deriveIdentity sets the name and the peer URLs that the cluster lists for the member, if etcd's settings differ.
+// Once etcd has data, it ignores the peer URLs in its settings, so they may be outdated. If they were kept, the next
+// start would move the member to the outdated URLs.
+func (a *adoption) deriveIdentity(self joiner.Member) error {
 	o := &a.options
 	if o.Name != self.Name {
 		if a.flags["name"] != "" {
-			return exit.Usagef("--name=%q, but the member of this host is %q: leave the flag out", o.Name, self.Name)
+			return exit.Usagef("--name=%q, but the member of this host is %q: omit the flag", o.Name, self.Name)
 		}
 		a.flags["name"], o.Name, o.Given.Name = self.Name, self.Name, true
 	}
@@ -141,18 +144,18 @@ func (a *adoption) takeIdentity(self joiner.Member) error {
 		return nil
 	}
 	if a.flags[flag] != "" {
-		return exit.Usagef("--%s=%s, but the member of this host is at %s: leave the flag out", flag, o.PeerURLs, urls)
+		return exit.Usagef("--%s=%s, but the member of this host is at %s: omit the flag", flag, o.PeerURLs, urls)
 	}
 	if o.Given.PeerURLs {
-		a.warnf("etcd's settings have the peer URLs %s, but the cluster knows this member at %s, which the configuration keeps", o.PeerURLs, urls)
+		a.warnf("etcd's settings have the peer URLs %s, but the cluster lists this member at %s, so the configuration uses the latter", o.PeerURLs, urls)
 	}
 	a.flags[flag], o.PeerURLs, o.Given.PeerURLs = urls, urls, true
 	return nil
 }
 
-// takeVersion says how a join finds the version of etcd, if the unit does not show it. A binary is
-// better than a number, because it follows upgrades.
-func (a *adoption) takeVersion(ctx context.Context, self joiner.Member) {
+// deriveVersion configures how a later join finds out the version of etcd, if the unit does not reveal it. It prefers
+// the path of a binary to a version number, because the path stays correct after an upgrade.
+func (a *adoption) deriveVersion(ctx context.Context, self joiner.Member) {
 	o := &a.options
 	own, err := confload.EtcdRelease(ctx, *o, a.unit)
 	given := o.EtcdVersion != "" || o.EtcdBinary != ""

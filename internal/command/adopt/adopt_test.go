@@ -61,11 +61,11 @@ func TestEndpointOf(t *testing.T) {
 
 func TestLacking(t *testing.T) {
 	has := environ.Vars{"ELASTIC_ETCD_ENDPOINTS=http://a:2379,http://b:2379", "ELASTIC_ETCD_DEAD_AFTER=3s"}
-	if lines := lacking(has, Flags{"endpoints": "http://b:2379", "dead-after": "3s"}); lines != nil {
+	if lines := missingLines(has, Flags{"endpoints": "http://b:2379", "dead-after": "3s"}); lines != nil {
 		t.Errorf("the same flags lack %q", lines)
 	}
 	want := []string{"ELASTIC_ETCD_DEAD_AFTER=5s", "ELASTIC_ETCD_ENDPOINTS=http://a:2379,http://b:2379,http://c:2379"}
-	if lines := lacking(has, Flags{"endpoints": "http://c:2379", "dead-after": "5s"}); !slices.Equal(lines, want) {
+	if lines := missingLines(has, Flags{"endpoints": "http://c:2379", "dead-after": "5s"}); !slices.Equal(lines, want) {
 		t.Errorf("%q, want %q", lines, want)
 	}
 }

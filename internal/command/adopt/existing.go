@@ -14,14 +14,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// Again returns the report for a host that has a configuration. That is an error unless adopt wrote
-// it, and it has the given flags: a configuration is never overwritten.
+// Again handles a host that already has a configuration. It returns a report if adopt wrote that configuration and it
+// matches the given flags. Otherwise it returns an error, because a configuration is never overwritten.
 func Again(conf *conffile.Config, given Flags) (Report, error) {
 	text, _ := boundedfile.Read(filepath.Join(conf.Root, confwrite.Path))
 	if !confwrite.WrittenBy(command, string(text), environ.OfFlag("endpoints")+"=", environ.OfFlag("cluster-size")+"=") {
 		return Report{}, exit.Refused(fmt.Errorf("this host has a configuration already (%s), which adopt does not overwrite: check it with elastic-etcd check-config, or move it away", sourceOf(conf)))
 	}
-	if lines := lacking(conf.Variables(), given); len(lines) > 0 {
+	if lines := missingLines(conf.Variables(), given); len(lines) > 0 {
 		return Report{}, exit.Refused(fmt.Errorf("this host was adopted with other settings, which adopt does not overwrite: set %s in %s, and run systemctl daemon-reload", strings.Join(lines, " and "), confwrite.Path))
 	}
 	return Report{State: Unchanged, Unit: conf.Unit, File: confwrite.Path, Text: string(text), Undo: confwrite.Undo(conf.Unit, string(text))}, nil
@@ -34,12 +34,12 @@ func sourceOf(conf *conffile.Config) string {
 	return strings.Join(conf.Files(), ", ")
 }
 
-// lacking returns the lines that a configuration would need to have these flags.
-func lacking(has environ.Vars, given Flags) (lines []string) {
+// missingLines returns the lines that the configuration would need in order to match the given flags.
+func missingLines(vars environ.Vars, given Flags) (lines []string) {
 	for _, flag := range given.Names() {
 		want := confwrite.Variable{Name: environ.OfFlag(flag), Value: given[flag]}
-		got := has.Get(want.Name)
-		if flag == "endpoints" { // adopt has added those of the members
+		got := vars.Get(want.Name)
+		if flag == "endpoints" { // the stored value also contains the members' endpoints, which adopt added
 			want.Value = strings.Join(union(settings.SplitList(got), settings.SplitList(want.Value)), ",")
 		}
 		if got != want.Value {
@@ -49,7 +49,7 @@ func lacking(has environ.Vars, given Flags) (lines []string) {
 	return lines
 }
 
-// union returns the items of the lists in their order, each once.
+// union concatenates the lists, and drops duplicates.
 func union(lists ...[]string) (all []string) {
 	for _, item := range slices.Concat(lists...) {
 		if !slices.Contains(all, item) {

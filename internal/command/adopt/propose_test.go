@@ -109,11 +109,11 @@ func TestPropose(t *testing.T) {
 		"another name":     {func(h *testHost) { h.etcd["ETCD_NAME"] = "old" }, endpoints + "CLUSTER_SIZE=3 NAME=n1", ""},
 		"an outdated peer URL": {
 			func(h *testHost) { h.etcd["ETCD_INITIAL_ADVERTISE_PEER_URLS"] = "http://10.0.0.1:2390" },
-			endpoints + "CLUSTER_SIZE=3 INITIAL_ADVERTISE_PEER_URLS=http://10.0.0.1:2380", "the cluster knows this member at http://10.0.0.1:2380",
+			endpoints + "CLUSTER_SIZE=3 INITIAL_ADVERTISE_PEER_URLS=http://10.0.0.1:2380", "the cluster lists this member at http://10.0.0.1:2380",
 		},
 		"a member that is down": {
 			func(h *testHost) { h.cluster.Members[2].Health = joiner.Health{Stalled: joiner.Duration(time.Hour)} },
-			endpoints + "CLUSTER_SIZE=3", "does not answer, and counts for the size",
+			endpoints + "CLUSTER_SIZE=3", "does not answer, but counts towards the cluster size",
 		},
 		"a learner": {func(h *testHost) { h.cluster.Members[2].Learner = true }, endpoints + "CLUSTER_SIZE=3", "a cluster of 2 voters loses its quorum"},
 		"only the second certificate may change the cluster": {
@@ -149,8 +149,8 @@ func TestProposeRefuses(t *testing.T) {
 		says   string
 	}{
 		"a data dir that is not in use": {func(h *testHost) { h.disk.Running = false }, joiner.ExitNeedsHuman, "no etcd runs on"},
-		"the data of a former member":   {func(h *testHost) { h.disk.MemberID = 9 }, joiner.ExitNeedsHuman, "not that of a member"},
-		"no certificate is root's":      {func(h *testHost) { h.withTLS(); h.admin = "root.pem" }, joiner.ExitNeedsHuman, "give a user with the role root"},
+		"the data of a former member":   {func(h *testHost) { h.disk.MemberID = 9 }, joiner.ExitNeedsHuman, "does not belong to a member"},
+		"no certificate is root's":      {func(h *testHost) { h.withTLS(); h.admin = "root.pem" }, joiner.ExitNeedsHuman, "pass a user with the role root"},
 		"a start would be refused":      {func(h *testHost) { h.damagedLater = true }, joiner.ExitNeedsHuman, "the next start of etcd would be refused"},
 		"a wrong name": {
 			func(h *testHost) {

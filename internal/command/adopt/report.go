@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// State says what a run has done with the configuration.
+// State says what adopt did with the configuration.
 type State string
 
 // The states.
@@ -34,7 +34,7 @@ type Report struct {
 	Undo      string     `json:"undo"`
 }
 
-// Report returns the report of a change that is not made yet.
+// Report returns the report for a change that has not been made yet.
 func (p Proposal) Report(unit string, c confwrite.Change) Report {
 	return Report{
 		State: Proposed, Unit: unit,
@@ -60,7 +60,7 @@ func (r Report) Write(w io.Writer, asJSON bool) error {
 	}
 	b.WriteString("\n")
 	if r.Generator != nil {
-		fmt.Fprintf(&b, "This host has no generator of elastic-etcd, so that link makes %s one.\n", *r.Generator)
+		fmt.Fprintf(&b, "elastic-etcd's systemd generator is not installed on this host, so that link makes %s act as the generator.\n", *r.Generator)
 	}
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(&b, "warning: %s\n", format.Printable(warning))

@@ -16,10 +16,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Unit returns the unit with this name, or for "" the only one that runs an etcd.
+// Unit returns the unit with the given name. If name is empty, it returns the only unit that runs an etcd.
 func Unit(ctx context.Context, name string) (*etcdunit.Target, error) {
 	if !generator.Booted() {
-		return nil, exit.Refused(errors.New(`adopt configures a unit of systemd, and systemd does not run this host: see "Adopt a running cluster" in the manual`))
+		return nil, exit.Refused(errors.New(`adopt configures a systemd unit, but systemd does not run this host: see "Adopt a running cluster" in the manual`))
 	}
 	if name == "" {
 		var err error
@@ -30,7 +30,7 @@ func Unit(ctx context.Context, name string) (*etcdunit.Target, error) {
 	t, err := etcdunit.Named(ctx, name)
 	if err == nil && !t.Unit.Up {
 		t.Close()
-		return nil, exit.NotNow(fmt.Errorf("%s does not run, and adopt learns the cluster from a running member: run systemctl start %s", name, format.ShellWord(name)))
+		return nil, exit.NotNow(fmt.Errorf("%s is not running, and adopt needs a running member to learn about the cluster: run systemctl start %s", name, format.ShellWord(name)))
 	}
 	return t, err
 }
@@ -45,7 +45,7 @@ func findUnit(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", exit.Unexpected(err)
 	}
-	if len(units) == 0 { // a script may hide etcd
+	if len(units) == 0 { // the unit may start etcd through a script
 		for _, p := range etcdProcesses(ctx, m) {
 			units = append(units, p.unit)
 		}
@@ -54,20 +54,20 @@ func findUnit(ctx context.Context) (string, error) {
 	}
 	switch len(units) {
 	case 0:
-		return "", exit.NotNow(errors.New("no unit of this host runs an etcd, and adopt learns the cluster from a running member: start etcd, or give --unit=UNIT"))
+		return "", exit.NotNow(errors.New("no unit of this host runs an etcd, and adopt needs a running member to learn about the cluster: start etcd, or pass --unit=UNIT"))
 	case 1:
 		return units[0], nil
 	}
-	return "", exit.Usagef("several units run an etcd, and a host has one configuration: give --unit=%s", strings.Join(units, " or --unit="))
+	return "", exit.Usagef("several units run an etcd, but a host can have only one configuration: pass --unit=%s", strings.Join(units, " or --unit="))
 }
 
 // process is an etcd that runs in a service.
 type process struct {
 	unit    string
-	program string // empty if this host has no such file, as for a container
+	program string // empty if the binary is not a file on this host, as in a container
 }
 
-// etcdProcesses returns the etcds that run in services. It skips those that it cannot ask about.
+// etcdProcesses returns the etcd processes that run in services. It skips any process that it cannot inspect.
 func etcdProcesses(ctx context.Context, m etcdunit.Manager) []process {
 	var all []process
 	links, _ := filepath.Glob("/proc/[0-9]*/exe")

@@ -31,10 +31,10 @@ func etcdctlAccess(s settings.Settings, endpoint string, authEnabled bool) etcdc
 // warnOfRestoredAlarms logs what to do about each alarm that was active in the restored snapshot.
 // revision is the snapshot's revision, and bump is how far the restore raised it.
 func warnOfRestoredAlarms(h *host.Host, done datadir.Finished, bump, revision int64) {
-	if bump > 0 { // a bump compacts the history already
+	if bump > 0 { // a bump has already compacted the history
 		revision = 0
 	} else {
-		revision++ // that of the restore mark: the snapshot may be compacted up to its own revision
+		revision++ // the revision of the recovery marker, because the snapshot may already be compacted up to its own
 	}
 	access := etcdctlAccess(h.Settings, h.Settings.Policy.ClientURLHere(h.Last), done.Auth)
 	for _, kind := range done.Alarms {

@@ -14,10 +14,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// authAdvice says what becomes of auth if a cluster goes on from older data.
+// authAdvice explains what happens to auth and to the users when a cluster continues from older data.
 type authAdvice struct {
-	source   string // of that data, such as "the snapshot"
-	secret   bool   // the commands of elastic-etcd can manage the users
+	source   string // where the older data comes from, such as "the snapshot"
+	secret   bool   // the cluster has a secret, so elastic-etcd's commands can manage the users
 	declined bool   // --auth=no
 	etcdctl  etcdctl.Access
 }
@@ -27,14 +27,15 @@ func newAuthAdvice(h *host.Host, source string, authOn bool) authAdvice {
 	return authAdvice{source, s.CAs != nil, s.DeclinesAuth, etcdctlAccess(s, s.Policy.ClientURLHere(h.Last), authOn)}
 }
 
-// warnings compares the older data with the newest that is known, which is nil if there is none.
+// warnings compares the auth state in the older data with the newest known state, which is nil if there is none.
 func (a authAdvice) warnings(older datadir.Auth, newest *datadir.Auth) (all []string) {
 	if newest != nil && newest.Revision < older.Revision {
-		newest = nil // this host was behind, so it knows of no later change
+		newest = nil // this host's data is even older, so it shows no later changes
 	}
 	wasOn, shouldBeOn := newest != nil && newest.On, a.secret && !a.declined
+	expectedOn := wasOn || shouldBeOn
 	switch {
-	case !older.On && (wasOn || shouldBeOn):
+	case !older.On && expectedOn:
 		all = append(all, fmt.Sprintf("auth is off in %s, so every client that can connect may read and write all keys; once etcd runs and each application has its login, %s", a.source, a.enable(older)))
 	case older.On && newest != nil && !newest.On:
 		all = append(all, fmt.Sprintf("auth is on in %s, and off in the data of this host: etcd will refuse applications that do not log in", a.source))
@@ -43,7 +44,7 @@ func (a authAdvice) warnings(older datadir.Auth, newest *datadir.Auth) (all []st
 		return append(all, a.changes(older.Users, newest.Users)...)
 	}
 	if names := clientsOf(older.Users); older.On || len(names) > 0 {
-		all = append(all, fmt.Sprintf("users, passwords and rights are those of %s (users besides root: %s), so a later removal or change is undone; once etcd runs, check them: %s",
+		all = append(all, fmt.Sprintf("users, passwords and rights come from %s (users besides root: %s), so any later removal or change is undone; once etcd runs, check them: %s",
 			a.source, listed(names), a.command("client list", "user list")))
 	}
 	return all
@@ -103,7 +104,7 @@ func (a authAdvice) remove(names []string) string {
 	return strings.Join(commands, " && ")
 }
 
-// command returns the command of elastic-etcd, or without a secret that of etcdctl.
+// command returns the elastic-etcd command, or the etcdctl command if the cluster has no secret.
 func (a authAdvice) command(own, ofEtcdctl string) string {
 	if a.secret {
 		return "elastic-etcd " + own
@@ -115,7 +116,7 @@ func clientsOf(users map[string]datadir.User) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(users)), func(name string) bool { return name == secret.AdminName })
 }
 
-// maxNames keeps a line of the log readable.
+// maxNames limits the names in a message, to keep the log line readable.
 const maxNames = 50
 
 func listed(names []string) string {
@@ -132,11 +133,12 @@ func listed(names []string) string {
 	return strings.Join(quoted, ", ")
 }
 
-// warnOfAuth runs before the decision, so that a run without --yes says it too.
+// warnOfAuth logs how the restore changes auth and the users. It runs before the decision, so that a run without --yes
+// shows the warnings too.
 func (r Restore) warnOfAuth(h *host.Host) {
 	older, err := datadir.SnapshotAuth(r.File)
 	if err != nil {
-		h.Reporter.Log.Warnf("auth and the users will be those of the snapshot, which cannot be listed: %v", err)
+		h.Reporter.Log.Warnf("the auth setting and the users will come from the snapshot, but cannot be read from it: %v", err)
 		return
 	}
 	for _, text := range newAuthAdvice(h, "the snapshot", older.On).warnings(older, r.newestAuth(h.Settings.Policy.DataDir)) {
@@ -144,7 +146,7 @@ func (r Restore) warnOfAuth(h *host.Host) {
 	}
 }
 
-// newestAuth returns the auth in the data of this host, or in what a repair or a failed restore has
+// newestAuth returns the auth state in this host's data, or else in the data that a repair or a failed restore has
 // archived. It returns nil if there is neither.
 func (r Restore) newestAuth(dataDir string) *datadir.Auth {
 	var taken time.Time
@@ -161,15 +163,15 @@ func (r Restore) newestAuth(dataDir string) *datadir.Auth {
 	return &a
 }
 
-// warnOfAuth says what the lost members may have known better. It is silent on the other hosts, and if
-// the survivors have every acknowledged write.
+// warnOfAuth warns that the lost members may have had newer users and rights. It logs only on the chosen host, and
+// only if acknowledged writes may be lost.
 func (r *Recovery) warnOfAuth() {
 	if r.seen.Member != r.plan.Chosen.Member || !r.plan.MayLoseWrites() {
 		return
 	}
 	own, err := datadir.ReadAuth(r.Settings.Policy.DataDir)
 	if err != nil {
-		return // etcd 2 has no database, and the plan is refused if it is damaged
+		return // etcd 2 has no database, and a damaged database makes the plan fail anyway
 	}
 	for _, text := range newAuthAdvice(r.Host, "its data", own.On).warnings(own, nil) {
 		r.Reporter.Log.Warn("this member may be behind the lost ones: " + text)

@@ -20,14 +20,14 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// Collect reads this host's data dir, and describes it as a survivor for a recovery plan.
+// Collect reads this host's data directory, and describes it as a survivor for a recovery plan.
 func Collect(ctx context.Context, o settings.Options, t *etcdunit.Target, log *logrus.Logger) (s recovery.Survivor, err error) {
 	if o, err = confload.Options(ctx, o, t); err != nil {
 		return s, err
 	}
 	dataDir := o.DataDirOrDefault()
 	if dataDir == "" {
-		return s, exit.Usagef("this host has no configuration that names the data dir: give --data-dir=DIR or --unit=UNIT")
+		return s, exit.Usagef("this host has no configuration that names the data directory: pass --data-dir=DIR or --unit=UNIT")
 	}
 	if s, err = datadir.ReadSurvivor(dataDir, o.WALDir); err != nil {
 		return s, err
@@ -49,7 +49,7 @@ func WhyNoSurvivor(err error, unit string) recovery.Refusal {
 	r := recovery.Refusal{Text: err.Error()}
 	switch {
 	case errors.Is(err, datadir.ErrRunning):
-		r.Reason, r.Hint = recovery.EtcdRuns, fmt.Sprintf("run elastic-etcd status: with a quorum no recovery is needed. Without one, stop etcd first: systemctl stop %s", cmp.Or(unit, "etcd"))
+		r.Reason, r.Hint = recovery.EtcdRuns, fmt.Sprintf("run elastic-etcd status: if the cluster has a quorum, no recovery is needed. Otherwise, stop etcd first: systemctl stop %s", cmp.Or(unit, "etcd"))
 	case errors.Is(err, datadir.ErrNoData):
 		r.Reason, r.Hint = recovery.NoData, "if the data is in another directory, or on another disk, add --data-dir=DIR"
 	case errors.Is(err, os.ErrPermission):

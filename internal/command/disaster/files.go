@@ -23,7 +23,7 @@ func ReadPlan(file string) (p recovery.Plan, err error) {
 // ReadSurvivors reads files written by "recover collect". There must be at least one.
 func ReadSurvivors(files []string) ([]recovery.Survivor, error) {
 	if len(files) == 0 {
-		return nil, exit.Usagef("give the files that elastic-etcd recover collect wrote")
+		return nil, exit.Usagef("pass the files that elastic-etcd recover collect wrote")
 	}
 	var all []recovery.Survivor
 	for _, file := range files {

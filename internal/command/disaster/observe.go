@@ -42,9 +42,8 @@ func (r *Recovery) observe(ctx context.Context) (seen recovery.Host, err error) 
 	return seen, nil
 }
 
-// observeOldMembers probes the members that the plan leaves behind, once before anything is changed
-// and again when etcd is up on this host. An old member that starts later than that will find this
-// one.
+// observeOldMembers probes the members that the plan leaves behind, once before anything is changed, and again when
+// etcd is up on this host. An old member that starts even later will itself detect the recovered cluster.
 func (r *Recovery) observeOldMembers(ctx context.Context, o joiner.Observation, seen *recovery.Host) error {
 	if !r.plan.AsksOthers(*seen) {
 		return nil
@@ -59,12 +58,12 @@ func (r *Recovery) observeOldMembers(ctx context.Context, o joiner.Observation, 
 	}
 	text, hint := s.Doubt()
 	if seen.Begun == "" {
-		return exit.NotNow(fmt.Errorf("nothing is changed: %s; %s; then run the same command again", text, hint))
+		return exit.NotNow(fmt.Errorf("nothing was changed: %s; %s; then run the same command again", text, hint))
 	}
 	return notServingError{fmt.Errorf("%s; %s", text, hint)}
 }
 
-// observeCluster adds the members and the recovery mark of c to seen.
+// observeCluster adds the members and the recovery marker of c to seen.
 func (r *Recovery) observeCluster(ctx context.Context, c joiner.Cluster, seen *recovery.Host) error {
 	for _, m := range c.Members {
 		seen.Quorum = append(seen.Quorum, m.ID)

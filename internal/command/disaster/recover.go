@@ -1,7 +1,8 @@
-// Package disaster carries out a recovery from a surviving member, or a restore from a snapshot, on
-// this host. Packages recovery and joiner decide on each step.
+// Package disaster implements the recover and restore commands, which bring back a cluster that has permanently lost
+// its quorum. recover continues from the data of a surviving member, and restore from a snapshot.
 //
-// It is the upper layer: it reads the disk for them, and does what they have decided.
+// Packages recovery and joiner make the decisions, and do no I/O. This package reads the disk and probes the members
+// for them, and executes the steps that they decide on.
 package disaster
 
 import (
@@ -18,7 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// Recovery carries out a recovery plan on this host.
+// Recovery executes a recovery plan on this host.
 type Recovery struct {
 	*host.Host
 	target *etcdunit.Target
@@ -44,12 +45,11 @@ func (r *Recovery) Close() {
 	r.target.Close()
 }
 
-// Run observes, decides and carries out one step at a time until the plan is done. Every step can
-// be repeated, so a run that was killed can be continued by another. confirmed is the value of
-// --confirm.
+// Run observes, decides and executes one step at a time until the plan is done. Every step can be repeated, so a run
+// that was killed can be continued by another. confirmed is the value of --confirm.
 //
-// -timeout is meant for waiting, so it starts once the data has been read, and starts again once
-// the data has been copied.
+// --timeout is meant for waiting, so it starts once the data has been read, and starts again once the data has been
+// copied.
 func (r *Recovery) Run(unlimited context.Context, confirmed string) error {
 	r.ReadAhead(unlimited)
 	ctx, cancel := context.WithTimeout(unlimited, r.Settings.Timeout)
@@ -77,7 +77,7 @@ func (r *Recovery) Run(unlimited context.Context, confirmed string) error {
 		case noAnswer.error != nil:
 			return exit.NotNow(fmt.Errorf("%w; then run the same command again", noAnswer))
 		default:
-			return exit.NotNow(errors.New("etcd does not serve yet: elastic-etcd explain says why it does not start; then run the same command again"))
+			return exit.NotNow(errors.New("etcd is not serving yet: run elastic-etcd explain to see why it does not start; then run the same command again"))
 		}
 	}
 }

@@ -17,19 +17,20 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Restore founds a new cluster on this host from a snapshot that has been verified.
+// Restore bootstraps a new cluster on this host from a snapshot that has been verified.
 type Restore struct {
 	Etcdutl  backup.Etcdutl
 	File     *os.File        // the open snapshot file
 	Snapshot backup.Snapshot // what the verification found in it
-	// Identities are the files that have decrypted it. A command that is printed repeats them.
+	// Identities are the key files that decrypted the snapshot. Commands that are printed for the operator include
+	// them.
 	Identities []string
 	// Bump is the number of revisions to skip. If it is nil, the restore skips past every revision
 	// that clients can have seen.
 	Bump *int64
 }
 
-// Run decides whether the restore is safe, and carries it out. It returns the last plan.
+// Run decides whether the restore is safe, and performs it. It returns the last plan.
 func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err error) {
 	p, snap := &h.Settings.Policy, r.Snapshot
 	p.Restore, p.Former = restorePolicy(snap), snap.Listed
@@ -90,7 +91,7 @@ func restorePolicy(snap backup.Snapshot) *joiner.Restoring {
 	return r
 }
 
-// formerClusters returns the clusters that this restore leaves behind. If the data dir is empty, it
+// formerClusters returns the clusters that this restore leaves behind. If the directory is empty, it
 // reads the latest archive instead, because a failed restore has archived the data already.
 func formerClusters(h *host.Host, snap backup.Snapshot) []joiner.ID {
 	d, _ := h.ReadDisk() // the decision reads it again, and reports any error
@@ -110,7 +111,7 @@ func notRestored(err error) *exit.Error {
 	if exit.Temporary(err) || datadir.Passing(err) {
 		code = joiner.ExitNotNow
 	}
-	return exit.With(code, fmt.Errorf("the snapshot is not restored: %w", err))
+	return exit.With(code, fmt.Errorf("the snapshot was not restored: %w", err))
 }
 
 // warnOfLostV2 warns that a restore does not bring back v2 data. If this host still has its old
@@ -120,7 +121,7 @@ func warnOfLostV2(h *host.Host, snap backup.Snapshot) {
 	if text := d.V2.NotInSnapshot(); text != "" {
 		h.Reporter.Log.Warn(text)
 	} else if d.State != joiner.DiskData && snap.Etcd.HasV2() {
-		h.Reporter.Log.Info("if the cluster had keys of the API v2, they are not restored, because snapshots do not include them")
+		h.Reporter.Log.Info("if the cluster had keys in the v2 API, they are not restored, because snapshots do not include them")
 	}
 }
 
@@ -128,6 +129,6 @@ func warnOfLostV2(h *host.Host, snap backup.Snapshot) {
 // undo an upgrade would not expect that.
 func warnOfNewerEtcd(h *host.Host, snap backup.Snapshot) {
 	if etcd := h.Last.EtcdVersion; etcd.Known() && etcd.Minor > snap.Etcd.Minor {
-		h.Reporter.Log.Warnf("the snapshot is of etcd %s, and this host will start it with etcd %s, which upgrades the cluster; to stay with %[1]s, install that etcd and restore again", snap.Etcd, etcd)
+		h.Reporter.Log.Warnf("the snapshot is from etcd %s, and this host will start it with etcd %s, which upgrades the cluster; to stay with %[1]s, install that etcd and restore again", snap.Etcd, etcd)
 	}
 }

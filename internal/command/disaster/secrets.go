@@ -6,8 +6,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 )
 
-// twoSecretsWarning returns a warning if the restored cluster would trust two secrets. A snapshot from
-// before a rotation lacks the record that one of them is dropped, and no member is left to ask.
+// twoSecretsWarning returns a warning if the restored cluster would trust two secrets. A snapshot from before a
+// rotation does not record that one of them was dropped, and there is no member left to ask.
 func twoSecretsWarning(s settings.Settings) string {
 	if len(s.CAs) < 2 {
 		return ""

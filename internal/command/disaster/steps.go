@@ -14,7 +14,8 @@ import (
 )
 
 func (r *Recovery) do(ctx context.Context, step recovery.Step) error {
-	if err := r.checkWiring(); err != nil && (step == recovery.Prepare || step == recovery.Start) {
+	leadsToStart := step == recovery.Prepare || step == recovery.Start
+	if err := r.checkWiring(); err != nil && leadsToStart {
 		return err
 	}
 	switch step {
@@ -28,11 +29,11 @@ func (r *Recovery) do(ctx context.Context, step recovery.Step) error {
 	case recovery.Start:
 		return r.start(ctx, step)
 	case recovery.Wait:
-		r.logOnce(step, "etcd runs: waiting until it serves as a cluster of one")
+		r.logOnce(step, "etcd is running: waiting until it serves as a single-member cluster")
 	case recovery.Mark:
-		return r.mark(ctx)
+		return r.writeMarker(ctx)
 	case recovery.GiveUp:
-		r.logOnce(step, "the members that the plan leaves behind have a quorum: the plan is given up, and the data of this host is unchanged")
+		r.logOnce(step, "the members that the plan leaves behind have a quorum: the plan is abandoned, and the data of this host is unchanged")
 		return r.diskError(datadir.GiveUpRecovery(r.Settings.Policy.DataDir, r.Settings.Policy.WALDir, r.plan.ID))
 	case recovery.Done:
 		r.Reporter.Log.Info(r.plan.Ended(r.seen))
@@ -41,8 +42,8 @@ func (r *Recovery) do(ctx context.Context, step recovery.Step) error {
 	return nil
 }
 
-// checkWiring returns an error if the configured unit would start etcd without elastic-etcd. It is
-// elastic-etcd that applies the plan at the start, so etcd would run with the old members.
+// checkWiring returns an error if the configured unit would start etcd without elastic-etcd. elastic-etcd applies the
+// plan when etcd starts, so without it etcd would run with the old member list.
 func (r *Recovery) checkWiring() error {
 	if r.config == nil {
 		return nil
@@ -72,11 +73,11 @@ func (r *Recovery) prepare() error {
 func copyHint(err error) string {
 	switch {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		return "make room there, or copy the data dir to a larger disk and mount that in its place"
+		return "make room there, or copy the data directory to a larger disk and mount that in its place"
 	case errors.Is(err, syscall.EROFS):
-		return "copy the data dir to another disk and mount that in its place"
+		return "copy the data directory to another disk and mount that in its place"
 	}
-	return "remove the cause"
+	return "fix the cause"
 }
 
 // start starts the unit of etcd. Without a unit, the operator or a script has to start etcd.
@@ -87,17 +88,17 @@ func (r *Recovery) start(ctx context.Context, step recovery.Step) error {
 	}
 	r.logOnce(step, "starting "+r.target.Name)
 	if err := r.target.Manager.Start(ctx, r.target.Name); err != nil {
-		return exit.NotNow(fmt.Errorf("%w: systemctl status %s says why; then run the same command again", err, r.target.Name))
+		return exit.NotNow(fmt.Errorf("%w: run systemctl status %s to see why; then run the same command again", err, r.target.Name))
 	}
 	return nil
 }
 
-// mark writes the recovery mark into the cluster, and then removes the recovery record from the
-// data dir. In this order, if a run is killed in between, the next one just writes the mark again.
-func (r *Recovery) mark(ctx context.Context) error {
+// writeMarker writes the recovery marker into the cluster, and then removes the recovery record from the data
+// directory. With this order, if a run is killed in between, the next one simply writes the marker again.
+func (r *Recovery) writeMarker(ctx context.Context) error {
 	mark := joiner.Recovered{Plan: r.plan.ID, Member: r.plan.Chosen.Member, Barred: r.barred(), Time: time.Now()}
 	if err := r.API.MarkRecovered(ctx, r.plan.Cluster, mark); err != nil {
-		r.warnOfAlarms() // an earlier release may have carried out the plan, and etcd dropped its mark
+		r.warnOfAlarms() // an earlier release may have applied the plan, after which an alarm made etcd reject the marker
 		return notServingError{err}
 	}
 	return r.diskError(datadir.EndRecovery(r.Settings.Policy.DataDir, r.plan.ID))
@@ -112,7 +113,7 @@ func (r *Recovery) barred() []joiner.ID {
 	return ids
 }
 
-// diskError attaches an exit code to an error from the data dir. It returns nil for nil.
+// diskError attaches an exit code to an error from the data directory. It returns nil if err is nil.
 func (r *Recovery) diskError(err error) error {
 	switch {
 	case err == nil:

@@ -31,8 +31,7 @@ func (r *Recovery) Verify(ctx context.Context) (string, error) {
 	return found, err
 }
 
-// observeRecovered queries the plan's cluster for its recovery mark, and for the hash of each
-// member's data.
+// observeRecovered queries the plan's cluster for its recovery marker, and for the hash of each member's data.
 func (r *Recovery) observeRecovered(ctx context.Context) (found recovery.Running, err error) {
 	o, err := r.Observe(ctx)
 	if err != nil {

@@ -1,7 +1,7 @@
 package setup
 
-// A first line of setup may have had a wrong list or a wrong secret. As long as this host has taken
-// part in no cluster, the corrected line replaces what the first one has left.
+// The first run of setup may have been given the wrong hosts or the wrong secret. As long as this host has never been
+// part of a working cluster, running setup again with the right flags replaces what the first run left behind.
 
 import (
 	"context"
@@ -23,7 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// listedURLs returns the peer URLs of --hosts or --initial-cluster, nil without such a list.
+// listedURLs returns the peer URLs from --hosts or --initial-cluster, or nil if neither is set.
 func listedURLs(ctx context.Context, s settings.Settings) []string {
 	for _, source := range s.Sources.Hints {
 		if list, static := source.(*discovery.Static); static {
@@ -33,10 +33,11 @@ func listedURLs(ctx context.Context, s settings.Settings) []string {
 	return nil
 }
 
-// foundedOtherwise reports whether the data of a founder has another token, other founders or
-// another address of this host than the settings. token and listed are empty if the settings have none.
-func foundedOtherwise(d joiner.Disk, token string, listed, own []string) bool {
-	if token != "" { // its registrations are final, so only another token gives other founders
+// bootstrapDiffers reports whether an initial member's data was created with a different token, different initial
+// members or a different address of this host than the settings now specify. token and listed are empty if the
+// settings do not specify them.
+func bootstrapDiffers(d joiner.Disk, token string, listed, own []string) bool {
+	if token != "" { // a token's initial members never change, so comparing the tokens is enough
 		return d.Record != nil && d.Record.Token != token
 	}
 	var founders []string
@@ -53,8 +54,8 @@ func sameSet(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
-// giveUp returns the command after which setup treats the host of a member as a new one.
-func (r *run) giveUp(p joiner.Policy) string {
+// abandonCommand returns a shell command that moves this member's data aside, so that setup treats the host as new.
+func (r *run) abandonCommand(p joiner.Policy) string {
 	var records []string
 	for _, path := range datadir.FounderFiles(p.DataDir) {
 		records = append(records, format.ShellWord(path))
@@ -64,27 +65,27 @@ func (r *run) giveUp(p joiner.Policy) string {
 
 func stamp() string { return time.Now().UTC().Format("20060102T150405Z") }
 
-// checkReplaceable refuses another secret on a host whose data may be needed by a cluster.
+// checkReplaceable refuses to replace the secret on a host whose data a cluster may still need.
 func (r *run) checkReplaceable(d data, p joiner.Policy) error {
 	if r.otherSecret == nil || !d.member || d.unformed || d.missedRotation {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf(`this host is a member of a cluster with another secret, that in %s, and with this one it would lose its cluster: give the other hosts that secret, or see "Rotate the secret" in the manual; to give up the data of this host instead, because its secret was the wrong one, run: %s`,
-		SecretPath, r.giveUp(p)))
+	return exit.Refused(fmt.Errorf(`this host is a member of a cluster with another secret (the one in %s), and would lose contact with that cluster if the secret were replaced: give the installed secret to the other hosts, or see "Rotate the secret" in the manual. If the installed secret is the wrong one, and you want to abandon the data of this host, run: %s`,
+		SecretPath, r.abandonCommand(p)))
 }
 
-// correct stops etcd, and moves away the data and the secret that this run replaces. If the cluster
-// has formed in the meantime, both stay.
+// correct stops etcd, and moves aside the data and the secret that this run replaces. If the cluster has elected a
+// leader in the meantime, correct leaves both in place.
 func (r *run) correct(ctx context.Context, d data) error {
 	if !d.outdated && r.otherSecret == nil {
 		return nil
 	}
-	if !r.DryRun && !d.packaged { // archive stops that one
+	if !r.DryRun && !d.packaged { // run.archive stops the etcd that the distribution's package started
 		if err := r.systemd.StopAndWait(ctx, r.unit); err != nil {
 			return exit.Unexpected(err)
 		}
 		if err := stillUnformed(d); err != nil && !d.missedRotation {
-			return exit.Refused(fmt.Errorf("the data in %q stays, because %w; %s is stopped, and systemctl start %[3]s starts it again", d.dir, err, format.ShellWord(r.unit)))
+			return exit.Refused(fmt.Errorf("the data in %q was left in place, because %w; %s is stopped now. To start it again, run: systemctl start %[3]s", d.dir, err, format.ShellWord(r.unit)))
 		}
 	}
 	if err := r.archiveUnformed(d); err != nil {
@@ -118,8 +119,9 @@ func (r *run) archiveUnformed(d data) error {
 	return nil
 }
 
-// archiveSecret makes way for another secret. The certificates go first, because they would refuse
-// it. The data can stay, because nothing in it depends on the secret.
+// archiveSecret moves the installed secret aside so that another can be installed. It deletes the certificates first,
+// because a start would reject a secret that did not sign them. etcd's data can stay, because nothing in it depends on
+// the secret.
 func (r *run) archiveSecret(certs membercerts.Dir) error {
 	if r.otherSecret == nil {
 		return nil

@@ -21,23 +21,25 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// data is what setup finds in etcd's directories.
+// data describes what setup found in etcd's data and WAL directories.
 type data struct {
 	dir, walDir string
 	disk        joiner.Disk
-	certs       membercerts.Dir // "" if this host signs none
-	packaged    bool            // the untouched cluster of one that a package has started
-	member      bool            // of the cluster that this host was set up for
-	unformed    bool            // of a founder that never heard of a leader
-	outdated    bool            // unformed, and not of the cluster that this run asks for
-	// missedRotation reports that the cluster has replaced the installed secret by the given one.
+	certs       membercerts.Dir // "" if this host does not issue its own certificates
+	packaged    bool            // the unused single-member cluster that the distribution's package started
+	member      bool            // the data of a member of the cluster that this host was set up for
+	unformed    bool            // the data of an initial member that has never seen a leader
+	outdated    bool            // unformed, and created for a different cluster than this run asks for
+	// missedRotation reports that the cluster has rotated from the installed secret to the given one without this
+	// host.
 	missedRotation bool
 }
 
-// findData returns an error for data that is neither a package's nor from an earlier setup.
+// findData inspects etcd's data. It returns an error if the data comes neither from the distribution's package nor
+// from an earlier run of setup.
 func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Target) (data, error) {
 	ours := r.file.Earlier != "" || signedHere(s)
-	if before := placeOf(t); !ours && before.DataDir != s.Policy.DataDir { // a start would leave that cluster behind
+	if before := unitDataDirs(t); !ours && before.DataDir != s.Policy.DataDir { // etcd would abandon the cluster in the old directory
 		if _, err := r.readData(before, false); err != nil {
 			return data{}, err
 		}
@@ -53,33 +55,35 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Tar
 	if err != nil {
 		return d, exit.Unexpected(err)
 	}
-	isKnown := s.Awaited == "" // placeholders differ from any data
-	differs := isKnown && foundedOtherwise(d.disk, s.Sources.Founding.Token, listedURLs(ctx, s), s.Policy.PeerURLs)
+	isKnown := s.Awaited == "" // otherwise the settings hold placeholders, which match no data
+	differs := isKnown && bootstrapDiffers(d.disk, s.Sources.Founding.Token, listedURLs(ctx, s), s.Policy.PeerURLs)
 	d.unformed = d.member && datadir.Unformed(d.dir, d.walDir) == nil
-	d.outdated = d.unformed && (differs || r.NoStart)
-	serves := state.Active == "active" // even if the flags name another data dir
-	d.member = (d.member || serves) && !d.outdated
+	unwanted := differs || r.NoStart
+	d.outdated = d.unformed && unwanted
+	serves := state.Active == "active" // even if the flags name a different data directory
+	inCluster := d.member || serves
+	d.member = inCluster && !d.outdated
 	asksForOtherCluster := r.New && differs && r.listChanged()
 	if d.member && asksForOtherCluster {
-		r.warnf("this host is a member of cluster %s already, and stays in it despite --new and the new list. If that cluster was founded by mistake, give up its data, and then run setup again: %s", d.disk.ClusterID, r.giveUp(s.Policy))
+		r.warnf("this host is already a member of cluster %s, and stays in it despite --new and the new list of hosts. If that cluster was bootstrapped by mistake, abandon its data with this command, and then run setup again: %s", d.disk.ClusterID, r.abandonCommand(s.Policy))
 	}
 	d.missedRotation = r.missedRotation(ctx, d, s.CAs)
 	return d, r.checkReplaceable(d, s.Policy)
 }
 
-// listChanged reports whether the founders differ from those in the file of the earlier run.
+// listChanged reports whether the initial members differ from those in the file that the earlier run wrote.
 func (r *run) listChanged() bool {
 	earlier, _ := conffile.DraftText(r.root, confwrite.Path, r.file.Earlier)
-	return foundersIn(earlier.Variables()) != r.founders
+	return initialMembersIn(earlier.Variables()) != r.initialMembers
 }
 
-// placeOf returns where the unit's etcd has its data without elastic-etcd.
-func placeOf(t *etcdunit.Target) joiner.Policy {
+// unitDataDirs returns the data and WAL directories that the unit's etcd uses without elastic-etcd.
+func unitDataDirs(t *etcdunit.Target) joiner.Policy {
 	byDefault := t.Unit.Path(cmp.Or(t.Etcd.Get("name"), "default") + ".etcd")
 	return joiner.Policy{DataDir: cmp.Or(t.Etcd.Path("data-dir"), byDefault), WALDir: t.Etcd.Path("wal-dir")}
 }
 
-// readData reads the directories of p. ours reports that this host was set up before.
+// readData reads the data and WAL directories of p. ours reports whether setup has run on this host before.
 func (r *run) readData(p joiner.Policy, ours bool) (data, error) {
 	d := data{dir: p.DataDir, walDir: p.WALDir}
 	disk, err := datadir.Read(d.dir, d.walDir)
@@ -90,36 +94,38 @@ func (r *run) readData(p joiner.Policy, ours bool) (data, error) {
 	if disk.State == joiner.DiskFresh {
 		return d, nil
 	}
-	why := errors.New("it is not the cluster of one that a package starts")
+	why := errors.New("it is not the single-member cluster that the distribution's package starts")
 	switch {
-	case likePackaged(disk):
+	case looksPackaged(disk):
 		why = datadir.Untouched(d.dir, d.walDir)
 	case ours:
 		d.member = statedir.SpendsNewMark(disk)
 		return d, nil
 	}
 	if why != nil {
-		return d, exit.Refused(fmt.Errorf("%q has the data of an etcd, and setup leaves it alone, because %w: to keep that cluster, run elastic-etcd adopt; to give it up, run: systemctl stop %s && %s",
+		return d, exit.Refused(fmt.Errorf("%q contains etcd data that setup will not touch, because %w: to keep that cluster, run elastic-etcd adopt; to abandon it, run: systemctl stop %s && %s",
 			d.dir, why, format.ShellWord(r.unit), p.MoveAway("old")))
 	}
 	d.packaged = true
 	return d, nil
 }
 
-// likePackaged reports whether the only member is at a plain loopback URL, as with etcd's defaults.
-func likePackaged(d joiner.Disk) bool {
+// looksPackaged reports whether the data has a single member at a loopback URL without TLS, which is what etcd's
+// defaults produce.
+func looksPackaged(d joiner.Disk) bool {
 	return d.State == joiner.DiskData && len(d.Members) == 1 && !slices.ContainsFunc(d.Members[0].PeerURLs, func(url string) bool {
 		return !strings.HasPrefix(url, "http://") || !joiner.Loopback(url)
 	})
 }
 
-// signedHere reports whether this host has run with the secret before, and only lost its configuration.
+// signedHere reports whether this host has a member certificate from this secret. If so, it has run with the secret
+// before, and has only lost its configuration file.
 func signedHere(s settings.Settings) bool {
 	return s.Certs != nil && s.Certs.Dir.Certificate(membercerts.MemberFile) != nil && s.Certs.CheckSecret() == nil
 }
 
-// archive stops the cluster of a package, and renames its data. If a client has written to it in the
-// meantime, the data stays.
+// archive stops the cluster that the distribution's package started, and renames its data. If a client has written to
+// that cluster in the meantime, the data is left in place.
 func (r *run) archive(ctx context.Context, d data) error {
 	if !d.packaged {
 		return nil
@@ -133,7 +139,7 @@ func (r *run) archive(ctx context.Context, d data) error {
 	}
 	archives, err := datadir.ArchiveUntouched(d.dir, d.walDir, time.Now())
 	if err != nil {
-		return exit.Refused(fmt.Errorf("%w; %s is stopped, and systemctl start %[2]s starts it again", err, format.ShellWord(r.unit)))
+		return exit.Refused(fmt.Errorf("%w; %s is stopped now. To start it again, run: systemctl start %[2]s", err, format.ShellWord(r.unit)))
 	}
 	for _, path := range archives {
 		r.record(Archive, path)
@@ -141,22 +147,23 @@ func (r *run) archive(ctx context.Context, d data) error {
 	return nil
 }
 
-// markNew keeps --new for the starts until this host has data. A run without it takes it back.
-func (r *run) markNew(d data) (err error) {
-	mark := statedir.NewMarkOf(r.root, r.unit)
+// updateBootstrapPermit stores --new in a file, the bootstrap permit, so that it applies to every start of etcd until
+// this host has data. A run without --new removes the permit.
+func (r *run) updateBootstrapPermit(d data) (err error) {
+	permit := statedir.NewMarkOf(r.root, r.unit)
 	wanted := r.New && !d.member
-	awaitsFounders := r.New && d.member && d.unformed
+	awaitsInitialMembers := r.New && d.member && d.unformed
 	switch {
-	case awaitsFounders:
-	case wanted && !mark.Allows(r.founders):
-		r.record(AllowFounding, string(mark))
+	case awaitsInitialMembers:
+	case wanted && !permit.Allows(r.initialMembers):
+		r.record(AllowFounding, string(permit))
 		if !r.DryRun {
-			err = mark.Set(r.founders)
+			err = permit.Set(r.initialMembers)
 		}
-	case !wanted && mark.Exists():
-		r.record(ForbidFounding, string(mark))
+	case !wanted && permit.Exists():
+		r.record(ForbidFounding, string(permit))
 		if !r.DryRun {
-			err = mark.Remove()
+			err = permit.Remove()
 		}
 	}
 	if err != nil {

@@ -1,7 +1,8 @@
 package setup
 
-// A new host gets a priority for etcd, pre-vote and a daily snapshot. Later runs change these only for
-// a flag. So a host keeps its choice, and one that an older elastic-etcd has set up stays as it is.
+// By default, a new host runs etcd with a raised priority and with pre-vote, and saves a daily snapshot. Later runs of
+// setup change these settings only if a flag asks for it. That way a host keeps what its operator chose, and a host
+// that an older elastic-etcd set up is left as it is.
 
 import (
 	"cmp"
@@ -20,27 +21,27 @@ import (
 
 const snapshotTimer = "elastic-etcd-snapshot.timer"
 
-// addUnlessSet adds a line to the file, unless a flag or any file of the configuration has the setting.
+// addUnlessSet adds a setting to the file, unless a flag or any configuration file already sets it.
 func (r *run) addUnlessSet(draft *conffile.Config, flag, value string) {
 	if name := environ.OfFlag(flag); draft.Variables().Get(name) == "" {
 		r.file.Variables = append(r.file.Variables, confwrite.Variable{Name: name, Value: value})
 	}
 }
 
-// chooseDefaults makes the choices for a new host that the operator has left open.
+// chooseDefaults applies the defaults for a new host to the settings that the operator has not specified.
 func (r *run) chooseDefaults(ctx context.Context, s settings.Settings, t *etcdunit.Target, draft *conffile.Config) {
 	r.DailySnapshot = cmp.Or(r.DailySnapshot, "yes")
 	r.addUnlessSet(draft, "priority", "yes")
 	// Pre-vote is the default from 3.5 on, so the line does no harm after an upgrade.
 	etcd := etcdbin.Program{Source: s.Etcd}
-	release, _ := etcd.Release(ctx) // the check of the draft reports an etcd that does not run
+	release, _ := etcd.Release(ctx) // if etcd cannot be run, the validation of the draft reports that
 	if release.Version == (joiner.Version{Major: 3, Minor: 4}) && t.Etcd.Explicit("pre-vote") == "" {
 		r.addUnlessSet(draft, "pre-vote", "yes")
 	}
 }
 
-// scheduleSnapshots switches the timer on or off. Its state is the only record of the choice, so that
-// systemctl can change it too.
+// scheduleSnapshots enables or disables the snapshot timer. The choice is stored only in the state of the timer, so
+// that the operator can also change it with systemctl.
 func (r *run) scheduleSnapshots(ctx context.Context) error {
 	if r.DailySnapshot == "" {
 		return nil
@@ -50,13 +51,14 @@ func (r *run) scheduleSnapshots(ctx context.Context) error {
 		return exit.Unexpected(err)
 	}
 	wanted, enabled, active := r.DailySnapshot == "yes", state.File == "enabled", state.Active == "active"
+	fullyOn, fullyOff := enabled && active, !enabled && !active
 	switch {
 	case wanted && state.Load != "loaded":
-		r.warnf("%s is %s, so this host saves no snapshots: install the package of elastic-etcd, or run elastic-etcd snapshot save every day", snapshotTimer, state.Load)
-	case wanted && (!enabled || !active):
+		r.warnf("%s is %s, so this host saves no snapshots: install the elastic-etcd package, or run elastic-etcd snapshot save every day", snapshotTimer, state.Load)
+	case wanted && !fullyOn:
 		r.record(ScheduleSnapshots, r.snapshotDir)
 		err = r.switchSnapshots(ctx, r.systemd.Enable, r.systemd.Restart)
-	case !wanted && (enabled || active):
+	case !wanted && !fullyOff:
 		r.record(Disable, snapshotTimer)
 		err = r.switchSnapshots(ctx, r.systemd.Disable, r.systemd.StopAndWait)
 	}
@@ -66,7 +68,7 @@ func (r *run) scheduleSnapshots(ctx context.Context) error {
 	return nil
 }
 
-// switchSnapshots changes the timer for the next boot, and then for now.
+// switchSnapshots first enables or disables the timer for future boots, and then starts or stops it.
 func (r *run) switchSnapshots(ctx context.Context, atBoot func(context.Context, ...string) error, now func(context.Context, string) error) error {
 	if r.DryRun {
 		return nil

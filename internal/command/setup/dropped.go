@@ -17,15 +17,16 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// portsFunc returns what the ports of members show to a host with these secrets.
+// portsFunc probes the ports of the members, and returns which of the given secrets each member trusts and signs with.
 type portsFunc func(context.Context, secret.CAs, []joiner.Member) rotation.Members
 
-func askPorts(ctx context.Context, cas secret.CAs, members []joiner.Member) rotation.Members {
+func probePorts(ctx context.Context, cas secret.CAs, members []joiner.Member) rotation.Members {
 	return trustprobe.Members(ctx, etcdconn.Dialer{}, cas, members)
 }
 
-// leaveOutDropped takes the secrets that this host knows to be dropped out of the given ones.
-func (r *run) leaveOutDropped() error {
+// excludeDropped removes from the given secrets any that, according to this host's record, the cluster has dropped in
+// a rotation.
+func (r *run) excludeDropped() error {
 	dir := membercerts.Dir(statedir.CertsDir(r.root, r.unit))
 	dropped := dir.Dropped()
 	if warning := rotation.IgnoredLine("--secret-file", r.Secret, dropped); warning != "" {
@@ -33,13 +34,14 @@ func (r *run) leaveOutDropped() error {
 		r.Secret = r.Secret.Except(dropped)
 	}
 	if slices.ContainsFunc(r.Secret, dropped.Has) {
-		return exit.Refused(fmt.Errorf("--secret-file has only the secret %s, which this host's cluster has dropped: give the present secret, or leave out --secret-file; for a new cluster with that secret, remove %s", r.Secret, format.ShellWord(string(dir))))
+		return exit.Refused(fmt.Errorf("--secret-file contains only the secret %s, which this host's cluster has dropped: pass the current secret, or omit --secret-file. To use the dropped secret for a new cluster, first remove %s", r.Secret, format.ShellWord(string(dir))))
 	}
 	return nil
 }
 
-// missedRotation reports whether the other members have replaced this host's secret by the given one, as
-// when this machine was reverted to a snapshot. It cannot read their record, so it asks their ports.
+// missedRotation reports whether the other members have rotated from this host's secret to the given one. That
+// happens, for example, if this machine was reverted to a VM snapshot. With its old secret the host cannot read the
+// cluster's record of dropped secrets, so it probes the members' ports instead.
 func (r *run) missedRotation(ctx context.Context, d data, installed secret.CAs) bool {
 	if r.otherSecret == nil || !d.member || d.unformed || r.otherSecret.ByID(d.certs.Former()) != nil {
 		return false
@@ -48,7 +50,8 @@ func (r *run) missedRotation(ctx context.Context, d data, installed secret.CAs) 
 	return r.ports(ctx, r.otherSecret, others).Replacement(r.otherSecret.IDs(), installed.IDs()) != ""
 }
 
-// IgnoredSecret returns a warning if etcd's start has found a dropped secret in the installed file.
+// IgnoredSecret returns a warning if the installed secret file contains a secret that the start of etcd found to be
+// dropped. Otherwise it returns "".
 func IgnoredSecret(s settings.Settings) string {
 	installed, err := secret.ReadFile(SecretPath)
 	if err != nil || s.Certs == nil {

@@ -22,10 +22,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// sourceFlags say where the cluster is. One that is given replaces all those of an earlier run.
+// sourceFlags are the flags that select a discovery source. Passing any of them replaces all the sources of an earlier
+// run.
 var sourceFlags = []string{"hosts", "discovery", "discovery-token", "endpoints", "initial-cluster", "discovery-srv", "discovery-command"}
 
-// compose makes the file from the flags, and from the file of an earlier run.
+// compose builds the configuration file from the flags and from the file that an earlier run wrote.
 func (r *run) compose() (err error) {
 	earlier, err := r.earlierText()
 	if err != nil {
@@ -34,13 +35,13 @@ func (r *run) compose() (err error) {
 	if r.Flags, err = r.Flags.Kept(); err != nil {
 		return err
 	}
-	if r.Flags["initial-cluster-state"] == joiner.StateNew { // which must not be kept
+	if r.Flags["initial-cluster-state"] == joiner.StateNew { // it applies to one bootstrap, so it must not be stored
 		r.New = true
 		delete(r.Flags, "initial-cluster-state")
 	}
-	r.takeMinor()
+	r.extractMinorVersion()
 	r.Flags["secret-file"] = SecretPath
-	r.file = confwrite.File{By: command, Earlier: earlier, Variables: r.Flags.Variables(), Drop: r.outdated(earlier)}
+	r.file = confwrite.File{By: command, Earlier: earlier, Variables: r.Flags.Variables(), Drop: r.obsoleteVariables(earlier)}
 	draft, err := r.draft(nil)
 	if err != nil {
 		return err
@@ -49,9 +50,10 @@ func (r *run) compose() (err error) {
 	return cmp.Or(r.checkOverridden(draft), r.checkSource(draft.Variables()), r.checkGroup(draft.Variables()), r.checkSecret())
 }
 
-// earlierText returns the file of an earlier run, "" if there is none. Another main file is an error.
+// earlierText returns the contents of the file that an earlier run wrote, or "" if there is none. It returns an error
+// if the host has a main configuration file that setup did not write.
 func (r *run) earlierText() (string, error) {
-	conf, _ := conffile.Read(r.root) // the draft has the same mistakes, unless the flags mend them
+	conf, _ := conffile.Read(r.root) // any errors show up again in the draft, unless the flags fix them
 	if conf == nil || len(conf.Files()) == 0 || filepath.Base(filepath.Dir(conf.Files()[0])) == generator.ConfigName+".d" {
 		return "", nil
 	}
@@ -60,11 +62,12 @@ func (r *run) earlierText() (string, error) {
 	if file == confwrite.Path && confwrite.WrittenBy(command, string(text), environ.OfFlag("secret-file")+"="+SecretPath) {
 		return string(text), nil
 	}
-	return "", exit.Refused(fmt.Errorf(`this host has a configuration already (%s), which setup does not overwrite: for a cluster that runs, see "Move a running cluster onto a secret" in the manual; otherwise move the file away`, file))
+	return "", exit.Refused(fmt.Errorf(`this host has a configuration already (%s), which setup does not overwrite: if the cluster is running, see "Move a running cluster onto a secret" in the manual; otherwise move the file away`, file))
 }
 
-// outdated returns the variables of an earlier file that the flags replace without setting them.
-func (r *run) outdated(earlier string) (names []string) {
+// obsoleteVariables returns the variables to delete from the earlier file, because the flags clear them or make them
+// obsolete.
+func (r *run) obsoleteVariables(earlier string) (names []string) {
 	given := r.Flags
 	conf, _ := conffile.DraftText(r.root, confwrite.Path, earlier)
 	had := func(flag string) string { return conf.Variables().Get(environ.OfFlag(flag)) }
@@ -76,8 +79,9 @@ func (r *run) outdated(earlier string) (names []string) {
 	}
 	hosts, _ := address.ParseHosts(had("hosts"))
 	sizeIsFromList := had("cluster-size") == strconv.Itoa(len(hosts))
-	entersGroup := changes("group") && given["group"] == "true" // a group outgrows its list
-	if sizeIsFromList && (changesSource || entersGroup) {
+	entersGroup := changes("group") && given["group"] == "true" // a group may grow beyond its list of hosts
+	listIsObsolete := changesSource || entersGroup
+	if sizeIsFromList && listIsObsolete {
 		drop = append(drop, "cluster-size")
 	}
 	if given["unit"] == generator.DefaultUnit {
@@ -91,7 +95,7 @@ func (r *run) outdated(earlier string) (names []string) {
 	return names
 }
 
-// draft returns the configuration that the host would have, with a secret that is not installed yet.
+// draft returns the configuration that the host would have once the file and the given secret were installed.
 func (r *run) draft(given *secret.Source) (*conffile.Config, error) {
 	text, err := r.file.Text()
 	if err != nil {
@@ -105,7 +109,8 @@ func (r *run) draft(given *secret.Source) (*conffile.Config, error) {
 	return conf, nil
 }
 
-// checkOverridden refuses a flag that would have no effect.
+// checkOverridden refuses a flag that would have no effect, because another file or the kernel command line overrides
+// it.
 func (r *run) checkOverridden(draft *conffile.Config) error {
 	for _, flag := range slices.Sorted(maps.Keys(r.Flags)) {
 		name := environ.OfFlag(flag)
@@ -116,40 +121,42 @@ func (r *run) checkOverridden(draft *conffile.Config) error {
 		if place == "" || strings.HasPrefix(place, confwrite.Path+":") {
 			place = "the kernel command line"
 		}
-		return exit.Refused(fmt.Errorf("%s sets another value for --%s, and would win: remove %s there", place, flag, name))
+		return exit.Refused(fmt.Errorf("%s sets a different value for --%s, which would take precedence: remove %s there", place, flag, name))
 	}
 	return nil
 }
 
-// checkSource refuses a host that could not find its cluster, and a --new without founders.
-func (r *run) checkSource(has environ.Vars) error {
-	set := func(flag string) bool { return has.Get(environ.OfFlag(flag)) != "" }
+// checkSource refuses a configuration without a discovery source, and --new without a list of initial members.
+func (r *run) checkSource(vars environ.Vars) error {
+	set := func(flag string) bool { return vars.Get(environ.OfFlag(flag)) != "" }
 	hasToken := set("discovery") || set("discovery-token")
-	r.founders = foundersIn(has)
+	r.initialMembers = initialMembersIn(vars)
+	mayBootstrap := r.New || hasToken
 	switch {
 	case !slices.ContainsFunc(sourceFlags, set):
-		return exit.Usagef("setup needs to know where the cluster is: give --hosts=ADDRESS,ADDRESS,ADDRESS, or a token with --discovery=URL")
-	case r.NoStart && (r.New || hasToken):
-		return exit.Usagef("--no-start prepares a restore, but with --new or a token this host could found an empty cluster at its next boot: give --hosts without --new")
-	case hasToken: // a token knows whether its cluster is new
+		return exit.Usagef("setup needs to know where the cluster is: pass --hosts=ADDRESS,ADDRESS,ADDRESS, or a token with --discovery=URL")
+	case r.NoStart && mayBootstrap:
+		return exit.Usagef("--no-start prepares a restore, but with --new or a token this host could bootstrap an empty cluster at its next boot: pass --hosts without --new")
+	case hasToken: // the discovery service knows whether the token's cluster is new
 		r.New = false
-	case r.New && r.founders == "":
-		return exit.Usagef("--new needs the founders: give --hosts=ADDRESS,ADDRESS,ADDRESS")
+	case r.New && r.initialMembers == "":
+		return exit.Usagef("--new needs the list of initial members: pass --hosts=ADDRESS,ADDRESS,ADDRESS")
 	}
 	return nil
 }
 
-// foundersIn returns the setting that lists the founders, "" if there is none.
-func foundersIn(has environ.Vars) string {
-	return cmp.Or(has.Get(environ.OfFlag("hosts")), has.Get(environ.OfFlag("initial-cluster")), has.Get(environ.OfFlag("discovery-srv")))
+// initialMembersIn returns the value of the setting that lists the initial members, or "" if there is none.
+func initialMembersIn(vars environ.Vars) string {
+	return cmp.Or(vars.Get(environ.OfFlag("hosts")), vars.Get(environ.OfFlag("initial-cluster")), vars.Get(environ.OfFlag("discovery-srv")))
 }
 
-// retention is how much history etcd keeps. Without a limit, any cluster fills its quota in the end.
+// retention is how much history etcd keeps before it compacts. Without compaction, every cluster eventually fills its
+// quota.
 const retention = "1h"
 
-// complete adds the settings that setup chooses, unless the operator has.
+// complete adds the cluster size and automatic compaction to the file, unless the operator has set them.
 func (r *run) complete(s settings.Settings, t *etcdunit.Target, draft *conffile.Config) {
-	// The length of a list that may grow is not kept: each start counts it again.
+	// If the list of hosts may grow, its length is not stored as the size, because each start counts the hosts again.
 	if s.Policy.Size > 0 && !s.Sources.HostsMayGrow {
 		r.addUnlessSet(draft, "cluster-size", strconv.Itoa(s.Policy.Size))
 	}

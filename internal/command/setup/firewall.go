@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
-// hostFirewall is the firewall of the host that is set up.
+// hostFirewall is the firewall of the host that is being set up.
 type hostFirewall interface {
 	Inspect(context.Context, settings.Settings) []firewall.Finding
 	Open(context.Context, firewall.Finding) error
@@ -28,7 +28,7 @@ func (localFirewall) Inspect(ctx context.Context, s settings.Settings) []firewal
 	return host.InspectFirewall(ctx, s, nil)
 }
 
-// checkFirewall warns of closed ports, or opens them if that was requested. It never removes a rule.
+// checkFirewall warns about closed ports, or opens them if --open-firewall was given. It never removes a rule.
 func (r *run) checkFirewall(ctx context.Context) error {
 	findings := r.firewall.Inspect(ctx, r.settings)
 	if r.OpenFirewall && len(findings) > 0 {
@@ -59,8 +59,8 @@ func (r *run) openFirewall(ctx context.Context, findings []firewall.Finding) err
 	return nil
 }
 
-// Unreachable says why other hosts cannot connect to this host's etcd, which serves, or returns "".
-// It inspects the firewall again, because the user may have opened it during the wait.
+// Unreachable explains why other hosts cannot connect to this host's running etcd, or returns "" if it finds no
+// obstacle. It inspects the firewall again, because the user may have opened it while setup was waiting.
 func Unreachable(ctx context.Context, s settings.Settings) string {
 	disk, _ := datadir.Read(s.Policy.DataDir, s.Policy.WALDir)
 	var causes []string
@@ -71,18 +71,19 @@ func Unreachable(ctx context.Context, s settings.Settings) string {
 	}
 	ports := firewall.PortsOf(host.PeerListenURLs(s))
 	if len(causes) == 0 && len(disk.Members) > 1 && hasNoPeers(ctx, ports) {
-		return fmt.Sprintf("no other member has connected to it. If they run, a firewall keeps them from TCP port %d of this host, and perhaps clients from theirs: "+
-			"open both on this host, where nft list ruleset or iptables-save shows the rules, and in the network", ports[0])
+		return fmt.Sprintf("no other member has connected to it. If the other members are running, a firewall is blocking TCP port %d of this host, and perhaps the client port too: "+
+			"open both ports on this host and in the network. To see this host's rules, run nft list ruleset or iptables-save", ports[0])
 	}
 	return strings.Join(causes, "\nAlso, ")
 }
 
-// hasNoPeers finds a firewall of any kind by its effect. Each member keeps connections to the peer
-// port of each other one, and dials several times a second while it has none.
+// hasNoPeers reports whether no member connects to the peer ports within a few seconds, which reveals a firewall of
+// any kind. Every member keeps connections open to the peer port of every other member, and redials several times a
+// second while it has none.
 func hasNoPeers(ctx context.Context, ports []int) bool {
-	const patience = 3 * time.Second
+	const timeout = 3 * time.Second
 	for start := time.Now(); etcdconn.ListensInVain(ports) && ctx.Err() == nil; sleep.For(ctx, poll) {
-		if time.Since(start) > patience {
+		if time.Since(start) > timeout {
 			return true
 		}
 	}

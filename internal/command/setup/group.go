@@ -11,32 +11,33 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// HealthPath is the request for the health check of a group. It fails on a learner, and leaves out the
-// two checks that can fail on all members at once.
+// HealthPath is the URL path that a group's health check should request. The request fails on a learner. It excludes
+// the two checks that can fail on all members simultaneously.
 const HealthPath = "/readyz?exclude=linearizable_read&exclude=data_corruption"
 
-// checkGroup rejects --new in a group. All hosts of a group run the same line, so every later host would
-// be allowed to bootstrap a second cluster.
-func (r *run) checkGroup(has environ.Vars) error {
-	group, _ := strconv.ParseBool(has.Get(environ.OfFlag("group"))) // the check of the draft rejects other values
+// checkGroup rejects --new in a group. All hosts of a group run the same command line, so every later host would be
+// allowed to bootstrap a second cluster.
+func (r *run) checkGroup(vars environ.Vars) error {
+	group, _ := strconv.ParseBool(vars.Get(environ.OfFlag("group"))) // the validation of the draft rejects other values
 	if !group || !r.New {
 		return nil
 	}
-	return exit.Usagef("--new does not go with --group, because every later host of the group runs the same line, and could bootstrap a second cluster: " +
-		"give a token with --discovery=URL instead, which elastic-etcd discovery new prints; on a host that is in no group, give --group=false")
+	return exit.Usagef("--new cannot be combined with --group, because every later host of the group runs the same command, and could bootstrap a second cluster: " +
+		"instead, create a token with elastic-etcd discovery new, and pass it as --discovery=URL. If this host is not in a group, pass --group=false")
 }
 
-// warnOfHealthCheck is for the run that gives --group. A host cannot see which check its group uses.
+// warnOfHealthCheck tells the operator which health check the group needs. A host cannot see which check its group
+// uses, so every run that is given --group prints this.
 func (r *run) warnOfHealthCheck(s settings.Settings) {
 	if r.Flags["group"] != "true" {
 		return
 	}
-	const why = "the group's health check must not depend on the quorum, as /health does, or an outage destroys all hosts and their data"
+	const why = "the group's health check must not depend on the quorum, as /health does, because an outage would then destroy all hosts and their data"
 	notPlain := func(url string) bool { return !strings.HasPrefix(url, "http://") } // a load balancer has no client certificate
 	ports := firewall.PortsOf(slices.DeleteFunc(settings.SplitList(s.EtcdConf.Get("listen-metrics-urls")), notPlain))
 	if len(ports) == 0 {
 		r.warnf("%s: set ETCD_LISTEN_METRICS_URLS=http://0.0.0.0:2381 in the configuration, and check %s on that port", why, HealthPath)
 		return
 	}
-	r.warnf("%s: this host is ready for that, so make sure that the group checks %s on port %d", why, HealthPath, ports[0])
+	r.warnf("%s: this host serves a suitable check, so make sure that the group checks %s on port %d", why, HealthPath, ports[0])
 }

@@ -20,7 +20,7 @@ func TestGroupRejectsNew(t *testing.T) {
 	byState.New = false
 	for _, req := range []Request{inGroup, byState} {
 		_, err := h.leavesNoTrace(req)
-		h.wantError(err, exit.CodeUsage, "--new does not go with --group")
+		h.wantError(err, exit.CodeUsage, "--new cannot be combined with --group")
 	}
 
 	report, err := h.run(inGroup.with("discovery", "https://discovery.example.org/token"))
@@ -40,7 +40,7 @@ func TestGroupRejectsNew(t *testing.T) {
 func TestGroupDropsTheSizeOfTheList(t *testing.T) {
 	for size, stays := range map[string]bool{"3": false, "5": true} {
 		r := run{Request: Request{Flags: confwrite.Flags{"group": "true"}}, root: newHost(t).root}
-		dropped := r.outdated("ELASTIC_ETCD_HOSTS=" + founders + "\nELASTIC_ETCD_CLUSTER_SIZE=" + size + "\n")
+		dropped := r.obsoleteVariables("ELASTIC_ETCD_HOSTS=" + founders + "\nELASTIC_ETCD_CLUSTER_SIZE=" + size + "\n")
 		if slices.Contains(dropped, "ELASTIC_ETCD_CLUSTER_SIZE") == stays {
 			t.Errorf("three hosts and the size %s: dropped %v", size, dropped)
 		}

@@ -10,21 +10,21 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// listWarnings returns what is probably a mistake in a list of hosts that is valid. hosts is the text
-// of --hosts, and listed are the peer URLs that follow from it.
-func listWarnings(hosts string, listed []string, p joiner.Policy, founds bool) (warnings []string) {
+// listWarnings returns warnings about a list of hosts that is valid, but probably not what the operator meant. hosts
+// is the value of --hosts, and listed holds the peer URLs derived from it.
+func listWarnings(hosts string, listed []string, p joiner.Policy, bootstraps bool) (warnings []string) {
 	if addresses := pastedAddresses(hosts); addresses != nil {
-		return []string{fmt.Sprintf("--hosts looks like lines of ADDRESS NAME, but each word counts as a host of its own, so there are %d: run setup again with --hosts %s",
+		return []string{fmt.Sprintf("--hosts looks like lines of ADDRESS NAME, but each word is read as a separate host, which makes %d hosts: run setup again with --hosts %s",
 			len(listed), strings.Join(addresses, ","))}
 	}
 	switch {
 	case p.Size == 2:
 		warnings = append(warnings, "a cluster of 2 members stops if either of them fails, and cannot replace it: use 3 hosts")
-	case p.Size > 0 && p.Size%2 == 0 && !p.Group: // for a group, it is a maximum
+	case p.Size > 0 && p.Size%2 == 0 && !p.Group: // in a group, the size is only a maximum
 		warnings = append(warnings, fmt.Sprintf("a cluster of %d members survives no more failures than one of %d: use %[2]d or %d hosts", p.Size, p.Size-1, p.Size+1))
 	}
-	if founds && len(listed) > 0 && !isListed(listed, p.PeerURLs) {
-		warnings = append(warnings, fmt.Sprintf("this host, at %s, is not in the list, so it founds nothing despite --new, and waits for the others: if it is a founder, correct --hosts or --address, and run setup again", strings.Join(p.PeerURLs, ",")))
+	if bootstraps && len(listed) > 0 && !isListed(listed, p.PeerURLs) {
+		warnings = append(warnings, fmt.Sprintf("this host, at %s, is not in the list, so despite --new it does not bootstrap the cluster, and waits for the others: if it should be an initial member, correct --hosts or --address, and run setup again", strings.Join(p.PeerURLs, ",")))
 	}
 	return warnings
 }
@@ -34,8 +34,8 @@ func isListed(listed, own []string) bool {
 	return slices.ContainsFunc(own, func(url string) bool { return slices.Contains(listed, url) })
 }
 
-// pastedAddresses returns the addresses in a list in which each has a name beside it, as in
-// /etc/hosts. It returns nil for any other list.
+// pastedAddresses detects a list that was pasted from /etc/hosts, in which each address is followed by a name, and
+// returns only the addresses. It returns nil for any other list.
 func pastedAddresses(list string) (addresses []string) {
 	hosts, err := address.ParseHosts(list)
 	if err != nil || len(hosts) == strings.Count(list, ",")+1 { // only commas separate the entries
@@ -45,7 +45,8 @@ func pastedAddresses(list string) (addresses []string) {
 	for _, h := range hosts {
 		_, err := netip.ParseAddr(h.Host)
 		isAddress := err == nil
-		if h.Name != "" || (isAddress && afterAddress) {
+		twoAddressesInARow := isAddress && afterAddress
+		if h.Name != "" || twoAddressesInARow {
 			return nil
 		}
 		if isAddress {

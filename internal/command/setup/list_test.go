@@ -53,7 +53,7 @@ func TestFoundedOtherwise(t *testing.T) {
 		{"one", "", "b", false},
 		{"two", "", "a", true},
 	} {
-		if got := foundedOtherwise(d, c.token, strings.Fields(c.listed), []string{c.own}); got != c.want {
+		if got := bootstrapDiffers(d, c.token, strings.Fields(c.listed), []string{c.own}); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
 		}
 	}

@@ -21,9 +21,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// What a host gets whose etcd is from the packages. The user and the directories are those of Debian,
-// so that one manual serves both. The unit is below /etc and belongs to no package: it outlasts the
-// removal of elastic-etcd, and hides the unit of an etcd that is installed later.
+// The user, the directories and the unit that setup creates on a host that runs our etcd packages. The user and the
+// directories are the same as on Debian, so that one manual covers both cases. The unit is in /etc and belongs to no
+// package, so it survives the removal of elastic-etcd, and overrides the unit of a distribution's etcd that is
+// installed later.
 const (
 	ownUser     = "etcd"
 	ownHome     = "/var/lib/etcd"
@@ -31,7 +32,7 @@ const (
 	ownUnitFile = "/etc/systemd/system/" + generator.DefaultUnit
 
 	ownUnitHeader = "# Written by elastic-etcd setup.\n"
-	ownUnitText   = ownUnitHeader + `# elastic-etcd gives etcd its settings, and replaces the program by the minor version that fits.
+	ownUnitText   = ownUnitHeader + `# elastic-etcd supplies etcd's settings, and replaces the binary with that of the right minor version.
 [Unit]
 Description=etcd
 Documentation=https://etcd.io/docs man:elastic-etcd(7)
@@ -57,20 +58,21 @@ WantedBy=multi-user.target
 
 func (r *run) packages() etcdbin.Host { return etcdbin.Of(r.root, r.unit) }
 
-// takeMinor takes a minor such as 3.6 out of the flags of a host with packages of etcd. It counts only
-// for a new cluster, and the configuration takes only whole releases.
-func (r *run) takeMinor() {
+// extractMinorVersion moves an --etcd-version such as 3.6 from the flags to r.minor, if the host has our etcd
+// packages. A minor version matters only when a cluster is bootstrapped, and the configuration file accepts only full
+// release numbers.
+func (r *run) extractMinorVersion() {
 	given := r.Flags["etcd-version"]
 	minor, err := etcdbin.ParseMinor(given)
 	if err == nil && minor.String() == given && len(r.packages().Installed()) > 0 {
-		r.minor = given
+		r.minorVersion = given
 		delete(r.Flags, "etcd-version")
 	}
 }
 
-// namedMinor returns the minor of --etcd-version, zero if it names none.
-func (r *run) namedMinor() (joiner.Version, error) {
-	given := cmp.Or(r.minor, r.Flags["etcd-version"])
+// requestedMinorVersion returns the minor version from --etcd-version, or zero if the flag does not specify one.
+func (r *run) requestedMinorVersion() (joiner.Version, error) {
+	given := cmp.Or(r.minorVersion, r.Flags["etcd-version"])
 	if given == "" || given == "any" {
 		return joiner.Version{}, nil
 	}
@@ -81,14 +83,15 @@ func (r *run) namedMinor() (joiner.Version, error) {
 	return minor, nil
 }
 
-// programForUnit returns the etcd of a new unit, or why this host gets no unit.
+// programForUnit returns the etcd binary for a new unit, or an error that explains why setup cannot create a unit on
+// this host.
 func (r *run) programForUnit(ctx context.Context) (string, error) {
 	installed := r.packages().Installed()
 	switch {
 	case r.unit != generator.DefaultUnit:
-		return "", exit.Refused(fmt.Errorf("there is no unit %s: correct --unit, or leave it out for %s", r.unit, generator.DefaultUnit))
+		return "", exit.Refused(fmt.Errorf("there is no unit %s: correct --unit, or omit it to use %s", r.unit, generator.DefaultUnit))
 	case len(installed) == 0:
-		return "", exit.Refused(fmt.Errorf("there is no unit %s, and no etcd in %s: install the package %s or that of another minor version, or the distribution's etcd (apt install etcd-server, or dnf install etcd), or give --unit=UNIT",
+		return "", exit.Refused(fmt.Errorf("there is no unit %s, and no etcd in %s: install the package %s or that of another minor version, or the distribution's etcd (apt install etcd-server, or dnf install etcd), or pass --unit=UNIT",
 			r.unit, etcdbin.Dir, etcdbin.PackageName(joiner.Version{Major: 3, Minor: 7})))
 	}
 	running, err := r.systemd.RunningEtcds(ctx)
@@ -96,9 +99,9 @@ func (r *run) programForUnit(ctx context.Context) (string, error) {
 		return "", exit.Unexpected(err)
 	}
 	if len(running) > 0 {
-		return "", exit.Refused(fmt.Errorf("there is no unit %s, and setup makes none while %s runs an etcd: stop that, or give --unit=%s", r.unit, running[0], format.ShellWord(running[0])))
+		return "", exit.Refused(fmt.Errorf("there is no unit %s, and setup will not create one while %s runs an etcd: stop that unit, or pass --unit=%s", r.unit, running[0], format.ShellWord(running[0])))
 	}
-	named, err := r.namedMinor()
+	named, err := r.requestedMinorVersion()
 	if err != nil {
 		return "", err
 	}
@@ -109,8 +112,8 @@ func (r *run) programForUnit(ctx context.Context) (string, error) {
 	return chosen.Etcd, err
 }
 
-// withOwnUnit runs the steps on a host that has no unit for etcd, and makes one first. If they refuse,
-// the unit is gone again.
+// withOwnUnit creates a unit for etcd on a host that has none, and then runs the steps. If they fail before the
+// configuration is written, it removes the unit again.
 func (r *run) withOwnUnit(ctx context.Context) error {
 	program, err := r.programForUnit(ctx)
 	if err != nil {
@@ -128,7 +131,7 @@ func (r *run) withOwnUnit(ctx context.Context) error {
 	r.record(CreateUnit, ownUnitFile)
 	r.record(UsePackages, etcdbin.Dir)
 
-	// A user cannot be taken back, so a dry run comes first.
+	// Creating a user cannot be undone, so do a dry run first.
 	trial := r.dryRunWith(program)
 	if err := trial.steps(ctx); err != nil || r.DryRun {
 		r.report = trial.report
@@ -148,8 +151,8 @@ func (r *run) withOwnUnit(ctx context.Context) error {
 		err = r.steps(ctx)
 	}
 	if err != nil && !r.report.did(Write) {
-		if stuck := r.removeOwnUnit(context.WithoutCancel(ctx)); stuck != nil {
-			return exit.With(exit.Code(err), fmt.Errorf("%w; %s may be left: %w", err, ownUnitFile, stuck))
+		if undoErr := r.removeOwnUnit(context.WithoutCancel(ctx)); undoErr != nil {
+			return exit.With(exit.Code(err), fmt.Errorf("%w; also, the removal of %s did not complete: %w", err, ownUnitFile, undoErr))
 		}
 	}
 	return err
@@ -173,7 +176,7 @@ func (r *run) removeOwnUnit(ctx context.Context) error {
 }
 
 func (r *run) usePackages() error {
-	named, err := r.namedMinor()
+	named, err := r.requestedMinorVersion()
 	if err != nil {
 		return err
 	}
@@ -183,17 +186,20 @@ func (r *run) usePackages() error {
 	return nil
 }
 
-// offerPackages records that an existing unit may run the packages. The unit of an earlier run needs
-// that again if the host has lost its state, because its program is only the newest of its time. Any
-// other unit takes them only if its own etcd is too old for the cluster that it joins.
+// offerPackages records that an existing unit is allowed to run our etcd packages.
+//
+// A unit that an earlier run created always runs them. It needs the record again if the host has lost its state
+// directory, because its ExecStart= only names the binary that was the newest when the unit was written. Any other
+// unit uses the packages only if its own etcd is too old for the cluster that it joins.
 func (r *run) offerPackages(d data) error {
 	text, _ := boundedfile.Read(r.path(ownUnitFile)) // most hosts have none
 	isOwn := r.unit == generator.DefaultUnit && strings.HasPrefix(string(text), ownUnitHeader)
 	record, recorded := r.packages().Read()
-	named, _ := etcdbin.ParseMinor(r.minor) // zero for none
+	named, _ := etcdbin.ParseMinor(r.minorVersion) // zero for none
 	namesAnother := named.Known() && named != record.Founds && !d.member
+	upToDate := recorded && !namesAnother
 	switch {
-	case (recorded && !namesAnother) || r.plannedUnit != nil:
+	case upToDate || r.plannedUnit != nil:
 	case isOwn || record.InUse:
 		r.record(UsePackages, etcdbin.Dir)
 		if !r.DryRun {
@@ -211,10 +217,10 @@ func (r *run) offerPackages(d data) error {
 	return nil
 }
 
-// dryRunWith returns a copy of the run that changes nothing, and sees the unit as if it were written.
+// dryRunWith returns a copy of the run that changes nothing, and that sees the new unit as if it had been written.
 // That unit has no User=, because the user may not exist yet.
 func (r *run) dryRunWith(program string) *run {
-	name, _ := os.Hostname() // %H; the start checks the name
+	name, _ := os.Hostname() // stands in for %H; the start of etcd validates the name
 	unit := generator.Unit{
 		Name: r.unit, Loaded: true, Command: []string{program},
 		Environment: map[string]string{"ETCD_NAME": name, "ETCD_DATA_DIR": r.path(ownDataDir)},
@@ -222,12 +228,12 @@ func (r *run) dryRunWith(program string) *run {
 	trial := *r
 	trial.DryRun, trial.systemd = true, withUnit{r.systemd, r.root, unit}
 	trial.file.Variables, trial.report.Changes = slices.Clone(r.file.Variables), slices.Clone(r.report.Changes)
-	unit.Wired = true // once the draft is installed
+	unit.Wired = true // as it will be once the configuration is installed
 	trial.plannedUnit = &unit
 	return &trial
 }
 
-// withUnit is a systemd that has one more unit. It serves only a dry run.
+// withUnit wraps systemd and pretends that one more unit exists. It is used only in dry runs.
 type withUnit struct {
 	systemd
 	root string

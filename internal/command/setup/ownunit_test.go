@@ -95,11 +95,11 @@ func TestNoOwnUnit(t *testing.T) {
 			h.units["ectd.service"] = noUnit
 			return h.request().with("unit", "ectd.service")
 		},
-		"give --unit=store.service": func(h *testHost) Request {
+		"pass --unit=store.service": func(h *testHost) Request {
 			h.etcds = []string{"store.service"}
 			return h.request()
 		},
-		"has the data of an etcd": func(h *testHost) Request {
+		"contains etcd data": func(h *testHost) Request {
 			h.runsOn(memberData, "inactive")
 			return h.request()
 		},

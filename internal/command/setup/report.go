@@ -12,7 +12,7 @@ import (
 // Action is a kind of change.
 type Action string
 
-// The actions, in the order in which a run takes them.
+// The actions, in the order in which setup performs them.
 const (
 	Unmask            Action = "unmask"
 	CreateUser        Action = "create-user"
@@ -35,30 +35,30 @@ const (
 	Stop              Action = "stop"
 )
 
-// wording has the line of each action, when it is done and in a dry run.
+// wording holds two messages for each action: one for a real run, and one for a dry run.
 var wording = map[Action][2]string{
 	Unmask:            {"Unmasked %s.", "Would unmask %s."},
 	CreateUser:        {"Created the user %s.", "Would create the user %s."},
 	CreateDir:         {"Created %s for etcd's data.", "Would create %s for etcd's data."},
 	CreateUnit:        {"Created the unit %s.", "Would create the unit %s."},
-	UsePackages:       {"The unit runs the packages of etcd in %s.", "Would let the unit run the packages of etcd in %s."},
-	AllowPackages:     {"If the unit's own etcd is too old for the cluster, it runs a package in %s.", "Would let the unit run a package in %s, if its own etcd is too old for the cluster."},
+	UsePackages:       {"The unit runs etcd from the packages in %s.", "Would let the unit run etcd from the packages in %s."},
+	AllowPackages:     {"If the unit's own etcd is too old for the cluster, it runs etcd from a package in %s.", "Would let the unit run etcd from a package in %s, if its own etcd is too old for the cluster."},
 	ArchiveUnformed:   {"Archived the data of a cluster that never formed as %s.", "Would stop etcd, and archive the data of a cluster that never formed in %s."},
 	ArchiveSecret:     {"Kept the former secret as %s.", "Would stop etcd, and keep the former secret as %s."},
 	Stop:              {"Stopped %s.", "Would stop %s."},
-	InstallSecret:     {"Installed the secret as %s, for root alone.", "Would install the secret as %s, for root alone."},
+	InstallSecret:     {"Installed the secret as %s, readable only by root.", "Would install the secret as %s, readable only by root."},
 	Write:             {"Wrote %s:", "Would write %s:"},
-	Archive:           {"Archived the empty cluster of etcd's package as %s.", "Would stop the empty cluster of etcd's package, and archive it in %s."},
-	AllowFounding:     {"This host may found the cluster, until it is a member (%s).", "Would let this host found the cluster, until it is a member (%s)."},
-	ForbidFounding:    {"This host may not found a cluster any more (removed %s).", "Would keep this host from founding a cluster (remove %s)."},
-	OpenFirewall:      {"Opened the firewall by: %s", "Would open the firewall by: %s"},
-	ScheduleSnapshots: {"A timer saves a snapshot every day in %s, for root alone. Copy them off this host: see \"Back up\" in the manual.", "Would let a timer save a snapshot every day in %s, for root alone."},
+	Archive:           {"Archived the empty cluster that etcd's package had started as %s.", "Would stop the empty cluster that etcd's package has started, and archive it in %s."},
+	AllowFounding:     {"This host is allowed to bootstrap the cluster until it is a member (%s).", "Would allow this host to bootstrap the cluster until it is a member (%s)."},
+	ForbidFounding:    {"This host is no longer allowed to bootstrap a cluster (removed %s).", "Would prevent this host from bootstrapping a cluster (remove %s)."},
+	OpenFirewall:      {"Opened the firewall with: %s", "Would open the firewall with: %s"},
+	ScheduleSnapshots: {"A timer saves a snapshot every day in %s, readable only by root. Copy them off this host: see \"Back up\" in the manual.", "Would let a timer save a snapshot every day in %s, readable only by root."},
 	Disable:           {"Disabled and stopped %s.", "Would disable and stop %s."},
 	Enable:            {"Enabled %s.", "Would enable %s."},
 	Start:             {"Started %s.", "Would start %s."},
 }
 
-// Change is an action, with its file or unit.
+// Change is an action, together with the file or unit that it applies to.
 type Change struct {
 	Action Action `json:"action"`
 	What   string `json:"what"`
@@ -76,16 +76,16 @@ type Report struct {
 	Changes  []Change `json:"changes"`
 	Warnings []string `json:"warnings"`
 	Serves   bool     `json:"serves"`
-	Firewall []string `json:"-"` // those of the warnings that are about the firewall
+	Firewall []string `json:"-"` // the warnings that are about the firewall
 	Stopped  bool     `json:"-"` // etcd was left stopped on a host that has no data
-	LacksNew bool     `json:"-"` // with --new, this host would be a founder
+	LacksNew bool     `json:"-"` // this host is in the list, and --new would make it an initial member
 }
 
 func (r Report) did(action Action) bool {
 	return slices.ContainsFunc(r.Changes, func(c Change) bool { return c.Action == action })
 }
 
-// WriteJSON prints the report for programs.
+// WriteJSON prints the report as JSON.
 func (r Report) WriteJSON(w io.Writer) error {
 	r.Changed = len(r.Changes) > 0
 	r.PeerURLs, r.Changes, r.Warnings = format.NotNull(r.PeerURLs), append([]Change{}, r.Changes...), format.NotNull(r.Warnings)
@@ -117,7 +117,7 @@ func (r Report) WriteText(w io.Writer) error {
 		b.WriteString("Nothing was changed.\n")
 	}
 	if r.Stopped && !r.DryRun {
-		fmt.Fprintf(&b, "etcd is enabled, and not started. To restore a snapshot on this host, run:\n    systemctl stop %s && elastic-etcd restore FILE && systemctl start %[1]s\n", format.ShellWord(r.Unit))
+		fmt.Fprintf(&b, "etcd is enabled, but not started. To restore a snapshot on this host, run:\n    systemctl stop %s && elastic-etcd restore FILE && systemctl start %[1]s\n", format.ShellWord(r.Unit))
 	}
 	_, err := io.WriteString(w, format.PrintableLines(b.String()))
 	return err

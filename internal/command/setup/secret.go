@@ -17,41 +17,43 @@ import (
 // SecretPath is where a host keeps its copy of the secret.
 const SecretPath = "/etc/elastic-etcd/secret"
 
-// checkSecret compares the given secret with the installed one. During a rotation that file has two,
-// and either of them is the same cluster's. Whether another one may replace it depends on the data.
+// checkSecret compares the given secret with the installed one. During a rotation, the installed file contains two
+// secrets, and either of them identifies the same cluster. Whether a different secret is allowed to replace them
+// depends on etcd's data, and is decided later by checkReplaceable.
 func (r *run) checkSecret() error {
-	if err := r.leaveOutDropped(); err != nil {
+	if err := r.excludeDropped(); err != nil {
 		return err
 	}
 	installed, err := secret.ReadFile(r.path(SecretPath))
 	switch missing := errors.Is(err, fs.ErrNotExist); {
 	case missing && r.Secret == nil:
-		return exit.Usagef("setup needs the secret of the cluster: give --secret-file=FILE; for a new cluster, elastic-etcd secret new prints one")
+		return exit.Usagef("setup needs the secret of the cluster: pass --secret-file=FILE. For a new cluster, generate a secret with elastic-etcd secret new")
 	case missing:
 		return nil
 	case err != nil:
-		return exit.Refused(fmt.Errorf("the installed secret is not overwritten, and cannot be read: %w; move %s away", err, SecretPath))
+		return exit.Refused(fmt.Errorf("the installed secret cannot be read, and setup does not overwrite it: %w; move %s away", err, SecretPath))
 	}
 	unknown := slices.DeleteFunc(slices.Clone(r.Secret), func(ca *secret.CA) bool {
 		return slices.ContainsFunc(installed, func(have *secret.CA) bool { return have.ID == ca.ID })
 	})
 	if len(unknown) > 0 {
-		r.otherSecret, r.besideInstalled = unknown, len(unknown) < len(r.Secret)
+		r.otherSecret, r.includesInstalled = unknown, len(unknown) < len(r.Secret)
 	}
 	r.Secret = nil
 	return nil
 }
 
-// checkNoRotation refuses a new secret beside the installed one, unless the cluster has that rotation behind it.
+// checkNoRotation refuses a --secret-file that contains a new secret in addition to the installed one, unless the
+// cluster has already completed that rotation.
 func (r *run) checkNoRotation(d data) error {
-	if !r.besideInstalled || d.missedRotation {
+	if !r.includesInstalled || d.missedRotation {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("--secret-file has the secret %s beside that of this host, and setup does not rotate: to begin a rotation, copy the file over %s on every host, and run elastic-etcd secret rotate; if the rotation is over, leave out --secret-file", r.otherSecret, SecretPath))
+	return exit.Refused(fmt.Errorf("--secret-file contains the secret %s in addition to that of this host, and setup does not rotate secrets: to begin a rotation, copy the file over %s on every host, and run elastic-etcd secret rotate; if the rotation is over, omit --secret-file", r.otherSecret, SecretPath))
 }
 
-// secretToBe returns the secret that the host will have.
-func (r *run) secretToBe() (*secret.Source, error) {
+// plannedSecret returns the secret that the host will have after this run.
+func (r *run) plannedSecret() (*secret.Source, error) {
 	if r.Secret != nil {
 		return &secret.Source{Name: "--secret-file", CAs: r.Secret}, nil
 	}
@@ -70,30 +72,31 @@ func textOf(cas secret.CAs) []byte {
 	return []byte(b.String())
 }
 
-// installSecret makes SecretPath a file of root alone. takeBack removes a file that it has made.
-func (r *run) installSecret() (takeBack func(), err error) {
-	takeBack = func() {}
+// installSecret writes the secret to SecretPath, and makes sure that only root can read it. rollBack removes the file
+// if this call created it.
+func (r *run) installSecret() (rollBack func(), err error) {
+	rollBack = func() {}
 	path := r.path(SecretPath)
 	if r.Secret == nil && isPrivate(path) {
-		return takeBack, nil
+		return rollBack, nil
 	}
 	r.record(InstallSecret, SecretPath)
 	if r.DryRun {
-		return takeBack, nil
+		return rollBack, nil
 	}
-	if r.Secret == nil { // user data has put it there
+	if r.Secret == nil { // the file is already there, for example from cloud-init user data
 		err = errors.Join(os.Chown(path, 0, 0), os.Chmod(path, 0o600))
 	} else {
-		takeBack = func() { os.Remove(path) }
+		rollBack = func() { os.Remove(path) }
 		_, err = atomicfile.Write(path, textOf(r.Secret), 0o600)
 	}
 	if err != nil {
-		return takeBack, exit.WriteFailed(err)
+		return rollBack, exit.WriteFailed(err)
 	}
-	return takeBack, nil
+	return rollBack, nil
 }
 
-// isPrivate reports whether only the user of this process, which is root, can use a file.
+// isPrivate reports whether a file is accessible only to the user of this process, which is root.
 func isPrivate(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Mode().Perm()&0o077 == 0 && int(info.Sys().(*syscall.Stat_t).Uid) == os.Geteuid()

@@ -1,5 +1,10 @@
-// Package setup makes a host with an installed etcd a host of a cluster that has a secret. It first
-// finds all changes and checks their result, then makes them, and then watches etcd start.
+// Package setup implements the setup command, which turns a host with etcd installed into a member of a cluster that
+// is secured by a shared secret.
+//
+// A run has three phases. It first works out every change and validates the result, without touching the host. It then
+// installs the secret and the configuration (through package confwrite), and starts the systemd units. Finally, Watch
+// reports the progress of etcd's start. Whether etcd bootstraps or joins a cluster is not decided here: package joiner
+// decides that at each start of the unit.
 package setup
 
 import (
@@ -22,72 +27,77 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// command names the author of the configuration.
+// command is the name that the header of the configuration file gives as its author.
 const command = "setup"
 
-// Request is a command line of setup.
+// Request holds the command line of setup.
 type Request struct {
 	Flags  confwrite.Flags // the global flags that were given
-	Secret secret.CAs      // nil for the installed one
+	Secret secret.CAs      // nil to keep the installed secret
 	New    bool
 	DryRun bool
 	// NoStart leaves etcd stopped, so that restore can follow.
 	NoStart bool
-	// UnitOnly makes only what a host needs to run the packages of etcd, for a configuration from elsewhere.
+	// UnitOnly creates only what a host needs to run our etcd packages, such as the unit and the user. It is for hosts
+	// whose configuration is written by something else.
 	UnitOnly bool
-	// DailySnapshot is yes or no. Empty means yes on a new host, and no change on any other.
+	// DailySnapshot is "yes" or "no". If it is empty, a new host gets daily snapshots, and any other host keeps its
+	// setting.
 	DailySnapshot string
 	// OpenFirewall opens etcd's ports in firewalld or ufw.
 	OpenFirewall bool
 }
 
-// Checker reads a configuration as a start of etcd does. The command line implements it, because it
-// knows the flags.
+// Checker loads and validates a configuration in the same way as a start of etcd. Package cli implements it, because
+// that is where the flags are defined.
 type Checker interface {
-	// Settings returns what a draft means for the etcd of its unit.
+	// Settings returns the settings that etcd's unit would get from a draft configuration.
 	Settings(ctx context.Context, draft *conffile.Config) (settings.Settings, error)
-	// Draft checks a configuration that is not written yet, and Host the one of this host.
+	// Draft validates a configuration that has not been written yet. Host validates the installed configuration.
 	Draft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) (warnings []string, err error)
 	Host(ctx context.Context) (warnings []string, err error)
 }
 
-// run is one run of setup. Its steps add to the report what they do, or in a dry run would do.
+// run holds the state of one invocation of setup. Each step adds to the report what it does, or what it would do in a
+// dry run.
 type run struct {
 	Request
-	check    Checker
-	systemd  systemd
-	firewall hostFirewall
-	ports    portsFunc
-	root     string // the directory that contains /etc and /var; empty for /
-	unit     string
-	file     confwrite.File
-	founders string // the list that --new is about
-	report   Report
-	// otherSecret is the given secret if it is to replace the installed one. The checks use the latter.
+	check          Checker
+	systemd        systemd
+	firewall       hostFirewall
+	ports          portsFunc
+	root           string // the directory that contains /etc and /var; empty for /
+	unit           string
+	file           confwrite.File
+	initialMembers string // the list of initial members that --new applies to
+	report         Report
+	// otherSecret is the secret from --secret-file, if it is going to replace the installed one. The checks still use
+	// the installed secret.
 	otherSecret secret.CAs
-	// besideInstalled reports that the given file also has the installed secret.
-	besideInstalled bool
-	// plannedUnit stands for the unit in a dry run, if the host has none yet.
+	// includesInstalled reports that --secret-file contains the installed secret as well as otherSecret.
+	includesInstalled bool
+	// plannedUnit is the unit that setup would create. It is set only in a dry run on a host that has no unit yet.
 	plannedUnit *generator.Unit
-	// minor is the value of --etcd-version, if that names a package of etcd and so stays out of the file.
-	minor string
-	// settings are those of the configuration, as if it were installed.
+	// minorVersion is the value of --etcd-version if that selects one of our etcd packages by its minor version. Such a value
+	// is not written to the configuration file.
+	minorVersion string
+	// settings are the settings that the new configuration produces.
 	settings settings.Settings
 	// snapshotDir is where the timer would save snapshots.
 	snapshotDir string
 }
 
-// Run sets this host up, and requests the start of etcd. If it refuses, the host is as it was.
+// Run sets up this host and asks systemd to start etcd. If it refuses, it leaves the host unchanged.
 func Run(ctx context.Context, req Request, check Checker) (Report, error) {
 	if !generator.Booted() {
-		return Report{}, exit.Refused(errors.New("setup configures a unit of systemd, and systemd does not run this host: start etcd with what elastic-etcd -o flags prints for the same flags"))
+		return Report{}, exit.Refused(errors.New("setup configures a systemd unit, but systemd does not run this host: instead, run elastic-etcd -o flags with the same flags, and start etcd with the flags that it prints"))
 	}
 	m, err := generator.Connect(ctx)
 	if err != nil {
 		return Report{}, exit.Unexpected(err)
 	}
 	defer m.Close()
-	r := &run{Request: req, check: check, systemd: manager{m}, firewall: localFirewall{firewall.Exec}, ports: askPorts}
+	r := &run{Request: req, check: check, systemd: manager{m}, firewall: localFirewall{firewall.Exec}, ports: probePorts}
 	return r.setUp(ctx)
 }
 
@@ -102,7 +112,7 @@ func (r *run) setUp(ctx context.Context) (Report, error) {
 		return Report{}, err
 	}
 	r.report.Unit, r.report.File, r.report.DryRun = r.unit, confwrite.Path, r.DryRun
-	err := r.unmasked(ctx)
+	err := r.withUnitUnmasked(ctx)
 	return r.report, err
 }
 
@@ -115,7 +125,7 @@ func (r *run) steps(ctx context.Context) error {
 		return err
 	}
 	defer host.Target.Close()
-	data, err := r.rehearse(ctx, host.Target)
+	data, err := r.validate(ctx, host.Target)
 	if err != nil {
 		return err
 	}
@@ -125,7 +135,7 @@ func (r *run) steps(ctx context.Context) error {
 	if err := r.configure(ctx, host, data); err != nil {
 		return err
 	}
-	if err := r.markNew(data); err != nil {
+	if err := r.updateBootstrapPermit(data); err != nil {
 		return err
 	}
 	if err := r.offerPackages(data); err != nil {
@@ -134,9 +144,10 @@ func (r *run) steps(ctx context.Context) error {
 	return r.start(ctx, data)
 }
 
-// rehearse completes the file, and checks it and the data as if it and the secret were installed.
-func (r *run) rehearse(ctx context.Context, t *etcdunit.Target) (d data, err error) {
-	given, err := r.secretToBe()
+// validate adds the defaults to the configuration file. It then checks the file and etcd's data as if the file and the
+// secret were already installed. It changes nothing on the host.
+func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err error) {
+	given, err := r.plannedSecret()
 	if err != nil {
 		return d, err
 	}
@@ -172,30 +183,32 @@ func (r *run) rehearse(ctx context.Context, t *etcdunit.Target) (d data, err err
 	return d, err
 }
 
-// reportHost says who this host is, and what its start will wait for.
+// reportHost adds this host's name and peer URLs to the report, and warns of anything that the start of etcd will have
+// to wait for.
 func (r *run) reportHost(ctx context.Context, s settings.Settings, draft *conffile.Config, d data) {
 	listed, isKnown := listedURLs(ctx, s), s.Awaited == ""
 	if isKnown {
 		r.report.LacksNew = !r.New && isListed(listed, s.Policy.PeerURLs)
 		r.report.Member, r.report.PeerURLs = format.OrNull(s.Policy.Name), s.Policy.PeerURLs
 	} else {
-		r.warnf("%s. A start of etcd waits for that; if the setting is wrong, correct it and run setup again", s.Awaited)
+		r.warnf("%s. etcd will not start until that is resolved. If the setting is wrong, correct it and run setup again", s.Awaited)
 	}
 	if u := s.Unmounted; u != nil {
-		r.warnf("%s. A start of etcd waits for that, and setup has not seen the data on that disk", u.Text())
+		r.warnf("%s. etcd will not start until the disk is mounted, and setup could not check the data on it", u.Text())
 	}
 	r.warn(listWarnings(draft.Variables().Get(environ.OfFlag("hosts")), listed, s.Policy, isKnown && r.New && !d.member)...)
 }
 
-// configure installs the secret and the file, and archives the cluster of a package. The file comes
-// before the archive: after a crash in between, it keeps etcd from starting that cluster again.
+// configure installs the secret and the configuration file, and archives the empty cluster that the distribution's
+// etcd package has started. The file is written first, so that a crash between the two steps cannot let etcd start
+// that cluster again.
 func (r *run) configure(ctx context.Context, host confwrite.Host, data data) error {
 	change, err := host.Prepare(r.file)
 	if err != nil {
 		return err
 	}
 	r.report.Text = change.Text
-	takeBack, err := r.installSecret()
+	rollBack, err := r.installSecret()
 	if err != nil {
 		return err
 	}
@@ -215,8 +228,8 @@ func (r *run) configure(ctx context.Context, host confwrite.Host, data data) err
 		return r.archive(ctx, data)
 	})
 	if err != nil {
-		takeBack()
-		r.report.Changes = slices.DeleteFunc(r.report.Changes, func(c Change) bool { return c.Action == Write }) // Install has taken it back
+		rollBack()
+		r.report.Changes = slices.DeleteFunc(r.report.Changes, func(c Change) bool { return c.Action == Write }) // Install has rolled the file back
 	}
 	return err
 }

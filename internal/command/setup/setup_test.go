@@ -80,8 +80,8 @@ func TestRefusals(t *testing.T) {
 	}{
 		"no hosts":          {func(_ *testHost, r *Request) { r.Flags = confwrite.Flags{} }, exit.CodeUsage, "--hosts"},
 		"no secret":         {func(_ *testHost, r *Request) { r.Secret = nil }, exit.CodeUsage, "secret new"},
-		"no founders":       {func(_ *testHost, r *Request) { r.Flags = confwrite.Flags{"endpoints": "127.89.0.2"} }, exit.CodeUsage, "--new needs the founders"},
-		"a new restore":     {func(_ *testHost, r *Request) { r.NoStart = true }, exit.CodeUsage, "could found an empty cluster"},
+		"no founders":       {func(_ *testHost, r *Request) { r.Flags = confwrite.Flags{"endpoints": "127.89.0.2"} }, exit.CodeUsage, "--new needs the list of initial members"},
+		"a new restore":     {func(_ *testHost, r *Request) { r.NoStart = true }, exit.CodeUsage, "could bootstrap an empty cluster"},
 		"no etcd":           {func(h *testHost, _ *Request) { h.units[etcdUnit] = generator.State{Load: "not-found"} }, joiner.ExitNeedsHuman, "there is no unit etcd.service"},
 		"used data":         {func(h *testHost, _ *Request) { h.runsOn(usedData, "active") }, joiner.ExitNeedsHuman, "elastic-etcd adopt"},
 		"another cluster":   {func(h *testHost, _ *Request) { h.runsOn(memberData, "active") }, joiner.ExitNeedsHuman, "elastic-etcd adopt"},
@@ -96,11 +96,11 @@ func TestRefusals(t *testing.T) {
 		}, joiner.ExitNeedsHuman, "has a configuration already"},
 		"a file that wins": {func(h *testHost, _ *Request) {
 			h.write(confwrite.Path+".d/hosts.conf", "ELASTIC_ETCD_HOSTS=127.89.0.9\n", 0o644)
-		}, joiner.ExitNeedsHuman, "would win"},
+		}, joiner.ExitNeedsHuman, "would take precedence"},
 		"a directory that all can write": {func(h *testHost, _ *Request) {
 			h.must(os.Chmod(h.root+filepath.Dir(confwrite.Path), 0o777))
 		}, joiner.ExitNeedsHuman, "only root must be able to change"},
-		"a damaged secret":            {func(h *testHost, _ *Request) { h.write(SecretPath, "text\n", 0o600) }, joiner.ExitNeedsHuman, "is not overwritten"},
+		"a damaged secret":            {func(h *testHost, _ *Request) { h.write(SecretPath, "text\n", 0o600) }, joiner.ExitNeedsHuman, "does not overwrite it"},
 		"another secret for a member": {func(h *testHost, r *Request) { member(h); r.Secret = newSecret(h.T) }, joiner.ExitNeedsHuman, "another secret"},
 		"a second secret":             {func(h *testHost, r *Request) { member(h); r.Secret = append(newSecret(h.T), h.secret...) }, joiner.ExitNeedsHuman, "to begin a rotation"},
 		"the draft fails its check":   {func(h *testHost, _ *Request) { h.runsOn(packageData, "active"); h.draftErr = mistake }, joiner.ExitNeedsHuman, "a mistake"},
@@ -177,7 +177,7 @@ func TestWriteBeforeTheStop(t *testing.T) {
 	h.runsOn(packageData, "active")
 	h.before = map[string]func(){"stop " + etcdUnit: func() { h.runsOn(usedData, "active") }}
 	_, err := h.run(h.request())
-	h.wantError(err, joiner.ExitNeedsHuman, "systemctl start etcd.service starts it again")
+	h.wantError(err, joiner.ExitNeedsHuman, "To start it again, run: systemctl start etcd.service")
 	if !h.has(dataDir+"/member/wal") || h.has(confwrite.Path) || h.has(SecretPath) {
 		t.Errorf("the host is\n%s", h.state())
 	}
@@ -244,7 +244,7 @@ func TestFormedBeforeTheStop(t *testing.T) {
 	req := h.request()
 	req.Secret = newSecret(t)
 	_, err := h.run(req)
-	h.wantError(err, joiner.ExitNeedsHuman, "stays, because")
+	h.wantError(err, joiner.ExitNeedsHuman, "was left in place, because")
 	h.wantPrivateSecret()
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 )
 
-// systemd is what a run asks of the service manager and its tools.
+// systemd is the part of the service manager and its tools that setup uses.
 type systemd interface {
 	State(ctx context.Context, unit string) (generator.State, error)
 	SetMasked(ctx context.Context, unit string, masked, runtime bool) error
@@ -26,9 +26,9 @@ type systemd interface {
 	RunningEtcds(ctx context.Context) ([]string, error)
 	HasUser(name string) bool
 	AddUser(ctx context.Context, name, home string) error
-	// MakeHome creates a directory for a user alone.
+	// MakeHome creates a directory that only the given user can access.
 	MakeHome(user, dir string) error
-	// Host reads a unit, in order to configure it. The caller closes its Target.
+	// Host reads a unit so that it can be configured. The caller must close the Target of the result.
 	Host(ctx context.Context, unit string) (confwrite.Host, error)
 }
 
@@ -53,7 +53,8 @@ func (manager) HasUser(name string) bool {
 	return err == nil
 }
 
-// AddUser creates a system user and its group. Unlike useradd, the tool is wherever systemd is.
+// AddUser creates a system user and its group. It uses systemd-sysusers, because every host with systemd has that
+// tool, which is not true of useradd.
 func (manager) AddUser(ctx context.Context, name, home string) error {
 	out, err := exec.CommandContext(ctx, "systemd-sysusers", "--inline", fmt.Sprintf("u %s - - %s", name, home)).CombinedOutput()
 	if err != nil {
@@ -73,5 +74,5 @@ func (manager) MakeHome(user, dir string) error {
 	return os.Lchown(dir, owner.UID, owner.GID)
 }
 
-// path returns where this run finds a file of the host.
+// path returns the path of one of the host's files below r.root.
 func (r *run) path(file string) string { return filepath.Join(r.root, file) }

@@ -9,12 +9,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// timer renews the certificates.
+// timer runs maintain, which among other things renews the certificates.
 const timer = "elastic-etcd-maintain.timer"
 
-// unmasked runs the steps with a unit that is not masked. Operators mask it so that its package
-// starts no cluster, and systemd tells nothing of such a unit. If the steps refuse, the mask is back.
-func (r *run) unmasked(ctx context.Context) error {
+// withUnitUnmasked unmasks etcd's unit if necessary, and then runs the steps. Operators mask the unit so that
+// installing the distribution's package does not start a cluster, but systemd reports no properties of a masked unit.
+// If the steps fail before the configuration is written, the unit is masked again.
+func (r *run) withUnitUnmasked(ctx context.Context) error {
 	state, err := r.systemd.State(ctx, r.unit)
 	switch {
 	case err != nil:
@@ -25,7 +26,7 @@ func (r *run) unmasked(ctx context.Context) error {
 	r.record(Unmask, r.unit)
 	if r.DryRun {
 		r.report.Text, err = r.file.Text()
-		r.warnf("systemd tells nothing of a masked unit, so neither the data nor the configuration was checked, and more would change")
+		r.warnf("systemd does not report the settings of a masked unit, so neither the data nor the configuration was checked, and a real run would make more changes than are shown")
 		return err
 	}
 	runtime := state.File == "masked-runtime"
@@ -33,8 +34,8 @@ func (r *run) unmasked(ctx context.Context) error {
 		err = r.withAnyUnit(ctx)
 	}
 	if err != nil && !r.report.did(Write) {
-		if stuck := r.setMasked(context.WithoutCancel(ctx), true, runtime); stuck != nil {
-			return exit.With(exit.Code(err), fmt.Errorf("%w; %s is not masked any more: %w", err, r.unit, stuck))
+		if undoErr := r.setMasked(context.WithoutCancel(ctx), true, runtime); undoErr != nil {
+			return exit.With(exit.Code(err), fmt.Errorf("%w; also, %s could not be masked again: %w", err, r.unit, undoErr))
 		}
 	}
 	return err
@@ -47,7 +48,7 @@ func (r *run) setMasked(ctx context.Context, masked, runtime bool) error {
 	return r.systemd.Reload(ctx)
 }
 
-// withAnyUnit runs the steps with the unit that the host has, or else with one for the packages of etcd.
+// withAnyUnit runs the steps with the host's existing unit. If there is none, it creates a unit for our etcd packages.
 func (r *run) withAnyUnit(ctx context.Context) error {
 	state, err := r.systemd.State(ctx, r.unit)
 	if err != nil {
@@ -59,11 +60,12 @@ func (r *run) withAnyUnit(ctx context.Context) error {
 	return r.steps(ctx)
 }
 
-// start enables etcd and the timers, and requests their start. It never restarts an etcd that serves,
-// and with NoStart it leaves any other stopped.
+// start enables etcd and the timers, and asks systemd to start them. It never restarts the etcd of a serving member.
+// With NoStart, any other etcd is left stopped.
 func (r *run) start(ctx context.Context, d data) error {
+	// Changes to the firewall and the snapshot timer are no reason to restart etcd, so they are not counted.
 	changed := len(r.report.Changes) > 0
-	if err := r.checkFirewall(ctx); err != nil { // neither this nor the next is a change for etcd
+	if err := r.checkFirewall(ctx); err != nil {
 		return err
 	}
 	if err := r.scheduleSnapshots(ctx); err != nil {
@@ -78,14 +80,14 @@ func (r *run) start(ctx context.Context, d data) error {
 		return err
 	}
 	if maintain.Load != "loaded" {
-		r.warnf("%s is %s, so only a start of etcd renews the certificates: install the package of elastic-etcd, or run elastic-etcd maintain every day", timer, maintain.Load)
+		r.warnf("%s is %s, so the certificates are renewed only when etcd starts: install the elastic-etcd package, or run elastic-etcd maintain every day", timer, maintain.Load)
 	} else if maintain.Active != "active" {
 		err = r.restart(ctx, timer)
 	}
 	switch {
 	case d.member && etcd.Active == "active":
 		if r.report.did(Write) {
-			r.warnf("etcd was not restarted, and gets the new settings at its next start: elastic-etcd restart --if-changed")
+			r.warnf("etcd was not restarted, and gets the new settings at its next start. To restart it now, run: elastic-etcd restart --if-changed")
 		}
 	case r.NoStart:
 		r.report.Stopped = !d.member
@@ -108,7 +110,7 @@ func (r *run) restart(ctx context.Context, unit string) error {
 	return r.systemd.Restart(ctx, unit)
 }
 
-// stop ends a start of etcd that is under way.
+// stop cancels a start of etcd that is in progress.
 func (r *run) stop(ctx context.Context, etcd generator.State) error {
 	if etcd.Active != "activating" && !etcd.Queued {
 		return nil

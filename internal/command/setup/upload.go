@@ -5,10 +5,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
-// uploadWarnings warns a host of a group whose snapshots would stay on its own disk.
-func uploadWarnings(group bool, has environ.Vars) []string {
+// uploadWarnings returns a warning if this host is in a group and its snapshots would stay on its own disk.
+func uploadWarnings(group bool, vars environ.Vars) []string {
 	program := environ.OfFlag("snapshot-run")
-	if !group || has.Get(program) != "" {
+	if !group || vars.Get(program) != "" {
 		return nil
 	}
 	return []string{"nothing uploads the snapshots, and the disks of a group are deleted with its hosts: set " + program +

@@ -21,11 +21,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// promotion is how long the unit of promote may go on once the member is a voter. It then switches
-// auth on. etcd serves meanwhile, so it is no failure if that takes longer.
-const promotion = 30 * time.Second
+// promotionGrace is how long setup waits for the promotion unit to finish once the member is a voter. The unit still
+// has to enable auth at that point. etcd is already serving, so it is not a failure if the unit takes longer.
+const promotionGrace = 30 * time.Second
 
-// promoter is what the wait for a voter asks of systemd.
+// promoter is the part of systemd that awaitVoter uses.
 type promoter interface {
 	unitReader
 	StartPromotion(ctx context.Context, etcdUnit string) error
@@ -36,13 +36,13 @@ func (m manager) StartPromotion(ctx context.Context, etcdUnit string) error {
 	return host.StartPromotion(ctx, m.Manager, etcdUnit, []string{"promote", "--retry", "--unit=" + etcdUnit}, []string{})
 }
 
-// awaitVoter returns nil once the member of an etcd that runs is a voter. If nothing promotes it, as
-// when setup is run again on a learner, it starts the unit of promote, once.
+// awaitVoter waits until the member of the running etcd is a voter. If nothing is promoting the member, for example
+// because setup was run again on a learner, it starts the promotion unit, at most once.
 func (w *Watch) awaitVoter(ctx context.Context, m promoter, end time.Time) error {
 	unit := host.PromotionUnit(w.Unit)
 	started, why := false, "it is catching up"
 	for began := time.Now(); ; sleep.For(ctx, min(max(poll, time.Since(began)/10), surveyPause)) {
-		state, err := m.State(ctx, unit) // first, because the unit ends after the promotion
+		state, err := m.State(ctx, unit) // read before IsVoter, because the unit exits after the promotion
 		if w.IsVoter(ctx) {
 			w.awaitUnit(ctx, m, unit)
 			return nil
@@ -52,47 +52,47 @@ func (w *Watch) awaitVoter(ctx context.Context, m promoter, end time.Time) error
 		}
 		switch {
 		case ctx.Err() != nil || time.Now().After(end):
-			return exit.NotNow(fmt.Errorf("etcd runs, but its member is not a voter yet: %s; to wait for longer, run: elastic-etcd promote", why))
+			return exit.NotNow(fmt.Errorf("etcd is running, but its member is not a voter yet: %s; to keep waiting, run: elastic-etcd promote", why))
 		case err != nil: // systemd drops requests while it reloads
 		case state.Masked():
 			why = unit + " is masked"
-			w.say("masked", "etcd runs, and its member is not a voter yet: "+why)
+			w.say("masked", "etcd is running, but its member is not a voter yet: "+why)
 		case !started && !host.IsUnderWay(state):
 			started = true
 			if err := m.StartPromotion(ctx, w.Unit); err != nil {
 				why = err.Error()
 			}
 		case state.Active == "failed":
-			return exit.Refused(fmt.Errorf("etcd runs, but its member is not a voter: %s; journalctl -u %s has the log", cmp.Or(state.Status, "the promotion has failed"), format.ShellWord(unit)))
+			return exit.Refused(fmt.Errorf("etcd is running, but its member is not a voter: %s; for the log, run: journalctl -u %s", cmp.Or(state.Status, "the promotion has failed"), format.ShellWord(unit)))
 		case time.Since(began) > time.Second:
-			w.say("promote", "etcd runs, and its member is not a voter yet: "+why)
+			w.say("promote", "etcd is running, but its member is not a voter yet: "+why)
 		}
 	}
 }
 
-// awaitUnit waits for the end of the unit of promote.
+// awaitUnit waits for the promotion unit to finish, for up to promotionGrace.
 func (w *Watch) awaitUnit(ctx context.Context, m promoter, unit string) {
-	for start := time.Now(); time.Since(start) < promotion; sleep.For(ctx, poll) {
+	for start := time.Now(); time.Since(start) < promotionGrace; sleep.For(ctx, poll) {
 		state, err := m.State(ctx, unit)
 		if err != nil || !host.IsUnderWay(state) {
 			return
 		}
 	}
-	w.say("later", "The member is a voter, and "+unit+" still completes its start.")
+	w.say("later", "The member is a voter, and "+unit+" finishes the remaining steps in the background.")
 }
 
-// IsVoter reports whether this host's member is known to be a voter. Its data comes first, because
-// that needs no quorum, and a voter never becomes a learner. The cluster answers for data that
-// this release cannot read.
+// IsVoter reports whether this host's member is known to be a voter. It reads the data directory first, because that
+// needs no quorum, and a voter never becomes a learner again. It asks the cluster only if the data does not show a
+// voter, for example because this release cannot read it.
 func IsVoter(ctx context.Context, s settings.Settings) bool {
 	disk, err := datadir.Read(s.Policy.DataDir, s.Policy.WALDir)
 	if err == nil && listsVoter(disk.Members, disk.MemberID) {
 		return true
 	}
-	silent := logrus.New()
-	silent.SetOutput(io.Discard)
-	s.Etcd = etcdbin.Source{Given: true} // its version does not matter
-	h, err := host.New(s, logging.NewReporter(silent))
+	discard := logrus.New()
+	discard.SetOutput(io.Discard)
+	s.Etcd = etcdbin.Source{Given: true} // the version of etcd does not matter here
+	h, err := host.New(s, logging.NewReporter(discard))
 	if err != nil {
 		return false
 	}

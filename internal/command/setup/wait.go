@@ -20,23 +20,23 @@ import (
 
 const (
 	poll = 200 * time.Millisecond
-	// heartbeat is how often the same wait is printed again, where a line cannot be rewritten.
-	heartbeat = 10 * time.Second
-	// election is how long etcd may take to be ready although no member is missing.
-	election = 3 * time.Second
-	// surveyPause is the time between two questions to the other members.
+	// repeatInterval is how often an unchanged message is printed again if the line cannot be updated in place.
+	repeatInterval = 10 * time.Second
+	// electionTime is how long etcd may need to become ready even if all members are up.
+	electionTime = 3 * time.Second
+	// surveyPause is the interval between probes of the other members.
 	surveyPause = 2 * time.Second
 )
 
-// Watch follows the start of etcd, and says what it waits for. It does no step itself, so it may end at
-// any time.
+// Watch monitors the start of etcd, and prints what the start is waiting for. The start does not depend on it, so it
+// can be interrupted at any time.
 type Watch struct {
 	Unit               string
-	DeadAfter, Timeout time.Duration // of the host's configuration
+	DeadAfter, Timeout time.Duration // from the host's configuration
 	Out                io.Writer
-	Terminal           bool // Out can rewrite a line
+	Terminal           bool // Out is a terminal, so a line can be updated in place
 	LacksNew           bool // as in Report
-	// Obstacles says why an etcd that runs has no quorum, or returns "". It may take seconds.
+	// Obstacles explains why a running etcd has no quorum, or returns "". It may take several seconds.
 	Obstacles func(context.Context) string
 	// IsVoter reports whether this host's member is known to be a voter.
 	IsVoter func(context.Context) bool
@@ -44,7 +44,7 @@ type Watch struct {
 	topic, line string // what was printed last
 	at          time.Time
 	obstacles   string      // the last answer of Obstacles
-	asking      chan string // delivers the next answer; nil unless one is due
+	pending     chan string // delivers the next answer; nil unless a call is pending
 }
 
 // Wait returns nil once etcd serves, and its member is a voter.
@@ -61,7 +61,7 @@ func (w *Watch) Wait(ctx context.Context) error {
 		state, err := m.State(ctx, w.Unit)
 		switch {
 		case ctx.Err() != nil || time.Now().After(end):
-			return exit.NotNow(fmt.Errorf("etcd does not serve yet, and goes on trying: systemctl status %s shows what it waits for", format.ShellWord(w.Unit)))
+			return exit.NotNow(fmt.Errorf("etcd is not serving yet, but keeps trying: to see what it is waiting for, run: systemctl status %s", format.ShellWord(w.Unit)))
 		case err != nil: // systemd drops requests while it reloads
 		case state.Active == "active" && !state.Queued:
 			return w.awaitVoter(ctx, manager{m}, end)
@@ -69,7 +69,7 @@ func (w *Watch) Wait(ctx context.Context) error {
 			w.say("dead", waitsForHost)
 		case isDown(state):
 			why := cmp.Or(state.Status, "it is "+state.Active)
-			return exit.Refused(errors.New("this host is set up, but etcd did not start: " + why + "; journalctl -u " + format.ShellWord(w.Unit) + " has the log"))
+			return exit.Refused(errors.New("this host is set up, but etcd did not start: " + why + "; for the log, run: journalctl -u " + format.ShellWord(w.Unit)))
 		default:
 			w.survey(ctx, state)
 			w.say(w.describe(state, time.Now()))
@@ -80,7 +80,8 @@ func (w *Watch) Wait(ctx context.Context) error {
 const waitsForHost = "Waiting for the network and the disks"
 
 func isDown(s generator.State) bool {
-	return (s.Active == "failed" || s.Active == "inactive") && !s.Queued
+	stopped := s.Active == "failed" || s.Active == "inactive"
+	return stopped && !s.Queued
 }
 
 // unitReader is the part of systemd that reports the state of a unit.
@@ -88,28 +89,29 @@ type unitReader interface {
 	State(ctx context.Context, unit string) (generator.State, error)
 }
 
-// staysDown reports whether nothing will start etcd again. If a mount fails, systemd cancels the start,
-// and another unit repeats it once the disk is there. That unit ends after it has done so, and so is read first.
+// staysDown reports whether nothing is going to start etcd again. If a mount fails, systemd cancels the start, and the
+// disk unit starts etcd again once the disk is mounted. The disk unit exits after it has requested that start, so its
+// state must be read before etcd's.
 func staysDown(ctx context.Context, m unitReader, unit string) bool {
 	disk, diskErr := m.State(ctx, generator.DiskUnit(unit))
 	etcd, err := m.State(ctx, unit)
 	return diskErr == nil && err == nil && !host.IsUnderWay(disk) && isDown(etcd)
 }
 
-// survey keeps w.obstacles current while etcd runs and does not serve. It never blocks.
+// survey keeps w.obstacles up to date while etcd is running but not yet serving. It never blocks.
 func (w *Watch) survey(ctx context.Context, s generator.State) {
 	if s.Sub != "start" || w.Obstacles == nil {
-		w.obstacles, w.asking = "", nil
+		w.obstacles, w.pending = "", nil
 		return
 	}
 	select {
-	case w.obstacles = <-w.asking:
-		w.asking = nil
+	case w.obstacles = <-w.pending:
+		w.pending = nil
 	default:
 	}
-	if w.asking == nil {
+	if w.pending == nil {
 		answer := make(chan string, 1)
-		w.asking = answer
+		w.pending = answer
 		go func() {
 			sleep.For(ctx, surveyPause)
 			if ctx.Err() == nil {
@@ -119,41 +121,45 @@ func (w *Watch) survey(ctx context.Context, s generator.State) {
 	}
 }
 
-// waiting matches the status of a decision that waits. Its time is that of one try, which systemd repeats.
+// waiting matches the status text of the unit while the start decision is waiting. The remaining time is not captured,
+// because it applies to a single attempt, and systemd retries.
 var waiting = regexp.MustCompile(`^waiting \(([a-z0-9-]+)\): (.*?)(?:, [0-9hms]+ left)?(; what to do: .*)?$`)
 
-// describe returns what a start waits for, and a topic that stays the same during that wait.
+// describe returns a line that says what the start is waiting for, and a topic that stays the same for the whole of
+// that wait.
 func (w *Watch) describe(s generator.State, now time.Time) (topic, line string) {
 	found := waiting.FindStringSubmatch(s.Status)
 	switch {
 	case s.Sub == "condition" && found != nil && joiner.Reason(found[1]) == joiner.FounderWatch:
 		left := max(w.DeadAfter-now.Sub(s.Since), 0).Round(time.Second)
-		return found[1], fmt.Sprintf("Making sure that the cluster does not exist yet: founding it in %s", left)
-	case s.Sub == "condition" && found != nil && joiner.Reason(found[1]) == joiner.WatchMembers: // it ends by itself
+		return found[1], fmt.Sprintf("Making sure that the cluster does not exist yet: bootstrapping it in %s", left)
+	case s.Sub == "condition" && found != nil && joiner.Reason(found[1]) == joiner.WatchMembers: // this wait needs no action, so omit the hint
 		return found[1], "Waiting: " + found[2]
 	case s.Sub == "condition" && found != nil && joiner.Reason(found[1]) == joiner.ClusterUnreachable && w.LacksNew:
 		return found[1], "Waiting: " + found[2] + found[3] + "; only if this cluster has never run, press Ctrl-C and run setup again with --new"
 	case s.Sub == "condition" && found != nil:
 		return found[1], "Waiting: " + found[2] + found[3]
-	case s.Sub == "start" && now.Sub(s.Since) > election:
-		return s.Sub + w.obstacles, strings.TrimSpace("etcd runs, and waits for most of the members. " + w.obstacles)
+	case s.Sub == "start" && now.Sub(s.Since) > electionTime:
+		return s.Sub + w.obstacles, strings.TrimSpace("etcd is running, and waiting for a majority of the members. " + w.obstacles)
 	case strings.HasPrefix(s.Sub, "auto-restart"):
-		return s.Sub, "systemd tries again: " + cmp.Or(s.Status, "etcd has ended, and journalctl -u "+format.ShellWord(w.Unit)+" says why")
+		return s.Sub, "systemd is retrying: " + cmp.Or(s.Status, "etcd has exited; for the reason, run: journalctl -u "+format.ShellWord(w.Unit))
 	case s.Sub == "dead":
 		return s.Sub, waitsForHost
 	}
 	return w.topic, w.line
 }
 
-// terminalWidth is what any terminal shows in one line, which only then can be rewritten.
+// terminalWidth is the length of a line that fits on any terminal. A longer line may wrap, and then cannot be updated
+// in place.
 const terminalWidth = 79
 
-// say prints a line if its topic is new, and then keeps it current.
+// say prints a new line if the topic has changed. Otherwise it updates the current line in place, or repeats it from
+// time to time if that is not possible.
 func (w *Watch) say(topic, line string) {
 	line = format.Printable(line)
 	open := w.Terminal && w.line != "" && len(w.line) <= terminalWidth
 	switch same := topic == w.topic; {
-	case same && line == w.line, same && !open && time.Since(w.at) < heartbeat:
+	case same && line == w.line, same && !open && time.Since(w.at) < repeatInterval:
 		return
 	case same && open:
 		fmt.Fprint(w.Out, "\r\x1b[K")
@@ -162,7 +168,8 @@ func (w *Watch) say(topic, line string) {
 	}
 	w.topic, w.line, w.at = topic, line, time.Now()
 	fmt.Fprint(w.Out, line)
-	if line != "" && (!w.Terminal || len(line) > terminalWidth) {
+	canUpdate := w.Terminal && len(line) <= terminalWidth
+	if line != "" && !canUpdate {
 		fmt.Fprintln(w.Out)
 	}
 }

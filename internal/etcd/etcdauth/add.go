@@ -13,24 +13,24 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Addition is a client to add.
+// Addition describes a client to add.
 type Addition struct {
 	Client  Client
 	Out     Out
-	Replace bool // take over a user of that name
+	Replace bool // replace an existing user of that name
 	Auth    AuthRequest
 }
 
-// Add writes the files first, and then creates the role and the user. So a password that the cluster
-// knows is never lost, and a repetition of the call completes one that was interrupted.
+// Add adds a client. It writes the files first, and then creates the role and the user. That way the cluster never has
+// a password that was not saved, and repeating an interrupted call completes it.
 func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 	if a.Client.MetricsOnly {
 		return c.addForMetrics(ctx, a)
 	}
-	var has present
+	var existing existingClient
 	err := retry(ctx, "read the users", func(ctx context.Context) (err error) {
-		has, err = c.checkAddition(ctx, a)
-		if err != nil || has.login || a.Client.NoPassword {
+		existing, err = c.checkAddition(ctx, a)
+		if err != nil || existing.login || a.Client.NoPassword {
 			return err
 		}
 		return c.checkPasswordIsSafe(ctx)
@@ -39,7 +39,7 @@ func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 		return Issued{}, err
 	}
 	password := a.Out.password()
-	if !has.login {
+	if !existing.login {
 		password = rand.Text()
 	}
 	auth, err := c.SettleAuth(ctx, a.Auth)
@@ -50,12 +50,12 @@ func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 	if err != nil {
 		return Issued{}, err
 	}
-	issued.formerLogins = has.marked && !(a.Client.NoPassword && has.login)
+	issued.formerLogins = existing.marked && !(a.Client.NoPassword && existing.login)
 	return issued, retry(ctx, "add the client", func(ctx context.Context) error {
 		if err := c.grant(ctx, a.Client); err != nil {
 			return err
 		}
-		if !has.login || a.Client.NoPassword {
+		if !existing.login || a.Client.NoPassword {
 			if err := c.setLogin(ctx, a.Client, password); err != nil {
 				return err
 			}
@@ -65,8 +65,9 @@ func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 	})
 }
 
-// checkAddition refuses to change what another application may rely on.
-func (c *Cluster) checkAddition(ctx context.Context, a Addition) (p present, err error) {
+// checkAddition returns what the cluster already has under the client's name. It refuses to change anything that
+// another application may rely on.
+func (c *Cluster) checkAddition(ctx context.Context, a Addition) (p existingClient, err error) {
 	name := a.Client.Name
 	if p.user, err = c.user(ctx, name); err != nil {
 		return p, err
@@ -86,53 +87,54 @@ func (c *Cluster) checkAddition(ctx context.Context, a Addition) (p present, err
 	switch {
 	case p.user == nil:
 	case a.Client.NoPassword:
-		cutShort := len(p.user.Roles) == 0
-		p.login = a.Out.commonName() == name && (p.user.NoPassword || cutShort)
+		interrupted := len(p.user.Roles) == 0 // an earlier call created the user, but granted no role
+		logsInByCertificate := p.user.NoPassword || interrupted
+		p.login = a.Out.commonName() == name && logsInByCertificate
 	case !p.user.NoPassword:
 		if p.login, err = c.accepts(ctx, name, a.Out.password()); err != nil {
 			return p, err
 		}
 	}
 	if why := obstacle(a, p); why != "" {
-		return p, exit.Refused(fmt.Errorf("nothing is changed: %s", why))
+		return p, exit.Refused(fmt.Errorf("nothing was changed: %s", why))
 	}
 	return p, nil
 }
 
-// present is what a cluster has under the name of a client.
-type present struct {
+// existingClient describes what a cluster already has under the name of a client.
+type existingClient struct {
 	user        *Client
-	rights      []Right // of the role
-	otherHolder string  // of the role
-	login       bool    // the directory has the user's password, or the certificate that is its login
-	marked      bool    // a certificate is, or once was, the login of this name
+	rights      []Right // the rights of the role with that name
+	otherHolder string  // another user who has that role
+	login       bool    // the output directory has the user's password, or the certificate that it logs in with
+	marked      bool    // a user of this name logs in by certificate, or did so in the past
 }
 
-// obstacle returns why a client cannot be added, or "".
-func obstacle(a Addition, p present) string {
-	name, has := a.Client.Name, Client{Rights: p.rights}
-	foreignRole := func(role string) bool { return role != name && role != markOf(name) }
-	losesRights := len(beyond(p.rights, a.Client.Rights)) > 0
-	gainsRights := p.user != nil && len(beyond(a.Client.Rights, p.rights)) > 0
+// obstacle returns the reason why a client cannot be added, or "" if it can be.
+func obstacle(a Addition, p existingClient) string {
+	name, current := a.Client.Name, Client{Rights: p.rights}
+	foreignRole := func(role string) bool { return role != name && role != noPasswordRole(name) }
+	losesRights := len(rightsNotIn(p.rights, a.Client.Rights)) > 0
+	gainsRights := p.user != nil && len(rightsNotIn(a.Client.Rights, p.rights)) > 0
 	switch {
 	case p.otherHolder != "":
 		return fmt.Sprintf("the user %q has a role named %s: choose another name", p.otherHolder, name)
 	case p.user != nil && p.user.MetricsOnly:
 		return fmt.Sprintf("the client %s exists, and is for metrics only: choose another name", name)
 	case p.user != nil && slices.ContainsFunc(p.user.Roles, foreignRole):
-		return fmt.Sprintf("the user %s exists with the roles %q, which client add has not made: choose another name. For a certificate alone, run: %s", name, p.user.Roles, a.renewal())
+		return fmt.Sprintf("the user %s exists with the roles %q, which client add did not create: choose another name. To issue only a certificate, run: %s", name, p.user.Roles, a.renewal())
 	case a.Replace:
 		return ""
 	case p.user == nil && p.marked:
-		return fmt.Sprintf("the certificate of a removed client %s is valid until the secret is rotated, and would be a login again: choose another name, or accept that with --replace", name)
+		return fmt.Sprintf("the certificate of a removed client %s is valid until the secret is rotated, and could be used to log in as the new client: choose another name, or accept that with --replace", name)
 	case p.user != nil && p.user.NoPassword && !p.login:
-		return fmt.Sprintf("the client %s exists, and its certificate is its login. To print its lines again, give --no-password and its --out. For another certificate, run: %s", name, a.renewal())
+		return fmt.Sprintf("the client %s exists, and logs in with its certificate. To print its settings again, pass --no-password and its --out. For another certificate, run: %s", name, a.renewal())
 	case p.user != nil && a.Client.NoPassword && !p.login:
-		return fmt.Sprintf("the client %s exists with a password. --replace takes that away, and locks out what uses it", name)
+		return fmt.Sprintf("the client %s exists with a password. --replace removes the password, and locks out any application that uses it", name)
 	case p.user != nil && !p.login:
-		return fmt.Sprintf("the client %s exists, and %s does not have its password. --replace gives it a new one, and locks out what uses the old one. For a new certificate alone, run: %s", name, a.Out, a.renewal())
+		return fmt.Sprintf("the client %s exists, and %s does not have its password. --replace gives it a new one, and locks out any application that uses the old one. To issue only a new certificate, run: %s", name, a.Out, a.renewal())
 	case losesRights || gainsRights:
-		return fmt.Sprintf("%s exists with other rights (%s): --replace gives it these instead", name, has.Describe())
+		return fmt.Sprintf("%s exists with other rights (%s): --replace replaces them with the requested rights", name, current.Describe())
 	}
 	return ""
 }
@@ -141,7 +143,8 @@ func (a Addition) renewal() string {
 	return fmt.Sprintf("elastic-etcd client renew %s --out %s", a.Client.Name, format.ShellWord(string(a.Out)))
 }
 
-// accepts tries a login. While auth is off, etcd checks no password.
+// accepts reports whether the cluster accepts this password. While auth is off, etcd does not check passwords, so any
+// non-empty one is accepted.
 func (c *Cluster) accepts(ctx context.Context, name, password string) (bool, error) {
 	if password == "" {
 		return false, nil
@@ -161,7 +164,7 @@ func (c *Cluster) setPassword(ctx context.Context, name, password string) error 
 	return err
 }
 
-// Renew writes the CAs and a certificate for a user. Password and rights stay.
+// Renew writes the CAs and a certificate for an existing user. The password and the rights are unchanged.
 func (c *Cluster) Renew(ctx context.Context, name string, out Out) (Issued, error) {
 	var user *Client
 	var auth Auth
@@ -183,8 +186,9 @@ func (c *Cluster) Renew(ctx context.Context, name string, out Out) (Issued, erro
 	return c.issue(ctx, *user, out, out.password(), auth)
 }
 
-// issue signs with the CA of a member's own certificate. During a rotation, that is one which all
-// members accept. The new certificate begins when that one does, in case this host's clock is ahead.
+// issue writes a client's files. It signs the certificate with the CA that signed the connected member's own
+// certificate, because all members accept that CA even during a rotation. The new certificate gets the same start date
+// as the member's, in case this host's clock is ahead.
 func (c *Cluster) issue(ctx context.Context, client Client, out Out, password string, auth Auth) (Issued, error) {
 	if client.NoPassword || client.MetricsOnly {
 		password = ""

@@ -2,13 +2,13 @@ package etcdauth
 
 import "context"
 
-// Applications is what a cluster knows of those who use it.
+// Applications describes the applications that use a cluster.
 type Applications struct {
-	Exist   bool     // it has a user other than root, or a key other than ours
+	Exist   bool     // the cluster has a user other than root, or a key that is not elastic-etcd's
 	Clients []string // the names of those users
 }
 
-// Applications changes nothing.
+// Applications finds out whether any application uses the cluster. It changes nothing.
 func (c *Cluster) Applications(ctx context.Context) (found Applications, err error) {
 	all, err := c.List(ctx)
 	if err != nil {

@@ -20,7 +20,7 @@ const (
 	root       = secret.AdminName // the user, and its role
 )
 
-// AuthRequest has this host's inputs to the decision about auth.
+// AuthRequest holds this host's inputs to the decision whether to enable auth.
 type AuthRequest struct {
 	Trigger  Trigger
 	Declined bool
@@ -30,10 +30,11 @@ type AuthRequest struct {
 // Auth is the state of a cluster after SettleAuth.
 type Auth struct {
 	On       bool
-	Switched bool // by this call
+	Switched bool // this call enabled auth
 }
 
-// SettleAuth does what Decide says. Hosts may do so at once: each request can be repeated.
+// SettleAuth enables auth if Decide says so, and records in the cluster that the decision has been made. Several hosts
+// can call it simultaneously, because every request is idempotent.
 func (c *Cluster) SettleAuth(ctx context.Context, r AuthRequest) (a Auth, err error) {
 	err = retry(ctx, "switch auth on", func(ctx context.Context) error {
 		f, err := c.facts(ctx, r)
@@ -52,14 +53,14 @@ func (c *Cluster) SettleAuth(ctx context.Context, r AuthRequest) (a Auth, err er
 		}
 		_, err = c.client.Put(ctx, settledKey, "settled")
 		if !f.Founder {
-			return unless(err, rpctypes.ErrNoSpace) // no routine of this host depends on the key
+			return unless(err, rpctypes.ErrNoSpace) // only an initial member depends on the key being written
 		}
 		return err
 	})
 	return a, err
 }
 
-// AuthState changes nothing. due reports that a routine would switch auth on.
+// AuthState reports whether auth is on, and whether promote or maintain would enable it (due). It changes nothing.
 func (c *Cluster) AuthState(ctx context.Context, r AuthRequest) (on, due bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
@@ -67,8 +68,8 @@ func (c *Cluster) AuthState(ctx context.Context, r AuthRequest) (on, due bool, e
 	return f.On, err == nil && Decide(f) == Enable, err
 }
 
-// facts reads the key last. The other way round, auth could be switched on, settled and switched off
-// between the two answers.
+// facts gathers the inputs of Decide. It reads settledKey after the auth state. In the opposite order, auth could be
+// enabled, recorded and disabled again between the two reads, and would then wrongly be enabled a second time.
 func (c *Cluster) facts(ctx context.Context, r AuthRequest) (f Facts, err error) {
 	f = Facts{Trigger: r.Trigger, Declined: r.Declined, Founder: r.Founding.Cluster() == c.Status.Cluster.ID.String()}
 	if r.Trigger == NewClient {
@@ -102,7 +103,7 @@ func (c *Cluster) unused(ctx context.Context) (bool, error) {
 	return keys.Responses[0].GetResponseRange().Count+keys.Responses[1].GetResponseRange().Count == 0, nil
 }
 
-// enable leaves the password of a root that exists.
+// enable creates the root user and role, and enables auth. If root already exists, its password is kept.
 func (c *Cluster) enable(ctx context.Context, f Facts) error {
 	if !f.Founder {
 		if err := c.checkMembers(ctx); err != nil {
@@ -124,7 +125,7 @@ func (c *Cluster) enable(ctx context.Context, f Facts) error {
 	return err
 }
 
-// checkMembers refuses while a member runs without the secret. Its host could not log in any more.
+// checkMembers refuses to enable auth while a member runs without the secret, because its host could no longer log in.
 func (c *Cluster) checkMembers(ctx context.Context) error {
 	for _, m := range c.Status.Cluster.Members {
 		if m.Health.Reached == "" && m.Health.Unclear == "" {
@@ -135,7 +136,7 @@ func (c *Cluster) checkMembers(ctx context.Context) error {
 			err = c.handshake(ctx, urls[0])
 		}
 		if err != nil {
-			return exit.Refused(fmt.Errorf("auth stays off, because member %q would not let the secret's admin in: %w: elastic-etcd status shows how far the move onto the secret is", m.Name, err))
+			return exit.Refused(fmt.Errorf("auth stays off, because member %q would reject the admin certificate from the secret: %w: run elastic-etcd status to see the progress of the migration to the secret", m.Name, err))
 		}
 	}
 	return nil

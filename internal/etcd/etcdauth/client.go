@@ -14,14 +14,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Client is an application: a user of etcd, with a role of the same name.
+// Client is an application that uses the cluster. It has an etcd user, and a role of the same name.
 type Client struct {
 	Name   string   `json:"name"`
 	Roles  []string `json:"roles"`
 	Rights []Right  `json:"rights"`
-	// NoPassword reports that its certificate is its login.
+	// NoPassword reports that the client logs in with the common name of its certificate.
 	NoPassword bool `json:"no_password"`
-	// MetricsOnly reports that it has no login at all.
+	// MetricsOnly reports that the client cannot log in at all, and uses its certificate only to scrape metrics.
 	MetricsOnly bool `json:"metrics_only"`
 }
 
@@ -29,7 +29,7 @@ type Client struct {
 type Right struct {
 	Key    string `json:"key"`
 	End    string `json:"end"`
-	Prefix bool   `json:"prefix"` // these are the keys that begin with Key
+	Prefix bool   `json:"prefix"` // the range is all keys that begin with Key
 	Access string `json:"access"` // read, write or readwrite
 }
 
@@ -43,7 +43,7 @@ func rightOf(p *authpb.Permission) Right {
 	return Right{Key: key, End: end, Prefix: end == clientv3.GetPrefixRangeEnd(key), Access: strings.ToLower(p.PermType.String())}
 }
 
-// String returns a right for people.
+// String formats a right for display.
 func (r Right) String() string {
 	keys := format.ShellWord(r.Key)
 	switch {
@@ -55,7 +55,7 @@ func (r Right) String() string {
 	return format.Printable(r.Access + " " + keys)
 }
 
-// Describe returns what the client may do.
+// Describe summarizes what the client is allowed to do.
 func (c Client) Describe() string {
 	var words []string
 	for _, r := range c.Rights {
@@ -70,38 +70,39 @@ func (c Client) Describe() string {
 		return "nothing"
 	}
 	if c.NoPassword {
-		return strings.Join(words, ", ") + " (its certificate is its login)"
+		return strings.Join(words, ", ") + " (logs in with its certificate)"
 	}
 	return strings.Join(words, ", ")
 }
 
-// validName has no colon, at which etcdctl splits a login, and the length of an X.509 organization.
+// validName matches the name of a client. It excludes the colon, at which etcdctl splits a login, and is limited to
+// the maximum length of an X.509 organization.
 var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$`)
 
 func checkName(name string) error {
 	if !validName.MatchString(name) {
-		return exit.Usagef("%q is no name for a client: use up to 64 letters, digits and ._@-, beginning with a letter or digit", name)
+		return exit.Usagef("%q is not a valid client name: use up to 64 letters, digits and ._@-, beginning with a letter or digit", name)
 	}
 	return nil
 }
 
-// CheckReserved rejects the names that the certificates of the hosts have. The JSON gateway calls etcd
-// with the member's certificate, so a user of that name would be everyone without a login.
+// CheckReserved rejects the common names that are used in the hosts' certificates. The JSON gateway calls etcd with
+// the member's certificate, so any request without a login would act as a user of that name.
 func CheckReserved(name string) error {
 	if name == secret.AdminName || name == secret.MemberName {
-		return exit.Usagef("%s is the name in a certificate of the hosts, and no client: choose another", name)
+		return exit.Usagef("%s is reserved for the certificates of the hosts: choose another name", name)
 	}
 	return nil
 }
 
-// NewClientOf checks what the operator asks for.
+// NewClientOf validates the name and the prefixes that the operator asked for, and returns the client.
 func NewClientOf(name string, prefixes []string, readOnly bool) (Client, error) {
 	c := Client{Name: name, Roles: []string{name}}
 	if err := checkName(name); err != nil {
 		return c, err
 	}
 	if len(prefixes) == 0 {
-		return c, exit.Usagef("no --prefix: give the beginning of the keys that %s may use, such as --prefix=/service/ for Patroni", name)
+		return c, exit.Usagef("no --prefix: pass the prefix of the keys that %s may use, such as --prefix=/service/ for Patroni", name)
 	}
 	access := readWrite
 	if readOnly {
@@ -121,16 +122,16 @@ func NewClientOf(name string, prefixes []string, readOnly bool) (Client, error) 
 func checkPrefix(p string) error {
 	switch {
 	case p == "":
-		return exit.Usagef("--prefix is empty, which would be all keys: give one such as /service/, or / for all keys that begin with a slash")
+		return exit.Usagef("--prefix is empty, which would cover all keys: pass a prefix such as /service/, or / for all keys that begin with a slash")
 	case strings.HasPrefix(ownKeys, p) || strings.HasPrefix(p, ownKeys):
-		return exit.Usagef("--prefix=%q covers keys below %s, by which the hosts agree on changes of the members: choose another", p, ownKeys)
+		return exit.Usagef("--prefix=%q covers keys below %s, which the hosts use to coordinate membership changes: choose another prefix", p, ownKeys)
 	case !utf8.ValidString(p) || format.Printable(p) != p:
 		return exit.Usagef("--prefix=%q has a character that cannot be printed", p)
 	}
 	return nil
 }
 
-// beyond returns the rights that are not among the others.
-func beyond(rights, others []Right) []Right {
+// rightsNotIn returns the elements of rights that are not in others.
+func rightsNotIn(rights, others []Right) []Right {
 	return slices.DeleteFunc(slices.Clone(rights), func(r Right) bool { return slices.Contains(others, r) })
 }

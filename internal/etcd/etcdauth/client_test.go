@@ -14,11 +14,11 @@ import (
 
 func TestBadClient(t *testing.T) {
 	for _, c := range [][3]string{
-		{"root", "/a/", "certificate of the hosts"},
-		{"etcd-member", "/a/", "certificate of the hosts"},
-		{"a:b", "/a/", "no name"},
-		{"", "/a/", "no name"},
-		{strings.Repeat("a", 65), "/a/", "no name"},
+		{"root", "/a/", "certificates of the hosts"},
+		{"etcd-member", "/a/", "certificates of the hosts"},
+		{"a:b", "/a/", "not a valid client name"},
+		{"", "/a/", "not a valid client name"},
+		{strings.Repeat("a", 65), "/a/", "not a valid client name"},
 		{"app", "", "all keys"},
 		{"app", "_", "covers"},
 		{"app", "_elastic-etcd/hold", "covers"},
@@ -37,20 +37,20 @@ func TestObstacle(t *testing.T) {
 	bare := one.WithoutPassword()
 	for what, c := range map[string]struct {
 		add  Addition
-		has  present
+		has  existingClient
 		says string
 	}{
-		"cut short between two grants":       {Addition{Client: two}, present{rights: one.Rights}, ""},
-		"cut short before its role":          {Addition{Client: one}, present{user: &Client{}, rights: one.Rights, login: true}, ""},
-		"a role with more rights":            {Addition{Client: one}, present{rights: two.Rights}, "other rights"},
-		"more rights than before":            {Addition{Client: two}, present{user: &one, rights: one.Rights, login: true}, "other rights"},
-		"another user's role":                {Addition{Client: one, Replace: true}, present{otherHolder: "b"}, `"b" has a role`},
-		"the same certificate again":         {Addition{Client: bare}, present{user: &bare, rights: one.Rights, login: true, marked: true}, ""},
-		"the name of a removed certificate":  {Addition{Client: one}, present{marked: true}, "would be a login again"},
-		"a certificate for another's user":   {Addition{Client: bare}, present{user: &one, rights: one.Rights}, "exists with a password"},
-		"a password for a certificate":       {Addition{Client: one}, present{user: &bare, rights: one.Rights, marked: true}, "is its login"},
-		"a certificate for an administrator": {Addition{Client: bare, Replace: true}, present{user: &Client{Roles: []string{root}}}, "has not made"},
-		"an administrator":                   {Addition{Client: one, Replace: true}, present{user: &Client{Roles: []string{root}}}, "has not made"},
+		"cut short between two grants":       {Addition{Client: two}, existingClient{rights: one.Rights}, ""},
+		"cut short before its role":          {Addition{Client: one}, existingClient{user: &Client{}, rights: one.Rights, login: true}, ""},
+		"a role with more rights":            {Addition{Client: one}, existingClient{rights: two.Rights}, "other rights"},
+		"more rights than before":            {Addition{Client: two}, existingClient{user: &one, rights: one.Rights, login: true}, "other rights"},
+		"another user's role":                {Addition{Client: one, Replace: true}, existingClient{otherHolder: "b"}, `"b" has a role`},
+		"the same certificate again":         {Addition{Client: bare}, existingClient{user: &bare, rights: one.Rights, login: true, marked: true}, ""},
+		"the name of a removed certificate":  {Addition{Client: one}, existingClient{marked: true}, "could be used to log in as the new client"},
+		"a certificate for another's user":   {Addition{Client: bare}, existingClient{user: &one, rights: one.Rights}, "exists with a password"},
+		"a password for a certificate":       {Addition{Client: one}, existingClient{user: &bare, rights: one.Rights, marked: true}, "logs in with its certificate"},
+		"a certificate for an administrator": {Addition{Client: bare, Replace: true}, existingClient{user: &Client{Roles: []string{root}}}, "did not create"},
+		"an administrator":                   {Addition{Client: one, Replace: true}, existingClient{user: &Client{Roles: []string{root}}}, "did not create"},
 	} {
 		if got := obstacle(c.add, c.has); !strings.Contains(got, c.says) || (got == "") != (c.says == "") {
 			t.Errorf("%s: got %q", what, got)

@@ -1,5 +1,6 @@
-// Package etcdauth decides who may use a cluster that has a secret. It switches etcd's auth on, and
-// gives applications a user, a role and a certificate.
+// Package etcdauth manages etcd's authentication in a cluster that has a secret. It decides when to enable auth and
+// enables it, and it gives each application an etcd user, a role and a client certificate. The auth and client
+// commands are built on it. Package secret signs the certificates.
 package etcdauth
 
 import (
@@ -35,14 +36,15 @@ type Cluster struct {
 	voter  atomic.Pointer[x509.Certificate]
 }
 
-// maxAnswer is the limit of an answer in bytes. The longest are a page of keys, and the list of users.
+// maxAnswer is the maximum size of a response in bytes. The largest responses are a page of keys and the list of
+// users.
 const maxAnswer = 32 << 20
 
 // Dial connects to a cluster that has a quorum. The caller must call Close.
 func Dial(s joiner.Status, cas secret.CAs) (*Cluster, error) {
 	url := voterURL(s.Cluster)
 	if url == "" {
-		return nil, exit.Refused(fmt.Errorf("no voter of cluster %s answers at an https client URL: elastic-etcd status shows how far the move onto the secret is", s.Cluster.ID))
+		return nil, exit.Refused(fmt.Errorf("no voter of cluster %s answers at an https client URL: run elastic-etcd status to see the progress of the migration to the secret", s.Cluster.ID))
 	}
 	c := &Cluster{Status: s, cas: cas}
 	config := cas.ClientTLS(secret.Admin())
@@ -61,8 +63,8 @@ func Dial(s joiner.Status, cas secret.CAs) (*Cluster, error) {
 // Close closes the connection.
 func (c *Cluster) Close() { c.client.Close() }
 
-// voterURL returns a client URL of a voter that answers. It prefers one with etcd 3.4, which alone
-// can set a password during an upgrade, and then the leader.
+// voterURL returns a client URL of a voter that answers. It prefers a voter with etcd 3.4, because during an upgrade
+// only such a member can set a password safely (see upgrade.go). Its second preference is the leader.
 func voterURL(c joiner.Cluster) (url string) {
 	best := -1
 	for _, m := range c.Members {
@@ -88,7 +90,7 @@ func secureURLs(m joiner.Member) []string {
 	return slices.DeleteFunc(slices.Clone(m.ClientURLs), func(url string) bool { return !strings.HasPrefix(url, "https://") })
 }
 
-// Endpoints returns the https client URLs of the voters. A learner serves no application.
+// Endpoints returns the https client URLs of the voters. Learners are omitted, because they do not serve applications.
 func Endpoints(c joiner.Cluster) (urls []string) {
 	for _, m := range c.Members {
 		if !m.Learner {
@@ -104,8 +106,8 @@ const (
 	attemptTimeout = 5 * time.Second
 )
 
-// retry repeats work that can be repeated, because an election or another host's change of the users
-// fails a request. An error with an exit code is final.
+// retry calls work until it succeeds, a few times at most, because a request can fail during an election or while
+// another host changes the users. work must be idempotent. An error with an exit code is not retried.
 func retry(ctx context.Context, what string, work func(context.Context) error) error {
 	for attempt := 1; ; attempt++ {
 		limited, cancel := context.WithTimeout(ctx, attemptTimeout)
@@ -121,7 +123,7 @@ func retry(ctx context.Context, what string, work func(context.Context) error) e
 		case attempt < attempts && ctx.Err() == nil:
 			continue
 		case is(err, rpctypes.ErrPermissionDenied, rpctypes.ErrUserEmpty):
-			return exit.Refused(fmt.Errorf("%s: %w: the member does not take the admin's certificate for the user root, which needs etcd's --client-cert-auth", what, err))
+			return exit.Refused(fmt.Errorf("%s: %w: the member does not accept the admin certificate as a login for the user root, which requires etcd's --client-cert-auth", what, err))
 		default:
 			return exit.NotNow(fmt.Errorf("%s: %w: run the command again", what, err))
 		}
@@ -133,7 +135,7 @@ func is(err error, known ...error) bool {
 	return err != nil && slices.ContainsFunc(known, func(k error) bool { return errors.Is(rpctypes.Error(err), k) })
 }
 
-// unless drops an error which says that the work is done already.
+// unless returns err unless it is one of the known errors, which typically mean that the work is already done.
 func unless(err error, known ...error) error {
 	if is(err, known...) {
 		return nil

@@ -22,18 +22,18 @@ type Issued struct {
 	Endpoints []string
 	Auth      Auth
 	Etcd      joiner.Version
-	Secret    string // the ID of the one that has signed the certificate
+	Secret    string // the ID of the secret that signed the certificate
 	Ends      time.Time
-	// InstalledIn is where the application will find the files, "" for Out.
+	// InstalledIn is where the application will find the files. If it is empty, that is Out.
 	InstalledIn Out
 
-	namespace    string   // the lines about Patroni's
-	formerLogins bool     // certificates of an earlier client are logins of this one
-	targets      []string // for Prometheus
+	namespace    string   // the lines that set Patroni's namespace
+	formerLogins bool     // certificates of an earlier client can log in as this one
+	targets      []string // the scrape targets for Prometheus
 	withoutLogin string   // see keysWithoutLogin
 }
 
-// Text returns the lines for Patroni and for etcdctl, or those for Prometheus.
+// Text returns the configuration for Patroni and for etcdctl, or for Prometheus if the client is for metrics only.
 func (i Issued) Text() string {
 	if i.Client.MetricsOnly {
 		return i.textForMetrics()
@@ -42,9 +42,9 @@ func (i Issued) Text() string {
 	fmt.Fprintf(&b, "# client %s: %s\n", i.Client.Name, i.Client.Describe())
 	fmt.Fprintf(&b, "# Its files are in %s. Copy them to %s on the application's hosts,\n", i.Out, cmp.Or(i.InstalledIn, "that path"))
 	if lines := i.patroni(); lines != "" {
-		fmt.Fprintf(&b, "# and give them to its user: chown -R postgres %s\n\n# For patroni.yml:\n%s", format.ShellWord(string(i.installed())), lines)
+		fmt.Fprintf(&b, "# and make its user their owner: chown -R postgres %s\n\n# For patroni.yml:\n%s", format.ShellWord(string(i.installed())), lines)
 	} else {
-		b.WriteString("# and give them to its user.\n")
+		b.WriteString("# and make its user their owner.\n")
 	}
 	if i.Client.NoPassword {
 		b.WriteString("# It needs no password, and works only over gRPC: the JSON gateway, which Patroni uses, refuses it.\n")
@@ -55,8 +55,9 @@ func (i Issued) Text() string {
 
 // patroni returns the lines for patroni.yml, or "" for a client with which Patroni cannot work.
 //
-// Without use_proxies, an old Patroni lists the members before it logs in, which etcd refuses
-// since 3.4.42, 3.5.28 and 3.6.9. It is printed for an older etcd too, or its update would stop Patroni.
+// Without use_proxies, an old Patroni lists the members before it logs in, which etcd rejects since 3.4.42, 3.5.28 and
+// 3.6.9. The setting is printed for older versions of etcd too, because otherwise a later etcd update would break
+// Patroni.
 func (i Issued) patroni() string {
 	if len(i.Client.patroniPrefixes()) == 0 || i.Password == "" {
 		return ""
@@ -65,7 +66,7 @@ func (i Issued) patroni() string {
 	b.WriteString(i.namespace)
 	hosts := strings.ReplaceAll(strings.Join(i.Endpoints, ","), "https://", "")
 	fmt.Fprintf(&b, "etcd3:\n  hosts: %s\n  protocol: https\n", yamlString(hosts))
-	b.WriteString("  use_proxies: true  # " + patroni.Old + " needs it, and then uses these hosts alone\n")
+	b.WriteString("  use_proxies: true  # " + patroni.Old + " needs it, and then uses only these hosts\n")
 	for _, line := range [][2]string{{"cacert", i.installed().path(caFile)}, {"cert", i.installed().path(certFile)}, {"key", i.installed().path(keyFile)}} {
 		fmt.Fprintf(&b, "  %s: %s\n", line[0], yamlString(line[1]))
 	}
@@ -82,7 +83,8 @@ func (i Issued) patroni() string {
 	return b.String()
 }
 
-// yamlString quotes always, since YAML takes a name such as no or 1 for something else. Go's escapes are YAML's too.
+// yamlString always quotes, because YAML would read a name such as no or 1 as a boolean or a number. Go's escape
+// sequences are valid in YAML too.
 func yamlString(s string) string { return strconv.Quote(s) }
 
 // etcdctl returns a command that reads the client's keys, or "" if it has no login.
@@ -120,7 +122,7 @@ type IssuedJSON struct {
 	Prometheus   *string   `json:"prometheus"`
 }
 
-// JSON returns the same for programs.
+// JSON returns the same information as Text, for -o json.
 func (i Issued) JSON() IssuedJSON {
 	doc := IssuedJSON{
 		Client: i.Client, Auth: i.Auth.On, Endpoints: i.Endpoints,

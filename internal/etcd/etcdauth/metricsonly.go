@@ -15,18 +15,19 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// metricsRole has no rights, and marks the clients that only scrape /metrics. etcd asks for no user there.
-// Theirs exists so that list, renew and a rotation of the secret know of the certificate. Nobody can log in
-// as that user: it has no password, and the certificate has no common name.
+// metricsRole is a role without rights that marks the clients which only scrape /metrics. etcd does not require a user
+// for that endpoint. Such a client has a user only so that client list, client renew and a secret rotation know about
+// its certificate. Nobody can log in as that user, because it has no password and the certificate has no common name.
 const metricsRole = "elastic-etcd:metrics-only"
 
-// NewMetricsClient returns a client whose certificate is for /metrics alone.
+// NewMetricsClient returns a client whose certificate is only for /metrics.
 func NewMetricsClient(name string) (Client, error) {
 	c := Client{Name: name, Roles: []string{metricsRole}, Rights: []Right{}, MetricsOnly: true}
 	return c, cmp.Or(checkName(name), CheckReserved(name))
 }
 
-// addForMetrics never changes a client of another kind, whose directory has a login.
+// addForMetrics adds a metrics-only client. It never changes a client of another kind, or a directory that holds the
+// files of a login.
 func (c *Cluster) addForMetrics(ctx context.Context, a Addition) (Issued, error) {
 	name := a.Client.Name
 	err := retry(ctx, "read the user", func(ctx context.Context) error {
@@ -35,11 +36,11 @@ func (c *Cluster) addForMetrics(ctx context.Context, a Addition) (Issued, error)
 			return err
 		}
 		if a.Out.password() != "" || a.Out.commonName() != "" {
-			return exit.Refused(fmt.Errorf("nothing is changed: %s has the files of a login: give another --out", a.Out))
+			return exit.Refused(fmt.Errorf("nothing was changed: %s has the files of a login: pass a different --out", a.Out))
 		}
-		cutShort := user != nil && len(user.Roles) == 0 && a.Out.certificate() != nil
-		if user != nil && !user.MetricsOnly && !cutShort {
-			return exit.Refused(fmt.Errorf("nothing is changed: the client %s exists, and is not for metrics only: choose another name", name))
+		interrupted := user != nil && len(user.Roles) == 0 && a.Out.certificate() != nil
+		if user != nil && !user.MetricsOnly && !interrupted {
+			return exit.Refused(fmt.Errorf("nothing was changed: the client %s exists, and is not for metrics only: choose another name", name))
 		}
 		return nil
 	})
@@ -68,7 +69,8 @@ func (c *Cluster) addForMetrics(ctx context.Context, a Addition) (Issued, error)
 	})
 }
 
-// keysWithoutLogin returns how a certificate that is no login reaches the keys of a cluster, or "".
+// keysWithoutLogin describes how a certificate without a login can still access the keys of this cluster. It returns
+// "" if it cannot.
 func keysWithoutLogin(s joiner.Status, auth Auth) string {
 	has := func(defect string) bool {
 		return slices.ContainsFunc(accessDefects(s.Cluster), func(e joiner.Exposure) bool { return e.Defect.Name == defect })
@@ -77,14 +79,15 @@ func keysWithoutLogin(s joiner.Status, auth Auth) string {
 	case !auth.On:
 		return "can read and write all keys while auth is off"
 	case has("nested-txn-unchecked"):
-		return "can read and write all keys until etcd is upgraded, by its defect nested-txn-unchecked"
+		return "can read and write all keys until etcd is upgraded, because of the defect nested-txn-unchecked"
 	case has("nospace-skips-auth"):
 		return "can delete keys and switch auth off while the database is full (NOSPACE), until etcd is upgraded to 3.6"
 	}
 	return ""
 }
 
-// scrapeTargets returns one address for each voter, because Prometheus would count a member twice that has two.
+// scrapeTargets returns exactly one address for each voter, because Prometheus would count a member with two addresses
+// twice.
 func scrapeTargets(c joiner.Cluster) (targets []string) {
 	for _, m := range c.Members {
 		if urls := secureURLs(m); !m.Learner && len(urls) > 0 {
@@ -112,8 +115,8 @@ func (i Issued) prometheus() string {
 	return b.String()
 }
 
-// textForMetrics is a configuration of Prometheus as a whole.
+// textForMetrics returns the output for a metrics-only client, which is a complete Prometheus configuration.
 func (i Issued) textForMetrics() string {
-	return fmt.Sprintf("# client %s: %s\n# Its files are in %s. Copy them to %s on the host of Prometheus,\n# and give them to its user: chown -R prometheus %s\n\n# For prometheus.yml:\n%s",
+	return fmt.Sprintf("# client %s: %s\n# Its files are in %s. Copy them to %s on the host of Prometheus,\n# and make its user their owner: chown -R prometheus %s\n\n# For prometheus.yml:\n%s",
 		i.Client.Name, i.Client.Describe(), i.Out, cmp.Or(i.InstalledIn, "that path"), format.ShellWord(string(i.installed())), i.prometheus())
 }

@@ -12,15 +12,15 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// Patroni keeps its keys in NAMESPACE/SCOPE/, and a prefix does not tell whether it includes the scope.
-// A node that gets another namespace than its cluster has takes a second leader key, and becomes a
-// second primary. So a namespace is printed as a setting only if the keys show it, or if no cluster of
-// Patroni has another one.
+// Patroni keeps its keys in NAMESPACE/SCOPE/, and there is no way to know from a prefix whether it includes the scope.
+// A wrong guess is dangerous: a node with a different namespace than the rest of its cluster takes a second leader
+// key, and becomes a second primary. So the namespace is printed as an active setting only if existing keys confirm
+// it, or if no Patroni cluster uses a different one. Otherwise it is printed as a comment.
 
-// defaultNamespace is where Patroni keeps its keys.
+// defaultNamespace is where Patroni keeps its keys by default.
 const defaultNamespace = "/service/"
 
-// keysToRead bounds a search, which must not hurt other clients. Patroni has about ten keys per cluster.
+// keysToRead limits a search, so that it does not slow down other clients. Patroni has about ten keys per cluster.
 const keysToRead = 1000
 
 // patroniKeys is what a search has found.
@@ -55,7 +55,7 @@ func (c *Cluster) keysBelow(ctx context.Context, prefixes ...string) (found patr
 	return found
 }
 
-// namespaceLines reads the keys, and returns the lines about the namespace.
+// namespaceLines searches for Patroni's keys, and returns the lines of patroni.yml that set the namespace.
 func (c *Cluster) namespaceLines(ctx context.Context, client Client) string {
 	prefixes := client.patroniPrefixes()
 	if len(prefixes) == 0 || client.NoPassword {
@@ -70,7 +70,8 @@ func (k patroniKeys) scopes() map[string][]string {
 	for _, key := range k.names {
 		dir, name := path.Dir(key), path.Base(key)
 		nested := path.Base(dir) == "members" || path.Base(dir) == "optime"
-		marksCluster := (name == "initialize" || name == "leader") && !nested
+		isClusterKey := name == "initialize" || name == "leader"
+		marksCluster := isClusterKey && !nested
 		if marksCluster && dir != "/" && utf8.ValidString(key) {
 			dirs[dir] = true
 		}
@@ -89,7 +90,8 @@ func (k patroniKeys) scopes() map[string][]string {
 	return all
 }
 
-// namespaceLines decides by the keys below the client's prefixes, or else by all keys.
+// namespaceLines derives the namespace from the keys below the client's prefixes. If none of those are Patroni's, it
+// guesses, and checks the guess against all keys.
 func namespaceLines(prefixes []string, own, all patroniKeys) string {
 	coversDefault := slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(defaultNamespace, p) })
 	found := own.scopes()
@@ -110,13 +112,13 @@ func namespaceLines(prefixes []string, own, all patroniKeys) string {
 
 	var b strings.Builder
 	if len(found) == 0 {
-		fmt.Fprintf(&b, "# Patroni keeps its keys in NAMESPACE/SCOPE/, which must begin with %s. It has none there yet, so check this guess.\n", quoteAll(prefixes, " or "))
+		fmt.Fprintf(&b, "# Patroni keeps its keys in NAMESPACE/SCOPE/, which must begin with %s. It has no keys there yet, so check this guess.\n", quoteAll(prefixes, " or "))
 		b.WriteString("# If the prefix ends with the scope, the namespace is only the part before it.\n")
 	}
 	comment := ""
 	if !certain {
 		comment = "# "
-		b.WriteString("# Choose the namespace. A cluster that runs must keep its own, or it gets a second leader.\n")
+		b.WriteString("# Choose the namespace. A running cluster must keep its current one, or it gets a second leader.\n")
 	}
 	for _, namespace := range namespaces {
 		fmt.Fprintf(&b, "%snamespace: %s", comment, yamlString(namespace))
@@ -128,7 +130,7 @@ func namespaceLines(prefixes []string, own, all patroniKeys) string {
 	return b.String()
 }
 
-// isDefaultScope reports whether a prefix is that of scopes in the default namespace.
+// isDefaultScope reports whether a prefix selects one or more scopes in the default namespace.
 func isDefaultScope(prefix string) bool {
 	scope, below := strings.CutPrefix(prefix, defaultNamespace)
 	return below && !strings.Contains(strings.TrimSuffix(scope, "/"), "/")

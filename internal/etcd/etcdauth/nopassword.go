@@ -13,14 +13,15 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// markOf returns the role, without rights, that marks a user whose certificate is its login: etcd does
-// not tell whether a user has a password. The role outlives the user, because so do the certificates,
-// which are the login of any later user of that name. No client's name has a colon.
-func markOf(name string) string { return name + ":no-password" }
+// noPasswordRole returns the name of a role without rights that marks a user who logs in with a certificate. It is
+// needed because etcd does not report whether a user has a password. The role is kept when the user is removed,
+// because the certificates stay valid, and would log in as any later user of the same name. It cannot collide with a
+// client's role, because client names contain no colon.
+func noPasswordRole(name string) string { return name + ":no-password" }
 
 // WithoutPassword returns the client that logs in by the common name of its certificate.
 func (c Client) WithoutPassword() Client {
-	c.NoPassword, c.Roles = true, []string{c.Name, markOf(c.Name)}
+	c.NoPassword, c.Roles = true, []string{c.Name, noPasswordRole(c.Name)}
 	return c
 }
 
@@ -31,8 +32,8 @@ func (c Client) subject() secret.Subject {
 	return secret.Client(c.Name)
 }
 
-// checkCommonName refuses a certificate that would give a client more than its rights. Names that the
-// members have or admit are taken, in any case of letters.
+// checkCommonName refuses a certificate that would give a client more than its rights. The names that members use or
+// accept are reserved, in upper or lower case.
 func checkCommonName(client Client, taken []string) error {
 	same := func(name string) bool { return strings.EqualFold(strings.TrimSpace(name), client.Name) }
 	switch {
@@ -41,12 +42,12 @@ func checkCommonName(client Client, taken []string) error {
 	case !validName.MatchString(client.Name), same(secret.AdminName), same(secret.MemberName), slices.ContainsFunc(taken, same):
 		return exit.Usagef("a certificate with the common name %q could pass for a member or for the admin: choose another name", client.Name)
 	case slices.Contains(client.Roles, root):
-		return exit.Refused(fmt.Errorf("the user %s has the role root, so its certificate would be an admin's for ten years: first run etcdctl user revoke-role %[1]s root", client.Name))
+		return exit.Refused(fmt.Errorf("the user %s has the role root, so its certificate would have admin rights for ten years: first run etcdctl user revoke-role %[1]s root", client.Name))
 	}
 	return nil
 }
 
-// takenNames returns the names by which a certificate could pass for a member.
+// takenNames returns the common names with which a certificate could be mistaken for a member's.
 func (c *Cluster) takenNames() []string {
 	names := append([]string{c.voter.Load().Subject.CommonName}, c.PeerNames...)
 	for _, m := range c.Status.Cluster.Members {
@@ -55,14 +56,14 @@ func (c *Cluster) takenNames() []string {
 	return names
 }
 
-// hadCertificateLogin reports whether a certificate may exist that is the login of this name.
+// hadCertificateLogin reports whether a certificate may exist that logs in under this name.
 func (c *Cluster) hadCertificateLogin(ctx context.Context, name string) (bool, error) {
-	_, err := c.client.RoleGet(ctx, markOf(name))
+	_, err := c.client.RoleGet(ctx, noPasswordRole(name))
 	return err == nil, unless(err, rpctypes.ErrRoleNotFound)
 }
 
-// setLogin gives a client its password, or a user that has none. etcd cannot change whether a user has
-// one, so a user of the other kind is deleted first.
+// setLogin sets a client's password, or creates a user without a password. etcd cannot change whether an existing user
+// has a password, so a user of the other kind is deleted first.
 func (c *Cluster) setLogin(ctx context.Context, client Client, password string) error {
 	name := client.Name
 	user, err := c.user(ctx, name)
@@ -81,10 +82,10 @@ func (c *Cluster) setLogin(ctx context.Context, client Client, password string) 
 	if err = unless(err, rpctypes.ErrUserAlreadyExist); err != nil {
 		return err
 	}
-	_, err = c.client.RoleAdd(ctx, markOf(name))
+	_, err = c.client.RoleAdd(ctx, noPasswordRole(name))
 	if err = unless(err, rpctypes.ErrRoleAlreadyExist); err != nil {
 		return err
 	}
-	_, err = c.client.UserGrantRole(ctx, name, markOf(name))
+	_, err = c.client.UserGrantRole(ctx, name, noPasswordRole(name))
 	return err
 }

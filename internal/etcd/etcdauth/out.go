@@ -19,7 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Out is the absolute path of the directory with the files of a client.
+// Out is the absolute path of the output directory (--out), which holds the files of a client.
 type Out string
 
 const (
@@ -29,14 +29,15 @@ const (
 	passwordFile = "password"
 )
 
-// lifetime is long because nothing renews the certificate of an application.
+// lifetime is the validity of an application's certificate. It is long because nothing renews the certificate
+// automatically.
 const lifetime = 3653 * 24 * time.Hour
 
-// OpenOut checks that a directory can take the files of a client, and would lose no others by that. It
+// OpenOut checks that the files of a client can be written to a directory without overwriting any unrelated files. It
 // leaves nothing behind.
 func OpenOut(dir, name string) (Out, error) {
 	if dir == "" {
-		return "", exit.Usagef("no --out: give the directory for the files of %s", name)
+		return "", exit.Usagef("no --out: pass the directory for the files of %s", name)
 	}
 	abs, err := filepath.Abs(dir)
 	if err != nil {
@@ -54,13 +55,13 @@ func OpenOut(dir, name string) (Out, error) {
 	}
 	for _, file := range []string{certFile, keyFile, passwordFile, caFile} {
 		if _, err := os.Lstat(o.path(file)); err == nil {
-			return "", exit.Refused(fmt.Errorf("%s exists, and is not a file of the client %s: give another --out", o.path(file), name))
+			return "", exit.Refused(fmt.Errorf("%s exists, and is not a file of the client %s: pass a different --out", o.path(file), name))
 		}
 	}
 	return o, nil
 }
 
-// checkWritable tries the directory, or the nearest one above it that exists.
+// checkWritable creates a temporary file in the directory, or in its nearest existing parent.
 func (o Out) checkWritable() error {
 	for dir := string(o); ; dir = filepath.Dir(dir) {
 		f, err := os.CreateTemp(dir, ".elastic-etcd.*.tmp")
@@ -76,7 +77,7 @@ func (o Out) checkWritable() error {
 func (o Out) path(file string) string { return filepath.Join(string(o), file) }
 
 func (o Out) password() string {
-	password, _ := boundedfile.Line(o.path(passwordFile)) // without one, the callers make one or do without
+	password, _ := boundedfile.Line(o.path(passwordFile)) // if there is no password, callers generate one or need none
 	return password
 }
 
@@ -100,8 +101,8 @@ func (o Out) commonName() string {
 	return ""
 }
 
-// key returns the present key, or else a new one. A renewal keeps the key, so that certificate and key
-// fit at every moment, and the key file keeps its owner.
+// key returns the existing private key, or a new one if there is none. A renewal keeps the key, so that the
+// certificate and the key match at all times, and the key file keeps its owner.
 func (o Out) key() (*ecdsa.PrivateKey, error) {
 	parsed, _ := x509.ParsePKCS8PrivateKey(o.der(keyFile))
 	if key, is := parsed.(*ecdsa.PrivateKey); is {
@@ -116,7 +117,8 @@ type file struct {
 	mode    fs.FileMode
 }
 
-// write makes the files. The certificate comes first, because it tells OpenOut whose the others are.
+// write writes the files of a client. The certificate comes first, because OpenOut uses it to recognize which client
+// the other files belong to.
 func (o Out) write(client Client, password string, cas secret.CAs, signer *secret.CA, from, now time.Time) (*x509.Certificate, error) {
 	key, err := o.key()
 	if err != nil {
@@ -142,7 +144,7 @@ func (o Out) write(client Client, password string, cas secret.CAs, signer *secre
 	return cert, o.writeAll(files)
 }
 
-// writeAll removes the files that it has created if it cannot write all.
+// writeAll writes the files. If one fails, it removes the files that it has created.
 func (o Out) writeAll(files []file) error {
 	var created []string
 	if err := atomicfile.MakeDirs(filepath.Dir(string(o))); err != nil {
@@ -157,7 +159,7 @@ func (o Out) writeAll(files []file) error {
 		}
 		if _, err := atomicfile.Write(o.path(f.name), f.content, f.mode); err != nil {
 			for _, path := range slices.Backward(created) {
-				_ = os.Remove(path) // the error of the write says more
+				_ = os.Remove(path) // the write error is the one worth reporting
 			}
 			return err
 		}

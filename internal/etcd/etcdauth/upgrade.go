@@ -12,20 +12,22 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// etcd 3.5 writes the hash of a password to the log, in a field that 3.4 does not know, and leaves the
-// password's own field empty. A member with 3.4 then admits the user with an empty password
-// (etcd#11943). The entry that 3.4 writes is understood by both. So while a cluster may have a member
-// with 3.4, a password must go through such a member.
+// etcd 3.5 writes the hash of a password to the raft log in a field that 3.4 does not know, and leaves the old
+// password field empty. A 3.4 member then accepts that user with an empty password (etcd#11943). Both versions
+// understand the entry that 3.4 writes. So as long as a cluster may have a 3.4 member, passwords must be set through
+// such a member.
 
 func before35(v joiner.Version) bool { return v.Known() && v.Major == 3 && v.Minor < 5 }
 
-// mayRun34 returns the members that run etcd 3.4, or may do so. etcd raises the version of the cluster
-// only after it has heard from all members, so that version speaks for those that are down.
+// mayRun34 returns the members that run etcd 3.4, or might. etcd raises the cluster version only after all members
+// have reported a newer version, so the cluster version also covers members that are down.
 func mayRun34(c joiner.Cluster) (old []joiner.Member) {
 	has36 := slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return m.Version.Major > 3 || m.Version.Minor > 5 })
-	allUpgraded := has36 || (c.Version.Known() && !before35(c.Version))
+	clusterIsPast34 := c.Version.Known() && !before35(c.Version)
+	allUpgraded := has36 || clusterIsPast34
 	for _, m := range c.Members {
-		if before35(m.Version) || (!m.Version.Known() && !allUpgraded) {
+		mightBeOld := !m.Version.Known() && !allUpgraded
+		if before35(m.Version) || mightBeOld {
 			old = append(old, m)
 		}
 	}

@@ -17,7 +17,7 @@ type Listing struct {
 	Clients []Client `json:"clients"`
 }
 
-// List returns all users but root, also those that etcdctl has added.
+// List returns all users except root, including those that were added with etcdctl.
 func (c *Cluster) List(ctx context.Context) (all Listing, err error) {
 	err = retry(ctx, "list the users", func(ctx context.Context) error {
 		all.Clients = []Client{}
@@ -40,13 +40,13 @@ func (c *Cluster) List(ctx context.Context) (all Listing, err error) {
 	return all, err
 }
 
-// user returns nil if there is none of that name.
+// user returns the user with this name, or nil if there is none.
 func (c *Cluster) user(ctx context.Context, name string) (*Client, error) {
 	answer, err := c.client.UserGet(ctx, name)
 	if err != nil {
 		return nil, unless(err, rpctypes.ErrUserNotFound)
 	}
-	user := Client{Name: name, Roles: append([]string{}, answer.Roles...), Rights: []Right{}, NoPassword: slices.Contains(answer.Roles, markOf(name))}
+	user := Client{Name: name, Roles: append([]string{}, answer.Roles...), Rights: []Right{}, NoPassword: slices.Contains(answer.Roles, noPasswordRole(name))}
 	user.MetricsOnly = slices.Equal(user.Roles, []string{metricsRole})
 	for _, role := range user.Roles {
 		rights, err := c.rightsOf(ctx, role)
@@ -87,17 +87,17 @@ func (c *Cluster) otherHolder(ctx context.Context, name string) (string, error) 
 	return "", nil
 }
 
-// grant gives the role of a client exactly its rights. It can be repeated.
+// grant gives a client's role exactly the wanted rights. It is idempotent.
 func (c *Cluster) grant(ctx context.Context, want Client) error {
 	_, err := c.client.RoleAdd(ctx, want.Name)
 	if err = unless(err, rpctypes.ErrRoleAlreadyExist); err != nil {
 		return err
 	}
-	has, err := c.rightsOf(ctx, want.Name)
+	granted, err := c.rightsOf(ctx, want.Name)
 	if err != nil {
 		return err
 	}
-	for _, r := range beyond(want.Rights, has) {
+	for _, r := range rightsNotIn(want.Rights, granted) {
 		kind, err := clientv3.StrToPermissionType(r.Access)
 		if err != nil {
 			return err
@@ -106,11 +106,12 @@ func (c *Cluster) grant(ctx context.Context, want Client) error {
 			return err
 		}
 	}
-	// A grant has replaced the right to the same keys, so that a running application never lacks it.
-	if has, err = c.rightsOf(ctx, want.Name); err != nil {
+	// Revoke only after granting, so that a running application never loses access. A grant replaces an existing right
+	// to the same keys, so read the rights again.
+	if granted, err = c.rightsOf(ctx, want.Name); err != nil {
 		return err
 	}
-	for _, r := range beyond(has, want.Rights) {
+	for _, r := range rightsNotIn(granted, want.Rights) {
 		if _, err := c.client.RoleRevokePermission(ctx, want.Name, r.Key, r.End); err != nil {
 			return err
 		}
@@ -124,7 +125,7 @@ type Removal struct {
 	Auth bool   `json:"auth"`
 }
 
-// Remove deletes a user, and its role unless another user has that.
+// Remove deletes a user, and also its role unless another user has that role.
 func (c *Cluster) Remove(ctx context.Context, name string) (Removal, error) {
 	r, found := Removal{Name: name}, false
 	err := retry(ctx, "remove the client", func(ctx context.Context) (err error) {
@@ -151,5 +152,5 @@ func (c *Cluster) Remove(ctx context.Context, name string) (Removal, error) {
 }
 
 func errNoClient(name string) error {
-	return exit.Refused(fmt.Errorf("the cluster has no client %q: elastic-etcd client list shows those that it has", name))
+	return exit.Refused(fmt.Errorf("the cluster has no client %q: to see its clients, run elastic-etcd client list", name))
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// AuthIsOff says what that means for a client.
-const AuthIsOff = "auth is off, so every certificate from the secret may read and write all keys, and change the members. Once each application has its login, run: elastic-etcd auth enable"
+// AuthIsOff is the warning that explains what a cluster without auth means for its clients.
+const AuthIsOff = "auth is off, so every certificate from the secret may read and write all keys, and change the membership. Once each application has its login, run: elastic-etcd auth enable"
 
-// Warnings returns why a client of this cluster could leave its prefix.
+// Warnings returns the reasons why a client of this cluster could access keys outside its prefix.
 func (c *Cluster) Warnings(auth Auth) (all []string) {
 	if !auth.On {
 		all = append(all, AuthIsOff)
@@ -25,8 +25,8 @@ func (c *Cluster) Warnings(auth Auth) (all []string) {
 	return all
 }
 
-// accessDefects returns the defects by which a client of this cluster gets more than its rights.
-// Unlike Status.Exposures, it includes those that only a later minor version fixes.
+// accessDefects returns the etcd defects that give a client of this cluster more access than its rights allow. Unlike
+// Status.Exposures, it includes defects that are fixed only in a later minor version.
 func accessDefects(c joiner.Cluster) (all []joiner.Exposure) {
 	for _, d := range joiner.Defects() {
 		affected := slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool {

@@ -89,12 +89,12 @@ func TestRecall(t *testing.T) {
 	f := File{Path: filepath.Join(t.TempDir(), "list")}
 	stored, err := os.ReadFile("testdata/state-1.json")
 	must(t, err)
-	must(t, os.WriteFile(f.memoryPath(), stored, 0o644))
+	must(t, os.WriteFile(f.statePath(), stored, 0o644))
 	if m, err := f.Recall(); err != nil || m.Cluster != 0xc1 || !m.Pending || len(m.Seeds) != 2 || !slices.Equal(m.Members, []joiner.ID{1, 2}) {
 		t.Errorf("%+v, %v", m, err)
 	}
-	must(t, os.WriteFile(f.memoryPath(), stored[:20], 0o644))
-	if _, err := f.Recall(); err == nil || !strings.Contains(err.Error(), f.memoryPath()) {
+	must(t, os.WriteFile(f.statePath(), stored[:20], 0o644))
+	if _, err := f.Recall(); err == nil || !strings.Contains(err.Error(), f.statePath()) {
 		t.Errorf("a cut record: %v", err)
 	}
 	must(t, os.Symlink("other", f.Path))

@@ -16,25 +16,25 @@ import (
 )
 
 const (
-	patience   = 3 * time.Second // for an election, or a change of the members, to end
-	retryPause = 500 * time.Millisecond
+	settleTimeout = 3 * time.Second // how long to wait for an election or a membership change to finish
+	retryPause    = 500 * time.Millisecond
 )
 
-// Search finds the voters from a host that is no member.
+// Search finds the voters from a host that is not a member.
 type Search struct {
 	API    *etcdapi.API
 	TLS    bool
 	Seeds  []string // client URLs that the operator gave
 	Last   Memory
-	Accept joiner.ID // the cluster that may take the place of the last one, or 0
+	Accept joiner.ID // the cluster that is allowed to replace the last one (--accept), or 0
 }
 
-// Find asks the seeds and the last members.
+// Find queries the seeds, and the members that the last run found.
 func (s Search) Find(ctx context.Context) (List, error) {
 	if l, same := s.unchanged(ctx); same {
 		return l, nil
 	}
-	for end := time.Now().Add(patience); ; {
+	for end := time.Now().Add(settleTimeout); ; {
 		l, err := s.askAll(ctx)
 		temporary := err != nil && exit.Code(err) == joiner.ExitNotNow
 		if !temporary || time.Now().After(end) {
@@ -47,8 +47,8 @@ func (s Search) Find(ctx context.Context) (List, error) {
 	}
 }
 
-// unchanged lets one member confirm the last list. Each member that is asked may cost a login, which
-// is an entry in the log, and a token that all members keep.
+// unchanged asks a single member whether the last list is still current. Asking only one is cheaper, because each
+// query may need a login, which adds a raft entry and a token that all members keep in memory.
 func (s Search) unchanged(ctx context.Context) (l List, same bool) {
 	changesCluster := s.Accept != 0 && s.Accept != s.Last.Cluster
 	if len(s.Last.Seeds) == 0 || changesCluster {
@@ -62,7 +62,8 @@ func (s Search) unchanged(ctx context.Context) (l List, same bool) {
 	return l, err == nil && l.Cluster == s.Last.Cluster && slices.Equal(l.URLs, s.Last.Seeds) && slices.Equal(l.members, s.Last.Members)
 }
 
-// askAll also asks the voters that the answers list: without TLS, a list needs a quorum of witnesses.
+// askAll queries all known addresses, and then the other voters that their answers list. Without TLS, a member list is
+// trusted only if a quorum of its voters confirms it.
 func (s Search) askAll(ctx context.Context) (List, error) {
 	asked := slices.Concat(s.Seeds, s.Last.Seeds)
 	answers, failures := s.API.Rosters(ctx, asked)
@@ -78,7 +79,7 @@ func (s Search) askAll(ctx context.Context) (List, error) {
 	beliefs, disputes := joiner.Believe(append(answers, more...), nil, joiner.Discovery{})
 	mayBeOurs := func(d joiner.Dispute) bool { return s.Last.Cluster == 0 || d.Cluster == s.Last.Cluster }
 	if slices.ContainsFunc(disputes, mayBeOurs) {
-		return List{}, exit.NotNow(fmt.Errorf("%s and %s give different member lists", disputes[0].One, disputes[0].Other))
+		return List{}, exit.NotNow(fmt.Errorf("%s and %s report different member lists", disputes[0].One, disputes[0].Other))
 	}
 	if len(beliefs) == 0 {
 		return List{}, unanswered(append(failures, moreFailures...))
@@ -90,8 +91,9 @@ func (s Search) askAll(ctx context.Context) (List, error) {
 	return s.Among(ctx, clusters)
 }
 
-// Among returns the list of the cluster to follow, among some that have a quorum. Another cluster may
-// reuse an address, so after the first run it follows only the last cluster, or one restored from it.
+// Among chooses the cluster to track from several that have a quorum, and returns its list. An unrelated cluster may
+// reuse an address, so after the first run, Among accepts only the last cluster, one that was restored from it, or the
+// one that --accept names.
 func (s Search) Among(ctx context.Context, clusters []joiner.Cluster) (List, error) {
 	for _, ours := range []func(joiner.Cluster) bool{
 		func(c joiner.Cluster) bool { return c.ID == s.Accept },
@@ -108,14 +110,14 @@ func (s Search) Among(ctx context.Context, clusters []joiner.Cluster) (List, err
 		found = append(found, fmt.Sprintf("cluster %s answers at %s", c.ID, c.From))
 	}
 	if s.Last.Cluster == 0 {
-		return List{}, exit.Refused(fmt.Errorf("%s: name the one to follow, as in --accept=%s", strings.Join(found, ", and "), clusters[0].ID))
+		return List{}, exit.Refused(fmt.Errorf("%s: choose the cluster to track, for example with --accept=%s", strings.Join(found, ", and "), clusters[0].ID))
 	}
-	return List{}, exit.Refused(fmt.Errorf("the file follows cluster %s, of which no quorum answers, but %s. If that has taken its place, as after a restore, add --accept=%s",
+	return List{}, exit.Refused(fmt.Errorf("the file tracks cluster %s, of which no quorum answers, but %s. If that cluster has replaced it, for example after a restore, add --accept=%s",
 		s.Last.Cluster, strings.Join(found, ", and "), clusters[0].ID))
 }
 
-// restored reports whether a cluster is known to come from a snapshot of the last one. While auth is
-// on, an application may not read that.
+// restored reports whether a cluster is known to have been restored from a snapshot of the last one. While auth is on,
+// an application is not allowed to read the recovery markers that show this.
 func (s Search) restored(ctx context.Context, c joiner.Cluster) bool {
 	marks, _ := s.API.RestoreMarks(ctx, c.From)
 	return slices.ContainsFunc(marks, func(mark joiner.Recovered) bool {
@@ -134,12 +136,13 @@ func unanswered(failures []joiner.Failure) error {
 	return exit.NotNow(errors.New(text))
 }
 
-// OfMember returns the list of the cluster of this host's data. The data vouches for that cluster, so
-// it is followed even if it is not the last one.
+// OfMember returns the list for the cluster that this host's data belongs to. The data identifies that cluster
+// reliably, so it is accepted even if it differs from the last one.
 func OfMember(p joiner.Policy, o joiner.Observation, tls bool) (List, error) {
 	s, _ := joiner.StatusOf(p, o)
 	own := slices.ContainsFunc(s.Cluster.Word, func(w joiner.Witness) bool { return w.Member == o.Disk.MemberID }) // a cluster of one has no other witness
-	confirmed := s.Quorum && (s.Backed || own)
+	trusted := s.Backed || own
+	confirmed := s.Quorum && trusted
 	if !confirmed || s.Cluster.ID != o.Disk.ClusterID {
 		return List{}, unanswered(o.Failures)
 	}

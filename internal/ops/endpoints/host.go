@@ -9,14 +9,15 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// SpeaksTLS reports whether a host has TLS files for client ports.
+// SpeaksTLS reports whether a host is configured with TLS files for the client ports.
 func SpeaksTLS(s settings.Settings) bool { return s.Client != etcdapi.TLSFiles{} }
 
-// Observer looks at this host's data and sources, and at the clusters that they lead to.
+// Observer observes this host's data directory and discovery sources, and the clusters that they lead to.
 type Observer func(context.Context) (joiner.Status, joiner.Observation, error)
 
-// Find returns the voters on any host. A member's data names its cluster. Other hosts ask -endpoints
-// and the last members, as an application can, and their other sources only if that fails.
+// Find returns the voters, and works on any host. On a member, the data directory identifies the cluster. Any other
+// host first queries --endpoints and the last known members, as an application could, and uses its other discovery
+// sources only if that fails.
 func Find(ctx context.Context, s settings.Settings, observe Observer, last Memory, accept joiner.ID) (List, error) {
 	// Without PeerTLS, New would read the files of s.Client, and a host that has only the secret has none.
 	api, err := etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, Client: s.Client, ClientTLS: s.ClientTLS, PeerTLS: s.ClientTLS, CipherSuites: s.CipherSuites, As: s.Credentials})

@@ -1,4 +1,6 @@
-// Package endpoints finds the client URLs of a cluster's voters, and keeps them current in a file.
+// Package endpoints finds the client URLs of a cluster's voters, and keeps a file with those URLs up to date, so that
+// applications can follow changes of the membership. It is used by the endpoints command and by maintain, and also
+// works on hosts that are not members.
 package endpoints
 
 import (
@@ -14,7 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// List is what applications need to know of a cluster. It is the output of -o json.
+// List is what applications need to know about a cluster. It is the output of -o json.
 type List struct {
 	Cluster joiner.ID `json:"cluster_id"`
 	URLs    []string  `json:"endpoints"` // sorted, so that the same members give the same file
@@ -24,8 +26,8 @@ type List struct {
 	Omitted []string `json:"-"`
 }
 
-// ListOf returns the client URLs of the voters that have started, whether or not they are up. Of a
-// member that serves both http and https, it takes what this host speaks. An empty list is an error.
+// ListOf returns the client URLs of the voters that have started, whether or not they are currently up. If a member
+// serves both http and https, tls selects which of its URLs are used. An empty list is an error.
 func ListOf(c joiner.Cluster, tls bool) (List, error) {
 	l := List{Cluster: c.ID}
 	for _, m := range c.Members {
@@ -35,7 +37,7 @@ func ListOf(c joiner.Cluster, tls bool) (List, error) {
 		var usable []string
 		for _, url := range m.ClientURLs {
 			url = strings.TrimSuffix(url, "/")
-			if why := flaw(url, m); why != "" {
+			if why := whyUnusable(url, m); why != "" {
 				l.Omitted = append(l.Omitted, fmt.Sprintf("the client URL %.100q of member %s %s", joiner.ShownURL(url), m.ID, why))
 			} else {
 				usable = append(usable, url)
@@ -55,16 +57,16 @@ func ListOf(c joiner.Cluster, tls bool) (List, error) {
 	return l, nil
 }
 
-// plainURL has no character that means something in an assignment of a shell, in a unit or in a list.
+// plainURL matches a URL without any character that is special in a shell assignment, in a systemd unit or in a list.
 var plainURL = regexp.MustCompile(`^https?://([A-Za-z0-9_][A-Za-z0-9_.-]{0,253}|\[[0-9A-Fa-f:.]{2,45}\]):[0-9]{1,5}$`)
 
-// flaw says why a client URL of a member is of no use to applications, or returns "".
-func flaw(url string, m joiner.Member) string {
+// whyUnusable returns the reason why applications cannot use a client URL of a member, or "" if they can.
+func whyUnusable(url string, m joiner.Member) string {
 	if !plainURL.MatchString(url) {
 		return "is not http://HOST:PORT or https://HOST:PORT"
 	}
 	if onEveryHost(url) && !slices.ContainsFunc(m.PeerURLs, onEveryHost) {
-		return "leads each application to its own host"
+		return "would point each application at its own host"
 	}
 	return ""
 }
@@ -72,7 +74,7 @@ func flaw(url string, m joiner.Member) string {
 // defaultBridges are the addresses that Docker, Podman and libvirt give to each host.
 var defaultBridges = regexp.MustCompile(`//(172\.17\.0\.1|10\.88\.0\.1|192\.168\.122\.1):`)
 
-// onEveryHost reports whether a URL means another machine to each host that uses it.
+// onEveryHost reports whether every host has the address in a URL, so that it always refers to the local machine.
 func onEveryHost(url string) bool { return joiner.Loopback(url) || defaultBridges.MatchString(url) }
 
 // DefaultVariable is the variable that etcdctl reads.
@@ -81,13 +83,14 @@ const DefaultVariable = "ETCDCTL_ENDPOINTS"
 // Format says how a list is written.
 type Format struct {
 	Kind     string // text, env or json
-	Variable string // of env
-	NoScheme bool   // HOST:PORT, as Patroni wants it
+	Variable string // the name of the variable, if Kind is env
+	NoScheme bool   // write HOST:PORT, which is what Patroni expects
 }
 
 var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
-// Check rejects wrong values. The arguments name the flags that have given them.
+// Check validates the format. The arguments are the names of the flags that set Kind and Variable, for use in
+// messages.
 func (f Format) Check(kindFlag, variableFlag string) error {
 	switch {
 	case !slices.Contains([]string{"text", "env", "json"}, f.Kind):
@@ -100,7 +103,7 @@ func (f Format) Check(kindFlag, variableFlag string) error {
 	return nil
 }
 
-// Render returns the list as a file has it.
+// Render returns the list in this format.
 func (f Format) Render(l List) []byte {
 	if f.NoScheme {
 		l.URLs = slices.Clone(l.URLs)

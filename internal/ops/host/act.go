@@ -20,7 +20,7 @@ type Forgetter interface {
 	Forgettable(e joiner.Entry) error
 }
 
-// Do carries out one step, and records it for -o json and for the history.
+// Do executes one step, and records it for -o json and for the decision history.
 func (h *Host) Do(ctx context.Context, plan joiner.Plan) error {
 	err := h.do(ctx, plan)
 	if plan.Step.Lasting() {
@@ -35,7 +35,7 @@ func (h *Host) Do(ctx context.Context, plan joiner.Plan) error {
 func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 	switch p := h.Settings.Policy; plan.Step {
 	case joiner.StepRecord:
-		return h.writeFounderRecord(*plan.Entry)
+		return h.writeBootstrapRecord(*plan.Entry)
 	case joiner.StepArchive:
 		return h.Archive(plan)
 	case joiner.StepRecover:
@@ -57,7 +57,7 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepUpdate:
 		return h.API.Update(ctx, plan.Cluster, *plan.Member, p.PeerURLs, conditionsOf(plan))
 	case joiner.StepAdd:
-		if err := h.spendRecord(plan); err != nil {
+		if err := h.markRecordUsed(plan); err != nil {
 			return err
 		}
 		return h.add(ctx, plan)
@@ -69,10 +69,10 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 	return fmt.Errorf("step %q cannot be carried out", plan.Step)
 }
 
-// TransferPause is how long a former leader keeps serving before it may stop, leave or be defragmented. etcd
-// drops the writes that followers forward during a leadership transfer, and delays renewals of leases by an
-// election timeout. Until their clients have tried again, the former leader is the only member that serves
-// without a pause.
+// TransferPause is how long a former leader keeps serving before it is allowed to stop, leave or be defragmented.
+// During a leadership transfer, etcd drops the writes that followers forward, and delays lease renewals by an election
+// timeout. Until the clients of the followers have retried, the former leader is the only member that serves without a
+// pause.
 const TransferPause = 1500 * time.Millisecond
 
 // moveLeader returns after TransferPause, so the next decision is based on a new observation.
@@ -107,8 +107,8 @@ func (h *Host) recheckEtcdVersion(ctx context.Context) error {
 	return nil
 }
 
-// remove removes a member, then its registrations. It rechecks the etcd version first,
-// because the host that takes the place must be able to join.
+// remove removes a member, and then its registrations. It rechecks the etcd version first, because this host must be
+// able to join in place of the removed member.
 func (h *Host) remove(ctx context.Context, plan joiner.Plan) error {
 	if err := h.recheckEtcdVersion(ctx); err != nil {
 		return err
@@ -133,8 +133,8 @@ func (h *Host) remove(ctx context.Context, plan joiner.Plan) error {
 	return nil
 }
 
-// conditionsOf returns the preconditions of a membership change: the member list that the decision
-// was based on, and this host's intent.
+// conditionsOf returns the preconditions of a membership change: the member list that the decision was based on, and
+// this host's membership lock.
 func conditionsOf(plan joiner.Plan) etcdapi.Under {
 	return etcdapi.Under{Seen: plan.Seen, Intent: plan.Intent}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Founding returns the file by which a founder knows that auth is due.
+// Founding returns the file in which an initial member records that it still has to enable auth.
 func (h *Host) Founding() statedir.AuthDue {
 	if h.Settings.Certs == nil {
 		return ""
@@ -19,10 +19,10 @@ func (h *Host) Founding() statedir.AuthDue {
 	return statedir.AuthDueIn(string(h.Settings.Certs.Dir))
 }
 
-// noteFounding makes auth due in a cluster that the etcd of this host is about to found.
-func (h *Host) noteFounding(c joiner.EtcdConfig) error {
+// recordAuthDue records that auth must be enabled in the cluster that this host's etcd is about to bootstrap.
+func (h *Host) recordAuthDue(c joiner.EtcdConfig) error {
 	if err := h.Founding().Record(c); err != nil {
-		return exit.WriteFailed(fmt.Errorf("record that auth is due: %w", err))
+		return exit.WriteFailed(fmt.Errorf("record that auth still has to be enabled: %w", err))
 	}
 	return nil
 }
@@ -32,10 +32,11 @@ func (h *Host) AuthRequest(t etcdauth.Trigger) etcdauth.AuthRequest {
 	return etcdauth.AuthRequest{Trigger: t, Declined: h.Settings.DeclinesAuth, Founding: h.Founding()}
 }
 
-// AuthPending reports whether this host is a founder that has not seen auth settled. It asks no member.
+// AuthPending reports whether this host bootstrapped its cluster, and has not yet seen that auth was either enabled or
+// declined. It contacts no member.
 func (h *Host) AuthPending() bool { return h.Founding().Pending() }
 
-// AwaitAuth switches auth on if that is due. Once that is done, it asks no member any more.
+// AwaitAuth enables auth if this host still has to do so. Afterwards, further calls contact no member.
 func (h *Host) AwaitAuth(ctx context.Context) error {
 	if !h.AuthPending() {
 		return nil
@@ -50,22 +51,22 @@ func (h *Host) AwaitAuth(ctx context.Context) error {
 	return err
 }
 
-// SettleAuth is the routine of a host on which auth is pending.
+// SettleAuth enables auth if the cluster needs it, and then clears this host's record that auth is pending.
 func (h *Host) SettleAuth(ctx context.Context, cluster *etcdauth.Cluster) (etcdauth.Auth, error) {
 	auth, err := cluster.SettleAuth(ctx, h.AuthRequest(etcdauth.Routine))
 	if err != nil {
 		return auth, err
 	}
 	if err := h.Founding().Forget(); err != nil {
-		h.Reporter.Log.Warn(err) // the next run finds auth settled
+		h.Reporter.Log.Warn(err) // the next run finds nothing left to do, and clears the record
 	}
 	return auth, nil
 }
 
-// ReportAuth logs that auth was switched on, if it was.
+// ReportAuth logs a message if this run has enabled auth.
 func (h *Host) ReportAuth(cluster *etcdauth.Cluster, auth etcdauth.Auth) {
 	if auth.Switched {
-		h.Reporter.Log.Infof("auth is on in cluster %s: elastic-etcd client add gives an application its login", cluster.Status.Cluster.ID)
+		h.Reporter.Log.Infof("auth is on in cluster %s: to create a login for an application, run elastic-etcd client add", cluster.Status.Cluster.ID)
 	}
 }
 
@@ -89,7 +90,7 @@ func (h *Host) DialAdmin(ctx context.Context) (*etcdauth.Cluster, error) {
 	}
 }
 
-// AdminOf connects to the cluster of an observation, if that has a quorum and is this host's.
+// AdminOf connects as root to the observed cluster, provided that it is this host's cluster and has a quorum.
 func (h *Host) AdminOf(o joiner.Observation) (*etcdauth.Cluster, error) {
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
 	if err := StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
@@ -98,7 +99,8 @@ func (h *Host) AdminOf(o joiner.Observation) (*etcdauth.Cluster, error) {
 	return etcdauth.Dial(h.withHTTPS(s), h.withoutDropped(s))
 }
 
-// AuthState returns "" without a secret, and if the cluster does not answer.
+// AuthState returns whether auth is on, off or about to be enabled. It returns "" if the host has no secret, or if the
+// cluster does not answer.
 func (h *Host) AuthState(ctx context.Context, o joiner.Observation) joiner.AuthState {
 	if h.Settings.CAs == nil {
 		return ""

@@ -20,18 +20,19 @@ import (
 
 const (
 	clockTimeout = 2 * time.Second
-	maxClocks    = 16 // lists of members may be forged
+	maxClocks    = 16 // a member list could be forged, so limit the requests
 )
 
-// Clock is what the other members say of this host's clock.
+// Clock is the result of comparing this host's clock with those of the other members.
 type Clock struct {
-	// Known reports that most clocks agree, counting this host's and at least one other.
+	// Known reports that a majority of the clocks, and at least two, agree. This host's clock is among those compared.
 	Known bool
-	// Behind is how far this host's clock is behind those. It is 0 if certificates tolerate that.
+	// Behind is how far this host's clock is behind that majority. It is 0 if the difference is small enough for
+	// certificates.
 	Behind time.Duration
 }
 
-// Now returns the time of most members.
+// Now returns the current time according to the majority of the members.
 func (c Clock) Now() time.Time { return time.Now().Add(c.Behind) }
 
 // Err returns a temporary error if this host's clock is wrong.
@@ -39,13 +40,13 @@ func (c Clock) Err() error {
 	if c.Behind == 0 {
 		return nil
 	}
-	return exit.NotNow(fmt.Errorf("this host's clock shows %s, and those of the other members %s: correct the clock", stamp(time.Now()), stamp(c.Now())))
+	return exit.NotNow(fmt.Errorf("this host's clock shows %s, but the clocks of the other members show %s: correct the clock", stamp(time.Now()), stamp(c.Now())))
 }
 
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// judgeClock finds the time on which most clocks agree. behind says how far this host's clock is
-// behind that of each other member that has answered.
+// judgeClock finds the time on which a majority of the clocks agree. behind has one element for each other member that
+// answered, and says how far this host's clock is behind that member's.
 func judgeClock(behind []time.Duration) Clock {
 	all := append([]time.Duration{0}, behind...)
 	for _, candidate := range all {
@@ -57,7 +58,7 @@ func judgeClock(behind []time.Duration) Clock {
 	return Clock{}
 }
 
-// AskClocks compares this host's clock with those of the members, without its own one.
+// AskClocks compares this host's clock with those of the other members.
 func (h *Host) AskClocks(ctx context.Context, members []joiner.Member) Clock {
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -78,8 +79,8 @@ func (h *Host) AskClocks(ctx context.Context, members []joiner.Member) Clock {
 	return judgeClock(behind)
 }
 
-// timeAt returns the date in the answer of a peer port. Only a member's certificate from the secret
-// counts, whatever its dates are by this host's clock.
+// timeAt returns the Date header of a response from a peer port. It accepts only a member certificate that was signed
+// with the secret, but ignores the certificate's validity period, because this host's clock may be wrong.
 func timeAt(ctx context.Context, cas secret.CAs, peerURL string) (time.Time, error) {
 	config := cas.ClientTLS(secret.Member())
 	config.InsecureSkipVerify = true // VerifyConnection verifies instead
@@ -97,7 +98,7 @@ func timeAt(ctx context.Context, cas secret.CAs, peerURL string) (time.Time, err
 		return time.Time{}, err
 	}
 	if req.URL.Scheme != "https" {
-		return time.Time{}, errors.New("anybody could answer without TLS")
+		return time.Time{}, errors.New("the peer URL has no TLS, so its answer cannot be trusted")
 	}
 	answer, err := (&http.Transport{TLSClientConfig: config, DisableKeepAlives: true}).RoundTrip(req)
 	if err != nil {
@@ -107,8 +108,9 @@ func timeAt(ctx context.Context, cas secret.CAs, peerURL string) (time.Time, err
 	return http.ParseTime(answer.Header.Get("Date"))
 }
 
-// blameClocks marks the rejections that the dates of this host's certificate explain, by the clock of
-// the member. The member's alert may be lost, and an etcd built with Go before 1.21 names no cause.
+// blameClocks marks each rejection of this host's certificate that happened because the certificate is not valid at
+// the time on the rejecting member's clock. The TLS alert is not enough to find these: it may be lost, and an etcd
+// built with Go before 1.21 does not name the cause.
 func (h *Host) blameClocks(ctx context.Context, answers []joiner.PeerAnswer) []joiner.PeerAnswer {
 	certs := h.Settings.Certs
 	for i, a := range answers {

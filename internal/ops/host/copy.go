@@ -12,11 +12,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// checkForCopy completes an observation in which the member of this host's data answers, although no
-// etcd ran on that data before the probe. joiner.CopiedData draws the conclusion.
+// checkForCopy handles an observation in which the member that this host's data belongs to answers, although no etcd
+// was running on that data before the probe. It records whether the member is on another machine, from which
+// joiner.CopiedData concludes that the data is a copy.
 //
-// If etcd has started during the probe, the observation is outdated as a whole: that start may have
-// changed the data, as it does in a recovery, and the probe has withheld the password from this host.
+// If etcd started during the probe, the whole observation is outdated. The start may have changed the data, as it does
+// in a recovery, and the probe did not send the password to this host's member.
 func (h *Host) checkForCopy(ctx context.Context, o *joiner.Observation) (outdated bool) {
 	at := o.AnswersWithoutData(h.Settings.Policy)
 	if at == "" {

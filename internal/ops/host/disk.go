@@ -13,9 +13,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// ReadAhead reads the data dir before the clock starts, because -timeout is meant for waiting, not
-// for reading gigabytes. h.Disk caches the result, and the first Observe reuses it if the etcd
-// version is unchanged. Errors are left for Observe to report.
+// ReadAhead reads the data directory before the timeout starts, because --timeout is meant for waiting, not for
+// reading gigabytes. h.Disk caches the result, and the first Observe reuses it if the etcd version is unchanged.
+// Errors are left for Observe to report.
 func (h *Host) ReadAhead(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, h.Settings.Timeout)
 	defer cancel()
@@ -23,7 +23,7 @@ func (h *Host) ReadAhead(ctx context.Context) {
 	_, _ = h.ReadDisk()
 }
 
-// ReadDisk reads the data dir. Without a name and -data-dir there is none to read.
+// ReadDisk reads the data directory. If neither a name nor --data-dir is set, there is none to read.
 func (h *Host) ReadDisk() (joiner.Disk, error) {
 	if h.Settings.Policy.DataDir == "" {
 		return joiner.Disk{State: joiner.DiskFresh, Unread: h.Settings.NoDataDir}, nil
@@ -42,8 +42,8 @@ func (h *Host) ReadDisk() (joiner.Disk, error) {
 	return d, err
 }
 
-// writeFounderRecord records in the data dir that this host is about to register as a founder.
-func (h *Host) writeFounderRecord(e joiner.Entry) error {
+// writeBootstrapRecord records in the data directory that this host is about to register as an initial member.
+func (h *Host) writeBootstrapRecord(e joiner.Entry) error {
 	id, err := joiner.ParseID(e.Key)
 	if err != nil {
 		return err
@@ -61,16 +61,16 @@ func (h *Host) writeFounderRecord(e joiner.Entry) error {
 		return recordFailed(err)
 	}
 	if h.Last.Discovery.Listed() {
-		h.markFounder(r)
+		h.markInitialMember(r)
 	}
 	return nil
 }
 
-// markFounder writes the founder mark next to the data dir. It only warns on failure, because the
-// parent directory may not be writable.
-func (h *Host) markFounder(r joiner.Record) {
+// markInitialMember writes a file next to the data directory that identifies this host as an initial member. It only
+// warns on failure, because the parent directory may not be writable.
+func (h *Host) markInitialMember(r joiner.Record) {
 	if err := datadir.MarkFounder(h.Settings.Policy.DataDir, r); err != nil {
-		h.Reporter.Log.Warnf("the founder mark is not written; if the data dir is lost, nothing shows that this host founded the cluster: %v", err)
+		h.Reporter.Log.Warnf("cannot write the file that marks this host as an initial member; if the data directory is lost, nothing will show that this host bootstrapped the cluster: %v", err)
 	}
 }
 
@@ -96,14 +96,14 @@ func (h *Host) Archive(plan joiner.Plan) error {
 	return refuseUnlessTemporary(err, "move the old archives or the data itself elsewhere")
 }
 
-// recordRun records that this host's member has run, so that the host does not found a new cluster
-// once its data is archived.
+// recordRun records that this host's member has run, so that the host does not bootstrap a new cluster once its data
+// is archived.
 func (h *Host) recordRun() error {
 	return datadir.RecordRun(h.Settings.Policy.DataDir, h.Last.Discovery.Token, h.Last.Disk.MemberID)
 }
 
-// spendRecord marks the founder record as spent, if the plan asks for that and this host has one.
-func (h *Host) spendRecord(plan joiner.Plan) error {
+// markRecordUsed marks the bootstrap record as used, if the plan asks for that and this host has one.
+func (h *Host) markRecordUsed(plan joiner.Plan) error {
 	if !plan.RecordRun {
 		return nil
 	}
@@ -113,7 +113,7 @@ func (h *Host) spendRecord(plan joiner.Plan) error {
 	return nil
 }
 
-// refuseUnlessTemporary turns an error from the data dir into a refusal, unless it may go away by
+// refuseUnlessTemporary turns an error from the data directory into a refusal, unless it may go away by
 // itself, as a full disk may. flags are the flags that hint mentions.
 func refuseUnlessTemporary(err error, hint string, flags ...string) error {
 	if err == nil || datadir.Passing(err) {
@@ -122,19 +122,19 @@ func refuseUnlessTemporary(err error, hint string, flags ...string) error {
 	return &joiner.Refusal{Err: err, Hint: hint, HintFlags: strings.Join(flags, " ")}
 }
 
-// readFailed returns the refusal for a data dir that cannot be read.
+// readFailed returns the refusal for a data directory that cannot be read.
 func readFailed(err error) *joiner.Refusal {
 	if errors.Is(err, datadir.ErrLink) {
 		return &joiner.Refusal{Err: err, Hint: "remove the link, or make root its owner: chown -h root LINK"}
 	}
-	return &joiner.Refusal{Err: err, Hint: "make the path readable and a directory, or give another --data-dir", HintFlags: "data-dir"}
+	return &joiner.Refusal{Err: err, Hint: "make the path readable and a directory, or pass a different --data-dir", HintFlags: "data-dir"}
 }
 
-// recordFailed is refuseUnlessTemporary with the hint for a record that could not be written to the
-// data dir. It returns nil for nil.
+// recordFailed is refuseUnlessTemporary with the hint for a record that could not be written to the data directory. It
+// returns nil if err is nil.
 func recordFailed(err error) error {
 	if errors.Is(err, datadir.ErrLink) {
-		return refuseUnlessTemporary(err, "put the whole data dir on that disk (with --data-dir, or with a link in place of the data dir), or only the WAL (with --wal-dir)", "data-dir", "wal-dir")
+		return refuseUnlessTemporary(err, "put the whole data directory on that disk (with --data-dir, or with a link in place of the data directory), or only the WAL (with --wal-dir)", "data-dir", "wal-dir")
 	}
-	return refuseUnlessTemporary(err, "make the data dir writable for this user, or give another --data-dir", "data-dir")
+	return refuseUnlessTemporary(err, "make the data directory writable for this user, or pass a different --data-dir", "data-dir")
 }

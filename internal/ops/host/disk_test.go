@@ -127,7 +127,7 @@ func TestFounderOfList(t *testing.T) {
 		if err := h.Do(t.Context(), decided(joiner.StepRecord)); err != nil {
 			t.Fatal(err)
 		}
-		if warned := strings.Contains(text.String(), "if the data dir is lost"); warned == writable {
+		if warned := strings.Contains(text.String(), "if the data directory is lost"); warned == writable {
 			t.Errorf("writable %v: logged %s", writable, text)
 		}
 		if err := os.RemoveAll(h.Settings.Policy.DataDir); err != nil {
@@ -161,7 +161,7 @@ func TestRecordOverLink(t *testing.T) {
 		t.Fatal(err)
 	}
 	h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: dir}}}
-	err := h.writeFounderRecord(joiner.Entry{Key: "1"})
+	err := h.writeBootstrapRecord(joiner.Entry{Key: "1"})
 	var refusal *joiner.Refusal
 	if !errors.Is(err, datadir.ErrLink) || !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "-wal-dir") || refusal.HintFlags != "data-dir wal-dir" {
 		t.Errorf("got %v", err)
@@ -241,7 +241,7 @@ func TestUnitIsNotStopped(t *testing.T) {
 	for _, c := range []struct{ unit, ours, says string }{
 		{"", t.TempDir(), "has no member data"},
 		{"", dir, "has no member data"},
-		{"/var/lib/etcd", dir, `its data dir is "/var/lib/etcd"`},
+		{"/var/lib/etcd", dir, `its data directory is "/var/lib/etcd"`},
 	} {
 		h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: c.ours}}}
 		unit := generator.Unit{Command: []string{"/usr/bin/etcd", "--data-dir=" + c.unit}}

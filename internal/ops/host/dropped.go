@@ -12,13 +12,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// AskSecrets asks the members which secrets they trust and sign with, and returns those that the
-// cluster has dropped. It changes nothing.
+// AskSecrets probes which secrets the members trust and sign with. It also returns the secrets that the cluster has
+// dropped. It changes nothing.
 func (h *Host) AskSecrets(ctx context.Context, s joiner.Status) (rotation.Members, secret.Dropped) {
 	return h.askSecrets(ctx, s, s.Cluster.Members, len(s.Cluster.Members))
 }
 
-// askSecrets is AskSecrets for some of the members of a cluster that has size members.
+// askSecrets is like AskSecrets, but probes only the members in asked. size is the number of members in the whole
+// cluster.
 func (h *Host) askSecrets(ctx context.Context, s joiner.Status, asked []joiner.Member, size int) (rotation.Members, secret.Dropped) {
 	cas := h.Settings.CAs
 	members := trustprobe.Members(ctx, etcdconn.For(s), cas, asked)
@@ -33,7 +34,8 @@ func (h *Host) askSecrets(ctx context.Context, s joiner.Status, asked []joiner.M
 	return members.Knowing(dropped.IDs()), dropped
 }
 
-// recordedDropped returns the cluster's record, or nothing if that cannot be read at the moment.
+// recordedDropped returns the dropped secrets that are recorded in the cluster, or nothing if the record cannot be
+// read at the moment.
 func (h *Host) recordedDropped(ctx context.Context, s joiner.Status) secret.Dropped {
 	if !s.Quorum || h.API == nil {
 		return nil
@@ -55,7 +57,7 @@ func (h *Host) revocation(id string) secret.Revocation {
 	return dir.Revocation(id)
 }
 
-// Ignore takes dropped secrets out of this command's settings, and warns if the file has one.
+// Ignore removes dropped secrets from this command's settings, and warns if the secret file contains one.
 func (h *Host) Ignore(dropped secret.Dropped) {
 	s := &h.Settings
 	warning := s.IgnoreDropped(dropped)
@@ -67,8 +69,8 @@ func (h *Host) Ignore(dropped secret.Dropped) {
 	}
 }
 
-// withoutDropped returns the secrets that applications may be given. A machine that is no member has no
-// record on disk, so it asks.
+// withoutDropped returns the secrets from which credentials for applications may be issued. It probes the members,
+// because a machine that is not a member has no record of dropped secrets on its disk.
 func (h *Host) withoutDropped(s joiner.Status) secret.CAs {
 	if len(h.Settings.CAs) < 2 {
 		return h.Settings.CAs
@@ -87,9 +89,9 @@ func (h *Host) recordDroppedAtStart() error {
 	return certs.RecordDropped()
 }
 
-// ShareDropped brings the cluster's record of dropped secrets and Settings.Certs up to date with each
-// other. It returns the IDs in the record if it has written that, or would in a dry run. Between
-// rotations it costs one read.
+// ShareDropped merges the cluster's record of dropped secrets with the one in Settings.Certs, in both directions. If
+// it writes the cluster's record, or would do so in a dry run, it returns the IDs in that record. Between rotations it
+// costs one read request.
 func (h *Host) ShareDropped(ctx context.Context, s joiner.Status, dryRun bool) (written []string, err error) {
 	certs, store := h.Settings.Certs, h.API.Store(s.Cluster.ID)
 	key, err := store.Get(ctx, rotation.DroppedKey)
@@ -100,12 +102,14 @@ func (h *Host) ShareDropped(ctx context.Context, s joiner.Status, dryRun bool) (
 	certs.Ignore(recorded)
 	former := certs.Dir.Former()
 	var missing secret.Dropped
-	if len(rotation.Unrecorded(certs.Dropped, recorded)) > 0 || (former != "" && !certs.Dropped.HasID(former)) {
+	formerMayBeDropped := former != "" && !certs.Dropped.HasID(former)
+	if len(rotation.Unrecorded(certs.Dropped, recorded)) > 0 || formerMayBeDropped {
 		members, dropped := h.AskSecrets(ctx, s)
 		certs.Ignore(dropped)
 		missing = slices.DeleteFunc(rotation.Unrecorded(dropped, recorded), func(r secret.Revocation) bool { return !members.MostDistrust(r.ID) })
 	}
-	// The record must outlive the secret that has signed it, so each secret of a rotation signs it.
+	// The record must stay valid after the secret that signed it is dropped, so it is signed with every secret of a
+	// rotation.
 	lacksSignature := len(recorded) > 0 && slices.ContainsFunc(certs.CAs, func(ca *secret.CA) bool {
 		return rotation.OpenDropped(secret.CAs{ca}, key.Value) == nil
 	})

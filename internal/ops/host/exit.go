@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// StatusExit returns the error, with its exit code, that a command ends with for this status. If
-// this host's cluster is accessible and has a quorum, the result is that of withQuorum.
+// StatusExit returns the error, including the exit code, that a command should return for this status. If this host's
+// cluster is accessible and has a quorum, it returns the result of withQuorum.
 func StatusExit(p joiner.Policy, o joiner.Observation, s joiner.Status, withQuorum func(joiner.Status) error) error {
 	copied := joiner.CopiedData(p, o)
 	switch denial, denied := joiner.ShutOut(p, o); {
@@ -28,13 +28,14 @@ func StatusExit(p joiner.Policy, o joiner.Observation, s joiner.Status, withQuor
 	return withQuorum(s)
 }
 
-// DeniedExit returns the error, with its exit code, for a command that the cluster denies access.
+// DeniedExit returns the error, including the exit code, for a command that was denied access to the cluster.
 func DeniedExit(denial joiner.Plan) error {
 	text := logging.WithHint(fmt.Sprintf("%s (%s)", denial.Text, denial.Reason), denial.Hint)
 	return exit.With(denial.Exit, errors.New(text)).WithHintFlags(denial.HintFlags())
 }
 
-// ExitUnlessDone returns the error for a plan that does not end with StepDone. One that waits means "not now".
+// ExitUnlessDone returns an error unless the plan's step is StepDone. A plan that is still waiting results in exit
+// status 75.
 func ExitUnlessDone(plan joiner.Plan) error {
 	if plan.Step == joiner.StepDone {
 		return nil
@@ -43,8 +44,8 @@ func ExitUnlessDone(plan joiner.Plan) error {
 	return DeniedExit(plan)
 }
 
-// ExitIfFragile returns the result of the status command: an error if the failure of one more voter
-// would end the quorum.
+// ExitIfFragile returns the result of the status command: an error if the cluster would lose its quorum when one more
+// voter fails.
 func ExitIfFragile(s joiner.Status) error {
 	if s.Tolerance < 1 {
 		return exit.Silently(exit.CodeFragile)

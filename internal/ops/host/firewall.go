@@ -12,7 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// InspectFirewall returns what keeps other hosts from this host's etcd. members may be nil.
+// InspectFirewall returns the firewall rules that block other hosts from reaching this host's etcd. members may be
+// nil.
 func InspectFirewall(ctx context.Context, s settings.Settings, members []joiner.Member) []firewall.Finding {
 	if !firewall.IsReadable() {
 		return nil
@@ -21,15 +22,16 @@ func InspectFirewall(ctx context.Context, s settings.Settings, members []joiner.
 	return firewall.Runner(firewall.Exec).Inspect(ctx, firewall.TrafficOf(ctx, listens, s.Policy.PeerURLs, peersToAdmit(s, members)))
 }
 
-// peersToAdmit returns those of the members, or else those of --hosts, or else those in the data. If the
-// peers were unknown, a rule for any network, such as that of podman, would pass for one that admits them.
+// peersToAdmit returns the peer URLs that the firewall must admit. It takes them from members, from --hosts or from
+// the data directory, in that order of preference. The peers must be known, because otherwise a rule for an unrelated
+// network, such as podman's, would be mistaken for one that admits them.
 func peersToAdmit(s settings.Settings, members []joiner.Member) (urls []string) {
 	switch {
 	case len(members) > 0:
 	case len(s.Sources.Listed) > 0:
 		return s.Sources.Listed
 	case s.Policy.DataDir != "":
-		disk, _ := datadir.Read(s.Policy.DataDir, s.Policy.WALDir) // data that cannot be read names no member
+		disk, _ := datadir.Read(s.Policy.DataDir, s.Policy.WALDir) // unreadable data simply lists no members
 		members = disk.Members
 	}
 	for _, m := range members {
@@ -43,7 +45,8 @@ func PeerListenURLs(s settings.Settings) []string {
 	return listenURLs(s, "listen-peer-urls", s.Policy.PeerURLs)
 }
 
-// listenURLs returns the URLs in a setting of etcd. If that is unknown, the advertised ones stand in.
+// listenURLs returns the URLs in one of etcd's listen flags. If the flag's value is unknown, it returns the advertised
+// URLs instead.
 func listenURLs(s settings.Settings, flag string, advertised []string) []string {
 	return strings.Split(cmp.Or(s.EtcdConf.Get(flag), strings.Join(advertised, ",")), ",")
 }

@@ -6,16 +6,16 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// MayReboot handles FleetLock's pre-reboot request: it tries to take the hold for this host's
-// member, and reports whether it succeeded.
+// MayReboot handles FleetLock's pre-reboot request: it tries to take the restart lock for this host's member, and
+// reports whether it succeeded.
 func (h *Host) MayReboot(ctx context.Context) (bool, joiner.Plan, error) {
 	plan, err := joiner.RunHold(ctx, h.Settings.Policy, h)
 	return plan.Exit == joiner.ExitDone, plan, err
 }
 
-// IsBack handles FleetLock's steady-state request: it reports whether this host's member is back in
-// the cluster. If so, it releases the member's hold, because the protocol says that a client in its
-// steady state is not about to reboot.
+// IsBack handles FleetLock's steady-state request: it reports whether this host's member is back in the cluster. If
+// so, it releases the member's restart lock, because the protocol says that a client in its steady state is not about
+// to reboot.
 func (h *Host) IsBack(ctx context.Context) (bool, joiner.Plan, error) {
 	s, o, err := AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 	if err != nil {

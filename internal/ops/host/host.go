@@ -1,5 +1,9 @@
-// Package host implements joiner.World on a real machine. It observes the data dir, the discovery
-// sources and the members, and carries out the steps that package joiner decides on.
+// Package host connects the decisions of package joiner to a real machine. joiner does no I/O, so a Host does it on
+// joiner's behalf (it implements joiner.World): it reads the data directory, queries the discovery sources, probes the
+// members, and executes the steps that joiner decides on.
+//
+// Most commands begin by creating a Host. It also has the checks that several of them share, such as those of clocks,
+// secrets, the firewall and Patroni.
 package host
 
 import (
@@ -38,20 +42,20 @@ type Host struct {
 	Last  joiner.Observation // the latest observation
 	Taken []joiner.Plan      // the steps that have succeeded, in order
 
-	lastWarning  map[string]string   // the latest warning by topic, so that it is not repeated
-	missingSince time.Time           // since when the discovery service lacks a registration that it acknowledged
-	registered   chan struct{}       // signals new registrations; see watchRegistrations
-	logFile      string              // etcd's; see FindLogFile
-	probes       int                 // the number of observations so far
-	resumes      bool                // this run only decides whether etcd may start; see Start
-	knocked      knocks              // see knock
-	quotas       map[joiner.ID]int64 // see addQuotas
-	chosenAt     time.Time           // see signToJoin
-	image        image               // see addUpgradeFacts
-	startCheck   startCheck          // see unstartable
-	snapshotAt   time.Time           // when a snapshot before a removal was last attempted
-	snapshotOf   joiner.ID           // the cluster of that snapshot
-	unrecorded   time.Time           // when a record of silence could last not be changed
+	lastWarning       map[string]string   // the latest warning by topic, so that it is not repeated
+	missingSince      time.Time           // when the discovery service was first seen to lack an acknowledged registration
+	registered        chan struct{}       // signals new registrations; see watchRegistrations
+	logFile           string              // etcd's; see FindLogFile
+	probes            int                 // the number of observations so far
+	resumes           bool                // this run only decides whether etcd may start; see Start
+	peerProbe         peerProbe           // see probePeerPorts
+	quotas            map[joiner.ID]int64 // see addQuotas
+	chosenAt          time.Time           // see signToJoin
+	nextVersion       nextVersion         // see addUpgradeFacts
+	startCheck        startCheck          // see checkStartable
+	snapshotAt        time.Time           // when a snapshot before a removal was last attempted
+	snapshotOf        joiner.ID           // the cluster of that snapshot
+	downSinceFailedAt time.Time           // when updating a down-since timestamp last failed
 }
 
 // Members is the part of etcdapi.API that a Host uses to query clusters and change their
@@ -121,8 +125,7 @@ func (h *Host) Close() {
 // Decision is a decision loop of package joiner, such as joiner.Run.
 type Decision func(context.Context, joiner.Policy, joiner.World) (joiner.Plan, error)
 
-// Run runs decide until it reaches a result or -timeout expires. With --standby there is no time
-// limit.
+// Run runs decide until it reaches a result or --timeout expires. With --standby there is no time limit.
 func (h *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
 	h.ReadAhead(ctx)
 	limited := ctx
@@ -153,7 +156,7 @@ func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
 		if err := h.makeDirs(); err != nil { // for a member that was added by hand
 			h.Reporter.Log.Warn(err)
 		}
-		return plan, h.noteFounding(*plan.Config)
+		return plan, h.recordAuthDue(*plan.Config)
 	}
 	return plan, err
 }

@@ -17,14 +17,15 @@ type loginCounter interface {
 
 var _ loginCounter = (*etcdapi.API)(nil)
 
-// KeptLogins estimates the memory for logins, by the settings of this host's etcd.
+// KeptLogins estimates how much memory the members use for the tokens of logins. It assumes that they have the same
+// settings as this host's etcd.
 func (h *Host) KeptLogins(ctx context.Context, s joiner.Status) joiner.KeptLogins {
 	etcd := h.Settings.EtcdConf
 	members, canCount := h.API.(loginCounter)
 	if !canCount || s.Auth != joiner.AuthOn || strings.HasPrefix(etcd.Get("auth-token"), "jwt") {
 		return joiner.KeptLogins{}
 	}
-	ttl := 365 * 24 * time.Hour // as a secret sets it. A host that is no member has no setting
+	ttl := 365 * 24 * time.Hour // the default with a secret, for a machine that is not a member and so has no setting
 	if seconds, err := strconv.ParseUint(etcd.Get("auth-token-ttl"), 10, 32); err == nil {
 		ttl = time.Duration(seconds) * time.Second
 	}

@@ -33,15 +33,15 @@ const removalTimeout = 15 * time.Second
 // stopRemoved stops the unit of a removed member. An etcd with the defect removal-panics exits with
 // a failure, so Restart= would start it again and it would rejoin.
 //
-// The unit is stopped only if the data on this host confirms the removal, because a wrong -data-dir
-// or a forged member list must not stop the etcd of a current member.
+// The unit is stopped only if the data on this host confirms the removal, because a wrong --data-dir or a forged
+// member list must not stop the etcd of a current member.
 func (h *Host) stopRemoved(ctx context.Context, t *etcdunit.Target) {
 	err := h.awaitRemoval(ctx, t)
 	if err == nil {
 		err = t.Manager.Stop(ctx, t.Name)
 	}
 	if err != nil {
-		h.Reporter.Log.Warnf("%s not stopped: %v: a restart may join the cluster again. If elastic-etcd status does not list this host, run: systemctl disable --now %[1]s", t.Name, err)
+		h.Reporter.Log.Warnf("%s was not stopped: %v: if it restarts, it may join the cluster again. If elastic-etcd status does not list this host, run: systemctl disable --now %[1]s", t.Name, err)
 	}
 }
 
@@ -49,7 +49,7 @@ func (h *Host) stopRemoved(ctx context.Context, t *etcdunit.Target) {
 func (h *Host) awaitRemoval(ctx context.Context, t *etcdunit.Target) error {
 	p := h.Settings.Policy
 	if unitDir := t.Etcd.Path("data-dir"); unitDir != "" && unitDir != p.DataDir {
-		return fmt.Errorf("its data dir is %q, not %q", unitDir, p.DataDir)
+		return fmt.Errorf("its data directory is %q, not %q", unitDir, p.DataDir)
 	}
 	limited, cancel := context.WithTimeout(ctx, removalTimeout)
 	defer cancel()
@@ -59,13 +59,13 @@ func (h *Host) awaitRemoval(ctx context.Context, t *etcdunit.Target) error {
 		case err != nil:
 			return err
 		case disk.State != joiner.DiskData:
-			return fmt.Errorf("data dir %q has no member data", p.DataDir)
+			return fmt.Errorf("data directory %q has no member data", p.DataDir)
 		case disk.Removed || !disk.Running:
 			return nil
 		}
 		sleep.For(limited, 20*time.Millisecond)
 		if limited.Err() != nil {
-			return fmt.Errorf("its etcd still runs, and data dir %q does not show the removal", p.DataDir)
+			return fmt.Errorf("its etcd is still running, and data directory %q does not show the removal", p.DataDir)
 		}
 	}
 }

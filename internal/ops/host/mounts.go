@@ -8,8 +8,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// unmounted returns the missing disk of the data, or nil. A start keeps to what it found first, because
-// its settings were derived without the data. Other commands, such as status --watch, notice the disk.
+// unmounted returns the disk that should hold the data but is not mounted, or nil. A start keeps its first result even
+// if the disk appears later, because its settings were derived without the data. Other commands, such as status
+// --watch, notice when the disk appears.
 func (h *Host) unmounted() *joiner.Unmounted {
 	u := h.Settings.Unmounted
 	if u == nil || h.resumes || u.Outdated || !datadir.HasData(u.Dir, u.Dir) {
@@ -18,10 +19,11 @@ func (h *Host) unmounted() *joiner.Unmounted {
 	return nil
 }
 
-// RecordMounts remembers the disks of the etcd that runs, or is about to start. It only warns of a failure.
+// RecordMounts records which disks hold the data of the etcd that is running or about to start. A failure is only
+// logged as a warning.
 func (h *Host) RecordMounts() {
 	var table mounts.Table
-	if h.Settings.UnderSystemd { // the sandbox of a unit has mounts that are no disks
+	if h.Settings.UnderSystemd { // use the mounts of PID 1, because a unit's sandbox adds mounts that are not disks
 		table = mounts.OfInit()
 	}
 	if len(table) == 0 {

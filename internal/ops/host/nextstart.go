@@ -8,11 +8,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// ErrMistakes is in the error of Host.NextStart if the generator would reject the configuration.
+// ErrMistakes is wrapped by the error of Host.NextStart if the generator would reject the configuration.
 var ErrMistakes = errors.New("the configuration of this host has mistakes")
 
-// RehearseRestart returns the refusal that a start with the settings of h would meet after the running
-// etcd has stopped, and the members that would reject the certificate of that start.
+// RehearseRestart is a dry run of a restart with the settings of h. It returns the refusal, if any, that the start
+// would run into once the running etcd has stopped, and the members that would reject the certificate of the restarted
+// etcd.
 func (h *Host) RehearseRestart(ctx context.Context) (refusal *joiner.Plan, rejecting []joiner.PeerAnswer, err error) {
 	o, err := h.Observe(ctx)
 	if err != nil {
@@ -24,7 +25,7 @@ func (h *Host) RehearseRestart(ctx context.Context) (refusal *joiner.Plan, rejec
 	if plan, refused := joiner.RefusedAfterStop(h.Settings.Policy, o); refused {
 		return &plan, nil, nil
 	}
-	o.Preflight.Peers = h.knock(ctx, o)
+	o.Preflight.Peers = h.probePeerPorts(ctx, o)
 	if o.ToleratesRejections(h.Settings.Policy) {
 		return nil, nil, nil
 	}

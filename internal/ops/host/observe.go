@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/preflight"
 )
 
-// observe is Observe for the etcd that is chosen now.
+// observe makes one observation with the etcd binary that is currently selected.
 func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	var o joiner.Observation
 	var err error
@@ -31,12 +31,12 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	at := Where(o.Discovery, o.Hints, h.probes)
 	h.probes++
 	at.Data, at.Self, at.Known, at.Resumes = o.Disk.ClusterID, o.Disk.MemberID, o.Disk.Members, h.resumes
-	at.Restore, at.Running, at.Plain = o.Disk.Restore, o.Disk.Running, h.leavesHTTP(o.Disk)
-	if o.Disk.Unread != "" { // the running etcd knows the members, too
+	at.Restore, at.Running, at.Plain = o.Disk.Restore, o.Disk.Running, h.migratesFromHTTP(o.Disk)
+	if o.Disk.Unread != "" { // the data is unreadable, so ask the running etcd for the members
 		at.OwnClients = h.Settings.OwnClientURLs
 	}
-	// The data names all members. The token also names initial members whose hosts are gone, and each
-	// observation would wait for these while the cloud's time for a shutdown runs out.
+	// The data lists all current members. The token also lists initial members whose hosts are gone, and each
+	// observation would wait for those while the cloud's shutdown grace period runs out.
 	if h.Settings.Policy.PowersOff && o.Disk.State == joiner.DiskData {
 		at.Registered = nil
 	}
@@ -44,7 +44,7 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 		at.Data, at.Self = cmp.Or(r.Cluster, at.Data), cmp.Or(r.Member, at.Self)
 		at.Known, at.Restores = h.Settings.Policy.FormerMembers(o.Disk), true
 		o.Sightings = h.Survey(ctx, at.Known, o)
-		o.Disk.Short = "" // datadir.Room has checked that, and counts what a killed restore left as free
+		o.Disk.Short = "" // datadir.Room has checked the space, and counts the leftovers of a killed restore as free
 		o.Disk.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, o.Disk)
 	}
 	if h.Settings.Policy.Group {
@@ -62,7 +62,7 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	h.warnOfSize(o)
 	h.addQuotas(ctx, &o)
 	h.signToJoin(ctx, o)
-	o.Preflight.Peers = h.knockToJoin(ctx, o)
+	o.Preflight.Peers = h.probePeerPortsToJoin(ctx, o)
 	o.EtcdMissing, o.EtcdLate = h.Etcd.Missing(o.EtcdRelease), h.Etcd.TemporaryError()
 	if !o.Disk.Running { // otherwise no etcd is about to start
 		h.addV2Data(ctx, &o)
@@ -120,7 +120,7 @@ func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan 
 			Unresolved: preflight.Unresolved(ctx, net.DefaultResolver, h.Settings.Policy.PeerURLs),
 		}
 		f.Certificate, f.CertificateEnds = h.Settings.Next.Certificate(h.Settings.OwnCerts, h.Settings.Policy.PeerURLs, o.EtcdVersion, time.Now())
-		faults, cautions := h.unstartable(ctx, o)
+		faults, cautions := h.checkStartable(ctx, o)
 		f.Unstartable, f.Doubts = faults, slices.Concat(h.Settings.Doubts, cautions)
 		f.Undeliverable, f.UndeliverableForGood = h.undeliverable()
 		found <- f
@@ -128,7 +128,7 @@ func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan 
 	return found
 }
 
-// undeliverable returns why etcd's configuration could not be written, or "" if it could.
+// undeliverable returns the reason why etcd's configuration could not be written, or "" if it can be.
 func (h *Host) undeliverable() (why string, permanent bool) {
 	if h.Deliverable == nil {
 		return "", false

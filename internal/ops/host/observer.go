@@ -8,13 +8,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Observer reports the state of a member and its cluster, as a host with these settings would find it.
-// It stands in for the data dir, the discovery sources and the probes: see package hosttest.
+// Observer reports the state of a member and its cluster, as a host with the given settings would find it. Tests use
+// it to replace the data directory, the discovery sources and the probes: see package hosttest.
 type Observer interface {
 	Observe(ctx context.Context, s settings.Settings) (joiner.Observation, error)
 }
 
-// With returns the same machine with other settings, such as those of the next start. The caller must
+// With returns a Host for the same machine with different settings, such as those of the next start. The caller must
 // call Close.
 func (h *Host) With(s settings.Settings, r *logging.Reporter) (*Host, error) {
 	other, err := New(s, r)

@@ -11,18 +11,19 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Obstacle explains why a request of this host to a member has failed.
+// Obstacle explains why a request from this host to a member failed.
 type Obstacle struct {
 	Reason string
 	// Check says how to find or remove the cause, and ends with a command.
 	Check string
-	// MayBeDown reports that an etcd that is stopped or hangs, or a host that is off, fails in the same way.
+	// MayBeDown reports that the same failure would occur if etcd were stopped or hung, or if its host were off.
 	MayBeDown bool
-	// Refused and Hangs are two of these ways.
+	// Refused and Hangs distinguish two such failures: the connection was refused, or it was accepted and never
+	// answered.
 	Refused, Hangs bool
 }
 
-// ObstacleOf returns false for a failure in which a member has answered, or which was not asked.
+// ObstacleOf explains a failed request. It returns false if the member did answer, or if no request was sent.
 func ObstacleOf(f joiner.Failure, hasSecret bool) (Obstacle, bool) {
 	u, err := url.Parse(f.URL)
 	if err != nil || !(f.Denied != "" || strings.HasPrefix(f.Error, "GET ")) {
@@ -30,7 +31,8 @@ func ObstacleOf(f joiner.Failure, hasSecret bool) (Obstacle, bool) {
 	}
 	name := format.ShellWord(u.Hostname())
 	cause, _, _ := strings.Cut(strings.TrimPrefix(f.Error, "GET "), "; and by gRPC")
-	// A failure at this host's own client port has no Denied and no Dated, because that port is a guess.
+	// Denied and Dated are not set for a failure at this host's own client port, because that port is only a guess. So
+	// the error text is checked as well.
 	isTLS := f.Denied == joiner.TLSFailed || strings.Contains(cause, "TLS failure")
 	isDated := f.Dated || strings.Contains(cause, "expired") || strings.Contains(cause, "this host's certificate")
 	showCertificate := "openssl s_client -connect " + format.ShellWord(u.Host) + " </dev/null 2>/dev/null | openssl x509 -noout -issuer -dates -ext subjectAltName"
@@ -42,7 +44,7 @@ func ObstacleOf(f joiner.Failure, hasSecret bool) (Obstacle, bool) {
 			Check: "compare the clocks (date -u), and then renew the certificates: on " + name + " and on this host, run: elastic-etcd maintain"}
 	case isTLS && isDated:
 		o = Obstacle{Reason: "a certificate has expired or is not yet valid",
-			Check: "compare the clocks (date -u), and renew the certificate of this host or of " + name + ", whose dates this shows: " + showCertificate}
+			Check: "compare the clocks (date -u), and renew the certificate of this host or of " + name + ". To see the dates of that member's certificate, run: " + showCertificate}
 	case isTLS:
 		o = Obstacle{Reason: "TLS fails", Check: "compare this host's CA and the address with the certificate of that member: " + showCertificate}
 	case f.Denied != "":
@@ -51,20 +53,21 @@ func ObstacleOf(f joiner.Failure, hasSecret bool) (Obstacle, bool) {
 		o = Obstacle{Reason: "its name does not resolve", Check: "correct DNS or /etc/hosts on this host, until this prints an address: getent hosts " + name}
 	case strings.Contains(f.Error, "connection refused"):
 		o.Reason, o.Refused = "the port refuses connections", true
-		o.Check = "check the firewalls, and see on " + name + " whether etcd listens at that address: " + listeners
+		o.Check = "check the firewalls, and check on " + name + " whether etcd listens at that address: " + listeners
 	case f.Unreached:
 		o.Reason = "no connection can be made"
 		o.Check = fmt.Sprintf("check that no firewall drops port %s, and that its host is up and reachable without a proxy: ping -c 3 %s", u.Port(), name)
 	case f.Hangs:
-		o.Reason, o.Check = "the port accepts connections and does not answer", "see on "+name+" whether etcd hangs or waits for a quorum: elastic-etcd status"
+		o.Reason, o.Check = "the port accepts connections and does not answer", "check on "+name+" whether etcd hangs or waits for a quorum: elastic-etcd status"
 	default: // a proxy in front of a stopped etcd fails like this, too
-		o.Reason, o.Check = "the answer is not that of etcd", "see on "+name+" whether a proxy or another program has the port: "+listeners
+		o.Reason, o.Check = "the answer is not that of etcd", "check on "+name+" whether a proxy or another program is using the port: "+listeners
 	}
 	o.Reason += " (" + cause + ")"
 	return o, true
 }
 
-// hintWithoutQuorum replaces the advice to start members if nothing shows that any are stopped.
+// hintWithoutQuorum returns the hint for a cluster without a quorum. If the usual hint advises starting members, but
+// nothing shows that any are stopped, it describes the obstacle to reaching them instead.
 func hintWithoutQuorum(p joiner.Policy, o joiner.Observation, s joiner.Status, why joiner.Plan) string {
 	advice, rest, _ := strings.Cut(why.Hint, "; ")
 	advisesStart := strings.HasPrefix(advice, "start ") && strings.Contains(advice, " members")
@@ -75,7 +78,7 @@ func hintWithoutQuorum(p joiner.Policy, o joiner.Observation, s joiner.Status, w
 	for _, f := range o.Failures {
 		switch obstacle, found := ObstacleOf(f, p.HasSecret); {
 		case !found, obstacle.Refused && s.Voters == 0:
-		case !obstacle.MayBeDown, obstacle.Refused: // then the rest, which is about recovery, has no basis
+		case !obstacle.MayBeDown, obstacle.Refused: // omit the rest of the hint, because nothing suggests a recovery
 			return obstacle.Check
 		case hint == "" || f.Unreached:
 			hint = obstacle.Check + "; " + rest

@@ -6,11 +6,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Observe reads the data dir, queries the discovery sources, and probes every member that they lead
-// to. It also stores the result in h.Last.
+// Observe reads the data directory, queries the discovery sources, and probes every member that they lead to. It also
+// stores the result in h.Last.
 //
-// On a host with the packages of etcd, the result says which of them fits. The checks of the data and
-// of the settings depend on that etcd, so it observes again if the choice has changed.
+// On a host with our etcd packages, the observation determines which package to run. The checks of the data and of the
+// settings depend on the etcd version, so Observe starts over if the selection has changed.
 func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 	if h.Observer != nil {
 		return h.observeThrough(ctx)
@@ -39,11 +39,11 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 	return o, nil
 }
 
-// RecordEtcd records which etcd the unit runs on the data from now on. A failure is only a warning,
-// because the data and the cluster show the next start which one fits.
+// RecordEtcd records which etcd version the unit runs on the data from now on. A failure is only a warning, because
+// the next start can work out the right version from the data and the cluster.
 func (h *Host) RecordEtcd() {
 	h.warnOfOldVersion()
 	if err := h.Etcd.RecordStart(h.Last.EtcdVersion); err != nil {
-		h.Reporter.Log.Warnf("the minor of this host's etcd is not recorded: %v", err)
+		h.Reporter.Log.Warnf("the minor version of this host's etcd is not recorded: %v", err)
 	}
 }

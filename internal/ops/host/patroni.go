@@ -12,24 +12,24 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// CheckPatroni finds the clusters of Patroni that a restart of all members would hurt. goal is the minor of an upgrade,
-// if any. It expects the other hosts to start the same etcd as this one.
+// CheckPatroni finds the Patroni clusters that a restart of all members would harm. goal is the target minor version
+// of an upgrade, or zero. It assumes that the other hosts will start the same etcd as this one.
 func (h *Host) CheckPatroni(ctx context.Context, c joiner.Cluster, goal joiner.Version) (patroni.Verdict, error) {
 	return h.judgePatroni(ctx, c.ID, h.restartOf(c.Members, c, goal))
 }
 
-// GuardPatroni refuses the restart of this host's member if that would hurt a cluster of Patroni, unless ignore is set.
-// goal is the minor of an upgrade, if any. It logs the warnings, and returns them.
+// GuardPatroni refuses to restart this host's member if that would harm a Patroni cluster, unless ignore is set. goal
+// is the target minor version of an upgrade, or zero. It logs its warnings, and also returns them.
 //
-// A restart may be what repairs etcd. So it only warns while the member is not healthy, or while an alarm may keep
-// patronictl from writing the pause.
+// A restart may be the very thing that repairs etcd. So GuardPatroni warns instead of refusing if the member is
+// unhealthy, or if an alarm could prevent patronictl from pausing the cluster.
 func (h *Host) GuardPatroni(ctx context.Context, goal joiner.Version, ignore bool) (warnings []string, err error) {
 	s, v, err := h.judgeOwnRestart(ctx, goal)
-	isSound := s.Takes(s.Own()) && len(s.Alarms()) == 0
+	isHealthy := s.Takes(s.Own()) && len(s.Alarms()) == 0
 	switch refusal := v.Refusal(v.NeedPause()); {
-	case err != nil: // as for a user who may read no keys
+	case err != nil: // for example, the user is not allowed to read keys
 		warnings = []string{fmt.Sprintf("%v. If %s uses this etcd, pause it while members restart", err, patroni.Old)}
-	case refusal != "" && isSound && !ignore:
+	case refusal != "" && isHealthy && !ignore:
 		return nil, exit.Refused(errors.New(refusal))
 	default:
 		warnings = append(v.All(), v.Reminders()...)
@@ -40,7 +40,8 @@ func (h *Host) GuardPatroni(ctx context.Context, goal joiner.Version, ignore boo
 	return warnings, nil
 }
 
-// PatroniWarnings says what a restart of this host's member would do to the clusters of Patroni, as far as it can be seen.
+// PatroniWarnings describes what a restart of this host's member would do to Patroni clusters, as far as that can be
+// determined.
 func (h *Host) PatroniWarnings(ctx context.Context) []string {
 	_, v, err := h.judgeOwnRestart(ctx, joiner.Version{})
 	if err != nil {
@@ -49,15 +50,16 @@ func (h *Host) PatroniWarnings(ctx context.Context) []string {
 	return v.All()
 }
 
-// WarnOfPatroni is for a restart that a timer or another host's command has asked for.
+// WarnOfPatroni logs the PatroniWarnings. It is for a restart that was requested by a timer or by a command on another
+// host.
 func (h *Host) WarnOfPatroni(ctx context.Context) {
 	for _, warning := range h.PatroniWarnings(ctx) {
 		h.warnOfPatroni(warning)
 	}
 }
 
-// GuardPatroniFromAuth refuses to switch auth on while that may cost a cluster of Patroni its primary. It returns the
-// steps that must follow the switch.
+// GuardPatroniFromAuth refuses to enable auth if a Patroni cluster could lose its primary as a result. Otherwise it
+// returns the steps that the operator must take after auth is enabled.
 func (h *Host) GuardPatroniFromAuth(ctx context.Context, c joiner.Cluster) (afterwards []string, err error) {
 	v, err := h.judgePatroni(ctx, c.ID, patroni.Change{EnablesAuth: true, Running: patroni.Releases(c.Members)})
 	if err != nil {
@@ -69,12 +71,13 @@ func (h *Host) GuardPatroniFromAuth(ctx context.Context, c joiner.Cluster) (afte
 	return v.Reminders(), nil
 }
 
-// judgeOwnRestart finds nothing without a quorum, which the restart reports itself. It tries again after a failed
-// read, because other hosts may be restarting their members.
+// judgeOwnRestart assesses how a restart of this host's member affects Patroni. Without a quorum it returns an empty
+// verdict, because the restart reports that problem itself. It retries a failed read, because other hosts may be
+// restarting their members.
 func (h *Host) judgeOwnRestart(ctx context.Context, goal joiner.Version) (s joiner.Status, v patroni.Verdict, err error) {
 	for attempt := 1; ; attempt++ {
-		o, unobserved := h.Observe(ctx)
-		if s, _ = joiner.StatusOf(h.Settings.Policy, o); unobserved != nil || !s.Quorum {
+		o, observeErr := h.Observe(ctx)
+		if s, _ = joiner.StatusOf(h.Settings.Policy, o); observeErr != nil || !s.Quorum {
 			return s, patroni.Verdict{}, nil
 		}
 		v, err = h.judgePatroni(ctx, s.Cluster.ID, h.restartOf([]joiner.Member{s.Own()}, s.Cluster, goal))
@@ -104,7 +107,7 @@ func (h *Host) judgePatroni(ctx context.Context, etcd joiner.ID, ch patroni.Chan
 	return v, nil
 }
 
-// warnOfPatroni logs each warning once, because a command may ask before each of its steps.
+// warnOfPatroni logs each warning only once, because a command may repeat the check before each of its steps.
 func (h *Host) warnOfPatroni(warning string) {
 	if h.lastWarning[warning] == "" {
 		h.lastWarning[warning] = warning

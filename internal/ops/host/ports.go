@@ -15,11 +15,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// portPatience is how long the own etcd may take to answer. If it does not answer, there is no warning.
-const portPatience = 2 * time.Second
+// ownPortTimeout is how long this host's etcd has to answer. If it does not answer, no warning is logged.
+const ownPortTimeout = 2 * time.Second
 
-// WarnOfOpenPorts checks that the running etcd of this host enforces the rules that come with the
-// secret, because etcd silently ignores settings that it does not know. A correct peer port logs the
+// WarnOfOpenPorts checks that this host's running etcd enforces the certificate checks that are configured with a
+// secret, because etcd silently ignores settings that it does not know. A correctly configured peer port logs the
 // rejected connection, so a timer must not call this.
 func (h *Host) WarnOfOpenPorts(ctx context.Context, o joiner.Observation) {
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
@@ -27,26 +27,26 @@ func (h *Host) WarnOfOpenPorts(ctx context.Context, o joiner.Observation) {
 	if own < 0 || h.Settings.CAs == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, portPatience)
+	ctx, cancel := context.WithTimeout(ctx, ownPortTimeout)
 	defer cancel()
 	m, etcd, dialer := s.Cluster.Members[own], h.Settings.EtcdConf, etcdconn.For(s)
-	// On the way onto a secret, the settings lack these rules on purpose.
+	// During a migration to a secret, the settings omit these checks on purpose.
 	if etcd.Get("trusted-ca-file") != "" {
 		if url, answers, asked := tryPort(ctx, dialer, m.ClientURLs, h.Settings.CAs.ClientTLS(secret.Admin())); answers && !asked {
-			h.Reporter.Log.Warnf("the client port %s asks for no certificate: the running etcd lacks trusted-ca-file and client-cert-auth; %s", url, startAnew)
+			h.Reporter.Log.Warnf("the client port %s asks for no certificate: the running etcd lacks trusted-ca-file and client-cert-auth; %s", url, restartHint)
 		}
 	}
 	if etcd.Get("peer-cert-allowed-cn") != "" {
 		if url, answers, _ := tryPort(ctx, dialer, m.PeerURLs, h.Settings.CAs.ClientTLS(secret.Client("elastic-etcd"))); answers {
-			h.Reporter.Log.Warnf("the peer port %s admits the certificate of an application, which can read and change all data there: the running etcd lacks peer-cert-allowed-cn; %s", url, startAnew)
+			h.Reporter.Log.Warnf("the peer port %s admits the certificate of an application, which can read and change all data there: the running etcd lacks peer-cert-allowed-cn; %s", url, restartHint)
 		}
 	}
 }
 
-const startAnew = "run elastic-etcd check-config, and restart etcd with the settings that elastic-etcd gives it"
+const restartHint = "run elastic-etcd check-config, and restart etcd with the settings that elastic-etcd supplies"
 
-// tryPort sends a request to the first of the URLs that has https. It reports whether the server
-// answers, and whether it has asked for the certificate of config.
+// tryPort sends a request to the first https URL. It reports whether the server answered, and whether it asked for a
+// client certificate.
 func tryPort(ctx context.Context, dialer etcdconn.Dialer, urls []string, config *tls.Config) (url string, answers, asked bool) {
 	i := slices.IndexFunc(urls, func(u string) bool { return strings.HasPrefix(u, "https://") })
 	if i < 0 {

@@ -8,14 +8,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// LeaveAtPowerOff takes this host's member out of the cluster if it can, and records that beside its
-// data. It leaves the unit of etcd alone: systemd does not restart a unit that it is about to stop.
+// LeaveAtPowerOff removes this host's member from the cluster if possible, and records the departure next to the data.
+// It does not stop etcd's unit, because systemd does not restart a unit that it is about to stop anyway.
 func (h *Host) LeaveAtPowerOff(ctx context.Context) (joiner.Plan, error) {
-	h.Settings.Policy.Standby = false // it would wait without a limit
+	h.Settings.Policy.Standby = false // --standby would wait without a time limit
 	h.Settings.Policy.PowersOff = true
 	d := &departing{Host: h}
 	plan, err := h.Run(ctx, func(ctx context.Context, p joiner.Policy, _ joiner.World) (joiner.Plan, error) {
-		return joiner.RunPowerOff(ctx, p, &patient{World: d, limit: joiner.PowerOffTime + time.Duration(p.DeadAfter), since: time.Now()})
+		return joiner.RunPowerOff(ctx, p, &leaveTimeout{World: d, limit: joiner.PowerOffTime + time.Duration(p.DeadAfter), since: time.Now()})
 	})
 	if plan.Reason == joiner.LeaveDone { // the answer to the removal may have been lost
 		d.recordDeparture()
@@ -27,7 +27,7 @@ func (h *Host) LeaveAtPowerOff(ctx context.Context) (joiner.Plan, error) {
 // may be cut at any moment.
 type departing struct {
 	*Host
-	unrecorded *joiner.Decision // the last one to remove this host's member, until the record is written
+	unrecorded *joiner.Decision // the last decision to remove this host's member; nil once it is recorded
 }
 
 func (d *departing) Decided(decision joiner.Decision) {

@@ -8,17 +8,17 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// patient limits the waits of a host that powers off. Hosts that power off together leave one after the
-// other, and one that gave up in that queue would stay behind as a dead voter. So the limit starts again
-// with each member that is removed.
-type patient struct {
+// leaveTimeout limits how long a host waits to leave while it powers off. Hosts that power off together leave one at a
+// time, and a host that gave up while in that queue would stay behind as a dead voter. So the timeout restarts
+// whenever a member is removed.
+type leaveTimeout struct {
 	joiner.World
 	limit   time.Duration
 	since   time.Time
 	members []joiner.Member // in the last observation that had a quorum
 }
 
-func (p *patient) Decided(decision joiner.Decision) {
+func (p *leaveTimeout) Decided(decision joiner.Decision) {
 	if c, found := decision.Cluster(); found {
 		if lostMember(p.members, c.Members) {
 			p.since = time.Now()
@@ -28,7 +28,7 @@ func (p *patient) Decided(decision joiner.Decision) {
 	p.World.Decided(decision)
 }
 
-func (p *patient) Wait(ctx context.Context, d time.Duration) bool {
+func (p *leaveTimeout) Wait(ctx context.Context, d time.Duration) bool {
 	return time.Since(p.since) < p.limit && p.World.Wait(ctx, d)
 }
 

@@ -29,7 +29,7 @@ func TestPowerOffWaitsWhileOthersLeave(t *testing.T) {
 		"others only arrive": {[]int{2, 3, 4, 5, 6, 7}, 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			p := &patient{World: idleWorld{}, limit: 20 * time.Second, since: time.Now()}
+			p := &leaveTimeout{World: idleWorld{}, limit: 20 * time.Second, since: time.Now()}
 			waits := 0
 			for _, size := range c.sizes {
 				cluster := joiner.Cluster{ID: 0xc1}

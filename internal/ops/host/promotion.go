@@ -13,8 +13,8 @@ func PromotionUnit(etcdUnit string) string {
 	return generator.BesideName("elastic-etcd-promote", etcdUnit)
 }
 
-// StartPromotion runs this program with the arguments of a promote command in the PromotionUnit,
-// unless that runs already.
+// StartPromotion runs this program in the PromotionUnit with args, which are the arguments of a promote command. It
+// does nothing if that unit is already running.
 func StartPromotion(ctx context.Context, m etcdunit.Manager, etcdUnit string, args, env []string) error {
 	binary, err := os.Executable()
 	if err != nil {
@@ -28,7 +28,7 @@ func StartPromotion(ctx context.Context, m etcdunit.Manager, etcdUnit string, ar
 	})
 }
 
-// IsUnderWay reports whether a unit runs, or is about to.
+// IsUnderWay reports whether a unit is running, or is about to start.
 func IsUnderWay(s generator.State) bool {
 	return s.Active == "active" || s.Active == "activating" || s.Queued
 }

@@ -10,14 +10,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// WithQuotas adds the quotas that an observation lacks. It sends requests only to etcd before 3.6.
+// WithQuotas fills in the members' quotas that a status lacks. Only etcd before 3.6 needs extra requests for that.
 func (h *Host) WithQuotas(ctx context.Context, s joiner.Status) joiner.Status {
 	s.Cluster.Members = h.API.WithQuotas(ctx, s.Cluster.Members)
 	return s
 }
 
-// addQuotas adds the members' quotas to the observation of a host that may join. It asks each member
-// once in a run. A host with data does not delay its start for them.
+// addQuotas adds the members' quotas to the observation of a host that might join. It asks each member only once per
+// run. A host with data skips this, so that its start is not delayed.
 func (h *Host) addQuotas(ctx context.Context, o *joiner.Observation) {
 	resumes := h.resumes && o.Disk.State == joiner.DiskData
 	if o.Preflight.Quota.Bytes == 0 || o.Disk.Running || resumes {
@@ -42,8 +42,8 @@ func (h *Host) addQuotas(ctx context.Context, o *joiner.Observation) {
 	}
 }
 
-// OwnQuotaWarning returns a warning if the database in the data dir reaches the quota of the etcd that
-// is to start on it, or else "".
+// OwnQuotaWarning returns a warning if the database in the data directory reaches the quota of the etcd that is about
+// to start on it. Otherwise it returns "".
 func (h *Host) OwnQuotaWarning() string {
 	path := filepath.Join(h.Settings.Policy.DataDir, "member", "snap", "db")
 	info, err := os.Stat(path)

@@ -15,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// ChooseSecret decides with which secret the next renewal signs, and which CAs it drops. It asks the
-// members only during a rotation. observe returns what is known of them.
+// ChooseSecret decides which secret signs the next renewal of the certificates, and which CAs the host stops trusting.
+// Only during a rotation does it call observe and probe the members.
 func (h *Host) ChooseSecret(ctx context.Context, observe func() joiner.Observation) rotation.Choice {
 	certs := h.Settings.Certs
 	if certs == nil {
@@ -33,7 +33,7 @@ func (h *Host) ChooseSecret(ctx context.Context, observe func() joiner.Observati
 	h.Ignore(dropped)
 	state := stateOf(certs)
 	state.Alone = size == 0
-	if o.Disk.State == joiner.DiskFresh { // its certificate has never served
+	if o.Disk.State == joiner.DiskFresh { // no etcd has ever used this host's certificate
 		state.Signs = ""
 	}
 	choice := rotation.Choose(state, seen)
@@ -46,8 +46,9 @@ func stateOf(certs *membercerts.Host) rotation.Host {
 	return rotation.Host{Secrets: certs.CAs.IDs(), Trusts: certs.Trusted(), Signs: certs.Signs(time.Now()), After: certs.Dir.Former()}
 }
 
-// whoMustAccept returns the members of this host's cluster. Its own is among them unless it is about
-// to start, and so to read the CA file. size counts it in either case, and is 0 if no list is known.
+// whoMustAccept returns the members that have to accept this host's certificate. This host's own member is included
+// unless it is about to start, because a start reads the CA file anew. size counts that member in either case, and is
+// 0 if no member list is known.
 func (h *Host) whoMustAccept(o joiner.Observation) (members []joiner.Member, size int) {
 	s, found := joiner.StatusOf(h.Settings.Policy, o)
 	members, self := s.Cluster.Members, s.Self
@@ -56,16 +57,17 @@ func (h *Host) whoMustAccept(o joiner.Observation) (members []joiner.Member, siz
 		members, self = o.Disk.Members, o.Disk.MemberID
 	}
 	starts := func(m joiner.Member) bool {
-		return h.resumes && (m.ID == self || slices.Equal(m.PeerURLs, h.Settings.Policy.PeerURLs))
+		isOwn := m.ID == self || slices.Equal(m.PeerURLs, h.Settings.Policy.PeerURLs)
+		return h.resumes && isOwn
 	}
 	return slices.DeleteFunc(slices.Clone(members), starts), len(members)
 }
 
-// signToJoin gives a host without data the certificate that the members accept, before it shows them
-// that certificate.
+// signToJoin issues a certificate that the members accept to a host without data, before the peer-port probe presents
+// it to them.
 func (h *Host) signToJoin(ctx context.Context, o joiner.Observation) {
 	mayJoin := h.resumes && o.Disk.State == joiner.DiskFresh && len(o.Clusters) > 0
-	if !mayJoin || h.Settings.Certs == nil || time.Since(h.chosenAt) < knockEvery {
+	if !mayJoin || h.Settings.Certs == nil || time.Since(h.chosenAt) < peerProbeInterval {
 		return
 	}
 	h.chosenAt = time.Now()
@@ -73,11 +75,11 @@ func (h *Host) signToJoin(ctx context.Context, o joiner.Observation) {
 	if renewed, err := h.Settings.Certs.Renew(time.Now()); err != nil {
 		h.Reporter.Log.Warnf("sign this host's certificates: %v", err)
 	} else if len(renewed) > 0 {
-		h.knocked = knocks{}
+		h.peerProbe = peerProbe{}
 	}
 }
 
-// chooseToStart is ChooseSecret for the etcd that starts now.
+// chooseToStart calls ChooseSecret for the etcd that is about to start, and records the choice.
 func (h *Host) chooseToStart(ctx context.Context) {
 	if h.Settings.Certs == nil {
 		return
@@ -94,10 +96,10 @@ func (h *Host) chooseToStart(ctx context.Context) {
 	}
 }
 
-// withHTTPS gives https client URLs to the members that advertise http, and already serve the secret
-// on the same port. So applications get their certificates before http is closed.
+// withHTTPS changes the client URLs to https for members that still advertise http, but already serve TLS with the
+// secret on the same port. That lets applications get their certificates before http is turned off.
 func (h *Host) withHTTPS(s joiner.Status) joiner.Status {
-	if !h.leavesHTTP(joiner.Disk{Members: s.Cluster.Members}) {
+	if !h.migratesFromHTTP(joiner.Disk{Members: s.Cluster.Members}) {
 		return s
 	}
 	s.Cluster.Members = slices.Clone(s.Cluster.Members)
@@ -109,13 +111,14 @@ func (h *Host) withHTTPS(s joiner.Status) joiner.Status {
 	return s
 }
 
-// leavesHTTP reports whether this host has a secret, and its cluster still has members with http. They
-// are asked as they were before the secret.
-func (h *Host) leavesHTTP(d joiner.Disk) bool {
+// migratesFromHTTP reports whether this host has a secret while its cluster still has members that use http. Those
+// members are contacted in the same way as before the secret was introduced.
+func (h *Host) migratesFromHTTP(d joiner.Disk) bool {
 	plain := func(raw string) bool {
 		u, err := url.Parse(raw)
-		return err == nil && u.Scheme == "http" && !strings.EqualFold(u.Hostname(), "localhost") // which a package has started
+		return err == nil && u.Scheme == "http" && !strings.EqualFold(u.Hostname(), "localhost") // localhost is the default cluster of a distribution's package
 	}
 	uses := func(m joiner.Member) bool { return slices.ContainsFunc(slices.Concat(m.PeerURLs, m.ClientURLs), plain) }
-	return h.Settings.Secret && (slices.ContainsFunc(h.Settings.Policy.PeerURLs, plain) || slices.ContainsFunc(d.Members, uses))
+	anyPlain := slices.ContainsFunc(h.Settings.Policy.PeerURLs, plain) || slices.ContainsFunc(d.Members, uses)
+	return h.Settings.Secret && anyPlain
 }

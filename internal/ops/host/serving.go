@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Serving returns the guard of this host's member, as of the last observation.
+// Serving returns a serving.Guard for this host's member, based on the last observation.
 func (h *Host) Serving() serving.Guard {
 	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
 	if s.Self == 0 || s.Cluster.API == "v2" {
@@ -24,8 +24,8 @@ func (h *Host) Serving() serving.Guard {
 	return g
 }
 
-// prober poses as an application where it can, because with auth on the JSON gateway rejects the admin's
-// certificate.
+// prober returns a client that presents an application's certificate where possible, because the JSON gateway rejects
+// the admin certificate while auth is enabled.
 func (h *Host) prober() serving.Prober {
 	if simulated, canProbe := h.Observer.(serving.Prober); canProbe {
 		return simulated
@@ -33,7 +33,7 @@ func (h *Host) prober() serving.Prober {
 	s := h.Settings
 	own := s.ClientTLS.Clone()
 	if own == nil {
-		own, _ = s.Client.Load() // New has reported a failure, and nil verifies with the system's CAs
+		own, _ = s.Client.Load() // New has already reported any error, and nil means the system's CAs
 	}
 	if own != nil && len(s.CipherSuites) > 0 {
 		own.CipherSuites = slices.Clone(s.CipherSuites)
@@ -49,8 +49,8 @@ func (h *Host) prober() serving.Prober {
 	return serving.Client{Identities: []*tls.Config{application, own}}
 }
 
-// DeadGateways returns why Patroni cannot use the JSON gateway of a member, by its ID. It returns nothing for
-// a cluster without keys of Patroni, and reads those only if a gateway is dead.
+// DeadGateways returns the members whose JSON gateway Patroni cannot use, each with the reason. It returns nothing if
+// the cluster has no Patroni keys, and searches for those keys only if a gateway is broken.
 func (h *Host) DeadGateways(ctx context.Context, s joiner.Status) map[joiner.ID]string {
 	if !s.Quorum || s.Cluster.API != "v3" {
 		return nil

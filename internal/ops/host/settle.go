@@ -8,29 +8,30 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Settle does the follow-up work of a decision: it logs warnings, marks the founder record as spent
-// once etcd may have run, records the start, registers a member that has joined, and helps it
-// start. A failure here does not change the decision.
+// Settle does the follow-up work of a decision: it logs warnings, marks the bootstrap record as used once etcd may
+// have run, records the start, registers a member that has joined, and helps it start. A failure here does not change
+// the decision.
 func (h *Host) Settle(ctx context.Context, plan joiner.Plan) {
 	for _, warning := range joiner.Warnings(h.Settings.Policy, h.Last) {
 		h.Reporter.Log.Warn(warning)
 	}
-	// Also without data: if the next etcd failed early, its new database would pass for proof that
-	// none has ever run here.
+	// Do this even if there is no data. Otherwise, if the next etcd failed early, its new database would be mistaken
+	// for proof that no etcd has ever run here.
 	if r := h.Last.Disk.Record; r != nil && r.Spent {
 		if err := datadir.MarkSpent(h.Settings.Policy.DataDir); err != nil {
 			h.Reporter.Log.Warnf("%v", err)
 		}
 	}
 	if err := h.Settings.LastStart.Save(h.Last.Disk.State == joiner.DiskData); err != nil {
-		h.Reporter.Log.Warnf("this start is not recorded, so a wrong data dir would look like a lost disk: %v", err)
+		h.Reporter.Log.Warnf("this start is not recorded, so a wrong data directory would look like a lost disk: %v", err)
 	}
 	h.announce(ctx, plan)
-	h.stir(ctx, plan)
+	h.forceRaftEntries(ctx, plan)
 }
 
-// stir keeps the etcd of a new member from hanging in an idle cluster, and warns if it cannot.
-func (h *Host) stir(ctx context.Context, plan joiner.Plan) {
+// forceRaftEntries makes an idle cluster append raft entries, without which the etcd of a new member would hang. It
+// warns if that fails.
+func (h *Host) forceRaftEntries(ctx context.Context, plan joiner.Plan) {
 	cluster, needs := h.Last.NeedsEntries(plan)
 	if !needs {
 		return

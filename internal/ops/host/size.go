@@ -11,16 +11,18 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Resize writes the size of a cluster, or deletes it for zero. It waits for no host, because none has to
-// act. An order under way counts on the members that it has, so the size stays until that has ended.
+// Resize stores the size in the cluster, or deletes it if size is zero. It does not wait for other hosts, because they
+// have nothing to do. A rolling operation relies on the current members, so the size cannot be changed while one is in
+// progress.
 func (h *Host) Resize(ctx context.Context, c joiner.Cluster, size int, dryRun bool) error {
 	store, keys := h.API.Store(c.ID), h.Settings.CAs.OrderKeys()
 	current, err := store.Get(ctx, rollout.CurrentKey)
 	if err != nil {
 		return exit.NotNow(err)
 	}
-	if o, _ := rollout.OpenOrder(keys, current.Value); current.Lease != 0 && o.Cluster == c.ID { // its host may have other secrets
-		return exit.NotNow(fmt.Errorf("%.80q runs on %.80q: run resize again once that has ended", o.Title, o.By))
+	o, _ := rollout.OpenOrder(keys, current.Value) // the signature is not required: the coordinating host may have other secrets
+	if current.Lease != 0 && o.Cluster == c.ID {
+		return exit.NotNow(fmt.Errorf("%.80q is running on %.80q: run resize again once it has finished", o.Title, o.By))
 	}
 	switch {
 	case dryRun:
@@ -35,8 +37,8 @@ func (h *Host) Resize(ctx context.Context, c joiner.Cluster, size int, dryRun bo
 	return nil
 }
 
-// ResignSize signs the size of a cluster with all secrets of this host, so that it still counts once one
-// of them is dropped. It writes nothing if there is no size, if that does not count, or if all have signed.
+// ResignSize signs the cluster's size again with all of this host's secrets, so that it stays valid when one of them
+// is dropped. It writes nothing if there is no size, if the size is invalid, or if it already has all the signatures.
 func (h *Host) ResignSize(ctx context.Context, cluster joiner.ID) error {
 	store, keys := h.API.Store(cluster), h.Settings.CAs.OrderKeys()
 	const tries = 3 // the other hosts sign it, too
@@ -57,7 +59,8 @@ func (h *Host) ResignSize(ctx context.Context, cluster joiner.ID) error {
 	return fmt.Errorf("sign the size: another host keeps changing the key %s", joiner.SizeKey)
 }
 
-// warnOfSize says once that a host which may join goes by its own file. status has a line for that.
+// warnOfSize warns once if a starting host ignores the cluster-wide size, and uses its own configuration. Other
+// commands do not warn, because status has a line for that.
 func (h *Host) warnOfSize(o joiner.Observation) {
 	for _, c := range o.Clusters {
 		if warning := c.SizeWarning(); h.resumes && warning != "" && warning != h.lastWarning[joiner.SizeKey] {
@@ -67,17 +70,17 @@ func (h *Host) warnOfSize(o joiner.Observation) {
 	}
 }
 
-// FileSizes returns the value of joiner.Status.FileSizes. It asks nobody unless the cluster has a size.
+// FileSizes returns the value of joiner.Status.FileSizes. It sends no request unless the cluster has a size.
 func (h *Host) FileSizes(ctx context.Context, c joiner.Cluster) map[joiner.ID]int {
 	if c.Size == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	notes, _ := hostinfo.ReadAll(ctx, h.API.Store(c.ID)) // without them, no host is named
+	infos, _ := hostinfo.ReadAll(ctx, h.API.Store(c.ID)) // on an error, status simply names no host
 	sizes := map[joiner.ID]int{}
-	for member, note := range notes {
-		sizes[member] = note.Size
+	for member, info := range infos {
+		sizes[member] = info.Size
 	}
 	return sizes
 }

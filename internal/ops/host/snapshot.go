@@ -16,9 +16,8 @@ import (
 )
 
 const (
-	// snapshotTimeout bounds a snapshot before a removal. It must stay below 15 s: after a longer
-	// gap between probes, a dead member has to be watched again for the whole of -dead-after (see
-	// joiner.Ledger).
+	// snapshotTimeout bounds a snapshot before a removal. It must stay below 15 s: after a longer gap between probes,
+	// a dead member has to be watched again for the whole of --dead-after (see joiner.Ledger).
 	snapshotTimeout = 10 * time.Second
 	// recentSnapshot is the age up to which an existing snapshot is good enough. Without it, a
 	// removal that keeps failing would replace all older snapshots.
@@ -44,16 +43,16 @@ func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 	defer cancel()
 	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
 	h.warnOfV2(ctx, s.Cluster, h.Last.Disk)
-	ended := make(chan error, 1)
-	go func() { ended <- h.saveUnlessRecent(ctx, s, cluster) }()
+	done := make(chan error, 1)
+	go func() { done <- h.saveUnlessRecent(ctx, s, cluster) }()
 	var err error
 	select {
-	case err = <-ended:
+	case err = <-done:
 	case <-ctx.Done():
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		h.Reporter.Log.Warnf("no snapshot before the removal, which goes on: %v", err)
+		h.Reporter.Log.Warnf("removing the member without a snapshot, because none could be saved: %v", err)
 	}
 }
 

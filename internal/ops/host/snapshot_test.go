@@ -37,8 +37,8 @@ func TestSnapshotBeforeRemoval(t *testing.T) {
 		asks bool
 		log  string
 	}{
-		{"old", snapshot.Name{At: now.Add(-2 * time.Hour), Cluster: 0xc1}, true, "no snapshot before the removal, which goes on: refused"},
-		{"of another cluster", snapshot.Name{At: now, Cluster: 0xc2}, true, "no snapshot before the removal, which goes on: refused"},
+		{"old", snapshot.Name{At: now.Add(-2 * time.Hour), Cluster: 0xc1}, true, "removing the member without a snapshot, because none could be saved: refused"},
+		{"of another cluster", snapshot.Name{At: now, Cluster: 0xc2}, true, "removing the member without a snapshot, because none could be saved: refused"},
 		{"recent", snapshot.Name{At: now.Add(-time.Minute), Cluster: 0xc1}, false, "no new snapshot: "},
 	} {
 		h, sent, log := actor(t)
@@ -80,7 +80,7 @@ func TestSnapshotBeforeRemovalHangs(t *testing.T) {
 	h.Last.Discovery = joiner.Discovery{}
 	ctx, stop := context.WithTimeout(t.Context(), 600*time.Millisecond)
 	defer stop()
-	if err := h.Do(ctx, decided(joiner.StepSnapshot)); err != nil || !strings.Contains(log.String(), "no snapshot before the removal, which goes on: ") {
+	if err := h.Do(ctx, decided(joiner.StepSnapshot)); err != nil || !strings.Contains(log.String(), "removing the member without a snapshot, because none could be saved: ") {
 		t.Errorf("%v: %s", err, log)
 	}
 }

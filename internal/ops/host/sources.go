@@ -19,7 +19,7 @@ type sourceAnswers struct {
 }
 
 // querySources queries the discovery service and the other sources. It stops waiting for them if
-// the members recorded in the data dir confirm that this host is a member, so that a discovery
+// the members recorded in the data confirm that this host is a member, so that a discovery
 // service that hangs does not delay a restart.
 func (h *Host) querySources(ctx context.Context, d joiner.Disk) (joiner.Discovery, []joiner.Hint) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -42,7 +42,7 @@ func (h *Host) querySources(ctx context.Context, d joiner.Disk) (joiner.Discover
 	return s.discovery, s.hints
 }
 
-// isConfirmedMember reports whether the cluster recorded in the data dir lists this host as a
+// isConfirmedMember reports whether the cluster recorded in the data lists this host as a
 // member.
 func (h *Host) isConfirmedMember(ctx context.Context, d joiner.Disk) bool {
 	seen := h.API.Look(ctx, etcdapi.Where{Data: d.ClusterID, Self: d.MemberID, Known: d.Members, Running: d.Running, Resumes: h.resumes})

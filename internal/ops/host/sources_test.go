@@ -146,11 +146,11 @@ func tokenOf(n, size int) joiner.Discovery {
 
 // TestEveryRegistrationIsFollowed: a host that registers many others hides none for long.
 func TestEveryRegistrationIsFollowed(t *testing.T) {
-	for _, n := range []int{0, 1, maxFollowed, maxFollowed + 1, 1000} {
+	for _, n := range []int{0, 1, maxProbed, maxProbed + 1, 1000} {
 		d, seen := tokenOf(n, 3), map[string]bool{}
 		for round := range 40 {
 			at := Where(d, nil, round).Registered
-			if len(at) > maxFollowed || n >= 3 && at[0] != "http://10.0.0.0:2380" {
+			if len(at) > maxProbed || n >= 3 && at[0] != "http://10.0.0.0:2380" {
 				t.Fatalf("%d registrations, round %d: %q", n, round, at)
 			}
 			for _, u := range at {
@@ -170,7 +170,7 @@ func TestOneRegistrationLeavesRoom(t *testing.T) {
 		d.Entries[1].Value += fmt.Sprintf(",n1=http://10.9.9.%d:1", i)
 	}
 	at := Where(d, nil, 0).Registered
-	if len(at) != maxFollowed || !slices.Contains(at[:3], "http://10.0.0.2:2380") {
+	if len(at) != maxProbed || !slices.Contains(at[:3], "http://10.0.0.2:2380") {
 		t.Errorf("%q", at)
 	}
 }

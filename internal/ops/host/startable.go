@@ -17,12 +17,13 @@ type startCheck struct {
 	at       time.Time
 }
 
-// startCheckAge is how long a result serves. Members are probed more often than etcd should be run.
+// startCheckAge is how long a result is reused. The check runs etcd, which should not happen as often as members are
+// probed.
 const startCheckAge = 3 * time.Second
 
-// unstartable returns what would make the etcd of this host fail, and what only deserves a warning.
-// A host with data only gets warnings, and does not delay its start to run etcd for them.
-func (h *Host) unstartable(ctx context.Context, o joiner.Observation) (faults []joiner.Fault, cautions []string) {
+// checkStartable returns the problems that would make this host's etcd fail at startup, and those that only deserve a
+// warning. A host with data starts regardless, so the check does not delay that start by running the etcd binary.
+func (h *Host) checkStartable(ctx context.Context, o joiner.Observation) (faults []joiner.Fault, cautions []string) {
 	program := startcheck.Program{Package: h.Etcd.Chosen.Etcd, Version: o.EtcdVersion, Release: o.EtcdRelease}
 	if o.Disk.State != joiner.DiskData {
 		program.Path = h.Etcd.Itself()
@@ -49,7 +50,7 @@ func (h *Host) unstartable(ctx context.Context, o joiner.Observation) (faults []
 	return faults, cautions
 }
 
-// makeDirs creates the directories that etcd's user may have no right to create.
+// makeDirs creates the data and WAL directories, because etcd's user may not have permission to create them.
 func (h *Host) makeDirs() error {
 	p := h.Settings.Policy
 	return recordFailed(h.Settings.Next.Owner().MakeDirs(p.DataDir, p.WALDir))

@@ -50,10 +50,13 @@ func AwaitStatus(ctx context.Context, p joiner.Policy, observe func(context.Cont
 // denies this host access.
 func WaitingCannotHelp(p joiner.Policy, o joiner.Observation, s joiner.Status) bool {
 	denial, denied := joiner.ShutOut(p, o)
-	return denied && denial.Final() || !s.Quorum && joiner.WhyNot(p, o).Exit != joiner.ExitNotNow
+	if denied && denial.Final() {
+		return true
+	}
+	return !s.Quorum && joiner.WhyNot(p, o).Exit != joiner.ExitNotNow
 }
 
-// ObserveWithV2 returns a conclusive observation, with the data of the API v2 that an upgrade must leave behind.
+// ObserveWithV2 returns a conclusive observation that includes the v2 API data, which does not survive an upgrade.
 func (h *Host) ObserveWithV2(ctx context.Context) (joiner.Observation, error) {
 	_, o, err := AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 	if err != nil {

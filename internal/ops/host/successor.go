@@ -8,8 +8,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// UnsignedSuccession returns the mark that makes a restored cluster a successor, signed with all secrets
-// of this host, if the stored one lacks a signature. Otherwise the key has no name.
+// UnsignedSuccession finds the recovery marker that declares this restored cluster the successor of an earlier one. If
+// the marker lacks the signature of one of this host's secrets, UnsignedSuccession returns its key with a value that
+// is signed with all of them. Otherwise it returns a key without a name.
 func (h *Host) UnsignedSuccession(ctx context.Context, cluster joiner.ID) (etcdapi.Key, error) {
 	keys := joiner.SuccessionKeys(h.Settings.CAs.SuccessionKeys())
 	if len(keys) < 2 {
@@ -26,8 +27,8 @@ func (h *Host) UnsignedSuccession(ctx context.Context, cluster joiner.ID) (etcda
 	return etcdapi.Key{}, err
 }
 
-// ResignSuccession signs the record of a successor with all secrets of this host, so that new hosts
-// still join once one of them is dropped. It writes nothing in any other cluster.
+// ResignSuccession signs the recovery marker of a restored cluster again with all of this host's secrets, so that new
+// hosts can still join when one of the secrets is dropped. It writes nothing in a cluster that is not a successor.
 func (h *Host) ResignSuccession(ctx context.Context, cluster joiner.ID) error {
 	const tries = 3 // the other hosts sign it, too
 	for range tries {

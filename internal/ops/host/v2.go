@@ -17,7 +17,7 @@ func (h *Host) addV2Data(ctx context.Context, o *joiner.Observation) {
 	}
 }
 
-// ownV2 returns the v2 data in this host's data dir, even while etcd runs on it.
+// ownV2 returns the v2 data in this host's data directory, even while etcd runs on it.
 func (h *Host) ownV2(d joiner.Disk) joiner.V2Data {
 	if d.State != joiner.DiskData || !d.Running {
 		return d.V2
@@ -26,7 +26,7 @@ func (h *Host) ownV2(d joiner.Disk) joiner.V2Data {
 }
 
 // warnOfV2 warns if the cluster has v2 data, which a snapshot does not include. If no member
-// reports on it, this host's data dir is consulted instead.
+// reports on it, this host's data directory is consulted instead.
 func (h *Host) warnOfV2(ctx context.Context, c joiner.Cluster, d joiner.Disk) {
 	if !c.MayHaveV2() {
 		return

@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// View is the part of a Host that can neither change the membership nor touch the data dir. Packages such as
-// restart embed it in the interface that names what they use of a Host.
+// View is the part of a Host that can neither change the membership nor touch the data directory. Packages such as
+// restart embed it in their own interface, which lists the methods of Host that they use.
 type View interface {
 	Config() Config
 	Observe(ctx context.Context) (joiner.Observation, error)
@@ -20,7 +20,7 @@ type View interface {
 	Store(cluster joiner.ID) etcdapi.Store
 }
 
-// Config has the fields of a Host that its command has set up. Host documents them.
+// Config holds the fields of a Host that the command configured. They are documented in Host.
 type Config struct {
 	Settings  settings.Settings
 	Etcd      *etcdbin.Program
@@ -28,7 +28,7 @@ type Config struct {
 	NextStart func(context.Context, *etcdunit.Target) (settings.Settings, error)
 }
 
-// Config returns the present values of those fields.
+// Config returns the current values of those fields.
 func (h *Host) Config() Config {
 	return Config{Settings: h.Settings, Etcd: &h.Etcd, Reporter: h.Reporter, NextStart: h.NextStart}
 }
@@ -39,5 +39,5 @@ func (h *Host) Latest() joiner.Observation { return h.Last }
 // Steps returns the steps that have succeeded, in order.
 func (h *Host) Steps() []joiner.Plan { return h.Taken }
 
-// Store returns the keys of a cluster.
+// Store returns the key-value store of a cluster.
 func (h *Host) Store(cluster joiner.ID) etcdapi.Store { return h.API.Store(cluster) }

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// follower is a discovery source that can notify of new registrations.
-type follower interface {
+// registrationWatcher is a discovery source that can send notifications of new registrations.
+type registrationWatcher interface {
 	Follow(ctx context.Context, notify func())
 }
 
-// Wait waits for d, or until another founder has registered. It returns false if ctx has ended.
+// Wait waits for d, or until another initial member has registered. It returns false if ctx is done.
 func (h *Host) Wait(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -23,21 +23,21 @@ func (h *Host) Wait(ctx context.Context, d time.Duration) bool {
 	return true
 }
 
-// watchRegistrations returns a channel that signals new registrations. It starts the watch on the
-// first call at which founders are missing, and returns nil until then. The channel signals at most
-// once per missing founder, however many events the service sends.
+// watchRegistrations returns a channel that signals new registrations. It starts the watch on the first call at which
+// initial members are missing, and returns nil until then. The channel signals at most once per missing member,
+// however many events the service sends.
 func (h *Host) watchRegistrations(ctx context.Context) <-chan struct{} {
-	source, ok := h.Sources.Founding.(follower)
+	source, ok := h.Sources.Founding.(registrationWatcher)
 	d := h.Last.Discovery
-	if missing := min(d.Size, maxFollowed) - len(d.Entries); h.registered == nil && ok && missing > 0 {
+	if missing := min(d.Size, maxProbed) - len(d.Entries); h.registered == nil && ok && missing > 0 {
 		h.registered = make(chan struct{}, missing)
-		go follow(ctx, source, h.registered)
+		go forwardRegistrations(ctx, source, h.registered)
 	}
 	return h.registered
 }
 
-// follow sends on events for each new registration, cap(events) times at most.
-func follow(ctx context.Context, source follower, events chan<- struct{}) {
+// forwardRegistrations sends on events for each new registration, at most cap(events) times.
+func forwardRegistrations(ctx context.Context, source registrationWatcher, events chan<- struct{}) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	sent := 0

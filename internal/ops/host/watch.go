@@ -16,18 +16,18 @@ import (
 // not count as evidence that a member is dead.
 const (
 	busyPause = 5 * time.Second
-	calmPause = 10 * time.Second // all members are healthy voters, and no change is under way
+	idlePause = 10 * time.Second // all members are healthy voters, and no change is under way
 )
 
 func pauseAfter(s joiner.Status) time.Duration {
 	if s.Quorum && s.Healthy == len(s.Cluster.Members) && s.Cluster.Intent == nil {
-		return calmPause
+		return idlePause
 	}
 	return busyPause
 }
 
-// Watch passes the status to show repeatedly until ctx ends. It returns what StatusExit returned
-// for the last complete observation.
+// Watch calls show with the current status repeatedly, until ctx is done. It returns what StatusExit returned for the
+// last complete observation.
 func Watch(ctx context.Context, p joiner.Policy, observe func(context.Context) (joiner.Observation, error), withQuorum func(joiner.Status) error, show func(joiner.Status, error) error) error {
 	var last error = exit.NotNow(errors.New("interrupted before the first observation was complete"))
 	for first := true; ; first = false {
@@ -41,7 +41,7 @@ func Watch(ctx context.Context, p joiner.Policy, observe func(context.Context) (
 		s, _ := joiner.StatusOf(p, o)
 		last = StatusExit(p, o, s, withQuorum)
 		if denial, denied := joiner.ShutOut(p, o); denied && first && denial.Final() {
-			return last // only at first: later, the password may have changed before its file did
+			return last // only the first time: a later denial may mean that the password changed before its file did
 		}
 		if err := show(KnownStatus(p, o, s), last); err != nil {
 			return exit.Unexpected(fmt.Errorf("write the status: %w", err))

@@ -7,9 +7,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// maxFollowed bounds the number of registrations, and of their URLs, that one observation probes.
-// Anyone who knows the token can write as many registrations as the service accepts.
-const maxFollowed = 64
+// maxProbed bounds the number of registrations, and of their URLs, that one observation probes. Anyone who knows the
+// token can write as many registrations as the service accepts.
+const maxProbed = 64
 
 // Where returns the addresses at which members may be found. round counts the caller's earlier
 // probes, and selects among the registrations if there are too many. Addresses that the
@@ -28,23 +28,23 @@ func Where(d joiner.Discovery, hints []joiner.Hint, round int) (at etcdapi.Where
 	if d.Listed() {
 		at.Peers = append(at.Peers, slices.Concat(peerURLs(d.Entries)...)...)
 	} else {
-		at.Registered = roundRobin(peerURLs(selectEntries(d, round)), maxFollowed)
+		at.Registered = roundRobin(peerURLs(selectEntries(d, round)), maxProbed)
 	}
 	return at
 }
 
-// selectEntries returns the registrations to probe. If there are too many, every round takes the
-// founders and the latest ones, and rotates through the rest.
+// selectEntries returns the registrations to probe. If there are too many, every round takes the initial members and
+// the latest registrations, and rotates through the rest.
 func selectEntries(d joiner.Discovery, round int) []joiner.Entry {
-	if len(d.Entries) <= maxFollowed {
+	if len(d.Entries) <= maxProbed {
 		return d.Entries
 	}
-	n := min(max(d.Size, 0), maxFollowed/2)
-	founders, others := d.Entries[:n], d.Entries[n:]
-	batch := (maxFollowed - n) / 2
+	n := min(max(d.Size, 0), maxProbed/2)
+	initial, others := d.Entries[:n], d.Entries[n:]
+	batch := (maxProbed - n) / 2
 	latest, others := others[len(others)-batch:], others[:len(others)-batch]
 	from := round * batch % len(others)
-	return slices.Concat(founders, latest, others[from:min(from+batch, len(others))])
+	return slices.Concat(initial, latest, others[from:min(from+batch, len(others))])
 }
 
 // peerURLs returns the peer URLs of each valid registration.
@@ -75,8 +75,8 @@ func roundRobin(all [][]string, limit int) (urls []string) {
 // attacker who controls a source could otherwise make this host contact any number of servers.
 func hintURLs(hints []joiner.Hint) (peerURLs, clientURLs []string) {
 	for _, hint := range hints {
-		peerURLs = append(peerURLs, hint.PeerURLs[:min(len(hint.PeerURLs), maxFollowed)]...)
-		clientURLs = append(clientURLs, hint.ClientURLs[:min(len(hint.ClientURLs), maxFollowed)]...)
+		peerURLs = append(peerURLs, hint.PeerURLs[:min(len(hint.PeerURLs), maxProbed)]...)
+		clientURLs = append(clientURLs, hint.ClientURLs[:min(len(hint.ClientURLs), maxProbed)]...)
 	}
 	return peerURLs, clientURLs
 }

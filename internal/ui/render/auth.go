@@ -9,7 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// AuthMetrics returns nothing if auth is unknown, as without a secret, or if it is off on purpose.
+// AuthMetrics returns the metric that says whether auth is enabled. It returns nothing if the state is unknown, for
+// example on a host without a secret, or if auth is off on purpose.
 func AuthMetrics(state joiner.AuthState, declined bool) []prometheus.Collector {
 	enabled := 0.0
 	if state == joiner.AuthOn {
@@ -20,7 +21,7 @@ func AuthMetrics(state joiner.AuthState, declined bool) []prometheus.Collector {
 	return []prometheus.Collector{hostGauge("auth_enabled", "1 if clients have to log in, 0 if every certificate from the secret may use all keys.", enabled)}
 }
 
-// LoginsWarning returns "" unless logins take much memory.
+// LoginsWarning returns a warning if the tokens of logins use a lot of memory, and "" otherwise.
 func LoginsWarning(l joiner.KeptLogins) string {
 	if l.Bytes == 0 {
 		return ""
@@ -28,11 +29,11 @@ func LoginsWarning(l joiner.KeptLogins) string {
 	return LoginsText(l) + ": let " + LoginsRemedy
 }
 
-// LoginsText says how much memory logins take.
+// LoginsText describes how much memory the tokens of logins use.
 func LoginsText(l joiner.KeptLogins) string {
-	return fmt.Sprintf("logins take about %s of each member's memory, and %s if they go on at this rate, because etcd keeps each for %d seconds",
+	return fmt.Sprintf("logins take about %s of each member's memory, and %s if they continue at this rate, because etcd keeps each token for %d seconds",
 		format.Bytes(l.Bytes), format.Bytes(l.BytesAtTTL), int64(l.TTL.Seconds()))
 }
 
-// LoginsRemedy follows the word "let".
+// LoginsRemedy is the advice for LoginsText. It completes a sentence that begins with "let".
 const LoginsRemedy = "applications reuse their login, or set a shorter --auth-token-ttl for etcd, such as ETCD_AUTH_TOKEN_TTL=3600, and run elastic-etcd restart on each host"

@@ -12,11 +12,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// DecisionMetrics returns the metrics of the last decision of apply. The plan is zero if the run
-// ended before it decided.
+// DecisionMetrics returns the metrics for the last decision of apply. The plan is zero if apply exited before it
+// reached a decision.
 func DecisionMetrics(plan joiner.Plan, exit int, now time.Time) []prometheus.Collector {
 	all := []prometheus.Collector{
-		hostGauge("decision_exit_code", "Exit code of the last elastic-etcd apply. 75 is tried again, 78 needs a human.", float64(exit)),
+		hostGauge("decision_exit_code", "Exit code of the last elastic-etcd apply. 75 is retried, 78 needs an operator.", float64(exit)),
 		hostGauge("decision_timestamp_seconds", "Time of the last elastic-etcd apply.", seconds(now)),
 	}
 	if plan.Step == "" {
@@ -32,7 +32,7 @@ func DecisionMetrics(plan joiner.Plan, exit int, now time.Time) []prometheus.Col
 // out.
 func StatusMetrics(s joiner.Status, exit int, now time.Time) []prometheus.Collector {
 	all := []prometheus.Collector{
-		hostGauge("status_exit_code", "Exit code of elastic-etcd status. 0: a voter may fail, 3: none may, 75: no quorum.", float64(exit)),
+		hostGauge("status_exit_code", "Exit code of elastic-etcd status. 0: the cluster tolerates the failure of a voter, 3: it does not, 75: no quorum.", float64(exit)),
 		hostGauge("status_timestamp_seconds", "Time at which the cluster was last observed.", seconds(now)),
 	}
 	if !s.CertificateEnds.IsZero() {
@@ -42,10 +42,10 @@ func StatusMetrics(s joiner.Status, exit int, now time.Time) []prometheus.Collec
 		return all
 	}
 	return append(slices.Concat(all, spaceMetrics(s.Cluster), closedMetrics(s)),
-		hostGauge("voters", "Voters of the cluster.", float64(s.Voters)),
+		hostGauge("voters", "Number of voters in the cluster.", float64(s.Voters)),
 		hostGauge("healthy_voters", "Healthy voters. Without a quorum: voters that answer this host.", float64(s.Healthy)),
-		hostGauge("tolerance", "Healthy voters that may fail before the quorum is lost. Below 0 without a quorum.", float64(s.Tolerance)),
-		hostGauge("intent_age_seconds", "Time since a host began the current change of the membership. 0 without one.", s.Cluster.Intent.Age(now).Seconds()),
+		hostGauge("tolerance", "Healthy voters that can fail before the quorum is lost. Below 0 without a quorum.", float64(s.Tolerance)),
+		hostGauge("intent_age_seconds", "Time since a host began the current membership change. 0 if there is none.", s.Cluster.Intent.Age(now).Seconds()),
 	)
 }
 

@@ -25,17 +25,17 @@ func TestPlanNamesWitnesses(t *testing.T) {
 	}
 }
 
-// TestPlanDescribesLogs: a log stands still only if the member was observed for some time,
+// TestPlanDescribesLogs: a log stalled only if the member was observed for some time,
 // and not while it receives a snapshot.
 func TestPlanDescribesLogs(t *testing.T) {
 	for _, c := range []struct {
 		health joiner.Health
 		want   string
 	}{
-		{joiner.Health{Following: true, Match: 7}, "follows the log (match 7)"},
-		{joiner.Health{Receiving: true, Match: 7}, "receives a snapshot (match 7)"},
+		{joiner.Health{Following: true, Match: 7}, "caught up (match 7)"},
+		{joiner.Health{Receiving: true, Match: 7}, "receiving a snapshot (match 7)"},
 		{joiner.Health{Match: 7}, "match 7"},
-		{joiner.Health{Stalled: 4 * second, Match: 7}, "log stands still for 4s (match 7)"},
+		{joiner.Health{Stalled: 4 * second, Match: 7}, "log stalled for 4s (match 7)"},
 	} {
 		c.health.Reached = "http://10.0.0.1:2379"
 		m := joiner.Member{ClientURLs: []string{c.health.Reached}, Health: c.health}

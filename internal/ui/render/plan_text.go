@@ -12,10 +12,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// PlanText prints a plan for people: first what was seen, then the steps.
+// PlanText prints a plan as text: first the observation, then the steps.
 func PlanText(w io.Writer, r decisionlog.Report) error {
 	var b strings.Builder
-	writeSeen(&b, r)
+	writeObservation(&b, r)
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(&b, "warning\n  %s\n", format.Printable(warning))
 	}
@@ -24,7 +24,7 @@ func PlanText(w io.Writer, r decisionlog.Report) error {
 	return err
 }
 
-func writeSeen(b *strings.Builder, r decisionlog.Report) {
+func writeObservation(b *strings.Builder, r decisionlog.Report) {
 	fmt.Fprintln(b, "seen")
 	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	format.Row(t, "this host", fmt.Sprintf("%q at %s, etcd %s", r.Policy.Name, strings.Join(r.Policy.PeerURLs, " "), r.Observation.EtcdVersion))
@@ -61,11 +61,11 @@ func dataDirText(r decisionlog.Report) string {
 	}
 	switch {
 	case d.Running:
-		text += ", an etcd runs on it"
+		text += ", in use by a running etcd"
 	case d.Record != nil && !d.Record.Spent:
-		text += ", with the record of a founder that never ran"
+		text += ", with a bootstrap record, and etcd has never run"
 	case d.Record != nil:
-		text += ", with the spent record of a founder"
+		text += ", with a bootstrap record that is already used"
 	}
 	return text
 }
@@ -75,7 +75,7 @@ func discoveryText(d joiner.Discovery) string {
 	case d.Error != "":
 		return SourceName(d) + ": " + d.Error
 	case d.Missing:
-		return d.Name() + ": unknown there"
+		return d.Name() + ": unknown to the discovery service"
 	case d.Invalid != "":
 		return SourceName(d) + ": " + d.Invalid
 	case d.Listed():
@@ -94,7 +94,7 @@ func SourceName(d joiner.Discovery) string {
 
 // ClusterText describes a cluster in one line, with the address that reported it.
 func ClusterText(c joiner.Cluster) string {
-	text := fmt.Sprintf("%s, version %s, leader %s, by %s", c.ID, c.Version, c.Leader, c.From)
+	text := fmt.Sprintf("%s, version %s, leader %s, reported by %s", c.ID, c.Version, c.Leader, c.From)
 	if c.ProgressUnknown != "" {
 		text += "; the leader's progress is not known: " + c.ProgressUnknown
 	}
@@ -114,9 +114,9 @@ func HealthText(c joiner.Cluster, m joiner.Member) string {
 	case h.Reached != "":
 		parts = append(parts, "answers at "+h.Reached)
 	case h.Unclear != "":
-		parts = append(parts, "answers unclearly: "+h.Unclear)
+		parts = append(parts, "gives an unclear answer: "+h.Unclear)
 	default:
-		parts = append(parts, "silent for "+h.Silent.Round().String())
+		parts = append(parts, "unreachable for "+h.Silent.Round().String())
 	}
 	switch {
 	case c.ProgressUnknown != "" && h.QuorumConfirmed:
@@ -130,7 +130,7 @@ func HealthText(c joiner.Cluster, m joiner.Member) string {
 	return strings.Join(parts, ", ")
 }
 
-// matchText describes the replication of a member, with the index of its newest entry.
+// matchText describes the replication state of a member, with its raft match index.
 func matchText(h joiner.Health) string {
 	match := fmt.Sprintf("match %d", h.Match)
 	switch text := logState(h); {
@@ -179,10 +179,11 @@ func DiscoveryWithToken(d joiner.Discovery) string {
 	return strings.Replace(discoveryText(d), joiner.ShownToken(d.Token), d.Token, 1)
 }
 
-// recordedText says how long a log has stood still, if a record knows more than this host.
+// recordedText says how long a member's log has been stalled, if the down-since timestamp in the cluster goes back
+// further than this host's own observation.
 func recordedText(h joiner.Health) string {
 	if h.Recorded <= h.Stalled {
 		return ""
 	}
-	return fmt.Sprintf(" for %s by the cluster's record", time.Duration(h.Recorded).Truncate(time.Second))
+	return fmt.Sprintf(" for %s according to the cluster's record", time.Duration(h.Recorded).Truncate(time.Second))
 }

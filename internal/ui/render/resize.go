@@ -14,8 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Resize is the report of resize, which docs/json.md documents. A size of nil means that each host goes
-// by its own file.
+// Resize is the report of the resize command, which docs/json.md documents. A size of nil means that each host uses
+// the size from its own configuration.
 type Resize struct {
 	Cluster  joiner.ID     `json:"cluster"`
 	DryRun   bool          `json:"dry_run"`
@@ -30,11 +30,11 @@ type Resize struct {
 type resizedHost struct {
 	ID       joiner.ID `json:"id"`
 	Name     string    `json:"name"`
-	Follows  bool      `json:"follows"` // it has a note, so it knows of resize
+	Follows  bool      `json:"follows"` // it has published host info, so its release supports resize
 	FileSize *int      `json:"file_size"`
 }
 
-// removal is a command that takes a member out.
+// removal is a command that removes a member.
 type removal struct {
 	ID      joiner.ID `json:"id"`
 	Name    string    `json:"name"`
@@ -42,14 +42,14 @@ type removal struct {
 	Command string    `json:"command"`
 }
 
-// NewResize describes what a size means for a cluster that had this status. Zero removes the size.
-// unit is that of this host's etcd.
-func NewResize(s joiner.Status, notes map[joiner.ID]hostinfo.Note, size int, unit string) Resize {
+// NewResize describes the effect of a new size on a cluster with the given status. A size of zero deletes the
+// cluster-wide size. unit is the unit of this host's etcd.
+func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Note, size int, unit string) Resize {
 	c := s.Cluster
 	r := Resize{Cluster: c.ID, Size: format.OrNull(size), Before: format.OrNull(c.Size), Remove: []removal{}}
 	for _, m := range rollout.ByName(c.Members) {
-		note, told := notes[m.ID]
-		r.Hosts = append(r.Hosts, resizedHost{m.ID, m.Name, told, format.OrNull(max(note.Size, 0))})
+		info, published := infos[m.ID]
+		r.Hosts = append(r.Hosts, resizedHost{m.ID, m.Name, published, format.OrNull(max(info.Size, 0))})
 	}
 	r.Warnings = format.NotNull(r.warnings(size))
 	if size > len(c.Members) {
@@ -76,13 +76,13 @@ func (r Resize) warnings(size int) (all []string) {
 	}
 	tooSmall := func(h resizedHost) bool { return h.FileSize != nil && *h.FileSize < len(r.Hosts) }
 	if size == 0 && slices.ContainsFunc(r.Hosts, tooSmall) {
-		all = append(all, fmt.Sprintf("a host whose file says less than %d cannot join again after the loss of its disk: run elastic-etcd setup there, with all members in --hosts", len(r.Hosts)))
+		all = append(all, fmt.Sprintf("a host whose configured size is less than %d cannot rejoin if it loses its disk: run elastic-etcd setup there, with all members in --hosts", len(r.Hosts)))
 	}
 	return all
 }
 
-// removals proposes the members whose loss costs least: those that are down, then learners, then
-// followers. This host and the leader come last.
+// removals suggests the members whose removal costs least: first those that are down, then learners, then followers.
+// This host and the leader come last.
 func removals(s joiner.Status, count int, unit string) (all []removal) {
 	worth := func(m joiner.Member) int {
 		return slices.Index([]bool{!s.Takes(m), m.Learner, m.ID != s.Self && m.ID != s.Cluster.Leader, m.ID != s.Cluster.Leader, true}, true)
@@ -101,7 +101,7 @@ func removals(s joiner.Status, count int, unit string) (all []removal) {
 	return all
 }
 
-// WriteText prints the report for people, without its warnings.
+// WriteText prints the report as text, without its warnings.
 func (r Resize) WriteText(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n", r.headline())
@@ -111,11 +111,11 @@ func (r Resize) WriteText(w io.Writer) error {
 	}
 	t.Flush()
 	if r.Setup != nil {
-		fmt.Fprintf(&b, "\nThere is room for %s. A host that waits joins by itself. On a new one, run:\n  %s\n",
+		fmt.Fprintf(&b, "\nThere is room for %s. A host that is already waiting joins by itself. On a new host, run:\n  %s\n",
 			format.Count(*r.Size-len(r.Hosts), "more member", "more members"), format.Printable(*r.Setup))
 	}
 	if len(r.Remove) > 0 {
-		fmt.Fprintf(&b, "\nNo member was removed. Take out %d of your choice, one after the other, such as:\n", len(r.Remove))
+		fmt.Fprintf(&b, "\nNo member was removed. Remove %d of your choice, one at a time, for example:\n", len(r.Remove))
 	}
 	for _, m := range r.Remove {
 		where := fmt.Sprintf("on %q", m.Name)
@@ -129,14 +129,15 @@ func (r Resize) WriteText(w io.Writer) error {
 }
 
 func (r Resize) headline() string {
-	has, size := "has", "no size of its own"
+	has, size := "has", "no cluster-wide size"
 	if r.DryRun {
 		has = "would have"
 	}
 	if r.Size != nil {
 		size = fmt.Sprintf("the size %d", *r.Size)
 	}
-	if r.Before != nil && (r.Size == nil || *r.Size != *r.Before) {
+	unchanged := r.Before != nil && r.Size != nil && *r.Size == *r.Before
+	if r.Before != nil && !unchanged {
 		size += fmt.Sprintf(" (before: %d)", *r.Before)
 	}
 	return fmt.Sprintf("cluster %s %s %s, with %s", r.Cluster, has, size, format.Count(len(r.Hosts), "member", "members"))
@@ -145,13 +146,13 @@ func (r Resize) headline() string {
 func (r Resize) effectOn(h resizedHost) string {
 	switch {
 	case r.Size == nil && h.FileSize != nil:
-		return fmt.Sprintf("goes by its own file, which says %d", *h.FileSize)
+		return fmt.Sprintf("uses the size in its own configuration, which is %d", *h.FileSize)
 	case r.Size == nil:
-		return "goes by its own file"
+		return "uses the size in its own configuration"
 	case !h.Follows:
-		return "may go by its own file: its elastic-etcd is too old, or its timer has not run yet"
+		return "may still use its own configuration: its elastic-etcd is too old, or its timer has not run yet"
 	case h.FileSize != nil && *h.FileSize != *r.Size:
-		return fmt.Sprintf("follows it, although its file says %d", *h.FileSize)
+		return fmt.Sprintf("uses this size, although its own configuration says %d", *h.FileSize)
 	}
-	return "follows it"
+	return "uses this size"
 }

@@ -26,12 +26,12 @@ func fiveMembers() joiner.Status {
 func TestResize(t *testing.T) {
 	notes := map[joiner.ID]hostinfo.Note{1: {Size: 3}, 3: {Size: 7}, 4: {}, 5: {Size: 5}}
 	for size, want := range map[int][]string{
-		7: {"has the size 7, with 5 members", `"n1"  follows it, although its file says 3`, `"n2"  may go by its own file`, "\"n3\"  follows it\n", "\"n4\"  follows it\n",
+		7: {"has the size 7, with 5 members", `"n1"  uses this size, although its own configuration says 3`, `"n2"  may still use its own configuration`, "\"n3\"  uses this size\n", "\"n4\"  uses this size\n",
 			"room for 2 more", "setup --secret-file etcd.secret --hosts n1=10.0.0.1,n2=10.0.0.2,n3=10.0.0.3,n4=10.0.0.4,n5=10.0.0.5 --cluster-size 7\n", "warnings: []"},
-		2: {"Take out 3", "is down: elastic-etcd evict 2\n" + `  on "n3": elastic-etcd leave && systemctl disable --now etcd.service` + "\n" + `  on "n1": `, "use 1 or 3"},
+		2: {"Remove 3", "is down: elastic-etcd evict 2\n" + `  on "n3": elastic-etcd leave && systemctl disable --now etcd.service` + "\n" + `  on "n1": `, "use 1 or 3"},
 		1: {"\n" + `  on "n4": elastic-etcd leave && systemctl disable --now etcd.service` + "\nwarnings", "survives no failure"},
 		9: {"at most 7"},
-		0: {"has no size of its own", `"n1"  goes by its own file, which says 3`, "says less than 5 cannot join again"},
+		0: {"has no cluster-wide size", `"n1"  uses the size in its own configuration, which is 3`, "size is less than 5 cannot rejoin"},
 	} {
 		r := NewResize(fiveMembers(), notes, size, "")
 		var b strings.Builder
@@ -53,7 +53,7 @@ func TestSizeLine(t *testing.T) {
 		t.Errorf("without a size: %q", sizeLine(s))
 	}
 	s.Cluster.Size, s.FileSizes = 3, map[joiner.ID]int{1: 3, 2: 5, 3: 0, 9: 5}
-	if got := sizeLine(s); got != `the size is 3, set by elastic-etcd resize, so 2 should leave; it overrides the files of "n2" (5)` {
+	if got := sizeLine(s); got != `the size is 3, set by elastic-etcd resize, so 2 should leave; it overrides the size configured on "n2" (5)` {
 		t.Error(got)
 	}
 }

@@ -15,15 +15,16 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Secrets is what status knows of the secrets of a cluster. The zero value is for a host without one.
+// Secrets is what status knows about the secrets of a cluster. It is the zero value on a host without a secret.
 type Secrets struct {
 	Members  rotation.Members
 	Progress *rotation.Progress // nil if there is nothing to do
 	Advice   rotation.Advice
-	Order    *rollout.Progress // which only a secret can verify; nil if there is none
+	Order    *rollout.Progress // the rolling operation, or nil; it is here because verifying it needs the secret
 }
 
-// WriteText prints how far a rotation or a move is, and the next step. Otherwise it prints nothing.
+// WriteText prints the progress and the next step of a secret rotation, or of a migration to a secret. If neither is
+// in progress, it prints nothing.
 func (s Secrets) WriteText(w io.Writer) error {
 	if s.Progress == nil {
 		return nil
@@ -83,7 +84,7 @@ type memberSecretsJSON struct {
 	HTTP    []string `json:"http"`
 }
 
-// StatusJSON is the function StatusJSON with the keys about secrets filled in.
+// StatusJSON prints the same document as the function StatusJSON, with the keys about secrets filled in.
 func (s Secrets) StatusJSON(w io.Writer, status joiner.Status, _ time.Time) error {
 	doc := statusDocument(status)
 	doc.Order = newOrderJSON(s.Order, status)

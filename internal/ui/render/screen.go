@@ -17,12 +17,12 @@ import (
 // Elsewhere they follow each other.
 type Screen struct {
 	out      io.Writer
-	terminal func() (dimensions, bool) // of out, now
+	terminal func() (dimensions, bool) // the current size of out, and whether it is a terminal
 	color    bool
-	drawn    int // lines of the last frame
+	drawn    int // the number of lines in the last frame
 }
 
-// dimensions are those of a terminal, in characters. Zero means unknown.
+// dimensions is the size of a terminal, in characters. Zero means unknown.
 type dimensions struct{ columns, lines int }
 
 // NewScreen returns a Screen that follows the conventions of NO_COLOR and TERM.
@@ -62,7 +62,7 @@ func (s *Screen) Draw(f Frame) error {
 	return err
 }
 
-// TerminalSize returns the dimensions of a terminal, and reports whether it is one.
+// TerminalSize returns the size of w, and reports whether w is a terminal.
 func TerminalSize(w io.Writer) (dimensions, bool) {
 	f, isFile := w.(*os.File)
 	if !isFile {
@@ -101,9 +101,9 @@ func clip(line string, columns int) string {
 	return line
 }
 
-// cells returns an upper bound of the columns that a character takes.
+// cells returns an upper bound on the number of columns that a character occupies.
 func cells(r rune) int {
-	if r >= 0x1100 { // the first wide ones
+	if r >= 0x1100 { // wide characters begin here
 		return 2
 	}
 	return 1

@@ -29,7 +29,7 @@ func newSizeJSON(s joiner.Status) *sizeJSON {
 	return out
 }
 
-// sizeLine is "" unless resize has set a size.
+// sizeLine describes the size that resize has set, or returns "" if there is none.
 func sizeLine(s joiner.Status) string {
 	c := s.Cluster
 	if c.SizeIgnored != "" {
@@ -49,12 +49,12 @@ func sizeLine(s joiner.Status) string {
 		files = append(files, fmt.Sprintf("%q (%d)", m.Name, s.FileSizes[m.ID]))
 	}
 	if len(files) > 0 {
-		text += "; it overrides the files of " + strings.Join(files, ", ")
+		text += "; it overrides the size configured on " + strings.Join(files, ", ")
 	}
 	return text
 }
 
-// otherFileSizes returns the members whose hosts have another size in their own files.
+// otherFileSizes returns the members whose hosts are configured with a different size than the cluster-wide one.
 func otherFileSizes(s joiner.Status) []joiner.Member {
 	return slices.DeleteFunc(rollout.ByName(s.Cluster.Members), func(m joiner.Member) bool {
 		return s.FileSizes[m.ID] <= 0 || s.FileSizes[m.ID] == s.Cluster.Size

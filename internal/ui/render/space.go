@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// QuotaText says how much of its quota a database takes.
+// QuotaText says how much of its quota a database uses.
 func QuotaText(d joiner.Details) string {
 	if percent, known := d.QuotaPercent(); known {
 		return fmt.Sprintf("%d%% of %s", percent, format.Bytes(d.DBQuota))
@@ -26,10 +26,10 @@ func spaceLine(s joiner.Status) string {
 	if !s.Quorum || !slices.Contains(s.Alarms(), joiner.AlarmNoSpace) {
 		return ""
 	}
-	return "a database has reached its quota, and the cluster takes no writes: run elastic-etcd maintain --nospace"
+	return "a database has reached its quota, and the cluster rejects writes: run elastic-etcd maintain --nospace"
 }
 
-// spaceMetrics returns the sizes of each member. One that is down has none.
+// spaceMetrics returns the database sizes of each member. A member that is down has no series.
 func spaceMetrics(c joiner.Cluster) (all []prometheus.Collector) {
 	for _, m := range c.Members {
 		add := func(name, help string, bytes int64) {
@@ -37,7 +37,7 @@ func spaceMetrics(c joiner.Cluster) (all []prometheus.Collector) {
 				all = append(all, memberGauge(name, help, c.ID, m, float64(bytes)))
 			}
 		}
-		add("db_size_bytes", "Size of the database of a member, which counts for its quota.", m.Details.DBSize)
+		add("db_size_bytes", "Size of the database of a member, which counts against its quota.", m.Details.DBSize)
 		add("db_in_use_bytes", "Part of the database of a member that a defragmentation would keep.", m.Details.DBInUse)
 		add("db_quota_bytes", "Size of the database at which a member raises the alarm NOSPACE.", m.Details.DBQuota)
 	}
@@ -56,7 +56,8 @@ func HashMetrics(cluster joiner.ID, compared time.Time, differing []joiner.Membe
 	return all
 }
 
-// memberGauge avoids the label cluster, which many sites attach to all their targets.
+// memberGauge returns a gauge about one member. It uses the label cluster_id, because many sites already attach a
+// label named cluster to all their targets.
 func memberGauge(name, help string, cluster joiner.ID, m joiner.Member, value float64) prometheus.Collector {
 	labels := prometheus.Labels{"cluster_id": cluster.String(), "member": m.ID.String(), "name": format.Printable(string([]rune(m.Name)))} // as valid UTF-8
 	return gauge(name, help, labels, value)

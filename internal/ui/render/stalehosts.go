@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// staleHostsJSON is a --hosts of which few entries are members.
+// staleHostsJSON describes a --hosts list in which few entries are still members.
 type staleHostsJSON struct {
 	Listed  int     `json:"listed"`
 	Members int     `json:"members"`
@@ -41,7 +41,7 @@ func staleHostsLines(s joiner.Status) []string {
 
 // StaleHostsText describes s.StaleHosts, which must not be nil.
 func StaleHostsText(s joiner.Status) string {
-	return fmt.Sprintf("--hosts names %d of the %d members, and a new host finds the cluster only while one that it names runs", s.StaleHosts.Members, len(s.Cluster.Members))
+	return fmt.Sprintf("--hosts names %d of the %d members, and a new host finds the cluster only while one of those is running", s.StaleHosts.Members, len(s.Cluster.Members))
 }
 
 // NewHostLine returns the setup command for a new host. setup needs a secret, so without one it returns
@@ -61,8 +61,8 @@ func NewHostLine(s joiner.Status) string {
 	return "elastic-etcd setup --secret-file etcd.secret " + line
 }
 
-// hostEntries returns the voters as entries of --hosts. An entry has the name of its member, so that
-// the member keeps that name if it is given the list.
+// hostEntries returns the voters in the syntax of --hosts. An entry includes the member's name where necessary, so
+// that the member keeps its name if it is later configured with this list.
 func hostEntries(c joiner.Cluster) (entries []string) {
 	for _, m := range c.Members {
 		if m.Learner || len(m.PeerURLs) == 0 {

@@ -46,7 +46,7 @@ type rolloutJSON struct {
 	Left      []joiner.ID `json:"left"`
 }
 
-// defectJSON is a defect of etcd, and the members that have it.
+// defectJSON is a known defect of etcd, with the members that it affects.
 type defectJSON struct {
 	Name     string             `json:"name"`
 	During   []joiner.Operation `json:"during"`
@@ -190,6 +190,6 @@ func partitionedFrom(s joiner.Status, m joiner.Member) []joiner.ID {
 	return ids
 }
 
-// alarmsKnown reports whether the alarms could be read. etcd 2 has none, and a member without a
-// quorum does not report them.
+// alarmsKnown reports whether the alarms could be read. etcd 2 has no alarms, and a member without a quorum does not
+// report them.
 func alarmsKnown(s joiner.Status) bool { return s.Quorum && s.Cluster.API != "v2" }

@@ -15,14 +15,14 @@ var noon = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 func TestStatusText(t *testing.T) {
 	const want = `cluster c1, version 3.6, leader 1, term 7
 
-  MEMBER  NAME                ROLE               HEALTH                                                       ETCD     DB (IN USE)        PEER URLS
-  1       "n1" (this host)    leader             answers, follows the log                                     3.6.11   25.3 MB (10.1 MB)  http://10.0.0.1:2380
-  2       "n2\x1b[31m\u009b"  voter              NOSPACE, not answering, log stands still, 40 entries behind  unknown  unknown            http://10.0.0.2:2380
-  3       ""                  unstarted learner  never started                                                unknown  unknown            http://10.0.0.3:2380
+  MEMBER  NAME                ROLE               HEALTH                                                  ETCD     DB (IN USE)        PEER URLS
+  1       "n1" (this host)    leader             answers, caught up                                      3.6.11   25.3 MB (10.1 MB)  http://10.0.0.1:2380
+  2       "n2\x1b[31m\u009b"  voter              NOSPACE, not answering, log stalled, 40 entries behind  unknown  unknown            http://10.0.0.2:2380
+  3       ""                  unstarted learner  never started                                           unknown  unknown            http://10.0.0.3:2380
 
-the etcd of these members has 2 known defects: see elastic-etcd status --defects
-the data dir of this host is empty
-a database has reached its quota, and the cluster takes no writes: run elastic-etcd maintain --nospace
+the etcd that these members run has 2 known defects: see elastic-etcd status --defects
+the data directory of this host is empty
+a database has reached its quota, and the cluster rejects writes: run elastic-etcd maintain --nospace
 1 of 2 voters healthy: fewer than the quorum of 2; ALARM: NOSPACE
 `
 	for range 3 {
@@ -56,8 +56,8 @@ func TestStatusTextWithoutQuorum(t *testing.T) {
   1       "n1"                            voter  answers                 3.6.11   25.3 MB (10.1 MB)  http://10.0.0.1:2380
   2       "n2\x1b[31m\u009b" (this host)  voter  NOSPACE, not answering  unknown  unknown            http://10.0.0.2:2380
 
-the etcd of these members has 2 known defects: see elastic-etcd status --defects
-the data dir of this host belongs to member 2
+the etcd that these members run has 2 known defects: see elastic-etcd status --defects
+the data directory of this host belongs to member 2
 NO QUORUM: 1 of 2 voters answer this host, and 2 must agree
 `
 	var b strings.Builder
@@ -82,14 +82,14 @@ func TestStatusLines(t *testing.T) {
 	}{
 		{"three", voters(3, 3), "\n3 of 3 voters healthy: one may fail\n"},
 		{"five", voters(5, 5), "\n5 of 5 voters healthy: 2 may fail\n"},
-		{"two of three", voters(3, 2), "\n2 of 3 voters healthy: no fault tolerance left: the next voter that fails takes the quorum\n"},
+		{"two of three", voters(3, 2), "\n2 of 3 voters healthy: no fault tolerance left: if another voter fails, the cluster loses its quorum\n"},
 		{"one", voters(1, 1), "\n1 of 1 voter healthy: no fault tolerance: a cluster of 1 never has any\n"},
 		{"two", voters(2, 2), "\n2 of 2 voters healthy: no fault tolerance: a cluster of 2 never has any\n"},
 		{"no proof", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.ProgressUnknown, c.Members[0].Health.QuorumConfirmed = "refused", true
 		},
-			"\n1 of 2 voters answer this host for a quorum (the leader's progress is unknown: refused): fewer than the quorum of 2"},
-		{"an unfinished recovery", func(c *joiner.Cluster, _ *joiner.Observation) { c.Alarms = []string{joiner.AlarmRecovery} }, "RECOVERY (no writes yet: run the same elastic-etcd recover apply again)\n"},
+			"\n1 of 2 voters answer this host and have a quorum (the leader's progress is unknown: refused): fewer than the quorum of 2"},
+		{"an unfinished recovery", func(c *joiner.Cluster, _ *joiner.Observation) { c.Alarms = []string{joiner.AlarmRecovery} }, "RECOVERY (writes are still blocked: run the same elastic-etcd recover apply again)\n"},
 		{"an upgrade", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.Version = joiner.Version{Major: 3, Minor: 5}
 			c.Members[1].Version = c.Version
@@ -98,7 +98,7 @@ func TestStatusLines(t *testing.T) {
 			c.Members[1].Version, c.Downgrading = joiner.Version{Major: 3, Minor: 7}, true
 		}, "\ndowngrade to 3.6: 1 of 3 members run it\n"},
 		{"a downgrade", func(c *joiner.Cluster, _ *joiner.Observation) { c.Downgrading = true }, "version 3.6 (a downgrade is enabled), leader"},
-		{"unread data", func(_ *joiner.Cluster, o *joiner.Observation) { o.Disk.Unread = "denied: run this command with sudo" }, "\nthe data dir of this host is not read: denied: run this command with sudo\n"},
+		{"unread data", func(_ *joiner.Cluster, o *joiner.Observation) { o.Disk.Unread = "denied: run this command with sudo" }, "\nthe data directory of this host was not read: denied: run this command with sudo\n"},
 		{"who joins", intent(joiner.Intent{Name: "n9", Purpose: joiner.ToJoin, Left: 90 * second}), "\n\"n9\" is changing the membership (join), for 1m30s at most\n"},
 		{"who replaces", intent(joiner.Intent{Name: "n9", Purpose: joiner.ToJoin, Replaces: 2, Left: 90 * second}), "\n\"n9\" is changing the membership (join, replaces 2), for 1m30s at most\n"},
 		{"who died over it", func(c *joiner.Cluster, _ *joiner.Observation) {
@@ -107,17 +107,17 @@ func TestStatusLines(t *testing.T) {
 		{"who left places free", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.PendingJoin = &joiner.Intent{Name: "n9\x07", PeerURLs: c.Members[0].PeerURLs, Purpose: joiner.ToJoin, Size: 4, Of: []joiner.ID{2, 3, 8, 9}}
 		}, "\nthe cluster is below its target size of 4, recorded when \"n9\\a\" joined: new hosts can join without --cluster-size\n"},
-		{"who reboots", intent(joiner.Intent{Name: "n9", Purpose: joiner.ToStop, Left: 90 * second}), "\n\"n9\" may stop its etcd, as for a reboot, and no other host may for 1m30s\n"},
+		{"who reboots", intent(joiner.Intent{Name: "n9", Purpose: joiner.ToStop, Left: 90 * second}), "\n\"n9\" is allowed to stop its etcd, for example to reboot, and other hosts must wait for 1m30s\n"},
 		{"a learner that is left over", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.Members[0].Learner, c.PendingJoin = true, &joiner.Intent{Name: "n1", Purpose: joiner.ToJoin, Of: []joiner.ID{1}}
 		},
-			"\n\"n1\" is a learner and has the whole log: to make it a voter, run elastic-etcd promote on its host\n"},
-		{"an unreadable intent", intent(joiner.Intent{Unclear: "timed out"}), "\ncannot read if a host is changing the membership: timed out\n"},
+			"\n\"n1\" is a learner and has caught up: to make it a voter, run elastic-etcd promote on its host\n"},
+		{"an unreadable intent", intent(joiner.Intent{Unclear: "timed out"}), "\ncannot determine whether a host is changing the membership: timed out\n"},
 		{"no intents", func(c *joiner.Cluster, _ *joiner.Observation) { c.NoIntent = "denied\x07" }, "coordinate membership changes: denied\\a\n"},
-		{"our data", data(joiner.Disk{ClusterID: 0xc1, MemberID: 1}), "\nthe data dir of this host belongs to member 1\n"},
+		{"our data", data(joiner.Disk{ClusterID: 0xc1, MemberID: 1}), "\nthe data directory of this host belongs to member 1\n"},
 		{"removed", data(joiner.Disk{ClusterID: 0xc1, MemberID: 9}), "a former member of this cluster\n"},
-		{"foreign", data(joiner.Disk{ClusterID: 0xc2, MemberID: 1}), "\nthe data dir of this host belongs to ANOTHER cluster"},
-		{"damaged", func(_ *joiner.Cluster, o *joiner.Observation) { o.Disk.State = joiner.DiskDamaged }, "\nthe data dir of this host is damaged\n"},
+		{"foreign", data(joiner.Disk{ClusterID: 0xc2, MemberID: 1}), "\nthe data directory of this host belongs to ANOTHER cluster"},
+		{"damaged", func(_ *joiner.Cluster, o *joiner.Observation) { o.Disk.State = joiner.DiskDamaged }, "\nthe data directory of this host is damaged\n"},
 	} {
 		var b strings.Builder
 		if err := StatusText(&b, statusOf(c.change), noon); err != nil || !strings.Contains(b.String(), c.want) {
@@ -133,16 +133,16 @@ func TestCondition(t *testing.T) {
 		change func(*joiner.Member)
 		want   string
 	}{
-		{"healthy", func(*joiner.Member) {}, "answers, follows the log"},
-		{"gone", func(m *joiner.Member) { m.Health = joiner.Health{Refused: true, Stalled: second, Match: 99} }, "refuses connections, log stands still, 1 entry behind"},
+		{"healthy", func(*joiner.Member) {}, "answers, caught up"},
+		{"gone", func(m *joiner.Member) { m.Health = joiner.Health{Refused: true, Stalled: second, Match: 99} }, "refuses connections, log stalled, 1 entry behind"},
 		{"its address is another's", func(m *joiner.Member) { m.Health = joiner.Health{Other: "http://x:2380", Match: 99} }, "another member answers at its address http://x:2380, 1 entry behind"},
-		{"it gets a snapshot", func(m *joiner.Member) { m.Health = joiner.Health{Reached: "x", Receiving: true} }, "answers, receives a snapshot, 100 entries behind"},
+		{"it gets a snapshot", func(m *joiner.Member) { m.Health = joiner.Health{Reached: "x", Receiving: true} }, "answers, receiving a snapshot, 100 entries behind"},
 		{"it catches up, or not", func(m *joiner.Member) { m.Health = joiner.Health{Reached: "x", Match: 60} }, "answers, 40 entries behind"},
-		{"TLS", func(m *joiner.Member) { m.Health = joiner.Health{Unclear: "bad certificate", Following: true} }, "answers unclearly: bad certificate, follows the log"},
+		{"TLS", func(m *joiner.Member) { m.Health = joiner.Health{Unclear: "bad certificate", Following: true} }, "gives an unclear answer: bad certificate, caught up"},
 		{"added", func(m *joiner.Member) { m.ClientURLs, m.Health = nil, joiner.Health{} }, "never started"},
 		{"a founder that waits", func(m *joiner.Member) { m.ClientURLs, m.Health = nil, joiner.Health{Reached: "x"} }, "answers, never started"},
-		{"a full disk queue", func(m *joiner.Member) { m.Details.Applied, m.Details.Committed = 1, 5001 }, "answers, follows the log, 5000 committed entries not applied yet"},
-		{"some on their way", func(m *joiner.Member) { m.Details.Applied, m.Details.Committed = 1, 900 }, "answers, follows the log"},
+		{"a full disk queue", func(m *joiner.Member) { m.Details.Applied, m.Details.Committed = 1, 5001 }, "answers, caught up, 5000 committed entries not applied yet"},
+		{"some on their way", func(m *joiner.Member) { m.Details.Applied, m.Details.Committed = 1, 900 }, "answers, caught up"},
 	} {
 		m := s.Cluster.Members[0]
 		c.change(&m)

@@ -1,4 +1,5 @@
-// Package render writes the output of status, plan and metrics, for people and for programs.
+// Package render formats the output of status, plan and resize as text and as JSON, and builds the Prometheus metrics
+// of all commands. It only formats: the facts come from package host, and the conclusions from package joiner.
 package render
 
 import (
@@ -14,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// StatusText prints a status for people. The last line sums it up. Known defects of etcd take one
-// line, because a healthy cluster may have several that matter only during rare operations.
+// StatusText prints a status as text, with a summary in the last line. Known defects of etcd get only one line,
+// because a healthy cluster may have several that matter only during rare operations.
 func StatusText(w io.Writer, s joiner.Status, now time.Time) error {
 	return writeStatus(w, s, now, countDefects(s))
 }
@@ -31,7 +32,7 @@ func writeStatus(w io.Writer, s joiner.Status, now time.Time, defects []string) 
 	writeMembers(&b, s, now)
 	fmt.Fprintln(&b)
 	warnings := slices.Concat(defects, staleHostsLines(s), restartLines(s), peerLines(s))
-	for _, line := range append(warnings, sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), intentLine(s.Cluster), learnerLine(s), spaceLine(s), VerdictLine(s)) {
+	for _, line := range append(warnings, sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), lockLine(s.Cluster), learnerLine(s), spaceLine(s), VerdictLine(s)) {
 		if line != "" {
 			fmt.Fprintln(&b, format.Printable(line))
 		}
@@ -40,7 +41,7 @@ func writeStatus(w io.Writer, s joiner.Status, now time.Time, defects []string) 
 	return err
 }
 
-// peerLines names the members that are closed or cannot reach each other.
+// peerLines lists the members whose peer port accepts no new connections, and those that cannot reach each other.
 func peerLines(s joiner.Status) []string {
 	lines := s.PeerWarnings()
 	if lines == nil {
@@ -51,7 +52,7 @@ func peerLines(s joiner.Status) []string {
 
 var authLines = map[joiner.AuthState]string{
 	joiner.AuthOff: "auth is off: every certificate from the secret may use all keys (see elastic-etcd auth enable --help)",
-	joiner.AuthDue: "auth is due and still off: run elastic-etcd maintain",
+	joiner.AuthDue: "auth should be on, but is still off: run elastic-etcd maintain",
 }
 
 func clusterLine(s joiner.Status) string {
@@ -76,7 +77,7 @@ func clusterLine(s joiner.Status) string {
 func writeMembers(b *strings.Builder, s joiner.Status, now time.Time) {
 	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	withDates := slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool { return !m.Details.CertificateEnds.IsZero() })
-	head := []string{"MEMBER", "NAME", "ROLE", "HEALTH", "ETCD", "DB (IN USE)", "PEER URLS"} // what matters first: a terminal may cut the line
+	head := []string{"MEMBER", "NAME", "ROLE", "HEALTH", "ETCD", "DB (IN USE)", "PEER URLS"} // most important first, because a terminal may truncate the line
 	withQuotas, afterSizes := slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.Details.DBQuota != 0 }), len(head)-1
 	if withQuotas {
 		head = slices.Insert(head, afterSizes, "QUOTA")
@@ -126,7 +127,7 @@ func versionText(m joiner.Member) string {
 	return m.Version.String()
 }
 
-// sizes returns the size of the database and its part in use.
+// sizes returns the size of the database, and how much of it is in use.
 func sizes(d joiner.Details) string {
 	switch {
 	case d.DBSize == 0:
@@ -137,8 +138,8 @@ func sizes(d joiner.Details) string {
 	return fmt.Sprintf("%s (%s)", format.Bytes(d.DBSize), format.Bytes(d.DBInUse))
 }
 
-// Condition describes the health of a member: alarms first, then what this host and the
-// leader see.
+// Condition describes the health of a member: its alarms, whether it answers this host, and its replication state on
+// the leader.
 func Condition(s joiner.Status, m joiner.Member) string {
 	parts := append([]string(nil), m.Alarms...)
 	for _, text := range []string{answering(s, m), logText(s, m)} {
@@ -163,7 +164,7 @@ func answering(s joiner.Status, m joiner.Member) string {
 	case h.Reached != "":
 		return "answers"
 	case h.Unclear != "":
-		return "answers unclearly: " + h.Unclear
+		return "gives an unclear answer: " + h.Unclear
 	case h.Other != "" && m.Started():
 		return "another member answers at its address " + h.Other
 	case h.Refused && m.Started():
@@ -191,16 +192,16 @@ func logText(s joiner.Status, m joiner.Member) string {
 	}
 }
 
-// logState returns what the log of a member does, or "" if the member was not observed
-// for long enough to tell whether its log moves.
+// logState describes the replication state of a member. It returns "" if the member was not observed for long enough
+// to know whether its log is advancing.
 func logState(h joiner.Health) string {
 	switch {
 	case h.Following:
-		return "follows the log"
+		return "caught up"
 	case h.Receiving:
-		return "receives a snapshot"
+		return "receiving a snapshot"
 	case h.Stalled > 0:
-		return "log stands still"
+		return "log stalled"
 	}
 	return ""
 }
@@ -208,24 +209,24 @@ func logState(h joiner.Health) string {
 func dataLine(s joiner.Status) string {
 	switch s.Data {
 	case joiner.OwnMember:
-		return fmt.Sprintf("the data dir of this host belongs to member %s", s.Self)
+		return fmt.Sprintf("the data directory of this host belongs to member %s", s.Self)
 	case joiner.OwnRemoved:
-		return "the data dir of this host belongs to a former member of this cluster"
+		return "the data directory of this host belongs to a former member of this cluster"
 	case joiner.OwnUnknown:
-		return "the data dir of this host belongs to this cluster, but its member is not listed"
+		return "the data directory of this host belongs to this cluster, but its member is not listed"
 	case joiner.OwnForeign:
-		return "the data dir of this host belongs to ANOTHER cluster"
+		return "the data directory of this host belongs to ANOTHER cluster"
 	case joiner.OwnCopy:
-		return fmt.Sprintf("the data dir of this host is a COPY of that of member %s, which runs on another host", s.Original)
+		return fmt.Sprintf("the data directory of this host is a COPY of the data of member %s, which runs on another host", s.Original)
 	case joiner.OwnUnmounted:
 		return s.Unmounted.Text() + ": " + s.Unmounted.Hint()
 	case joiner.OwnDamaged:
-		return "the data dir of this host is damaged"
+		return "the data directory of this host is damaged"
 	case joiner.OwnUnread:
-		return "the data dir of this host is not read: " + s.Unread
+		return "the data directory of this host was not read: " + s.Unread
 	}
 	if s.Self != 0 {
-		return "the data dir of this host is empty"
+		return "the data directory of this host is empty"
 	}
 	return ""
 }
@@ -259,7 +260,7 @@ func countDefects(s joiner.Status) []string {
 	if n == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("the etcd of these members has %s: see elastic-etcd status --defects", format.Count(n, "known defect", "known defects"))}
+	return []string{fmt.Sprintf("the etcd that these members run has %s: see elastic-etcd status --defects", format.Count(n, "known defect", "known defects"))}
 }
 
 func describeDefects(s joiner.Status) (lines []string) {
@@ -267,7 +268,7 @@ func describeDefects(s joiner.Status) (lines []string) {
 		return []string{"no member is known to have a defect that a patch release of its etcd fixes"}
 	}
 	minor := joiner.Version{Major: 3, Minor: max(s.Cluster.Version.Minor, etcdbin.Oldest.Minor)}
-	lines = []string{fmt.Sprintf("to be rid of these defects, install the package %s on all hosts, and run: elastic-etcd upgrade --to=%s", etcdbin.PackageName(minor), minor)}
+	lines = []string{fmt.Sprintf("to fix these defects, install the package %s on all hosts, and run: elastic-etcd upgrade --to=%s", etcdbin.PackageName(minor), minor)}
 	for _, e := range s.Exposures() {
 		lines = append(lines, defectLine(e), "  what to do: "+e.Defect.Workaround)
 	}
@@ -291,8 +292,8 @@ func operations(list []joiner.Operation) string {
 	return strings.Join(texts, ", ")
 }
 
-// pendingJoinLine names a host that died during its join, or says that the cluster is still smaller
-// than the last join intended.
+// pendingJoinLine reports a join that a host began and never completed, or that the cluster is still smaller than the
+// last join intended.
 func pendingJoinLine(c joiner.Cluster) string {
 	b := c.ActivePendingJoin()
 	if b == nil {
@@ -304,26 +305,27 @@ func pendingJoinLine(c joiner.Cluster) string {
 	return fmt.Sprintf("the join of %q is not complete: the next host that joins completes it", b.Name)
 }
 
-func intentLine(c joiner.Cluster) string {
+func lockLine(c joiner.Cluster) string {
 	i := c.Intent
 	holder, held := c.Holder()
+	noOtherLock := i == nil || i.Purpose == joiner.ToStop || i.Left <= 0
 	switch {
 	case c.NoIntent != "":
 		return "hosts cannot coordinate membership changes: " + c.NoIntent
-	case held && (i == nil || i.Purpose == joiner.ToStop || i.Left <= 0):
+	case held && noOtherLock:
 		return restartLockLine(holder, *c.Hold)
 	case i == nil:
 		return pendingJoinLine(c)
 	case i.Unclear != "":
-		return "cannot read if a host is changing the membership: " + i.Unclear
+		return "cannot determine whether a host is changing the membership: " + i.Unclear
 	case i.Left <= 0:
 		return ""
 	case i.Purpose == joiner.ToStop:
-		return fmt.Sprintf("%q may stop its etcd, as for a reboot, and no other host may for %s", i.Name, i.Left.Round())
+		return fmt.Sprintf("%q is allowed to stop its etcd, for example to reboot, and other hosts must wait for %s", i.Name, i.Left.Round())
 	case i.Purpose == joiner.ToDefragment:
-		return fmt.Sprintf("%q defragments its member, and no host may stop meanwhile", i.Name)
+		return fmt.Sprintf("%q is defragmenting its member, and no host may stop its etcd until that is done", i.Name)
 	case i.Purpose == joiner.ToCompare:
-		return fmt.Sprintf("%q compares the hashes of the members, and no host may stop meanwhile", i.Name)
+		return fmt.Sprintf("%q is comparing the hashes of the members, and no host may stop its etcd until that is done", i.Name)
 	case i.Replaces != 0:
 		return fmt.Sprintf("%q is changing the membership (%s, replaces %s), for %s at most", i.Name, i.Purpose, i.Replaces, i.Left.Round())
 	}
@@ -331,7 +333,7 @@ func intentLine(c joiner.Cluster) string {
 }
 
 func restartLockLine(holder joiner.Member, lock joiner.Intent) string {
-	line := fmt.Sprintf("%q has a hold: no other host may stop until its etcd has started again, or it runs elastic-etcd hold --release", holder.Name)
+	line := fmt.Sprintf("%q holds the restart lock: no other host may stop until its etcd has started again, or until you run elastic-etcd hold --release there", holder.Name)
 	if lock.PID != 0 {
 		line += fmt.Sprintf("; if its restart (process %d) was killed, its next run of maintain releases the lock", lock.PID)
 	}
@@ -342,13 +344,15 @@ func restartLockLine(holder joiner.Member, lock joiner.Intent) string {
 // the membership, because that host may be about to promote it.
 func learnerLine(s joiner.Status) string {
 	i := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.Learner && m.Health.Following })
-	if by := s.Cluster.Intent; i < 0 || !s.Quorum || by != nil && by.Left > 0 {
+	lock := s.Cluster.Intent
+	locked := lock != nil && lock.Left > 0
+	if i < 0 || !s.Quorum || locked {
 		return ""
 	}
-	return fmt.Sprintf("%q is a learner and has the whole log: to make it a voter, run elastic-etcd promote on its host", s.Cluster.Members[i].Name)
+	return fmt.Sprintf("%q is a learner and has caught up: to make it a voter, run elastic-etcd promote on its host", s.Cluster.Members[i].Name)
 }
 
-// rolloutLine returns how far an upgrade or a downgrade is.
+// rolloutLine describes the progress of an upgrade or a downgrade.
 func rolloutLine(s joiner.Status) string {
 	r, found := s.Rollout()
 	if !found {
@@ -363,12 +367,12 @@ func rolloutLine(s joiner.Status) string {
 	case r.Back:
 		return text
 	case len(r.Left) == 0:
-		return text + ", and the cluster follows in some seconds"
+		return text + ", and the cluster version will follow in a few seconds"
 	}
 	return text + fmt.Sprintf(", and the cluster stays at %s until all do", s.Cluster.Version)
 }
 
-// VerdictLine says how many voters are healthy, and how many may fail.
+// VerdictLine summarizes how many voters are healthy, and how many failures the cluster tolerates.
 func VerdictLine(s joiner.Status) string {
 	healthy := fmt.Sprintf("%d of %s", s.Healthy, format.Count(s.Voters, "voter", "voters"))
 	if !s.Quorum {
@@ -376,13 +380,13 @@ func VerdictLine(s joiner.Status) string {
 	}
 	text := healthy + " healthy"
 	if s.Cluster.ProgressUnknown != "" {
-		text = fmt.Sprintf("%s answer this host for a quorum (the leader's progress is unknown: %s)", healthy, s.Cluster.ProgressUnknown)
+		text = fmt.Sprintf("%s answer this host and have a quorum (the leader's progress is unknown: %s)", healthy, s.Cluster.ProgressUnknown)
 	}
 	text += ": " + tolerance(s)
 	if alarms := s.Alarms(); len(alarms) > 0 {
 		text += "; ALARM: " + strings.Join(alarms, ", ")
 		if slices.Contains(alarms, joiner.AlarmRecovery) {
-			text += " (no writes yet: run the same elastic-etcd recover apply again)"
+			text += " (writes are still blocked: run the same elastic-etcd recover apply again)"
 		}
 	}
 	return text
@@ -398,9 +402,9 @@ func tolerance(s joiner.Status) string {
 	case s.Tolerance == 0 && s.Voters <= 2 && s.Healthy == s.Voters:
 		return fmt.Sprintf("no fault tolerance: a cluster of %d never has any", s.Voters)
 	case s.Tolerance == 0 && s.Healthy > quorum(s):
-		return "no fault tolerance: some cannot reach each other, so the failure of one voter can take the quorum"
+		return "no fault tolerance: some voters cannot reach each other, so one failure can cost the quorum"
 	case s.Tolerance == 0:
-		return "no fault tolerance left: the next voter that fails takes the quorum"
+		return "no fault tolerance left: if another voter fails, the cluster loses its quorum"
 	case s.Tolerance == 1:
 		return "one may fail"
 	}

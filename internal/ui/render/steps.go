@@ -9,12 +9,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Steps is the output with -o json of a command that takes steps, or would.
+// Steps is the -o json output of a command that performs steps, or would perform them in a dry run.
 type Steps struct {
 	Plans []joiner.Plan `json:"plans"`
 }
 
-// StepsJSON prints steps for programs.
+// StepsJSON prints steps as JSON.
 func StepsJSON(w io.Writer, steps []joiner.Plan) error { return format.WriteJSON(w, Steps{steps}) }
 
 // StepsText prints the steps that a command would take.
@@ -27,8 +27,8 @@ func StepsText(w io.Writer, steps []joiner.Plan) error {
 	return nil
 }
 
-// Upgrade prints the answer of upgrade-check. As text it prints only a yes, because the reason for
-// a no goes to the log.
+// Upgrade prints the result of upgrade-check. In text form it prints only a positive result, because the reason for a
+// negative one goes to the log.
 func Upgrade(w io.Writer, plan joiner.Plan, asJSON bool) error {
 	if asJSON {
 		return StepsJSON(w, []joiner.Plan{plan})

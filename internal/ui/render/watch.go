@@ -11,25 +11,25 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Frame is one picture of status --watch.
+// Frame is one screenful of status --watch.
 type Frame struct {
 	head, members, foot []string
 	verdict             string
 	exit                int // the exit code that status would have
 }
 
-// FrameOf returns the Frame for a status. end is the error with which status would end now.
-func FrameOf(p joiner.Policy, s joiner.Status, end error, now time.Time) Frame {
-	f := Frame{exit: exit.Code(end)}
+// FrameOf returns the Frame for a status. result is the error that a single run of status would return now.
+func FrameOf(p joiner.Policy, s joiner.Status, result error, now time.Time) Frame {
+	f := Frame{exit: exit.Code(result)}
 	clock := now.Format(time.TimeOnly)
 	if s.Voters == 0 {
-		f.head, f.verdict = []string{clock}, format.Printable(fmt.Sprint(end))
+		f.head, f.verdict = []string{clock}, format.Printable(fmt.Sprint(result))
 		return f
 	}
 	f.head = []string{clock + "  " + format.Printable(clusterLine(s)), ""}
 	f.members = memberLines(p, s)
 	f.foot = []string{""}
-	for _, line := range []string{rolloutLine(s), intentLine(s.Cluster)} {
+	for _, line := range []string{rolloutLine(s), lockLine(s.Cluster)} {
 		if line != "" {
 			f.foot = append(f.foot, format.Printable(line))
 		}
@@ -53,15 +53,15 @@ func memberLines(p joiner.Policy, s joiner.Status) []string {
 	return strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n")
 }
 
-// verdictCell says whether a member is alive or dead. For a silent member, it shows how much of
-// -dead-after has passed.
+// verdictCell says whether a member is alive or dead. For an unreachable member, it shows how much of --dead-after has
+// passed.
 func verdictCell(p joiner.Policy, s joiner.Status, m joiner.Member) string {
 	verdict, evidence := s.Verdict(p, m)
 	if verdict != "unknown" || evidence == 0 {
 		return verdict
 	}
 	covered := float64(evidence) / float64(p.DeadAfter)
-	return fmt.Sprintf("silent %s %s of %s", progressBar(covered), time.Duration(evidence).Round(time.Second), p.DeadAfter)
+	return fmt.Sprintf("unreachable %s %s of %s", progressBar(covered), time.Duration(evidence).Round(time.Second), p.DeadAfter)
 }
 
 // logCell describes the replication of a member as the leader sees it, with a progress bar for a
@@ -72,8 +72,8 @@ func logCell(s joiner.Status, m joiner.Member) string {
 	if !m.Learner || !known || s.Newest == 0 || m.Health.Following {
 		return text
 	}
-	has := 1 - float64(lag)/float64(s.Newest)
-	return fmt.Sprintf("%s %.0f%%, %s", progressBar(has), 100*has, text)
+	done := 1 - float64(lag)/float64(s.Newest)
+	return fmt.Sprintf("%s %.0f%%, %s", progressBar(done), 100*done, text)
 }
 
 const barWidth = 10

@@ -52,11 +52,11 @@ func TestWatchTerminal(t *testing.T) {
 		lines   int
 		verdict string
 	}{
-		{"large", dimensions{200, 50}, true, 10, "\x1b[33m2 of 3 voters healthy: no fault tolerance left: the next voter that fails takes the quorum\x1b[0m"},
-		{"without color", dimensions{200, 50}, false, 10, "2 of 3 voters healthy: no fault tolerance left: the next voter that fails takes the quorum"},
+		{"large", dimensions{200, 50}, true, 10, "\x1b[33m2 of 3 voters healthy: no fault tolerance left: if another voter fails, the cluster loses its quorum\x1b[0m"},
+		{"without color", dimensions{200, 50}, false, 10, "2 of 3 voters healthy: no fault tolerance left: if another voter fails, the cluster loses its quorum"},
 		{"narrow", dimensions{20, 50}, true, 10, "\x1b[33m2 of 3 voters health\x1b[0m"},
-		{"low", dimensions{200, 9}, false, 8, "2 of 3 voters healthy: no fault tolerance left: the next voter that fails takes the quorum"},
-		{"of unknown size", dimensions{}, false, 10, "2 of 3 voters healthy: no fault tolerance left: the next voter that fails takes the quorum"},
+		{"low", dimensions{200, 9}, false, 8, "2 of 3 voters healthy: no fault tolerance left: if another voter fails, the cluster loses its quorum"},
+		{"of unknown size", dimensions{}, false, 10, "2 of 3 voters healthy: no fault tolerance left: if another voter fails, the cluster loses its quorum"},
 	} {
 		var b strings.Builder
 		scr := &Screen{out: &b, color: c.color, terminal: func() (dimensions, bool) { return c.size, true }}

@@ -11,12 +11,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// OrderText prints an order under way, with the hosts by their state. For nil it prints nothing.
+// OrderText prints the rolling operation that is in progress, with the hosts grouped by their state. It prints nothing
+// if p is nil.
 func OrderText(w io.Writer, p *rollout.Progress, s joiner.Status) error {
 	if p == nil {
 		return nil
 	}
-	text := fmt.Sprintf("\norder under way: %q, typed on host %q\n", p.Order.Title, p.Order.By)
+	text := fmt.Sprintf("\nrolling operation (order under way): %q, started from host %q\n", p.Order.Title, p.Order.By)
 	if doc := newOrderJSON(p, s); doc.Task != nil {
 		var states []rollout.State
 		names := map[rollout.State][]string{}

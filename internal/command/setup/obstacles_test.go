@@ -17,13 +17,13 @@ func TestObstacles(t *testing.T) {
 		seen []joiner.Sighting
 		want string
 	}{
-		"no etcd":             {nil, "At b, nothing listens at port 2380 yet: each founder needs setup with --new"},
+		"no etcd":             {nil, "At b, nothing listens at port 2380 yet: run setup with --new on every initial member"},
 		"rejected":            {[]joiner.Sighting{hangs}, "port 2380 is closed"},
 		"dropped":             {[]joiner.Sighting{dropped(peer), hangs}, "port 2380 is closed"},
 		"dropped and no etcd": {[]joiner.Sighting{dropped(peer)}, "port 2380 is closed"},
-		"no host":             {[]joiner.Sighting{dropped(peer), dropped(client)}, "check that address in --hosts"},
+		"no host":             {[]joiner.Sighting{dropped(peer), dropped(client)}, "check that the address in --hosts is right"},
 		"another secret":      {[]joiner.Sighting{{URL: peer, Error: "x509", Denied: joiner.TLSFailed}}, "if the secrets differ"},
-		"another list":        {[]joiner.Sighting{{URL: peer, Cluster: 8, Members: others}}, "another cluster, of https://b:2380"},
+		"another list":        {[]joiner.Sighting{{URL: peer, Cluster: 8, Members: others}}, "another cluster, whose members are https://b:2380"},
 		"another server":      {[]joiner.Sighting{{URL: peer, Error: "EOF"}}, "does not answer as etcd does (EOF)"},
 		"a founder":           {[]joiner.Sighting{{URL: peer, Cluster: cluster}, hangs}, ""},
 	} {

@@ -13,7 +13,7 @@ func TestOrderText(t *testing.T) {
 	p := &rollout.Progress{Order: rollout.Order{Title: "restart --all", By: "a\n", Task: rollout.Task{Verb: rollout.Restart}},
 		Reports: map[joiner.ID]rollout.Report{1: {State: rollout.Ready}, 2: {State: rollout.Ready}}}
 	var b strings.Builder
-	want := "\norder under way: \"restart --all\", typed on host \"a\\n\"\n  restart; ready: \"a\", \"c\"; silent: \"b\"\n"
+	want := "\nrolling operation (order under way): \"restart --all\", started from host \"a\\n\"\n  restart; ready: \"a\", \"c\"; silent: \"b\"\n"
 	if err := OrderText(&b, p, s); err != nil || b.String() != want {
 		t.Errorf("%v: %s", err, b.String())
 	}

@@ -11,30 +11,30 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// image is what the new host of a group remembers about joining with the next minor version of etcd.
-type image struct {
+// nextVersion caches what a new host in a group has found out about joining with the next minor version of etcd.
+type nextVersion struct {
 	hasNext   bool
 	fault     string // why that etcd cannot start on this host
 	patroni   string // the result of the last search for an old Patroni
 	patroniAt time.Time
 }
 
-// patroniEvery is how long that search is not repeated, because it reads many keys.
-const patroniEvery = 30 * time.Second
+// patroniSearchInterval is the minimum time between searches for an old Patroni, because a search reads many keys.
+const patroniSearchInterval = 30 * time.Second
 
-// addUpgradeFacts adds the conditions of an upgrade to each cluster that this host could join with the
-// next minor version.
+// addUpgradeFacts finds out whether an upgrade is safe, for each cluster that this host could join with the next minor
+// version, and adds the result to the observation.
 func (h *Host) addUpgradeFacts(ctx context.Context, o *joiner.Observation) {
 	if !h.Settings.Policy.Group || o.Disk.State != joiner.DiskFresh {
 		return
 	}
 	for i := range o.Clusters {
 		c := &o.Clusters[i]
-		h.image.hasNext = o.EtcdVersion == c.Version.Next() || h.Etcd.Offers(ctx, c.Version.Next())
-		if !h.image.hasNext {
+		h.nextVersion.hasNext = o.EtcdVersion == c.Version.Next() || h.Etcd.Offers(ctx, c.Version.Next())
+		if !h.nextVersion.hasNext {
 			continue
 		}
-		if c.MayHaveV2() && !o.LeavesV2(*c) { // otherwise addV2Data has asked
+		if c.MayHaveV2() && !o.LeavesV2(*c) { // otherwise addV2Data has already fetched it
 			c.V2 = h.API.V2Data(ctx, c.ID)
 		}
 		if err := h.addReadiness(ctx, c); err != nil {
@@ -61,52 +61,55 @@ func (h *Host) addReadiness(ctx context.Context, c *joiner.Cluster) error {
 	return err
 }
 
-// patroniObstacle names a Patroni for which upgrade would refuse, or returns "".
+// patroniObstacle returns a message if the cluster is used by a Patroni that would make the upgrade command refuse.
+// Otherwise it returns "".
 func (h *Host) patroniObstacle(ctx context.Context, c joiner.Cluster) string {
-	if time.Since(h.image.patroniAt) < patroniEvery {
-		return h.image.patroni
+	if time.Since(h.nextVersion.patroniAt) < patroniSearchInterval {
+		return h.nextVersion.patroni
 	}
 	v, err := h.CheckPatroni(ctx, c, c.Version.Next())
 	if err != nil {
 		return err.Error()
 	}
-	h.image.patroni, h.image.patroniAt = "", time.Now()
+	h.nextVersion.patroni, h.nextVersion.patroniAt = "", time.Now()
 	if v.Refusal(nil) != "" {
-		h.image.patroni = fmt.Sprintf("%s uses it, and could lose its primary or fail to start, so upgrade Patroni first", patroni.Old)
+		h.nextVersion.patroni = fmt.Sprintf("%s uses it, and could lose its primary or fail to start, so upgrade Patroni first", patroni.Old)
 	}
-	return h.image.patroni
+	return h.nextVersion.patroni
 }
 
-// versions is o.Versions, with what this run has learned about the next minor version on this host.
+// versions returns o.Versions, amended by what this run has learned about the next minor version on this host.
 func (h *Host) versions(o joiner.Observation) joiner.Versions {
 	v := o.Versions(h.Settings.Policy)
-	if v.JoinsGroup && h.image.fault != "" {
-		v.NoUpgrade = h.image.fault
+	if v.JoinsGroup && h.nextVersion.fault != "" {
+		v.NoUpgrade = h.nextVersion.fault
 	}
 	return v
 }
 
-// recordFaultOfNext reports whether the observation is the first to show that the chosen package of the
-// next minor version cannot start. The host then takes that of the cluster's version, if it has it.
+// recordFaultOfNext records that the selected package of the next minor version cannot start, and reports whether this
+// observation is the first to show it. The host then falls back to the package of the cluster's version, if that is
+// installed.
 func (h *Host) recordFaultOfNext(o joiner.Observation, v joiner.Versions) bool {
 	next := v.Cluster.Next()
-	triesNext := v.JoinsGroup && (h.Etcd.Chosen.Minor == next || o.EtcdVersion == next)
+	selectedNext := h.Etcd.Chosen.Minor == next || o.EtcdVersion == next
+	triesNext := v.JoinsGroup && selectedNext
 	i := slices.IndexFunc(o.Preflight.Unstartable, func(f joiner.Fault) bool { return !f.Passing })
 	switch {
-	case !triesNext || h.image.fault != "":
+	case !triesNext || h.nextVersion.fault != "":
 		return false
 	case i >= 0:
-		h.image.fault = o.Preflight.Unstartable[i].What + ": " + o.Preflight.Unstartable[i].Wrong
+		h.nextVersion.fault = o.Preflight.Unstartable[i].What + ": " + o.Preflight.Unstartable[i].Wrong
 	case o.EtcdVersion != next && o.EtcdLate == "":
-		h.image.fault = h.Etcd.Chosen.Etcd + " does not report that version"
+		h.nextVersion.fault = h.Etcd.Chosen.Etcd + " does not report that version"
 	}
-	return h.image.fault != ""
+	return h.nextVersion.fault != ""
 }
 
-// warnOfOldVersion says why a host with both versions does not upgrade its cluster.
+// warnOfOldVersion logs why a host that has both minor versions joins with the older one.
 func (h *Host) warnOfOldVersion() {
 	v := h.versions(h.Last)
-	if v.NoUpgrade != "" && h.Last.EtcdVersion == v.Cluster && h.image.hasNext {
+	if v.NoUpgrade != "" && h.Last.EtcdVersion == v.Cluster && h.nextVersion.hasNext {
 		h.Reporter.Log.Warnf("this host joins with etcd %s, although it has %s: %s", v.Cluster, v.Cluster.Next(), v.NoUpgrade)
 	}
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// rehearse decides as a start with the proposed settings would. It returns an error if etcd would
-// be kept down, and warns if the host could not join after the loss of its disk.
-func (a *adoption) rehearse(ctx context.Context, c joiner.Cluster) error {
+// dryRun makes the decision that the next start would make with the proposed settings. It returns an error if etcd
+// would not be allowed to start, and warns if the host could not rejoin after losing its disk.
+func (a *adoption) dryRun(ctx context.Context, c joiner.Cluster) error {
 	s, err := confload.Resolve(ctx, a.input(a.options), confload.Rehearsal)
 	if err != nil {
 		return err
@@ -47,17 +47,18 @@ func readableByAll(file string) bool {
 	return err == nil && info.Mode().Perm()&0o004 != 0
 }
 
-// warnOfCluster warns of members that may make the size wrong, and of a cluster that cannot lose one.
+// warnOfCluster warns about unreachable members, which may make the size too large, about a learner on this host, and
+// about a cluster without fault tolerance.
 func (a *adoption) warnOfCluster(s joiner.Status, self joiner.Member) {
 	for _, m := range s.Cluster.Members {
 		if m.Health.Reached == "" {
-			a.warnf("member %s at %q does not answer, and counts for the size: if it is gone for good, evict it and lower %s", m.ID, m.PeerURLs, environ.OfFlag("cluster-size"))
+			a.warnf("member %s at %q does not answer, but counts towards the cluster size: if it is permanently gone, evict it and lower %s", m.ID, m.PeerURLs, environ.OfFlag("cluster-size"))
 		}
 	}
 	if self.Learner {
-		a.warnf("this member is a learner, and the next start of etcd promotes it to a voter, as does elastic-etcd maintain")
+		a.warnf("this member is a learner, and the next start of etcd promotes it to a voter, and so does elastic-etcd maintain")
 	}
 	if s.Voters < 3 {
-		a.warnf("a cluster of %s loses its quorum with one disk, and no host can join then: save snapshots with elastic-etcd snapshot save", format.Count(s.Voters, "voter", "voters"))
+		a.warnf("a cluster of %s loses its quorum if a single disk fails, and then no host can join: save snapshots with elastic-etcd snapshot save", format.Count(s.Voters, "voter", "voters"))
 	}
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// trustedRecords returns which records of silence count. With a secret, only signed ones do.
+// trustedRecords returns which of the down-since timestamps in the cluster this host trusts. With a secret, it trusts
+// only signed ones.
 func trustedRecords(s settings.Settings) etcdapi.Records {
 	if s.Secret || s.CAs != nil {
 		return etcdapi.Records{SilenceTrust: joiner.SilenceTrust{Keys: s.CAs.SilenceKeys()}}
@@ -18,13 +19,14 @@ func trustedRecords(s settings.Settings) etcdapi.Records {
 	return etcdapi.Records{SilenceTrust: joiner.SilenceTrust{Unsigned: s.TrustsUnsigned}, IfAuthIsOff: true}
 }
 
-// silenceRetry is how long a run writes no record after one was not written. Each attempt costs
-// log entries.
-const silenceRetry = 30 * time.Second
+// downSinceRetry is how long a run waits after a failed write of a down-since timestamp before it tries again. Each
+// attempt adds entries to the raft log.
+const downSinceRetry = 30 * time.Second
 
-// KeepSilences implements joiner.SilenceKeeper. A failure only costs a later command its wait.
+// KeepSilences writes and deletes the down-since timestamps of unreachable members. It implements
+// joiner.SilenceKeeper. If it fails, the only effect is that a later command has to watch the member for itself.
 func (h *Host) KeepSilences(ctx context.Context, u joiner.SilenceUpkeep) {
-	if time.Since(h.unrecorded) < silenceRetry {
+	if time.Since(h.downSinceFailedAt) < downSinceRetry {
 		return
 	}
 	var errs []error
@@ -34,11 +36,11 @@ func (h *Host) KeepSilences(ctx context.Context, u joiner.SilenceUpkeep) {
 	for _, s := range u.Write {
 		written, err := h.API.RecordSilence(ctx, s)
 		if !written && !errors.Is(err, etcdapi.ErrRecordsIgnored) {
-			h.unrecorded, errs = time.Now(), append(errs, err)
+			h.downSinceFailedAt, errs = time.Now(), append(errs, err)
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
-		h.unrecorded = time.Now()
-		h.Reporter.Log.Debugf("the records of silence are not up to date: %v", err)
+		h.downSinceFailedAt = time.Now()
+		h.Reporter.Log.Debugf("the down-since timestamps of unreachable members are not up to date: %v", err)
 	}
 }

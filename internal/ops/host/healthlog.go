@@ -17,38 +17,39 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// RecordVitals takes a reading of this host's member, for doctor. It only warns of a failure: no other work
-// depends on the memory.
+// RecordVitals takes a health sample of this host's member, and adds it to the history that doctor reads. A failure is
+// only a warning, because no other work depends on the history.
 func (h *Host) RecordVitals(ctx context.Context, o joiner.Observation) {
-	if h.memory() == "" {
+	if h.healthLog() == "" {
 		return
 	}
-	unshared, err := h.memory().Record(ctx, h.vitalsSource(o))
+	unshared, err := h.healthLog().Record(ctx, h.sampleSource(o))
 	if err != nil {
-		h.Reporter.Log.Warnf("doctor will have a gap in its memory: %v", err)
+		h.Reporter.Log.Warnf("doctor will have a gap in its history: %v", err)
 	}
-	if unshared != nil { // this host's user may have no right to the list
+	if unshared != nil { // this host's etcd user may not be allowed to write the list
 		h.Reporter.Log.Debugf("the list of incidents in the cluster is not current: %v", unshared)
 	}
 }
 
-// MarkVitals tells doctor that the restart or the change of the leader that follows is wanted.
+// MarkVitals annotates the history, so that doctor knows that the following restart or leader change is planned.
 func (h *Host) MarkVitals(did incident.Cause) {
-	if h.memory() == "" {
+	if h.healthLog() == "" {
 		return
 	}
-	if err := h.memory().Mark(h.vitalsSource(h.Last), did); err != nil {
-		h.Reporter.Log.Debugf("doctor may take this %s for an incident: %v", did, err)
+	if err := h.healthLog().Mark(h.sampleSource(h.Last), did); err != nil {
+		h.Reporter.Log.Debugf("doctor may mistake this %s for an incident: %v", did, err)
 	}
 }
 
-// Recall returns what this host and the cluster remember. It changes nothing, and may run beside other reads.
+// Recall returns the history that is stored on this host and in the cluster. It changes nothing, and may run
+// concurrently with other reads.
 func (h *Host) Recall(ctx context.Context, o joiner.Observation) healthlog.Recollection {
-	return h.memory().Recall(ctx, h.vitalsSource(o))
+	return h.healthLog().Recall(ctx, h.sampleSource(o))
 }
 
-// FindLogFile finds the file to which etcd logs, if it does not log to the journal. It must be called before
-// Landlock confines this process, which then cannot see the open files of others.
+// FindLogFile finds the file to which etcd logs, if it does not log to the journal. It must be called before Landlock
+// confines this process, because the open files of other processes are not visible afterwards.
 func (h *Host) FindLogFile() {
 	outputs := strings.Split(h.Settings.EtcdConf.Get("log-outputs"), ",")
 	if i := slices.IndexFunc(outputs, filepath.IsAbs); i >= 0 {
@@ -58,7 +59,7 @@ func (h *Host) FindLogFile() {
 	}
 }
 
-// ElectionTimeout returns that of this host's etcd.
+// ElectionTimeout returns the election timeout of this host's etcd.
 func (h *Host) ElectionTimeout() time.Duration {
 	if ms, err := strconv.ParseUint(h.Settings.EtcdConf.Get("election-timeout"), 0, 31); err == nil && ms > 0 {
 		return time.Duration(ms) * time.Millisecond
@@ -66,17 +67,17 @@ func (h *Host) ElectionTimeout() time.Duration {
 	return incident.DefaultTimeout
 }
 
-func (h *Host) memory() healthlog.Memory {
+func (h *Host) healthLog() healthlog.Memory {
 	return healthlog.Memory(statedir.VitalsDir(h.Settings.HistoryDir))
 }
 
-func (h *Host) vitalsSource(o joiner.Observation) healthlog.Source {
+func (h *Host) sampleSource(o joiner.Observation) healthlog.Source {
 	src := healthlog.Source{Disk: o.Disk, Policy: h.Settings.Policy, Timeout: h.ElectionTimeout(), LogFile: h.logFile, Vitals: h.API.Vitals}
 	s, _ := joiner.StatusOf(src.Policy, o)
 	if s.Data == joiner.OwnForeign {
 		return src
 	}
-	if s.Data == joiner.OwnCopy { // the history of the original is not that of this host
+	if s.Data == joiner.OwnCopy { // the history of the original member does not belong to this host
 		src.Disk = joiner.Disk{State: joiner.DiskFresh}
 	}
 	src.Cluster = s.Cluster

@@ -15,15 +15,16 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Obstacles asks the other members in this host's data why its etcd has no quorum with them. It
-// returns "" if it cannot tell.
+// Obstacles probes the other members that this host's data lists, and explains why its etcd cannot form a quorum with
+// them. It returns "" if it finds no cause.
 func Obstacles(ctx context.Context, s settings.Settings) string {
 	disk, err := datadir.Read(s.Policy.DataDir, s.Policy.WALDir)
 	if err != nil {
 		return ""
 	}
 	cas, err := secret.ReadFile(SecretPath)
-	if replaced := err == nil && len(s.CAs) > 0 && cas.ByID(s.CAs[0].ID) == nil; replaced { // s is from before this run
+	secretWasReplaced := err == nil && len(s.CAs) > 0 && cas.ByID(s.CAs[0].ID) == nil
+	if secretWasReplaced { // s was loaded before this run installed the new secret
 		s.ClientTLS, s.PeerTLS = cas.ClientTLS(secret.Admin()), cas.ClientTLS(secret.Member())
 	}
 	api, err := etcdapi.New(etcdapi.Config{ClientPort: s.ClientPort, Client: s.Client, Peer: s.Peer, ClientTLS: s.ClientTLS, PeerTLS: s.PeerTLS, Own: s.Policy.PeerURLs})
@@ -32,17 +33,19 @@ func Obstacles(ctx context.Context, s settings.Settings) string {
 	}
 	defer api.Close()
 	others := slices.DeleteFunc(slices.Clone(disk.Members), func(m joiner.Member) bool { return m.ID == disk.MemberID || len(m.PeerURLs) == 0 })
-	for i, m := range others { // a client port shows whether the host is up, and founders have published none yet
+	// The client port shows whether a host is up. Initial members have not published their client URLs yet, so
+	// derive them from the peer URLs.
+	for i, m := range others {
 		if peer, err := url.Parse(m.PeerURLs[0]); err == nil {
 			others[i].ClientURLs = []string{address.URL(peer.Scheme, peer.Hostname(), s.ClientPort)}
 		}
 	}
-	founding := datadir.Unformed(s.Policy.DataDir, s.Policy.WALDir) == nil
-	return obstacles(disk.ClusterID, others, api.Survey(ctx, others, etcdapi.Where{}), founding)
+	bootstrapping := datadir.Unformed(s.Policy.DataDir, s.Policy.WALDir) == nil
+	return obstacles(disk.ClusterID, others, api.Survey(ctx, others, etcdapi.Where{}), bootstrapping)
 }
 
-// obstacles names the cause for each of the other members, and joins those with the same cause.
-func obstacles(cluster joiner.ID, others []joiner.Member, seen []joiner.Sighting, founding bool) string {
+// obstacles describes the problem with each of the other members. Members with the same problem share a sentence.
+func obstacles(cluster joiner.ID, others []joiner.Member, seen []joiner.Sighting, bootstrapping bool) string {
 	var causes []string
 	hosts := map[string][]string{}
 	for _, m := range others {
@@ -50,7 +53,7 @@ func obstacles(cluster joiner.ID, others []joiner.Member, seen []joiner.Sighting
 		if err != nil {
 			continue
 		}
-		cause := obstacle(cluster, peer.Port(), sightingAt(seen, m.PeerURLs), sightingAt(seen, m.ClientURLs), founding)
+		cause := obstacle(cluster, peer.Port(), sightingAt(seen, m.PeerURLs), sightingAt(seen, m.ClientURLs), bootstrapping)
 		if cause == "" {
 			continue
 		}
@@ -67,7 +70,7 @@ func obstacles(cluster joiner.ID, others []joiner.Member, seen []joiner.Sighting
 	return strings.Join(causes, " ")
 }
 
-// sightingAt returns nil for a port that refuses connections.
+// sightingAt returns the probe result for one of the URLs, or nil if the port refused the connection.
 func sightingAt(seen []joiner.Sighting, urls []string) *joiner.Sighting {
 	if i := slices.IndexFunc(seen, func(s joiner.Sighting) bool { return slices.Contains(urls, s.URL) }); i >= 0 {
 		return &seen[i]
@@ -75,20 +78,21 @@ func sightingAt(seen []joiner.Sighting, urls []string) *joiner.Sighting {
 	return nil
 }
 
-// obstacle explains what is at the peer port and the client port of one member. It returns "" if
-// that member answers as one of this cluster.
-func obstacle(cluster joiner.ID, port string, peer, client *joiner.Sighting, founding bool) string {
+// obstacle explains what the probes of one member's peer port and client port mean. It returns "" if the member
+// answers and belongs to this cluster.
+func obstacle(cluster joiner.ID, port string, peer, client *joiner.Sighting, bootstrapping bool) string {
 	refused := peer == nil
 	dropped := peer != nil && peer.Unreached
 	etcdRuns := client != nil && !client.Unreached
 	hostIsUp := client == nil || etcdRuns
+	rejectedByFirewall, droppedByFirewall := refused && etcdRuns, dropped && hostIsUp
 	switch {
-	case (refused && etcdRuns) || (dropped && hostIsUp):
+	case rejectedByFirewall || droppedByFirewall:
 		return fmt.Sprintf("the host is up, but port %s is closed: open it in the firewall", port)
 	case dropped:
-		return fmt.Sprintf("nothing answers: check that address in --hosts, that the host is up, and that no firewall closes port %s", port)
-	case refused && founding:
-		return fmt.Sprintf("nothing listens at port %s yet: each founder needs setup with --new, and a host that was set up without --new only waits", port)
+		return fmt.Sprintf("nothing answers: check that the address in --hosts is right, that the host is up, and that no firewall blocks port %s", port)
+	case refused && bootstrapping:
+		return fmt.Sprintf("nothing listens at port %s yet: run setup with --new on every initial member, because a host that was set up without --new waits for an existing cluster", port)
 	case refused:
 		return fmt.Sprintf("nothing listens at port %s: start etcd there", port)
 	case peer.Denied == joiner.TLSFailed:
@@ -101,7 +105,7 @@ func obstacle(cluster joiner.ID, port string, peer, client *joiner.Sighting, fou
 			urls = append(urls, m.PeerURLs...)
 		}
 		slices.Sort(urls)
-		return fmt.Sprintf("etcd belongs to another cluster, of %s: if the lists of --hosts differ, run setup again on the host that has the wrong one", strings.Join(urls, ", "))
+		return fmt.Sprintf("etcd belongs to another cluster, whose members are %s: if the hosts were given different --hosts, run setup again on the host that has the wrong list", strings.Join(urls, ", "))
 	}
 	return ""
 }

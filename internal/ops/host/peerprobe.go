@@ -1,0 +1,59 @@
+package host
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// peerProbeInterval is how long the results of a peer-port probe are reused. A waiting host observes several times a
+// second, and each probe costs the members a TLS handshake.
+const peerProbeInterval = 10 * time.Second
+
+// peerProbe holds the results of the last peer-port probe.
+type peerProbe struct {
+	at      time.Time
+	members []joiner.Member
+	answers []joiner.PeerAnswer
+}
+
+// probePeerPortsToJoin probes the peer ports only if this host might join. A host with data starts regardless of the
+// results.
+func (h *Host) probePeerPortsToJoin(ctx context.Context, o joiner.Observation) []joiner.PeerAnswer {
+	if o.Disk.State == joiner.DiskData || o.Disk.Running {
+		return nil
+	}
+	return h.probePeerPorts(ctx, o)
+}
+
+// probePeerPorts connects to the peer ports of the running members in the same way as this host's etcd would.
+func (h *Host) probePeerPorts(ctx context.Context, o joiner.Observation) []joiner.PeerAnswer {
+	members := o.Peers(h.Settings.Policy)
+	if h.Settings.Dialer == nil || len(members) == 0 {
+		return nil
+	}
+	last := h.peerProbe
+	same := slices.EqualFunc(members, last.members, func(a, b joiner.Member) bool { return a.ID == b.ID && slices.Equal(a.PeerURLs, b.PeerURLs) })
+	answered := slices.ContainsFunc(last.answers, func(a joiner.PeerAnswer) bool { return a.Error == "" })
+	if !same || !answered || time.Since(last.at) > peerProbeInterval {
+		h.peerProbe = peerProbe{time.Now(), members, h.blameClocks(ctx, h.API.Knock(ctx, h.Settings.Dialer.In(o.EtcdRelease), members))}
+	}
+	return h.peerProbe.answers
+}
+
+// CheckPeers returns the running members whose peer ports would not answer this host's etcd. tolerated reports whether
+// this host could join despite the members that reject it. CheckPeers returns no members if it finds no cluster with a
+// quorum.
+func (h *Host) CheckPeers(ctx context.Context) (failed []joiner.PeerAnswer, tolerated bool) {
+	o, err := h.Observe(ctx)
+	if err != nil {
+		return nil, true
+	}
+	if o.Preflight.Peers == nil {
+		o.Preflight.Peers = h.probePeerPorts(ctx, o)
+	}
+	failed = slices.DeleteFunc(slices.Clone(o.Preflight.Peers), func(a joiner.PeerAnswer) bool { return a.Error == "" })
+	return failed, o.ToleratesRejections(h.Settings.Policy)
+}
