@@ -108,7 +108,7 @@ func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *etcdunit.Ta
 	plan, err := h.RunAsMember(ctx, t, joiner.RunPromotion)
 	if err == nil && plan.Exit == joiner.ExitDone {
 		h.WarnOfOpenPorts(ctx, h.Last)
-		restart.RefreshNote(ctx, h, t)
+		restart.RefreshHostInfo(ctx, h, t)
 		upgrade.PublishIfReady(ctx, h)
 		err = h.AwaitAuth(ctx)
 		if lost := h.Serving().Recheck(ctx); lost != nil { // the command that restarted etcd may have exited before it could check

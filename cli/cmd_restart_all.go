@@ -19,7 +19,7 @@ func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit
 				return err
 			}
 		}
-		return s.Carry(ctx, rollout.Task{Verb: rollout.Restart, IfChanged: cmd.restart.IfChanged, IgnoreLostEndpoints: cmd.restart.IgnoreLostEndpoints})
+		return s.Run(ctx, rollout.Task{Verb: rollout.Restart, IfChanged: cmd.restart.IfChanged, IgnoreLostEndpoints: cmd.restart.IgnoreLostEndpoints})
 	})
 }
 

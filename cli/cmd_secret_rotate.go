@@ -89,7 +89,7 @@ func (cmd *rotateCmd) rotate(ctx context.Context, h *host.Host, t *etcdunit.Targ
 		}
 		return s, err
 	}
-	w := secretrotate.Walk{World: cluster, File: cluster.File, Command: cmd.commandToContinue(), DryRun: cmd.dryRun, Confirmed: rotation.Confirmation(cmd.clientsHave)}
+	w := secretrotate.Rotator{World: cluster, File: cluster.File, Command: cmd.commandToContinue(), DryRun: cmd.dryRun, Confirmed: rotation.Confirmation(cmd.clientsHave)}
 	w.Announce = func(title string) { h.Reporter.Log.Info(title) }
 	if w.Applications, err = cluster.Applications(ctx); err != nil {
 		return err

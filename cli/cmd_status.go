@@ -125,7 +125,7 @@ func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat,
 			s.Restarts = restart.Waiting(ctx, h, s, cmd.ownRestart)
 		}
 		secrets := cmd.secrets(ctx, h, s)
-		secrets.Order = rolloutexec.UnderWay(ctx, h, s)
+		secrets.Order = rolloutexec.InProgress(ctx, h, s)
 		if err := cmd.print(s, cmd.withSecrets(show, secrets)); err != nil {
 			return exit.Unexpected(err)
 		}

@@ -26,7 +26,7 @@ func (cmd *statusCmd) secrets(ctx context.Context, h *host.Host, status joiner.S
 	if found.Progress = rotation.ProgressOf(s.CAs.IDs(), found.Members); found.Progress == nil {
 		return found
 	}
-	var at rotation.Place
+	var at rotation.HostSetup
 	if cmd.host == nil {
 		at.Flags = " --secret-file=" + format.ShellWord(cmd.options.Fleet.SecretFile)
 	} else if s.Policy.Unit != "" {

@@ -15,11 +15,11 @@ import (
 )
 
 // rolloutHandlers returns this host's handler for each kind of rolling operation.
-func (a *app) rolloutHandlers(h *host.Host, t *etcdunit.Target) map[rollout.Verb]rolloutexec.Part {
-	handlers := map[rollout.Verb]rolloutexec.Part{
+func (a *app) rolloutHandlers(h *host.Host, t *etcdunit.Target) map[rollout.Verb]rolloutexec.Handler {
+	handlers := map[rollout.Verb]rolloutexec.Handler{
 		rollout.Restart: restartHandler{h, t},
-		rollout.Prefer:  secretrotate.NewPart(h, t, a.options.Fleet.SecretFile),
-		rollout.Drop:    secretrotate.NewPart(h, t, a.options.Fleet.SecretFile),
+		rollout.Prefer:  secretrotate.NewHandler(h, t, a.options.Fleet.SecretFile),
+		rollout.Drop:    secretrotate.NewHandler(h, t, a.options.Fleet.SecretFile),
 		rollout.Upgrade: a.upgradeHandler(h, t),
 	}
 	for verb, handler := range handlers {
@@ -32,13 +32,13 @@ func (a *app) rolloutHandlers(h *host.Host, t *etcdunit.Target) map[rollout.Verb
 // than before its last restart. On its own, the handler would often report that there is nothing left
 // to do, and the rolling operation would move on to the next host.
 type servingGuard struct {
-	rolloutexec.Part
+	rolloutexec.Handler
 	h *host.Host
 	t *etcdunit.Target
 }
 
 func (p servingGuard) Check(ctx context.Context, task rollout.Task) (due bool, err error) {
-	due, err = p.Part.Check(ctx, task)
+	due, err = p.Handler.Check(ctx, task)
 	if err != nil || task.IgnoreLostEndpoints {
 		return due, err
 	}
@@ -46,12 +46,12 @@ func (p servingGuard) Check(ctx context.Context, task rollout.Task) (due bool, e
 }
 
 // openForRollout connects afresh for a rolling operation that maintain takes part in.
-func (a *app) openForRollout(ctx context.Context) (rolloutexec.Fresh, error) {
+func (a *app) openForRollout(ctx context.Context) (rolloutexec.HostState, error) {
 	h, t, disconnect, err := a.connect(ctx, a.asMember(a.options.WithoutDeadAfter()))
 	if err != nil {
-		return rolloutexec.Fresh{}, err
+		return rolloutexec.HostState{}, err
 	}
-	return rolloutexec.Fresh{Keys: rolloutexec.KeysOf(h.Settings), Parts: a.rolloutHandlers(h, t), Reporter: h.Reporter, Close: disconnect}, nil
+	return rolloutexec.HostState{Keys: rolloutexec.KeysOf(h.Settings), Handlers: a.rolloutHandlers(h, t), Reporter: h.Reporter, Close: disconnect}, nil
 }
 
 // coordinateRollout runs work with this host as the coordinating host, and prints the outcome of the rolling

@@ -183,7 +183,7 @@ func (a *API) readIntent(ctx context.Context, proof answer) (read intents) {
 		read, err = server.intent(ctx, a.lastLease(proof.cluster), len(a.sizeKeys) > 0)
 	}
 	if read.sealedSize != nil {
-		read.resized = rollout.OpenSize(a.sizeKeys, proof.cluster, read.sealedSize.Value)
+		read.resized = rollout.VerifySize(a.sizeKeys, proof.cluster, read.sealedSize.Value)
 	}
 	if err == nil && read.intent != nil {
 		a.recordLease(proof.cluster, read.intent.Lease)

@@ -158,14 +158,14 @@ func (c *commanding) publish() {
 	if !answered || !c.lives() {
 		return
 	}
-	if o, _ := rollout.OpenOrder(orderKeys, found.current); found.current != nil && found.revision != c.revision && o.Session != c.rule.Order.Session {
+	if o, _ := rollout.VerifyOrder(orderKeys, found.current); found.current != nil && found.revision != c.revision && o.Session != c.rule.Order.Session {
 		c.over = true
 		return
 	}
 	c.beat++
 	o := c.rule.Order
 	o.Heartbeat = c.beat
-	sealed, expires := o.Seal(orderKeys), c.c.now.Add(c.lease)
+	sealed, expires := o.Sign(orderKeys), c.c.now.Add(c.lease)
 	c.judge.written, c.judge.alive[o.Serial] = append(c.judge.written, sealed), c.c.now
 	_ = c.write(func(k *keys) error {
 		if k.order.revision == found.revision {
@@ -215,7 +215,7 @@ func (c *commanding) release() {
 	}
 	session := c.rule.Order.Session
 	_ = c.write(func(k *keys) error {
-		if o, _ := rollout.OpenOrder(orderKeys, k.order.current); o.Session == session {
+		if o, _ := rollout.VerifyOrder(orderKeys, k.order.current); o.Session == session {
 			k.putOrder(nil, time.Time{})
 			k.order.reports = nil
 		}
@@ -223,7 +223,7 @@ func (c *commanding) release() {
 	})
 }
 
-// following is one run of maintain (rolloutexec.Follower).
+// following is one run of maintain (rolloutexec.Participant).
 type following struct {
 	*host
 	judge   *orderJudge
@@ -463,5 +463,5 @@ func (s *server) resized() joiner.Resized {
 	if s.disk.keys.size == nil {
 		return joiner.Resized{}
 	}
-	return rollout.OpenSize(orderKeys, s.cluster, s.disk.keys.size)
+	return rollout.VerifySize(orderKeys, s.cluster, s.disk.keys.size)
 }

@@ -48,7 +48,7 @@ func (h *host) writeSize(with rollout.Keys, size int) bool {
 	if s == nil {
 		return false
 	}
-	sealed := rollout.SealSize(with, s.cluster, size)
+	sealed := rollout.SignSize(with, s.cluster, size)
 	return h.apply(s, probeTimeout, func(k *keys) error { k.size = sealed; return nil }) == nil
 }
 

@@ -10,7 +10,7 @@ import (
 
 // unitlessPatches let restart --all and maintain work on a host without systemd.
 var unitlessPatches = []struct{ file, old, new string }{
-	{"order.go", "restartPart{h, t}", "orUnitless(restartPart{h, t})"},
+	{"rollout.go", "restartHandler{h, t}", "orUnitless(restartHandler{h, t})"},
 	{"cmd_restart.go", "return restart.ErrNoUnit", "_ = restart.ErrNoUnit"},
 }
 

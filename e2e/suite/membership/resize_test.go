@@ -50,7 +50,7 @@ func TestResize(t *testing.T) {
 			defer c.Close()
 			lease, err := c.Grant(t.Context(), 600)
 			must(l, err)
-			_, err = c.Put(t.Context(), rollout.CurrentKey, string(rollout.Order{Cluster: id, Title: "restart --all"}.Seal(old.OrderKeys())), clientv3.WithLease(lease.ID))
+			_, err = c.Put(t.Context(), rollout.CurrentKey, string(rollout.Order{Cluster: id, Title: "restart --all"}.Sign(old.OrderKeys())), clientv3.WithLease(lease.ID))
 			must(l, err)
 			l.WantOutput(hosts[0], 75, "resize 5", `"restart --all" runs`)
 			_, err = c.Revoke(t.Context(), lease.ID)
@@ -62,11 +62,11 @@ func TestResize(t *testing.T) {
 			maintainUntil(l, hosts[0], "", "sign the size 3")
 			key, err := c.Get(t.Context(), joiner.SizeKey)
 			must(l, err)
-			if found := rollout.OpenSize(l.CAs()[1:].OrderKeys(), id, key.Kvs[0].Value); found.Size != 3 {
+			if found := rollout.VerifySize(l.CAs()[1:].OrderKeys(), id, key.Kvs[0].Value); found.Size != 3 {
 				t.Fatalf("without the old secret, the size is %+v", found)
 			}
 
-			_, err = c.Put(t.Context(), joiner.SizeKey, string(rollout.SealSize(nil, id, 9)))
+			_, err = c.Put(t.Context(), joiner.SizeKey, string(rollout.SignSize(nil, id, 9)))
 			must(l, err)
 			l.WantOutput(hosts[4], 75, "-o=flags", "is ignored", "not signed", "the limit is 3 (--cluster-size)")
 			l.WantOutput(hosts[0], 0, "resize --unset -o=json", `"size": null`)

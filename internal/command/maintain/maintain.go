@@ -63,8 +63,8 @@ type Run struct {
 	Unit *etcdunit.Target
 	// Version is the version of elastic-etcd.
 	Version string
-	// Open is passed on as rolloutexec.Follower.Open. If it is nil, the run takes no part in rolling operations.
-	Open func(context.Context) (rolloutexec.Fresh, error)
+	// Open is passed on as rolloutexec.Participant.Open. If it is nil, the run takes no part in rolling operations.
+	Open func(context.Context) (rolloutexec.HostState, error)
 
 	report  Report
 	task    string // the name of the task that is running

@@ -91,7 +91,7 @@ func (c *Cluster) RunTask(ctx context.Context, t rollout.Task) error {
 		}
 		c.session = session
 	}
-	return c.session.Carry(ctx, t)
+	return c.session.Run(ctx, t)
 }
 
 // End closes the session if there is one, and returns the outcomes of the tasks of all sessions. failed is the

@@ -44,7 +44,7 @@ func TestDropRestartsOnlyIfTheClusterAllows(t *testing.T) {
 				if c.prepare != nil {
 					c.prepare(w)
 				}
-				part := NewPart(w.Host, w.Unit, h.file)
+				part := NewHandler(w.Host, w.Unit, h.file)
 				part.Machine = restartingHost{h, part.Machine}
 				drop := rollout.Task{Verb: rollout.Drop, Secret: old.ID, Outage: c.outage}
 				_, err := part.Check(t.Context(), drop)
@@ -76,7 +76,7 @@ func TestNoStepFollowsAFailure(t *testing.T) {
 	failed := errors.New("failed")
 	for want, c := range map[string]failingCluster{"[]": {resign: failed}, "[restart]": {carry: failed}} {
 		c.testCluster = newTestCluster(t)
-		w := Walk{World: c, Announce: func(string) {}}
+		w := Rotator{World: c, Announce: func(string) {}}
 		if r, err := w.Run(t.Context()); !errors.Is(err, failed) || fmt.Sprint(c.log) != want || len(r.Taken) > 0 {
 			t.Errorf("it has ordered %v and taken %v, want %s and nothing: %v", c.log, r.Taken, want, err)
 		}

@@ -42,7 +42,7 @@ func TestMemberStaysIfItsFileCannotFollow(t *testing.T) {
 			{Verb: rollout.Prefer, Secret: next.ID}: newTestHost(t, "a", old, next),
 			{Verb: rollout.Drop, Secret: old.ID}:    newTestHost(t, "a", next, old),
 		} {
-			p, before := Part{Machine: c.machine(h), File: h.file}, fmt.Sprint(h.member)
+			p, before := Handler{Machine: c.machine(h), File: h.file}, fmt.Sprint(h.member)
 			if _, damages := p.Machine.(damagingHost); !damages {
 				if _, err := p.Check(t.Context(), task); !strings.Contains(fmt.Sprint(err), c.err) {
 					t.Errorf("%s: the check of %s gives %v", name, task.Verb, err)

@@ -48,9 +48,9 @@ func probeMembers(ctx context.Context, h *host.Host) (probeResult, error) {
 	}
 }
 
-// NewPart returns the handler for this host. file is the path of its secret file.
-func NewPart(h *host.Host, t *etcdunit.Target, file string) Part {
-	p := Part{Machine: machine{h, t, file}, File: file}
+// NewHandler returns the handler for this host. file is the path of its secret file.
+func NewHandler(h *host.Host, t *etcdunit.Target, file string) Handler {
+	p := Handler{Machine: machine{h, t, file}, File: file}
 	if h.Settings.Certs != nil {
 		p.Dropped = h.Settings.Certs.Dropped
 	}

@@ -23,8 +23,8 @@ type Machine interface {
 	Restart(ctx context.Context, outage bool) error
 }
 
-// Part executes the tasks prefer and drop on one host.
-type Part struct {
+// Handler executes the tasks prefer and drop on one host.
+type Handler struct {
 	Machine Machine
 	File    string
 	// Dropped are the secrets that this host ignores.
@@ -38,7 +38,7 @@ type work struct {
 	member bool       // the member needs a new certificate, or a restart
 }
 
-func (p Part) workOf(ctx context.Context, t rollout.Task) (w work, err error) {
+func (p Handler) workOf(ctx context.Context, t rollout.Task) (w work, err error) {
 	before, err := secret.ReadFile(p.File)
 	if err != nil {
 		return w, exit.Refused(err)
@@ -64,7 +64,7 @@ func (p Part) workOf(ctx context.Context, t rollout.Task) (w work, err error) {
 }
 
 // Check reports whether this host has something to do for the task, and returns an error if it cannot do it.
-func (p Part) Check(ctx context.Context, t rollout.Task) (due bool, err error) {
+func (p Handler) Check(ctx context.Context, t rollout.Task) (due bool, err error) {
 	w, err := p.workOf(ctx, t)
 	if err == nil && w.edit {
 		err = p.withManualSteps(t, p.Machine.Edit(ctx, Edit{check, t.Secret}))
@@ -76,7 +76,7 @@ func (p Part) Check(ctx context.Context, t rollout.Task) (due bool, err error) {
 }
 
 // Do changes the secret file, and then restarts the member or renews its certificates.
-func (p Part) Do(ctx context.Context, t rollout.Task) error {
+func (p Handler) Do(ctx context.Context, t rollout.Task) error {
 	w, err := p.workOf(ctx, t)
 	if err == nil && w.edit {
 		err = p.withManualSteps(t, p.edit(ctx, Edit{t.Verb, t.Secret}, w.after))
@@ -90,7 +90,7 @@ func (p Part) Do(ctx context.Context, t rollout.Task) error {
 	return p.Machine.Sign(ctx, w.after)
 }
 
-func (p Part) edit(ctx context.Context, e Edit, want secret.CAs) error {
+func (p Handler) edit(ctx context.Context, e Edit, want secret.CAs) error {
 	if err := p.Machine.Edit(ctx, e); err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (p Part) edit(ctx context.Context, e Edit, want secret.CAs) error {
 }
 
 // withManualSteps adds to the error of a failed edit how the operator can make the change manually.
-func (p Part) withManualSteps(t rollout.Task, err error) error {
+func (p Handler) withManualSteps(t rollout.Task, err error) error {
 	if err == nil {
 		return nil
 	}

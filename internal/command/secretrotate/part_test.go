@@ -63,7 +63,7 @@ func (h *testHost) secrets() []string {
 
 func (h *testHost) start() { h.member.Trusts, h.member.Accepts = h.secrets(), h.secrets() }
 
-func (h *testHost) part() Part { return Part{Machine: h, File: h.file} }
+func (h *testHost) part() Handler { return Handler{Machine: h, File: h.file} }
 
 func (h *testHost) Own(context.Context) (rotation.Member, error) { return h.member, nil }
 

@@ -27,9 +27,9 @@ type World interface {
 	RunTask(ctx context.Context, t rollout.Task) error
 }
 
-// Walk is one run of secret rotate. It stores nothing between runs, because probing the members shows which steps are
+// Rotator is one run of secret rotate. It stores nothing between runs, because probing the members shows which steps are
 // complete.
-type Walk struct {
+type Rotator struct {
 	World        World
 	Applications etcdauth.Applications
 	File         string // this host's secret file
@@ -50,13 +50,13 @@ type Walk struct {
 const attempts = 2
 
 // Run executes the remaining steps. It stops before a step whose confirmation the operator does not give.
-func (w *Walk) Run(ctx context.Context) (Result, error) {
+func (w *Rotator) Run(ctx context.Context) (Result, error) {
 	w.result = Result{Taken: []rotation.Step{}, Left: []Stage{}}
 	err := w.run(ctx)
 	return w.result, err
 }
 
-func (w *Walk) run(ctx context.Context) error {
+func (w *Rotator) run(ctx context.Context) error {
 	tries := map[rotation.Step]int{}
 	for {
 		secrets, members, err := w.World.Observe(ctx)
@@ -89,7 +89,7 @@ func (w *Walk) run(ctx context.Context) error {
 	}
 }
 
-func (w *Walk) refusal(err error, secrets []string) error {
+func (w *Rotator) refusal(err error, secrets []string) error {
 	switch {
 	case errors.Is(err, rotation.ErrUnreachable):
 		return exit.NotNow(err)
@@ -101,7 +101,7 @@ func (w *Walk) refusal(err error, secrets []string) error {
 }
 
 // confirm returns nil if the next step needs no confirmation, or has it.
-func (w *Walk) confirm(ctx context.Context, route rotation.Route) error {
+func (w *Rotator) confirm(ctx context.Context, route rotation.Route) error {
 	needs := route.Stages[0].Needs
 	if needs == "" || needs == w.Confirmed {
 		return nil
@@ -117,7 +117,7 @@ func (w *Walk) confirm(ctx context.Context, route rotation.Route) error {
 }
 
 // runStep runs the next step on all hosts.
-func (w *Walk) runStep(ctx context.Context, route rotation.Route) error {
+func (w *Rotator) runStep(ctx context.Context, route rotation.Route) error {
 	step := route.Stages[0].Step
 	w.Announce(route.Title(step))
 	// This is repeated at every step, because the operator may do a later step manually.

@@ -68,7 +68,7 @@ func (c *testCluster) RunTask(ctx context.Context, t rollout.Task) error {
 	return t.Validate()
 }
 
-func (c *testCluster) run(w Walk) (Result, error) {
+func (c *testCluster) run(w Rotator) (Result, error) {
 	c.log = nil
 	w.World, w.File, w.Announce = c, "/etc/the secret", func(string) {}
 	return w.Run(context.Background())
@@ -88,12 +88,12 @@ var patroni = etcdauth.Applications{Exist: true, Clients: []string{"patroni", "-
 
 func TestWithoutApplications(t *testing.T) {
 	c := newTestCluster(t)
-	r, err := c.run(Walk{})
+	r, err := c.run(Rotator{})
 	c.wantFinished(t, r, err)
 	if got := fmt.Sprint(c.log, r.Taken, r.Afterwards); got != "[resign restart resign prefer resign drop] [trust sign drop] <nil>" {
 		t.Error(got)
 	}
-	_, err = c.run(Walk{})
+	_, err = c.run(Rotator{})
 	if exit.Code(err) != joiner.ExitNeedsHuman || !strings.Contains(err.Error(), "elastic-etcd secret new >>'/etc/the secret'") {
 		t.Errorf("with one secret: %v", err)
 	}
@@ -110,7 +110,7 @@ func TestConfirmationIsValidForOneStep(t *testing.T) {
 		{rotation.BothCAs, rotation.NewCertificates, "[sign]"},
 		{rotation.BothCAs, rotation.NewCertificates, "[]"},
 	} {
-		r, err := c.run(Walk{Applications: patroni, Confirmed: run.confirmed})
+		r, err := c.run(Rotator{Applications: patroni, Confirmed: run.confirmed})
 		if exit.Code(err) != joiner.ExitNeedsHuman || !strings.HasSuffix(err.Error(), "--clients-have="+string(run.waits)) || fmt.Sprint(r.Taken) != run.taken {
 			t.Fatalf("%+v: took %v: %v", run, r.Taken, err)
 		}
@@ -119,7 +119,7 @@ func TestConfirmationIsValidForOneStep(t *testing.T) {
 			t.Errorf("%+v: printed\n%s", run, r.Text(false))
 		}
 	}
-	r, err := c.run(Walk{Applications: patroni, Confirmed: rotation.NewCertificates})
+	r, err := c.run(Rotator{Applications: patroni, Confirmed: rotation.NewCertificates})
 	c.wantFinished(t, r, err)
 	if !strings.Contains(r.Text(false), writeCAs) {
 		t.Errorf("the applications keep the old CA:\n%s", r.Text(false))
@@ -131,7 +131,7 @@ func TestConfirmationIsValidForOneStep(t *testing.T) {
 func TestPrompt(t *testing.T) {
 	c := newTestCluster(t)
 	var asked []rotation.Confirmation
-	w := Walk{Applications: patroni, Confirmed: rotation.NewCertificates, Ask: func(_ context.Context, q Question) bool {
+	w := Rotator{Applications: patroni, Confirmed: rotation.NewCertificates, Ask: func(_ context.Context, q Question) bool {
 		asked = append(asked, q.Needs)
 		return len(asked) > 1
 	}}
@@ -150,10 +150,10 @@ func TestResumesAfterAnyInterruption(t *testing.T) {
 		for typedOn := range 3 {
 			c := newTestCluster(t)
 			c.turns, c.typedOn = turns, typedOn
-			if _, err := c.run(Walk{}); err == nil {
+			if _, err := c.run(Rotator{}); err == nil {
 				t.Fatalf("%d permits were enough", turns)
 			}
-			r, err := c.run(Walk{})
+			r, err := c.run(Rotator{})
 			c.wantFinished(t, r, err)
 		}
 	}
@@ -162,7 +162,7 @@ func TestResumesAfterAnyInterruption(t *testing.T) {
 func TestStepWithoutEffect(t *testing.T) {
 	c := newTestCluster(t)
 	c.deaf = true
-	if _, err := c.run(Walk{}); exit.Code(err) != joiner.ExitNotNow || !strings.Contains(err.Error(), "is not visible on a, b, c") {
+	if _, err := c.run(Rotator{}); exit.Code(err) != joiner.ExitNotNow || !strings.Contains(err.Error(), "is not visible on a, b, c") {
 		t.Errorf("after %v: %v", c.log, err)
 	}
 }
@@ -170,7 +170,7 @@ func TestStepWithoutEffect(t *testing.T) {
 func TestDryRun(t *testing.T) {
 	c := newTestCluster(t)
 	c.deaf = true
-	r, err := c.run(Walk{Applications: patroni, DryRun: true})
+	r, err := c.run(Rotator{Applications: patroni, DryRun: true})
 	text := r.Text(true)
 	if err != nil || slices.Contains(c.log, "resign") || strings.Count(text, "would run step") != 3 || strings.Count(text, "would stop") != 2 {
 		t.Errorf("did %v: %v\n%s", c.log, err, text)

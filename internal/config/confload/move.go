@@ -98,7 +98,7 @@ func (f facts) ask(ctx context.Context, self identity) move {
 	}
 	unknown := m.unknown(m.held)
 	maps.DeleteFunc(m.held, func(flag, _ string) bool { _, is := unknown[flag]; return is })
-	m.held, m.early = rotation.RetainedSettings(rotation.Move{
+	m.held, m.early = rotation.RetainedSettings(rotation.Migration{
 		Secrets: f.secret.CAs.IDs(), Gone: m.held, First: !started, ClosesHTTP: o.Fleet.CloseHTTP,
 		OwnCertificate: move{own: m.own}.has(rotation.Certificates...),
 	}, others)

@@ -31,7 +31,7 @@ func (h *Host) askSecrets(ctx context.Context, s joiner.Status, asked []joiner.M
 	for _, id := range members.SeenDropped(cas.Except(dropped).IDs(), size) {
 		dropped = dropped.With(h.revocation(id))
 	}
-	return members.Knowing(dropped.IDs()), dropped
+	return members.WithDropped(dropped.IDs()), dropped
 }
 
 // recordedDropped returns the dropped secrets that are recorded in the cluster, or nothing if the record cannot be
@@ -43,7 +43,7 @@ func (h *Host) recordedDropped(ctx context.Context, s joiner.Status) secret.Drop
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	key, _ := h.API.Store(s.Cluster.ID).Get(ctx, rotation.DroppedKey)
-	return rotation.OpenDropped(h.Settings.CAs, key.Value)
+	return rotation.VerifyDropped(h.Settings.CAs, key.Value)
 }
 
 func (h *Host) revocation(id string) secret.Revocation {
@@ -98,7 +98,7 @@ func (h *Host) ShareDropped(ctx context.Context, s joiner.Status, dryRun bool) (
 	if err != nil {
 		return nil, err
 	}
-	recorded := rotation.OpenDropped(h.Settings.CAs, key.Value)
+	recorded := rotation.VerifyDropped(h.Settings.CAs, key.Value)
 	certs.Ignore(recorded)
 	former := certs.Dir.Former()
 	var missing secret.Dropped
@@ -111,14 +111,14 @@ func (h *Host) ShareDropped(ctx context.Context, s joiner.Status, dryRun bool) (
 	// The record must stay valid after the secret that signed it is dropped, so it is signed with every secret of a
 	// rotation.
 	lacksSignature := len(recorded) > 0 && slices.ContainsFunc(certs.CAs, func(ca *secret.CA) bool {
-		return rotation.OpenDropped(secret.CAs{ca}, key.Value) == nil
+		return rotation.VerifyDropped(secret.CAs{ca}, key.Value) == nil
 	})
 	if len(missing) == 0 && !lacksSignature {
 		return nil, nil
 	}
 	recorded = recorded.With(missing...)
 	if !dryRun {
-		key.Value, key.Lease = rotation.SealDropped(certs.CAs, recorded), 0
+		key.Value, key.Lease = rotation.SignDropped(certs.CAs, recorded), 0
 		_, err = store.PutIf(ctx, key) // if another host was faster, the next run adds what is missing
 	}
 	return recorded.IDs(), err

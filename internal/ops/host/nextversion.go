@@ -56,7 +56,7 @@ func (h *Host) addReadiness(ctx context.Context, c *joiner.Cluster) error {
 	keys := h.Settings.CAs.OrderKeys()
 	c.Members = slices.Clone(c.Members)
 	for i, m := range c.Members {
-		c.Members[i].Readiness = rollout.OpenStatement(keys, c.ID, m, values[rollout.ReadinessKey(m.ID)], time.Now()).Readiness
+		c.Members[i].Readiness = rollout.VerifyStatement(keys, c.ID, m, values[rollout.ReadinessKey(m.ID)], time.Now()).Readiness
 	}
 	return err
 }

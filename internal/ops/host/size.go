@@ -20,7 +20,7 @@ func (h *Host) Resize(ctx context.Context, c joiner.Cluster, size int, dryRun bo
 	if err != nil {
 		return exit.NotNow(err)
 	}
-	o, _ := rollout.OpenOrder(keys, current.Value) // the signature is not required: the coordinating host may have other secrets
+	o, _ := rollout.VerifyOrder(keys, current.Value) // the signature is not required: the coordinating host may have other secrets
 	if current.Lease != 0 && o.Cluster == c.ID {
 		return exit.NotNow(fmt.Errorf("%.80q is running on %.80q: run resize again once it has finished", o.Title, o.By))
 	}
@@ -29,7 +29,7 @@ func (h *Host) Resize(ctx context.Context, c joiner.Cluster, size int, dryRun bo
 	case size == 0:
 		err = store.Delete(ctx, joiner.SizeKey)
 	default:
-		err = store.Put(ctx, etcdapi.Key{Name: joiner.SizeKey, Value: rollout.SealSize(keys, c.ID, size)})
+		err = store.Put(ctx, etcdapi.Key{Name: joiner.SizeKey, Value: rollout.SignSize(keys, c.ID, size)})
 	}
 	if err != nil {
 		return exit.NotNow(err)
@@ -47,11 +47,11 @@ func (h *Host) ResignSize(ctx context.Context, cluster joiner.ID) error {
 		if err != nil {
 			return err
 		}
-		found := rollout.OpenSize(keys, cluster, key.Value)
+		found := rollout.VerifySize(keys, cluster, key.Value)
 		if !found.SizeLacksSignature {
 			return nil
 		}
-		key.Value, key.Lease = rollout.SealSize(keys, cluster, found.Size), 0
+		key.Value, key.Lease = rollout.SignSize(keys, cluster, found.Size), 0
 		if revision, err := store.PutIf(ctx, key); err != nil || revision != 0 {
 			return err
 		}

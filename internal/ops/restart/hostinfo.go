@@ -13,9 +13,9 @@ import (
 // hostInfoTimeout limits the requests for host info, which is only displayed.
 const hostInfoTimeout = 3 * time.Second
 
-// RefreshNote removes the reasons for a restart from this host's host info once etcd has started, so that the other
+// RefreshHostInfo removes the reasons for a restart from this host's host info once etcd has started, so that the other
 // hosts see the change before the next run of maintain. If it fails, that run makes the change.
-func RefreshNote(ctx context.Context, h host.View, t *etcdunit.Target) {
+func RefreshHostInfo(ctx context.Context, h host.View, t *etcdunit.Target) {
 	s, _ := joiner.StatusOf(h.Config().Settings.Policy, h.Latest())
 	if t.Manager == nil || !s.Quorum || s.Self == 0 {
 		return

@@ -136,7 +136,7 @@ func (r *run) run(ctx context.Context) error {
 		return err
 	}
 	err = r.confirmServed(ctx)
-	RefreshNote(ctx, r.h, r.t)
+	RefreshHostInfo(ctx, r.h, r.t)
 	r.h.RecordVitals(ctx, r.h.Latest())
 	return err
 }

@@ -22,7 +22,7 @@ const confirmPoll = 25 * time.Millisecond
 var errCoordinatorGone = exit.NotNow(errors.New("the command that coordinates the rolling operation has exited, or does not answer"))
 
 // execute does the task after this host has received the permit, and leaves the result in the report.
-func (f *participation) execute(ctx context.Context, handler Part, reporter *logging.Reporter, decision rollout.Decision) {
+func (f *participation) execute(ctx context.Context, handler Handler, reporter *logging.Reporter, decision rollout.Decision) {
 	record := f.rule.StartRecord(decision.Order)
 	if err := f.disk.Save(record); err != nil {
 		f.rule.Report = f.rule.ReportOfCheck(decision.Order, "", false, fmt.Errorf("record the start of the rolling operation on this host: %w", err))

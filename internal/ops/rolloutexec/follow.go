@@ -21,8 +21,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Part is the handler that executes the tasks of one verb on a host.
-type Part interface {
+// Handler is the handler that executes the tasks of one verb on a host.
+type Handler interface {
 	// Check reports whether the host has something to do for the task, or returns an error if it cannot do the task.
 	// It changes nothing. It is called when the Order arrives, and again immediately before Do.
 	Check(context.Context, rollout.Task) (due bool, err error)
@@ -31,41 +31,41 @@ type Part interface {
 	Do(context.Context, rollout.Task) error
 }
 
-// Fresh holds the keys and handlers that follow from the host's current files. Those files may change while a run of
+// HostState holds the keys and handlers that follow from the host's current files. Those files may change while a run of
 // maintain takes part in an operation.
-type Fresh struct {
-	Keys  Keys
-	Parts map[rollout.Verb]Part
+type HostState struct {
+	Keys     Keys
+	Handlers map[rollout.Verb]Handler
 	// Reporter receives the handlers' messages about what they are waiting for.
 	Reporter *logging.Reporter
 	Close    func()
 }
 
-// Follower is one run of maintain on a member's host, as a participant in rolling operations.
-type Follower struct {
+// Participant is one run of maintain on a member's host, as a participant in rolling operations.
+type Participant struct {
 	Host   *host.Host
 	DryRun bool
 	// Open reloads the settings. It is called before each check and each step.
-	Open func(context.Context) (Fresh, error)
+	Open func(context.Context) (HostState, error)
 	// Did records an action, as maintain.Run.Did does.
 	Did func(format string, args ...any)
 }
 
 // Run takes part in the current rolling operation, and returns when the coordinator's session ends. If there is no
 // operation, it makes one read request. Without a secret or a quorum, it does nothing.
-func (f Follower) Run(ctx context.Context, seen joiner.Observation) error {
+func (f Participant) Run(ctx context.Context, seen joiner.Observation) error {
 	s := f.Host.Settings
 	if s.Certs == nil || !seen.IsMember() {
 		return nil
 	}
-	r := participation{Follower: f, store: f.Host.API.Store(seen.Disk.ClusterID), keys: KeysOf(s), log: f.Host.Reporter.Log,
+	r := participation{Participant: f, store: f.Host.API.Store(seen.Disk.ClusterID), keys: KeysOf(s), log: f.Host.Reporter.Log,
 		disk: statedir.LastOrderIn(string(s.Certs.Dir)), rule: rollout.Host{Cluster: seen.Disk.ClusterID, Member: seen.Disk.MemberID}}
 	return r.participate(ctx)
 }
 
 // participation is the state of a Follower while an operation is running.
 type participation struct {
-	Follower
+	Participant
 	store etcdapi.Store
 	keys  Keys
 	log   logrus.FieldLogger
@@ -172,10 +172,10 @@ func (f *participation) checkAndExecute(ctx context.Context, move rollout.Decisi
 	}
 	defer fresh.Close()
 	f.keys = fresh.Keys
-	if _, err := rollout.OpenOrder(f.keys.Require, f.current.Value); err != nil {
+	if _, err := rollout.VerifyOrder(f.keys.Require, f.current.Value); err != nil {
 		return // the secret file has changed, and the next decision rejects the Order
 	}
-	handler, due := fresh.Parts[move.Task.Verb], false
+	handler, due := fresh.Handlers[move.Task.Verb], false
 	if handler == nil {
 		err = fmt.Errorf("its elastic-etcd is too old for this rolling operation: it cannot %s", move.Task)
 	} else {

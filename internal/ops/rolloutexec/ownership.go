@@ -51,7 +51,7 @@ func (c *ownership) acquire(ctx context.Context, waits func(string)) error {
 
 // conflictError returns the error for a key that another command owns.
 func (c *ownership) conflictError(k etcdapi.Key) error {
-	o, err := rollout.OpenOrder(c.keys.Require, k.Value)
+	o, err := rollout.VerifyOrder(c.keys.Require, k.Value)
 	text := fmt.Sprintf("another rolling operation is in progress: %.80q, started from host %.80q", o.Title, o.By)
 	if err != nil {
 		text += fmt.Sprintf(" (this host ignores it, because %v)", err)
@@ -96,7 +96,7 @@ func (c *ownership) publish(ctx context.Context) error {
 	}
 	c.order.Heartbeat++
 	for range 2 {
-		revision, err := c.store.PutIf(ctx, etcdapi.Key{Name: rollout.CurrentKey, Value: c.order.Seal(c.keys.Sign), Revision: c.revision, Lease: c.lease})
+		revision, err := c.store.PutIf(ctx, etcdapi.Key{Name: rollout.CurrentKey, Value: c.order.Sign(c.keys.Sign), Revision: c.revision, Lease: c.lease})
 		if err != nil {
 			return err
 		}
@@ -108,7 +108,7 @@ func (c *ownership) publish(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		o, err := rollout.OpenOrder(c.keys.Sign, k.Value)
+		o, err := rollout.VerifyOrder(c.keys.Sign, k.Value)
 		if ours := err == nil && o.Session == c.order.Session; k.Revision != 0 && !ours {
 			c.lost = c.conflictError(k)
 			return c.lost

@@ -13,7 +13,7 @@ import (
 // Two commands that both granted permits would stop two members at the same time.
 func TestCommandThatHasLostItsKeyGrantsNoPermit(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
-		b, other := w.host("b"), rollout.Order{Cluster: w.cluster, Session: "other", By: "c", Title: "secret rotate"}.Seal(oneKey)
+		b, other := w.host("b"), rollout.Order{Cluster: w.cluster, Session: "other", By: "c", Title: "secret rotate"}.Sign(oneKey)
 		w.change(func() {
 			b.during = func() { w.change(func() { w.put(etcdapi.Key{Name: rollout.CurrentKey, Value: other}) }) }
 		})
@@ -89,7 +89,7 @@ func TestNoFailureOfTheCommandIsDropped(t *testing.T) {
 				s, err := w.host("a").begin(w.ctx, Options{})
 				w.wantError(err, 0)
 				c.change(s)
-				err = s.Carry(w.ctx, restartTask)
+				err = s.Run(w.ctx, restartTask)
 				s.End(w.ctx, err)
 				w.wantError(err, 75, c.says)
 				w.wantStopped(c.stopped)

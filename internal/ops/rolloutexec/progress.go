@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// UnderWay returns the cluster's running operation. It returns nil if there is none, or if this host cannot find out.
-func UnderWay(ctx context.Context, h *host.Host, s joiner.Status) *rollout.Progress {
+// InProgress returns the cluster's running operation. It returns nil if there is none, or if this host cannot find out.
+func InProgress(ctx context.Context, h *host.Host, s joiner.Status) *rollout.Progress {
 	if h.Settings.CAs == nil || !s.Quorum {
 		return nil
 	}

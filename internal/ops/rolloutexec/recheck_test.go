@@ -77,7 +77,7 @@ func TestPatroniIsCheckedBeforeEachPermit(t *testing.T) {
 					})
 					return v, err
 				}
-				err = s.Carry(w.ctx, restartEach)
+				err = s.Run(w.ctx, restartEach)
 				s.End(w.ctx, err)
 				w.wantError(err, c.code, "--ignore-patroni")
 				w.wantStopped(c.stopped)
@@ -87,7 +87,7 @@ func TestPatroniIsCheckedBeforeEachPermit(t *testing.T) {
 }
 
 // brokenPart is the handler of the coordinating host in a dry run.
-type brokenPart struct{ Part }
+type brokenPart struct{ Handler }
 
 func (brokenPart) Check(context.Context, rollout.Task) (bool, error) {
 	return true, errors.New("no program")
@@ -124,7 +124,7 @@ func TestMaintainDoesNotActInADryRun(t *testing.T) {
 		c := w.host("c")
 		c.stopTimer()
 		w.running.Go(func() {
-			f := participation{Follower: Follower{DryRun: true, Did: func(string, ...any) {}}, store: fakeStore{c}, keys: c.bothKeys(), log: quiet(), disk: c.disk,
+			f := participation{Participant: Participant{DryRun: true, Did: func(string, ...any) {}}, store: fakeStore{c}, keys: c.bothKeys(), log: quiet(), disk: c.disk,
 				rule: rollout.Host{Cluster: c.status().Cluster.ID, Member: c.id}}
 			for sleep.For(w.ctx, period) {
 				if err := f.participate(w.ctx); err != nil {

@@ -52,7 +52,7 @@ func (c *operation) outcome() Outcome {
 	out := Outcome{Task: c.rule.Order.Task}
 	for _, m := range members {
 		r := c.rule.Report(m.ID)
-		h := HostOutcome{ID: m.ID, Name: m.Name, State: cmp.Or(r.State, rollout.Silent), Text: r.Why}
+		h := HostOutcome{ID: m.ID, Name: m.Name, State: cmp.Or(r.State, rollout.NoReport), Text: r.Why}
 		if began, had := c.began[m.ID]; had && r.State == rollout.Done {
 			h.Took = new(joiner.Duration(c.ended[m.ID].Sub(began)).Round())
 		}

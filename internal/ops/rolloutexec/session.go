@@ -32,7 +32,7 @@ type Options struct {
 	// IgnorePatroni disables Guard.
 	IgnorePatroni bool
 	// Own is the handler of this host, with which a dry run checks the task. It may be nil.
-	Own Part
+	Own Handler
 }
 
 // Session coordinates the rolling operations of one command, and logs their progress. No other command can start an
@@ -133,9 +133,9 @@ func (s *Session) Status() joiner.Status { return s.status }
 // CheckAll returns once every host has reported that it can do the task. No host acts.
 func (s *Session) CheckAll(ctx context.Context, t rollout.Task) error { return s.runTask(ctx, t, true) }
 
-// Carry waits until all hosts are ready, and then has them do the task one at a time, the leader last. It stops at
+// Run waits until all hosts are ready, and then has them do the task one at a time, the leader last. It stops at
 // the first failure.
-func (s *Session) Carry(ctx context.Context, t rollout.Task) error { return s.runTask(ctx, t, false) }
+func (s *Session) Run(ctx context.Context, t rollout.Task) error { return s.runTask(ctx, t, false) }
 
 // End closes the session, and returns its result. err is the command's error, if any. A host that has already stopped
 // its etcd starts it again, and no other host stops its etcd.

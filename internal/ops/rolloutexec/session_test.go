@@ -150,7 +150,7 @@ func TestSecondOperation(t *testing.T) {
 		w.wantError(first.CheckAll(w.ctx, restartTask), 0)
 		w.wantStopped("")
 		began := time.Now()
-		w.wantError(first.Carry(w.ctx, restartTask), 0)
+		w.wantError(first.Run(w.ctx, restartTask), 0)
 		if took := time.Since(began); took > 3*(restartTime+time.Second) {
 			w.Errorf("the hosts have not stayed: a later operation took %s on the simulated clock", took)
 		}
@@ -306,7 +306,7 @@ func TestStolenSecret(t *testing.T) {
 		time.Sleep(2 * period)
 		b := w.host("b")
 		w.change(func() { b.keys = twoKeys })
-		w.wantError(thief.Carry(w.ctx, restartTask), 78, `host "b" cannot restart`, "not signed with the secret bbbbbbbb")
+		w.wantError(thief.Run(w.ctx, restartTask), 78, `host "b" cannot restart`, "not signed with the secret bbbbbbbb")
 		thief.End(w.ctx, nil)
 		w.wantStopped("")
 		w.change(func() {

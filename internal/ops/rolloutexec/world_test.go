@@ -144,11 +144,11 @@ func (h *fakeHost) bothKeys() (k Keys) {
 }
 
 func (h *fakeHost) maintain(ctx context.Context) error {
-	open := func(context.Context) (Fresh, error) {
+	open := func(context.Context) (HostState, error) {
 		reporter := logging.NewReporter(quiet())
-		return Fresh{Keys: h.bothKeys(), Parts: map[rollout.Verb]Part{rollout.Restart: fakePart{h, reporter}}, Reporter: reporter, Close: func() {}}, nil
+		return HostState{Keys: h.bothKeys(), Handlers: map[rollout.Verb]Handler{rollout.Restart: fakePart{h, reporter}}, Reporter: reporter, Close: func() {}}, nil
 	}
-	f := participation{Follower: Follower{Open: open, Did: func(string, ...any) {}}, store: fakeStore{h}, keys: h.bothKeys(), log: quiet(), disk: h.disk,
+	f := participation{Participant: Participant{Open: open, Did: func(string, ...any) {}}, store: fakeStore{h}, keys: h.bothKeys(), log: quiet(), disk: h.disk,
 		rule: rollout.Host{Cluster: h.status().Cluster.ID, Member: h.id}}
 	return f.participate(ctx)
 }
@@ -252,7 +252,7 @@ func (h *fakeHost) command(ctx context.Context, o Options, t rollout.Task) (Resu
 	if err != nil {
 		return Result{}, err
 	}
-	err = s.Carry(ctx, t)
+	err = s.Run(ctx, t)
 	return s.End(ctx, err), err
 }
 

@@ -9,13 +9,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Check implements rolloutexec.Part. It checks the whole route, from the task's version to its goal.
+// Check implements rolloutexec.Handler. It checks the whole route, from the task's version to its goal.
 func (m Member) Check(ctx context.Context, t rollout.Task) (due bool, err error) {
 	_, route, step, err := m.plan(ctx, t)
 	return err == nil && m.isDue(ctx, route, step), err
 }
 
-// Do implements rolloutexec.Part. It upgrades this host to the task's version.
+// Do implements rolloutexec.Handler. It upgrades this host to the task's version.
 func (m Member) Do(ctx context.Context, t rollout.Task) error {
 	f, route, step, err := m.plan(ctx, t)
 	if err != nil || !m.isDue(ctx, route, step) {

@@ -37,7 +37,7 @@ func (r Readiness) IsDue(ctx context.Context) bool {
 	}
 	key, err := r.store().Get(ctx, rollout.ReadinessKey(own.ID))
 	now := time.Now()
-	return err == nil && rollout.OpenStatement(r.Host.Settings.CAs.OrderKeys(), s.Cluster.ID, own, key.Value, now).IsDue(now)
+	return err == nil && rollout.VerifyStatement(r.Host.Settings.CAs.OrderKeys(), s.Cluster.ID, own, key.Value, now).IsDue(now)
 }
 
 // Publish checks this member's data, and stores the result in the cluster. If the member only lacks a raft snapshot,

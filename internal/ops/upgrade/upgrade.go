@@ -102,7 +102,7 @@ func (r *Run) confirm(ctx context.Context, s *rolloutexec.Session, step joiner.V
 	}
 	t := task(step, r.Goal)
 	t.IfChanged = true
-	return s.Carry(ctx, t)
+	return s.Run(ctx, t)
 }
 
 // procedure holds the actions of a cluster upgrade. They are functions so that tests can check their sequence.
@@ -113,7 +113,7 @@ type procedure struct {
 }
 
 func (r *Run) procedureOf(s *rolloutexec.Session) procedure {
-	c := procedure{guard: s.Guard, checkAll: s.CheckAll, runTask: s.Carry, save: r.saveSnapshot, awaitVersion: r.awaitVersion}
+	c := procedure{guard: s.Guard, checkAll: s.CheckAll, runTask: s.Run, save: r.saveSnapshot, awaitVersion: r.awaitVersion}
 	if r.DryRun { // a dry run shows the route first, and the session calls Guard afterwards
 		c.guard = func(context.Context, rollout.Task) error { return nil }
 	}

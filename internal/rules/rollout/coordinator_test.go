@@ -200,7 +200,7 @@ func TestWhatAHostReports(t *testing.T) {
 		{Cluster: 8, Serial: "s", State: Done}:       false,
 	} {
 		h.Record = record
-		if m := h.Next(both, o.Seal(both)); m.Action != Check || m.Task.IfChanged != skips {
+		if m := h.Next(both, o.Sign(both)); m.Action != Check || m.Task.IfChanged != skips {
 			t.Errorf("after %+v: %+v", record, m)
 		}
 	}

@@ -68,7 +68,7 @@ func (h Host) Next(keys Keys, stored []byte) Decision {
 	if stored == nil {
 		return Decision{Action: Leave}
 	}
-	o, err := OpenOrder(keys, stored)
+	o, err := VerifyOrder(keys, stored)
 	m := Decision{Action: Wait, Order: o, Task: h.taskOf(o)}
 	_, unsigned := err.(*SignatureError)
 	claimsThisCluster, justBegun := unsigned && o.Cluster == h.Cluster, h.UnchangedFor <= OrderTTL && h.RunningFor <= OrderTTL

@@ -104,14 +104,14 @@ func TestHostRejectsInvalidOrders(t *testing.T) {
 		report State
 	}{
 		"no order":                        {Host{}, nil, Leave, ""},
-		"no task yet":                     {Host{Report: Report{Serial: "earlier"}}, Order{Cluster: 7}.Seal(both), Wait, ""},
-		"another secret, and no task yet": {Host{}, Order{Cluster: 7}.Seal(stranger), Wait, ""},
-		"it stands still":                 {Host{UnchangedFor: time.Minute}, Order{Cluster: 7}.Seal(stranger), Reject, ""},
-		"it beats without a task":         {Host{RunningFor: time.Minute}, Order{Cluster: 7}.Seal(stranger), Reject, ""},
-		"another secret, and a task":      {Host{}, Order{Cluster: 7, Serial: "s"}.Seal(stranger), Reject, Unable},
-		"a forged serial":                 {Host{}, Order{Cluster: 7, Serial: strings.Repeat("s", maxSerial+1)}.Seal(stranger), Reject, ""},
-		"of another cluster":              {Host{}, Order{Cluster: 8, Serial: "s"}.Seal(stranger), Reject, ""},
-		"no second check after its step":  {Host{Report: Report{Serial: "s", State: Done}, SinceLastRead: time.Minute}, Order{Cluster: 7, Serial: "s"}.Seal(both), Wait, ""},
+		"no task yet":                     {Host{Report: Report{Serial: "earlier"}}, Order{Cluster: 7}.Sign(both), Wait, ""},
+		"another secret, and no task yet": {Host{}, Order{Cluster: 7}.Sign(stranger), Wait, ""},
+		"it stands still":                 {Host{UnchangedFor: time.Minute}, Order{Cluster: 7}.Sign(stranger), Reject, ""},
+		"it beats without a task":         {Host{RunningFor: time.Minute}, Order{Cluster: 7}.Sign(stranger), Reject, ""},
+		"another secret, and a task":      {Host{}, Order{Cluster: 7, Serial: "s"}.Sign(stranger), Reject, Unable},
+		"a forged serial":                 {Host{}, Order{Cluster: 7, Serial: strings.Repeat("s", maxSerial+1)}.Sign(stranger), Reject, ""},
+		"of another cluster":              {Host{}, Order{Cluster: 8, Serial: "s"}.Sign(stranger), Reject, ""},
+		"no second check after its step":  {Host{Report: Report{Serial: "s", State: Done}, SinceLastRead: time.Minute}, Order{Cluster: 7, Serial: "s"}.Sign(both), Wait, ""},
 	} {
 		c.host.Cluster, c.host.Member = 7, 1
 		if m := c.host.Next(both, c.sealed); m.Action != c.want || m.Report.State != c.report {
@@ -127,11 +127,11 @@ func TestHostRejectsInvalidOrders(t *testing.T) {
 func TestPermitIsRevokedWhenTheCoordinatorExits(t *testing.T) {
 	given := Order{Cluster: 7, Serial: "s", Heartbeat: 4, Permit: Permit{1, "n"}}
 	for unchanged, want := range map[time.Duration]bool{HeartbeatInterval: false, OrderTTL + HeartbeatInterval: true} {
-		if got := (PermitCheck{given, unchanged}).Revoked(both, given.Seal(both)); got != want {
+		if got := (PermitCheck{given, unchanged}).Revoked(both, given.Sign(both)); got != want {
 			t.Errorf("after %s without a heartbeat, the permit is revoked: %t", unchanged, got)
 		}
 	}
-	if (PermitCheck{Order: given}).Confirmed(both, nil, given.Seal(both)) {
+	if (PermitCheck{Order: given}).Confirmed(both, nil, given.Sign(both)) {
 		t.Error("an order that was put back passes for a heartbeat")
 	}
 }

@@ -66,12 +66,12 @@ type Permit struct {
 	Nonce  string    `json:"nonce"` // copied from that host's report
 }
 
-// Seal returns the signed form that is stored in etcd.
-func (o Order) Seal(keys Keys) []byte { return signJSON(keys, KindOrder, o) }
+// Sign returns the signed form that is stored in etcd.
+func (o Order) Sign(keys Keys) []byte { return signJSON(keys, KindOrder, o) }
 
-// OpenOrder verifies and decodes the stored form. Along with an error, it returns the unverified content, which the
+// VerifyOrder verifies and decodes the stored form. Along with an error, it returns the unverified content, which the
 // caller must use only for messages.
-func OpenOrder(keys Keys, stored []byte) (Order, error) {
+func VerifyOrder(keys Keys, stored []byte) (Order, error) {
 	return verifyJSON[Order](keys, KindOrder, stored)
 }
 
@@ -80,7 +80,7 @@ type State string
 
 // The states.
 const (
-	Silent    State = "silent"    // only in the output: the host has sent no report
+	NoReport  State = "silent"    // only in the output: the host has sent no report
 	Ready     State = "ready"     // the host can do the task, and waits for a permit
 	Unable    State = "unable"    // the host cannot do the task
 	Unchanged State = "unchanged" // the host has nothing to do

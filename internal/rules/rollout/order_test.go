@@ -54,11 +54,11 @@ func sample(t *testing.T, name string) []byte {
 
 func TestStoredOrder(t *testing.T) {
 	want := Order{Cluster: 0xc1, Session: "S", By: "n1", Title: "upgrade --to 3.7", Heartbeat: 4, Serial: "B", Series: "A", Task: Task{Verb: Upgrade, Version: "3.6", Goal: "3.7"}, Permit: Permit{0x2a, "N"}}
-	if got, err := OpenOrder(both, sample(t, "order-1.json")); err != nil || got != want {
+	if got, err := VerifyOrder(both, sample(t, "order-1.json")); err != nil || got != want {
 		t.Errorf("got %+v, %v", got, err)
 	}
 	want.Title, want.Task = "restart --all", Task{Verb: Restart, IgnoreLostEndpoints: true}
-	if got, err := OpenOrder(both, sample(t, "order-2.json")); err != nil || got != want {
+	if got, err := VerifyOrder(both, sample(t, "order-2.json")); err != nil || got != want {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }
@@ -113,10 +113,10 @@ func TestWhenAHostActs(t *testing.T) {
 		h := Host{Cluster: 7, Member: 1, Report: Report{Member: 1, Serial: "s", State: Ready, Nonce: "n"}}
 		o := Order{Cluster: 7, Serial: "s", Series: "s", Task: Task{Verb: Restart}, Permit: Permit{1, "n"}}
 		c.change(&h, &o)
-		if got := h.Next(both, o.Seal(both)).Action; got != c.want {
+		if got := h.Next(both, o.Sign(both)).Action; got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
-		if got := h.Next(both, o.Seal(old)).Action; got != Reject {
+		if got := h.Next(both, o.Sign(old)).Action; got != Reject {
 			t.Errorf("%s, signed with the old secret alone: %s", name, got)
 		}
 	}

@@ -22,7 +22,7 @@ type PermitCheck struct {
 
 // Revoked reports whether the host must abandon its permit, given the current value of CurrentKey.
 func (u PermitCheck) Revoked(keys Keys, stored []byte) bool {
-	now, err := OpenOrder(keys, stored)
+	now, err := VerifyOrder(keys, stored)
 	samePermit := err == nil && now.Serial == u.Order.Serial && now.Permit == u.Order.Permit
 	return !samePermit || u.Unchanged > OrderTTL
 }
@@ -33,8 +33,8 @@ func (u PermitCheck) Confirmed(keys Keys, first, second []byte) bool {
 	if u.Revoked(keys, first) || u.Revoked(keys, second) {
 		return false
 	}
-	before, _ := OpenOrder(keys, first) // Revoked has verified both
-	after, _ := OpenOrder(keys, second)
+	before, _ := VerifyOrder(keys, first) // Revoked has verified both
+	after, _ := VerifyOrder(keys, second)
 	return after.Heartbeat > before.Heartbeat
 }
 

@@ -15,7 +15,7 @@ func ProgressIn(keys Keys, cluster joiner.ID, values map[string][]byte) (*Progre
 	if !there {
 		return nil, nil
 	}
-	o, err := OpenOrder(keys, stored)
+	o, err := VerifyOrder(keys, stored)
 	if err != nil || o.Cluster != cluster {
 		return nil, err
 	}

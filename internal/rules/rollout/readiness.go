@@ -35,13 +35,13 @@ func (s Statement) Sign(keys Keys) []byte {
 	return Sign(keys, KindReadiness, payload)
 }
 
-// OpenStatement verifies and decodes a stored Statement. It returns the zero value unless the statement is unexpired,
+// VerifyStatement verifies and decodes a stored Statement. It returns the zero value unless the statement is unexpired,
 // and describes this member with the release that it runs now.
 //
 // As with the cluster size, one valid signature is enough, so that a secret rotation does not block an upgrade. A
 // host without a secret verifies no signature, because in such a cluster anyone who can write the key can also remove
 // members.
-func OpenStatement(keys Keys, cluster joiner.ID, m joiner.Member, stored []byte, now time.Time) Statement {
+func VerifyStatement(keys Keys, cluster joiner.ID, m joiner.Member, stored []byte, now time.Time) Statement {
 	signed := len(keys) == 0
 	for id, key := range keys {
 		_, err := Verify(Keys{id: key}, KindReadiness, stored)

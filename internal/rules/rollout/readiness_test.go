@@ -24,24 +24,24 @@ func TestOpenStatement(t *testing.T) {
 	}
 	m, rotating := member(0xa1, "3.6.16"), Keys{"0123abcd": keys["0123abcd"], "4567cdef": other["4567cdef"]}
 	for name, got := range map[string]Statement{
-		"the sample":        OpenStatement(keys, 0xc1, m, stored, checked),
-		"during a rotation": OpenStatement(rotating, 0xc1, m, want.Sign(keys), checked.Add(time.Hour)),
-		"without a secret":  OpenStatement(nil, 0xc1, m, want.Sign(nil), checked),
+		"the sample":        VerifyStatement(keys, 0xc1, m, stored, checked),
+		"during a rotation": VerifyStatement(rotating, 0xc1, m, want.Sign(keys), checked.Add(time.Hour)),
+		"without a secret":  VerifyStatement(nil, 0xc1, m, want.Sign(nil), checked),
 	} {
 		if got != want {
 			t.Errorf("%s: got %+v", name, got)
 		}
 	}
 	for name, got := range map[string]Statement{
-		"missing":         OpenStatement(keys, 0xc1, m, nil, checked),
-		"unsigned":        OpenStatement(keys, 0xc1, m, want.Sign(nil), checked),
-		"another secret":  OpenStatement(keys, 0xc1, m, want.Sign(other), checked),
-		"changed":         OpenStatement(keys, 0xc1, member(0xa1, "3.6.17"), bytes.Replace(stored, []byte("3.6.16"), []byte("3.6.17"), 1), checked),
-		"another cluster": OpenStatement(keys, 0xc2, m, stored, checked),
-		"another member":  OpenStatement(keys, 0xc1, member(0xa2, "3.6.16"), stored, checked),
-		"another etcd":    OpenStatement(keys, 0xc1, member(0xa1, "3.5.35"), stored, checked),
-		"expired":         OpenStatement(keys, 0xc1, m, stored, checked.Add(StatementTTL+time.Second)),
-		"from the future": OpenStatement(keys, 0xc1, m, stored, checked.Add(-StatementTTL-time.Second)),
+		"missing":         VerifyStatement(keys, 0xc1, m, nil, checked),
+		"unsigned":        VerifyStatement(keys, 0xc1, m, want.Sign(nil), checked),
+		"another secret":  VerifyStatement(keys, 0xc1, m, want.Sign(other), checked),
+		"changed":         VerifyStatement(keys, 0xc1, member(0xa1, "3.6.17"), bytes.Replace(stored, []byte("3.6.16"), []byte("3.6.17"), 1), checked),
+		"another cluster": VerifyStatement(keys, 0xc2, m, stored, checked),
+		"another member":  VerifyStatement(keys, 0xc1, member(0xa2, "3.6.16"), stored, checked),
+		"another etcd":    VerifyStatement(keys, 0xc1, member(0xa1, "3.5.35"), stored, checked),
+		"expired":         VerifyStatement(keys, 0xc1, m, stored, checked.Add(StatementTTL+time.Second)),
+		"from the future": VerifyStatement(keys, 0xc1, m, stored, checked.Add(-StatementTTL-time.Second)),
 	} {
 		if got.Readiness != "" || !got.IsDue(checked) {
 			t.Errorf("%s: got %+v", name, got)

@@ -18,19 +18,19 @@ type size struct {
 	Size    int       `json:"size"`
 }
 
-// SealSize returns the signed value of joiner.SizeKey.
-func SealSize(keys Keys, cluster joiner.ID, members int) []byte {
+// SignSize returns the signed value of joiner.SizeKey.
+func SignSize(keys Keys, cluster joiner.ID, members int) []byte {
 	payload, _ := json.Marshal(size{cluster, members}) // cannot fail: it has only numbers
 	return Sign(keys, KindSize, payload)
 }
 
-// OpenSize verifies and decodes the value of joiner.SizeKey.
+// VerifySize verifies and decodes the value of joiner.SizeKey.
 //
 // Unlike an Order, a size needs a signature for only one of the keys. It may have been signed before a rotation
 // began, and must stay valid when a second secret is appended to the file. Someone who has stolen the old secret can
 // therefore set the size, but only while that secret is still in the file. During that time they could also remove
 // members.
-func OpenSize(keys Keys, cluster joiner.ID, stored []byte) joiner.Resized {
+func VerifySize(keys Keys, cluster joiner.ID, stored []byte) joiner.Resized {
 	var payload []byte
 	var unsigned error
 	for _, id := range keys.IDs() {

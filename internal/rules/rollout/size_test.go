@@ -17,7 +17,7 @@ func TestOpenSize(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	five := SealSize(before, cluster, 5)
+	five := SignSize(before, cluster, 5)
 	for name, c := range map[string]struct {
 		keys    Keys
 		sealed  []byte
@@ -28,21 +28,21 @@ func TestOpenSize(t *testing.T) {
 		"the stored sample":              {keys: during, sealed: sample, size: 5},
 		"one secret":                     {keys: before, sealed: five, size: 5},
 		"a second secret is appended":    {keys: during, sealed: five, size: 5, lacks: true},
-		"signed anew, on a late host":    {keys: before, sealed: SealSize(during, cluster, 5), size: 5},
-		"signed anew, after the drop":    {keys: after, sealed: SealSize(during, cluster, 5), size: 5},
+		"signed anew, on a late host":    {keys: before, sealed: SignSize(during, cluster, 5), size: 5},
+		"signed anew, after the drop":    {keys: after, sealed: SignSize(during, cluster, 5), size: 5},
 		"by a thief, after the drop":     {keys: after, sealed: five, ignored: "not signed with the secret c93b41f2"},
-		"by a thief, under the new name": {keys: after, sealed: SealSize(Keys{"c93b41f2": oldKey}, cluster, 5), ignored: "is wrong"},
+		"by a thief, under the new name": {keys: after, sealed: SignSize(Keys{"c93b41f2": oldKey}, cluster, 5), ignored: "is wrong"},
 		"another number":                 {keys: before, sealed: bytes.Replace(five, []byte(`:5}`), []byte(`:9}`), 1), ignored: "is wrong"},
-		"unsigned":                       {keys: before, sealed: SealSize(nil, cluster, 5), ignored: "not signed"},
+		"unsigned":                       {keys: before, sealed: SignSize(nil, cluster, 5), ignored: "not signed"},
 		"a bare number":                  {keys: before, sealed: []byte("5"), ignored: "not written by elastic-etcd"},
 		"empty":                          {keys: before, ignored: "not written by elastic-etcd"},
 		"another kind":                   {keys: before, sealed: Sign(before, KindReport, []byte(`{"cluster":"c0ffee","size":5}`)), ignored: "is wrong"},
-		"zero, which would be no limit":  {keys: before, sealed: SealSize(before, cluster, 0), ignored: "cannot read"},
-		"too large":                      {keys: before, sealed: SealSize(before, cluster, MaxSize+1), ignored: "cannot read"},
+		"zero, which would be no limit":  {keys: before, sealed: SignSize(before, cluster, 0), ignored: "cannot read"},
+		"too large":                      {keys: before, sealed: SignSize(before, cluster, MaxSize+1), ignored: "cannot read"},
 		"no keys":                        {sealed: five, ignored: "cannot read"},
-		"from before a restore":          {keys: before, sealed: SealSize(before, 7, 5), ignored: "set for cluster 7"},
+		"from before a restore":          {keys: before, sealed: SignSize(before, 7, 5), ignored: "set for cluster 7"},
 	} {
-		got := OpenSize(c.keys, cluster, c.sealed)
+		got := VerifySize(c.keys, cluster, c.sealed)
 		rightCause := strings.Contains(got.SizeIgnored, c.ignored) && (got.SizeIgnored == "") == (c.ignored == "")
 		if got.Size != c.size || got.SizeLacksSignature != c.lacks || !rightCause {
 			t.Errorf("%s: %+v", name, got)

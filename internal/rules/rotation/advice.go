@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Place describes this host, as far as the commands in an Advice depend on it. All values are quoted for a shell.
-type Place struct {
+// HostSetup describes this host, as far as the commands in an Advice depend on it. All values are quoted for a shell.
+type HostSetup struct {
 	Unit    string   // "" if a script starts etcd
 	Flags   string   // the flags that locate the secret file, each preceded by a space; "" on a configured host
 	CAFiles []string // the CA files that etcd's own settings name
@@ -21,7 +21,7 @@ type Advice struct {
 }
 
 // Advise returns the instructions for the next step.
-func (p Progress) Advise(at Place) Advice {
+func (p Progress) Advise(at HostSetup) Advice {
 	var a Advice
 	switch {
 	case p.Next == Replace:
@@ -47,7 +47,7 @@ func (p Progress) Advise(at Place) Advice {
 }
 
 // rolling returns the advice for a step that ends with a restart of each remaining member.
-func (p Progress) rolling(at Place, text []string, commands ...string) Advice {
+func (p Progress) rolling(at HostSetup, text []string, commands ...string) Advice {
 	each := "on " + list(p.Left) + ", one host after the other"
 	if at.Unit != "" {
 		restart := "elastic-etcd restart"
@@ -62,7 +62,7 @@ func (p Progress) rolling(at Place, text []string, commands ...string) Advice {
 	return Advice{Text: append(text, "then restart etcd through elastic-etcd "+each), Commands: commands}
 }
 
-func (p Progress) rotate(at Place) Advice {
+func (p Progress) rotate(at HostSetup) Advice {
 	switch p.Next {
 	case Restore:
 		return Advice{Text: []string{fmt.Sprintf("next: put the secret %s back into this host's secret file, because members sign with it: %s", p.Old, list(p.Left))}}
@@ -84,7 +84,7 @@ func (p Progress) rotate(at Place) Advice {
 		"elastic-etcd secret drop "+p.Old+at.Flags)
 }
 
-func (p Progress) leaveHTTP(at Place) Advice {
+func (p Progress) leaveHTTP(at HostSetup) Advice {
 	if p.Next == Trust {
 		return p.rolling(at, []string{
 			"next, step 1 of 2, trust the secret: give every host the secret file and ELASTIC_ETCD_SECRET_FILE (--secret-file)",
@@ -103,7 +103,7 @@ func (p Progress) leaveHTTP(at Place) Advice {
 
 const closeHTTP = "remove advertise-client-urls and listen-client-urls from etcd's settings, and set ELASTIC_ETCD_CLOSE_HTTP=true (--close-http)"
 
-func (p Progress) leaveOwnCA(at Place) Advice {
+func (p Progress) leaveOwnCA(at HostSetup) Advice {
 	switch p.Next {
 	case Trust:
 		text := []string{"next, step 1 of 3, trust both: give every host the secret file and ELASTIC_ETCD_SECRET_FILE (--secret-file)"}

@@ -23,12 +23,12 @@ type record struct {
 	Dropped secret.Dropped `json:"dropped"`
 }
 
-// OpenDropped verifies and decodes the value of DroppedKey. It returns nil if the value is forged or damaged.
+// VerifyDropped verifies and decodes the value of DroppedKey. It returns nil if the value is forged or damaged.
 //
 // An entry needs two signatures. The entry itself is signed with the dropped secret, so someone who has stolen the
 // old secret cannot drop the new one. The whole record is signed with a secret that remains, so they cannot drop the
 // old one early either, and a host that reads the record always has a secret left.
-func OpenDropped(cas secret.CAs, stored []byte) secret.Dropped {
+func VerifyDropped(cas secret.CAs, stored []byte) secret.Dropped {
 	keys := cas.OrderKeys()
 	for _, ca := range cas {
 		var r record
@@ -44,9 +44,9 @@ func signed(d secret.Dropped) secret.Dropped {
 	return slices.DeleteFunc(slices.Clone(d), func(r secret.Revocation) bool { return !r.Signed() })
 }
 
-// SealDropped returns the signed value of DroppedKey. It includes only the entries that other hosts can verify, and
+// SignDropped returns the signed value of DroppedKey. It includes only the entries that other hosts can verify, and
 // returns nil if there are none.
-func SealDropped(cas secret.CAs, d secret.Dropped) []byte {
+func SignDropped(cas secret.CAs, d secret.Dropped) []byte {
 	d = signed(d)
 	if len(d) == 0 {
 		return nil
@@ -107,8 +107,8 @@ func (all Members) Replacement(given, has []string) string {
 	return ""
 }
 
-// Knowing returns a copy of the members in which Dropped is filled in from the list of dropped secrets.
-func (all Members) Knowing(dropped []string) Members {
+// WithDropped returns a copy of the members in which Dropped is filled in from the list of dropped secrets.
+func (all Members) WithDropped(dropped []string) Members {
 	all = slices.Clone(all)
 	for i, m := range all {
 		all[i].Dropped = slices.DeleteFunc(slices.Clone(dropped), func(id string) bool {
@@ -140,7 +140,7 @@ func usingDropped(secrets []string, members Members) *Progress {
 
 // replaceAdvice says how to fix a host whose only secret was dropped. That host cannot find out by itself, because it
 // cannot read the cluster's record.
-func (p Progress) replaceAdvice(at Place) Advice {
+func (p Progress) replaceAdvice(at HostSetup) Advice {
 	how := "put the secret " + p.New + " into the secret file in place of the old one, and restart etcd through elastic-etcd"
 	if at.Unit != "" {
 		how = "run elastic-etcd setup with --secret-file and a file that has the secret " + p.New + ", or put that file in place of the old one and run: systemctl restart " + at.Unit

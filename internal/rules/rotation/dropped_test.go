@@ -27,7 +27,7 @@ func TestOpenDropped(t *testing.T) {
 		payload, _ := json.Marshal(record{secret.Dropped{r}})
 		return rollout.Sign(secret.CAs{by}.OrderKeys(), kindDropped, payload)
 	}
-	good := SealDropped(secret.CAs{next}, secret.Dropped{old.Revocation()})
+	good := SignDropped(secret.CAs{next}, secret.Dropped{old.Revocation()})
 	renamed, resigned := old.Revocation(), next.Revocation()
 	renamed.ID, resigned.Signature = next.ID, old.Revocation().Signature
 	for _, c := range []struct {
@@ -45,7 +45,7 @@ func TestOpenDropped(t *testing.T) {
 		{"there is none", nil, nil},
 	} {
 		for _, file := range []secret.CAs{{old, next}, {next, old}} {
-			if got := OpenDropped(file, c.value).IDs(); !slices.Equal(got, c.want) {
+			if got := VerifyDropped(file, c.value).IDs(); !slices.Equal(got, c.want) {
 				t.Errorf("%s: %v are dropped, want %v", c.name, got, c.want)
 			}
 		}
@@ -58,7 +58,7 @@ func TestLongRecordIsStillValid(t *testing.T) {
 		all = all.With(newCA(t).Revocation())
 	}
 	file := secret.CAs{newCA(t), newCA(t)}
-	recorded := OpenDropped(file, SealDropped(file, all))
+	recorded := VerifyDropped(file, SignDropped(file, all))
 	if !slices.Equal(recorded.IDs(), all[maxRecorded:].IDs()) || len(Unrecorded(all, recorded)) > 0 {
 		t.Errorf("the record has %d entries, and lacks %d", len(recorded), len(Unrecorded(all, recorded)))
 	}
@@ -74,9 +74,9 @@ func TestDroppedSample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dropped := OpenDropped(cas, sample)
-	if !slices.Equal(dropped.IDs(), []string{"ca34be25"}) || !bytes.Equal(SealDropped(cas, dropped), bytes.TrimSpace(sample)) {
-		t.Errorf("the sample has %v, and is written as %s", dropped.IDs(), SealDropped(cas, dropped))
+	dropped := VerifyDropped(cas, sample)
+	if !slices.Equal(dropped.IDs(), []string{"ca34be25"}) || !bytes.Equal(SignDropped(cas, dropped), bytes.TrimSpace(sample)) {
+		t.Errorf("the sample has %v, and is written as %s", dropped.IDs(), SignDropped(cas, dropped))
 	}
 }
 
@@ -140,7 +140,7 @@ func TestNoStepLeadsBackToADroppedSecret(t *testing.T) {
 		{"b/b b/b ab/a", []string{"a"}, "replace [n2]"},
 		{"b/b b/b ab/b", []string{"a"}, "drop [n2]"},
 	} {
-		all := members(c.members).Knowing(c.recorded)
+		all := members(c.members).WithDropped(c.recorded)
 		for i := range all { // this host can probe only with its own secret
 			all[i].Accepts = slices.DeleteFunc(all[i].Accepts, func(id string) bool { return id != "b" })
 		}

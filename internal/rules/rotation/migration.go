@@ -19,9 +19,9 @@ var (
 	CAs          = []string{"trusted-ca-file", "peer-trusted-ca-file"}
 )
 
-// Move describes the start of a member during a migration to a secret, after the operator has removed some or all of
+// Migration describes the start of a member during a migration to a secret, after the operator has removed some or all of
 // its earlier settings.
-type Move struct {
+type Migration struct {
 	Secrets []string
 	Gone    Settings // the settings that etcd had at its last start, and that the configuration now lacks
 	// First is true at the member's first start with a secret.
@@ -50,7 +50,7 @@ func (s Settings) only(flags []string) Settings {
 
 // RetainedSettings returns the removed settings that etcd must keep for now, because other members or the
 // applications need them. If the operator took a step too early, why explains that.
-func RetainedSettings(m Move, others Members) (retained Settings, why string) {
+func RetainedSettings(m Migration, others Members) (retained Settings, why string) {
 	lagging, needing := others.rejecting(m.Secrets[0]), others.needing(OwnCA)
 	allAccept := len(lagging) == 0 && !m.First
 	secretIsTrusted := allAccept || onHTTPS(m.Secrets, others)

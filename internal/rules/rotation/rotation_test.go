@@ -157,19 +157,19 @@ func TestRetainedSettings(t *testing.T) {
 	plain := Settings{"listen-peer-urls": "x", "listen-client-urls": "x"}
 	own := Settings{"peer-cert-file": "x", "peer-trusted-ca-file": "x"}
 	for _, c := range []struct {
-		move          Move
+		move          Migration
 		members, want string
 	}{
-		{Move{Gone: plain, ClosesHTTP: true}, "http:a/a http:", "listen-client-urls listen-peer-urls early"},
-		{Move{Gone: plain}, "http:a/a down", "listen-client-urls listen-peer-urls early"},
-		{Move{Gone: plain, First: true}, "http:a/a http:a/a", "listen-client-urls listen-peer-urls early"},
-		{Move{Gone: plain}, "http:a/a http:a/a", "listen-client-urls"},
-		{Move{Gone: plain, First: true, ClosesHTTP: true}, "a/a down", ""},
-		{Move{Gone: own}, "oa/o o/o", "peer-cert-file peer-trusted-ca-file early"},
-		{Move{Gone: own}, "oa/o oa/a", "peer-trusted-ca-file early"},
-		{Move{Gone: own}, "oa/a down", "peer-trusted-ca-file early"},
-		{Move{Gone: Settings{"peer-trusted-ca-file": "x"}, OwnCertificate: true}, "oa/a oa/a", "peer-trusted-ca-file early"},
-		{Move{Gone: own}, "oa/a a/a", ""},
+		{Migration{Gone: plain, ClosesHTTP: true}, "http:a/a http:", "listen-client-urls listen-peer-urls early"},
+		{Migration{Gone: plain}, "http:a/a down", "listen-client-urls listen-peer-urls early"},
+		{Migration{Gone: plain, First: true}, "http:a/a http:a/a", "listen-client-urls listen-peer-urls early"},
+		{Migration{Gone: plain}, "http:a/a http:a/a", "listen-client-urls"},
+		{Migration{Gone: plain, First: true, ClosesHTTP: true}, "a/a down", ""},
+		{Migration{Gone: own}, "oa/o o/o", "peer-cert-file peer-trusted-ca-file early"},
+		{Migration{Gone: own}, "oa/o oa/a", "peer-trusted-ca-file early"},
+		{Migration{Gone: own}, "oa/a down", "peer-trusted-ca-file early"},
+		{Migration{Gone: Settings{"peer-trusted-ca-file": "x"}, OwnCertificate: true}, "oa/a oa/a", "peer-trusted-ca-file early"},
+		{Migration{Gone: own}, "oa/a a/a", ""},
 	} {
 		c.move.Secrets = []string{"a"}
 		held, why := RetainedSettings(c.move, members(c.members))

@@ -58,7 +58,7 @@ func newOrderJSON(p *rollout.Progress, s joiner.Status) *orderJSON {
 	doc := &orderJSON{Command: p.Order.Title, By: p.Order.By, Task: format.OrNull(p.Order.Task)}
 	for _, m := range rollout.ByName(s.Cluster.Members) {
 		r := p.Reports[m.ID]
-		doc.Hosts = append(doc.Hosts, orderHostJSON{m.ID, m.Name, cmp.Or(r.State, rollout.Silent), r.Why})
+		doc.Hosts = append(doc.Hosts, orderHostJSON{m.ID, m.Name, cmp.Or(r.State, rollout.NoReport), r.Why})
 	}
 	return doc
 }

@@ -15,11 +15,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// unitless stands in for package restart on a host without systemd. It takes the hold by the same rules.
-// Then it creates a file, which the test removes once it has ended etcd.
+// unitless stands in for package restart on a host without systemd. It takes the restart lock by the same rules.
+// Then it creates a file, which the test removes once it has stopped etcd.
 type unitless struct{ h *host.Host }
 
-func orUnitless(p restartPart) rolloutexec.Part {
+func orUnitless(p restartHandler) rolloutexec.Handler {
 	if p.t.Manager != nil {
 		return p
 	}
