@@ -185,5 +185,5 @@ func recordedText(h joiner.Health) string {
 	if h.Recorded <= h.Stalled {
 		return ""
 	}
-	return fmt.Sprintf(" for %s according to the cluster's record", time.Duration(h.Recorded).Truncate(time.Second))
+	return fmt.Sprintf(" for %s according to the cluster's down-since record", time.Duration(h.Recorded).Truncate(time.Second))
 }
