@@ -132,7 +132,7 @@ func TestSystemdPatroniRequiresEtcd(t *testing.T) {
 	systemd.PutFile(db, "/etc/systemd/system/prepare.service", "[Unit]\nBefore=etcd.service\n[Service]\nType=oneshot\nExecStart=/bin/touch /run/prepared\n")
 	db.Shell("systemctl add-requires etcd.service prepare.service")
 	before = etcdRuns(hosts)
-	refusal := f.Shell(typing, restartAll, "78", "would stop "+patroniUnit, "needs prepare.service")
+	refusal := f.Shell(typing, restartAll, "78", "would stop "+patroniUnit, "requires prepare.service")
 	if !slices.Equal(etcdRuns(hosts), before) {
 		t.Fatal("an etcd has restarted before the refusal")
 	}
