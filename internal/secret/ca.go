@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// caName begins the common name of a CA. Its ID follows.
+// caName is the prefix of a CA's common name. It is followed by the CA's ID.
 const caName = "elastic-etcd CA "
 
 // CA is the certificate authority of a secret.
@@ -62,7 +62,7 @@ func (s Secret) CA() (*CA, error) {
 	return ca, err
 }
 
-// caKey returns the first output of HKDF that is a key of P-256. One in four billion is not.
+// caKey returns the first output of HKDF that is a valid P-256 key. About one output in four billion is not.
 func (s Secret) caKey() (*ecdsa.PrivateKey, error) {
 	for n := 0; ; n++ {
 		raw, err := hkdf.Key(sha256.New, s.key(), nil, fmt.Sprintf("elastic-etcd 1 ca %d", n), keySize)
@@ -75,8 +75,8 @@ func (s Secret) caKey() (*ecdsa.PrivateKey, error) {
 	}
 }
 
-// IssuerOf returns the ID of the secret that a certificate names as its issuer, "" for another CA.
-// It verifies nothing.
+// IssuerOf returns the ID of the secret that a certificate names as its issuer, or "" for any other CA. It does not verify
+// the signature.
 func IssuerOf(cert *x509.Certificate) string {
 	if id, is := strings.CutPrefix(cert.Issuer.CommonName, caName); is && len(id) == 8 && strings.Trim(id, "0123456789abcdef") == "" {
 		return id

@@ -10,8 +10,8 @@ import (
 	"slices"
 )
 
-// Revocation is a secret's own statement that it is dropped. Only a holder of that secret can make it,
-// and anybody can verify it. It is a stored format, which docs/trust.md specifies.
+// Revocation is a statement, signed with a secret, that this secret has been dropped. Only a holder of the secret can
+// create it, and anybody can verify it. It is a stored format, which docs/trust.md specifies.
 type Revocation struct {
 	ID string `json:"id"`
 	// Key and Signature are empty if a host knows that a secret is dropped, but no longer has that
@@ -38,7 +38,7 @@ func idOf(publicKey []byte) string {
 	return hex.EncodeToString(sum[:4])
 }
 
-// Signed reports whether the secret that r names has signed it.
+// Signed reports whether r has a valid signature from the secret that it names.
 func (r Revocation) Signed() bool {
 	key, err := ecdsa.ParseUncompressedPublicKey(elliptic.P256(), r.Key)
 	return err == nil && idOf(r.Key) == r.ID && ecdsa.VerifyASN1(key, revocationDigest[:], r.Signature)
@@ -67,7 +67,7 @@ func (d Dropped) Has(ca *CA) bool {
 	})
 }
 
-// With returns d and the entries that it lacks. A signed entry replaces one that has only the ID.
+// With returns d plus the given entries that are not in it yet. A signed entry replaces one that has only the ID.
 func (d Dropped) With(more ...Revocation) Dropped {
 	d = slices.Clone(d)
 	for _, r := range more {

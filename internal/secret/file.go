@@ -27,8 +27,8 @@ func ReadFile(path string) (CAs, error) {
 	return ParseFile(path, text)
 }
 
-// ParseFile reads the content of a secret file: a secret on each line, as editors, shells and vaults
-// leave it. name is for messages.
+// ParseFile parses the content of a secret file, which has one secret per line. It tolerates the quotes, white space and
+// encodings that editors, shells and vaults add. name is used in messages.
 func ParseFile(name string, content []byte) (all CAs, err error) {
 	text := string(content)
 	if strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") { // UTF-16, from PowerShell's ">"
@@ -60,8 +60,8 @@ func ParseFile(name string, content []byte) (all CAs, err error) {
 	return all, nil
 }
 
-// splitSecrets returns the secrets of a line that has no blanks. It has two if cat or tee has
-// appended one to a file without a final newline.
+// splitSecrets returns the secrets in a line without spaces. A line has two secrets if cat or tee appended one to a file
+// without a final newline.
 func splitSecrets(line string) []string {
 	if strings.HasPrefix(line, prefix) {
 		line = strings.ReplaceAll(line, prefix, " "+prefix)
@@ -69,7 +69,8 @@ func splitSecrets(line string) []string {
 	return strings.Fields(line)
 }
 
-// withoutWrapping drops blanks, quotes and invisible marks such as a BOM. No secret has them.
+// withoutWrapping drops white space, quotes and invisible characters such as a byte order mark. A secret never contains
+// them.
 func withoutWrapping(r rune) rune {
 	if unicode.IsSpace(r) || unicode.In(r, unicode.Cf, unicode.Quotation_Mark) || r == '`' {
 		return -1
@@ -77,7 +78,7 @@ func withoutWrapping(r rune) rune {
 	return r
 }
 
-// ErrExposed is in the error for a secret file that other users can read.
+// ErrExposed is wrapped by the error for a secret file that other users can read.
 var ErrExposed = errors.New("other users can read the secret")
 
 // CheckPrivate returns an error if users other than root and its owner can read a secret file.
@@ -87,7 +88,7 @@ func CheckPrivate(path string) error {
 		return nil
 	}
 	others := info.Mode().Perm() & 0o044
-	if info.Sys().(*syscall.Stat_t).Gid == 0 { // as the credentials of systemd have it
+	if info.Sys().(*syscall.Stat_t).Gid == 0 { // systemd's credentials have the group root
 		others &^= 0o040
 	}
 	if others != 0 {

@@ -13,13 +13,13 @@ import (
 	"time"
 )
 
-// The common names. etcd takes them for users, and admits only MemberName at its peer port.
+// The common names. etcd treats them as user names, and accepts only MemberName at its peer port.
 const (
 	MemberName = "etcd-member"
 	AdminName  = "root"
 )
 
-// Backdate is how long before its issue a certificate is valid, for hosts whose clocks are behind.
+// Backdate is how long before it is issued a certificate becomes valid. It allows for hosts whose clocks are behind.
 const Backdate = time.Hour
 
 // Subject says whom a certificate is for.
@@ -29,17 +29,17 @@ type Subject struct {
 	serves bool
 }
 
-// Member is an etcd at these addresses and DNS names. Peers check its source address against them,
-// if there are any.
+// Member returns the subject for an etcd member with these addresses and DNS names. If there are any, peers check the
+// member's source address against them.
 func Member(hosts ...string) Subject {
 	return Subject{name: pkix.Name{CommonName: MemberName}, hosts: hosts, serves: true}
 }
 
-// Admin is the user root of etcd.
+// Admin returns the subject for etcd's user root.
 func Admin() Subject { return Subject{name: pkix.Name{CommonName: AdminName}} }
 
-// Client is an application, which logs in with a password. It has no common name, because etcd's
-// JSON gateway rejects one.
+// Client returns the subject for an application that logs in with a password. It has no common name, because etcd's JSON
+// gateway rejects certificates that have one.
 func Client(name string) Subject { return Subject{name: pkix.Name{Organization: []string{name}}} }
 
 // NewKey returns a key for a certificate.
@@ -84,9 +84,9 @@ func (ca *CA) IssueBetween(s Subject, key *ecdsa.PublicKey, from, until time.Tim
 	return x509.ParseCertificate(der)
 }
 
-// ClientTLS returns the configuration of a client that is s. It signs a certificate for each
-// handshake, so it needs no file. The key is dropped after that handshake, so the certificate can
-// have the dates of the CA, and does not depend on any clock. The CA is the first that the server accepts.
+// ClientTLS returns the TLS configuration for a client with the subject s. It signs a new certificate for each handshake,
+// so it needs no files. The key is discarded after the handshake, so the certificate can be valid for as long as the CA,
+// and does not depend on any clock. It is signed by the first CA that the server accepts.
 func (all CAs) ClientTLS(s Subject) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12,

@@ -2,8 +2,8 @@ package secret
 
 import "crypto/x509/pkix"
 
-// Login is an application whose certificate is its login: over gRPC, etcd takes the common name for
-// the user. The caller must make sure that the name is no member's and not the admin's.
+// Login returns the subject for an application that logs in with its certificate: over gRPC, etcd uses the common name as
+// the user name. The caller must make sure that the name is neither that of the members nor that of the admin.
 func Login(name string) Subject {
 	return Subject{name: pkix.Name{Organization: []string{name}, CommonName: name}}
 }

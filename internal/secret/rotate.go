@@ -31,7 +31,7 @@ func (all CAs) IDs() (ids []string) {
 	return ids
 }
 
-// after begins the organizational unit that names the former secret of a member.
+// after is the prefix of the organizational unit that names a member's previous secret.
 const after = "after "
 
 // After records in the certificate which secret the member signed with before. This is the only way to find out which
@@ -53,7 +53,7 @@ func FormerOf(cert *x509.Certificate) string {
 	return ""
 }
 
-// Preferring returns the secrets with one of them first.
+// Preferring returns the secrets, with the one that has this ID moved to the front.
 func (all CAs) Preferring(id string) (CAs, error) {
 	first := all.ByID(id)
 	if first == nil {
@@ -62,7 +62,7 @@ func (all CAs) Preferring(id string) (CAs, error) {
 	return append(CAs{first}, slices.DeleteFunc(slices.Clone(all), func(ca *CA) bool { return ca == first })...), nil
 }
 
-// Without returns the secrets but for one, which must not be the one that signs.
+// Without returns the secrets except for the one with this ID, which must not be the signing secret.
 func (all CAs) Without(id string) (CAs, error) {
 	if all[0].ID == id {
 		return nil, fmt.Errorf("cannot drop secret %s: it is first in the file, so hosts sign with it; for the next step, run: elastic-etcd status", id)
@@ -70,8 +70,8 @@ func (all CAs) Without(id string) (CAs, error) {
 	return slices.DeleteFunc(slices.Clone(all), func(ca *CA) bool { return ca.ID == id }), nil
 }
 
-// Rewrite replaces the content of a secret file atomically. Its owner and mode stay, and so does a
-// link to it.
+// Rewrite replaces the content of a secret file atomically. It preserves the owner, the mode, and a symbolic link to the
+// file.
 func (all CAs) Rewrite(path string) error {
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {

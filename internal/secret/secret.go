@@ -23,10 +23,10 @@ const (
 	checksumLen = 3 // bytes; with them, the text needs no padding
 )
 
-// encoding has neither capitals nor the digits that look like letters.
+// encoding uses neither capital letters nor digits that look like letters.
 var encoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
 
-// Secret is 256 random bits. They are behind a function, so that neither a log nor JSON can show them.
+// Secret is 256 random bits. They are held by a closure, so that neither a log nor JSON can reveal them.
 type Secret struct{ key func() []byte }
 
 // New returns a new secret.
@@ -48,13 +48,13 @@ func checksum(key []byte) []byte {
 	return sum[:checksumLen]
 }
 
-// Resembles reports whether a text has a secret in it, as when one is given in place of its file.
+// Resembles reports whether a text contains a secret, as it does if someone passes the secret instead of its file name.
 func Resembles(text string) bool {
 	_, rest, found := strings.Cut(text, prefix)
 	return found && len(rest) > keySize && !strings.ContainsAny(rest[:keySize], "/.-")
 }
 
-// Parse reads the text of a secret. Its errors never quote it.
+// Parse parses the text form of a secret. Its errors never quote the text.
 func Parse(text string) (Secret, error) {
 	text = strings.ToLower(text)
 	encoded, known := strings.CutPrefix(text, prefix)

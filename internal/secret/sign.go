@@ -5,11 +5,11 @@ import (
 	"crypto/sha256"
 )
 
-// SilenceKeys returns the keys that sign the records of how long a member has been unreachable, one key for each
-// secret.
+// SilenceKeys returns the keys that sign the down-since records of unreachable members, one key for each secret.
 func (all CAs) SilenceKeys() [][]byte { return all.keysFor("elastic-etcd 1 silence") }
 
-// SuccessionKeys returns the keys that sign that a restored cluster succeeds another, one for each secret.
+// SuccessionKeys returns the keys that sign the statement that a restored cluster succeeds another, one key for each
+// secret.
 func (all CAs) SuccessionKeys() [][]byte { return all.keysFor("elastic-etcd 1 succession") }
 
 func (all CAs) keysFor(info string) (keys [][]byte) {

@@ -1,6 +1,6 @@
 package secret
 
-// Source is the content of a secret file, with the name by which messages call it.
+// Source is the content of a secret file, and the name of that file in messages.
 type Source struct {
 	Name string
 	CAs  CAs

@@ -94,9 +94,9 @@ type Names struct {
 	KernelFlags []string
 }
 
-// Typos describes the variables of the environment that have no effect, because their name is
-// almost one of elastic-etcd. It leaves out those of c, which may be nil: they are reported with
-// their line. Most environments set none, so the known names are only computed on demand.
+// Typos returns a message for each environment variable that has no effect because it is a misspelling of a variable of
+// elastic-etcd. It leaves out the variables that c sets, because those are reported with their file and line. c may be
+// nil. Most environments have no candidates, so known is only called on demand.
 func Typos(env environ.Vars, c *Config, known func() []string) (messages []string) {
 	known = sync.OnceValue(known)
 	for _, kv := range env {
@@ -117,7 +117,7 @@ func (c *Config) place(flags []string) string {
 		if slices.Contains(c.Overridden, flag) {
 			continue
 		}
-		for _, l := range slices.Backward(c.files.Lines) { // the last one counts
+		for _, l := range slices.Backward(c.files.Lines) { // the last assignment wins
 			if l.Name == environ.OfFlag(flag) || l.Name == unitfile.Variable(flag) {
 				return placeOf(l)
 			}
@@ -136,8 +136,7 @@ func (c *Config) Locate(err error) error {
 	return err
 }
 
-// Mistakes returns a finding for each error that Read has joined in err, and for each setting that
-// has no effect.
+// Mistakes returns a finding for each of the errors that Read joined into err, and for each setting that has no effect.
 func (c *Config) Mistakes(err error, known Names) []Finding {
 	var all []Finding
 	for _, err := range unjoin(err) {

@@ -71,8 +71,8 @@ func (c *Config) Variables() environ.Vars {
 	return all
 }
 
-// AddTo returns the unit with the configuration files among its EnvironmentFile= settings, as it
-// will be after systemd has run the generator.
+// AddTo returns the unit with the configuration files added to its EnvironmentFile= settings, as it will be after systemd
+// has run the generator.
 func (c *Config) AddTo(u generator.Unit) generator.Unit {
 	for _, file := range c.files.Files {
 		if file = filepath.Join("/", c.Root, file); !slices.Contains(u.EnvironmentFiles, file) {

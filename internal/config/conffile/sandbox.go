@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Paths are what the commands use on this host, apart from the settings of the configuration.
+// Paths lists the paths that the commands use on this host, in addition to those that the configuration names.
 type Paths struct {
 	Reads    []string          // files and directories that all commands read
 	Defaults map[string]string // the values of flags that the configuration does not set
@@ -105,7 +105,7 @@ func isBelow(path string, dirs []string) bool {
 	})
 }
 
-// resolved follows the links in an absolute path, as far as it exists.
+// resolved follows the symbolic links in an absolute path, as far as the path exists.
 func resolved(path string) string {
 	path = filepath.Clean(path)
 	if target, err := filepath.EvalSymlinks(path); err == nil {

@@ -32,7 +32,7 @@ func CompleteEnv(ctx context.Context, root string, env environ.Vars) environ.Var
 	}
 	defer m.Close()
 	u, err := m.Unit(ctx, name)
-	if err != nil || len(u.Strangers()) > 0 { // such a unit may have only the variables that it names
+	if err != nil || len(u.Strangers()) > 0 { // a unit with untrusted files gets no further variables
 		return env
 	}
 	return c.completeEnv(env, u)

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	addressPause = 500 * time.Millisecond // between two readings of this host's addresses
+	addressPause = 500 * time.Millisecond // how often this host's addresses are polled
 	dialTimeout  = time.Second
 )
 

@@ -76,7 +76,7 @@ func (c completed) readToStart() (settings.Settings, error) {
 	return s, nil
 }
 
-// next returns the etcd that starts after the decision.
+// next describes the etcd that starts after the decision.
 func (c completed) next(p joiner.Policy) startcheck.Etcd {
 	e := startcheck.Of(c.Unit.Unit, c.confOrEnviron())
 	e.DataDir, e.WALDir, e.Certs = p.DataDir, p.WALDir, c.self.certs
@@ -86,8 +86,8 @@ func (c completed) next(p joiner.Policy) startcheck.Etcd {
 	return e
 }
 
-// confOrEnviron returns etcd's settings. Where neither a unit nor a file has any, etcd inherits the
-// variables of this process.
+// confOrEnviron returns etcd's settings. If neither a unit nor a file has any, etcd inherits the variables of this
+// process.
 func (c completed) confOrEnviron() etcdconf.Config {
 	if c.Unit.Name == "" && len(c.conf.Flags()) == 0 {
 		return etcdconf.OfEnviron(c.Env)
@@ -103,7 +103,7 @@ func (c completed) forMember() (settings.Settings, error) {
 	s = c.withDerived(s)
 	s.ReturnsTo = c.returnsTo()
 	s.Policy.DataDirOfUnit = c.conf.Get("data-dir") != ""
-	s.Etcd = etcdbin.Source{Given: true} // etcd runs already
+	s.Etcd = etcdbin.Source{Given: true} // etcd is already running
 	s.Thorough = true                    // the decision needs to know all learners and possible leaders
 	return c.withTLS(s)
 }
@@ -166,9 +166,8 @@ func EtcdRelease(ctx context.Context, o settings.Options, unit *etcdunit.Target)
 	return own.Release(ctx)
 }
 
-// OwnClientURLs returns the client URLs of this host's etcd, or nil if they are unknown. It takes
-// them from etcd's settings, or else from the one endpoint on this host, or else from -client-port if
-// portGiven is set.
+// OwnClientURLs returns the client URLs of this host's etcd, or nil if they are unknown. In order of preference, it takes
+// them from etcd's settings, from the only endpoint that is on this host, or from -client-port if portGiven is set.
 func OwnClientURLs(s settings.Settings, portGiven bool) []string {
 	if len(s.OwnClientURLs) > 0 {
 		return s.OwnClientURLs

@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// parseCertNames reads --cert-names. It takes no wildcard: etcd would accept a member's certificate from
-// every address whose name in DNS matches it.
+// parseCertNames parses --cert-names. It rejects wildcards, because etcd would then accept a member's certificate from
+// every address whose DNS name matches the wildcard.
 func parseCertNames(list string) (names []string, err error) {
 	for _, item := range settings.SplitList(list) {
 		ip, err := netip.ParseAddr(item)

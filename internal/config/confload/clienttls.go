@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 )
 
-// withClientFiles takes the files for the client ports from etcd's settings, unless flags name them.
-// An etcd that has a CA for its clients asks each for a certificate, so without files nothing works.
+// withClientFiles takes the TLS files for the client ports from etcd's settings, unless flags name them. An etcd that is
+// configured with a client CA requires a certificate from every client, so no request would succeed without these files.
 func withClientFiles(s settings.TLS, etcd etcdconf.Config) settings.TLS {
 	ca := etcd.Path("trusted-ca-file")
 	if s.Client != (etcdapi.TLSFiles{}) || ca == "" || !strings.Contains(etcd.Get("advertise-client-urls"), "https://") {
@@ -32,7 +32,7 @@ func withClientFiles(s settings.TLS, etcd etcdconf.Config) settings.TLS {
 	return s
 }
 
-// isClientOf reports whether a server with these CAs accepts a pair of files from a client.
+// isClientOf reports whether a server that trusts these CAs accepts the certificate and key from a client.
 func isClientOf(roots *x509.CertPool, cert, key string) bool {
 	pair, err := certfile.KeyPair(cert, key)
 	if err != nil {

@@ -15,8 +15,9 @@ import (
 
 const compactionMode, compactionRetention = "auto-compaction-mode", "auto-compaction-retention"
 
-// compaction returns etcd's settings for --auto-compaction, unless etcd has its own. They go
-// the way of a decision, because an etcd with a configuration file reads no variables.
+// compaction returns the etcd settings for --auto-compaction, unless etcd's compaction is already configured. They are
+// passed to etcd together with the result of the decision, because an etcd with a configuration file ignores environment
+// variables.
 func compaction(etcd etcdconf.Config, retention time.Duration) []joiner.Setting {
 	if retention == 0 || etcd.Explicit(compactionRetention) != "" || etcd.Explicit(compactionMode) == "revision" {
 		return nil
@@ -51,7 +52,7 @@ func CheckCompaction(conf *conffile.Config, s settings.Settings) []conffile.Find
 	return []conffile.Finding{{Warning: true, Text: "etcd never compacts, so old revisions will fill its quota, and etcd will then reject all writes: " + remedy + ", unless a client compacts, as Kubernetes does"}}
 }
 
-// servesKubernetes reports whether this looks like a host of Kubernetes, whose API server compacts.
+// servesKubernetes reports whether this looks like a Kubernetes host. There, the API server compacts etcd.
 func servesKubernetes(etcd etcdconf.Config, root string) bool {
 	_, err := os.Stat(filepath.Join("/", root, "etc/kubernetes/manifests/kube-apiserver.yaml"))
 	return err == nil || strings.Contains(etcd.Get("trusted-ca-file"), "/kubernetes/")

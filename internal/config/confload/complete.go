@@ -17,7 +17,7 @@ type completed struct {
 	facts
 	self    identity
 	move    move
-	options settings.Options // with what the unit sets, and with what is derived
+	options settings.Options // including the values from the unit and the derived ones
 	conf    etcdconf.Config  // etcd's settings, with the derived ones
 	derived []joiner.Setting // the derived settings that no explicit setting overrides
 }
@@ -101,7 +101,8 @@ func (c completed) scheme(o settings.Options, prefix string) string {
 	return "http"
 }
 
-// listeners returns the URLs of etcd besides its peer URL. etcd listens at addresses, not at names.
+// listeners returns etcd's URL settings other than its advertised peer URL. The listen URLs contain IP addresses, because
+// etcd cannot listen at a DNS name.
 func (c completed) listeners(o settings.Options) []joiner.Setting {
 	ip, client := c.self.address.String(), c.scheme(o, "")
 	peer, _, _ := strings.Cut(o.PeerURLs, "://")
@@ -119,9 +120,9 @@ func (c completed) listeners(o settings.Options) []joiner.Setting {
 	}
 }
 
-// loopbackAlias returns the loopback address that the advertised name has on this host alone, such as
-// Debian's 127.0.1.1. Applications on this host connect to it. The addresses of localhost do not count,
-// because a proxy may have the port there, or IPv6 may be off, and then etcd would not start.
+// loopbackAlias returns the loopback address to which the advertised name resolves on this host only, such as Debian's
+// 127.0.1.1. Applications on this host connect to that address. The addresses of localhost are excluded, because a proxy
+// may use the port there, or IPv6 may be disabled, and in both cases etcd would fail to start.
 func (i identity) loopbackAlias() (alias netip.Addr, has bool) {
 	if len(i.entry.Addrs) == 0 || i.address.IsLoopback() {
 		return alias, false

@@ -16,14 +16,14 @@ import (
 // or if the host is not a member.
 type identity struct {
 	place
-	entry address.Host // how the others reach it
+	entry address.Host // how the other members reach it
 	name  string
 	certs membercerts.Dir // "" without a secret
 }
 
 func (i identity) known() bool { return i.address.IsValid() }
 
-// named returns the options with the member's name, from which the default data dir follows.
+// named adds the member's name to the options. The default data directory depends on that name.
 func (i identity) named(o settings.Options) settings.Options {
 	if i.known() {
 		o.Name, o.Given.Name = i.name, true
@@ -31,7 +31,7 @@ func (i identity) named(o settings.Options) settings.Options {
 	return o
 }
 
-// derive is the second stage. An observer needs no identity, unless --address asks for one.
+// derive is the second stage: it chooses the member's identity. An observer needs none, unless --address is given.
 func (f facts) derive() (self identity, err error) {
 	o := f.Options
 	if !o.Fleet.Given() || !f.mayBeMember() {
@@ -71,9 +71,9 @@ func (f facts) entry(own netip.Addr) address.Host {
 	return self
 }
 
-// keeps returns this host's entry from the list, but with the IP address from the member's data if the host still has
-// that address. If the list merely uses a DNS name for the same address, the member should not change its peer URL,
-// because that keeps etcd down for --dead-after.
+// keeps returns this host's entry from the list, but with the IP address from the member's data if the host still has that
+// address. If the list merely uses a DNS name for the same address, the member should not change its peer URL, because
+// such a change keeps etcd down for --dead-after.
 func (p past) keeps(listed address.Host, own netip.Addr) address.Host {
 	samePlace := p.entry.Host == own.String() && p.entry.Port == listed.Port
 	if !samePlace || listed.Host == p.entry.Host {
@@ -84,8 +84,8 @@ func (p past) keeps(listed address.Host, own netip.Addr) address.Host {
 	return kept
 }
 
-// mayLeadTo reports whether a DNS name could be this host's. A name without addresses could be, because DNS may be
-// down.
+// mayLeadTo reports whether a DNS name could refer to this host. That includes a name that does not resolve, because DNS
+// may be down.
 func mayLeadTo(h address.Host, own netip.Addr) bool {
 	return h.OwnName || len(h.Addrs) == 0 || slices.Contains(h.Addrs, own)
 }
@@ -96,7 +96,7 @@ func (f facts) name(entry address.Host) string {
 	switch {
 	case f.Options.Given.Name:
 		return f.Options.Name
-	case f.explicitPeerURLs() != "": // nothing about the member follows from its address
+	case f.explicitPeerURLs() != "": // nothing about the member is derived from its address
 		return cmp.Or(entry.Name, currentHostname(f.etcd.Get("name")), derived)
 	}
 	return derived

@@ -13,16 +13,16 @@ import (
 )
 
 const (
-	mountPause = 250 * time.Millisecond // between two readings of the mount table
+	mountPause = 250 * time.Millisecond // how often the mount table is polled
 	// gatePatience limits the wait if systemd will retry the start. Exiting early makes the reason visible in systemctl
 	// status.
 	gatePatience = 10 * time.Second
 )
 
-// disks is what is known of the disks of the data before anything is read from them.
+// disks describes where etcd's data is, as far as that is known before anything is read from those disks.
 type disks struct {
 	Input
-	dataDir string // "" if it follows from a name that is not derived yet
+	dataDir string // "" if it depends on a member name that has not been derived yet
 	record  statedir.MountRecord
 }
 
@@ -34,7 +34,8 @@ func (in Input) disks() disks {
 	return in.disksOf(f.dataDirs(in.Options))
 }
 
-// disksOf keeps the record in the history, or beside the certificates if the host keeps none.
+// disksOf returns the disks of the given directories. Their mount record is in the history directory, or next to the
+// certificates if the host keeps no history.
 func (in Input) disksOf(dataDir, walDir string) disks {
 	o := in.Options
 	o.DataDir, o.Given.DataDir = dataDir, true
@@ -42,7 +43,8 @@ func (in Input) disksOf(dataDir, walDir string) disks {
 	return disks{in, dataDir, statedir.MountRecordOf(dir, dataDir, walDir)}
 }
 
-// missing returns a disk that is not mounted although the last start had it or systemd knows it, or nil.
+// missing returns a disk that is not mounted, although it was mounted at the last start or systemd has a mount unit for
+// it. It returns nil if there is none.
 func (d disks) missing(ctx context.Context) *joiner.Unmounted {
 	if u := d.record.Missing(mounts.Own); u != nil {
 		u.HasUnit = d.Unit.Unmounted(ctx, u.Point) == u.Point
@@ -56,7 +58,7 @@ func (d disks) missing(ctx context.Context) *joiner.Unmounted {
 	return nil
 }
 
-// await waits for a missing disk for up to --timeout, and returns it if it has not come.
+// await waits up to --timeout for a missing disk to be mounted, and returns the disk if it is still missing.
 func (d disks) await(ctx context.Context) *joiner.Unmounted {
 	u := d.missing(ctx)
 	if u == nil {
@@ -74,7 +76,7 @@ func (d disks) await(ctx context.Context) *joiner.Unmounted {
 		}
 		hostHasIt := mountedOnHost(u.Point)
 		u = d.missing(ctx)
-		if hostHasIt { // if it is still missing here, only a new start gets a mount namespace that has it
+		if hostHasIt { // if our mount namespace still lacks the disk, only a new start of the unit will see it
 			break
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 )
 
-// addFallbacks lets the requests of this command reach members that do not accept the secret: those
-// that still have another CA, or a secret that has left the file too early.
+// addFallbacks lets this command reach members that do not accept certificates from the current secret. Such members still
+// use another CA, or a secret that was removed from the secret file too early.
 func (c completed) addFallbacks(s settings.TLS) {
 	o := c.options
 	admin, member := c.filesOfSecret()
@@ -27,8 +27,8 @@ func (c completed) addFallbacks(s settings.TLS) {
 	fallBack(s.PeerTLS, peers)
 }
 
-// fallBack adds the CAs of these files, and shows one of their certificates to a server that names
-// none of the secrets. It skips files that cannot be read.
+// fallBack makes c also trust the CAs in these files, and present one of their certificates to a server that accepts none
+// of the secrets' CAs. It skips files that cannot be read.
 func fallBack(c *tls.Config, files []etcdapi.TLSFiles) {
 	if c == nil {
 		return

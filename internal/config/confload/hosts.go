@@ -11,10 +11,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// hostList is --hosts, with the answers that DNS gave at one moment.
+// hostList is the value of --hosts, with its names resolved at one point in time.
 type hostList struct {
 	listed   []address.Host
-	openList bool // DNS says who the hosts are, and so not how many there should be
+	openList bool // the hosts come from DNS, so their number is not the cluster size
 	mayGrow  bool // see address.Machine.MayGrow
 }
 
@@ -29,7 +29,7 @@ func (f facts) listedHosts(ctx context.Context) (l hostList, err error) {
 		return l, exit.Usagef("--hosts: %w", err).About("hosts")
 	}
 	clientPort := o.Sources.ClientPort
-	if slices.ContainsFunc(hosts, func(h address.Host) bool { return h.Port == clientPort }) { // as Patroni lists them
+	if slices.ContainsFunc(hosts, func(h address.Host) bool { return h.Port == clientPort }) { // probably copied from Patroni's list
 		return l, exit.Usagef("--hosts contains the port %d, which is the client port: leave it out, or give the peer port (%d by default)", clientPort, address.PeerPort).About("hosts")
 	}
 	hosts = f.lookUp(ctx, hosts)
@@ -42,7 +42,7 @@ func (f facts) errNoAddress() error {
 	return fmt.Errorf("--hosts=%s has no address in DNS", f.Options.Fleet.Hosts)
 }
 
-// withList turns --hosts into a list of members, and into the size unless something else gives that.
+// withList turns --hosts into a list of members. The list also determines the cluster size, unless another setting does.
 func (c completed) withList(o settings.Options) settings.Options {
 	if len(c.listed) == 0 {
 		return o
@@ -52,14 +52,14 @@ func (c completed) withList(o settings.Options) settings.Options {
 	if c.mayGrow {
 		o.Sources.ResolveHosts = func(ctx context.Context) (string, error) { return c.resolveAgain(ctx, scheme) }
 	}
-	outgrowsList := o.Fleet.Group && !c.mayGrow // a name in DNS grows with the group
+	outgrowsList := o.Fleet.Group && !c.mayGrow // a DNS name gains addresses as the group grows
 	if !c.openList && !hasToken(o) && !o.Given.ClusterSize && !outgrowsList {
 		o.ClusterSize = len(c.listed)
 	}
 	return o
 }
 
-// resolveAgain returns the list of members with the answers that DNS gives now.
+// resolveAgain resolves --hosts again, and returns the current list of members.
 func (c completed) resolveAgain(ctx context.Context, scheme string) (string, error) {
 	now, err := c.listedHosts(ctx)
 	if err == nil && len(now.listed) == 0 {

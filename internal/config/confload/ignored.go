@@ -50,18 +50,18 @@ func (c completed) listedName() string {
 	return ""
 }
 
-// packagedDataDirs are those that the distributions' units and sample files set. The flag is meant to
-// override them.
+// packagedDataDirs are the data directories that the distributions' units and sample files set. Overriding them with the
+// flag is expected, and causes no warning.
 var packagedDataDirs = []string{"/var/lib/etcd", "/var/lib/etcd/default", "/var/lib/etcd/default.etcd"}
 
-// hasOtherDir reports whether the operator has given etcd another directory than the one that is used.
+// hasOtherDir reports whether the operator has configured etcd with a directory other than the one in use.
 func (c completed) hasOtherDir(flag, used string) bool {
 	set := filepath.Clean(c.etcd.Path(flag))
 	used, _ = filepath.Abs(used)
 	return c.etcd.Explicit(flag) != "" && set != used && !slices.Contains(packagedDataDirs, set)
 }
 
-// describeSetting returns a setting of etcd as the operator wrote it, with its place.
+// describeSetting returns an etcd setting as the operator wrote it, and where it is set.
 func (c completed) describeSetting(flag string) string {
 	v, _ := c.etcd.Lookup(flag)
 	text := fmt.Sprintf("etcd's %s %q", flag, v.Text)

@@ -38,12 +38,12 @@ func (m move) has(flags ...string) bool {
 
 func isPlain(urls string) bool { return strings.Contains(urls, "http://") }
 
-// onlyPlain reports whether the operator has set http, and no https, for a setting.
+// onlyPlain reports whether the operator has set http URLs, and no https URL, for a setting.
 func (f facts) onlyPlain(flag string) bool {
 	return isPlain(f.etcd.Explicit(flag)) && !strings.Contains(f.etcd.Explicit(flag), "https://")
 }
 
-// ownFiles returns etcd's settings for the certificates of another CA.
+// ownFiles returns the etcd settings that name the operator's own TLS files, which come from another CA.
 func (f facts) ownFiles() rotation.Settings {
 	o, own := f.Options, rotation.Settings{}
 	for _, flag := range slices.Concat(rotation.Certificates, rotation.CAs) {
@@ -55,7 +55,8 @@ func (f facts) ownFiles() rotation.Settings {
 	if len(own) > 0 || f.Unit.Name != "" || f.etcd.File != "" {
 		return own
 	}
-	// A script gives etcd flags that are not known. The files of elastic-etcd show that it has its own.
+	// If a script starts etcd, its flags are unknown. If elastic-etcd is configured with certificates of another CA,
+	// assume that etcd has such certificates too.
 	if cert := cmp.Or(o.Peer.Cert, o.Client.Cert); cert != "" && membercerts.Foreign(cert) {
 		own["cert-file"], own["peer-cert-file"] = "", ""
 	}
@@ -106,14 +107,14 @@ func (f facts) ask(ctx context.Context, self identity) move {
 	return m
 }
 
-// derivesNoURLs reports whether the operator has set the peer URL, and neither --hosts nor --address.
-// Then nothing was derived before the secret.
+// derivesNoURLs reports whether the operator has set the peer URL, and neither --hosts nor --address. In that case, no URL
+// was derived before the host had a secret.
 func (f facts) derivesNoURLs() bool {
 	return f.explicitPeerURLs() != "" && f.Options.Fleet.Hosts+f.Options.Fleet.Address == ""
 }
 
-// unknown returns the TLS settings that must stay unset while the configuration has files of another
-// CA: a port that has never asked for certificates does not begin to.
+// unknown returns the TLS settings that must stay unset while the configuration has files of another CA, so that a port
+// which has never required certificates does not start to require them.
 func (m move) unknown(gone rotation.Settings) rotation.Settings {
 	unknown := rotation.Settings{}
 	for _, flag := range rotation.CAs {
@@ -157,7 +158,7 @@ func (f facts) gone(last, own rotation.Settings) rotation.Settings {
 	return gone
 }
 
-// beforeSecret returns what etcd had at its last start, as far as its data and the other members show it.
+// beforeSecret reconstructs the settings of etcd's last start, as far as its data and the other members reveal them.
 func beforeSecret(self joiner.Member, ip netip.Addr, others rotation.Members, own rotation.Settings) rotation.Settings {
 	last := rotation.Settings{}
 	peer, client := strings.Join(self.PeerURLs, ","), strings.Join(self.ClientURLs, ",")
@@ -179,7 +180,7 @@ func beforeSecret(self joiner.Member, ip netip.Addr, others rotation.Members, ow
 	return last
 }
 
-// listenersAt returns advertised URLs with this host's address in place of names.
+// listenersAt turns advertised URLs into listen URLs, by replacing DNS names with this host's address.
 func listenersAt(ip netip.Addr, advertised []string) string {
 	var all []string
 	for _, raw := range advertised {
@@ -195,7 +196,7 @@ func listenersAt(ip netip.Addr, advertised []string) string {
 	return strings.Join(slices.Compact(all), ",")
 }
 
-// withHTTPS adds https to each listener with http. etcd serves both on one port.
+// withHTTPS adds an https URL for each http listen URL. etcd can serve both on one port.
 func withHTTPS(listeners string) string {
 	all := settings.SplitList(listeners)
 	for _, raw := range all {
@@ -224,7 +225,7 @@ func (c completed) whileMoving(derived []joiner.Setting, o settings.Options) (al
 		}
 	}
 	for _, flag := range slices.Sorted(maps.Keys(m.held)) {
-		if m.held[flag] != "" && flag != "initial-advertise-peer-urls" { // that is a part of the decision
+		if m.held[flag] != "" && flag != "initial-advertise-peer-urls" { // the decision sets the peer URL
 			all = append(all, joiner.Setting{Flag: flag, Value: m.held[flag]})
 		}
 	}
@@ -234,8 +235,8 @@ func (c completed) whileMoving(derived []joiner.Setting, o settings.Options) (al
 	return all
 }
 
-// excludes reports whether a derived TLS setting does not go with the files of another CA. The rule
-// about the common name comes last, because other members' certificates may have any.
+// excludes reports whether a derived TLS setting is incompatible with the files of another CA. The restriction of the
+// common name is enabled last in a migration, because the other members' old certificates may have any common name.
 func (m move) excludes(flag string) bool {
 	prefix := ""
 	if strings.HasPrefix(flag, "peer-") {
@@ -253,7 +254,7 @@ func (m move) excludes(flag string) bool {
 	return false
 }
 
-// before returns the settings from before the secret with which etcd starts now.
+// before returns the settings that date from before the secret, and with which etcd is about to start.
 func (c completed) before(s settings.Settings) rotation.Settings {
 	all := rotation.Settings{}
 	if peer := strings.Join(s.Policy.PeerURLs, ","); isPlain(peer) {
@@ -278,8 +279,7 @@ func (c completed) ownCAFiles() []string {
 	return slices.Compact(slices.Sorted(slices.Values(files)))
 }
 
-// staysPlain reports whether a member with a secret has http at its client port (prefix "") or at its
-// peer port.
+// staysPlain reports whether a member with a secret still uses http at its client port (prefix "") or at its peer port.
 func (f facts) staysPlain(o settings.Options, prefix string) bool {
 	plainPeerURLs := o.Given.PeerURLs && isPlain(o.PeerURLs)
 	peers := f.onlyPlain("listen-peer-urls") || plainPeerURLs

@@ -24,7 +24,7 @@ func withPeerAccess(s settings.TLS, etcd etcdconf.Config, o settings.Options) se
 		s.PeerAutoTLS = true
 	case files.Cert != "" && files.Check() == nil:
 		s.Peer = files
-	case files.Cert != "": // etcd 3.4 has no pair for calls, and runs although its files are missing
+	case files.Cert != "": // etcd 3.4 has no separate client certificate for peers, and runs even if those files are missing
 		files.Cert, files.Key = etcd.Path("peer-cert-file"), etcd.Path("peer-key-file")
 		if files.Cert != "" && files.Check() == nil {
 			s.Peer = files
@@ -33,7 +33,8 @@ func withPeerAccess(s settings.TLS, etcd etcdconf.Config, o settings.Options) se
 	return s
 }
 
-// dialFiles returns the files with which etcd connects to its peers. path finds each on this host.
+// dialFiles returns the TLS files with which etcd connects to its peers. path returns the location of each file on this
+// host.
 func dialFiles(etcd etcdconf.Config, path func(flag string) string) etcdapi.TLSFiles {
 	prefix := "peer-"
 	if etcd.Get("peer-client-cert-file") != "" {
@@ -42,17 +43,17 @@ func dialFiles(etcd etcdconf.Config, path func(flag string) string) etcdapi.TLSF
 	return etcdapi.TLSFiles{CA: path("peer-trusted-ca-file"), Cert: path(prefix + "cert-file"), Key: path(prefix + "key-file")}
 }
 
-// peerAutoTLS reports whether --peer-auto-tls is in effect. etcd ignores it beside a certificate.
+// peerAutoTLS reports whether --peer-auto-tls is in effect. etcd ignores the flag if a peer certificate is configured.
 func peerAutoTLS(etcd etcdconf.Config) bool {
 	on, _ := strconv.ParseBool(etcd.Get("peer-auto-tls")) // etcd exits on any other value
 	return on && etcd.Get("peer-cert-file") == "" && etcd.Get("peer-key-file") == ""
 }
 
-// dialer returns how etcd connects to its peers. Where its settings name no certificate, the flags
-// -peer-* say it. -cert does not: that may be a certificate for elastic-etcd alone.
+// dialer returns how etcd connects to its peers. If etcd's settings name no certificate, the -peer-* flags are used. -cert
+// is not, because it may be a certificate for elastic-etcd only.
 func dialer(etcd etcdconf.Config, o settings.Options, peerURLs []string) *etcdapi.PeerDialer {
 	d := etcdapi.PeerDialer{From: sourceAddress(etcd, peerURLs)}
-	switch files := dialFiles(etcd, etcd.OnHost); { // a refusal must not rest on a guessed path
+	switch files := dialFiles(etcd, etcd.OnHost); { // a refusal must not be based on a guessed path
 	case peerAutoTLS(etcd):
 		d.AutoTLS = true
 	case files.Cert != "":
@@ -92,7 +93,8 @@ func cipherSuites(etcd etcdconf.Config) (ids []uint16) {
 	return ids
 }
 
-// allowed returns the names in a setting. Older releases of etcd take it for one name, commas included.
+// allowed returns the names that a setting may stand for. Older releases of etcd read the whole value as one name, commas
+// included.
 func allowed(setting string) []string {
 	if !strings.Contains(setting, ",") {
 		return settings.SplitList(setting)

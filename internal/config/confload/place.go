@@ -21,8 +21,8 @@ type past struct {
 	others   []joiner.Member // the other members in its data
 	peers    []address.Host  // their hosts, if this one lacks its address and so needs a route to them
 	move     statedir.Move
-	// signed is the first address in the member's certificate. A host without data has one after an
-	// earlier attempt.
+	// signed is the first address in the member's certificate. On a host without data, it comes from an earlier attempt to
+	// start.
 	signed netip.Addr
 }
 
@@ -44,22 +44,23 @@ func (f facts) readPast() (p past) {
 	return p
 }
 
-// moveFile is in the history, or beside the certificates if the host keeps none.
+// moveFile returns the record of an address change. It is in the history directory, or next to the certificates if the
+// host keeps no history.
 func (f facts) moveFile() statedir.MoveFile {
 	dataDir, _ := f.dataDirs(f.Options)
 	return statedir.MoveFileOf(cmp.Or(statedir.HistoryDir(f.Options.HistoryDir), string(f.certsDir(f.Options))), dataDir)
 }
 
-// place is the address at which etcd listens, and how it relates to the member's past.
+// place is the address at which etcd listens, and how it relates to the member's earlier address.
 type place struct {
 	address netip.Addr
 	former  netip.Addr // the address at which the cluster knows the member, if that is known
-	missing bool       // the host lacks former, and address would stand in for it
+	missing bool       // the host does not have former, and address would replace it
 	err     error      // why there is no address
 	awaited string     // why address is a placeholder
 }
 
-// place chooses the address. A member keeps the one that it has, unless a setting names another.
+// place chooses the address. A member keeps its current address, unless a setting selects another one.
 func (f facts) place() place {
 	if f.machineErr != nil {
 		return place{err: exit.Usagef("%w", f.machineErr).About("address")}
@@ -92,18 +93,18 @@ func (f facts) place() place {
 	return p
 }
 
-// setsOwnURLs reports whether the operator says where etcd listens, and where the others reach it.
+// setsOwnURLs reports whether the operator has set both the URLs at which etcd listens and those that it advertises.
 func (f facts) setsOwnURLs() bool {
 	return f.explicitPeerURLs() != "" && f.etcd.Explicit("listen-peer-urls") != "" && f.etcd.Explicit("listen-client-urls") != ""
 }
 
-// selector returns --address, or else the address of an explicit peer URL if that is this host's.
+// selector returns --address. Without that flag, it returns the address in an explicit peer URL, if this host has it.
 func (f facts) selector() string {
 	if f.Options.Fleet.Address != "" || len(f.explicit) == 0 {
 		return f.Options.Fleet.Address
 	}
 	h := f.explicit[0]
-	if i := slices.IndexFunc(f.known, h.SamePlace); i >= 0 { // only among the others does a name show that it is local
+	if i := slices.IndexFunc(f.known, h.SamePlace); i >= 0 { // a name is only recognized as local in the context of the whole list
 		h = f.known[i]
 	}
 	isOwn := func(ip netip.Addr) bool { return ip.IsLoopback() || f.machine.Has(ip) }
@@ -114,8 +115,8 @@ func (f facts) selector() string {
 	return ""
 }
 
-// formerAddress returns where the member has listened, or zero. If the cluster knows it by a DNS name
-// or behind NAT, its data does not say that, but DNS or its certificate does.
+// formerAddress returns the address at which the member used to listen, or zero. If the cluster knows the member by a DNS
+// name or behind NAT, its data does not contain that address, so it comes from DNS or from the member's certificate.
 func (f facts) formerAddress() netip.Addr {
 	entry := f.past.entry
 	switch {
@@ -130,8 +131,9 @@ func (f facts) formerAddress() netip.Addr {
 	return f.past.signed
 }
 
-// destinations returns the hosts that show which address is this one's: by being this host, or by the
-// route to them. For a member, the others are those in its data, because a list may be out of date.
+// destinations returns the hosts that help to choose this host's address: either one of them is this host, or the route to
+// them has a source address. For a member, the other hosts come from its data, because a configured list may be out of
+// date.
 func (f facts) destinations() []address.Host {
 	all := slices.Concat(f.explicit, f.known, f.services)
 	if f.past.entry.Host == "" {
@@ -156,7 +158,8 @@ func (f facts) hasRouteTo(h address.Host) bool {
 	return routed
 }
 
-// moveTo returns the record for a start at this place. It is zero if the data says where etcd listens.
+// moveTo returns the record of the address change for a start at p. It is zero if the member's data already has the
+// address at which etcd listens.
 func (f facts) moveTo(p place) statedir.Move {
 	left := f.past.move.Left
 	if p.missing {
@@ -173,8 +176,8 @@ func (f facts) moveTo(p place) statedir.Move {
 	return statedir.Move{Left: left, Current: p.address}
 }
 
-// returnsTo returns the address that the running member has left because it was missing, if the host
-// has it again, and the next start would take it. Otherwise it returns zero.
+// returnsTo returns the address that the running member gave up while it was missing, if the host has that address again
+// and the next start would use it. Otherwise it returns zero.
 func (f facts) returnsTo() netip.Addr {
 	m := f.past.move
 	kept, _ := f.machine.Keep(f.selector(), address.Past{InData: f.formerAddress(), Left: m.Left})

@@ -11,7 +11,7 @@ import (
 // settings must be checked at that time, so Input.Provisional fills in placeholders, and
 // Settings.Awaited says what is missing. No etcd starts with a placeholder: each start resolves again.
 
-// withPlaceholderList lists the name in --hosts itself if that has no address yet.
+// withPlaceholderList uses the DNS name in --hosts as the list if that name does not resolve yet.
 func (f facts) withPlaceholderList() facts {
 	if !f.Provisional || f.Options.Fleet.Hosts == "" || len(f.listed) > 0 {
 		return f
@@ -21,8 +21,8 @@ func (f facts) withPlaceholderList() facts {
 	return f
 }
 
-// orPlaceholder replaces an address that may still come by the unspecified one. Unlike a loopback
-// address, that keeps etcd's ports in the check of the firewall.
+// orPlaceholder uses the unspecified address as a placeholder for an address that the host may still get. Unlike a
+// loopback address, it keeps etcd's ports in the firewall check.
 func (f facts) orPlaceholder(p place) place {
 	if !f.Provisional || !exit.Retryable(p.err) {
 		return p

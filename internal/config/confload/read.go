@@ -31,17 +31,17 @@ type facts struct {
 
 	hostList
 	awaited  string         // why listed is a placeholder
-	known    []address.Host // listed, or else those of --initial-cluster
-	explicit []address.Host // those of the peer URLs that the operator has set
-	services []address.Host // those of the other sources, if neither of the two above has one
+	known    []address.Host // the hosts in --hosts or, without that flag, in --initial-cluster
+	explicit []address.Host // the hosts in the peer URLs that the operator has set
+	services []address.Host // the hosts of the other discovery sources, if known and explicit are empty
 
 	machine    address.Machine
 	machineErr error
 	past       past
-	disk       *datadir.Reader // it remembers what it has inspected
+	disk       *datadir.Reader // caches what it has read
 }
 
-// read is the first stage. Without a flag to derive from, it needs only the unit.
+// read is the first stage: it collects the facts. If no flag asks for derived settings, it reads only the unit.
 func read(ctx context.Context, in Input, purpose Purpose) (f facts, err error) {
 	f = facts{Input: in, purpose: purpose, etcd: in.Unit.Etcd, disk: new(datadir.Reader)}
 	o := in.Options
@@ -113,13 +113,13 @@ func (f facts) withNetwork(ctx context.Context) (_ facts, err error) {
 	}
 	if len(f.known)+len(f.explicit) == 0 {
 		f.services = slices.DeleteFunc(f.hostsOf(ctx, o.Sources.Endpoints+","+o.Sources.DiscoveryURL+","+o.Sources.V3Endpoints), func(h address.Host) bool {
-			return len(h.Addrs) > 0 && h.Addrs[0].IsLoopback() // a service on this host does not show the way to the members
+			return len(h.Addrs) > 0 && h.Addrs[0].IsLoopback() // a local service says nothing about the route to the members
 		})
 	}
 	return f, nil
 }
 
-// mayBeMember is false for an observer on a host where nothing points to an etcd.
+// mayBeMember returns false for an observer on a host that shows no sign of an etcd.
 func (f facts) mayBeMember() bool {
 	o := f.Options
 	flagsNameMember := o.Given.Name || o.Given.DataDir || o.Fleet.Address != ""
@@ -143,8 +143,8 @@ func (f facts) lookUp(ctx context.Context, hosts []address.Host) []address.Host 
 	return f.machine.Localize(address.Resolve(ctx, net.DefaultResolver, hosts))
 }
 
-// parseURLs returns the hosts of URLs, each of which may follow "NAME=". It skips what it cannot
-// read: package settings reports that.
+// parseURLs returns the hosts of URLs, each of which may be prefixed with "NAME=". It skips invalid URLs, because package
+// settings reports them.
 func parseURLs(urls []string) (hosts []address.Host) {
 	for _, item := range urls {
 		name, raw, named := strings.Cut(item, "=")
@@ -166,7 +166,7 @@ func parseURLs(urls []string) (hosts []address.Host) {
 	return hosts
 }
 
-// dataDirs returns where etcd has its data with these options. The default follows from the name.
+// dataDirs returns etcd's data directory and WAL directory for these options. The default depends on the member's name.
 func (f facts) dataDirs(o settings.Options) (dataDir, walDir string) {
 	dataDir, walDir = o.DataDir, cmp.Or(o.WALDir, f.etcd.Path("wal-dir"))
 	if !o.Given.DataDir {

@@ -27,7 +27,7 @@ const (
 	// Start is for a decision after which etcd starts. Only this purpose waits for a missing address and writes files:
 	// the settings refer to the host's certificates, so any that are due are renewed first.
 	Start Purpose = iota
-	// Rehearsal is a dry run. It returns the settings of the next start to a command that does not start etcd.
+	// Rehearsal returns the settings of the next start to a command that does not start etcd.
 	Rehearsal
 	// Member is for a command that acts on this host's member while its etcd runs.
 	Member
@@ -51,10 +51,10 @@ type Input struct {
 	Logf func(format string, args ...any)
 }
 
-// Resolve returns the settings. An explicit setting wins over one of etcd's unit, and that over a
-// derived one.
+// Resolve returns the settings. An explicit setting takes precedence over one from etcd's unit, which takes precedence
+// over a derived one.
 //
-// Much is derived from the data, so a start first waits for its disk.
+// Many values are derived from etcd's data, so a start first waits for the data's disk to be mounted.
 func Resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings, error) {
 	d := in.disks()
 	findUnmounted := d.missing
@@ -101,8 +101,8 @@ func resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings,
 	return c.withPackages(ctx, s)
 }
 
-// Options returns the options of this host's member with what its unit sets and what is derived,
-// before they are validated.
+// Options returns the options of this host's member before validation, including the values from its unit and the derived
+// ones.
 func Options(ctx context.Context, o settings.Options, unit *etcdunit.Target) (settings.Options, error) {
 	c, err := complete(ctx, Input{Options: o, Unit: unit}, Member)
 	return c.options, err
@@ -121,8 +121,8 @@ func complete(ctx context.Context, in Input, purpose Purpose) (completed, error)
 	return f.completed(self, f.ask(ctx, self)), nil
 }
 
-// deniedEtcdFile reports whether this user may not read etcd's configuration file, and the flags are
-// enough to ask the cluster without it.
+// deniedEtcdFile reports whether this user has no permission to read etcd's configuration file, while the flags are enough
+// to query the cluster without it.
 func (in Input) deniedEtcdFile() bool {
 	o := in.Options
 	return errors.Is(in.Unit.Etcd.Unread, fs.ErrPermission) && o.Given.Source && !o.Fleet.Given()

@@ -27,10 +27,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// minLifetime is the shortest -cert-lifetime. Certificates have their dates in whole seconds.
+// minLifetime is the shortest -cert-lifetime. The dates in a certificate have a resolution of one second.
 const minLifetime = 2 * time.Second
 
-// loginSeconds is a year. etcd's default is five minutes.
+// loginSeconds is the TTL of auth tokens: one year. etcd's default is five minutes.
 const loginSeconds = "31536000"
 
 // tlsSettings returns the settings for mutual TLS with the files in dir, none for "".
@@ -82,8 +82,8 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 	return s, nil
 }
 
-// withIdentity lets this command sign its own certificates in memory, unless settings name files. So
-// it needs no right to write, and works although the files have expired.
+// withIdentity lets this command sign its own certificates in memory, unless settings name files. The command therefore
+// needs no write permission, and works even if the certificates on disk have expired.
 func (c completed) withIdentity(s settings.TLS) (settings.TLS, error) {
 	o := c.options
 	admin, member := c.filesOfSecret()
@@ -105,8 +105,8 @@ func (c completed) withIdentity(s settings.TLS) (settings.TLS, error) {
 	return s, nil
 }
 
-// filesOfSecret returns the files of the admin and of the member. On a host that has none, the secret
-// stands for them in messages.
+// filesOfSecret returns the TLS files of the admin and of the member. On a host without such files, it returns the name of
+// the secret file instead, for use in messages.
 func (c completed) filesOfSecret() (admin, member etcdapi.TLSFiles) {
 	dir, file := c.self.certs, c.options.Fleet.SecretFile
 	if dir == "" {
@@ -118,7 +118,7 @@ func (c completed) filesOfSecret() (admin, member etcdapi.TLSFiles) {
 		etcdapi.TLSFiles{CA: ca, Cert: dir.Path(membercerts.MemberFile), Key: dir.Path(membercerts.MemberKeyFile)}
 }
 
-// checkPrivate returns an error if other users, or that of etcd's unit, can read the secret.
+// checkPrivate returns an error if other users, including the user of etcd's unit, can read the secret.
 func (c completed) checkPrivate() error {
 	file := c.options.Fleet.SecretFile
 	if file == "" || c.options.Fleet.Draft != nil { // setup installs a private copy
@@ -144,7 +144,7 @@ func (c completed) certNames(s settings.Settings) []string {
 			names = append(names, u.Hostname())
 		}
 	}
-	if i := address.Entry(c.known, c.self.address, c.self.name); i >= 0 && len(c.explicit) == 0 { // new hosts dial that
+	if i := address.Entry(c.known, c.self.address, c.self.name); i >= 0 && len(c.explicit) == 0 { // new hosts dial this entry
 		names = append(names, c.known[i].Host)
 	}
 	for _, ip := range append(c.machine.Addrs(), netip.MustParseAddr("127.0.0.1"), netip.IPv6Loopback()) {
@@ -160,8 +160,8 @@ func (c completed) certNames(s settings.Settings) []string {
 	return distinct
 }
 
-// keyOwner returns etcd's user: that of its unit, or else the owner of the data dir or of the place
-// where it will be.
+// keyOwner returns etcd's user. If the unit names none, that is the owner of the data directory, or of the directory in
+// which it will be created.
 func (c completed) keyOwner(s settings.Settings) account.Account {
 	if user, err := c.conf.User.Account(); err == nil && user.UID != 0 {
 		return user

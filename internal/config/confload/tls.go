@@ -24,8 +24,8 @@ func (c completed) withTLS(s settings.Settings) (_ settings.Settings, err error)
 	return s, c.checkPrivate()
 }
 
-// withTLSToStart is withTLS for a start. A member with data starts with the certificates that it
-// has, whatever is wrong with the secret.
+// withTLSToStart is like withTLS, for a start. A member with data starts with its existing certificates, even if the
+// secret is unusable.
 func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error) {
 	if c.move.early != "" {
 		s.Warnings = append(s.Warnings, c.move.early)
@@ -98,8 +98,8 @@ func Renew(certs *membercerts.Host) error {
 	return nil
 }
 
-// temporaryIfExpired returns why no certificate can be signed. That is temporary if the present one
-// has expired, because the clock may be ahead.
+// temporaryIfExpired returns why, the reason that no certificate can be signed. It marks the error as temporary if the
+// current certificate has expired, because the clock may be ahead.
 func temporaryIfExpired(dir membercerts.Dir, now time.Time, why error) error {
 	cert := dir.Certificate(membercerts.MemberFile)
 	if cert == nil || !now.After(cert.NotAfter) {

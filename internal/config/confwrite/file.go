@@ -23,7 +23,7 @@ type Variable struct{ Name, Value string }
 
 var (
 	plainValue = regexp.MustCompile(`^[A-Za-z0-9._:@/,=+\[\]-]*$`)
-	// inQuotes escapes for double quotes, which systemd and a shell read alike.
+	// inQuotes escapes a value for use in double quotes, which systemd and a shell parse in the same way.
 	inQuotes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `$`, `\$`, "`", "\\`")
 )
 
@@ -39,8 +39,8 @@ func (v Variable) String() string {
 type File struct {
 	By        string // the command that writes it
 	Variables []Variable
-	// Earlier is the text that the same command has written before, with the operator's edits. Its
-	// lines stay, but for those that set one of Variables or of Drop.
+	// Earlier is the text that the same command wrote before, including the operator's edits. Its lines are kept, except
+	// for those that set a variable in Variables or in Drop.
 	Earlier string
 	Drop    []string
 }
@@ -75,8 +75,8 @@ func WrittenBy(command, text string, signs ...string) bool {
 	return len(signs) > 0 && strings.IndexAny(text, "#;") != 0 && !slices.ContainsFunc(signs, lacks)
 }
 
-// Text returns the file, or an error if a value does not fit on a line. If no line of Earlier has to
-// change, that is the result, in whichever form an editor has saved it.
+// Text returns the content of the file, or an error if a value does not fit on one line. If no line of Earlier has to
+// change, Text returns Earlier exactly as an editor saved it.
 func (f File) Text() (string, error) {
 	earlier := strings.TrimPrefix(cmp.Or(f.Earlier, Header(f.By)), "\ufeff")
 	lines := strings.Split(strings.TrimSuffix(strings.ReplaceAll(earlier, "\r\n", "\n"), "\n"), "\n")

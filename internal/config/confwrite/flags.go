@@ -16,19 +16,20 @@ import (
 // Flags holds the values of global flags, by their names.
 type Flags map[string]string
 
-// pathFlags name files. In the configuration they must not depend on the working directory.
+// pathFlags are the flags that name files. In the configuration, their values must not depend on the working directory.
 var pathFlags = []string{
 	"data-dir", "wal-dir", "config-file", "etcd-binary", "history-dir", "secret-file", "tls-dir",
 	"cacert", "cert", "key", "peer-trusted-ca-file", "peer-cert-file", "peer-key-file", "password-file",
 	"discovery-cacert", "discovery-cert", "discovery-key", "discovery-password-file",
 }
 
-// listFlags take a list, which may come with an entry on each line. The configuration has one line for it.
+// listFlags are the flags that take a list. A list may be given with one entry per line, but the configuration stores it
+// on a single line.
 var listFlags = []string{
 	"hosts", "endpoints", "initial-cluster", "initial-advertise-peer-urls", "discovery-endpoints", "cert-names", "unrelated",
 }
 
-// Kept returns the flags as the configuration keeps them, or an error if one has a password.
+// Kept returns the flags in the form in which the configuration stores them, or an error if one contains a password.
 func (f Flags) Kept() (Flags, error) {
 	if err := f.checkLogin(); err != nil {
 		return nil, err

@@ -7,19 +7,19 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 )
 
-// Host is where a change is made.
+// Host is the host whose configuration is changed.
 type Host struct {
 	Root   string           // the directory that contains /etc; empty for /
 	Target *etcdunit.Target // the unit that runs etcd
 
 	// Reload makes systemd read the configuration.
 	Reload func(context.Context) error
-	// ReconnectAndReload is Reload after a failure. It has a connection of its own, because a signal may
-	// have ended that of the command.
+	// ReconnectAndReload is used instead of Reload after a failure. It opens its own connection to systemd, because a
+	// signal may have closed the command's connection.
 	ReconnectAndReload func() error
 }
 
-// ThisHost returns the host on which this process runs, with a unit of its systemd.
+// ThisHost returns the host on which this process runs. t is the unit that runs its etcd.
 func ThisHost(t *etcdunit.Target) Host {
 	return Host{Target: t, Reload: t.Reload, ReconnectAndReload: func() error {
 		again, err := etcdunit.Named(context.Background(), t.Name)

@@ -18,13 +18,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Change is what a host gets.
+// Change is a configuration that is ready to be installed on a host.
 type Change struct {
-	Text   string // of Path
+	Text   string // the new content of Path
 	Binary string // the target of etcdunit.GeneratorLink; empty if the host needs none
 
 	host    Host
-	earlier string // the text that Path has, if the change replaces it
+	earlier string // the current content of Path, if the change replaces it
 }
 
 // Prepare returns the change that configures the unit with a file. It changes nothing.
@@ -77,8 +77,8 @@ func onlyRoots(root, path string) error {
 	return nil
 }
 
-// Install makes the change, reloads systemd and calls check. If anything fails, it removes what it
-// has made, because a wrong configuration keeps etcd down at its next start.
+// Install makes the change, reloads systemd and calls check. If anything fails, it rolls the change back, because a wrong
+// configuration would keep etcd down at its next start.
 func (c Change) Install(ctx context.Context, check func(context.Context) error) error {
 	file, link := c.host.path(Path), c.host.path(etcdunit.GeneratorLink)
 	made := missing(filepath.Dir(file), file, filepath.Dir(link), link)
@@ -118,8 +118,7 @@ func (c Change) write() error {
 	return nil
 }
 
-// remove restores the earlier file, deletes files and empty directories, the last one first, and
-// reloads systemd.
+// remove restores the earlier file, deletes the created files and empty directories in reverse order, and reloads systemd.
 func (c Change) remove(made []string) error {
 	removed := false
 	if c.earlier != "" {
@@ -143,8 +142,8 @@ func (c Change) remove(made []string) error {
 	return c.host.ReconnectAndReload()
 }
 
-// Undo returns the command that takes a change back, also after starts of etcd have left their
-// drop-ins. text is that of its file.
+// Undo returns the shell command that reverts a change, including the drop-ins that later starts of etcd have written.
+// text is the content of the change's configuration file.
 func Undo(unit, text string) string {
 	words := []string{"rm", "-f", Path}
 	if strings.Contains(text, linkNote) {

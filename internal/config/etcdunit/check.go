@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/selinux"
 )
 
-// GeneratorLink is where a host without the package gets its generator. It is below /etc, because
+// GeneratorLink is where the generator is installed on a host without the elastic-etcd package. It is below /etc, because
 // /usr is read-only on Flatcar and Fedora CoreOS.
 const GeneratorLink = "/etc/systemd/system-generators/" + generator.Name
 
@@ -30,7 +30,7 @@ func (t *Target) CheckWiring(conf *conffile.Config) []conffile.Finding {
 	return t.loadFindings(conf)
 }
 
-// CheckIgnored warns of the variables of etcd in the configuration if etcd reads only its own file.
+// CheckIgnored warns that the configuration's ETCD_* variables are ignored, if etcd reads only its own configuration file.
 func (t *Target) CheckIgnored(conf *conffile.Config) []conffile.Finding {
 	if t.Etcd.File == "" {
 		return nil

@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// Dependents returns the running units that stop with etcd's. Without systemd there are none.
+// Dependents returns the running units that systemd stops together with etcd's unit. Without systemd there are none.
 func (t *Target) Dependents(ctx context.Context) (generator.Dependents, error) {
 	if t.Manager == nil {
 		return generator.Dependents{}, nil
@@ -20,7 +20,7 @@ func (t *Target) Dependents(ctx context.Context) (generator.Dependents, error) {
 	return t.Manager.Dependents(ctx, t.Name)
 }
 
-// CheckDependents warns of the units that stop with etcd's.
+// CheckDependents warns about the units that systemd stops together with etcd's unit.
 func (t *Target) CheckDependents(ctx context.Context) []conffile.Finding {
 	d, err := t.Dependents(ctx)
 	if err != nil {

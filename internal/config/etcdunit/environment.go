@@ -44,7 +44,7 @@ func DropUntrustedEnv(ctx context.Context, env environ.Vars) (environ.Vars, erro
 	return restoreNoProxy(ctx, env, unit), nil
 }
 
-// CheckEnvironment returns the error that DropUntrustedEnv would return in a gate of the unit.
+// CheckEnvironment returns the error that DropUntrustedEnv would return when it runs before a start of the unit.
 func (t *Target) CheckEnvironment() error {
 	unsafeFiles := t.Unit.Strangers()
 	if !t.Unit.Generated() || len(unsafeFiles) == 0 {

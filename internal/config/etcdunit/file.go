@@ -7,8 +7,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// OfFile returns the target for an etcd without a unit. It has the settings of a configuration
-// file, or none for "".
+// OfFile returns the target for an etcd without a unit. Its settings come from the configuration file at path. If path is
+// "", it has none.
 func OfFile(path string) *Target {
 	if path == "" {
 		return &Target{}
@@ -16,7 +16,8 @@ func OfFile(path string) *Target {
 	return &Target{Etcd: etcdconf.OfFile(path)}
 }
 
-// UseFile handles -config-file beside a unit, which says itself whether its etcd has such a file.
+// UseFile handles -config-file when a unit is given too. The unit itself determines whether its etcd has a configuration
+// file.
 func (t *Target) UseFile(path string) error {
 	switch {
 	case path == "" || filepath.Clean(path) == filepath.Clean(t.Etcd.File):

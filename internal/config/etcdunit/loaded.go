@@ -46,7 +46,7 @@ func (t *Target) CheckLoaded(ctx context.Context, inherited environ.Vars) error 
 		return nil
 	}
 	u := t.Unit
-	if own != t.Name { // a oneshot before etcd
+	if own != t.Name { // a oneshot unit that runs before etcd
 		u, _ = t.Manager.Unit(ctx, own) // the zero value has no files
 	}
 	if files := skipped(settingsFiles(u), u, inherited); len(files) > 0 {
@@ -82,8 +82,8 @@ func checkLoadable(kernel selinux.Kernel, u generator.Unit, conf *conffile.Confi
 	return nil
 }
 
-// loadFindings is CheckLoadable for check-config. It adds the causes for which systemd does not
-// even run the decision.
+// loadFindings is like CheckLoadable, for check-config. It also reports problems that keep systemd from running
+// elastic-etcd at all.
 func (t *Target) loadFindings(conf *conffile.Config) []conffile.Finding {
 	if err := errors.Join(checkLoadable(selinux.Host{}, t.loaded, conf), checkOwnFiles(t.loaded)); err != nil {
 		return []conffile.Finding{{Text: format.OneLine(err)}}
@@ -107,7 +107,7 @@ func checkOwnFiles(u generator.Unit) error {
 	return nil
 }
 
-// settingsFile is an environment file, with its variables of etcd and elastic-etcd.
+// settingsFile is an environment file, with the variables of etcd and elastic-etcd that it sets.
 type settingsFile struct {
 	path string
 	vars map[string]string
@@ -130,11 +130,11 @@ func settingsFiles(u generator.Unit) (all []settingsFile) {
 	return all
 }
 
-// skipped returns the files that systemd has left out of the environment of a process of the unit.
+// skipped returns the environment files that systemd did not load for a process of the unit.
 //
-// systemd loads a file whole or not at all. So a file counts as skipped if one of its values is
-// missing, and no value is there that only this file can have set. A single edited line, or a wrapper
-// that changes one variable, is thus no evidence.
+// systemd loads a file either completely or not at all. A file therefore counts as skipped if one of its values is missing
+// from the environment, and the environment has no value that only this file can have set. This way, a single edited line,
+// or a wrapper that changes one variable, is not mistaken for a skipped file.
 func skipped(files []settingsFile, u generator.Unit, got environ.Vars) (paths []string) {
 	for i, file := range files {
 		var missing, loaded bool
@@ -156,7 +156,7 @@ func skipped(files []settingsFile, u generator.Unit, got environ.Vars) (paths []
 	return paths
 }
 
-// checkDelivered refuses a start if the unit lacks the decision although systemd was reloaded.
+// checkDelivered refuses a start if the unit lacks the settings from the decision, although systemd was reloaded.
 func (t *Target) checkDelivered(ctx context.Context, variables joiner.EtcdConfig) error {
 	u, err := t.Manager.Unit(ctx, t.Name)
 	if err != nil { // no evidence of harm
@@ -171,8 +171,8 @@ func (t *Target) checkDelivered(ctx context.Context, variables joiner.EtcdConfig
 	return nil
 }
 
-// undelivered returns a variable of a decision that env lacks, and without which etcd would bootstrap
-// a cluster of its own, listen elsewhere, or have no TLS. A member that only resumes needs none.
+// undelivered returns a variable from the decision that is missing in env, and without which etcd would bootstrap a
+// cluster of its own, listen at another address, or run without TLS. A member that only resumes needs none of them.
 func undelivered(variables joiner.EtcdConfig, env map[string]string) string {
 	for _, s := range variables.Settings() {
 		name := unitfile.Variable(s.Flag)

@@ -23,7 +23,7 @@ type Manager interface {
 	Close()
 }
 
-// connect gives t a connection to systemd, which ends with ctx.
+// connect connects t to systemd. The connection is closed when ctx is done.
 func (t *Target) connect(ctx context.Context) error {
 	m, err := generator.Connect(ctx)
 	if err == nil {
@@ -32,7 +32,7 @@ func (t *Target) connect(ctx context.Context) error {
 	return err
 }
 
-// Reconnect returns a copy of t whose connection to systemd ends with ctx. The caller must close it.
+// Reconnect returns a copy of t with a new connection to systemd, which lasts until ctx is done. The caller must close it.
 func (t *Target) Reconnect(ctx context.Context) (*Target, error) {
 	own := *t
 	if _, connected := t.Manager.(*generator.Manager); !connected {

@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// notMounted is the error for a disk that may still come. It is temporary.
+// notMounted is the temporary error for a disk that may still be mounted later.
 type notMounted struct{ dir, point string }
 
 func (e notMounted) Error() string {
@@ -17,8 +17,8 @@ func (e notMounted) Error() string {
 
 func (notMounted) Unwrap() error { return syscall.EAGAIN }
 
-// checkMounted returns an error while a disk of etcd is missing, because its empty mount point looks
-// like lost data. The generator orders the unit only after the directories of our own configuration.
+// checkMounted returns an error while one of etcd's disks is not mounted, because the empty mount point would look like
+// lost data. The generator orders the unit after the mounts only for the directories in our own configuration.
 func (t *Target) checkMounted(c joiner.EtcdConfig) error {
 	for _, dir := range []string{c.DataDir, c.WALDir} {
 		if point := t.Unmounted(context.Background(), dir); point != "" {

@@ -23,12 +23,12 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// Proxy says how the etcd of a start deals with the proxy variables of its unit.
+// Proxy describes how the etcd that is about to start handles the proxy variables of its unit.
 type Proxy struct {
 	NoProxy string // the value of NO_PROXY for the unit, "" to leave it alone
 	Warning string // why etcd uses a proxy that may not be meant for it, or bypasses that of its unit
 
-	vars   proxyenv.Vars // what etcd gets in the end
+	vars   proxyenv.Vars // the variables that etcd finally gets
 	dials  []string
 	source string
 	cure   string
@@ -42,7 +42,7 @@ func (t *Target) PlanProxy(ctx context.Context, s settings.Settings, o joiner.Ob
 	return p
 }
 
-// defaults returns the variables that systemd gives every service, nil if they are unknown.
+// defaults returns the variables that systemd passes to every service, or nil if they are unknown.
 func (t *Target) defaults() map[string]string {
 	if t.Manager == nil {
 		return nil
@@ -99,8 +99,8 @@ func (t *Target) checkProxy(s settings.Settings) []conffile.Finding {
 // proxyDropIn sorts after the drop-ins of administrators, so that systemd reads its file last.
 const proxyDropIn = "zz-elastic-etcd-proxy.conf"
 
-// writeNoProxy writes or removes the drop-in that sets NO_PROXY, and reports whether systemd has it as
-// it is now. The value is in an environment file, because that overrides the other files of the unit.
+// writeNoProxy writes or removes the drop-in that sets NO_PROXY, and reports whether systemd has already loaded it in this
+// form. The value is in an environment file, because only that can override the unit's other environment files.
 func (t *Target) writeNoProxy() (loaded bool, err error) {
 	path := filepath.Join(filepath.Dir(t.DropIn), proxyDropIn)
 	listed := slices.Contains(t.Unit.DropIns, path)
@@ -117,7 +117,7 @@ func (t *Target) writeNoProxy() (loaded bool, err error) {
 	if _, err := atomicfile.Write(t.Files.NoProxy, env, 0o644); err != nil {
 		return false, err
 	}
-	file := strings.NewReplacer("%", "%%", `\`, `\\`).Replace(t.Files.NoProxy) // systemd takes it for a pattern
+	file := strings.NewReplacer("%", "%%", `\`, `\\`).Replace(t.Files.NoProxy) // systemd expands specifiers and patterns in it
 	changed, err := atomicfile.Write(path, []byte("[Service]\nEnvironmentFile=-"+file+"\n"), 0o644)
 	return listed && !changed, err
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 )
 
-// CheckReach returns findings if a decision would not reach etcd, or etcd might not reach its peers.
+// CheckReach returns findings if the settings from a decision would not reach etcd, or if etcd might not reach its peers.
 func (t *Target) CheckReach(s settings.Settings) []conffile.Finding {
 	return append(t.checkDecision(s), t.checkProxy(s)...)
 }
 
-// checkDecision returns a finding if a decision would not reach etcd. For a host with data it is a
-// warning, because that host resumes. So is a wrapper that cannot be read.
+// checkDecision returns a finding if the settings from a decision would not reach etcd. The finding is only a warning on a
+// host with data, because that host resumes, and for a wrapper script that cannot be read.
 func (t *Target) checkDecision(s settings.Settings) []conffile.Finding {
 	if doubt := t.Etcd.Doubt(s.FounderConfig()); doubt != "" {
 		return []conffile.Finding{{Text: doubt, Warning: true}}

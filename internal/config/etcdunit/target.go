@@ -38,10 +38,10 @@ type Target struct {
 	HostRoot string        // the root directory of the host's configuration
 	Patience time.Duration // how long a reload may be retried
 
-	CertsDir membercerts.Dir // "" if the certificates lie beside the data dir
+	CertsDir membercerts.Dir // "" if the certificates are next to the data directory
 	Unknown  bool            // systemd runs, but could not be asked about the unit
 
-	loaded       generator.Unit // as systemd has reported it, without what Configured adds
+	loaded       generator.Unit // as systemd reported it, without the files that Configured adds
 	envFileGiven bool           // --env-file was given
 	reload       bool           // reload systemd after writing the drop-in
 }
@@ -182,7 +182,7 @@ func (t *Target) StartsEtcd() bool {
 	return t.Gates && t.Unit.Deciding && slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(t.Unit.Program()))
 }
 
-// CheckStart returns an error if the unit must not start an etcd that has these settings.
+// CheckStart returns an error if the unit must not start etcd with these settings.
 func (t *Target) CheckStart(etcd etcdconf.Config) error {
 	if t.Manager == nil {
 		return etcd.Check()

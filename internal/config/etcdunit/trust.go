@@ -25,8 +25,8 @@ import (
 // files that they name as that user, and works only in directories that the user owns. Member names and URLs need no
 // check, because they grant no access to this host.
 
-// CheckSettings returns an error if etcd's settings cannot be read, and applies that rule to those
-// that another user than root may have written. It comes before any of them is used.
+// CheckSettings returns an error if etcd's settings cannot be read. It applies the rule above to the settings that a user
+// other than root may have written, and must be called before any of them is used.
 func (t *Target) CheckSettings(o settings.Options) error {
 	if t.Etcd.Unread != nil {
 		return exit.Refused(t.unread())
@@ -66,7 +66,7 @@ func (t *Target) untrusted(flag string) bool {
 	return v.Untrusted
 }
 
-// strangers has an error for each file of etcd's settings that another user can change.
+// strangers returns an error for each file with etcd settings that a user other than root can change.
 func (t *Target) strangers() []error {
 	all := slices.Concat(t.Unit.Strangers(), t.Etcd.Strangers())
 	if t.Etcd.File != "" {
@@ -133,10 +133,10 @@ func (t *Target) untrustedDirs(o settings.Options) []etcdDir {
 	return dirs
 }
 
-// checkDirOf returns an error unless a directory is the user's, or would be made in one that is.
+// checkDirOf returns an error unless the directory belongs to the user, or would be created in a directory that does.
 //
-// The user can put a link on the way after this check. Package datadir follows it only to what that
-// user owns. It would not notice a ".." behind the link, nor the links in /proc, whose owner changes.
+// The user can insert a symbolic link into the path after this check. Package datadir follows such a link only to files
+// that the user owns. It would not notice a ".." after the link, nor the links in /proc, whose owner changes.
 func checkDirOf(user account.Account, path string) error {
 	if slices.Contains(strings.Split(path, "/"), "..") {
 		return fmt.Errorf("%q contains \"..\"", path)
@@ -157,7 +157,7 @@ func checkDirOf(user account.Account, path string) error {
 	return err
 }
 
-// belongsTo reports whether a user owns a directory, or may change all in it as one of its group.
+// belongsTo reports whether the user owns a directory, or has full access to it through its group.
 func belongsTo(user account.Account, info fs.FileInfo) bool {
 	stat := info.Sys().(*syscall.Stat_t)
 	inGroup := int(stat.Gid) == user.GID || slices.Contains(user.Groups, int(stat.Gid))
@@ -165,8 +165,8 @@ func belongsTo(user account.Account, info fs.FileInfo) bool {
 	return int(stat.Uid) == user.UID || groupControls
 }
 
-// holdsMember reports whether a directory has the database or the WAL of an etcd, and only root can
-// change the way there.
+// holdsMember reports whether a directory contains an etcd database or WAL, and only root can change the path that leads
+// to it.
 func holdsMember(dir string) bool {
 	if strings.HasPrefix(filepath.Clean(dir), "/proc/") || boundedfile.OnlyRoot("/", dir) != nil {
 		return false

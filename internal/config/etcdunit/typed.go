@@ -15,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 )
 
-// slips returns the mistyped lines in the files of the unit. The configuration, which may be nil,
-// counts even if it is read by another unit, such as elastic-etcd.service.
+// slips returns the mistyped lines in the unit's files. It includes those in conf, which may be nil, even if another unit
+// such as elastic-etcd.service reads that configuration.
 func (t *Target) slips(conf *conffile.Config) []generator.Slip {
 	u := t.Unit
 	if conf != nil && conf.Unit == t.Name {
@@ -41,7 +41,8 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir() && filepath.IsAbs(path)
 }
 
-// unread returns why etcd's configuration file cannot be read, with the line if its path is mistyped.
+// unread returns why etcd's configuration file cannot be read. If its path is mistyped, the error names the line that sets
+// it.
 func (t *Target) unread() error {
 	for _, s := range t.slips(nil) {
 		if s.Name == "ETCD_CONFIG_FILE" {
@@ -70,10 +71,10 @@ func (t *Target) CheckSlips(conf *conffile.Config) []conffile.Finding {
 	return conffile.OfSlips(slices.DeleteFunc(t.slips(conf), func(s generator.Slip) bool { return slices.Contains(own, s.File) }))
 }
 
-// LastStart returns what this host remembers of the last start of its member.
+// LastStart returns this host's record of the last start of its member.
 func (t *Target) LastStart(s settings.Settings) statedir.LastStart {
 	unit := t.Name
-	if t.Manager == nil { // with --root, the name may stand for the units of many hosts
+	if t.Manager == nil { // with --root, many hosts may share one unit name
 		unit = ""
 	}
 	return statedir.RecallStart(statedir.HistoryDir(s.HistoryDir), unit, s.Policy)

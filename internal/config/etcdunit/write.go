@@ -91,7 +91,7 @@ func (t *Target) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (
 		return o, exit.Refused(err)
 	}
 	mode := fs.FileMode(0o600)
-	if d.OwnFile != nil && d.Merged == nil { // it is read by the unit's user, and has what a drop-in would show
+	if d.OwnFile != nil && d.Merged == nil { // the unit's user must read it, and it reveals no more than a drop-in
 		env, mode = d.OwnFile, 0o644
 	}
 	if _, err := atomicfile.Write(o.EnvironmentFile, env, mode); err != nil {
@@ -100,8 +100,8 @@ func (t *Target) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (
 	return o, nil
 }
 
-// writeMerged writes the copy of etcd's configuration file for etcd's user alone: it may hold
-// passwords. A user that systemd makes at the start can read the copy as it could the original.
+// writeMerged writes the copy of etcd's configuration file so that only etcd's user can read it, because it may contain
+// passwords. A dynamic user, which systemd creates at the start, can read the copy if it could read the original.
 func (t *Target) writeMerged(content []byte) error {
 	if _, err := atomicfile.Write(t.Files.Merged, content, 0o400); err != nil {
 		return err

@@ -39,8 +39,8 @@ func withPort(address string, port int) string {
 	return net.JoinHostPort(address, strconv.Itoa(port))
 }
 
-// peerScheme returns the scheme of a bare peer address: that of this host's peer URL or, on a host
-// that has none, https if anything is set for TLS.
+// peerScheme returns the scheme for a peer address that has none. It is the scheme of this host's peer URL. On a host
+// without a peer URL, it is https if any TLS setting is given.
 func (s Settings) peerScheme() string {
 	usesTLS := s.Secret || s.Client != etcdapi.TLSFiles{} || s.Peer != etcdapi.TLSFiles{} || s.PeerAutoTLS
 	if !s.Policy.Announces && usesTLS {

@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// Credentials returns the user with its password, which comes from NAME:PASSWORD, from the password
-// file or, failing both, from the environment. Without a user the result is empty.
+// Credentials returns the user and its password. In order of preference, the password comes from NAME:PASSWORD, from the
+// password file, or from the environment. Without a user, the result is empty.
 func (l Login) Credentials(env environ.Vars) (etcdapi.Credentials, error) {
 	name, password, inline := strings.Cut(l.User, ":")
 	file := l.PasswordFile

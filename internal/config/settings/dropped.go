@@ -7,12 +7,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
-// IgnoredSecret is a line of the secret file with a secret that the cluster has dropped. It is no mistake
-// in the configuration, because the host works without it. The zero value stands for no such line.
+// IgnoredSecret describes a line of the secret file with a secret that the cluster has dropped. It is not a configuration
+// error, because the host works without that secret. The zero value means that there is no such line.
 type IgnoredSecret struct{ ID, Warning string }
 
-// IgnoreDropped takes a dropped secret out of CAs, unless that is the only one. It returns the warning
-// for it, or "" if CAs stays as it is.
+// IgnoreDropped removes a dropped secret from CAs, unless it is the only secret. It returns a warning about that secret,
+// or "" if CAs is unchanged.
 func (t *TLS) IgnoreDropped(dropped secret.Dropped) (warning string) {
 	warning = rotation.IgnoredLine(t.SecretFile, t.CAs, dropped)
 	if warning != "" {

@@ -14,7 +14,7 @@ import (
 func (o Options) guardFiles() {
 	for _, file := range o.Files() {
 		path, err := filepath.Abs(file)
-		if file == "" || err != nil || strings.HasPrefix(path, "/dev/fd/") { // what the caller has opened
+		if file == "" || err != nil || strings.HasPrefix(path, "/dev/fd/") { // /dev/fd has files that the caller opened
 			continue
 		}
 		if _, changeable := errors.AsType[*boundedfile.Changeable](boundedfile.OnlyRoot("/", path)); changeable {

@@ -62,7 +62,7 @@ type SourceOptions struct {
 	ClientPort                       int
 	fromHosts                        bool // InitialCluster is derived from --hosts
 
-	// ResolveHosts returns InitialCluster with the present answers of DNS. It is nil unless a name in
+	// ResolveHosts resolves the names again, and returns the current value of InitialCluster. It is nil unless a name in
 	// --hosts may stand for a group of hosts.
 	ResolveHosts func(context.Context) (string, error)
 
@@ -75,15 +75,15 @@ type SourceOptions struct {
 	V3Endpoints, V3PasswordFile string
 }
 
-// FleetOptions are the flags that are the same on all hosts, and from which each derives its own
-// name, URLs and certificates. Package confload does that.
+// FleetOptions are the flags that are the same on all hosts. Package confload derives each host's name, URLs and
+// certificates from them.
 type FleetOptions struct {
 	SecretFile, Address, Hosts string
 	New, Group                 bool
 	CloseHTTP                  bool
 	TLSDir, CertNames          string
 	CertLifetime, Compaction   time.Duration
-	// Draft stands for the content of SecretFile while setup has not installed that file.
+	// Draft replaces the content of SecretFile until setup has installed that file.
 	Draft *secret.Source
 }
 
@@ -99,7 +99,7 @@ func (f FleetOptions) ReadSecret() (secret.Source, error) {
 	return secret.Source{Name: f.SecretFile, CAs: cas}, err
 }
 
-// Given reports whether anything is to be derived.
+// Given reports whether any flag asks for derived settings.
 func (f FleetOptions) Given() bool { return f.SecretFile != "" || f.Address != "" || f.Hosts != "" }
 
 // Login is the user of an etcd with auth enabled. User is NAME or, as for etcdctl, NAME:PASSWORD.

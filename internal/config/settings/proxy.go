@@ -16,9 +16,10 @@ func readPeerProxy(value string) (proxyenv.Mode, error) {
 	return "", exit.Usagef("--peer-proxy=%s is not auto, yes or no", value).About("peer-proxy")
 }
 
-// ProxyFacts returns what an etcd with the configuration c dials. It lacks the variables of that etcd.
+// ProxyFacts returns the URLs that an etcd with the configuration c dials. The caller must add that etcd's proxy
+// variables.
 func (s Settings) ProxyFacts(o joiner.Observation, c joiner.EtcdConfig) proxyenv.Facts {
-	peers := slices.Clone(s.Policy.PeerURLs) // they stand for those of later members
+	peers := slices.Clone(s.Policy.PeerURLs) // representative of members that join later
 	for _, m := range o.Disk.Members {
 		peers = append(peers, m.PeerURLs...)
 	}

@@ -36,7 +36,7 @@ type Settings struct {
 	EtcdConf        etcdconf.Config  // etcd's settings, with the derived ones
 	OwnClientURLs   []string         // what it advertises to clients, if known
 	Next            startcheck.Etcd  // the etcd that starts after the decision; zero if none does
-	Derived         []joiner.Setting // the settings of etcd that follow from the address and the secret
+	Derived         []joiner.Setting // the settings of etcd that are derived from the address and the secret
 	Warnings        []string         // errors that do not prevent a host with data from starting
 	Credentials     etcdapi.Credentials
 	Etcd            etcdbin.Source // how to find the version of this host's etcd
@@ -60,7 +60,7 @@ type Settings struct {
 	PeerProxy       proxyenv.Mode     // --peer-proxy
 	TrustsUnsigned  bool              // --trust-unsigned-records
 	CheckAddress    func() error      // fails if a host without data would now derive another address; may be nil
-	ReturnsTo       netip.Addr        // the address that the running member has left while it was missing, once it is back
+	ReturnsTo       netip.Addr        // the running member's former address, if it was missing and is now back
 	SkipsDeniedData bool              // continue without the data dir if this user may not read it
 }
 
@@ -72,12 +72,12 @@ type TLS struct {
 	PeerAutoTLS        bool                // the peer ports have self-signed certificates
 	Dialer             *etcdapi.PeerDialer // how this host's etcd connects to its peers; nil unless it is about to start
 	Secret             bool                // -secret-file is given
-	SecretFile         string              // its name in messages
-	CAs                secret.CAs          // of that file, without dropped ones; nil without one, or if it cannot be used
-	IgnoredSecret      IgnoredSecret       // a dropped one that the file still has
-	Certs              *membercerts.Host   // what this host signs for its etcd; nil without CAs, and on a host that is no member
+	SecretFile         string              // the name of that file in messages
+	CAs                secret.CAs          // from that file, without dropped secrets; nil if there is no usable file
+	IgnoredSecret      IgnoredSecret       // a dropped secret that is still in the file
+	Certs              *membercerts.Host   // the certificates of this host's etcd; nil without CAs, or if the host is not a member
 	ClientTLS, PeerTLS *tls.Config         // signed in memory; if nil, Client and Peer are read
-	OwnCAFiles         []string            // the files of etcd and of this command that have another CA beside the secret
+	OwnCAFiles         []string            // the files with a CA that etcd and this command trust in addition to the secret
 }
 
 // Read validates the options of a host that is a member or wants to join. root is the directory
@@ -142,7 +142,7 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	return s, err
 }
 
-// CheckYesOrNo rejects any other value of a flag, except for none.
+// CheckYesOrNo returns an error unless the value of a flag is "yes", "no" or empty.
 func CheckYesOrNo(flag, value string) error {
 	if value != "" && value != "yes" && value != "no" {
 		return exit.Usagef("--%s=%s is not yes or no", flag, value).About(flag)
@@ -173,8 +173,7 @@ func ReadEtcd(o Options) (e etcdbin.Source, anyVersion bool, err error) {
 	return e, false, nil
 }
 
-// SkipV2Check is the value of etcd's --v2-deprecation that lets 3.6 start although its data has v2
-// keys.
+// SkipV2Check is the value of etcd's --v2-deprecation that lets 3.6 start even if its data has v2 keys.
 const SkipV2Check = "write-only-skip-check"
 
 // FounderConfig returns the configuration that etcd would get as an initial member. Checks that run before the decision

@@ -159,7 +159,7 @@ func readSRV(o SourceOptions, s Settings) (*source, error) {
 	return &source{FoundingSource: FoundingSource{"--discovery-srv", token, open}, hint: records, founds: isNew(o)}, nil
 }
 
-// readCommand reads -discovery-command, which is only ever a hint.
+// readCommand reads -discovery-command, which only supplies addresses and never bootstraps a cluster.
 func readCommand(o SourceOptions, s Settings) (*source, error) {
 	line := o.Command
 	if line == "" {

@@ -7,8 +7,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// dnsHosts is a list from --hosts whose names may stand for a group of hosts. It asks DNS for every
-// observation, so that the decision sees whether the answer changes.
+// dnsHosts is a list from --hosts whose names may stand for a group of hosts. It queries DNS for every observation, so
+// that the decision can see whether the answer changes.
 type dnsHosts struct {
 	discovery.Source // the list as it was first resolved
 	resolve          func(context.Context) (string, error)

@@ -14,13 +14,13 @@ import (
 	"filippo.io/age/armor"
 )
 
-// How the two formats of age begin.
+// The first bytes of age's binary format and of its armored format.
 const (
 	binaryStart = "age-encryption.org/"
 	armorStart  = armor.Header
 )
 
-// Why an encrypted file does not open. Each continues a sentence that begins with its name.
+// The reasons why an encrypted file cannot be opened. Each text continues a sentence that begins with the file's name.
 var (
 	errNoIdentity    = errors.New("is encrypted: give the file with its secret key as --identity=FILE")
 	errWrongIdentity = errors.New("is encrypted for another key: --identity is the wrong identity")
@@ -34,22 +34,22 @@ func whole(r *io.SectionReader) *io.SectionReader { return io.NewSectionReader(r
 
 const peekSize = 2048
 
-// peek returns up to peekSize bytes from an offset. An error shows again when the file is read.
+// peek returns up to peekSize bytes from an offset. It ignores errors, because they recur when the file is read.
 func peek(r io.ReaderAt, offset int64) []byte {
 	b := make([]byte, peekSize)
 	n, _ := r.ReadAt(b, max(0, offset))
 	return b[:n]
 }
 
-// isEncrypted recognizes a file of age also by its second line, in case the first is damaged. A database
-// begins with zeros.
+// isEncrypted reports whether r is an age file. It also checks the second line, in case the first is damaged. A plain
+// database begins with zeros.
 func isEncrypted(r io.ReaderAt) bool {
 	head := peek(r, 0)
 	hasRecipientLine := bytes.Contains(head, []byte("\n-> ")) && head[0] != 0
 	return bytes.HasPrefix(head, []byte(binaryStart)) || hasRecipientLine
 }
 
-// unarmored returns a reader of the binary form, if r has the text of age --armor.
+// unarmored returns a reader of the binary format, if r is in the text format of age --armor.
 func unarmored(r *io.SectionReader) (_ io.Reader, armored bool) {
 	start := int64(bytes.Index(peek(r, 0), []byte(armorStart)))
 	if start < 0 {
@@ -83,7 +83,7 @@ func decrypt(file *io.SectionReader, ids []age.Identity) (*io.SectionReader, err
 	return nil, chunkFault(err, errChanged)
 }
 
-// keyFault says why no identity fits a file, and returns nil for another error of age.
+// keyFault explains why no identity can decrypt a file. It returns nil for any other error from age.
 func keyFault(err error) error {
 	noMatch, isNoMatch := errors.AsType[*age.NoIdentityMatchError](err)
 	switch {
@@ -122,9 +122,8 @@ const (
 	tagSize   = 16
 )
 
-// isCut reports whether an encrypted snapshot is too short. To age, a last chunk that is cut and
-// one that is changed are the same, but a snapshot has whole pages and a hash, and its first page
-// says how many.
+// isCut reports whether an encrypted snapshot is truncated. age cannot distinguish a truncated last chunk from a modified
+// one. But a snapshot consists of whole pages and a hash, and its first page states the number of pages.
 func isCut(file *io.SectionReader, ids []age.Identity) bool {
 	header, err := age.ExtractHeader(whole(file))
 	if err != nil {
@@ -140,7 +139,7 @@ func isCut(file *io.SectionReader, ids []age.Identity) bool {
 	return database <= 0 || database%smallestPage != 0
 }
 
-// databaseSize reads the size of the database from its first page, if the first chunk is sound.
+// databaseSize reads the size of the database from its first page, if the first chunk is intact.
 func databaseSize(file *io.SectionReader, ids []age.Identity) (size int64, known bool) {
 	var meta struct { // of bbolt
 		_        [24]byte

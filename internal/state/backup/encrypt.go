@@ -7,9 +7,8 @@ import (
 	"filippo.io/age"
 )
 
-// encrypt returns a writer that encrypts into w, and an identity that decrypts only this one file.
-// With it, a host that has no secret key checks the very file that it keeps, and no plain byte
-// reaches the disk.
+// encrypt returns a writer that encrypts into w, and an identity that can decrypt only this file. The identity lets a host
+// without a secret key verify the exact file that it stores, without writing any plaintext to disk.
 func encrypt(w io.Writer, to []age.Recipient) (io.WriteCloser, age.Identity, error) {
 	first := &keyKeeper{Recipient: to[0]}
 	plain, err := age.Encrypt(w, append([]age.Recipient{first}, to[1:]...)...)

@@ -74,10 +74,9 @@ func (u Etcdutl) CheckVersion(data joiner.Version) error {
 	return exit.Refused(fmt.Errorf("etcdutl %s (%s) is too old for a snapshot from etcd %s: give --etcdutl=FILE from etcd %s", u.version, u.path, data, data))
 }
 
-// Restore creates the data directory of a new member from a snapshot, and writes the mark of the restore
-// into it, under key. bump is the number of revisions to skip.
-// etcdutl gets open files instead of paths, because the etcd user could replace the parent
-// directories while it runs.
+// Restore creates the data directory of a new member from a snapshot, and writes the recovery marker into it under key.
+// bump is the number of revisions to skip. etcdutl gets open files instead of paths, because the etcd user could replace
+// the parent directories while it runs.
 func (u Etcdutl) Restore(ctx context.Context, snapshot *os.File, c joiner.EtcdConfig, key string, mark joiner.Recovered, bump int64) (done datadir.Finished, err error) {
 	site, err := u.Owner.NewSite(c.DataDir, c.WALDir)
 	if err != nil {

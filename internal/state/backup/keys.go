@@ -13,10 +13,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// No error of this file quotes a key or a line of a file, because either may be a secret.
+// The errors in this source file never quote a key or a line of a key file, because either may be a secret.
 
-// Recipients says for whom snapshots are encrypted. Each entry has public keys of age or the paths
-// of files with such keys, separated by commas.
+// Recipients says for whom snapshots are encrypted. Each entry is a comma-separated list of age public keys, or of paths
+// of files with such keys.
 type Recipients []string
 
 var errSecretRecipient = errors.New("it is a secret key, which does not belong on this host: give its public key, which age-keygen -y prints")
@@ -38,7 +38,7 @@ func (r Recipients) read() (all []age.Recipient, err error) {
 		}
 		all = append(all, keys...)
 	}
-	if _, err := age.Encrypt(io.Discard, all...); err != nil { // some kinds of keys do not go together
+	if _, err := age.Encrypt(io.Discard, all...); err != nil { // some kinds of keys cannot be combined
 		return nil, exit.Usagef("--recipient: %v", err).About("recipient")
 	}
 	return all, nil
@@ -131,5 +131,5 @@ func readKeyFile[Key any](path string, parse func(line string) ([]Key, error)) (
 	return all, nil
 }
 
-// withoutEncoding removes what Windows adds to ASCII: byte order marks, and the zeros of UTF-16.
+// withoutEncoding removes the bytes that Windows tools add to ASCII text: byte order marks, and the zeros of UTF-16.
 var withoutEncoding = strings.NewReplacer("\xef\xbb\xbf", "", "\xff\xfe", "", "\xfe\xff", "", "\x00", "")

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Meter shows tasks that take long. A nil Meter shows nothing.
+// Meter shows the progress of long tasks. A nil Meter shows nothing.
 type Meter struct {
 	every time.Duration
 	show  func(line string)
@@ -31,8 +31,8 @@ func InLog(log func(line string)) *Meter {
 type Task struct {
 	What string // such as "saving the snapshot"
 	Size int64
-	// Done returns the bytes that are done, and is called on another goroutine. Without it, the
-	// Meter shows the time since the task began.
+	// Done returns the number of bytes processed so far, and is called from another goroutine. If it is nil, the Meter
+	// shows the elapsed time.
 	Done func() int64
 }
 

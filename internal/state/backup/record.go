@@ -7,14 +7,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// RecordKey is the key of the Record. It has no lease, because each new leader would extend that.
+// RecordKey is the etcd key of the Record. It has no lease, because each leader change would extend the lease.
 const RecordKey = "_elastic-etcd/snapshot"
 
-// Record says when a member of a group last saved a snapshot and, if it has a program for that, uploaded
-// it. The hosts of a group may live for less than a day, so their own files cannot show that.
+// Record says when a member of a group last saved a snapshot and, if it has an upload program, uploaded it. The hosts of a
+// group may live for less than a day, so their local files cannot provide this information.
 //
-// It is a stored format. It is not signed: a forged one can only suppress the snapshots that are taken in
-// addition to the daily one of each host.
+// It is a stored format. It is not signed, because a forged record can only suppress the snapshots that are taken in
+// addition to each host's daily snapshot.
 type Record struct {
 	// Cluster keeps a restored cluster from relying on the record that came with its snapshot.
 	Cluster joiner.ID `json:"cluster"`
@@ -27,7 +27,7 @@ func (r Record) Value() []byte {
 	return value
 }
 
-// LastSaved returns the time in a stored record, or zero if the value is no record of this cluster.
+// LastSaved returns the time in a stored record, or zero if the value is not a record of this cluster.
 func LastSaved(value []byte, cluster joiner.ID) time.Time {
 	var r Record
 	if json.Unmarshal(value, &r) != nil || r.Cluster != cluster {

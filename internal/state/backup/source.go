@@ -24,7 +24,7 @@ type Source struct {
 	Path       string // a file, a directory for the newest snapshot in it, or "-" for Stdin
 	Stdin      *os.File
 	Identities []age.Identity
-	TempDir    string // for copies, which have no name there; /var/tmp if empty, as /tmp is often small
+	TempDir    string // for unlinked temporary copies; /var/tmp if empty, as /tmp is often small
 	Meter      *Meter
 }
 
@@ -77,7 +77,8 @@ func displayName(path string) string {
 	return path
 }
 
-// refuse returns the error for a fault of the file, whose text continues the file's name.
+// refuse returns the error for a defect of the file. The text of fault continues a sentence that begins with the file's
+// name.
 func (in *input) refuse(fault error) error {
 	return exit.Refused(fmt.Errorf("%s %w", displayName(in.Path), fault))
 }

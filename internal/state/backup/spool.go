@@ -18,24 +18,24 @@ import (
 )
 
 const (
-	// headSize is enough of a stream for the longest header of age, and the first pages behind it.
+	// headSize is enough for the longest age header and the first database pages after it.
 	headSize = 4 << 20
-	// unusedPages is how much longer than its pages a copy of member/snap/db may be. bbolt grows a
-	// file by 16 MiB at a time.
+	// unusedPages is how many bytes a copy of member/snap/db may have beyond its pages in use. bbolt grows a file by 16
+	// MiB at a time.
 	unusedPages = 32 << 20
-	// A copy leaves a tenth of the free space, up to maxReserve, because the disk is often etcd's.
+	// A copy leaves a tenth of the free space unused, up to maxReserve, because etcd often uses the same disk.
 	maxReserve = 256 << 20
 )
 
-// Why a stream is not read to its end. Each continues a sentence that begins with its name.
+// The reasons why a stream is not read to its end. Each text continues a sentence that begins with the stream's name.
 var (
 	errNoSnapshot = errors.New("is not a snapshot: it is neither an etcd database nor a file encrypted with age. If it is compressed, unpack it")
 	errNoDatabase = errors.New("is not a snapshot: its first pages are not those of a database")
 	errTooLong    = errors.New("is not a snapshot: more data follows after the end of its database")
 )
 
-// spoolStream is spool for a stream of unknown length, which may be wrong or endless. A database
-// states its size in its first pages, and that limits the copy.
+// spoolStream is like spool, for a stream of unknown length, which may be invalid or endless. The copy is limited by the
+// size that a database states in its first pages.
 func (in *input) spoolStream(r io.Reader) error {
 	var head bytes.Buffer
 	_, err := io.CopyN(&head, r, peekSize)
@@ -69,10 +69,10 @@ func beginsAsSnapshot(head []byte) bool {
 	return armored || isEncrypted(sectionOf(head)) || bytes.HasPrefix(head, firstPageID)
 }
 
-// statedSize returns the least size of the stream that begins with head.
+// statedSize returns the minimum size of the stream that begins with head.
 func statedSize(head []byte, ids []age.Identity) (int64, error) {
 	if binary, armored := unarmored(sectionOf(head)); armored {
-		decoded := make([]byte, headSize*5/8) // less than head has, which ends within a line
+		decoded := make([]byte, headSize*5/8) // less than head contains, because head ends in the middle of a line
 		if _, err := io.ReadFull(binary, decoded); err != nil {
 			return 0, errChanged
 		}
@@ -134,7 +134,7 @@ func (in *input) spool(r io.Reader, least, most int64) error {
 	return nil
 }
 
-// roomIn returns how many bytes a copy may take. Some file systems, such as ramfs, state no size.
+// roomIn returns how many bytes a copy in dir is allowed to use. Some file systems, such as ramfs, report no size.
 func roomIn(dir string) int64 {
 	var s syscall.Statfs_t
 	if syscall.Statfs(dir, &s) != nil || s.Blocks == 0 {
@@ -144,8 +144,8 @@ func roomIn(dir string) int64 {
 	return free - min(free/10, maxReserve)
 }
 
-// namelessFile creates a file that is gone when the process ends, in whatever way. It loses its
-// name while it is empty; not every file system has O_TMPFILE.
+// namelessFile creates a file that disappears when the process exits, even if it is killed. The file is unlinked while it
+// is still empty, because not every file system supports O_TMPFILE.
 func namelessFile(dir string) (*os.File, error) {
 	f, err := os.CreateTemp(dir, "elastic-etcd-snapshot-")
 	if err != nil {

@@ -43,7 +43,7 @@ type Host struct {
 	LastSnapshot time.Time `json:"last_snapshot,omitzero"`
 	// Dependents are the running units that systemd stops with etcd, separated by commas.
 	Dependents string `json:"dependents,omitempty"`
-	// DroppedSecret is the ID of a secret that the cluster has dropped, and that the secret file still has.
+	// DroppedSecret is the ID of a secret that the cluster has dropped, but that is still in the secret file.
 	DroppedSecret string `json:"dropped_secret,omitempty"`
 	// LeftArchives counts the archives from power-offs. ArchivesFillDisk reports that they take more space than is free.
 	LeftArchives     int  `json:"left_archives,omitempty"`
@@ -64,7 +64,7 @@ const (
 // Heartbeat returns etcd's heartbeat interval.
 func (h Host) Heartbeat() time.Duration { return time.Duration(h.HeartbeatMillis) * time.Millisecond }
 
-// ElectionTimeout returns that of etcd.
+// ElectionTimeout returns etcd's election timeout.
 func (h Host) ElectionTimeout() time.Duration {
 	return time.Duration(h.ElectionMillis) * time.Millisecond
 }

@@ -11,31 +11,31 @@ import (
 // dates of the previous one, so that it is valid whichever clock was right. The expiry date only moves to an earlier
 // time if nothing suggests that the clock is wrong.
 
-// earliest is before this program was written. A clock that shows less has not been set.
+// earliest is a date before this program was written. A clock that shows an earlier time has not been set.
 var earliest = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// slack is how far a clock may be set back before a certificate counts as too long.
+// slack is how far a clock can be set back before a certificate's remaining lifetime counts as too long.
 const slack = time.Minute
 
-// validity is the dates of a certificate. It is zero if there is none.
+// validity is the validity period of a certificate. It is zero if there is no certificate.
 type validity struct{ from, until time.Time }
 
-// clock is what a host knows of the time.
+// clock is what a host knows about the current time.
 type clock struct {
 	now time.Time
-	// confirmed reports that most members show this time.
+	// confirmed reports that most members agree with this time.
 	confirmed bool
-	// keyMade is when this host made its key, which it never writes again.
+	// keyMade is when this host created its key. The key file is never rewritten.
 	keyMade time.Time
 }
 
-// doubtful reports whether the clock is behind what has already happened on this host.
+// doubtful reports whether the clock shows a time before this host created its key, and no majority confirms it.
 func (c clock) doubtful() bool { return !c.confirmed && c.now.Before(c.keyMade) }
 
 // unset reports whether the clock is certainly behind.
 func (c clock) unset() bool { return c.doubtful() && c.now.Before(earliest) }
 
-// whyRenew says why a certificate with these dates must be signed anew, "" if it stays.
+// whyRenew says why a certificate with these dates must be renewed, or returns "" if it can be kept.
 func (c clock) whyRenew(present validity, lifetime time.Duration) string {
 	switch left := present.until.Sub(c.now); {
 	case left <= lifetime/2:
@@ -50,7 +50,7 @@ func (c clock) whyRenew(present validity, lifetime time.Duration) string {
 	return ""
 }
 
-// next returns the dates of the certificate that follows the present one.
+// next returns the validity period of the certificate that replaces the current one.
 func (c clock) next(present validity, lifetime time.Duration) validity {
 	next := validity{c.now.Add(-secret.Backdate), c.now.Add(lifetime)}
 	if present == (validity{}) {

@@ -12,13 +12,13 @@ import (
 // droppedFile is the stored format of statedir.DroppedFile, which docs/trust.md specifies.
 type droppedFile struct {
 	Dropped secret.Dropped `json:"dropped"`
-	// Prepared are the revocations of the two secrets of a rotation. They are signed in advance,
-	// because a secret has left the secret file by the time that it is dropped.
+	// Prepared are the revocations of the two secrets of a rotation. They are signed in advance, because a secret is no
+	// longer in the secret file by the time it is dropped.
 	Prepared secret.Dropped `json:"prepared,omitempty"`
 }
 
-// readDropped returns an empty record if the file is missing or damaged. The members and the key in
-// the cluster then fill it again.
+// readDropped returns an empty record if the file is missing or damaged. The record is then rebuilt from the members and
+// from the key in the cluster.
 func (d Dir) readDropped() (f droppedFile) {
 	if d == "" {
 		return f
@@ -27,7 +27,7 @@ func (d Dir) readDropped() (f droppedFile) {
 	if err != nil || json.Unmarshal(text, &f) != nil {
 		return droppedFile{}
 	}
-	// No record takes away the secret that the member signs with, so a wrong one cannot cut it off.
+	// The secret that the member signs with never counts as dropped, so that a wrong record cannot lock the member out.
 	signer := d.signerID()
 	f.Dropped = slices.DeleteFunc(f.Dropped, func(r secret.Revocation) bool { return !secret.IsID(r.ID) || r.ID == signer })
 	return f
@@ -43,8 +43,7 @@ func (d Dir) signerID() string {
 // Dropped returns the secrets that this host knows to be dropped.
 func (d Dir) Dropped() secret.Dropped { return d.readDropped().Dropped }
 
-// Revocation returns the entry for a secret that is dropped. It is signed if this host has had that
-// secret during a rotation.
+// Revocation returns the entry for a dropped secret. It is signed if this host had that secret during a rotation.
 func (d Dir) Revocation(id string) secret.Revocation {
 	prepared := d.readDropped().Prepared
 	if i := slices.Index(prepared.IDs(), id); i >= 0 {

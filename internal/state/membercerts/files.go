@@ -30,7 +30,7 @@ func (d Dir) certificates(file string) (all []*x509.Certificate) {
 	if d == "" {
 		return nil
 	}
-	text, _ := boundedfile.Read(d.Path(file)) // a file that cannot be read is written anew
+	text, _ := boundedfile.Read(d.Path(file)) // a file that cannot be read is rewritten
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
 			all = append(all, cert)
@@ -59,9 +59,9 @@ func parseKey(text []byte) *ecdsa.PrivateKey {
 	return key
 }
 
-// openDir is a Dir that only the user of this process can change, and that is locked. Its parent may
-// belong to etcd's user, who must not get a key of its own signed as the admin's. So all work goes
-// through the handle that was checked.
+// openDir is a locked Dir that only the user of this process can change. Its parent may belong to etcd's user, who must
+// not be able to substitute a key and have it signed as the admin's. All access therefore goes through the handle that was
+// checked.
 type openDir struct {
 	root *os.Root
 	lock *os.File
@@ -113,7 +113,7 @@ func (d openDir) close() {
 	d.lock.Close()
 }
 
-// keepKey returns the key in a file, and makes one if there is none. Only its owner can read it.
+// keepKey returns the key in a file, and creates one if there is none. Only its owner can read the file.
 func (d openDir) keepKey(file string, owner *account.Account) (key *ecdsa.PrivateKey, err error) {
 	text, _ := d.root.ReadFile(file)
 	key = parseKey(text)
@@ -137,7 +137,7 @@ func (d openDir) keepKey(file string, owner *account.Account) (key *ecdsa.Privat
 // write replaces a file atomically.
 func (d openDir) write(file string, content []byte, mode fs.FileMode) error {
 	temporary := "." + file + ".tmp"
-	_ = d.root.Remove(temporary) // of a run that was killed
+	_ = d.root.Remove(temporary) // left by a run that was killed
 	f, err := d.root.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err == nil {
 		_, err = f.Write(content)

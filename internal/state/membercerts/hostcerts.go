@@ -40,17 +40,17 @@ type Host struct {
 	Names    []string        // of the member: its address first, then other addresses and DNS names
 	Owner    account.Account // etcd's user, who gets the member's key
 	Lifetime time.Duration
-	// HostNames are what the host calls itself at the moment. The member's certificate has them too.
+	// HostNames are the current host names of this machine. The member's certificate includes them too.
 	HostNames []string
 	// Signer is the CA to sign with. If it is nil, the CA of the current certificate is used, and otherwise the first
 	// CA, because all members must agree before the signer changes.
 	Signer *secret.CA
-	// After is the secret that Signer follows. The member's certificate names it from then on.
+	// After is the ID of the secret that Signer replaces. The member's certificate records it from then on.
 	After string
-	// Drop are the secrets that leave the CA file. A secret that was only removed from the secret
-	// file stays there, because members may still sign with it.
+	// Drop are the secrets to remove from the CA file. A secret that was only removed from the secret file stays in the CA
+	// file, because members may still sign with it.
 	Drop []string
-	// Dropped are the secrets that the cluster has dropped for good. See Ignore.
+	// Dropped are the secrets that the cluster has dropped permanently. See Ignore.
 	Dropped secret.Dropped
 	// Before are etcd's settings from before the secret, for RecordStart.
 	Before map[string]string
@@ -58,20 +58,20 @@ type Host struct {
 	timeConfirmed bool
 }
 
-// AtConfirmedTime returns h for a caller that gives Due and Renew the time of most members.
+// AtConfirmedTime returns h for a caller that passes Due and Renew a time on which most members agree.
 func (h Host) AtConfirmedTime() Host {
 	h.timeConfirmed = true
 	return h
 }
 
-// Renewal is a file that is written anew.
+// Renewal is a file that has to be written, and the reason.
 type Renewal struct{ File, Why string }
 
-// ErrOtherSecret is in the error for a directory whose certificates are from another secret.
+// ErrOtherSecret is wrapped by the error for a directory whose certificates come from another secret.
 var ErrOtherSecret = errors.New("the secret belongs to another cluster")
 
-// CheckSecret returns an error if the directory trusts none of the secrets. Certificates from them
-// would cut this host off from its cluster.
+// CheckSecret returns an error if the directory trusts none of the secrets. With certificates from those secrets, this
+// host could no longer talk to its cluster.
 func (h Host) CheckSecret() error {
 	trusted := h.Dir.certificates(CAFile)
 	ofSecrets := slices.DeleteFunc(trusted, func(cert *x509.Certificate) bool {
@@ -127,7 +127,7 @@ func (h Host) Due(now time.Time) (due []Renewal) {
 	return due
 }
 
-// outdated says why a certificate must be signed anew, "" if it is good.
+// outdated says why a certificate must be renewed, or returns "" if it can be kept.
 func (h Host) outdated(id identity, key *ecdsa.PrivateKey, signer *secret.CA, now time.Time) string {
 	cert := h.Dir.Certificate(id.certFile)
 	if cert == nil || key == nil || !key.PublicKey.Equal(cert.PublicKey) {
@@ -164,7 +164,7 @@ func (d Dir) validity(file string) validity {
 	return validity{}
 }
 
-// Renew writes the files that are missing or due, and returns which.
+// Renew writes the files that are missing or due for renewal, and returns them.
 func (h Host) Renew(now time.Time) ([]Renewal, error) {
 	dir, err := h.Dir.open()
 	if err != nil {
@@ -202,7 +202,7 @@ func (d Dir) Usable(now time.Time) bool {
 	return cert != nil && now.Before(cert.NotAfter) && d.key(MemberKeyFile) != nil
 }
 
-// Serves reports whether that certificate is also from one of these secrets.
+// Serves reports whether the member's certificate is usable, and was signed with one of these secrets.
 func (d Dir) Serves(cas secret.CAs, now time.Time) bool {
 	return d.Usable(now) && cas.SignerOf(d.Certificate(MemberFile)) != nil
 }

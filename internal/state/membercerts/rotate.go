@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 )
 
-// Trusted returns the IDs of the secrets that the CA file has after a renewal.
+// Trusted returns the IDs of the secrets that will be in the CA file after a renewal.
 func (h Host) Trusted() (ids []string) {
 	for _, cert := range h.trusted() {
 		ids = append(ids, secret.IssuerOf(cert))
@@ -46,8 +46,8 @@ func (h Host) caFile() (text []byte) {
 	return text
 }
 
-// Signs returns the ID of the secret of the present certificate, or "" if that secret was removed
-// from the file and the certificate has expired or is no longer trusted.
+// Signs returns the ID of the secret that signed the current certificate. It returns "" if that secret was removed from
+// the file and the certificate has expired or is no longer trusted.
 func (h Host) Signs(now time.Time) string {
 	cert := h.Dir.Certificate(MemberFile)
 	if cert == nil {
@@ -61,7 +61,7 @@ func (h Host) Signs(now time.Time) string {
 	return ""
 }
 
-// Former returns the secret that the present certificate names as the one before, "" for none.
+// Former returns the ID of the previous secret that the current certificate records, or "" if there is none.
 func (d Dir) Former() string {
 	if cert := d.Certificate(MemberFile); cert != nil {
 		return secret.FormerOf(cert)
@@ -69,7 +69,7 @@ func (d Dir) Former() string {
 	return ""
 }
 
-// former returns the secret that the member's next certificate names as the one before.
+// former returns the ID of the previous secret to record in the member's next certificate.
 func (h Host) former() string {
 	cert := h.Dir.Certificate(MemberFile)
 	isSigner := func(id string) bool { return h.Signer == nil || h.Signer.ID == id }
@@ -80,8 +80,8 @@ func (h Host) former() string {
 	return h.After
 }
 
-// Before returns the settings from before the secret with which etcd last started, by their flags.
-// started is false if etcd has never started with the secret.
+// Before returns the settings of etcd's last start that date from before the secret, keyed by flag. started is false if
+// etcd has never started with the secret.
 func (d Dir) Before() (settings map[string]string, started bool) {
 	text, err := boundedfile.Read(d.Path(statedir.BeforeFile))
 	if err != nil || json.Unmarshal(text, &settings) != nil {
@@ -107,7 +107,7 @@ func (h Host) RecordStart() error {
 	return dir.write(statedir.BeforeFile, text, 0o644)
 }
 
-// Foreign reports whether a file has a certificate that is not from any secret, or none at all.
+// Foreign reports whether a file contains no certificate, or one that was not issued with any secret.
 func Foreign(path string) bool {
 	all := Dir("").certificates(path)
 	return len(all) == 0 || slices.ContainsFunc(all, func(cert *x509.Certificate) bool { return secret.IssuerOf(cert) == "" })

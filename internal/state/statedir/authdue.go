@@ -33,7 +33,7 @@ func (f AuthDue) Record(c joiner.EtcdConfig) error {
 	return err
 }
 
-// Pending reports whether the file names a cluster. If not, a routine has no need to ask one.
+// Pending reports whether the file names a cluster. If it does not, periodic commands need not query the cluster.
 func (f AuthDue) Pending() bool { return f.Cluster() != "" }
 
 // Cluster returns the ID in the file, or "" if there is none.

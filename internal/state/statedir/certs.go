@@ -8,11 +8,11 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
-// BeforeFile is in the directory of the certificates. It has the settings from before the secret with
-// which etcd last started, as a JSON object.
+// BeforeFile is a file in the certificate directory. It contains a JSON object with the settings of etcd's last start that
+// date from before the secret.
 const BeforeFile = "before.json"
 
-// DroppedFile is in the directory of the certificates, too. It has the secrets that the cluster has dropped.
+// DroppedFile is a file in the certificate directory. It lists the secrets that the cluster has dropped.
 const DroppedFile = "dropped.json"
 
 // CertsDir returns the directory for the certificates of a unit, below a root directory.
@@ -31,7 +31,7 @@ func makeCertsDir(stateDir, path string) error {
 	if err := atomicfile.MakeDirs(path); err != nil || filepath.Dir(path) != stateDir {
 		return err
 	}
-	// A host whose first file was a record of the history has a directory for root alone.
+	// If the first file on this host was a history record, the state directory was created with access for root only.
 	if info, err := os.Stat(stateDir); err == nil && info.Mode()&0o001 == 0 {
 		_ = os.Chmod(stateDir, dirMode) // if this fails, etcd names the file that it cannot read
 	}

@@ -16,7 +16,7 @@ const (
 	NoHistory = "no"
 )
 
-// What the history has beside the records of decisions.
+// The entries of the history directory, other than the records of decisions.
 const (
 	startsDir   = "starts"
 	hashesDir   = "hashes"
@@ -43,8 +43,7 @@ func VitalsDir(setting string) string {
 	return ""
 }
 
-// Comparisons is the directory with the last comparison of hashes in each cluster. The zero value
-// remembers nothing.
+// Comparisons is the directory with the last hash comparison of each cluster. The zero value stores nothing.
 type Comparisons string
 
 // ComparisonsOf returns the directory for a value of --history-dir.
@@ -80,9 +79,9 @@ func (c Comparisons) file(cluster joiner.ID) string {
 	return filepath.Join(string(c), cluster.String()+".json")
 }
 
-// RecordConsentRequest remembers the text with which a defragmentation asks for consent, below a value
-// of --history-dir. It reports whether the last request had another text. A host that cannot remember
-// asks each time.
+// RecordConsentRequest stores the text with which a defragmentation asks for the operator's consent. setting is the value
+// of --history-dir. It reports whether the text differs from that of the last request. On a host that cannot store the
+// text, it reports a change every time.
 func RecordConsentRequest(setting, text string) (changed bool) {
 	dir := HistoryDir(setting)
 	if dir == "" {

@@ -19,7 +19,7 @@ import (
 // its path is unchanged, the disk was lost. If the path has changed, a wrong setting is more likely. The zero value
 // records nothing.
 type LastStart struct {
-	// Moved is where the data was, if etcd would look elsewhere now, and find none.
+	// Moved says where the data was, if etcd would now use another directory that has no data.
 	Moved *joiner.Moved
 
 	file string
@@ -33,8 +33,8 @@ type startRecord struct {
 	HadData bool   `json:"had_data"` // otherwise etcd was about to create it, and may have failed
 }
 
-// RecallStart reads the record of a member below dir. The member is known by its unit, or by its peer
-// URLs if unit is "". A record that cannot be read counts as none: it is only a safeguard.
+// RecallStart reads a member's record below dir. The member is identified by its unit, or by its peer URLs if unit is "".
+// An unreadable record is ignored, because it is only a safeguard.
 func RecallStart(dir, unit string, p joiner.Policy) LastStart {
 	if dir == "" || p.DataDir == "" {
 		return LastStart{}
@@ -86,7 +86,7 @@ func (r startRecord) wal() string {
 	return r.WALDir
 }
 
-// hasData asks for the WAL alone: etcd does not resume from a database without it.
+// hasData checks only for the WAL, because etcd does not resume from a database without one.
 func (r startRecord) hasData() bool { return datadir.HasData("", r.wal()) }
 
 func sameDir(a, b string) bool {

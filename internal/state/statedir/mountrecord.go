@@ -16,8 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// MountRecord remembers the mount points of the data dir and the WAL dir, so that a disk that is not
-// mounted yet is not taken for a lost one. The zero value remembers nothing.
+// MountRecord stores the mount points of the data directory and the WAL directory, so that a disk that is not mounted yet
+// is not mistaken for a lost one. The zero value stores nothing.
 type MountRecord struct {
 	file string
 	dirs []etcdDir
@@ -37,8 +37,8 @@ type mountsFormat struct {
 
 type mountedDir struct {
 	Points []string `json:"mount_points"`
-	// Written is a time at or after which etcd has written there. It distinguishes data that was moved
-	// off the disk from an old copy that lies below the mount point.
+	// Written is a lower bound for the time of etcd's last write to the directory. It distinguishes data that was moved
+	// off the disk from an old copy that is hidden below the mount point.
 	Written time.Time `json:"written"`
 }
 
@@ -58,8 +58,8 @@ func MountRecordOf(dir, dataDir, walDir string) (r MountRecord) {
 	return r
 }
 
-// Missing returns the disk of the last start that is not mounted, or nil. Data that was moved off that
-// disk does not need it.
+// Missing returns a disk that the last start used and that is not mounted now, or nil. A disk does not count as missing if
+// the data was moved off it.
 func (r MountRecord) Missing(table func() mounts.Table) *joiner.Unmounted {
 	stored := r.read()
 	for _, d := range r.dirs {
@@ -97,7 +97,7 @@ func (r MountRecord) SaveStart(table mounts.Table, now time.Time) error {
 	})
 }
 
-// SaveRunning records the mount points of an etcd that runs, and may have started without a record.
+// SaveRunning records the mount points of a running etcd, which may have been started without a record.
 func (r MountRecord) SaveRunning(table mounts.Table) error {
 	return r.save(table, func(d etcdDir, last mountedDir, sameDisk bool) time.Time {
 		if sameDisk {

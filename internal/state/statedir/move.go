@@ -11,15 +11,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
-// Move records that etcd was started at another address than the one that it had. It is the stored
-// format.
+// Move records that etcd was started at an address other than its previous one. It is a stored format.
 type Move struct {
 	Current netip.Addr `json:"address"`
-	// Left is the address that was missing at that start, and to which the member goes back.
+	// Left is the address that was missing at that start. The member returns to it when it is back.
 	Left netip.Addr `json:"left,omitzero"`
 }
 
-// MoveFile is the path of the record. The zero value remembers nothing.
+// MoveFile is the path of a Move record. The zero value stores nothing.
 type MoveFile string
 
 // MoveFileOf returns the record for a data dir, below dir.

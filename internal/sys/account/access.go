@@ -10,7 +10,7 @@ import (
 	"syscall"
 )
 
-// Right is what a process wants to do, as the bits of a file's mode.
+// Right is the access that a process needs, in the bits of a file mode.
 type Right uint16
 
 // The rights. Creating a file in a directory takes Write|Search.
@@ -20,7 +20,7 @@ const (
 	Read
 )
 
-// Denial says which file or directory keeps a user out.
+// Denial describes the file or directory that denies a user access.
 type Denial struct {
 	Path     string // without links
 	Right    Right  // Search alone for a directory on the way
@@ -31,9 +31,9 @@ type Denial struct {
 // maxLinks is the kernel's bound for the links in one path.
 const maxLinks = 40
 
-// Denied returns what keeps the user from an absolute path, or nil if nothing does. The error is
-// the one that this process gets for the path, so fs.ErrPermission says nothing about the user.
-// Unlike Do, it needs no root, writes nothing, and names the directory that is in the way.
+// Denied returns what denies the user access to an absolute path, or nil if nothing does. The error is the one that this
+// process gets for the path, so fs.ErrPermission says nothing about the user. Unlike Do, it does not need root, writes
+// nothing, and names the directory that blocks the access.
 func (a Account) Denied(path string, want Right) (*Denial, error) {
 	at, rest := "/", strings.Split(path, "/")
 	for links := 0; len(rest) > 0; {
@@ -63,7 +63,7 @@ func (a Account) Denied(path string, want Right) (*Denial, error) {
 	return a.deniedAt(at, want)
 }
 
-// deniedAt judges one file, whatever the directories above it allow.
+// deniedAt checks the permissions of one file, and ignores those of its parent directories.
 func (a Account) deniedAt(path string, want Right) (*Denial, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -89,8 +89,8 @@ type aclEntry struct {
 	ID     uint32
 }
 
-// may is the check of acl(5). With a list, the group bits of the mode are its mask, and Linux
-// ignores the list if they are all clear.
+// may implements the access check of acl(5). If there is an access control list, the group bits of the mode are its mask,
+// and Linux ignores the list if they are all clear.
 func (a Account) may(want Right, uid, gid uint32, mode fs.FileMode, acl []aclEntry) bool {
 	owner, mask, other := Right(mode>>6&7), Right(mode>>3&7), Right(mode&7)
 	if a.UID == int(uid) {

@@ -82,7 +82,7 @@ func groupID(name string) (int, error) {
 	return 0, fmt.Errorf("there is no group %q", name)
 }
 
-// nobody stands in for an ID that is not a number, so that it is not taken for root's.
+// nobody replaces an ID that is not a number, so that it is not mistaken for root's ID.
 const nobody = 65534
 
 func id(text string) int {
@@ -110,9 +110,9 @@ func output(program string, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// Do runs f with the account's rights to files, so that the kernel judges modes, ACLs and links.
-// f must not hand its work to another goroutine. Only root can take another user's rights: for
-// others, f runs with their own.
+// Do runs f with the account's file permissions, so that the kernel checks modes, ACLs and links. f must not hand its work
+// to another goroutine. Only root can assume another user's permissions, so for any other user f runs with that user's
+// own.
 func (a Account) Do(f func() error) error {
 	if os.Geteuid() != 0 || a.UID == 0 {
 		return f()

@@ -21,7 +21,7 @@ func aclOf(path string) []aclEntry {
 	return acl
 }
 
-// serverDecides reports whether a file system may grant more than the mode shows.
+// serverDecides reports whether a file system may grant more access than the file mode shows.
 func serverDecides(path string) bool {
 	var s unix.Statfs_t
 	if unix.Statfs(path, &s) != nil {

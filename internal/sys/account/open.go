@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Open opens a file that root has named in a place that another user can change. If that user has
-// put a link on the way, it opens the file with the rights of that user. Without such a link root's
-// rights count, so a file that root keeps to itself in the directory of etcd's user can be read.
+// Open opens a file whose path root has configured, in a directory that another user can change. If that user has put a
+// symbolic link into the path, the file is opened with that user's permissions. Otherwise root's permissions apply, so
+// that a file which only root can read also works in a directory of etcd's user.
 func Open(path string, flag int) (f *os.File, err error) {
 	if os.Geteuid() != 0 {
 		return os.OpenFile(path, flag, 0)
@@ -50,8 +50,8 @@ func (l foreignLink) Error() string {
 	return fmt.Sprintf("%q may be a link of user %d", l.name, l.uid)
 }
 
-// openByRootsLinks follows a path name by name. It holds each directory open, so that no link can
-// appear between the look at a name and its use.
+// openByRootsLinks follows a path one component at a time. It holds each directory open, so that no link can appear
+// between the check of a component and its use.
 func openByRootsLinks(path string, flag int) (int, error) {
 	dir, err := unix.Open(".", unix.O_PATH|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -88,7 +88,7 @@ func names(path string) []string {
 	return all
 }
 
-// step returns a handle for a name in a directory, or its target if it is a link of root.
+// step returns a handle for a name in a directory. For a symbolic link that root owns, it returns the target instead.
 func step(dir int, name string) (fd int, target string, err error) {
 	fd, stat, err := openAt(dir, name, unix.O_PATH)
 	if err != nil || stat.Mode&unix.S_IFMT != unix.S_IFLNK {
@@ -106,8 +106,8 @@ func step(dir int, name string) (fd int, target string, err error) {
 	return -1, string(buf[:n]), nil
 }
 
-// openUnlinked opens a file, unless it is a hard link in a directory that others can write. Such a
-// link does not show who made it.
+// openUnlinked opens a file, unless it is a hard link in a directory that other users can write. There is no way to find
+// out who created such a link.
 func openUnlinked(dir int, name string, flag int) (int, error) {
 	var parent unix.Stat_t
 	if err := unix.Fstat(dir, &parent); err != nil {

@@ -12,8 +12,8 @@ import (
 
 var dnsLabel = regexp.MustCompile(`^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$`)
 
-// IsDNSName reports whether a name can stand in a certificate. Its last label is no number, so a
-// mistyped address is no name.
+// IsDNSName reports whether a name is valid in a certificate. Its last label must not be a number, so that a mistyped
+// address is not accepted as a name.
 func IsDNSName(name string) bool {
 	labels := strings.Split(name, ".")
 	wellFormed := len(name) <= 253 && !slices.ContainsFunc(labels, func(label string) bool { return !dnsLabel.MatchString(label) })
@@ -41,7 +41,7 @@ func hostNames(name, hosts, resolver string) []string {
 	return slices.DeleteFunc([]string{short, full}, func(name string) bool { return !IsDNSName(name) })
 }
 
-// qualify returns the full name as /etc/hosts has it, or else with the resolver's first domain.
+// qualify returns the fully qualified name from /etc/hosts. If there is none, it appends the resolver's first domain.
 func qualify(short, hosts, resolver string) (full string) {
 	for line := range strings.Lines(hosts) {
 		line, _, _ = strings.Cut(line, "#")
@@ -58,7 +58,7 @@ func qualify(short, hosts, resolver string) (full string) {
 	}
 	for line := range strings.Lines(resolver) {
 		if fields := strings.Fields(line); len(fields) > 1 && slices.Contains([]string{"search", "domain"}, fields[0]) {
-			full = short + "." + canonical(fields[1]) // the last such line counts
+			full = short + "." + canonical(fields[1]) // the last such line wins
 		}
 	}
 	return full

@@ -37,7 +37,7 @@ func (h Host) isAddress() bool {
 	return err == nil
 }
 
-// MemberName returns the name that the list gives, or else the host.
+// MemberName returns the member name from the list, which defaults to the host.
 func (h Host) MemberName() string {
 	switch {
 	case h.Name != "":
@@ -59,7 +59,7 @@ func URL(scheme, host string, port int) string {
 // maxHosts is far above the size of any cluster.
 const maxHosts = 64
 
-// dnsName matches a host name. Its last label is no number, so a mistyped address is none.
+// dnsName matches a host name. Its last label must not be a number, so that a mistyped address does not match.
 var dnsName = regexp.MustCompile(`^([a-z0-9_]([a-z0-9_-]*[a-z0-9])?\.)*[a-z0-9_-]*[a-z][a-z0-9_-]*$`)
 
 // ParseHosts reads [NAME=]HOST[:PORT], separated by commas, blanks or line breaks.
@@ -136,9 +136,9 @@ func Resolve(ctx context.Context, r Resolver, hosts []Host) []Host {
 	return hosts
 }
 
-// Expand replaces each DNS name that stands for a fleet by its addresses, and reports whether there
-// was one. That is a name with several addresses, or one that is the whole list. A host that
-// several entries lead to is listed once.
+// Expand replaces each DNS name that stands for a group of hosts with its addresses, and reports whether it found such a
+// name. A name stands for a group if it has several addresses, or if it is the only entry of the list. A host that several
+// entries resolve to is listed once.
 func Expand(hosts []Host) (all []Host, fleet bool) {
 	for _, h := range hosts {
 		mayBeGroup := h.hasSeveralHosts() || len(hosts) == 1

@@ -7,8 +7,8 @@ import (
 
 // Past are the addresses that a member has had. Each may be zero.
 type Past struct {
-	InData netip.Addr // at which the cluster knows it
-	Left   netip.Addr // that it has given up because it was missing
+	InData netip.Addr // the address at which the cluster knows the member
+	Left   netip.Addr // the address that the member gave up because it was missing
 }
 
 // Keep returns the address that a member keeps, or zero if it needs a new one. In that case, missing reports whether
@@ -32,8 +32,8 @@ func (m Machine) Keep(selector string, p Past) (kept netip.Addr, missing bool) {
 	return netip.Addr{}, !excluded
 }
 
-// unlessBridge returns zero for the address of a bridge for containers. A member is only there by
-// mistake, unless the list or its route to the others leads there, and then Own finds it again.
+// unlessBridge returns zero for the address of a container bridge. A member normally has such an address only by mistake.
+// If the host list or the route to the other hosts does select it, Own chooses it again.
 func (m Machine) unlessBridge(ip netip.Addr) netip.Addr {
 	if m.kindOf(ip) == bridge {
 		return netip.Addr{}

@@ -11,7 +11,7 @@ import (
 func readLocals() (all []Local, err error) {
 	interfaces, err := net.Interfaces()
 	for _, in := range interfaces {
-		addrs, _ := in.Addrs() // an interface may go meanwhile
+		addrs, _ := in.Addrs() // an interface may disappear in the meantime
 		for _, a := range addrs {
 			if p, err := netip.ParsePrefix(a.String()); err == nil {
 				all = append(all, Local{Interface: in.Name, Prefix: p})

@@ -17,7 +17,7 @@ type Local struct {
 	Flags     Flags
 }
 
-// Flags are what the kernel says of an address.
+// Flags are the properties that the kernel reports for an address.
 type Flags uint8
 
 // The flags of an address.
@@ -30,7 +30,7 @@ const (
 	Tunnel                       // its interface is point-to-point, as that of a VPN
 )
 
-// Machine is what decides the address of this host.
+// Machine holds the network facts from which this host's address is chosen.
 type Machine struct {
 	Name   string // the host name
 	Locals []Local
@@ -38,7 +38,7 @@ type Machine struct {
 	Source func(to netip.Addr) (netip.Addr, bool)
 }
 
-// ThisMachine reads the addresses of the interfaces. It leaves out those that need a zone.
+// ThisMachine reads the addresses of the interfaces. It leaves out link-local IPv6 addresses, which need a zone.
 func ThisMachine() (Machine, error) {
 	m := Machine{Source: routeSource}
 	m.Name, _ = os.Hostname() // without it, only the resolver says which name is this host's
@@ -150,7 +150,7 @@ func (m Machine) onlyLasting(addrs []netip.Addr) []netip.Addr {
 	return slices.DeleteFunc(slices.Clone(addrs), func(ip netip.Addr) bool { return m.kindOf(ip) != lasting })
 }
 
-// Describe lists addresses of this host with their interfaces, and with what speaks against each.
+// Describe lists addresses of this host, each with its interface and with the reason why it may be unsuitable.
 func (m Machine) Describe(addrs []netip.Addr) string {
 	var texts []string
 	for _, l := range m.Locals {

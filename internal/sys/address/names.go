@@ -32,8 +32,8 @@ func (m Machine) Localize(hosts []Host) []Host {
 	return all
 }
 
-// isListed reports whether an entry with this port is certainly this host's, in a list that has other
-// machines too. Then no other entry is, whatever it resolves to.
+// isListed reports whether the list includes other machines, and has an entry with this port that certainly refers to this
+// host. In that case no other entry refers to this host, whatever it resolves to.
 func (m Machine) isListed(hosts []Host, port int) (listed bool) {
 	spansMachines := false
 	for _, h := range hosts {
@@ -46,7 +46,7 @@ func (m Machine) isListed(hosts []Host, port int) (listed bool) {
 	return listed && spansMachines
 }
 
-// onlyHere reports whether an address would lead another host to itself.
+// onlyHere reports whether another host that connects to this address would reach itself.
 func (m Machine) onlyHere(ip netip.Addr) bool {
 	k := m.kindOf(ip)
 	return k == loopback || k == linkLocal || k == bridge
@@ -60,7 +60,7 @@ func (m Machine) withoutDoubtful(addrs []netip.Addr) []netip.Addr {
 	return addrs
 }
 
-// hasSeveral reports whether the addresses that Expand would count are several, and all this host's.
+// hasSeveral reports whether Expand would find several addresses here, all of which belong to this host.
 func (m Machine) hasSeveral(addrs []netip.Addr) bool {
 	counted := ofFirstFamily(addrs)
 	return len(counted) > 1 && len(among(counted, m.Addrs())) == len(counted)
@@ -73,8 +73,8 @@ func (m Machine) isNamed(name string) bool {
 	return short != "localhost" && strings.EqualFold(short, own)
 }
 
-// Ambiguous returns an entry of a localized list that the other hosts may read as several hosts or as
-// one: they may get the same addresses for it from DNS, or only one of them.
+// Ambiguous returns an entry from the result of Localize that the other hosts may interpret either as several hosts or as
+// one, because DNS may give them all of its addresses or only one.
 func (m Machine) Ambiguous(hosts []Host) (Host, bool) {
 	for _, h := range hosts {
 		if shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.onlyHere); h.OwnName && h.Name == "" && m.hasSeveral(shared) {
@@ -84,9 +84,9 @@ func (m Machine) Ambiguous(hosts []Host) (Host, bool) {
 	return Host{}, false
 }
 
-// MayGrow reports whether a localized list has a DNS name that may stand for a group of hosts, and so
-// gain addresses. A name with one address may be a group whose other hosts have not booted yet. That
-// is ruled out by NAME= before it, or if the list has this host's own name: then it lists host names.
+// MayGrow reports whether the result of Localize has a DNS name that may stand for a group of hosts, and so gain
+// addresses. A name with one address may be a group whose other hosts have not booted yet. That is ruled out if the entry
+// starts with NAME=, or if the list contains this host's own name, because it is then a list of host names.
 func (m Machine) MayGrow(hosts []Host) bool {
 	bare := slices.DeleteFunc(slices.Clone(hosts), func(h Host) bool { return h.isAddress() || h.Name != "" || h.Host == "localhost" })
 	hasSeveral := slices.ContainsFunc(bare, Host.hasSeveralHosts)
@@ -95,8 +95,8 @@ func (m Machine) MayGrow(hosts []Host) bool {
 	return hasSeveral || mayBeGroup
 }
 
-// Entry returns the index of the entry that stands for the host with this address, or -1. Of several
-// members on one host, the name picks one.
+// Entry returns the index of the entry for the host with this address, or -1. If the host has several members, name
+// selects one of them.
 func Entry(hosts []Host, own netip.Addr, name string) int {
 	here := func(h Host) bool { return slices.Contains(h.Addrs, own) || h.OwnName }
 	mayBeHere := func(h Host) bool { return here(h) || len(h.Addrs) == 0 }

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// ErrNone is in the error for a host that has no fitting address. It may still get one, as by DHCP.
+// ErrNone is wrapped by the error for a host that has no suitable address. The host may still get one, for example by
+// DHCP.
 var ErrNone = errors.New("this host has no address")
 
 // Own chooses the address of a host that has no earlier address to keep. selector limits the candidates to an address,
@@ -47,8 +48,8 @@ func (m Machine) Own(selector string, hosts []Host, before netip.Addr) (netip.Ad
 	return netip.Addr{}, fmt.Errorf("%w other than loopback", ErrNone)
 }
 
-// lastResort returns the addresses that may be taken although nothing leads to them. An operator who
-// names a subnet or an interface means it, even if it is a bridge or a tunnel.
+// lastResort returns the addresses that are acceptable even if neither the list nor a route selects them. A subnet or an
+// interface that the operator has named is accepted even if it is a bridge or a tunnel.
 func (m Machine) lastResort(allowed []netip.Addr, selector string) []netip.Addr {
 	found := m.onlyLasting(allowed)
 	if len(found) > 0 || selector == "" {
@@ -57,7 +58,7 @@ func (m Machine) lastResort(allowed []netip.Addr, selector string) []netip.Addr 
 	return slices.DeleteFunc(slices.Clone(allowed), func(ip netip.Addr) bool { return m.kindOf(ip) == temporary || m.kindOf(ip) == deprecated })
 }
 
-// routes returns the addresses of the hosts, and those of this one that lead to them.
+// routes returns the addresses of the hosts, and the source addresses of this host's routes to them.
 func (m Machine) routes(hosts []Host) (listed, sources []netip.Addr) {
 	for _, h := range hosts {
 		if len(h.Addrs) == 0 || h.OwnName {
@@ -71,8 +72,8 @@ func (m Machine) routes(hosts []Host) (listed, sources []netip.Addr) {
 	return listed, sources
 }
 
-// behind returns the addresses that the source of a route may stand for. The kernel prefers a
-// temporary address, and cannot tell a floating one from the host's own.
+// behind returns the addresses that could be used in place of a route's source address. The kernel prefers a temporary
+// address as the source, and cannot distinguish a floating address from the host's own.
 func (m Machine) behind(source netip.Addr) []netip.Addr {
 	l, _ := m.local(source)
 	var sameLink, sameSubnet []netip.Addr

@@ -35,8 +35,8 @@ func Refusal(root fs.FS, d generator.Dependents) error {
 		strings.Join(d.Running, ", "), causes(d), strings.Join(d.Prerequisites, ", "), remedy(root, d)))
 }
 
-// RestartedByRetries reports whether one of them still runs after a failed start of etcd, and would be
-// stopped by systemd's next try. The failure itself stops a unit with BindsTo= or StopPropagatedFrom=.
+// RestartedByRetries reports whether a dependent still runs after a failed start of etcd, and would be stopped when
+// systemd retries the start. A unit with BindsTo= or StopPropagatedFrom= is already stopped by the failure itself.
 func RestartedByRetries(d generator.Dependents) bool {
 	return slices.ContainsFunc(d.Causes, func(c generator.Dependency) bool { return c.Setting != "BindsTo" && c.Setting != "StopPropagatedFrom" })
 }

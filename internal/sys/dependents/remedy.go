@@ -24,8 +24,9 @@ var (
 	specialInSed = regexp.MustCompile(`[][\\.*^$/]`)
 )
 
-// remedy returns a command that changes the dependencies to Wants=. A drop-in cannot remove a dependency,
-// so the command edits the file that has it. For one from a generator or a transient unit, it returns a description.
+// remedy returns a command that changes the dependencies to Wants=. A drop-in cannot remove a dependency, so the command
+// edits the file that declares it. For a dependency from a generator or a transient unit, remedy returns a description
+// instead.
 func remedy(root fs.FS, d generator.Dependents) string {
 	var files, commands []string
 	for _, c := range d.Causes {
@@ -43,7 +44,7 @@ func remedy(root fs.FS, d generator.Dependents) string {
 	return "To remove the dependency, which restarts nothing, run: " + strings.Join(append(commands, "systemctl daemon-reload"), " && ")
 }
 
-// linkCommands returns those that remove etcd from the directories UNIT.requires.
+// linkCommands returns the commands that remove etcd from the UNIT.requires directories.
 func linkCommands(root fs.FS, c generator.Dependency, etcdNames []string) (commands []string) {
 	units := []string{c.Unit}
 	if prefix, _, isInstance := strings.Cut(c.Unit, "@"); isInstance {

@@ -39,10 +39,11 @@ func (t Traffic) sources() []netip.Addr {
 // Finding is what is wrong with a firewall.
 type Finding struct {
 	Firewall string // firewalld or ufw
-	// Closed are the ports that some peer cannot reach. Temporary are the others that a reload or a
-	// reboot closes.
+	// Closed are the ports that at least one peer cannot reach. Temporary are the ports that are open now, but that a
+	// reload or a reboot will close.
 	Closed, Temporary []int
-	// Commands open these ports, except where one of the Denials, rules of the administrator, closes them.
+	// Commands open these ports, except those that one of the Denials closes. Denials are rules that the administrator
+	// wrote.
 	Commands [][]string
 	Denials  []string
 	// Unread is set if the firewall is active, but its rules are unknown. Commands then open all ports.
@@ -110,8 +111,7 @@ func joinPorts(ports []int, separator string) string {
 // Runner runs a command, and returns its standard output.
 type Runner func(ctx context.Context, command ...string) (string, error)
 
-// Inspect returns a finding for each active firewall that does not admit the traffic for good. It
-// changes nothing.
+// Inspect returns a finding for each active firewall that does not allow the traffic permanently. It changes nothing.
 func (run Runner) Inspect(ctx context.Context, t Traffic) (all []Finding) {
 	if len(t.Ports) == 0 {
 		return nil
@@ -163,8 +163,8 @@ func find(program string) string {
 	return "/usr/sbin/" + program
 }
 
-// IsReadable reports whether this host has one of the two firewalls, and this process may ask it.
-// For another user than root, firewall-cmd might prompt for a password.
+// IsReadable reports whether this host has one of the two firewalls, and this process is allowed to query it. For a user
+// other than root, firewall-cmd might prompt for a password.
 func IsReadable() bool {
 	return os.Geteuid() == 0 && slices.ContainsFunc([]string{firewallCmd, ufw}, func(program string) bool {
 		_, err := exec.LookPath(find(program))

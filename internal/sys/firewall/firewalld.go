@@ -117,14 +117,14 @@ func (s section) listsPort(port int) bool {
 	})
 }
 
-// services asks for the definition of a service when it is first needed.
+// services queries the definition of a firewalld service when it is first needed.
 type services struct {
 	ask   func(name string) (string, error)
 	known map[string][]section
 }
 
-// stockServices are in the zones of a new installation, and have nothing to do with etcd. Each question
-// starts a Python program, and doctor has only five seconds.
+// stockServices are in the zones of a new installation, and have nothing to do with etcd. They are not queried, because
+// each query starts a Python program, and doctor has only five seconds.
 var stockServices = []string{"cockpit", "dhcpv6-client", "mdns", "samba-client", "ssh"}
 
 // maxIncludes bounds the depth of services that include others.
@@ -183,9 +183,9 @@ func (all zones) ofInterface(name string) string {
 	return ""
 }
 
-// judge applies the zone of the source, or else that of the interface. A zone whose sources may or
-// may not include this one counts if it admits the connection, so that a firewall which is set up
-// correctly causes no warning.
+// judge applies the zone of the source address or, if it has none, the zone of the interface. If it is unknown whether a
+// zone includes the source, that zone is applied only if it allows the connection, so that a correctly configured firewall
+// causes no warning.
 func (all zones) judge(c connection, interfaceZone string) verdict {
 	for _, z := range all {
 		for _, source := range z.fields["sources"] {

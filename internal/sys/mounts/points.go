@@ -20,8 +20,8 @@ func (t Table) Points(paths ...string) (points []string) {
 	return slices.Compact(points)
 }
 
-// Missing returns one of the points, from an earlier call of Points, that the paths still lead through
-// although nothing is mounted there. It returns "" if there is none.
+// Missing returns one of the points from an earlier call of Points at which nothing is mounted now, although the paths
+// still lead through it. It returns "" if there is none.
 func (t Table) Missing(points []string, paths ...string) string {
 	if len(t) == 0 {
 		return ""
@@ -44,7 +44,7 @@ func (t Table) locations(paths []string) (all []location) {
 		for _, path := range follow(start) {
 			disk := t.diskOf(path)
 			all = append(all, location{path, disk.point})
-			// If its disk is late, a bind mount succeeds all the same, and shows the empty mount point.
+			// A bind mount succeeds even if its source disk is not mounted yet, and then shows the empty mount point.
 			if source, bound := t.sourceOf(disk); bound && disk.point != "/" {
 				all = append(all, location{filepath.Join(source.point, strings.TrimPrefix(disk.inFileSystem(path), source.root)), source.point})
 			}
@@ -56,8 +56,8 @@ func (t Table) locations(paths []string) (all []location) {
 // maxLinks is the kernel's limit for one lookup.
 const maxLinks = 40
 
-// follow returns the symbolic links on the way to a path, and then the path without them. Unlike
-// filepath.EvalSymlinks it follows a link whose target is missing, as it is without its disk.
+// follow returns the symbolic links in a path, followed by the resolved path. Unlike filepath.EvalSymlinks, it follows a
+// link whose target is missing, which is the case while the target's disk is not mounted.
 func follow(path string) (visited []string) {
 	done, rest := "/", strings.Split(path, "/")
 	for len(rest) > 0 {

@@ -46,8 +46,8 @@ func (p *Problem) Error() string { return p.Text }
 // String returns the problem and its cure in one line.
 func (p *Problem) String() string { return p.Text + ": run " + p.Cure }
 
-// Unreadable returns a problem if SELinux is enforcing and denies systemd to read a file, such as
-// that of EnvironmentFile= or LoadCredential=. Our own commands can usually read it all the same.
+// Unreadable returns a problem if SELinux is enforcing and prevents systemd from reading a file, such as that of
+// EnvironmentFile= or LoadCredential=. The commands of elastic-etcd can usually still read it.
 func Unreadable(k Kernel, path string) *Problem {
 	systemd, path, label := labels(k, path)
 	if label == "" || !k.Denies(systemd, label, "file", "open", "read") {
@@ -59,7 +59,7 @@ func Unreadable(k Kernel, path string) *Problem {
 	}
 }
 
-// Unexecutable returns a problem if SELinux is enforcing and denies systemd to execute a program.
+// Unexecutable returns a problem if SELinux is enforcing and prevents systemd from executing a program.
 func Unexecutable(k Kernel, program string) *Problem {
 	systemd, program, label := labels(k, program)
 	if label == "" || !k.Denies(systemd, label, "file", "execute") {
@@ -71,16 +71,16 @@ func Unexecutable(k Kernel, program string) *Problem {
 	}
 }
 
-// What etcd and elastic-etcd need of any domain, and the policy of RHEL denies that of systemd: to
-// connect to a port such as 2380, and to remove a directory below /var/lib.
+// etcd and elastic-etcd need these permissions in whichever domain they run, and RHEL's policy denies them to systemd's
+// domain: connecting to a port such as 2380, and removing a directory below /var/lib.
 const (
 	ordinaryPort Label = "system_u:object_r:unreserved_port_t:s0"
 	stateDir     Label = "system_u:object_r:var_lib_t:s0"
 )
 
-// UnfitForService returns a problem if systemd cannot execute a program, or if the label leaves the
-// process in systemd's own domain, and the policy keeps it from working there. That is the fate of a
-// program below /usr/lib, which has the label of a library.
+// UnfitForService returns a problem if systemd cannot execute a program. It also returns one if the program's label leaves
+// the process in systemd's own domain, where the policy keeps it from working. That happens to a program below /usr/lib,
+// which is labelled as a library.
 func UnfitForService(k Kernel, program string) *Problem {
 	if p := Unexecutable(k, program); p != nil {
 		return p
@@ -98,8 +98,8 @@ func UnfitForService(k Kernel, program string) *Problem {
 	}
 }
 
-// Unwritable returns a problem if the policy confines the service of a program, and denies it to create
-// files in a directory. The policy of RHEL does not confine etcd, but a local module may.
+// Unwritable returns a problem if the policy confines the service of a program, and prevents it from creating files in a
+// directory. RHEL's policy does not confine etcd, but a local module may.
 func Unwritable(k Kernel, program, dir string) *Problem {
 	systemd, _, ofProgram := labels(k, program)
 	_, dir, label := labels(k, dir)
@@ -116,8 +116,8 @@ func Unwritable(k Kernel, program, dir string) *Problem {
 	}
 }
 
-// labels returns the label of systemd, the file to which a path leads, and its label. That is "" if
-// there is nothing to check.
+// labels returns the label of systemd, the file to which a path resolves, and the label of that file. The file's label is
+// "" if there is nothing to check.
 func labels(k Kernel, path string) (systemd Label, file string, label Label) {
 	if systemd = k.Systemd(); systemd == "" {
 		return "", path, ""
@@ -128,14 +128,14 @@ func labels(k Kernel, path string) (systemd Label, file string, label Label) {
 	return systemd, path, k.File(path)
 }
 
-// The places whose default label suits a configuration, and a program.
+// The directories whose default label is suitable for a configuration file, and for a program.
 var (
 	configDirs  = regexp.MustCompile(`^/(etc|run|usr)/`)
 	programDirs = regexp.MustCompile(`^/(usr|usr/local|var/usrlocal|opt|var/opt)/(bin|sbin|libexec)/|^/usr/lib/systemd/system-generators/`)
 )
 
-// relabel returns the command that gives a file a type. Where the default label of the path suits,
-// restorecon is enough. Elsewhere it would restore the label that has failed.
+// relabel returns the command that sets the SELinux type of a file. If the default label of the path is suitable,
+// restorecon is enough. Elsewhere, restorecon would only restore the label that caused the problem.
 func relabel(path, fileType string, suits *regexp.Regexp) string {
 	if suits.MatchString(path) {
 		return "restorecon -F " + format.ShellWord(path)

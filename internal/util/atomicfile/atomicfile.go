@@ -21,8 +21,8 @@ func Write(path string, content []byte, mode fs.FileMode) (changed bool, err err
 	return write(path, content, func(f *os.File) error { return f.Chmod(mode) })
 }
 
-// Update is Write for a file that keeps its owner, group and mode. Only a new file gets mode. It
-// refuses a link, which the new file would replace.
+// Update is like Write, but an existing file keeps its owner, group and mode. mode applies only to a new file. Update
+// refuses a symbolic link, because the new file would replace the link.
 func Update(path string, content []byte, mode fs.FileMode) (changed bool, err error) {
 	old, err := os.Lstat(path)
 	switch {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// InFile adds to a hint what its flags are called in the configuration file of a host.
+// InFile appends to a hint the names that its flags have in the host's configuration file.
 func InFile(hint string, flags []string) string {
 	var names []string
 	for _, flag := range flags {

@@ -15,7 +15,7 @@ const (
 	CodeUnexpected = 1
 	// CodeUsage is for a mistake in the command line or the configuration.
 	CodeUsage = 2
-	// CodeFragile means that the cluster has a quorum, and loses it with the next voter that fails.
+	// CodeFragile means that the cluster has a quorum, but would lose it if one more voter failed.
 	CodeFragile = 3
 	// CodeFindings means that doctor has found an incident, or a risk that needs action.
 	CodeFindings = 4
@@ -100,8 +100,8 @@ func Code(err error) int {
 	return CodeUsage
 }
 
-// Retryable reports whether another run may end differently. That includes unexpected errors,
-// because they may come from systemd's bus, which can start late.
+// Retryable reports whether another run may have a different result. That includes unexpected errors, because they may
+// come from systemd's bus, which can start late.
 func Retryable(err error) bool {
 	code := Code(err)
 	return code == joiner.ExitNotNow || code == CodeUnexpected

@@ -11,7 +11,7 @@ var errnos = []error{
 	syscall.EIO, syscall.ESTALE, syscall.ETIMEDOUT, // a failing disk or network file system
 	syscall.ENOMEM, syscall.EMFILE, syscall.ENFILE, syscall.EAGAIN, // exhausted resources
 	syscall.EINTR,   // a signal
-	syscall.EPIPE,   // a reader that has ended
+	syscall.EPIPE,   // a reader that has exited
 	syscall.ETXTBSY, // a program that is being installed
 }
 

@@ -2,8 +2,8 @@
 // sockets.
 package sysroot
 
-// Dir is "" outside of unit tests, which set a directory without files before they begin.
+// Dir is the prefix for system paths. It is "" except in unit tests, which set it to an empty directory before they begin.
 var Dir string
 
-// Path returns where an absolute path of the machine is.
+// Path returns an absolute system path, prefixed with Dir.
 func Path(path string) string { return Dir + path }

@@ -40,7 +40,8 @@ var (
 )
 
 // Parse returns the time that text names, or the zero time if text is empty. A duration counts back from now. A time
-// without a zone is in that of now, and one without a full date is the most recent that fits. The error does not repeat the text.
+// without a zone is in the zone of now, and a time without a full date means its most recent occurrence. The error does
+// not repeat the text.
 func Parse(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
@@ -61,7 +62,8 @@ func Parse(text string, now time.Time) (time.Time, error) {
 	return time.Time{}, errSyntax
 }
 
-// duration ignores a sign. Beyond Go's syntax, it takes days, weeks and words, as in "2 hours ago".
+// duration parses a duration, and ignores its sign. In addition to Go's syntax, it accepts days, weeks and words, as in "2
+// hours ago".
 func duration(text string) (time.Duration, bool) {
 	if d, err := time.ParseDuration(text); err == nil {
 		return d.Abs(), true
@@ -122,7 +124,7 @@ func (f fields) resolve(now time.Time) (time.Time, error) {
 	return time.Time{}, errSyntax
 }
 
-// names reports whether a timestamp without a year fits the date, which is so many days back.
+// names reports whether a timestamp without a year matches date, which is back days in the past.
 func (f fields) names(date time.Time, back int) bool {
 	switch f.date {
 	case "":
@@ -135,8 +137,8 @@ func (f fields) names(date time.Time, back int) bool {
 	return strings.EqualFold(f.date, date.Format("Jan 2")) || strings.EqualFold(f.date, date.Format("Jan 02"))
 }
 
-// location resolves an offset or an abbreviation, which time.Parse would take for UTC if it did not know it. The names
-// that the local zone has in the summer and winter around near come first.
+// location resolves an offset or a zone abbreviation. time.Parse would treat an unknown abbreviation as UTC. The
+// abbreviations that the local zone uses in the summer and winter around near take precedence.
 func location(name string, near time.Time) (*time.Location, error) {
 	if name == "" {
 		return near.Location(), nil
