@@ -37,7 +37,7 @@ func ParseFile(name string, content []byte) (all CAs, err error) {
 	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
 	for n, line := range lines {
 		line, _, _ = strings.Cut(line, "#")
-		for _, word := range splitSecrets(strings.Map(withoutWrapping, line)) {
+		for _, word := range splitSecrets(strings.Map(dropWrapping, line)) {
 			s, err := Parse(word)
 			if err != nil {
 				return nil, fmt.Errorf("%s:%d: %w", name, n+1, err)
@@ -69,9 +69,9 @@ func splitSecrets(line string) []string {
 	return strings.Fields(line)
 }
 
-// withoutWrapping drops white space, quotes and invisible characters such as a byte order mark. A secret never contains
+// dropWrapping drops white space, quotes and invisible characters such as a byte order mark. A secret never contains
 // them.
-func withoutWrapping(r rune) rune {
+func dropWrapping(r rune) rune {
 	if unicode.IsSpace(r) || unicode.In(r, unicode.Cf, unicode.Quotation_Mark) || r == '`' {
 		return -1
 	}

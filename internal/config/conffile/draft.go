@@ -27,4 +27,4 @@ func DraftText(root, path, text string) (c *Config, err error) {
 }
 
 // Place returns the location ("file:line") of the assignment that sets a flag, or "" if no file sets it.
-func (c *Config) Place(flag string) string { return c.place([]string{flag}) }
+func (c *Config) Place(flag string) string { return c.location([]string{flag}) }

@@ -51,7 +51,7 @@ func checkNames(lines []generator.Assignment, ours []string) []Finding {
 	var all []Finding
 	for _, l := range lines {
 		own := strings.HasPrefix(l.Name, environ.Prefix)
-		f := Finding{Place: placeOf(l)}
+		f := Finding{Place: locationOf(l)}
 		switch mark := placeholderValue.FindString(l.Value); {
 		case own && !slices.Contains(ours, l.Name):
 			f.Text = l.Name + " is not a variable of elastic-etcd" + format.Suggestion(environ.Prefix, l.Name, ours)
@@ -85,7 +85,7 @@ func checkKernel(k generator.Cmdline, known []string) []Finding {
 	return all
 }
 
-func placeOf(l generator.Assignment) string { return fmt.Sprintf("%s:%d", l.File, l.Line) }
+func locationOf(l generator.Assignment) string { return fmt.Sprintf("%s:%d", l.File, l.Line) }
 
 // Names are the settings that elastic-etcd has.
 type Names struct {
@@ -111,15 +111,15 @@ func Typos(env environ.Vars, c *Config, known func() []string) (messages []strin
 	return messages
 }
 
-// place returns the line of the configuration that sets one of the flags, or "".
-func (c *Config) place(flags []string) string {
+// location returns the line of the configuration that sets one of the flags, or "".
+func (c *Config) location(flags []string) string {
 	for _, flag := range flags {
 		if slices.Contains(c.Overridden, flag) {
 			continue
 		}
 		for _, l := range slices.Backward(c.files.Lines) { // the last assignment wins
 			if l.Name == environ.OfFlag(flag) || l.Name == unitfile.Variable(flag) {
-				return placeOf(l)
+				return locationOf(l)
 			}
 		}
 	}
@@ -129,7 +129,7 @@ func (c *Config) place(flags []string) string {
 // Locate adds file and line to an error about a value that comes from the configuration.
 func (c *Config) Locate(err error) error {
 	if wrong, is := errors.AsType[*exit.Error](err); is {
-		if place := c.place(wrong.Flags); place != "" {
+		if place := c.location(wrong.Flags); place != "" {
 			return exit.With(wrong.Code, fmt.Errorf("%s: %w", place, wrong.Err))
 		}
 	}

@@ -58,7 +58,7 @@ var readOnlyBy = map[string][]string{
 
 func (c *Config) checkSandbox(s generator.Sandbox, e generator.Execution, reads []string) (all []Finding) {
 	warn := func(flag, text string) {
-		f := Finding{Place: c.place([]string{flag}), Text: text, Warning: true}
+		f := Finding{Place: c.location([]string{flag}), Text: text, Warning: true}
 		if !slices.Contains(all, f) {
 			all = append(all, f)
 		}
@@ -67,12 +67,12 @@ func (c *Config) checkSandbox(s generator.Sandbox, e generator.Execution, reads 
 		return fmt.Sprintf("%s cannot %s %s: run systemctl daemon-reload, and if this warning persists, add %s to [Service] with systemctl edit %s", s.Unit, verb, path, setting, s.Unit)
 	}
 	for _, path := range reads {
-		if cure := cureOfHidden(e, path); cure != "" {
+		if cure := settingToExpose(e, path); cure != "" {
 			warn("", closed("read", path, cure))
 		}
 	}
 	for _, w := range s.Writes {
-		switch cure := cureOfHidden(e, w.Dir); {
+		switch cure := settingToExpose(e, w.Dir); {
 		case !filepath.IsAbs(w.Dir):
 			warn(w.Flag, fmt.Sprintf("--%s is a relative path, which %s would resolve differently from a shell: give an absolute path", w.Flag, s.Unit))
 		case cure != "":
@@ -84,8 +84,8 @@ func (c *Config) checkSandbox(s generator.Sandbox, e generator.Execution, reads 
 	return all
 }
 
-// cureOfHidden returns the systemd setting that would make a path visible to a unit, or "" if it is already visible.
-func cureOfHidden(e generator.Execution, path string) string {
+// settingToExpose returns the systemd setting that would make a path visible to a unit, or "" if it is already visible.
+func settingToExpose(e generator.Execution, path string) string {
 	switch {
 	case !filepath.IsAbs(path):
 		return ""

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	addressPause = 500 * time.Millisecond // how often this host's addresses are polled
-	dialTimeout  = time.Second
+	addressPollInterval = 500 * time.Millisecond // how often this host's addresses are polled
+	dialTimeout         = time.Second
 )
 
 // awaitAddress waits until this host has the address that is recorded in its etcd data, and returns the updated facts.
@@ -26,13 +26,13 @@ const (
 // would not find each other. The wait ends early if a quorum is reachable from a new address, and otherwise after
 // --dead-after.
 func (f facts) awaitAddress(ctx context.Context) (_ facts, err error) {
-	first := f.place()
+	first := f.chooseAddress()
 	if !first.missing {
 		return f, nil
 	}
 	f.Logf("this host does not have the address %s of its member: waiting for it for up to %s, unless a quorum is reachable from another address", first.former, f.Options.DeadAfter)
 	end := time.Now().Add(min(f.Options.DeadAfter, f.Options.Timeout))
-	for p := first; p.missing; p = f.place() {
+	for p := first; p.missing; p = f.chooseAddress() {
 		mayMove := p.err == nil
 		switch {
 		case mayMove && quorumAnswers(ctx, p.address, f.past.others):
@@ -44,7 +44,7 @@ func (f facts) awaitAddress(ctx context.Context) (_ facts, err error) {
 		case time.Now().After(end):
 			return f, exit.NotNow(fmt.Errorf("etcd cannot start yet, because the address %s of its member is missing: bring it up, and systemd will retry automatically; to move the member instead, give one of this host's addresses, %s, as --address", p.former, f.machine.Describe(f.machine.Addrs())))
 		}
-		sleep.For(ctx, addressPause)
+		sleep.For(ctx, addressPollInterval)
 		if ctx.Err() != nil {
 			return f, exit.NotNow(fmt.Errorf("interrupted while waiting for the address %s", p.former))
 		}
@@ -94,7 +94,7 @@ func accepts(ctx context.Context, from netip.Addr, places []address.Host) bool {
 // to reach a decision, and more interfaces may have come up in that time.
 func (f facts) checkAddress(chosen netip.Addr) error {
 	f.machine, f.machineErr = address.ThisMachine()
-	if now := f.place(); now.err == nil && now.address != chosen {
+	if now := f.chooseAddress(); now.err == nil && now.address != chosen {
 		return fmt.Errorf("this run began with the address %s, but the host now has a more suitable address, %s", chosen, now.address)
 	}
 	return nil

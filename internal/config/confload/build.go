@@ -31,17 +31,17 @@ func (c completed) forStart() (settings.Settings, error) {
 	}
 	s = withEtcd(c.withDerived(s), c.Unit.Name, c.conf)
 	s.Derived = slices.Concat(s.Derived, compaction(c.conf, c.options.Fleet.Compaction), c.preVote())
-	s.Next, s.Ignored = c.next(s.Policy), c.ignored(s.Policy)
+	s.Next, s.Ignored = c.nextEtcd(s.Policy), c.ignored(s.Policy)
 	s.Awaited = cmp.Or(c.awaited, c.self.awaited)
 	if c.self.known() && !c.hasData(c.options) {
 		s.CheckAddress = func() error { return c.checkAddress(c.self.address) }
-		if err := c.checkFounders(); err != nil {
+		if err := c.checkInitialMembers(); err != nil {
 			return s, err
 		}
 	}
 	s, err = c.withTLSToStart(s)
 	if err == nil && c.self.known() && c.purpose == Start {
-		if err := c.moveFile().Save(c.moveTo(c.self.place)); err != nil {
+		if err := c.moveFile().Save(c.moveTo(c.self.addressChoice)); err != nil {
 			c.Logf("cannot record the address at which etcd starts: %v", err)
 		}
 	}
@@ -76,8 +76,8 @@ func (c completed) readToStart() (settings.Settings, error) {
 	return s, nil
 }
 
-// next describes the etcd that starts after the decision.
-func (c completed) next(p joiner.Policy) startcheck.Etcd {
+// nextEtcd describes the etcd that starts after the decision.
+func (c completed) nextEtcd(p joiner.Policy) startcheck.Etcd {
 	e := startcheck.Of(c.Unit.Unit, c.confOrEnviron())
 	e.DataDir, e.WALDir, e.Certs = p.DataDir, p.WALDir, c.self.certs
 	if c.Unit.Manager != nil {

@@ -15,25 +15,25 @@ import (
 // completed is the result of the first three stages, from which the fourth builds the settings.
 type completed struct {
 	facts
-	self    identity
-	move    move
-	options settings.Options // including the values from the unit and the derived ones
-	conf    etcdconf.Config  // etcd's settings, with the derived ones
-	derived []joiner.Setting // the derived settings that no explicit setting overrides
+	self      identity
+	migration migration
+	options   settings.Options // including the values from the unit and the derived ones
+	conf      etcdconf.Config  // etcd's settings, with the derived ones
+	derived   []joiner.Setting // the derived settings that no explicit setting overrides
 }
 
 // completed fills in the options for which no flag was given, and etcd's settings.
-func (f facts) completed(self identity, m move) completed {
-	c := completed{facts: f, self: self, move: m, conf: f.etcd}
+func (f facts) completed(self identity, m migration) completed {
+	c := completed{facts: f, self: self, migration: m, conf: f.etcd}
 	o := self.named(f.Options)
 	if self.known() {
 		derivedURL := address.URL(c.scheme(o, "peer-"), self.entry.Host, self.entry.Port)
-		o.PeerURLs, o.Given.PeerURLs = cmp.Or(f.explicitPeerURLs(), m.held["initial-advertise-peer-urls"], derivedURL), true
+		o.PeerURLs, o.Given.PeerURLs = cmp.Or(f.explicitPeerURLs(), m.retained["initial-advertise-peer-urls"], derivedURL), true
 		derived := append(c.listeners(o), tlsSettings(self.certs)...)
-		c.conf, c.derived = f.etcd.With(c.whileMoving(derived, o))
+		c.conf, c.derived = f.etcd.With(c.whileMigrating(derived, o))
 	}
 	o = withSettingsOfEtcd(c.withList(o), c.conf)
-	if o.Fleet.New || f.markedAsNew(o) {
+	if o.Fleet.New || f.hasBootstrapPermit(o) {
 		o.Sources.InitialClusterState = joiner.StateNew
 	}
 	c.options = withListOfFile(o, c.conf)
@@ -44,9 +44,9 @@ func hasToken(o settings.Options) bool {
 	return o.Sources.DiscoveryURL != "" || o.Sources.V3.Token != ""
 }
 
-// markedAsNew reports whether the --new that was given to setup still applies. It does not if the data directory cannot
+// hasBootstrapPermit reports whether the --new that was given to setup still applies. It does not if the data directory cannot
 // be read, because that may contain the data of a member.
-func (f facts) markedAsNew(o settings.Options) bool {
+func (f facts) hasBootstrapPermit(o settings.Options) bool {
 	founders := cmp.Or(f.Options.Fleet.Hosts, f.Options.Sources.InitialCluster, f.Options.Sources.SRVDomain)
 	if !f.Marked || hasToken(o) || !statedir.NewMarkOf(f.Root, f.Unit.Name).Allows(founders) {
 		return false

@@ -13,7 +13,7 @@ func TestListensAtOwnName(t *testing.T) {
 	const own = "http://10.0.0.1:2379"
 	for resolved, want := range map[string]string{"127.0.1.1": own + ",http://127.0.1.1:2379", "10.0.0.1": own, "127.0.0.1": own, "::1": own} {
 		entry := address.Host{Host: "db1", Port: address.PeerPort, Addrs: []netip.Addr{netip.MustParseAddr(resolved)}}
-		c := completed{self: identity{place: place{address: netip.MustParseAddr("10.0.0.1")}, entry: entry}}
+		c := completed{self: identity{addressChoice: addressChoice{address: netip.MustParseAddr("10.0.0.1")}, entry: entry}}
 		got := c.listeners(settings.Options{PeerURLs: "http://db1:2380", Sources: settings.SourceOptions{ClientPort: 2379}})[1]
 		if got.Flag != "listen-client-urls" || got.Value != want {
 			t.Errorf("db1 is %s: %v, want %s", resolved, got, want)

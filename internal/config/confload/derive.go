@@ -15,7 +15,7 @@ import (
 // identity holds the address, name and certificate directory of this host's member. It is zero if nothing is derived,
 // or if the host is not a member.
 type identity struct {
-	place
+	addressChoice
 	entry address.Host // how the other members reach it
 	name  string
 	certs membercerts.Dir // "" without a secret
@@ -37,7 +37,7 @@ func (f facts) derive() (self identity, err error) {
 	if !o.Fleet.Given() || !f.mayBeMember() {
 		return identity{}, nil
 	}
-	self.place = f.orPlaceholder(f.place())
+	self.addressChoice = f.orPlaceholder(f.chooseAddress())
 	if self.err != nil {
 		if f.purpose == Observer && o.Fleet.Address == "" {
 			return identity{}, nil
@@ -59,9 +59,9 @@ func (f facts) entry(own netip.Addr) address.Host {
 		return f.explicit[0]
 	}
 	if i := address.Entry(f.known, own, cmp.Or(f.Options.Name, f.etcd.Get("name"))); i >= 0 {
-		return f.past.keeps(f.known[i], own)
+		return f.past.keepAddress(f.known[i], own)
 	}
-	if h := f.past.resolved; f.past.byName() && mayLeadTo(h, own) {
+	if h := f.past.resolved; f.past.byName() && mayResolveTo(h, own) {
 		return h
 	}
 	self := address.Host{Host: own.String(), Port: address.PeerPort}
@@ -71,10 +71,10 @@ func (f facts) entry(own netip.Addr) address.Host {
 	return self
 }
 
-// keeps returns this host's entry from the list, but with the IP address from the member's data if the host still has that
+// keepAddress returns this host's entry from the list, but with the IP address from the member's data if the host still has that
 // address. If the list merely uses a DNS name for the same address, the member should not change its peer URL, because
 // such a change keeps etcd down for --dead-after.
-func (p past) keeps(listed address.Host, own netip.Addr) address.Host {
+func (p addressHistory) keepAddress(listed address.Host, own netip.Addr) address.Host {
 	samePlace := p.entry.Host == own.String() && p.entry.Port == listed.Port
 	if !samePlace || listed.Host == p.entry.Host {
 		return listed
@@ -84,9 +84,9 @@ func (p past) keeps(listed address.Host, own netip.Addr) address.Host {
 	return kept
 }
 
-// mayLeadTo reports whether a DNS name could refer to this host. That includes a name that does not resolve, because DNS
+// mayResolveTo reports whether a DNS name could refer to this host. That includes a name that does not resolve, because DNS
 // may be down.
-func mayLeadTo(h address.Host, own netip.Addr) bool {
+func mayResolveTo(h address.Host, own netip.Addr) bool {
 	return h.OwnName || len(h.Addrs) == 0 || slices.Contains(h.Addrs, own)
 }
 

@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	mountPause = 250 * time.Millisecond // how often the mount table is polled
-	// gatePatience limits the wait if systemd will retry the start. Exiting early makes the reason visible in systemctl
+	mountPollInterval = 250 * time.Millisecond // how often the mount table is polled
+	// maxWaitBeforeRetry limits the wait if systemd will retry the start. Exiting early makes the reason visible in systemctl
 	// status.
-	gatePatience = 10 * time.Second
+	maxWaitBeforeRetry = 10 * time.Second
 )
 
 // disks describes where etcd's data is, as far as that is known before anything is read from those disks.
@@ -66,11 +66,11 @@ func (d disks) await(ctx context.Context) *joiner.Unmounted {
 	}
 	patience := d.Options.Timeout
 	if d.Unit.Gates {
-		patience = min(patience, gatePatience)
+		patience = min(patience, maxWaitBeforeRetry)
 	}
 	d.Logf("%s: waiting for it for up to %s; %s", u.Text(), patience, u.Hint())
 	for end := time.Now().Add(patience); u != nil && time.Now().Before(end); {
-		sleep.For(ctx, mountPause)
+		sleep.For(ctx, mountPollInterval)
 		if ctx.Err() != nil {
 			break
 		}

@@ -23,9 +23,9 @@ func (f facts) withPlaceholderList() facts {
 
 // orPlaceholder uses the unspecified address as a placeholder for an address that the host may still get. Unlike a
 // loopback address, it keeps etcd's ports in the firewall check.
-func (f facts) orPlaceholder(p place) place {
+func (f facts) orPlaceholder(p addressChoice) addressChoice {
 	if !f.Provisional || !exit.Retryable(p.err) {
 		return p
 	}
-	return place{address: netip.IPv4Unspecified(), awaited: p.err.Error()}
+	return addressChoice{address: netip.IPv4Unspecified(), awaited: p.err.Error()}
 }

@@ -37,7 +37,7 @@ type facts struct {
 
 	machine    address.Machine
 	machineErr error
-	past       past
+	past       addressHistory
 	disk       *datadir.Reader // caches what it has read
 }
 
@@ -56,7 +56,7 @@ func read(ctx context.Context, in Input, purpose Purpose) (f facts, err error) {
 	}
 	f.secret, f.secretErr = o.Fleet.ReadSecret()
 	if f.mayBeMember() {
-		f.past = f.readPast()
+		f.past = f.readAddressHistory()
 	}
 	f, err = f.withNetwork(ctx)
 	if err != nil || purpose != Start {

@@ -4,7 +4,7 @@
 //
 //	read    collect facts about this host: its addresses, its data, the secret
 //	derive  choose the member's address, name and URLs
-//	ask     query the other members, if a migration from HTTP or from another CA depends on them
+//	check   query the other members, if a migration from HTTP or from another CA depends on them
 //	build   assemble the settings
 package confload
 
@@ -118,7 +118,7 @@ func complete(ctx context.Context, in Input, purpose Purpose) (completed, error)
 	if err != nil {
 		return completed{}, err
 	}
-	return f.completed(self, f.ask(ctx, self)), nil
+	return f.completed(self, f.checkMigration(ctx, self)), nil
 }
 
 // deniedEtcdFile reports whether this user has no permission to read etcd's configuration file, while the flags are enough

@@ -30,8 +30,8 @@ import (
 // minLifetime is the shortest -cert-lifetime. The dates in a certificate have a resolution of one second.
 const minLifetime = 2 * time.Second
 
-// loginSeconds is the TTL of auth tokens: one year. etcd's default is five minutes.
-const loginSeconds = "31536000"
+// authTokenTTL is the TTL of auth tokens: one year. etcd's default is five minutes.
+const authTokenTTL = "31536000"
 
 // tlsSettings returns the settings for mutual TLS with the files in dir, none for "".
 func tlsSettings(dir membercerts.Dir) (all []joiner.Setting) {
@@ -47,7 +47,7 @@ func tlsSettings(dir membercerts.Dir) (all []joiner.Setting) {
 	}
 	// An auth token expires on every member that the client does not use. Old versions of Patroni do not log in again
 	// to renew their lease, so they would lose their primary when their member fails.
-	all = append(all, joiner.Setting{Flag: "auth-token-ttl", Value: loginSeconds})
+	all = append(all, joiner.Setting{Flag: "auth-token-ttl", Value: authTokenTTL})
 	// The peer port has no authentication by user. Without this setting, it would accept an application's certificate
 	// as that of a member.
 	return append(all, joiner.Setting{Flag: "peer-cert-allowed-cn", Value: secret.MemberName})
@@ -73,7 +73,7 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 		if err := certs.CheckSecret(); err != nil && datadir.HasData(s.Policy.DataDir, s.Policy.WALDir) {
 			return s, exit.Refused(fmt.Errorf("%s: %w: put this cluster's secret into that file (during a rotation, both the old and the new secret); to replace a lost secret on all hosts simultaneously, remove %s", c.secret.Name, err, format.ShellWord(string(certs.Dir)))).About("secret-file")
 		}
-		s.Certs, certs.Before = certs, c.before(s)
+		s.Certs, certs.Before = certs, c.legacySettings(s)
 	}
 	s.SecretFile, s.CAs = c.secret.Name, c.secret.CAs
 	if s.Certs != nil {

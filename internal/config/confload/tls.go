@@ -27,8 +27,8 @@ func (c completed) withTLS(s settings.Settings) (_ settings.Settings, err error)
 // withTLSToStart is like withTLS, for a start. A member with data starts with its existing certificates, even if the
 // secret is unusable.
 func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error) {
-	if c.move.early != "" {
-		s.Warnings = append(s.Warnings, c.move.early)
+	if c.migration.early != "" {
+		s.Warnings = append(s.Warnings, c.migration.early)
 	}
 	s, wrong := c.withSecret(s)
 	if wrong == nil {

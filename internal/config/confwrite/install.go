@@ -36,7 +36,7 @@ func (h Host) Prepare(f File) (c Change, err error) {
 	if _, err := os.Lstat(h.path(Path)); !errors.Is(err, fs.ErrNotExist) && f.Earlier == "" {
 		return c, exit.Refused(fmt.Errorf("%s already exists, and will not be overwritten: move it away", Path))
 	}
-	if err := onlyRoots(h.path("/"), Path); err != nil {
+	if err := checkOnlyRootCanChange(h.path("/"), Path); err != nil {
 		return c, err
 	}
 	if h.Target.Unit.Wired || h.hasGenerator() {
@@ -45,15 +45,15 @@ func (h Host) Prepare(f File) (c Change, err error) {
 	if c.Binary, err = os.Executable(); err != nil {
 		return c, exit.Unexpected(err)
 	}
-	if !lasts(c.Binary) {
+	if !isPersistent(c.Binary) {
 		return c, exit.Refused(fmt.Errorf("elastic-etcd is not installed, but systemd has to run it at each boot: install the package, or run install -D %s /opt/bin/elastic-etcd and use that file", format.ShellWord(c.Binary)))
 	}
-	c.Text += linkNote
-	return c, onlyRoots("/", c.Binary)
+	c.Text += linkComment
+	return c, checkOnlyRootCanChange("/", c.Binary)
 }
 
-// linkNote is added to the file to record that this change created the generator link, and not the administrator.
-const linkNote = "# It has also made the link " + etcdunit.GeneratorLink + ".\n"
+// linkComment is added to the file to record that this change created the generator link, and not the administrator.
+const linkComment = "# It has also made the link " + etcdunit.GeneratorLink + ".\n"
 
 func (h Host) hasGenerator() bool {
 	return slices.ContainsFunc([]string{"/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"}, func(dir string) bool {
@@ -62,15 +62,15 @@ func (h Host) hasGenerator() bool {
 	})
 }
 
-// lasts reports whether a program is installed in a standard location, and will therefore still exist after a reboot.
-func lasts(program string) bool {
+// isPersistent reports whether a program is installed in a standard location, and will therefore still exist after a reboot.
+func isPersistent(program string) bool {
 	return slices.ContainsFunc([]string{"/usr/", "/opt/", "/var/opt/", "/var/usrlocal/", "/bin/", "/sbin/"}, func(dir string) bool {
 		return strings.HasPrefix(program, dir)
 	})
 }
 
-// onlyRoots refuses a path that a user other than root can change, because root executes or trusts its content.
-func onlyRoots(root, path string) error {
+// checkOnlyRootCanChange refuses a path that a user other than root can change, because root executes or trusts its content.
+func checkOnlyRootCanChange(root, path string) error {
 	if c, is := errors.AsType[*boundedfile.Changeable](boundedfile.OnlyRoot(root, path)); is {
 		return exit.Refused(fmt.Errorf("only root must be able to change %s, but %w: %s", path, c, c.Mend))
 	}
@@ -146,7 +146,7 @@ func (c Change) remove(made []string) error {
 // text is the content of the change's configuration file.
 func Undo(unit, text string) string {
 	words := []string{"rm", "-f", Path}
-	if strings.Contains(text, linkNote) {
+	if strings.Contains(text, linkComment) {
 		words = append(words, etcdunit.GeneratorLink)
 	}
 	dropIns := filepath.Dir(generator.DropInPath(generator.RuntimeDir, unit, generator.DropInName))

@@ -31,7 +31,7 @@ type Proxy struct {
 	vars   proxyenv.Vars // the variables that etcd finally gets
 	dials  []string
 	source string
-	cure   string
+	fix    string
 }
 
 // PlanProxy decides how etcd reaches its peers and itself. It uses the network only if a proxy is
@@ -59,18 +59,18 @@ func (t *Target) planProxy(f proxyenv.Facts, probe func(proxyenv.Facts) proxyenv
 	f.Vars, f.OfUnit, f.Shared = vars, place != "", t.Etcd.SharesEnviron()
 	f.Verdict = probe(f)
 	p := Proxy{NoProxy: f.NoProxy(), dials: slices.Concat(f.Peers, f.Gateway), source: cmp.Or(place, "systemd's DefaultEnvironment=")}
-	p.cure = "if the proxy is not meant for etcd, set ELASTIC_ETCD_PEER_PROXY=no"
+	p.fix = "if the proxy is not meant for etcd, set ELASTIC_ETCD_PEER_PROXY=no"
 	p.vars, _ = t.Etcd.Proxy(defaults, p.NoProxy)
 	proxied := p.vars.Proxied(p.dials)
 	switch {
 	case p.NoProxy != "" && p.vars.NoProxy != p.NoProxy && len(proxied) > 0:
-		p.cure = "the command of " + t.Name + " does not pass the NO_PROXY of elastic-etcd on to etcd, so set NO_PROXY='*' for etcd in that command"
-		p.Warning = p.uses(proxied[0]) + ": " + p.cure
+		p.fix = "the command of " + t.Name + " does not pass the NO_PROXY of elastic-etcd on to etcd, so set NO_PROXY='*' for etcd in that command"
+		p.Warning = p.uses(proxied[0]) + ": " + p.fix
 	case f.Mode.Chosen():
 	case len(proxied) > 0:
-		p.Warning = p.uses(proxied[0]) + ": " + p.cure + ", and otherwise ELASTIC_ETCD_PEER_PROXY=yes"
+		p.Warning = p.uses(proxied[0]) + ": " + p.fix + ", and otherwise ELASTIC_ETCD_PEER_PROXY=yes"
 	case f.Verdict == proxyenv.Broken:
-		p.Warning = "etcd bypasses the proxy from " + p.source + ", because the proxy cannot reach the members: " + p.cure
+		p.Warning = "etcd bypasses the proxy from " + p.source + ", because the proxy cannot reach the members: " + p.fix
 	}
 	return p
 }
@@ -84,7 +84,7 @@ func (p Proxy) Check(ctx context.Context) error {
 	if proxyenv.Probe(ctx, p.vars, p.dials, true) != proxyenv.Broken {
 		return nil
 	}
-	return fmt.Errorf("%s, but that proxy cannot connect to it: %s", p.uses(p.vars.Proxied(p.dials)[0]), p.cure)
+	return fmt.Errorf("%s, but that proxy cannot connect to it: %s", p.uses(p.vars.Proxied(p.dials)[0]), p.fix)
 }
 
 // checkProxy warns if the next etcd would use a proxy. It does not use the network.

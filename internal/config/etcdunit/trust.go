@@ -29,7 +29,7 @@ import (
 // other than root may have written, and must be called before any of them is used.
 func (t *Target) CheckSettings(o settings.Options) error {
 	if t.Etcd.Unread != nil {
-		return exit.Refused(t.unread())
+		return exit.Refused(t.configFileError())
 	}
 	if !slices.ContainsFunc(t.Etcd.Flags(), t.untrusted) {
 		return nil
@@ -46,15 +46,15 @@ func (t *Target) CheckSettings(o settings.Options) error {
 		isRootsMember := func() bool { return !runsEtcd && holdsMember(dir.path) }
 		if err != nil && !isRootsMember() {
 			return exit.Refused(fmt.Errorf("etcd's --%s refused: a user other than root may have set it, and %w: %s, or give elastic-etcd --%s; or fix the permissions: %s",
-				dir.flag, err, handOver(user, dir.path), dir.flag, remedies(t.strangers())))
+				dir.flag, err, chownAdvice(user, dir.path), dir.flag, remedies(t.untrustedFiles())))
 		}
 	}
 	return nil
 }
 
-// handOver returns advice on how to make the user own a directory. If the directory is missing, as on a new disk, the
+// chownAdvice returns advice on how to make the user own a directory. If the directory is missing, as on a new disk, the
 // advice is to create it, because its parent, such as /data, may contain the data of other users.
-func handOver(user account.Account, path string) string {
+func chownAdvice(user account.Account, path string) string {
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Sprintf("make user %d the owner of the directory", user.UID)
 	}
@@ -66,8 +66,8 @@ func (t *Target) untrusted(flag string) bool {
 	return v.Untrusted
 }
 
-// strangers returns an error for each file with etcd settings that a user other than root can change.
-func (t *Target) strangers() []error {
+// untrustedFiles returns an error for each file with etcd settings that a user other than root can change.
+func (t *Target) untrustedFiles() []error {
 	all := slices.Concat(t.Unit.Strangers(), t.Etcd.Strangers())
 	if t.Etcd.File != "" {
 		if err := boundedfile.OnlyRoot("/", t.Etcd.File); err != nil {
@@ -84,7 +84,7 @@ func (t *Target) author() (user account.Account, runsEtcd bool) {
 		return user, true
 	}
 	var owners []int
-	for _, err := range t.strangers() {
+	for _, err := range t.untrustedFiles() {
 		owners = append(owners, ownerOf(err))
 	}
 	uid := nobody

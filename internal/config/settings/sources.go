@@ -32,9 +32,9 @@ type FoundingSource struct {
 // source is one discovery source. It can bootstrap a cluster, supply addresses, or both.
 type source struct {
 	FoundingSource
-	hint   discovery.Hinter // nil if the source supplies no further addresses
-	founds bool
-	listed []string // see Sources.Listed
+	hint       discovery.Hinter // nil if the source supplies no further addresses
+	bootstraps bool
+	listed     []string // see Sources.Listed
 }
 
 // sourceReaders has a function for each kind of source, which returns nil if its flag is not given.
@@ -69,7 +69,7 @@ func (s *Sources) add(src *source) error {
 	}
 	s.Listed = append(s.Listed, src.listed...)
 	switch {
-	case !src.founds:
+	case !src.bootstraps:
 		s.Hints = append(s.Hints, src.hint)
 		return nil
 	case s.Founding.Flag != "" && src.Flag == joiner.SourceHosts:
@@ -106,7 +106,7 @@ func readV2(o SourceOptions, s Settings) (*source, error) {
 	}
 	files := discovery.Config{CA: s.Client.CA, Cert: s.Client.Cert, Key: s.Client.Key}
 	open := func() (discovery.Source, error) { return discovery.NewV2(url, files) }
-	return &source{FoundingSource: FoundingSource{"--discovery", url, open}, founds: true}, nil
+	return &source{FoundingSource: FoundingSource{"--discovery", url, open}, bootstraps: true}, nil
 }
 
 // readStatic reads --initial-cluster, which bootstraps a cluster only with --initial-cluster-state=new.
@@ -133,7 +133,7 @@ func readStatic(o SourceOptions, _ Settings) (*source, error) {
 	}
 	listed := list.Hint(context.Background()).PeerURLs
 	if isNew(o) {
-		return &source{FoundingSource: FoundingSource{flag, token, open}, founds: true, listed: listed}, nil
+		return &source{FoundingSource: FoundingSource{flag, token, open}, bootstraps: true, listed: listed}, nil
 	}
 	return &source{hint: list, listed: listed}, nil
 }
@@ -156,7 +156,7 @@ func readSRV(o SourceOptions, s Settings) (*source, error) {
 		return nil, exit.Usagef("--discovery-srv: %w", err).About("discovery-srv")
 	}
 	open := func() (discovery.Source, error) { return records, nil }
-	return &source{FoundingSource: FoundingSource{"--discovery-srv", token, open}, hint: records, founds: isNew(o)}, nil
+	return &source{FoundingSource: FoundingSource{"--discovery-srv", token, open}, hint: records, bootstraps: isNew(o)}, nil
 }
 
 // readCommand reads -discovery-command, which only supplies addresses and never bootstraps a cluster.

@@ -74,10 +74,10 @@ func decrypt(file *io.SectionReader, ids []age.Identity) (*io.SectionReader, err
 	plain, size, err := age.DecryptReaderAt(file, file.Size(), ids...)
 	switch {
 	case err == nil:
-		return io.NewSectionReader(authentic{plain}, 0, size), nil
+		return io.NewSectionReader(authenticatedReader{plain}, 0, size), nil
 	case keyFault(err) != nil:
 		return nil, keyFault(err)
-	case isCut(file, ids):
+	case isTruncated(file, ids):
 		return nil, chunkFault(err, errCut)
 	}
 	return nil, chunkFault(err, errChanged)
@@ -95,10 +95,10 @@ func keyFault(err error) error {
 	return errWrongIdentity
 }
 
-// authentic is a reader that returns errChanged for a chunk that fails its authentication.
-type authentic struct{ io.ReaderAt }
+// authenticatedReader is a reader that returns errChanged for a chunk that fails its authentication.
+type authenticatedReader struct{ io.ReaderAt }
 
-func (a authentic) ReadAt(b []byte, offset int64) (int, error) {
+func (a authenticatedReader) ReadAt(b []byte, offset int64) (int, error) {
 	n, err := a.ReaderAt.ReadAt(b, offset)
 	if err != nil && !errors.Is(err, io.EOF) {
 		err = chunkFault(err, errChanged)
@@ -122,9 +122,9 @@ const (
 	tagSize   = 16
 )
 
-// isCut reports whether an encrypted snapshot is truncated. age cannot distinguish a truncated last chunk from a modified
+// isTruncated reports whether an encrypted snapshot is truncated. age cannot distinguish a truncated last chunk from a modified
 // one. But a snapshot consists of whole pages and a hash, and its first page states the number of pages.
-func isCut(file *io.SectionReader, ids []age.Identity) bool {
+func isTruncated(file *io.SectionReader, ids []age.Identity) bool {
 	header, err := age.ExtractHeader(whole(file))
 	if err != nil {
 		return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)

@@ -10,19 +10,19 @@ import (
 // encrypt returns a writer that encrypts into w, and an identity that can decrypt only this file. The identity lets a host
 // without a secret key verify the exact file that it stores, without writing any plaintext to disk.
 func encrypt(w io.Writer, to []age.Recipient) (io.WriteCloser, age.Identity, error) {
-	first := &keyKeeper{Recipient: to[0]}
+	first := &fileKeyRecorder{Recipient: to[0]}
 	plain, err := age.Encrypt(w, append([]age.Recipient{first}, to[1:]...)...)
 	return plain, age.NewInjectedFileKeyIdentity(first.fileKey), err
 }
 
-// keyKeeper is a recipient that remembers the key of the file.
-type keyKeeper struct {
+// fileKeyRecorder is a recipient that remembers the key of the file.
+type fileKeyRecorder struct {
 	age.Recipient
 	fileKey []byte
 }
 
 // WrapWithLabels implements age.RecipientWithLabels, which age prefers to Wrap.
-func (k *keyKeeper) WrapWithLabels(fileKey []byte) ([]*age.Stanza, []string, error) {
+func (k *fileKeyRecorder) WrapWithLabels(fileKey []byte) ([]*age.Stanza, []string, error) {
 	k.fileKey = slices.Clone(fileKey)
 	if labelled, ok := k.Recipient.(age.RecipientWithLabels); ok {
 		return labelled.WrapWithLabels(fileKey)

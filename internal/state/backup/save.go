@@ -140,7 +140,7 @@ func (s Store) saveFrom(ctx context.Context, api snapshotSender, dir *snapshot.D
 		return saved, 0, notSaved(err)
 	}
 	defer f.Drop()
-	key, err := receive(stream, impatientWriter{f, hungAfter, stream.Close}, to, s.Meter)
+	key, err := receive(stream, timeoutWriter{f, writeTimeout, stream.Close}, to, s.Meter)
 	if err != nil {
 		if exit.Temporary(err) {
 			return saved, 0, notSaved(err)
@@ -169,19 +169,19 @@ func sameDisk(a, b string) bool {
 	return syscall.Stat(a, &one) == nil && syscall.Stat(b, &other) == nil && one.Dev == other.Dev
 }
 
-// hungAfter is how long one write to the file may take.
-const hungAfter = 2 * time.Minute
+// writeTimeout is how long one write to the file may take.
+const writeTimeout = 2 * time.Minute
 
-// impatientWriter calls giveUp if a write takes longer than limit. While a member sends a snapshot, it cannot reuse
+// timeoutWriter calls giveUp if a write takes longer than limit. While a member sends a snapshot, it cannot reuse
 // pages of its database, and a defragmentation would block all its clients. A local disk that hangs must therefore not
 // keep the request open.
-type impatientWriter struct {
+type timeoutWriter struct {
 	io.Writer
 	limit  time.Duration
 	giveUp func()
 }
 
-func (w impatientWriter) Write(b []byte) (int, error) {
+func (w timeoutWriter) Write(b []byte) (int, error) {
 	late := time.AfterFunc(w.limit, w.giveUp)
 	n, err := w.Writer.Write(b)
 	if inTime := late.Stop(); err == nil && !inTime {

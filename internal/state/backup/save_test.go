@@ -17,7 +17,7 @@ func TestRoomForEtcd(t *testing.T) {
 // TestImpatientWriter: the request ends while the write still hangs.
 func TestImpatientWriter(t *testing.T) {
 	r, hangs := io.Pipe()
-	w := impatientWriter{hangs, time.Millisecond, func() { _, _ = r.Read(make([]byte, 1)) }}
+	w := timeoutWriter{hangs, time.Millisecond, func() { _, _ = r.Read(make([]byte, 1)) }}
 	if _, err := w.Write([]byte("x")); err == nil {
 		t.Error("the snapshot goes on without its request")
 	}

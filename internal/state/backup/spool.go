@@ -112,7 +112,7 @@ func (in *input) spool(r io.Reader, least, most int64) error {
 	if least > room {
 		return noRoom
 	}
-	f, err := namelessFile(dir)
+	f, err := unlinkedTempFile(dir)
 	var size int64
 	if err == nil {
 		size, err = io.Copy(f, io.LimitReader(r, min(most, room)+1))
@@ -144,9 +144,9 @@ func roomIn(dir string) int64 {
 	return free - min(free/10, maxReserve)
 }
 
-// namelessFile creates a file that disappears when the process exits, even if it is killed. The file is unlinked while it
+// unlinkedTempFile creates a file that disappears when the process exits, even if it is killed. The file is unlinked while it
 // is still empty, because not every file system supports O_TMPFILE.
-func namelessFile(dir string) (*os.File, error) {
+func unlinkedTempFile(dir string) (*os.File, error) {
 	f, err := os.CreateTemp(dir, "elastic-etcd-snapshot-")
 	if err != nil {
 		return nil, err

@@ -29,11 +29,11 @@ type clock struct {
 	keyMade time.Time
 }
 
-// doubtful reports whether the clock shows a time before this host created its key, and no majority confirms it.
-func (c clock) doubtful() bool { return !c.confirmed && c.now.Before(c.keyMade) }
+// seemsBehind reports whether the clock shows a time before this host created its key, and no majority confirms it.
+func (c clock) seemsBehind() bool { return !c.confirmed && c.now.Before(c.keyMade) }
 
 // unset reports whether the clock is certainly behind.
-func (c clock) unset() bool { return c.doubtful() && c.now.Before(earliest) }
+func (c clock) unset() bool { return c.seemsBehind() && c.now.Before(earliest) }
 
 // whyRenew says why a certificate with these dates must be renewed, or returns "" if it can be kept.
 func (c clock) whyRenew(present validity, lifetime time.Duration) string {
@@ -44,7 +44,7 @@ func (c clock) whyRenew(present validity, lifetime time.Duration) string {
 		return ""
 	case c.now.Before(present.from.Add(secret.Backdate)):
 		return "it was signed at a time that is in the future according to the system clock"
-	case left > lifetime+slack && !c.doubtful():
+	case left > lifetime+slack && !c.seemsBehind():
 		return "it is valid for longer than --cert-lifetime, as if it was signed while the clock was ahead"
 	}
 	return ""
@@ -59,7 +59,7 @@ func (c clock) next(present validity, lifetime time.Duration) validity {
 	if present.from.Before(next.from) {
 		next.from = present.from
 	}
-	if present.until.After(next.until) && c.doubtful() {
+	if present.until.After(next.until) && c.seemsBehind() {
 		next.until = present.until
 	}
 	return next

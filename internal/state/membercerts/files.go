@@ -113,8 +113,8 @@ func (d openDir) close() {
 	d.lock.Close()
 }
 
-// keepKey returns the key in a file, and creates one if there is none. Only its owner can read the file.
-func (d openDir) keepKey(file string, owner *account.Account) (key *ecdsa.PrivateKey, err error) {
+// ensureKey returns the key in a file, and creates one if there is none. Only its owner can read the file.
+func (d openDir) ensureKey(file string, owner *account.Account) (key *ecdsa.PrivateKey, err error) {
 	text, _ := d.root.ReadFile(file)
 	key = parseKey(text)
 	if key == nil {

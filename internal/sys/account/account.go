@@ -120,7 +120,7 @@ func (a Account) Do(f func() error) error {
 	done := make(chan error)
 	go func() {
 		runtime.LockOSThread() // never unlocked, so the thread ends with this goroutine
-		if err := a.takeOnThread(); err != nil {
+		if err := a.assumeOnThread(); err != nil {
 			done <- fmt.Errorf("act as user %d: %w", a.UID, err)
 			return
 		}
@@ -129,8 +129,8 @@ func (a Account) Do(f func() error) error {
 	return <-done
 }
 
-// takeOnThread changes the IDs of this thread alone. Package syscall would change all threads.
-func (a Account) takeOnThread() error {
+// assumeOnThread changes the IDs of this thread alone. Package syscall would change all threads.
+func (a Account) assumeOnThread() error {
 	if err := unix.Setgroups(a.Groups); err != nil {
 		return err
 	}

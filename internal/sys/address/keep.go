@@ -19,7 +19,7 @@ func (m Machine) Keep(selector string, p Past) (kept netip.Addr, missing bool) {
 	switch {
 	case isAddress(selector):
 		return netip.Addr{}, false
-	case slices.Contains(allowed, p.Left) && m.kindOf(p.Left) == lasting: // not if it has become a floating address
+	case slices.Contains(allowed, p.Left) && m.kindOf(p.Left) == stable: // not if it has become a floating address
 		return p.Left, false
 	case !p.InData.IsValid() || p.InData.IsLoopback():
 		return netip.Addr{}, false

@@ -92,7 +92,7 @@ var guestBridge = regexp.MustCompile(`^(docker|podman|nerdctl|cni|flannel|cilium
 type kind string
 
 const (
-	lasting    kind = ""
+	stable     kind = ""
 	loopback   kind = "loopback"
 	linkLocal  kind = "link-local"
 	temporary  kind = "temporary"
@@ -123,7 +123,7 @@ func (m Machine) kindOf(ip netip.Addr) kind {
 	case l.Flags&Tunnel != 0:
 		return tunnel
 	}
-	return lasting
+	return stable
 }
 
 // floats reports whether an address looks like one that keepalived or Pacemaker moves between hosts:
@@ -146,8 +146,8 @@ func (m Machine) neighbours(l Local) []Local {
 	})
 }
 
-func (m Machine) onlyLasting(addrs []netip.Addr) []netip.Addr {
-	return slices.DeleteFunc(slices.Clone(addrs), func(ip netip.Addr) bool { return m.kindOf(ip) != lasting })
+func (m Machine) onlyStable(addrs []netip.Addr) []netip.Addr {
+	return slices.DeleteFunc(slices.Clone(addrs), func(ip netip.Addr) bool { return m.kindOf(ip) != stable })
 }
 
 // Describe lists addresses of this host, each with its interface and with the reason why it may be unsuitable.
@@ -158,7 +158,7 @@ func (m Machine) Describe(addrs []netip.Addr) string {
 		if !slices.Contains(addrs, ip) {
 			continue
 		}
-		if k := m.kindOf(ip); k != lasting && k != loopback {
+		if k := m.kindOf(ip); k != stable && k != loopback {
 			where += ", " + string(k)
 		}
 		texts = append(texts, fmt.Sprintf("%s (%s)", ip, where))

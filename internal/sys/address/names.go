@@ -17,7 +17,7 @@ func (m Machine) Localize(hosts []Host) []Host {
 		}
 		shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.onlyHere)
 		if len(shared) > 0 {
-			all[i].Addrs = m.withoutDoubtful(shared)
+			all[i].Addrs = m.preferStable(shared)
 			namesOneHost := len(hosts) > 1 || m.isNamed(h.Host)
 			all[i].OwnName = m.hasSeveral(all[i].Addrs) && namesOneHost
 			continue
@@ -38,7 +38,7 @@ func (m Machine) isListed(hosts []Host, port int) (listed bool) {
 	spansMachines := false
 	for _, h := range hosts {
 		shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.onlyHere)
-		isOwn := m.isNamed(h.Host) || len(among(shared, m.Addrs())) > 0
+		isOwn := m.isNamed(h.Host) || len(intersect(shared, m.Addrs())) > 0
 		isOwnEntry := isOwn && h.Port == port
 		listed = listed || isOwnEntry
 		spansMachines = spansMachines || len(shared) > 0
@@ -52,9 +52,9 @@ func (m Machine) onlyHere(ip netip.Addr) bool {
 	return k == loopback || k == linkLocal || k == bridge
 }
 
-// withoutDoubtful returns only the stable addresses, if all addresses belong to this host and at least one is stable.
-func (m Machine) withoutDoubtful(addrs []netip.Addr) []netip.Addr {
-	if last := m.onlyLasting(addrs); len(last) > 0 && len(among(addrs, m.Addrs())) == len(addrs) {
+// preferStable returns only the stable addresses, if all addresses belong to this host and at least one is stable.
+func (m Machine) preferStable(addrs []netip.Addr) []netip.Addr {
+	if last := m.onlyStable(addrs); len(last) > 0 && len(intersect(addrs, m.Addrs())) == len(addrs) {
 		return last
 	}
 	return addrs
@@ -63,7 +63,7 @@ func (m Machine) withoutDoubtful(addrs []netip.Addr) []netip.Addr {
 // hasSeveral reports whether Expand would find several addresses here, all of which belong to this host.
 func (m Machine) hasSeveral(addrs []netip.Addr) bool {
 	counted := ofFirstFamily(addrs)
-	return len(counted) > 1 && len(among(counted, m.Addrs())) == len(counted)
+	return len(counted) > 1 && len(intersect(counted, m.Addrs())) == len(counted)
 }
 
 // isNamed reports whether a DNS name is the host's, with or without a domain.

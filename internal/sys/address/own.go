@@ -30,8 +30,8 @@ func (m Machine) Own(selector string, hosts []Host, before netip.Addr) (netip.Ad
 	}
 	others := m.lastResort(allowed, selector)
 	ip4 := slices.DeleteFunc(slices.Clone(others), netip.Addr.Is6)
-	for _, preferred := range [][]netip.Addr{m.onlyLasting(listed), listed, sources, among(others, []netip.Addr{before}), ip4, others} {
-		switch found := among(allowed, preferred); {
+	for _, preferred := range [][]netip.Addr{m.onlyStable(listed), listed, sources, intersect(others, []netip.Addr{before}), ip4, others} {
+		switch found := intersect(allowed, preferred); {
 		case len(found) == 1:
 			return found[0], nil
 		case slices.Contains(found, before):
@@ -51,7 +51,7 @@ func (m Machine) Own(selector string, hosts []Host, before netip.Addr) (netip.Ad
 // lastResort returns the addresses that are acceptable even if neither the list nor a route selects them. A subnet or an
 // interface that the operator has named is accepted even if it is a bridge or a tunnel.
 func (m Machine) lastResort(allowed []netip.Addr, selector string) []netip.Addr {
-	found := m.onlyLasting(allowed)
+	found := m.onlyStable(allowed)
 	if len(found) > 0 || selector == "" {
 		return found
 	}
@@ -66,19 +66,19 @@ func (m Machine) routes(hosts []Host) (listed, sources []netip.Addr) {
 		}
 		listed = append(listed, h.Addrs[0])
 		if from, routed := m.Source(h.Addrs[0]); routed {
-			sources = append(sources, m.behind(from)...)
+			sources = append(sources, m.alternativesTo(from)...)
 		}
 	}
 	return listed, sources
 }
 
-// behind returns the addresses that could be used in place of a route's source address. The kernel prefers a temporary
+// alternativesTo returns the addresses that could be used in place of a route's source address. The kernel prefers a temporary
 // address as the source, and cannot distinguish a floating address from the host's own.
-func (m Machine) behind(source netip.Addr) []netip.Addr {
+func (m Machine) alternativesTo(source netip.Addr) []netip.Addr {
 	l, _ := m.local(source)
 	var sameLink, sameSubnet []netip.Addr
 	for _, other := range m.neighbours(l) {
-		if ip := other.Prefix.Addr(); m.kindOf(ip) == lasting {
+		if ip := other.Prefix.Addr(); m.kindOf(ip) == stable {
 			sameLink = append(sameLink, ip)
 			if other.Prefix.Contains(source) {
 				sameSubnet = append(sameSubnet, ip)
@@ -86,7 +86,7 @@ func (m Machine) behind(source netip.Addr) []netip.Addr {
 		}
 	}
 	switch k := m.kindOf(source); {
-	case k == lasting && l.Flags&Leased == 0:
+	case k == stable && l.Flags&Leased == 0:
 		return append(sameSubnet, source)
 	case k != temporary && k != deprecated && k != floating:
 		return []netip.Addr{source}
@@ -129,8 +129,8 @@ func interfaceName(s string) bool {
 	return len(s) < 16 && !strings.ContainsAny(s, "/: \t\r\n,") && strings.Trim(s, "0123456789.") != ""
 }
 
-// among returns the addresses that are in both lists, each once.
-func among(allowed, preferred []netip.Addr) (found []netip.Addr) {
+// intersect returns the addresses that are in both lists, each once.
+func intersect(allowed, preferred []netip.Addr) (found []netip.Addr) {
 	for _, ip := range allowed {
 		if slices.Contains(preferred, ip) && !slices.Contains(found, ip) {
 			found = append(found, ip)

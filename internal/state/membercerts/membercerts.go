@@ -181,7 +181,7 @@ func (h Host) Renew(now time.Time) ([]Renewal, error) {
 		}
 	}
 	for _, id := range h.identities() {
-		key, err := dir.keepKey(id.keyFile, id.owner)
+		key, err := dir.ensureKey(id.keyFile, id.owner)
 		if err == nil && isDue(id.certFile) {
 			var cert *x509.Certificate
 			dates := h.clock(now).next(h.Dir.validity(id.certFile), h.Lifetime)

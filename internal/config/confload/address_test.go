@@ -21,7 +21,7 @@ func ip(text string) netip.Addr {
 // memberAt returns the facts of a start on a host with these subnets and a docker0. Its data has a
 // member at this host, and another at 10.0.0.2.
 func memberAt(host string, subnets ...string) facts {
-	f := facts{purpose: Start, past: past{
+	f := facts{purpose: Start, past: addressHistory{
 		entry:  parseURLs([]string{"https://" + host + ":2380"})[0],
 		others: []joiner.Member{{PeerURLs: []string{"https://10.0.0.2:2380"}}},
 	}}
@@ -61,7 +61,7 @@ func TestMoveAndReturn(t *testing.T) {
 	} {
 		f := memberAt(c.inData, c.has...)
 		f.past.move = record
-		p := f.place()
+		p := f.chooseAddress()
 		if p.address != ip(c.want) || p.missing != c.missing || (p.err == nil) != p.address.IsValid() {
 			t.Fatalf("%s: %+v", c.what, p)
 		}
@@ -71,7 +71,7 @@ func TestMoveAndReturn(t *testing.T) {
 		record = f.moveTo(p)
 		running := memberAt(c.inData, other+"/24", old+"/24")
 		running.purpose, running.past.move = Member, record
-		if got := running.place().address; got != p.address || running.returnsTo() != ip(c.returnsTo) {
+		if got := running.chooseAddress().address; got != p.address || running.returnsTo() != ip(c.returnsTo) {
 			t.Fatalf("%s: commands take %s, and it returns to %s", c.what, got, running.returnsTo())
 		}
 	}
@@ -86,7 +86,7 @@ func TestNeverMissing(t *testing.T) {
 	behindNAT.explicit = []address.Host{behindNAT.past.entry}
 	for want, f := range map[string]facts{"db1": named, "203.0.113.1": behindNAT} {
 		f.past.signed = ip("10.0.0.1")
-		if p := f.place(); p.address != f.past.signed || p.missing || f.entry(p.address).Host != want {
+		if p := f.chooseAddress(); p.address != f.past.signed || p.missing || f.entry(p.address).Host != want {
 			t.Errorf("%s: %+v as %+v", want, p, f.entry(p.address))
 		}
 	}
@@ -100,7 +100,7 @@ func TestListedByNameLater(t *testing.T) {
 		if got := f.entry(ip(has)); got.Host != want || got.MemberName() != "db4" {
 			t.Errorf("with the address %s, the entry is %+v, want db4 at %s", has, got, want)
 		}
-		c := completed{facts: f, self: identity{place: place{address: ip(has)}}}
+		c := completed{facts: f, self: identity{addressChoice: addressChoice{address: ip(has)}}}
 		if names := c.certNames(settings.Settings{}); !slices.Contains(names, "db4") {
 			t.Errorf("with the address %s, the certificate is for %q", has, names)
 		}
@@ -111,7 +111,7 @@ func TestListedByNameLater(t *testing.T) {
 func TestStaysWhileDNSIsDown(t *testing.T) {
 	f := memberAt("10.0.0.1", "192.168.1.1/24")
 	f.past.peers = parseURLs([]string{"https://db2:2380"})
-	if p := f.place(); p.address.IsValid() || !p.missing || p.err == nil {
+	if p := f.chooseAddress(); p.address.IsValid() || !p.missing || p.err == nil {
 		t.Errorf("%+v", p)
 	}
 }

@@ -18,20 +18,20 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// move describes the settings that a member still has from before it was given a secret: plain HTTP, or certificates
+// migration describes the settings that a member still has from before it was given a secret: plain HTTP, or certificates
 // from another CA. The operator migrates by removing these settings from the configuration. A removed setting that the
 // cluster still depends on is retained.
-type move struct {
-	own   rotation.Settings // the TLS files of another CA in the configuration
-	held  rotation.Settings // settings that were removed from the configuration, but are retained
-	early string            // a warning, if they were removed too early
-	last  rotation.Settings // the settings of this kind with which etcd last started
+type migration struct {
+	own      rotation.Settings // the TLS files of another CA in the configuration
+	retained rotation.Settings // settings that were removed from the configuration, but are retained
+	early    string            // a warning, if they were removed too early
+	last     rotation.Settings // the settings of this kind with which etcd last started
 }
 
-func (m move) has(flags ...string) bool {
+func (m migration) has(flags ...string) bool {
 	return slices.ContainsFunc(flags, func(flag string) bool {
 		_, own := m.own[flag]
-		_, held := m.held[flag]
+		_, held := m.retained[flag]
 		return own || held
 	})
 }
@@ -66,22 +66,22 @@ func (f facts) ownFiles() rotation.Settings {
 	return own
 }
 
-// ask is the third stage: it determines which removed settings must be retained. Only a start can give up such a
+// checkMigration is the third stage: it determines which removed settings must be retained. Only a start can give up such a
 // setting, after checking with the other members that this is safe. Other commands work with the etcd that is already
 // running.
-func (f facts) ask(ctx context.Context, self identity) move {
+func (f facts) checkMigration(ctx context.Context, self identity) migration {
 	if self.certs == "" {
-		return move{}
+		return migration{}
 	}
 	o := self.named(f.Options)
-	m := move{own: f.ownFiles(), held: rotation.Settings{}}
+	m := migration{own: f.ownFiles(), retained: rotation.Settings{}}
 	var started bool
 	m.last, started = self.certs.Before()
 	if f.purpose.starts() && !f.hasData(o) {
 		return m
 	}
-	m.held = f.gone(m.last, m.own)
-	nothingToAsk := started && !m.mayGo(m.held, o)
+	m.retained = f.removedSettings(m.last, m.own)
+	nothingToAsk := started && !m.canRelease(m.retained, o)
 	if !f.purpose.starts() || f.secretErr != nil || nothingToAsk {
 		return m
 	}
@@ -92,18 +92,18 @@ func (f facts) ask(ctx context.Context, self identity) move {
 	}
 	others := trustprobe.Members(ctx, etcdconn.Dialer{}, f.secret.CAs, slices.Delete(slices.Clone(disk.Members), own, own+1))
 	if !started {
-		m.held = f.gone(beforeSecret(disk.Members[own], self.address, others, m.own), m.own)
-		if _, plain := m.held["listen-client-urls"]; plain && f.derivesNoURLs() {
-			m.held["advertise-client-urls"], m.held["listen-client-urls"] = "", "" // a script sets them, or etcd's default does
+		m.retained = f.removedSettings(beforeSecret(disk.Members[own], self.address, others, m.own), m.own)
+		if _, plain := m.retained["listen-client-urls"]; plain && f.derivesNoURLs() {
+			m.retained["advertise-client-urls"], m.retained["listen-client-urls"] = "", "" // a script sets them, or etcd's default does
 		}
 	}
-	unknown := m.unknown(m.held)
-	maps.DeleteFunc(m.held, func(flag, _ string) bool { _, is := unknown[flag]; return is })
-	m.held, m.early = rotation.RetainedSettings(rotation.Migration{
-		Secrets: f.secret.CAs.IDs(), Gone: m.held, First: !started, ClosesHTTP: o.Fleet.CloseHTTP,
-		OwnCertificate: move{own: m.own}.has(rotation.Certificates...),
+	unknown := m.mustStayUnset(m.retained)
+	maps.DeleteFunc(m.retained, func(flag, _ string) bool { _, is := unknown[flag]; return is })
+	m.retained, m.early = rotation.RetainedSettings(rotation.Migration{
+		Secrets: f.secret.CAs.IDs(), Gone: m.retained, First: !started, ClosesHTTP: o.Fleet.CloseHTTP,
+		OwnCertificate: migration{own: m.own}.has(rotation.Certificates...),
 	}, others)
-	maps.Copy(m.held, unknown)
+	maps.Copy(m.retained, unknown)
 	return m
 }
 
@@ -113,9 +113,9 @@ func (f facts) derivesNoURLs() bool {
 	return f.explicitPeerURLs() != "" && f.Options.Fleet.Hosts+f.Options.Fleet.Address == ""
 }
 
-// unknown returns the TLS settings that must stay unset while the configuration has files of another CA, so that a port
+// mustStayUnset returns the TLS settings that must stay unset while the configuration has files of another CA, so that a port
 // which has never required certificates does not start to require them.
-func (m move) unknown(gone rotation.Settings) rotation.Settings {
+func (m migration) mustStayUnset(gone rotation.Settings) rotation.Settings {
 	unknown := rotation.Settings{}
 	for _, flag := range rotation.CAs {
 		if value, is := gone[flag]; is && value == "" && len(m.own) > 0 {
@@ -125,9 +125,9 @@ func (m move) unknown(gone rotation.Settings) rotation.Settings {
 	return unknown
 }
 
-// mayGo reports whether any of the removed settings could be given up, depending on the state of the other members.
-func (m move) mayGo(gone rotation.Settings, o settings.Options) bool {
-	unknown := m.unknown(gone)
+// canRelease reports whether any of the removed settings could be given up, depending on the state of the other members.
+func (m migration) canRelease(gone rotation.Settings, o settings.Options) bool {
+	unknown := m.mustStayUnset(gone)
 	for flag := range gone {
 		_, staysUnset := unknown[flag]
 		keepsHTTP := !o.Fleet.CloseHTTP && slices.Contains(rotation.ClientURLs, flag)
@@ -138,9 +138,9 @@ func (m move) mayGo(gone rotation.Settings, o settings.Options) bool {
 	return false
 }
 
-// gone returns the settings of the last start that have since been removed from the configuration. The listen URL and
+// removedSettings returns the settings of the last start that have since been removed from the configuration. The listen URL and
 // the advertised URL of a port are treated as one setting.
-func (f facts) gone(last, own rotation.Settings) rotation.Settings {
+func (f facts) removedSettings(last, own rotation.Settings) rotation.Settings {
 	gone := rotation.Settings{}
 	for flag, value := range last {
 		_, isOwn := own[flag]
@@ -168,7 +168,7 @@ func beforeSecret(self joiner.Member, ip netip.Addr, others rotation.Members, ow
 	if isPlain(client) && peer != settings.DefaultPeerURL {
 		last["advertise-client-urls"], last["listen-client-urls"] = client, withHTTPS(listenersAt(ip, self.ClientURLs))
 	}
-	hasOwn := move{own: own}.has
+	hasOwn := migration{own: own}.has
 	signOwn := slices.ContainsFunc(others, func(m rotation.Member) bool { return !m.PlainPeers && slices.Contains(m.Signs, rotation.OwnCA) })
 	for _, prefix := range []string{"", "peer-"} {
 		if len(own) == 0 && signOwn && !isPlain(peer) {
@@ -207,10 +207,10 @@ func withHTTPS(listeners string) string {
 	return strings.Join(all, ",")
 }
 
-// whileMoving removes the derived settings that would lock out members or applications that have not migrated yet, and
+// whileMigrating removes the derived settings that would lock out members or applications that have not migrated yet, and
 // adds the retained settings.
-func (c completed) whileMoving(derived []joiner.Setting, o settings.Options) (all []joiner.Setting) {
-	m := c.move
+func (c completed) whileMigrating(derived []joiner.Setting, o settings.Options) (all []joiner.Setting) {
+	m := c.migration
 	if c.self.certs == "" {
 		return derived
 	}
@@ -218,15 +218,15 @@ func (c completed) whileMoving(derived []joiner.Setting, o settings.Options) (al
 	hasOldPeerURLs := isPlain(o.PeerURLs) || m.has("peer-cert-file", "peer-auto-tls")
 	asBefore := derivesNoURLs && hasOldPeerURLs
 	for _, s := range derived {
-		_, held := m.held[s.Flag]
+		_, held := m.retained[s.Flag]
 		urlAsBefore := asBefore && strings.HasSuffix(s.Flag, "-urls")
 		if !held && !m.excludes(s.Flag) && !urlAsBefore {
 			all = append(all, s)
 		}
 	}
-	for _, flag := range slices.Sorted(maps.Keys(m.held)) {
-		if m.held[flag] != "" && flag != "initial-advertise-peer-urls" { // the decision sets the peer URL
-			all = append(all, joiner.Setting{Flag: flag, Value: m.held[flag]})
+	for _, flag := range slices.Sorted(maps.Keys(m.retained)) {
+		if m.retained[flag] != "" && flag != "initial-advertise-peer-urls" { // the decision sets the peer URL
+			all = append(all, joiner.Setting{Flag: flag, Value: m.retained[flag]})
 		}
 	}
 	if i := slices.IndexFunc(all, func(s joiner.Setting) bool { return s.Flag == "listen-client-urls" }); i >= 0 {
@@ -237,7 +237,7 @@ func (c completed) whileMoving(derived []joiner.Setting, o settings.Options) (al
 
 // excludes reports whether a derived TLS setting is incompatible with the files of another CA. The restriction of the
 // common name is enabled last in a migration, because the other members' old certificates may have any common name.
-func (m move) excludes(flag string) bool {
+func (m migration) excludes(flag string) bool {
 	prefix := ""
 	if strings.HasPrefix(flag, "peer-") {
 		prefix = "peer-"
@@ -254,21 +254,21 @@ func (m move) excludes(flag string) bool {
 	return false
 }
 
-// before returns the settings that date from before the secret, and with which etcd is about to start.
-func (c completed) before(s settings.Settings) rotation.Settings {
+// legacySettings returns the settings that date from before the secret, and with which etcd is about to start.
+func (c completed) legacySettings(s settings.Settings) rotation.Settings {
 	all := rotation.Settings{}
 	if peer := strings.Join(s.Policy.PeerURLs, ","); isPlain(peer) {
 		all["initial-advertise-peer-urls"], all["listen-peer-urls"] = peer, c.conf.Get("listen-peer-urls")
 	}
-	_, hadPlainClients := c.move.last["listen-client-urls"]
+	_, hadPlainClients := c.migration.last["listen-client-urls"]
 	keepsPlainClients := hadPlainClients && isPlain(c.conf.Get("listen-client-urls"))
 	if len(all) > 0 || keepsPlainClients {
 		for _, flag := range rotation.ClientURLs {
 			all[flag] = c.conf.Get(flag)
 		}
 	}
-	maps.Copy(all, c.move.own)
-	maps.Copy(all, c.move.held)
+	maps.Copy(all, c.migration.own)
+	maps.Copy(all, c.migration.retained)
 	return all
 }
 

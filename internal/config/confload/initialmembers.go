@@ -12,9 +12,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// checkFounders returns an error if this host might bootstrap with a different list of initial members than the other
+// checkInitialMembers returns an error if this host might bootstrap with a different list of initial members than the other
 // hosts.
-func (c completed) checkFounders() error {
+func (c completed) checkInitialMembers() error {
 	own, ambiguous := c.machine.Ambiguous(c.listed)
 	if !ambiguous || c.options.Sources.InitialClusterState != joiner.StateNew {
 		return nil

@@ -14,8 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// past describes the addresses that this host's member had before. It is zero for a host without data.
-type past struct {
+// addressHistory describes the addresses that this host's member had before. It is zero for a host without data.
+type addressHistory struct {
 	entry    address.Host    // the member's peer URL in its data
 	resolved address.Host    // entry with the addresses of its name, and with its name in the list
 	others   []joiner.Member // the other members in its data
@@ -27,11 +27,11 @@ type past struct {
 }
 
 // byName reports whether the cluster knows the member by a DNS name.
-func (p past) byName() bool {
+func (p addressHistory) byName() bool {
 	return p.entry.Host != "" && len(p.entry.Addrs) == 0 && !joiner.Loopback("http://"+p.entry.Host)
 }
 
-func (f facts) readPast() (p past) {
+func (f facts) readAddressHistory() (p addressHistory) {
 	p.signed, _ = netip.ParseAddr(f.certsDir(f.Options).Address())
 	if !f.hasData(f.Options) {
 		return p
@@ -51,8 +51,8 @@ func (f facts) moveFile() statedir.MoveFile {
 	return statedir.MoveFileOf(cmp.Or(statedir.HistoryDir(f.Options.HistoryDir), string(f.certsDir(f.Options))), dataDir)
 }
 
-// place is the address at which etcd listens, and how it relates to the member's earlier address.
-type place struct {
+// addressChoice is the address at which etcd listens, and how it relates to the member's earlier address.
+type addressChoice struct {
 	address netip.Addr
 	former  netip.Addr // the address at which the cluster knows the member, if that is known
 	missing bool       // the host does not have former, and address would replace it
@@ -60,16 +60,16 @@ type place struct {
 	awaited string     // why address is a placeholder
 }
 
-// place chooses the address. A member keeps its current address, unless a setting selects another one.
-func (f facts) place() place {
+// chooseAddress chooses the address. A member keeps its current address, unless a setting selects another one.
+func (f facts) chooseAddress() addressChoice {
 	if f.machineErr != nil {
-		return place{err: exit.Usagef("%w", f.machineErr).About("address")}
+		return addressChoice{err: exit.Usagef("%w", f.machineErr).About("address")}
 	}
 	selector, running := f.selector(), f.past.move.Current
 	if !f.purpose.starts() && f.machine.Has(running) {
-		return place{address: running}
+		return addressChoice{address: running}
 	}
-	p := place{former: f.formerAddress()}
+	p := addressChoice{former: f.formerAddress()}
 	p.address, p.missing = f.machine.Keep(selector, address.Past{InData: p.former, Left: f.past.move.Left})
 	if p.address.IsValid() {
 		return p
@@ -160,7 +160,7 @@ func (f facts) hasRouteTo(h address.Host) bool {
 
 // moveTo returns the record of the address change for a start at p. It is zero if the member's data already has the
 // address at which etcd listens.
-func (f facts) moveTo(p place) statedir.Move {
+func (f facts) moveTo(p addressChoice) statedir.Move {
 	left := f.past.move.Left
 	if p.missing {
 		left = cmp.Or(left, p.former)

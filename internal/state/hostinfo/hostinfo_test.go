@@ -22,7 +22,7 @@ func TestParse(t *testing.T) {
 		`{"restart":[],"later":true}`:                                                        {Restart: []string{}},
 		`{"restart":"yes"}`:                                                                  nil,
 		``:                                                                                   nil,
-		`{"version":"` + strings.Repeat("x", maxNote) + `"}`:                                 nil,
+		`{"version":"` + strings.Repeat("x", maxValue) + `"}`:                                nil,
 	} {
 		note, valid := Parse([]byte(value))
 		if valid != (want != nil) || (valid && !reflect.DeepEqual(note, *want)) {
@@ -33,7 +33,7 @@ func TestParse(t *testing.T) {
 
 // A note that changed on its way through the cluster would be written again every minute.
 func TestLongNoteIsStable(t *testing.T) {
-	value := Note{Restart: slices.Repeat([]string{strings.Repeat("ä", maxNote)}, 100)}.Value()
+	value := Note{Restart: slices.Repeat([]string{strings.Repeat("ä", maxValue)}, 100)}.Value()
 	note, valid := Parse(value)
 	if !valid || len(note.Restart) != maxReasons || string(note.Value()) != string(value) {
 		t.Errorf("%s is read as %v", value, note)

@@ -15,9 +15,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 )
 
-// slips returns the mistyped lines in the unit's files. It includes those in conf, which may be nil, even if another unit
+// syntaxErrors returns the mistyped lines in the unit's files. It includes those in conf, which may be nil, even if another unit
 // such as elastic-etcd.service reads that configuration.
-func (t *Target) slips(conf *conffile.Config) []generator.Slip {
+func (t *Target) syntaxErrors(conf *conffile.Config) []generator.Slip {
 	u := t.Unit
 	if conf != nil && conf.Unit == t.Name {
 		u = conf.AddTo(u)
@@ -41,10 +41,10 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir() && filepath.IsAbs(path)
 }
 
-// unread returns why etcd's configuration file cannot be read. If its path is mistyped, the error names the line that sets
+// configFileError returns why etcd's configuration file cannot be read. If its path is mistyped, the error names the line that sets
 // it.
-func (t *Target) unread() error {
-	for _, s := range t.slips(nil) {
+func (t *Target) configFileError() error {
+	for _, s := range t.syntaxErrors(nil) {
 		if s.Name == "ETCD_CONFIG_FILE" {
 			return fmt.Errorf("%w: %w", t.Etcd.Unread, s)
 		}
@@ -55,7 +55,7 @@ func (t *Target) unread() error {
 // Slips describes the syntax errors in the unit's files. harmful lists those that would start the member with the wrong
 // settings, and doubtful the other lines that look mistyped.
 func (t *Target) Slips(conf *conffile.Config) (harmful, doubtful []string) {
-	for _, s := range t.slips(conf) {
+	for _, s := range t.syntaxErrors(conf) {
 		if s.Doubtful {
 			doubtful = append(doubtful, s.Error())
 		} else {
@@ -68,7 +68,7 @@ func (t *Target) Slips(conf *conffile.Config) (harmful, doubtful []string) {
 // CheckSlips returns a finding for each mistyped line that conf does not report itself.
 func (t *Target) CheckSlips(conf *conffile.Config) []conffile.Finding {
 	own := conf.AddTo(generator.Unit{}).EnvironmentFiles
-	return conffile.OfSlips(slices.DeleteFunc(t.slips(conf), func(s generator.Slip) bool { return slices.Contains(own, s.File) }))
+	return conffile.OfSlips(slices.DeleteFunc(t.syntaxErrors(conf), func(s generator.Slip) bool { return slices.Contains(own, s.File) }))
 }
 
 // LastStart returns this host's record of the last start of its member.

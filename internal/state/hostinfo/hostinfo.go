@@ -71,7 +71,7 @@ func (h Host) ElectionTimeout() time.Duration {
 
 // These limits exist because any etcd client could have written the host info.
 const (
-	maxNote    = 4 << 10 // bytes
+	maxValue   = 4 << 10 // bytes
 	maxText    = 200     // bytes
 	maxReasons = 8
 )
@@ -87,7 +87,7 @@ func (n Note) Value() []byte {
 
 // Parse decodes stored host info, and reports whether it is valid.
 func Parse(value []byte) (n Note, valid bool) {
-	if len(value) > maxNote || json.Unmarshal(value, &n) != nil {
+	if len(value) > maxValue || json.Unmarshal(value, &n) != nil {
 		return Note{}, false
 	}
 	return n.bounded(), true
