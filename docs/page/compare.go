@@ -27,8 +27,8 @@ var masks = []struct {
 	{regexp.MustCompile(`\b(3\.\d)\.\d+`), "$1.<patch>"},
 	{regexp.MustCompile(`\b(term |entry |match |revision )\d+`), "$1<number>"},
 	{regexp.MustCompile(`-r\d+\.db`), "-r<number>.db"},
-	{regexp.MustCompile(`(log stands still, )?\d+ entr(y|ies) behind`), "<number> entries behind"}, // depends on the number of looks
-	{regexp.MustCompile(`(member <id> at [^ ,]+)(, member <id> at [^ ,]+)+`), "$1"},                // the witnesses that answered in time
+	{regexp.MustCompile(`(log stalled, )?\d+ entr(y|ies) behind`), "<number> entries behind"}, // depends on the number of observations
+	{regexp.MustCompile(`(member <id> at [^ ,]+)(, member <id> at [^ ,]+)+`), "$1"},           // the witnesses that answered in time
 }
 
 // memberRow is a line of a table that is sorted by ID.

@@ -51,7 +51,7 @@ func (s *ReadmeFleet) WantVoters(hosts ...*machine.Machine) {
 	hosts[0].WaitFor("a healthy cluster", "etcd.service", func() error {
 		out, err := hosts[0].Try("elastic-etcd", "status")
 		for _, m := range hosts {
-			if !regexp.MustCompile(`(leader|voter) +answers, follows the log .*//(` + regexp.QuoteMeta(m.Addr) + `|` + m.Name + `):2380`).MatchString(out) {
+			if !regexp.MustCompile(`(leader|voter) +answers, caught up .*//(` + regexp.QuoteMeta(m.Addr) + `|` + m.Name + `):2380`).MatchString(out) {
 				return errors.Join(errors.New(m.Addr+" is no healthy voter:\n"+out), err)
 			}
 		}

@@ -101,7 +101,7 @@ func mayStop(s *scenario.Scenario, code int, hosts ...*cluster.Host) {
 	}
 }
 
-const noneLeft = "2 of 3 voters healthy: no fault tolerance left: the next voter that fails takes the quorum"
+const noneLeft = "2 of 3 voters healthy: no fault tolerance left: if another voter fails, the cluster loses its quorum"
 
 // frozenStatus checks the status of a frozen member. From 3.5 on, etcd itself considers
 // it healthy.
@@ -111,7 +111,7 @@ func frozenStatus(s *scenario.Scenario, h, victim *cluster.Host) {
 	waitMember(s, h, victim, func(m scenario.MemberStatus) bool {
 		return !m.Healthy && m.Reached == "" && !m.Refused && m.Lag != nil && *m.Lag > 0 && m.Stalled != "0s" && m.Version == ""
 	})
-	if r := s.WantStatusSummary(h, 3, noneLeft); !strings.Contains(r.Stdout, "not answering, log stands still, ") {
+	if r := s.WantStatusSummary(h, 3, noneLeft); !strings.Contains(r.Stdout, "not answering, log stalled, ") {
 		s.Fatalf("a frozen member: %s", r)
 	}
 }
@@ -120,7 +120,7 @@ func killedStatus(s *scenario.Scenario, h, victim *cluster.Host) {
 	s.Helper()
 	victim.Kill()
 	waitMember(s, h, victim, func(m scenario.MemberStatus) bool { return !m.Healthy && m.Reached == "" && m.Refused })
-	if r := s.WantStatusSummary(h, 3, noneLeft); !strings.Contains(r.Stdout, "refuses connections, log stands still, ") {
+	if r := s.WantStatusSummary(h, 3, noneLeft); !strings.Contains(r.Stdout, "refuses connections, log stalled, ") {
 		s.Fatalf("a dead member: %s", r)
 	}
 }
