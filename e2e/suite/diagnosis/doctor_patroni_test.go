@@ -28,10 +28,10 @@ func TestDoctorPatroni(t *testing.T) {
 
 	report := d.doctor()
 	for _, h := range stalled {
-		d.wantStory(report, h, "the outage outlasted the retry_timeout of 5s", "promoted first", "failsafe_mode would have kept")
+		d.wantStory(report, h, "the outage lasted longer than the retry_timeout of 5s", "promoted first", "failsafe_mode would have kept")
 	}
 	d.enableFailsafe(report)
-	if after := d.doctor(); !strings.Contains(after.text, "failsafe_mode is on today") || strings.Contains(after.text, "patroni-failsafe-off") {
+	if after := d.doctor(); !strings.Contains(after.text, "failsafe_mode is currently on") || strings.Contains(after.text, "patroni-failsafe-off") {
 		t.Errorf("doctor has not noticed the remedy:\n%s", after.text)
 	}
 }

@@ -40,7 +40,7 @@ func TestTourFailsafe(t *testing.T) {
 					t.Fatalf("Patroni has demoted its primary:\n%s", log)
 				}
 				d.maintainAll()
-				d.wantStory(d.doctor(), stalled[0], "outlasted the retry_timeout", "failsafe_mode is on today")
+				d.wantStory(d.doctor(), stalled[0], "lasted longer than the retry_timeout", "failsafe_mode is currently on")
 			})
 		}
 	}

@@ -78,7 +78,7 @@ func TestDoctorAlone(t *testing.T) {
 	tls := []string{"--cacert=" + certs.CA, "--cert=" + certs.Cert, "--key=" + certs.Key}
 
 	out := doctor(s, h, tls...)
-	advice := regexp.MustCompile(`every minute on each host, as from cron: elastic-etcd (maintain .*)`).FindStringSubmatch(out)
+	advice := regexp.MustCompile(`every minute on each host, for example from cron: elastic-etcd (maintain .*)`).FindStringSubmatch(out)
 	if advice == nil || !strings.Contains(out, "This host has no history") {
 		t.Fatal("want advice on how to get a history")
 	}

@@ -48,7 +48,7 @@ func minuteOf(member joiner.ID, from time.Time) incident.Span {
 	return incident.Span{Member: member, Name: "10.0.0." + member.String(), Period: incident.Period{From: from, To: from.Add(time.Minute)}}
 }
 
-// eventful adds a kill of the second member, and a defragmentation of the third.
+// eventful returns facts in which the second member was killed and the third was defragmented.
 func eventful() Facts {
 	f, killed, defragmented := healthy(), minuteOf(2, night), minuteOf(3, night.Add(time.Hour))
 	killed.End, killed.Started = &incident.End{Abrupt: true}, night.Add(19*time.Second)
@@ -82,10 +82,10 @@ func outage(began, ended, atLeast int, causes ...incident.Incident) incident.Ana
 func badNight() Report {
 	first, third, slow, defragmented := event(1, incident.Stop, 721, 135), event(3, incident.Stop, 725, 140), event(2, incident.SlowDisk, 3600, 2), event(3, incident.Defragmentation, 7200, 2)
 	first.Summary, third.Summary, defragmented.Summary = "etcd on 10.0.0.1 was stopped", "etcd on 10.0.0.3 was stopped", "the database of 10.0.0.3 was defragmented"
-	slow.Summary, slow.Evidence, slow.Remedy = "the disk of 10.0.0.2 was slow", []string{"an fsync or write took 2s"}, "Find what else used the disk then. On 10.0.0.2, run: journalctl --since='2026-12-18 03:59:30 UTC' --until='2026-12-18 04:00:32 UTC'"
+	slow.Summary, slow.Evidence, slow.Remedy = "the disk of 10.0.0.2 was slow", []string{"an fsync or write took 2s"}, "Find out what else was using the disk at that time. On 10.0.0.2, run: journalctl --since='2026-12-18 03:59:30 UTC' --until='2026-12-18 04:00:32 UTC'"
 	a := outage(725, 856, 131, first, third)
 	a.Outages[0].Summary = "10.0.0.1 and 10.0.0.3 were stopped at the same time, so there was no quorum"
-	a.Outages[0].Remedies = []string{"Stop only one member at a time, and only while the others are healthy. This command does so: elastic-etcd restart --all"}
+	a.Outages[0].Remedies = []string{"Stop only one member at a time, and only while the others are healthy. To restart all members that way, run: elastic-etcd restart --all"}
 	a.Incidents = append(a.Incidents, slow, defragmented)
 	f := withPatroni(871)
 	f.Present.Patroni[0].Failsafe = true
@@ -114,7 +114,7 @@ func wantIn(t *testing.T, text string, parts ...string) {
 
 func TestHealthy(t *testing.T) {
 	r := New(healthy())
-	const want = "No outage of etcd since 2026-12-17 09:00 UTC.\n\nCluster 109e75cdc22e5dd2: 3 of 3 voters healthy now.\nNo risk was found.\n"
+	const want = "No etcd outage since 2026-12-17 09:00 UTC.\n\nCluster 109e75cdc22e5dd2: 3 of 3 voters healthy now.\nNo risk was found.\n"
 	if got := printed(t, WriteText, r); got != want || r.NeedsAction() {
 		t.Errorf("needs action: %v\n%s", r.NeedsAction(), got)
 	}
@@ -136,7 +136,7 @@ func TestNeedsAction(t *testing.T) {
 	}
 }
 
-// TestManual: the manual shows what doctor prints, and has every key of its JSON.
+// TestManual checks that the manual shows what doctor prints, and describes every JSON key.
 func TestManual(t *testing.T) {
 	r := badNight()
 	page.Pasted(t, "docs/doctor.md", "# elastic-etcd doctor\n").Check(t, printed(t, WriteText, r))
@@ -182,12 +182,12 @@ func TestHistory(t *testing.T) {
 		"from cron: elastic-etcd maintain --name=n1\n":         func(f *Facts) { forget(f); f.Host.Timer = false },
 		"--name=n1 --history-dir ~/":                           func(f *Facts) { forget(f); f.Host.Timer, f.Host.Root = false, false },
 		"Run this as root":                                     func(f *Facts) { forget(f); f.Host.Root, f.Host.Configured = false, true },
-		"Give --data-dir":                                      func(f *Facts) { forget(f); f.Disk = joiner.Disk{Unread: "no path"} },
-		"remove the setting of --history-dir":                  func(f *Facts) { forget(f); f.Host.HistoryDir = statedir.NoHistory },
+		"Pass the same --data-dir":                             func(f *Facts) { forget(f); f.Disk = joiner.Disk{Unread: "no path"} },
+		"remove --history-dir":                                 func(f *Facts) { forget(f); f.Host.HistoryDir = statedir.NoHistory },
 		"No member is known on this machine":                   func(f *Facts) { forget(f); f.Disk, f.Present.Status.Self = joiner.Disk{}, 0 },
 		"ends at 2026-12-18 03:00:00.\nTo record a history":    func(f *Facts) { f.Past.Last = night },
 		"begins at 2026-12-18 03:00:00":                        func(f *Facts) { f.Past.Since = night },
-		"the list in the cluster could not be read: denied":    func(f *Facts) { f.Past.ListErr = errors.New("denied") },
+		"the shared history in etcd could not be read: denied": func(f *Facts) { f.Past.ListErr = errors.New("denied") },
 		"this host could not be read: denied":                  func(f *Facts) { f.Past.OwnErr = errors.New("denied") },
 		"once the quorum is back, so run doctor again":         func(f *Facts) { f.Present.Status.Quorum = false },
 		"Cluster 109e75cdc22e5dd2: no member answers":          func(f *Facts) { f.Present.Status = joiner.Status{} },
@@ -203,11 +203,11 @@ func TestOutage(t *testing.T) {
 	if len(r.Incidents) != 3 || len(r.Planned) != 1 || !r.NeedsAction() {
 		t.Errorf("the stops that caused the outage must be incidents: %+v", r)
 	}
-	wantIn(t, printed(t, WriteText, r), "1 outage of etcd since 2026-12-17 09:00 UTC: 2026-12-18 03:12:05 to 03:14:16 (about 2m11s).\nPatroni failed over once, at 2026-12-18 03:14:31.\n")
+	wantIn(t, printed(t, WriteText, r), "1 etcd outage since 2026-12-17 09:00 UTC: 2026-12-18 03:12:05 to 03:14:16 (about 2m11s).\nPatroni failed over once, at 2026-12-18 03:14:31.\n")
 	wantIn(t, strings.Join(strings.Fields(printed(t, WriteJSON, r)), ""), `"until":"2026-12-18T09:00:00Z"`, `"outage":true`,
 		`"exact":true,"seconds":131,"min_seconds":131,"max_seconds":131,"ongoing":false,"causes":["stop"],"members":["10.0.0.1","10.0.0.3"]`,
 		`"failovers":[{"time":"2026-12-18T03:14:31Z","cluster":"/service/pg1","node":"node2","explained":true}]`)
-	wantIn(t, strings.Join(r.Incidents[0].Patroni, "\n"), "outlasted", "promoted node2")
+	wantIn(t, strings.Join(r.Incidents[0].Patroni, "\n"), "lasted longer than", "promoted node2")
 
 	rough := outage(0, 60, 10, event(1, incident.Unknown, 0, 0))
 	wantIn(t, printed(t, WriteText, assemble(healthy(), rough)), "between 2026-12-18 03:00:00 and 03:01:00 (for 10s to 1m0s): etcd accepted no writes")
@@ -216,7 +216,7 @@ func TestOutage(t *testing.T) {
 	wantIn(t, printed(t, WriteText, assemble(healthy(), rough)), "for at least 10s, with no end recorded yet")
 }
 
-// TestWithoutQuorum: only members that are known to be stopped prove that the others have no quorum either.
+// doctor may claim that the whole cluster has no quorum only if enough members are known to be stopped.
 func TestWithoutQuorum(t *testing.T) {
 	for stopped, want := range map[bool]string{true: "etcd is down now: it has no quorum", false: "etcd may be down now"} {
 		f := healthy()
@@ -240,27 +240,27 @@ func TestSamplesPending(t *testing.T) {
 	wantIn(t, printed(t, WriteText, assemble(f, outage(0, 60, 60, event(1, incident.Stop, 0, 60)))), again)
 }
 
-// TestRoughTimeOfCause: a cause shows a rough time only if it is not that of its outage.
+// The approximate time of a cause is shown only if it differs from the time of the outage.
 func TestRoughTimeOfCause(t *testing.T) {
 	early, last := event(1, incident.Stop, -3600, 0), event(2, incident.Stop, 10, 0)
 	early.Exact, last.Exact = false, false
 	wantIn(t, printed(t, WriteText, assemble(healthy(), outage(0, 60, 60, early, last))), "about 02:00  stop on 10.0.0.1\n            stop on 10.0.0.2\n")
 }
 
-// TestCauseOfEarlierOutage: a member that is still down is shown, although the election at its end was before the report.
+// A member that is still down is shown, even though the outage that its crash caused was before the report.
 func TestCauseOfEarlierOutage(t *testing.T) {
 	dead, f := event(1, incident.Killed, 0, 0), healthy()
 	dead.Ongoing, f.Since = true, at(100)
-	wantIn(t, printed(t, WriteText, assemble(f, outage(0, 2, 2, dead))), "No outage", "(cause: killed), with no end")
+	wantIn(t, printed(t, WriteText, assemble(f, outage(0, 2, 2, dead))), "No etcd outage", "(cause: killed), with no end")
 }
 
-// TestOnlyWhatWasSeen: a report that lacks information gives no all-clear.
-func TestOnlyWhatWasSeen(t *testing.T) {
+// A report that lacks information must not say that all is well.
+func TestIncompleteReportSaysSo(t *testing.T) {
 	for want, change := range map[string]func(*Report){
 		"does not cover all members":           func(r *Report) { r.History.Gaps = []string{"a gap"} },
-		"so reports may be missing":            func(r *Report) { r.Healthy = 2 },
+		"so some samples may be missing":       func(r *Report) { r.Healthy = 2 },
 		"not all members could be checked":     func(r *Report) { r.Healthy = 2 },
-		"failed over is unknown":               func(r *Report) { r.HasPatroni, r.PatroniUnread = true, true },
+		"unknown whether Patroni failed over":  func(r *Report) { r.HasPatroni, r.PatroniUnread = true, true },
 		"etcd may be down now":                 func(r *Report) { r.Quorum = false },
 		"cannot be read without a quorum":      func(r *Report) { r.Quorum = false },
 		"09:00 UTC to 2026-12-18 03:00 UTC.\n": func(r *Report) { r.Until = night },
@@ -272,7 +272,7 @@ func TestOnlyWhatWasSeen(t *testing.T) {
 	}
 }
 
-// TestBadMonth: thousands of short outages and stalls hide neither the long ones, nor the last, nor another cause.
+// Thousands of short outages and stalls must not hide the long ones, the last one, or an incident with another cause.
 func TestBadMonth(t *testing.T) {
 	f := withPatroni()
 	f.Since = now.AddDate(0, 0, -30)
@@ -289,7 +289,7 @@ func TestBadMonth(t *testing.T) {
 	a.Incidents = append(a.Incidents, event(2, incident.Killed, 300, 1))
 	r := assemble(f, a)
 	text, html := printed(t, WriteText, r), printed(t, WriteHTML, r)
-	wantIn(t, text, "7200 outages", "(about 14s): etcd", "2026-12-18 03:00:00 to", "7190 more", "(cause: slow-disk), for about 14s", "7200 times from", "(cause: killed)")
+	wantIn(t, text, "7200 etcd outages", "(about 14s): etcd", "2026-12-18 03:00:00 to", "7190 more", "(cause: slow-disk), for about 14s", "7200 times from", "(cause: killed)")
 	if lines := strings.Count(text, "\n"); lines > 80 || len(html) > 20_000 {
 		t.Errorf("%d bytes of HTML, and %d lines:\n%s", len(html), lines, text)
 	}
@@ -306,7 +306,7 @@ func TestPicture(t *testing.T) {
 	}
 }
 
-func TestTextStaysText(t *testing.T) {
+func TestUntrustedTextIsEscaped(t *testing.T) {
 	const hostile = "<script>\x1b[2J\u202e\nforged"
 	f := eventful()
 	f.Present.Status.Cluster.Members[1].Name, f.Past.Spans[0].Journal[0].Text, f.Past.ListErr = hostile, hostile, errors.New(hostile)
@@ -323,7 +323,8 @@ func TestTextStaysText(t *testing.T) {
 	wantIn(t, html, "of Patroni &lt;script&gt;", "Content-Security-Policy")
 }
 
-// TestObserve: doctor looks again only if an election could end, and keeps the first result if none has.
+// doctor observes a second time only if an election may be in progress. It keeps the first result if there is still no
+// quorum.
 func TestObserve(t *testing.T) {
 	electing := func(answering int) joiner.Observation {
 		members := healthy().Present.Status.Cluster.Members

@@ -13,25 +13,29 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// doctor promises an answer within five seconds. An observation takes two if a member is silent.
+// doctor promises to finish within five seconds. One observation of the cluster takes two seconds if a member is
+// unreachable.
 const (
-	// lookAgainFor is how long a further observation may last, in the hope that an election ends.
-	lookAgainFor = 3500 * time.Millisecond
-	readFor      = 4400 * time.Millisecond
-	// leastToRead is left for the reads after a slow observation. With no time, a sound etcd would seem to hang.
-	leastToRead = 800 * time.Millisecond
-	// grace lets a read return what it has after its deadline.
-	grace = 200 * time.Millisecond
+	// observeBudget limits both observations together, and readBudget the observations and the reads that follow them.
+	// Both are measured from the start of Gather.
+	observeBudget = 3500 * time.Millisecond
+	readBudget    = 4400 * time.Millisecond
+	// minReadTime is granted to the reads even after a slow observation. Otherwise they would time out immediately, and
+	// a healthy etcd would appear to hang.
+	minReadTime = 800 * time.Millisecond
+	// readGrace gives a read that has hit its deadline the time to return a partial result.
+	readGrace = 200 * time.Millisecond
 )
 
-// Gather reads the facts of the cluster, and changes nothing. The caller adds Since, Until and Host.
+// Gather reads the history and the current state of the cluster. It changes nothing. The caller must fill in Since,
+// Until and Host.
 func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target) (Facts, joiner.Observation, error) {
 	began := time.Now()
-	o, err := observe(ctx, h.Settings.Policy, began.Add(lookAgainFor), h.Observe)
+	o, err := observe(ctx, h.Settings.Policy, began.Add(observeBudget), h.Observe)
 	if err != nil {
 		return Facts{}, o, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, max(readFor-time.Since(began), leastToRead))
+	ctx, cancel := context.WithTimeout(ctx, max(readBudget-time.Since(began), minReadTime))
 	defer cancel()
 	past := make(chan healthlog.Recollection, 1)
 	go func() { past <- h.Recall(ctx, o) }()
@@ -39,19 +43,21 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target) (Facts, joine
 	deadline, _ := ctx.Deadline()
 	select {
 	case f.Past = <-past:
-	case <-time.After(max(time.Until(deadline), 0) + grace): // no context ends a read from a stalled disk
-		late := errors.New("it took too long")
+	case <-time.After(max(time.Until(deadline), 0) + readGrace): // a context cannot interrupt a read from a stalled disk
+		late := errors.New("the read timed out")
 		f.Past = healthlog.Recollection{OwnErr: late, ListErr: late}
 	}
 	f.Now = time.Now()
 	return f, o, nil
 }
 
-// observe makes one observation, and one more if that has found enough voters for a quorum, but no quorum.
-func observe(ctx context.Context, p joiner.Policy, until time.Time, look func(context.Context) (joiner.Observation, error)) (joiner.Observation, error) {
-	o, err := look(ctx)
+// observe observes the cluster. If enough voters answer but they have no quorum, an election may be in progress, so it
+// tries once more. It returns the second observation only if that one has a quorum.
+func observe(ctx context.Context, p joiner.Policy, until time.Time, observeOnce func(context.Context) (joiner.Observation, error)) (joiner.Observation, error) {
+	o, err := observeOnce(ctx)
 	s, _ := joiner.StatusOf(p, o)
-	if mayElect := !s.Quorum && s.Healthy > s.Voters/2; err != nil || !mayElect {
+	mayBeElecting := !s.Quorum && s.Healthy > s.Voters/2
+	if err != nil || !mayBeElecting {
 		return o, err
 	}
 	ctx, cancel := context.WithDeadline(ctx, until)
@@ -60,7 +66,7 @@ func observe(ctx context.Context, p joiner.Policy, until time.Time, look func(co
 	if ctx.Err() != nil {
 		return o, nil
 	}
-	again, err := look(ctx)
+	again, err := observeOnce(ctx)
 	if s, _ := joiner.StatusOf(p, again); err != nil || !s.Quorum {
 		return o, nil
 	}

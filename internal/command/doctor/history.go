@@ -8,34 +8,35 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Timer is the unit that runs maintain.
+// Timer is the systemd timer that runs maintain.
 const Timer = "elastic-etcd-maintain.timer"
 
-// Host says how this host would get a history.
+// Host has what the report needs in order to explain how to record a history on this host.
 type Host struct {
 	HistoryDir string // the value of --history-dir
 	Root       bool
-	Configured bool // the host has a configuration, which is for root
-	// Timer reports that the timer of maintain is installed, and would have the settings of this command.
+	Configured bool // the host has a configuration file, which only root can use
+	// Timer reports that the timer of maintain is installed and would use the same settings as this command. TimerRuns
+	// reports that it is active.
 	Timer, TimerRuns bool
 	// Maintain is the command line of maintain with these settings.
 	Maintain string
 }
 
-// History says how much of the past a report knows.
+// History describes how much of the past a report covers.
 type History struct {
-	// Since and Last are the times of this host's first and last sample. They are zero without any.
+	// Since and Last are the times of this host's first and last sample. They are zero if there are no samples.
 	Since, Last time.Time
 	// Recording reports that the last sample is recent.
 	Recording bool
-	// Shared reports that the list in the cluster was read.
+	// Shared reports that the shared history, which all hosts write to etcd, could be read.
 	Shared bool
-	// Gaps say what the report cannot know, and Remedy how this host gets a history.
+	// Gaps describe what the history does not cover. Remedy says how to record a history on this host.
 	Gaps   []string
 	Remedy string
 }
 
-// staleAfter is the age of a sample at which the timer has missed several runs.
+// staleAfter is the age of the last sample at which the timer must have missed several runs.
 const staleAfter = 5 * time.Minute
 
 func historyOf(f Facts) History {
@@ -45,56 +46,60 @@ func historyOf(f Facts) History {
 	gap := func(text string, args ...any) { m.Gaps = append(m.Gaps, fmt.Sprintf(text, args...)) }
 	switch {
 	case !s.Quorum:
-		gap("Without a quorum, this is only the history of this host. The others share theirs once the quorum is back, so run doctor again a minute or two after that.")
+		gap("There is no quorum, so this report shows only the history of this host. The other hosts upload theirs once the quorum is back, so run doctor again a minute or two after that.")
 	case f.Past.ListErr != nil:
-		gap("This is only the history of this host, because the list in the cluster could not be read: %s.", format.OneLine(f.Past.ListErr))
+		gap("This report shows only the history of this host, because the shared history in etcd could not be read: %s.", format.OneLine(f.Past.ListErr))
 	case !m.Shared:
-		gap("This is only the history of this host, because etcd 2 keeps no list for it.")
+		gap("This report shows only the history of this host, because hosts cannot share their history on etcd 2.")
 	}
 
 	isMember := f.Disk.MemberID != 0 || s.Self != 0
+	historyNeedsRoot := f.Host.Configured && f.Host.needsOwnDir()
 	switch {
 	case !isMember:
-		gap("No member is known on this machine, so it has no history of its own. Members have one only while elastic-etcd maintain runs on their hosts.")
+		gap("No member is known on this machine, so it has no local history. A member's history is recorded only while elastic-etcd maintain runs regularly on its host.")
 	case f.Past.OwnErr != nil:
 		gap("The history of this host could not be read: %s.", format.OneLine(f.Past.OwnErr))
 	case f.Disk.Unread != "" && f.Host.Root:
-		gap("The history of this host is left out, because its data dir is not known.")
-		m.Remedy = "Give --data-dir, as for elastic-etcd maintain."
-	case f.Disk.Unread != "" || (f.Host.Configured && f.Host.needsOwnDir()):
+		gap("The history of this host is not shown, because its data directory is unknown.")
+		m.Remedy = "Pass the same --data-dir as to elastic-etcd maintain."
+	case f.Disk.Unread != "" || historyNeedsRoot:
 		gap("This user cannot read the history of this host.")
 		m.Remedy = "Run this as root."
 	case m.Last.IsZero():
-		gap("This host has no history, so what has happened to its member is unknown.")
+		gap("This host has no history, so past problems of its member are unknown.")
 		m.Remedy = f.Host.remedy()
 	case !m.Recording:
-		gap("The history of this host ends at %s.", clock(m.Last, f.Now))
+		gap("The history of this host ends at %s.", formatTime(m.Last, f.Now))
 		m.Remedy = f.Host.remedy()
 	}
 	if m.Since.After(f.Since) {
-		gap("The history of this host begins at %s.", clock(m.Since, f.Now))
+		gap("The history of this host begins at %s.", formatTime(m.Since, f.Now))
 	}
 	return m
 }
 
-// covers reports whether all members' samples of the minute before a time are known.
+// covers reports whether the history includes the samples of all members for the minute before t.
 func (h History) covers(t time.Time) bool {
-	return h.Shared && !h.Since.IsZero() && h.Since.Before(t.Add(-time.Minute)) && (h.Recording || h.Last.After(t))
+	beginsBefore := !h.Since.IsZero() && h.Since.Before(t.Add(-time.Minute))
+	endsAfter := h.Recording || h.Last.After(t)
+	return h.Shared && beginsBefore && endsAfter
 }
 
-// needsOwnDir reports that this user keeps nothing in the default directory.
+// needsOwnDir reports that --history-dir has its default, where only root records a history, and that this user is not
+// root.
 func (h Host) needsOwnDir() bool { return !h.Root && h.HistoryDir == statedir.DefaultHistoryDir }
 
 func (h Host) remedy() string {
 	switch {
 	case h.HistoryDir == statedir.NoHistory || h.HistoryDir == "":
-		return "To record a history, remove the setting of --history-dir, which is also the variable ELASTIC_ETCD_HISTORY_DIR."
+		return "To record a history, remove --history-dir or ELASTIC_ETCD_HISTORY_DIR from the settings."
 	case h.TimerRuns:
-		return "The timer takes a sample every minute. If this stays, see: journalctl -u elastic-etcd-maintain.service"
+		return "The timer should take a sample every minute. If this message persists, check its log: journalctl -u elastic-etcd-maintain.service"
 	case h.Timer:
 		return "To record a history, run this on each host: systemctl enable --now " + Timer
 	case h.needsOwnDir():
-		return "To record a history, give doctor the same --history-dir as this, and run it every minute on each host: " + h.Maintain + " --history-dir ~/.local/state/elastic-etcd"
+		return "To record a history, run this command every minute on each host, and pass the same --history-dir to doctor: " + h.Maintain + " --history-dir ~/.local/state/elastic-etcd"
 	}
-	return "To record a history, run this every minute on each host, as from cron: " + h.Maintain
+	return "To record a history, run this every minute on each host, for example from cron: " + h.Maintain
 }

@@ -26,11 +26,11 @@ func WriteHTML(w io.Writer, r Report) error {
 	}{r, r.summary(), r.state(), r.riskHeading(), r.sections(), r.draw()})
 }
 
-// draw returns a picture with a band for each outage, and a bar for each other event.
+// draw returns the timeline. An outage is a band across all rows, and any other event is a bar in its member's row.
 func (r Report) draw() *timeline.Picture {
-	entries := slices.Concat(r.Planned, r.Incidents) // an incident covers a planned event beside it
+	entries := slices.Concat(r.Planned, r.Incidents) // incidents are drawn last, on top of planned events
 	from, layout := r.firstKnown(entries), "Jan 2 15:04"
-	if r.Until.Sub(from) < 10*time.Minute { // or the labels of the axis would repeat
+	if r.Until.Sub(from) < 10*time.Minute { // without seconds, the labels of the axis would repeat
 		layout = time.TimeOnly
 	}
 	pic := timeline.New(from, r.Until.In(r.Now.Location()), layout, 4)
@@ -50,7 +50,7 @@ func (r Report) draw() *timeline.Picture {
 	for _, o := range r.Outages {
 		pic.Bands.AddEvent("silent", o.From, r.end(o.To, o.Ongoing))
 	}
-	for _, o := range selected(r.Outages, Outage.weight) {
+	for _, o := range selectForDisplay(r.Outages, Outage.weight) {
 		pic.AddMark(o.From)
 	}
 	if r.HasPatroni {
@@ -62,7 +62,7 @@ func (r Report) draw() *timeline.Picture {
 	return pic
 }
 
-// firstKnown returns the beginning of the picture, which leaves out the time before anything is known.
+// firstKnown returns the time at which the timeline begins. It skips the part of the period for which there is no data.
 func (r Report) firstKnown(entries []Entry) time.Time {
 	known := []time.Time{cmp.Or(r.History.Since, r.Since)}
 	for _, e := range entries {
@@ -74,7 +74,7 @@ func (r Report) firstKnown(entries []Entry) time.Time {
 	return slices.MaxFunc([]time.Time{r.Since, slices.MinFunc(known, time.Time.Compare)}, time.Time.Compare)
 }
 
-// addRows adds a row for each member by its name, also for a former one that an entry names.
+// addRows adds a row for each member, sorted by name. That includes former members that an entry refers to.
 func (r Report) addRows(pic *timeline.Picture, entries []Entry) map[joiner.ID]*timeline.Row {
 	members, rows := slices.Clone(r.Members), map[joiner.ID]*timeline.Row{}
 	for _, e := range entries {
@@ -100,6 +100,7 @@ func (r Report) addRows(pic *timeline.Picture, entries []Entry) map[joiner.ID]*t
 	return rows
 }
 
+// end returns the time at which a bar ends, which is now if the event is ongoing.
 func (r Report) end(last time.Time, ongoing bool) time.Time {
 	if ongoing {
 		return r.Now

@@ -11,21 +11,21 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The keys are promised: see docs/json.md.
+// Scripts rely on these keys, so they must not change. docs/json.md describes them.
 type (
 	reportJSON struct {
 		Since     time.Time      `json:"since"`
 		Until     time.Time      `json:"until"`
 		Cluster   joiner.ID      `json:"cluster"`
 		Quorum    bool           `json:"quorum"`
-		Memory    memoryJSON     `json:"memory"`
+		History   historyJSON    `json:"memory"`
 		Outages   []outageJSON   `json:"outages"`
 		Failovers []failoverJSON `json:"failovers"`
 		Incidents []entryJSON    `json:"incidents"`
-		Upkeep    []entryJSON    `json:"upkeep"`
+		Planned   []entryJSON    `json:"upkeep"`
 		Risks     []riskJSON     `json:"risks"`
 	}
-	memoryJSON struct {
+	historyJSON struct {
 		Since     *time.Time `json:"since"`
 		Last      *time.Time `json:"last"`
 		Recording bool       `json:"recording"`
@@ -80,19 +80,19 @@ type (
 	}
 )
 
-// WriteJSON prints a report for programs.
+// WriteJSON prints a report as JSON. Unlike the other formats, it includes every event.
 func WriteJSON(w io.Writer, r Report) error {
 	m := r.History
 	out := reportJSON{
-		Since: second(r.Since), Until: second(r.Until), Cluster: r.Cluster, Quorum: r.Quorum,
-		Memory:    memoryJSON{format.OrNull(second(m.Since)), format.OrNull(second(m.Last)), m.Recording, m.Shared, format.NotNull(m.Gaps), m.Remedy},
-		Incidents: entriesJSON(r.Incidents), Upkeep: entriesJSON(r.Planned), Outages: []outageJSON{}, Failovers: []failoverJSON{}, Risks: []riskJSON{},
+		Since: utcSecond(r.Since), Until: utcSecond(r.Until), Cluster: r.Cluster, Quorum: r.Quorum,
+		History:   historyJSON{format.OrNull(utcSecond(m.Since)), format.OrNull(utcSecond(m.Last)), m.Recording, m.Shared, format.NotNull(m.Gaps), m.Remedy},
+		Incidents: entriesJSON(r.Incidents), Planned: entriesJSON(r.Planned), Outages: []outageJSON{}, Failovers: []failoverJSON{}, Risks: []riskJSON{},
 	}
 	for _, o := range r.Outages {
 		out.Outages = append(out.Outages, o.json())
 	}
 	for _, f := range r.Failovers {
-		out.Failovers = append(out.Failovers, failoverJSON{second(f.Time), f.Cluster, f.Node, f.Explained()})
+		out.Failovers = append(out.Failovers, failoverJSON{utcSecond(f.Time), f.Cluster, f.Node, f.Explained()})
 	}
 	for _, found := range r.Risks {
 		out.Risks = append(out.Risks, riskJSON{found.Code, found.Urgency, names(found.Members), found.Text, found.Remedy})
@@ -102,7 +102,7 @@ func WriteJSON(w io.Writer, r Report) error {
 
 func (o Outage) json() outageJSON {
 	out := outageJSON{
-		From: second(o.From), To: second(o.To), Exact: o.Exact(), Min: seconds(o.AtLeast), Max: seconds(o.AtMost), Ongoing: o.Ongoing,
+		From: utcSecond(o.From), To: utcSecond(o.To), Exact: o.Exact(), Min: seconds(o.AtLeast), Max: seconds(o.AtMost), Ongoing: o.Ongoing,
 		Summary: o.Summary, Remedies: format.NotNull(o.Remedies), Patroni: format.NotNull(o.Patroni),
 	}
 	if length, known := o.Length(); known {
@@ -128,7 +128,7 @@ func entriesJSON(entries []Entry) []entryJSON {
 	list := []entryJSON{}
 	for _, e := range entries {
 		out := entryJSON{
-			Time: second(e.Time), Exact: e.Exact, From: second(e.Window.From), To: second(e.Window.To),
+			Time: utcSecond(e.Time), Exact: e.Exact, From: utcSecond(e.Window.From), To: utcSecond(e.Window.To),
 			MemberID: format.OrNull(e.Member.ID), Peers: names(e.Peers), Cause: e.Cause,
 			Lasted: format.OrNull(seconds(e.Lasted)), Ongoing: e.Ongoing, Election: e.Election, Outage: e.InOutage,
 			Summary: e.Summary, Evidence: format.NotNull(e.Evidence), Remedy: e.Remedy, Patroni: format.NotNull(e.Patroni),
@@ -141,7 +141,7 @@ func entriesJSON(entries []Entry) []entryJSON {
 	return list
 }
 
-func second(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
+func utcSecond(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 
 func names(members []incident.Member) []string {
 	list := []string{}

@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 )
 
-// withPatroni returns healthy facts with a cluster of Patroni that has promoted node2 at some seconds of the night.
+// withPatroni returns healthy facts with a Patroni cluster that promoted node2 at the given seconds after 03:00.
 func withPatroni(promotions ...int) Facts {
 	c := patroni.Cluster{
 		Dir: "/service/pg1", Scope: "pg1", Local: patroni.Local{File: "/p.yml"}, Nodes: []patroni.Node{{Version: patroni.Version{4, 1, 4}}},
@@ -29,7 +29,7 @@ func alone(i incident.Incident) incident.Analysis {
 }
 
 func TestPatroniLines(t *testing.T) {
-	const outlasted, helps = "pg1: the outage outlasted the retry_timeout of 10s", "failsafe_mode would have kept"
+	const tooLong, helps = "pg1: the outage lasted longer than the retry_timeout of 10s", "failsafe_mode would have kept"
 	stall := event(1, incident.SlowDisk, 0, 20)
 	manySyncs, deposed := stall, stall
 	manySyncs.Longest, deposed.Election = time.Second, true
@@ -40,20 +40,20 @@ func TestPatroniLines(t *testing.T) {
 		change func(*Facts)
 		want   []string // a part of each line about the first incident
 	}{
-		"a trifle":         {Analysis: alone(event(1, incident.SlowDisk, 0, 2))},
+		"a brief stall":    {Analysis: alone(event(1, incident.SlowDisk, 0, 2))},
 		"many short syncs": {Analysis: alone(manySyncs)},
 		"a full database":  {Analysis: alone(event(1, incident.FullDatabase, 0, 20))},
-		"a short stall":    {Analysis: alone(event(1, incident.SlowDisk, 0, 6)), want: []string{"10.0.0.1 was out for about 6s, which is within"}},
+		"a short stall":    {Analysis: alone(event(1, incident.SlowDisk, 0, 6)), want: []string{"10.0.0.1 was unavailable for about 6s, which is less than"}},
 		"one of three":     {Analysis: alone(stall), want: []string{"only 10.0.0.1 is known to have failed"}},
-		"a long outage":    {Analysis: outage(0, 60, 10, stall), want: []string{outlasted, "run: patronictl -c /p.yml edit-config --force --quiet --set failsafe_mode=true pg1"}},
+		"a long outage":    {Analysis: outage(0, 60, 10, stall), want: []string{tooLong, "run: patronictl -c /p.yml edit-config --force --quiet --set failsafe_mode=true pg1"}},
 		"no space":         {Analysis: outage(0, 60, 60, event(1, incident.FullDatabase, 0, 60)), want: []string{"could keep its primary"}},
-		"a short outage":   {Analysis: outage(0, 9, 2, stall), want: []string{"was within the retry_timeout"}},
+		"a short outage":   {Analysis: outage(0, 9, 2, stall), want: []string{"was shorter than the retry_timeout"}},
 		"wide bounds":      {Analysis: outage(0, 60, 9, stall), want: []string{"may have been longer", helps}},
 		"not over":         {Analysis: ongoing, want: []string{"may have been longer", helps}},
 		"a leader that revokes": {outage(0, 2, 1, deposed), func(f *Facts) { f.Present.Status.Cluster.Members[0].Details.Version = "3.4.23" },
 			[]string{"revoke all leases"}},
-		"failsafe mode": {outage(0, 20, 20, stall), func(f *Facts) { f.Present.Patroni[0].Failsafe = true }, []string{outlasted, "failsafe_mode is on today"}},
-		"Patroni 2":     {outage(0, 20, 20, stall), func(f *Facts) { f.Present.Patroni[0].Nodes[0].Version[0] = 2 }, []string{outlasted, "has no failsafe_mode"}},
+		"failsafe mode": {outage(0, 20, 20, stall), func(f *Facts) { f.Present.Patroni[0].Failsafe = true }, []string{tooLong, "failsafe_mode is currently on"}},
+		"Patroni 2":     {outage(0, 20, 20, stall), func(f *Facts) { f.Present.Patroni[0].Nodes[0].Version[0] = 2 }, []string{tooLong, "has no failsafe_mode"}},
 	} {
 		f := withPatroni()
 		if c.change != nil {
@@ -73,19 +73,19 @@ func TestFailovers(t *testing.T) {
 		promoted  int
 		explained bool
 	}{
-		"etcd was well":            {incident.Analysis{}, 30, false},
+		"etcd was healthy":         {incident.Analysis{}, 30, false},
 		"after an outage":          {outage(0, 600, 600, event(1, incident.Stop, 0, 600)), 620, true},
 		"long after an outage":     {outage(0, 60, 60, event(1, incident.Stop, 0, 60)), 600, false},
 		"before an outage":         {outage(0, 60, 60, event(1, incident.Stop, 0, 60)), -10, false},
 		"after a long stall":       {alone(event(1, incident.Paused, 0, 20)), 35, true},
-		"after a trifle":           {alone(event(1, incident.SlowDisk, 0, 1)), 35, false},
+		"after a brief stall":      {alone(event(1, incident.SlowDisk, 0, 1)), 35, false},
 		"after a restart":          {alone(event(1, incident.Restart, 0, 2)), 35, true},
 		"after a host died":        {alone(dead), 35, true},
 		"long after a host's loss": {alone(dead), 3600, false},
 	} {
 		r := assemble(withPatroni(-3*86400, c.promoted), c.Analysis)
 		text := printed(t, WriteText, r)
-		if len(r.Failovers) != 1 || r.Failovers[0].Explained() != c.explained || strings.Contains(text, "no fault of etcd's members explains it") == c.explained {
+		if len(r.Failovers) != 1 || r.Failovers[0].Explained() != c.explained || strings.Contains(text, "no fault of an etcd member explains it") == c.explained {
 			t.Errorf("%s: want one failover, explained: %v\n%s", name, c.explained, text)
 		}
 		if strings.Count(text, "/service/pg1: Patroni promoted node2 at "+at(c.promoted).Format(time.DateTime)) != 1 {

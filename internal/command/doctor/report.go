@@ -1,5 +1,9 @@
-// Package doctor puts the outages and incidents of a cluster, Patroni's failovers and the present risks into one
-// report, and prints that. Packages incident and risk have the rules.
+// Package doctor builds and prints the report of elastic-etcd doctor: past outages and incidents, Patroni's failovers,
+// and current risks.
+//
+// It combines three other packages. Package healthlog provides the recorded history, package incident finds the outages
+// and their causes in that history, and package risk checks the current state of the cluster. This package relates the
+// results to Patroni, and formats them as text, JSON or HTML.
 package doctor
 
 import (
@@ -13,60 +17,63 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Facts are all that a report is made of.
+// Facts is the input from which a report is built.
 type Facts struct {
-	// Until is zero for a report that reaches to the present.
+	// Until is zero if the report extends to the present.
 	Since, Until, Now time.Time
 	Disk              joiner.Disk
 	Host              Host
 	Past              healthlog.Recollection
-	// Present has a status without members if none has answered.
+	// Present is the current state. Its status lists no members if none answered.
 	Present risk.Facts
 }
 
-// Report is what doctor prints. Its texts come from the cluster and from journals, so they are untrusted.
-// Its lists of events begin with the oldest.
+// Report is what doctor prints. Its texts contain strings from the cluster and from logs, so they are untrusted. All
+// lists of events are sorted oldest first.
 type Report struct {
 	Since, Until, Now time.Time
 	Cluster           joiner.ID
-	// Without a Quorum as seen from this host, QuorumLost reports that no other host can have one either.
+	// Quorum reports that this host has reached a quorum. QuorumLost reports that the cluster certainly has none. If
+	// both are false, the cluster may have a quorum that this host cannot reach.
 	Quorum, QuorumLost bool
-	// SamplesPending reports that something has happened so recently that not all hosts have shared it.
+	// SamplesPending reports that an event is so recent that some hosts may not have uploaded their samples yet.
 	SamplesPending bool
 	// PatroniUnread reports that some keys of Patroni could not be read.
 	HasPatroni, PatroniUnread bool
-	// Members are those of today. Voters is 0 if no member has answered.
+	// Members are the current members. Voters is 0 if no member answered.
 	Members         []incident.Member
 	Voters, Healthy int
 	History         History
 	Outages         []Outage
 	Failovers       []Failover
-	// Planned has the planned events that cost no writes, and Incidents all others.
+	// Planned lists the planned events that caused no outage. Incidents lists all other events.
 	Incidents, Planned []Entry
 	Risks              []risk.Risk
 }
 
-// Outage is an outage with what it meant for Patroni.
+// Outage is an outage, together with its effect on Patroni.
 type Outage struct {
 	incident.Outage
 	Patroni []string
 }
 
-// Entry is an incident with what it meant for Patroni.
+// Entry is an incident or a planned event, together with its effect on Patroni.
 type Entry struct {
 	incident.Incident
 	Patroni []string
-	// isCause: it caused an outage of this report. failedOver: it explains a failover that no outage explains.
+	// isCause is set if the event caused an outage in this report. failedOver is set if it explains a failover that no
+	// outage explains.
 	isCause, failedOver bool
 }
 
-// leadTime is how long before the report an outage or an incident may have ended that explains a failover in it.
+// leadTime extends the analysis to before the start of the report, because the cause of a failover in the report may
+// have ended shortly before.
 const leadTime = 5 * time.Minute
 
-// New returns the report on some facts.
+// New analyzes the facts and returns the report.
 func New(f Facts) Report {
 	return assemble(f, incident.Analyze(incident.Input{
-		Spans: byOwnClock(f.Past.Spans, f.Present.ClockAhead), Members: f.Present.Status.Cluster.Members, Unit: f.Present.Unit,
+		Spans: toLocalClock(f.Past.Spans, f.Present.ClockAhead), Members: f.Present.Status.Cluster.Members, Unit: f.Present.Unit,
 		Window: incident.Period{From: f.Since.Add(-leadTime), To: f.Until}, Now: f.Now,
 	}))
 }
@@ -85,13 +92,13 @@ func assemble(f Facts, a incident.Analysis) Report {
 		r.Members = append(r.Members, incident.Member{ID: m.ID, Name: m.Name})
 	}
 	r.Failovers = failovers(f.Present.Patroni, incident.Period{From: r.Since, To: r.Until}, a)
-	r.addEvents(a, newImpact(f.Present, r.Failovers))
+	r.addEvents(a, newPatroniImpact(f.Present, r.Failovers))
 	r.QuorumLost, r.SamplesPending = f.Present.QuorumLost(), r.awaitsSamples(f.Present)
 	return r
 }
 
-// sharingTime is how long the timers of all hosts take to share their samples of an event.
-const sharingTime = 2 * time.Minute
+// uploadDelay is how long it takes until all hosts have uploaded their samples of an event.
+const uploadDelay = 2 * time.Minute
 
 // awaitsSamples reports whether an outage has just ended, or a member has started since this host's last sample.
 func (r Report) awaitsSamples(f risk.Facts) bool {
@@ -103,11 +110,11 @@ func (r Report) awaitsSamples(f risk.Facts) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(r.Outages, func(o Outage) bool { return r.Now.Sub(o.To) < sharingTime })
+	return slices.ContainsFunc(r.Outages, func(o Outage) bool { return r.Now.Sub(o.To) < uploadDelay })
 }
 
-// addEvents adds the outages and incidents that reach into the report, or that explain one of its failovers.
-func (r *Report) addEvents(a incident.Analysis, p impact) {
+// addEvents adds the outages and incidents that overlap the period of the report, or that explain one of its failovers.
+func (r *Report) addEvents(a incident.Analysis, p patroniImpact) {
 	caused := map[eventID][]string{}
 	for _, o := range a.Outages {
 		promoted := p.promoted[eventID{time: o.From.UnixNano()}]
@@ -125,7 +132,8 @@ func (r *Report) addEvents(a incident.Analysis, p impact) {
 		if !isCause {
 			lines = p.ofIncident(i)
 		}
-		e, wasOver := Entry{i, append(lines, promoted...), isCause, len(promoted) > 0}, !i.Ongoing && i.Window.To.Before(r.Since)
+		e := Entry{i, append(lines, promoted...), isCause, len(promoted) > 0}
+		wasOver := !i.Ongoing && i.Window.To.Before(r.Since)
 		switch {
 		case wasOver && !e.isCause && !e.failedOver:
 		case i.Harmless():
@@ -136,26 +144,28 @@ func (r *Report) addEvents(a incident.Analysis, p impact) {
 	}
 }
 
-// clockSlack is more than the error of a comparison of clocks.
-const clockSlack = 2 * time.Second
+// clockTolerance is larger than the measurement error when two hosts' clocks are compared.
+const clockTolerance = 2 * time.Second
 
-// byOwnClock converts the times of members whose clocks are off, so that their samples of one incident overlap.
-func byOwnClock(spans []incident.Span, ahead map[joiner.ID]time.Duration) []incident.Span {
+// toLocalClock converts the times of members whose clocks are off to this host's clock, so that all samples of one
+// incident overlap.
+func toLocalClock(spans []incident.Span, ahead map[joiner.ID]time.Duration) []incident.Span {
 	spans = slices.Clone(spans)
 	for i, s := range spans {
-		if d := ahead[s.Member]; d.Abs() > clockSlack {
+		if d := ahead[s.Member]; d.Abs() > clockTolerance {
 			spans[i] = s.Shifted(-d)
 		}
 	}
 	return spans
 }
 
-// NeedsAction reports whether there is something to do. A failover alone does not count: it may be a switchover.
+// NeedsAction reports whether the operator needs to act. A failover alone is not enough, because it may have been a
+// switchover.
 func (r Report) NeedsAction() bool {
 	return len(r.Outages)+len(r.Incidents) > 0 || slices.ContainsFunc(r.Risks, func(found risk.Risk) bool { return found.Urgency != risk.Advice })
 }
 
-// ExplainsNoQuorum reports whether a risk says why this host reaches no quorum.
+// ExplainsNoQuorum reports whether one of the risks explains why this host cannot reach a quorum.
 func (r Report) ExplainsNoQuorum() bool {
 	return r.hasRisk(risk.NoQuorum) || r.hasRisk(risk.Unreachable) || r.hasRisk(risk.MemberDown)
 }

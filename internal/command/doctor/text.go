@@ -15,7 +15,7 @@ func WriteText(w io.Writer, r Report) error {
 		lines = append(lines, s.lines()...)
 	}
 	lines = append(lines, "")
-	if r.Quorum { // otherwise the summary has it
+	if r.Quorum { // without a quorum, the summary already includes the state
 		lines = append(lines, r.state())
 	}
 	lines = append(lines, r.riskHeading())
@@ -24,7 +24,7 @@ func WriteText(w io.Writer, r Report) error {
 		lines = append(lines, field{string(found.Urgency), append(text, found.Steps()...)}.lines()...)
 	}
 	for i, line := range lines {
-		lines[i] = format.Printable(line) + "\n" // so that no text can forge a line
+		lines[i] = format.Printable(line) + "\n" // untrusted text must not be able to add lines
 	}
 	_, err := io.WriteString(w, strings.Join(lines, ""))
 	return err

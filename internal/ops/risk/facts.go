@@ -20,32 +20,33 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Facts are what the rules know. A zero value means that the fact is unknown, and gives no risk.
+// Facts is the input of the rules. A zero value means that a fact is unknown, and an unknown fact never causes a risk.
 type Facts struct {
 	Now time.Time
-	// Status has the quotas and the state of auth, too.
+	// Status also includes the quotas and the state of auth.
 	Status joiner.Status
-	// Silent reports that this host has data of a cluster of which no member answers.
-	Silent bool
-	// Failures and Disk are those of the observation.
+	// NoMemberAnswers reports that this host has a member's data, but no member of that cluster answers.
+	NoMemberAnswers bool
+	// Failures and Disk are copied from the observation.
 	Failures []joiner.Failure
 	Disk     joiner.Disk
 
-	// These are of this host. The election timeouts of the others are in their notes.
+	// The following fields describe this host. The election timeouts of the other hosts are in HostInfo.
 	ElectionTimeout time.Duration
-	Size            int // of the cluster, by the settings; below 1 if they have none
+	Size            int // the configured cluster size; less than 1 if none is configured
 	Group           bool
 	HasSecret       bool
 	DeclinesAuth    bool
-	CertLifetime    time.Duration // of the certificates from the secret
-	Unit            string        // of etcd
+	CertLifetime    time.Duration // of the certificates that are derived from the secret
+	Unit            string        // etcd's systemd unit
 	Units           map[string]generator.State
 	Firewall        []firewall.Finding
-	Own             *hostinfo.Host // newer than its note
-	LeftArchives    []string       // the paths of its archives from power-offs
-	Proxy           proxyenv.Facts // of its running etcd: see ReadProxy
+	Own             *hostinfo.Host // just read, and so newer than this host's entry in HostInfo
+	LeftArchives    []string       // the paths of the data that this host archived after power-offs
+	Proxy           proxyenv.Facts // the proxy settings of the running etcd: see ReadProxy
 
-	// These have the members that have answered. ClockAhead is how far a clock is ahead of this host's at least.
+	// These maps have an entry for each member that answered. ClockAhead is a lower bound on how far the member's clock
+	// is ahead of this host's.
 	ClockAhead map[joiner.ID]time.Duration
 	Vitals     map[joiner.ID]etcdapi.Vitals
 	AnswerTime map[joiner.ID]time.Duration
@@ -54,13 +55,13 @@ type Facts struct {
 	// DeadGateways is the result of Host.DeadGateways.
 	DeadGateways map[joiner.ID]string
 
-	// Notes is nil if they could not be read.
-	Notes   map[joiner.ID]hostinfo.Note
-	Hashes  Hashes
-	Logins  joiner.KeptLogins
-	Patroni []patroni.Cluster
+	// HostInfo is what each host has published about itself in etcd. It is nil if that could not be read.
+	HostInfo map[joiner.ID]hostinfo.Note
+	Hashes   Hashes
+	Logins   joiner.KeptLogins
+	Patroni  []patroni.Cluster
 
-	PatroniUnread string // why Patroni may lack clusters
+	PatroniUnread string // why the field Patroni may be incomplete
 }
 
 // Hashes is the part of maintain.Comparison that says whose data differs.
@@ -69,26 +70,27 @@ type Hashes struct {
 	Tied      bool              `json:"tied"`
 }
 
-// host returns what is known of the host of a member.
+// host returns the information about a member's host.
 func (f Facts) host(member joiner.ID) hostinfo.Host {
 	if member == f.Status.Self && f.Own != nil {
 		return *f.Own
 	}
-	return f.Notes[member].Host
+	return f.HostInfo[member].Host
 }
 
-// maxMembers bounds the requests, because a list of members may be forged.
+// maxMembers limits the number of requests, because the member list may be forged.
 const maxMembers = 16
 
-// Gather reads the facts, all at once. It returns with what it has when ctx ends. It changes neither h
-// nor the cluster, so other reads may run beside it. It ignores errors: this host's user may lack a right.
+// Gather reads the facts concurrently. If ctx expires, it returns those that it has read so far. It changes neither h
+// nor the cluster, so other reads may run at the same time. It ignores errors, because this host's etcd user may lack
+// the permission for some reads.
 func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation) Facts {
 	p := h.Settings.Policy
 	s, _ := joiner.StatusOf(p, o)
 	s = host.KnownStatus(p, o, s)
 	_, denied := joiner.ShutOut(p, o)
 	g := &gathering{facts: Facts{
-		Now: time.Now(), Status: s, Silent: s.Voters == 0 && o.Disk.MemberID != 0 && !denied, Failures: o.Failures, Disk: o.Disk,
+		Now: time.Now(), Status: s, NoMemberAnswers: s.Voters == 0 && o.Disk.MemberID != 0 && !denied, Failures: o.Failures, Disk: o.Disk,
 		ElectionTimeout: h.ElectionTimeout(), Size: p.Size, Group: p.Group, HasSecret: h.Settings.CAs != nil, DeclinesAuth: h.Settings.DeclinesAuth, Unit: t.Name,
 		Units: map[string]generator.State{}, Vitals: map[joiner.ID]etcdapi.Vitals{},
 		ClockAhead: map[joiner.ID]time.Duration{}, AnswerTime: map[joiner.ID]time.Duration{}, RoundTrip: map[joiner.ID]time.Duration{},
@@ -106,7 +108,8 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	return g.await(ctx)
 }
 
-// readMembers does not wait for a member that has just been silent.
+// readMembers reads the metrics of the members. It skips those that did not answer the observation, to avoid another
+// timeout.
 func (g *gathering) readMembers(ctx context.Context, h *host.Host, s joiner.Status) {
 	for _, m := range s.Cluster.Members[:min(len(s.Cluster.Members), maxMembers)] {
 		if m.Health.Reached == "" {
@@ -130,13 +133,13 @@ func (g *gathering) readMembers(ctx context.Context, h *host.Host, s joiner.Stat
 
 func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, hasKeys bool) {
 	g.reads.Go(func() {
-		var notes map[joiner.ID]hostinfo.Note
+		var infos map[joiner.ID]hostinfo.Note
 		if hasKeys {
-			notes, _ = hostinfo.ReadAll(ctx, h.API.Store(s.Cluster.ID))
-			g.add(func(f *Facts) { f.Notes = notes })
+			infos, _ = hostinfo.ReadAll(ctx, h.API.Store(s.Cluster.ID))
+			g.add(func(f *Facts) { f.HostInfo = infos })
 		}
 		if s.Data == joiner.OwnMember {
-			own := OfHost(ctx, h, t, s, notes[s.Self].Host)
+			own := OfHost(ctx, h, t, s, infos[s.Self].Host)
 			archives := datadir.ReadLeftArchives(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir)
 			g.add(func(f *Facts) { f.Own, f.LeftArchives = &own, archives.Paths })
 		}
@@ -167,7 +170,7 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 		s := s
 		s.Auth = authState(ctx, h, o, cluster)
 		g.add(func(f *Facts) { f.Status.Auth = s.Auth })
-		if h.Settings.CAs != nil { // the estimate assumes the settings of a secret
+		if h.Settings.CAs != nil { // the estimate is only valid for a cluster that uses a secret
 			logins := h.KeptLogins(ctx, s)
 			g.add(func(f *Facts) { f.Logins = logins })
 		}
@@ -185,7 +188,7 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 	})
 }
 
-// authState is Host.AuthState, also without a secret.
+// authState is like Host.AuthState, but also works without a secret.
 func authState(ctx context.Context, h *host.Host, o joiner.Observation, cluster joiner.ID) joiner.AuthState {
 	if h.Settings.CAs != nil {
 		return h.AuthState(ctx, o)
@@ -212,7 +215,8 @@ func (g *gathering) add(result func(*Facts)) {
 	result(&g.facts)
 }
 
-// await returns a copy that no late read changes.
+// await waits until all reads have finished or ctx expires. It returns a copy of the facts, so that reads that finish
+// later cannot change the result.
 func (g *gathering) await(ctx context.Context) Facts {
 	done := make(chan struct{})
 	go func() {

@@ -1,6 +1,6 @@
 package risk
 
-// These rules are about what the hosts know of themselves.
+// The rules in this file check what each host has reported about itself.
 
 import (
 	"context"
@@ -26,38 +26,40 @@ const (
 
 func diskNearlyFull(f Facts) []Risk {
 	members := f.members(func(m joiner.Member) bool { return f.host(m.ID).DiskNearlyFull })
-	return about(members, DiskNearlyFull, Now, "the disk of "+names(members)+" is nearly full, and etcd ends when it cannot write",
-		"Free space on that disk, or make it larger. Delete nothing in the directory member of etcd's data dir. To see the free space, run there: df -h")
+	return aboutMembers(members, DiskNearlyFull, Now, "the disk of "+names(members)+" is nearly full, and etcd exits when it cannot write",
+		"Free up space on that disk, or enlarge it. Do not delete anything under member/ in etcd's data directory. To see the free space, run on that host: df -h")
 }
 
 func sharedDisk(f Facts) []Risk {
 	members := f.members(func(m joiner.Member) bool { return f.host(m.ID).SharesDisk })
-	return about(members, SharedDisk, Advice, "etcd shares a disk with PostgreSQL on "+names(members)+", so a checkpoint or a backup can stall it",
-		"Give etcd a disk of its own. To list the disks, run there: lsblk")
+	return aboutMembers(members, SharedDisk, Advice, "etcd shares a disk with PostgreSQL on "+names(members)+", so a checkpoint or a backup can stall it",
+		"Give etcd a dedicated disk. To list the disks, run on that host: lsblk")
 }
 
-// timers sees the units of this host. Of another it only sees whether maintain has ever written its note.
+// timers checks that maintain and the snapshots run regularly. On this host it inspects the systemd units. For another
+// host it can only check whether maintain has ever published the host info.
 func timers(f Facts) []Risk {
 	own := f.ownTimers()
 	const firstRun = 5 * time.Minute // after the start of etcd, with a margin
-	writable := f.Notes != nil && f.Status.Cluster.NoIntent == "" && len(f.Status.Alarms()) == 0
-	seesOwn := f.Units[maintainTimer].Load == "loaded"
-	silent := f.members(func(m joiner.Member) bool {
-		_, hasNote := f.Notes[m.ID]
+	writable := f.HostInfo != nil && f.Status.Cluster.NoIntent == "" && len(f.Status.Alarms()) == 0
+	hasOwnTimer := f.Units[maintainTimer].Load == "loaded"
+	unreported := f.members(func(m joiner.Member) bool {
+		_, hasInfo := f.HostInfo[m.ID]
 		started := f.Vitals[m.ID].Started.Add(-f.ClockAhead[m.ID])
 		hadTime := !f.Vitals[m.ID].Started.IsZero() && f.Now.Sub(started) > firstRun
-		judged := m.ID == f.Status.Self && seesOwn
-		return writable && hadTime && !hasNote && !judged
+		checkedByUnits := m.ID == f.Status.Self && hasOwnTimer
+		return writable && hadTime && !hasInfo && !checkedByUnits
 	})
-	remedy := "Run this there every minute: elastic-etcd maintain"
-	if seesOwn {
-		remedy = "Run there: systemctl enable --now " + maintainTimer
+	remedy := "On that host, run this every minute: elastic-etcd maintain"
+	if hasOwnTimer {
+		remedy = "On that host, run: systemctl enable --now " + maintainTimer
 	}
-	return append(own, about(silent, TimerOff, f.withoutUpkeep(), "elastic-etcd maintain has never reported from "+names(silent), remedy)...)
+	return append(own, aboutMembers(unreported, TimerOff, f.urgencyWithoutMaintain(), "elastic-etcd maintain has never published the host info of "+names(unreported), remedy)...)
 }
 
-// withoutUpkeep returns the urgency of a host on which maintain does not run. Certificates from a secret then expire.
-func (f Facts) withoutUpkeep() Urgency {
+// urgencyWithoutMaintain returns how urgent it is that maintain does not run on a host. With a secret, the host's
+// certificates will expire, because maintain is what renews them.
+func (f Facts) urgencyWithoutMaintain() Urgency {
 	if f.HasSecret {
 		return Soon
 	}
@@ -68,25 +70,26 @@ func (f Facts) ownTimers() (all []Risk) {
 	own := f.Status.Own()
 	for _, timer := range []string{maintainTimer, snapshotTimer} {
 		state := f.Units[timer]
-		text, remedy := fmt.Sprintf("%s does not run on %s", timer, named(own)), "Run: systemctl enable --now "+timer
+		text, remedy := fmt.Sprintf("%s is not active on %s", timer, named(own)), "Run: systemctl enable --now "+timer
 		switch {
 		case state.Load != "loaded", state.Active == "active", state.Queued:
 		case strings.HasPrefix(state.File, "enabled"):
 			all = append(all, aboutMember(own, TimerOff, Soon, text, remedy))
 		case timer == maintainTimer:
-			all = append(all, aboutMember(own, TimerOff, f.withoutUpkeep(), text, remedy))
+			all = append(all, aboutMember(own, TimerOff, f.urgencyWithoutMaintain(), text, remedy))
 		}
 	}
 	for _, service := range []string{maintainService, snapshotService} {
 		if f.Units[service].Active == "failed" {
-			all = append(all, aboutMember(own, TimerFails, Soon, fmt.Sprintf("the last run of %s on %s has failed", service, named(own)),
+			all = append(all, aboutMember(own, TimerFails, Soon, fmt.Sprintf("the last run of %s on %s failed", service, named(own)),
 				"To see why, run: journalctl --lines=20 --unit="+service))
 		}
 	}
 	return all
 }
 
-// snapshots counts that of any host. A timer that fails is reported even if a host that has not told may have one.
+// snapshots reports a risk if no host has a recent snapshot. An enabled timer that produces none is reported even if
+// some hosts have not published their state, and so might have a snapshot.
 func snapshots(f Facts) []Risk {
 	var states []hostinfo.Snapshots
 	var last time.Time
@@ -104,11 +107,11 @@ func snapshots(f Facts) []Risk {
 	overdue := f.members(func(m joiner.Member) bool { return f.host(m.ID).Snapshots == hostinfo.SnapshotOverdue })
 	notOff := func(s hostinfo.Snapshots) bool { return s != hostinfo.SnapshotsOff }
 	switch {
-	case len(states) == 0, f.Notes == nil, slices.Contains(states, hostinfo.SnapshotRecent):
+	case len(states) == 0, f.HostInfo == nil, slices.Contains(states, hostinfo.SnapshotRecent):
 		return nil
 	case len(overdue) > 0:
-		return about(overdue, SnapshotOld, Soon, text+", although the timer is enabled on "+names(overdue),
-			"To see why, run there: systemctl status "+snapshotTimer+" "+snapshotService)
+		return aboutMembers(overdue, SnapshotOld, Soon, text+", although the timer is enabled on "+names(overdue),
+			"To see why, run on that host: systemctl status "+snapshotTimer+" "+snapshotService)
 	case slices.ContainsFunc(states, notOff):
 		return nil
 	case f.Units[snapshotTimer].Load == "loaded":
@@ -119,7 +122,7 @@ func snapshots(f Facts) []Risk {
 
 func restartDue(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
-		if reasons := f.Notes[m.ID].Restart; len(reasons) > 0 {
+		if reasons := f.HostInfo[m.ID].Restart; len(reasons) > 0 {
 			all = append(all, aboutMember(m, RestartDue, Soon, fmt.Sprintf("%s waits for a restart: %s", named(m), strings.Join(reasons, "; ")),
 				"On its host, run: "+render.RestartCommand(f.Status)))
 		}
@@ -127,54 +130,55 @@ func restartDue(f Facts) (all []Risk) {
 	return all
 }
 
-// restartEach says how changed settings take effect.
+// restartEach returns the advice on how to apply changed settings on all hosts.
 func (f Facts) restartEach() string {
 	if f.Unit == "" {
-		return "Then restart one etcd after the other, each after: elastic-etcd hold"
+		return "Then restart the members one at a time. Before each restart, run on that host: elastic-etcd hold"
 	}
-	return "Then run on each: " + render.RestartCommand(f.Status)
+	return "Then run on each host: " + render.RestartCommand(f.Status)
 }
 
-// stopsWithEtcd leaves the command to check-config, because any client of etcd may have written a note.
+// stopsWithEtcd reports units that systemd stops together with etcd. It refers to check-config instead of printing a
+// command, because the unit names come from the host info, which any etcd client may have written.
 func stopsWithEtcd(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
 		if units := f.host(m.ID).Dependents; units != "" {
 			all = append(all, aboutMember(m, StopsWithEtcd, Soon,
-				fmt.Sprintf("on the host of %s, systemd stops %s when that etcd crashes, although the other members still serve", named(m), units),
-				"Change the dependency on etcd to Wants=. For the command, run there: elastic-etcd check-config"))
+				fmt.Sprintf("on the host of %s, systemd stops %s when the local etcd crashes, even though the other members are still available", named(m), units),
+				"Change the dependency on etcd to Wants=. To get the command for that, run on that host: elastic-etcd check-config"))
 		}
 	}
 	return all
 }
 
-// closedPorts is about this host alone, because no other host can read its firewall.
+// closedPorts checks only this host, because the firewall of another host cannot be read from here.
 func closedPorts(f Facts) (all []Risk) {
 	self := f.members(func(m joiner.Member) bool { return m.ID == f.Status.Self })
 	for _, finding := range f.Firewall {
 		if finding.Unread == nil {
-			all = append(all, about(self, FirewallClosed, Soon, finding.Problem(), finding.Remedy())...)
+			all = append(all, aboutMembers(self, FirewallClosed, Soon, finding.Problem(), finding.Remedy())...)
 		} else if errors.Is(finding.Unread, context.DeadlineExceeded) {
-			all = append(all, about(self, FirewallUnchecked, Advice, "the firewall of this host was not checked, because that took too long", "Run: elastic-etcd check-config")...)
+			all = append(all, aboutMembers(self, FirewallUnchecked, Advice, "the firewall of this host was not checked, because the check timed out", "Run: elastic-etcd check-config")...)
 		}
 	}
 	return all
 }
 
-// droppedSecrets names the hosts whose secret file still has a dropped secret. They ignore it, but the
-// same file would bring it back on a host that restores an older snapshot.
+// droppedSecrets reports the hosts whose secret file still contains a secret that a rotation has dropped. They ignore
+// that secret, but a host that restores an older snapshot with the same file would trust it again.
 func droppedSecrets(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
 		if id := f.host(m.ID).DroppedSecret; secret.IsID(id) {
 			all = append(all, aboutMember(m, DroppedSecret, Soon,
-				fmt.Sprintf("the secret file of %s still has the dropped secret %s, which a restore with that file may trust again", named(m), id),
+				fmt.Sprintf("the secret file of %s still contains the dropped secret %s. A cluster that is restored with that file may trust the secret again", named(m), id),
 				"Remove it from that file, and from wherever the file comes from. To see which line it is, run on that host: elastic-etcd check-config"))
 		}
 	}
 	return all
 }
 
-// leftArchives names the data that the hosts of a group have archived after a power-off. Nothing deletes it.
-// It is of no use once the cluster has several sound copies again.
+// leftArchives reports the data that hosts of a group have archived after a power-off. It is never deleted
+// automatically, and is not needed once the cluster has several healthy copies again.
 func leftArchives(f Facts) (all []Risk) {
 	hasCopies := f.Status.Quorum && f.Status.Healthy > 1 && len(f.Status.Alarms()) == 0 && len(f.Hashes.Differing) == 0
 	for _, m := range f.Status.Cluster.Members {
@@ -183,23 +187,24 @@ func leftArchives(f Facts) (all []Risk) {
 			continue
 		}
 		urgency := Advice
-		text := fmt.Sprintf("the host of %s keeps the data from before %s", named(m), format.Count(h.LeftArchives, "power-off", "power-offs"))
+		text := fmt.Sprintf("the host of %s still has archived data from %s", named(m), format.Count(h.LeftArchives, "power-off", "power-offs"))
 		if h.ArchivesFillDisk {
 			urgency, text = Soon, text+", which takes more space than is free on its disk"
 		}
-		remedy := "The cluster has newer copies, so delete it. "
+		remedy := "The cluster has newer copies of the data, so you can delete it. "
 		if !hasCopies {
-			remedy = "Delete it once two voters are healthy, no alarm is raised and no data differs. "
+			remedy = "Delete it once two voters are healthy, no alarm is active, and the members' data does not differ. "
 		}
-		all = append(all, aboutMember(m, LeftArchives, urgency, text, remedy+f.deleteArchives(m)))
+		all = append(all, aboutMember(m, LeftArchives, urgency, text, remedy+f.deleteArchivesAdvice(m)))
 	}
 	return all
 }
 
-// deleteArchives names only paths of this host, because any client may have written a note.
-func (f Facts) deleteArchives(m joiner.Member) string {
+// deleteArchivesAdvice returns the advice on how to delete the archives. It prints paths only for this host, because those of
+// other hosts would come from the host info, which any etcd client may have written.
+func (f Facts) deleteArchivesAdvice(m joiner.Member) string {
 	if m.ID != f.Status.Self || len(f.LeftArchives) == 0 {
-		return "For the command, run on that host: elastic-etcd doctor"
+		return "To get the command for that, run on that host: elastic-etcd doctor"
 	}
 	words := make([]string, len(f.LeftArchives))
 	for i, path := range f.LeftArchives {

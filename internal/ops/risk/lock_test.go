@@ -21,7 +21,7 @@ func TestOldRestartLock(t *testing.T) {
 		"elections prolong a lease": {age: time.Hour, leased: true, want: true},
 		"its etcd has restarted":    {age: time.Hour, restarted: true},
 	} {
-		f := sound(3)
+		f := healthy(3)
 		cluster := &f.Status.Cluster
 		cluster.Hold = &joiner.Intent{Member: cluster.Members[1].ID, Purpose: joiner.ToStop, Since: f.Now.Add(-c.age), Restarted: c.restarted}
 		if c.leased {

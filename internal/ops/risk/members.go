@@ -1,6 +1,6 @@
 package risk
 
-// These rules are about the members and their data. status shows most of their facts, too.
+// The rules in this file check the members and their data. status shows most of the same facts.
 
 import (
 	"cmp"
@@ -15,7 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// size is silent while a member joins, because the number of voters is about to change.
+// size reports a single voter or an even number of voters. It reports nothing while a member is joining, because the
+// number is about to change.
 func size(f Facts) []Risk {
 	s := f.Status
 	if !s.Quorum || s.Cluster.InFlight() || s.Voters != len(s.Cluster.Members) {
@@ -25,25 +26,25 @@ func size(f Facts) []Risk {
 		if f.Group {
 			return fmt.Sprintf("Unless the group is replacing a host, set its number of hosts to %d.", to)
 		}
-		how := "For %[1]d, give all hosts --cluster-size=%[1]d, and let a new one join."
+		how := "To grow to %[1]d members, set --cluster-size=%[1]d on all hosts, and let a new host join."
 		if f.HasSecret {
-			how = "For %[1]d, run this, and then the line that it prints: elastic-etcd resize %[1]d"
+			how = "To grow to %[1]d members, run this, and then the command that it prints: elastic-etcd resize %[1]d"
 		}
-		if s.Self == 0 { // the settings of this machine need not be those of the members
-			how = "If the members run with --group, set its number of hosts to %[1]d. Otherwise: " + how
+		if s.Self == 0 { // this machine is not a member, so its settings may differ from theirs
+			how = "If the members run with --group, set the group's number of hosts to %[1]d. Otherwise: " + how
 		}
 		return fmt.Sprintf(how, to)
 	}
 	switch {
 	case s.Voters == 1:
-		return aboutCluster(SingleVoter, Advice, "a cluster of 1 member survives no failure", grow(3))
+		return aboutCluster(SingleVoter, Advice, "a cluster of 1 member cannot tolerate any failure", grow(3))
 	case s.Voters%2 == 0:
 		urgency := Soon
-		if f.Group && s.Voters > 2 { // normal while a new host runs beside the one that it replaces
+		if f.Group && s.Voters > 2 { // normal while a new host and the host that it replaces both run
 			urgency = Advice
 		}
-		return aboutCluster(EvenSize, urgency, fmt.Sprintf("a cluster of %d members survives no more failures than one of %d", s.Voters, s.Voters-1),
-			"Use an odd number. "+grow(s.Voters+1))
+		return aboutCluster(EvenSize, urgency, fmt.Sprintf("a cluster of %d members tolerates no more failures than a cluster of %d", s.Voters, s.Voters-1),
+			"Use an odd number of members. "+grow(s.Voters+1))
 	}
 	return nil
 }
@@ -56,23 +57,23 @@ func alarms(f Facts) (all []Risk) {
 	for _, alarm := range f.Status.Alarms() {
 		raisers := f.members(func(m joiner.Member) bool { return slices.Contains(m.Alarms, alarm) })
 		remedy := cmp.Or(remedies[alarm], "Replace the member whose data is wrong. To find it, run: elastic-etcd maintain --hashes=now")
-		all = append(all, Risk{Alarm, Now, raisers, "the cluster has the alarm " + alarm + ", and takes no writes", remedy})
+		all = append(all, Risk{Alarm, Now, raisers, "the cluster has the alarm " + alarm + ", and accepts no writes", remedy})
 	}
 	return all
 }
 
-// hashesDiffer leaves out the members that were removed since the comparison.
+// hashesDiffer reports the result of the last hash comparison. It omits the members that have been removed since.
 func hashesDiffer(f Facts) []Risk {
 	const again = " Then run: elastic-etcd maintain --hashes=now"
 	suspects := f.members(func(m joiner.Member) bool {
 		return f.Status.Voters > 1 && slices.ContainsFunc(f.Hashes.Differing, func(d incident.Member) bool { return d.ID == m.ID })
 	})
 	if f.Hashes.Tied {
-		return about(suspects, HashesDiffer, Now, "the data of "+names(suspects)+" differs, and no majority tells which is right",
-			"Compare their keys, and replace the wrong member."+again)
+		return aboutMembers(suspects, HashesDiffer, Now, "the data of "+names(suspects)+" differs, and there is no majority to show which is correct",
+			"Compare their keys, and replace the member whose data is wrong."+again)
 	}
-	return about(suspects, HashesDiffer, Now, "the data of "+names(suspects)+" differs from that of the others",
-		"Replace that member, by elastic-etcd leave on its host."+again)
+	return aboutMembers(suspects, HashesDiffer, Now, "the data of "+names(suspects)+" differs from the data of the other members",
+		"Replace that member, starting with elastic-etcd leave on its host."+again)
 }
 
 func nearQuota(f Facts) (all []Risk) {
@@ -90,33 +91,33 @@ func nearQuota(f Facts) (all []Risk) {
 		}
 		remedy := "Delete keys, set auto-compaction-retention for etcd, or raise its quota-backend-bytes."
 		if db := m.Details; db.DBInUse > 0 && db.DBInUse <= db.DBSize/5*4 {
-			remedy = "Much of the file is free. On its host, run: elastic-etcd maintain --defrag=now"
+			remedy = "Much of the database file is unused. On its host, run: elastic-etcd maintain --defrag=now"
 		}
-		text := fmt.Sprintf("the database of %s takes %s, and at 100%% the cluster takes no writes", named(m), render.QuotaText(m.Details))
+		text := fmt.Sprintf("the database of %s uses %s. At 100%% of this quota, the cluster stops accepting writes", named(m), render.QuotaText(m.Details))
 		all = append(all, aboutMember(m, NearQuota, urgency, text, remedy))
 	}
 	return all
 }
 
 func certificates(f Facts) (all []Risk) {
-	notice, remedy := 14*24*time.Hour, "Renew it. etcd reads the new file by itself."
-	if f.CertLifetime > 0 { // it is renewed after half of that
-		notice, remedy = min(notice, f.CertLifetime/3), "On its host, check that "+maintainTimer+" runs, and run: elastic-etcd maintain"
+	notice, remedy := 14*24*time.Hour, "Renew it. etcd loads the new file without a restart."
+	if f.CertLifetime > 0 { // maintain renews a certificate after half of its lifetime
+		notice, remedy = min(notice, f.CertLifetime/3), "On its host, check that "+maintainTimer+" is active, and run: elastic-etcd maintain"
 	}
-	for _, m := range f.listed() {
-		ends := m.Details.CertificateEnds
-		if ends.IsZero() && m.ID == cmp.Or(f.Status.Self, f.Disk.MemberID) {
-			ends = f.Status.CertificateEnds
+	for _, m := range f.knownMembers() {
+		expiry := m.Details.CertificateEnds
+		if expiry.IsZero() && m.ID == cmp.Or(f.Status.Self, f.Disk.MemberID) {
+			expiry = f.Status.CertificateEnds
 		}
-		left := ends.Sub(f.Now)
-		if ends.IsZero() || left >= notice {
+		left := expiry.Sub(f.Now)
+		if expiry.IsZero() || left >= notice {
 			continue
 		}
 		urgency := Soon
 		if left < notice/7 {
 			urgency = Now
 		}
-		all = append(all, aboutMember(m, CertificateEnds, urgency, fmt.Sprintf("the certificate of %s: %s", named(m), render.Validity(ends, f.Now)), remedy))
+		all = append(all, aboutMember(m, CertificateEnds, urgency, fmt.Sprintf("the certificate of %s: %s", named(m), render.Validity(expiry, f.Now)), remedy))
 	}
 	return all
 }
@@ -125,15 +126,15 @@ func authOff(f Facts) []Risk {
 	decliners := f.members(func(m joiner.Member) bool { return f.host(m.ID).DeclinesAuth })
 	switch auth := f.Status.Auth; {
 	case auth == joiner.AuthDue:
-		return aboutCluster(AuthOff, Soon, "auth is due and still off", "Run: elastic-etcd maintain")
+		return aboutCluster(AuthOff, Soon, "auth should be on, but is still off", "Run: elastic-etcd maintain")
 	case auth != joiner.AuthOff, f.DeclinesAuth, len(decliners) > 0:
 		return nil
 	case f.HasSecret:
-		return aboutCluster(AuthOff, Soon, "auth is off: every certificate from the secret may use all keys",
-			"If that is wanted, set ELASTIC_ETCD_AUTH=no. Otherwise give each application its login, and run: elastic-etcd auth enable")
+		return aboutCluster(AuthOff, Soon, "auth is off: any client with a certificate derived from the secret can read and write all keys",
+			"If that is intended, set ELASTIC_ETCD_AUTH=no. Otherwise give each application a login, and run: elastic-etcd auth enable")
 	}
-	return aboutCluster(AuthOff, Advice, "auth is off: every client that the port admits may use all keys",
-		"If that is wanted, set ELASTIC_ETCD_AUTH=no. Otherwise give each application a user, and switch auth on with etcdctl.")
+	return aboutCluster(AuthOff, Advice, "auth is off: any client that can connect can read and write all keys",
+		"If that is intended, set ELASTIC_ETCD_AUTH=no. Otherwise give each application a user, and enable auth with etcdctl.")
 }
 
 func keptLogins(f Facts) []Risk {
@@ -150,7 +151,8 @@ func staleHosts(f Facts) []Risk {
 	return aboutCluster(StaleHosts, Soon, render.StaleHostsText(f.Status), "On new hosts and on this one, use: "+render.NewHostLine(f.Status))
 }
 
-// defects are advice, because the etcd of each stable distribution has some, and most matter only in rare operations.
+// defects reports known etcd defects. They are only advice, because the etcd of every stable distribution has some, and
+// most of them matter only in rare operations.
 func defects(f Facts) []Risk {
 	var list []string
 	affected := map[joiner.ID]bool{}
@@ -161,14 +163,14 @@ func defects(f Facts) []Risk {
 		}
 	}
 	members := f.members(func(m joiner.Member) bool { return affected[m.ID] })
-	text := fmt.Sprintf("the etcd of %s has %s: %s", names(members), format.Count(len(list), "known defect", "known defects"), strings.Join(list, ", "))
-	return about(members, Defects, Advice, text, "To see what they do, and how to be rid of them, run: elastic-etcd status --defects")
+	text := fmt.Sprintf("the etcd version on %s has %s: %s", names(members), format.Count(len(list), "known defect", "known defects"), strings.Join(list, ", "))
+	return aboutMembers(members, Defects, Advice, text, "To see their effects and how to fix them, run: elastic-etcd status --defects")
 }
 
 // promotionTime is how long the promotion of a learner that has caught up may take.
 const promotionTime = 20 * time.Second
 
-// learners names each learner that is not about to become a voter.
+// learners reports each learner that is not about to be promoted.
 func learners(f Facts) (all []Risk) {
 	s := f.Status
 	size := cmp.Or(s.Cluster.Size, f.Size)
@@ -178,20 +180,20 @@ func learners(f Facts) (all []Risk) {
 			continue
 		}
 		text := fmt.Sprintf("%s is a learner, so it does not count for the quorum and serves no writes; %s", named(m), render.VerdictLine(s))
-		urgency, remedy := Soon, "On its host, run this, which makes it a voter or says why not: elastic-etcd promote"
+		urgency, remedy := Soon, "To promote it to a voter, or to see why that fails, run on its host: elastic-etcd promote"
 		switch {
 		case !m.Health.Following && m.Health.Reached == "":
-			remedy = f.revive(f.contact(m))
+			remedy = f.downRemedy(f.liveness(m))
 		case hasAllVoters:
-			urgency, remedy = Advice, fmt.Sprintf("The cluster has its size of %d without it. Unless it is meant to stay a learner, grow the cluster, or run on its host: elastic-etcd leave", size)
+			urgency, remedy = Advice, fmt.Sprintf("The cluster already has its configured size of %d without it. Unless it is meant to stay a learner, grow the cluster, or run on its host: elastic-etcd leave", size)
 		}
 		all = append(all, aboutMember(m, LearnerStays, urgency, text, remedy))
 	}
 	return all
 }
 
-// isJoining reports whether a learner is on its way. The membership-change lock alone does not show
-// that, because it outlasts a failed promotion by two minutes.
+// isJoining reports whether a learner's join is still in progress. The membership lock alone does not prove that,
+// because it expires only two minutes after a failed promotion.
 func (f Facts) isJoining(m joiner.Member) bool {
 	v := f.Vitals[m.ID]
 	isOverdue := m.Health.Following && !v.Started.IsZero() && f.Now.Add(v.ClockAhead).Sub(v.Started) > promotionTime
@@ -211,8 +213,8 @@ func OfGateways(s joiner.Status, dead map[joiner.ID]string) (risks []Risk) {
 	return risks
 }
 
-// oldRestartLock names a lock that was probably forgotten. Its age is by the clock of another host, so a
-// lock also counts as old once the lease with which it was taken has expired.
+// oldRestartLock reports a restart lock that was probably forgotten. The lock's timestamp comes from another host's
+// clock, which may be wrong. So a lock also counts as old once the lease under which it was taken has expired.
 func oldRestartLock(f Facts) []Risk {
 	c := f.Status.Cluster
 	holder, held := c.Holder()
@@ -225,10 +227,10 @@ func oldRestartLock(f Facts) []Risk {
 	if leased && !isOld {
 		return nil
 	}
-	text := fmt.Sprintf("the host of %s has the restart lock (a hold), and its etcd has not stopped", named(holder))
+	text := fmt.Sprintf("the host of %s holds the restart lock, but its etcd has not stopped", named(holder))
 	if isOld {
-		text += " since " + c.Hold.Since.UTC().Format(time.DateTime) + " UTC"
+		text += " (locked since " + c.Hold.Since.UTC().Format(time.DateTime) + " UTC)"
 	}
-	text += ", so no other host can restart, upgrade, defragment, leave or take the lock to reboot"
+	text += ". Until the lock is released, no other host can restart, upgrade, defragment, leave or take the lock to reboot"
 	return []Risk{aboutMember(holder, RestartLockOld, Soon, text, "If that etcd is not about to stop, run on its host: elastic-etcd hold --release")}
 }

@@ -14,7 +14,7 @@ func TestMissingDiskIsTheRemedy(t *testing.T) {
 		"no quorum":          func(f *Facts) { f.Status.Quorum = false },
 		"it is no member":    func(f *Facts) { f.Status.Self = 0 },
 	} {
-		f := sound(3)
+		f := healthy(3)
 		f.Status.Unmounted = &joiner.Unmounted{Dir: "/disk/etcd", Point: "/disk", File: "/record"}
 		change(f)
 		if found := quorum(*f); len(found) != 1 || !strings.HasPrefix(found[0].Remedy, "On this host, /disk/etcd is on the disk at /disk, which is not mounted") {

@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The codes about Patroni.
+// The codes of the risks that concern Patroni.
 const (
 	PatroniNoLeader     Code = "patroni-no-leader"
 	PatroniPaused       Code = "patroni-paused"
@@ -24,12 +24,12 @@ const (
 	PatroniFailsafeOff  Code = "patroni-failsafe-off"
 )
 
-// readPatroni reports a failed search only if etcd has denied it, or if this host or the keys show a Patroni.
-// So an etcd without Patroni gets no risk for being large or slow.
+// readPatroni reads Patroni's keys. It reports an incomplete search only if etcd denied access, or if this host or the
+// keys show that Patroni is in use. That way, a large or slow etcd without Patroni causes no risk.
 func (g *gathering) readPatroni(ctx context.Context, h *host.Host, s joiner.Status) {
 	local := patroni.LocalDirs(h.Root)
-	if len(local) > 0 { // this stays without a quorum, or if Gather stops waiting
-		g.add(func(f *Facts) { f.PatroniUnread = "no quorum of etcd has answered in time" })
+	if len(local) > 0 { // this reason remains if there is no quorum, or if Gather times out
+		g.add(func(f *Facts) { f.PatroniUnread = "no quorum of etcd members answered in time" })
 	}
 	if !s.Quorum {
 		return
@@ -40,13 +40,14 @@ func (g *gathering) readPatroni(ctx context.Context, h *host.Host, s joiner.Stat
 		found, err = patroni.Read(ctx, h.API, s.Cluster.ID)
 	}
 	clusters, unread := patroni.Locate(h.Root, found.Clusters), ""
-	if etcdapi.IsDenied(err) || (found.Partial && len(local)+len(clusters) > 0) {
+	mayMissClusters := found.Partial && len(local)+len(clusters) > 0
+	if etcdapi.IsDenied(err) || mayMissClusters {
 		unread = cmp.Or(err, errors.New("etcd has too many keys and leases to search them all")).Error()
 	}
 	g.add(func(f *Facts) { f.Patroni, f.PatroniUnread = clusters, unread })
 	if s.Cluster.Version.HasV2() && patroni.UsesV2(h.API.V2Data(ctx, s.Cluster.ID).Keys, local, clusters) {
 		g.add(func(f *Facts) {
-			f.PatroniUnread = "it seems to use the v2 API (its section etcd instead of etcd3), which doctor does not read and etcd 3.6 does not have"
+			f.PatroniUnread = "Patroni seems to use the v2 API (the section etcd instead of etcd3 in its configuration), which doctor cannot read and etcd 3.6 does not support"
 		})
 	}
 }
@@ -56,7 +57,7 @@ func patroniUnread(f Facts) []Risk {
 		return nil
 	}
 	return aboutCluster(PatroniUnread, Advice, "Patroni's keys cannot be read, so this report may miss a failover, a pause or a lost leader key: "+f.PatroniUnread,
-		"on a node of Patroni, with its configuration as FILE, run: patronictl -c FILE list; patronictl -c FILE history")
+		"on a Patroni node, run this with FILE replaced by its configuration file: patronictl -c FILE list; patronictl -c FILE history")
 }
 
 func patroniLeaderless(f Facts) []Risk {
@@ -64,12 +65,12 @@ func patroniLeaderless(f Facts) []Risk {
 		if !c.Leaderless {
 			return ""
 		}
-		if c.Paused { // a primary whose Patroni has stopped keeps running
-			return "no node has Patroni's leader key, and none is promoted during the pause, so PostgreSQL may have no primary"
+		if c.Paused { // during a pause, the primary keeps running even if its Patroni has stopped
+			return "no node holds the leader key, and Patroni promotes no node while it is paused, so PostgreSQL may have no primary"
 		}
-		return "no node has Patroni's leader key, so PostgreSQL has no primary, unless a failover is just completing"
+		return "no node holds the leader key, so PostgreSQL has no primary, unless a failover is just completing"
 	}, func(g patroni.Group) string {
-		return "read in Patroni's log why no node takes over. To see their state and lag, " + g.HowToRun("list")
+		return "check Patroni's log to see why no node takes over. To see the state and lag of the nodes, " + g.HowToRun("list")
 	})
 }
 
@@ -80,7 +81,7 @@ func patroniPaused(f Facts) []Risk {
 		}
 		text := "it is paused (maintenance mode), so it does not fail over"
 		if version, old := c.Lacks(patroni.LoginFix); old && f.Status.Auth != joiner.AuthOff {
-			text += fmt.Sprintf(". If etcd was restarted or auth was switched on during the pause, version %s needs a restart on each node before it is resumed", version)
+			text += fmt.Sprintf(". If etcd was restarted or auth was enabled during the pause, version %s needs a restart on each node before it is resumed", version)
 		}
 		return text
 	}, func(g patroni.Group) string {
@@ -88,7 +89,7 @@ func patroniPaused(f Facts) []Risk {
 	})
 }
 
-// perPatroni returns one risk for the clusters that have the same text, and none for those whose text is empty.
+// perPatroni returns one risk for each group of clusters with the same text. It skips the clusters whose text is empty.
 func perPatroni(clusters []patroni.Cluster, code Code, urgency Urgency, text func(patroni.Cluster) string, remedy func(patroni.Group) string) (risks []Risk) {
 	for _, g := range patroni.GroupBy(clusters, text) {
 		risks = append(risks, aboutCluster(code, urgency, "Patroni in "+g.String(), remedy(g))...)
@@ -98,7 +99,8 @@ func perPatroni(clusters []patroni.Cluster, code Code, urgency Urgency, text fun
 
 func setting(name string, d time.Duration) string { return fmt.Sprintf("%s=%d", name, d/time.Second) }
 
-// patroniTooOld counts a paused cluster too, because the pause will end.
+// patroniTooOld reports Patroni versions that do not work reliably with this etcd. It includes paused clusters, because
+// they will be resumed.
 func patroniTooOld(f Facts) (risks []Risk) {
 	if f.Status.Auth == "" {
 		return nil
@@ -109,15 +111,16 @@ func patroniTooOld(f Facts) (risks []Risk) {
 	}
 	return append(risks, perPatroni(v.NeedPause(), PatroniTooOld, Soon, func(c patroni.Cluster) string {
 		version, _ := c.Lacks(patroni.LoginFix)
-		return fmt.Sprintf("version %s does not log in again to renew its leader key, as this etcd with auth demands, "+
-			"so a restart or a crash of one member may demote the primary, also in failsafe_mode", version)
+		return fmt.Sprintf("version %s does not log in again to renew its leader key, which this etcd version requires when auth is on, "+
+			"so a restart or a crash of one member may demote the primary, even with failsafe_mode", version)
 	}, func(g patroni.Group) string {
-		return g.Clusters[0].HowToUpgrade() + ". Until then, pause it before a member restarts: restart --all prints the steps"
+		return g.Clusters[0].HowToUpgrade() + ". Until then, pause Patroni before you restart a member: restart --all prints the steps"
 	})...)
 }
 
-// patroniImpatient: followers wait one to two election timeouts before they elect a new leader.
-func patroniImpatient(f Facts) []Risk {
+// patroniRetryTimeout reports a retry_timeout that one etcd election can use up. Followers wait for one to two election
+// timeouts before they elect a new leader.
+func patroniRetryTimeout(f Facts) []Risk {
 	var timeout time.Duration
 	for _, m := range f.Status.Cluster.Members {
 		timeout = max(timeout, f.host(m.ID).ElectionTimeout())
@@ -127,25 +130,26 @@ func patroniImpatient(f Facts) []Risk {
 		if f.Status.Voters < 2 || c.Failsafe || 2*timeout < c.Timeouts.Retry {
 			return ""
 		}
-		return fmt.Sprintf("an election may take %s, twice etcd's election timeout, and use up the retry_timeout of %s, so the loss of etcd's leader may demote the primary", 2*timeout, c.Timeouts.Retry)
+		return fmt.Sprintf("an etcd election may take %s (twice the election timeout), which uses up the retry_timeout of %s, so Patroni may demote the primary when etcd loses its leader", 2*timeout, c.Timeouts.Retry)
 	}, func(g patroni.Group) string {
 		var ttl time.Duration
 		for _, c := range g.Clusters {
 			c.Timeouts.Retry = retry
 			ttl = max(ttl, c.Timeouts.TTL, c.Timeouts.LeastTTL())
 		}
-		return "lower etcd's election timeout, or accept a slower failover of PostgreSQL and, " + g.HowToSet(setting("retry_timeout", retry), setting("ttl", ttl))
+		return "lower etcd's election timeout, or raise Patroni's timeouts, which makes a PostgreSQL failover slower. To raise them, " + g.HowToSet(setting("retry_timeout", retry), setting("ttl", ttl))
 	})
 }
 
-// patroniTTL finds only a Patroni before 3.2.0, because later ones shorten their other timeouts.
+// patroniTTL reports a ttl that is too short for the other timeouts. That happens only before Patroni 3.2.0, because
+// later versions shorten the other timeouts to fit.
 func patroniTTL(f Facts) []Risk {
 	return perPatroni(f.Patroni, PatroniTTL, Soon, func(c patroni.Cluster) string {
 		t := c.Timeouts
 		if t.TTL >= t.LeastTTL() {
 			return ""
 		}
-		return fmt.Sprintf("the ttl of %s is less than loop_wait and twice retry_timeout, %s, so the leader key may expire while the primary still takes writes", t.TTL, t.LeastTTL())
+		return fmt.Sprintf("the ttl of %s is less than loop_wait plus twice retry_timeout (%s), so the leader key may expire while the primary still accepts writes", t.TTL, t.LeastTTL())
 	}, func(g patroni.Group) string { return g.HowToSet(setting("ttl", g.Clusters[0].Timeouts.LeastTTL())) })
 }
 
@@ -154,6 +158,6 @@ func patroniFailsafeOff(f Facts) []Risk {
 		if c.Failsafe || !c.HasFailsafe() {
 			return ""
 		}
-		return "failsafe_mode is off, so the primary may become read-only when etcd is out of reach for longer than retry_timeout"
+		return "failsafe_mode is off, so the primary may become read-only when etcd is unreachable for longer than retry_timeout"
 	}, func(g patroni.Group) string { return g.HowToSet("failsafe_mode=true") })
 }

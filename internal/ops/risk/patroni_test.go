@@ -18,12 +18,12 @@ import (
 
 func TestPatroni(t *testing.T) {
 	runs := func(c *patroni.Cluster, v patroni.Version) { c.Nodes = []patroni.Node{{Version: v}} }
-	elects := func(f *Facts, ms uint32) { tell(f, func(n *hostinfo.Note) { n.ElectionMillis = ms }, 1, 2, 3) }
+	elects := func(f *Facts, ms uint32) { changeInfo(f, func(n *hostinfo.Note) { n.ElectionMillis = ms }, 1, 2, 3) }
 	for name, c := range map[string]struct {
 		change     func(*Facts, *patroni.Cluster)
 		want, says string
 	}{
-		"sound":                   {func(*Facts, *patroni.Cluster) {}, "", ""},
+		"healthy":                 {func(*Facts, *patroni.Cluster) {}, "", ""},
 		"old":                     {func(_ *Facts, c *patroni.Cluster) { runs(c, patroni.Version{4, 1, 0}) }, "patroni-too-old soon", "upgrade Patroni to 4.1.1"},
 		"with the backported fix": {func(_ *Facts, c *patroni.Cluster) { runs(c, patroni.Version{4, 0, 8}) }, "", ""},
 		"old, with a login while auth is off": {func(f *Facts, c *patroni.Cluster) {
@@ -51,7 +51,7 @@ func TestPatroni(t *testing.T) {
 		"slow elections in failsafe mode": {func(f *Facts, _ *patroni.Cluster) { elects(f, 5000) }, "", ""},
 		"a short ttl":                     {func(_ *Facts, c *patroni.Cluster) { c.Timeouts.TTL = 29 * time.Second }, "patroni-ttl soon", "--set ttl=30 pg1"},
 	} {
-		f := sound(3)
+		f := healthy(3)
 		f.Patroni = []patroni.Cluster{{Dir: "/service/pg1", Scope: "pg1", Local: patroni.Local{File: "/p.yml"}, Failsafe: true,
 			Timeouts: patroni.Timeouts{TTL: 30 * time.Second, LoopWait: 10 * time.Second, Retry: 10 * time.Second}}}
 		runs(&f.Patroni[0], patroni.Version{4, 1, 1})

@@ -7,7 +7,7 @@ import (
 )
 
 func TestPeersUnreachable(t *testing.T) {
-	f := sound(3)
+	f := healthy(3)
 	f.Status.Cluster.Leader = 1
 	want := func(urgency Urgency, members int) {
 		t.Helper()

@@ -17,12 +17,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// ReadProxy returns the proxy variables of this host's running etcd, and none if this user may not
-// read them. Call it before Landlock is on, which hides the environment of other processes.
+// ReadProxy returns the proxy variables of the etcd that runs on this host. It returns none if this user is not allowed
+// to read them. Call it before Landlock is enabled, because Landlock hides the environment of other processes.
 func ReadProxy(s settings.Settings, t *etcdunit.Target) proxyenv.Facts {
 	f := s.ProxyFacts(joiner.Observation{}, joiner.EtcdConfig{})
 	pid := datadir.Process(s.Policy.DataDir)
-	if pid == 0 && t.Etcd.Launch == etcdconf.Direct { // not every file system shows who has the lock
+	if pid == 0 && t.Etcd.Launch == etcdconf.Direct { // on some file systems, the process that holds the lock cannot be determined
 		pid = int(t.Unit.MainPID)
 	}
 	text, _ := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "environ"))
@@ -30,8 +30,8 @@ func ReadProxy(s settings.Settings, t *etcdunit.Target) proxyenv.Facts {
 	return f
 }
 
-// proxied is about this host only. A proxy between members may be wanted, but one between etcd and
-// its own gateway is not.
+// proxied reports that this host's etcd connects through a proxy. A proxy between members may be intended, but one
+// between etcd and its own JSON gateway never is.
 func proxied(f Facts) []Risk {
 	own, vars := f.Status.Own(), f.Proxy.Vars
 	var peers []string
@@ -41,13 +41,13 @@ func proxied(f Facts) []Risk {
 		}
 	}
 	gateway := f.Proxy.Gateway
-	if len(gateway) == 0 { // the listeners of a boot script are unknown
+	if len(gateway) == 0 { // the listen URLs are unknown if a script starts etcd
 		gateway = proxyenv.Gateway(own.ClientURLs)
 	}
 	gateway = vars.Proxied(gateway)
 	remedy := "Start etcd with NO_PROXY='*' in its environment."
 	if f.Unit != "" {
-		remedy = "If elastic-etcd check-config names the proxy, do as it says. Then run: " + render.RestartCommand(f.Status)
+		remedy = "If elastic-etcd check-config reports the proxy, follow its advice. Then run: " + render.RestartCommand(f.Status)
 	}
 	switch {
 	case f.Status.Self == 0:

@@ -19,7 +19,7 @@ func TestProxied(t *testing.T) {
 		{"10.0.0.1:2379", proxyenv.Yes, "", ""},
 		{"*", proxyenv.Auto, "", ""},
 	} {
-		f := sound(3)
+		f := healthy(3)
 		f.Proxy = proxyenv.Facts{Mode: c.mode, Vars: proxyenv.Vars{HTTPS: "http://user:secret@site:3128", NoProxy: c.noProxy}}
 		var got Risk
 		if all := Find(*f); len(all) > 0 {

@@ -1,7 +1,8 @@
 package risk
 
-// These rules are about the members that are down, and those that this host cannot reach. That this host fails
-// to connect does not show that a member is down, so it is never the reason to start, evict or recover.
+// The rules in this file check for members that are down, and for members that this host cannot reach. A failed
+// connection from this host does not prove that a member is down, so it is never enough reason to advise starting,
+// evicting or recovering.
 
 import (
 	"cmp"
@@ -16,24 +17,26 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// contact is the evidence on whether a member runs.
-type contact struct {
+// liveness is the evidence on whether a member is running.
+type liveness struct {
 	joiner.Member
-	host.Obstacle      // at its client port; zero if there is none
-	answers       bool // at its client port
-	stopped       bool // all its ports refuse connections, or this host has its data and no etcd
-	lost          bool // the leader, or else each member that answers, is without it
-	down          bool
+	host.Obstacle      // why its client port cannot be used; zero if it can
+	answers       bool // it answers at its client port
+	stopped       bool // all its ports refuse connections, or it is this host's member and etcd is not running
+	lost          bool // the leader has lost contact with it or, if that is unknown, every member that answers has
+	down          bool // it does not count for the quorum, for a reason other than this host's connection to it
 }
 
-func (f Facts) contact(m joiner.Member) contact {
+func (f Facts) liveness(m joiner.Member) liveness {
 	s := f.Status
-	c := contact{Member: m, answers: m.Health.Reached != "" && !slices.Contains(m.PeerURLs, m.Health.Reached)}
+	c := liveness{Member: m, answers: m.Health.Reached != "" && !slices.Contains(m.PeerURLs, m.Health.Reached)}
 	atPeerPort := f.obstacleAt(m.PeerURLs)
 	if !c.answers {
 		c.Obstacle = f.obstacleAt(m.ClientURLs)
 	}
-	if mayWait := !s.Quorum && c.Hangs; s.Takes(m) && !mayWait { // a starting etcd serves only its peer port until it has a quorum
+	// A starting etcd serves only its peer port until it has a quorum.
+	mayAwaitQuorum := !s.Quorum && c.Hangs
+	if s.Takes(m) && !mayAwaitQuorum {
 		return c
 	}
 	c.Obstacle = cmp.Or(c.Obstacle, atPeerPort)
@@ -44,10 +47,15 @@ func (f Facts) contact(m joiner.Member) contact {
 	leaderKnows := s.Quorum && s.Cluster.ProgressUnknown == ""
 	mayBeDown := m.Health.Reached == "" && !connected
 	hasNoProcess := m.ID == f.Disk.MemberID && !f.Disk.Running && c.MayBeDown
-	c.stopped = mayBeDown && (m.Health.Refused || (c.Refused && atPeerPort.Refused) || hasNoProcess)
-	c.lost = leaderKnows || (mayBeDown && len(f.Vitals) > 0)
+	bothPortsRefuse := c.Refused && atPeerPort.Refused
+	looksStopped := m.Health.Refused || bothPortsRefuse || hasNoProcess
+	c.stopped = mayBeDown && looksStopped
+	lostByPeers := mayBeDown && len(f.Vitals) > 0
+	c.lost = leaderKnows || lostByPeers
 	takesPart := connected && f.HasLeader() // a connection to a paused etcd stays open
-	c.down = c.answers || c.stopped || c.lost || (!takesPart && (c.Hangs || atPeerPort.MayBeDown))
+	unresponsive := c.Hangs || atPeerPort.MayBeDown
+	looksDown := !takesPart && unresponsive
+	c.down = c.answers || c.stopped || c.lost || looksDown
 	return c
 }
 
@@ -60,8 +68,9 @@ func (f Facts) obstacleAt(urls []string) host.Obstacle {
 	return host.Obstacle{}
 }
 
-// HasLeader reports whether the cluster has a leader, also if this host reaches too few members to confirm it.
-// If most answer and confirm none, their word does not count: members whose disks stall keep their leader.
+// HasLeader reports whether the cluster has a leader. If this host reaches too few members to confirm a quorum, it
+// trusts a member that says it has a leader. If a majority answers and still cannot confirm a quorum, it does not,
+// because members whose disks have stalled keep reporting their last leader.
 func (f Facts) HasLeader() bool {
 	for _, v := range f.Vitals {
 		if v.HasLeader && len(f.Vitals) <= f.Status.Voters/2 {
@@ -71,22 +80,25 @@ func (f Facts) HasLeader() bool {
 	return f.Status.Quorum
 }
 
-// QuorumLost reports whether so many voters are stopped, or say that they have no leader, that the rest cannot
-// be a quorum. A voter that is merely silent may be part of one, on the other side of a network partition.
+// QuorumLost reports whether so many voters are stopped, or report having no leader, that the others cannot form a
+// quorum. A voter that is merely unreachable is not counted, because it may be part of a quorum on the other side of a
+// network partition.
 func (f Facts) QuorumLost() bool {
 	voters, out := f.voters(), 0
 	for _, c := range voters {
-		if v, answered := f.Vitals[c.ID]; c.stopped || (answered && !v.HasLeader) {
+		v, answered := f.Vitals[c.ID]
+		reportsNoLeader := answered && !v.HasLeader
+		if c.stopped || reportsNoLeader {
 			out++
 		}
 	}
 	return !f.HasLeader() && out > 0 && 2*out >= len(voters)
 }
 
-func (f Facts) voters() (all []contact) {
-	for _, m := range f.listed() {
+func (f Facts) voters() (all []liveness) {
+	for _, m := range f.knownMembers() {
 		if !m.Learner {
-			all = append(all, f.contact(m))
+			all = append(all, f.liveness(m))
 		}
 	}
 	return all
@@ -94,11 +106,12 @@ func (f Facts) voters() (all []contact) {
 
 func quorum(f Facts) (all []Risk) {
 	s, voters := f.Status, f.voters()
-	down := slices.DeleteFunc(slices.Clone(voters), func(c contact) bool { return !c.down })
-	oneAnswers := slices.ContainsFunc(voters, func(c contact) bool { return c.answers })
+	down := slices.DeleteFunc(slices.Clone(voters), func(c liveness) bool { return !c.down })
+	oneAnswers := slices.ContainsFunc(voters, func(c liveness) bool { return c.answers })
 	tooManyDown := len(down) > 0 && 2*len(down) >= len(voters)
-	isUnexplained := f.Silent && !slices.ContainsFunc(voters, func(c contact) bool { return c.Reason != "" })
-	if !f.HasLeader() && (oneAnswers || tooManyDown || isUnexplained) {
+	isUnexplained := f.NoMemberAnswers && !slices.ContainsFunc(voters, func(c liveness) bool { return c.Reason != "" })
+	suggestsNoQuorum := oneAnswers || tooManyDown || isUnexplained
+	if !f.HasLeader() && suggestsNoQuorum {
 		return append(f.noQuorum(down), f.unreachable(voters)...)
 	}
 	urgency := Soon
@@ -110,41 +123,43 @@ func quorum(f Facts) (all []Risk) {
 		if s.Quorum {
 			text = fmt.Sprintf("%s does not count for the quorum (%s); %s", named(c.Member), render.Condition(s, c.Member), render.VerdictLine(s))
 		}
-		all = append(all, aboutMember(c.Member, MemberDown, urgency, text, f.revive(c)))
+		all = append(all, aboutMember(c.Member, MemberDown, urgency, text, f.downRemedy(c)))
 	}
-	if isSaid := slices.ContainsFunc(down, func(c contact) bool { return c.ID == s.Self }); s.Unmounted != nil && !isSaid {
+	selfReported := slices.ContainsFunc(down, func(c liveness) bool { return c.ID == s.Self })
+	if s.Unmounted != nil && !selfReported {
 		all = append(all, aboutCluster(MemberDown, Soon, "etcd cannot start on this host", mountFirst(*s.Unmounted))...)
 	}
 	return append(all, f.unreachable(voters)...)
 }
 
-// revive returns the remedy for a member that is down while the cluster may have a quorum.
-func (f Facts) revive(c contact) string {
+// downRemedy returns the remedy for a member that is down while the cluster may still have a quorum.
+func (f Facts) downRemedy(c liveness) string {
 	evict := ""
-	if mayBeGone := c.Health.Reached == "" && c.Health.Unclear == "" && c.ID != f.Disk.MemberID; c.lost && mayBeGone {
+	mayBeGone := c.Health.Reached == "" && c.Health.Unclear == "" && c.ID != f.Disk.MemberID
+	if c.lost && mayBeGone {
 		evict = "If the host is gone for good, replace it, or run: elastic-etcd evict " + c.ID.String()
 	}
 	switch {
 	case c.ID == f.Status.Self && f.Status.Unmounted != nil:
 		return mountFirst(*f.Status.Unmounted)
 	case c.stopped && f.Unit != "":
-		return steps(f.start(c), "If it stays down, see why: elastic-etcd plan", evict)
+		return joinSteps(f.startAdvice(c), "If it does not start, find out why with: elastic-etcd plan", evict)
 	case c.stopped:
-		return steps(f.start(c), evict)
+		return joinSteps(f.startAdvice(c), evict)
 	}
-	return steps(cmp.Or(c.Check, "to see why, run on its host: elastic-etcd status"), evict)
+	return joinSteps(cmp.Or(c.Check, "to see why, run on its host: elastic-etcd status"), evict)
 }
 
-// start returns the advice to start some members. Without --no-block, systemctl would wait for the quorum on the
-// first host.
-func (f Facts) start(stopped ...contact) string {
+// startAdvice returns the advice on how to start stopped members. For several members it adds --no-block, because
+// systemctl on the first host would otherwise wait for a quorum.
+func (f Facts) startAdvice(stopped ...liveness) string {
 	var hosts []string
 	for _, c := range stopped {
 		hosts = append(hosts, nameAndAddress(c.Member))
 	}
-	how := "Run there: "
+	how := "To do so, run there: "
 	if f.Unit == "" {
-		how = "Use the script or the container that usually starts it, or with systemd run there: "
+		how = "Use the script or container that usually starts it. If that is systemd, run there: "
 	}
 	command := "systemctl start " + format.ShellWord(cmp.Or(f.Unit, "etcd.service"))
 	if len(stopped) > 1 {
@@ -153,7 +168,7 @@ func (f Facts) start(stopped ...contact) string {
 	return "Start etcd on " + strings.Join(hosts, " and on ") + ". " + how + command
 }
 
-// nameAndAddress returns the name of a member, with the address of its host if that is another.
+// nameAndAddress returns the name of a member, followed by its address if that differs from the name.
 func nameAndAddress(m joiner.Member) string {
 	for _, peerURL := range m.PeerURLs {
 		if u, err := url.Parse(peerURL); err == nil && u.Hostname() != m.Name {
@@ -163,14 +178,14 @@ func nameAndAddress(m joiner.Member) string {
 	return named(m).String()
 }
 
-func (f Facts) noQuorum(down []contact) []Risk {
+func (f Facts) noQuorum(down []liveness) []Risk {
 	r := Risk{Code: NoQuorum, Urgency: Now, Text: "no member answers this host"}
 	if f.Status.Voters > 0 {
 		r.Text, r.Members = render.VerdictLine(f.Status), f.members(func(m joiner.Member) bool { return !m.Learner && !f.Status.Takes(m) })
 	}
 	var todo []string
-	if stopped := slices.DeleteFunc(slices.Clone(down), func(c contact) bool { return !c.stopped }); len(stopped) > 0 {
-		todo = append(todo, f.start(stopped...))
+	if stopped := slices.DeleteFunc(slices.Clone(down), func(c liveness) bool { return !c.stopped }); len(stopped) > 0 {
+		todo = append(todo, f.startAdvice(stopped...))
 	}
 	for _, c := range down {
 		if !c.stopped && c.Check != "" {
@@ -178,19 +193,19 @@ func (f Facts) noQuorum(down []contact) []Risk {
 			todo = append(todo, c.Check)
 		}
 	}
-	if slices.ContainsFunc(down, func(c contact) bool { return c.lost && c.MayBeDown }) {
+	if slices.ContainsFunc(down, func(c liveness) bool { return c.lost && c.MayBeDown }) {
 		todo = append(todo, "If most hosts are gone for good, see: elastic-etcd recover --help")
 	}
-	r.Remedy = cmp.Or(steps(todo...), "Check the network between the members, and run on each host: elastic-etcd status")
-	if u := f.Status.Unmounted; u != nil { // its data may complete the quorum
+	r.Remedy = cmp.Or(joinSteps(todo...), "Check the network between the members, and run on each host: elastic-etcd status")
+	if u := f.Status.Unmounted; u != nil { // the data on that disk may restore the quorum
 		r.Remedy = mountFirst(*u)
 	}
 	return []Risk{r}
 }
 
-// unreachable names the voters whose client port fails this host, and for which no other risk gives the reason.
-func (f Facts) unreachable(voters []contact) (all []Risk) {
-	failing := slices.DeleteFunc(slices.Clone(voters), func(c contact) bool { return c.Reason == "" })
+// unreachable reports the voters whose client port this host cannot use, unless another risk already explains why.
+func (f Facts) unreachable(voters []liveness) (all []Risk) {
+	failing := slices.DeleteFunc(slices.Clone(voters), func(c liveness) bool { return c.Reason == "" })
 	urgency := Soon
 	if 2*len(failing) >= len(voters) {
 		urgency = Now
@@ -199,14 +214,15 @@ func (f Facts) unreachable(voters []contact) (all []Risk) {
 		isClosed := c.MayBeDown && slices.ContainsFunc(f.Status.Closed(), func(m joiner.Member) bool { return m.ID == c.ID })
 		if !c.down && !isClosed {
 			text := fmt.Sprintf("this host cannot reach %s, which is not known to be down: %s", named(c.Member), c.Reason)
-			all = append(all, aboutMember(c.Member, Unreachable, urgency, text, steps(c.Check)))
+			all = append(all, aboutMember(c.Member, Unreachable, urgency, text, joinSteps(c.Check)))
 		}
 	}
 	return all
 }
 
-// steps joins sentences. One that ends with a command is set off by a dash, because a period would be copied with it.
-func steps(all ...string) (text string) {
+// joinSteps joins the sentences of a remedy. A sentence that ends with a command is followed by a dash, because users
+// would copy a period along with the command.
+func joinSteps(all ...string) (text string) {
 	for _, step := range slices.DeleteFunc(all, func(s string) bool { return s == "" }) {
 		if text != "" && !strings.HasSuffix(text, ".") {
 			text += " -"
@@ -216,7 +232,7 @@ func steps(all ...string) (text string) {
 	return strings.TrimSpace(text)
 }
 
-// Steps splits a remedy after each command, so that a command can end its line.
+// Steps splits a remedy after each command, so that every command can be printed at the end of a line.
 func (r Risk) Steps() []string {
 	if r.Remedy == "" {
 		return nil
@@ -226,7 +242,8 @@ func (r Risk) Steps() []string {
 
 func mountFirst(u joiner.Unmounted) string { return "On this host, " + u.Text() + ": " + u.Hint() }
 
-// peersUnreachable names the members that follow the leader, but are closed or cannot reach each other.
+// peersUnreachable reports the members that are caught up with the leader, but accept no new peer connections or cannot
+// reach each other.
 func peersUnreachable(f Facts) []Risk {
 	s := f.Status
 	affected, urgency := s.Closed(), Soon
@@ -240,5 +257,5 @@ func peersUnreachable(f Facts) []Risk {
 		return slices.ContainsFunc(affected, func(a joiner.Member) bool { return a.ID == m.ID })
 	})
 	text := strings.Join(append(s.PeerWarnings(), render.VerdictLine(s)), "; ")
-	return about(members, PeersUnreachable, urgency, text, "To fix that, "+joiner.OpenPortsHint)
+	return aboutMembers(members, PeersUnreachable, urgency, text, "To fix that, "+joiner.OpenPortsHint)
 }

@@ -20,7 +20,7 @@ var (
 	noLogin  = joiner.Failure{Error: "user name is empty", Denied: joiner.AuthRequired}
 )
 
-// failClients lets the client ports of members fail, while their peer ports answer.
+// failClients makes the client ports of members fail, while their peer ports answer.
 func failClients(f *Facts, how joiner.Failure, ids ...int) {
 	for _, id := range ids {
 		m := member(f, id)
@@ -33,7 +33,7 @@ func failClients(f *Facts, how joiner.Failure, ids ...int) {
 	}
 }
 
-// failBoth lets both ports of members fail.
+// failBoth makes both ports of members fail.
 func failBoth(f *Facts, how joiner.Failure, ids ...int) {
 	for _, id := range ids {
 		failClients(f, how, id)
@@ -47,13 +47,13 @@ func failBoth(f *Facts, how joiner.Failure, ids ...int) {
 	}
 }
 
-// keepLeader lets each etcd say that it has a leader.
+// keepLeader makes every member report that it has a leader.
 func keepLeader(f *Facts) {
 	seenByN1(f, true, 2, 3)
 	f.Vitals[2], f.Vitals[3] = etcdapi.Vitals{HasLeader: true}, etcdapi.Vitals{HasLeader: true}
 }
 
-// seenByN1 sets what the etcd of n1 says of itself.
+// seenByN1 sets the metrics of n1: whether it has a leader, and to which peers it is connected.
 func seenByN1(f *Facts, hasLeader bool, connected ...joiner.ID) {
 	v := etcdapi.Vitals{HasLeader: hasLeader, Peers: map[joiner.ID]etcdapi.PeerVitals{}}
 	for _, id := range connected {
@@ -112,18 +112,18 @@ func TestWhatThisHostCannotReach(t *testing.T) {
 		"all client ports filtered": {func(f *Facts) { failClients(f, filtered, 1, 2, 3); withoutQuorum(f) }, all, "", ""},
 		"the leader's is filtered":  {func(f *Facts) { failClients(f, filtered, 2); withoutProgress(f); f.Status.Cluster.Leader = 2 }, "unreachable soon [n2]", "", ""},
 
-		"one is stopped":        {func(f *Facts) { stop(f, 2); failBoth(f, refuses, 2) }, "member-down now [n2]", "Run there: systemctl start etcd.service - If", "Start evict"},
+		"one is stopped":        {func(f *Facts) { stop(f, 2); failBoth(f, refuses, 2) }, "member-down now [n2]", "run there: systemctl start etcd.service - If", "Start evict"},
 		"one is off":            {func(f *Facts) { stop(f, 2); failBoth(f, filtered, 2) }, "member-down now [n2]", "10.0.0.2 - If the host is gone for good", "evict"},
-		"two are stopped":       {func(f *Facts) { failBoth(f, refuses, 2, 3); withoutQuorum(f); seenByN1(f, false) }, "no-quorum now [n2 n3]", "Start etcd on n2 (10.0.0.2) and on n3 (10.0.0.3). Run there: systemctl start etcd.service --no-block", "Start recover"},
+		"two are stopped":       {func(f *Facts) { failBoth(f, refuses, 2, 3); withoutQuorum(f); seenByN1(f, false) }, "no-quorum now [n2 n3]", "Start etcd on n2 (10.0.0.2) and on n3 (10.0.0.3). To do so, run there: systemctl start etcd.service --no-block", "Start recover"},
 		"two are off":           {func(f *Facts) { failBoth(f, filtered, 2, 3); withoutQuorum(f); seenByN1(f, false) }, "no-quorum now [n2 n3]", "ping", "recover"},
 		"all are stopped":       {func(f *Facts) { failBoth(f, refuses, 1, 2, 3); withoutList(f, false) }, "no-quorum now []", "Start etcd on n1", "Start"},
-		"no address was asked":  {func(f *Facts) { withoutList(f, false); f.Silent, f.Vitals = true, nil }, "no-quorum now []", "", ""},
+		"no address was asked":  {func(f *Facts) { withoutList(f, false); f.NoMemberAnswers, f.Vitals = true, nil }, "no-quorum now []", "", ""},
 		"two are paused":        {func(f *Facts) { failBoth(f, hangs, 2, 3); withoutQuorum(f); seenByN1(f, false, 2, 3) }, "no-quorum now [n2 n3]", "hangs", ""},
 		"all are silent":        {func(f *Facts) { failBoth(f, hangs, 1); failBoth(f, filtered, 2, 3); withoutList(f, true) }, "no-quorum now []", "ping", ""},
 		"all wait for a quorum": {func(f *Facts) { failClients(f, hangs, 1, 2, 3); withoutQuorum(f) }, "no-quorum now []", "elastic-etcd status", ""},
 		"all disks stall":       {func(f *Facts) { withoutQuorum(f); keepLeader(f) }, "no-quorum now []", "", ""},
 	} {
-		f := sound(3)
+		f := healthy(3)
 		c.change(f)
 		var got, advice []string
 		var texts, remedies string
@@ -136,7 +136,8 @@ func TestWhatThisHostCannotReach(t *testing.T) {
 				advice = append(advice, word)
 			}
 		}
-		if isSure := name == "two are stopped" || name == "all are stopped"; f.QuorumLost() != isSure {
+		isSure := name == "two are stopped" || name == "all are stopped"
+		if f.QuorumLost() != isSure {
 			t.Errorf("%s: the loss of the quorum is certain: %t", name, !isSure)
 		}
 		if strings.Join(got, "; ") != c.want || strings.Join(advice, " ") != c.advice || !strings.Contains(texts+remedies, c.says) {

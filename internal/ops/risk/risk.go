@@ -1,4 +1,8 @@
-// Package risk finds what endangers a cluster today. Gather reads the facts, and Find is a pure function of them.
+// Package risk checks a cluster for current problems and for conditions that may cause an outage, such as a member that
+// is down, a nearly full disk or an expiring certificate. The doctor and metrics commands report the results. Past
+// faults are the subject of package incident.
+//
+// Gather reads the facts from the cluster and from this host. Find applies the rules to them, and is a pure function.
 package risk
 
 import (
@@ -9,17 +13,17 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Urgency orders risks. Its values are in JSON and in metrics.
+// Urgency says how soon a risk needs attention. Its values appear in JSON and in metrics.
 type Urgency string
 
 // The urgencies, the highest first.
 const (
-	Now    Urgency = "now"    // clients are hurt, or the next fault hurts them
-	Soon   Urgency = "soon"   // something to do
-	Advice Urgency = "advice" // worth knowing, but it may be wanted: it does not change the exit code of doctor
+	Now    Urgency = "now"    // clients are affected, or the next fault will affect them
+	Soon   Urgency = "soon"   // needs action, but not immediately
+	Advice Urgency = "advice" // may be intended, so it does not change the exit status of doctor
 )
 
-// Code names a kind of risk. Its values are in JSON and in metrics.
+// Code identifies a kind of risk. Its values appear in JSON and in metrics.
 type Code string
 
 // The codes. docs/doctor.md describes them.
@@ -68,7 +72,7 @@ type Risk struct {
 	Remedy  string
 }
 
-// rules are in the order in which risks of the same urgency are listed.
+// rules lists all checks. Risks of the same urgency are reported in this order.
 var rules = []func(Facts) []Risk{
 	quorum,
 	peersUnreachable,
@@ -93,7 +97,7 @@ var rules = []func(Facts) []Risk{
 	patroniPaused,
 	patroniUnread,
 	patroniTooOld,
-	patroniImpatient,
+	patroniRetryTimeout,
 	patroniTTL,
 	patroniFailsafeOff,
 	timers,
@@ -117,18 +121,19 @@ func Find(f Facts) (all []Risk) {
 	return all
 }
 
-// listed returns the members of the cluster. If none tells them, they are those in this host's data.
-func (f Facts) listed() []joiner.Member {
+// knownMembers returns the members of the cluster. If no member answered, it returns those in this host's data
+// directory.
+func (f Facts) knownMembers() []joiner.Member {
 	if f.Status.Voters == 0 {
 		return f.Disk.Members
 	}
 	return f.Status.Cluster.Members
 }
 
-// members returns those that a condition holds for, in the order of the cluster's list.
-func (f Facts) members(holds func(joiner.Member) bool) (found []incident.Member) {
+// members returns the members that match a condition, in the order of the member list.
+func (f Facts) members(matches func(joiner.Member) bool) (found []incident.Member) {
 	for _, m := range f.Status.Cluster.Members {
-		if holds(m) {
+		if matches(m) {
 			found = append(found, named(m))
 		}
 	}
@@ -137,20 +142,20 @@ func (f Facts) members(holds func(joiner.Member) bool) (found []incident.Member)
 
 func named(m joiner.Member) incident.Member { return incident.Member{ID: m.ID, Name: m.Name} }
 
-// about returns a risk of some members, or none if there are none.
-func about(members []incident.Member, code Code, urgency Urgency, text, remedy string) []Risk {
+// aboutMembers returns one risk that concerns the given members, or nil if there are none.
+func aboutMembers(members []incident.Member, code Code, urgency Urgency, text, remedy string) []Risk {
 	if len(members) == 0 {
 		return nil
 	}
 	return []Risk{{code, urgency, members, text, remedy}}
 }
 
-// aboutMember returns a risk of one member.
+// aboutMember returns a risk that concerns one member.
 func aboutMember(m joiner.Member, code Code, urgency Urgency, text, remedy string) Risk {
 	return Risk{code, urgency, []incident.Member{named(m)}, text, remedy}
 }
 
-// aboutCluster returns a risk that is not that of certain members.
+// aboutCluster returns a risk that concerns the cluster as a whole.
 func aboutCluster(code Code, urgency Urgency, text, remedy string) []Risk {
 	return []Risk{{code, urgency, nil, text, remedy}}
 }

@@ -23,13 +23,13 @@ const day = 24 * time.Hour
 
 var noon = time.Date(2026, 3, 10, 12, 0, 0, 0, time.UTC)
 
-// sound returns a cluster from setup that has no risk, as n1 sees it.
-func sound(voters int) *Facts {
+// healthy returns the facts of a cluster that was created by setup and has no risk, as seen from n1.
+func healthy(voters int) *Facts {
 	f := &Facts{Now: noon, HasSecret: true, CertLifetime: 365 * day, Unit: "etcd.service",
 		Status:     joiner.Status{Quorum: true, Self: 1, Voters: voters, Healthy: voters, Tolerance: (voters - 1) / 2, Auth: joiner.AuthOn},
 		Units:      map[string]generator.State{maintainTimer: {Load: "loaded", Active: "active"}, snapshotTimer: {Load: "loaded", Active: "active"}},
 		ClockAhead: map[joiner.ID]time.Duration{}, AnswerTime: map[joiner.ID]time.Duration{},
-		Vitals: map[joiner.ID]etcdapi.Vitals{}, Notes: map[joiner.ID]hostinfo.Note{},
+		Vitals: map[joiner.ID]etcdapi.Vitals{}, HostInfo: map[joiner.ID]hostinfo.Note{},
 	}
 	for id := joiner.ID(1); int(id) <= voters; id++ {
 		f.Status.Cluster.Members = append(f.Status.Cluster.Members, joiner.Member{ID: id, Name: fmt.Sprintf("n%d", id),
@@ -38,25 +38,25 @@ func sound(voters int) *Facts {
 			Details: joiner.Details{Version: "3.7.3", DBSize: 100, DBInUse: 100, DBQuota: 1000, CertificateEnds: noon.Add(200 * day)}})
 		f.ClockAhead[id], f.AnswerTime[id] = 0, 5*time.Millisecond
 		f.Vitals[id] = etcdapi.Vitals{Started: noon.Add(-day), Peers: map[joiner.ID]etcdapi.PeerVitals{}}
-		f.Notes[id] = hostinfo.Note{Host: hostinfo.Host{HeartbeatMillis: 100, ElectionMillis: 1000, Snapshots: hostinfo.SnapshotRecent}}
+		f.HostInfo[id] = hostinfo.Note{Host: hostinfo.Host{HeartbeatMillis: 100, ElectionMillis: 1000, Snapshots: hostinfo.SnapshotRecent}}
 	}
 	return f
 }
 
 func member(f *Facts, id int) *joiner.Member { return &f.Status.Cluster.Members[id-1] }
 
-// tell changes the notes of members.
-func tell(f *Facts, change func(*hostinfo.Note), members ...joiner.ID) {
+// changeInfo changes the host info of some members.
+func changeInfo(f *Facts, change func(*hostinfo.Note), members ...joiner.ID) {
 	for _, id := range members {
-		note := f.Notes[id]
+		note := f.HostInfo[id]
 		change(&note)
-		f.Notes[id] = note
+		f.HostInfo[id] = note
 	}
 }
 
 func withSnapshots(f *Facts, last time.Time, states ...hostinfo.Snapshots) {
 	for i, state := range states {
-		tell(f, func(n *hostinfo.Note) { n.Snapshots, n.LastSnapshot = state, last }, joiner.ID(i+1))
+		changeInfo(f, func(n *hostinfo.Note) { n.Snapshots, n.LastSnapshot = state, last }, joiner.ID(i+1))
 	}
 }
 
@@ -64,7 +64,7 @@ func measure(f *Facts, from, to joiner.ID, trip time.Duration) {
 	f.Vitals[from].Peers[to] = etcdapi.PeerVitals{RoundTrips: etcdapi.Histogram{Count: 10, Sum: 10 * trip.Seconds()}}
 }
 
-// farAway puts n3 at a distance from n1.
+// farAway sets the round-trip time between n1 and n3.
 func farAway(f *Facts, trip time.Duration) {
 	measure(f, 1, 3, trip)
 	measure(f, 3, 1, trip)
@@ -106,24 +106,24 @@ func TestFind(t *testing.T) {
 		want   string // each risk as CODE URGENCY [MEMBERS]
 		says   string
 	}{
-		"sound":            {func(*Facts) {}, "", ""},
+		"healthy":          {func(*Facts) {}, "", ""},
 		"nothing is known": {func(f *Facts) { *f = Facts{} }, "", ""},
 		"only the status":  {func(f *Facts) { *f = Facts{Now: noon, Status: f.Status, HasSecret: true} }, "", ""},
 		"by urgency": {func(f *Facts) {
 			member(f, 1).Details.Version, f.Status.Auth = "3.5.16", joiner.AuthOff
-			tell(f, func(n *hostinfo.Note) { n.Restart, n.DiskNearlyFull = []string{"why"}, true }, 2)
+			changeInfo(f, func(n *hostinfo.Note) { n.Restart, n.DiskNearlyFull = []string{"why"}, true }, 2)
 		}, "disk-nearly-full now [n2]; auth-off soon []; restart-due soon [n2]; defects advice [n1]", "nested-txn-unchecked"},
 
-		"nobody answers":               {func(f *Facts) { *f = Facts{Silent: true} }, "no-quorum now []", ""},
+		"nobody answers":               {func(f *Facts) { *f = Facts{NoMemberAnswers: true} }, "no-quorum now []", ""},
 		"no quorum":                    {func(f *Facts) { stop(f, 2); stop(f, 3); f.Status.Quorum = false }, "no-quorum now [n2 n3]", "1 of 3"},
 		"one of three down":            {func(f *Facts) { stop(f, 2) }, "member-down now [n2]", "elastic-etcd evict 2"},
-		"one of five down":             {func(f *Facts) { *f = *sound(5); stop(f, 2) }, "member-down soon [n2]", "refuses connections"},
-		"one":                          {func(f *Facts) { *f = *sound(1) }, "single-voter advice []", "resize 3"},
-		"two, own CA":                  {func(f *Facts) { *f = *sound(2); f.HasSecret = false }, "even-size soon []", "--cluster-size=3"},
-		"four":                         {func(f *Facts) { *f = *sound(4) }, "even-size soon []", "resize 5"},
-		"four, from another machine":   {func(f *Facts) { *f = *sound(4); f.Status.Self = 0 }, "even-size soon []", "--group, set its number of hosts to 5. Otherwise: For 5"},
-		"four in a group":              {func(f *Facts) { *f = *sound(4); f.Group = true }, "even-size advice []", "number of hosts to 5"},
-		"two in a group":               {func(f *Facts) { *f = *sound(2); f.Group = true }, "even-size soon []", "number of hosts to 3"},
+		"one of five down":             {func(f *Facts) { *f = *healthy(5); stop(f, 2) }, "member-down soon [n2]", "refuses connections"},
+		"one":                          {func(f *Facts) { *f = *healthy(1) }, "single-voter advice []", "resize 3"},
+		"two, own CA":                  {func(f *Facts) { *f = *healthy(2); f.HasSecret = false }, "even-size soon []", "--cluster-size=3"},
+		"four":                         {func(f *Facts) { *f = *healthy(4) }, "even-size soon []", "resize 5"},
+		"four, from another machine":   {func(f *Facts) { *f = *healthy(4); f.Status.Self = 0 }, "even-size soon []", "--group, set the group's number of hosts to 5. Otherwise: To grow to 5"},
+		"four in a group":              {func(f *Facts) { *f = *healthy(4); f.Group = true }, "even-size advice []", "number of hosts to 5"},
+		"two in a group":               {func(f *Facts) { *f = *healthy(2); f.Group = true }, "even-size soon []", "number of hosts to 3"},
 		"the third joins":              {func(f *Facts) { withLearner(f, time.Second, true) }, "", ""},
 		"it receives a large snapshot": {func(f *Facts) { withLearner(f, time.Hour, true).Health.Following = false }, "", ""},
 		"its promotion has failed":     {func(f *Facts) { withLearner(f, time.Minute, true) }, "learner-stays soon [n3]", "elastic-etcd promote"},
@@ -135,10 +135,10 @@ func TestFind(t *testing.T) {
 			f.Firewall = []firewall.Finding{{Firewall: "firewalld", Temporary: []int{2380}, Commands: [][]string{{"firewall-cmd"}}}}
 		}, "firewall-closed soon [n1]", "2380 open only until"},
 		"a dropped secret": {func(f *Facts) {
-			tell(f, func(n *hostinfo.Note) { n.DroppedSecret = "0123abcd" }, 2)
+			changeInfo(f, func(n *hostinfo.Note) { n.DroppedSecret = "0123abcd" }, 2)
 		}, "dropped-secret soon [n2]", "0123abcd"},
 		"a forged dropped secret": {func(f *Facts) {
-			tell(f, func(n *hostinfo.Note) { n.DroppedSecret = "; run: rm -r /" }, 2)
+			changeInfo(f, func(n *hostinfo.Note) { n.DroppedSecret = "; run: rm -r /" }, 2)
 		}, "", ""},
 		"a slow firewall":    {func(f *Facts) { f.Firewall = []firewall.Finding{{Unread: context.DeadlineExceeded}} }, "firewall-unchecked advice [n1]", ""},
 		"an unread firewall": {func(f *Facts) { f.Firewall = []firewall.Finding{{Unread: os.ErrPermission}} }, "", ""},
@@ -152,8 +152,8 @@ func TestFind(t *testing.T) {
 		"hashes are tied":  {func(f *Facts) { f.Hashes = Hashes{[]incident.Member{{ID: 1}, {ID: 2}}, true} }, "hashes-differ now [n1 n2]", "no majority"},
 		"suspect removed":  {func(f *Facts) { f.Hashes.Differing = []incident.Member{{ID: 9}} }, "", ""},
 
-		"certificate ends":   {func(f *Facts) { member(f, 2).Details.CertificateEnds = noon.Add(10 * day) }, "certificate-ends soon [n2]", "10 days left"},
-		"short certificates": {func(f *Facts) { member(f, 2).Details.CertificateEnds, f.CertLifetime = noon.Add(4*day), 7*day }, "", ""},
+		"certificate expires": {func(f *Facts) { member(f, 2).Details.CertificateEnds = noon.Add(10 * day) }, "certificate-ends soon [n2]", "10 days left"},
+		"short certificates":  {func(f *Facts) { member(f, 2).Details.CertificateEnds, f.CertLifetime = noon.Add(4*day), 7*day }, "", ""},
 		"own one has expired": {func(f *Facts) {
 			member(f, 1).Details.CertificateEnds, f.Status.CertificateEnds, f.CertLifetime = time.Time{}, noon.Add(-day), 0
 		}, "certificate-ends now [n1]", "Renew it"},
@@ -162,7 +162,7 @@ func TestFind(t *testing.T) {
 		"auth declined here": {func(f *Facts) { f.Status.Auth, f.DeclinesAuth = joiner.AuthOff, true }, "", ""},
 		"auth declined there": {func(f *Facts) {
 			f.Status.Auth = joiner.AuthOff
-			tell(f, func(n *hostinfo.Note) { n.DeclinesAuth = true }, 3)
+			changeInfo(f, func(n *hostinfo.Note) { n.DeclinesAuth = true }, 3)
 		}, "", ""},
 		"logins":      {func(f *Facts) { f.Logins = joiner.KeptLogins{Bytes: 1 << 30} }, "kept-logins soon []", "1.1 GB"},
 		"stale hosts": {func(f *Facts) { f.Status.StaleHosts = &joiner.StaleHosts{Members: 1, Size: 3} }, "stale-hosts soon []", "n3=10.0.0.3"},
@@ -170,7 +170,7 @@ func TestFind(t *testing.T) {
 		"syncs of 50 ms":  {func(f *Facts) { withSyncs(f, 5000, 0, 0) }, "", ""},
 		"a few stalls":    {func(f *Facts) { withSyncs(f, 30, 19, 19) }, "", ""},
 		"stalls in years": {func(f *Facts) { withSyncs(f, 1e6, 5000, 5000) }, "", ""},
-		"a slow tail":     {func(f *Facts) { withSyncs(f, 1000, 20, 20) }, "slow-syncs soon [n2]", "20 of 1000 syncs of the log took more than 512 ms"},
+		"a slow tail":     {func(f *Facts) { withSyncs(f, 1000, 20, 20) }, "slow-syncs soon [n2]", "20 of 1000 WAL fsyncs took more than 512 ms"},
 		"always slow":     {func(f *Facts) { withSyncs(f, 100, 90, 0) }, "slow-syncs soon [n2]", "128 ms"},
 
 		"clocks nearly agree":  {func(f *Facts) { f.ClockAhead[2] = 900 * time.Millisecond }, "", ""},
@@ -183,9 +183,9 @@ func TestFind(t *testing.T) {
 		"130 ms away": {func(f *Facts) { farAway(f, 130*time.Millisecond) }, "timeouts-too-short soon [n1 n3]", "INTERVAL=150 and ETCD_ELECTION_TIMEOUT=1500"},
 		"only the heartbeat is short": {func(f *Facts) {
 			farAway(f, 300*time.Millisecond)
-			tell(f, func(n *hostinfo.Note) { n.ElectionMillis = 5000 }, 1, 2, 3)
+			changeInfo(f, func(n *hostinfo.Note) { n.ElectionMillis = 5000 }, 1, 2, 3)
 		}, "timeouts-too-short advice [n1 n3]", ""},
-		"far, timeouts unknown": {func(f *Facts) { farAway(f, time.Second); f.Notes = nil }, "", ""},
+		"far, timeouts unknown": {func(f *Facts) { farAway(f, time.Second); f.HostInfo = nil }, "", ""},
 		"a peer was frozen":     {func(f *Facts) { farAway(f, time.Second); measure(f, 3, 1, time.Millisecond) }, "", ""},
 		"a link was lost":       {func(f *Facts) { farAway(f, time.Second); f.AnswerTime[3] = time.Millisecond }, "", ""},
 		"packets were lost, and /metrics is slow": {func(f *Facts) {
@@ -198,17 +198,17 @@ func TestFind(t *testing.T) {
 			withMedian(f, 0.2048)
 			f.RoundTrip = map[joiner.ID]time.Duration{1: time.Millisecond, 3: 131 * time.Millisecond}
 		}, "timeouts-too-short soon [n1 n3]", "130ms"},
-		"election timeouts differ": {func(f *Facts) { tell(f, func(n *hostinfo.Note) { n.ElectionMillis = 5000 }, 2) }, "timeouts-differ soon [n1 n2 n3]", "n2 has 100ms and 5s"},
-		"own note is outdated":     {func(f *Facts) { f.Own = &hostinfo.Host{HeartbeatMillis: 500} }, "timeouts-differ soon [n1 n2 n3]", "TIMEOUT=2500"},
-		"an older note":            {func(f *Facts) { f.Notes[2] = hostinfo.Note{} }, "", ""},
-		"beside PostgreSQL":        {func(f *Facts) { tell(f, func(n *hostinfo.Note) { n.SharesDisk = true }, 1, 3) }, "shared-disk advice [n1 n3]", ""},
-		"a unit requires etcd":     {func(f *Facts) { tell(f, func(n *hostinfo.Note) { n.Dependents = "patroni.service" }, 2) }, "stops-with-etcd soon [n2]", "check-config"},
+		"election timeouts differ": {func(f *Facts) { changeInfo(f, func(n *hostinfo.Note) { n.ElectionMillis = 5000 }, 2) }, "timeouts-differ soon [n1 n2 n3]", "n2 has 100ms and 5s"},
+		"own info is outdated":     {func(f *Facts) { f.Own = &hostinfo.Host{HeartbeatMillis: 500} }, "timeouts-differ soon [n1 n2 n3]", "TIMEOUT=2500"},
+		"older host info":          {func(f *Facts) { f.HostInfo[2] = hostinfo.Note{} }, "", ""},
+		"beside PostgreSQL":        {func(f *Facts) { changeInfo(f, func(n *hostinfo.Note) { n.SharesDisk = true }, 1, 3) }, "shared-disk advice [n1 n3]", ""},
+		"a unit requires etcd":     {func(f *Facts) { changeInfo(f, func(n *hostinfo.Note) { n.Dependents = "patroni.service" }, 2) }, "stops-with-etcd soon [n2]", "check-config"},
 
 		"archives here": {func(f *Facts) {
 			f.Own, f.LeftArchives = &hostinfo.Host{LeftArchives: 1}, []string{"/my data/member.left-1"}
-		}, "left-archives advice [n1]", "so delete it. Run: rm -r -- '/my data/member.left-1'"},
+		}, "left-archives advice [n1]", "so you can delete it. Run: rm -r -- '/my data/member.left-1'"},
 		"archives fill a disk": {func(f *Facts) {
-			tell(f, func(n *hostinfo.Note) { n.LeftArchives, n.ArchivesFillDisk = 9, true }, 2)
+			changeInfo(f, func(n *hostinfo.Note) { n.LeftArchives, n.ArchivesFillDisk = 9, true }, 2)
 		}, "left-archives soon [n2]", "run on that host: elastic-etcd doctor"},
 		"archives are still needed": {func(f *Facts) {
 			f.Own, f.Hashes.Differing = &hostinfo.Host{LeftArchives: 1}, []incident.Member{{ID: 2, Name: "n2"}}
@@ -216,23 +216,23 @@ func TestFind(t *testing.T) {
 
 		"timer disabled": {func(f *Facts) {
 			f.Units[maintainTimer] = generator.State{Load: "loaded", File: "disabled"}
-			delete(f.Notes, 1)
+			delete(f.HostInfo, 1)
 		}, "timer-off soon [n1]", "enable --now elastic-etcd-maintain.timer"},
 		"snapshot timer stopped":  {func(f *Facts) { f.Units[snapshotTimer] = generator.State{Load: "loaded", File: "enabled"} }, "timer-off soon [n1]", "snapshot.timer"},
 		"snapshot timer disabled": {func(f *Facts) { f.Units[snapshotTimer] = generator.State{Load: "loaded", File: "disabled"} }, "", ""},
 		"maintain fails":          {func(f *Facts) { f.Units[maintainService] = generator.State{Active: "failed"} }, "timer-fails soon [n1]", "journalctl"},
-		"no note":                 {func(f *Facts) { delete(f.Notes, 2) }, "timer-off soon [n2]", "systemctl"},
-		"no note yet":             {func(f *Facts) { delete(f.Notes, 2); f.Vitals[2] = etcdapi.Vitals{Started: noon.Add(-time.Minute)} }, "", ""},
-		"no note, no systemd":     {func(f *Facts) { delete(f.Notes, 1); f.Units, f.HasSecret = nil, false }, "timer-off advice [n1]", "every minute"},
+		"no host info":            {func(f *Facts) { delete(f.HostInfo, 2) }, "timer-off soon [n2]", "systemctl"},
+		"no host info yet":        {func(f *Facts) { delete(f.HostInfo, 2); f.Vitals[2] = etcdapi.Vitals{Started: noon.Add(-time.Minute)} }, "", ""},
+		"no info, no systemd":     {func(f *Facts) { delete(f.HostInfo, 1); f.Units, f.HasSecret = nil, false }, "timer-off advice [n1]", "every minute"},
 
 		"one host has a snapshot": {func(f *Facts) { withSnapshots(f, time.Time{}, overdue, off) }, "", ""},
 		"first snapshot awaited":  {func(f *Facts) { withSnapshots(f, time.Time{}, off, off, hostinfo.SnapshotAwaited) }, "", ""},
-		"a host has not told":     {func(f *Facts) { withSnapshots(f, time.Time{}, off, off, "") }, "", ""},
+		"one host is unknown":     {func(f *Facts) { withSnapshots(f, time.Time{}, off, off, "") }, "", ""},
 		"no snapshots":            {func(f *Facts) { withSnapshots(f, time.Time{}, off, off, off) }, "snapshot-old advice []", "enable --now"},
 		"none, and no systemd":    {func(f *Facts) { withSnapshots(f, time.Time{}, off, off, off); f.Units = nil }, "snapshot-old advice []", "snapshot save"},
 		"snapshot overdue":        {func(f *Facts) { withSnapshots(f, noon.Add(-5*day), off, overdue, off) }, "snapshot-old soon [n2]", "5 days old"},
 	} {
-		f := sound(3)
+		f := healthy(3)
 		c.change(f)
 		var got []string
 		var texts string

@@ -1,6 +1,6 @@
 package risk
 
-// These rules are about the speed of the disks and the network, and about the clocks.
+// The rules in this file check the speed of the disks and of the network, and the clocks.
 
 import (
 	"cmp"
@@ -15,23 +15,24 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// slowSyncs finds a disk that is slow as a rule. The limits are far above etcd's advice of 10 ms, which many
-// sound clusters miss: the first is that of etcd-mixin's alert.
+// slowSyncs reports a disk that is consistently slow. The thresholds are far above the 10 ms that etcd recommends,
+// because many healthy clusters miss that target. The first threshold is taken from etcd-mixin's alert.
 func slowSyncs(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
 		v := f.Vitals[m.ID]
-		slow := cmp.Or(tooSlow(v.WALSyncs, "syncs of the log", 0.512, 1), tooSlow(v.WALSyncs, "syncs of the log", 0.128, 50), tooSlow(v.Commits, "commits of the database", 0.512, 1))
+		slow := cmp.Or(tooSlow(v.WALSyncs, "WAL fsyncs", 0.512, 1), tooSlow(v.WALSyncs, "WAL fsyncs", 0.128, 50), tooSlow(v.Commits, "database commits", 0.512, 1))
 		if slow != "" {
 			all = append(all, aboutMember(m, SlowSyncs, Soon, fmt.Sprintf("the disk of %s is slow: since etcd started, %s", named(m), slow),
-				"Give etcd a faster disk, or one of its own. To list the disks, run there: lsblk"))
+				"Give etcd a faster or a dedicated disk. To list the disks, run on that host: lsblk"))
 		}
 	}
 	return all
 }
 
-// tooSlow returns "" unless more than a percentage of the durations are above the limit of a bucket.
+// tooSlow returns a description if more than percent of the durations in h exceed seconds, and "" otherwise. seconds
+// should be the bound of a bucket.
 func tooSlow(h etcdapi.Histogram, what string, seconds float64, percent int) string {
-	const fewest = 20 // fewer come from single stalls, which are incidents
+	const fewest = 20 // a smaller number comes from single stalls, which are reported as incidents
 	i := slices.IndexFunc(h.Buckets, func(b etcdapi.Bucket) bool { return b.UpTo >= seconds })
 	if i < 0 {
 		return ""
@@ -50,30 +51,33 @@ func clocksApart(f Facts) []Risk {
 	}
 	least, most := ahead[0], ahead[len(ahead)-1]
 	apart := most - least
-	if least > 0 || most < 0 { // then the error of the nearer reading, a second and its request, adds to the difference
+	// If all clocks are off in the same direction, the measurement error of the nearest one adds to the difference.
+	// That error is one second plus the duration of the request.
+	if least > 0 || most < 0 {
 		apart -= time.Second + slices.Max(append(slices.Collect(maps.Values(f.AnswerTime)), 0))
 	}
-	if apart < time.Second { // from there on etcd warns, too
+	if apart < time.Second { // etcd warns at the same threshold
 		return nil
 	}
 	median := ahead[len(ahead)/2]
 	odd := f.members(func(m joiner.Member) bool {
 		own, known := f.ClockAhead[m.ID]
-		return known && (len(ahead) == 2 || (own-median).Abs() >= apart/2)
+		deviates := len(ahead) == 2 || (own-median).Abs() >= apart/2
+		return known && deviates
 	})
-	text := fmt.Sprintf("the clocks of the members are at least %s apart, and most off is that of %s", apart.Truncate(time.Second), names(odd))
+	text := fmt.Sprintf("the clocks of the members are at least %s apart, and the clock of %s deviates most", apart.Truncate(time.Second), names(odd))
 	if len(ahead) == 2 {
 		text = fmt.Sprintf("the clocks of %s are at least %s apart", names(odd), apart.Truncate(time.Second))
 	}
-	return about(odd, ClocksApart, Soon, text, "Synchronize the clocks of all hosts, by NTP. To see whether a host does that, run there: timedatectl status")
+	return aboutMembers(odd, ClocksApart, Soon, text, "Synchronize the clocks of all hosts with NTP. To see whether a host is synchronized, run on that host: timedatectl status")
 }
 
-// roundTrip returns what the link between two members usually takes, or 0 if that is unknown. A pause or packet
-// loss raises etcd's mean for as long as etcd runs. So its median must agree, on both members, and so must the way
-// through this host, which was measured just now.
+// roundTrip returns the usual round-trip time between two members, or 0 if it is unknown. A single pause or a period of
+// packet loss raises etcd's mean for as long as etcd runs. So it returns the smallest of several estimates: the mean
+// and the median on both members, and the sum of the round trips from this host to each, which were just measured.
 func (f Facts) roundTrip(a, b joiner.ID) time.Duration {
 	usual := func(p etcdapi.PeerVitals) time.Duration {
-		const fewest = 4 // a minute
+		const fewest = 4 // etcd takes a minute for that many probes
 		trips := p.RoundTrips
 		if trips.Count < fewest {
 			return 0
@@ -88,7 +92,8 @@ func (f Facts) roundTrip(a, b joiner.ID) time.Duration {
 	return min(usual(f.Vitals[a].Peers[b]), usual(f.Vitals[b].Peers[a]), now).Round(time.Millisecond)
 }
 
-// timeoutsTooShort follows etcd's advice: a heartbeat of at least half a round trip, and an election timeout of ten.
+// timeoutsTooShort applies etcd's tuning advice: the heartbeat interval should be at least half a round trip, and the
+// election timeout at least ten round trips.
 func timeoutsTooShort(f Facts) []Risk {
 	var longest time.Duration
 	var members []incident.Member
@@ -109,7 +114,7 @@ func timeoutsTooShort(f Facts) []Risk {
 	}
 	const step, longestHeartbeat = 50, 5000 // etcd accepts no election timeout above 50 s
 	heartbeat := min(max((longest.Milliseconds()/step+1)*step, defaultHeartbeat.Milliseconds()), longestHeartbeat)
-	return about(members, TimeoutsTooShort, urgency, fmt.Sprintf("the timeouts of %s are too short for a round trip of %s between members", names(members), longest),
+	return aboutMembers(members, TimeoutsTooShort, urgency, fmt.Sprintf("the timeouts of %s are too short for a round trip of %s between members", names(members), longest),
 		f.setTimeouts(heartbeat, 10*heartbeat))
 }
 
@@ -134,8 +139,8 @@ func timeoutsDiffer(f Facts) []Risk {
 	}
 	heartbeat, election := int64(slices.Max(heartbeats)), int64(slices.Max(elections))
 	heartbeat = cmp.Or(heartbeat, election/10)
-	return about(members, TimeoutsDiffer, Soon, "heartbeat and election timeout differ, which causes needless elections: "+strings.Join(texts, ", "),
-		f.setTimeouts(heartbeat, max(election, 5*heartbeat))) // etcd demands five
+	return aboutMembers(members, TimeoutsDiffer, Soon, "the members have different heartbeat intervals or election timeouts, which causes unnecessary elections: "+strings.Join(texts, ", "),
+		f.setTimeouts(heartbeat, max(election, 5*heartbeat))) // etcd requires at least five heartbeat intervals
 }
 
 func knownDiffer(values []uint32) bool {
@@ -143,6 +148,6 @@ func knownDiffer(values []uint32) bool {
 }
 
 func (f Facts) setTimeouts(heartbeat, election int64) string {
-	set := fmt.Sprintf("Give etcd the same on all hosts, such as ETCD_HEARTBEAT_INTERVAL=%d and ETCD_ELECTION_TIMEOUT=%d. ", heartbeat, election)
+	set := fmt.Sprintf("Use the same values on all hosts, such as ETCD_HEARTBEAT_INTERVAL=%d and ETCD_ELECTION_TIMEOUT=%d. ", heartbeat, election)
 	return set + f.restartEach()
 }

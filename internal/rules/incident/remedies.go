@@ -12,27 +12,27 @@ import (
 )
 
 var remedies = map[Cause]string{
-	SlowDisk: "Find what else used the disk then, such as a backup, a checkpoint or a snapshot of the machine. Give etcd a disk of its own.",
-	Paused:   "Find what paused the process or the machine then, such as a snapshot, a live migration, a debugger or swapping.",
-	LostLink: "Check the network between these hosts for that time: firewalls, switches, VPNs, and links that were full.",
-	Killed:   "Find what sent a signal, or why etcd crashed.",
-	OutOfMemory: "Give the host or etcd's unit more memory, or limit its neighbours. " +
-		"With OOMScoreAdjust=-900, which setup --priority=yes sets, the kernel chooses another process.",
-	FullDatabase: "Set auto-compaction-retention, or a larger quota. If the alarm is still raised, run: elastic-etcd maintain --nospace",
-	FullDisk:     "Free space on the disk, and keep other programs off it. Delete nothing in etcd's data dir.",
+	SlowDisk: "Find out what else was using the disk at that time, such as a backup, a checkpoint or a snapshot of the machine. Give etcd a dedicated disk.",
+	Paused:   "Find out what paused the process or the machine at that time, such as a snapshot, a live migration, a debugger or swapping.",
+	LostLink: "Check what happened to the network between these hosts at that time. Look at firewalls, switches, VPNs and saturated links.",
+	Killed:   "Find out what killed the process, or why etcd crashed.",
+	OutOfMemory: "Give the host or etcd's unit more memory, or limit the memory of the other processes. " +
+		"setup --priority=yes sets OOMScoreAdjust=-900, which makes the kernel kill another process first.",
+	FullDatabase: "Set auto-compaction-retention, or raise the quota. If the alarm is still active, run: elastic-etcd maintain --nospace",
+	FullDisk:     "Free up space on the disk, and move other programs' data elsewhere. Do not delete anything in etcd's data directory.",
 	Overload:     "Find the client that caused the load: etcd logs each slow request with its keys and the client's address.",
-	Unreachable:  "Check the firewall, the certificates and the name of the client URL.",
+	Unreachable:  "Check the firewall, the certificates and the host name in the client URL.",
 	Unknown:      "Read the logs of etcd and of the kernel.",
 }
 
 const (
-	notReported   = "its host has reported nothing on that time: it is down, its timer is off, or its next run is still to come"
-	starvedRemedy = "Give etcd more processor time and memory: lift its limit, raise its priority, or move its neighbours."
-	sharedRemedy  = "Look first at what these hosts share: a hypervisor, storage, power, or a job that runs on all of them."
-	plannedRemedy = "Stop only one member at a time, and only while the others are healthy. This command does so: elastic-etcd restart --all"
+	notReported   = "there are no samples from its host for that time: the host is down, its timer is stopped, or the timer has not run again yet"
+	starvedRemedy = "Give etcd more processor time and memory: raise its limits or its priority, or move other workloads off the host."
+	sharedRemedy  = "First check what these hosts have in common: a hypervisor, storage, power, or a job that runs on all of them."
+	plannedRemedy = "Stop only one member at a time, and only while the others are healthy. To restart all members that way, run: elastic-etcd restart --all"
 )
 
-// withCommand adds to a remedy the command that shows the logs of that host and time.
+// withCommand appends to the remedy a command that shows the logs of the affected hosts at the time of the incident.
 func (a *analyzer) withCommand(i Incident) Incident {
 	if i.Remedy == "" || i.Cause == FullDatabase || i.Cause.Ordered() {
 		return i
@@ -56,7 +56,7 @@ func (a *analyzer) withCommand(i Incident) Incident {
 	return i
 }
 
-// hostOf returns the name of a member, with its address if that is another.
+// hostOf returns the name of a member, followed by its address if that differs from the name.
 func (a *analyzer) hostOf(m Member) string {
 	for _, peerURL := range a.today(m.ID).PeerURLs {
 		if u, err := url.Parse(peerURL); err == nil && u.Hostname() != m.Name {
@@ -66,6 +66,7 @@ func (a *analyzer) hostOf(m Member) string {
 	return m.String()
 }
 
+// conclude sets the cause of a finding, its summary, and the default remedy for that cause.
 func (f *finding) conclude(c Cause, summary string, args ...any) {
 	f.Cause, f.Summary, f.Remedy = c, fmt.Sprintf(summary, args...), remedies[c]
 }
@@ -74,7 +75,7 @@ func (f *finding) addEvidence(evidence string, args ...any) {
 	f.Evidence = append(f.Evidence, fmt.Sprintf(evidence, args...))
 }
 
-// about rounds a time to what the counters can show.
+// roundDuration rounds a duration to the precision of the counters.
 func about(d time.Duration) time.Duration {
 	if d >= 10*time.Second {
 		return d.Round(time.Second)

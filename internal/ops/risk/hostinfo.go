@@ -24,16 +24,17 @@ import (
 )
 
 const (
-	// filesTimeout bounds OfHost, because a network file system with snapshots may hang.
+	// filesTimeout limits OfHost, because the snapshots may be on a network file system that hangs.
 	filesTimeout = 2 * time.Second
-	// recentSnapshot is the age up to which a snapshot is recent: the daily timer may miss one run.
+	// recentSnapshot is the maximum age of a recent snapshot. It allows the daily timer to miss one run.
 	recentSnapshot = 52 * time.Hour
-	// spareSpace is room for four files of the WAL.
+	// spareSpace is enough for four WAL files.
 	spareSpace       = 256 << 20 // bytes
 	defaultHeartbeat = 100 * time.Millisecond
 )
 
-// OfHost reads the facts of this host, whose member is s.Self. What cannot be read stays as it was before.
+// OfHost collects the information that this host publishes about itself. Its member is s.Self. A value that cannot be
+// read is copied from before.
 func OfHost(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, before hostinfo.Host) hostinfo.Host {
 	ctx, cancel := context.WithTimeout(ctx, filesTimeout)
 	defer cancel()
@@ -50,7 +51,8 @@ func OfHost(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Stat
 func readHost(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, before hostinfo.Host) hostinfo.Host {
 	p, now := h.Settings.Policy, before
 	now.DeclinesAuth = h.Settings.DeclinesAuth
-	if isUnread := h.Settings.Secret && h.Settings.CAs == nil; !isUnread {
+	secretUnread := h.Settings.Secret && h.Settings.CAs == nil
+	if !secretUnread {
 		now.DroppedSecret = h.Settings.IgnoredSecret.ID
 	}
 	now.HeartbeatMillis, now.ElectionMillis = readTimeouts(h, t)
@@ -71,8 +73,9 @@ func readHost(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.St
 	return now
 }
 
-// readTimeouts returns 0 for one that is unknown. Without a unit, etcd may get settings that this process
-// does not see, so it cannot assume the defaults.
+// readTimeouts returns etcd's heartbeat interval and election timeout in milliseconds, or 0 for a value that is
+// unknown. Without a systemd unit, etcd may have settings that this process cannot see, so it must not assume the
+// defaults.
 func readTimeouts(h *host.Host, t *etcdunit.Target) (heartbeat, election uint32) {
 	conf := h.Settings.EtcdConf
 	var running []string
@@ -81,7 +84,9 @@ func readTimeouts(h *host.Host, t *etcdunit.Target) (heartbeat, election uint32)
 	}
 	millis := func(flag string, byDefault time.Duration) uint32 {
 		text := cmp.Or(flagValue(running, "--"+flag), conf.Get(flag))
-		if knowsAll := conf.File != "" || (t.Manager != nil && conf.Whole()); text == "" && knowsAll {
+		knownFromUnit := t.Manager != nil && conf.Whole()
+		allSettingsKnown := conf.File != "" || knownFromUnit
+		if text == "" && allSettingsKnown {
 			return uint32(byDefault.Milliseconds())
 		}
 		if ms, err := strconv.ParseUint(text, 0, 31); err == nil {
@@ -92,8 +97,8 @@ func readTimeouts(h *host.Host, t *etcdunit.Target) (heartbeat, election uint32)
 	return millis("heartbeat-interval", defaultHeartbeat), millis("election-timeout", incident.DefaultTimeout)
 }
 
-// nearlyFull reports whether the room for a defragmentation and for the log is running out. A disk that was
-// nearly full needs more, so that one near the limit does not change the note every minute.
+// nearlyFull reports whether the disk is running out of space for a defragmentation and for the WAL. The threshold is
+// higher if the disk was nearly full before, so that a disk near the limit does not change the host info every minute.
 func nearlyFull(free int64, db joiner.Details, was bool) bool {
 	needed := db.CopySize() + spareSpace
 	if was {
@@ -102,7 +107,8 @@ func nearlyFull(free int64, db joiner.Details, was bool) bool {
 	return free < needed
 }
 
-// snapshotState takes zero times for a snapshot or a timer that the host lacks.
+// snapshotState classifies this host's snapshots, and returns the time of the last one unless it is recent. last is
+// zero if there is no snapshot, and timerEnabled is zero if the timer is not enabled.
 func snapshotState(now, last, timerEnabled, joined time.Time) (state hostinfo.Snapshots, old time.Time) {
 	recent := func(t time.Time) bool { return now.Sub(t) < recentSnapshot }
 	switch {
@@ -116,7 +122,8 @@ func snapshotState(now, last, timerEnabled, joined time.Time) (state hostinfo.Sn
 	return hostinfo.SnapshotOverdue, last
 }
 
-// readable is also true for a directory that does not exist: it is known to have no snapshot.
+// readable reports whether the contents of dir can be determined. That includes a directory that does not exist,
+// because it certainly contains no snapshot.
 func readable(dir string) bool {
 	f, err := os.Open(dir)
 	if err == nil {
@@ -125,12 +132,12 @@ func readable(dir string) bool {
 	return err == nil || errors.Is(err, fs.ErrNotExist)
 }
 
-// maxSegments bounds the processes that sharesDisk reads.
+// maxSegments limits the number of processes that sharesDisk inspects.
 const maxSegments = 64
 
-// sharesDisk reports whether a running PostgreSQL has its tables or its WAL on the file system of one of etcd's
-// directories. Each PostgreSQL server creates a segment of System V shared memory, so one file names the
-// candidates. To read all processes would cost more than the rest of maintain.
+// sharesDisk reports whether a running PostgreSQL has its tables or its WAL on the same file system as one of etcd's
+// directories. Every PostgreSQL server creates a System V shared memory segment, so /proc/sysvipc/shm lists all
+// candidates. Scanning all processes instead would cost more than the rest of maintain.
 func sharesDisk(proc string, etcdDirs ...string) bool {
 	table, _ := os.ReadFile(filepath.Join(proc, "sysvipc", "shm"))
 	segments := strings.Split(string(table), "\n")
@@ -145,7 +152,7 @@ func sharesDisk(proc string, etcdDirs ...string) bool {
 			continue
 		}
 		dir := flagValue(args, "-D")
-		if !filepath.IsAbs(dir) { // the sandbox of maintain denies this link
+		if !filepath.IsAbs(dir) { // only a fallback, because the sandbox of maintain cannot follow the cwd link
 			dir = filepath.Join(proc, columns[creator], "cwd")
 		}
 		for _, own := range etcdDirs {
@@ -162,7 +169,7 @@ func sameDevice(a, b string) bool {
 	return syscall.Stat(a, &one) == nil && syscall.Stat(b, &other) == nil && one.Dev == other.Dev
 }
 
-// commandLine returns at least one word, which is empty if there is no such process.
+// commandLine returns the arguments of a process. If there is no such process, it returns one empty string.
 func commandLine(proc, pid string) []string {
 	words, _ := os.ReadFile(filepath.Join(proc, pid, "cmdline"))
 	return strings.Split(string(words), "\x00")

@@ -10,10 +10,11 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 )
 
-// clock returns a time to the second, in the zone of now.
-func clock(t, now time.Time) string { return t.In(now.Location()).Format(time.DateTime) }
+// formatTime formats t to the second, in the time zone of now.
+func formatTime(t, now time.Time) string { return t.In(now.Location()).Format(time.DateTime) }
 
-// summary returns the first lines: whether etcd was unwritable, whether Patroni failed over, and what is unknown.
+// summary returns the first lines of the report: whether there was an outage, whether Patroni failed over, and what the
+// history does not cover.
 func (r Report) summary() []string {
 	var lines []string
 	if r.QuorumLost {
@@ -24,7 +25,7 @@ func (r Report) summary() []string {
 		lines = append(lines, r.state())
 	}
 	if r.SamplesPending {
-		lines = append(lines, "Hosts share their samples once a minute, and only while there is a quorum. For the latest events, run doctor again in a minute or two.")
+		lines = append(lines, "Hosts upload their samples once a minute, and only while there is a quorum. To see the latest events, run doctor again in a minute or two.")
 	}
 	return slices.DeleteFunc(slices.Concat(lines, r.History.Gaps, []string{r.History.Remedy}), func(line string) bool { return line == "" })
 }
@@ -37,26 +38,26 @@ func (r Report) outageSummary() string {
 	}
 	switch n := len(r.Outages); {
 	case n == 1:
-		return fmt.Sprintf("1 outage of etcd %s: %s.", period, r.Outages[0].when(r.Now))
+		return fmt.Sprintf("1 etcd outage %s: %s.", period, r.Outages[0].when(r.Now))
 	case n > 1:
 		longest := slices.MaxFunc(r.Outages, func(a, b Outage) int { return cmp.Compare(a.AtLeast, b.AtLeast) })
-		return fmt.Sprintf("%d outages of etcd %s. The longest: %s.", n, period, longest.when(r.Now))
+		return fmt.Sprintf("%d etcd outages %s. The longest: %s.", n, period, longest.when(r.Now))
 	case r.QuorumLost && !r.Until.Before(r.Now):
-		return "This host has not recorded when this outage began, nor an earlier one " + period + "."
+		return "The history of this host does not show when this outage began, and shows no earlier outage " + period + "."
 	case r.QuorumLost:
 		return "This host has recorded no outage " + period + "."
 	case !r.Quorum && r.hasRisk(risk.Unreachable) && !r.hasRisk(risk.NoQuorum):
-		return "This host cannot reach enough members of etcd: see the risks below. Its own history shows no outage " + period + "."
+		return "This host cannot reach enough etcd members: see the risks below. Its own history shows no outage " + period + "."
 	case !r.Quorum:
-		return "etcd may be down now, because this host reaches no quorum. Its history shows no outage " + period + "."
+		return "etcd may be down now, because this host cannot reach a quorum. Its history shows no outage " + period + "."
 	case r.SamplesPending:
-		return "No outage of etcd is recorded yet " + period + ", but a member has just started, and the latest samples are still to come."
+		return "No etcd outage has been recorded " + period + ", but a member has just started, and the latest samples have not been uploaded yet."
 	case r.Healthy < r.Voters:
-		return "No outage of etcd was seen " + period + ", but not all members are healthy, so reports may be missing."
+		return "No etcd outage was recorded " + period + ", but not all members are healthy, so some samples may be missing."
 	case len(r.History.Gaps) > 0:
-		return "No outage of etcd was seen " + period + ", but the history does not cover all members for all of that time."
+		return "No etcd outage was recorded " + period + ", but the history does not cover all members for all of that time."
 	}
-	return "No outage of etcd " + period + "."
+	return "No etcd outage " + period + "."
 }
 
 func (r Report) failoverSummary() string {
@@ -66,13 +67,13 @@ func (r Report) failoverSummary() string {
 	}
 	switch n := len(r.Failovers); {
 	case n == 1:
-		return fmt.Sprintf("Patroni %s once, at %s.", verb, clock(r.Failovers[0].Time, r.Now))
+		return fmt.Sprintf("Patroni %s once, at %s.", verb, formatTime(r.Failovers[0].Time, r.Now))
 	case n > 1:
-		return fmt.Sprintf("Patroni %s %d times, last at %s.", verb, n, clock(r.Failovers[n-1].Time, r.Now))
+		return fmt.Sprintf("Patroni %s %d times, most recently at %s.", verb, n, formatTime(r.Failovers[n-1].Time, r.Now))
 	case r.PatroniUnread:
-		return "Whether Patroni failed over is unknown, because its keys could not all be read."
+		return "It is unknown whether Patroni failed over, because some of its keys could not be read."
 	case r.HasPatroni:
-		return "Patroni has recorded no failover in that time."
+		return "Patroni has recorded no failover in that period."
 	case !r.Quorum:
 		return "If Patroni uses this etcd, its failovers cannot be read without a quorum."
 	}
@@ -107,16 +108,16 @@ func (r Report) riskHeading() (text string) {
 		text = "No risk was found, but not all members could be checked."
 	}
 	if r.Until.Before(r.Now) {
-		return "--until does not apply to the risks, which are today's. " + text
+		return "--until does not apply to the risks, which are always the current ones. " + text
 	}
 	return text
 }
 
 const noEnd = "with no end recorded yet"
 
-// when returns the time and the length of an outage, or their bounds.
+// when formats the time and the duration of an outage. If they are not known exactly, it gives their bounds.
 func (o Outage) when(now time.Time) string {
-	from, to := clock(o.From, now), clock(o.To, now)
+	from, to := formatTime(o.From, now), formatTime(o.To, now)
 	to = strings.TrimPrefix(to, from[:len(time.DateOnly)+1])
 	length, known := o.Length()
 	lasted := fmt.Sprintf("%s to %s", o.AtLeast.Truncate(time.Second), (o.AtMost + time.Second - 1).Truncate(time.Second))
@@ -132,20 +133,20 @@ func (o Outage) when(now time.Time) string {
 	return fmt.Sprintf("between %s and %s (for %s)", from, to, lasted)
 }
 
-// weight ranks an outage that mattered to Patroni above a long one.
+// weight decides which outages are shown. One that affected Patroni ranks above one that was merely long.
 func (o Outage) weight() time.Duration { return o.AtLeast + time.Duration(len(o.Patroni))*time.Hour }
 
-// when returns the time of an entry, and no more exactly than it is known.
+// when formats the time of an entry, and marks it as approximate unless it is exact.
 func (e Entry) when(now time.Time) string {
 	if e.Exact {
-		return clock(e.Time, now)
+		return formatTime(e.Time, now)
 	}
 	return e.Time.In(now.Location()).Format("2006-01-02 about 15:04")
 }
 
 func (e Entry) headline(now time.Time) string { return e.when(now) + "  " + e.what() }
 
-// what returns an entry without its time. A fault has the name by which the manual lists its cause.
+// what describes an entry without its time. For a fault, it adds the name under which the manual lists the cause.
 func (e Entry) what() string {
 	line := e.Summary
 	if !e.Cause.Ordered() {
@@ -157,12 +158,13 @@ func (e Entry) what() string {
 		line += ", for about " + lasted.String()
 	}
 	if e.Election && !e.Cause.Ordered() {
-		line += ", with an election of etcd's leader"
+		line += ", with a leader election in etcd"
 	}
 	return line
 }
 
-// weight ranks an incident that is not over, or that mattered to Patroni, above a long one.
+// weight decides which incidents are shown. One that is ongoing or affected Patroni ranks above one that was merely
+// long.
 func (e Entry) weight() time.Duration {
 	if e.Ongoing {
 		return e.Lasted + 24*time.Hour

@@ -7,24 +7,26 @@ import (
 	"time"
 )
 
-// section is a part of the report as people read it. The text and the HTML page show the same sections.
+// section is a titled part of the report. The text output and the HTML page show the same sections.
 type section struct {
 	Title  string
 	Blocks []block
 	Note   string // below the blocks
 }
 
+// block is one entry of a section, such as an outage.
 type block struct {
 	Title  string
 	Fields []field
 }
 
+// field is a labeled part of a block, such as its evidence.
 type field struct {
 	Label string
 	Lines []string
 }
 
-// The limits that keep the report of a bad month readable.
+// These limits keep the report readable even if it covers a month with many incidents.
 const (
 	maxBlocks = 10 // in a section
 	maxLines  = 12 // in a field
@@ -33,29 +35,30 @@ const (
 func newField(label string, lines ...string) field {
 	lines = slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return line == "" })
 	if hidden := len(lines) - maxLines; hidden > 0 {
-		lines = append(lines[:maxLines], leftOut(hidden))
+		lines = append(lines[:maxLines], omittedText(hidden))
 	}
 	return field{label, lines}
 }
 
-func leftOut(n int) string {
+func omittedText(n int) string {
 	if n == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%d more: see -o json, or choose a time with --since and --until.", n)
+	return fmt.Sprintf("%d more not shown. Use -o json to see all, or narrow the period with --since and --until.", n)
 }
 
-// newSection has a block for each of the items that are selected.
+// newSection returns a section with a block for each item that selectForDisplay keeps.
 func newSection[T any](title string, all []T, weight func(T) time.Duration, show func(T) block) section {
-	s := section{Title: title, Note: leftOut(max(len(all)-maxBlocks, 0))}
-	for _, item := range selected(all, weight) {
+	s := section{Title: title, Note: omittedText(max(len(all)-maxBlocks, 0))}
+	for _, item := range selectForDisplay(all, weight) {
 		s.Blocks = append(s.Blocks, show(item))
 	}
 	return s
 }
 
-// selected returns the last item and the weightiest others, in their order. Of equal ones it prefers the later.
-func selected[T any](all []T, weight func(T) time.Duration) []T {
+// selectForDisplay returns at most maxBlocks items, in their original order: the last item, and the others with the
+// highest weight. If two items have the same weight, it prefers the later one.
+func selectForDisplay[T any](all []T, weight func(T) time.Duration) []T {
 	if len(all) <= maxBlocks {
 		return all
 	}
@@ -71,14 +74,14 @@ func selected[T any](all []T, weight func(T) time.Duration) []T {
 	return append(kept, all[len(all)-1])
 }
 
-// sections returns the outages, the failovers without a cause, the other trouble, and the planned events.
+// sections returns the outages, the unexplained failovers, the other incidents, and the planned events.
 func (r Report) sections() []section {
 	unexplained := slices.DeleteFunc(slices.Clone(r.Failovers), Failover.Explained)
 	planned := func(e Entry) block { return block{e.headline(r.Now), []field{newField("Patroni", e.Patroni...)}} }
 	return []section{
 		newSection("Outages", r.Outages, Outage.weight, r.outageBlock),
-		newSection("Failovers of Patroni without a known cause", unexplained, func(Failover) time.Duration { return 0 }, r.failoverBlock),
-		newSection("Trouble other than outages", r.troubleByKind(), func(same []Entry) time.Duration { return worst(same).weight() }, r.troubleBlock),
+		newSection("Patroni failovers without a known cause", unexplained, func(Failover) time.Duration { return 0 }, r.failoverBlock),
+		newSection("Other incidents", r.incidentsByKind(), func(same []Entry) time.Duration { return worst(same).weight() }, r.incidentBlock),
 		newSection("Planned events", r.Planned, func(e Entry) time.Duration { return time.Duration(len(e.Patroni)) }, planned),
 	}
 }
@@ -88,7 +91,7 @@ func (r Report) outageBlock(o Outage) block {
 	for _, cause := range o.Causes {
 		e := Entry{Incident: cause}
 		title := e.headline(r.Now)
-		if !e.Exact && e.Time.Sub(o.From).Abs() <= time.Minute { // a rough time would seem to contradict that of the outage
+		if !e.Exact && e.Time.Sub(o.From).Abs() <= time.Minute { // an approximate time would seem to contradict the time of the outage
 			title = e.what()
 		}
 		evidence = append(evidence, title)
@@ -102,19 +105,20 @@ func (r Report) outageBlock(o Outage) block {
 }
 
 func (r Report) failoverBlock(f Failover) block {
-	cause := "no fault of etcd's members explains it. It may have been a switchover, or a failure of PostgreSQL or its host"
+	cause := "no fault of an etcd member explains it. It may have been a switchover, or a failure of PostgreSQL or its host"
 	if !r.History.covers(f.Time) {
-		cause = "no known fault of etcd's members explains it, but the history does not cover all members at that time"
+		cause = "no known fault of an etcd member explains it, but the history does not cover all members at that time"
 	}
 	stamp := func(d time.Duration) string { return f.Time.Add(d).UTC().Format("'2006-01-02 15:04:05 UTC'") }
 	return block{f.text(r.Now), []field{newField("cause", cause), newField("to do",
-		"Check the path from Patroni's hosts to etcd's client port: firewalls, DNS and proxies.",
+		"Check the firewalls, DNS and proxies between Patroni's hosts and etcd's client port.",
 		fmt.Sprintf("On the previous primary, read Patroni's log: journalctl -u '*patroni*' --since %s --until %s", stamp(-2*time.Minute), stamp(time.Minute)),
 	)}}
 }
 
-// troubleByKind groups the incidents that no outage shows by member and cause, because a slow host repeats one all day.
-func (r Report) troubleByKind() (groups [][]Entry) {
+// incidentsByKind groups incidents by member and cause, because a slow host has the same incident all day. It omits
+// those that are already shown as the cause of an outage. An incident that explains a failover gets a group of its own.
+func (r Report) incidentsByKind() (groups [][]Entry) {
 	index := map[eventID]int{}
 	for _, e := range r.Incidents {
 		kind := eventID{member: e.Member.ID, cause: e.Cause}
@@ -131,8 +135,8 @@ func (r Report) troubleByKind() (groups [][]Entry) {
 	return groups
 }
 
-// troubleBlock shows the worst incident of a kind, and sums up the others.
-func (r Report) troubleBlock(same []Entry) block {
+// incidentBlock shows the worst incident of a group, and says how often the incident occurred.
+func (r Report) incidentBlock(same []Entry) block {
 	e, repeated := worst(same), ""
 	if len(same) > 1 {
 		repeated = fmt.Sprintf("%d times from %s to %s, of which this was the worst", len(same), same[0].when(r.Now), same[len(same)-1].when(r.Now))
