@@ -20,7 +20,7 @@ func TestAuthOnce(t *testing.T) {
 	if _, err := admin.UserAddWithOptions(t.Context(), "root", "", &clientv3.UserAddOptions{NoPassword: true}); err != nil {
 		t.Fatal(err)
 	}
-	s.Want(s.RunElastic(first, "status"), 0, "auth is due and still off")
+	s.Want(s.RunElastic(first, "status"), 0, "auth should be on, but is still off")
 	s.Want(s.RunElastic(first, "maintain", "--dry-run"), 0, "switch auth on")
 	s.WantAuth(false)
 
