@@ -92,11 +92,11 @@ func TestWrongUsage(t *testing.T) {
 		{"client add --prefix=/a/ --out=x", "takes one NAME"},
 		{"client add app --out=x", "no --prefix"},
 		{"client add app --metrics-only --prefix=/a/ --out=x", "creates no login"},
-		{"client add root --metrics-only --out=x", "certificate of the hosts"},
+		{"client add root --metrics-only --out=x", "certificates of the hosts"},
 		{"client add app --prefix=/a/", "no --out"},
 		{"client add app --prefix=/a/ --out=x --installed-in=x", "must be an absolute path"},
 		{"plan -name=a --address=127.0.0.1 --cert-names=lb:2379", "neither a DNS name nor an IP address"},
-		{"client remove root", "and no client"},
+		{"client remove root", "is reserved"},
 		{"client env", "needs the cluster's secret"},
 		{"endpoints -o xml", "text, env or json"},
 		{"endpoints -o env --variable=A-B", "not the name of a variable"},
@@ -340,7 +340,7 @@ func TestLinkedMember(t *testing.T) {
 	line := "-name=a -initial-cluster=a=http://127.9.9.9:1 -initial-cluster-state=new -initial-advertise-peer-urls=http://127.9.9.9:1" +
 		" -client-port=2 -etcd-version=3.6.0 -timeout=9s -dead-after=200ms -data-dir=" + dir
 	code, stdout, stderr := elastic(t, nil, strings.Fields(line)...)
-	if code != 78 || stdout != "" || !strings.Contains(stderr, disk) || !strings.Contains(stderr, "whole data dir on that disk") || strings.Contains(stderr, "writable") {
+	if code != 78 || stdout != "" || !strings.Contains(stderr, disk) || !strings.Contains(stderr, "whole data directory on that disk") || strings.Contains(stderr, "writable") {
 		t.Errorf("exit code %d, %q, %q", code, stdout, stderr)
 	}
 }

@@ -75,7 +75,7 @@ func TestNothingToCollect(t *testing.T) {
 		{"--data-dir=" + running, 78, "systemctl stop etcd"},
 		{"--data-dir=" + broken, 78, "reason=data-unreadable"},
 		{"--data-dir=" + t.TempDir(), 78, "reason=no-data"},
-		{"", 2, "give --data-dir=DIR"},
+		{"", 2, "pass --data-dir=DIR"},
 		{"n3.json", 2, `takes no argument, but got "n3.json"`},
 	} {
 		args := append([]string{"recover", "collect", "--config=no"}, strings.Fields(c.args)...)
@@ -149,7 +149,7 @@ func TestNoRecoverPlan(t *testing.T) {
 		t.Errorf("without a word about the others: exit code %d, %v, %s%s", code, err, stdout, stderr)
 	}
 	for args, says := range map[string]string{
-		"":                       "give the files that elastic-etcd recover collect wrote",
+		"":                       "pass the files that elastic-etcd recover collect wrote",
 		"cmd_recover_test.go":    "cmd_recover_test.go was not written by elastic-etcd recover collect",
 		"no-file.json":           "no such file",
 		"-o=yaml " + n3:          "-o=yaml is not text or json",

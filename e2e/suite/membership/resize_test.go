@@ -30,15 +30,15 @@ func TestResize(t *testing.T) {
 			l := scenario.NewSecretGroup(s, hosts[:3])
 			l.BootAll(scenario.BootstrapReasons, "flags", hosts[:3], "--new")
 			l.WaitVoters(3)
-			maintainUntil(l, hosts[1], "resize --dry-run 5", "file says 3")
+			maintainUntil(l, hosts[1], "resize --dry-run 5", "configuration says 3")
 
 			l.WantOutput(hosts[0], 0, "resize --dry-run 5", "would have the size 5")
 			l.WantOutput(hosts[3], 75, "plan", "the limit is 3", "elastic-etcd resize 5")
-			l.WantOutput(hosts[0], 0, "resize 4", "has the size 4", "follows it, although its file says 3", "may go by its own file", "use 3 or 5", "--cluster-size 4")
+			l.WantOutput(hosts[0], 0, "resize 4", "has the size 4", "uses this size, although its own configuration says 3", "may still use its own configuration", "use 3 or 5", "--cluster-size 4")
 			l.BootAll("join-listed", "flags", hosts[3:4])
 			l.WaitVoters(4)
 			l.WantOutput(hosts[4], 75, "plan --cluster-size=7", "the limit is 4 (set by elastic-etcd resize)")
-			l.WantOutput(hosts[0], 0, "status", "the size is 4", `overrides the files of "`+hosts[1].Addr+`" (3)`)
+			l.WantOutput(hosts[0], 0, "status", "the size is 4", `overrides the size configured on "`+hosts[1].Addr+`" (3)`)
 			l.WantOutput(hosts[2], 0, "resize 3", "(before: 4)", "elastic-etcd leave")
 
 			old := l.CAs()
@@ -52,7 +52,7 @@ func TestResize(t *testing.T) {
 			must(l, err)
 			_, err = c.Put(t.Context(), rollout.CurrentKey, string(rollout.Order{Cluster: id, Title: "restart --all"}.Sign(old.OrderKeys())), clientv3.WithLease(lease.ID))
 			must(l, err)
-			l.WantOutput(hosts[0], 75, "resize 5", `"restart --all" runs`)
+			l.WantOutput(hosts[0], 75, "resize 5", `"restart --all" is running`)
 			_, err = c.Revoke(t.Context(), lease.ID)
 			must(l, err)
 

@@ -48,7 +48,7 @@ func asked(l *scenario.QuorumLoss) {
 	l.Helper()
 	l.WantFilesKept(l.Survivor, func() {
 		r := l.Apply(l.Survivor).Wait()
-		if r.Code != 78 || !strings.Contains(r.Stderr, "--confirm "+l.RecoveryPlan.ID) || !strings.Contains(r.Stdout, "etcd starts as a cluster of one") {
+		if r.Code != 78 || !strings.Contains(r.Stderr, "--confirm "+l.RecoveryPlan.ID) || !strings.Contains(r.Stdout, "etcd starts as the only member") {
 			l.Fatalf("without the ID: %s", r)
 		}
 	})

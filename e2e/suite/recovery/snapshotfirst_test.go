@@ -46,7 +46,7 @@ func TestSnapshotFirst(t *testing.T) {
 	next := s.Lab.Host("3.6")
 	r = keeps("/dev/null/none", slices.Concat(next.IdentityFlags(), s.Flags(next))...)
 	s.Want(r, 0, "join-listed")
-	if n := strings.Count(r.Stderr, "no snapshot before the removal, which goes on: "); n != 1 {
+	if n := strings.Count(r.Stderr, "removing the member without a snapshot, because none could be saved: "); n != 1 {
 		t.Errorf("%d warnings: %s", n, r)
 	}
 }

@@ -25,14 +25,14 @@ func TestClientWithoutPassword(t *testing.T) {
 	s.Want(typed(s, h, "etcdctl put /a/key value && "+app.Etcdctl), 0, "value")
 	s.Want(typed(s, h, "! "+strings.Replace(app.Etcdctl, "-- /a/", "-- /b/", 1)), 0, "permission denied")
 	s.AddClient(nil, "app", "--prefix=/a/", "--no-password")
-	s.Want(s.RunElastic(nil, "client", "list"), 0, "its certificate is its login")
+	s.Want(s.RunElastic(nil, "client", "list"), 0, "logs in with its certificate")
 	s.Want(s.RunElastic(nil, "client", "renew", "app", "--out=second"), 0)
 	s.Want(typed(s, h, strings.ReplaceAll(app.Etcdctl, "/app/", "/second/")), 0, "value")
 	s.Want(s.RunElastic(nil, "client", "add", h.Name, "--prefix=/a/", "--no-password", "--out=member"), 2, "could pass for a member")
 
 	s.Want(s.RunElastic(nil, "client", "remove", "app"), 0)
 	s.Want(typed(s, h, "! "+app.Etcdctl), 0, "permission denied")
-	s.Want(s.RunElastic(nil, "client", "add", "app", "--prefix=/b/", "--out=third"), 78, "would be a login again")
+	s.Want(s.RunElastic(nil, "client", "add", "app", "--prefix=/b/", "--out=third"), 78, "could be used to log in as the new client")
 
 	for _, kind := range []string{"--no-password=false", "--no-password", "--no-password=false"} {
 		s.Want(typed(s, h, s.AddClient(nil, "other", "--prefix=/a/", "--replace", kind).Etcdctl), 0, "value")

@@ -44,7 +44,7 @@ ETCD_ENABLE_GRPC_GATEWAY=false
 	adoptTakesBack(f, m)
 
 	m.Shell("sed -i /INITIAL_ADVERTISE/s/:2380/:2390/ /etc/dcs.env") // a running member ignores it
-	f.WantCommand(m, "elastic-etcd adopt --yes -dead-after=3s", "0", "the cluster knows this member at")
+	f.WantCommand(m, "elastic-etcd adopt --yes -dead-after=3s", "0", "the cluster lists this member at")
 	written := m.Run("cat", systemd.ConfigFile)
 	for _, line := range []string{"UNIT=dcs.service", "CERT=/etc/dcs/server.pem", "DEAD_AFTER=3s", "ETCD_BINARY=/opt/dcs/etcd", "PEER_URLS=http://" + m.Addr + ":2380"} {
 		f.WantContains(written, line+"\n")

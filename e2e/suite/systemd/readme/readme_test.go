@@ -97,7 +97,7 @@ func foundOn(s *systemd.ReadmeFleet, hosts ...*machine.Machine) []*machine.Machi
 	for _, m := range hosts {
 		typing.Go(func() {
 			out, err := m.Try("sh", "-c", "cd /root && "+s.Setup+" 2>&1")
-			if s.Logf("%s# %s\n%s", m.Name, s.Setup, out); err != nil || !strings.Contains(out, "founding it in") {
+			if s.Logf("%s# %s\n%s", m.Name, s.Setup, out); err != nil || !strings.Contains(out, "bootstrapping it in") {
 				s.Errorf("%s: want a countdown and no error: %v", m.Name, err)
 			}
 		})

@@ -76,5 +76,5 @@ func (r rollingRestart) wantRestarted(before []string, n int) {
 	if len(restarted) != n {
 		r.Errorf("%d members have restarted, want %d", len(restarted), n)
 	}
-	r.Shell(r.hosts[0], "elastic-etcd status | grep 'has a hold'", "1")
+	r.Shell(r.hosts[0], "elastic-etcd status | grep 'holds the restart lock'", "1")
 }

@@ -69,7 +69,7 @@ func (r *restarted) wantNoHold() {
 
 func (r *restarted) wantWaiting(seenBy *machine.Machine, n int) {
 	r.Helper()
-	if out := r.Shell(seenBy, "elastic-etcd status", "0"); strings.Count(out, "waits for a restart") != n {
+	if out := r.Shell(seenBy, "elastic-etcd status", "0"); strings.Count(out, "needs a restart") != n {
 		r.Errorf("want %d members that wait", n)
 	}
 }

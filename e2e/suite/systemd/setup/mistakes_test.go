@@ -47,7 +47,7 @@ func TestSystemdSetupMistakes(t *testing.T) {
 	waits(a, "elastic-etcd setup", "nothing answers")
 	f.Shell(a, "elastic-etcd status", "75", "has not formed yet")
 
-	waits(a, right+" --new", "each founder needs setup with --new", "a cluster that never formed")
+	waits(a, right+" --new", "run setup with --new on every initial member", "a cluster that never formed")
 	f.Shell(a, "ls /var/lib/etcd/default/member.unformed-*/wal", "0", ".wal")
 	waits(b, right, "was started without --new")
 	firewall := func(verb string) {
@@ -65,7 +65,7 @@ func TestSystemdSetupMistakes(t *testing.T) {
 	// Once the cluster has formed, only the printed command gives it up.
 	a.Shell("systemctl stop etcd")
 	f.ShellWithoutChange(a, setup+"wrong.secret", "78", "is a member of a cluster")
-	_, giveUp, _ := strings.Cut(f.Shell(a, setup+"wrong.secret", "78"), "wrong one, run: ")
+	_, giveUp, _ := strings.Cut(f.Shell(a, setup+"wrong.secret", "78"), "abandon the data of this host, run: ")
 	b.Shell("systemctl stop etcd")
 	f.Shell(a, giveUp, "0")
 	f.Shell(a, setup+"wrong.secret --new --hosts "+a.Addr, "0", "etcd serves")
@@ -78,7 +78,7 @@ func TestSystemdSetupAfterTheOthers(t *testing.T) {
 	hosts := withEtcd(f, 3)
 	a, b, c := hosts[0], hosts[1], hosts[2]
 	setup := "elastic-etcd setup --dead-after 1s --secret-file etcd.secret --new --hosts " + a.Addr + "," + b.Addr + "," + c.Addr
-	f.Shell(c, systemd.InterruptedAt("etcd runs", strings.Replace(setup, b.Addr, "10.99.0.201", 1)), "75", "etcd runs")
+	f.Shell(c, systemd.InterruptedAt("etcd is running", strings.Replace(setup, b.Addr, "10.99.0.201", 1)), "75", "etcd is running")
 	f.Shell(a, systemd.InterruptedAt("another list", setup), "75", "another list")
 	c.Shell("systemctl stop etcd")
 	f.Shell(b, setup, "0", "etcd serves")
@@ -127,7 +127,7 @@ func TestSystemdSetupTooEarly(t *testing.T) {
 	const setup = "elastic-etcd setup --dead-after 1s --secret-file etcd.secret --hosts etcd.group.test --cluster-size 1 --data-dir /data --new"
 	f.ShellWithoutChange(m, setup+" --no-block --join-strategy=all", "2", "--join-strategy")
 	f.Shell(m, setup+" --no-block", "0", "has no address in DNS", "not mounted")
-	f.Shell(m, systemd.InterruptedAt("Waiting for the network and the disks", setup), "75", "goes on trying")
+	f.Shell(m, systemd.InterruptedAt("Waiting for the network and the disks", setup), "75", "keeps trying")
 	m.Shell("touch /run/attached")
 	f.WaitStatusText(m, "has no address in DNS")
 

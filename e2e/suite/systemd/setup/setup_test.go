@@ -43,7 +43,7 @@ func TestSystemdSetup(t *testing.T) {
 	f.ShellWithoutChange(m, setup+" --dry-run", "0", "Would unmask etcd.service")
 	refusal := f.Shell(m, setup, "78", "elastic-etcd adopt")
 	f.Shell(m, "systemctl is-enabled etcd.service", "1", "masked")
-	_, giveUp, _ := strings.Cut(refusal, "to give it up, run: ")
+	_, giveUp, _ := strings.Cut(refusal, "to abandon it, run: ")
 	f.Shell(m, giveUp, "0")
 
 	f.Shell(m, "systemctl unmask etcd.service && systemctl start etcd.service && etcdctl endpoint health && etcdctl user list", "0")
@@ -79,7 +79,7 @@ func TestSystemdSetup(t *testing.T) {
 	if systemd.EtcdProperty(m, "InvocationID") != started {
 		t.Error("setup has restarted etcd")
 	}
-	f.ShellWithoutChange(m, "elastic-etcd status", "3", "waits for a restart: settings have changed: log-level, priority")
+	f.ShellWithoutChange(m, "elastic-etcd status", "3", "needs a restart: settings have changed: log-level, priority")
 	f.ShellWithoutChange(m, "elastic-etcd restart --if-changed", "78", "--yes")
 	f.ShellWithoutChange(m, "echo ETCD_HEARTBEAT_INTERVAL=fast >/etc/default/etcd; elastic-etcd restart --yes", "78", "its next start would fail", "ETCD_HEARTBEAT_INTERVAL")
 	f.Shell(m, "rm /etc/default/etcd; elastic-etcd restart --if-changed --yes", "0", "restarted etcd.service")
@@ -107,13 +107,13 @@ func TestSystemdSetupAnyOrder(t *testing.T) {
 	systemd.PutFile(first, "/etc/keep-sys-nice", "")
 	systemd.PutFile(second, "/etc/systemd/system/etcd.service.d/00-own.conf", "[Service]\nNice=1\nOOMScoreAdjust=100\n")
 
-	f.Shell(first, systemd.InterruptedAt("founding it in", setup+"1m --pre-vote=no --daily-snapshot=no"), "75", "Unmasked", "founding it in", "goes on trying")
+	f.Shell(first, systemd.InterruptedAt("bootstrapping it in", setup+"1m --pre-vote=no --daily-snapshot=no"), "75", "Unmasked", "bootstrapping it in", "keeps trying")
 	f.WaitStatusText(first, "leave out --new")
 	f.ShellWithoutChange(first, setup+"1m --no-block", "0", "Nothing was changed")
-	f.Shell(first, "elastic-etcd setup --no-block", "0", "may not found")
+	f.Shell(first, "elastic-etcd setup --no-block", "0", "no longer allowed to bootstrap")
 	f.WaitStatusText(first, "waiting (unreachable)")
 	f.Shell(first, systemd.InterruptedAt("run setup again with --new", "elastic-etcd setup"), "75", "run setup again with --new")
-	f.Shell(first, setup+"3s --no-block", "0", "may found")
+	f.Shell(first, setup+"3s --no-block", "0", "is allowed to bootstrap")
 	first.Reboot()
 	f.WaitStatusText(first, "is starting a new election")
 	first.Reboot()
@@ -142,7 +142,7 @@ func TestSystemdSetupByToken(t *testing.T) {
 	m.Boot()
 	setup := "elastic-etcd setup --secret-file etcd.secret --data-dir /var/lib/etcd/new --new --discovery " + f.NewToken(1)
 	f.Shell(m, `umask 077; elastic-etcd secret new >etcd.secret; echo ETCD_INITIAL_ADVERTISE_PEER_URLS=http://`+m.Addr+`:2380 >/etc/default/etcd; systemctl start etcd`, "0")
-	_, giveUp, _ := strings.Cut(f.Shell(m, setup, "78", "/var/lib/etcd/default", "elastic-etcd adopt"), "to give it up, run: ")
+	_, giveUp, _ := strings.Cut(f.Shell(m, setup, "78", "/var/lib/etcd/default", "elastic-etcd adopt"), "to abandon it, run: ")
 	f.Shell(m, "rm /etc/default/etcd; "+giveUp, "0")
 	f.Shell(m, setup, "0", "Enabled etcd.service", "etcd serves", "elastic-etcd-maintain.timer is not-found")
 	f.Shell(m, "elastic-etcd status; test ! -e "+systemd.BootstrapPermit, "0", "https://"+m.Addr+":2380")
